@@ -3,26 +3,26 @@ package api
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/apps"
 )
 
 // ListApplications returns the programs that use slots, ordered by name.
-var ListApplications = declare[[]fsm.App](Spec{
+var ListApplications = declare[[]model.App](Spec{
 	Name: "ListApplications", Summary: "List applications",
-	Method: get, Path: "/applications", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/applications", May: model.MayView, Reach: Network,
 }, Page{})
 
 // GetApplication returns an application with its state on each node.
 var GetApplication = declare[GetApplicationResponse](Spec{
 	Name: "GetApplication", Summary: "Get an application",
-	Method: get, Path: "/applications/:name", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/applications/:name", May: model.MayView, Reach: Network,
 }, exampleApplication)
 
 // GetApplicationResponse is the response of GetApplication.
 type GetApplicationResponse struct {
-	fsm.App
+	model.App
 	States map[string]ApplicationState `json:"states"`          // By the name of the node.
 	Files  []apps.CodeFile             `json:"files,omitempty"` // The files with its codes on this node.
 }
@@ -38,19 +38,19 @@ type ApplicationState struct {
 
 // PutApplication adds an application, or replaces all its settings. With a version, it does so only if the
 // application still has that version. The fields runs and turns are ignored.
-var PutApplication = declare[fsm.App](Spec{
+var PutApplication = declare[model.App](Spec{
 	Name: "PutApplication", Summary: "Add or change an application",
-	Method: put, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network,
+	Method: put, Path: "/applications/:name", May: model.MayManageApps, Reach: Network,
 	Risky: []string{"applications create"},
 }, PutApplicationRequest{
 	ApplicationRef: exampleApplication,
-	App:            fsm.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "nginx.service"}},
+	App:            model.App{Slots: []string{"payments"}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartSystemd, Target: "nginx.service"}},
 })
 
 // PutApplicationRequest is the request of PutApplication.
 type PutApplicationRequest struct {
 	ApplicationRef
-	fsm.App
+	model.App
 	Name *string `json:"name,omitzero"` // If present, it must be the name in the path.
 
 	OnlyNew bool `json:"only_new,omitzero"` // Whether the call fails if the application exists. By default it is replaced.
@@ -59,7 +59,7 @@ type PutApplicationRequest struct {
 // RemoveApplication removes an application from Keyferry. The program itself is not changed.
 var RemoveApplication = declare[None](Spec{
 	Name: "RemoveApplication", Summary: "Remove an application",
-	Method: del, Path: "/applications/:name", May: fsm.MayManageApps, Reach: Network,
+	Method: del, Path: "/applications/:name", May: model.MayManageApps, Reach: Network,
 	Risky: []string{"applications remove"},
 }, exampleApplication)
 
@@ -67,7 +67,7 @@ var RemoveApplication = declare[None](Spec{
 // nodes. That can take minutes. If the restart was tried and has failed, the status is 200 and ok is false.
 var RestartApplication = declare[acts.RestartResult](Spec{
 	Name: "RestartApplication", Summary: "Restart an application on this node",
-	Method: post, Path: "/applications/:name/restart", May: fsm.MayRestartApps, Reach: Network,
+	Method: post, Path: "/applications/:name/restart", May: model.MayRestartApps, Reach: Network,
 }, exampleApplication)
 
 // ApplicationRef names an application.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 )
 
@@ -9,7 +9,7 @@ import (
 // and reject them in WebConf; the API cannot.
 var ListApprovals = declare[[]approvals.View](Spec{
 	Name: "ListApprovals", Summary: "List requests for approval",
-	Method: get, Path: "/approvals", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/approvals", May: model.MayView, Reach: Network,
 }, Page{})
 
 // GetApproval returns a request for approval: why it is needed, who would gain access, and who has
@@ -18,13 +18,13 @@ var ListApprovals = declare[[]approvals.View](Spec{
 // original call on the same node, with the same API token.
 var GetApproval = declare[approvals.View](Spec{
 	Name: "GetApproval", Summary: "Get a request for approval",
-	Method: get, Path: "/approvals/:id", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/approvals/:id", May: model.MayView, Reach: Network,
 }, exampleApproval)
 
 // WithdrawApproval ends a request for approval that the caller has made.
 var WithdrawApproval = declare[approvals.View](Spec{
 	Name: "WithdrawApproval", Summary: "Withdraw a request for approval",
-	Method: post, Path: "/approvals/:id/withdraw", May: fsm.MayWithdraw, Reach: Network,
+	Method: post, Path: "/approvals/:id/withdraw", May: model.MayWithdraw, Reach: Network,
 }, exampleApproval)
 
 // ApprovalRef names a request for approval.
@@ -38,16 +38,16 @@ var exampleApproval = ApprovalRef{ID: "k7m2q4xw6b3d5hzat2v7c4nr6e"}
 // kind of action.
 var ListPolicies = declare[[]approvals.PolicyView](Spec{
 	Name: "ListPolicies", Summary: "List policies",
-	Method: get, Path: "/policies", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/policies", May: model.MayView, Reach: Network,
 }, None{})
 
 // SetPolicy creates or changes a policy, and returns all policies. A change needs the approvals that
 // the current policy requires.
 var SetPolicy = declare[[]approvals.PolicyView](Spec{
 	Name: "SetPolicy", Summary: "Set a policy",
-	Method: put, Path: "/policies/:act", May: fsm.MayManagePolicies, Reach: Network,
+	Method: put, Path: "/policies/:act", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies set"},
-}, SetPolicyRequest{PolicyRef: examplePolicy, Needs: 1, Role: fsm.SecurityOfficer})
+}, SetPolicyRequest{PolicyRef: examplePolicy, Needs: 1, Role: model.SecurityOfficer})
 
 // SetPolicyRequest is the request of SetPolicy.
 type SetPolicyRequest struct {
@@ -64,7 +64,7 @@ type SetPolicyRequest struct {
 // RemovePolicy removes a policy. That needs the approvals that the policy requires.
 var RemovePolicy = declare[None](Spec{
 	Name: "RemovePolicy", Summary: "Remove a policy",
-	Method: del, Path: "/policies/:act", May: fsm.MayManagePolicies, Reach: Network,
+	Method: del, Path: "/policies/:act", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies remove"},
 }, examplePolicy)
 

@@ -4,7 +4,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/pki/signatures"
 )
@@ -13,12 +13,12 @@ import (
 // header has the address of the next page. It covers the newest 90,000 to 100,000 entries; ExportAudit has all.
 var ListAuditEntries = declare[[]AuditEntry](Spec{
 	Name: "ListAuditEntries", Summary: "List entries of the audit log",
-	Method: get, Path: "/audit", May: fsm.MayView, Reach: Network,
-}, ListAuditEntriesRequest{Limit: 20, AuditFilter: AuditFilter{Result: fsm.Refused}})
+	Method: get, Path: "/audit", May: model.MayView, Reach: Network,
+}, ListAuditEntriesRequest{Limit: 20, AuditFilter: AuditFilter{Result: model.Refused}})
 
 // An AuditEntry is an entry of the audit log in a list.
 type AuditEntry struct {
-	fsm.Entry
+	model.Entry
 	// The entry that records the removal of the actor's account, if that was removed. A later account with its name is another person.
 	AccountRemoved uint64 `json:"account_removed,omitempty"`
 }
@@ -48,7 +48,7 @@ type AuditFilter struct {
 // newest 90,000 to 100,000 entries, changes nothing, and does not verify the signatures.
 var FindSignature = declare[SignatureSearch](Spec{
 	Name: "FindSignature", Summary: "Find a signature in the audit log",
-	Method: post, Path: "/audit/signature", May: fsm.MayView, Reach: Network, MaxBody: signatures.MaxFile,
+	Method: post, Path: "/audit/signature", May: model.MayView, Reach: Network, MaxBody: signatures.MaxFile,
 }, SignatureFile{})
 
 // A SignatureFile is a request whose body has a signature.
@@ -59,9 +59,9 @@ type SignatureFile struct {
 
 // A SignatureSearch is the result of a search for the signatures in a file.
 type SignatureSearch struct {
-	Signatures []string    `json:"signatures"` // What each signature in the file was read as.
-	Missing    int         `json:"missing"`    // How many of them have no entry.
-	Entries    []fsm.Entry `json:"entries"`    // The entries of the others, the newest first; at most 1000.
+	Signatures []string      `json:"signatures"` // What each signature in the file was read as.
+	Missing    int           `json:"missing"`    // How many of them have no entry.
+	Entries    []model.Entry `json:"entries"`    // The entries of the others, the newest first; at most 1000.
 	// What the search could not cover, as sentences. If there are any, a missing signature may still have been created by a client.
 	Gaps []string `json:"gaps"`
 }
@@ -69,7 +69,7 @@ type SignatureSearch struct {
 // GetAuditStatus returns how far this node has checked the audit log, and how far each node has signed it.
 var GetAuditStatus = declare[audit.AuditStatus](Spec{
 	Name: "GetAuditStatus", Summary: "Get the status of the audit log",
-	Method: get, Path: "/audit/status", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/audit/status", May: model.MayView, Reach: Network,
 }, None{})
 
 // ExportAudit returns the audit log as JSON lines, with the signatures of the nodes. The export is
@@ -78,7 +78,7 @@ var GetAuditStatus = declare[audit.AuditStatus](Spec{
 // which also detects one that was cut off.
 var ExportAudit = declare[File](Spec{
 	Name: "ExportAudit", Summary: "Export the audit log",
-	Method: post, Path: "/audit/export", May: fsm.MayExportAudit, Reach: Network, Produces: "application/jsonl",
+	Method: post, Path: "/audit/export", May: model.MayExportAudit, Reach: Network, Produces: "application/jsonl",
 }, ExportAuditRequest{Since: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)})
 
 // ExportAuditRequest is the request of ExportAudit.
@@ -91,7 +91,7 @@ type ExportAuditRequest struct {
 // Importing it again changes nothing.
 var ImportAuditFile = declare[audit.File](Spec{
 	Name: "ImportAuditFile", Summary: "Import a file of the audit log",
-	Method: post, Path: "/audit/files", May: fsm.MayManageNodes, MaxBody: audit.MaxFile,
+	Method: post, Path: "/audit/files", May: model.MayManageNodes, MaxBody: audit.MaxFile,
 }, AuditFile{})
 
 // An AuditFile is a request whose body is a file of the audit log.
@@ -102,7 +102,7 @@ type AuditFile struct {
 // AcceptAuditGap records that the entries which are missing on this node are lost. Its exports then begin after them.
 var AcceptAuditGap = declare[None](Spec{
 	Name: "AcceptAuditGap", Summary: "Accept a gap in the audit log",
-	Method: post, Path: "/audit/accept-gap", May: fsm.MayManageNodes,
+	Method: post, Path: "/audit/accept-gap", May: model.MayManageNodes,
 }, AcceptAuditGapRequest{Last: 20000})
 
 // AcceptAuditGapRequest is the request of AcceptAuditGap.

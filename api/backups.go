@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/recovery/change"
@@ -14,7 +14,7 @@ import (
 // drills, and summarizes which keys the stored backups restore.
 var GetBackupStatus = declare[backups.View](Spec{
 	Name: "GetBackupStatus", Summary: "Get the state of the cluster's backups",
-	Method: get, Path: "/backups", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/backups", May: model.MayView, Reach: Network,
 }, None{})
 
 // GetRecoverySheet returns what people need to restore the cluster after the loss of all nodes. It
@@ -22,7 +22,7 @@ var GetBackupStatus = declare[backups.View](Spec{
 // replace it when the edition changes.
 var GetRecoverySheet = declare[sheet.Sheet](Spec{
 	Name: "GetRecoverySheet", Summary: "Get the recovery sheet",
-	Method: get, Path: "/backups/sheet", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/backups/sheet", May: model.MayView, Reach: Network,
 }, None{})
 
 // CreateBackup creates a backup of this node, and responds once it is stored in the node's
@@ -30,7 +30,7 @@ var GetRecoverySheet = declare[sheet.Sheet](Spec{
 // fails, the error names it.
 var CreateBackup = declare[backups.NodeView](Spec{
 	Name: "CreateBackup", Summary: "Create and store a backup",
-	Method: post, Path: "/backups", May: fsm.MayMakeBackups, Reach: Network, Lenient: true,
+	Method: post, Path: "/backups", May: model.MayMakeBackups, Reach: Network, Lenient: true,
 	Risky: []string{"backup create"},
 }, None{})
 
@@ -38,7 +38,7 @@ var CreateBackup = declare[backups.NodeView](Spec{
 // download counts only after AddCarriedBackup. Discard a file that is shorter than Content-Length.
 var DownloadBackup = declare[File](Spec{
 	Name: "DownloadBackup", Summary: "Create and download a backup",
-	Method: post, Path: "/backups/file", May: fsm.MayMakeBackups, Reach: Network, Lenient: true,
+	Method: post, Path: "/backups/file", May: model.MayMakeBackups, Reach: Network, Lenient: true,
 	Produces: "application/x-tar",
 }, None{})
 
@@ -46,7 +46,7 @@ var DownloadBackup = declare[File](Spec{
 // It needs only values from that backup's manifest. Use it before a download replaces that file.
 var CompareBackup = declare[CompareBackupResponse](Spec{
 	Name: "CompareBackup", Summary: "Compare an earlier backup with this node",
-	Method: post, Path: "/backups/file/compare", May: fsm.MayMakeBackups, Reach: Network,
+	Method: post, Path: "/backups/file/compare", May: model.MayMakeBackups, Reach: Network,
 }, CompareBackupRequest{Node: "node1", Created: time.Date(2026, 12, 18, 0, 7, 0, 0, time.UTC), Keys: map[string]int{"ca": 2}})
 
 // CompareBackupRequest is the request of CompareBackup.
@@ -67,14 +67,14 @@ type CompareBackupResponse struct {
 // nodes. A destination that cannot be listed is an item with an error and an empty file name.
 var ListBackupFiles = declare[[]backups.Stored](Spec{
 	Name: "ListBackupFiles", Summary: "List stored backups",
-	Method: get, Path: "/backups/files", May: fsm.MayMakeBackups, Reach: Network,
+	Method: get, Path: "/backups/files", May: model.MayMakeBackups, Reach: Network,
 }, Page{})
 
 // ListBackupCoverage returns for each key the best stored or carried backup that restores it, or
 // the reason why there is none.
 var ListBackupCoverage = declare[[]catalog.Key](Spec{
 	Name: "ListBackupCoverage", Summary: "List keys with their backups",
-	Method: get, Path: "/backups/coverage", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/backups/coverage", May: model.MayView, Reach: Network,
 }, ListBackupCoverageRequest{Slot: "payments"})
 
 // ListBackupCoverageRequest is the request of ListBackupCoverage.
@@ -87,7 +87,7 @@ type ListBackupCoverageRequest struct {
 // all write at the same time.
 var SetBackupPlan = declare[backups.View](Spec{
 	Name: "SetBackupPlan", Summary: "Set the schedule of backups",
-	Method: put, Path: "/backups/plan", May: fsm.MayManageBackups, Reach: Network,
+	Method: put, Path: "/backups/plan", May: model.MayManageBackups, Reach: Network,
 }, SetBackupPlanRequest{Every: 12, At: 1})
 
 // SetBackupPlanRequest is the request of SetBackupPlan.
@@ -100,7 +100,7 @@ type SetBackupPlanRequest struct {
 // A destination that fails is not an error: check "good" in each result.
 var TestDestinations = declare[[]backups.Trial](Spec{
 	Name: "TestDestinations", Summary: "Test backup destinations",
-	Method: post, Path: "/backups/test", May: fsm.MayMakeBackups, Reach: Network,
+	Method: post, Path: "/backups/test", May: model.MayMakeBackups, Reach: Network,
 }, TestDestinationsRequest{Target: "nas"})
 
 // TestDestinationsRequest is the request of TestDestinations.
@@ -112,7 +112,7 @@ type TestDestinationsRequest struct {
 // sends it to ConfirmRecoveryCode on this node within 30 minutes.
 var CreateRecoveryCode = declare[RecoveryCode](Spec{
 	Name: "CreateRecoveryCode", Summary: "Create a recovery code",
-	Method: post, Path: "/backups/code", May: fsm.MayManageBackups,
+	Method: post, Path: "/backups/code", May: model.MayManageBackups,
 	Risky: []string{"backup code"},
 }, CreateRecoveryCodeRequest{})
 
@@ -131,7 +131,7 @@ type RecoveryCode struct {
 // also accepts the current code, which must be entered again after the owner was replaced.
 var ConfirmRecoveryCode = declare[backups.View](Spec{
 	Name: "ConfirmRecoveryCode", Summary: "Confirm the recovery code",
-	Method: put, Path: "/backups/code", May: fsm.MayManageBackups,
+	Method: put, Path: "/backups/code", May: model.MayManageBackups,
 	Risky: []string{"backup code"},
 }, ConfirmRecoveryCodeRequest{RecoveryCode: exampleRecoveryCode})
 
@@ -152,12 +152,12 @@ var (
 // earlier ones may be destroyed, and what another change would need.
 var GetBackupChange = declare[change.Plan](Spec{
 	Name: "GetBackupChange", Summary: "Get the progress of a change of the recovery code or cards",
-	Method: get, Path: "/backups/change", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/backups/change", May: model.MayView, Reach: Network,
 }, None{})
 
 // ContinueBackupChange relocks each key domain, which needs the permission to manage its slot, and creates a backup.
 // Codes are in base64. If the response has "cards", give their answers to AnswerBackupCard, and repeat the request.
 var ContinueBackupChange = declare[change.Plan](Spec{
 	Name: "ContinueBackupChange", Summary: "Relock all key domains and create a backup",
-	Method: post, Path: "/backups/change", May: fsm.MayMakeBackups, Reach: Network,
+	Method: post, Path: "/backups/change", May: model.MayMakeBackups, Reach: Network,
 }, change.Codes{})

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -11,7 +11,7 @@ import (
 // "keyferry card answer", and the same caller sends the answer to AddCard on this node within an hour.
 var CreateCardRequest = declare[backups.CardRequest](Spec{
 	Name: "CreateCardRequest", Summary: "Begin to register a smart card",
-	Method: post, Path: "/backups/cards/request", May: fsm.MayManageBackups,
+	Method: post, Path: "/backups/cards/request", May: model.MayManageBackups,
 }, CardHolder{Holder: "Anna Berg"})
 
 // A CardHolder is the person who has a smart card.
@@ -23,7 +23,7 @@ type CardHolder struct {
 // until it is chosen with UseCards.
 var AddCard = declare[backups.View](Spec{
 	Name: "AddCard", Summary: "Register a smart card",
-	Method: post, Path: "/backups/cards", May: fsm.MayManageBackups,
+	Method: post, Path: "/backups/cards", May: model.MayManageBackups,
 }, exampleCardAnswer)
 
 // A CardAnswer is a smart card's answer to a request.
@@ -36,7 +36,7 @@ type CardAnswer struct {
 // opens those keys again.
 var UseCards = declare[backups.View](Spec{
 	Name: "UseCards", Summary: "Choose the smart cards that protect backups",
-	Method: put, Path: "/backups/cards", May: fsm.MayManageBackups,
+	Method: put, Path: "/backups/cards", May: model.MayManageBackups,
 	Risky: []string{"backup cards use"},
 }, UseCardsRequest{Need: 2, Cards: []string{"Anna Berg", "Bob", "Carla"}})
 
@@ -52,7 +52,7 @@ type UseCardsRequest struct {
 // caller sends the answer to CopyCard on this node within an hour.
 var CreateCardCopyRequest = declare[backups.CardRequest](Spec{
 	Name: "CreateCardCopyRequest", Summary: "Begin to copy a smart card to a spare",
-	Method: post, Path: "/backups/cards/copy/request", May: fsm.MayManageBackups,
+	Method: post, Path: "/backups/cards/copy/request", May: model.MayManageBackups,
 }, CardCopy{Card: "3f2a91c407bed655", Spare: exampleSpareCard.Card})
 
 // CardCopy is the request of CreateCardCopyRequest.
@@ -68,14 +68,14 @@ type CardCopy struct {
 // original opens, and both count as one card.
 var CopyCard = declare[backups.View](Spec{
 	Name: "CopyCard", Summary: "Copy a smart card to a spare",
-	Method: post, Path: "/backups/cards/copy", May: fsm.MayManageBackups,
+	Method: post, Path: "/backups/cards/copy", May: model.MayManageBackups,
 }, exampleCardAnswer)
 
 // DownloadSpareFile sends the file that is kept with a spare card. With it, the spare opens older
 // backups even if the cluster and all later backups are lost. The file is no secret.
 var DownloadSpareFile = declare[File](Spec{
 	Name: "DownloadSpareFile", Summary: "Download the file of a spare card",
-	Method: get, Path: "/backups/cards/:card/file", May: fsm.MayManageBackups,
+	Method: get, Path: "/backups/cards/:card/file", May: model.MayManageBackups,
 	Produces: "application/octet-stream",
 }, exampleSpareCard)
 
@@ -89,7 +89,7 @@ var exampleSpareCard = SpareCardRef{Card: "5f3a9c0177e2b4d8"}
 // SetCardHolder records that another person now has a smart card.
 var SetCardHolder = declare[backups.View](Spec{
 	Name: "SetCardHolder", Summary: "Change the holder of a smart card",
-	Method: post, Path: "/backups/cards/holder", May: fsm.MayManageBackups,
+	Method: post, Path: "/backups/cards/holder", May: model.MayManageBackups,
 }, SetCardHolderRequest{Card: "Bob", Holder: "Carla"})
 
 // SetCardHolderRequest is the request of SetCardHolder.
@@ -101,7 +101,7 @@ type SetCardHolderRequest struct {
 // RemoveCard removes a smart card that does not open the keys in new backups.
 var RemoveCard = declare[backups.View](Spec{
 	Name: "RemoveCard", Summary: "Remove a smart card",
-	Method: post, Path: "/backups/cards/remove", May: fsm.MayManageBackups,
+	Method: post, Path: "/backups/cards/remove", May: model.MayManageBackups,
 	Risky: []string{"backup cards remove"},
 }, RemoveCardRequest{Card: "Bob"})
 

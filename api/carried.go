@@ -1,14 +1,14 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // ListCarriedBackups returns the backup files that people keep away from the nodes, the newest first.
 var ListCarriedBackups = declare[[]catalog.Carried](Spec{
 	Name: "ListCarriedBackups", Summary: "List carried backups",
-	Method: get, Path: "/backups/carried", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/backups/carried", May: model.MayView, Reach: Network,
 }, Page{})
 
 // AddCarriedBackup records, on the caller's word, a place at which a backup file is kept. A recent
@@ -16,7 +16,7 @@ var ListCarriedBackups = declare[[]catalog.Carried](Spec{
 // file with the same name at the same place counts as overwritten. The policy on destinations applies.
 var AddCarriedBackup = declare[catalog.Carried](Spec{
 	Name: "AddCarriedBackup", Summary: "Record where a backup is kept",
-	Method: post, Path: "/backups/carried", May: fsm.MayManageBackups, Reach: Network,
+	Method: post, Path: "/backups/carried", May: model.MayManageBackups, Reach: Network,
 	Risky: []string{"backup carried add"},
 }, AddCarriedBackupRequest{SHA256: exampleFileDigest, File: "root-backup.tar", Place: "USB stick in the safe of room 12"})
 
@@ -31,7 +31,7 @@ type AddCarriedBackupRequest struct {
 // file no longer counts. The policy on destinations applies.
 var RemoveCarriedBackup = declare[None](Spec{
 	Name: "RemoveCarriedBackup", Summary: "Remove the record of a carried backup",
-	Method: del, Path: "/backups/carried/:sha256", May: fsm.MayManageBackups, Reach: Network,
+	Method: del, Path: "/backups/carried/:sha256", May: model.MayManageBackups, Reach: Network,
 	Risky: []string{"backup carried remove"},
 }, RemoveCarriedBackupRequest{SHA256: exampleFileDigest})
 

@@ -3,7 +3,7 @@ package api
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	certregister "github.com/keyferry/keyferry/node/status/register"
 )
@@ -13,7 +13,7 @@ import (
 // active slot.
 var GetCertificate = declare[issuing.Status](Spec{
 	Name: "GetCertificate", Summary: "Get the certificate of a key",
-	Method: get, Path: "/slots/:slot/key/:key/certificate", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/key/:key/certificate", May: model.MayView, Reach: Network,
 }, exampleKey)
 
 // CreateCertificate signs a certificate for a key and stores it on the token. It is self-signed, or
@@ -21,21 +21,21 @@ var GetCertificate = declare[issuing.Status](Spec{
 // certificate, give its SHA-256 in replaces: fields that the request omits keep their values.
 var CreateCertificate = declare[issuing.Certified](Spec{
 	Name: "CreateCertificate", Summary: "Create or renew the certificate of a key",
-	Method: post, Path: "/slots/:slot/key/:key/certificate", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/certificate", May: model.MayManageKeys, Reach: Network,
 }, exampleOrder)
 
 // PreviewCertificate returns what CreateCertificate would sign, and signs nothing. Pass its digest
 // to CreateCertificate as planned, so that nothing else is signed.
 var PreviewCertificate = declare[issuing.Plan](Spec{
 	Name: "PreviewCertificate", Summary: "Preview the certificate of a key",
-	Method: post, Path: "/slots/:slot/key/:key/certificate/preview", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/certificate/preview", May: model.MayManageKeys, Reach: Network,
 }, exampleOrder)
 
 // CreateCSR creates a certificate request for another CA to sign. If the key has a certificate, the
 // request starts from its subject and extensions. Store the result with ImportCertificate.
 var CreateCSR = declare[CreateCSRResponse](Spec{
 	Name: "CreateCSR", Summary: "Create a certificate request",
-	Method: post, Path: "/slots/:slot/key/:key/certificate/request", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/certificate/request", May: model.MayManageKeys, Reach: Network,
 }, exampleOrder)
 
 // CreateCSRResponse is the response of CreateCSR.
@@ -112,7 +112,7 @@ func (q CertificateOrder) Merged() issuing.Order {
 // certificate: check a request from a third party with PreviewCSR first.
 var SignCSR = declare[issuing.Signed](Spec{
 	Name: "SignCSR", Summary: "Sign a certificate request",
-	Method: post, Path: "/slots/:slot/key/:key/certificate/sign", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/certificate/sign", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys sign-request"},
 }, exampleSigning)
 
@@ -120,7 +120,7 @@ var SignCSR = declare[issuing.Signed](Spec{
 // planned, so that nothing else is signed.
 var PreviewCSR = declare[issuing.Plan](Spec{
 	Name: "PreviewCSR", Summary: "Preview the certificate for a request",
-	Method: post, Path: "/slots/:slot/key/:key/certificate/sign/preview", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/certificate/sign/preview", May: model.MayManageKeys, Reach: Network,
 }, exampleSigning)
 
 // SignCSRRequest is the request of SignCSR and PreviewCSR.
@@ -138,7 +138,7 @@ var exampleSigning = SignCSRRequest{exampleKey, issuing.Signing{
 // code unconfirmed unless confirm is true.
 var ImportCertificate = declare[issuing.Status](Spec{
 	Name: "ImportCertificate", Summary: "Import the certificate of a key",
-	Method: post, Path: "/slots/:slot/key/:key/certificate/import", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/certificate/import", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys import-certificate", "keys import"},
 }, ImportCertificateRequest{KeyRef: exampleKey, File: []byte("-----BEGIN CERTIFICATE-----\n...")})
 
@@ -153,7 +153,7 @@ type ImportCertificateRequest struct {
 // replaces. It needs confirm in the same cases as ImportCertificate.
 var PutCertificateBack = declare[issuing.Status](Spec{
 	Name: "PutCertificateBack", Summary: "Put an earlier certificate back",
-	Method: post, Path: "/slots/:slot/key/:key/certificate/put-back", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/certificate/put-back", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys certificate-history"},
 }, PutCertificateBackRequest{KeyRef: exampleKey, SHA256: "5f3a9c01"})
 
@@ -168,7 +168,7 @@ type PutCertificateBackRequest struct {
 // applications find it there. The issuers stay in Keyferry only.
 var WriteCertificate = declare[issuing.Status](Spec{
 	Name: "WriteCertificate", Summary: "Write a certificate to a YubiKey",
-	Method: post, Path: "/slots/:slot/key/:key/certificate/write", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/certificate/write", May: model.MayManageKeys, Reach: Network,
 }, WriteCertificateRequest{KeyRef: exampleKey, ManagementKey: "00112233445566778899aabbccddeeff0011223344556677"})
 
 // WriteCertificateRequest is the request of WriteCertificate.
@@ -181,7 +181,7 @@ type WriteCertificateRequest struct {
 // may lack. Those in force come first, by expiry. It works on every node, and while slots are closed.
 var ListCertificates = declare[ListCertificatesResponse](Spec{
 	Name: "ListCertificates", Summary: "List all certificates",
-	Method: get, Path: "/certificates", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/certificates", May: model.MayView, Reach: Network,
 }, ListCertificatesRequest{Slot: "payments"})
 
 // ListCertificatesRequest is the request of ListCertificates.

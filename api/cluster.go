@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -11,7 +11,7 @@ import (
 // InviteNode creates an invitation code with which one new node can join the cluster.
 var InviteNode = declare[Invitation](Spec{
 	Name: "InviteNode", Summary: "Invite a new node",
-	Method: post, Path: "/cluster/invitations", May: fsm.MayManageNodes,
+	Method: post, Path: "/cluster/invitations", May: model.MayManageNodes,
 }, InviteNodeRequest{Node: "node3", Hours: 1})
 
 // InviteNodeRequest is the request of InviteNode.
@@ -31,7 +31,7 @@ type Invitation struct {
 // but the cluster does not wait for it.
 var SetVote = declare[None](Spec{
 	Name: "SetVote", Summary: "Allow or deny a node a vote",
-	Method: put, Path: "/cluster/nodes/:node/vote", May: fsm.MayManageNodes, Reach: Network,
+	Method: put, Path: "/cluster/nodes/:node/vote", May: model.MayManageNodes, Reach: Network,
 }, SetVoteRequest{NodeRef: exampleNode, May: new(false)})
 
 // SetVoteRequest is the request of SetVote.
@@ -44,14 +44,14 @@ type SetVoteRequest struct {
 // same log entry. Nodes that are offline are listed with an error, and are not compared.
 var CompareNodes = declare[node.Agreement](Spec{
 	Name: "CompareNodes", Summary: "Compare the data of all nodes",
-	Method: get, Path: "/cluster/agreement", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/cluster/agreement", May: model.MayView, Reach: Network,
 }, None{})
 
 // RejoinCluster gives up this node's data of the cluster, if CompareNodes reports a split. The node saves
 // its audit log in a signed file, and takes the data of the other side at its next start. Its tokens stay.
 var RejoinCluster = declare[node.Rejoined](Spec{
 	Name: "RejoinCluster", Summary: "Replace this node's data with that of the others",
-	Method: post, Path: "/cluster/rejoin", May: fsm.MayManageNodes,
+	Method: post, Path: "/cluster/rejoin", May: model.MayManageNodes,
 	Risky: []string{"cluster rejoin"},
 }, None{})
 
@@ -59,7 +59,7 @@ var RejoinCluster = declare[node.Rejoined](Spec{
 // no majority. Use it if all nodes have moved: a single one that moves is found automatically.
 var LocateNode = declare[None](Spec{
 	Name: "LocateNode", Summary: "Tell this node the new address of another",
-	Method: put, Path: "/cluster/nodes/:node/address", May: fsm.MayManageNodes,
+	Method: put, Path: "/cluster/nodes/:node/address", May: model.MayManageNodes,
 }, LocateNodeRequest{NodeRef: exampleNode, Address: "192.0.2.12:7443"})
 
 // LocateNodeRequest is the request of LocateNode.
@@ -72,7 +72,7 @@ type LocateNodeRequest struct {
 // node's last report. For an unknown name, member is false.
 var GetNodeLosses = declare[NodeLosses](Spec{
 	Name: "GetNodeLosses", Summary: "Get what is lost with a node",
-	Method: get, Path: "/cluster/nodes/:node/losses", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/cluster/nodes/:node/losses", May: model.MayView, Reach: Network,
 }, exampleNode)
 
 // NodeLosses is the response of GetNodeLosses.
@@ -86,7 +86,7 @@ type NodeLosses struct {
 // without the ID of that loss. A stolen node needs none, and may be one that a forced recovery has left behind.
 var RemoveNode = declare[None](Spec{
 	Name: "RemoveNode", Summary: "Remove a node, or declare it stolen",
-	Method: del, Path: "/cluster/nodes/:node", May: fsm.MayManageNodes, Reach: Network,
+	Method: del, Path: "/cluster/nodes/:node", May: model.MayManageNodes, Reach: Network,
 	Risky: []string{"nodes remove"},
 }, RemoveNodeRequest{NodeRef: exampleNode})
 
@@ -104,7 +104,7 @@ type RemoveNodeRequest struct {
 // name. The invitation is valid for 24 hours. A loss needs its ID, as for RemoveNode.
 var ReplaceNode = declare[Invitation](Spec{
 	Name: "ReplaceNode", Summary: "Replace a broken node",
-	Method: post, Path: "/cluster/nodes/:node/replace", May: fsm.MayManageNodes,
+	Method: post, Path: "/cluster/nodes/:node/replace", May: model.MayManageNodes,
 	Risky: []string{"nodes replace"},
 }, ReplaceNodeRequest{NodeRef: exampleNode})
 
@@ -118,19 +118,19 @@ type ReplaceNodeRequest struct {
 // GetTheft returns what would be compromised if a node were stolen. It changes nothing.
 var GetTheft = declare[coverage.Theft](Spec{
 	Name: "GetTheft", Summary: "Get what a theft of a node would compromise",
-	Method: get, Path: "/cluster/nodes/:node/theft", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/cluster/nodes/:node/theft", May: model.MayView, Reach: Network,
 }, exampleNode)
 
 // ListThefts returns the nodes that were declared stolen, the latest first, with the keys that they held.
 var ListThefts = declare[[]coverage.Theft](Spec{
 	Name: "ListThefts", Summary: "List stolen nodes and their keys",
-	Method: get, Path: "/cluster/stolen", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/cluster/stolen", May: model.MayView, Reach: Network,
 }, None{})
 
 // SettleTheft records that keys of a stolen node were replaced or revoked, or are no longer needed.
 var SettleTheft = declare[None](Spec{
 	Name: "SettleTheft", Summary: "Mark keys of a stolen node as resolved",
-	Method: post, Path: "/cluster/stolen", May: fsm.MayManageNodes, Reach: Network,
+	Method: post, Path: "/cluster/stolen", May: model.MayManageNodes, Reach: Network,
 }, SettleTheftRequest{Record: "k7m2q4xw6b3d5hzat2v7c4nr6e"})
 
 // SettleTheftRequest is the request of SettleTheft.
@@ -143,15 +143,15 @@ type SettleTheftRequest struct {
 // each node is, which keys are not on this node, and the sentence that ForceRecovery needs.
 var GetRemains = declare[recovery.Remains](Spec{
 	Name: "GetRemains", Summary: "Get what is left after the loss of the majority",
-	Method: get, Path: "/cluster/recover", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/cluster/recover", May: model.MayView, Reach: Network,
 }, None{})
 
 // ForceRecovery makes this node continue alone after a permanent loss of the majority. The other
 // nodes are left behind and have to join again. Make sure that they are off, or there may be two
 // clusters. If a policy applies to removing nodes, approvers must first agree in WebConf on this node.
-var ForceRecovery = declare[fsm.Forced](Spec{
+var ForceRecovery = declare[model.Forced](Spec{
 	Name: "ForceRecovery", Summary: "Continue with this node alone",
-	Method: post, Path: "/cluster/recover", May: fsm.MayManageNodes,
+	Method: post, Path: "/cluster/recover", May: model.MayManageNodes,
 }, ForceRecoveryRequest{Sentence: "FORCE NODE1 TO RULE WITHOUT NODE2"})
 
 // ForceRecoveryRequest is the request of ForceRecovery.
@@ -168,7 +168,7 @@ type ForceRecoveryRequest struct {
 // as a new one within seconds. All of its slots must be active, so that it can list their tokens.
 var LeaveCluster = declare[None](Spec{
 	Name: "LeaveCluster", Summary: "Prepare a removed node to join again, or end a cluster without keys",
-	Method: post, Path: "/cluster/leave", May: fsm.MayManageNodes, Always: true, Lenient: true,
+	Method: post, Path: "/cluster/leave", May: model.MayManageNodes, Always: true, Lenient: true,
 	Risky: []string{"cluster leave"},
 }, None{})
 
@@ -176,5 +176,5 @@ var LeaveCluster = declare[None](Spec{
 // each of them if the wrong node was forced to continue.
 var StayInCluster = declare[None](Spec{
 	Name: "StayInCluster", Summary: "Continue with the nodes that were left behind",
-	Method: post, Path: "/cluster/stay", May: fsm.MayManageNodes, Always: true, Lenient: true,
+	Method: post, Path: "/cluster/stay", May: model.MayManageNodes, Always: true, Lenient: true,
 }, None{})

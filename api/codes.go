@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -13,7 +13,7 @@ var exampleCode = []byte("example-code")
 // cluster has no majority.
 var ActivateSlot = declare[slots.View](Spec{
 	Name: "ActivateSlot", Summary: "Activate a slot on this node",
-	Method: post, Path: "/slots/:slot/activate", May: fsm.MayActivate, Reach: Network,
+	Method: post, Path: "/slots/:slot/activate", May: model.MayActivate, Reach: Network,
 }, CodeRequest{SlotRef: exampleSlot, Code: exampleCode})
 
 // A CodeRequest has the authentication code of a slot.
@@ -33,7 +33,7 @@ type CodeRequest struct {
 // CreateShareRequest. Only the node's Unix socket accepts these.
 var ActivateSlots = declare[StartedJob](Spec{
 	Name: "ActivateSlots", Summary: "Activate slots on several nodes",
-	Method: post, Path: "/activate", May: fsm.MayActivate, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/activate", May: model.MayActivate, Reach: Network, MaxBody: MaxKeyList,
 }, ActivateSlotsRequest{Codes: []SlotCode{{Slot: "payments", Code: exampleCode}}})
 
 // ActivateSlotsRequest is the request of ActivateSlots.
@@ -58,14 +58,14 @@ type SlotCode struct {
 // backed up while the slot is closed.
 var GetUnsavedKeys = declare[backups.Unsaved](Spec{
 	Name: "GetUnsavedKeys", Summary: "List the keys of a slot that need a backup",
-	Method: get, Path: "/slots/:slot/unsaved", May: fsm.MayActivate, Reach: Network,
+	Method: get, Path: "/slots/:slot/unsaved", May: model.MayActivate, Reach: Network,
 }, exampleSlot)
 
 // DeactivateSlot closes a manual or shared slot on this node until it is activated again. Sessions that
 // applications have opened continue.
 var DeactivateSlot = declare[DeactivateSlotResponse](Spec{
 	Name: "DeactivateSlot", Summary: "Close a slot on this node",
-	Method: post, Path: "/slots/:slot/deactivate", May: fsm.MayActivate, Reach: Network,
+	Method: post, Path: "/slots/:slot/deactivate", May: model.MayActivate, Reach: Network,
 	Risky: []string{"slots deactivate"},
 }, DeactivateSlotRequest{SlotRef: exampleSlot, Backup: true})
 
@@ -84,7 +84,7 @@ type DeactivateSlotResponse struct {
 // ChangeCode changes the code of a manual slot on this node. Open sessions of applications may break.
 var ChangeCode = declare[slots.View](Spec{
 	Name: "ChangeCode", Summary: "Change the authentication code of a manual slot",
-	Method: post, Path: "/slots/:slot/code", May: fsm.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/code", May: model.MayManageSlots, Reach: Network,
 	Risky: []string{"slots change-code"},
 }, ChangeCodeRequest{SlotRef: exampleSlot, Old: exampleCode, New: []byte("new-example-code")})
 
@@ -99,9 +99,9 @@ type ChangeCodeRequest struct {
 // LeaveCustody.
 var SetMode = declare[slots.View](Spec{
 	Name: "SetMode", Summary: "Change who has the authentication code of a slot",
-	Method: post, Path: "/slots/:slot/mode", May: fsm.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/mode", May: model.MayManageCodes, Reach: Network,
 	Risky: []string{"slots mode"},
-}, SetModeRequest{SlotRef: exampleSlot, Mode: fsm.Generated, Old: exampleCode})
+}, SetModeRequest{SlotRef: exampleSlot, Mode: model.Generated, Old: exampleCode})
 
 // SetModeRequest is the request of SetMode.
 type SetModeRequest struct {
@@ -119,7 +119,7 @@ type SetModeRequest struct {
 // Keyferry get the new one.
 var RotateCode = declare[slots.View](Spec{
 	Name: "RotateCode", Summary: "Replace a generated authentication code",
-	Method: post, Path: "/slots/:slot/rotate", May: fsm.MayTendCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/rotate", May: model.MayTendCodes, Reach: Network,
 	Risky: []string{"slots rotate-code"},
 }, exampleSlot)
 
@@ -127,7 +127,7 @@ var RotateCode = declare[slots.View](Spec{
 // token refuses the code.
 var TryCode = declare[slots.View](Spec{
 	Name: "TryCode", Summary: "Check a stored authentication code",
-	Method: post, Path: "/slots/:slot/try", May: fsm.MayTendCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/try", May: model.MayTendCodes, Reach: Network,
 }, TryCodeRequest{SlotRef: exampleSlot})
 
 // TryCodeRequest is the request of TryCode.
@@ -141,7 +141,7 @@ type TryCodeRequest struct {
 // SetRotation sets how often all nodes replace their generated codes of a slot.
 var SetRotation = declare[SetRotationResponse](Spec{
 	Name: "SetRotation", Summary: "Replace generated authentication codes regularly",
-	Method: post, Path: "/slots/:slot/rotation", May: fsm.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/rotation", May: model.MayManageCodes, Reach: Network,
 }, SetRotationRequest{SlotRef: exampleSlot, Days: 90})
 
 // SetRotationRequest is the request of SetRotation.
@@ -160,7 +160,7 @@ type SetRotationResponse struct {
 // which applications would stop. For other nodes, it is based on what they last reported.
 var ListForecasts = declare[[]coverage.Forecast](Spec{
 	Name: "ListForecasts", Summary: "Show what a restart would do",
-	Method: get, Path: "/forecast", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/forecast", May: model.MayView, Reach: Network,
 }, ListForecastsRequest{Node: "node2"})
 
 // ListForecastsRequest is the request of ListForecasts.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 )
@@ -10,7 +10,7 @@ import (
 // This node reads its active tokens first, so a key that a program has just created there is included.
 var ListKeys = declare[[]coverage.KeyCoverage](Spec{
 	Name: "ListKeys", Summary: "List keys, and the nodes that have them",
-	Method: get, Path: "/coverage", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/coverage", May: model.MayView, Reach: Network,
 }, ListKeysRequest{Slot: "payments", Show: "gaps"})
 
 // ListKeysRequest is the request of ListKeys.
@@ -27,7 +27,7 @@ type ListKeysRequest struct {
 // ListKeylessCertificates returns the certificates that belong to no key, with their state on each node.
 var ListKeylessCertificates = declare[[]keysync.KeylessCertificate](Spec{
 	Name: "ListKeylessCertificates", Summary: "List certificates without a key",
-	Method: get, Path: "/coverage/certificates", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/coverage/certificates", May: model.MayView, Reach: Network,
 }, ListKeylessCertificatesRequest{Slot: "payments"})
 
 // ListKeylessCertificatesRequest is the request of ListKeylessCertificates.
@@ -46,7 +46,7 @@ type ListKeylessCertificatesRequest struct {
 // only nodes that have all of them count.
 var WaitForKeys = declare[Either[coverage.Readiness, coverage.Readinesses]](Spec{
 	Name: "WaitForKeys", Summary: "Wait until keys are on enough nodes",
-	Method: get, Path: "/slots/:slot/keys/ready", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/ready", May: model.MayView, Reach: Network,
 }, WaitForKeysRequest{SlotRef: exampleSlot, Labels: []string{"root-ca"}, Nodes: 2, Wait: 30})
 
 // WaitForKeysRequest is the request of WaitForKeys.
@@ -62,7 +62,7 @@ type WaitForKeysRequest struct {
 // reported as missing on nodes or in backups. The status is 204 if the key has disappeared meanwhile.
 var AcceptKey = declare[*coverage.KeyCoverage](Spec{
 	Name: "AcceptKey", Summary: "Accept that a key stays in its HSM",
-	Method: post, Path: "/slots/:slot/key/:key/accept", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/accept", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys accept"},
 }, AcceptKeyRequest{exampleKey, "The root stays on node1."})
 
@@ -75,5 +75,5 @@ type AcceptKeyRequest struct {
 // ReportKeyAgain reverses AcceptKey. The status is 204 if the key has disappeared meanwhile.
 var ReportKeyAgain = declare[*coverage.KeyCoverage](Spec{
 	Name: "ReportKeyAgain", Summary: "Report an accepted key again",
-	Method: post, Path: "/slots/:slot/key/:key/report-again", May: fsm.MayManageKeys, Reach: Network, Lenient: true,
+	Method: post, Path: "/slots/:slot/key/:key/report-again", May: model.MayManageKeys, Reach: Network, Lenient: true,
 }, exampleKey)

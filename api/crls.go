@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
@@ -15,14 +15,14 @@ const MaxCRLFile = issuing.MaxCRLFile
 // that the key has signed or revoked. It works on every node, also while the slot is closed.
 var GetCRL = declare[issuing.CRLStatus](Spec{
 	Name: "GetCRL", Summary: "Get the revocation list of a key",
-	Method: get, Path: "/slots/:slot/key/:key/crl", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/key/:key/crl", May: model.MayView, Reach: Network,
 }, exampleKey)
 
 // SetCRL switches the revocation lists of a CA key on or off, or changes their settings. Switching
 // them on needs the key on this node, in an active slot.
 var SetCRL = declare[issuing.CRLStatus](Spec{
 	Name: "SetCRL", Summary: "Change the settings of a revocation list",
-	Method: put, Path: "/slots/:slot/key/:key/crl", May: fsm.MayManageKeys, Reach: Network,
+	Method: put, Path: "/slots/:slot/key/:key/crl", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys crl enable", "keys crl disable"},
 }, SetCRLRequest{exampleKey, issuing.CRLChange{On: new(true), Public: new(true)}})
 
@@ -36,14 +36,14 @@ type SetCRLRequest struct {
 // undone. Programs learn of it from the next CRL: see SignCRL, or set sign.
 var RevokeCertificate = declare[CRLResult](Spec{
 	Name: "RevokeCertificate", Summary: "Revoke a certificate",
-	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys crl revoke"},
 }, exampleRevoking)
 
 // PreviewRevocation returns what RevokeCertificate would do, and changes nothing.
 var PreviewRevocation = declare[issuing.Review](Spec{
 	Name: "PreviewRevocation", Summary: "Preview a revocation",
-	Method: post, Path: "/slots/:slot/key/:key/crl/revoke/preview", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/crl/revoke/preview", May: model.MayManageKeys, Reach: Network,
 }, exampleRevoking)
 
 // RevokeCertificateRequest is the request of RevokeCertificate and PreviewRevocation.
@@ -66,7 +66,7 @@ type CRLResult struct {
 // key on this node, in an active slot.
 var SignCRL = declare[CRLResult](Spec{
 	Name: "SignCRL", Summary: "Sign a revocation list",
-	Method: post, Path: "/slots/:slot/key/:key/crl/sign", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/crl/sign", May: model.MayManageKeys, Reach: Network,
 }, SignCRLRequest{KeyRef: exampleKey})
 
 // SignCRLRequest is the request of SignCRL.
@@ -78,20 +78,20 @@ type SignCRLRequest struct {
 // PreviewCRL returns what SignCRL would sign, and signs nothing.
 var PreviewCRL = declare[issuing.CRLPlan](Spec{
 	Name: "PreviewCRL", Summary: "Preview a revocation list",
-	Method: get, Path: "/slots/:slot/key/:key/crl/preview", May: fsm.MayManageKeys, Reach: Network,
+	Method: get, Path: "/slots/:slot/key/:key/crl/preview", May: model.MayManageKeys, Reach: Network,
 }, exampleKey)
 
 // ImportCRL continues the CRLs that the key has signed earlier: later CRLs have their entries, and
 // higher numbers. It removes only holds that a later CRL has released. The warnings name what it leaves out.
 var ImportCRL = declare[CRLResult](Spec{
 	Name: "ImportCRL", Summary: "Import revocation lists",
-	Method: post, Path: "/slots/:slot/key/:key/crl/import", May: fsm.MayManageKeys, Reach: Network, MaxBody: MaxCRLFile * 3 / 2,
+	Method: post, Path: "/slots/:slot/key/:key/crl/import", May: model.MayManageKeys, Reach: Network, MaxBody: MaxCRLFile * 3 / 2,
 }, exampleImporting)
 
 // PreviewCRLImport returns what ImportCRL would do, and changes nothing.
 var PreviewCRLImport = declare[issuing.Review](Spec{
 	Name: "PreviewCRLImport", Summary: "Preview an import of revocation lists",
-	Method: post, Path: "/slots/:slot/key/:key/crl/import/preview", May: fsm.MayManageKeys, Reach: Network, MaxBody: MaxCRLFile * 3 / 2,
+	Method: post, Path: "/slots/:slot/key/:key/crl/import/preview", May: model.MayManageKeys, Reach: Network, MaxBody: MaxCRLFile * 3 / 2,
 }, exampleImporting)
 
 // ImportCRLRequest is the request of ImportCRL and PreviewCRLImport.
@@ -106,11 +106,11 @@ var exampleImporting = ImportCRLRequest{exampleKey, issuing.Importing{File: []by
 // for an unconfirmed CRL whose last published file cannot be imported.
 var ConfirmCRL = declare[issuing.CRLStatus](Spec{
 	Name: "ConfirmCRL", Summary: "Confirm that no later revocation list exists",
-	Method: post, Path: "/slots/:slot/key/:key/crl/confirm", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/crl/confirm", May: model.MayManageKeys, Reach: Network,
 }, exampleKey)
 
 // DownloadCRL returns the current CRL of a key. It refuses while the CRL is unconfirmed.
 var DownloadCRL = declare[File](Spec{
 	Name: "DownloadCRL", Summary: "Download a revocation list",
-	Method: get, Path: "/slots/:slot/key/:key/crl/file", May: fsm.MayView, Reach: Network, Produces: CRLType,
+	Method: get, Path: "/slots/:slot/key/:key/crl/file", May: model.MayView, Reach: Network, Produces: CRLType,
 }, exampleKey)

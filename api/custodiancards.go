@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/slots/custody"
 )
@@ -9,14 +9,14 @@ import (
 // ListCards returns the smart cards that are registered for custodians or for backups, and removed ones that still have a share.
 var ListCards = declare[[]custody.Card](Spec{
 	Name: "ListCards", Summary: "List smart cards",
-	Method: get, Path: "/cards", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/cards", May: model.MayView, Reach: Network,
 }, None{})
 
 // CreateCustodianCardRequest starts the registration of a smart card for an account. Its password authenticates the request.
 // Give the text in "request" to "keyferry card answer", and send the answer to AddCustodianCard on this node within an hour.
 var CreateCustodianCardRequest = declare[backups.CardRequest](Spec{
 	Name: "CreateCustodianCardRequest", Summary: "Begin to register a custodian's smart card",
-	Method: post, Path: "/custodians/:name/cards/request", May: fsm.MayActivate,
+	Method: post, Path: "/custodians/:name/cards/request", May: model.MayActivate,
 }, CustodianPassword{Account: "alice", Password: []byte("example-password")})
 
 // CustodianPassword is the request of CreateCustodianCardRequest.
@@ -31,7 +31,7 @@ type CustodianPassword struct {
 // already, the new one is a spare: the response then has a second request, which a registered card must answer.
 var AddCustodianCard = declare[AddCustodianCardResponse](Spec{
 	Name: "AddCustodianCard", Summary: "Register a custodian's smart card",
-	Method: post, Path: "/custodians/:name/cards", May: fsm.MayActivate, MaxBody: MaxKeyList,
+	Method: post, Path: "/custodians/:name/cards", May: model.MayActivate, MaxBody: MaxKeyList,
 }, AddCustodianCardRequest{Account: "alice", CardAnswer: exampleCardAnswer})
 
 // AddCustodianCardRequest is the request of AddCustodianCard.
@@ -50,7 +50,7 @@ type AddCustodianCardResponse struct {
 // of which it has a share need a new code. Registering the card again undoes this.
 var RemoveCustodianCard = declare[custody.Card](Spec{
 	Name: "RemoveCustodianCard", Summary: "Remove a custodian's smart card",
-	Method: post, Path: "/cards/remove", May: fsm.MayManageAccounts,
+	Method: post, Path: "/cards/remove", May: model.MayManageAccounts,
 	Risky: []string{"custodians cards remove"},
 }, CardRef{Card: exampleCard})
 
@@ -63,7 +63,7 @@ type CardRef struct {
 // Let it answer the request, and send the answer to HandOverCard on this node within an hour. Then change its PIN.
 var CreateHandOverRequest = declare[backups.CardRequest](Spec{
 	Name: "CreateHandOverRequest", Summary: "Begin to hand a smart card over",
-	Method: post, Path: "/cards/hand-over/request", May: fsm.MayManageCodes,
+	Method: post, Path: "/cards/hand-over/request", May: model.MayManageCodes,
 }, HandOverRequest{CardRef: CardRef{Card: exampleCard}, Account: "carol"})
 
 // HandOverRequest is the request of CreateHandOverRequest.
@@ -76,14 +76,14 @@ type HandOverRequest struct {
 // HandOverCard records the new holder of the smart card that has answered CreateHandOverRequest.
 var HandOverCard = declare[custody.Card](Spec{
 	Name: "HandOverCard", Summary: "Hand a smart card over",
-	Method: post, Path: "/cards/hand-over", May: fsm.MayManageCodes,
+	Method: post, Path: "/cards/hand-over", May: model.MayManageCodes,
 }, exampleCardAnswer)
 
 // CreateShareRequest asks a custodian's smart card for the shares that nodes are waiting for. Give the text in
 // "request" to "keyferry card answer", and send the answer to ActivateSlots on this node within 15 minutes.
 var CreateShareRequest = declare[backups.CardRequest](Spec{
 	Name: "CreateShareRequest", Summary: "Begin to activate slots with a smart card",
-	Method: post, Path: "/activate/request", May: fsm.MayActivate,
+	Method: post, Path: "/activate/request", May: model.MayActivate,
 }, ShareRequest{Account: "alice"})
 
 // ShareRequest is the request of CreateShareRequest.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/custody"
 )
@@ -9,13 +9,13 @@ import (
 // ListHeldCodes returns who has the code of each token, how old it is, and when it was last used to activate the slot.
 var ListHeldCodes = declare[[]custody.HeldCode](Spec{
 	Name: "ListHeldCodes", Summary: "Show who has which authentication code",
-	Method: get, Path: "/custody", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/custody", May: model.MayView, Reach: Network,
 }, Page{})
 
 // GetCustody returns the custodians of a slot.
 var GetCustody = declare[Custody](Spec{
 	Name: "GetCustody", Summary: "Get the custodians of a slot",
-	Method: get, Path: "/slots/:slot/custody", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/custody", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // Custody describes the custodians who share the newest code of a slot.
@@ -35,7 +35,7 @@ type Custody struct {
 // once enough of them have taken part. Tokens in manual mode need PrepareCustody first.
 var SetCustody = declare[Custody](Spec{
 	Name: "SetCustody", Summary: "Set the custodians of a slot",
-	Method: post, Path: "/slots/:slot/custody", May: fsm.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/custody", May: model.MayManageCodes, Reach: Network,
 	Risky: []string{"slots custodians"},
 }, SetCustodyRequest{SlotRef: exampleSlot, Threshold: 2, Holders: []string{"alice", "bob", "carol"}})
 
@@ -53,22 +53,22 @@ type SetCustodyRequest struct {
 // can replace it. The node keeps it in memory for up to an hour.
 var PrepareCustody = declare[Custody](Spec{
 	Name: "PrepareCustody", Summary: "Enter the current authentication code for new custodians",
-	Method: post, Path: "/slots/:slot/prepare", May: fsm.MayActivate, Reach: Network,
+	Method: post, Path: "/slots/:slot/prepare", May: model.MayActivate, Reach: Network,
 }, CodeRequest{SlotRef: exampleSlot, Code: exampleCode})
 
 // WithdrawCustody cancels a new shared code that no token has taken yet.
 var WithdrawCustody = declare[Custody](Spec{
 	Name: "WithdrawCustody", Summary: "Cancel a new shared authentication code",
-	Method: post, Path: "/slots/:slot/custody/withdraw", May: fsm.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/custody/withdraw", May: model.MayManageCodes, Reach: Network,
 }, exampleSlot)
 
 // LeaveCustody asks the custodians of a slot to agree that this node's token gets a code of its own again.
 // The change is made once enough of them have agreed to the request in the response.
 var LeaveCustody = declare[Custody](Spec{
 	Name: "LeaveCustody", Summary: "Ask custodians to agree to another mode",
-	Method: post, Path: "/slots/:slot/custody/leave", May: fsm.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/custody/leave", May: model.MayManageCodes, Reach: Network,
 	Risky: []string{"slots mode"},
-}, LeaveCustodyRequest{SlotRef: exampleSlot, Mode: fsm.Generated})
+}, LeaveCustodyRequest{SlotRef: exampleSlot, Mode: model.Generated})
 
 // LeaveCustodyRequest is the request of LeaveCustody.
 type LeaveCustodyRequest struct {
@@ -80,7 +80,7 @@ type LeaveCustodyRequest struct {
 // ListCustodians returns the accounts that have a custodian passphrase or a smart card, ordered by name.
 var ListCustodians = declare[[]Custodian](Spec{
 	Name: "ListCustodians", Summary: "List custodians",
-	Method: get, Path: "/custodians", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/custodians", May: model.MayView, Reach: Network,
 }, Page{})
 
 // A Custodian is an account that can have shares of codes.
@@ -95,7 +95,7 @@ type Custodian struct {
 // ListCustodianNeeds returns the actions that are waiting for custodians, on all nodes that answer.
 var ListCustodianNeeds = declare[[]CustodianNeed](Spec{
 	Name: "ListCustodianNeeds", Summary: "Show what is waiting for custodians",
-	Method: get, Path: "/custodians/needs", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/custodians/needs", May: model.MayView, Reach: Network,
 }, None{})
 
 // A CustodianNeed is an action that waits for custodians.
@@ -108,7 +108,7 @@ type CustodianNeed struct {
 // passphrase or the password of the account authenticates the request.
 var SetCustodianPassphrase = declare[SetCustodianPassphraseResponse](Spec{
 	Name: "SetCustodianPassphrase", Summary: "Set a custodian passphrase",
-	Method: put, Path: "/custodians/:name", May: fsm.MayActivate,
+	Method: put, Path: "/custodians/:name", May: model.MayActivate,
 }, SetCustodianPassphraseRequest{Account: "alice", Password: []byte("example-password"), New: []byte("example passphrase of a custodian")})
 
 // SetCustodianPassphraseRequest is the request of SetCustodianPassphrase.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -12,7 +12,7 @@ import (
 // GetDrill. If smart cards protect the keys, no job starts yet: see AnswerDrillCard.
 var StartDrill = declare[StartDrillResponse](Spec{
 	Name: "StartDrill", Summary: "Start a restore drill",
-	Method: post, Path: "/backups/drills", May: fsm.MayDrill, Reach: Network, MaxBody: MaxBackup,
+	Method: post, Path: "/backups/drills", May: model.MayDrill, Reach: Network, MaxBody: MaxBackup,
 }, exampleBackupForm)
 
 // StartDrillResponse is the response of StartDrill.
@@ -26,20 +26,20 @@ type StartDrillResponse struct {
 // this node in the last hour. The last answer that is needed starts the job, whose ID is then in "drill".
 var AnswerDrillCard = declare[restore.Opened](Spec{
 	Name: "AnswerDrillCard", Summary: "Give a smart card's answer to a drill",
-	Method: post, Path: "/backups/drills/cards/:id", May: fsm.MayDrill, Reach: Network,
+	Method: post, Path: "/backups/drills/cards/:id", May: model.MayDrill, Reach: Network,
 }, AnswerCardRequest{ID: exampleDrill.ID, CardAnswer: exampleCardAnswer})
 
 // GetDrill returns the result of a drill for each key, after verifying its signature. The node that
 // ran the drill must be reachable. It keeps its last 10 results.
 var GetDrill = declare[syncpkg.Drill](Spec{
 	Name: "GetDrill", Summary: "Get the result of a drill",
-	Method: get, Path: "/backups/drills/:id", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/backups/drills/:id", May: model.MayView, Reach: Network,
 }, exampleDrill)
 
 // DownloadDrill sends the result of a drill as a JWS, signed by the node that ran it.
 var DownloadDrill = declare[File](Spec{
 	Name: "DownloadDrill", Summary: "Download the signed result of a drill",
-	Method: get, Path: "/backups/drills/:id/jws", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/backups/drills/:id/jws", May: model.MayView, Reach: Network,
 	Produces: "application/jose",
 }, exampleDrill)
 

@@ -1,21 +1,21 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/export"
 )
 
 // ListExports returns the exports that are open, and the recipients of all keys that were exported.
 var ListExports = declare[export.Overview](Spec{
 	Name: "ListExports", Summary: "List open exports and exported keys",
-	Method: get, Path: "/exports", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/exports", May: model.MayView, Reach: Network,
 }, None{})
 
 // OpenExport lets the crypto officers of a slot export some of its keys to one recipient, for a period. It needs the approvals of
 // each policy on access to keys, and the period begins with the last one. An API token cannot do this.
-var OpenExport = declare[fsm.Export](Spec{
+var OpenExport = declare[model.Export](Spec{
 	Name: "OpenExport", Summary: "Open an export of keys",
-	Method: post, Path: "/slots/:slot/exports", May: fsm.MayManageCodes,
+	Method: post, Path: "/slots/:slot/exports", May: model.MayManageCodes,
 	Risky: []string{"keys open-export"},
 }, OpenExportRequest{SlotRef: SlotRef{Slot: "payments"}, Keys: []string{"ca-2026"}, Recipient: "cloud-kms",
 	PublicKey: []byte("-----BEGIN PUBLIC KEY-----\n...\n-----END PUBLIC KEY-----\n"), Seconds: 3600})
@@ -33,7 +33,7 @@ type OpenExportRequest struct {
 // CloseExport closes the exports of a slot, and withdraws the requests to open one. It needs no approval.
 var CloseExport = declare[None](Spec{
 	Name: "CloseExport", Summary: "Close an export of keys",
-	Method: post, Path: "/slots/:slot/exports/close", May: fsm.MayCloseExports, Reach: Network,
+	Method: post, Path: "/slots/:slot/exports/close", May: model.MayCloseExports, Reach: Network,
 }, CloseExportRequest{SlotRef: SlotRef{Slot: "payments"}, Recipient: "cloud-kms"})
 
 // CloseExportRequest is the request of CloseExport.
@@ -46,7 +46,7 @@ type CloseExportRequest struct {
 // and stays recorded if that fails.
 var ExportKey = declare[export.Wrapped](Spec{
 	Name: "ExportKey", Summary: "Export a key, wrapped for a recipient",
-	Method: post, Path: "/slots/:slot/key/:key/export", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/export", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys export"},
 }, ExportKeyRequest{KeyRef: exampleKey, Hash: "sha256"})
 

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/hsms/libraries"
 	"github.com/keyferry/keyferry/node/hsms/modules"
@@ -10,7 +10,7 @@ import (
 // ListHSMs returns the HSMs of all nodes with their tokens, and the next step for each.
 var ListHSMs = declare[hsms.Overview](Spec{
 	Name: "ListHSMs", Summary: "List the HSMs of all nodes",
-	Method: get, Path: "/hsms", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/hsms", May: model.MayView, Reach: Network,
 }, ListHSMsRequest{})
 
 // ListHSMsRequest is the request of ListHSMs.
@@ -21,13 +21,13 @@ type ListHSMsRequest struct {
 // ListLocalHSMs returns the state of this node's PKCS#11 modules, with their versions, tokens and self-tests.
 var ListLocalHSMs = declare[[]modules.View](Spec{
 	Name: "ListLocalHSMs", Summary: "List the HSMs and tokens of this node",
-	Method: get, Path: "/hsm", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/hsm", May: model.MayView, Reach: Network,
 }, None{})
 
 // ListModules returns the PKCS#11 modules of this node, and the libraries from which more can be registered.
 var ListModules = declare[ListModulesResponse](Spec{
 	Name: "ListModules", Summary: "List modules and libraries",
-	Method: get, Path: "/hsm/modules", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/hsm/modules", May: model.MayView, Reach: Network,
 }, None{})
 
 // ListModulesResponse is the response of ListModules.
@@ -41,14 +41,14 @@ type ListModulesResponse struct {
 // A role that is limited to slots is not enough.
 var RegisterModule = declare[modules.Entry](Spec{
 	Name: "RegisterModule", Summary: "Register a module",
-	Method: post, Path: "/hsm/modules", May: fsm.MayManageSlots, Reach: Network,
+	Method: post, Path: "/hsm/modules", May: model.MayManageSlots, Reach: Network,
 }, modules.NewEntry{Library: "/opt/nfast/toolkits/pkcs11/libcknfast.so", Nickname: "nShield, rack 2"})
 
 // ChangeModule renames, disables or enables a registered module of this node, or sets its budget of calls.
 // Disabling it closes its slots. Fields that are left out stay as they are. A role that is limited to slots is not enough.
 var ChangeModule = declare[modules.Entry](Spec{
 	Name: "ChangeModule", Summary: "Change a module",
-	Method: put, Path: "/hsm/modules/:module", May: fsm.MayManageSlots, Reach: Network,
+	Method: put, Path: "/hsm/modules/:module", May: model.MayManageSlots, Reach: Network,
 }, ChangeModuleRequest{ModuleRef: exampleModule, Changes: modules.Changes{Disabled: new(true)}})
 
 // ChangeModuleRequest is the request of ChangeModule.
@@ -61,7 +61,7 @@ type ChangeModuleRequest struct {
 // A role that is limited to slots is not enough.
 var RemoveModule = declare[None](Spec{
 	Name: "RemoveModule", Summary: "Remove a module",
-	Method: del, Path: "/hsm/modules/:module", May: fsm.MayManageSlots, Reach: Network,
+	Method: del, Path: "/hsm/modules/:module", May: model.MayManageSlots, Reach: Network,
 }, exampleModule)
 
 // ModuleRef names a PKCS#11 module of this node.

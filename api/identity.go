@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -12,26 +12,26 @@ const PEMChain = "application/pem-certificate-chain"
 // GetIdentities returns the certificates of the owner and of all nodes, and which nodes trust each other.
 var GetIdentities = declare[node.Identities](Spec{
 	Name: "GetIdentities", Summary: "Get the identities of the nodes",
-	Method: get, Path: "/identity", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/identity", May: model.MayView, Reach: Network,
 }, None{})
 
 // DownloadOwnerCertificate returns the certificate of the cluster's owner, which certifies all nodes.
 var DownloadOwnerCertificate = declare[File](Spec{
 	Name: "DownloadOwnerCertificate", Summary: "Download the owner's certificate",
-	Method: get, Path: "/identity/owner.pem", May: fsm.MayView, Reach: Network, Produces: PEMChain,
+	Method: get, Path: "/identity/owner.pem", May: model.MayView, Reach: Network, Produces: PEMChain,
 }, None{})
 
 // DownloadNodeChain returns the identity certificate of a node, followed by that of its owner.
 var DownloadNodeChain = declare[File](Spec{
 	Name: "DownloadNodeChain", Summary: "Download the certificates of a node",
-	Method: get, Path: "/identity/nodes/:node/chain.pem", May: fsm.MayView, Reach: Network, Produces: PEMChain,
+	Method: get, Path: "/identity/nodes/:node/chain.pem", May: model.MayView, Reach: Network, Produces: PEMChain,
 }, exampleNode)
 
 // CreateIdentityRequest returns a certificate request for this node, for an owner whose key is not on
 // a node. A new node uses the certificate with InitCluster or JoinCluster, a member with RenewIdentity.
 var CreateIdentityRequest = declare[IdentityCSR](Spec{
 	Name: "CreateIdentityRequest", Summary: "Create a certificate request for this node",
-	Method: post, Path: "/identity/request", May: fsm.MayManageNodes, Always: true,
+	Method: post, Path: "/identity/request", May: model.MayManageNodes, Always: true,
 }, IdentityCSROptions{})
 
 // IdentityCSROptions is the request of CreateIdentityRequest. Only a new node accepts admin_token.
@@ -48,7 +48,7 @@ type IdentityCSR struct {
 // RenewIdentity renews the identity certificate of this node. Packages, receipts and trust stay valid.
 var RenewIdentity = declare[node.Identities](Spec{
 	Name: "RenewIdentity", Summary: "Renew the identity of this node",
-	Method: post, Path: "/identity/renew", May: fsm.MayManageNodes, Reach: Network,
+	Method: post, Path: "/identity/renew", May: model.MayManageNodes, Reach: Network,
 }, RenewIdentityRequest{})
 
 // RenewIdentityRequest is the request of RenewIdentity.
@@ -61,7 +61,7 @@ type RenewIdentityRequest struct {
 // once, and stored if the token accepts it.
 var EnterAdminCode = declare[None](Spec{
 	Name: "EnterAdminCode", Summary: "Enter the authentication code of the admin token",
-	Method: post, Path: "/identity/admin-code", May: fsm.MayManageNodes,
+	Method: post, Path: "/identity/admin-code", May: model.MayManageNodes,
 }, EnterAdminCodeRequest{Code: []byte("example-code")})
 
 // EnterAdminCodeRequest is the request of EnterAdminCode.
@@ -73,7 +73,7 @@ type EnterAdminCodeRequest struct {
 // one has certified all nodes, and no node can join until then. This cannot be cancelled.
 var ReplaceOwner = declare[node.Identities](Spec{
 	Name: "ReplaceOwner", Summary: "Replace the owner of the cluster",
-	Method: post, Path: "/identity/owner", May: fsm.MayManageNodes,
+	Method: post, Path: "/identity/owner", May: model.MayManageNodes,
 }, ReplaceOwnerRequest{})
 
 // ReplaceOwnerRequest is the request of ReplaceOwner.
@@ -86,20 +86,20 @@ type ReplaceOwnerRequest struct {
 // GetTrust returns what depends on the trust of one node in another, and would stop without it.
 var GetTrust = declare[coverage.Severed](Spec{
 	Name: "GetTrust", Summary: "Get what depends on a trust",
-	Method: get, Path: "/identity/trust/:trusting/:trusted", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/identity/trust/:trusting/:trusted", May: model.MayView, Reach: Network,
 }, exampleTrust)
 
 // AddTrust lets a node accept packages that another node creates from now on. Trust goes one way.
 var AddTrust = declare[None](Spec{
 	Name: "AddTrust", Summary: "Let a node trust another",
-	Method: put, Path: "/identity/trust/:trusting/:trusted", May: fsm.MayManageTrust, Reach: Network,
+	Method: put, Path: "/identity/trust/:trusting/:trusted", May: model.MayManageTrust, Reach: Network,
 }, exampleTrust)
 
 // RemoveTrust stops a node from accepting packages from another node, including pending ones. Keys that
 // were copied earlier stay.
 var RemoveTrust = declare[None](Spec{
 	Name: "RemoveTrust", Summary: "Remove the trust of a node in another",
-	Method: del, Path: "/identity/trust/:trusting/:trusted", May: fsm.MayManageTrust, Reach: Network,
+	Method: del, Path: "/identity/trust/:trusting/:trusted", May: model.MayManageTrust, Reach: Network,
 }, exampleTrust)
 
 // TrustRef names the trust of one node in another.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
 )
@@ -10,7 +10,7 @@ import (
 // Its private half never leaves the token, and is destroyed when it expires. A slow HSM can take minutes.
 var CreateImportKey = declare[keywrap.ImportKey](Spec{
 	Name: "CreateImportKey", Summary: "Create a public key for importing keys from another system",
-	Method: post, Path: "/slots/:slot/import-keys", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/import-keys", May: model.MayManageKeys, Reach: Network,
 }, CreateImportKeyRequest{SlotRef: exampleSlot, Seconds: 3600})
 
 // CreateImportKeyRequest is the request of CreateImportKey.
@@ -23,14 +23,14 @@ type CreateImportKeyRequest struct {
 // ListImportKeys returns the import keys on this node's token that have not expired.
 var ListImportKeys = declare[[]keywrap.ImportKey](Spec{
 	Name: "ListImportKeys", Summary: "List the import keys of a slot",
-	Method: get, Path: "/slots/:slot/import-keys", May: fsm.MayManageKeys, Reach: Network,
+	Method: get, Path: "/slots/:slot/import-keys", May: model.MayManageKeys, Reach: Network,
 }, exampleSlot)
 
 // DestroyImportKeys destroys all import keys on this node's token. Files that were wrapped for
 // them can no longer be imported.
 var DestroyImportKeys = declare[None](Spec{
 	Name: "DestroyImportKeys", Summary: "Destroy the import keys of a slot",
-	Method: del, Path: "/slots/:slot/import-keys", May: fsm.MayManageKeys, Reach: Network,
+	Method: del, Path: "/slots/:slot/import-keys", May: model.MayManageKeys, Reach: Network,
 }, exampleSlot)
 
 // ImportWrappedKey stores a private key or an AES key that another system has wrapped for a key
@@ -39,7 +39,7 @@ var DestroyImportKeys = declare[None](Spec{
 // values of the example are placeholders.
 var ImportWrappedKey = declare[issuing.Created](Spec{
 	Name: "ImportWrappedKey", Summary: "Import a key that another system has wrapped",
-	Method: post, Path: "/slots/:slot/keys/import-wrapped", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/keys/import-wrapped", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys import"},
 }, ImportWrappedKeyRequest{
 	SlotRef:    exampleSlot,

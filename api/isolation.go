@@ -1,21 +1,21 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 )
 
 // GetIsolation says whether a slot is isolated, and which accounts that admits and excludes.
-var GetIsolation = declare[fsm.Audience](Spec{
+var GetIsolation = declare[model.Audience](Spec{
 	Name: "GetIsolation", Summary: "Get the isolation of a slot",
-	Method: get, Path: "/slots/:slot/isolation", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/isolation", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetIsolation isolates a slot, or ends that. Only security officers, auditors and accounts whose
 // role names the slot see an isolated one. For other callers, no operation returns it or anything in it.
-var SetIsolation = declare[fsm.Audience](Spec{
+var SetIsolation = declare[model.Audience](Spec{
 	Name: "SetIsolation", Summary: "Isolate a slot, or end that",
-	Method: put, Path: "/slots/:slot/isolation", May: fsm.MayManageCodes, Reach: Network,
+	Method: put, Path: "/slots/:slot/isolation", May: model.MayManageCodes, Reach: Network,
 	Risky: []string{"slots isolation"},
 }, SetIsolationRequest{SlotRef: exampleSlot, Isolated: new(true)})
 
@@ -28,14 +28,14 @@ type SetIsolationRequest struct {
 // ListSlotPolicies returns a slot's own policies, ordered by action. Those of the cluster apply as well.
 var ListSlotPolicies = declare[[]approvals.PolicyView](Spec{
 	Name: "ListSlotPolicies", Summary: "List the policies of a slot",
-	Method: get, Path: "/slots/:slot/policies", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/policies", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSlotPolicy creates or changes a policy of a slot, and returns all of them. The slot's own officers
 // approve under it: the crypto officers whose role names the slot. A change needs their approvals.
 var SetSlotPolicy = declare[[]approvals.PolicyView](Spec{
 	Name: "SetSlotPolicy", Summary: "Set a policy of a slot",
-	Method: put, Path: "/slots/:slot/policies/:act", May: fsm.MayManagePolicies, Reach: Network,
+	Method: put, Path: "/slots/:slot/policies/:act", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies set"},
 }, SetSlotPolicyRequest{SlotPolicyRef: exampleSlotPolicy, Needs: 1})
 
@@ -53,7 +53,7 @@ type SetSlotPolicyRequest struct {
 // RemoveSlotPolicy removes a policy of a slot. That needs the approvals that the policy requires.
 var RemoveSlotPolicy = declare[None](Spec{
 	Name: "RemoveSlotPolicy", Summary: "Remove a policy of a slot",
-	Method: del, Path: "/slots/:slot/policies/:act", May: fsm.MayManagePolicies, Reach: Network,
+	Method: del, Path: "/slots/:slot/policies/:act", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies remove"},
 }, exampleSlotPolicy)
 

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -13,7 +13,7 @@ import (
 // GetKey returns a key with its state on each node, its certificates and its newest backup.
 var GetKey = declare[GetKeyResponse](Spec{
 	Name: "GetKey", Summary: "Get a key",
-	Method: get, Path: "/slots/:slot/key/:key", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/key/:key", May: model.MayView, Reach: Network,
 }, exampleKey)
 
 // GetKeyResponse is the response of GetKey.
@@ -25,11 +25,11 @@ type GetKeyResponse struct {
 
 	Use string `json:"use"` // The purpose of the key: "ca", "ocsp", "other", or "escrow" for a master escrow key.
 
-	SealOrder fsm.SealOrder `json:"seal_order,omitzero"` // The order to make the key non-extractable, while a copy is still extractable.
+	SealOrder model.SealOrder `json:"seal_order,omitzero"` // The order to make the key non-extractable, while a copy is still extractable.
 
-	Unmet fsm.Unmet `json:"unmet,omitzero"` // The attributes that the key lacks, although the program that created it asked for them.
+	Unmet model.Unmet `json:"unmet,omitzero"` // The attributes that the key lacks, although the program that created it asked for them.
 
-	Exported []fsm.Exported `json:"exported,omitempty"` // The recipients that have the key by an export, or may have it.
+	Exported []model.Exported `json:"exported,omitempty"` // The recipients that have the key by an export, or may have it.
 
 	Revoked *issuing.Revoked `json:"certificate_revoked,omitempty"` // Set if a CA key of this cluster has revoked the key's current certificate.
 
@@ -40,21 +40,21 @@ type GetKeyResponse struct {
 // escrow or on removed tokens.
 var GetKeyAccess = declare[explain.Answer](Spec{
 	Name: "GetKeyAccess", Summary: "Show who can use a key",
-	Method: get, Path: "/slots/:slot/key/:key/access", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/key/:key/access", May: model.MayView, Reach: Network,
 }, exampleKey)
 
 // ListKeyTypes returns the types of keys that this node's token can create. The slot must be
 // active on this node.
 var ListKeyTypes = declare[[]issuing.KeyType](Spec{
 	Name: "ListKeyTypes", Summary: "List the types of keys that a token can create",
-	Method: get, Path: "/slots/:slot/keys/types", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/types", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // GetKeyOffer returns the options for a new key on this node's token: the types, whether keys
 // must stay on the device, and the PIV slots of a YubiKey. The slot must be active on this node.
 var GetKeyOffer = declare[issuing.Offer](Spec{
 	Name: "GetKeyOffer", Summary: "Show what can be chosen for a new key",
-	Method: get, Path: "/slots/:slot/keys/offer", May: fsm.MayManageKeys, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/offer", May: model.MayManageKeys, Reach: Network,
 }, exampleSlot)
 
 // CreateKey creates a key pair on this node's token. A slow HSM can take minutes, and continues if
@@ -62,7 +62,7 @@ var GetKeyOffer = declare[issuing.Offer](Spec{
 // before you rely on it.
 var CreateKey = declare[issuing.Created](Spec{
 	Name: "CreateKey", Summary: "Create a key",
-	Method: post, Path: "/slots/:slot/keys", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/keys", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys create"},
 }, CreateKeyRequest{SlotRef: exampleSlot, NewKey: issuing.NewKey{Type: "ec-p384", Label: "root-ca"}})
 
@@ -77,7 +77,7 @@ type CreateKeyRequest struct {
 // belongs to this node's token, so send both requests to the same node.
 var GetTransportKey = declare[GetTransportKeyResponse](Spec{
 	Name: "GetTransportKey", Summary: "Get the public key for importing private keys",
-	Method: get, Path: "/slots/:slot/keys/receiver", May: fsm.MayManageKeys, Reach: Network,
+	Method: get, Path: "/slots/:slot/keys/receiver", May: model.MayManageKeys, Reach: Network,
 }, exampleSlot)
 
 // GetTransportKeyResponse is the response of GetTransportKey.
@@ -93,7 +93,7 @@ type GetTransportKeyResponse struct {
 // remedies.import_on. It gets the label, ID and purpose that it has in the slot.
 var ImportKey = declare[issuing.Created](Spec{
 	Name: "ImportKey", Summary: "Import a wrapped private key",
-	Method: post, Path: "/slots/:slot/keys/import", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/keys/import", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys import"},
 }, ImportKeyRequest{exampleSlot, issuing.BroughtKey{
 	NewKey:  issuing.NewKey{Label: "www"},
@@ -111,7 +111,7 @@ type ImportKeyRequest struct {
 // certificates. Other nodes follow if the keys of the slot are copied automatically or after release.
 var RenameKey = declare[KeyChange](Spec{
 	Name: "RenameKey", Summary: "Rename a key",
-	Method: post, Path: "/slots/:slot/key/:key/rename", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/rename", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys rename"},
 }, RenameKeyRequest{exampleKey, inventory.NewNames{Label: "root-ca-2026"}})
 
@@ -133,7 +133,7 @@ type KeyChange struct {
 // keep it, and it is not copied back before RestoreRemovedKeys.
 var RemoveKey = declare[KeyChange](Spec{
 	Name: "RemoveKey", Summary: "Remove a key from one node",
-	Method: post, Path: "/slots/:slot/key/:key/remove", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/remove", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys remove"},
 }, RemoveKeyRequest{KeyRef: exampleKey, Name: "root-ca"})
 
@@ -146,9 +146,9 @@ type RemoveKeyRequest struct {
 
 // DestroyKey orders every node to destroy a key. Each does so as soon as its slot is active, and
 // ListDestroyedKeys shows the progress. Only a backup or escrow can restore the key.
-var DestroyKey = declare[fsm.Destruction](Spec{
+var DestroyKey = declare[model.Destruction](Spec{
 	Name: "DestroyKey", Summary: "Destroy a key on every node",
-	Method: post, Path: "/slots/:slot/key/:key/destroy", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/destroy", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys destroy"},
 }, DestroyKeyRequest{KeyRef: exampleKey, Label: "root-ca", Reason: "The CA has been retired."})
 
@@ -161,18 +161,18 @@ type DestroyKeyRequest struct {
 
 // ListDestroyedKeys returns the orders to destroy keys with the progress on each node, the newest
 // first. If there are none and no page is requested, the response is null.
-var ListDestroyedKeys = declare[[]fsm.Destruction](Spec{
+var ListDestroyedKeys = declare[[]model.Destruction](Spec{
 	Name: "ListDestroyedKeys", Summary: "List destroyed keys",
-	Method: get, Path: "/keys/destroyed", May: fsm.MayView, Reach: Network, NullIfEmpty: true,
+	Method: get, Path: "/keys/destroyed", May: model.MayView, Reach: Network, NullIfEmpty: true,
 }, Page{})
 
 // SetKeyPurpose changes what a key is for, and so which clients may use it. It needs the same
 // approvals as adding a client. A key cannot get a less strict purpose than its certificate states.
 var SetKeyPurpose = declare[SetKeyPurposeResponse](Spec{
 	Name: "SetKeyPurpose", Summary: "Change the purpose of a key",
-	Method: post, Path: "/slots/:slot/key/:key/purpose", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/slots/:slot/key/:key/purpose", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys purpose"},
-}, SetKeyPurposeRequest{exampleKey, fsm.UseOther})
+}, SetKeyPurposeRequest{exampleKey, model.UseOther})
 
 // SetKeyPurposeRequest is the request of SetKeyPurpose.
 type SetKeyPurposeRequest struct {

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Prefix is the beginning of the path of every operation.
@@ -20,7 +20,7 @@ const (
 
 	// StaleHeader is "true" if the node could not reach the leader, and may lack recent changes.
 	StaleHeader = "Keyferry-Stale"
-	// OnceHeader is "true" in a call that must not repeat an earlier one: see fsm.Caller.Once.
+	// OnceHeader is "true" in a call that must not repeat an earlier one: see callers.Caller.Once.
 	OnceHeader = "Keyferry-Request-Once"
 )
 
@@ -47,7 +47,7 @@ type Spec struct {
 
 	// May is the permission that the caller needs: for the slot in the path, or for any slot if
 	// the path names none. The cluster decides again when it applies a change.
-	May   fsm.Permission
+	May   model.Permission
 	Reach Reach
 
 	// Always operations need no permission on the socket, and are served there even while the

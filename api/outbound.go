@@ -1,29 +1,29 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/outbound"
 )
 
 // ListDestinations returns the destinations for backups, without their secrets.
 var ListDestinations = declare[Destinations](Spec{
 	Name: "ListDestinations", Summary: "List the destinations for backups",
-	Method: get, Path: "/backups/destinations", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/backups/destinations", May: model.MayView, Reach: Network,
 }, None{})
 
 // Destinations is the response of ListDestinations.
 type Destinations struct {
-	Added   []fsm.Destination `json:"added"`             // Those of the whole cluster.
-	Fixed   []outbound.Fixed  `json:"fixed"`             // Those in the configuration file of this node.
-	Allowed []string          `json:"allowed_addresses"` // What this node may reach for added destinations and recipients.
+	Added   []model.Destination `json:"added"`             // Those of the whole cluster.
+	Fixed   []outbound.Fixed    `json:"fixed"`             // Those in the configuration file of this node.
+	Allowed []string            `json:"allowed_addresses"` // What this node may reach for added destinations and recipients.
 }
 
 // PutDestination adds a destination for the backups of all nodes, or replaces its settings. Each node
 // uses it only if allowed_addresses in its configuration has the address. For an SFTP server, add the
 // public key in the response to the authorized_keys of the user.
-var PutDestination = declare[fsm.Destination](Spec{
+var PutDestination = declare[model.Destination](Spec{
 	Name: "PutDestination", Summary: "Add or change a destination for backups",
-	Method: put, Path: "/backups/destinations/:name", May: fsm.MayManageBackups, Reach: Network,
+	Method: put, Path: "/backups/destinations/:name", May: model.MayManageBackups, Reach: Network,
 	Risky: []string{"backup destinations create"},
 }, PutDestinationRequest{DestinationRef{"nas"}, outbound.DestinationSettings{Address: "/mnt/nas/keyferry"}})
 
@@ -37,7 +37,7 @@ type PutDestinationRequest struct {
 // count as backups.
 var RemoveDestination = declare[None](Spec{
 	Name: "RemoveDestination", Summary: "Remove a destination for backups",
-	Method: del, Path: "/backups/destinations/:name", May: fsm.MayManageBackups, Reach: Network,
+	Method: del, Path: "/backups/destinations/:name", May: model.MayManageBackups, Reach: Network,
 	Risky: []string{"backup destinations remove"},
 }, DestinationRef{"nas"})
 
@@ -48,16 +48,16 @@ type DestinationRef struct {
 
 // ListRecipients returns the settings of the recipients that were added for the cluster, without their
 // secrets. GetNotifications has their deliveries, and those of the configuration files.
-var ListRecipients = declare[[]fsm.Recipient](Spec{
+var ListRecipients = declare[[]model.Recipient](Spec{
 	Name: "ListRecipients", Summary: "List added recipients",
-	Method: get, Path: "/notifications/recipients", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/notifications/recipients", May: model.MayView, Reach: Network,
 }, Page{})
 
 // PutRecipient adds a recipient of notifications for all nodes, or replaces its settings. Each node
 // uses it only if allowed_addresses in its configuration has the server.
-var PutRecipient = declare[fsm.Recipient](Spec{
+var PutRecipient = declare[model.Recipient](Spec{
 	Name: "PutRecipient", Summary: "Add or change a recipient",
-	Method: put, Path: "/notifications/recipients/:name", May: fsm.MayManageNodes, Reach: Network,
+	Method: put, Path: "/notifications/recipients/:name", May: model.MayManageNodes, Reach: Network,
 }, PutRecipientRequest{RecipientRef{"pki-team"},
 	outbound.RecipientSettings{Kind: "mail", To: []string{"pki@example.com"}, From: "keyferry@example.com", SMTP: "mail.example.com:587"}})
 
@@ -70,7 +70,7 @@ type PutRecipientRequest struct {
 // RemoveRecipient removes an added recipient from all nodes.
 var RemoveRecipient = declare[None](Spec{
 	Name: "RemoveRecipient", Summary: "Remove a recipient",
-	Method: del, Path: "/notifications/recipients/:name", May: fsm.MayManageNodes, Reach: Network,
+	Method: del, Path: "/notifications/recipients/:name", May: model.MayManageNodes, Reach: Network,
 }, RecipientRef{"pki-team"})
 
 // RecipientRef names a recipient of notifications.

@@ -3,7 +3,7 @@ package api
 import (
 	"io"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -12,7 +12,7 @@ import (
 // PlanPackage returns which keys of this node other nodes lack, and which of those nodes can receive a package.
 var PlanPackage = declare[coverage.Plan](Spec{
 	Name: "PlanPackage", Summary: "Show what a package would contain",
-	Method: get, Path: "/sync/plan", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/sync/plan", May: model.MayView, Reach: Network,
 }, PlanPackageRequest{Slot: "payments", To: "node2,node3"})
 
 // PlanPackageRequest is the request of PlanPackage.
@@ -25,7 +25,7 @@ type PlanPackageRequest struct {
 // ListPackages returns the packages that the cluster has recorded or this node stores, the newest first.
 var ListPackages = declare[[]coverage.PackageView](Spec{
 	Name: "ListPackages", Summary: "List packages",
-	Method: get, Path: "/sync/packages", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/sync/packages", May: model.MayView, Reach: Network,
 }, ListPackagesRequest{Slot: "payments", State: "waiting"})
 
 // ListPackagesRequest is the request of ListPackages.
@@ -40,7 +40,7 @@ type ListPackagesRequest struct {
 // may not synchronize this slot.
 var CreatePackage = declare[StartedJob](Spec{
 	Name: "CreatePackage", Summary: "Create a package",
-	Method: post, Path: "/sync/packages", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/sync/packages", May: model.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
 }, CreatePackageRequest{Slot: "payments", To: []string{"node2"}})
 
 // CreatePackageRequest is the request of CreatePackage.
@@ -62,27 +62,27 @@ var examplePackage = PackageRef{Package: "0123456789abcdef0123456789abcdef"}
 // that it has created or received.
 var GetPackage = declare[coverage.Staged](Spec{
 	Name: "GetPackage", Summary: "Get a package",
-	Method: get, Path: "/sync/packages/:digest", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/sync/packages/:digest", May: model.MayView, Reach: Network,
 }, examplePackage)
 
 // DownloadPackage returns the file of a package, with its SHA-256 in the headers ETag and Repr-Digest.
 // It supports range requests. The caller needs the permission for the slot of the package.
 var DownloadPackage = declare[File](Spec{
 	Name: "DownloadPackage", Summary: "Download a package",
-	Method: get, Path: "/sync/packages/:digest/file", May: fsm.MaySynchronize, Reach: Network, Produces: "application/octet-stream", Resumable: true,
+	Method: get, Path: "/sync/packages/:digest/file", May: model.MaySynchronize, Reach: Network, Produces: "application/octet-stream", Resumable: true,
 }, examplePackage)
 
 // HeadPackage returns the headers of DownloadPackage without the file.
 var HeadPackage = declare[File](Spec{
 	Name: "HeadPackage", Summary: "Get the headers of a package's download",
-	Method: head, Path: "/sync/packages/:digest/file", May: fsm.MaySynchronize, Reach: Network, Produces: "application/octet-stream",
+	Method: head, Path: "/sync/packages/:digest/file", May: model.MaySynchronize, Reach: Network, Produces: "application/octet-stream",
 }, examplePackage)
 
 // UploadPackage checks a package and stores it on this node, for ImportPackage. It imports
 // nothing, so the role for any slot is enough.
 var UploadPackage = declare[coverage.Staged](Spec{
 	Name: "UploadPackage", Summary: "Upload a package",
-	Method: post, Path: "/sync/uploads", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxPackage,
+	Method: post, Path: "/sync/uploads", May: model.MaySynchronize, Reach: Network, MaxBody: MaxPackage,
 }, PackageFile{})
 
 // A PackageFile is a request whose body is a package.
@@ -94,13 +94,13 @@ type PackageFile struct {
 // stores nothing. Only a file that is no package is an error: check the fields of the response.
 var InspectPackage = declare[keysync.Inspection](Spec{
 	Name: "InspectPackage", Summary: "Check a package without storing it",
-	Method: post, Path: "/sync/inspect", May: fsm.MayView, Reach: Network, MaxBody: MaxPackage,
+	Method: post, Path: "/sync/inspect", May: model.MayView, Reach: Network, MaxBody: MaxPackage,
 }, PackageFile{})
 
 // PreviewImport returns what ImportPackage would do with each key, and changes nothing on the token.
 var PreviewImport = declare[keysync.Preview](Spec{
 	Name: "PreviewImport", Summary: "Preview the import of a package",
-	Method: get, Path: "/sync/packages/:digest/preview", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/sync/packages/:digest/preview", May: model.MayView, Reach: Network,
 }, examplePackage)
 
 // ImportPackage starts a job that imports the keys of a package into this node's token. Existing keys
@@ -108,7 +108,7 @@ var PreviewImport = declare[keysync.Preview](Spec{
 // job fails if the caller may not synchronize the slot of the package.
 var ImportPackage = declare[StartedJob](Spec{
 	Name: "ImportPackage", Summary: "Import a package",
-	Method: post, Path: "/sync/packages/:digest/import", May: fsm.MaySynchronize, Reach: Network,
+	Method: post, Path: "/sync/packages/:digest/import", May: model.MaySynchronize, Reach: Network,
 	Risky: []string{"sync import"},
 }, examplePackage)
 
@@ -116,7 +116,7 @@ var ImportPackage = declare[StartedJob](Spec{
 // node verifies it first.
 var DownloadReceipt = declare[File](Spec{
 	Name: "DownloadReceipt", Summary: "Download a receipt",
-	Method: get, Path: "/sync/receipts/:package/:node/jws", May: fsm.MayView, Reach: Network, Produces: "application/jose",
+	Method: get, Path: "/sync/receipts/:package/:node/jws", May: model.MayView, Reach: Network, Produces: "application/jose",
 }, DownloadReceiptRequest{Package: examplePackage.Package, Node: "node2"})
 
 // DownloadReceiptRequest is the request of DownloadReceipt.
@@ -129,14 +129,14 @@ type DownloadReceiptRequest struct {
 // Uploading it again changes nothing.
 var UploadReceipt = declare[syncpkg.Receipt](Spec{
 	Name: "UploadReceipt", Summary: "Upload a receipt",
-	Method: post, Path: "/sync/receipts", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxPackage,
+	Method: post, Path: "/sync/receipts", May: model.MaySynchronize, Reach: Network, MaxBody: MaxPackage,
 }, ReceiptFile{})
 
 // VerifyReceipt returns the contents of a receipt if a node has signed it for a package of this
 // cluster, and an error otherwise. It records nothing.
 var VerifyReceipt = declare[syncpkg.Receipt](Spec{
 	Name: "VerifyReceipt", Summary: "Verify a receipt",
-	Method: post, Path: "/sync/receipts/verify", May: fsm.MayView, Reach: Network, MaxBody: MaxPackage,
+	Method: post, Path: "/sync/receipts/verify", May: model.MayView, Reach: Network, MaxBody: MaxPackage,
 }, ReceiptFile{})
 
 // A ReceiptFile is a request whose body is a receipt.

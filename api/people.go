@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 )
 
@@ -20,15 +20,15 @@ var examplePerson = PersonRef{Name: "anna"}
 // ListPeople returns all accounts with their roles, ordered by name.
 var ListPeople = declare[[]people.Person](Spec{
 	Name: "ListPeople", Summary: "List people",
-	Method: get, Path: "/people", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/people", May: model.MayView, Reach: Network,
 }, Page{})
 
 // AddPerson creates an account with a temporary password.
 var AddPerson = declare[TemporaryPassword](Spec{
 	Name: "AddPerson", Summary: "Create an account",
-	Method: post, Path: "/people", May: fsm.MayManageAccounts,
+	Method: post, Path: "/people", May: model.MayManageAccounts,
 	Risky: []string{"people create"},
-}, AddPersonRequest{Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"payments"}}}})
+}, AddPersonRequest{Name: "anna", Roles: []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{"payments"}}}})
 
 // AddPersonRequest is the request of AddPerson.
 type AddPersonRequest struct {
@@ -36,7 +36,7 @@ type AddPersonRequest struct {
 	FullName string `json:"full_name,omitzero"` // The name of the person.
 	// Any of security-officer, crypto-officer, crypto-user, auditor and backup-operator. The roles
 	// crypto-officer and crypto-user can be limited to slots.
-	Roles []fsm.RoleGrant `json:"roles,omitzero"`
+	Roles []model.RoleGrant `json:"roles,omitzero"`
 }
 
 // A TemporaryPassword is an account with its new password. While the action needs approval, only the
@@ -50,42 +50,42 @@ type TemporaryPassword struct {
 // ChangePerson changes the fields of an account that the request has, and leaves the others.
 var ChangePerson = declare[people.Person](Spec{
 	Name: "ChangePerson", Summary: "Change an account",
-	Method: put, Path: "/people/:name", May: fsm.MayManageAccounts, Reach: Network,
+	Method: put, Path: "/people/:name", May: model.MayManageAccounts, Reach: Network,
 	Risky: []string{"people roles", "people enable", "people disable"},
 }, ChangePersonRequest{PersonRef: examplePerson, Disabled: new(true)})
 
 // ChangePersonRequest is the request of ChangePerson.
 type ChangePersonRequest struct {
 	PersonRef
-	FullName *string          `json:"full_name,omitzero"` // The name of the person.
-	Roles    *[]fsm.RoleGrant `json:"roles,omitzero"`     // All roles of the account. An empty list removes them.
-	Disabled *bool            `json:"disabled,omitzero"`  // Disabling an account ends its sessions and API tokens.
+	FullName *string            `json:"full_name,omitzero"` // The name of the person.
+	Roles    *[]model.RoleGrant `json:"roles,omitzero"`     // All roles of the account. An empty list removes them.
+	Disabled *bool              `json:"disabled,omitzero"`  // Disabling an account ends its sessions and API tokens.
 }
 
 // ResetPassword gives an account a temporary password. Its current password, authenticator app,
 // sessions and API tokens end.
 var ResetPassword = declare[TemporaryPassword](Spec{
 	Name: "ResetPassword", Summary: "Set a temporary password",
-	Method: post, Path: "/people/:name/password", May: fsm.MayManageAccounts,
+	Method: post, Path: "/people/:name/password", May: model.MayManageAccounts,
 }, examplePerson)
 
 // RemovePerson removes an account. Its name stays in the audit log.
 var RemovePerson = declare[None](Spec{
 	Name: "RemovePerson", Summary: "Remove an account",
-	Method: del, Path: "/people/:name", May: fsm.MayManageAccounts, Reach: Network,
+	Method: del, Path: "/people/:name", May: model.MayManageAccounts, Reach: Network,
 	Risky: []string{"people remove"},
 }, examplePerson)
 
 // UnlockPerson lets another user log in again after too many wrong passwords, on all nodes.
 var UnlockPerson = declare[None](Spec{
 	Name: "UnlockPerson", Summary: "Unlock an account",
-	Method: post, Path: "/people/:name/unlock", May: fsm.MayManageAccounts, Reach: Network,
+	Method: post, Path: "/people/:name/unlock", May: model.MayManageAccounts, Reach: Network,
 }, examplePerson)
 
 // ListSessions returns the browser sessions of another user on all nodes that are online.
 var ListSessions = declare[ListSessionsResponse](Spec{
 	Name: "ListSessions", Summary: "List the sessions of a person",
-	Method: get, Path: "/people/:name/sessions", May: fsm.MayManageAccounts, Reach: Network,
+	Method: get, Path: "/people/:name/sessions", May: model.MayManageAccounts, Reach: Network,
 }, examplePerson)
 
 // ListSessionsResponse is the response of ListSessions.
@@ -98,7 +98,7 @@ type ListSessionsResponse struct {
 // node ends all of them as soon as it is back.
 var EndSessions = declare[None](Spec{
 	Name: "EndSessions", Summary: "End sessions of a person",
-	Method: post, Path: "/people/:name/sessions/end", May: fsm.MayManageAccounts, Reach: Network,
+	Method: post, Path: "/people/:name/sessions/end", May: model.MayManageAccounts, Reach: Network,
 }, EndSessionsRequest{PersonRef: examplePerson})
 
 // EndSessionsRequest is the request of EndSessions. It has both node and id, or neither.
@@ -111,14 +111,14 @@ type EndSessionsRequest struct {
 // ListFactors returns the login methods of another user, in addition to the password.
 var ListFactors = declare[ListFactorsResponse](Spec{
 	Name: "ListFactors", Summary: "List the login methods of a person",
-	Method: get, Path: "/people/:name/factors", May: fsm.MayManageAccounts, Reach: Network,
+	Method: get, Path: "/people/:name/factors", May: model.MayManageAccounts, Reach: Network,
 }, examplePerson)
 
 // ListFactorsResponse is the response of ListFactors.
 type ListFactorsResponse struct {
-	Account string     `json:"account"` // The name of the account.
-	Factors []Factor   `json:"factors"`
-	Locks   []fsm.Lock `json:"locks"` // The nodes that currently refuse its passwords, after too many wrong ones.
+	Account string       `json:"account"` // The name of the account.
+	Factors []Factor     `json:"factors"`
+	Locks   []model.Lock `json:"locks"` // The nodes that currently refuse its passwords, after too many wrong ones.
 }
 
 // A Factor is a way to log in, without its secret.
@@ -135,7 +135,7 @@ type Factor struct {
 // certificate is accepted, no matter who issued it.
 var AddLoginCertificate = declare[None](Spec{
 	Name: "AddLoginCertificate", Summary: "Let a person log in with a certificate",
-	Method: post, Path: "/people/:name/factors/certificate", May: fsm.MayManageAccounts,
+	Method: post, Path: "/people/:name/factors/certificate", May: model.MayManageAccounts,
 }, AddLoginCertificateRequest{PersonRef: examplePerson, Label: "Smart card", Certificate: []byte("-----BEGIN CERTIFICATE-----\n...")})
 
 // AddLoginCertificateRequest is the request of AddLoginCertificate.
@@ -148,8 +148,8 @@ type AddLoginCertificateRequest struct {
 // RemoveFactor removes a login method of another user, for example after the loss of a device.
 var RemoveFactor = declare[None](Spec{
 	Name: "RemoveFactor", Summary: "Remove a login method of a person",
-	Method: post, Path: "/people/:name/factors/remove", May: fsm.MayManageAccounts,
-}, RemoveFactorRequest{PersonRef: examplePerson, Factor: fsm.FactorTOTP})
+	Method: post, Path: "/people/:name/factors/remove", May: model.MayManageAccounts,
+}, RemoveFactorRequest{PersonRef: examplePerson, Factor: model.FactorTOTP})
 
 // RemoveFactorRequest is the request of RemoveFactor.
 type RemoveFactorRequest struct {

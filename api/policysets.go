@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 )
 
@@ -9,7 +9,7 @@ import (
 // in force while each of its actions has a policy. Each set includes those before it.
 var ListPolicySets = declare[[]approvals.SetView](Spec{
 	Name: "ListPolicySets", Summary: "List the sets of policies",
-	Method: get, Path: "/policy-sets", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/policy-sets", May: model.MayView, Reach: Network,
 }, None{})
 
 // AdoptPolicySet switches a set on, and returns all sets. In one step, each of its actions that has no
@@ -17,7 +17,7 @@ var ListPolicySets = declare[[]approvals.SetView](Spec{
 // It needs two security officers who have replaced their temporary passwords.
 var AdoptPolicySet = declare[[]approvals.SetView](Spec{
 	Name: "AdoptPolicySet", Summary: "Switch on a set of policies",
-	Method: put, Path: "/policy-sets/:set", May: fsm.MayManagePolicies, Reach: Network,
+	Method: put, Path: "/policy-sets/:set", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies set"},
 }, examplePolicySet)
 
@@ -27,7 +27,7 @@ var AdoptPolicySet = declare[[]approvals.SetView](Spec{
 // stays while a key is in escrow, and the one on removing nodes while a slot has its own set.
 var LeavePolicySet = declare[None](Spec{
 	Name: "LeavePolicySet", Summary: "Switch off a set of policies",
-	Method: del, Path: "/policy-sets/:set", May: fsm.MayManagePolicies, Reach: Network,
+	Method: del, Path: "/policy-sets/:set", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies remove"},
 }, examplePolicySet)
 
@@ -36,26 +36,26 @@ type PolicySetRef struct {
 	Set string `path:"set" json:"-"` // The name of the set: two-person or two-person-all.
 }
 
-var examplePolicySet = PolicySetRef{Set: fsm.TwoPerson}
+var examplePolicySet = PolicySetRef{Set: model.TwoPerson}
 
 // ListSlotPolicySets returns the sets of policies, each compared with a slot's own policies.
 var ListSlotPolicySets = declare[[]approvals.SetView](Spec{
 	Name: "ListSlotPolicySets", Summary: "List the sets of policies of a slot",
-	Method: get, Path: "/slots/:slot/policy-sets", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/policy-sets", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // AdoptSlotPolicySet switches a set on for one slot, and returns all sets. The slot's own officers
 // approve, so it needs two crypto officers whose role names the slot. Existing policies stay as they are.
 var AdoptSlotPolicySet = declare[[]approvals.SetView](Spec{
 	Name: "AdoptSlotPolicySet", Summary: "Switch on a set of policies for a slot",
-	Method: put, Path: "/slots/:slot/policy-sets/:set", May: fsm.MayManagePolicies, Reach: Network,
+	Method: put, Path: "/slots/:slot/policy-sets/:set", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies set"},
 }, exampleSlotPolicySet)
 
 // LeaveSlotPolicySet switches a set off for one slot. That needs the approval of its own officers.
 var LeaveSlotPolicySet = declare[None](Spec{
 	Name: "LeaveSlotPolicySet", Summary: "Switch off a set of policies for a slot",
-	Method: del, Path: "/slots/:slot/policy-sets/:set", May: fsm.MayManagePolicies, Reach: Network,
+	Method: del, Path: "/slots/:slot/policy-sets/:set", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies remove"},
 }, exampleSlotPolicySet)
 

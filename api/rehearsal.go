@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/rehearse"
 )
 
@@ -9,7 +9,7 @@ import (
 // before UnlockRestore: the plan of a real restore asks the old nodes whether they still run.
 var ChooseRehearsal = declare[None](Spec{
 	Name: "ChooseRehearsal", Summary: "Choose between a rehearsal and a real restore",
-	Method: post, Path: "/restore/rehearsal", May: fsm.MayCreateCluster, Always: true,
+	Method: post, Path: "/restore/rehearsal", May: model.MayCreateCluster, Always: true,
 }, ChooseRehearsalRequest{Rehearsal: true})
 
 // ChooseRehearsalRequest is the request of ChooseRehearsal.
@@ -21,5 +21,5 @@ type ChooseRehearsalRequest struct {
 // to erase the rehearsal from this node. The error is not_found in a real cluster.
 var GetRehearsal = declare[rehearse.Result](Spec{
 	Name: "GetRehearsal", Summary: "Get the result of a rehearsal",
-	Method: get, Path: "/restore/rehearsal", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/restore/rehearsal", May: model.MayView, Reach: Network,
 }, None{})

@@ -3,7 +3,7 @@ package api
 import (
 	"io"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
@@ -19,14 +19,14 @@ import (
 // With "stored" set to "uploaded", it opens the backup from which this node has restored the cluster.
 var OpenBackup = declare[restore.Opened](Spec{
 	Name: "OpenBackup", Summary: "Open a backup to restore keys",
-	Method: post, Path: "/backups/keys", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxBackup,
+	Method: post, Path: "/backups/keys", May: model.MaySynchronize, Reach: Network, MaxBody: MaxBackup,
 }, exampleBackupForm)
 
 // GetOpenedBackup returns a backup that the caller has opened, with the job or the request for
 // approval of each key that was chosen.
 var GetOpenedBackup = declare[restore.Opened](Spec{
 	Name: "GetOpenedBackup", Summary: "Get an opened backup",
-	Method: get, Path: "/backups/keys/:id", May: fsm.MaySynchronize, Reach: Network,
+	Method: get, Path: "/backups/keys/:id", May: model.MaySynchronize, Reach: Network,
 }, exampleOpenedBackup)
 
 // OpenedBackupRef names a backup that the caller has opened.
@@ -38,7 +38,7 @@ type OpenedBackupRef struct {
 // cards. Repeat it with other cards until "missing" in "cards" is 0.
 var AnswerBackupCard = declare[restore.Opened](Spec{
 	Name: "AnswerBackupCard", Summary: "Give a smart card's answer to an opened backup",
-	Method: post, Path: "/backups/keys/:id/card", May: fsm.MaySynchronize, Reach: Network,
+	Method: post, Path: "/backups/keys/:id/card", May: model.MaySynchronize, Reach: Network,
 }, AnswerCardRequest{ID: exampleOpenedBackup.ID, CardAnswer: exampleCardAnswer})
 
 // AnswerCardRequest is the request of AnswerBackupCard and AnswerDrillCard.
@@ -54,7 +54,7 @@ type AnswerCardRequest struct {
 // slots have started. GetOpenedBackup then has their jobs, and the same request continues later.
 var RestoreBackupKeys = declare[[]acts.Job](Spec{
 	Name: "RestoreBackupKeys", Summary: "Restore keys from an opened backup",
-	Method: post, Path: "/backups/keys/:id", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/backups/keys/:id", May: model.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
 	Risky: []string{"keys restore", "backup restore"},
 }, RestoreBackupKeysRequest{OpenedBackupRef: exampleOpenedBackup, Keys: []string{"root-ca"}})
 
@@ -63,7 +63,7 @@ var RestoreBackupKeys = declare[[]acts.Job](Spec{
 // asks for no cards and no approval.
 var PreviewBackupKeys = declare[restore.Opened](Spec{
 	Name: "PreviewBackupKeys", Summary: "Preview the restore of keys",
-	Method: post, Path: "/backups/keys/:id/preview", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/backups/keys/:id/preview", May: model.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
 }, RestoreBackupKeysRequest{OpenedBackupRef: exampleOpenedBackup, Keys: []string{"root-ca"}})
 
 // RestoreBackupKeysRequest is the request of RestoreBackupKeys and PreviewBackupKeys.
@@ -84,14 +84,14 @@ type RestoreBackupKeysRequest struct {
 // token accepts it. A slot that was shared waits for its custodians instead.
 var RestoreCode = declare[slots.View](Spec{
 	Name: "RestoreCode", Summary: "Restore a slot's authentication code from a backup",
-	Method: post, Path: "/backups/slot-code", May: fsm.MayManageCodes, Reach: Network, MaxBody: MaxBackup,
+	Method: post, Path: "/backups/slot-code", May: model.MayManageCodes, Reach: Network, MaxBody: MaxBackup,
 }, BackupForm{Code: exampleBackupForm.Code, Stored: exampleBackupForm.Stored, Slots: []string{"payments"}})
 
 // UploadBackup is the first step to restore a lost cluster on a node that belongs to none. The node
 // verifies the backup as far as it can without the recovery code, and keeps it until the next upload.
 var UploadBackup = declare[restore.ClusterView](Spec{
 	Name: "UploadBackup", Summary: "Upload the backup of a lost cluster",
-	Method: post, Path: "/restore/file", May: fsm.MayCreateCluster, Always: true, MaxBody: MaxBackup,
+	Method: post, Path: "/restore/file", May: model.MayCreateCluster, Always: true, MaxBody: MaxBackup,
 }, UploadBackupRequest{})
 
 // UploadBackupRequest is the request of UploadBackup.
@@ -103,7 +103,7 @@ type UploadBackupRequest struct {
 // It changes nothing. If the cluster cannot be restored on this node, "obstacle" says why.
 var PreviewRestore = declare[restore.ClusterView](Spec{
 	Name: "PreviewRestore", Summary: "Preview the restore of a cluster",
-	Method: post, Path: "/restore/preview", May: fsm.MayCreateCluster, Always: true,
+	Method: post, Path: "/restore/preview", May: model.MayCreateCluster, Always: true,
 }, exampleRecoveryCode)
 
 // RestoreCluster restores the cluster from the uploaded backup, with this node as its only member.
@@ -111,7 +111,7 @@ var PreviewRestore = declare[restore.ClusterView](Spec{
 // tokens end. Keys are restored afterwards, with OpenBackup.
 var RestoreCluster = declare[ClusterName](Spec{
 	Name: "RestoreCluster", Summary: "Restore a lost cluster",
-	Method: post, Path: "/restore", May: fsm.MayCreateCluster, Always: true,
+	Method: post, Path: "/restore", May: model.MayCreateCluster, Always: true,
 }, RestoreClusterRequest{RecoveryCode: exampleRecoveryCode, People: []restore.Credentials{{Name: "anna", Password: "example-password"}}})
 
 // RestoreClusterRequest is the request of RestoreCluster.
@@ -128,7 +128,7 @@ type RestoreClusterRequest struct {
 // as it can without the recovery code, and keeps it until the restore is finished.
 var AddRestoreFile = declare[restoreflow.File](Spec{
 	Name: "AddRestoreFile", Summary: "Add a backup to the restore of a cluster",
-	Method: post, Path: "/restore/files", May: fsm.MayCreateCluster, Always: true, MaxBody: MaxBackup,
+	Method: post, Path: "/restore/files", May: model.MayCreateCluster, Always: true, MaxBody: MaxBackup,
 }, AddRestoreFileRequest{})
 
 // AddRestoreFileRequest is the request of AddRestoreFile.
@@ -140,21 +140,21 @@ type AddRestoreFileRequest struct {
 // DiscardRestoreFiles removes those backups from a node that has not restored the cluster yet.
 var DiscardRestoreFiles = declare[None](Spec{
 	Name: "DiscardRestoreFiles", Summary: "Remove the backups of a restore",
-	Method: del, Path: "/restore/files", May: fsm.MayCreateCluster, Always: true,
+	Method: del, Path: "/restore/files", May: model.MayCreateCluster, Always: true,
 }, None{})
 
 // UnlockRestore gives the node a recovery code, which it keeps in memory for at most two hours. A node
 // without a cluster then has a plan, and RestoreCluster restores the first file of that plan.
 var UnlockRestore = declare[restoreflow.View](Spec{
 	Name: "UnlockRestore", Summary: "Enter a recovery code for a restore",
-	Method: post, Path: "/restore/code", May: fsm.MayCreateCluster, Always: true,
+	Method: post, Path: "/restore/code", May: model.MayCreateCluster, Always: true,
 }, exampleRecoveryCode)
 
 // ChooseHistory names the history to restore, if the plan lists several. It needs the recovery code
 // first, and lasts as long as that.
 var ChooseHistory = declare[restoreflow.View](Spec{
 	Name: "ChooseHistory", Summary: "Choose the history that a restore continues",
-	Method: post, Path: "/restore/history", May: fsm.MayCreateCluster, Always: true,
+	Method: post, Path: "/restore/history", May: model.MayCreateCluster, Always: true,
 }, ChooseHistoryRequest{History: "3fa9c210"})
 
 // ChooseHistoryRequest names a history.
@@ -166,7 +166,7 @@ type ChooseHistoryRequest struct {
 // The error is not_found if the node is in a cluster without an open restore.
 var GetRestore = declare[restoreflow.View](Spec{
 	Name: "GetRestore", Summary: "Get the progress of a restore",
-	Method: get, Path: "/restore/progress", May: fsm.MayCreateCluster, Always: true,
+	Method: get, Path: "/restore/progress", May: model.MayCreateCluster, Always: true,
 }, None{})
 
 // ContinueRestore lets a node of a restored cluster create its tokens, join key domains and import keys
@@ -174,21 +174,21 @@ var GetRestore = declare[restoreflow.View](Spec{
 // the nodes named there, and keeps the codes until those have joined and have their keys.
 var ContinueRestore = declare[restoreflow.View](Spec{
 	Name: "ContinueRestore", Summary: "Restore the slots and keys of this node",
-	Method: post, Path: "/restore/progress", May: fsm.MayManageSlots,
+	Method: post, Path: "/restore/progress", May: model.MayManageSlots,
 }, restoreflow.Answers{Module: "softhsm"})
 
 // StopRestore makes the node forget the codes of a restore, and start no further step. It keeps the files.
 // The other nodes of the same flow stop too: within two minutes, if they cannot be reached.
 var StopRestore = declare[None](Spec{
 	Name: "StopRestore", Summary: "Stop a restore, and forget its codes",
-	Method: del, Path: "/restore/progress", May: fsm.MayCreateCluster, Always: true,
+	Method: del, Path: "/restore/progress", May: model.MayCreateCluster, Always: true,
 }, None{})
 
 // GetChecklist returns the remaining tasks after the last restore, forced recovery or rollback. The
 // error is not_found if there was none.
 var GetChecklist = declare[checklist.List](Spec{
 	Name: "GetChecklist", Summary: "Get the checklist of a restore",
-	Method: get, Path: "/backups/checklist", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/backups/checklist", May: model.MayView, Reach: Network,
 }, None{})
 
 // DismissChecklistItem ends an open item without doing it, and records the reason in the audit log.
@@ -196,8 +196,8 @@ var GetChecklist = declare[checklist.List](Spec{
 // name the keys or their slot; it stays open while other keys are missing.
 var DismissChecklistItem = declare[checklist.List](Spec{
 	Name: "DismissChecklistItem", Summary: "Dismiss an item of the checklist",
-	Method: post, Path: "/backups/checklist/dismiss", May: fsm.MayManageBackups, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/backups/checklist/dismiss", May: model.MayManageBackups, Reach: Network, MaxBody: MaxKeyList,
 	Risky: []string{"backup checklist dismiss"},
-}, checklist.Dismissal{Item: fsm.ItemNodes, Reason: "Two nodes are enough."})
+}, checklist.Dismissal{Item: model.ItemNodes, Reason: "Two nodes are enough."})
 
 var exampleOpenedBackup = OpenedBackupRef{ID: "p3v6n2c7r5t4w2ybk7m2q4xw6b"}

@@ -1,14 +1,14 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/members/settings"
 )
 
 // GetSettings returns the settings that apply to all nodes, and the lease of the person who is changing them.
 var GetSettings = declare[settings.View](Spec{
 	Name: "GetSettings", Summary: "Get the settings of the cluster",
-	Method: get, Path: "/cluster/settings", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/cluster/settings", May: model.MayView, Reach: Network,
 }, None{})
 
 // ChangeSettings changes the named settings and leaves the others. Only the holder of a lease can
@@ -16,7 +16,7 @@ var GetSettings = declare[settings.View](Spec{
 // the lease ends.
 var ChangeSettings = declare[settings.View](Spec{
 	Name: "ChangeSettings", Summary: "Change settings of the cluster",
-	Method: put, Path: "/cluster/settings", May: fsm.MayManageNodes, Reach: Network,
+	Method: put, Path: "/cluster/settings", May: model.MayManageNodes, Reach: Network,
 	Risky: []string{"cluster settings"},
 }, ChangeSettingsRequest{Values: map[string]string{"session_idle": "20m"}})
 
@@ -34,7 +34,7 @@ type ChangeSettingsRequest struct {
 // TakeSettingsLease reserves the settings for the caller for five minutes.
 var TakeSettingsLease = declare[settings.View](Spec{
 	Name: "TakeSettingsLease", Summary: "Begin to change the settings",
-	Method: post, Path: "/cluster/settings/lease", May: fsm.MayManageNodes, Reach: Network,
+	Method: post, Path: "/cluster/settings/lease", May: model.MayManageNodes, Reach: Network,
 }, TakeSettingsLeaseRequest{})
 
 // TakeSettingsLeaseRequest is the request of TakeSettingsLease.
@@ -46,13 +46,13 @@ type TakeSettingsLeaseRequest struct {
 // ExtendSettingsLease makes the caller's lease last five minutes from now.
 var ExtendSettingsLease = declare[settings.View](Spec{
 	Name: "ExtendSettingsLease", Summary: "Extend a lease on the settings",
-	Method: post, Path: "/cluster/settings/lease/extend", May: fsm.MayManageNodes, Reach: Network,
+	Method: post, Path: "/cluster/settings/lease/extend", May: model.MayManageNodes, Reach: Network,
 }, exampleLease)
 
 // ReleaseSettingsLease ends the caller's lease without a change.
 var ReleaseSettingsLease = declare[settings.View](Spec{
 	Name: "ReleaseSettingsLease", Summary: "End a lease on the settings",
-	Method: post, Path: "/cluster/settings/lease/release", May: fsm.MayManageNodes, Reach: Network,
+	Method: post, Path: "/cluster/settings/lease/release", May: model.MayManageNodes, Reach: Network,
 }, exampleLease)
 
 // LeaseRef names a lease on the settings.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -9,7 +9,7 @@ import (
 // for creating the first administrator in WebConf. After an interruption, repeat the call.
 var InitCluster = declare[node.Founded](Spec{
 	Name: "InitCluster", Summary: "Create a cluster",
-	Method: post, Path: "/cluster/init", May: fsm.MayCreateCluster, Always: true,
+	Method: post, Path: "/cluster/init", May: model.MayCreateCluster, Always: true,
 }, InitClusterRequest{Name: "production"})
 
 // InitClusterRequest is the request of InitCluster.
@@ -40,7 +40,7 @@ type AdminLogin struct {
 // JoinCluster makes this new node a member of a cluster, with an invitation from InviteNode.
 var JoinCluster = declare[Membership](Spec{
 	Name: "JoinCluster", Summary: "Join a cluster",
-	Method: post, Path: "/cluster/join", May: fsm.MayManageNodes, Always: true,
+	Method: post, Path: "/cluster/join", May: model.MayManageNodes, Always: true,
 }, JoinClusterRequest{
 	Address:     "node1.example.com:7443",
 	Fingerprint: "5f0c1d7be2a94c3386e1f47a90bd52c8e6731a0f4d98b2c5a7e03f61d4c8b927",
@@ -70,7 +70,7 @@ type Membership struct {
 // first administrator. It is valid for 24 hours and replaces the previous one.
 var CreateFirstCode = declare[FirstCode](Spec{
 	Name: "CreateFirstCode", Summary: "Create a setup code for the setup in a browser",
-	Method: post, Path: "/first-code", May: fsm.MayManageAccounts, Always: true,
+	Method: post, Path: "/first-code", May: model.MayManageAccounts, Always: true,
 }, None{})
 
 // FirstCode is the response of CreateFirstCode.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/onnodes"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/pkcs11/failover"
@@ -10,13 +10,13 @@ import (
 // ListSigningClients returns the programs that may use keys over HTTPS or with the PKCS#11 module, ordered by name.
 var ListSigningClients = declare[[]signing.Standing](Spec{
 	Name: "ListSigningClients", Summary: "List clients",
-	Method: get, Path: "/signing-clients", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/signing-clients", May: model.MayView, Reach: Network,
 }, Page{})
 
 // GetSigningClient returns one client, with any reasons why it cannot use its keys or rights.
 var GetSigningClient = declare[GetSigningClientResponse](Spec{
 	Name: "GetSigningClient", Summary: "Show a client",
-	Method: get, Path: "/signing-clients/:name", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/signing-clients/:name", May: model.MayView, Reach: Network,
 }, exampleSigningClient)
 
 // GetSigningClientResponse is the response of GetSigningClient.
@@ -33,9 +33,9 @@ type GetSigningClientResponse struct {
 // If a policy applies, they work once the request is approved. An API token cannot do this, because the new credential would outlast it.
 var AddSigningClient = declare[AddSigningClientResponse](Spec{
 	Name: "AddSigningClient", Summary: "Add a client",
-	Method: post, Path: "/signing-clients", May: fsm.MayManageKeys,
+	Method: post, Path: "/signing-clients", May: model.MayManageKeys,
 	Risky: []string{"clients create"},
-}, signing.NewClient{Name: "build-server", Slot: "payments", Keys: []string{"release-2026"}, Uses: []string{fsm.UseOther}, Days: 90, PerMinute: 600})
+}, signing.NewClient{Name: "build-server", Slot: "payments", Keys: []string{"release-2026"}, Uses: []string{model.UseOther}, Days: 90, PerMinute: 600})
 
 // AddSigningClientResponse is the response of AddSigningClient and CreateEnrollmentCode.
 type AddSigningClientResponse struct {
@@ -54,7 +54,7 @@ type AddSigningClientResponse struct {
 // It needs the same approvals as adding a client. An API token cannot do this.
 var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 	Name: "CreateEnrollmentCode", Summary: "Create a new enrollment code for a PKCS#11 client",
-	Method: post, Path: "/signing-clients/:name/code", May: fsm.MayManageKeys,
+	Method: post, Path: "/signing-clients/:name/code", May: model.MayManageKeys,
 	Risky: []string{"clients new-code"},
 }, SigningClientRef{Name: "ejbca"})
 
@@ -63,7 +63,7 @@ var CreateEnrollmentCode = declare[AddSigningClientResponse](Spec{
 // as adding a client. An API token cannot do this.
 var ChangeSigningClient = declare[ChangeSigningClientResponse](Spec{
 	Name: "ChangeSigningClient", Summary: "Change a client",
-	Method: put, Path: "/signing-clients/:name", May: fsm.MayManageKeys,
+	Method: put, Path: "/signing-clients/:name", May: model.MayManageKeys,
 	Risky: []string{"clients change"},
 }, ChangeSigningClientRequest{SigningClientRef: exampleSigningClient, ClientChange: signing.ClientChange{Keys: &[]string{"release-2027"}, Days: 90}})
 
@@ -75,7 +75,7 @@ type ChangeSigningClientRequest struct {
 
 // ChangeSigningClientResponse is the response of ChangeSigningClient.
 type ChangeSigningClientResponse struct {
-	fsm.SigningClient
+	model.SigningClient
 	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
 
 	// If the request switches the record on: the nodes that have not confirmed it. They may serve the client without a record until they
@@ -87,7 +87,7 @@ type ChangeSigningClientResponse struct {
 // approval, and withdraws the requests to open the client. It needs a majority of the nodes, and waits a few seconds for the others.
 var CloseSigningClient = declare[CloseSigningClientResponse](Spec{
 	Name: "CloseSigningClient", Summary: "Close a client",
-	Method: post, Path: "/signing-clients/:name/close", May: fsm.MayManageKeys, Reach: Network,
+	Method: post, Path: "/signing-clients/:name/close", May: model.MayManageKeys, Reach: Network,
 }, CloseSigningClientRequest{SigningClientRef: exampleSigningClient, Reason: "The build server is compromised"})
 
 // CloseSigningClientRequest is the request of CloseSigningClient.
@@ -98,15 +98,15 @@ type CloseSigningClientRequest struct {
 
 // CloseSigningClientResponse is the response of CloseSigningClient.
 type CloseSigningClientResponse struct {
-	fsm.SigningClient
+	model.SigningClient
 	Unconfirmed []string `json:"unconfirmed"` // The nodes that have not confirmed it. They may serve the client until they reach the others.
 }
 
 // OpenSigningClient lets a client use its keys, for a period or until it is closed. It needs the same approvals as adding a client,
 // unless it shortens the time for which the client is open. A period begins with the last approval. An API token cannot do this.
-var OpenSigningClient = declare[fsm.SigningClient](Spec{
+var OpenSigningClient = declare[model.SigningClient](Spec{
 	Name: "OpenSigningClient", Summary: "Open a client",
-	Method: post, Path: "/signing-clients/:name/open", May: fsm.MayManageKeys,
+	Method: post, Path: "/signing-clients/:name/open", May: model.MayManageKeys,
 	Risky: []string{"clients open"},
 }, OpenSigningClientRequest{SigningClientRef: exampleSigningClient, Seconds: 1800, Reason: "Release 2.4"})
 
@@ -120,14 +120,14 @@ type OpenSigningClientRequest struct {
 // ResumeSigningClient is another name for opening a client without a period. It needs the same approvals as adding a client.
 var ResumeSigningClient = declare[None](Spec{
 	Name: "ResumeSigningClient", Summary: "Open a client without a period",
-	Method: post, Path: "/signing-clients/:name/resume", May: fsm.MayManageKeys, Lenient: true,
+	Method: post, Path: "/signing-clients/:name/resume", May: model.MayManageKeys, Lenient: true,
 	Risky: []string{"clients open"},
 }, exampleSigningClient)
 
 // RevokeSigningClient revokes a client on all nodes.
 var RevokeSigningClient = declare[None](Spec{
 	Name: "RevokeSigningClient", Summary: "Revoke a client",
-	Method: del, Path: "/signing-clients/:name", May: fsm.MayManageKeys, Reach: Network,
+	Method: del, Path: "/signing-clients/:name", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"clients remove"},
 }, exampleSigningClient)
 

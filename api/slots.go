@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -11,14 +11,14 @@ import (
 // ListSlots returns the slots of the cluster, and the state of their tokens on this node.
 var ListSlots = declare[ListSlotsResponse](Spec{
 	Name: "ListSlots", Summary: "List slots",
-	Method: get, Path: "/slots", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots", May: model.MayView, Reach: Network,
 }, None{})
 
 // ListSlotsResponse is the response of ListSlots.
 type ListSlotsResponse struct {
 	Node    string          `json:"node"`    // The name of this node.
 	Here    []slots.View    `json:"here"`    // The slots that have a token on this node.
-	Slots   []fsm.Slot      `json:"slots"`   // All slots of the cluster, ordered by label.
+	Slots   []model.Slot    `json:"slots"`   // All slots of the cluster, ordered by label.
 	Removed []slots.Removed `json:"removed"` // The removed slots and tokens whose security settings the cluster remembers.
 
 	// The nodes that do not answer this node. Their tokens have the state that they reported last, which may no longer hold.
@@ -29,7 +29,7 @@ type ListSlotsResponse struct {
 // removed, with its mode and the synchronization of its slot. It changes nothing.
 var PreviewSlot = declare[slots.Return](Spec{
 	Name: "PreviewSlot", Summary: "Preview the creation of a slot",
-	Method: get, Path: "/new-slot", May: fsm.MayManageSlots, Reach: Network,
+	Method: get, Path: "/new-slot", May: model.MayManageSlots, Reach: Network,
 }, PreviewSlotRequest{Label: "payments"})
 
 // PreviewSlotRequest is the request of PreviewSlot.
@@ -45,7 +45,7 @@ type PreviewSlotRequest struct {
 // The caller's next dry run of CreateSlot also names the keys that cannot be copied.
 var InspectToken = declare[slots.Inspection](Spec{
 	Name: "InspectToken", Summary: "Count the keys of an existing token that can be copied",
-	Method: post, Path: "/new-slot/inspect", May: fsm.MayManageSlots, Reach: Network,
+	Method: post, Path: "/new-slot/inspect", May: model.MayManageSlots, Reach: Network,
 }, slots.ExistingToken{Label: "LegacyCA", Serial: "453cf2bfe294c9ec", Code: []byte("example-code")})
 
 // CreateSlot gives this node a token in a slot: a new one, or the existing one that serial names.
@@ -57,9 +57,9 @@ var InspectToken = declare[slots.Inspection](Spec{
 // While the call runs, a job of the kind "create" shows its progress, except on a software token.
 var CreateSlot = declare[CreateSlotResponse](Spec{
 	Name: "CreateSlot", Summary: "Create a slot on this node",
-	Method: post, Path: "/slots", May: fsm.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots", May: model.MayManageSlots, Reach: Network,
 	Risky: []string{"slots create"},
-}, slots.NewSlot{Label: "payments", Mode: fsm.Generated})
+}, slots.NewSlot{Label: "payments", Mode: model.Generated})
 
 // CreateSlotResponse is the response of CreateSlot.
 type CreateSlotResponse struct {
@@ -71,7 +71,7 @@ type CreateSlotResponse struct {
 // GetSlotLosses returns what is lost if some nodes remove a slot, one after the other.
 var GetSlotLosses = declare[[]slots.Leaving](Spec{
 	Name: "GetSlotLosses", Summary: "Get what is lost if nodes remove a slot",
-	Method: get, Path: "/slots/:slot/losses", May: fsm.MayManageSlots, Reach: Network,
+	Method: get, Path: "/slots/:slot/losses", May: model.MayManageSlots, Reach: Network,
 }, SlotLossesRequest{SlotRef: exampleSlot, Nodes: "node1,node2"})
 
 // SlotLossesRequest is the request of GetSlotLosses.
@@ -83,7 +83,7 @@ type SlotLossesRequest struct {
 // RemoveSlot removes a slot from this node. Its token stays in the HSM with its keys.
 var RemoveSlot = declare[slots.Leaving](Spec{
 	Name: "RemoveSlot", Summary: "Remove a slot from this node",
-	Method: post, Path: "/slots/:slot/remove", May: fsm.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/remove", May: model.MayManageSlots, Reach: Network,
 	Risky: []string{"slots remove"},
 }, RemoveSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
@@ -97,7 +97,7 @@ type RemoveSlotRequest struct {
 // returns it. No token and no key is deleted.
 var ForgetSlot = declare[[]slots.Removed](Spec{
 	Name: "ForgetSlot", Summary: "Forget the protections of removed tokens",
-	Method: post, Path: "/slots/:slot/forget", May: fsm.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/forget", May: model.MayManageCodes, Reach: Network,
 	Risky: []string{"slots forget"},
 }, ForgetSlotRequest{SlotRef: exampleSlot, Confirm: true})
 
@@ -109,9 +109,9 @@ type ForgetSlotRequest struct {
 
 // AdmitToken admits a node's token to a slot whose code people have on other nodes. Until then, no
 // keys are copied to or from that token.
-var AdmitToken = declare[fsm.Seat](Spec{
+var AdmitToken = declare[model.Seat](Spec{
 	Name: "AdmitToken", Summary: "Admit a token to a slot",
-	Method: post, Path: "/slots/:slot/admit", May: fsm.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/admit", May: model.MayManageCodes, Reach: Network,
 	Risky: []string{"slots admit"},
 }, AdmitTokenRequest{SlotRef: exampleSlot, Node: "node2"})
 
@@ -122,9 +122,9 @@ type AdmitTokenRequest struct {
 }
 
 // SetLevel sets the security level of a node's token. A key is never copied to a token of a lower level.
-var SetLevel = declare[fsm.Seat](Spec{
+var SetLevel = declare[model.Seat](Spec{
 	Name: "SetLevel", Summary: "Set the security level of a token",
-	Method: post, Path: "/slots/:slot/level", May: fsm.MayManageCodes, Reach: Network,
+	Method: post, Path: "/slots/:slot/level", May: model.MayManageCodes, Reach: Network,
 	Risky: []string{"slots level"},
 }, SetLevelRequest{SlotRef: exampleSlot, Node: "node2", Level: 3})
 
@@ -141,26 +141,26 @@ type SetLevelRequest struct {
 // The call can take minutes. A job of the kind "test" shows its progress, except on a software token.
 var TestSlot = declare[modules.SlotTest](Spec{
 	Name: "TestSlot", Summary: "Test what the HSM allows",
-	Method: post, Path: "/slots/:slot/test", May: fsm.MayManageSlots, Reach: Network,
+	Method: post, Path: "/slots/:slot/test", May: model.MayManageSlots, Reach: Network,
 }, exampleSlot)
 
 // GetSlotAccess returns who can use or obtain the keys of a slot, also of a removed one.
 var GetSlotAccess = declare[explain.Answer](Spec{
 	Name: "GetSlotAccess", Summary: "Show who can use the keys of a slot",
-	Method: get, Path: "/slots/:slot/access", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/access", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // GetSlotUses returns what a slot may be used for, and by which accounts.
-var GetSlotUses = declare[fsm.Partition](Spec{
+var GetSlotUses = declare[model.Partition](Spec{
 	Name: "GetSlotUses", Summary: "Get the allowed purposes of a slot",
-	Method: get, Path: "/slots/:slot/uses", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/uses", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSlotUses changes what a slot may be used for, and by which accounts. Fields that are left out
 // stay as they are. Programs that use the token through PKCS#11 are not restricted.
-var SetSlotUses = declare[fsm.Partition](Spec{
+var SetSlotUses = declare[model.Partition](Spec{
 	Name: "SetSlotUses", Summary: "Change the allowed purposes of a slot",
-	Method: put, Path: "/slots/:slot/uses", May: fsm.MayManageCodes, Reach: Network,
+	Method: put, Path: "/slots/:slot/uses", May: model.MayManageCodes, Reach: Network,
 	Risky: []string{"slots purposes"},
 }, SetSlotUsesRequest{SlotRef: exampleSlot, Name: new("Payments 2026"), Uses: &[]string{"new-other", "other"}})
 
@@ -177,16 +177,16 @@ type SetSlotUsesRequest struct {
 // GetSyncPolicy returns how the keys of a slot are synchronized, and how many are missing on nodes.
 var GetSyncPolicy = declare[keysync.SlotSync](Spec{
 	Name: "GetSyncPolicy", Summary: "Get the synchronization settings of a slot",
-	Method: get, Path: "/slots/:slot/sync", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/sync", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSyncPolicy changes how the keys of a slot are synchronized, and returns the same as GetSyncPolicy.
 // Fields that are left out stay as they are. A dry run returns what would happen to the keys instead.
 var SetSyncPolicy = declare[SetSyncPolicyResponse](Spec{
 	Name: "SetSyncPolicy", Summary: "Change the synchronization settings of a slot",
-	Method: put, Path: "/slots/:slot/sync", May: fsm.MayManageSlots, Reach: Network,
+	Method: put, Path: "/slots/:slot/sync", May: model.MayManageSlots, Reach: Network,
 	Risky: []string{"slots sync"},
-}, SetSyncPolicyRequest{SlotRef: exampleSlot, Mode: new(fsm.Automatic), Most: new(50)})
+}, SetSyncPolicyRequest{SlotRef: exampleSlot, Mode: new(model.Automatic), Most: new(50)})
 
 // SetSyncPolicyRequest is the request of SetSyncPolicy.
 type SetSyncPolicyRequest struct {
@@ -214,14 +214,14 @@ type SetSyncPolicyResponse = Either[keysync.SlotSync, keysync.Foresight]
 // GetWrappingKey returns the wrapping key of a slot, the tokens that have it, and those that this node's token offers.
 var GetWrappingKey = declare[slots.WrappingView](Spec{
 	Name: "GetWrappingKey", Summary: "Get the wrapping key of a slot",
-	Method: get, Path: "/slots/:slot/wrapping-key", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/slots/:slot/wrapping-key", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetWrappingKey lets the tokens of a slot copy and back up keys under a key that their owner has put on each
 // device. This node's token must have it. The holders of its shares can open all that it wraps.
 var SetWrappingKey = declare[slots.WrappingView](Spec{
 	Name: "SetWrappingKey", Summary: "Choose the wrapping key of a slot",
-	Method: put, Path: "/slots/:slot/wrapping-key", May: fsm.MayManageCodes,
+	Method: put, Path: "/slots/:slot/wrapping-key", May: model.MayManageCodes,
 	Risky: []string{"slots wrapping-key"},
 }, SetWrappingKeyRequest{SlotRef: exampleSlot, Name: "yubihsm:0010", Holders: "2 of Ann, Bob and Eve"})
 
@@ -235,6 +235,6 @@ type SetWrappingKeyRequest struct {
 // EndWrappingKey stops using the wrapping key of a slot. It stays on the devices, but backups that need it no longer count.
 var EndWrappingKey = declare[slots.WrappingView](Spec{
 	Name: "EndWrappingKey", Summary: "Stop using the wrapping key of a slot",
-	Method: del, Path: "/slots/:slot/wrapping-key", May: fsm.MayManageCodes,
+	Method: del, Path: "/slots/:slot/wrapping-key", May: model.MayManageCodes,
 	Risky: []string{"slots wrapping-key"},
 }, exampleSlot)

@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/members/nodekey"
@@ -16,7 +16,7 @@ import (
 // socket it also works while the node is new or sealed.
 var GetStatus = declare[Status](Spec{
 	Name: "GetStatus", Summary: "Get the status",
-	Method: get, Path: "/status", May: fsm.MayView, Reach: Network, Always: true,
+	Method: get, Path: "/status", May: model.MayView, Reach: Network, Always: true,
 }, None{})
 
 // Status is the state of a node and its cluster, as that node sees it.
@@ -89,19 +89,19 @@ type SlotCount struct {
 // GetOverview returns the verdict and the figures that WebConf shows on its overview, as text for people. For numbers, use the status or the metrics.
 var GetOverview = declare[figures.Lines](Spec{
 	Name: "GetOverview", Summary: "Get the overview of the cluster",
-	Method: get, Path: "/overview", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/overview", May: model.MayView, Reach: Network,
 }, None{})
 
 // ListAlerts returns the problems of all nodes that are online, the most urgent first. The status has only those that this node detects.
 var ListAlerts = declare[[]situation.Problem](Spec{
 	Name: "ListAlerts", Summary: "List the alerts of the cluster",
-	Method: get, Path: "/alerts", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/alerts", May: model.MayView, Reach: Network,
 }, None{})
 
 // GetLog returns the last lines of the daemon's log, which it keeps in memory.
 var GetLog = declare[Log](Spec{
 	Name: "GetLog", Summary: "Get the recent log of the daemon",
-	Method: get, Path: "/log", May: fsm.MayManageNodes, Always: true,
+	Method: get, Path: "/log", May: model.MayManageNodes, Always: true,
 }, None{})
 
 // Log is the response of GetLog.
@@ -113,15 +113,15 @@ type Log struct {
 // names the settings that need a restart. An invalid file changes nothing.
 var Reload = declare[node.Reloaded](Spec{
 	Name: "Reload", Summary: "Reload the configuration file",
-	Method: post, Path: "/reload", May: fsm.MayManageNodes, Always: true, Lenient: true,
+	Method: post, Path: "/reload", May: model.MayManageNodes, Always: true, Lenient: true,
 }, None{})
 
 // SetProtection chooses what protects the key that encrypts the codes that this node stores. The key
 // itself does not change, so older copies of the data directory can still be opened as before.
 var SetProtection = declare[nodekey.Sealing](Spec{
 	Name: "SetProtection", Summary: "Choose what protects the stored authentication codes",
-	Method: post, Path: "/protection", May: fsm.MayManageCodes,
-}, SetProtectionRequest{By: fsm.ByTPM})
+	Method: post, Path: "/protection", May: model.MayManageCodes,
+}, SetProtectionRequest{By: model.ByTPM})
 
 // SetProtectionRequest is the request of SetProtection.
 type SetProtectionRequest struct {
@@ -133,7 +133,7 @@ type SetProtectionRequest struct {
 // generated slots.
 var Unseal = declare[nodekey.Sealing](Spec{
 	Name: "Unseal", Summary: "Unseal this node",
-	Method: post, Path: "/unseal", May: fsm.MayManageCodes, Always: true,
+	Method: post, Path: "/unseal", May: model.MayManageCodes, Always: true,
 }, UnsealRequest{Passphrase: []byte("example-passphrase")})
 
 // UnsealRequest is the request of Unseal.

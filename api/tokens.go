@@ -2,13 +2,13 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // GetCaller returns the identity and roles of the caller. It works with any valid API token.
 var GetCaller = declare[Caller](Spec{
 	Name: "GetCaller", Summary: "Show the caller",
-	Method: get, Path: "/whoami", May: fsm.MayRevokeTokens, Reach: Network,
+	Method: get, Path: "/whoami", May: model.MayRevokeTokens, Reach: Network,
 }, None{})
 
 // A Caller is the response of GetCaller.
@@ -23,16 +23,16 @@ type Caller struct {
 // who manages accounts gets all of them. Any other token gets only itself.
 var ListTokens = declare[[]authn.Token](Spec{
 	Name: "ListTokens", Summary: "List API tokens",
-	Method: get, Path: "/tokens", May: fsm.MayRevokeTokens, Reach: Network,
+	Method: get, Path: "/tokens", May: model.MayRevokeTokens, Reach: Network,
 }, Page{})
 
 // CreateToken logs in to an account and creates an API token for it. The secret is returned once.
 // Under a policy, it works only after approval.
 var CreateToken = declare[CreateTokenResponse](Spec{
 	Name: "CreateToken", Summary: "Create an API token",
-	Method: post, Path: "/tokens", May: fsm.MayKeepAccount,
+	Method: post, Path: "/tokens", May: model.MayKeepAccount,
 }, CreateTokenRequest{Credentials: exampleCredentials, TokenRequest: authn.TokenRequest{
-	Name: "ansible", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"payments"}}}, Days: 30,
+	Name: "ansible", Roles: []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"payments"}}}, Days: 30,
 }})
 
 // Credentials log in to an account for one request.
@@ -61,7 +61,7 @@ type CreateTokenResponse struct {
 // ListTokens returns for it, including itself.
 var RevokeToken = declare[RevokeTokenResponse](Spec{
 	Name: "RevokeToken", Summary: "Revoke an API token",
-	Method: post, Path: "/tokens/revoke", May: fsm.MayRevokeTokens, Reach: Network,
+	Method: post, Path: "/tokens/revoke", May: model.MayRevokeTokens, Reach: Network,
 }, RevokeTokenRequest{ID: "ansible.p73fda7q"})
 
 // RevokeTokenRequest is the request of RevokeToken. The ID is not in the path, where a secret that
@@ -81,7 +81,7 @@ type RevokeTokenResponse struct {
 // account's sessions end, and its API tokens stay valid.
 var ChangePassword = declare[None](Spec{
 	Name: "ChangePassword", Summary: "Change the password of an account",
-	Method: post, Path: "/account/password", May: fsm.MayKeepAccount,
+	Method: post, Path: "/account/password", May: model.MayKeepAccount,
 }, ChangePasswordRequest{Credentials: exampleCredentials, NewPassword: "another long sentence"})
 
 // ChangePasswordRequest is the request of ChangePassword.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 )
 
@@ -9,7 +9,7 @@ import (
 // that were removed on some nodes, and those that are about to be deleted on all.
 var ListWaitingKeys = declare[[]keysync.Waiting](Spec{
 	Name: "ListWaitingKeys", Summary: "List keys that wait for a decision",
-	Method: get, Path: "/sync/waiting", May: fsm.MayView, Reach: Network,
+	Method: get, Path: "/sync/waiting", May: model.MayView, Reach: Network,
 }, ListWaitingKeysRequest{Slot: "payments"})
 
 // ListWaitingKeysRequest is the request of ListWaitingKeys.
@@ -20,7 +20,7 @@ type ListWaitingKeysRequest struct {
 // ReleaseKeys allows waiting keys to be copied to other nodes. Give either keys or all.
 var ReleaseKeys = declare[keysync.Decided](Spec{
 	Name: "ReleaseKeys", Summary: "Release keys, so that they are copied",
-	Method: post, Path: "/sync/release", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/sync/release", May: model.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
 	Risky: []string{"sync release"},
 }, exampleKeyChoice)
 
@@ -28,7 +28,7 @@ var ReleaseKeys = declare[keysync.Decided](Spec{
 // synchronized by package file, the next package can include them. Give either keys or all.
 var RestoreRemovedKeys = declare[keysync.Decided](Spec{
 	Name: "RestoreRemovedKeys", Summary: "Restore keys on nodes where they were removed",
-	Method: post, Path: "/sync/restore", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/sync/restore", May: model.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
 	Risky: []string{"keys restore"},
 }, exampleKeyChoice)
 
@@ -36,14 +36,14 @@ var RestoreRemovedKeys = declare[keysync.Decided](Spec{
 // copied back to that node, unless that needs approval. Give either keys or all.
 var KeepKeys = declare[keysync.Decided](Spec{
 	Name: "KeepKeys", Summary: "Keep keys that were deleted on one node",
-	Method: post, Path: "/sync/keep", May: fsm.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/sync/keep", May: model.MaySynchronize, Reach: Network, MaxBody: MaxKeyList,
 }, exampleKeyChoice)
 
 // FollowDeletions makes all nodes delete keys that a program has deleted on one, without the delay
 // in the synchronization settings of the slot. Give either keys or all.
 var FollowDeletions = declare[keysync.Decided](Spec{
 	Name: "FollowDeletions", Summary: "Delete keys on all nodes that were deleted on one",
-	Method: post, Path: "/sync/follow", May: fsm.MayManageKeys, Reach: Network, MaxBody: MaxKeyList,
+	Method: post, Path: "/sync/follow", May: model.MayManageKeys, Reach: Network, MaxBody: MaxKeyList,
 	Risky: []string{"sync follow"},
 }, exampleKeyChoice)
 

@@ -8,13 +8,15 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/samples"
 )
 
 // putApp is a small command whose effect is easy to look for.
-func putApp(name string) *fsm.PutApp {
-	return &fsm.PutApp{App: fsm.App{Name: name, Restart: fsm.Restart{Kind: fsm.RestartNone}}}
+func putApp(name string) *commands.PutApp {
+	return &commands.PutApp{App: model.App{Name: name, Restart: model.Restart{Kind: model.RestartNone}}}
 }
 
 func TestThreeNodes(t *testing.T) {
@@ -44,15 +46,15 @@ func TestRefusalThroughFollower(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(3)
 		follower := w.follower()
-		index, err := follower.Apply(t.Context(), &fsm.RemoveApp{Name: "none"}, anna)
-		wantCode(t, err, fsm.NotFound)
-		if s := follower.State(); s.Index < index || s.Audit[len(s.Audit)-1].Result != fsm.Refused {
+		index, err := follower.Apply(t.Context(), &commands.RemoveApp{Name: "none"}, anna)
+		wantCode(t, err, model.NotFound)
+		if s := follower.State(); s.Index < index || s.Audit[len(s.Audit)-1].Result != model.Refused {
 			t.Error("the refusal is not in the audit trail of the node that asked")
 		}
-		_, err = follower.Apply(t.Context(), &fsm.RemoveApp{Name: "NOT A NAME"}, anna)
-		wantCode(t, err, fsm.Invalid)
-		_, err = follower.Apply(t.Context(), putApp("x"), fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}.Unreviewed())
-		wantCode(t, err, fsm.Denied)
+		_, err = follower.Apply(t.Context(), &commands.RemoveApp{Name: "NOT A NAME"}, anna)
+		wantCode(t, err, model.Invalid)
+		_, err = follower.Apply(t.Context(), putApp("x"), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "nobody"}))
+		wantCode(t, err, model.Denied)
 		w.check()
 	})
 }
@@ -62,17 +64,17 @@ func TestForwardedIdentity(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(3)
 		leader, follower := w.leader(), w.follower()
-		r := Request{Kind: "node.connect", Actor: fsm.Actor{Kind: fsm.ByNode, Name: leader.name}, Data: []byte(`{"status":"connected"}`)}
+		r := Request{Kind: "node.connect", Actor: model.Actor{Kind: model.ByNode, Name: leader.name}, Data: []byte(`{"status":"connected"}`)}
 		answer := leader.Answer(t.Context(), follower.name, r)
-		wantCode(t, answer.Error, fsm.Denied)
+		wantCode(t, answer.Error, model.Denied)
 		for _, r := range []Request{
 			{Kind: "node.connect", Actor: daemon1, Data: []byte(`{"status":"gone"}`)},
 			{Kind: "node.connect", Actor: daemon1, Data: []byte(`{"state":"connected"}`)},
-			{Kind: "node.connect", Actor: fsm.Actor{Kind: "root", Name: "x"}, Data: []byte(`{"status":"connected"}`)},
+			{Kind: "node.connect", Actor: model.Actor{Kind: "root", Name: "x"}, Data: []byte(`{"status":"connected"}`)},
 		} {
-			wantCode(t, leader.Answer(t.Context(), follower.name, r).Error, fsm.Invalid)
+			wantCode(t, leader.Answer(t.Context(), follower.name, r).Error, model.Invalid)
 		}
-		wantCode(t, leader.Answer(t.Context(), follower.name, Request{Kind: "node.fly"}).Error, fsm.Upgrade)
+		wantCode(t, leader.Answer(t.Context(), follower.name, Request{Kind: "node.fly"}).Error, model.Upgrade)
 		w.check()
 	})
 }
@@ -111,8 +113,8 @@ func TestNotStarted(t *testing.T) {
 			t.Errorf("state %+v", s)
 		}
 		_, err = c.Apply(t.Context(), putApp("x"), anna)
-		wantCode(t, err, fsm.NoLeader)
-		wantCode(t, c.Answer(t.Context(), "node1", Request{}).Error, fsm.NoLeader)
+		wantCode(t, err, model.NoLeader)
+		wantCode(t, c.Answer(t.Context(), "node1", Request{}).Error, model.NoLeader)
 		if got := c.Status(); got.Node != "" || got.Quorum {
 			t.Errorf("status %+v", got)
 		}
@@ -133,7 +135,7 @@ func TestNotStarted(t *testing.T) {
 		}
 		w.stop("node1")
 		_, err = m.Apply(t.Context(), putApp("x"), anna)
-		wantCode(t, err, fsm.NoLeader)
+		wantCode(t, err, model.NoLeader)
 	})
 }
 
@@ -146,10 +148,10 @@ func TestBatch(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		steps := append(founding(), step{"node1", anna.Actor, &fsm.RemoveAccount{Name: "nobody"}}, step{"node1", anna.Actor, putApp("shop")})
+		steps := append(founding(), step{"node1", anna.Actor, &commands.RemoveAccount{Name: "nobody"}}, step{"node1", anna.Actor, putApp("shop")})
 		var batch []*raft.Log
 		for i, st := range steps {
-			b, err := fsm.EncodeLogEntry(st.cmd, fsm.Meta{Time: samples.Epoch, Node: st.node, Actor: st.actor})
+			b, err := commands.EncodeLogEntry(st.cmd, model.Meta{Time: samples.Epoch, Node: st.node, Actor: st.actor})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -158,7 +160,7 @@ func TestBatch(t *testing.T) {
 		batch = append(batch, &raft.Log{Index: 5, Term: 3, Type: raft.LogConfiguration, Data: []byte("not a command")})
 		answers := (*machine)(c).ApplyBatch(batch)
 		for i, a := range answers {
-			if refused, ok := a.(error); ok != (i == 2) || ok && !errors.Is(refused, fsm.NotFound) {
+			if refused, ok := a.(error); ok != (i == 2) || ok && !errors.Is(refused, model.NotFound) {
 				t.Errorf("entry %d is answered by %v", i+1, a)
 			}
 		}
@@ -202,11 +204,11 @@ func TestOpenOldProgram(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.start("node1", true)
 		steps := founding()
-		create := *steps[0].cmd.(*fsm.CreateCluster)
-		create.Node.Protocol = fsm.Protocol + 1
+		create := *steps[0].cmd.(*commands.CreateCluster)
+		create.Node.Protocol = model.Protocol + 1
 		w.apply("node1", &create, console)
 		w.stop("node1")
 		_, err := Open(Config{Dir: filepath.Join(w.dir, "node1")})
-		wantCode(t, err, fsm.Upgrade)
+		wantCode(t, err, model.Upgrade)
 	})
 }

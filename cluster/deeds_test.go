@@ -5,8 +5,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/samples"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A deed is what a client asks for in a history: to make one of few objects, or to undo that.
@@ -36,46 +40,46 @@ func (d deed) object() string { return fmt.Sprintf("%s-%d", d.noun, d.n) }
 func (d deed) home() string { return fmt.Sprintf("node%d", 1+d.n%3) }
 
 // command is the deed as a client asks for it, of any node unless at names one.
-func (d deed) command(s *fsm.State) (cmd fsm.Command, by fsm.Actor, at string) {
+func (d deed) command(s *state.State) (cmd commands.Command, by model.Actor, at string) {
 	name := d.object()
-	invite := &fsm.AddInvite{Hash: samples.InviteHash(100 + d.n), Seconds: 24 * 3600}
+	invite := &commands.AddInvite{Hash: samples.InviteHash(100 + d.n), Seconds: 24 * 3600}
 	switch {
 	case d.noun == "app" && d.undo:
-		return &fsm.RemoveApp{Name: name}, anna.Actor, ""
+		return &commands.RemoveApp{Name: name}, anna.Actor, ""
 	case d.noun == "app":
 		return putApp(name), anna.Actor, ""
 	case d.noun == "account" && d.undo:
-		return &fsm.RemoveAccount{Name: name}, anna.Actor, ""
+		return &commands.RemoveAccount{Name: name}, anna.Actor, ""
 	case d.noun == "account":
-		return &fsm.PutAccount{Name: name, Hash: samples.PasswordHash, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}, New: true}, anna.Actor, ""
+		return &commands.PutAccount{Name: name, Hash: samples.PasswordHash, Roles: []model.RoleGrant{{Role: model.Auditor}}, New: true}, anna.Actor, ""
 	case d.noun == "seat" && d.undo:
-		return &fsm.RemoveSeat{Slot: name, Node: d.home()}, anna.Actor, ""
+		return &commands.RemoveSeat{Slot: name, Node: d.home()}, anna.Actor, ""
 	case d.noun == "seat":
-		return &fsm.PutSeat{Slot: name, Seat: testSeat(name)}, anna.Actor, d.home()
+		return &commands.PutSeat{Slot: name, Seat: testSeat(name)}, anna.Actor, d.home()
 	case d.noun == "key" && d.undo:
-		return &fsm.ReportKeys{Slot: "payments", Remove: []string{name}}, fsm.Actor{Kind: fsm.ByNode, Name: d.home()}, d.home()
+		return &commands.ReportKeys{Slot: "payments", Remove: []string{name}}, model.Actor{Kind: model.ByNode, Name: d.home()}, d.home()
 	case d.noun == "key":
-		return &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{testHeld(name)}}, fsm.Actor{Kind: fsm.ByNode, Name: d.home()}, d.home()
+		return &commands.ReportKeys{Slot: "payments", Put: []model.Held{testHeld(name)}}, model.Actor{Kind: model.ByNode, Name: d.home()}, d.home()
 	case d.noun == "package":
 		p := testPackage(name, deed{n: d.n + 1}.home())
 		p.Expires = time.Now().Add(7 * 24 * time.Hour)
-		return &fsm.RecordPackage{Package: p}, anna.Actor, d.home()
+		return &commands.RecordPackage{Package: p}, anna.Actor, d.home()
 	case d.undo: // an approval is given
-		hash, _, err := fsm.ApprovalHash(s, invite, anna.Actor, d.home())
+		hash, _, err := rules.ApprovalHash(s, invite, anna.Actor, d.home())
 		if err != nil {
 			panic(err)
 		}
-		return &fsm.Approve{ID: name, Hash: hash}, as("bert"), ""
+		return &commands.Approve{ID: name, Hash: hash}, as("bert"), ""
 	}
 	data, err := json.Marshal(invite)
 	if err != nil {
 		panic(err)
 	}
-	return &fsm.RequestApproval{ID: name, Command: invite.Kind(), Data: data}, anna.Actor, d.home()
+	return &commands.RequestApproval{ID: name, Command: invite.Kind(), Data: data}, anna.Actor, d.home()
 }
 
 // stage is how far the object of a deed has come in a State.
-func (d deed) stage(s *fsm.State) int {
+func (d deed) stage(s *state.State) int {
 	name, there := d.object(), false
 	switch d.noun {
 	case "app":
@@ -104,11 +108,11 @@ func (d deed) stage(s *fsm.State) int {
 func (w *world) ground() {
 	w.t.Helper()
 	for i := range 3 {
-		w.apply(deed{n: i}.home(), &fsm.PutSeat{Slot: "payments", Seat: testSeat("payments")}, anna)
+		w.apply(deed{n: i}.home(), &commands.PutSeat{Slot: "payments", Seat: testSeat("payments")}, anna)
 	}
-	w.apply("node1", &fsm.PutAccount{Name: "bert", Hash: samples.PasswordHash, Roles: everyRole, New: true}, anna)
+	w.apply("node1", &commands.PutAccount{Name: "bert", Hash: samples.PasswordHash, Roles: everyRole, New: true}, anna)
 	// Whoever knows the password of another cannot ask for their approval.
-	w.apply("node1", &fsm.SetPassword{Hash: samples.PasswordHash}, as("bert").Unreviewed())
-	w.apply("node1", &fsm.PutAccount{Name: "carl", Hash: samples.PasswordHash, Roles: everyRole, New: true}, anna)
-	w.apply("node1", &fsm.SetPolicy{Act: "invite.add", Needs: 1, Role: fsm.SecurityOfficer}, anna)
+	w.apply("node1", &commands.SetPassword{Hash: samples.PasswordHash}, callers.Unreviewed(as("bert")))
+	w.apply("node1", &commands.PutAccount{Name: "carl", Hash: samples.PasswordHash, Roles: everyRole, New: true}, anna)
+	w.apply("node1", &commands.SetPolicy{Act: "invite.add", Needs: 1, Role: model.SecurityOfficer}, anna)
 }

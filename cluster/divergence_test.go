@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Compare implements Comparer. Unlike a Link, the world does not call it before Raft connects, so only the gatekeeper protects its nodes.
@@ -50,8 +52,8 @@ func (w *world) startAll(names ...string) {
 // change makes audited changes on the leader, and waits until all running nodes have them.
 func (w *world) change(count int) {
 	for range count {
-		_, hash := fsm.NewJoinCode()
-		w.apply(w.leader().name, &fsm.AddInvite{Hash: hash, Seconds: 60}, anna)
+		_, hash := model.NewJoinCode()
+		w.apply(w.leader().name, &commands.AddInvite{Hash: hash, Seconds: 60}, anna)
 	}
 	w.check()
 }
@@ -61,7 +63,7 @@ func TestMajorityRolledBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				w.grow(3)
-				common := fsm.LastAuditSeq(w.check())
+				common := state.LastAuditSeq(w.check())
 				w.stopAll("node1", "node2", "node3")
 				rollBack := w.snapshot("node2", "node3")
 				w.startAll("node1", "node2", "node3")
@@ -86,8 +88,8 @@ func TestMajorityRolledBack(t *testing.T) {
 				if before {
 					w.node(leader).Compare(t.Context(), "node1") // as a Link does
 				} else {
-					_, hash := fsm.NewJoinCode()
-					w.apply(leader, &fsm.AddInvite{Hash: hash, Seconds: 60}, anna)
+					_, hash := model.NewJoinCode()
+					w.apply(leader, &commands.AddInvite{Hash: hash, Seconds: 60}, anna)
 				}
 
 				time.Sleep(time.Minute) // long enough for node1 to take the other history, which it must not
@@ -162,7 +164,7 @@ func TestFullDiskDoesNotLead(t *testing.T) {
 		w.grow(3)
 		full := w.leader()
 		w.bad.set(func() { w.bad.logFull = full.name })
-		full.Apply(t.Context(), &fsm.SetVote{Node: "node1", May: true}, anna) // fails, or is done by the next leader
+		full.Apply(t.Context(), &commands.SetVote{Node: "node1", May: true}, anna) // fails, or is done by the next leader
 		w.wait("another node leads", func() bool { return w.leader().name != full.name })
 
 		for _, name := range full.Status().Voters { // the remaining one cannot be elected without the node that is full
@@ -200,9 +202,9 @@ func TestLeaderWithFrozenDisk(t *testing.T) {
 
 		w.bad.set(func() { w.bad.frozen = map[string]chan struct{}{frozen.name: thawed} })
 		var pending sync.WaitGroup
-		pending.Go(func() { frozen.Apply(t.Context(), &fsm.SetVote{Node: "node1", May: true}, anna) })
+		pending.Go(func() { frozen.Apply(t.Context(), &commands.SetVote{Node: "node1", May: true}, anna) })
 		time.Sleep(stallLimit + 5*time.Second) // the time within which the leader must give way
-		if _, err := other.Apply(t.Context(), &fsm.SetVote{Node: "node2", May: true}, anna); err != nil {
+		if _, err := other.Apply(t.Context(), &commands.SetVote{Node: "node2", May: true}, anna); err != nil {
 			t.Errorf("the others cannot continue: %v", err)
 		}
 		if frozen.DiskError() == nil || frozen.Status().Quorum {

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A leader that is cut off is replaced, and comes back as a follower.
@@ -25,7 +26,7 @@ func TestLeaderCutOff(t *testing.T) {
 			t.Errorf("the old leader believed in itself for %v", took)
 		}
 		_, err := old.Apply(t.Context(), putApp("lost"), anna)
-		wantCode(t, err, fsm.NoLeader)
+		wantCode(t, err, model.NoLeader)
 		if s := old.State(); len(s.Nodes) != 3 {
 			t.Error("the node that is cut off cannot be read")
 		}
@@ -81,7 +82,7 @@ func TestQuorumLost(t *testing.T) {
 		for _, patience := range []time.Duration{time.Second, time.Minute} {
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			_, err := m.Apply(ctx, putApp("after"), anna)
-			if e := fsm.AsError(err); e.Code != fsm.NoLeader && e.Code != fsm.Uncertain { // the first may be caught in the middle
+			if e := model.AsError(err); e.Code != model.NoLeader && e.Code != model.Uncertain { // the first may be caught in the middle
 				t.Errorf("error %v", err)
 			}
 			cancel()
@@ -90,7 +91,7 @@ func TestQuorumLost(t *testing.T) {
 			t.Errorf("it took %v to say so", took)
 		}
 		_, err := m.Apply(t.Context(), putApp("after"), anna)
-		wantCode(t, err, fsm.NoLeader)
+		wantCode(t, err, model.NoLeader)
 		if status := m.Status(); status.Quorum || status.Leader != "" {
 			t.Errorf("status %+v", status)
 		}
@@ -248,7 +249,7 @@ func leaderKilledUnderLoad(t *testing.T, watch bool) {
 				mu.Lock()
 				before := deaths[node]
 				mu.Unlock()
-				_, err := w.node(node).Apply(ctx, &fsm.BeginAct{ID: id, Act: "load", Object: "world", Permission: fsm.MayView}, anna)
+				_, err := w.node(node).Apply(ctx, &commands.BeginAct{ID: id, Act: "load", Object: "world", Permission: model.MayView}, anna)
 				cancel()
 				mu.Lock()
 				outcome[id] = err
@@ -290,7 +291,7 @@ func leaderKilledUnderLoad(t *testing.T, watch bool) {
 			switch {
 			case err == nil && !there:
 				t.Errorf("%s was acknowledged and is lost", name)
-			case err != nil && fsm.AsError(err).Code == fsm.NoLeader && there:
+			case err != nil && model.AsError(err).Code == model.NoLeader && there:
 				t.Errorf("%s was reported as not done and is there: %v", name, err)
 			case err == nil:
 				done++
@@ -314,8 +315,8 @@ func TestAnswerLost(t *testing.T) {
 		if _, err := follower.Apply(t.Context(), putApp("done"), anna); err != nil {
 			t.Errorf("what was done is an error: %v", err)
 		}
-		_, err := follower.Apply(t.Context(), &fsm.RemoveApp{Name: "never-there"}, anna)
-		wantCode(t, err, fsm.NotFound) // the answer that was lost
+		_, err := follower.Apply(t.Context(), &commands.RemoveApp{Name: "never-there"}, anna)
+		wantCode(t, err, model.NotFound) // the answer that was lost
 		w.lose = nil
 		if s := w.check(); s.Apps["done"].Name != "done" {
 			t.Error("the command is not done")
@@ -401,16 +402,16 @@ func TestSameLeaderAgain(t *testing.T) {
 		handOver(follower.name, leader.name)
 
 		p := follower.part.Load()
-		lost := Answer{Error: fsm.Errorf(fsm.Uncertain, "no answer")}
+		lost := Answer{Error: model.Errorf(model.Uncertain, "no answer")}
 		settled := follower.settle(t.Context(), p, attempt{leader.name, term}, follower.outcomes.expect("lost"), lost)
-		wantCode(t, settled.Error, fsm.NoLeader)
+		wantCode(t, settled.Error, model.NoLeader)
 
 		data, err := json.Marshal(putApp("late"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		late := leader.Answer(t.Context(), follower.name, Request{Kind: putApp("late").Kind(), Actor: anna.Actor, Data: data, Term: term})
-		wantCode(t, late.Error, fsm.NoLeader)
+		wantCode(t, late.Error, model.NoLeader)
 		if _, done := w.check().Apps["late"]; done {
 			t.Error("a request of an earlier term was carried out")
 		}

@@ -4,7 +4,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Reach is how far the log of a node goes. Of two nodes without a leader, the one with the higher term knows more, and
@@ -42,26 +45,26 @@ func (c *Cluster) Reach() (Reach, error) {
 
 // Force has this node go on as the only one, with all that its log has: an entry may be confirmed without this node
 // having heard so. Nobody but a person can know that the others do not come back. Raft ends and begins again meanwhile.
-func (c *Cluster) Force(cmd *fsm.ForceRule, actor fsm.Actor) error {
+func (c *Cluster) Force(cmd *commands.ForceRule, actor model.Actor) error {
 	c.turning.Lock()
 	defer c.turning.Unlock()
 	p := c.part.Load()
-	if err := fsm.Validate(cmd, actor); err != nil {
+	if err := commands.Validate(cmd, actor); err != nil {
 		return err
 	}
 	if c.Rejoining() {
 		return errRejoining
 	}
 	if p == nil || c.Status().Quorum {
-		return fsm.Errorf(fsm.Conflict, "node %q has a majority, so it does not have to continue alone", c.Status().Node)
+		return model.Errorf(model.Conflict, "node %q has a majority, so it does not have to continue alone", c.Status().Node)
 	}
-	m := fsm.Meta{Time: time.Now().UTC().Truncate(time.Millisecond), Node: p.Node, Actor: actor}
-	order := &fsm.LogEntry{Kind: cmd.Kind(), Meta: m, Command: cmd}
+	m := model.Meta{Time: time.Now().UTC().Truncate(time.Millisecond), Node: p.Node, Actor: actor}
+	order := &commands.LogEntry{Kind: cmd.Kind(), Meta: m, Command: cmd}
 	if err := fsm.CheckForce(c.State(), cmd, m); err != nil { // before anything is stopped
 		return err
 	}
 	if err := c.end(p); err != nil {
-		return fsm.Errorf(fsm.Internal, "Raft does not end: %v", err)
+		return model.Errorf(model.Internal, "Raft does not end: %v", err)
 	}
 	next, err := c.rule(p, order)
 	if err == nil {
@@ -71,14 +74,14 @@ func (c *Cluster) Force(cmd *fsm.ForceRule, actor fsm.Actor) error {
 	n := p.Network
 	n.Transport = n.Another()
 	if again := c.begin(n, false); again != nil {
-		return fsm.Errorf(fsm.Internal, "restart the daemon of this node: %v", again)
+		return model.Errorf(model.Internal, "restart the daemon of this node: %v", again)
 	}
 	return err
 }
 
 // rule makes the snapshot with which the new generation begins. It is there as a whole or not at all, and from then on
 // it counts: whatever is left of the old log lies before it.
-func (c *Cluster) rule(p *part, order *fsm.LogEntry) (*fsm.State, error) {
+func (c *Cluster) rule(p *part, order *commands.LogEntry) (*state.State, error) {
 	last, err := c.Reach()
 	if err != nil {
 		return nil, err
@@ -98,7 +101,7 @@ func (c *Cluster) rule(p *part, order *fsm.LogEntry) (*fsm.State, error) {
 		err = snapshot{next}.Persist(sink)
 	}
 	if err != nil {
-		return nil, fsm.Errorf(fsm.Internal, "the cluster is as it was: its new state cannot be written: %v", err)
+		return nil, model.Errorf(model.Internal, "the cluster is as it was: its new state cannot be written: %v", err)
 	}
 	c.cfg.Fault("force: decided")
 	if err := c.dropReplacedLog(); err != nil {
@@ -108,7 +111,7 @@ func (c *Cluster) rule(p *part, order *fsm.LogEntry) (*fsm.State, error) {
 }
 
 // ahead is the State with everything up to the end of the log. It is not published: it may not come to be.
-func (c *Cluster) ahead(last uint64) (*fsm.State, error) {
+func (c *Cluster) ahead(last uint64) (*state.State, error) {
 	s := c.State()
 	first := s.Index + 1
 	if snapshots, err := c.snaps.List(); err != nil {
@@ -124,7 +127,7 @@ func (c *Cluster) ahead(last uint64) (*fsm.State, error) {
 		if l.Type != raft.LogCommand {
 			continue
 		}
-		e, err := fsm.DecodeLogEntry(l.Data)
+		e, err := commands.DecodeLogEntry(l.Data)
 		if err != nil {
 			return nil, err
 		}

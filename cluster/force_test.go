@@ -7,31 +7,33 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestForce: a node whose majority is gone goes on alone, with all that its log has, and the cluster grows again.
 func TestForce(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(3)
-		w.apply("node1", &fsm.PutSeat{Slot: "payments", Seat: testSeat("100")}, anna)
-		w.apply("node2", &fsm.PutSeat{Slot: "payments", Seat: testSeat("200")}, anna)
-		w.apply("node1", &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{testHeld("here")}}, daemon1.Unreviewed())
-		w.apply("node2", &fsm.ReportKeys{Slot: "payments", Put: []fsm.Held{testHeld("here"), testHeld("there")}}, daemon2)
+		w.apply("node1", &commands.PutSeat{Slot: "payments", Seat: testSeat("100")}, anna)
+		w.apply("node2", &commands.PutSeat{Slot: "payments", Seat: testSeat("200")}, anna)
+		w.apply("node1", &commands.ReportKeys{Slot: "payments", Put: []model.Held{testHeld("here")}}, callers.Unreviewed(daemon1))
+		w.apply("node2", &commands.ReportKeys{Slot: "payments", Put: []model.Held{testHeld("here"), testHeld("there")}}, daemon2)
 		m := w.nodes["node1"]
 		force := func(agreed ...string) error {
-			c := &fsm.ForceRule{Generation: fsm.NewID()}
+			c := &commands.ForceRule{Generation: model.NewID()}
 			for _, name := range agreed {
-				c.Agreed = append(c.Agreed, fsm.Vote{Account: name, Since: m.State().Accounts[name].Created})
+				c.Agreed = append(c.Agreed, model.Vote{Account: name, Since: m.State().Accounts[name].Created})
 			}
 			return m.Force(c, console.Actor)
 		}
-		wantCode(t, force(), fsm.Conflict)
-		_, err := m.Apply(t.Context(), &fsm.ForceRule{Generation: "g"}, console)
-		wantCode(t, err, fsm.Conflict)
+		wantCode(t, force(), model.Conflict)
+		_, err := m.Apply(t.Context(), &commands.ForceRule{Generation: "g"}, console)
+		wantCode(t, err, model.Conflict)
 		w.apply("node1", newAuditor("vera"), console)
 		w.apply("node1", newAuditor("otto"), console)
-		w.apply("node1", &fsm.SetPolicy{Act: "node.remove", Needs: 1, Role: fsm.Auditor}, anna)
+		w.apply("node1", &commands.SetPolicy{Act: "node.remove", Needs: 1, Role: model.Auditor}, anna)
 		w.wait("node1 leads", func() bool {
 			if l := w.leader(); l.name != "node1" {
 				_ = l.HandOver("node1") // repeated until it succeeds
@@ -39,7 +41,7 @@ func TestForce(t *testing.T) {
 			return m.Status().Role == "leader"
 		})
 		w.isolate("node1", true)
-		if _, err := m.Apply(t.Context(), putApp("half"), anna); !errors.Is(err, fsm.Uncertain) {
+		if _, err := m.Apply(t.Context(), putApp("half"), anna); !errors.Is(err, model.Uncertain) {
 			t.Fatalf("an entry that only this node has: %v", err)
 		}
 		w.kill("node2")
@@ -47,7 +49,7 @@ func TestForce(t *testing.T) {
 		w.wait("node1 has no majority", func() bool { return !m.Status().Quorum })
 
 		for _, agreed := range [][]string{nil, {"vera"}, {"vera", "vera"}, {"vera", "anna"}, {"vera", "nobody"}} { // from a console it takes one more
-			if err := force(agreed...); !errors.Is(err, fsm.Denied) || len(m.State().Nodes) != 3 {
+			if err := force(agreed...); !errors.Is(err, model.Denied) || len(m.State().Nodes) != 3 {
 				t.Errorf("with the agreement of %v: %v", agreed, err)
 			}
 		}
@@ -71,7 +73,9 @@ func TestForce(t *testing.T) {
 		if !left || f.By != console.String() || len(f.Agreed) != 2 || f.Index == 0 || f.Left[0].Alone != 1 || f.Left[1].Alone != 0 {
 			t.Errorf("the record: %+v", f)
 		}
-		if e := s.Audit[slices.IndexFunc(s.Audit, func(e fsm.Entry) bool { return e.Act == "cluster.force" && e.Result == fsm.Done })]; e.Detail != "agreed by vera, otto" {
+		if e := s.Audit[slices.IndexFunc(s.Audit, func(e model.Entry) bool {
+			return e.Act == "cluster.force" && e.Result == model.Done
+		})]; e.Detail != "agreed by vera, otto" {
 			t.Errorf("the trail: %+v", e)
 		}
 

@@ -8,7 +8,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // ForwardPath is where a node takes the requests that others forward to it. SilencePath is where it says whether it
@@ -38,8 +38,8 @@ func (c *Cluster) serveForward(w http.ResponseWriter, r *http.Request) {
 	}
 	var request Request
 	var answer Answer
-	if err := fsm.UnmarshalStrict(body, &request); err != nil {
-		answer.Error = fsm.Errorf(fsm.Invalid, "the forwarded request cannot be read: %v", err)
+	if err := model.UnmarshalStrict(body, &request); err != nil {
+		answer.Error = model.Errorf(model.Invalid, "the forwarded request cannot be read: %v", err)
 	} else {
 		ctx, cancel := context.WithTimeout(r.Context(), proposeTimeout)
 		defer cancel()
@@ -55,36 +55,36 @@ func (c *Cluster) serveForward(w http.ResponseWriter, r *http.Request) {
 func (l *Link) Forward(ctx context.Context, node string, r Request) (Answer, error) {
 	body, err := json.Marshal(r)
 	if err != nil {
-		return Answer{}, fsm.Errorf(fsm.Internal, "the request cannot be encoded: %v", err)
+		return Answer{}, model.Errorf(model.Internal, "the request cannot be encoded: %v", err)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+node+ForwardPath, bytes.NewReader(body))
 	if err != nil {
-		return Answer{}, fsm.Errorf(fsm.Internal, "the request cannot be made: %v", err)
+		return Answer{}, model.Errorf(model.Internal, "the request cannot be made: %v", err)
 	}
 	response, err := l.Client().Do(request)
 	if err != nil {
 		if _, dialing := errors.AsType[*DialError](err); dialing {
-			return Answer{}, fsm.Errorf(fsm.NoLeader, "%v", err)
+			return Answer{}, model.Errorf(model.NoLeader, "%v", err)
 		}
-		return Answer{}, fsm.Errorf(fsm.Uncertain,
+		return Answer{}, model.Errorf(model.Uncertain,
 			"node %q leads, but its answer did not come (%v), so the change may have been done: check before you repeat it", node, err)
 	}
 	defer response.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
 	if err != nil {
-		return Answer{}, fsm.Errorf(fsm.Uncertain,
+		return Answer{}, model.Errorf(model.Uncertain,
 			"node %q leads, but its answer broke off (%v), so the change may have been done: check before you repeat it", node, err)
 	}
 	switch response.StatusCode {
 	case http.StatusOK:
 	case http.StatusForbidden:
-		return Answer{}, fsm.Errorf(fsm.Denied, "node %q does not know this node as a member of the cluster", node)
+		return Answer{}, model.Errorf(model.Denied, "node %q does not know this node as a member of the cluster", node)
 	default:
-		return Answer{}, fsm.Errorf(fsm.Internal, "node %q does not take forwarded commands: %s", node, response.Status)
+		return Answer{}, model.Errorf(model.Internal, "node %q does not take forwarded commands: %s", node, response.Status)
 	}
 	var answer Answer
 	if err := json.Unmarshal(b, &answer); err != nil {
-		return Answer{}, fsm.Errorf(fsm.Uncertain,
+		return Answer{}, model.Errorf(model.Uncertain,
 			"node %q leads, but its answer cannot be read, so the change may have been done: check before you repeat it", node)
 	}
 	return answer, nil
@@ -103,7 +103,7 @@ func (l *Link) Silence(ctx context.Context, node string) (s Silence, err error) 
 	defer response.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
 	if err != nil || response.StatusCode != http.StatusOK {
-		return s, fsm.Errorf(fsm.Internal, "node %q does not say whether it hears a leader: %s, %v", node, response.Status, err)
+		return s, model.Errorf(model.Internal, "node %q does not say whether it hears a leader: %s, %v", node, response.Status, err)
 	}
 	return s, json.Unmarshal(b, &s)
 }

@@ -4,7 +4,8 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/samples"
 )
 
@@ -25,15 +26,15 @@ func FuzzForward(f *testing.F) {
 		if err != nil {
 			return
 		}
-		cmd, err := fsm.DecodeCommand(r.Kind, r.Data)
+		cmd, err := commands.DecodeCommand(r.Kind, r.Data)
 		if err != nil {
 			t.Fatal(err)
 		}
-		entry, err := fsm.EncodeLogEntry(cmd, fsm.Meta{Time: samples.Epoch, Node: "node2", Actor: r.Actor})
+		entry, err := commands.EncodeLogEntry(cmd, model.Meta{Time: samples.Epoch, Node: "node2", Actor: r.Actor})
 		if err != nil {
 			return // too long by its escapes
 		}
-		if e, err := fsm.DecodeLogEntry(entry); err != nil || e.Meta.Node != "node2" || e.Meta.Actor != r.Actor {
+		if e, err := commands.DecodeLogEntry(entry); err != nil || e.Meta.Node != "node2" || e.Meta.Actor != r.Actor {
 			t.Errorf("%s becomes %s: %v", b, entry, err)
 		}
 	})
@@ -41,12 +42,12 @@ func FuzzForward(f *testing.F) {
 
 // readRequest reads a forwarded request as far as that needs no cluster.
 func readRequest(b []byte) (r Request, err error) {
-	if err := fsm.UnmarshalStrict(b, &r); err != nil {
+	if err := model.UnmarshalStrict(b, &r); err != nil {
 		return r, err
 	}
-	cmd, err := fsm.DecodeCommand(r.Kind, r.Data)
+	cmd, err := commands.DecodeCommand(r.Kind, r.Data)
 	if err != nil {
 		return r, err
 	}
-	return r, fsm.Validate(cmd, r.Actor)
+	return r, commands.Validate(cmd, r.Actor)
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A follower tells apart what surely was not done, what may be done, and what was answered.
@@ -32,18 +32,18 @@ func TestForwardOverLink(t *testing.T) {
 	for _, c := range []struct {
 		name, node, answer string
 		status             int
-		want               fsm.Code // of Forward itself
+		want               model.Code // of Forward itself
 		index              uint64
 	}{
 		{"done", "node2", `{"index":7}`, 200, 0, 7},
 		{"refused", "node2", `{"index":7,"error":{"code":4,"message":"x"}}`, 200, 0, 7},
 		{"of a newer version", "node2", `{"index":7,"term":3}`, 200, 0, 7},
-		{"no such node", "node9", ``, 200, fsm.NoLeader, 0},
-		{"no answer", "node2", `break`, 200, fsm.Uncertain, 0},
-		{"no JSON", "node2", `hello`, 200, fsm.Uncertain, 0},
-		{"endless", "node2", `{"index":7,"x":"` + strings.Repeat("x", maxAnswer) + `"}`, 200, fsm.Uncertain, 0},
-		{"not admitted", "node2", ``, 403, fsm.Denied, 0},
-		{"not found", "node2", ``, 404, fsm.Internal, 0},
+		{"no such node", "node9", ``, 200, model.NoLeader, 0},
+		{"no answer", "node2", `break`, 200, model.Uncertain, 0},
+		{"no JSON", "node2", `hello`, 200, model.Uncertain, 0},
+		{"endless", "node2", `{"index":7,"x":"` + strings.Repeat("x", maxAnswer) + `"}`, 200, model.Uncertain, 0},
+		{"not admitted", "node2", ``, 403, model.Denied, 0},
+		{"not found", "node2", ``, 404, model.Internal, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			answer, status = c.answer, c.status
@@ -66,14 +66,14 @@ func TestServeForward(t *testing.T) {
 		for _, c := range []struct {
 			name, method, body string
 			status             int
-			code               fsm.Code // in the answer
+			code               model.Code // in the answer
 		}{
 			{"get", http.MethodGet, ``, http.StatusMethodNotAllowed, 0},
-			{"no JSON", http.MethodPost, `hello`, http.StatusOK, fsm.Invalid},
-			{"unknown field", http.MethodPost, `{"kind":"app.remove","node":"node2"}`, http.StatusOK, fsm.Invalid},
-			{"two values", http.MethodPost, `{} {}`, http.StatusOK, fsm.Invalid},
+			{"no JSON", http.MethodPost, `hello`, http.StatusOK, model.Invalid},
+			{"unknown field", http.MethodPost, `{"kind":"app.remove","node":"node2"}`, http.StatusOK, model.Invalid},
+			{"two values", http.MethodPost, `{} {}`, http.StatusOK, model.Invalid},
 			{"too large", http.MethodPost, strings.Repeat(" ", maxForward+1), http.StatusBadRequest, 0},
-			{"from nobody", http.MethodPost, `{"kind":"app.remove","actor":{"kind":"console","name":"root"},"data":{"name":"x"}}`, http.StatusOK, fsm.Denied},
+			{"from nobody", http.MethodPost, `{"kind":"app.remove","actor":{"kind":"console","name":"root"},"data":{"name":"x"}}`, http.StatusOK, model.Denied},
 		} {
 			response := httptest.NewRecorder()
 			handler.ServeHTTP(response, httptest.NewRequestWithContext(w.t.Context(), c.method, ForwardPath, strings.NewReader(c.body)))
@@ -88,7 +88,7 @@ func TestServeForward(t *testing.T) {
 				t.Errorf("%s: %s, %v", c.name, response.Body, err)
 			}
 		}
-		if s := w.nodes["node1"].State(); len(s.Audit) != before+1 || s.Audit[before].Result != fsm.Refused {
+		if s := w.nodes["node1"].State(); len(s.Audit) != before+1 || s.Audit[before].Result != model.Refused {
 			t.Errorf("the audit trail went from %d to %d entries", before, len(s.Audit))
 		}
 	})

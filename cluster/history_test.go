@@ -12,7 +12,10 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -68,7 +71,7 @@ func TestHistories(t *testing.T) {
 		if limit > 0 && time.Since(began) > limit {
 			break
 		}
-		h := &chronicle{counts: map[fsm.Entry]*tally{}, faults: map[string]int{}}
+		h := &chronicle{counts: map[model.Entry]*tally{}, faults: map[string]int{}}
 		t.Run(fmt.Sprintf("SEED=%d", seed+uint64(i)), func(t *testing.T) { h.play(t, rand.New(rand.NewPCG(seed+uint64(i), 0))) })
 		deeds += len(h.list)
 		for name, n := range h.faults {
@@ -83,7 +86,7 @@ type chronicle struct {
 	mu     sync.Mutex
 	list   []porcupine.Operation
 	told   [3]int
-	counts map[fsm.Entry]*tally // by what the trail says of it
+	counts map[model.Entry]*tally // by what the trail says of it
 	faults map[string]int
 }
 
@@ -99,7 +102,7 @@ func (h *chronicle) play(t *testing.T, r *rand.Rand) {
 		}
 		w.grow(nodes)
 		w.ground()
-		before := fsm.LastAuditSeq(w.check())
+		before := state.LastAuditSeq(w.check())
 		began := time.Now()
 		var all sync.WaitGroup
 		stop := make(chan struct{})
@@ -116,7 +119,7 @@ func (h *chronicle) play(t *testing.T, r *rand.Rand) {
 					at = fmt.Sprintf("node%d", 1+r.IntN(nodes))
 				}
 				o := porcupine.Operation{ClientId: id, Input: d, Call: int64(time.Since(began))}
-				what := w.node(at).carryOut(t, cmd, by.Unreviewed())
+				what := w.node(at).carryOut(t, cmd, callers.Unreviewed(by))
 				o.Output, o.Return = result{what: what}, int64(time.Since(began))
 				if what == unknown {
 					o.Return = int64(time.Hour) // it may be done any time
@@ -139,7 +142,7 @@ func (h *chronicle) play(t *testing.T, r *rand.Rand) {
 }
 
 // add notes what became of a deed, unless it was surely not done.
-func (h *chronicle) add(o porcupine.Operation, cmd fsm.Command) {
+func (h *chronicle) add(o porcupine.Operation, cmd commands.Command) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	what := o.Output.(result).what
@@ -148,12 +151,12 @@ func (h *chronicle) add(o porcupine.Operation, cmd fsm.Command) {
 	}
 	h.list = append(h.list, o)
 	h.told[what]++
-	object, recorded := fsm.AuditObject(cmd)
+	object, recorded := commands.AuditObject(cmd)
 	if !recorded {
 		return
 	}
-	for i, said := range []string{wasDone: fsm.Done, wasRefused: fsm.Refused} {
-		e := fsm.Entry{Act: cmd.Kind(), Object: object, Result: said}
+	for i, said := range []string{wasDone: model.Done, wasRefused: model.Refused} {
+		e := model.Entry{Act: cmd.Kind(), Object: object, Result: said}
 		if h.counts[e] == nil {
 			h.counts[e] = new(tally)
 		}
@@ -167,21 +170,22 @@ func (h *chronicle) add(o porcupine.Operation, cmd fsm.Command) {
 }
 
 // check compares what clients were told with the State that all nodes have in the end, and with its trail after an entry.
-func (h *chronicle) check(t *testing.T, s *fsm.State, before uint64) {
+func (h *chronicle) check(t *testing.T, s *state.State, before uint64) {
 	t.Logf("%d deeds: %d done, %d refused, %d unknown; %v", len(h.list), h.told[wasDone], h.told[wasRefused], h.told[unknown], h.faults)
 	if h.told[wasDone] < 50 || h.told[wasRefused] < 10 {
 		t.Error("too little happened to prove anything")
 	}
 	checkChain(t, s)
-	found := map[fsm.Entry]int{}
+	found := map[model.Entry]int{}
 	for _, e := range s.Audit {
 		if e.Seq > before {
-			found[fsm.Entry{Act: e.Act, Object: e.Object, Result: e.Result}]++
+			found[model.Entry{Act: e.Act, Object: e.Object, Result: e.Result}]++
 		}
 	}
 	for e, want := range h.counts {
 		if n := found[e]; n < want.sure || n > want.sure+want.unsure {
-			t.Errorf("the trail says %d times that %s of %s was %s, and clients were told so %d times, and %d times nothing sure", n, e.Act, e.Object, e.Result, want.sure, want.unsure)
+			t.Errorf("the trail says %d times that %s of %s was %s, and clients were told so %d times, and %d times nothing sure", n, e.Act, e.Object,
+				e.Result, want.sure, want.unsure)
 		}
 	}
 	about := map[string][]porcupine.Operation{}
@@ -201,21 +205,21 @@ func (h *chronicle) check(t *testing.T, s *fsm.State, before uint64) {
 }
 
 // carryOut asks a node for a command, and tells what became of it: less than 0 for what was surely not done.
-func (m *member) carryOut(t *testing.T, cmd fsm.Command, by fsm.Caller) int {
+func (m *member) carryOut(t *testing.T, cmd commands.Command, by callers.Caller) int {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 	defer cancel()
 	_, err := m.Apply(ctx, cmd, by)
 	if err == nil {
 		return wasDone
 	}
-	switch e := fsm.AsError(err); e.Code {
-	case fsm.NotFound, fsm.Conflict:
+	switch e := model.AsError(err); e.Code {
+	case model.NotFound, model.Conflict:
 		return wasRefused
-	case fsm.Uncertain:
+	case model.Uncertain:
 		return unknown
-	case fsm.Behind:
+	case model.Behind:
 		return wasDone
-	case fsm.NoLeader:
+	case model.NoLeader:
 		return -1
 	default:
 		t.Errorf("%s: %v", cmd.Kind(), err)

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A node that joins has no identity that the cluster knows, and does not know the cluster's. It checks one
@@ -41,10 +41,10 @@ func ParseFingerprint(s string) ([sha256.Size]byte, error) {
 		return r
 	}, s)
 	if len(digits) != hex.EncodedLen(len(sum)) {
-		return sum, fsm.Errorf(fsm.Invalid, "a fingerprint is a SHA-256 hash of 64 hexadecimal digits; this one has %d", len(digits))
+		return sum, model.Errorf(model.Invalid, "a fingerprint is a SHA-256 hash of 64 hexadecimal digits; this one has %d", len(digits))
 	}
 	if _, err := hex.Decode(sum[:], []byte(digits)); err != nil {
-		return sum, fsm.Errorf(fsm.Invalid, "a fingerprint is made of hexadecimal digits (0-9, A-F): %v", err)
+		return sum, model.Errorf(model.Invalid, "a fingerprint is made of hexadecimal digits (0-9, A-F): %v", err)
 	}
 	return sum, nil
 }
@@ -69,7 +69,7 @@ func JoinClient(address, fingerprint string) (*http.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := fsm.CheckAddress("address of the member", address); err != nil {
+	if err := model.CheckAddress("address of the member", address); err != nil {
 		return nil, err
 	}
 	verify := func(got [sha256.Size]byte) error {
@@ -84,7 +84,7 @@ func JoinClient(address, fingerprint string) (*http.Client, error) {
 // FetchFingerprint asks the member at address for its certificate and returns the fingerprint, for a
 // person to compare. It proves nothing by itself.
 func FetchFingerprint(ctx context.Context, address string) (string, error) {
-	if err := fsm.CheckAddress("address of the member", address); err != nil {
+	if err := model.CheckAddress("address of the member", address); err != nil {
 		return "", err
 	}
 	var seen string

@@ -9,10 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/samples"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestFingerprint(t *testing.T) {
@@ -28,7 +30,7 @@ func TestFingerprint(t *testing.T) {
 	}
 	for _, typed := range []string{"", want[3:], want + ":00", "G" + want[1:], "Ä" + want[1:], strings.Repeat(":", 95)} {
 		_, err := ParseFingerprint(typed)
-		wantCode(t, err, fsm.Invalid)
+		wantCode(t, err, model.Invalid)
 	}
 }
 
@@ -86,11 +88,11 @@ func TestJoinWrongFingerprint(t *testing.T) {
 
 func TestJoinClientChecksItsArguments(t *testing.T) {
 	_, err := JoinClient("node1:8441", "AB:CD")
-	wantCode(t, err, fsm.Invalid)
+	wantCode(t, err, model.Invalid)
 	_, err = JoinClient("node1", Fingerprint(nil))
-	wantCode(t, err, fsm.Invalid)
+	wantCode(t, err, model.Invalid)
 	_, err = FetchFingerprint(t.Context(), "node1")
-	wantCode(t, err, fsm.Invalid)
+	wantCode(t, err, model.Invalid)
 	client, err := JoinClient("127.0.0.1:1", Fingerprint(nil))
 	if err != nil {
 		t.Fatal(err)
@@ -128,16 +130,16 @@ func TestJoinBodyIsBounded(t *testing.T) {
 
 // A code is good for one node. (The handler belongs to the caller; the rule belongs to the state.)
 func TestJoinWithUsedCode(t *testing.T) {
-	code, hash := fsm.NewJoinCode()
-	s := play(t, new(fsm.State), append(founding(), step{"node1", anna.Actor, &fsm.AddInvite{Hash: hash, Seconds: 3600}})...)
+	code, hash := model.NewJoinCode()
+	s := play(t, new(state.State), append(founding(), step{"node1", anna.Actor, &commands.AddInvite{Hash: hash, Seconds: 3600}})...)
 	joins := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		hash, err := fsm.HashCode(r.FormValue("code"))
+		hash, err := model.HashCode(r.FormValue("code"))
 		n := testNode(r.FormValue("node"))
 		if err := cmp.Or(err, s.CheckInvite(hash, n.Name, n.Key, samples.Epoch.Add(time.Minute))); err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}
-		s = play(t, s, step{"node1", daemon1, &fsm.AdmitNode{Invite: hash, Node: n}})
+		s = play(t, s, step{"node1", daemon1, &commands.AdmitNode{Invite: hash, Node: n}})
 	})
 	address, fingerprint := joinable(t, joins)
 	client, err := JoinClient(address, fingerprint)

@@ -1,11 +1,11 @@
 package cluster
 
-import "github.com/keyferry/keyferry/cluster/fsm"
+import "github.com/keyferry/keyferry/cluster/model"
 
 // The limits of replication. Those of the state are in package fsm.
 const (
 	// maxForward bounds the body of a forwarded command: a command, its envelope and its actor.
-	maxForward = fsm.MaxCommand + 4<<10
+	maxForward = model.MaxCommand + 4<<10
 
 	// maxAnswer bounds the leader's answer to a forwarded command: an index and an error message.
 	maxAnswer = 64 << 10

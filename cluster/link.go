@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Link is the connection between the nodes of a cluster, over which they also forward commands to the leader.
@@ -14,11 +14,11 @@ type Link struct{ *link.Link }
 
 // NewLink makes a link. It can dial at once, and accepts connections with Serve.
 func NewLink(cfg LinkConfig) (*Link, error) {
-	if err := cmp.Or(fsm.CheckClusterID(cfg.Cluster), fsm.CheckNodeName(cfg.Node)); err != nil {
+	if err := cmp.Or(model.CheckClusterID(cfg.Cluster), model.CheckNodeName(cfg.Node)); err != nil {
 		return nil, err
 	}
 	if cfg.Owners == nil || cfg.Certificate == nil || cfg.Address == nil || cfg.Admit == nil {
-		return nil, fsm.Errorf(fsm.Invalid, "a link needs owner certificates, a certificate, addresses and a decision whom to admit")
+		return nil, model.Errorf(model.Invalid, "a link needs owner certificates, a certificate, addresses and a decision whom to admit")
 	}
 	return &Link{link.New(cfg)}, nil
 }

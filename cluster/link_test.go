@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // linked makes a link for node, which presents leaf.
@@ -44,6 +44,6 @@ func TestNewLinkNeedsAll(t *testing.T) {
 		bad := good
 		spoil(&bad)
 		_, err := NewLink(bad)
-		wantCode(t, err, fsm.Invalid)
+		wantCode(t, err, model.Invalid)
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func catchUp(t *testing.T, m *member) (ok bool, took time.Duration) {
@@ -21,9 +22,9 @@ func TestCatchUpWithLeader(t *testing.T) {
 		w.watch = true
 		w.grow(3)
 		write := func() uint64 {
-			_, hash := fsm.NewJoinCode()
+			_, hash := model.NewJoinCode()
 			leader := w.leader()
-			w.apply(leader.name, &fsm.AddInvite{Hash: hash, Seconds: 3600}, anna)
+			w.apply(leader.name, &commands.AddInvite{Hash: hash, Seconds: 3600}, anna)
 			return leader.State().Index
 		}
 

@@ -9,7 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/samples"
 )
 
@@ -57,7 +58,7 @@ func TestLostLogIsNoForgery(t *testing.T) {
 			t.Fatalf("rejoining: %v; forged: %+v", m.Rejoining(), forged)
 		}
 
-		never, err := fsm.EncodeLogEntry(putApp("never-sent"), fsm.Meta{Time: samples.Epoch, Node: m.name, Actor: console.Actor, Request: fsm.NewID()})
+		never, err := commands.EncodeLogEntry(putApp("never-sent"), model.Meta{Time: samples.Epoch, Node: m.name, Actor: console.Actor, Request: model.NewID()})
 		if err == nil {
 			err = w.leader().part.Load().raft.Apply(never, proposeTimeout).Error()
 		}
@@ -93,7 +94,7 @@ func TestLostLogLosesNoChange(t *testing.T) {
 			m.VoteFrom(longest)
 		}
 
-		if err := m.Force(&fsm.ForceRule{Generation: fsm.NewID()}, console.Actor); !errors.Is(err, errRejoining) {
+		if err := m.Force(&commands.ForceRule{Generation: model.NewID()}, console.Actor); !errors.Is(err, errRejoining) {
 			t.Errorf("forcing it: %v", err)
 		}
 

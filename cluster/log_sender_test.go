@@ -5,16 +5,18 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/samples"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A leader that was taken over can write that another node sent a command. That node notices.
-func TestLeaderCannotSpeakUnnoticed(t *testing.T) { leaderCannotSpeakUnnoticed(t, fsm.Protocol) }
+func TestLeaderCannotSpeakUnnoticed(t *testing.T) { leaderCannotSpeakUnnoticed(t, model.Protocol) }
 
 // It also notices while the cluster still speaks an older protocol.
 func TestLeaderCannotSpeakUnnoticedDuringUpgrade(t *testing.T) {
-	leaderCannotSpeakUnnoticed(t, fsm.MinProtocol)
+	leaderCannotSpeakUnnoticed(t, model.MinProtocol)
 }
 
 func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {
@@ -39,7 +41,7 @@ func leaderCannotSpeakUnnoticed(t *testing.T, protocol int) {
 			}
 		}
 
-		never, err := fsm.EncodeLogEntry(putApp("never-sent"), fsm.Meta{Time: samples.Epoch, Node: other.name, Actor: console.Actor, Request: fsm.NewID()})
+		never, err := commands.EncodeLogEntry(putApp("never-sent"), model.Meta{Time: samples.Epoch, Node: other.name, Actor: console.Actor, Request: model.NewID()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,11 +85,11 @@ func again(t *testing.T, c *Cluster, object string) []byte {
 			continue
 		}
 
-		e, err := fsm.DecodeLogEntry(l.Data)
+		e, err := commands.DecodeLogEntry(l.Data)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name, _ := fsm.AuditObject(e.Command); name == object {
+		if name, _ := commands.AuditObject(e.Command); name == object {
 			return l.Data
 		}
 	}
@@ -104,17 +106,17 @@ func TestSenderKnowsItsCommands(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		cmd, err := fsm.DecodeCommand(r.Kind, r.Data)
+		cmd, err := commands.DecodeCommand(r.Kind, r.Data)
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		b, err := fsm.EncodeLogEntry(cmd, fsm.Meta{Time: time.Now(), Node: "node1", Actor: r.Actor, Request: r.ID})
+		b, err := commands.EncodeLogEntry(cmd, model.Meta{Time: time.Now(), Node: "node1", Actor: r.Actor, Request: r.ID})
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		e, err := fsm.DecodeLogEntry(b)
+		e, err := commands.DecodeLogEntry(b)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,19 +133,20 @@ func TestSenderKnowsItsCommands(t *testing.T) {
 
 // A node that joins says so before it knows what the others understand.
 func TestNewNodeIsNoForger(t *testing.T) {
-	before := play(t, new(fsm.State), append(founding(),
-		step{"node1", anna.Actor, &fsm.AddInvite{Hash: samples.InviteHash(44), Seconds: 3600}},
-		step{"node1", daemon1, &fsm.AdmitNode{Invite: samples.InviteHash(44), Node: testNode("node4")}})...)
+	before := play(t, new(state.State), append(founding(),
+		step{"node1", anna.Actor, &commands.AddInvite{Hash: samples.InviteHash(44), Seconds: 3600}},
+		step{"node1", daemon1, &commands.AdmitNode{Invite: samples.InviteHash(44), Node: testNode("node4")}})...)
 	s := &sender{key: make([]byte, senderKeySize), seen: map[uint64]bool{}, node: "node4", own: true}
-	for i, status := range []fsm.NodeStatus{fsm.Connecting, fsm.Connected} {
-		s.checkEntry(before, uint64(100+i), 1, &fsm.LogEntry{Kind: "node.connect", Meta: fsm.Meta{Node: "node4"}, Command: &fsm.ConnectNode{Status: status}})
+	for i, status := range []model.NodeStatus{model.Connecting, model.Connected} {
+		s.checkEntry(before, uint64(100+i), 1, &commands.LogEntry{Kind: "node.connect", Meta: model.Meta{Node: "node4"},
+			Command: &commands.ConnectNode{Status: status}})
 	}
 
 	if len(s.forged) != 0 {
 		t.Errorf("%+v", s.forged)
 	}
 
-	s.checkEntry(before, 102, 1, &fsm.LogEntry{Kind: "app.put", Meta: fsm.Meta{Node: "node4", Request: "made up"}, Command: putApp("x")})
+	s.checkEntry(before, 102, 1, &commands.LogEntry{Kind: "app.put", Meta: model.Meta{Node: "node4", Request: "made up"}, Command: putApp("x")})
 	if len(s.forged) != 1 {
 		t.Errorf("%+v", s.forged)
 	}

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A node reports a snapshot as forged if its audit log does not explain a change, and only then.
 func TestUnexplainedSnapshotIsForged(t *testing.T) {
-	old := play(t, new(fsm.State), founding()...)
+	old := play(t, new(state.State), founding()...)
 	now := *play(t, old, step{"node1", console.Actor, newAuditor("vera")})
 
 	var s sender

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A scripted is a follower whose leader is the test.
@@ -50,7 +50,7 @@ var onlyOther = raft.Configuration{Servers: []raft.Server{{ID: "other", Address:
 
 func (f scripted) install(at Reach) {
 	var b bytes.Buffer
-	if err := fsm.WriteSnapshot(play(f.t, new(fsm.State), founding()...), &b); err != nil {
+	if err := state.WriteSnapshot(play(f.t, new(state.State), founding()...), &b); err != nil {
 		f.t.Fatal(err)
 	}
 	q := &raft.InstallSnapshotRequest{RPCHeader: fromNewLeader, SnapshotVersion: raft.SnapshotVersionMax, Term: at.Term, LastLogIndex: at.Index,
@@ -118,7 +118,7 @@ func TestSnapshotReplacesUncommittedEntries(t *testing.T) {
 					f.takes(1, Reach{}, entries)
 					if crash { // as soon as the snapshot is stored
 						sink, err := f.snaps.Create(raft.SnapshotVersionMax, at.Index, at.Term, onlyOther, 1, f.transport)
-						if err != nil || (snapshot{play(t, new(fsm.State), founding()...)}).Persist(sink) != nil {
+						if err != nil || (snapshot{play(t, new(state.State), founding()...)}).Persist(sink) != nil {
 							t.Fatal("the snapshot is not stored:", err)
 						}
 						restart()

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // machine is a Cluster as Raft sees it. Raft calls ApplyBatch, Snapshot and Restore from one goroutine.
@@ -39,7 +39,7 @@ func (f *machine) ApplyBatch(batch []*raft.Log) []any {
 	last := batch[len(batch)-1]
 	c.upgrade.noteApplied(last.Index)
 	// What is worth a line of the audit trail is worth a flush.
-	flush := fsm.LastAuditSeq(c.State()) != fsm.LastAuditSeq(before) && !c.cfg.noSync
+	flush := state.LastAuditSeq(c.State()) != state.LastAuditSeq(before) && !c.cfg.noSync
 	if err := c.cfg.Write("mark", func() error { return c.mark.write(last.Index, last.Term, flush) }); err != nil {
 		c.log.Warn("after a restart this node may know less than now, until it finds a leader", "error", err)
 	}
@@ -70,11 +70,11 @@ func (f *machine) Restore(from io.ReadCloser) error {
 }
 
 // snapshot is a State that is to be written.
-type snapshot struct{ state *fsm.State }
+type snapshot struct{ state *state.State }
 
 // Persist writes the state and closes or cancels the sink.
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
-	if err := fsm.WriteSnapshot(s.state, sink); err != nil {
+	if err := state.WriteSnapshot(s.state, sink); err != nil {
 		sink.Cancel()
 		return err
 	}

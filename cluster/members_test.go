@@ -9,7 +9,11 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestNextChange(t *testing.T) {
@@ -65,12 +69,12 @@ func TestNextChange(t *testing.T) {
 		{"bc", "", "a", "bc", changePromote, "b", "", "bc"}, // those that might vote were removed
 	} {
 		t.Run(fmt.Sprintf("%s+%s on %s+%s, gone %s, barred %s", c.connected, c.connecting, c.voters, c.standbys, c.gone, c.barred), func(t *testing.T) {
-			s := &fsm.State{Cluster: fsm.Info{ID: "c1"}, Nodes: make(map[string]fsm.Node)}
+			s := &state.State{Cluster: model.Info{ID: "c1"}, Nodes: make(map[string]model.Node)}
 			for _, r := range c.connected {
-				s.Nodes[string(r)] = fsm.Node{Name: string(r), Status: fsm.Connected}
+				s.Nodes[string(r)] = model.Node{Name: string(r), Status: model.Connected}
 			}
 			for _, r := range c.connecting {
-				s.Nodes[string(r)] = fsm.Node{Name: string(r), Status: fsm.Connecting}
+				s.Nodes[string(r)] = model.Node{Name: string(r), Status: model.Connecting}
 			}
 			for _, r := range c.barred {
 				n := s.Nodes[string(r)]
@@ -120,7 +124,7 @@ func TestFiveVotersAndStandby(t *testing.T) {
 		w.kill("node2")
 		w.kill("node3")
 		w.apply("node6", putApp("three-of-five"), anna)
-		w.apply("node6", &fsm.RemoveNode{Node: "node2"}, anna)
+		w.apply("node6", &commands.RemoveNode{Node: "node2"}, anna)
 		w.wait("the standby has a vote", func() bool {
 			voters := w.nodes["node6"].Status().Voters
 			return slices.Contains(voters, "node6") && !slices.Contains(voters, "node2")
@@ -135,7 +139,7 @@ func TestRemoveLeader(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(3)
 		old := w.leader()
-		w.apply(w.follower().name, &fsm.RemoveNode{Node: old.name}, anna)
+		w.apply(w.follower().name, &commands.RemoveNode{Node: old.name}, anna)
 		w.wait("another node leads without it", func() bool {
 			for _, m := range w.nodes {
 				if s := m.Status(); m != old && s.Role == "leader" && len(s.Voters) == 2 && !slices.Contains(s.Voters, old.name) {
@@ -145,7 +149,7 @@ func TestRemoveLeader(t *testing.T) {
 			return false
 		})
 		_, err := old.Apply(t.Context(), putApp("x"), anna)
-		if e := fsm.AsError(err); e.Code != fsm.Denied && e.Code != fsm.NoLeader {
+		if e := model.AsError(err); e.Code != model.Denied && e.Code != model.NoLeader {
 			t.Errorf("the node that was removed can still write: %v", err)
 		}
 		w.stop(old.name)
@@ -166,7 +170,7 @@ func TestRemoveLeaderOfTwo(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(2)
 		old, stays := w.leader(), w.follower()
-		w.apply(stays.name, &fsm.RemoveNode{Node: old.name}, anna)
+		w.apply(stays.name, &commands.RemoveNode{Node: old.name}, anna)
 		w.waitLeadsAlone(stays)
 		w.stop(old.name)
 		w.apply(stays.name, putApp("x"), anna)
@@ -183,7 +187,7 @@ func TestRemoveLeaderAheadOfOther(t *testing.T) {
 		old.part.Load().raft.Barrier(0)
 		time.Sleep(100 * time.Millisecond)
 		w.isolate(stays.name, false)
-		if _, err := stays.Apply(t.Context(), &fsm.RemoveNode{Node: old.name}, anna); err != nil {
+		if _, err := stays.Apply(t.Context(), &commands.RemoveNode{Node: old.name}, anna); err != nil {
 			t.Fatal(err)
 		}
 		w.waitLeadsAlone(stays)
@@ -195,7 +199,7 @@ func TestRefusedRemovalKeepsVote(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(2)
 		leader, other := w.leader(), w.follower()
-		if _, err := other.Apply(t.Context(), &fsm.RemoveNode{Node: other.name, Stolen: true}, anna); err == nil || !strings.Contains(err.Error(), "stolen") {
+		if _, err := other.Apply(t.Context(), &commands.RemoveNode{Node: other.name, Stolen: true}, anna); err == nil || !strings.Contains(err.Error(), "stolen") {
 			t.Fatalf("a node that declares itself stolen: %v", err)
 		}
 		w.wait("both vote", func() bool { return len(leader.Status().Voters) == 2 && len(other.Status().Voters) == 2 })
@@ -209,35 +213,35 @@ func TestVoteStaysUntilRemovalIsApproved(t *testing.T) {
 		w.grow(2)
 		leader, other := w.leader(), w.follower()
 		w.apply(leader.name, newAuditor("heidi"), console)
-		w.apply(leader.name, &fsm.SetPolicy{Act: "node.remove", Needs: 1, Role: fsm.Auditor}, anna)
+		w.apply(leader.name, &commands.SetPolicy{Act: "node.remove", Needs: 1, Role: model.Auditor}, anna)
 		r := leader.part.Load().raft
 		term, first := r.CurrentTerm(), r.LastIndex()
 		var id string
 		for _, pair := range [][2]*member{{other, leader}, {leader, other}} {
-			_, err := pair[0].Apply(t.Context(), &fsm.RemoveNode{Node: pair[1].name}, anna)
-			if !errors.Is(err, fsm.NeedsApproval) {
+			_, err := pair[0].Apply(t.Context(), &commands.RemoveNode{Node: pair[1].name}, anna)
+			if !errors.Is(err, model.NeedsApproval) {
 				t.Fatal(err)
 			}
-			id = fsm.AsError(err).Approval
+			id = model.AsError(err).Approval
 		}
 		for i := first + 1; i <= r.LastIndex(); i++ {
 			if l := new(raft.Log); leader.store.GetLog(i, l) != nil || l.Type == raft.LogConfiguration || l.Term != term {
 				t.Fatalf("a request has changed the votes or the lead: entry %d is a %s of term %d", i, l.Type, l.Term)
 			}
 		}
-		last := &fsm.Approve{ID: id, Hash: leader.State().Approvals[id].Hash}
-		if fsm.WouldRemove(leader.State(), other.name, last, fsm.Meta{Time: time.Now(), Node: leader.name, Actor: as("heidi"), Voter: other.name}) {
+		last := &commands.Approve{ID: id, Hash: leader.State().Approvals[id].Hash}
+		if fsm.WouldRemove(leader.State(), other.name, last, model.Meta{Time: time.Now(), Node: leader.name, Actor: as("heidi"), Voter: other.name}) {
 			t.Error("a node is removed although its vote is needed")
 		}
-		w.apply(leader.name, last, as("heidi").Unreviewed())
+		w.apply(leader.name, last, callers.Unreviewed(as("heidi")))
 		w.waitLeadsAlone(leader)
 		var acts []string
 		for _, e := range leader.State().Audit {
-			if e.Object == "node/"+other.name && e.Result == fsm.Done {
+			if e.Object == "node/"+other.name && e.Result == model.Done {
 				acts = append(acts, e.Act)
 			}
 		}
-		if !slices.Equal(acts[len(acts)-2:], []string{fsm.NoteVoteMoved, "node.remove"}) {
+		if !slices.Equal(acts[len(acts)-2:], []string{model.NoteVoteMoved, "node.remove"}) {
 			t.Errorf("the audit log has %v", acts)
 		}
 	})
@@ -248,12 +252,12 @@ func TestRemoveOnlyVoter(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(2)
 		old, stays := w.leader(), w.follower()
-		w.apply(stays.name, &fsm.SetVote{Node: stays.name}, anna)
-		if _, err := stays.Apply(t.Context(), &fsm.RemoveNode{Node: old.name}, anna); err == nil || !strings.Contains(err.Error(), "has the only vote") {
+		w.apply(stays.name, &commands.SetVote{Node: stays.name}, anna)
+		if _, err := stays.Apply(t.Context(), &commands.RemoveNode{Node: old.name}, anna); err == nil || !strings.Contains(err.Error(), "has the only vote") {
 			t.Fatalf("got %v", err)
 		}
-		w.apply(stays.name, &fsm.SetVote{Node: stays.name, May: true}, anna)
-		w.apply(stays.name, &fsm.RemoveNode{Node: old.name}, anna)
+		w.apply(stays.name, &commands.SetVote{Node: stays.name, May: true}, anna)
+		w.apply(stays.name, &commands.RemoveNode{Node: old.name}, anna)
 		w.stop(old.name)
 		w.apply(stays.name, putApp("x"), anna)
 		w.check()
@@ -265,10 +269,10 @@ func TestOnlyVoterDown(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(2)
 		voter, other := w.leader(), w.follower()
-		w.apply(other.name, &fsm.SetVote{Node: other.name}, anna)
+		w.apply(other.name, &commands.SetVote{Node: other.name}, anna)
 		w.wait("one node votes", func() bool { return len(other.Status().Voters) == 1 })
 		w.stop(voter.name)
-		if _, err := other.Apply(t.Context(), putApp("x"), anna); !errors.Is(err, fsm.NoLeader) || !strings.Contains(err.Error(), voter.name+" has the only vote") {
+		if _, err := other.Apply(t.Context(), putApp("x"), anna); !errors.Is(err, model.NoLeader) || !strings.Contains(err.Error(), voter.name+" has the only vote") {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -281,7 +285,7 @@ func TestRemoveTwoInARow(t *testing.T) {
 		old, stays := w.leader(), w.follower()
 		third := slices.DeleteFunc(sorted(old.State().Nodes), func(name string) bool { return name == old.name || name == stays.name })[0]
 		w.stop(third)
-		w.apply(old.name, &fsm.RemoveNode{Node: third}, anna)
+		w.apply(old.name, &commands.RemoveNode{Node: third}, anna)
 		time.Sleep(time.Second)
 		if err := old.part.Load().raft.AddVoter(raft.ServerID(third), raft.ServerAddress(third), 0, 0).Error(); err != nil { // as if the leader were slow
 			t.Fatal(err)
@@ -289,7 +293,7 @@ func TestRemoveTwoInARow(t *testing.T) {
 		wake := time.AfterFunc(retryPause, func() { old.Apply(t.Context(), putApp("x"), anna) })
 		defer wake.Stop()
 		term := old.part.Load().raft.CurrentTerm()
-		index, err := old.Apply(t.Context(), &fsm.RemoveNode{Node: old.name}, anna)
+		index, err := old.Apply(t.Context(), &commands.RemoveNode{Node: old.name}, anna)
 		var removal raft.Log
 		if err != nil || stays.store.GetLog(index, &removal) != nil || removal.Term == term {
 			t.Fatalf("the leader has not handed over before its removal: term %d, %v", removal.Term, err)

@@ -10,7 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // recordedHashLength is the number of digits that the recordings keep of each hash.
@@ -30,7 +33,7 @@ type recordedEntry struct {
 // Each entry that a release could have written still leads to the same state and the same audit chain.
 func TestRecordedLogs(t *testing.T) {
 	names := []string{"upgrades"}
-	for protocol := 2; protocol < fsm.Protocol; protocol++ {
+	for protocol := 2; protocol < model.Protocol; protocol++ {
 		names = append(names, fmt.Sprint("protocol", protocol))
 	}
 
@@ -73,7 +76,7 @@ func readRecording(t *testing.T, path string) (entries []recordedEntry) {
 func replayRecording(t *testing.T, entries []recordedEntry) {
 	const maxFailures = 5
 
-	states := []*fsm.State{new(fsm.State)} // by index; a log ends at its first difference
+	states := []*state.State{new(state.State)} // by index; a log ends at its first difference
 	failures := 0
 	for i, e := range entries {
 		if e.Index > uint64(len(states)) && failures > 0 {
@@ -98,17 +101,17 @@ func replayRecording(t *testing.T, entries []recordedEntry) {
 	}
 }
 
-func replayEntry(s *fsm.State, recorded recordedEntry) (*fsm.State, error) {
-	var next *fsm.State
+func replayEntry(s *state.State, recorded recordedEntry) (*state.State, error) {
+	var next *state.State
 	var refusal error
 	if recorded.Snapshot != "" {
-		restored, err := fsm.ReadSnapshot(strings.NewReader(recorded.Snapshot))
+		restored, err := state.ReadSnapshot(strings.NewReader(recorded.Snapshot))
 		if err != nil {
 			return nil, fmt.Errorf("read the snapshot of a restore: %w", err)
 		}
 		next = restored
 	} else {
-		e, err := fsm.DecodeLogEntry(recorded.Entry)
+		e, err := commands.DecodeLogEntry(recorded.Entry)
 		if err != nil {
 			return nil, fmt.Errorf("decode the entry: %w", err)
 		}
@@ -127,13 +130,13 @@ func replayEntry(s *fsm.State, recorded recordedEntry) (*fsm.State, error) {
 }
 
 // checkSnapshot reads a snapshot of s. The hash of a state covers the bytes of its snapshot, so these are the bytes that the release wrote.
-func checkSnapshot(s *fsm.State, want string) error {
+func checkSnapshot(s *state.State, want string) error {
 	var snapshot bytes.Buffer
-	if err := fsm.WriteSnapshot(s, &snapshot); err != nil {
+	if err := state.WriteSnapshot(s, &snapshot); err != nil {
 		return fmt.Errorf("write a snapshot: %w", err)
 	}
 
-	read, err := fsm.ReadSnapshot(&snapshot)
+	read, err := state.ReadSnapshot(&snapshot)
 	if err != nil {
 		return fmt.Errorf("read the snapshot: %w", err)
 	}

@@ -12,12 +12,14 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // eachRelease runs a test on the files that the released program of each protocol wrote. See the README.md in their directory.
 func eachRelease(t *testing.T, test func(t *testing.T, files string, released int)) {
-	for released := 2; released < fsm.Protocol; released++ {
+	for released := 2; released < model.Protocol; released++ {
 		name := fmt.Sprint("protocol", released)
 		t.Run(name, func(t *testing.T) { test(t, filepath.Join("../testdata", name), released) })
 	}
@@ -39,7 +41,7 @@ func openReleased(t testing.TB, archive, within string) *Cluster {
 }
 
 // logEntries returns the commands in the log of c, as far as they are applied.
-func logEntries(t testing.TB, c *Cluster) (entries []*fsm.LogEntry) {
+func logEntries(t testing.TB, c *Cluster) (entries []*commands.LogEntry) {
 	t.Helper()
 	for i := uint64(1); i <= c.State().Index; i++ {
 		var l raft.Log
@@ -49,7 +51,7 @@ func logEntries(t testing.TB, c *Cluster) (entries []*fsm.LogEntry) {
 		if l.Type != raft.LogCommand {
 			continue
 		}
-		e, err := fsm.DecodeLogEntry(l.Data)
+		e, err := commands.DecodeLogEntry(l.Data)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +64,7 @@ func logEntries(t testing.TB, c *Cluster) (entries []*fsm.LogEntry) {
 // realRequests returns the requests that have led to the recorded log of the latest release.
 func realRequests(t testing.TB) (requests []Request) {
 	t.Helper()
-	archive := filepath.Join("../testdata", fmt.Sprint("protocol", fsm.Protocol-1), "log.tar.gz")
+	archive := filepath.Join("../testdata", fmt.Sprint("protocol", model.Protocol-1), "log.tar.gz")
 	for _, e := range logEntries(t, openReleased(t, archive, ".")) {
 		requests = append(requests, Request{Kind: e.Kind, Actor: e.Meta.Actor, Data: e.Data})
 	}
@@ -105,10 +107,10 @@ func testReleasedLog(t *testing.T, files string, released int) {
 		if data, err := json.Marshal(e.Command); err != nil || !bytes.Equal(data, e.Data) {
 			t.Errorf("%s is now encoded as\n%s\nand was\n%s (%v)", e.Kind, data, e.Data, err)
 		}
-		if need := e.Protocol(); need > released {
+		if need := e.ProtocolOf(); need > released {
 			t.Errorf("%s now needs protocol %d", e.Kind, need)
 		}
-		if report, ok := e.Command.(*fsm.ReportKeys); ok {
+		if report, ok := e.Command.(*commands.ReportKeys); ok {
 			for _, h := range report.Put {
 				before, known := names[h.Fingerprint]
 				renamed = renamed || (known && before != h.Label)
@@ -142,13 +144,13 @@ func testReleasedSnapshot(t *testing.T, files string, released int) {
 		t.Fatal(err)
 	}
 
-	s, err := fsm.ReadSnapshot(bytes.NewReader(want))
+	s, err := state.ReadSnapshot(bytes.NewReader(want))
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	var got bytes.Buffer
-	if err := fsm.WriteSnapshot(s, &got); err != nil {
+	if err := state.WriteSnapshot(s, &got); err != nil {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got.Bytes(), want) {

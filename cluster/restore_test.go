@@ -5,18 +5,19 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/samples"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A new node starts from the restored state, leads alone and takes commands.
 func TestRestoredNodeLeads(t *testing.T) {
-	lost := play(t, new(fsm.State), founding()...)
+	lost := play(t, new(state.State), founding()...)
 	hash := lost.Hash()
-	r := fsm.Restoring{Generation: "generation-2", Node: testNode("node9"), Backup: "backup-1", From: "node1", Made: samples.Epoch, Open: []string{"anna"}}
+	r := model.Restoring{Generation: "generation-2", Node: testNode("node9"), Backup: "backup-1", From: "node1", Made: samples.Epoch, Open: []string{"anna"}}
 	dir := t.TempDir()
 
-	var restored *fsm.State
+	var restored *state.State
 	for range 2 { // again after an interruption
 		var err error
 		restored, err = Restore(Config{Dir: filepath.Join(dir, "node9"), noSync: true}, lost, r, console.Actor)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -80,7 +80,7 @@ func TestNonvoterDoesNotStand(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				w.watch = true
 				w.grow(2)
-				w.apply("node1", &fsm.SetVote{Node: "node2"}, anna)
+				w.apply("node1", &commands.SetVote{Node: "node2"}, anna)
 				w.voters("node1")
 				time.Sleep(time.Second)
 				nonvoter := w.follower()

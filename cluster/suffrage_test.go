@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // voters waits until these vote, as all nodes that run see it.
@@ -32,7 +33,7 @@ func TestVoteMoves(t *testing.T) {
 		rest := slices.DeleteFunc([]string{"node1", "node2", "node3", "node4"}, func(name string) bool { return name == gone })
 		w.voters(rest...)
 		w.wait("the audit trail tells of it", func() bool {
-			return slices.ContainsFunc(w.leader().State().Audit, func(e fsm.Entry) bool { return e.Act == fsm.NoteVoteMoved && e.Object == "node/"+gone })
+			return slices.ContainsFunc(w.leader().State().Audit, func(e model.Entry) bool { return e.Act == model.NoteVoteMoved && e.Object == "node/"+gone })
 		})
 		w.start(gone, false)
 		w.check()
@@ -48,10 +49,10 @@ func TestVoteTaken(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.grow(2)
 		leader, other := w.leader().name, w.follower().name
-		w.apply(other, &fsm.SetVote{Node: leader}, anna) // who leads hands over first
+		w.apply(other, &commands.SetVote{Node: leader}, anna) // who leads hands over first
 		w.voters(other)
-		_, err := w.nodes[other].Apply(t.Context(), &fsm.SetVote{Node: other}, anna)
-		wantCode(t, err, fsm.Conflict)
+		_, err := w.nodes[other].Apply(t.Context(), &commands.SetVote{Node: other}, anna)
+		wantCode(t, err, model.Conflict)
 		w.apply(leader, putApp("without-a-vote"), anna)
 		w.kill(leader)
 		w.apply(other, putApp("alone"), anna)
@@ -59,7 +60,7 @@ func TestVoteTaken(t *testing.T) {
 		if s := w.check(); len(s.Apps) != 2 {
 			t.Errorf("%d applications", len(s.Apps))
 		}
-		w.apply(leader, &fsm.SetVote{Node: leader, May: true}, anna)
+		w.apply(leader, &commands.SetVote{Node: leader, May: true}, anna)
 		w.voters("node1", "node2")
 	})
 }

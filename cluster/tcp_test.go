@@ -13,9 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/samples"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 )
 
@@ -24,7 +27,7 @@ type station struct {
 	*Cluster
 	name string
 	link *Link
-	node fsm.Node
+	node model.Node
 }
 
 // newStation starts a node of f on loopback.
@@ -43,13 +46,13 @@ func newStation(t *testing.T, f *linktest.Fabric, dir, name string, bootstrap bo
 		Address: func(node string) (string, error) {
 			n, ok := c.State().Nodes[node]
 			if !ok {
-				return "", fsm.Errorf(fsm.NotFound, "there is no node %q", node)
+				return "", model.Errorf(model.NotFound, "there is no node %q", node)
 			}
 			return n.PeerAddress, nil
 		},
 		Admit: func(node string, identity *x509.Certificate) error {
 			s := c.State()
-			if s.Nodes[name].Status != fsm.Connected { // the state is not there yet: the members it was told of count
+			if s.Nodes[name].Status != model.Connected { // the state is not there yet: the members it was told of count
 				return f.Admit(node, identity)
 			}
 			return s.Admits(node, identity)
@@ -62,8 +65,8 @@ func newStation(t *testing.T, f *linktest.Fabric, dir, name string, bootstrap bo
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &station{Cluster: c, name: name, link: link, node: fsm.Node{Name: name, Serial: "admin-" + name, PeerAddress: ln.Addr().String(),
-		Version: "1.0", Protocol: fsm.Protocol, Identity: identity.Cert.Raw, Key: fsm.KeyHash(identity.Cert)}}
+	s := &station{Cluster: c, name: name, link: link, node: model.Node{Name: name, Serial: "admin-" + name, PeerAddress: ln.Addr().String(),
+		Version: "1.0", Protocol: model.Protocol, Identity: identity.Cert.Raw, Key: model.KeyHash(identity.Cert)}}
 	var served sync.WaitGroup
 	served.Go(func() {
 		if err := link.Serve(ln, c.Handler(), nil); err != nil {
@@ -84,7 +87,7 @@ func newStation(t *testing.T, f *linktest.Fabric, dir, name string, bootstrap bo
 }
 
 // until waits for a State that satisfies ok.
-func (s *station) until(t *testing.T, ok func(*fsm.State) bool) *fsm.State {
+func (s *station) until(t *testing.T, ok func(*state.State) bool) *state.State {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -101,7 +104,7 @@ func (s *station) until(t *testing.T, ok func(*fsm.State) bool) *fsm.State {
 	}
 }
 
-func (s *station) must(t *testing.T, cmd fsm.Command, caller fsm.Caller) uint64 {
+func (s *station) must(t *testing.T, cmd commands.Command, caller callers.Caller) uint64 {
 	t.Helper()
 	index, err := s.Apply(t.Context(), cmd, caller)
 	if err != nil {
@@ -115,17 +118,17 @@ func TestThreeNodesOverTLS(t *testing.T) {
 	f := linktest.NewFabric(t)
 	dir := t.TempDir()
 	node1 := newStation(t, f, dir, "node1", true)
-	node1.must(t, &fsm.CreateCluster{ID: "c1", Name: "Test", Owner: f.Owner.Cert.Raw, Node: node1.node}, console)
-	node1.must(t, &fsm.PutAccount{Name: "anna", Hash: samples.PasswordHash, Roles: everyRole, New: true}, console)
+	node1.must(t, &commands.CreateCluster{ID: "c1", Name: "Test", Owner: f.Owner.Cert.Raw, Node: node1.node}, console)
+	node1.must(t, &commands.PutAccount{Name: "anna", Hash: samples.PasswordHash, Roles: everyRole, New: true}, console)
 	stations := []*station{node1}
 	for i := 2; i <= 3; i++ {
 		name := fmt.Sprintf("node%d", i)
 		s := newStation(t, f, dir, name, false)
-		_, hash := fsm.NewJoinCode()
-		node1.must(t, &fsm.AddInvite{Hash: hash, Seconds: 3600}, anna)
-		node1.must(t, &fsm.AdmitNode{Invite: hash, Node: s.node}, daemon1.Unreviewed())
-		s.until(t, func(state *fsm.State) bool { _, ok := state.Nodes[name]; return ok })
-		s.must(t, &fsm.ConnectNode{Status: fsm.Connected}, fsm.Actor{Kind: fsm.ByNode, Name: name}.Unreviewed())
+		_, hash := model.NewJoinCode()
+		node1.must(t, &commands.AddInvite{Hash: hash, Seconds: 3600}, anna)
+		node1.must(t, &commands.AdmitNode{Invite: hash, Node: s.node}, callers.Unreviewed(daemon1))
+		s.until(t, func(state *state.State) bool { _, ok := state.Nodes[name]; return ok })
+		s.must(t, &commands.ConnectNode{Status: model.Connected}, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: name}))
 		stations = append(stations, s)
 	}
 	var last uint64
@@ -133,7 +136,7 @@ func TestThreeNodesOverTLS(t *testing.T) {
 		last = s.must(t, putApp("from-"+s.name), anna)
 	}
 	for _, s := range stations {
-		state := s.until(t, func(state *fsm.State) bool { return state.Index >= last })
+		state := s.until(t, func(state *state.State) bool { return state.Index >= last })
 		if len(state.Apps) != 3 || state.Hash() != node1.State().Hash() {
 			t.Errorf("%s has the applications %v", s.name, sorted(state.Apps))
 		}
@@ -151,12 +154,12 @@ func TestThreeNodesOverTLS(t *testing.T) {
 	stations[leader].link.Close()
 	rest := slices.Delete(slices.Clone(stations), leader, leader+1)
 	last, err := rest[0].Apply(t.Context(), putApp("after"), anna)
-	if errors.Is(err, fsm.Uncertain) { // caught in the middle: this command can be repeated
+	if errors.Is(err, model.Uncertain) { // caught in the middle: this command can be repeated
 		last = rest[0].must(t, putApp("after"), anna)
 	} else if err != nil {
 		t.Fatal(err)
 	}
-	state := rest[1].until(t, func(state *fsm.State) bool { return state.Index >= last })
+	state := rest[1].until(t, func(state *state.State) bool { return state.Index >= last })
 	if state.Hash() != rest[0].State().Hash() {
 		t.Error("the states differ")
 	}

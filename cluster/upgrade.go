@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
-// ErrTooOld reports that another node runs a program from before fsm.MinProtocol. Raft exchanges nothing with such a node.
+// ErrTooOld reports that another node runs a program from before model.MinProtocol. Raft exchanges nothing with such a node.
 var ErrTooOld = errors.New("it runs a version before 1.2.0, which cannot work with this one: stop all nodes, upgrade them together, and start them again")
 
 // checkVersion fails with ErrTooOld unless a node that does not name its protocol runs Keyferry 1.2.0. The State cannot tell, because
@@ -18,7 +19,7 @@ func (l *Link) checkVersion(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	if answer.Error != nil && answer.Error.Code == fsm.Invalid {
+	if answer.Error != nil && answer.Error.Code == model.Invalid {
 		return ErrTooOld
 	}
 	return nil
@@ -39,7 +40,7 @@ type upgradeSnapshot struct {
 }
 
 // noteEntry is called for each entry, also for those that are replayed before Raft starts.
-func (u *upgradeSnapshot) noteEntry(before, after *fsm.State) {
+func (u *upgradeSnapshot) noteEntry(before, after *state.State) {
 	if was := before.Protocol(); was > 0 && after.Protocol() > was {
 		u.index = after.Index
 	}

@@ -10,22 +10,24 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/samples"
 )
 
-// stoppedOldCluster leaves the directories of three nodes whose log is of a protocol before fsm.MinProtocol.
+// stoppedOldCluster leaves the directories of three nodes whose log is of a protocol before model.MinProtocol.
 func stoppedOldCluster(t *testing.T, w *world) {
 	t.Helper()
-	w.protocol = fsm.MinProtocol - 1
+	w.protocol = model.MinProtocol - 1
 	first := w.start("node1", true)
 	w.leader()
 
 	// This program proposes nothing at that protocol, so the entries go straight to Raft.
-	commit := func(node string, actor fsm.Actor, cmd fsm.Command) {
+	commit := func(node string, actor model.Actor, cmd commands.Command) {
 		t.Helper()
-		entry, err := fsm.EncodeLogEntry(cmd, fsm.Meta{Time: time.Now().UTC(), Node: node, Actor: actor})
+		entry, err := commands.EncodeLogEntry(cmd, model.Meta{Time: time.Now().UTC(), Node: node, Actor: actor})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,27 +37,27 @@ func stoppedOldCluster(t *testing.T, w *world) {
 		}
 	}
 
-	create := &fsm.CreateCluster{ID: "c1", Name: "Test", Owner: samples.Identity("owner").Raw, Node: w.testNode("node1")}
+	create := &commands.CreateCluster{ID: "c1", Name: "Test", Owner: samples.Identity("owner").Raw, Node: w.testNode("node1")}
 	commit("node1", console.Actor, create)
 	for i := 2; i <= 3; i++ {
 		name := fmt.Sprint("node", i)
-		commit("node1", console.Actor, &fsm.AddInvite{Hash: samples.InviteHash(i), Seconds: 3600})
-		commit("node1", fsm.Actor{Kind: fsm.ByNode, Name: "node1"}, &fsm.AdmitNode{Invite: samples.InviteHash(i), Node: w.testNode(name)})
+		commit("node1", console.Actor, &commands.AddInvite{Hash: samples.InviteHash(i), Seconds: 3600})
+		commit("node1", model.Actor{Kind: model.ByNode, Name: "node1"}, &commands.AdmitNode{Invite: samples.InviteHash(i), Node: w.testNode(name)})
 		w.start(name, false)
-		commit(name, fsm.Actor{Kind: fsm.ByNode, Name: name}, &fsm.ConnectNode{Status: fsm.Connected})
+		commit(name, model.Actor{Kind: model.ByNode, Name: name}, &commands.ConnectNode{Status: model.Connected})
 	}
 
 	time.Sleep(time.Minute) // in the bubble: all get their votes and the log
 	for _, name := range sorted(w.nodes) {
 		w.stop(name)
 	}
-	w.protocol = fsm.Protocol
+	w.protocol = model.Protocol
 }
 
 // All nodes of an old cluster are stopped. Two start with this program, and the third either follows later or is removed.
 func TestUpgradeTogether(t *testing.T) {
 	report := func(w *world, name string) {
-		w.apply(name, &fsm.SetNode{Node: w.testNode(name)}, fsm.Actor{Kind: fsm.ByNode, Name: name}.Unreviewed())
+		w.apply(name, &commands.SetNode{Node: w.testNode(name)}, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: name}))
 	}
 
 	for name, finish := range map[string]func(w *world){
@@ -63,7 +65,7 @@ func TestUpgradeTogether(t *testing.T) {
 			w.start("node3", false)
 			report(w, "node3")
 		},
-		"it is gone": func(w *world) { w.apply("node1", &fsm.RemoveNode{Node: "node3"}, console) },
+		"it is gone": func(w *world) { w.apply("node1", &commands.RemoveNode{Node: "node3"}, console) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
@@ -74,9 +76,9 @@ func TestUpgradeTogether(t *testing.T) {
 				report(w, "node1")
 				report(w, "node2")
 
-				invite := &fsm.AddInvite{Hash: samples.InviteHash(4), Seconds: 3600}
+				invite := &commands.AddInvite{Hash: samples.InviteHash(4), Seconds: 3600}
 				_, err := w.nodes["node2"].Apply(t.Context(), invite, console)
-				if !errors.Is(err, fsm.Upgrade) || !strings.Contains(err.Error(), `"node3"`) {
+				if !errors.Is(err, model.Upgrade) || !strings.Contains(err.Error(), `"node3"`) {
 					t.Errorf("while node3 is missing: %v", err)
 				}
 				if snapshots, err := w.nodes["node2"].snaps.List(); err != nil || len(snapshots) > 0 {
@@ -88,7 +90,7 @@ func TestUpgradeTogether(t *testing.T) {
 				w.apply("node2", invite, console)
 				s := w.check()
 				checkChain(t, s)
-				if s.Protocol() != fsm.Protocol {
+				if s.Protocol() != model.Protocol {
 					t.Errorf("the cluster has protocol %d", s.Protocol())
 				}
 
@@ -119,14 +121,14 @@ func TestOldProgramsAreRecognized(t *testing.T) {
 	f := linktest.NewFabric(t)
 	served(t, f, "node2", f.Identity("node2").NewLeaf(t, "node2", nil), handler, nil)
 	node1 := linked(t, f, "node1", f.Identity("node1").NewLeaf(t, "node1", nil))
-	refusal := func(code fsm.Code) string { return fmt.Sprintf(`{"error":{"code":%d,"message":"x"}}`, code) }
+	refusal := func(code model.Code) string { return fmt.Sprintf(`{"error":{"code":%d,"message":"x"}}`, code) }
 	for _, c := range []struct {
 		version, history, forwarded string
 		want                        error
 	}{
 		{"before 1.0.0", "", "", ErrTooOld},
-		{"1.1.0", `{"index":0,"seq":0,"differs":false}`, refusal(fsm.Invalid), ErrTooOld},
-		{"1.2.0", `{"index":0,"seq":0,"differs":false}`, refusal(fsm.Upgrade), nil},
+		{"1.1.0", `{"index":0,"seq":0,"differs":false}`, refusal(model.Invalid), ErrTooOld},
+		{"1.2.0", `{"index":0,"seq":0,"differs":false}`, refusal(model.Upgrade), nil},
 		{"this one", `{"index":0,"seq":0,"differs":false,"protocol":8}`, "", nil},
 	} {
 		history = c.history

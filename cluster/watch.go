@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // When a leader's process ends, its followers need not wait until they miss its heartbeats: each holds an
@@ -91,7 +91,7 @@ func (p *part) callOn(node string) error {
 func (c *Cluster) HandOver(to string) error {
 	p := c.part.Load()
 	if p == nil || p.raft.State() != raft.Leader {
-		return fsm.Errorf(fsm.NoLeader, "this node does not lead")
+		return model.Errorf(model.NoLeader, "this node does not lead")
 	}
 	called := make(chan error, 1)
 	go func() { called <- p.callOn(to) }()
@@ -100,11 +100,11 @@ func (c *Cluster) HandOver(to string) error {
 		select {
 		case err := <-called:
 			if err != nil {
-				return fsm.Errorf(fsm.NoLeader, "node %q cannot take the lead: %v", to, err)
+				return model.Errorf(model.NoLeader, "node %q cannot take the lead: %v", to, err)
 			}
 		case <-look:
 		case <-enough:
-			return fsm.Errorf(fsm.NoLeader, "node %q has not taken the lead", to)
+			return model.Errorf(model.NoLeader, "node %q has not taken the lead", to)
 		}
 	}
 	return nil
@@ -112,7 +112,7 @@ func (c *Cluster) HandOver(to string) error {
 
 // giveUpLead hands over to the first other voter that takes the lead.
 func (c *Cluster) giveUpLead(p *part) error {
-	err := error(fsm.Errorf(fsm.NoLeader, "no other node has a vote"))
+	err := error(model.Errorf(model.NoLeader, "no other node has a vote"))
 	for _, name := range p.named(raft.Voter) {
 		if name == p.Node {
 			continue

@@ -15,8 +15,11 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/link"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
@@ -236,7 +239,7 @@ func (f forwarder) Forward(ctx context.Context, to string, r Request) (Answer, e
 	f.w.mu.Unlock()
 	if frozen {
 		<-ctx.Done()
-		return Answer{}, fsm.Errorf(fsm.Uncertain, "node %q does not answer", to)
+		return Answer{}, model.Errorf(model.Uncertain, "node %q does not answer", to)
 	}
 	if cut {
 		select { // packets vanish
@@ -245,19 +248,19 @@ func (f forwarder) Forward(ctx context.Context, to string, r Request) (Answer, e
 		}
 	}
 	if cut || target == nil {
-		return Answer{}, fsm.Errorf(fsm.NoLeader, "node %q cannot be reached", to)
+		return Answer{}, model.Errorf(model.NoLeader, "node %q cannot be reached", to)
 	}
 	if f.w.bad.loses(f.from, to) {
 		<-ctx.Done()
-		return Answer{}, fsm.Errorf(fsm.Uncertain, "node %q does not answer", to)
+		return Answer{}, model.Errorf(model.Uncertain, "node %q does not answer", to)
 	}
 	answer := target.Answer(ctx, f.from, r)
 	if f.w.bad.loses(to, f.from) {
 		<-ctx.Done()
-		return Answer{}, fsm.Errorf(fsm.Uncertain, "the answer of node %q does not come", to)
+		return Answer{}, model.Errorf(model.Uncertain, "the answer of node %q does not come", to)
 	}
 	if lose != nil && lose(f.from, to) {
-		return Answer{}, fsm.Errorf(fsm.Uncertain, "the answer of node %q was lost", to)
+		return Answer{}, model.Errorf(model.Uncertain, "the answer of node %q was lost", to)
 	}
 	return answer, nil
 }
@@ -290,7 +293,7 @@ func (f watcher) Silence(ctx context.Context, node string) (Silence, error) {
 		<-ctx.Done()
 	}
 	if cut || target == nil {
-		return Silence{}, fsm.Errorf(fsm.NoLeader, "node %q cannot be reached", node)
+		return Silence{}, model.Errorf(model.NoLeader, "node %q cannot be reached", node)
 	}
 	return target.silence(), nil
 }
@@ -300,10 +303,10 @@ func (w *world) grow(n int) {
 	w.t.Helper()
 	w.start("node1", true)
 	for _, st := range founding() {
-		if create, ok := st.cmd.(*fsm.CreateCluster); ok {
+		if create, ok := st.cmd.(*commands.CreateCluster); ok {
 			create.Node = w.testNode("node1")
 		}
-		w.apply("node1", st.cmd, st.actor.Unreviewed())
+		w.apply("node1", st.cmd, callers.Unreviewed(st.actor))
 	}
 	for i := 2; i <= n; i++ {
 		w.admit(fmt.Sprintf("node%d", i))
@@ -316,18 +319,18 @@ func (w *world) grow(n int) {
 }
 
 // testNode is a node as its program describes it.
-func (w *world) testNode(name string) fsm.Node {
+func (w *world) testNode(name string) model.Node {
 	n := testNode(name)
-	n.Protocol = cmp.Or(w.protocol, fsm.Protocol)
+	n.Protocol = cmp.Or(w.protocol, model.Protocol)
 	return n
 }
 
 // admit lets a node in by a code, through node1.
 func (w *world) admit(name string) {
 	w.t.Helper()
-	_, hash := fsm.NewJoinCode()
-	w.apply("node1", &fsm.AddInvite{Hash: hash, Seconds: 3600}, anna)
-	w.apply("node1", &fsm.AdmitNode{Invite: hash, Node: w.testNode(name)}, daemon1.Unreviewed())
+	_, hash := model.NewJoinCode()
+	w.apply("node1", &commands.AddInvite{Hash: hash, Seconds: 3600}, anna)
+	w.apply("node1", &commands.AdmitNode{Invite: hash, Node: w.testNode(name)}, callers.Unreviewed(daemon1))
 }
 
 // join starts an admitted node, waits until it has caught up and says so.
@@ -335,12 +338,12 @@ func (w *world) join(name string) *member {
 	w.t.Helper()
 	m := w.start(name, false)
 	w.wait(name+" sees itself", func() bool { _, ok := m.State().Nodes[name]; return ok })
-	w.apply(name, &fsm.ConnectNode{Status: fsm.Connected}, fsm.Actor{Kind: fsm.ByNode, Name: name}.Unreviewed())
+	w.apply(name, &commands.ConnectNode{Status: model.Connected}, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: name}))
 	return m
 }
 
 // apply carries out a command on a node, and wants to see the result there at once.
-func (w *world) apply(node string, cmd fsm.Command, caller fsm.Caller) uint64 {
+func (w *world) apply(node string, cmd commands.Command, caller callers.Caller) uint64 {
 	w.t.Helper()
 	m := w.nodes[node]
 	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
@@ -416,10 +419,10 @@ func (w *world) wait(what string, ok func() bool) {
 }
 
 // check is the closing check of every scenario: all nodes come to the same index and the same state.
-func (w *world) check() *fsm.State {
+func (w *world) check() *state.State {
 	w.t.Helper()
-	index := w.apply(w.leader().name, &fsm.BeginAct{ID: fsm.NewID(), Act: "check", Object: "world", Permission: fsm.MayView}, console)
-	var first *fsm.State
+	index := w.apply(w.leader().name, &commands.BeginAct{ID: model.NewID(), Act: "check", Object: "world", Permission: model.MayView}, console)
+	var first *state.State
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		m := w.nodes[name]
 		w.wait(name+" has caught up", func() bool { return m.State().Index >= index })

@@ -9,7 +9,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/internal/unixsock"
 	"github.com/keyferry/keyferry/webconf"
@@ -76,7 +77,7 @@ func (d *daemon) listen(ctx context.Context, hangup <-chan os.Signal) error {
 			d.log.Info("WebConf is open", "url", cfg.WebConf.URL)
 			d.notifyReady()
 		case <-hangup:
-			d.Reload(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: "SIGHUP"}.Unreviewed()) // logs its own result
+			d.Reload(ctx, callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "SIGHUP"})) // logs its own result
 		case <-d.node.Dissolved():
 			return errDissolved
 		case err := <-failed:

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
@@ -20,7 +21,7 @@ import (
 )
 
 // Reload implements webconf.Reloader.
-func (d *daemon) Reload(ctx context.Context, caller fsm.Caller) (node.Reloaded, error) {
+func (d *daemon) Reload(ctx context.Context, caller callers.Caller) (node.Reloaded, error) {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	d.systemd.reloading()
@@ -46,7 +47,7 @@ func (d *daemon) Reload(ctx context.Context, caller fsm.Caller) (node.Reloaded, 
 	return r, nil
 }
 
-func (d *daemon) reload(ctx context.Context, caller fsm.Caller, r *node.Reloaded) error {
+func (d *daemon) reload(ctx context.Context, caller callers.Caller, r *node.Reloaded) error {
 	file, err := config.Read(d.path)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf(`%w. The daemon's user must be able to read it: "keyferry serve --check" names the remedy`, err)
@@ -184,8 +185,8 @@ func (d *daemon) prepareRecipients(cfg config.File) (func(), error) {
 		return nil, err
 	}
 	err = cfg.CheckRecipientFiles()
-	if len(recipients) > fsm.MaxRecipients {
-		err = fmt.Errorf("there are %d [[notify]] sections, and a cluster serves %d at most", len(recipients), fsm.MaxRecipients)
+	if len(recipients) > model.MaxRecipients {
+		err = fmt.Errorf("there are %d [[notify]] sections, and a cluster serves %d at most", len(recipients), model.MaxRecipients)
 	}
 	return func() { d.node.Reporter().SetRecipients(recipients) }, err
 }

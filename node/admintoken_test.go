@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -87,14 +87,14 @@ func TestNoTokenIsOverwritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	faulty.Set(t, noFree())
-	refused("a slot", m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: fsm.Generated}))
+	refused("a slot", m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: model.Generated}))
 	for _, v := range shownTokens(t, m) {
 		if v.Use == modules.UseFree {
 			t.Errorf("the overview offers to make a slot in %+v", v)
 		}
 	}
 	faulty.Set(t)
-	newSlot(t, []*Member{m}, "demo", fsm.Generated)
+	newSlot(t, []*Member{m}, "demo", model.Generated)
 	if err := mod.Token(slotSerial(t, mod, "payroll")).TryCode(t.Context(), []byte(manualCode)); err != nil {
 		t.Errorf("the token that was there: %v", err)
 	}

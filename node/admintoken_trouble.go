@@ -5,7 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -58,9 +59,9 @@ func (id *Identity) note(err error) {
 
 // EnterAdminCode gives the node the current code of its admin token, after another program has changed it. With an empty code, it tries
 // the stored one again, which a locked token refuses too. The code is tried once, and stored only if the token accepts it.
-func (m *Member) EnterAdminCode(ctx context.Context, caller fsm.Caller, code []byte) error {
+func (m *Member) EnterAdminCode(ctx context.Context, caller callers.Caller, code []byte) error {
 	defer clear(code)
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "identity.code", Object: "node/" + m.Name()}
+	act := acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: "identity.code", Object: "node/" + m.Name()}
 	err := m.host.Acts.DoLocally(ctx, act, func() error { return m.Identity.openWith(ctx, code) })
 	m.Slots.Nudge() // they can receive packages now
 	return err

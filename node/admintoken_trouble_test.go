@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -78,10 +78,10 @@ func TestAdminCodeChanged(t *testing.T) {
 func TestReplacedHSM(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	a := members[0]
 	b := members[1]
-	if err := a.Sync.SetPolicy(t.Context(), console, "demo", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	if err := a.Sync.SetPolicy(t.Context(), console, "demo", model.SyncPolicy{Mode: model.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 	newKey(t, a, "demo", ecKey("ca"))
@@ -125,7 +125,7 @@ func TestReplacedHSM(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	newSlot(t, []*Member{b}, "demo", fsm.Generated)
+	newSlot(t, []*Member{b}, "demo", model.Generated)
 	waitFor(t, a, "ca", "node2", coverage.Present)
 	if !b.Identity.Open() || b.Identity.Trouble() != nil {
 		t.Errorf("the new admin token: %v", b.Identity.Trouble())

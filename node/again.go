@@ -7,7 +7,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -18,11 +20,11 @@ import (
 // next. Its admin token stays, and so do the codes of its slots: without them the keys in generated slots would be out of
 // everybody's reach.
 func (m *Member) Leave() error {
-	return m.LeaveAs(context.Background(), fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed())
+	return m.LeaveAs(context.Background(), callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"}))
 }
 
 // LeaveAs is Leave for a request. If a key would have no copy and no backup without this node's history, the caller must have the ID of that loss.
-func (m *Member) LeaveAs(ctx context.Context, caller fsm.Caller) error {
+func (m *Member) LeaveAs(ctx context.Context, caller callers.Caller) error {
 	if m.Removed().IsZero() && m.Apart() != nil {
 		return acts.Refuse("node %s still has a majority, in one of two clusters. To give that one up, stop the daemon of each of its nodes, "+
 			`and run "keyferry repair --two-clusters" there`, m.Name())
@@ -33,14 +35,14 @@ func (m *Member) LeaveAs(ctx context.Context, caller fsm.Caller) error {
 
 	// The node cannot tell where a history has forked. So all its copies in escrow count as given up, unless there is proof that none has.
 	s := m.State()
-	leave := s.GivingUp(fsm.ActLeave, m.Name(), time.Time{})
+	leave := s.GivingUp(model.ActLeave, m.Name(), time.Time{})
 	if len(s.Escrow.Keys) > 0 && m.standing.sharesHistory(ctx, s) {
-		leave.Keys = fsm.List[fsm.ActKey]{}
+		leave.Keys = model.List[model.ActKey]{}
 	}
-	if err := s.ReviewAsFormer(ctx, leave, caller, m.Name()); err != nil {
+	if err := fsm.ReviewAsFormer(s, ctx, leave, caller, m.Name()); err != nil {
 		return err
 	}
-	if _, err := s.CheckLoss(leave, caller, m.Name()); err != nil {
+	if _, err := fsm.CheckLoss(s, leave, caller, m.Name()); err != nil {
 		return err
 	}
 
@@ -54,12 +56,12 @@ func (m *Member) LeaveAs(ctx context.Context, caller fsm.Caller) error {
 }
 
 // Stay has a node that was left behind go on with the others that were: the wrong node was forced to rule.
-func (m *Member) Stay(ctx context.Context, actor fsm.Actor) error {
+func (m *Member) Stay(ctx context.Context, actor model.Actor) error {
 	l := m.Left()
 	if l == nil {
 		return acts.Refuse("node %s was not left behind, so there is nothing to do", m.Name())
 	}
-	if err := m.host.Acts.Note(ctx, actor, fsm.NoteStays, "node/"+m.Name(), fsm.Done, "although "+l.Node+" was forced to continue without it"); err != nil {
+	if err := m.host.Acts.Note(ctx, actor, model.NoteStays, "node/"+m.Name(), model.Done, "although "+l.Node+" was forced to continue without it"); err != nil {
 		return err
 	}
 	m.standing.defy(l)

@@ -5,7 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -13,7 +14,7 @@ func TestANodeThatWasLeftBehind(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	one := members[0]
-	newSlot(t, members, "payments", fsm.Generated)
+	newSlot(t, members, "payments", model.Generated)
 	only := ecKey("only-there")
 	only.Extractable = false
 	newKey(t, members[1], "payments", only)
@@ -29,7 +30,7 @@ func TestANodeThatWasLeftBehind(t *testing.T) {
 	nodetest.Eventually(t, "node2 knows that it was left behind", func() bool { return two.Left() != nil })
 	nodetest.Eventually(t, "node1 confirms a common history", func() bool { return two.standing.sharesHistory(t.Context(), shared) })
 	forked := *shared
-	forked.Audit = []fsm.Entry{{Seq: shared.Audit[len(shared.Audit)-1].Seq, Hash: "another"}}
+	forked.Audit = []model.Entry{{Seq: shared.Audit[len(shared.Audit)-1].Seq, Hash: "another"}}
 	if two.standing.sharesHistory(t.Context(), &forked) {
 		t.Error("node1 confirms an entry that it does not have")
 	}
@@ -56,9 +57,9 @@ func TestANodeThatWasLeftBehind(t *testing.T) {
 }
 
 // losing runs an action for the console, and repeats it with the ID of the loss for which it is refused.
-func losing(action func(fsm.Caller) error) error {
+func losing(action func(callers.Caller) error) error {
 	err := action(console)
-	if id := fsm.LossID(err); id != "" {
+	if id := model.LossID(err); id != "" {
 		return action(console.AcceptLoss(id))
 	}
 	return err
@@ -66,5 +67,5 @@ func losing(action func(fsm.Caller) error) error {
 
 // removeLosing removes a node, whatever is lost with it.
 func removeLosing(t *testing.T, by *Member, node string, giveUp bool) error {
-	return losing(func(caller fsm.Caller) error { return by.Remove(t.Context(), caller, node, giveUp) })
+	return losing(func(caller callers.Caller) error { return by.Remove(t.Context(), caller, node, giveUp) })
 }

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/recovery"
 )
@@ -60,7 +60,7 @@ func (p *Peers) Compare(ctx context.Context) Agreement {
 }
 
 // states is that of this node, and then those of the others, once they have come as far.
-func (p *Peers) states(ctx context.Context, own *fsm.State) (list []StateOf, sameIndex bool) {
+func (p *Peers) states(ctx context.Context, own *state.State) (list []StateOf, sameIndex bool) {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(own.Nodes)), func(name string) bool { return name == p.m.Name() })
 	list = make([]StateOf, 1+len(names))
 	list[0] = StateOf{Node: p.m.Name(), Index: own.Index, Hash: own.Hash()}
@@ -87,6 +87,6 @@ func (p *Peers) serveState(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "which index?", http.StatusBadRequest)
 		return
 	}
-	s := acts.AwaitState(r.Context(), p.m.Cluster, catchUp, func(s *fsm.State) bool { return s.Index >= index })
+	s := acts.AwaitState(r.Context(), p.m.Cluster, catchUp, func(s *state.State) bool { return s.Index >= index })
 	acts.Respond(w, http.StatusOK, StateOf{Node: p.m.Name(), Index: s.Index, Hash: s.Hash()})
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -48,14 +48,14 @@ func (a *appNode) member(t testing.TB, n *Node) {
 		t.Fatal(err)
 	}
 	a.Member = m
-	nodetest.Eventually(t, "the node is connected", func() bool { return m.State().Nodes["node1"].Status == fsm.Connected })
+	nodetest.Eventually(t, "the node is connected", func() bool { return m.State().Nodes["node1"].Status == model.Connected })
 }
 
 // app makes an application whose restart command is a script.
-func (a *appNode) app(t testing.TB, app fsm.App, script string) {
+func (a *appNode) app(t testing.TB, app model.App, script string) {
 	t.Helper()
 	app.Nodes = []string{}
-	app.Restart = fsm.Restart{Kind: fsm.RestartCommand, Target: app.Name}
+	app.Restart = model.Restart{Kind: model.RestartCommand, Target: app.Name}
 	if err := os.WriteFile(filepath.Join(a.cfg.RestartDir, app.Name), []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -101,9 +101,9 @@ func (a *appNode) held(t testing.TB, slot string) string {
 func TestDeliverFiles(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, nil)
-	newSlot(t, []*Member{a.Member}, "auto", fsm.Generated)
-	newSlot(t, []*Member{a.Member}, "by hand", fsm.Manual)
-	app := fsm.App{Name: "signer", Slots: []string{"auto", "by hand"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
+	newSlot(t, []*Member{a.Member}, "auto", model.Generated)
+	newSlot(t, []*Member{a.Member}, "by hand", model.Manual)
+	app := model.App{Name: "signer", Slots: []string{"auto", "by hand"}, Delivery: model.Delivery{Kind: model.DeliverFile}}
 	paths := codefiles.New(a.node.cfg.CodesDir, a.Name(), unhindered)
 	auto, hand := paths.Path("signer", "auto"), paths.Path("signer", "by hand")
 	content := func(path string) string {
@@ -125,7 +125,8 @@ func TestDeliverFiles(t *testing.T) {
 	a.app(t, app, "cat "+auto+" >>"+a.proof)
 	has("the generated code is delivered", auto, "auto")
 	files := a.Apps.Files(a.State().Apps["signer"])
-	if len(files) != 2 || !files[0].There || files[1].There || !strings.Contains(files[1].Problem, "people have the authentication code") || !strings.HasSuffix(files[1].URI, "/signer/by_20hand") {
+	if len(files) != 2 || !files[0].There || files[1].There || !strings.Contains(files[1].Problem, "people have the authentication code") ||
+		!strings.HasSuffix(files[1].URI, "/signer/by_20hand") {
 		t.Errorf("files %+v", files)
 	}
 	app.Delivery.Manual = true
@@ -166,7 +167,7 @@ func TestDeliverFiles(t *testing.T) {
 		t.Errorf("it waits for %q", why)
 	}
 
-	if err := a.Slots.SetMode(t.Context(), console, "auto", fsm.Manual, nil, []byte("people chose this")); err != nil {
+	if err := a.Slots.SetMode(t.Context(), console, "auto", model.Manual, nil, []byte("people chose this")); err != nil {
 		t.Fatal(err)
 	}
 	secrets["people chose this"] = true
@@ -197,7 +198,7 @@ func (a *appNode) noSecrets(t testing.TB, secrets map[string]bool) {
 	}
 	delivered := 0
 	for _, e := range a.State().Audit {
-		if e.Act == "app.deliver" && e.Result == fsm.Done {
+		if e.Act == "app.deliver" && e.Result == model.Done {
 			delivered++
 		}
 	}
@@ -210,9 +211,9 @@ func (a *appNode) noSecrets(t testing.TB, secrets map[string]bool) {
 func TestDeliverStdin(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, nil)
-	newSlot(t, []*Member{a.Member}, "auto 1", fsm.Generated)
-	newSlot(t, []*Member{a.Member}, "hand", fsm.Manual)
-	app := fsm.App{Name: "signer", Slots: []string{"auto 1", "hand"}, Delivery: fsm.Delivery{Kind: fsm.DeliverStdin}}
+	newSlot(t, []*Member{a.Member}, "auto 1", model.Generated)
+	newSlot(t, []*Member{a.Member}, "hand", model.Manual)
+	app := model.App{Name: "signer", Slots: []string{"auto 1", "hand"}, Delivery: model.Delivery{Kind: model.DeliverStdin}}
 	script := "cat >" + a.proof + "; [ $# = 0 ] || exit 1; env >" + a.proof + ".env"
 	a.app(t, app, script)
 	restart := func() string {
@@ -240,8 +241,8 @@ func TestDeliverStdin(t *testing.T) {
 func TestDeliverStdinPrinted(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, nil)
-	newSlot(t, []*Member{a.Member}, "auto", fsm.Generated)
-	a.app(t, fsm.App{Name: "signer", Slots: []string{"auto"}, Delivery: fsm.Delivery{Kind: fsm.DeliverStdin}}, "cat; echo no such key; exit 1")
+	newSlot(t, []*Member{a.Member}, "auto", model.Generated)
+	a.app(t, model.App{Name: "signer", Slots: []string{"auto"}, Delivery: model.Delivery{Kind: model.DeliverStdin}}, "cat; echo no such key; exit 1")
 	_, err := a.Apps.Restart(t.Context(), console, "signer")
 	if err == nil || !strings.Contains(err.Error(), "no such key") || strings.Contains(err.Error(), a.held(t, "auto")) {
 		t.Errorf("it failed with: %v", err)
@@ -252,8 +253,8 @@ func TestDeliverStdinPrinted(t *testing.T) {
 func TestDeliverProblem(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, func(c *Config) { c.CodesDir = filepath.Join(testenv.OnDisk(t), "codes") })
-	newSlot(t, []*Member{a.Member}, "auto", fsm.Generated)
-	a.app(t, fsm.App{Name: "signer", Slots: []string{"auto"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}, "echo ran >"+a.proof)
+	newSlot(t, []*Member{a.Member}, "auto", model.Generated)
+	a.app(t, model.App{Name: "signer", Slots: []string{"auto"}, Delivery: model.Delivery{Kind: model.DeliverFile}}, "echo ran >"+a.proof)
 	_, err := a.Apps.Restart(t.Context(), console, "signer")
 	if err == nil || !strings.Contains(err.Error(), "is on a disk") || a.proved(t) != "" {
 		t.Errorf("error %v, it wrote %q", err, a.proved(t))

@@ -6,22 +6,24 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // newPerson makes an account that can act at once.
-func newPerson(t testing.TB, m *Member, name string, roles ...string) fsm.Actor {
+func newPerson(t testing.TB, m *Member, name string, roles ...string) model.Actor {
 	t.Helper()
-	cmd := &fsm.PutAccount{Name: name, Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true}
+	cmd := &commands.PutAccount{Name: name, Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true}
 	for _, role := range roles {
-		cmd.Roles = append(cmd.Roles, fsm.RoleGrant{Role: role})
+		cmd.Roles = append(cmd.Roles, model.RoleGrant{Role: role})
 	}
 	if _, err := m.Cluster.Apply(t.Context(), cmd, console); err != nil {
 		t.Fatal(err)
 	}
-	return fsm.Actor{Kind: fsm.ByAccount, Name: name}
+	return model.Actor{Kind: model.ByAccount, Name: name}
 }
 
 // TestApprovedPackage: a package under a policy is made once others have approved exactly its keys for
@@ -30,28 +32,28 @@ func TestApprovedPackage(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	first := members[0]
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	newKey(t, first, "demo", ecKey("one"))
 	waitFor(t, first, "one", "node2", coverage.Missing)
-	anna := newPerson(t, first, "anna", fsm.CryptoOfficer).Unreviewed()
-	vera, otto := newPerson(t, first, "vera", fsm.SecurityOfficer), newPerson(t, first, "otto", fsm.SecurityOfficer)
-	newPerson(t, first, "sofie", fsm.SecurityOfficer) // who could ask for a change of the policy
-	if err := first.Approvals.SetPolicy(t.Context(), console, "sync.build", 2, fsm.SecurityOfficer, nil); err != nil {
+	anna := callers.Unreviewed(newPerson(t, first, "anna", model.CryptoOfficer))
+	vera, otto := newPerson(t, first, "vera", model.SecurityOfficer), newPerson(t, first, "otto", model.SecurityOfficer)
+	newPerson(t, first, "sofie", model.SecurityOfficer) // who could ask for a change of the policy
+	if err := first.Approvals.SetPolicy(t.Context(), console, "sync.build", 2, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	ask := func() string {
 		t.Helper()
 		job, err := first.Sync.Build(t.Context(), anna, "demo", nil)
-		e, ok := errors.AsType[*fsm.Error](err)
-		if job != nil || !ok || e.Code != fsm.NeedsApproval || e.Approval == "" {
+		e, ok := errors.AsType[*model.Error](err)
+		if job != nil || !ok || e.Code != model.NeedsApproval || e.Approval == "" {
 			t.Fatalf("a job %v, error %v", job, err)
 		}
 		return e.Approval
 	}
-	approve := func(id string, people ...fsm.Actor) {
+	approve := func(id string, people ...model.Actor) {
 		t.Helper()
 		for _, p := range people {
-			if err := first.Approvals.Approve(t.Context(), p.Unreviewed(), id, first.State().Approvals[id].Hash); err != nil {
+			if err := first.Approvals.Approve(t.Context(), callers.Unreviewed(p), id, first.State().Approvals[id].Hash); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -64,7 +66,7 @@ func TestApprovedPackage(t *testing.T) {
 	if again := ask(); again != id {
 		t.Errorf("after one approval it asks for %s", again)
 	}
-	if err := first.Approvals.Approve(t.Context(), anna, id, first.State().Approvals[id].Hash); !errors.Is(err, fsm.Denied) {
+	if err := first.Approvals.Approve(t.Context(), anna, id, first.State().Approvals[id].Hash); !errors.Is(err, model.Denied) {
 		t.Errorf("the requester approves: %v", err)
 	}
 	approve(id, otto)
@@ -92,10 +94,10 @@ func TestApprovedPackage(t *testing.T) {
 }
 
 // atOnce begins the same approved act several times at the same moment, and counts those that ran.
-func atOnce(t *testing.T, m *Member, caller fsm.Caller, approve func(string)) int {
+func atOnce(t *testing.T, m *Member, caller callers.Caller, approve func(string)) int {
 	t.Helper()
-	one := acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "at once"}
-	e, ok := errors.AsType[*fsm.Error](m.host.Acts.Do(t.Context(), one, func() error { return nil }))
+	one := acts.Act{Caller: caller, Permission: model.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "at once"}
+	e, ok := errors.AsType[*model.Error](m.host.Acts.Do(t.Context(), one, func() error { return nil }))
 	if !ok || e.Approval == "" {
 		t.Fatalf("it needs no approval: %v", e)
 	}
@@ -105,7 +107,7 @@ func atOnce(t *testing.T, m *Member, caller fsm.Caller, approve func(string)) in
 	for range 8 {
 		group.Go(func() {
 			err := m.host.Acts.Do(t.Context(), one, func() error { ran.Add(1); return nil })
-			if err != nil && !errors.Is(err, fsm.NeedsApproval) && !errors.Is(err, fsm.Conflict) {
+			if err != nil && !errors.Is(err, model.NeedsApproval) && !errors.Is(err, model.Conflict) {
 				t.Error(err)
 			}
 		})
@@ -115,15 +117,16 @@ func atOnce(t *testing.T, m *Member, caller fsm.Caller, approve func(string)) in
 }
 
 // byHand: the act itself is refused, whoever asks the member for it, and nobody can ask without the right.
-func byHand(t *testing.T, m *Member, caller fsm.Caller) {
+func byHand(t *testing.T, m *Member, caller callers.Caller) {
 	t.Helper()
-	if err := m.host.Acts.Do(t.Context(), acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "sync.build", Object: "slot/demo", Detail: "by hand"}, func() error {
+	if err := m.host.Acts.Do(t.Context(), acts.Act{Caller: caller, Permission: model.MaySynchronize, Name: "sync.build", Object: "slot/demo",
+		Detail: "by hand"}, func() error {
 		t.Error("it was done")
 		return nil
-	}); !errors.Is(err, fsm.NeedsApproval) {
+	}); !errors.Is(err, model.NeedsApproval) {
 		t.Errorf("%v", err)
 	}
-	if _, err := m.Sync.Build(t.Context(), newPerson(t, m, "dora", fsm.Auditor).Unreviewed(), "demo", nil); !errors.Is(err, fsm.Denied) {
+	if _, err := m.Sync.Build(t.Context(), callers.Unreviewed(newPerson(t, m, "dora", model.Auditor)), "demo", nil); !errors.Is(err, model.Denied) {
 		t.Errorf("an auditor asks for a package: %v", err)
 	}
 }
@@ -133,24 +136,24 @@ func TestImpossiblePolicyIsNotRequested(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
 	for _, name := range []string{"vera", "otto", "sofie"} {
-		newPerson(t, m, name, fsm.SecurityOfficer)
+		newPerson(t, m, name, model.SecurityOfficer)
 	}
-	if err := m.Approvals.SetPolicy(t.Context(), console, "policy.set", 1, fsm.SecurityOfficer, nil); err != nil {
+	if err := m.Approvals.SetPolicy(t.Context(), console, "policy.set", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 
-	for _, policy := range []fsm.SetPolicy{
-		{Act: "key.destroy", Needs: 2, Role: fsm.SecurityOfficer, Signed: true},
-		{Act: "key.destroy", Needs: 5, Role: fsm.SecurityOfficer},
+	for _, policy := range []commands.SetPolicy{
+		{Act: "key.destroy", Needs: 2, Role: model.SecurityOfficer, Signed: true},
+		{Act: "key.destroy", Needs: 5, Role: model.SecurityOfficer},
 	} {
 		err := m.Approvals.PutPolicy(t.Context(), console, &policy)
-		if !errors.Is(err, fsm.Conflict) || len(m.State().Approvals) > 0 {
+		if !errors.Is(err, model.Conflict) || len(m.State().Approvals) > 0 {
 			t.Errorf("%+v: %v, with %d requests", policy, err, len(m.State().Approvals))
 		}
 	}
 
-	err := m.Approvals.SetPolicy(t.Context(), console, "key.destroy", 2, fsm.SecurityOfficer, nil)
-	if !errors.Is(err, fsm.NeedsApproval) {
+	err := m.Approvals.SetPolicy(t.Context(), console, "key.destroy", 2, model.SecurityOfficer, nil)
+	if !errors.Is(err, model.NeedsApproval) {
 		t.Errorf("a possible policy: %v", err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/inventory"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -20,8 +20,8 @@ import (
 func TestRestartsTakeTurns(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "ca", fsm.Generated)
-	travellers(t, members[0], "ca", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "ca", model.Generated)
+	travellers(t, members[0], "ca", model.SyncPolicy{Mode: model.Automatic})
 	dir := t.TempDir()
 
 	log := filepath.Join(dir, "log")
@@ -38,7 +38,7 @@ func TestRestartsTakeTurns(t *testing.T) {
 
 	one := members[0]
 	if err := one.Apps.Put(t.Context(), console,
-		fsm.App{Name: "ca", Slots: []string{"ca"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart"}}, nil); err != nil {
+		model.App{Name: "ca", Slots: []string{"ca"}, Restart: model.Restart{Kind: model.RestartCommand, Target: "restart"}}, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -123,8 +123,8 @@ func TestRestartsTakeTurns(t *testing.T) {
 func TestOwnChangesNotifyApplications(t *testing.T) {
 	t.Parallel()
 	a := newAppNode(t, nil)
-	newSlot(t, []*Member{a.Member}, "ca", fsm.Generated)
-	a.app(t, fsm.App{Name: "ca", Slots: []string{"ca"}}, "true")
+	newSlot(t, []*Member{a.Member}, "ca", model.Generated)
+	a.app(t, model.App{Name: "ca", Slots: []string{"ca"}}, "true")
 
 	notifies := func(what string, want bool, err error) {
 		t.Helper()

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -54,8 +54,8 @@ func startedWith(t *testing.T, m *Member, change ...func(*Config)) *Member {
 func TestLastBackupOfAKey(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1, eager)[0]
-	newSlot(t, []*Member{m}, "ca", fsm.Manual)
-	newSlot(t, []*Member{m}, "auto", fsm.Generated)
+	newSlot(t, []*Member{m}, "ca", model.Manual)
+	newSlot(t, []*Member{m}, "auto", model.Generated)
 	root := listedKey(t, m, "ca", "root")
 	dir := filepath.Join(m.node.cfg.Dir, "backups")
 
@@ -63,7 +63,7 @@ func TestLastBackupOfAKey(t *testing.T) {
 		if err := m.Slots.Deactivate(t.Context(), console, "ca"); err != nil {
 			t.Fatal(err)
 		}
-		nodetest.Eventually(t, "the slot is reported closed", func() bool { return m.State().Slots["ca"].Seats["node1"].State != fsm.Active })
+		nodetest.Eventually(t, "the slot is reported closed", func() bool { return m.State().Slots["ca"].Seats["node1"].State != model.Active })
 	}
 
 	deactivate()
@@ -122,8 +122,8 @@ func TestBackupsOfAnOlderProgram(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m := newCluster(t, 1, withBackups(dir))[0]
-	newSlot(t, []*Member{m}, "whole", fsm.Manual)
-	newSlot(t, []*Member{m}, "mixed", fsm.Manual)
+	newSlot(t, []*Member{m}, "whole", model.Manual)
+	newSlot(t, []*Member{m}, "mixed", model.Manual)
 	fixed := ecKey("fixed")
 	fixed.Extractable = false
 	newKey(t, m, "mixed", fixed)
@@ -156,7 +156,7 @@ func TestBackupAfterClockWasAhead(t *testing.T) {
 	t.Parallel()
 	var skew atomic.Int64
 	m := newCluster(t, 1, func(c *Config) { c.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) } })[0]
-	newSlot(t, []*Member{m}, "auto", fsm.Generated)
+	newSlot(t, []*Member{m}, "auto", model.Generated)
 	fp := listedKey(t, m, "auto", "tls")
 	skew.Store(int64(5 * 24 * time.Hour))
 	recoveryCode(t, m)
@@ -168,7 +168,7 @@ func TestBackupAfterClockWasAhead(t *testing.T) {
 		return catalog.OfKey(m.State(), "auto", fp).Backup.Created.Before(ahead.Created)
 	})
 
-	if slices.ContainsFunc(m.Backups.Runs(), func(r fsm.BackupRun) bool { return r.Error != "" }) {
+	if slices.ContainsFunc(m.Backups.Runs(), func(r model.BackupRun) bool { return r.Error != "" }) {
 		t.Errorf("%+v", m.Backups.Runs())
 	}
 }

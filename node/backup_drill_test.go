@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/backups"
@@ -50,7 +50,7 @@ func TestDrill(t *testing.T) {
 	members := newCluster(t, 2)
 	a := members[0]
 	b := members[1]
-	newSlot(t, members[:1], "demo", fsm.Generated)
+	newSlot(t, members[:1], "demo", model.Generated)
 	newKey(t, a, "demo", ecKey("ca-2026"))
 	newKey(t, a, "demo", hsm.KeySpec{
 		Type:        "AES",
@@ -127,7 +127,7 @@ func TestDrill(t *testing.T) {
 		}
 	}
 
-	if _, _, err := a.Restores.Drilled(t.Context(), "other"); !errors.Is(err, fsm.NotFound) {
+	if _, _, err := a.Restores.Drilled(t.Context(), "other"); !errors.Is(err, model.NotFound) {
 		t.Errorf("a drill that there was not: %v", err)
 	}
 	if n := len(a.State().Backup.Drills); n != 1 {
@@ -156,7 +156,7 @@ func TestFailedDrill(t *testing.T) {
 	members := newCluster(t, 2, eager, misbehaving(t, "node1", &faulty))
 	a := members[0]
 	b := members[1]
-	newSlot(t, members[:1], "ca", fsm.Generated)
+	newSlot(t, members[:1], "ca", model.Generated)
 	fp := listedKey(t, a, "ca", "root")
 	code := recoveryCode(t, a)
 	awaitBackedUp(t, a, "ca", fp, catalog.Local)
@@ -252,8 +252,8 @@ func TestDrillReplacesNoApproval(t *testing.T) {
 	a := members[0]
 	b := members[1]
 	d := newDesk(t, b)
-	newSlot(t, members, "ca", fsm.Manual)
-	travellers(t, a, "ca", fsm.SyncPolicy{Mode: fsm.ByHand})
+	newSlot(t, members, "ca", model.Manual)
+	travellers(t, a, "ca", model.SyncPolicy{Mode: model.ByHand})
 	listedKey(t, a, "ca", "root")
 	code := recoveryCode(t, a)
 	file := downloaded(t, a)

@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -29,7 +30,7 @@ func TestBackupRevealsRollback(t *testing.T) {
 	m := newCluster(t, 1, eager)[0]
 	code := recoveryCode(t, m)
 	m = startedWith(t, m, func(c *Config) { copyData(t, snapshot, c.Dir) })
-	_, err := m.Cluster.Apply(t.Context(), &fsm.SetBackupPlan{Every: 12}, console)
+	_, err := m.Cluster.Apply(t.Context(), &commands.SetBackupPlan{Every: 12}, console)
 	must(err)
 	later, file, err := m.Backups.Download(t.Context(), console)
 	must(err)
@@ -52,7 +53,7 @@ func TestBackupRevealsRollback(t *testing.T) {
 		t.Fatalf("the checklist: %+v, %v", l, err)
 	}
 
-	for _, item := range []string{fsm.ItemChanges, fsm.ItemPeople} {
+	for _, item := range []string{model.ItemChanges, model.ItemPeople} {
 		must(m.Restores.Dismiss(t.Context(), console, checklist.Dismissal{Item: item, Reason: "checked"}))
 	}
 

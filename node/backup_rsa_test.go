@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/backups/escrow"
@@ -80,13 +82,13 @@ func newRSACluster(t *testing.T, hsms []rsaHSM) *rsaCluster {
 	c := &rsaCluster{members: members, devices: members[:len(hsms)], soft: members[len(hsms)], prints: map[string]string{}}
 	for i, m := range c.devices {
 		if err := m.Slots.Create(t.Context(), console,
-			slots.NewSlot{Label: "pki", Module: "device", Serial: serials[i], Mode: fsm.Manual, Code: []byte(hsms[i].code)}); err != nil {
+			slots.NewSlot{Label: "pki", Module: "device", Serial: serials[i], Mode: model.Manual, Code: []byte(hsms[i].code)}); err != nil {
 			t.Fatal(err)
 		}
 	}
 
-	newSlot(t, []*Member{c.soft}, "pki", fsm.Manual)
-	travellers(t, c.soft, "pki", fsm.SyncPolicy{Mode: fsm.ByHand})
+	newSlot(t, []*Member{c.soft}, "pki", model.Manual)
+	travellers(t, c.soft, "pki", model.SyncPolicy{Mode: model.ByHand})
 	nodetest.CatchUp(t, c.soft, members...)
 	for _, m := range members {
 		for _, label := range keysOfNode(m) {
@@ -149,15 +151,15 @@ func (c *rsaCluster) restores(t *testing.T, m *Member, r restore.Opened, labels 
 }
 
 // recovers has a node lose a key and get it back from escrow.
-func (c *rsaCluster) recovers(t *testing.T, m *Member, label string, asks, approves fsm.Actor) {
+func (c *rsaCluster) recovers(t *testing.T, m *Member, label string, asks, approves model.Actor) {
 	t.Helper()
 	nodetest.CatchUp(t, c.members[0], c.members...)
-	if err := m.Escrow.Take(t.Context(), asks.Unreviewed(), "pki", c.prints[label]); err != nil {
+	if err := m.Escrow.Take(t.Context(), callers.Unreviewed(asks), "pki", c.prints[label]); err != nil {
 		t.Fatalf("%s: %v", label, err)
 	}
 	nodetest.Eventually(t, label+" is verified", func() bool { return coverage.EscrowCopyOf(m.State(), c.prints[label]).State.Good() })
 	c.lose(t, m, label)
-	job, err := recovered(t, m, asks.Unreviewed(), escrow.Recovery{Key: label}, approves)
+	job, err := recovered(t, m, callers.Unreviewed(asks), escrow.Recovery{Key: label}, approves)
 	if done, err := finish(t, m, job, err); err != nil || done.Report.Imported != 1 {
 		t.Fatalf("%s is recovered: %+v, %v", label, done.Report, err)
 	}
@@ -255,12 +257,12 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 		c.restores(t, last, r, label)
 	})
 
-	carl := newPerson(t, first, "carl", fsm.CryptoOfficer)
-	vera := newPerson(t, first, "vera", fsm.Auditor)
-	newPerson(t, first, "otto", fsm.Auditor)
-	_, err := first.Cluster.Apply(ctx, &fsm.SetPartition{Slot: "pki", Uses: fsm.HeldKinds(), Accounts: fsm.AllAccounts}, console)
+	carl := newPerson(t, first, "carl", model.CryptoOfficer)
+	vera := newPerson(t, first, "vera", model.Auditor)
+	newPerson(t, first, "otto", model.Auditor)
+	_, err := first.Cluster.Apply(ctx, &commands.SetPartition{Slot: "pki", Uses: model.HeldKinds(), Accounts: model.AllAccounts}, console)
 	must(t, err)
-	must(t, first.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, fsm.Auditor, nil))
+	must(t, first.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, model.Auditor, nil))
 
 	master := func(t *testing.T, on *Member, label, kind string) {
 		nodetest.CatchUp(t, first, c.members...)
@@ -303,14 +305,14 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 		listed.Checks = nil
 		act := acts.Act{
 			Caller:     console,
-			Permission: fsm.MayManageKeys,
+			Permission: model.MayManageKeys,
 			Name:       "escrow.take",
 			Object:     "slot/pki",
-			Key:        fsm.ActKey{Fingerprint: fp, Label: label},
+			Key:        model.ActKey{Fingerprint: fp, Label: label},
 			Escrow:     listed.Master,
 		}
 		must(t, c.soft.host.Acts.Do(ctx, act, func() error {
-			_, err := c.soft.Cluster.Apply(ctx, &fsm.PutEscrowed{Key: fp, Escrowed: listed}, console)
+			_, err := c.soft.Cluster.Apply(ctx, &commands.PutEscrowed{Key: fp, Escrowed: listed}, console)
 			return err
 		}))
 
@@ -327,7 +329,7 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 
 		for _, act := range []string{"backup.drill", "backup.create"} {
 			nodetest.Eventually(t, act+" says what passes through software", func() bool {
-				return slices.ContainsFunc(first.State().Audit, func(e fsm.Entry) bool {
+				return slices.ContainsFunc(first.State().Audit, func(e model.Entry) bool {
 					return e.Act == act && strings.Contains(e.Detail, "level 3 pass through the admin token")
 				})
 			})

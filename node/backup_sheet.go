@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/recovery/sheet"
 )
 
 // RecoverySheet returns the recovery sheet, without the slots that an actor does not see. c is the coverage of that actor's view.
-func (m *Member) RecoverySheet(ctx context.Context, actor fsm.Actor, c backups.Coverage) sheet.Sheet {
+func (m *Member) RecoverySheet(ctx context.Context, actor model.Actor, c backups.Coverage) sheet.Sheet {
 	var details []sheet.Row
 	add := func(name, detail string) {
 		if row := (sheet.Row{Name: name, Detail: detail}); detail != "" && !slices.Contains(details, row) {

@@ -18,7 +18,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -89,7 +90,7 @@ func TestBackup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	m := newCluster(t, 1, withBackups(dir))[0]
-	newSlot(t, []*Member{m}, "payments", fsm.Generated)
+	newSlot(t, []*Member{m}, "payments", model.Generated)
 	newKey(t, m, "payments", ecKey("ca-2026"))
 	nodetest.Eventually(t, "the key is known", func() bool { return m.State().Keys["payments"]["node1"].List().Len() == 1 })
 	if _, err := m.Backups.Run(t.Context(), console); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "recovery code") {
@@ -116,7 +117,7 @@ func TestBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	s, err := fsm.ReadBackup(z)
+	s, err := state.ReadBackup(z)
 	if err != nil || s.Cluster.ID != m.State().Cluster.ID || s.Keys["payments"]["node1"].List().Len() != 1 {
 		t.Errorf("the state in the backup: %v", err)
 	}
@@ -218,7 +219,7 @@ func TestBackupFaults(t *testing.T) {
 func TestRecoveryCodeAsTyped(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	anna := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}
+	anna := model.Actor{Kind: model.ByAccount, Name: "anna"}
 	if _, err := m.Backups.NewCode(anna, false); err == nil {
 		t.Error("somebody without an account gets a recovery code")
 	}
@@ -365,7 +366,7 @@ func TestBackupBesideServerThatHangs(t *testing.T) {
 func TestBackupHasNoManualCode(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "rootca", fsm.Manual)
+	newSlot(t, []*Member{m}, "rootca", model.Manual)
 	code := recoveryCode(t, m)
 	file := downloaded(t, m)
 	f, err := backup.Read(bytes.NewReader(file), int64(len(file)))

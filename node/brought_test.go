@@ -10,7 +10,8 @@ import (
 	"testing/iotest"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -22,7 +23,7 @@ import (
 func TestReceiptByHand(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	newKey(t, members[0], "demo", ecKey("one"))
 	waitFor(t, members[0], "one", "node3", coverage.Missing)
 	file, made := made(t, members[0], "demo", "node2", "node3")
@@ -59,7 +60,7 @@ func TestReceiptByHand(t *testing.T) {
 		}
 		brought := 0
 		for _, e := range a.State().Audit {
-			if e.Act == "receipt.bring" && e.Actor == console.Actor && e.Result == fsm.Done {
+			if e.Act == "receipt.bring" && e.Actor == console.Actor && e.Result == model.Done {
 				brought++
 			}
 		}
@@ -71,12 +72,16 @@ func TestReceiptByHand(t *testing.T) {
 		if err := b.node.store.Put(store.Receipts, id+"/node3", map[string]any{"Package": id, "JWS": jws, "Sent": true}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := b.Cluster.Apply(t.Context(), &fsm.BringReceipt{Package: id, Slot: "demo", Receipt: fsm.Receipt{Node: "node3", Imported: 1}}, console); err != nil {
+		if _, err := b.Cluster.Apply(t.Context(),
+			&commands.BringReceipt{Package: id, Slot: "demo", Receipt: model.Receipt{Node: "node3", Imported: 1}}, console); err != nil {
 			t.Fatal(err)
 		}
 		nodetest.Eventually(t, "node1 knows where it is", func() bool { return a.State().Packages[id].Receipts["node3"].At == "node2" })
 		for _, m := range []*Member{a, b} {
-			nodetest.Eventually(t, m.Name()+" has it from node2", func() bool { _, got, err := m.Sync.Receipt(t.Context(), id, "node3"); return err == nil && got == jws })
+			nodetest.Eventually(t, m.Name()+" has it from node2", func() bool {
+				_, got, err := m.Sync.Receipt(t.Context(), id, "node3")
+				return err == nil && got == jws
+			})
 		}
 	})
 	t.Run("told by the node itself", func(t *testing.T) {
@@ -179,7 +184,8 @@ func badReceipts(t *testing.T, a, b *Member, id, jws string, file []byte) {
 		{"of other keys", signed(b, func(r *syncpkg.Receipt) { r.Keys[0].Fingerprint = strings.Repeat("0", 64) }), "a key that package"},
 		{"of the node that made it", signed(a, func(*syncpkg.Receipt) {}), "was not for that node"},
 	} {
-		if _, err := a.Sync.BringReceipt(t.Context(), console, strings.NewReader(c.file)); !acts.IsRefusal(err) || !strings.HasPrefix(fmt.Sprint(err), "the receipt is refused: ") || !strings.Contains(fmt.Sprint(err), c.says) {
+		if _, err := a.Sync.BringReceipt(t.Context(), console, strings.NewReader(c.file)); !acts.IsRefusal(err) ||
+			!strings.HasPrefix(fmt.Sprint(err), "the receipt is refused: ") || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
@@ -187,7 +193,7 @@ func badReceipts(t *testing.T, a, b *Member, id, jws string, file []byte) {
 	if _, err := a.Sync.BringReceipt(t.Context(), console, io.MultiReader(strings.NewReader(jws), iotest.ErrReader(cut))); !errors.Is(err, cut) {
 		t.Errorf("cut off: %v", err)
 	}
-	if _, err := a.Sync.BringReceipt(t.Context(), a.self(), strings.NewReader(jws)); !errors.Is(err, fsm.Denied) {
+	if _, err := a.Sync.BringReceipt(t.Context(), a.self(), strings.NewReader(jws)); !errors.Is(err, model.Denied) {
 		t.Errorf("brought by a node: %v", err)
 	}
 	if n := len(a.State().Packages[id].Receipts); n != 0 {

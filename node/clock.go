@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/settings"
 )
@@ -35,7 +35,8 @@ func refusePast(c acts.Clock, limit time.Duration, name, here string) error {
 	if !c.Past(limit) {
 		return nil
 	}
-	return acts.Refuse("%s, but at most %s is allowed, because clocks decide whether certificates and packages are valid: %s", c.Of(name, here), limit, clockRemedy)
+	return acts.Refuse("%s, but at most %s is allowed, because clocks decide whether certificates and packages are valid: %s",
+		c.Of(name, here), limit, clockRemedy)
 }
 
 // clockLimit is the setting of the cluster. A node in none goes by its own configuration.
@@ -72,10 +73,11 @@ func (n *Node) askTime(client *http.Client, req *http.Request, address string) (
 	took := time.Since(start)
 	there, err := time.Parse(time.RFC3339Nano, resp.Header.Get(timeHeader))
 	if err != nil {
-		return acts.Clock{}, 0, fmt.Errorf("the node at %s does not report its time, because it runs another version of Keyferry: upgrade the older of the two nodes", address)
+		return acts.Clock{}, 0,
+			fmt.Errorf("the node at %s does not report its time, because it runs another version of Keyferry: upgrade the older of the two nodes", address)
 	}
 	limit = n.cfg.ClockLimit
-	told := fsm.Settings{}
+	told := model.Settings{}
 	if settings.Put(&told, "clock_limit", resp.Header.Get(limitHeader)) == nil && told.ClockLimit > 0 {
 		limit = time.Duration(told.ClockLimit) * time.Second
 	}

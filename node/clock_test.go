@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -114,9 +114,11 @@ func TestClocks(t *testing.T) {
 	seen(45 * time.Second)
 	refused("by a member whose clock is ahead", b.node.cfg.PeerAddress, other, 45, "%d s ahead of that of this node, node3")
 	third.set(40 * time.Second)
-	refused("by a member whose clock agrees with the new node's, and not with that of the owner key", b.node.cfg.PeerAddress, other, 45, "the clock of node2 is %d s ahead of that of node1")
+	refused("by a member whose clock agrees with the new node's, and not with that of the owner key", b.node.cfg.PeerAddress, other, 45,
+		"the clock of node2 is %d s ahead of that of node1")
 	seen(20 * time.Second)
-	refused("where small differences add up", b.node.cfg.PeerAddress, other, 40, "the clock of the new node node3 is %d s ahead of that of node1, which certifies it")
+	refused("where small differences add up", b.node.cfg.PeerAddress, other, 40,
+		"the clock of the new node node3 is %d s ahead of that of node1, which certifies it")
 	if len(a.State().Nodes) != 2 {
 		t.Errorf("%d nodes", len(a.State().Nodes))
 	}
@@ -129,7 +131,7 @@ func TestClocks(t *testing.T) {
 
 // importByWrongClock imports where the clock is off: it is said, and from five minutes on it is refused.
 func importByWrongClock(t *testing.T, a, b *Member, seen func(time.Duration), clock *wrongClock) {
-	newSlot(t, []*Member{a, b}, "demo", fsm.Generated)
+	newSlot(t, []*Member{a, b}, "demo", model.Generated)
 	newKey(t, a, "demo", ecKey("one"))
 	waitFor(t, a, "one", "node2", coverage.Missing)
 	seen(-50 * time.Second)
@@ -151,7 +153,8 @@ func importByWrongClock(t *testing.T, a, b *Member, seen func(time.Duration), cl
 		t.Errorf("the import says nothing of clocks: %s", said)
 	}
 	clock.set(-6 * time.Minute)
-	if _, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(bytesOf(t, a, s))); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "compare the clocks") {
+	if _, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(bytesOf(t, a, s))); !acts.IsRefusal(err) ||
+		!strings.Contains(err.Error(), "compare the clocks") {
 		t.Errorf("six minutes behind: %v", err)
 	}
 	clock.set(8 * 24 * time.Hour)
@@ -166,7 +169,7 @@ func TestRenewal(t *testing.T) {
 	t.Parallel()
 	clock := &wrongClock{}
 	m := newCluster(t, 1, func(c *Config) { c.Now = clock.now })[0]
-	newSlot(t, []*Member{m}, "demo", fsm.Generated)
+	newSlot(t, []*Member{m}, "demo", model.Generated)
 	const day = 24 * time.Hour
 	statement := func() syncpkg.ReceiverKeys {
 		t.Helper()
@@ -197,7 +200,8 @@ func TestRenewal(t *testing.T) {
 		m.Slots.Nudge()
 		return statement().Created.After(first.Created)
 	})
-	if again := statement(); !bytes.Equal(again.Transport, first.Transport) || !bytes.Equal(again.Seal.Public, first.Seal.Public) || !again.NotAfter.After(first.NotAfter.Add(170*day)) {
+	if again := statement(); !bytes.Equal(again.Transport, first.Transport) || !bytes.Equal(again.Seal.Public, first.Seal.Public) ||
+		!again.NotAfter.After(first.NotAfter.Add(170*day)) {
 		t.Errorf("the keys themselves have changed, or it is no longer: %+v", again)
 	}
 	pic := m.Identity.pic

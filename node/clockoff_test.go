@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -41,8 +41,8 @@ func TestClockOff(t *testing.T) {
 			c.Now = func() time.Time { return time.Now().Add(time.Duration(off.Load())) }
 		}
 	})
-	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "demo", model.Manual)
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 	for i, wrong := range []time.Duration{-10 * time.Minute, 10 * time.Minute} {
 		off.Store(int64(wrong))
 		for _, m := range members {

@@ -14,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
@@ -26,7 +27,7 @@ import (
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
 
-var console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
+var console = callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"})
 
 // freeAddress finds an address that nothing listens on.
 func freeAddress(t testing.TB) string { return fmt.Sprintf("127.0.0.1:%d", hsmtest.Ports(t, 1)) }
@@ -99,7 +100,7 @@ func newCluster(t testing.TB, count int, change ...func(*Config)) []*Member {
 		nodetest.Eventually(t, m.Name()+" knows all nodes, connected", func() bool {
 			s := m.State()
 			for _, n := range s.Nodes {
-				if n.Status != fsm.Connected || !m.Peers.Seen(n.Name).Answers {
+				if n.Status != model.Connected || !m.Peers.Seen(n.Name).Answers {
 					return false
 				}
 			}
@@ -132,7 +133,7 @@ func newSlot(t testing.TB, members []*Member, label, mode string) {
 	t.Helper()
 	for _, m := range members {
 		n := slots.NewSlot{Label: label, Mode: mode}
-		if mode == fsm.Manual {
+		if mode == model.Manual {
 			n.Code = []byte(manualCode)
 		}
 		if err := m.Slots.Create(t.Context(), console, n); err != nil {
@@ -143,7 +144,7 @@ func newSlot(t testing.TB, members []*Member, label, mode string) {
 		nodetest.Eventually(t, label+" is active everywhere, says "+m.Name(), func() bool {
 			for _, o := range members {
 				seat := m.State().Slots[label].Seats[o.Name()]
-				if seat.State != fsm.Active || seat.Receiver == "" {
+				if seat.State != model.Active || seat.Receiver == "" {
 					return false
 				}
 			}
@@ -238,9 +239,10 @@ func TestTravel(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo-ca", fsm.Manual)
+	newSlot(t, members, "demo-ca", model.Manual)
 	made := newKey(t, members[0], "demo-ca", ecKey("ca"))
-	newKey(t, members[0], "demo-ca", hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte("aes"), Label: "aes", Usage: hsm.UseEncrypt | hsm.UseDecrypt, Extractable: true})
+	newKey(t, members[0], "demo-ca", hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte("aes"), Label: "aes",
+		Usage: hsm.UseEncrypt | hsm.UseDecrypt, Extractable: true})
 	for _, m := range members {
 		waitFor(t, m, "ca", "node1", coverage.Present)
 		waitFor(t, m, "ca", "node2", coverage.Missing)

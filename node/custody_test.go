@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/nodekey"
@@ -20,18 +22,18 @@ import (
 
 const custodianPassphrase = "a passphrase of "
 
-func as(name string) fsm.Actor { return fsm.Actor{Kind: fsm.ByAccount, Name: name} }
+func as(name string) model.Actor { return model.Actor{Kind: model.ByAccount, Name: name} }
 
 // newCustodians makes accounts with a custodian passphrase each.
 func newCustodians(t testing.TB, m *Member, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		_, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
+		_, err := m.Cluster.Apply(t.Context(), &commands.PutAccount{Name: name, Roles: []model.RoleGrant{{Role: model.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, console)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := m.Custody.SetUp(t.Context(), as(name).Unreviewed(), []byte(custodianPassphrase+name), false); err != nil {
+		if err := m.Custody.SetUp(t.Context(), callers.Unreviewed(as(name)), []byte(custodianPassphrase+name), false); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -41,7 +43,8 @@ func newCustodians(t testing.TB, m *Member, names ...string) {
 func come(t testing.TB, m *Member, name string, requests ...string) []acts.Opening {
 	t.Helper()
 	nodetest.Eventually(t, "the custodian is known at "+m.Name(), func() bool { return m.State().Custodians[name].Key != "" })
-	job, err := m.Custody.Activate(t.Context(), as(name).Unreviewed(), custody.Activation{Passphrase: []byte(custodianPassphrase + name), Requests: requests})
+	job, err := m.Custody.Activate(t.Context(), callers.Unreviewed(as(name)),
+		custody.Activation{Passphrase: []byte(custodianPassphrase + name), Requests: requests})
 	done, _ := finish(t, m, job, err)
 	return done.Openings
 }
@@ -100,7 +103,7 @@ func together(t testing.TB, done func() bool, again func()) {
 func shared(m *Member, on []*Member, label string, generation int) bool {
 	for _, o := range on {
 		seat := m.State().Slots[label].Seats[o.Name()]
-		if seat.Mode != fsm.Shared || seat.Generation != generation || seat.Next != 0 {
+		if seat.Mode != model.Shared || seat.Generation != generation || seat.Next != 0 {
 			return false
 		}
 	}
@@ -109,7 +112,7 @@ func shared(m *Member, on []*Member, label string, generation int) bool {
 
 func openEverywhere(t testing.TB, members []*Member, label string) bool {
 	for _, m := range members {
-		if stateOf(t, m, label) != fsm.Active {
+		if stateOf(t, m, label) != model.Active {
 			return false
 		}
 	}
@@ -124,7 +127,7 @@ func sharedEverywhere(t testing.TB, members []*Member, label string, generation 
 	}
 }
 
-func stateOf(t testing.TB, m *Member, label string) fsm.SeatState {
+func stateOf(t testing.TB, m *Member, label string) model.SeatState {
 	t.Helper()
 	v, err := m.Slots.One(label)
 	if err != nil {
@@ -141,7 +144,7 @@ func TestShared(t *testing.T) {
 	testenv.Smoke(t)
 	members := newCluster(t, 3)
 	a, b, c := members[0], members[1], members[2]
-	newSlot(t, members, "vault", fsm.Generated)
+	newSlot(t, members, "vault", model.Generated)
 	newCustodians(t, a, "anna", "berta", "clara", "dora")
 	if err := a.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta", "clara"}}); err != nil {
 		t.Fatal(err)
@@ -175,7 +178,7 @@ func TestShared(t *testing.T) {
 	come(t, c, "clara")
 	together(t, func() bool { return openEverywhere(t, members, "vault") }, func() { come(t, b, "berta"); come(t, c, "clara") })
 	for _, m := range members {
-		if stateOf(t, m, "vault") != fsm.Active {
+		if stateOf(t, m, "vault") != model.Active {
 			t.Errorf("the slot is not open on %s", m.Name())
 		}
 	}
@@ -235,7 +238,7 @@ func TestShared(t *testing.T) {
 	if n := len(a.State().Slots["vault"].Custody); n != 1 {
 		t.Errorf("%d generations, with nobody on the old one", n)
 	}
-	if stateOf(t, c, "vault") != fsm.Active {
+	if stateOf(t, c, "vault") != model.Active {
 		t.Error("the slot is not open on node3")
 	}
 	codesEverywhere(t, members)
@@ -251,7 +254,7 @@ func closeAll(t testing.TB, members []*Member, label string) {
 	}
 	for _, m := range members {
 		for _, o := range members {
-			nodetest.Eventually(t, "closed", func() bool { return m.State().Slots[label].Seats[o.Name()].State == fsm.Down })
+			nodetest.Eventually(t, "closed", func() bool { return m.State().Slots[label].Seats[o.Name()].State == model.Down })
 		}
 	}
 }
@@ -261,40 +264,41 @@ func TestSharedRefusals(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	m := members[0]
-	newSlot(t, members, "vault", fsm.Manual)
+	newSlot(t, members, "vault", model.Manual)
 	newCustodians(t, m, "anna", "berta", "clara")
 	ctx := t.Context()
 	publish := func(threshold int, holders ...string) error {
 		return m.Custody.Publish(ctx, console, custody.NewCustody{Slot: "vault", Threshold: threshold, Holders: holders})
 	}
 	for name, err := range map[string]error{
-		"1 of 2":       publish(1, "anna", "berta"),
-		"0 of 2":       publish(0, "anna", "berta"),
-		"3 of 2":       publish(3, "anna", "berta"),
-		"one holder":   publish(2, "anna"),
-		"nobody":       publish(2),
-		"twice":        publish(2, "anna", "anna"),
-		"no account":   publish(2, "anna", "zoe"),
-		"no slot":      m.Custody.Publish(ctx, console, custody.NewCustody{Slot: "nowhere", Threshold: 2, Holders: []string{"anna", "berta"}}),
-		"no node":      m.Custody.Publish(ctx, console, custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta"}, Nodes: []string{"node9"}}),
+		"1 of 2":     publish(1, "anna", "berta"),
+		"0 of 2":     publish(0, "anna", "berta"),
+		"3 of 2":     publish(3, "anna", "berta"),
+		"one holder": publish(2, "anna"),
+		"nobody":     publish(2),
+		"twice":      publish(2, "anna", "anna"),
+		"no account": publish(2, "anna", "zoe"),
+		"no slot":    m.Custody.Publish(ctx, console, custody.NewCustody{Slot: "nowhere", Threshold: 2, Holders: []string{"anna", "berta"}}),
+		"no node": m.Custody.Publish(ctx, console,
+			custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta"}, Nodes: []string{"node9"}}),
 		"not yet":      m.Slots.Prepare(ctx, console, "vault", []byte(manualCode)),
-		"no right":     m.Custody.Publish(ctx, as("anna").Unreviewed(), custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta"}}),
+		"no right":     m.Custody.Publish(ctx, callers.Unreviewed(as("anna")), custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta"}}),
 		"not a person": m.Custody.SetUp(ctx, console, []byte("a long passphrase"), false),
-		"again":        m.Custody.SetUp(ctx, as("anna").Unreviewed(), []byte("a long passphrase"), false),
-		"short":        m.Custody.SetUp(ctx, as("berta").Unreviewed(), []byte("short"), true),
-		"not UTF-8":    m.Custody.SetUp(ctx, as("berta").Unreviewed(), []byte("a long passphrase \xff"), true),
-		"long":         m.Custody.SetUp(ctx, as("berta").Unreviewed(), []byte(strings.Repeat("x", nodekey.MaxPassphrase+1)), true),
-		"another's":    m.Custody.Change(ctx, as("berta").Unreviewed(), "anna", []byte(custodianPassphrase+"anna"), []byte("a long passphrase")),
+		"again":        m.Custody.SetUp(ctx, callers.Unreviewed(as("anna")), []byte("a long passphrase"), false),
+		"short":        m.Custody.SetUp(ctx, callers.Unreviewed(as("berta")), []byte("short"), true),
+		"not UTF-8":    m.Custody.SetUp(ctx, callers.Unreviewed(as("berta")), []byte("a long passphrase \xff"), true),
+		"long":         m.Custody.SetUp(ctx, callers.Unreviewed(as("berta")), []byte(strings.Repeat("x", nodekey.MaxPassphrase+1)), true),
+		"another's":    m.Custody.Change(ctx, callers.Unreviewed(as("berta")), "anna", []byte(custodianPassphrase+"anna"), []byte("a long passphrase")),
 		"at a console": m.Custody.Change(ctx, console, "clara", []byte("another passphrase"), []byte("a long passphrase")),
-		"wrong old":    m.Custody.Change(ctx, as("berta").Unreviewed(), "", []byte("another passphrase"), []byte("a long passphrase")),
+		"wrong old":    m.Custody.Change(ctx, callers.Unreviewed(as("berta")), "", []byte("another passphrase"), []byte("a long passphrase")),
 	} {
-		if err == nil || !acts.IsRefusal(err) && !errors.Is(err, fsm.Denied) {
+		if err == nil || !acts.IsRefusal(err) && !errors.Is(err, model.Denied) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	notes := map[string]int{}
 	for _, e := range m.State().Audit {
-		if e.Act == fsm.NoteShareRefused {
+		if e.Act == model.NoteShareRefused {
 			notes[e.Actor.String()+" "+e.Object+" "+e.Result]++
 		}
 	}
@@ -311,21 +315,22 @@ func TestSharedRefusals(t *testing.T) {
 	if err := m.Slots.Prepare(ctx, console, "vault", []byte("not the code")); !acts.IsRefusal(err) {
 		t.Errorf("a wrong present code: %v", err)
 	}
-	if stateOf(t, m, "vault") != fsm.Active {
+	if stateOf(t, m, "vault") != model.Active {
 		t.Error("a wrong present code closed the slot")
 	}
 	if err := m.Slots.Prepare(ctx, console, "vault", []byte(manualCode)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Custody.Activate(ctx, as("anna").Unreviewed(), custody.Activation{Passphrase: []byte("not her passphrase")}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "passphrase is wrong") {
+	if _, err := m.Custody.Activate(ctx, callers.Unreviewed(as("anna")), custody.Activation{Passphrase: []byte("not her passphrase")}); !acts.IsRefusal(err) ||
+		!strings.Contains(err.Error(), "passphrase is wrong") {
 		t.Errorf("a wrong passphrase: %v", err)
 	}
-	if _, err := m.Custody.Activate(ctx, as("anna").Unreviewed(), custody.Activation{}); !acts.IsRefusal(err) {
+	if _, err := m.Custody.Activate(ctx, callers.Unreviewed(as("anna")), custody.Activation{}); !acts.IsRefusal(err) {
 		t.Errorf("nothing at all: %v", err)
 	}
 	// A custodian who is removed in the middle does not count, and another can still come.
 	wantResults(t, come(t, m, "anna"), everywhere(acts.Waits, m))
-	if _, err := m.Cluster.Apply(ctx, &fsm.RemoveAccount{Name: "anna"}, console); err != nil {
+	if _, err := m.Cluster.Apply(ctx, &commands.RemoveAccount{Name: "anna"}, console); err != nil {
 		t.Fatal(err)
 	}
 	if n := m.Custody.Needs(); len(n) != 1 || n[0].Have != 0 || n[0].Threshold != 2 {
@@ -344,20 +349,20 @@ func TestSharedRefusals(t *testing.T) {
 func leaving(t *testing.T, members []*Member) {
 	t.Helper()
 	m := members[0]
-	if err := m.Slots.SetMode(t.Context(), console, "vault", fsm.Generated, nil, nil); !acts.IsRefusal(err) {
+	if err := m.Slots.SetMode(t.Context(), console, "vault", model.Generated, nil, nil); !acts.IsRefusal(err) {
 		t.Errorf("by one person: %v", err)
 	}
-	if _, err := m.Custody.Leave(t.Context(), console, "vault", fsm.Manual, []byte("short")); !acts.IsRefusal(err) {
+	if _, err := m.Custody.Leave(t.Context(), console, "vault", model.Manual, []byte("short")); !acts.IsRefusal(err) {
 		t.Errorf("a short code: %v", err)
 	}
-	id, err := m.Custody.Leave(t.Context(), console, "vault", fsm.Manual, []byte("battery staple"))
+	id, err := m.Custody.Leave(t.Context(), console, "vault", model.Manual, []byte("battery staple"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	come(t, m, "berta", id)
 	come(t, m, "clara", id)
 	v, err := m.Slots.One("vault")
-	if err != nil || v.Mode != fsm.Manual {
+	if err != nil || v.Mode != model.Manual {
 		t.Errorf("the slot: %+v, %v", v, err)
 	}
 	closeAll(t, members, "vault")
@@ -375,18 +380,18 @@ func TestSharedAndChangedByAnother(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	m := members[0]
-	newSlot(t, members, "vault", fsm.Manual)
+	newSlot(t, members, "vault", model.Manual)
 	newCustodians(t, m, "anna", "berta")
 	present := []byte(manualCode)
-	for _, mode := range []string{fsm.Manual, fsm.Generated} {
+	for _, mode := range []string{model.Manual, model.Generated} {
 		if err := m.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"anna", "berta"}}); err != nil {
 			t.Fatal(err)
 		}
-		storeSeat(t, m, "vault", map[string]any{"Mode": fsm.Shared, "Generation": 1, "Code": nil, "Told": false}) // and the token has another code
+		storeSeat(t, m, "vault", map[string]any{"Mode": model.Shared, "Generation": 1, "Code": nil, "Told": false}) // and the token has another code
 		m = reopen(t, m)
 		nodetest.Eventually(t, "the slot waits for its custodians", func() bool {
 			seat := m.State().Slots["vault"].Seats["node1"]
-			return seat.Mode == fsm.Shared && seat.Generation == 1 && seat.State == fsm.Down
+			return seat.Mode == model.Shared && seat.Generation == 1 && seat.State == model.Down
 		})
 		set := func(old string) error {
 			return m.Slots.SetMode(t.Context(), console, "vault", mode, []byte(old), []byte("battery staple"))
@@ -395,7 +400,7 @@ func TestSharedAndChangedByAnother(t *testing.T) {
 			if err := set(old); !acts.IsRefusal(err) {
 				t.Errorf("to %s with the code %q: %v", mode, old, err)
 			}
-			if got := m.State().Slots["vault"].Seats["node1"]; got.Mode != fsm.Shared || got.Generation != 1 {
+			if got := m.State().Slots["vault"].Seats["node1"]; got.Mode != model.Shared || got.Generation != 1 {
 				t.Errorf("to %s with the code %q: %+v", mode, old, got)
 			}
 		}
@@ -408,7 +413,7 @@ func TestSharedAndChangedByAnother(t *testing.T) {
 			t.Errorf("to %s: %+v, custody %+v", mode, got, slot.Custody)
 		}
 	}
-	if stateOf(t, m, "vault") != fsm.Active {
+	if stateOf(t, m, "vault") != model.Active {
 		t.Error("the node made a code, and the slot is closed")
 	}
 }
@@ -434,7 +439,7 @@ func TestSharedCutOff(t *testing.T) {
 	// The node carries out what is due in the order of labels: the later a slot is made, the earlier it comes.
 	type cut struct{ label, from, step string }
 	var cuts []cut
-	for _, from := range []string{fsm.Generated, fsm.Manual, fsm.Shared} {
+	for _, from := range []string{model.Generated, model.Manual, model.Shared} {
 		for _, step := range []string{"shared: next stored", "shared: set on the token"} {
 			c := cut{fmt.Sprintf("%c %s", 'z'-len(cuts), from), from, step}
 			cuts = append(cuts, c)
@@ -443,7 +448,7 @@ func TestSharedCutOff(t *testing.T) {
 				t.Fatalf("%s was not reached", c.step)
 			}
 			rec := storedSeat(t, m, c.label)
-			if rec.Next > 0 && (rec.Carried == nil || !slices.ContainsFunc(rec.Carried.Splits, func(p fsm.Split) bool { return p.Generation == rec.Next })) {
+			if rec.Next > 0 && (rec.Carried == nil || !slices.ContainsFunc(rec.Carried.Splits, func(p model.Split) bool { return p.Generation == rec.Next })) {
 				t.Errorf("%s, cut off at %s: the node lacks the shares of the new code", c.label, c.step)
 			}
 		}
@@ -460,7 +465,7 @@ func TestSharedCutOff(t *testing.T) {
 		needs := m.Custody.Needs()
 		for _, c := range cuts {
 			waits := slices.ContainsFunc(needs, func(n acts.ShareNeed) bool { return n.Slot == c.label && n.Purpose == acts.ForOpening })
-			if !waits && stateOf(t, m, c.label) != fsm.Active {
+			if !waits && stateOf(t, m, c.label) != model.Active {
 				return false
 			}
 		}
@@ -469,8 +474,8 @@ func TestSharedCutOff(t *testing.T) {
 	come(t, m, "anna")
 	come(t, m, "berta")
 	for _, c := range cuts {
-		nodetest.Eventually(t, c.label+" is open", func() bool { return stateOf(t, m, c.label) == fsm.Active })
-		if rec := storedSeat(t, m, c.label); rec.Next != 0 || rec.Mode != fsm.Shared {
+		nodetest.Eventually(t, c.label+" is open", func() bool { return stateOf(t, m, c.label) == model.Active })
+		if rec := storedSeat(t, m, c.label); rec.Next != 0 || rec.Mode != model.Shared {
 			t.Errorf("%s, cut off at %s: %+v", c.label, c.step, rec)
 		}
 	}
@@ -480,8 +485,8 @@ func TestSharedCutOff(t *testing.T) {
 func cutOff(t *testing.T, m *Member, label, from string, arm func()) {
 	t.Helper()
 	mode := from
-	if from == fsm.Shared {
-		mode = fsm.Generated
+	if from == model.Shared {
+		mode = model.Generated
 	}
 	newSlot(t, []*Member{m}, label, mode)
 	publish := func() {
@@ -492,11 +497,11 @@ func cutOff(t *testing.T, m *Member, label, from string, arm func()) {
 	}
 	publish()
 	switch from {
-	case fsm.Manual:
+	case model.Manual:
 		if err := m.Slots.Prepare(t.Context(), console, label, []byte(manualCode)); err != nil {
 			t.Fatal(err)
 		}
-	case fsm.Shared:
+	case model.Shared:
 		come(t, m, "anna")
 		come(t, m, "berta")
 		publish()

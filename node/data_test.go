@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -21,7 +21,7 @@ import (
 
 // testDataTravels has another program write data objects, change them and delete them, on nodes whose keys travel.
 func testDataTravels(t *testing.T, members []*Member, label string) {
-	travellers(t, members[0], label, fsm.SyncPolicy{Mode: fsm.Automatic, Data: true})
+	travellers(t, members[0], label, model.SyncPolicy{Mode: model.Automatic, Data: true})
 	write := func(m *Member, name, value string, more ...string) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "value")
@@ -86,7 +86,7 @@ func testDataTravels(t *testing.T, members []*Member, label string) {
 	if sent, err := askForData(t, members[1], label); err != nil || len(sent) != 1 {
 		t.Errorf("node1 sends %d data objects, %v", len(sent), err)
 	}
-	travellers(t, members[0], label, fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], label, model.SyncPolicy{Mode: model.Automatic})
 	if sent, err := askForData(t, members[1], label); err == nil {
 		t.Errorf("node1 sends %d data objects against the policy", len(sent))
 	}
@@ -96,7 +96,8 @@ func testDataTravels(t *testing.T, members []*Member, label string) {
 func dataTool(t *testing.T, m *Member, label string, args ...string) string {
 	t.Helper()
 	module := m.node.cfg.Modules[0]
-	cmd := exec.CommandContext(t.Context(), hsmtest.Tool(t, "pkcs11-tool"), append([]string{"--module", module.Path, "--token-label", label, "--type", "data"}, args...)...)
+	cmd := exec.CommandContext(t.Context(), hsmtest.Tool(t, "pkcs11-tool"),
+		append([]string{"--module", module.Path, "--token-label", label, "--type", "data"}, args...)...)
 	cmd.Env = os.Environ()
 	for k, v := range module.Env {
 		cmd.Env = append(cmd.Env, k+"="+v)

@@ -12,7 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -61,15 +62,15 @@ func TestDeviceAway(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
-	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "demo", model.Manual)
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 	newKey(t, members[0], "demo", ecKey("before"))
 	travelled(t, members, "demo", 1)
 	faulty.Set(t, hsmtest.Fault{Call: "*", Slot: slotID(t, members[1], "demo"), Do: hsmtest.Lose, Value: pkcs11.CKR_DEVICE_REMOVED})
-	var seat fsm.Seat
+	var seat model.Seat
 	nodetest.Eventually(t, "node1 knows that the device is away", func() bool {
 		seat = members[0].State().Slots["demo"].Seats["node2"]
-		return seat.State == fsm.Down
+		return seat.State == model.Down
 	})
 	if !strings.Contains(seat.Reason, "device") || !strings.Contains(seat.Reason, "automatically") {
 		t.Errorf("the reason: %s", seat.Reason)
@@ -99,7 +100,7 @@ func TestHalfRefused(t *testing.T) {
 		c.Now = func() time.Time { return began.Add(time.Since(began)/50 + time.Duration(ahead.Load())) }
 	}
 	members := newCluster(t, 2, now, misbehaving(t, "node2", &faulty))
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 	const keys = 10
 	for i := range keys {
 		newKey(t, members[0], "demo", ecKey(fmt.Sprintf("key %d", i)))
@@ -107,7 +108,7 @@ func TestHalfRefused(t *testing.T) {
 	waitFor(t, members[0], "key 9", "node1", coverage.Present)
 	// A key is put on the token with two copies: its public key, then itself.
 	faulty.Set(t, hsmtest.Fault{Call: "C_CopyObject", Every: 4, Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_MEMORY})
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 	b := members[1]
 	nodetest.Eventually(t, "half of the keys have come", func() bool { return b.State().Keys["demo"]["node2"].List().Len() == keys/2 })
 	shown := func() (reasons []string) {
@@ -144,18 +145,19 @@ func TestStartsWithoutHSM(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 1, misbehaving(t, "node1", &faulty))
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	faulty.Set(t, hsmtest.Fault{Call: "C_Initialize", Do: hsmtest.Slow, Value: 15000}) // each time: a second worker may start before the node stops
 	m := reopen(t, members[0])
 	if m.Identity.Open() {
 		t.Error("the node has waited for its HSM")
 	}
 	faulty.Set(t)
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutApp{App: fsm.App{Name: "meanwhile", Restart: fsm.Restart{Kind: fsm.RestartNone}}}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &commands.PutApp{App: model.App{Name: "meanwhile", Restart: model.Restart{Kind: model.RestartNone}}},
+		console); err != nil {
 		t.Error(err)
 	}
 	nodetest.Eventually(t, "the HSM is there", m.Identity.Open)
-	state(t, m, "demo", fsm.Active)
+	awaitSlotState(t, m, "demo", model.Active)
 
 	faulty.Set(t, hsmtest.Fault{Call: "C_Initialize", Do: hsmtest.Hang})
 	m = reopen(t, m)
@@ -173,10 +175,10 @@ func TestModuleCrashesWhileMakingToken(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	m := newCluster(t, 1, misbehaving(t, "node1", &faulty))[0]
 	faulty.Set(t, hsmtest.Fault{Call: "C_Logout", Do: hsmtest.Crash, Once: true})
-	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: fsm.Generated}); err == nil {
+	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: model.Generated}); err == nil {
 		t.Fatal("the module did not crash")
 	}
-	nodetest.Eventually(t, "the slot is open", func() bool { return m.State().Slots["demo"].Seats["node1"].State == fsm.Active })
+	nodetest.Eventually(t, "the slot is open", func() bool { return m.State().Slots["demo"].Seats["node1"].State == model.Active })
 }
 
 // TestDeviceFailsAtCodes has a token answer with an error when its code is changed: after it has done so, or without. Whoever
@@ -207,12 +209,16 @@ func TestDeviceFailsAtCodes(t *testing.T) {
 		change         func(slot string) error
 		old, new       string // codes with which people open it, where it has the old one and the new one
 	}{
-		{"rotated", fsm.Generated, fsm.Generated, func(s string) error { return m.Slots.Rotate(ctx, console, s) }, "", ""},
-		{"given to people", fsm.Generated, fsm.Manual, func(s string) error { return m.Slots.SetMode(ctx, console, s, fsm.Manual, nil, []byte(chosen)) }, "", chosen},
-		{"taken from people", fsm.Manual, fsm.Generated, func(s string) error {
-			return m.Slots.SetMode(ctx, console, s, fsm.Generated, []byte(manualCode), nil)
+		{"rotated", model.Generated, model.Generated, func(s string) error { return m.Slots.Rotate(ctx, console, s) }, "", ""},
+		{"given to people", model.Generated, model.Manual, func(s string) error {
+			return m.Slots.SetMode(ctx, console, s, model.Manual, nil, []byte(chosen))
+		}, "", chosen},
+		{"taken from people", model.Manual, model.Generated, func(s string) error {
+			return m.Slots.SetMode(ctx, console, s, model.Generated, []byte(manualCode), nil)
 		}, manualCode, ""},
-		{"changed by people", fsm.Manual, fsm.Manual, func(s string) error { return m.Slots.ChangeCode(ctx, console, s, []byte(manualCode), []byte(chosen)) }, manualCode, chosen},
+		{"changed by people", model.Manual, model.Manual, func(s string) error {
+			return m.Slots.ChangeCode(ctx, console, s, []byte(manualCode), []byte(chosen))
+		}, manualCode, chosen},
 	} {
 		for how, mode := range map[int32]string{before: c.from, after: c.to} {
 			slot := fmt.Sprintf("%s %d", c.what, how)
@@ -224,11 +230,11 @@ func TestDeviceFailsAtCodes(t *testing.T) {
 			code := map[int32]string{before: c.old, after: c.new}[how]
 			nodetest.Eventually(t, slot+" is open with the code that its token has", func() bool {
 				v, err := m.Slots.One(slot)
-				if err == nil && v.State != fsm.Active && code != "" {
+				if err == nil && v.State != model.Active && code != "" {
 					m.Slots.Activate(ctx, console, slot, []byte(code))
 				}
 				rec := storedSeat(t, m, slot)
-				return err == nil && v.State == fsm.Active && v.Mode == mode && rec.Pending == nil && !rec.Leaving
+				return err == nil && v.State == model.Active && v.Mode == mode && rec.Pending == nil && !rec.Leaving
 			})
 			if code == "" {
 				nodetest.Eventually(t, slot+" is rotated", func() bool { return m.Slots.Rotate(ctx, console, slot) == nil })
@@ -242,12 +248,12 @@ func TestTokenStaysAway(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	m := newCluster(t, 1, misbehaving(t, "node1", &faulty))[0]
-	newSlot(t, []*Member{m}, "demo", fsm.Generated)
+	newSlot(t, []*Member{m}, "demo", model.Generated)
 	faulty.Set(t, hsmtest.Fault{Call: "C_GetTokenInfo", Slot: slotID(t, m, "demo"), Do: hsmtest.Return, Value: pkcs11.CKR_TOKEN_NOT_PRESENT})
 	var tries atomic.Int32
 	m.node.cfg.Log = slog.New(counting{m.node.cfg.Log.Handler(), "slot cannot be activated", &tries})
 	m = reopen(t, m)
-	state(t, m, "demo", fsm.Down)
+	awaitSlotState(t, m, "demo", model.Down)
 	seen, since := int32(0), time.Now()
 	nodetest.Eventually(t, "the slot was tried, and then left alone for three seconds", func() bool {
 		if n := tries.Load(); n != seen {
@@ -259,7 +265,7 @@ func TestTokenStaysAway(t *testing.T) {
 		t.Errorf("the slot was tried %d times without a pause", seen)
 	}
 	faulty.Set(t)
-	state(t, m, "demo", fsm.Active)
+	awaitSlotState(t, m, "demo", model.Active)
 }
 
 // counting is a log handler that counts one message.

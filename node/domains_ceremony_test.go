@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -24,7 +24,7 @@ func ownTokens(t *testing.T, members ...*Member) {
 		made, err := m.node.modules[0].InitToken(t.Context(), vault, []byte(hsmtest.OfficerCode), []byte(manualCode))
 		if err == nil {
 			nodetest.CatchUp(t, members[0], m)
-			err = m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Manual, Serial: made.Serial, Code: []byte(manualCode)})
+			err = m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: model.Manual, Serial: made.Serial, Code: []byte(manualCode)})
 		}
 		if err != nil {
 			t.Fatal(err)

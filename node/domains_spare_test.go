@@ -7,7 +7,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/domains"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -109,12 +110,12 @@ func TestForgedSpareCode(t *testing.T) {
 	newDomain(t, a)
 	addSpare(t, a, code)
 
-	record := func(change func(*fsm.SetDomain)) {
+	record := func(change func(*commands.SetDomain)) {
 		t.Helper()
 		d := a.State().Slots[vault].Domain
-		set := &fsm.SetDomain{Slot: vault, ID: d.ID, Replaces: d.ID, Sealed: d.Sealed, By: console.Actor}
+		set := &commands.SetDomain{Slot: vault, ID: d.ID, Replaces: d.ID, Sealed: d.Sealed, By: console.Actor}
 		change(set)
-		begin := &fsm.BeginAct{Act: "domain.spare", Object: "slot/" + vault, Slot: vault, Permission: fsm.MayManageSlots, Domain: true}
+		begin := &commands.BeginAct{Act: "domain.spare", Object: "slot/" + vault, Slot: vault, Permission: model.MayManageSlots, Domain: true}
 		if err := a.host.Acts.DoAs(t.Context(), console, begin, func() error { return a.host.Apply(t.Context(), set, a.self()) }); err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +127,7 @@ func TestForgedSpareCode(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	record(func(set *fsm.SetDomain) { set.Sealed.Spare.Lock = own })
+	record(func(set *commands.SetDomain) { set.Sealed.Spare.Lock = own })
 	newDomain(t, b)
 	if v := hold(t, a, domains.Replace, code); v.Spare != nil {
 		t.Error("the new domain is wrapped for a forged spare code")
@@ -136,6 +137,6 @@ func TestForgedSpareCode(t *testing.T) {
 	nodetest.CatchUp(t, a, b)
 	refusesCeremony(t, b, "does not confirm", domains.Join, code)
 
-	record(func(set *fsm.SetDomain) { set.ID = strings.Repeat("1", len(set.ID)) })
+	record(func(set *commands.SetDomain) { set.ID = strings.Repeat("1", len(set.ID)) })
 	refusesCeremony(t, a, "does not confirm", domains.Relock, loseRecoveryCode(t, a), withSpare(spare))
 }

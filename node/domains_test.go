@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -30,7 +31,7 @@ func newDomain(t *testing.T, members ...*Member) {
 	t.Helper()
 	for _, m := range members {
 		nodetest.CatchUp(t, members[0], m)
-		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Generated, Sync: fsm.Automatic, Domain: true}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: model.Generated, Sync: model.Automatic, Domain: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -141,13 +142,13 @@ func TestDomainOutlivesItsNodes(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	a := members[0]
-	if err := a.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Generated, Domain: true}); !acts.IsRefusal(err) {
+	if err := a.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: model.Generated, Domain: true}); !acts.IsRefusal(err) {
 		t.Fatalf("without a recovery code: %v", err)
 	}
 
 	_, code := saved(t, a)
 	newDomain(t, members...)
-	newSlot(t, members[:1], "plain", fsm.Generated)
+	newSlot(t, members[:1], "plain", model.Generated)
 	ca := newKey(t, a, vault, ecKey("ca"))
 	newKey(t, a, "plain", ecKey("ordinary"))
 	if p := awaitProtected(t, ca, members...); !p.Born {
@@ -258,7 +259,7 @@ func TestDomainOfAnExistingSlot(t *testing.T) {
 		}
 	}
 
-	if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Act == "key.protect" && e.Node == "node2" }) {
+	if !slices.ContainsFunc(a.State().Audit, func(e model.Entry) bool { return e.Act == "key.protect" && e.Node == "node2" }) {
 		t.Error("the audit log does not say that node2 has protected keys")
 	}
 
@@ -346,13 +347,13 @@ func TestDomainWithCards(t *testing.T) {
 	awaitProtected(t, newKey(t, a, vault, ecKey("later")), a, b)
 
 	d := a.State().Slots[vault].Domain // root on node1 names another key, which it knows
-	forged := &fsm.SetDomain{Slot: vault, ID: "0123456789abcdef0123456789abcdef", Replaces: d.ID, Sealed: d.Sealed, By: console.Actor}
-	if _, err := a.Cluster.Apply(t.Context(), forged, a.self()); !errors.Is(err, fsm.Denied) {
+	forged := &commands.SetDomain{Slot: vault, ID: "0123456789abcdef0123456789abcdef", Replaces: d.ID, Sealed: d.Sealed, By: console.Actor}
+	if _, err := a.Cluster.Apply(t.Context(), forged, a.self()); !errors.Is(err, model.Denied) {
 		t.Errorf("a domain without a ceremony: %v", err)
 	}
 
-	record := func(set *fsm.SetDomain) error {
-		begin := &fsm.BeginAct{Act: "domain.replace", Object: "slot/" + vault, Slot: vault, Permission: fsm.MayManageSlots, Domain: true}
+	record := func(set *commands.SetDomain) error {
+		begin := &commands.BeginAct{Act: "domain.replace", Object: "slot/" + vault, Slot: vault, Permission: model.MayManageSlots, Domain: true}
 		return a.host.Acts.DoAs(t.Context(), console, begin, func() error { _, err := a.Cluster.Apply(t.Context(), set, a.self()); return err })
 	}
 
@@ -365,7 +366,7 @@ func TestDomainWithCards(t *testing.T) {
 		t.Errorf("joining a forged domain: %v", err)
 	}
 
-	again := &fsm.SetDomain{Slot: vault, ID: first.ID, Replaces: forged.ID, Sealed: first.Sealed, By: console.Actor} // whose key was stolen
+	again := &commands.SetDomain{Slot: vault, ID: first.ID, Replaces: forged.ID, Sealed: first.Sealed, By: console.Actor} // whose key was stolen
 	if err := record(again); err != nil {
 		t.Fatal(err)
 	}

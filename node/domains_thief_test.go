@@ -25,7 +25,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -50,11 +51,11 @@ func TestDomainAgainstAThief(t *testing.T) {
 	a := members[0]
 	b := members[1]
 	code := recoveryCode(t, a)
-	newSlot(t, members, "plain", fsm.Generated)
+	newSlot(t, members, "plain", model.Generated)
 
 	for _, m := range members { // by hand, so that the packages stay
 		nodetest.CatchUp(t, a, m)
-		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: fsm.Generated, Domain: true}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: vault, Mode: model.Generated, Domain: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -198,7 +199,7 @@ type thief struct {
 	t      *testing.T
 	node   string
 	module hsm.Config
-	state  *fsm.State      // as the data directory has it
+	state  *state.State    // as the data directory has it
 	trust  syncpkg.Trust   // public keys
 	has    loot            // also all that the thief has decrypted
 	code   string          // of the slot with the domain

@@ -7,7 +7,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -84,20 +85,22 @@ func (n *Node) under(ctx context.Context, admin *hsm.Token, rec *identityRecord,
 
 // FoundUnder makes this node the first of a new cluster under an owner whose key is elsewhere. The cluster has no
 // owner key then: each node that is to join brings a certificate of that owner.
-func (n *Node) FoundUnder(ctx context.Context, caller fsm.Caller, name string, c Certified) (Founded, error) {
+func (n *Node) FoundUnder(ctx context.Context, caller callers.Caller, name string, c Certified) (Founded, error) {
 	rec, done, err := n.mayEnter()
 	if err != nil {
 		return Founded{}, err
 	}
 	defer done()
-	if err := fsm.CheckClusterName(name); err != nil {
+	if err := model.CheckClusterName(name); err != nil {
 		return Founded{}, err
 	}
 	if rec.Owner != nil && !rec.Elsewhere {
-		return Founded{}, acts.Refuse("node %s has already begun to create or join the cluster %q in another way: finish that, or clear its data directory", n.cfg.Name, rec.ClusterName)
+		return Founded{}, acts.Refuse("node %s has already begun to create or join the cluster %q in another way: finish that, or clear its data directory",
+			n.cfg.Name, rec.ClusterName)
 	}
 	if rec.Elsewhere && !bytes.Equal(rec.Owner, c.Owner.Raw) {
-		return Founded{}, acts.Refuse("node %s has already begun to create the cluster %q with another owner: finish that, or clear its data directory", n.cfg.Name, rec.ClusterName)
+		return Founded{}, acts.Refuse("node %s has already begun to create the cluster %q with another owner: finish that, or clear its data directory",
+			n.cfg.Name, rec.ClusterName)
 	}
 	admin, err := n.openAdmin(ctx, &rec)
 	if err != nil {
@@ -107,7 +110,7 @@ func (n *Node) FoundUnder(ctx context.Context, caller fsm.Caller, name string, c
 		return Founded{}, acts.Refusing(err)
 	}
 	if !rec.Elsewhere {
-		rec.Cluster, rec.ClusterName, rec.Elsewhere = fsm.NewID(), name, true
+		rec.Cluster, rec.ClusterName, rec.Elsewhere = model.NewID(), name, true
 	}
 	if err := n.saveIdentity(&rec); err != nil {
 		return Founded{}, err

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,7 +21,7 @@ func TestIdentityEnded(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	a, b := members[0], members[1]
-	newSlot(t, members, "payments", fsm.Generated)
+	newSlot(t, members, "payments", model.Generated)
 	only := ecKey("only-there")
 	only.Extractable = false // so it does not travel
 	newKey(t, b, "payments", only)
@@ -38,7 +39,7 @@ func TestIdentityEnded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Cluster.Apply(t.Context(), &fsm.ReplaceIdentity{Identity: ended, Key: b.State().Nodes["node2"].Key}, console); err != nil {
+	if _, err := b.Cluster.Apply(t.Context(), &commands.ReplaceIdentity{Identity: ended, Key: b.State().Nodes["node2"].Key}, console); err != nil {
 		t.Fatal(err)
 	}
 	pic, err := x509.ParseCertificate(ended)
@@ -92,7 +93,7 @@ func TestAllIdentitiesEnded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := m.Cluster.Apply(t.Context(), &fsm.ReplaceIdentity{Identity: der, Key: fsm.KeyHash(pic)}, console); err != nil {
+		if _, err := m.Cluster.Apply(t.Context(), &commands.ReplaceIdentity{Identity: der, Key: model.KeyHash(pic)}, console); err != nil {
 			t.Fatal(err)
 		}
 		ended = append(ended, pic)

@@ -18,8 +18,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/link"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -55,9 +56,9 @@ type Entry struct {
 	Founding  bool // a new cluster; otherwise an existing one is joined
 	Restoring bool // a lost cluster, from a backup
 	Running   bool
-	Stage     fsm.NodeStatus // empty before the first attempt
-	Account   string         // the first administrator, of a new cluster
-	Err       error          // why it ended
+	Stage     model.NodeStatus // empty before the first attempt
+	Account   string           // the first administrator, of a new cluster
+	Err       error            // why it ended
 }
 
 const (
@@ -208,7 +209,7 @@ func (e *Entrance) FoundOffline(name, account, password string, c *Certified) er
 }
 
 func (e *Entrance) found(name, account, password string, offline bool, c *Certified) error {
-	for _, err := range []error{fsm.CheckClusterName(name), fsm.CheckAccountName(account), people.CheckPassword(password)} {
+	for _, err := range []error{model.CheckClusterName(name), model.CheckAccountName(account), people.CheckPassword(password)} {
 		if err != nil {
 			return acts.Refusing(err)
 		}
@@ -216,12 +217,12 @@ func (e *Entrance) found(name, account, password string, offline bool, c *Certif
 
 	found := e.n.Found
 	if c != nil {
-		found = func(ctx context.Context, caller fsm.Caller, name string) (Founded, error) {
+		found = func(ctx context.Context, caller callers.Caller, name string) (Founded, error) {
 			return e.n.FoundUnder(ctx, caller, name, *c)
 		}
 	}
 
-	caller := fsm.Actor{Kind: fsm.ByConsole, Name: people.FirstStart}.Unreviewed()
+	caller := callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: people.FirstStart})
 	return e.begin(Entry{Founding: true, Account: account}, func(ctx context.Context) error {
 		f, err := found(ctx, caller, name)
 		if err != nil {
@@ -231,7 +232,7 @@ func (e *Entrance) found(name, account, password string, offline bool, c *Certif
 		if err != nil {
 			return err
 		}
-		e.reach(fsm.Connecting)
+		e.reach(model.Connecting)
 		if err := m.Accounts.CreateFirst(ctx, f.Code, account, password); err != nil {
 			return fmt.Errorf("the cluster was created, but its first administrator was not (%w): "+
 				`run "keyferry setup-code" on the node for another setup code`, err)
@@ -251,7 +252,7 @@ func (e *Entrance) Join(address, fingerprint, code string, c *Certified) error {
 
 // JoinInvited is Join, also for a rehearsal: see Node.JoinInvited.
 func (e *Entrance) JoinInvited(i Invitation, c *Certified) error {
-	if _, err := fsm.NormalizeCode(i.Code); err != nil {
+	if _, err := model.NormalizeCode(i.Code); err != nil {
 		return acts.Refusing(err)
 	}
 	return e.begin(Entry{}, func(ctx context.Context) error {
@@ -259,7 +260,7 @@ func (e *Entrance) JoinInvited(i Invitation, c *Certified) error {
 		if err != nil {
 			return err
 		}
-		e.reach(fsm.Connecting)
+		e.reach(model.Connecting)
 		return m.connected(ctx)
 	})
 }
@@ -281,10 +282,10 @@ func (e *Entrance) Rehearse(ctx context.Context, who []restore.Credentials) erro
 }
 
 func (e *Entrance) restore(ctx context.Context, who []restore.Credentials,
-	do func(context.Context, fsm.Actor, []byte, []restore.Credentials) error) error {
+	do func(context.Context, model.Actor, []byte, []restore.Credentials) error) error {
 	return e.backup.Begin(ctx, who, func(code []byte) error {
 		return e.begin(Entry{Restoring: true, Account: who[0].Name}, func(ctx context.Context) error {
-			return do(ctx, fsm.Actor{Kind: fsm.ByConsole, Name: people.FirstStart}, code, who)
+			return do(ctx, model.Actor{Kind: model.ByConsole, Name: people.FirstStart}, code, who)
 		})
 	})
 }
@@ -299,7 +300,7 @@ func (e *Entrance) begin(now Entry, f func(context.Context) error) error {
 	if e.now.Running {
 		return acts.Refuse("this node is already creating or joining a cluster: wait until that has finished")
 	}
-	now.Running, now.Stage = true, fsm.Initializing
+	now.Running, now.Stage = true, model.Initializing
 	e.now = now
 	e.tasks.Go(func() {
 		err := f(e.ctx)
@@ -310,13 +311,13 @@ func (e *Entrance) begin(now Entry, f func(context.Context) error) error {
 		defer e.mu.Unlock()
 		e.now.Running, e.now.Err = false, err
 		if err == nil {
-			e.now.Stage = fsm.Connected
+			e.now.Stage = model.Connected
 		}
 	})
 	return nil
 }
 
-func (e *Entrance) reach(s fsm.NodeStatus) {
+func (e *Entrance) reach(s model.NodeStatus) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.now.Stage = s
@@ -354,7 +355,7 @@ func (e *Entrance) end() {
 func (m *Member) connected(ctx context.Context) error {
 	for {
 		s, changed := m.Cluster.Watch()
-		if s.Nodes[m.Name()].Status == fsm.Connected {
+		if s.Nodes[m.Name()].Status == model.Connected {
 			return nil
 		}
 		select {
@@ -379,7 +380,8 @@ func (n *Node) mayEnter() (rec identityRecord, done func(), err error) {
 	}
 	if e.reserved, err = listen(n.cfg.PeerListen); err != nil {
 		e.making.Unlock()
-		return rec, nil, fmt.Errorf("this node cannot listen for other nodes: %w: change [peer] listen in its configuration, or stop the program that uses this address", err)
+		return rec, nil,
+			fmt.Errorf("this node cannot listen for other nodes: %w: change [peer] listen in its configuration, or stop the program that uses this address", err)
 	}
 	return rec, func() {
 		if e.reserved != nil {

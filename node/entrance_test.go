@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -67,8 +67,9 @@ func TestStartCertificate(t *testing.T) {
 	if _, err := n.Entrance().Certificate(); err == nil {
 		t.Error("a member makes a certificate for the start")
 	}
-	for what, err := range map[string]error{"code": n.Entrance().CheckCode("0000-0000-0000-0000-0000"), "found": n.Entrance().Found("x", "alice", entrancePassword),
-		"join": n.Entrance().Join("127.0.0.1:1", strings.Repeat("AA", 32), "0000-0000-0000-0000-0000", nil)} {
+	for what, err := range map[string]error{"code": n.Entrance().CheckCode("0000-0000-0000-0000-0000"),
+		"found": n.Entrance().Found("x", "alice", entrancePassword),
+		"join":  n.Entrance().Join("127.0.0.1:1", strings.Repeat("AA", 32), "0000-0000-0000-0000-0000", nil)} {
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "already belongs to a cluster") {
 			t.Errorf("%s on a member: %v", what, err)
 		}
@@ -88,7 +89,7 @@ func TestStartCode(t *testing.T) {
 		}
 		return code
 	}
-	wrong, _ := fsm.NewJoinCode()
+	wrong, _ := model.NewJoinCode()
 	refused := func(what, code string) {
 		t.Helper()
 		if err := e.CheckCode(code); !errors.Is(err, ErrFirstCode) || !acts.IsRefusal(err) {
@@ -170,7 +171,7 @@ func TestEntrance(t *testing.T) {
 	if err := one.Entrance().Found("again", "mallory", entrancePassword); !acts.IsRefusal(err) {
 		t.Errorf("at the same time: %v", err)
 	}
-	if now := entered(t, one.Entrance()); now.Err != nil || now.Stage != fsm.Connected || !now.Founding {
+	if now := entered(t, one.Entrance()); now.Err != nil || now.Stage != model.Connected || !now.Founding {
 		t.Fatalf("%+v", now)
 	}
 	m, err := one.Member()
@@ -216,7 +217,7 @@ func joinByMistakes(t *testing.T, m *Member) {
 	other := open(t, testConfig(t, t.TempDir(), "node1"))
 	same := testConfig(t, t.TempDir(), "node3")
 	same.PeerAddress = inv.Address
-	unknown, _ := fsm.NewJoinCode()
+	unknown, _ := model.NewJoinCode()
 	for _, c := range []struct {
 		what, fingerprint, code, want string
 		n                             *Node
@@ -242,15 +243,15 @@ func joinByMistakes(t *testing.T, m *Member) {
 	if err := two.Entrance().Join(inv.Address, seen, inv.Code, nil); err != nil {
 		t.Fatal(err)
 	}
-	nodetest.Eventually(t, "node1 sees that node2 is connecting", func() bool { return m.State().Nodes["node2"].Status == fsm.Connecting })
+	nodetest.Eventually(t, "node1 sees that node2 is connecting", func() bool { return m.State().Nodes["node2"].Status == model.Connecting })
 	if now := two.Entrance().Now(); !now.Running || slices.Contains(m.Cluster.Status().Voters, "node2") {
 		t.Errorf("node2 is connecting: %+v, voters %v", now, m.Cluster.Status().Voters)
 	}
 	goOn()
-	if now := entered(t, two.Entrance()); now.Err != nil || now.Stage != fsm.Connected {
+	if now := entered(t, two.Entrance()); now.Err != nil || now.Stage != model.Connected {
 		t.Fatalf("%+v", now)
 	}
-	if s := m.State().Nodes["node2"].Status; s != fsm.Connected {
+	if s := m.State().Nodes["node2"].Status; s != model.Connected {
 		t.Errorf("node2 is %s", s)
 	}
 }

@@ -3,7 +3,8 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 )
 
@@ -12,11 +13,11 @@ func TestMasterWherePeopleHaveTheCode(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	d := newDesk(t, members[0])
-	newSlot(t, members, "vault", fsm.Manual)
+	newSlot(t, members, "vault", model.Manual)
 	allowEscrow(t, d.m, "vault")
 	d.policy("slot.set-mode")
 	create := func() error {
-		_, err := d.m.Escrow.CreateMaster(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}.Unreviewed(),
+		_, err := d.m.Escrow.CreateMaster(t.Context(), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "vera"}),
 			escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
 		return err
 	}

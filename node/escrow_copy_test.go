@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -22,9 +24,9 @@ func TestUselessCopies(t *testing.T) {
 	a := members[0]
 	b := members[1]
 	ctx := t.Context()
-	newSlot(t, []*Member{a}, "pki", fsm.Generated)
-	newSlot(t, []*Member{a}, "test", fsm.Generated)
-	newSlot(t, []*Member{b}, "vault", fsm.Manual)
+	newSlot(t, []*Member{a}, "pki", model.Generated)
+	newSlot(t, []*Member{a}, "test", model.Generated)
+	newSlot(t, []*Member{b}, "vault", model.Manual)
 	allowEscrow(t, b, "vault")
 
 	must := func(err error) {
@@ -42,20 +44,20 @@ func TestUselessCopies(t *testing.T) {
 
 	reachable()
 	copyOf := func(fp string) coverage.EscrowCopy { return coverage.EscrowCopyOf(a.State(), fp) }
-	verified := func(fp string) fsm.Escrowed {
+	verified := func(fp string) model.Escrowed {
 		t.Helper()
-		nodetest.Eventually(t, "node2 has verified the copy", func() bool { return copyOf(fp).State == fsm.EscrowVerified && copyOf(fp).Node == "node2" })
+		nodetest.Eventually(t, "node2 has verified the copy", func() bool { return copyOf(fp).State == model.EscrowVerified && copyOf(fp).Node == "node2" })
 		return a.State().Escrow.Keys[fp]
 	}
 
-	create := func(label string) (string, fsm.Escrowed) {
-		made, err := a.Issuing.Create(ctx, console, "pki", issuing.NewKey{Label: label, Kind: fsm.UseOther, Uncertified: true, Escrow: true})
+	create := func(label string) (string, model.Escrowed) {
+		made, err := a.Issuing.Create(ctx, console, "pki", issuing.NewKey{Label: label, Kind: model.UseOther, Uncertified: true, Escrow: true})
 		must(err)
 		return made.Fingerprint, verified(made.Fingerprint)
 	}
 
 	// edited is a copy in which a field is taken from another one.
-	edited := func(e, from fsm.Escrowed, field string) fsm.Escrowed {
+	edited := func(e, from model.Escrowed, field string) model.Escrowed {
 		var fields, others map[string]json.RawMessage
 		must(json.Unmarshal(e.Wrapped, &fields))
 		must(json.Unmarshal(from.Wrapped, &others))
@@ -68,16 +70,16 @@ func TestUselessCopies(t *testing.T) {
 	_, root := create("root")
 	cases := []struct {
 		label, problem string
-		change         func(e *fsm.Escrowed)
+		change         func(e *model.Escrowed)
 		fp             string
-		listed         fsm.Escrowed
+		listed         model.Escrowed
 	}{
-		{label: "garbage", problem: "it is not an encrypted key", change: func(e *fsm.Escrowed) { e.Wrapped = []byte("garbage") }},
-		{label: "swapped", problem: "it is a copy of another key", change: func(e *fsm.Escrowed) { e.Wrapped = root.Wrapped }},
-		{label: "disguised", problem: "failed its test", change: func(e *fsm.Escrowed) { e.Wrapped = edited(root, *e, "key").Wrapped }},
-		{label: "damaged", problem: "the master escrow key does not open it", change: func(e *fsm.Escrowed) { *e = edited(*e, root, "package_key") }},
-		{label: "misnamed", problem: "has another label", change: func(e *fsm.Escrowed) { e.Label = "harmless" }},
-		{label: "moved", problem: `it is from slot "pki"`, change: func(e *fsm.Escrowed) { e.Slot = "test" }},
+		{label: "garbage", problem: "it is not an encrypted key", change: func(e *model.Escrowed) { e.Wrapped = []byte("garbage") }},
+		{label: "swapped", problem: "it is a copy of another key", change: func(e *model.Escrowed) { e.Wrapped = root.Wrapped }},
+		{label: "disguised", problem: "failed its test", change: func(e *model.Escrowed) { e.Wrapped = edited(root, *e, "key").Wrapped }},
+		{label: "damaged", problem: "the master escrow key does not open it", change: func(e *model.Escrowed) { *e = edited(*e, root, "package_key") }},
+		{label: "misnamed", problem: "has another label", change: func(e *model.Escrowed) { e.Label = "harmless" }},
+		{label: "moved", problem: `it is from slot "pki"`, change: func(e *model.Escrowed) { e.Slot = "test" }},
 	}
 
 	for i := range cases {
@@ -93,14 +95,14 @@ func TestUselessCopies(t *testing.T) {
 	for _, c := range cases {
 		act := acts.Act{
 			Caller:     console,
-			Permission: fsm.MayManageKeys,
+			Permission: model.MayManageKeys,
 			Name:       "escrow.take",
 			Object:     "slot/" + c.listed.Slot,
-			Key:        fsm.ActKey{Fingerprint: c.fp, Label: c.label},
+			Key:        model.ActKey{Fingerprint: c.fp, Label: c.label},
 			Escrow:     root.Master,
 		}
 		must(a.host.Acts.Do(ctx, act, func() error {
-			_, err := a.Cluster.Apply(ctx, &fsm.PutEscrowed{Key: c.fp, Escrowed: c.listed}, console)
+			_, err := a.Cluster.Apply(ctx, &commands.PutEscrowed{Key: c.fp, Escrowed: c.listed}, console)
 			return err
 		}))
 		if f := catalog.FallbackOf(a.State(), "pki", c.fp); f.Escrow || !f.Unverified || copyOf(c.fp).Needs != "node2 must be online, with slot vault active" {
@@ -110,7 +112,7 @@ func TestUselessCopies(t *testing.T) {
 
 	must(b.Slots.Activate(ctx, console, "vault", []byte(manualCode)))
 	for _, c := range cases {
-		nodetest.Eventually(t, "node2 has checked "+c.label, func() bool { return copyOf(c.fp).State != fsm.EscrowUnverified })
+		nodetest.Eventually(t, "node2 has checked "+c.label, func() bool { return copyOf(c.fp).State != model.EscrowUnverified })
 		d, err := a.Keys.Details(ctx, "pki", c.fp)
 		must(err)
 		if !d.EscrowCopy.Failed() || !strings.Contains(d.EscrowCopy.Problem, c.problem) || !d.Escrowed.IsZero() || catalog.FallbackOf(a.State(), "pki", c.fp).Escrow {
@@ -118,16 +120,16 @@ func TestUselessCopies(t *testing.T) {
 		}
 	}
 
-	if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Alert == fsm.AlertEscrow && e.Node == "node2" }) {
+	if !slices.ContainsFunc(a.State().Audit, func(e model.Entry) bool { return e.Alert == model.AlertEscrow && e.Node == "node2" }) {
 		t.Error("the audit log has no alert")
 	}
 
 	// An approval to recover a harmless key does not hand on the package key of another one.
 	reachable()
-	carl := newPerson(t, a, "carl", fsm.CryptoOfficer).Unreviewed()
-	vera := newPerson(t, a, "vera", fsm.Auditor)
-	newPerson(t, a, "otto", fsm.Auditor)
-	must(a.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, fsm.Auditor, nil))
+	carl := callers.Unreviewed(newPerson(t, a, "carl", model.CryptoOfficer))
+	vera := newPerson(t, a, "vera", model.Auditor)
+	newPerson(t, a, "otto", model.Auditor)
+	must(a.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, model.Auditor, nil))
 	if _, err := recovered(t, a, carl, escrow.Recovery{Key: "disguised", Slot: "test"}, vera); err == nil ||
 		!strings.Contains(err.Error(), "cannot be recovered: the copy for escrow failed its test") {
 		t.Errorf("a disguised copy is handed on: %v", err)
@@ -139,7 +141,7 @@ func TestUselessCopies(t *testing.T) {
 	}
 
 	// A policy guards a good copy from being replaced, but not a useless one.
-	must(a.Approvals.SetPolicy(ctx, console, "key.destroy", 1, fsm.Auditor, nil))
+	must(a.Approvals.SetPolicy(ctx, console, "key.destroy", 1, model.Auditor, nil))
 	fp := cases[0].fp
 	must(a.Escrow.Take(ctx, carl, "pki", fp))
 	verified(fp)

@@ -12,7 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/backups/escrow"
@@ -25,21 +27,22 @@ import (
 // allowEscrow lets a slot have master escrow keys.
 func allowEscrow(t testing.TB, m *Member, slot string) {
 	t.Helper()
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: slot, Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: slot, Uses: []string{model.UseEscrow},
+		Accounts: model.AllAccounts}, console); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // recovered asks for a key from escrow, has others approve it, and repeats it.
-func recovered(t testing.TB, m *Member, caller fsm.Caller, r escrow.Recovery, approvers ...fsm.Actor) (*acts.Job, error) {
+func recovered(t testing.TB, m *Member, caller callers.Caller, r escrow.Recovery, approvers ...model.Actor) (*acts.Job, error) {
 	t.Helper()
 	job, err := m.Escrow.Recover(t.Context(), caller, r)
-	e, ok := errors.AsType[*fsm.Error](err)
-	if !ok || e.Code != fsm.NeedsApproval || e.Approval == "" {
+	e, ok := errors.AsType[*model.Error](err)
+	if !ok || e.Code != model.NeedsApproval || e.Approval == "" {
 		return job, err // others may have approved it already
 	}
 	for _, a := range approvers {
-		if err := m.Approvals.Approve(t.Context(), a.Unreviewed(), e.Approval, m.State().Approvals[e.Approval].Hash); err != nil {
+		if err := m.Approvals.Approve(t.Context(), callers.Unreviewed(a), e.Approval, m.State().Approvals[e.Approval].Hash); err != nil {
 			return nil, err
 		}
 	}
@@ -95,15 +98,15 @@ func TestEscrow(t *testing.T) {
 	members := newCluster(t, 2)
 	a := members[0]
 	b := members[1]
-	newSlot(t, members, "pki", fsm.Generated)
-	newSlot(t, []*Member{b}, "vault", fsm.Manual)
-	newSlot(t, []*Member{a}, "old", fsm.Generated)
+	newSlot(t, members, "pki", model.Generated)
+	newSlot(t, []*Member{b}, "vault", model.Manual)
+	newSlot(t, []*Member{a}, "old", model.Generated)
 	newKey(t, a, "old", ecKey("earlier"))
 	ctx := t.Context()
-	sofie := newPerson(t, a, "sofie", fsm.SecurityOfficer).Unreviewed()
-	carl := newPerson(t, a, "carl", fsm.CryptoOfficer).Unreviewed()
-	vera := newPerson(t, a, "vera", fsm.Auditor)
-	otto := newPerson(t, a, "otto", fsm.Auditor)
+	sofie := callers.Unreviewed(newPerson(t, a, "sofie", model.SecurityOfficer))
+	carl := callers.Unreviewed(newPerson(t, a, "carl", model.CryptoOfficer))
+	vera := newPerson(t, a, "vera", model.Auditor)
+	otto := newPerson(t, a, "otto", model.Auditor)
 
 	kept := issuing.NewKey{Label: "root-2026", ID: fmt.Sprintf("%x", "earlier"), Uncertified: true, Escrow: true}
 	refused := func(what string, err error, says string) {
@@ -135,7 +138,7 @@ func TestEscrow(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	nodetest.Eventually(t, "the slot is closed", func() bool { return a.State().Slots["vault"].Seats["node2"].State != fsm.Active })
+	nodetest.Eventually(t, "the slot is closed", func() bool { return a.State().Slots["vault"].Seats["node2"].State != model.Active })
 	other := kept
 	other.Label = "never"
 	_, err = a.Issuing.Create(ctx, carl, "pki", other)
@@ -150,13 +153,13 @@ func TestEscrow(t *testing.T) {
 
 	nodetest.Eventually(t, "the key is destroyed", func() bool {
 		d, _ := a.State().Destruction("pki", made.Fingerprint)
-		return len(d.Nodes) > 0 && d.Open() == 0 && a.State().Slots["vault"].Seats["node2"].State == fsm.Active
+		return len(d.Nodes) > 0 && d.Open() == 0 && a.State().Slots["vault"].Seats["node2"].State == model.Active
 	})
 
 	back := escrow.Recovery{Key: "root-2026"}
 	_, err = a.Escrow.Recover(ctx, carl, back)
 	refused("a recovery that nobody has to approve", err, "nobody can recover a key from escrow alone")
-	if err := a.Approvals.SetPolicy(ctx, console, "escrow.recover", 2, fsm.Auditor, nil); err != nil {
+	if err := a.Approvals.SetPolicy(ctx, console, "escrow.recover", 2, model.Auditor, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -167,7 +170,7 @@ func TestEscrow(t *testing.T) {
 	atTheSameTime := make(chan error)
 
 	begun := make(chan *acts.Job, 2)
-	try := func(approvers ...fsm.Actor) error {
+	try := func(approvers ...model.Actor) error {
 		job, err := recovered(t, a, carl, back, approvers...)
 		if err == nil {
 			if job.For.Name != carl.Name {
@@ -204,7 +207,7 @@ func TestEscrow(t *testing.T) {
 
 	var told []string
 	for _, e := range a.State().Audit {
-		if e.Act == "escrow.recover" && e.Result != fsm.Refused {
+		if e.Act == "escrow.recover" && e.Result != model.Refused {
 			told = append(told, e.Actor.Name+" "+e.Result)
 		}
 	}

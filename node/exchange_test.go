@@ -13,7 +13,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/testenv"
@@ -121,7 +122,7 @@ func exported(t testing.TB, from *Member, h syncpkg.Header, to coverage.Receiver
 func TestRefusedPackages(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	newKey(t, members[0], "demo", ecKey("one"))
 	waitFor(t, members[0], "one", "node2", coverage.Missing)
 	good, _ := made(t, members[0], "demo", "node2")
@@ -153,9 +154,12 @@ func TestRefusedPackages(t *testing.T) {
 		{"from tomorrow", bytes.NewReader(resealed(t, members[0], members[1], func(h *syncpkg.Header) {
 			h.Created, h.Expires = h.Created.Add(24*time.Hour), h.Created.Add(48*time.Hour)
 		})), syncpkg.ErrNotYetValid, "clock"},
-		{"from an unknown node", bytes.NewReader(resealed(t, members[0], members[1], func(h *syncpkg.Header) { h.Source = "stranger" })), syncpkg.ErrUntrusted, "stranger"},
-		{"in another node's name", bytes.NewReader(resealed(t, members[0], members[1], func(h *syncpkg.Header) { h.Source = "node3" })), syncpkg.ErrUntrusted, "node3"},
-		{"from another cluster", bytes.NewReader(resealed(t, members[0], members[1], func(h *syncpkg.Header) { h.Cluster = "elsewhere" })), syncpkg.ErrUntrusted, "another cluster"},
+		{"from an unknown node", bytes.NewReader(resealed(t, members[0], members[1], func(h *syncpkg.Header) { h.Source = "stranger" })),
+			syncpkg.ErrUntrusted, "stranger"},
+		{"in another node's name", bytes.NewReader(resealed(t, members[0], members[1], func(h *syncpkg.Header) { h.Source = "node3" })),
+			syncpkg.ErrUntrusted, "node3"},
+		{"from another cluster", bytes.NewReader(resealed(t, members[0], members[1], func(h *syncpkg.Header) { h.Cluster = "elsewhere" })),
+			syncpkg.ErrUntrusted, "another cluster"},
 		{"1 GiB", io.LimitReader(zeros{}, 1<<30), syncpkg.ErrMalformed, ""},
 		{"a good head and 1 GiB", io.MultiReader(bytes.NewReader(good), io.LimitReader(zeros{}, 1<<30)), syncpkg.ErrMalformed, ""},
 	} {
@@ -175,7 +179,8 @@ func TestRefusedPackages(t *testing.T) {
 			t.Errorf("%d entries:\n%s", len(told), strings.Join(told, "\n"))
 		}
 		all := strings.Join(told, "\n")
-		for _, want := range []string{"console/root node2 package refused brought: the head cannot be read (malformed)", "cut short: its body has", "expired", "stranger", "another cluster", "SHA-256 of the header"} {
+		for _, want := range []string{"console/root node2 package refused brought: the head cannot be read (malformed)", "cut short: its body has", "expired",
+			"stranger", "another cluster", "SHA-256 of the header"} {
 			if !strings.Contains(all, want) {
 				t.Errorf("no entry says %q:\n%s", want, all)
 			}
@@ -213,13 +218,14 @@ func TestRefusedPackages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := members[1].Cluster.Apply(t.Context(), &fsm.SetTrust{Trusting: "node2", Trusted: "node1"}, console); err != nil {
+		if _, err := members[1].Cluster.Apply(t.Context(), &commands.SetTrust{Trusting: "node2", Trusted: "node1"}, console); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := members[1].Sync.Import(t.Context(), console, s.SHA256); !errors.Is(err, syncpkg.ErrUntrusted) {
 			t.Errorf("import: %v", err)
 		}
-		if told := refusedEntries(members[1]); len(told) != 15 || !strings.Contains(told[14], "to be imported, ") || !strings.Contains(told[14], "no longer trusts node node1") {
+		if told := refusedEntries(members[1]); len(told) != 15 || !strings.Contains(told[14], "to be imported, ") ||
+			!strings.Contains(told[14], "no longer trusts node node1") {
 			t.Errorf("the last of %d entries is %q", len(told), told[len(told)-1])
 		}
 		if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node2"}); !acts.IsRefusal(err) || !strings.Contains(fmt.Sprint(err), "trust") {
@@ -244,7 +250,7 @@ func (zeros) Read(b []byte) (int, error) { clear(b); return len(b), nil }
 func TestImport(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	a, b := members[0], members[1]
 	importOn := func(file []byte) (acts.Job, error) {
 		t.Helper()
@@ -301,7 +307,8 @@ func TestImport(t *testing.T) {
 	t.Run("cut off", func(t *testing.T) {
 		cut := errors.New("the browser went away")
 		for _, n := range []int{0, 10, len(file) / 2, len(file) - 1, len(file)} {
-			if _, err := b.Sync.Stage(t.Context(), console.Actor, io.MultiReader(bytes.NewReader(file[:n]), iotest.ErrReader(cut))); !errors.Is(err, cut) || acts.IsRefusal(err) {
+			if _, err := b.Sync.Stage(t.Context(), console.Actor, io.MultiReader(bytes.NewReader(file[:n]), iotest.ErrReader(cut))); !errors.Is(err,
+				cut) || acts.IsRefusal(err) {
 				t.Errorf("after %d bytes: %v", n, err)
 			}
 		}
@@ -380,24 +387,24 @@ func TestSlots(t *testing.T) {
 		slot slots.NewSlot
 		says string
 	}{
-		{"no label", slots.NewSlot{Mode: fsm.Generated}, "label"},
-		{"a long label", slots.NewSlot{Label: strings.Repeat("x", 33), Mode: fsm.Generated}, "label"},
-		{"the admin token's label", slots.NewSlot{Label: identity.AdminLabel, Mode: fsm.Generated}, identity.AdminLabel},
+		{"no label", slots.NewSlot{Mode: model.Generated}, "label"},
+		{"a long label", slots.NewSlot{Label: strings.Repeat("x", 33), Mode: model.Generated}, "label"},
+		{"the admin token's label", slots.NewSlot{Label: identity.AdminLabel, Mode: model.Generated}, identity.AdminLabel},
 		{"no mode", slots.NewSlot{Label: "a"}, "mode"},
-		{"an unknown module", slots.NewSlot{Label: "a", Mode: fsm.Generated, Module: "luna"}, "luna"},
-		{"7 characters", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: []byte("1234567")}, "at least 8"},
-		{"7 characters of 2 bytes", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: []byte("äöüäöüä")}, "at least 8"},
-		{"256 bytes", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: bytes.Repeat([]byte("x"), 256)}, "accepts"},
-		{"not UTF-8", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: []byte("12345678\xff")}, "UTF-8"},
-		{"a control character", slots.NewSlot{Label: "a", Mode: fsm.Manual, Code: []byte("1234\n5678")}, "control"},
-		{"an unknown serial", slots.NewSlot{Label: "a", Mode: fsm.Manual, Serial: "ffff", Code: []byte("12345678")}, "ffff"},
+		{"an unknown module", slots.NewSlot{Label: "a", Mode: model.Generated, Module: "luna"}, "luna"},
+		{"7 characters", slots.NewSlot{Label: "a", Mode: model.Manual, Code: []byte("1234567")}, "at least 8"},
+		{"7 characters of 2 bytes", slots.NewSlot{Label: "a", Mode: model.Manual, Code: []byte("äöüäöüä")}, "at least 8"},
+		{"256 bytes", slots.NewSlot{Label: "a", Mode: model.Manual, Code: bytes.Repeat([]byte("x"), 256)}, "accepts"},
+		{"not UTF-8", slots.NewSlot{Label: "a", Mode: model.Manual, Code: []byte("12345678\xff")}, "UTF-8"},
+		{"a control character", slots.NewSlot{Label: "a", Mode: model.Manual, Code: []byte("1234\n5678")}, "control"},
+		{"an unknown serial", slots.NewSlot{Label: "a", Mode: model.Manual, Serial: "ffff", Code: []byte("12345678")}, "ffff"},
 	} {
 		refused(bad.what, s.Create(ctx, console, bad.slot), bad.says)
 	}
-	if err := s.Create(ctx, console, slots.NewSlot{Label: "manual", Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
+	if err := s.Create(ctx, console, slots.NewSlot{Label: "manual", Mode: model.Manual, Code: []byte(manualCode)}); err != nil {
 		t.Fatal(err)
 	}
-	refused("the same again", s.Create(ctx, console, slots.NewSlot{Label: "manual", Mode: fsm.Manual, Code: []byte(manualCode)}), "already")
+	refused("the same again", s.Create(ctx, console, slots.NewSlot{Label: "manual", Mode: model.Manual, Code: []byte(manualCode)}), "already")
 	refused("activating an active slot", s.Activate(ctx, console, "manual", []byte(manualCode)), "already")
 	refused("an unknown slot", s.Activate(ctx, console, "nowhere", []byte(manualCode)), "nowhere")
 	if err := s.Deactivate(ctx, console, "manual"); err != nil {
@@ -405,7 +412,7 @@ func TestSlots(t *testing.T) {
 	}
 	refused("no code", s.Activate(ctx, console, "manual", nil), "enter")
 	refused("a wrong code", s.Activate(ctx, console, "manual", []byte("wrong horse!")), "tried once")
-	if v, _ := s.One("manual"); v.State == fsm.Active || !strings.Contains(v.Reason, "wrong") {
+	if v, _ := s.One("manual"); v.State == model.Active || !strings.Contains(v.Reason, "wrong") {
 		t.Errorf("after a wrong code: %+v", v)
 	}
 	if err := s.Activate(ctx, console, "manual", []byte(manualCode)); err != nil {
@@ -416,13 +423,13 @@ func TestSlots(t *testing.T) {
 	if err := s.ChangeCode(ctx, console, "manual", []byte(manualCode), []byte("battery staple")); err != nil {
 		t.Fatal(err)
 	}
-	refused("to generated mode with the old code", s.SetMode(ctx, console, "manual", fsm.Generated, []byte(manualCode), nil), "wrong")
-	if err := s.SetMode(ctx, console, "manual", fsm.Generated, []byte("battery staple"), nil); err != nil {
+	refused("to generated mode with the old code", s.SetMode(ctx, console, "manual", model.Generated, []byte(manualCode), nil), "wrong")
+	if err := s.SetMode(ctx, console, "manual", model.Generated, []byte("battery staple"), nil); err != nil {
 		t.Fatal(err)
 	}
 	refused("entering a generated code", s.Activate(ctx, console, "manual", []byte("battery staple")), "already active")
 	refused("closing a generated slot", s.Deactivate(ctx, console, "manual"), "generated")
-	if err := s.SetMode(ctx, console, "manual", fsm.Manual, nil, []byte("third code 3")); err != nil {
+	if err := s.SetMode(ctx, console, "manual", model.Manual, nil, []byte("third code 3")); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Deactivate(ctx, console, "manual"); err != nil {
@@ -476,8 +483,8 @@ func TestRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	m, _ := n.Member()
-	newSlot(t, []*Member{m}, "auto", fsm.Generated)
-	newSlot(t, []*Member{m}, "hand", fsm.Manual)
+	newSlot(t, []*Member{m}, "auto", model.Generated)
+	newSlot(t, []*Member{m}, "hand", model.Manual)
 	newKey(t, m, "auto", ecKey("k"))
 	waitFor(t, m, "k", "node1", coverage.Present)
 	n.Close()
@@ -487,7 +494,7 @@ func TestRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, m, "k", "node1", coverage.Present)
-	if v, err := m.Slots.One("hand"); err != nil || v.State != fsm.Down {
+	if v, err := m.Slots.One("hand"); err != nil || v.State != model.Down {
 		t.Errorf("the manual slot: %+v, %v", v, err)
 	}
 	if err := m.Slots.Activate(t.Context(), console, "hand", []byte(manualCode)); err != nil {

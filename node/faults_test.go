@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -23,7 +23,7 @@ import (
 func TestWorkerKilledDuringImport(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 	const keys = 150
 	for i := range keys {
 		newKey(t, members[0], "demo", ecKey(fmt.Sprintf("key %03d", i)))
@@ -59,7 +59,7 @@ func TestWorkerKilledDuringImport(t *testing.T) {
 	if r := done.Report; r.Imported != keys || r.Failed+r.Conflicts+r.There != 0 {
 		t.Errorf("report: %d imported, %d there, %d conflicts, %d failed", r.Imported, r.There, r.Conflicts, r.Failed)
 	}
-	if v, err := b.Slots.One("demo"); err != nil || v.State != fsm.Active {
+	if v, err := b.Slots.One("demo"); err != nil || v.State != model.Active {
 		t.Errorf("the slot: %+v, %v", v, err)
 	}
 	o, err := b.Sync.Here(t.Context(), "demo")
@@ -77,7 +77,7 @@ func TestWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)
 	members := newCluster(t, 3)
-	newSlot(t, members, "hand", fsm.Manual)
+	newSlot(t, members, "hand", model.Manual)
 	last := members[2]
 	if err := last.Slots.Deactivate(t.Context(), console, "hand"); err != nil {
 		t.Fatal(err)
@@ -87,29 +87,29 @@ func TestWithoutQuorum(t *testing.T) {
 	if err := last.Slots.Activate(t.Context(), console, "hand", []byte(manualCode)); err != nil {
 		t.Errorf("activating without a quorum: %v", err)
 	}
-	if v, err := last.Slots.One("hand"); err != nil || v.State != fsm.Active {
+	if v, err := last.Slots.One("hand"); err != nil || v.State != model.Active {
 		t.Errorf("the slot: %+v, %v", v, err)
 	}
 	err := last.Slots.ChangeCode(t.Context(), console, "hand", []byte(manualCode), []byte("battery staple"))
-	if !errors.Is(err, fsm.NoLeader) {
+	if !errors.Is(err, model.NoLeader) {
 		t.Errorf("changing a code without a quorum: %v", err)
 	}
-	if _, err := last.Invite(t.Context(), console, "", time.Hour); !errors.Is(err, fsm.NoLeader) {
+	if _, err := last.Invite(t.Context(), console, "", time.Hour); !errors.Is(err, model.NoLeader) {
 		t.Errorf("inviting without a quorum: %v", err)
 	}
-	if err := last.host.Acts.Note(t.Context(), console.Actor, fsm.NoteLogin, "account/root", fsm.Done, "by password"); err != nil {
+	if err := last.host.Acts.Note(t.Context(), console.Actor, model.NoteLogin, "account/root", model.Done, "by password"); err != nil {
 		t.Errorf("a note without a quorum: %v", err)
 	}
 	open(t, cfgs[0])
 	nodetest.Eventually(t, "the note is in the audit trail, with its time", func() bool {
-		return slices.ContainsFunc(last.State().Audit, func(e fsm.Entry) bool {
-			return e.Act == fsm.NoteLogin && e.Node == "node3" && e.Actor == console.Actor && strings.Contains(e.Detail, "without a quorum; by password")
+		return slices.ContainsFunc(last.State().Audit, func(e model.Entry) bool {
+			return e.Act == model.NoteLogin && e.Node == "node3" && e.Actor == console.Actor && strings.Contains(e.Detail, "without a quorum; by password")
 		})
 	})
 	nodetest.Eventually(t, "the activation is in the audit trail", func() bool {
 		done := 0
 		for _, e := range last.State().Audit {
-			if e.Act == "slot.activate" && e.Node == "node3" && (e.Result == fsm.Done || strings.Contains(e.Detail, "without a quorum")) {
+			if e.Act == "slot.activate" && e.Node == "node3" && (e.Result == model.Done || strings.Contains(e.Detail, "without a quorum")) {
 				done++
 			}
 		}
@@ -123,7 +123,7 @@ func TestFollowerWrites(t *testing.T) {
 	members := newCluster(t, 3)
 	for i, m := range members {
 		name := fmt.Sprintf("app%d", i)
-		app := fsm.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}}
+		app := model.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartNone}}
 		if err := m.Apps.Put(t.Context(), console, app, nil); err != nil {
 			t.Errorf("%s: %v", m.Name(), err)
 		}
@@ -138,7 +138,7 @@ func TestFollowerWrites(t *testing.T) {
 func TestRestartCommands(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	b := members[1]
 	dir := b.node.cfg.RestartDir
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -163,7 +163,7 @@ func TestRestartCommands(t *testing.T) {
 		{"good", "good", ""}, {"fails", "fails", "it is broken"}, {"open", "open", "changed by others"},
 		{"plain", "plain", "not an executable"}, {"absent", "absent", "does not exist"},
 	} {
-		app := fsm.App{Name: a.name, Slots: []string{"demo"}, Nodes: []string{"node2"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: a.command}}
+		app := model.App{Name: a.name, Slots: []string{"demo"}, Nodes: []string{"node2"}, Restart: model.Restart{Kind: model.RestartCommand, Target: a.command}}
 		if err := b.Apps.Put(t.Context(), console, app, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -172,14 +172,14 @@ func TestRestartCommands(t *testing.T) {
 			t.Errorf("%s: %v", a.name, err)
 		}
 	}
-	unit := fsm.App{Name: "unit", Slots: []string{}, Nodes: []string{"node2"}, Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "poweroff.target"}}
+	unit := model.App{Name: "unit", Slots: []string{}, Nodes: []string{"node2"}, Restart: model.Restart{Kind: model.RestartSystemd, Target: "poweroff.target"}}
 	if err := b.Apps.Put(t.Context(), console, unit, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := b.Apps.Restart(t.Context(), console, "unit"); err == nil || !strings.Contains(err.Error(), "restart_units") {
 		t.Errorf("a unit that the configuration does not name: %v", err)
 	}
-	evil := fsm.App{Name: "evil", Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "../../bin/sh"}}
+	evil := model.App{Name: "evil", Slots: []string{}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartCommand, Target: "../../bin/sh"}}
 	if err := b.Apps.Put(t.Context(), console, evil, nil); err == nil {
 		t.Error("a path was taken for a command")
 	}

@@ -5,7 +5,9 @@ import (
 	"crypto/x509"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 )
@@ -21,17 +23,19 @@ type Founded struct {
 
 // Found makes this node the first of a new cluster: owner key and certificate, the node's identity, its
 // TLS certificate, and the replicated state with one member. It can be repeated after an interruption.
-func (n *Node) Found(ctx context.Context, caller fsm.Caller, name string) (Founded, error) {
+func (n *Node) Found(ctx context.Context, caller callers.Caller, name string) (Founded, error) {
 	rec, done, err := n.mayEnter()
 	if err != nil {
 		return Founded{}, err
 	}
 	defer done()
-	if err := fsm.CheckClusterName(name); err != nil { // before a certificate says it
+	if err := model.CheckClusterName(name); err != nil { // before a certificate says it
 		return Founded{}, err
 	}
 	if rec.Owner != nil && !rec.HoldsOwner {
-		return Founded{}, fmt.Errorf("node %s has already begun to join the cluster %q, or to create it with another owner: finish that, or clear its data directory", n.cfg.Name, rec.ClusterName)
+		return Founded{},
+			fmt.Errorf("node %s has already begun to join the cluster %q, or to create it with another owner: finish that, or clear its data directory",
+				n.cfg.Name, rec.ClusterName)
 	}
 	admin, err := n.openAdmin(ctx, &rec)
 	if err != nil {
@@ -44,7 +48,7 @@ func (n *Node) Found(ctx context.Context, caller fsm.Caller, name string) (Found
 }
 
 // found begins the cluster of a node that has its identity.
-func (n *Node) found(ctx context.Context, caller fsm.Caller, rec identityRecord) (Founded, error) {
+func (n *Node) found(ctx context.Context, caller callers.Caller, rec identityRecord) (Founded, error) {
 	if err := n.software(&rec); err != nil {
 		return Founded{}, err
 	}
@@ -75,7 +79,7 @@ func (n *Node) makeOwner(ctx context.Context, admin *hsm.Token, rec *identityRec
 	}
 	now := n.cfg.Now()
 	if rec.Owner == nil {
-		rec.Cluster, rec.ClusterName, rec.HoldsOwner = fsm.NewID(), name, true
+		rec.Cluster, rec.ClusterName, rec.HoldsOwner = model.NewID(), name, true
 		if rec.Owner, err = identity.OwnerCertificate(name, pok, now); err != nil {
 			return fmt.Errorf("owner certificate: %w", err)
 		}
@@ -114,10 +118,10 @@ func (n *Node) requestIdentity(ctx context.Context, admin *hsm.Token, keyID stri
 }
 
 // createCluster puts the first command into the log of a new cluster.
-func (m *Member) createCluster(ctx context.Context, caller fsm.Caller, rec identityRecord) error {
+func (m *Member) createCluster(ctx context.Context, caller callers.Caller, rec identityRecord) error {
 	if m.State().Cluster.ID == "" {
-		cmd := &fsm.CreateCluster{ID: rec.Cluster, Name: rec.ClusterName, Owner: rec.Owner,
-			Node: m.node.self(rec, fsm.KeyHash(m.Identity.pic))}
+		cmd := &commands.CreateCluster{ID: rec.Cluster, Name: rec.ClusterName, Owner: rec.Owner,
+			Node: m.node.self(rec, model.KeyHash(m.Identity.pic))}
 		if _, err := m.Cluster.Apply(ctx, cmd, caller); err != nil {
 			return err
 		}

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -16,8 +16,8 @@ func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	disks := map[string]hsmtest.Disk{}
 	members := newCluster(t, 3, func(c *Config) { disks[c.Name] = hsmtest.NewDisk(t, c.Dir, 64) })
-	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "demo", model.Manual)
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 	newKey(t, members[0], "demo", ecKey("before"))
 	travelled(t, members, "demo", 1)
 	defer func() {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots/custody"
@@ -14,7 +14,7 @@ import (
 // codesEverywhere opens a manual slot of all nodes from one of them.
 func codesEverywhere(t *testing.T, members []*Member) {
 	t.Helper()
-	newSlot(t, members, "hand", fsm.Manual)
+	newSlot(t, members, "hand", model.Manual)
 	a := members[0]
 	if err := members[2].Slots.ChangeCode(t.Context(), console, "hand", []byte(manualCode), []byte("battery staple")); err != nil {
 		t.Fatal(err)
@@ -56,12 +56,13 @@ func codesEverywhere(t *testing.T, members []*Member) {
 			t.Errorf("why not: %+v", o)
 		}
 	}
-	nodetest.Eventually(t, "node1 knows", func() bool { return a.State().Slots["hand"].Seats["node2"].State == fsm.Active })
+	nodetest.Eventually(t, "node1 knows", func() bool { return a.State().Slots["hand"].Seats["node2"].State == model.Active })
 	wantResults(t, activate(custody.CodeFor{Slot: "hand", Node: "node3", Code: []byte("battery staple")}), map[string]string{"node3": acts.Opened})
-	nodetest.Eventually(t, "node1 knows of node3 too", func() bool { return a.State().Slots["hand"].Seats["node3"].State == fsm.Active })
+	nodetest.Eventually(t, "node1 knows of node3 too", func() bool { return a.State().Slots["hand"].Seats["node3"].State == model.Active })
 	for name, q := range map[string]custody.Activation{
 		"no slot": {Codes: []custody.CodeFor{{Slot: "nowhere", Code: []byte("code code")}}}, "no code": {Codes: []custody.CodeFor{{Slot: "hand"}}},
-		"no node": {Codes: []custody.CodeFor{{Slot: "hand", Code: []byte("code code")}}, Nodes: []string{"node9"}}, "open": {Codes: []custody.CodeFor{{Slot: "hand", Code: []byte("code code")}}},
+		"no node": {Codes: []custody.CodeFor{{Slot: "hand", Code: []byte("code code")}}, Nodes: []string{"node9"}},
+		"open":    {Codes: []custody.CodeFor{{Slot: "hand", Code: []byte("code code")}}},
 	} {
 		if _, err := a.Custody.Activate(t.Context(), console, q); !acts.IsRefusal(err) {
 			t.Errorf("%s: %v", name, err)
@@ -69,7 +70,7 @@ func codesEverywhere(t *testing.T, members []*Member) {
 	}
 	nodetest.Eventually(t, "the act is in the trail under the node where it was done", func() bool {
 		for _, e := range a.State().Audit {
-			if e.Act == "slot.activate" && e.Node == "node2" && e.Actor.Name == "root@node1" && e.Result == fsm.Done {
+			if e.Act == "slot.activate" && e.Node == "node2" && e.Actor.Name == "root@node1" && e.Result == model.Done {
 				return true
 			}
 		}

@@ -3,7 +3,7 @@ package node
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/audit/hsmevents"
 	"github.com/keyferry/keyferry/node/slots"
@@ -52,7 +52,7 @@ func (m *Member) expectsToken(v slots.View) bool {
 	}
 
 	token := mod.Token(v.Serial)
-	if token.StaysOpen() || v.Mode == fsm.Generated || v.Kept {
+	if token.StaysOpen() || v.Mode == model.Generated || v.Kept {
 		return true
 	}
 	portable := token.Profile().OnCard() || token.Profile().Family != ""

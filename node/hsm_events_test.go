@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -18,7 +18,7 @@ import (
 // hsmEvents returns the acts and objects of a node's entries about HSMs, in alphabetical order.
 func hsmEvents(m *Member) (list []string) {
 	for _, e := range m.State().Audit {
-		if strings.HasPrefix(e.Act, "hsm.") && e.Act != fsm.NoteModuleWorks { // whether that is there depends on the speed of the test
+		if strings.HasPrefix(e.Act, "hsm.") && e.Act != model.NoteModuleWorks { // whether that is there depends on the speed of the test
 			list = append(list, e.Act+" "+e.Object)
 		}
 	}
@@ -41,7 +41,7 @@ func TestHSMEventsReachTheAuditLog(t *testing.T) {
 	})[0]
 
 	folders := map[string]string{}
-	for slot, mode := range map[string]string{"wiped": fsm.Generated, "stolen": fsm.Generated, "safe": fsm.Manual} {
+	for slot, mode := range map[string]string{"wiped": model.Generated, "stolen": model.Generated, "safe": model.Manual} {
 		newSlot(t, []*Member{m}, slot, mode)
 		serial := m.State().Slots[slot].Seats["node1"].Serial
 		found, _ := filepath.Glob(filepath.Join(filepath.Dir(cfg.Dir), "softhsm", "tokens", "*"+serial[len(serial)-12:]))

@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -35,14 +36,14 @@ const CertificateWarning = identity.ExpiringBefore
 
 // Certificate is what people compare of a certificate.
 type Certificate struct {
-	Subject     string           `json:"subject"`
-	Issuer      string           `json:"issuer"`
-	State       CertState        `json:"state"`
-	Problem     string           `json:"problem,omitempty"` // what is wrong with it and what to do
-	NotBefore   time.Time        `json:"not_before,omitzero"`
-	NotAfter    time.Time        `json:"not_after,omitzero"`
-	Fingerprint string           `json:"fingerprint"`    // SHA-256 of the DER form, "AB:CD:..."
-	Hosts       fsm.List[string] `json:"hosts,omitzero"` // for which the key can certify TLS certificates; none: for any
+	Subject     string             `json:"subject"`
+	Issuer      string             `json:"issuer"`
+	State       CertState          `json:"state"`
+	Problem     string             `json:"problem,omitempty"` // what is wrong with it and what to do
+	NotBefore   time.Time          `json:"not_before,omitzero"`
+	NotAfter    time.Time          `json:"not_after,omitzero"`
+	Fingerprint string             `json:"fingerprint"`    // SHA-256 of the DER form, "AB:CD:..."
+	Hosts       model.List[string] `json:"hosts,omitzero"` // for which the key can certify TLS certificates; none: for any
 }
 
 // NodeIdentity is who a node is, and whom it believes.
@@ -75,7 +76,7 @@ func (m *Member) Identities() Identities {
 	return identities(s, ownersShown(s.Cluster, owners), m.Peers.Seen, m.node.cfg.Now())
 }
 
-func identities(s *fsm.State, owners []*x509.Certificate, seen func(string) acts.Seen, now time.Time) Identities {
+func identities(s *state.State, owners []*x509.Certificate, seen func(string) acts.Seen, now time.Time) Identities {
 	list := Identities{Cluster: s.Cluster.Name, Owner: describeCertificate(owners[0], owners[0], now), Nodes: []NodeIdentity{}, Edges: []coverage.TrustEdge{}}
 	if len(owners) > 1 {
 		next := describeCertificate(owners[1], owners[1], now)
@@ -108,7 +109,8 @@ func identities(s *fsm.State, owners []*x509.Certificate, seen func(string) acts
 }
 
 func describeCertificate(c, poc *x509.Certificate, now time.Time) Certificate {
-	d := Certificate{Subject: c.Subject.String(), Issuer: c.Issuer.String(), NotBefore: c.NotBefore, NotAfter: c.NotAfter, Fingerprint: cluster.Fingerprint(c.Raw), Hosts: fsm.ListOf(identity.Hosts(c)...)}
+	d := Certificate{Subject: c.Subject.String(), Issuer: c.Issuer.String(), NotBefore: c.NotBefore, NotAfter: c.NotAfter,
+		Fingerprint: cluster.Fingerprint(c.Raw), Hosts: model.ListOf(identity.Hosts(c)...)}
 	d.State, d.Problem = judgeCertificate(c, poc, now)
 	return d
 }
@@ -149,7 +151,7 @@ func judgeCertificate(c, poc *x509.Certificate, now time.Time) (CertState, strin
 func (m *Member) Chain(name string) ([]byte, error) {
 	n, ok := m.State().Nodes[name]
 	if !ok {
-		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)})
+		return nil, acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)})
 	}
 	owner := m.Identity.Owner()
 	if pic, err := x509.ParseCertificate(n.Identity); err == nil {

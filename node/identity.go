@@ -16,7 +16,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/errs"
@@ -31,26 +32,26 @@ import (
 type identityRecord struct {
 	Cluster     string // id
 	ClusterName string
-	Module      string      // of the admin token
-	Serial      string      // of the admin token
-	Label       string      // of the admin token; empty in older records: identity.AdminLabel
-	Code        []byte      // of the admin token, sealed; stored before the token is made
-	Owner       []byte      // owner certificate (POC), DER
-	HoldsOwner  bool        // the owner key is on this node's admin token
-	Elsewhere   bool        // the node founds a cluster whose owner key is on no node
-	Identity    []byte      // identity certificate (PIC), DER
-	MLKEM       []byte      // seed of the post-quantum half of the sealing key, sealed
-	Members     []fsm.Node  // whom this node was told of when it joined; later those of the state
-	MembersAt   uint64      // the index of that state
-	LeafKey     []byte      // software key for TLS (PKCS #8), sealed
-	Leaf        []byte      // its certificate, DER
-	LeafUnder   []byte      // identity certificate under which that was made, DER
-	Complete    bool        // the node is a member
-	Removed     time.Time   // since when it knows that it is none any more
-	Left        *LeftBehind // why, where another node was forced to rule without it
-	Defied      *LeftBehind // what does not count: a majority went on all the same, or people said so
-	Leaving     bool        // it begins anew when the daemon starts next
-	Generation  string      // of the cluster, when the node joined
+	Module      string       // of the admin token
+	Serial      string       // of the admin token
+	Label       string       // of the admin token; empty in older records: identity.AdminLabel
+	Code        []byte       // of the admin token, sealed; stored before the token is made
+	Owner       []byte       // owner certificate (POC), DER
+	HoldsOwner  bool         // the owner key is on this node's admin token
+	Elsewhere   bool         // the node founds a cluster whose owner key is on no node
+	Identity    []byte       // identity certificate (PIC), DER
+	MLKEM       []byte       // seed of the post-quantum half of the sealing key, sealed
+	Members     []model.Node // whom this node was told of when it joined; later those of the state
+	MembersAt   uint64       // the index of that state
+	LeafKey     []byte       // software key for TLS (PKCS #8), sealed
+	Leaf        []byte       // its certificate, DER
+	LeafUnder   []byte       // identity certificate under which that was made, DER
+	Complete    bool         // the node is a member
+	Removed     time.Time    // since when it knows that it is none any more
+	Left        *LeftBehind  // why, where another node was forced to rule without it
+	Defied      *LeftBehind  // what does not count: a majority went on all the same, or people said so
+	Leaving     bool         // it begins anew when the daemon starts next
+	Generation  string       // of the cluster, when the node joined
 
 	Lost    []string `json:",omitempty"` // the addresses of the lost cluster's nodes, if this node has restored it
 	Aside   string   `json:",omitempty"` // with Leaving: the directory for the data of a cluster whose only node this was
@@ -362,7 +363,7 @@ func (id *Identity) certify(request []byte, now time.Time) ([]byte, error) {
 }
 
 // Registered is the hash of the certificate that the cluster has of this node, if it is for that key.
-func (id *Identity) Registered(s *fsm.State, key crypto.Signer) (string, error) {
+func (id *Identity) Registered(s *state.State, key crypto.Signer) (string, error) {
 	n := s.Nodes[id.node.cfg.Name]
 	pic, err := x509.ParseCertificate(n.Identity)
 	if err != nil {
@@ -371,7 +372,7 @@ func (id *Identity) Registered(s *fsm.State, key crypto.Signer) (string, error) 
 	if !identity.SameKey(key.Public(), pic.PublicKey) {
 		return "", errs.Mark(errs.ErrUnavailable, "this node is replacing its identity key")
 	}
-	return fsm.CertificateHash(n.Identity), nil
+	return model.CertificateHash(n.Identity), nil
 }
 
 // IsOn reports whether a token has the keys of this node.

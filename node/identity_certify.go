@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -63,7 +64,7 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 	if q.Code == "" {
 		return nil, errors.New("the invitation code is missing")
 	}
-	invite, err := fsm.HashCode(q.Code)
+	invite, err := model.HashCode(q.Code)
 	if err != nil {
 		return nil, err
 	}
@@ -94,8 +95,8 @@ func (rn *renewal) certifyHere(asking string, q certifyRequest) ([]byte, error) 
 }
 
 // awaitInvite returns the state once it has an invitation, or after a short time: the node that asks may be ahead of this one.
-func (rn *renewal) awaitInvite(hash string) *fsm.State {
-	return acts.AwaitState(context.Background(), rn.m.Cluster, 3*time.Second, func(s *fsm.State) bool {
+func (rn *renewal) awaitInvite(hash string) *state.State {
+	return acts.AwaitState(context.Background(), rn.m.Cluster, 3*time.Second, func(s *state.State) bool {
 		_, known := s.Invites[hash]
 		return known
 	})

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 )
 
@@ -30,7 +31,7 @@ func TestCertifyNobodyTwice(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	hash, err := fsm.HashCode(inv.Code)
+	hash, err := model.HashCode(inv.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,14 +67,14 @@ func TestCertifyBeforeInvitationArrives(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
 	q := certifyRequest{Code: strings.Repeat("2", 20), Request: requestFor(t, "node2", newP521(t))}
-	hash, err := fsm.HashCode(q.Code)
+	hash, err := model.HashCode(q.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	invited := make(chan error, 1)
 	time.AfterFunc(100*time.Millisecond, func() {
-		_, err := m.Cluster.Apply(t.Context(), &fsm.AddInvite{Hash: hash, Seconds: 600}, console)
+		_, err := m.Cluster.Apply(t.Context(), &commands.AddInvite{Hash: hash, Seconds: 600}, console)
 		invited <- err
 	})
 

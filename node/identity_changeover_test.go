@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/identity"
 )
@@ -72,7 +73,7 @@ func TestOwnerAheadOfRecord(t *testing.T) {
 		defer m.Identity.renewing.Unlock()
 		poc, err := m.Identity.makeOwner(ctx)
 		if err == nil {
-			_, err = m.Cluster.Apply(ctx, &fsm.ReplaceOwner{Owner: poc.Raw}, console)
+			_, err = m.Cluster.Apply(ctx, &commands.ReplaceOwner{Owner: poc.Raw}, console)
 		}
 		underWay("when only the state has the next owner", err)
 		underWay("when the record has it, too", m.Identity.followOwner(ctx, m.State().Cluster))
@@ -82,7 +83,7 @@ func TestOwnerAheadOfRecord(t *testing.T) {
 	if err := m.ReplaceIdentityKey(ctx, console, nil); err != nil {
 		t.Fatal(err)
 	}
-	if got := m.Identities(); got.Next != nil || got.Owner.Fingerprint == old.Fingerprint || got.Nodes[0].Key != fsm.KeyHash(m.Identity.pic) {
+	if got := m.Identities(); got.Next != nil || got.Owner.Fingerprint == old.Fingerprint || got.Nodes[0].Key != model.KeyHash(m.Identity.pic) {
 		t.Errorf("afterwards: %+v", got)
 	}
 }

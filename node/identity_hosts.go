@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 )
 
@@ -35,7 +35,7 @@ func (n *Node) hostsUnder(pic *x509.Certificate) []string {
 }
 
 // Unnamed returns the host of a node's console if its identity certificate is not valid for it, or "".
-func Unnamed(n fsm.Node) string {
+func Unnamed(n model.Node) string {
 	pic, err := x509.ParseCertificate(n.Identity)
 	if host := hostOf(n.WebURL); err == nil && identity.IsHost(host) && !identity.Permits(pic, host) {
 		return host
@@ -52,7 +52,7 @@ func (n *Node) leafURI(clusterID string, pic *x509.Certificate) *url.URL {
 }
 
 // checkHosts refuses a member's request for hosts that the cluster has not recorded for it.
-func checkHosts(n fsm.Node, r *x509.CertificateRequest) error {
+func checkHosts(n model.Node, r *x509.CertificateRequest) error {
 	hosts, err := identity.RequestedHosts(r)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -62,7 +62,7 @@ func testLaterCertificate(t *testing.T, a, b *Member, id string) {
 		c := giveCertificate(t, m, "demo", id)
 		for _, other := range []*Member{a, b} {
 			nodetest.Eventually(t, other.Name()+" knows of the certificate on "+m.Name(), func() bool {
-				return slices.ContainsFunc(slices.Collect(other.State().Keys["demo"][m.Name()].List().Values()), func(h fsm.Held) bool {
+				return slices.ContainsFunc(slices.Collect(other.State().Keys["demo"][m.Name()].List().Values()), func(h model.Held) bool {
 					return h.Certs == keyforms.Certs([]hsm.Certificate{c})
 				})
 			})

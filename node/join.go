@@ -12,7 +12,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/backups/rehearse"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -26,10 +29,10 @@ const (
 
 // A joinRequest is what a new node sends to a member.
 type joinRequest struct {
-	Code    string    `json:"code"`
-	Node    fsm.Node  `json:"node"`    // without identity
-	Request []byte    `json:"request"` // PKCS #10, signed by the identity key
-	Time    time.Time `json:"time"`    // by the clock of the new node, as this is sent
+	Code    string     `json:"code"`
+	Node    model.Node `json:"node"`    // without identity
+	Request []byte     `json:"request"` // PKCS #10, signed by the identity key
+	Time    time.Time  `json:"time"`    // by the clock of the new node, as this is sent
 	// Identity is the certificate that an owner elsewhere has made; without it a node with the owner key makes one.
 	Identity []byte `json:"identity,omitempty"`
 
@@ -38,10 +41,10 @@ type joinRequest struct {
 
 // A joinAnswer lets it in.
 type joinAnswer struct {
-	Cluster  fsm.Info   `json:"cluster"`
-	Identity []byte     `json:"identity"` // its identity certificate
-	Members  []fsm.Node `json:"members"`
-	Error    string     `json:"error,omitempty"`
+	Cluster  model.Info   `json:"cluster"`
+	Identity []byte       `json:"identity"` // its identity certificate
+	Members  []model.Node `json:"members"`
+	Error    string       `json:"error,omitempty"`
 }
 
 // Join makes this node a member of the cluster that the node at address (host:port) belongs to. The
@@ -67,7 +70,7 @@ func (n *Node) JoinInvited(ctx context.Context, i Invitation, c *Certified) (*Me
 	if rec.HoldsOwner || rec.Elsewhere {
 		return nil, fmt.Errorf("node %s has already begun to create the cluster %q: only a new node can join", n.cfg.Name, rec.ClusterName)
 	}
-	code, err := fsm.NormalizeCode(i.Code)
+	code, err := model.NormalizeCode(i.Code)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +132,7 @@ const learnMost = 10 * time.Second
 
 // learn waits until the node knows its cluster, so that what people do next does not find none.
 func (m *Member) learn(ctx context.Context) {
-	acts.AwaitState(ctx, m.Cluster, learnMost, func(s *fsm.State) bool {
+	acts.AwaitState(ctx, m.Cluster, learnMost, func(s *state.State) bool {
 		_, known := s.Nodes[m.Name()]
 		return known && !s.HasNamesake(m.Name(), m.Identity.joined())
 	})
@@ -138,7 +141,7 @@ func (m *Member) learn(ctx context.Context) {
 // accept checks what a member answered before any of it is kept.
 func (n *Node) accept(rec *identityRecord, a joinAnswer, request []byte) error {
 	for _, member := range a.Members {
-		if member.Protocol < fsm.MinProtocol {
+		if member.Protocol < model.MinProtocol {
 			return fmt.Errorf("node %s runs a version before 1.2.0, which cannot work with this one. In that cluster, remove node %s again. "+
 				"Then stop all its nodes, upgrade them together, and invite this node again", member.Name, n.cfg.Name)
 		}
@@ -216,14 +219,14 @@ func joinFailure(address string, err error) error {
 // Invite makes a one-time code that lets one node in, and returns it with the fingerprint that the new
 // node's administrator compares. Where others have to approve it first, the invitation comes with the error
 // that says so: it is good once they have, and for all of life from then on.
-func (m *Member) Invite(ctx context.Context, caller fsm.Caller, node string, life time.Duration) (Invitation, error) {
+func (m *Member) Invite(ctx context.Context, caller callers.Caller, node string, life time.Duration) (Invitation, error) {
 	if err := m.node.checkOwnAddress(ctx, m.node.real.Load()); err != nil {
 		return Invitation{}, err
 	}
-	code, hash := fsm.NewJoinCode()
-	cmd := &fsm.AddInvite{Hash: hash, Node: node, Seconds: int(life / time.Second)}
+	code, hash := model.NewJoinCode()
+	cmd := &commands.AddInvite{Hash: hash, Node: node, Seconds: int(life / time.Second)}
 	_, applied := m.Cluster.Apply(ctx, cmd, caller)
-	if applied != nil && !errors.Is(applied, fsm.NeedsApproval) {
+	if applied != nil && !errors.Is(applied, model.NeedsApproval) {
 		return Invitation{}, applied
 	}
 	f, err := m.Fingerprint()
@@ -309,7 +312,7 @@ func (q joinRequest) read() (*x509.CertificateRequest, error) {
 
 // admit lets a node in that knows a one-time code.
 func (dr *door) admit(ctx context.Context, q joinRequest) (joinAnswer, error) {
-	hash, err := fsm.HashCode(q.Code)
+	hash, err := model.HashCode(q.Code)
 	if err != nil {
 		return joinAnswer{}, err
 	}
@@ -342,7 +345,7 @@ func (dr *door) admit(ctx context.Context, q joinRequest) (joinAnswer, error) {
 	}
 	node := q.Node
 	node.Identity, node.Key = pic, key
-	if _, err := dr.m.Cluster.Apply(ctx, &fsm.AdmitNode{Invite: hash, Node: node}, dr.m.self()); err != nil {
+	if _, err := dr.m.Cluster.Apply(ctx, &commands.AdmitNode{Invite: hash, Node: node}, dr.m.self()); err != nil {
 		return joinAnswer{}, err
 	}
 	s := dr.m.State()

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -31,7 +31,7 @@ func joinSeed(f *testing.F) joinRequest {
 	if err != nil {
 		f.Fatal(err)
 	}
-	return joinRequest{Code: "ABCD", Node: fsm.Node{Name: "node2", Serial: "0123"}, Request: request, Time: time.Now().UTC(), Identity: pic}
+	return joinRequest{Code: "ABCD", Node: model.Node{Name: "node2", Serial: "0123"}, Request: request, Time: time.Now().UTC(), Identity: pic}
 }
 
 // Whatever a stranger sends to join, it is refused or holds what certifying it relies on.
@@ -52,7 +52,7 @@ func FuzzJoin(f *testing.F) {
 		if json.Unmarshal(b, &q) != nil {
 			return
 		}
-		fsm.HashCode(q.Code)
+		model.HashCode(q.Code)
 		r, err := q.read()
 		if err != nil {
 			return

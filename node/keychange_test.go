@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -19,7 +20,7 @@ func TestConflictSettled(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	first, second := members[0], members[1]
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 	a, b := newKey(t, first, "demo", ecKey("ca")), newKey(t, second, "demo", ecKey("ca"))
 	newKey(t, second, "demo", ecKey("other"))
 	for _, m := range members { // each goes by what it knows itself
@@ -54,7 +55,8 @@ func TestConflictSettled(t *testing.T) {
 	refused("no slot", "no slot", first.Keys.RemoveHere(ctx, console, "nowhere", fpB, "ca", true))
 	refused("another name than the key has", "not \"Ca\"", second.Keys.RemoveHere(ctx, console, "demo", fpB, "Ca", true))
 	refused("the last copy", "alone holds the key", second.Keys.RemoveHere(ctx, console, "demo", fpB, "ca", false))
-	if err := second.Keys.Rename(ctx, fsm.Actor{Kind: fsm.ByNode, Name: "node2"}.Unreviewed(), "demo", fpB, inventory.NewNames{Label: "x"}); err == nil {
+	if err := second.Keys.Rename(ctx, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: "node2"}), "demo", fpB,
+		inventory.NewNames{Label: "x"}); err == nil {
 		t.Error("a node renames keys by itself")
 	}
 
@@ -86,7 +88,8 @@ func TestConflictSettled(t *testing.T) {
 			acts[e.Act+" "+e.Result] = e.Detail
 		}
 	}
-	if !strings.Contains(acts["key.rename started"], `becomes "ca-2", ID ca02`) || !strings.Contains(acts["key.remove-here started"], "the last copy") || len(acts) < 4 {
+	if !strings.Contains(acts["key.rename started"], `becomes "ca-2", ID ca02`) ||
+		!strings.Contains(acts["key.remove-here started"], "the last copy") || len(acts) < 4 {
 		t.Errorf("in the audit trail: %q", acts)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -32,12 +32,12 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 
 	one := members[0]
 	ctx := t.Context()
-	if err := one.Slots.Create(ctx, console, slots.NewSlot{Label: "zones", Module: "short", Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
+	if err := one.Slots.Create(ctx, console, slots.NewSlot{Label: "zones", Module: "short", Mode: model.Manual, Code: []byte(manualCode)}); err != nil {
 		t.Fatal(err)
 	}
 
-	newSlot(t, members[1:], "zones", fsm.Manual)
-	travellers(t, one, "zones", fsm.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
+	newSlot(t, members[1:], "zones", model.Manual)
+	travellers(t, one, "zones", model.SyncPolicy{Mode: model.Automatic, Deletions: 5})
 	r := retiring{TB: t, members: members, program: hsmtest.NewForeign(t, soft, "zones", manualCode)}
 	prints := r.make("root", "a", "b", "c", "d", "e", "f")
 	token := need(one.Slots.Token("zones"))(t)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -24,7 +24,7 @@ func TestBudgetOfCalls(t *testing.T) {
 
 	has := func(label string) bool {
 		keys := slices.Collect(m.State().Keys[slot][m.Name()].List().Values())
-		return slices.ContainsFunc(keys, func(h fsm.Held) bool { return h.Label == label })
+		return slices.ContainsFunc(keys, func(h model.Held) bool { return h.Label == label })
 	}
 
 	id := []byte("other")
@@ -43,7 +43,7 @@ func TestBudgetOfCalls(t *testing.T) {
 	}
 
 	mod.Charge(1_000_000) // from now on, a poll waits for a minute
-	if _, err := m.Issuing.Create(t.Context(), console, slot, issuing.NewKey{Type: "ec-p256", Label: "own", Kind: fsm.UseOther}); err != nil {
+	if _, err := m.Issuing.Create(t.Context(), console, slot, issuing.NewKey{Type: "ec-p256", Label: "own", Kind: model.UseOther}); err != nil {
 		t.Fatal(err)
 	}
 	if !has("own") {

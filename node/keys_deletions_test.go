@@ -11,7 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -35,13 +36,13 @@ func newRetiring(t testing.TB, nodes int) retiring {
 	t.Helper()
 	var modules []ModuleConfig
 	members := newCluster(t, nodes, func(c *Config) { modules = append(modules, c.Modules[0]) })
-	newSlot(t, members, "zones", fsm.Manual)
-	travellers(t, members[0], "zones", fsm.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
+	newSlot(t, members, "zones", model.Manual)
+	travellers(t, members[0], "zones", model.SyncPolicy{Mode: model.Automatic, Deletions: 5})
 	return retiring{t, members, modules[0], hsmtest.NewForeign(t, hsm.Config{Path: modules[0].Path, Env: modules[0].Env}, "zones", manualCode),
 		filepath.Join(filepath.Dir(members[0].node.cfg.Dir), "softhsm", "tokens")}
 }
 
-func (r retiring) state() *fsm.State { return r.members[0].State() }
+func (r retiring) state() *state.State { return r.members[0].State() }
 
 // make has the program create keys, and waits for them.
 func (r retiring) make(labels ...string) (prints []string) {
@@ -97,7 +98,7 @@ func (r retiring) has(node, fp string) bool {
 }
 
 // gone waits until all nodes know that a key is gone from node1, and returns what they know of that.
-func (r retiring) gone(fp string) (g fsm.Gone) {
+func (r retiring) gone(fp string) (g model.Gone) {
 	r.Helper()
 	for _, m := range r.members {
 		nodetest.Eventually(r, m.Name()+" knows that the key is gone from node1", func() (gone bool) {

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -86,7 +87,7 @@ func (p *programs) catchUp(with int) {
 }
 
 func (p *programs) synchronize(mode string, nodes ...string) {
-	travellers(p.t, p.members[0], "demo", fsm.SyncPolicy{Mode: mode, Nodes: nodes})
+	travellers(p.t, p.members[0], "demo", model.SyncPolicy{Mode: mode, Nodes: nodes})
 	p.catchUp(0)
 }
 
@@ -108,7 +109,7 @@ func (p *programs) begin() {
 func (p *programs) scene(name string, play func()) {
 	p.t.Helper()
 	p.t.Log(name)
-	p.synchronize(fsm.Automatic)
+	p.synchronize(model.Automatic)
 	p.begin()
 	play()
 }
@@ -191,7 +192,7 @@ func logSlot(t *testing.T, m *Member, slot string) {
 }
 
 // carry creates a package on one node and imports it on another, as a person does.
-func (p *programs) carry(from, to int, build func(context.Context, fsm.Caller, string, []string, ...string) (*acts.Job, error)) {
+func (p *programs) carry(from, to int, build func(context.Context, callers.Caller, string, []string, ...string) (*acts.Job, error)) {
 	p.t.Helper()
 	t := p.t
 	a := p.members[from]

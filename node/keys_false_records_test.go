@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -22,13 +23,13 @@ import (
 func TestFalseRecords(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 	a := members[0]
 	b := members[1]
-	travellers(t, a, "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, a, "demo", model.SyncPolicy{Mode: model.Automatic})
 	newKey(t, a, "demo", ecKey("first"))
 	travelled(t, members, "demo", 1)
-	var first fsm.Package
+	var first model.Package
 	for _, p := range a.State().Packages {
 		first = p
 	}
@@ -37,7 +38,7 @@ func TestFalseRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	nodetest.Eventually(t, "node1 knows that it is closed", func() bool { return a.State().Slots["demo"].Seats["node2"].State != fsm.Active })
+	nodetest.Eventually(t, "node1 knows that it is closed", func() bool { return a.State().Slots["demo"].Seats["node2"].State != model.Active })
 	lie := strings.Repeat("cd", 32) // of which node1 has a file, with other contents
 	staged, err := a.Sync.Get(first.SHA256)
 	if err == nil {
@@ -57,7 +58,7 @@ func TestFalseRecords(t *testing.T) {
 	}
 
 	for id, digest := range digests {
-		p := fsm.Package{
+		p := model.Package{
 			ID:        id,
 			Slot:      "demo",
 			Receivers: []string{"node2"},
@@ -67,7 +68,7 @@ func TestFalseRecords(t *testing.T) {
 			Expires:   time.Now().Add(time.Hour),
 			Auto:      true,
 		}
-		if _, err := a.Cluster.Apply(t.Context(), &fsm.RecordPackage{Package: p}, a.self()); err != nil {
+		if _, err := a.Cluster.Apply(t.Context(), &commands.RecordPackage{Package: p}, a.self()); err != nil {
 			t.Fatal(err)
 		}
 		b.Sync.HasFailed(p, 10*time.Second)

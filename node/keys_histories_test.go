@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
-	"github.com/keyferry/keyferry/cluster/reconcile/model"
+	"github.com/keyferry/keyferry/cluster/reconcile/simulation"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -26,28 +26,29 @@ import (
 func TestReplayedHistories(t *testing.T) {
 	t.Parallel()
 	seed, histories := soakSteps(t, 4)
-	p := newPrograms(t, seed, newCluster(t, model.Nodes))
+	p := newPrograms(t, seed, newCluster(t, simulation.Nodes))
 	for n := range histories {
 		key, err := rsa.GenerateKey(rand.Reader, 2048)
-		r := &replay{programs: p, world: model.New(model.Start{Holders: model.Nodes, Bare: true, Prompt: true}),
+		r := &replay{programs: p, world: simulation.New(simulation.Start{Holders: simulation.Nodes, Bare: true, Prompt: true}),
 			pair: hsmtest.NewPair(t, key, err), prefix: fmt.Sprintf("history %d ", n), certs: map[string][]byte{}}
 		p.begin()
 		private, _ := r.pair.Halves(r.prefix+r.world.Token(0).ID, r.prefix+r.world.Token(0).Label)
 		p.others[0].Create(private.With(pkcs11.CKA_SENSITIVE, true))
 		r.await()
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		for range 12 {
-			r.take(r.world.Pick(p.r, model.Rename, model.ChangeID, model.Add, model.Renew, model.Remove, model.Copy, model.Offline, model.Online))
+			r.take(r.world.Pick(p.r, simulation.Rename, simulation.ChangeID, simulation.Add, simulation.Renew, simulation.Remove, simulation.Copy,
+				simulation.Offline, simulation.Online))
 		}
 
-		for node := range model.Nodes {
-			r.take(model.Step{Node: node, Op: model.Online})
+		for node := range simulation.Nodes {
+			r.take(simulation.Step{Node: node, Op: simulation.Online})
 		}
 
 		if err := r.world.Check(); err != nil {
 			t.Fatal(err)
 		}
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		r.await()
 	}
 
@@ -61,13 +62,13 @@ func TestReplayedHistories(t *testing.T) {
 // A replay takes the steps of one history on real tokens. A node is offline while its slot is closed.
 type replay struct {
 	*programs
-	world  *model.World
+	world  *simulation.World
 	pair   hsmtest.Pair
 	prefix string            // of the names in the model
 	certs  map[string][]byte // by their names there
 }
 
-func (r *replay) take(s model.Step) {
+func (r *replay) take(s simulation.Step) {
 	was := r.world.Token(s.Node)
 	t := r.t
 	m := r.members[s.Node]
@@ -76,11 +77,11 @@ func (r *replay) take(s model.Step) {
 	err := r.world.Take(s)
 	switch {
 	case err != nil:
-	case s.Op == model.Offline:
+	case s.Op == simulation.Offline:
 		err = m.Slots.Deactivate(t.Context(), console, "demo")
-	case s.Op == model.Online && !m.Slots.IsOpen("demo"):
+	case s.Op == simulation.Online && !m.Slots.IsOpen("demo"):
 		err = m.Slots.Activate(t.Context(), console, "demo", []byte(manualCode))
-	case s.Op == model.Copy:
+	case s.Op == simulation.Copy:
 		r.copy(s.Node, s.Arg)
 	default:
 		r.change(s.Node, was, r.world.Token(s.Node))
@@ -110,7 +111,7 @@ func (r *replay) copy(from, to int) {
 }
 
 // change does what a program has done in the model. The node sees it as one step.
-func (r *replay) change(on int, was, is model.Token) {
+func (r *replay) change(on int, was, is simulation.Token) {
 	defer r.members[on].Keys.Pause("demo")()
 	program := r.others[on]
 	id := r.prefix + is.ID

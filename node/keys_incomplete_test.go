@@ -9,7 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -57,7 +58,7 @@ func TestPresentMeansUsable(t *testing.T) {
 	p.scene("a copy is incomplete until a package is carried", func() {
 		e := p.newEntry("carried")
 		p.expect(e)
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		p.removeCertificates(0, e)
 		p.addCertificate(0, e)
 		p.relabel(0, e, "renewed")
@@ -114,19 +115,19 @@ func TestPresentMeansUsable(t *testing.T) {
 	})
 
 	p.scene("copies with different names from the start are not renamed", func() {
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		private, _ := pair("twice")
 		p.others[0].Create(private)
 		p.report(0)
 		p.others[1].Create(private.With(pkcs11.CKA_LABEL, "otherwise"))
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		p.says("twice", coverage.Incomplete, "different names from the start")
 		p.others[1].Relabel([]byte("twice"), "twice")
 		p.says("twice", coverage.Present, "")
 	})
 
 	p.scene("public key objects with different subjects from the start", func() {
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		private, public := pair("subjects")
 		p.others[0].Create(public) // first, or a scan in between would take it for a later change
 		p.others[0].Create(private)
@@ -142,23 +143,23 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.others[1].Create(p.certificate("subjects", "subjects", p.issue(listed.Keys[at])))
 		p.others[1].Create(private)
 		p.report(1)
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		p.says("subjects", coverage.Incomplete, "import the key's certificate again")
 	})
 
 	p.scene("an old key package undoes nothing", func() {
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		e := p.newEntry("packaged")
 		old, _ := made(t, p.members[0], "demo")
 		p.relabel(0, e, "later")
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		p.expect(e)
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		p.removeCertificates(0, e)
 		p.addCertificate(0, e)
 		p.report(0)
 		p.bring(1, old)
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		p.expect(e)
 	})
 
@@ -170,7 +171,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.others[0].Create(private.With(pkcs11.CKA_SENSITIVE, true))
 		p.others[0].Create(first)
 		p.awaitLike(1, 0)
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		p.others[1].Remove(hsmtest.Object{pkcs11.CKA_VALUE: first[pkcs11.CKA_VALUE]})
 		p.others[1].Create(second)
 		p.report(1)
@@ -182,7 +183,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.ca = issuer
 		p.key = key
 		p.carry(0, 1, p.members[0].Sync.Build)
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		p.awaitTokens(func(int) []string { return p.lines(1) })
 		if len(p.lines(1)) != 5 || !slices.Contains(p.lines(1), objectLine(second[pkcs11.CKA_CLASS], "ca", "ca", second[pkcs11.CKA_VALUE])) {
 			t.Errorf("the nodes have %q", p.lines(1))
@@ -192,7 +193,7 @@ func TestPresentMeansUsable(t *testing.T) {
 	p.scene("two renewals leave one certificate under the alias", func() {
 		e := p.newEntry("alias")
 		p.expect(e)
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 
 		earlier := *e
 		for on, mine := range []*entry{&earlier, e} {
@@ -201,7 +202,7 @@ func TestPresentMeansUsable(t *testing.T) {
 			p.report(on)
 		}
 
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		want := append(e.lines(), objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), "alias", "alias (earlier)", string(earlier.certs[0])))
 		slices.Sort(want)
 		p.awaitTokens(func(int) []string { return want })
@@ -215,12 +216,12 @@ func TestPresentMeansUsable(t *testing.T) {
 		a := p.newEntry("a")
 		b := p.newEntry("b")
 		p.expect(a, b)
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		for on, e := range []*entry{a, b} {
 			p.relabel(on, e, "current")
 			p.report(on)
 		}
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		p.expect(a, b)
 	})
 
@@ -245,7 +246,7 @@ func TestPresentMeansUsable(t *testing.T) {
 		p.expect(e)
 		p.others[1].Delete([]byte(e.id))
 		waitFor(t, p.members[0], e.label, "node2", coverage.Removed)
-		restore := &fsm.RestoreKeys{Slot: "demo", Node: "node2", Keys: []string{p.covered(e.label).Key.Fingerprint}}
+		restore := &commands.RestoreKeys{Slot: "demo", Node: "node2", Keys: []string{p.covered(e.label).Key.Fingerprint}}
 		if _, err := p.members[0].Cluster.Apply(t.Context(), restore, console); err != nil {
 			t.Fatal(err)
 		}
@@ -273,7 +274,7 @@ func TestPresentMeansUsable(t *testing.T) {
 	})
 
 	p.scene("a repeated failure has its cause", func() {
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		private, public := pair("fixed")
 		for on, modifiable := range []bool{true, false} {
 			p.others[on].Create(public)
@@ -283,7 +284,7 @@ func TestPresentMeansUsable(t *testing.T) {
 
 		p.others[0].SetID([]byte("fixed"), []byte("moved"))
 		before := p.lines(1)
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		await.Until(p.t, promptly, "the failure is a problem", func() bool { return strings.Contains(p.covered("fixed").Failures["node2"], "CKA_MODIFIABLE") })
 		p.says("fixed", coverage.Incomplete, "CKA_MODIFIABLE")
 		if !slices.Equal(p.lines(1), before) {
@@ -294,7 +295,7 @@ func TestPresentMeansUsable(t *testing.T) {
 	p.scene("a change on a node that nobody trusts", func() {
 		e := p.newEntry("trusted")
 		p.awaitLike(1, 0)
-		if _, err := p.members[0].Cluster.Apply(t.Context(), &fsm.SetTrust{Trusting: "node1", Trusted: "node2"}, console); err != nil {
+		if _, err := p.members[0].Cluster.Apply(t.Context(), &commands.SetTrust{Trusting: "node1", Trusted: "node2"}, console); err != nil {
 			t.Fatal(err)
 		}
 		p.others[1].Relabel([]byte(e.id), "unwanted")

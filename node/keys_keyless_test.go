@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -21,8 +21,8 @@ func TestKeylessCertificates(t *testing.T) {
 	t.Parallel()
 	var modules []ModuleConfig
 	members := newCluster(t, 2, func(c *Config) { modules = append(modules, c.Modules[0]) })
-	newSlot(t, members, "trust", fsm.Manual)
-	travellers(t, members[0], "trust", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "trust", model.Manual)
+	travellers(t, members[0], "trust", model.SyncPolicy{Mode: model.Automatic})
 	program := func(i int) *hsmtest.Foreign {
 		return hsmtest.NewForeign(t, hsm.Config{Path: modules[i].Path, Env: modules[i].Env}, "trust", manualCode)
 	}
@@ -77,7 +77,7 @@ func TestKeylessCertificates(t *testing.T) {
 	}
 
 	one.DeleteClass([]byte("own"), pkcs11.CKO_PRIVATE_KEY)
-	travellers(t, members[0], "trust", fsm.SyncPolicy{Mode: fsm.Automatic, Certificates: true})
+	travellers(t, members[0], "trust", model.SyncPolicy{Mode: model.Automatic, Certificates: true})
 	becomes("partner", "present, present")
 	becomes("own", "present, missing: it is from a key of this slot")
 	if got := onTwo("partner"); got[pkcs11.CKA_VALUE] != partner[pkcs11.CKA_VALUE] || got[pkcs11.CKA_ID] != "partner" {

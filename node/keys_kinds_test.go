@@ -6,7 +6,8 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/backups/escrow"
@@ -22,13 +23,13 @@ func TestEveryKindEveryWay(t *testing.T) {
 	a := members[0]
 	b := members[1]
 	c := members[2]
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 	soft := a.node.cfg.Modules[0]
 	n := hsmtest.NewForeign(t, hsm.Config{Path: soft.Path, Env: soft.Env}, "demo", manualCode).CreateKinds()
 	var want map[string]string
 	nodetest.Eventually(t, "all keys are known", func() bool {
 		want = labelsOn(t, a, "demo")
-		return len(want) == n && maps.EqualFunc(want, a.State().Keys["demo"]["node1"].List().Map(), func(_ string, h fsm.Held) bool { return h.Obstacle == "" })
+		return len(want) == n && maps.EqualFunc(want, a.State().Keys["demo"]["node1"].List().Map(), func(_ string, h model.Held) bool { return h.Obstacle == "" })
 	})
 
 	arrived := func(t *testing.T, m *Member, slot string) {
@@ -45,7 +46,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 	}
 
 	t.Run("package", func(t *testing.T) {
-		travellers(t, a, "demo", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
+		travellers(t, a, "demo", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node2"}})
 		nodetest.Eventually(t, "node2 has signed a receipt for each key", func() bool {
 			imported := 0
 			for _, p := range a.State().Packages {
@@ -77,15 +78,15 @@ func TestEveryKindEveryWay(t *testing.T) {
 	})
 
 	t.Run("escrow", func(t *testing.T) {
-		newSlot(t, members[:1], "vault", fsm.Generated)
-		newSlot(t, members[:1], "recovered", fsm.Generated)
+		newSlot(t, members[:1], "vault", model.Generated)
+		newSlot(t, members[:1], "recovered", model.Generated)
 		allowEscrow(t, a, "vault")
-		carl := newPerson(t, a, "carl", fsm.CryptoOfficer).Unreviewed()
-		vera := newPerson(t, a, "vera", fsm.Auditor)
-		sofie := newPerson(t, a, "sofie", fsm.SecurityOfficer) // the node opens that slot alone, unlike the one that the keys are from
-		newPerson(t, a, "otto", fsm.Auditor)
+		carl := callers.Unreviewed(newPerson(t, a, "carl", model.CryptoOfficer))
+		vera := newPerson(t, a, "vera", model.Auditor)
+		sofie := newPerson(t, a, "sofie", model.SecurityOfficer) // the node opens that slot alone, unlike the one that the keys are from
+		newPerson(t, a, "otto", model.Auditor)
 		_, err := a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
-		if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, fsm.Auditor, nil)); err != nil {
+		if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, model.Auditor, nil)); err != nil {
 			t.Fatal(err)
 		}
 

@@ -12,7 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/backups/escrow"
@@ -89,7 +90,7 @@ func TestMLDSAEveryWay(t *testing.T) {
 
 	for i, module := range []string{"nss", "nss", "nss", "softhsm"} {
 		if err := c.members[i].Slots.Create(t.Context(), console,
-			slots.NewSlot{Label: "pq", Module: module, Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
+			slots.NewSlot{Label: "pq", Module: module, Mode: model.Manual, Code: []byte(manualCode)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -201,7 +202,7 @@ func (c pqCluster) copies(t *testing.T) {
 	a := c.members[0]
 	b := c.members[1]
 	newKey(t, a, "pq", ecKey("ec"))
-	travellers(t, a, "pq", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2", "node4"}})
+	travellers(t, a, "pq", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node2", "node4"}})
 	waitFor(t, a, "ec", "node4", coverage.Present)
 
 	for label := range c.keys {
@@ -239,7 +240,7 @@ func (c pqCluster) copies(t *testing.T) {
 // signatures asks node4, which passes each request on.
 func (c pqCluster) signatures(t *testing.T) {
 	m := c.members[3]
-	client, err := m.Signing.Add(t.Context(), console, signing.NewClient{Name: "build", Slot: "pq", Uses: fsm.KeyKinds()})
+	client, err := m.Signing.Add(t.Context(), console, signing.NewClient{Name: "build", Slot: "pq", Uses: model.KeyKinds()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -265,7 +266,7 @@ func (c pqCluster) signatures(t *testing.T) {
 // largeMessage has a PKCS#11 client sign as much as the largest CRL has.
 func (c pqCluster) largeMessage(t *testing.T) {
 	m := c.members[0]
-	terms := fsm.SigningClient{Name: "ca", Slot: "pq", Uses: fsm.KeyKinds(), Rights: []string{fsm.RightSign}}
+	terms := model.SigningClient{Name: "ca", Slot: "pq", Uses: model.KeyKinds(), Rights: []string{model.RightSign}}
 	p := pkcs11Program{t, p11clienttest.Enroll(t, m.Cluster, m.Remote, terms), m}
 	message := bytes.Repeat([]byte{7}, p11client.MaxMessage)
 	signature, err := request(p, p11client.OpSign, p11client.Sign{Key: c.keys["ca"], Scheme: p11client.MLDSA, Data: message})
@@ -325,19 +326,19 @@ func (c pqCluster) escrow(t *testing.T) {
 	a := c.members[0]
 	fp := c.keys["server"]
 	if err := a.Slots.Create(t.Context(), console,
-		slots.NewSlot{Label: "vault", Module: "vault", Serial: c.vault, Mode: fsm.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
+		slots.NewSlot{Label: "vault", Module: "vault", Serial: c.vault, Mode: model.Manual, Code: []byte(hsmtest.OpenCryptokiCode)}); err != nil {
 		t.Fatal(err)
 	}
 
 	nodetest.Eventually(t, "the vault is tested", func() bool { return a.State().Slots["vault"].Seats["node1"].MLDSA != "" })
-	newSlot(t, c.members[:1], "soft", fsm.Generated)
+	newSlot(t, c.members[:1], "soft", model.Generated)
 	allowEscrow(t, a, "vault")
 	allowEscrow(t, a, "soft")
-	carl := newPerson(t, a, "carl", fsm.CryptoOfficer).Unreviewed()
-	vera := newPerson(t, a, "vera", fsm.Auditor)
-	newPerson(t, a, "otto", fsm.Auditor)
+	carl := callers.Unreviewed(newPerson(t, a, "carl", model.CryptoOfficer))
+	vera := newPerson(t, a, "vera", model.Auditor)
+	newPerson(t, a, "otto", model.Auditor)
 	_, err := a.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "vault", Label: "escrow"})
-	if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, fsm.Auditor, nil),
+	if err := errors.Join(err, a.Approvals.SetPolicy(t.Context(), console, "escrow.recover", 1, model.Auditor, nil),
 		a.Escrow.Take(t.Context(), carl, "pq", fp)); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -33,7 +33,7 @@ func addNetworkHSM(t *testing.T, c *Config, slot string) (_ *hsmtest.Network, _ 
 
 func takeNetworkToken(t *testing.T, m *Member, slot, serial string) {
 	t.Helper()
-	n := slots.NewSlot{Label: slot, Module: "network", Serial: serial, Mode: fsm.Manual, Code: []byte(hsmtest.Code)}
+	n := slots.NewSlot{Label: slot, Module: "network", Serial: serial, Mode: model.Manual, Code: []byte(hsmtest.Code)}
 	if err := m.Slots.Create(t.Context(), console, n); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestNetworkHSMs(t *testing.T) {
 	await.Until(t, 3*time.Minute, "the large token is tested", func() bool { // on a busy machine, that alone can take a minute
 		return source.State().Slots[slot].Seats[source.Name()].Sends != coverage.Untested
 	})
-	travellers(t, source, slot, fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, source, slot, model.SyncPolicy{Mode: model.Automatic})
 	travelled(t, members, slot, pairs)
 
 	// Periodic looks add calls, so one key with few is enough.
@@ -86,7 +86,7 @@ func TestNetworkHSMs(t *testing.T) {
 	late.Curve = "P-521"
 	newKey(t, source, slot, late)
 	travelled(t, members, slot, pairs+len(calls)+1)
-	client, err := receiver.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: slot, Uses: fsm.KeyKinds()})
+	client, err := receiver.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: slot, Uses: model.KeyKinds()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func TestNamesTakenOnLargeToken(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	p := newPKCS11Program(t, members, fsm.SigningClient{Name: "app", Uses: fsm.KeyKinds(),
+	p := newPKCS11Program(t, members, model.SigningClient{Name: "app", Uses: model.KeyKinds(),
 		Rights: []string{"sign", "create", "create-single", "certificates", "rename"}})
 	own := p.create("own")
 	n := 0

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -21,8 +22,8 @@ import (
 func TestOddKeys(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "demo", model.Manual)
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 	soft := members[0].node.cfg.Modules[0]
 	other := hsmtest.NewForeign(t, hsm.Config{Path: soft.Path, Env: soft.Env}, "demo", manualCode)
 	longID := bytes.Repeat([]byte("k"), 300)
@@ -61,7 +62,7 @@ func TestOddKeys(t *testing.T) {
 func TestAnyObjectsAreReported(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 
 	m := members[0]
 	for seed := range uint64(8) {
@@ -104,7 +105,7 @@ func TestAnyObjectsAreReported(t *testing.T) {
 		}
 
 		held := keyforms.Held(o)
-		found := func(yield func(fsm.Held) bool) {
+		found := func(yield func(model.Held) bool) {
 			for _, h := range held {
 				if !yield(h) {
 					return
@@ -112,7 +113,7 @@ func TestAnyObjectsAreReported(t *testing.T) {
 			}
 		}
 
-		tell := func(c fsm.Command) error {
+		tell := func(c commands.Command) error {
 			_, err := m.Cluster.Apply(t.Context(), c, m.self())
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -32,7 +32,7 @@ func TestRemovalOnAllNodesAtOnce(t *testing.T) {
 			wg.Go(func() { errs[n] = m.Keys.RemoveHere(t.Context(), console, "zones", fp, labels[i], false) })
 		}
 		wg.Wait()
-		keeper := slices.IndexFunc(errs, func(err error) bool { return acts.IsRefusal(err) || errors.Is(err, fsm.Conflict) })
+		keeper := slices.IndexFunc(errs, func(err error) bool { return acts.IsRefusal(err) || errors.Is(err, model.Conflict) })
 		if keeper < 0 || !slices.Contains(errs, nil) {
 			t.Fatalf("key %s: %v, want a removal and a refusal", labels[i], errs)
 		}
@@ -46,7 +46,7 @@ func TestRemovalOnAllNodesAtOnce(t *testing.T) {
 func TestNamingOnAllNodesAtOnce(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "web", fsm.Generated)
+	newSlot(t, members, "web", model.Generated)
 	ctx := t.Context()
 
 	// A way prepares another key on each node, and returns the action that gives it the names.
@@ -83,7 +83,7 @@ func TestNamingOnAllNodesAtOnce(t *testing.T) {
 			errs := make([]error, len(actions))
 			for n, action := range actions {
 				wg.Go(func() {
-					await.Within(time.Minute, func() bool { errs[n] = action(); return !errors.Is(errs[n], fsm.Changed) })
+					await.Within(time.Minute, func() bool { errs[n] = action(); return !errors.Is(errs[n], model.Changed) })
 				})
 			}
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -18,13 +18,13 @@ func TestOldRootKeepsPurpose(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	m := members[0]
-	newSlot(t, members, "pki", fsm.Generated)
+	newSlot(t, members, "pki", model.Generated)
 	token, err := m.Slots.Token("pki")
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	for _, kind := range []string{fsm.UseCA, fsm.UseOther} {
+	for _, kind := range []string{model.UseCA, model.UseOther} {
 		made, err := m.Issuing.Create(t.Context(), console, "pki", issuing.NewKey{Label: kind, Kind: kind})
 		if err != nil {
 			t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -43,7 +43,7 @@ func TestOldCopyOfAPolledTokenFollows(t *testing.T) {
 		})
 	})
 
-	travellers(t, first, slot, fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, first, slot, model.SyncPolicy{Mode: model.Automatic})
 	key := newKey(t, first, slot, ecKey("old"))
 	fp := keyforms.Fingerprint(key)
 	travelled(t, members, slot, 1)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/pkcs11"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -25,7 +25,7 @@ func TestOldCopyOfATokenFollows(t *testing.T) {
 	r := newRetiring(t, 2)
 	first := r.members[0]
 	fp := r.make("old")[0]
-	travellers(t, first, "zones", fsm.SyncPolicy{Mode: fsm.Automatic}) // deletions need not follow
+	travellers(t, first, "zones", model.SyncPolicy{Mode: model.Automatic}) // deletions need not follow
 
 	// awaitName waits until all nodes have a label for the key, and node1 has another mark on its token than before.
 	mark := func() string {
@@ -105,8 +105,8 @@ func TestRenameWhoseMarkFails(t *testing.T) {
 	})
 
 	first := members[0]
-	newSlot(t, members, "zones", fsm.Manual)
-	travellers(t, first, "zones", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "zones", model.Manual)
+	travellers(t, first, "zones", model.SyncPolicy{Mode: model.Automatic})
 	key := newKey(t, first, "zones", ecKey("old"))
 	travelled(t, members, "zones", 1)
 	program := hsmtest.NewForeign(t, soft, "zones", manualCode)
@@ -168,7 +168,7 @@ func TestLossIsReportedWithoutAMark(t *testing.T) {
 			})
 
 			first := members[0]
-			newSlot(t, members, "zones", fsm.Manual)
+			newSlot(t, members, "zones", model.Manual)
 			renamed := newKey(t, first, "zones", ecKey("old"))
 			lost := newKey(t, first, "zones", ecKey("lost"))
 			label := func(k hsm.Key) string {
@@ -196,7 +196,7 @@ func TestRenameOnTheOnlyTokenIsMarkedLater(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
 	first := members[0]
-	newSlot(t, members[:1], "zones", fsm.Manual)
+	newSlot(t, members[:1], "zones", model.Manual)
 	fp := keyforms.Fingerprint(newKey(t, first, "zones", ecKey("old")))
 	err := errors.Join(first.Keys.Look(t.Context(), "zones"), first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{Label: "new"}))
 	if err != nil {
@@ -212,7 +212,7 @@ func TestRenameOnTheOnlyTokenIsMarkedLater(t *testing.T) {
 		t.Fatalf("the only token has the record %+v", stored())
 	}
 
-	newSlot(t, members[1:], "zones", fsm.Manual)
+	newSlot(t, members[1:], "zones", model.Manual)
 	nodetest.Eventually(t, "node1 has marked its token", func() bool { return stored().Text != "" && !stored().Due })
 }
 
@@ -222,7 +222,7 @@ func TestDueMarkOutlastsACrash(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, misbehaving(t, "node1", &faulty))
 	first := members[0]
-	newSlot(t, members[:1], "zones", fsm.Manual)
+	newSlot(t, members[:1], "zones", model.Manual)
 	fp := keyforms.Fingerprint(newKey(t, first, "zones", ecKey("old")))
 	err := errors.Join(first.Keys.Look(t.Context(), "zones"), first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{Label: "new"}))
 	if err != nil {
@@ -230,7 +230,7 @@ func TestDueMarkOutlastsACrash(t *testing.T) {
 	}
 
 	faulty.Set(t, hsmtest.Fault{Call: "C_SetAttributeValue", Do: hsmtest.Crash, Once: true})
-	newSlot(t, members[1:], "zones", fsm.Manual)
+	newSlot(t, members[1:], "zones", model.Manual)
 	nodetest.Eventually(t, "the module has crashed", faulty.Happened)
 	nodetest.Eventually(t, "node1 has read its token again", func() bool { return first.Keys.Look(t.Context(), "zones") == nil })
 
@@ -248,7 +248,7 @@ func TestChangesAreReportedAtOnce(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
 	m := members[0]
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 	fp := keyforms.Fingerprint(newKey(t, m, "demo", ecKey("old")))
 	if err := m.Keys.Look(t.Context(), "demo"); err != nil {
 		t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -21,7 +21,7 @@ func TestSameNamesAreNoCopy(t *testing.T) {
 	t.Parallel()
 	var modules []ModuleConfig
 	members := newCluster(t, 2, func(c *Config) { modules = append(modules, c.Modules[0]) })
-	newSlot(t, members, "pki", fsm.Manual)
+	newSlot(t, members, "pki", model.Manual)
 
 	for i, module := range modules {
 		program := hsmtest.NewForeign(t, hsm.Config{Path: module.Path, Env: module.Env}, "pki", manualCode)
@@ -67,7 +67,7 @@ func TestRenameMeetsNewKey(t *testing.T) {
 	source := p.members[0]
 	receiver := p.members[1]
 	p.expect(p.newEntry("first"), p.newEntry("second"), p.newEntry("third"))
-	p.synchronize(fsm.ByHand)
+	p.synchronize(model.ByHand)
 
 	action := func(label string) string {
 		t.Helper()

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
@@ -59,8 +59,8 @@ func soakSteps(t *testing.T, steps int) (uint64, iter.Seq[int]) {
 
 // newPrograms creates the synchronized slot "demo", and starts another program on each of its tokens.
 func newPrograms(t *testing.T, seed uint64, members []*Member) *programs {
-	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "demo", model.Manual)
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 	p := &programs{t: t, r: mathrand.New(mathrand.NewPCG(seed, 0)), members: members, ids: map[int]string{}, certs: map[int][]byte{}}
 	for _, m := range members {
 		soft := m.node.cfg.Modules[0]

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/inventory"
@@ -105,7 +105,7 @@ func TestChangesAfterASnapshotWithoutMajority(t *testing.T) {
 	c.start(t, c.members[:1])
 	for i := range 3 {
 		c.relabel(t, "other", fmt.Sprint("other ", i))
-		if err := c.members[0].Keys.Look(t.Context(), "zones"); !errors.Is(err, fsm.NoLeader) {
+		if err := c.members[0].Keys.Look(t.Context(), "zones"); !errors.Is(err, model.NoLeader) {
 			t.Fatalf("a scan without a majority: %v", err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -99,14 +99,14 @@ func (p *programs) idChangedObjectByObject() {
 func (p *programs) certificateKeepsLaterNames() {
 	e := p.newEntry("certificateKeepsLaterNames")
 	p.expect(e)
-	p.synchronize(fsm.ByHand)
+	p.synchronize(model.ByHand)
 	added := p.issue(e.key)
 	p.others[1].Create(p.certificate(e.id, "added", added))
 	p.report(1)
 	p.relabel(0, e, "later")
 	p.report(0)
 	p.carry(1, 0, p.members[1].Sync.BuildCertificates)
-	p.synchronize(fsm.Automatic)
+	p.synchronize(model.Automatic)
 	want := slices.Sorted(slices.Values(append(e.lines(), objectLine(hsmtest.Number(pkcs11.CKO_CERTIFICATE), e.id, "added", string(added)))))
 	p.awaitTokens(func(int) []string { return want })
 }
@@ -116,7 +116,7 @@ func (p *programs) renewalAndRename() {
 	e := p.newEntry("renewalAndRename")
 	p.expect(e)
 	for first := range 2 {
-		p.synchronize(fsm.ByHand)
+		p.synchronize(model.ByHand)
 		e.label += "+"
 		p.removeCertificates(0, e)
 		p.addCertificate(0, e)
@@ -124,7 +124,7 @@ func (p *programs) renewalAndRename() {
 		p.relabel(1, e, e.label)
 		p.report(1)
 		p.carry(first, 1-first, p.members[first].Sync.BuildCertificates)
-		p.synchronize(fsm.Automatic)
+		p.synchronize(model.Automatic)
 		p.expect(e)
 	}
 }
@@ -136,14 +136,14 @@ func (p *programs) authorityRemovedOnOneNode() {
 	p.report(0)
 	p.relabel(0, e, "renamed")
 	p.expect(e)
-	p.synchronize(fsm.ByHand)
+	p.synchronize(model.ByHand)
 	authority := p.certificate("second authority", "authority", p.ca.Raw)
 	p.others[0].Create(authority)
 	p.report(0)
 	p.others[0].Remove(hsmtest.Object{pkcs11.CKA_ID: "second authority"})
 	p.report(0)
 	p.others[1].Create(authority)
-	p.synchronize(fsm.Automatic)
+	p.synchronize(model.Automatic)
 	await.Until(p.t, promptly, "node3 has the authority", func() bool { return len(p.objects(2)) > len(p.objects(2, "second authority")) })
 }
 
@@ -151,27 +151,27 @@ func (p *programs) authorityRemovedOnOneNode() {
 func (p *programs) authorityKeepsNames() {
 	e := p.newEntry("authorityKeepsNames")
 	p.expect(e)
-	p.synchronize(fsm.ByHand)
+	p.synchronize(model.ByHand)
 	p.relabel(0, e, "renamed")
 	p.others[0].Create(p.certificate("authority", "authority", p.ca.Raw))
 	second := p.newEntry("second")
 	p.carry(0, 1, p.members[0].Sync.Build)
-	p.synchronize(fsm.Automatic)
+	p.synchronize(model.Automatic)
 	p.expect(e, second)
 }
 
 // A node that missed a renewal gets it from one that never had the old certificate, and does not spread the old one.
 func (p *programs) replacedCertificateStaysGone() {
-	p.synchronize(fsm.Automatic, "node1", "node2")
+	p.synchronize(model.Automatic, "node1", "node2")
 	e := p.newEntry("replacedCertificateStaysGone")
 	p.awaitLike(1, 0)
-	p.synchronize(fsm.ByHand)
+	p.synchronize(model.ByHand)
 	p.removeCertificates(0, e)
 	p.addCertificate(0, e)
 	p.report(0)
-	p.synchronize(fsm.Automatic, "node1", "node3")
+	p.synchronize(model.Automatic, "node1", "node3")
 	p.awaitLike(2, 0)
-	p.synchronize(fsm.Automatic, "node2", "node3")
+	p.synchronize(model.Automatic, "node2", "node3")
 	p.expect(e)
 }
 
@@ -219,7 +219,7 @@ func TestSlowReceiverGetsOnePackage(t *testing.T) {
 func TestCopyHasCurrentUsage(t *testing.T) {
 	t.Parallel()
 	p := newPrograms(t, 1, newCluster(t, 2))
-	p.synchronize(fsm.ByHand)
+	p.synchronize(model.ByHand)
 	p.others[0].GenerateKey(pkcs11.CKM_AES_KEY_GEN, hsmtest.Template{pkcs11.CKA_TOKEN: true, pkcs11.CKA_VALUE_LEN: 32, pkcs11.CKA_ID: "key",
 		pkcs11.CKA_SENSITIVE: true, pkcs11.CKA_EXTRACTABLE: true, pkcs11.CKA_ENCRYPT: true, pkcs11.CKA_DERIVE: false})
 	p.report(0)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -22,19 +22,19 @@ func TestKeysInDoubt(t *testing.T) {
 	t.Parallel()
 	var softhsm ModuleConfig
 	m := newCluster(t, 1, func(cfg *Config) { softhsm = cfg.Modules[0] })[0]
-	newSlot(t, []*Member{m}, "pki", fsm.Manual)
+	newSlot(t, []*Member{m}, "pki", model.Manual)
 	other := hsmtest.NewForeign(t, hsm.Config{Path: softhsm.Path, Env: softhsm.Env}, "pki", manualCode)
 
-	called := func(label string) fsm.Held {
+	called := func(label string) model.Held {
 		for h := range m.State().Keys["pki"][m.Name()].List().Values() {
 			if h.Label == label {
 				return h
 			}
 		}
-		return fsm.Held{}
+		return model.Held{}
 	}
 
-	appears := func(label string) fsm.Held {
+	appears := func(label string) model.Held {
 		t.Helper()
 		nodetest.Eventually(t, label+" is listed", func() bool { return called(label).Fingerprint != "" })
 		return called(label)
@@ -74,7 +74,7 @@ func TestKeysInDoubt(t *testing.T) {
 
 // testDoomedInDoubt has another program take from a key what it proves itself by, while the slot is closed and the key is ordered
 // to be destroyed.
-func testDoomedInDoubt(t *testing.T, m *Member, other *hsmtest.Foreign, appears func(label string) fsm.Held) {
+func testDoomedInDoubt(t *testing.T, m *Member, other *hsmtest.Foreign, appears func(label string) model.Held) {
 	t.Helper()
 	ctx := t.Context()
 	pair := hsmtest.NewECPair(t, elliptic.P256())
@@ -94,12 +94,12 @@ func testDoomedInDoubt(t *testing.T, m *Member, other *hsmtest.Foreign, appears 
 		t.Fatal(err)
 	}
 
-	word := func() fsm.Destroyed {
+	word := func() model.Destroyed {
 		d, _ := m.State().Destruction("pki", doomed.Fingerprint)
 		return d.Nodes[m.Name()]
 	}
 
-	nodetest.Eventually(t, "the node says what became of the order", func() bool { return word() != fsm.Destroyed{} })
+	nodetest.Eventually(t, "the node says what became of the order", func() bool { return word() != model.Destroyed{} })
 	if w := word(); !w.Time.IsZero() || !strings.Contains(w.Problem, hex.EncodeToString([]byte("doomed"))) || !strings.Contains(w.Problem,
 		"asks for its authentication code") {
 		t.Errorf("of a key that is still there: %+v", w)

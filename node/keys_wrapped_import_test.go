@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -22,8 +22,8 @@ func TestWrappedKeyArrives(t *testing.T) {
 	members := newCluster(t, 3)
 	first := members[0]
 	ctx := t.Context()
-	newSlot(t, members, "ca", fsm.Generated)
-	travellers(t, first, "ca", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
+	newSlot(t, members, "ca", model.Generated)
+	travellers(t, first, "ca", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node2"}})
 
 	importKey := need(first.Issuing.CreateImportKey(ctx, console, "ca", 0, ""))(t)
 	private, public := wraptest.Encode(t, wraptest.NewEC(t))
@@ -33,7 +33,7 @@ func TestWrappedKeyArrives(t *testing.T) {
 		t.Errorf("on another node: %v", err)
 	}
 
-	newSlot(t, members[:1], "other", fsm.Generated) // this restarts the module
+	newSlot(t, members[:1], "other", model.Generated) // this restarts the module
 	made := need(first.Issuing.BringWrapped(ctx, console, "ca", n, file))(t)
 
 	code := recoveryCode(t, first)

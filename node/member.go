@@ -14,7 +14,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/access/approvals"
@@ -98,7 +101,7 @@ type Member struct {
 	host     *acts.Host
 	slots    ownSlots // Slots, as keys see them
 
-	viewer fsm.Actor // see For
+	viewer model.Actor // see For
 	*lifetime
 }
 
@@ -227,7 +230,8 @@ func (m *Member) createKeyParts() {
 	}
 
 	m.Sync = keysync.New(m.host, syncDeps(m))
-	m.Escrow = escrow.New(m.host, escrow.Around{Slots: openSlots{m}, Issuing: m.Issuing, Imports: m.Sync, Peers: m.Peers, Identity: id, Life: m.Settings.PackageLife,
+	m.Escrow = escrow.New(m.host, escrow.Around{Slots: openSlots{m}, Issuing: m.Issuing, Imports: m.Sync, Peers: m.Peers, Identity: id,
+		Life:  m.Settings.PackageLife,
 		Admin: id.adminToken})
 	m.Issuing.Escrow = m.Escrow
 	m.Exports = export.New(m.host, openSlots{m})
@@ -328,7 +332,7 @@ func (m *Member) generation() string {
 
 // known finds a node in the replicated state. While this node is joining, what it has of that may be from
 // before the others were there; until then the members that it was told of count too.
-func (m *Member) known(name string) (fsm.Node, error) {
+func (m *Member) known(name string) (model.Node, error) {
 	s := m.State()
 	if n, ok := m.nodes(s)[name]; ok {
 		return n, nil
@@ -342,7 +346,7 @@ func (m *Member) known(name string) (fsm.Node, error) {
 			}
 		}
 	}
-	return fsm.Node{}, fmt.Errorf("there is no node %q in this cluster", name)
+	return model.Node{}, fmt.Errorf("there is no node %q in this cluster", name)
 }
 
 func (m *Member) address(name string) (string, error) {
@@ -366,7 +370,7 @@ func (m *Member) roots() []*x509.Certificate {
 }
 
 // State is the replicated state as this node knows it, or the view of it for a member from For.
-func (m *Member) State() *fsm.State {
+func (m *Member) State() *state.State {
 	if m.viewer.Kind != "" {
 		return m.host.StateFor(m.viewer)
 	}
@@ -380,7 +384,9 @@ func (m *Member) Name() string { return m.node.cfg.Name }
 func (m *Member) Node() *Node { return m.node }
 
 // self is the daemon acting by itself.
-func (m *Member) self() fsm.Caller { return fsm.Actor{Kind: fsm.ByNode, Name: m.Name()}.Unreviewed() }
+func (m *Member) self() callers.Caller {
+	return callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: m.Name()})
+}
 
 // run starts what goes on by itself.
 func (m *Member) run() {
@@ -500,8 +506,8 @@ func (m *Member) connectLoop(ctx context.Context) {
 // tellEntry says that this node runs, as soon as it knows who leads, and then that it has caught up: the first
 // of the two is answered once it stands in the state of this node too.
 func (m *Member) tellEntry(ctx context.Context) error {
-	for _, s := range []fsm.NodeStatus{fsm.Connecting, fsm.Connected} {
-		if _, err := m.Cluster.Apply(ctx, &fsm.ConnectNode{Status: s}, m.self()); err != nil {
+	for _, s := range []model.NodeStatus{model.Connecting, model.Connected} {
+		if _, err := m.Cluster.Apply(ctx, &commands.ConnectNode{Status: s}, m.self()); err != nil {
 			return err
 		}
 		m.node.cfg.Fault("join: " + string(s))
@@ -518,7 +524,7 @@ func (m *Member) joined() bool {
 
 // toldSelf brings the cluster's record of this node up to date: addresses and version may have changed
 // with the configuration or the program.
-func (m *Member) toldSelf(ctx context.Context, known fsm.Node) bool {
+func (m *Member) toldSelf(ctx context.Context, known model.Node) bool {
 	m.Identity.mu.Lock()
 	want := m.node.self(m.Identity.rec, known.Key)
 	m.Identity.mu.Unlock()
@@ -527,11 +533,11 @@ func (m *Member) toldSelf(ctx context.Context, known fsm.Node) bool {
 	if equalNodes(want, known) {
 		return true
 	}
-	_, err := m.Cluster.Apply(ctx, &fsm.SetNode{Node: want}, m.self())
+	_, err := m.Cluster.Apply(ctx, &commands.SetNode{Node: want}, m.self())
 	return err == nil
 }
 
-func equalNodes(a, b fsm.Node) bool {
+func equalNodes(a, b model.Node) bool {
 	a.Identity, b.Identity = nil, nil // compared by Key
 	return a.Name == b.Name && a.Serial == b.Serial && a.PeerAddress == b.PeerAddress && a.WebURL == b.WebURL &&
 		a.Version == b.Version && a.Protocol == b.Protocol && a.Key == b.Key && a.Protector == b.Protector && a.ClientAddress == b.ClientAddress

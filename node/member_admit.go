@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/members/lineage"
 )
@@ -17,7 +17,7 @@ import (
 // later certificate for a key that may be new. That second case is for replaced machines, which have no lineage.
 func (m *Member) admits(name string, pic *x509.Certificate) error {
 	n, err := m.known(name)
-	if err != nil || n.Admits(fsm.KeyHash(pic)) {
+	if err != nil || n.Admits(model.KeyHash(pic)) {
 		return err
 	}
 
@@ -40,8 +40,8 @@ func (m *Member) isVouchedFor(name string, pic, leaf *x509.Certificate) bool {
 }
 
 // mayBeNewKey reports whether this node may have missed that n got the key of pic. The current owner must have certified it in that name.
-func (m *Member) mayBeNewKey(n fsm.Node, pic *x509.Certificate) bool {
-	key := fsm.KeyHash(pic)
+func (m *Member) mayBeNewKey(n model.Node, pic *x509.Certificate) bool {
+	key := model.KeyHash(pic)
 	if m.Cluster.Status().Quorum || pic.Subject.CommonName != n.Name || n.Had(key) || m.State().KnowsIdentity(key) {
 		return false
 	}

@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/files"
@@ -75,12 +76,12 @@ func (m *Member) proveEmpty(ctx context.Context, label string) error {
 }
 
 // Dissolve makes the only node of a cluster without keys leave it. Afterwards the node refuses every act, and Node.Dissolved is closed.
-func (m *Member) Dissolve(ctx context.Context, caller fsm.Caller) error {
+func (m *Member) Dissolve(ctx context.Context, caller callers.Caller) error {
 	if err := m.CheckDissolve(ctx); err != nil {
 		return err
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: fsm.ActLeave, Object: "node/" + m.Name(),
+	act := acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: model.ActLeave, Object: "node/" + m.Name(),
 		Detail: "the only node of a cluster without keys"}
 	err := m.host.Acts.Do(ctx, act, func() error {
 		var emptied []string

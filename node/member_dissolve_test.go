@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -46,7 +46,7 @@ func TestInitByMistake(t *testing.T) {
 	lost.node.Close()
 
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "ca", fsm.Generated)
+	newSlot(t, []*Member{m}, "ca", model.Generated)
 	serial := m.Slots.Here()[0].Serial
 	if err := m.ReplaceIdentityKey(t.Context(), console, nil); err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestInitByMistake(t *testing.T) {
 	}
 
 	m = signingMember(t, n)
-	newSlot(t, []*Member{m}, "ca", fsm.Generated)
+	newSlot(t, []*Member{m}, "ca", model.Generated)
 	if got := m.Slots.Here()[0].Serial; got != serial {
 		t.Errorf("the slot has the token %s, and not the empty one %s", got, serial)
 	}
@@ -98,11 +98,11 @@ func TestOnlyAClusterWithoutKeysEnds(t *testing.T) {
 		}
 	}
 
-	newSlot(t, []*Member{m}, "manual", fsm.Manual)
+	newSlot(t, []*Member{m}, "manual", model.Manual)
 	m = startedWith(t, m)
 	refused("is not active")
 
-	newSlot(t, []*Member{m}, "auto", fsm.Generated)
+	newSlot(t, []*Member{m}, "auto", model.Generated)
 	newKey(t, m, "auto", ecKey("root")) // as another program does, so the cluster may not know it yet
 	refused(`slot "auto" has`)
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
@@ -25,7 +25,7 @@ func TestKeysOverdue(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 	newKey(t, members[1], "demo", ecKey("before"))
 	waitFor(t, members[0], "before", "node2", coverage.Present)
 	late := func(m *Member) []acts.Overdue { return m.Peers.Seen("node2").Health.Overdue }
@@ -61,9 +61,9 @@ func testOverdue(t *testing.T) {
 	}
 
 	m.host.Overdue.Tried(acts.DueKeys, "a", errors.New("no answer"))
-	m.host.Overdue.Tried(acts.DueKeys, "b", &fsm.Error{Code: fsm.Invalid, Message: "odd"})
-	m.host.Overdue.Tried(acts.DueSlot, "there", &fsm.Error{Code: fsm.NoLeader, Message: "nobody leads"})
-	m.host.Overdue.Tried(acts.DueSlot, "removed", &fsm.Error{Code: fsm.NoLeader})
+	m.host.Overdue.Tried(acts.DueKeys, "b", &model.Error{Code: model.Invalid, Message: "odd"})
+	m.host.Overdue.Tried(acts.DueSlot, "there", &model.Error{Code: model.NoLeader, Message: "nobody leads"})
+	m.host.Overdue.Tried(acts.DueSlot, "removed", &model.Error{Code: model.NoLeader})
 	m.host.Overdue.Tried(acts.DueAudit, "", errors.New("disk full"))
 	m.host.Overdue.Tried(acts.DueApp, "x", acts.Refuse("not now"))
 	if got := told(); len(got) != 0 {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -13,8 +13,8 @@ import (
 func TestSettle(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", fsm.Generated)
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "demo", model.Generated)
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 
 	for i, source := range members {
 		newKey(t, source, "demo", hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{byte(i + 1)}, Label: fmt.Sprint("key", i), Extractable: true})

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 )
 
@@ -31,15 +32,15 @@ func (m *Member) Rejoining() (others []string, ok bool) {
 }
 
 // otherMembers returns the other nodes in this node's own record.
-func (m *Member) otherMembers() []fsm.Node {
+func (m *Member) otherMembers() []model.Node {
 	m.Identity.mu.Lock()
 	defer m.Identity.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(m.Identity.rec.Members), func(n fsm.Node) bool { return n.Name == m.Name() })
+	return slices.DeleteFunc(slices.Clone(m.Identity.rec.Members), func(n model.Node) bool { return n.Name == m.Name() })
 }
 
 // nodes returns the members of the cluster as the replicated state s lists them. While the node catches up and s is older than the
 // node's own record of the members, it returns the members in that record instead.
-func (m *Member) nodes(s *fsm.State) map[string]fsm.Node {
+func (m *Member) nodes(s *state.State) map[string]model.Node {
 	if !m.behind.Load() {
 		return s.Nodes
 	}
@@ -48,7 +49,7 @@ func (m *Member) nodes(s *fsm.State) map[string]fsm.Node {
 	if s.Index >= m.Identity.rec.MembersAt {
 		return s.Nodes
 	}
-	nodes := map[string]fsm.Node{}
+	nodes := map[string]model.Node{}
 	for _, n := range m.Identity.rec.Members {
 		nodes[n.Name] = n
 	}
@@ -138,23 +139,23 @@ func (id *Identity) joined() time.Time {
 }
 
 // connectedIn reports whether s lists this node as a connected member. An earlier node with the same name does not count.
-func (id *Identity) connectedIn(s *fsm.State) bool {
-	return s.Nodes[id.node.cfg.Name].Status == fsm.Connected && !s.HasNamesake(id.node.cfg.Name, id.joined())
+func (id *Identity) connectedIn(s *state.State) bool {
+	return s.Nodes[id.node.cfg.Name].Status == model.Connected && !s.HasNamesake(id.node.cfg.Name, id.joined())
 }
 
 // setMembers copies the members of s into the node's own record. It writes only if the cluster's generation has changed, or something
 // that is needed to reach the members: their names, addresses, keys, status or right to vote.
-func (id *Identity) setMembers(s *fsm.State) error {
+func (id *Identity) setMembers(s *state.State) error {
 	if !id.connectedIn(s) {
 		return nil
 	}
 
-	var members []fsm.Node
+	var members []model.Node
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		members = append(members, s.Nodes[name])
 	}
 
-	same := func(a, b fsm.Node) bool {
+	same := func(a, b model.Node) bool {
 		return a.Name == b.Name && a.PeerAddress == b.PeerAddress && a.Key == b.Key && a.Status == b.Status && a.NoVote == b.NoVote
 	}
 

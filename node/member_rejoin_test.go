@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/members/datadir"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -63,7 +63,7 @@ func wantRejoined(t *testing.T, m *Member) {
 		t.Error(m.Trail.Damage())
 	}
 
-	alarm := func(e fsm.Entry) bool { return e.Act == fsm.NoteForged || e.Act == fsm.NoteAuditDiffers }
+	alarm := func(e model.Entry) bool { return e.Act == model.NoteForged || e.Act == model.NoteAuditDiffers }
 	if forged := m.Cluster.Forged(); len(forged) > 0 || slices.ContainsFunc(m.State().Audit, alarm) {
 		t.Errorf("%s has raised an alarm: %v, %v", m.Name(), forged, m.State().Audit)
 	}
@@ -73,7 +73,7 @@ func wantRejoined(t *testing.T, m *Member) {
 func TestEveryFileIsInspected(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2, func(c *Config) { c.SnapshotEvery = 100 * time.Millisecond })
-	newSlot(t, members, "ca", fsm.Generated)
+	newSlot(t, members, "ca", model.Generated)
 	newKey(t, members[1], "ca", ecKey("root"))
 	waitFor(t, members[1], "root", "node2", coverage.Present)
 	ship(t, members[1], members[0], "ca", "node1")
@@ -167,7 +167,7 @@ func tryDamage(t *testing.T, cfg Config, path, how string, want datadir.Grade) {
 func TestRepairFromTheOthers(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "ca", fsm.Generated)
+	newSlot(t, members, "ca", model.Generated)
 	lose := func(i int, file, how string, scope datadir.Scope) {
 		t.Helper()
 		members[i].node.Close()

@@ -8,14 +8,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // Losses returns what would be lost with a node or its HSM. For a name that is not a member's, only the name is set.
 func (m *Member) Losses(name string) (coverage.Losses, error) {
-	if err := fsm.CheckNodeName(name); err != nil {
+	if err := model.CheckNodeName(name); err != nil {
 		return coverage.Losses{}, acts.Refusing(err)
 	}
 	l := coverage.Lost(m.State(), name)
@@ -31,13 +34,13 @@ func (m *Member) Losses(name string) (coverage.Losses, error) {
 // updates, and its HSM is not touched. A node cannot remove itself, because it could not see the result. A node with tokens
 // whose code custodians share is refused unless giveUp confirms that their keys are lost. If a key would have no copy and no backup, the
 // caller must have the ID of that loss.
-func (m *Member) Remove(ctx context.Context, caller fsm.Caller, node string, giveUp bool) error {
+func (m *Member) Remove(ctx context.Context, caller callers.Caller, node string, giveUp bool) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot remove itself: remove it on another node of the cluster", node)
 	}
 
-	remove := &fsm.RemoveNode{Node: node, GiveUp: giveUp}
-	caller, err := m.State().CheckLossForOlder(ctx, remove, caller, m.Name())
+	remove := &commands.RemoveNode{Node: node, GiveUp: giveUp}
+	caller, err := fsm.CheckLossForOlder(m.State(), ctx, remove, caller, m.Name())
 	if err != nil {
 		return err
 	}
@@ -45,7 +48,7 @@ func (m *Member) Remove(ctx context.Context, caller fsm.Caller, node string, giv
 }
 
 // Replace removes a permanently failed node, and invites a new machine under its name. giveUp is as for Remove.
-func (m *Member) Replace(ctx context.Context, caller fsm.Caller, name string, giveUp bool, life time.Duration) (Invitation, error) {
+func (m *Member) Replace(ctx context.Context, caller callers.Caller, name string, giveUp bool, life time.Duration) (Invitation, error) {
 	asked, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
 	if _, err := m.Peers.health(asked, name); err == nil {
@@ -55,7 +58,7 @@ func (m *Member) Replace(ctx context.Context, caller fsm.Caller, name string, gi
 		return Invitation{}, err
 	}
 	made, err := m.Invite(ctx, caller, name, life)
-	if err != nil && !errors.Is(err, fsm.NeedsApproval) {
+	if err != nil && !errors.Is(err, model.NeedsApproval) {
 		return made, fmt.Errorf("node %s was removed, but the invitation could not be created. Invite the new node: %w", name, err)
 	}
 	return made, err
@@ -76,14 +79,14 @@ func (m *Member) Thefts() []coverage.Theft { return coverage.Thefts(m.State()) }
 // DeclareStolen removes a compromised node: its membership, the trust in it, its receiver keys, and packages in transit
 // to or from it. It can never rejoin, and the keys that it held stay listed; see Thefts. It may also be a node that a
 // forced recovery has left behind.
-func (m *Member) DeclareStolen(ctx context.Context, caller fsm.Caller, node string) error {
+func (m *Member) DeclareStolen(ctx context.Context, caller callers.Caller, node string) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot declare itself stolen: do it on another node of the cluster", node)
 	}
-	return m.host.Apply(ctx, &fsm.RemoveNode{Node: node, Stolen: true}, caller)
+	return m.host.Apply(ctx, &commands.RemoveNode{Node: node, Stolen: true}, caller)
 }
 
 // SettleStolen marks a key of a stolen node as dealt with, or all of them if key is empty.
-func (m *Member) SettleStolen(ctx context.Context, caller fsm.Caller, record, key string) error {
-	return m.host.Apply(ctx, &fsm.SettleStolen{Record: record, Key: key}, caller)
+func (m *Member) SettleStolen(ctx context.Context, caller callers.Caller, record, key string) error {
+	return m.host.Apply(ctx, &commands.SettleStolen{Record: record, Key: key}, caller)
 }

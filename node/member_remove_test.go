@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -41,7 +42,8 @@ func TestPauseAfterRemoval(t *testing.T) {
 		return s.Quorum && slices.Equal(s.Voters, []string{"node1"}) && len(s.Standbys) == 0
 	})
 
-	if _, err := stays.Cluster.Apply(t.Context(), &fsm.RecordNote{Actor: stays.self().Actor, Act: fsm.NoteSyslogGap, Object: "node/node1", Result: fsm.Done},
+	if _, err := stays.Cluster.Apply(t.Context(),
+		&commands.RecordNote{Actor: stays.self().Actor, Act: model.NoteSyslogGap, Object: "node/node1", Result: model.Done},
 		stays.self()); err != nil {
 		t.Error(err)
 	}

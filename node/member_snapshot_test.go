@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -28,7 +28,7 @@ func TestFailedSnapshotIsKnownToOthers(t *testing.T) {
 	reason := func() string { return members[0].Peers.Seen("node2").Health.SnapshotError }
 
 	refuses.Store(true)
-	newSlot(t, members, "ca", fsm.Generated)
+	newSlot(t, members, "ca", model.Generated)
 	nodetest.Eventually(t, "node1 knows why node2 saves no snapshot", func() bool { return strings.Contains(reason(), "quota") })
 
 	refuses.Store(false)

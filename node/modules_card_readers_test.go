@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots/cardworker"
 	_ "github.com/keyferry/keyferry/tools/pivcard" // this binary is the card worker
 )
@@ -12,7 +12,7 @@ import (
 func TestOwnTokensAreNoCards(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "payments", fsm.Generated)
+	newSlot(t, []*Member{m}, "payments", model.Generated)
 	if m.Readers.Enabled() {
 		t.Error("readers are on without a configuration")
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -31,9 +31,9 @@ func onLimitedDevice(t *testing.T, device hsmtest.Device, count int, more ...fun
 	})...)
 
 	for i, m := range members {
-		n := slots.NewSlot{Label: rigSlot, Module: device.Name, Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}
+		n := slots.NewSlot{Label: rigSlot, Module: device.Name, Serial: token.Serial, Mode: model.Manual, Code: []byte(device.Code)}
 		if i == count-1 {
-			n = slots.NewSlot{Label: rigSlot, Module: "softhsm", Mode: fsm.Manual, Code: []byte(manualCode)}
+			n = slots.NewSlot{Label: rigSlot, Module: "softhsm", Mode: model.Manual, Code: []byte(manualCode)}
 		}
 		nodetest.CatchUp(t, members[max(i-1, 0)], m)
 		if err := m.Slots.Create(t.Context(), console, n); err != nil {
@@ -46,7 +46,7 @@ func onLimitedDevice(t *testing.T, device hsmtest.Device, count int, more ...fun
 		nodes = append(nodes, rigNode{Member: m})
 	}
 
-	travellers(t, members[0], rigSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], rigSlot, model.SyncPolicy{Mode: model.Automatic})
 	return nodes
 }
 
@@ -80,7 +80,7 @@ func TestTokenWithoutCertificates(t *testing.T) {
 	waitFor(t, soft.Member, "coming", device.Name(), coverage.Present)
 	waitFor(t, soft.Member, "leaving", soft.Name(), coverage.Present)
 
-	travellers(t, device.Member, rigSlot, fsm.SyncPolicy{Mode: fsm.ByHand})
+	travellers(t, device.Member, rigSlot, model.SyncPolicy{Mode: model.ByHand})
 	if !restores(t, device, recoveryCode(t, device.Member), coming) {
 		t.Fatal("the backup has no keys")
 	}
@@ -137,7 +137,7 @@ func TestKindThatFails(t *testing.T) {
 		})
 	})
 
-	travellers(t, device.Member, rigSlot, fsm.SyncPolicy{Mode: fsm.ByHand})
+	travellers(t, device.Member, rigSlot, model.SyncPolicy{Mode: model.ByHand})
 	made := need(device.Issuing.Create(t.Context(), console, rigSlot, issuing.NewKey{Label: "unsaved"}))(t)
 	if made.Warning != offer.WarningFor("") {
 		t.Errorf("the warning of the new key: %q", made.Warning)
@@ -169,6 +169,6 @@ func TestKindThatFails(t *testing.T) {
 		t.Fatalf("%+v", v)
 	}
 	ahead.Add(int64(2 * coverage.RetryFirst))
-	travellers(t, device.Member, rigSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, device.Member, rigSlot, model.SyncPolicy{Mode: model.Automatic})
 	waitFor(t, soft.Member, "refused", device.Name(), coverage.Present)
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -74,7 +74,7 @@ func TestMLDSARootOnOpenCryptoki(t *testing.T) {
 
 	root := createRigKey(t, nss, issuing.NewKey{Type: "ml-dsa-65", Label: "root"})
 	write("root.pem", root.selfSign(t, nss))
-	travellers(t, nss.Member, rigSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, nss.Member, rigSlot, model.SyncPolicy{Mode: model.Automatic})
 	waitFor(t, nss.Member, "root", ock.Name(), coverage.Present)
 
 	request := openssl("req", "-new", "-quiet", "-newkey", "ML-DSA-44", "-noenc", "-keyout", "www.key", "-subj",

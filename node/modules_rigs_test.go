@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -79,7 +79,7 @@ func rigCluster(t *testing.T, rigs ...rig) []rigNode {
 // joinRig creates the slot on a new token, or else on the one that the device has.
 func joinRig(t *testing.T, m *Member, code string) rigNode {
 	t.Helper()
-	n := slots.NewSlot{Label: rigSlot, Module: "device", Mode: fsm.Manual, Code: []byte(code), Sync: fsm.ByHand}
+	n := slots.NewSlot{Label: rigSlot, Module: "device", Mode: model.Manual, Code: []byte(code), Sync: model.ByHand}
 	refused := m.Slots.Create(t.Context(), console, n)
 	if refused != nil {
 		for _, v := range m.Modules.List(t.Context(), true) {

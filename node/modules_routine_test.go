@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -26,7 +26,7 @@ func TestDailyTestStoresNothing(t *testing.T) {
 		c.Modules = append(c.Modules, ModuleConfig{Name: "primus", Path: cfg.Path, Env: cfg.Env})
 	})[0]
 
-	slot := slots.NewSlot{Label: "CA", Module: "primus", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(delivered.Code)}
+	slot := slots.NewSlot{Label: "CA", Module: "primus", Serial: token.Serial, Mode: model.Manual, Code: []byte(delivered.Code)}
 	if err := m.Slots.Create(t.Context(), console, slot); err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -34,7 +34,7 @@ func TestKeyLimits(t *testing.T) {
 		Label:  "CA",
 		Module: "luna",
 		Serial: token.Serial,
-		Mode:   fsm.Manual,
+		Mode:   model.Manual,
 		Code:   []byte(device.Code),
 	}); err != nil {
 		t.Fatal(err)
@@ -88,7 +88,7 @@ func TestUnfinishedSelfTestPromisesNothing(t *testing.T) {
 		Label:  "CA",
 		Module: "luna",
 		Serial: token.Serial,
-		Mode:   fsm.Manual,
+		Mode:   model.Manual,
 		Code:   []byte(device.Code),
 	}); err != nil {
 		t.Fatal(err)
@@ -130,7 +130,7 @@ func TestRequestedTestWaitsForEarlierOne(t *testing.T) {
 	})[0]
 
 	ctx := t.Context()
-	slot := slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: fsm.Manual, Code: []byte(device.Code)}
+	slot := slots.NewSlot{Label: "CA", Module: "luna", Serial: token.Serial, Mode: model.Manual, Code: []byte(device.Code)}
 	if err := m.Slots.Create(ctx, console, slot); err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +205,7 @@ func TestPolicyOffBetweenPackages(t *testing.T) {
 	members := vendors(t, "CA", "luna, open", "nshield")
 	one := members[0]
 	luna := hsmtest.Devices[slices.IndexFunc(hsmtest.Devices, func(d hsmtest.Device) bool { return d.Name == "luna" })]
-	travellers(t, one, "CA", fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, one, "CA", model.SyncPolicy{Mode: model.Automatic})
 	newKey(t, one, "CA", ecKey("first"))
 	waitFor(t, one, "first", "node2", coverage.Present)
 	setPolicy(t, one, luna)

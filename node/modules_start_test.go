@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -56,7 +56,7 @@ func TestSecondSlotIsTestedAtOnce(t *testing.T) {
 	// The node's own round comes once a minute.
 	deadline := time.Now().Add(55 * time.Second)
 	for label, serial := range map[string]string{"CA": first.Serial, "TLS": second.Serial} {
-		slot := slots.NewSlot{Label: label, Module: "luna", Serial: serial, Mode: fsm.Manual, Code: []byte(device.Code)}
+		slot := slots.NewSlot{Label: label, Module: "luna", Serial: serial, Mode: model.Manual, Code: []byte(device.Code)}
 		if err := m.Slots.Create(t.Context(), console, slot); err != nil {
 			t.Fatal(err)
 		}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -39,7 +39,7 @@ func vendors(t *testing.T, label string, makers ...string) []*Member {
 	for _, m := range members {
 		d := devices[m.Name()]
 		if err := m.Slots.Create(t.Context(), console,
-			slots.NewSlot{Label: label, Module: d.Name, Serial: serials[m.Name()], Mode: fsm.Manual, Code: []byte(d.Code)}); err != nil {
+			slots.NewSlot{Label: label, Module: d.Name, Serial: serials[m.Name()], Mode: model.Manual, Code: []byte(d.Code)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -73,7 +73,7 @@ func TestOneStepWrapping(t *testing.T) {
 // signEverywhere creates a key on each node, and has it sign on all.
 func signEverywhere(t *testing.T, members []*Member, slot string) {
 	t.Helper()
-	travellers(t, members[0], slot, fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], slot, model.SyncPolicy{Mode: model.Automatic})
 	made := map[string]hsm.Key{}
 	for _, m := range members {
 		made[m.Name()] = newKey(t, m, slot, ecKey("made on "+m.Name()))

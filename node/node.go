@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/internal/guess"
@@ -85,7 +85,7 @@ type Config struct {
 	// Now is the clock by which this node signs and judges; time.Now when nil. Tests set it wrong.
 	Now func() time.Time
 
-	// Protocol is what this node speaks with others; fsm.Protocol when 0. Tests have it take part as an older program.
+	// Protocol is what this node speaks with others; model.Protocol when 0. Tests have it take part as an older program.
 	Protocol int
 
 	// Fault stands around steps that change something, when it is set: tests end the process there.
@@ -204,7 +204,8 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		s.Close()
 		return nil, err
 	}
-	n := &Node{cfg: cfg, started: time.Now(), log: cfg.Log, store: s, sealer: sealer, unsealed: make(chan struct{}), codes: &startCodes{store: s}, healths: map[string]modules.Health{}}
+	n := &Node{cfg: cfg, started: time.Now(), log: cfg.Log, store: s, sealer: sealer, unsealed: make(chan struct{}), codes: &startCodes{store: s},
+		healths: map[string]modules.Health{}}
 	n.dissolved = make(chan struct{})
 	n.dissolve = sync.OnceFunc(func() { close(n.dissolved) })
 	n.reloadable.cfg, n.behind = cfg, found.Behind
@@ -366,10 +367,10 @@ func (n *Node) Swappable() string { return n.cfg.Swappable }
 func (n *Node) clusterDir() string { return filepath.Join(n.cfg.Dir, "cluster") }
 
 // self is what the node says about itself to the cluster.
-func (n *Node) self(rec identityRecord, key string) fsm.Node {
-	return fsm.Node{
+func (n *Node) self(rec identityRecord, key string) model.Node {
+	return model.Node{
 		Name: n.cfg.Name, Serial: rec.Serial, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL,
-		Version: n.cfg.Version, Protocol: cmp.Or(n.cfg.Protocol, fsm.Protocol), Identity: rec.Identity, Key: key, Protector: n.sealer.Protector(),
+		Version: n.cfg.Version, Protocol: cmp.Or(n.cfg.Protocol, model.Protocol), Identity: rec.Identity, Key: key, Protector: n.sealer.Protector(),
 	}
 }
 

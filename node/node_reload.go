@@ -7,7 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/apps"
 )
@@ -68,12 +69,12 @@ func (n *Node) currentConfig() Config {
 
 // ChangeSettings runs apply, which changes these settings, as an action in the audit log. A node that is new, sealed or removed
 // cannot write to one.
-func (n *Node) ChangeSettings(ctx context.Context, caller fsm.Caller, settings []string, apply func() error) error {
+func (n *Node) ChangeSettings(ctx context.Context, caller callers.Caller, settings []string, apply func() error) error {
 	m, err := n.Member()
 	if err != nil || m.StillMember() != nil || len(settings) == 0 {
 		return apply()
 	}
-	return m.host.Acts.DoLocally(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "node.configure", Object: "node/" + n.Name(),
+	return m.host.Acts.DoLocally(ctx, acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: "node.configure", Object: "node/" + n.Name(),
 		Detail: strings.Join(settings, ", ")}, apply)
 }
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
@@ -30,7 +30,7 @@ type firstCode struct {
 
 // create returns a new one-time code and stores its hash.
 func (c *startCodes) create(key string) (string, error) {
-	code, hash := fsm.NewJoinCode()
+	code, hash := model.NewJoinCode()
 	return code, c.store.Put(store.Start, key, firstCode{Hash: hash, Expires: time.Now().Add(firstCodeLife)})
 }
 
@@ -52,7 +52,7 @@ func (c *startCodes) check(key, typed string) error {
 		return err
 	}
 
-	hash, err := fsm.HashCode(typed)
+	hash, err := model.HashCode(typed)
 	if err != nil || subtle.ConstantTimeCompare([]byte(hash), []byte(known.Hash)) != 1 {
 		return ErrFirstCode
 	}

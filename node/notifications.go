@@ -9,7 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/notify"
@@ -44,8 +45,8 @@ func (n *Node) StoredCluster() (name string, member bool) {
 }
 
 // KeptNotices returns what KeepNotices has stored.
-func (n *Node) KeptNotices() (fsm.Notices, error) {
-	l, err := store.Get[fsm.Notices](n.store, store.Notices, store.Single)
+func (n *Node) KeptNotices() (model.Notices, error) {
+	l, err := store.Get[model.Notices](n.store, store.Notices, store.Single)
 	if errors.Is(err, store.ErrAbsent) {
 		err = nil
 	}
@@ -53,7 +54,7 @@ func (n *Node) KeptNotices() (fsm.Notices, error) {
 }
 
 // KeepNotices stores the node's own ledger of notifications.
-func (n *Node) KeepNotices(l fsm.Notices) error {
+func (n *Node) KeepNotices(l model.Notices) error {
 	return n.store.Put(store.Notices, store.Single, l)
 }
 
@@ -115,7 +116,7 @@ func (p *Peers) reporterFor(w http.ResponseWriter, r *http.Request, question any
 }
 
 // TestNotifications sends a test message to a recipient or, without a name, to all. It works without a majority, too.
-func (m *Member) TestNotifications(ctx context.Context, caller fsm.Caller, name string) (results []notify.TestResult, err error) {
+func (m *Member) TestNotifications(ctx context.Context, caller callers.Caller, name string) (results []notify.TestResult, err error) {
 	if err := m.host.RefuseInRehearsal("notifies nobody"); err != nil {
 		return nil, err
 	}
@@ -131,11 +132,11 @@ func (m *Member) TestNotifications(ctx context.Context, caller fsm.Caller, name 
 		object = "recipient/" + name
 	}
 	if len(recipients) == 0 {
-		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound,
+		return nil, acts.Refusing(&model.Error{Code: model.NotFound,
 			Message: `there is no recipient "` + acts.Line(name) + `": "keyferry notifications" lists them`})
 	}
 
-	err = m.host.Acts.DoLocally(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "notification.test", Object: object}, func() error {
+	err = m.host.Acts.DoLocally(ctx, acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: "notification.test", Object: object}, func() error {
 		results = reporter.Test(ctx, recipients, caller.Actor, m.node.cfg.WebURL+"/notifications")
 		var failed []string
 		for _, r := range results {

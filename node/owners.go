@@ -11,7 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -37,7 +38,7 @@ func (id *Identity) Owners() []*x509.Certificate {
 }
 
 // ownersEver are the owners of now and those before, to which what was signed before is held.
-func (id *Identity) OwnersEver(s *fsm.State) []*x509.Certificate {
+func (id *Identity) OwnersEver(s *state.State) []*x509.Certificate {
 	owners := id.Owners()
 	for _, der := range slices.Backward(s.Cluster.Former) {
 		if poc, err := x509.ParseCertificate(der); err == nil {
@@ -49,7 +50,7 @@ func (id *Identity) OwnersEver(s *fsm.State) []*x509.Certificate {
 
 // ownersShown returns the recorded owner and, during a change, the next one. The record follows the state a moment later:
 // a change has begun once the state has it, and has ended once the record has.
-func ownersShown(c fsm.Info, recorded []*x509.Certificate) []*x509.Certificate {
+func ownersShown(c model.Info, recorded []*x509.Certificate) []*x509.Certificate {
 	if len(recorded) > 1 && bytes.Equal(c.Owner, recorded[1].Raw) {
 		return recorded
 	}
@@ -61,7 +62,7 @@ func ownersShown(c fsm.Info, recorded []*x509.Certificate) []*x509.Certificate {
 
 // followOwner keeps in the node's own record who the owner is, so that the node knows it from its start on. A state
 // that is behind what is recorded, as after a start, changes nothing.
-func (id *Identity) followOwner(ctx context.Context, c fsm.Info) error {
+func (id *Identity) followOwner(ctx context.Context, c model.Info) error {
 	if err := id.recordOwner(c); err != nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func (id *Identity) followOwner(ctx context.Context, c fsm.Info) error {
 	return err
 }
 
-func (id *Identity) recordOwner(c fsm.Info) error {
+func (id *Identity) recordOwner(c model.Info) error {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	rec := id.rec

@@ -15,7 +15,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/audit"
@@ -62,7 +63,7 @@ const (
 )
 
 func newPeers(m *Member) *Peers {
-	p := &Peers{m: m, instance: fsm.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{},
+	p := &Peers{m: m, instance: model.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{},
 		asked: map[string]time.Time{}}
 	if err := m.node.store.EachAddress(p.book.Found); err != nil {
 		m.log.Warn("the addresses of located nodes cannot be read", "error", err)
@@ -130,7 +131,8 @@ func (n *Node) SetFindings(find func(*Member) *acts.Findings) { n.findings.Store
 
 // own is this node's health.
 func (p *Peers) own() acts.Health {
-	h := acts.Health{Node: p.m.Name(), Version: p.m.node.cfg.Version, Time: p.m.node.cfg.Now().UTC(), HoldsOwner: p.m.Identity.HoldsOwner(), Admin: p.m.Identity.Open(), Index: p.m.State().Index, Needs: p.m.Custody.Needs(),
+	h := acts.Health{Node: p.m.Name(), Version: p.m.node.cfg.Version, Time: p.m.node.cfg.Now().UTC(), HoldsOwner: p.m.Identity.HoldsOwner(),
+		Admin: p.m.Identity.Open(), Index: p.m.State().Index, Needs: p.m.Custody.Needs(),
 		Overdue: p.m.Overdue(), Unlisted: p.m.Keys.Unlisted(), Undelivered: p.m.Signing.Undelivered()}
 	h.DiskFull, h.Uptime = full(p.m.node.cfg.Dir), p.m.node.Uptime()
 	p.mu.Lock()
@@ -185,9 +187,9 @@ func (p *Peers) watch(ctx context.Context) {
 		asked.Wait()
 		p.dropLocated()
 		p.handOver()
-		acts.AwaitState(ctx, p.m.Cluster, pollInterval-time.Since(began), func(s *fsm.State) bool {
+		acts.AwaitState(ctx, p.m.Cluster, pollInterval-time.Since(began), func(s *state.State) bool {
 			for name, n := range s.Nodes {
-				if n.Status == fsm.Connected && nodes[name].Status != fsm.Connected {
+				if n.Status == model.Connected && nodes[name].Status != model.Connected {
 					return true
 				}
 			}

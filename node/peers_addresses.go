@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -21,7 +22,7 @@ const (
 func (p *Peers) called(r *http.Request) {
 	instance := r.FormValue(instanceParameter)
 	address := r.FormValue(addressParameter)
-	if instance != "" && fsm.CheckPeerAddress(address) == nil {
+	if instance != "" && model.CheckPeerAddress(address) == nil {
 		p.book.Called(cluster.PeerOf(r), acts.Clipped(instance), address, time.Now())
 	}
 }
@@ -42,19 +43,19 @@ func (p *Peers) follow(ctx context.Context, name, address string) error {
 }
 
 // Locate tells this node the new address of another. It needs no majority, because it is for nodes that have all moved.
-func (p *Peers) Locate(ctx context.Context, caller fsm.Caller, name, address string) error {
+func (p *Peers) Locate(ctx context.Context, caller callers.Caller, name, address string) error {
 	n, err := p.m.known(name)
 	if err != nil {
-		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: err.Error()})
+		return acts.Refusing(&model.Error{Code: model.NotFound, Message: err.Error()})
 	}
 	if name == p.m.Name() {
 		return acts.Refuse("%s is this node. To change its own address, set peer.address in its configuration and restart its daemon", name)
 	}
-	if err := fsm.CheckPeerAddress(address); err != nil {
+	if err := model.CheckPeerAddress(address); err != nil {
 		return err
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "node.locate", Object: "node/" + name, Detail: "at " + address}
+	act := acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: "node.locate", Object: "node/" + name, Detail: "at " + address}
 	return p.m.host.Acts.DoLocally(ctx, act, func() error {
 		if err := p.follow(ctx, name, address); err != nil {
 			return acts.Refusing(fmt.Errorf("nothing was changed: %w", err))

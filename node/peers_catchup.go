@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -21,7 +21,7 @@ const lagLimit = time.Second
 func (p *Peers) withCatchUp(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if index, err := strconv.ParseUint(r.Header.Get(indexHeader), 10, 64); err == nil {
-			acts.AwaitState(r.Context(), p.m.Cluster, lagLimit, func(s *fsm.State) bool { return s.Index >= index })
+			acts.AwaitState(r.Context(), p.m.Cluster, lagLimit, func(s *state.State) bool { return s.Index >= index })
 		}
 		next.ServeHTTP(w, r)
 	})

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/node/clients/signing"
 )
 
@@ -19,7 +19,7 @@ func TestAskedNodeCatchesUp(t *testing.T) {
 	a := members[0]
 	b := members[1]
 	for i := range 5 {
-		index, err := a.Cluster.Apply(t.Context(), &fsm.AddInvite{Hash: fmt.Sprintf("%064x", i), Seconds: 600}, console)
+		index, err := a.Cluster.Apply(t.Context(), &commands.AddInvite{Hash: fmt.Sprintf("%064x", i), Seconds: 600}, console)
 		began := time.Now()
 		if err := errors.Join(err, a.Peers.Post(t.Context(), b.Name(), signing.Path, struct{}{}, new(any))); err != nil {
 			t.Fatal(err)

@@ -6,7 +6,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -21,20 +22,20 @@ func TestForgedCommand(t *testing.T) {
 		other = m[0]
 	}
 
-	data, err := json.Marshal(&fsm.SetRotation{Slot: "payments"})
+	data, err := json.Marshal(&commands.SetRotation{Slot: "payments"})
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	leader.Cluster.(*cluster.Cluster).Answer(t.Context(), other.Name(), cluster.Request{Kind: "slot.rotation", Actor: console.Actor, Data: data})
 	nodetest.Eventually(t, "the trail has the alarm of "+other.Name(), func() bool {
-		return slices.ContainsFunc(leader.State().Audit, func(e fsm.Entry) bool {
-			return e.Act == fsm.NoteForged && e.Node == other.Name() && e.Alert == fsm.AlertForged
+		return slices.ContainsFunc(leader.State().Audit, func(e model.Entry) bool {
+			return e.Act == model.NoteForged && e.Node == other.Name() && e.Alert == model.AlertForged
 		})
 	})
 
 	for _, e := range leader.State().Audit {
-		if e.Act == fsm.NoteForged && e.Node == leader.Name() {
+		if e.Act == model.NoteForged && e.Node == leader.Name() {
 			t.Errorf("an alarm about what was sent: %s", e.Detail)
 		}
 	}

@@ -22,7 +22,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -42,8 +42,8 @@ func TestJavaKeys(t *testing.T) {
 		t.Fatalf("KEYFERRY_JAVA_KEYS is %q: set it to the number of keys", text)
 	}
 	members := newCluster(t, 3)
-	newSlot(t, members, "java", fsm.Manual)
-	travellers(t, members[0], "java", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "java", model.Manual)
+	travellers(t, members[0], "java", model.SyncPolicy{Mode: model.Automatic})
 	ca := newJavaCA(t)
 
 	var users []*tokenUser

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -21,8 +21,8 @@ import (
 func TestJavaRoutine(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "java", fsm.Manual)
-	travellers(t, members[0], "java", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "java", model.Manual)
+	travellers(t, members[0], "java", model.SyncPolicy{Mode: model.Automatic})
 	one := newJava(t, members[0], "java")
 	two := newJava(t, members[1], "java")
 	defer func() {
@@ -66,8 +66,8 @@ func TestJavaRoutine(t *testing.T) {
 func TestJavaFindsCreatedKey(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "java", fsm.Manual)
-	travellers(t, members[0], "java", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "java", model.Manual)
+	travellers(t, members[0], "java", model.SyncPolicy{Mode: model.Automatic})
 	two := newJava(t, members[1], "java")
 
 	one := members[0].Issuing

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -21,7 +22,7 @@ import (
 // be wrapped.
 
 // ProposeSlot returns the settings of a preset for the label, module and serial number in n. It changes nothing.
-func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string, n slots.NewSlot) (presets.Proposal, error) {
+func (m *Member) ProposeSlot(ctx context.Context, actor model.Actor, preset string, n slots.NewSlot) (presets.Proposal, error) {
 	p, known := presets.Named(preset)
 	if !known {
 		return presets.Proposal{}, acts.Refuse("a slot cannot be for %q: choose one of %s", acts.Clipped(preset), strings.Join(presets.Names(), ", "))
@@ -33,7 +34,7 @@ func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string
 	if slot.Label != "" || m.Slots.Return(ctx, n).Serial != "" {
 		var kept presets.Proposal
 		// A generated code would let this node activate the slot without people, which its other tokens may not allow.
-		if p.Mode == fsm.Manual {
+		if p.Mode == model.Manual {
 			kept.Mode = p.Mode
 		}
 		if presets.Of(slot) != p.Name {
@@ -50,8 +51,8 @@ func (m *Member) ProposeSlot(ctx context.Context, actor fsm.Actor, preset string
 
 	// A further token whose code a person has chosen gets no keys until a security officer admits it, and so would not get the domain
 	// key at its creation either. The text completes the note "No key domain is proposed: …".
-	officer := fsm.Authorize(s, actor, m.Name(), fsm.MayManageCodes, "") == nil
-	if p.Mode == fsm.Manual && len(s.Nodes) > 1 && !officer {
+	officer := state.Authorize(s, actor, m.Name(), model.MayManageCodes, "") == nil
+	if p.Mode == model.Manual && len(s.Nodes) > 1 && !officer {
 		facts.NoDomain = cmp.Or(facts.NoDomain, "for that, somebody who is also a security officer should create the slot")
 	}
 

@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -19,12 +21,13 @@ func TestRecovery(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	one, two, three := members[1], members[0], members[2] // node1 has founded the cluster, and holds the owner key
-	newSlot(t, members, "payments", fsm.Generated)
+	newSlot(t, members, "payments", model.Generated)
 	only := ecKey("only-there")
 	only.Extractable = false // so it does not travel
 	newKey(t, three, "payments", only)
 	nodetest.Eventually(t, "node2 knows of the key", func() bool { return one.State().Keys["payments"]["node3"].List().Len() == 1 })
-	if _, err := one.Recovery.Force(console.Actor, "FORCE NODE2 TO RULE WITHOUT NODE1 AND NODE3", false); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "has its majority") {
+	if _, err := one.Recovery.Force(console.Actor, "FORCE NODE2 TO RULE WITHOUT NODE1 AND NODE3", false); !acts.IsRefusal(err) ||
+		!strings.Contains(err.Error(), "has its majority") {
 		t.Errorf("with a majority: %v", err)
 	}
 	for _, m := range []*Member{two, three} {
@@ -89,7 +92,7 @@ func forced(t *testing.T, one *Member) {
 	if !isOpenHere(t, one, "payments") {
 		t.Error("its slot was closed by that")
 	}
-	newSlot(t, []*Member{one}, "after", fsm.Generated)
+	newSlot(t, []*Member{one}, "after", model.Generated)
 	if err := one.ReplaceOwner(t.Context(), console, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +185,7 @@ func replaceDead(t *testing.T, one, dead *Member) {
 	}
 	dead.node.Close()
 	var inv Invitation
-	err := losing(func(caller fsm.Caller) (err error) {
+	err := losing(func(caller callers.Caller) (err error) {
 		inv, err = one.Replace(t.Context(), caller, dead.Name(), false, time.Hour)
 		return err
 	})
@@ -203,7 +206,7 @@ func TestSuccessorOfTheOnlyMember(t *testing.T) {
 	})
 	other := joinAnew(t, one, open(t, testConfig(t, t.TempDir(), "node3")))
 	nodetest.Eventually(t, "both vote", func() bool { return len(other.Cluster.Status().Voters) == 2 })
-	if _, err := other.Cluster.Apply(t.Context(), &fsm.RemoveNode{Node: "node1"}, console); err != nil {
+	if _, err := other.Cluster.Apply(t.Context(), &commands.RemoveNode{Node: "node1"}, console); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node3 is alone", func() bool { s := other.Cluster.Status(); return s.Quorum && len(s.Voters) == 1 })

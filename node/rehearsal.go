@@ -13,7 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/backups/rehearse"
@@ -75,7 +77,7 @@ func (m *Member) checkModuleForSlot(ctx context.Context, mod *hsm.Module) error 
 }
 
 // restoreCode takes the code of a token from a backup. In a rehearsal, that would open a token of the real cluster.
-func (m *Member) restoreCode(ctx context.Context, caller fsm.Caller, backup string, from slots.Secret, then *fsm.State) error {
+func (m *Member) restoreCode(ctx context.Context, caller callers.Caller, backup string, from slots.Secret, then *state.State) error {
 	if !then.IsRehearsal() {
 		if err := m.host.RefuseInRehearsal("opens no token that the real cluster has created"); err != nil {
 			return err
@@ -124,7 +126,7 @@ func (dr *door) tellReal(w http.ResponseWriter, r *http.Request) {
 	}
 
 	s := dr.m.State()
-	hash, err := fsm.HashCode(q.Code)
+	hash, err := model.HashCode(q.Code)
 	if _, invited := s.Invites[hash]; err == nil && !invited {
 		err = s.CheckInvite(hash, "", "", time.Now())
 	}
@@ -172,12 +174,12 @@ func (n *Node) prepareRehearsal(ctx context.Context, client *http.Client, addres
 }
 
 // RehearsalResult returns what the rehearsal has restored of the slots that an actor sees, and how to erase it from this node.
-func (m *Member) RehearsalResult(actor fsm.Actor) (rehearse.Result, error) {
+func (m *Member) RehearsalResult(actor model.Actor) (rehearse.Result, error) {
 	n := m.node
 	original := n.real.Load()
 	s := m.host.StateFor(actor)
 	if original == nil || !s.IsRehearsal() {
-		return rehearse.Result{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound,
+		return rehearse.Result{}, acts.Refusing(&model.Error{Code: model.NotFound,
 			Message: `this cluster is not a rehearsal. To begin one, run "keyferry cluster restore --rehearsal" on a spare machine`})
 	}
 

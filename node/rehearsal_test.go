@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -24,12 +24,12 @@ func TestRehearsal(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	live := newCluster(t, 1)[0]
-	newSlot(t, []*Member{live}, "ca", fsm.Generated)
+	newSlot(t, []*Member{live}, "ca", model.Generated)
 	newKey(t, live, "ca", ecKey("root"))
 	fixed := ecKey("fixed")
 	fixed.Extractable = false
 	newKey(t, live, "ca", fixed)
-	app := fsm.App{Name: "ejbca", Slots: []string{"ca"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "ejbca"}}
+	app := model.App{Name: "ejbca", Slots: []string{"ca"}, Restart: model.Restart{Kind: model.RestartCommand, Target: "ejbca"}}
 	checkRehearsalError(t, errors.Join(live.Keys.Look(ctx, "ca"), live.Apps.Put(ctx, console, app, nil)), "")
 	file, code := saved(t, live)
 
@@ -57,7 +57,7 @@ func TestRehearsal(t *testing.T) {
 		t.Errorf("the erasure: %s", erase)
 	}
 	for _, item := range need(first.Restores.Checklist())(t).Items {
-		if item.Name == fsm.ItemBackup || item.Name == fsm.ItemOwner || item.Name == fsm.ItemClients {
+		if item.Name == model.ItemBackup || item.Name == model.ItemOwner || item.Name == model.ItemClients {
 			t.Errorf("the checklist has the item %s", item.Name)
 		}
 	}
@@ -152,7 +152,7 @@ func checkHasNoEffect(t *testing.T, m *Member, key string) {
 // withoutNotices is the host of a reporter that does not run.
 type withoutNotices struct{ notify.Host }
 
-func (withoutNotices) Kept() (fsm.Notices, error) { return fsm.Notices{}, nil }
+func (withoutNotices) Kept() (model.Notices, error) { return model.Notices{}, nil }
 
 // checkRehearsalError expects an error with a text, or none if that is empty.
 func checkRehearsalError(t *testing.T, err error, want string) {

@@ -10,7 +10,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -41,10 +44,10 @@ func (m *Member) rejoins() bool {
 
 // Rejoin gives up this node's history for that of the nodes that differ from it. Raft ends at once, so that the history cannot grow
 // or reach another node that has given it up. The tokens stay, and so does what opens them.
-func (m *Member) Rejoin(ctx context.Context, caller fsm.Caller) (Rejoined, error) {
+func (m *Member) Rejoin(ctx context.Context, caller callers.Caller) (Rejoined, error) {
 	split, err := m.Divergence.Split(ctx, caller.Actor)
 	if err == nil {
-		err = fsm.Authorize(m.State(), caller.Actor, m.Name(), fsm.MayManageNodes, "")
+		err = state.Authorize(m.State(), caller.Actor, m.Name(), model.MayManageNodes, "")
 	}
 
 	switch {
@@ -58,11 +61,11 @@ func (m *Member) Rejoin(ctx context.Context, caller fsm.Caller) (Rejoined, error
 		return Rejoined{}, acts.Refuse("nothing was done: the other side has already given up its data for that of %s. Restart its daemons", m.Name())
 	}
 
-	if err := m.State().Review(ctx, m.State().GivingUp(fsm.ActRejoin, m.Name(), split.Since), caller); err != nil {
+	if err := caller.Review(ctx, m.State(), m.State().GivingUp(model.ActRejoin, m.Name(), split.Since)); err != nil {
 		return Rejoined{}, err
 	}
 
-	loss, err := m.State().CheckRejoin(caller, split.Since)
+	loss, err := fsm.CheckRejoin(m.State(), caller, split.Since)
 	if err != nil {
 		return Rejoined{}, err
 	}
@@ -77,7 +80,7 @@ func (m *Member) Rejoin(ctx context.Context, caller fsm.Caller) (Rejoined, error
 	}
 
 	last := m.replica.Position()
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: fsm.ActRejoin, Object: "node/" + m.Name(),
+	act := acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: model.ActRejoin, Object: "node/" + m.Name(),
 		Detail: fmt.Sprintf("its own audit entries after entry %d, up to entry %d with the hash %s, are in %s", split.Common, last.Seq, last.Hash, file)}
 	if loss != "" {
 		act.Detail = "accepted loss: " + loss + "; " + act.Detail

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/domains"
@@ -26,7 +27,7 @@ func shareWithTwo(t *testing.T, m *Member, label string) {
 		t.Fatal(err)
 	}
 
-	if m.State().Slots[label].Seats[m.Name()].Mode == fsm.Manual {
+	if m.State().Slots[label].Seats[m.Name()].Mode == model.Manual {
 		if err := m.Slots.Activate(t.Context(), console, label, []byte(manualCode)); err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +35,7 @@ func shareWithTwo(t *testing.T, m *Member, label string) {
 
 	together(t, func() bool { return shared(m, []*Member{m}, label, generation) }, func() { come(t, m, "anna"); come(t, m, "bert") })
 	nodetest.Eventually(t, "the node has the shares", func() bool {
-		r, _ := store.Get[struct{ Carried fsm.CarrySeat }](m.node.store, store.Seats, label)
+		r, _ := store.Get[struct{ Carried commands.CarrySeat }](m.node.store, store.Seats, label)
 		return len(r.Carried.Splits) == 1 && r.Carried.Splits[0].Generation == generation
 	})
 }
@@ -55,7 +56,7 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	code := recoveryCode(t, members[0])
-	newSlot(t, members[:2], "root", fsm.Generated)
+	newSlot(t, members[:2], "root", model.Generated)
 	stopAll(members[1:]...)
 	rollBack := snapshotMachines(t, members[1:]...)
 	reopenAll(t, members[1:])
@@ -63,7 +64,7 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 	newCustodians(t, members[0], "anna", "bert")
 	shareWithTwo(t, members[0], "root")
 	newDomain(t, members[0])
-	if _, err := members[0].Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
+	if _, err := members[0].Cluster.Apply(t.Context(), &commands.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
 		t.Fatal(err)
 	}
 
@@ -116,10 +117,10 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	code := recoveryCode(t, m)
 	newCustodians(t, m, "anna", "bert")
 	for _, label := range []string{"ca", "shared", "reshared"} {
-		newSlot(t, members[2:], label, fsm.Generated)
+		newSlot(t, members[2:], label, model.Generated)
 	}
 
-	newSlot(t, members[2:], "manual", fsm.Manual)
+	newSlot(t, members[2:], "manual", model.Manual)
 	shareWithTwo(t, m, "reshared")
 	first := backupOf(t, m)
 	stopAll(m)
@@ -131,7 +132,7 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	must(m.Slots.Rotate(t.Context(), console, "ca"))
 	second := backupOf(t, m)
 	must(m.Slots.Rotate(t.Context(), console, "ca"))
-	newSlot(t, members[2:], "later", fsm.Generated)
+	newSlot(t, members[2:], "later", model.Generated)
 	shareWithTwo(t, m, "shared")
 	shareWithTwo(t, m, "reshared")
 	last := backupOf(t, m)
@@ -140,7 +141,7 @@ func TestCodesAfterSnapshot(t *testing.T) {
 	restart()
 	nodetest.Eventually(t, "the token that waits for its custodians is shown as shared", func() bool {
 		v, _ := m.Slots.One("shared")
-		return v.AuthMode() == fsm.Shared
+		return v.AuthMode() == model.Shared
 	})
 	openWithTwo(t, m, "shared")
 	openWithTwo(t, m, "reshared")
@@ -178,7 +179,7 @@ func TestCodesAfterSnapshot(t *testing.T) {
 			come(t, m, "anna")
 			come(t, m, "bert")
 		}
-		return m.State().Slots["manual"].Seats["node3"].Mode == fsm.Manual && len(m.Custody.Needs()) == 0
+		return m.State().Slots["manual"].Seats["node3"].Mode == model.Manual && len(m.Custody.Needs()) == 0
 	})
 	must(m.Slots.Activate(t.Context(), console, "manual", []byte(manualCode)))
 }
@@ -203,7 +204,7 @@ func TestSlotThatOnlyABackupKnows(t *testing.T) {
 
 	m := restart(exec.Command("cp", "-a", dir, data).Run)
 	newDomain(t, m)
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &commands.SetIsolation{Slot: vault, Isolated: true}, console); err != nil {
 		t.Fatal(err)
 	}
 

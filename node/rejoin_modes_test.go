@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/domains"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -33,11 +34,11 @@ func TestModesAfterSnapshot(t *testing.T) {
 		}
 	}
 
-	seat := func(label string) fsm.Seat { return m.State().Slots[label].Seats["node3"] }
+	seat := func(label string) model.Seat { return m.State().Slots[label].Seats["node3"] }
 	restart := func() { reopenAll(t, members[2:]); awaitWhole(t, members); m = members[2] }
 	newCustodians(t, m, "anna", "bert")
-	before := map[string]string{"to-manual": fsm.Generated, "to-shared": fsm.Generated, "to-generated": fsm.Manual, "stored": fsm.Manual,
-		"changed": fsm.Manual}
+	before := map[string]string{"to-manual": model.Generated, "to-shared": model.Generated, "to-generated": model.Manual, "stored": model.Manual,
+		"changed": model.Manual}
 	for label, mode := range before {
 		newSlot(t, members[2:], label, mode)
 	}
@@ -53,9 +54,9 @@ func TestModesAfterSnapshot(t *testing.T) {
 	must(exec.Command("cp", "-a", dir, data).Run())
 	restart()
 	nodetest.Eventually(t, "the slots open", func() bool { return len(m.Slots.Active()) == 3 })
-	must(m.Slots.SetMode(ctx, console, "to-manual", fsm.Manual, nil, []byte(manualCode)))
-	must(m.Slots.SetMode(ctx, console, "to-generated", fsm.Generated, []byte(manualCode), nil))
-	must(m.Slots.SetMode(ctx, console, "stored", fsm.Manual, nil, nil))
+	must(m.Slots.SetMode(ctx, console, "to-manual", model.Manual, nil, []byte(manualCode)))
+	must(m.Slots.SetMode(ctx, console, "to-generated", model.Generated, []byte(manualCode), nil))
+	must(m.Slots.SetMode(ctx, console, "stored", model.Manual, nil, nil))
 	must(m.Slots.ChangeCode(ctx, console, "changed", []byte(manualCode), []byte(manualCode+"2")))
 	if seat("changed").Waits {
 		t.Error("a token waits with the code that a person has chosen")
@@ -72,7 +73,7 @@ func TestModesAfterSnapshot(t *testing.T) {
 	restart()
 	nodetest.Eventually(t, "people activate the manual slot", func() bool { return m.Slots.Activate(ctx, console, "to-manual", []byte(manualCode)) == nil })
 	nodetest.Eventually(t, "it is admitted, and the generated code is reported as missing", func() bool {
-		return seat("to-manual").State == fsm.Active && !seat("to-manual").Waits && seat("to-generated").CodeRefused
+		return seat("to-manual").State == model.Active && !seat("to-manual").Waits && seat("to-generated").CodeRefused
 	})
 
 	stopAll(m)
@@ -100,8 +101,8 @@ func TestRejoinKeepsRemovedSlot(t *testing.T) {
 	m := members[0]
 	newDomain(t, m)
 	domain := m.State().Slots[vault].Domain.ID
-	need(m.Issuing.Create(t.Context(), console, vault, issuing.NewKey{Label: "root", Kind: fsm.UseCA, Uncertified: true}))(t)
-	need(m.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: vault, Isolated: true}, console))(t)
+	need(m.Issuing.Create(t.Context(), console, vault, issuing.NewKey{Label: "root", Kind: model.UseCA, Uncertified: true}))(t)
+	need(m.Cluster.Apply(t.Context(), &commands.SetIsolation{Slot: vault, Isolated: true}, console))(t)
 	need(m.Slots.Remove(t.Context(), console, vault, true))(t)
 	stopAll(members...)
 	rollBack()
@@ -113,12 +114,12 @@ func TestRejoinKeepsRemovedSlot(t *testing.T) {
 	stopAll(members[0])
 	reopenAll(t, members[:1])
 	awaitWhole(t, members)
-	newSlot(t, members[:1], vault, fsm.Generated)
+	newSlot(t, members[:1], vault, model.Generated)
 
 	nodetest.Eventually(t, "the slot is back with its protections", func() bool {
 		slot := members[0].State().Slots[vault]
 		keys := slices.Collect(members[0].State().Keys[vault]["node1"].List().Values())
-		return len(keys) == 1 && keys[0].Use == fsm.UseCA && slot.Isolated && slot.Seats["node1"].Domain == domain
+		return len(keys) == 1 && keys[0].Use == model.UseCA && slot.Isolated && slot.Seats["node1"].Domain == domain
 	})
 	hold(t, members[0], domains.Replace, code) // needs the SO PIN
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -67,8 +67,8 @@ func awaitWhole(t *testing.T, members []*Member) {
 func split(t *testing.T) []*Member {
 	t.Helper()
 	members := newCluster(t, 3)
-	newSlot(t, members, "payments", fsm.Generated)
-	if err := members[0].Sync.SetPolicy(t.Context(), console, "payments", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	newSlot(t, members, "payments", model.Generated)
+	if err := members[0].Sync.SetPolicy(t.Context(), console, "payments", model.SyncPolicy{Mode: model.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -76,7 +76,7 @@ func split(t *testing.T) []*Member {
 	rollBack := snapshotMachines(t, members[1:]...)
 	reopenAll(t, members[1:])
 	awaitWhole(t, members)
-	newSlot(t, members[:1], "later", fsm.Generated)
+	newSlot(t, members[:1], "later", model.Generated)
 	newKey(t, members[0], "later", ecKey("in-later"))
 	newKey(t, members[0], "payments", ecKey("lost"))
 	waitFor(t, members[0], "in-later", "node1", coverage.Present)
@@ -123,10 +123,10 @@ func rejoined(t *testing.T, members []*Member) {
 func wantsNoAlarm(t *testing.T, members []*Member, rejoins int) {
 	t.Helper()
 	nodetest.Eventually(t, "the audit log has each rejoin", func() bool {
-		other := func(e fsm.Entry) bool { return e.Act != "cluster.rejoin" || e.Result != fsm.Done }
+		other := func(e model.Entry) bool { return e.Act != "cluster.rejoin" || e.Result != model.Done }
 		return len(slices.DeleteFunc(slices.Clone(members[0].State().Audit), other)) == rejoins
 	})
-	alarm := func(e fsm.Entry) bool { return e.Alert != "" && e.Alert != fsm.AlertHSM } // a token that was rolled back may have lost a key
+	alarm := func(e model.Entry) bool { return e.Alert != "" && e.Alert != model.AlertHSM } // a token that was rolled back may have lost a key
 	for _, m := range members {
 		if i := slices.IndexFunc(m.State().Audit, alarm); i >= 0 || m.Trail.Damage() != "" {
 			t.Errorf("%s: alert at %d; damage %q", m.Name(), i, m.Trail.Damage())

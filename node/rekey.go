@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/retry"
@@ -33,8 +35,9 @@ const drainTime = 30 * time.Second
 
 // ReplaceIdentityKey gives this node another identity key, certified as RenewIdentity says: pic is for the key of
 // NewKeyRequest. What the old key has signed stays good; the key itself is destroyed.
-func (m *Member) ReplaceIdentityKey(ctx context.Context, caller fsm.Caller, pic *x509.Certificate) error {
-	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: rekeyAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
+func (m *Member) ReplaceIdentityKey(ctx context.Context, caller callers.Caller, pic *x509.Certificate) error {
+	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: rekeyAct, Object: "node/" + m.Name(),
+		Detail: certifiedHow(pic)}, func() error {
 		key, err := m.Identity.nextKey(ctx)
 		if err != nil {
 			return err
@@ -48,7 +51,7 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, caller fsm.Caller, pic 
 			return acts.Refuse("%w", err)
 		}
 		m.node.cfg.Fault("rekey: certified")
-		if _, err := m.Cluster.Apply(ctx, &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, caller); err != nil {
+		if _, err := m.Cluster.Apply(ctx, &commands.ReplaceIdentity{Identity: pic.Raw, Key: model.KeyHash(pic)}, caller); err != nil {
 			return err
 		}
 		m.node.cfg.Fault("rekey: registered")
@@ -58,8 +61,9 @@ func (m *Member) ReplaceIdentityKey(ctx context.Context, caller fsm.Caller, pic 
 
 // NewKeyRequest makes the identity key that is to replace the present one, unless it is there, and asks for a
 // certificate for it.
-func (m *Member) NewKeyRequest(ctx context.Context, caller fsm.Caller) (r *x509.CertificateRequest, err error) {
-	err = m.renewal.do(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "identity.request", Object: "node/" + m.Name(), Detail: "a new identity key"}, func() error {
+func (m *Member) NewKeyRequest(ctx context.Context, caller callers.Caller) (r *x509.CertificateRequest, err error) {
+	err = m.renewal.do(ctx, acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: "identity.request", Object: "node/" + m.Name(),
+		Detail: "a new identity key"}, func() error {
 		key, err := m.Identity.nextKey(ctx)
 		if err == nil {
 			r, err = m.renewal.request(key)
@@ -114,14 +118,14 @@ func (rn *renewal) takeOver(ctx context.Context) error {
 	if !n.Changing {
 		return rn.m.Identity.settle(ctx)
 	}
-	if uses, err := x509.ParseCertificate(rn.m.Identity.NodeCertificate()); err != nil || fsm.KeyHash(uses) != n.Key {
+	if uses, err := x509.ParseCertificate(rn.m.Identity.NodeCertificate()); err != nil || model.KeyHash(uses) != n.Key {
 		return errors.Join(err, errors.New("the cluster has registered an identity key that this node does not use"))
 	}
 	rn.m.node.cfg.Fault("rekey: in use")
 	rn.m.link.Renew()
 	rn.m.Slots.Restate(ctx)
 	rn.drain(ctx, n.Key)
-	if _, err := rn.m.Cluster.Apply(ctx, &fsm.RetireIdentity{Key: n.Key}, rn.m.self()); err != nil {
+	if _, err := rn.m.Cluster.Apply(ctx, &commands.RetireIdentity{Key: n.Key}, rn.m.self()); err != nil {
 		return fmt.Errorf("the new identity key is in use, but the old one is still accepted: %w", err)
 	}
 	rn.m.node.cfg.Fault("rekey: retired")
@@ -130,7 +134,7 @@ func (rn *renewal) takeOver(ctx context.Context) error {
 
 // useRegistered uses the certificate that the cluster has of this node: a later one for the present key, or one for
 // the key that was made to replace it. Only one that holds is used.
-func (rn *renewal) useRegistered(ctx context.Context, n fsm.Node) error {
+func (rn *renewal) useRegistered(ctx context.Context, n model.Node) error {
 	pic, err := x509.ParseCertificate(n.Identity)
 	if err != nil {
 		return err
@@ -299,7 +303,7 @@ type admitted struct {
 
 // otherKeys reports whether other keys of a node are admitted than was known, and whether a node is no longer a member. It
 // updates known. The end of a change counts, too: connections that were made during it may be to the old key.
-func otherKeys(known map[string]admitted, nodes map[string]fsm.Node) (other, gone bool) {
+func otherKeys(known map[string]admitted, nodes map[string]model.Node) (other, gone bool) {
 	for name, n := range nodes {
 		was, ok := known[name]
 		known[name] = admitted{n.Key, n.Changing}

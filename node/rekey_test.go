@@ -14,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/audit"
@@ -56,7 +57,8 @@ func startLoad(t testing.TB, members []*Member) *load {
 		l.tasks.Go(func() {
 			for ctx.Err() == nil {
 				try(m, "a write", func() error {
-					_, err := m.Cluster.Apply(ctx, &fsm.RecordNote{Actor: m.self().Actor, Act: fsm.NoteSyslogGap, Object: "node/" + m.Name(), Result: fsm.Done}, m.self())
+					_, err := m.Cluster.Apply(ctx, &commands.RecordNote{Actor: m.self().Actor, Act: model.NoteSyslogGap, Object: "node/" + m.Name(),
+						Result: model.Done}, m.self())
 					return err
 				})
 			}
@@ -115,7 +117,7 @@ func TestReplaceKeys(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	a, b, c := members[0], members[1], members[2]
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	newKey(t, a, "demo", ecKey("one"))
 	waitFor(t, a, "one", "node2", coverage.Missing)
 	before := ship(t, a, b, "demo", "node2", "node3")
@@ -135,7 +137,7 @@ func TestReplaceKeys(t *testing.T) {
 		for _, o := range members {
 			nodetest.Eventually(t, o.Name()+" knows the new key of "+m.Name(), func() bool {
 				n := o.State().Nodes[m.Name()]
-				return n.Key == fsm.KeyHash(m.Identity.pic) && !n.Changing
+				return n.Key == model.KeyHash(m.Identity.pic) && !n.Changing
 			})
 			if err := o.admits(m.Name(), old); err == nil {
 				t.Errorf("%s admits the old key of %s", o.Name(), m.Name())
@@ -215,12 +217,12 @@ func approvedMeanwhile(t *testing.T, m, holder *Member) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &commands.ReplaceIdentity{Identity: pic.Raw, Key: model.KeyHash(pic)}, console); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, m.Name()+" uses the key that was approved", func() bool {
 		n := m.State().Nodes[m.Name()]
-		return n.Key == fsm.KeyHash(pic) && !n.Changing && bytes.Equal(m.Identity.NodeCertificate(), pic.Raw) && holder.Peers.Seen(m.Name()).Answers
+		return n.Key == model.KeyHash(pic) && !n.Changing && bytes.Equal(m.Identity.NodeCertificate(), pic.Raw) && holder.Peers.Seen(m.Name()).Answers
 	})
 }
 
@@ -231,7 +233,8 @@ func signedBefore(t *testing.T, members []*Member, s coverage.Staged, file, unkn
 	if _, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(file)); err != nil {
 		t.Errorf("a package from before: %v", err)
 	}
-	if _, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(unknown)); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "the cluster does not know this file") {
+	if _, err := b.Sync.Stage(t.Context(), console.Actor, bytes.NewReader(unknown)); !acts.IsRefusal(err) ||
+		!strings.Contains(err.Error(), "the cluster does not know this file") {
 		t.Errorf("a package that the cluster does not know: %v", err)
 	}
 	if _, _, err := a.Sync.Receipt(t.Context(), s.Header.ID, "node2"); err != nil {
@@ -277,7 +280,8 @@ func TestKeysReplacedMeanwhile(t *testing.T) {
 	a.link.Recheck()
 	b.link.Recheck()
 	nodetest.Eventually(t, "both are connected again", func() bool {
-		_, err := b.Cluster.Apply(t.Context(), &fsm.RecordNote{Actor: b.self().Actor, Act: fsm.NoteSyslogGap, Object: "node/node2", Result: fsm.Done}, b.self())
+		_, err := b.Cluster.Apply(t.Context(), &commands.RecordNote{Actor: b.self().Actor, Act: model.NoteSyslogGap, Object: "node/node2",
+			Result: model.Done}, b.self())
 		return err == nil
 	})
 	if err := b.ReplaceOwner(t.Context(), console, nil); err != nil {
@@ -313,7 +317,8 @@ func TestKeysReplacedMeanwhile(t *testing.T) {
 	if _, err := late.Join(t.Context(), inv.Address, inv.Fingerprint, inv.Code); err == nil || !strings.Contains(err.Error(), "no node can join while the owner") {
 		t.Errorf("a node that joins meanwhile: %v", err)
 	}
-	if pem, err := os.ReadFile(filepath.Join(a.node.cfg.Dir, "owner.pem")); err != nil || bytes.Count(pem, []byte("BEGIN CERTIFICATE")) != 2 || !bytes.Equal(pem, a.OwnerPEM()) {
+	if pem, err := os.ReadFile(filepath.Join(a.node.cfg.Dir, "owner.pem")); err != nil || bytes.Count(pem, []byte("BEGIN CERTIFICATE")) != 2 ||
+		!bytes.Equal(pem, a.OwnerPEM()) {
 		t.Errorf("owner.pem: %s, %v", pem, err)
 	}
 	back := open(t, cfg)
@@ -328,7 +333,8 @@ func TestKeysReplacedMeanwhile(t *testing.T) {
 					return false
 				}
 			}
-			return m.State().Cluster.Next == nil && len(m.Identity.Owners()) == 1 && m.Identity.Owner().Equal(b.Identity.Owner()) && bytes.Equal(m.State().Cluster.Owner, m.Identity.Owner().Raw)
+			return m.State().Cluster.Next == nil && len(m.Identity.Owners()) == 1 && m.Identity.Owner().Equal(b.Identity.Owner()) &&
+				bytes.Equal(m.State().Cluster.Owner, m.Identity.Owner().Raw)
 		})
 	}
 	if _, err := late.Join(t.Context(), inv.Address, inv.Fingerprint, inv.Code); err != nil {
@@ -353,7 +359,7 @@ func TestKeysReplacedWithEarlierCertificates(t *testing.T) {
 
 	replaced := members[1].Identity.pic // it has the latest date of all
 	replace(members[1])
-	nodetest.Eventually(t, "node3 knows that the key is replaced", func() bool { return !away.State().Nodes["node2"].Admits(fsm.KeyHash(replaced)) })
+	nodetest.Eventually(t, "node3 knows that the key is replaced", func() bool { return !away.State().Nodes["node2"].Admits(model.KeyHash(replaced)) })
 
 	cfg := away.node.cfg
 	away.node.Close()
@@ -378,7 +384,7 @@ func awayAtTheEnd(t *testing.T, a, b, away *Member, last *Node) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodetest.Eventually(t, "node4 takes part", func() bool { return a.State().Nodes["node4"].Status == fsm.Connected })
+	nodetest.Eventually(t, "node4 takes part", func() bool { return a.State().Nodes["node4"].Status == model.Connected })
 	last.Close() // it is awaited
 	if err := a.ReplaceOwner(t.Context(), console, nil); err != nil {
 		t.Fatal(err)
@@ -395,7 +401,8 @@ func awayAtTheEnd(t *testing.T, a, b, away *Member, last *Node) {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node3 is let in and stands under the new owner", func() bool {
-		return back.Identity.Owner().Equal(a.Identity.Owner()) && a.Peers.Seen("node3").Answers && back.Peers.Seen("node1").Answers && back.Peers.Seen("node2").Answers
+		return back.Identity.Owner().Equal(a.Identity.Owner()) && a.Peers.Seen("node3").Answers && back.Peers.Seen("node1").Answers &&
+			back.Peers.Seen("node2").Answers
 	})
 }
 

@@ -12,7 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/retry"
@@ -53,11 +56,12 @@ const (
 // RenewIdentity has the identity key of this node certified anew: by the owner key on whichever node it is or, where
 // it is on none, by pic, which the owner has made elsewhere of IdentityRequest. Where others have to approve it,
 // the error says so; the certificate is used as soon as they have.
-func (m *Member) RenewIdentity(ctx context.Context, caller fsm.Caller, pic *x509.Certificate) error {
+func (m *Member) RenewIdentity(ctx context.Context, caller callers.Caller, pic *x509.Certificate) error {
 	if err := m.renewal.revive(ctx, caller, pic); err != nil {
 		return err
 	}
-	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(), Detail: certifiedHow(pic)}, func() error {
+	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(),
+		Detail: certifiedHow(pic)}, func() error {
 		pik, err := m.Identity.Signer()
 		if err != nil {
 			return err
@@ -69,7 +73,7 @@ func (m *Member) RenewIdentity(ctx context.Context, caller fsm.Caller, pic *x509
 		if next := m.Identity.nextOwner(); next != nil && identity.MadeBy(pic, next) == nil {
 			return m.renewal.certifiedUnder(ctx, next, pic)
 		}
-		if _, err := m.Cluster.Apply(ctx, &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, caller); err != nil {
+		if _, err := m.Cluster.Apply(ctx, &commands.ReplaceIdentity{Identity: pic.Raw, Key: model.KeyHash(pic)}, caller); err != nil {
 			return err
 		}
 		if err := m.Identity.adopt(ctx, pic); err != nil {
@@ -157,7 +161,8 @@ func (rn *renewal) recertified(ctx context.Context, key crypto.Signer) (*x509.Ce
 	}
 	holder := rn.m.Peers.ownerHolder()
 	if holder == "" {
-		return nil, acts.Refuse("no node with the owner key answers: start the one that has it. If the owner key is offline, have it sign this node's request, and bring the certificate")
+		return nil,
+			acts.Refuse("no node with the owner key answers: start the one that has it. If the owner key is offline, have it sign this node's request, and bring the certificate")
 	}
 	var a certifyAnswer
 	if err := rn.m.Peers.Post(ctx, holder, renewPath, certifyRequest{Request: r.Raw}, &a); err != nil {
@@ -202,7 +207,7 @@ func (rn *renewal) recertify(ctx context.Context, name string, request []byte) (
 
 // awaitLaterSecond waits until a new certificate for n would be later than one that was created just now. Certificates count in
 // seconds, and only a later one is accepted as a renewal, or by a node that has missed a change of key.
-func (rn *renewal) awaitLaterSecond(ctx context.Context, n fsm.Node) error {
+func (rn *renewal) awaitLaterSecond(ctx context.Context, n model.Node) error {
 	pic, err := x509.ParseCertificate(n.Identity)
 	if err != nil {
 		return nil
@@ -215,7 +220,7 @@ func (rn *renewal) awaitLaterSecond(ctx context.Context, n fsm.Node) error {
 
 // asks tells whether a request can be that of the member name: it names it and its admin token, and no key that
 // another node has or that was replaced.
-func asks(s *fsm.State, name string, r *x509.CertificateRequest) error {
+func asks(s *state.State, name string, r *x509.CertificateRequest) error {
 	n, ok := s.Nodes[name]
 	key := acts.DigestHex(r.RawSubjectPublicKeyInfo)
 	if !ok || r.Subject.CommonName != name || r.Subject.SerialNumber != n.Serial || n.Key != key && n.Had(key) {
@@ -231,7 +236,7 @@ func asks(s *fsm.State, name string, r *x509.CertificateRequest) error {
 
 // awaitRenewal finds the act for which a certificate is made, of somebody who may, and returns the state that has
 // it. It may reach this node a moment after the question.
-func (rn *renewal) awaitRenewal(ctx context.Context, name, key string) (*fsm.State, error) {
+func (rn *renewal) awaitRenewal(ctx context.Context, name, key string) (*state.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	for {
@@ -243,7 +248,7 @@ func (rn *renewal) awaitRenewal(ctx context.Context, name, key string) (*fsm.Sta
 			}
 		}
 		for _, a := range s.Acts {
-			if a.Act == wants && a.Node == name && fsm.Authorize(s, a.Actor, a.Node, fsm.MayManageNodes, "") == nil {
+			if a.Act == wants && a.Node == name && state.Authorize(s, a.Actor, a.Node, model.MayManageNodes, "") == nil {
 				return s, nil
 			}
 		}
@@ -298,7 +303,7 @@ func (id *Identity) use(pic *x509.Certificate) error {
 	if bytes.Equal(pic.Raw, id.rec.Identity) {
 		return nil
 	}
-	if fsm.KeyHash(pic) != fsm.KeyHash(id.pic) {
+	if model.KeyHash(pic) != model.KeyHash(id.pic) {
 		return errors.New("the certificate is for another identity key than this node's")
 	}
 	rec := id.rec

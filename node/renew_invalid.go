@@ -12,7 +12,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -44,14 +45,14 @@ func (rn *renewal) invalid(der []byte) bool {
 
 // anyInvalid reports whether the recorded certificate of any member is outside its validity period.
 func (rn *renewal) anyInvalid() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(rn.m.State().Nodes)), func(n fsm.Node) bool { return rn.invalid(n.Identity) })
+	return slices.ContainsFunc(slices.Collect(maps.Values(rn.m.State().Nodes)), func(n model.Node) bool { return rn.invalid(n.Identity) })
 }
 
 // unrecorded returns this node's certificate if it is valid and the registered one is not, and otherwise nil.
 func (rn *renewal) unrecorded() *x509.Certificate {
 	own := rn.m.Identity.NodeCertificate()
 	n := rn.m.State().Nodes[rn.m.Name()]
-	if pic, err := x509.ParseCertificate(own); err == nil && fsm.KeyHash(pic) == n.Key && rn.invalid(n.Identity) && !rn.invalid(own) {
+	if pic, err := x509.ParseCertificate(own); err == nil && model.KeyHash(pic) == n.Key && rn.invalid(n.Identity) && !rn.invalid(own) {
 		return pic
 	}
 	return nil
@@ -67,7 +68,7 @@ func (rn *renewal) allowRevival() {
 // revive is the part of a renewal that works without a majority. It acts only if there is no majority, and either this node's certificate is
 // invalid, or this node has the owner key and another's is. It then succeeds only if the majority returns. brought is a certificate that an
 // offline owner key has signed, or nil.
-func (rn *renewal) revive(ctx context.Context, caller fsm.Caller, brought *x509.Certificate) error {
+func (rn *renewal) revive(ctx context.Context, caller callers.Caller, brought *x509.Certificate) error {
 	own := rn.invalid(rn.m.Identity.NodeCertificate())
 	m := rn.m
 	if m.Cluster.Status().Quorum || (!own && !(m.Identity.HoldsOwner() && rn.anyInvalid())) {
@@ -80,7 +81,7 @@ func (rn *renewal) revive(ctx context.Context, caller fsm.Caller, brought *x509.
 		}
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: reviveAct, Object: "node/" + m.Name(), Detail: certifiedHow(brought)}
+	act := acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: reviveAct, Object: "node/" + m.Name(), Detail: certifiedHow(brought)}
 	err := m.host.Acts.DoLocally(ctx, act, func() error {
 		m.Identity.renewing.Lock()
 		defer m.Identity.renewing.Unlock()

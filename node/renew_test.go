@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -41,7 +42,7 @@ func TestRenewIdentity(t *testing.T) {
 			t.Fatal(err)
 		}
 		after := m.Identity.pic
-		if fsm.KeyHash(after) != fsm.KeyHash(before) || !after.NotAfter.After(before.NotAfter) {
+		if model.KeyHash(after) != model.KeyHash(before) || !after.NotAfter.After(before.NotAfter) {
 			t.Errorf("%s: another key, or no longer", m.Name())
 		}
 		uses(m, after.Raw)
@@ -53,15 +54,16 @@ func TestRenewIdentity(t *testing.T) {
 	t.Run("a node that asks by itself", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		for what, c := range map[string]struct{ name, says string }{"with nobody behind it": {"node2", "node node2 has not requested"}, "in another's name": {"node1", "not for the identity key of node node1"}, "as a stranger": {"node9", "not for the identity key"}} {
+		for what, c := range map[string]struct{ name, says string }{"with nobody behind it": {"node2", "node node2 has not requested"},
+			"in another's name": {"node1", "not for the identity key of node node1"}, "as a stranger": {"node9", "not for the identity key"}} {
 			if _, err := a.renewal.recertify(ctx, c.name, r.Raw); err == nil || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
 	})
 	t.Run("a node that says that it was asked", func(t *testing.T) {
-		begun := &fsm.BeginAct{ID: fsm.NewID(), Act: renewAct, Object: "node/node2", Permission: fsm.MayManageNodes}
-		index, err := b.Cluster.Apply(t.Context(), &fsm.RecordAct{Actor: b.self().Actor, Begin: begun}, b.self())
+		begun := &commands.BeginAct{ID: model.NewID(), Act: renewAct, Object: "node/node2", Permission: model.MayManageNodes}
+		index, err := b.Cluster.Apply(t.Context(), &commands.RecordAct{Actor: b.self().Actor, Begin: begun}, b.self())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +79,8 @@ func TestRenewIdentity(t *testing.T) {
 		clock.set(45 * time.Second)
 		defer clock.set(0)
 		nodetest.Eventually(t, "node1 sees it", func() bool { return a.Peers.Seen("node2").Clock.Past(ClockLimit) })
-		if err := b.RenewIdentity(t.Context(), console, nil); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "the clock of node2 is 45 s ahead of that of node1") {
+		if err := b.RenewIdentity(t.Context(), console, nil); !acts.IsRefusal(err) ||
+			!strings.Contains(err.Error(), "the clock of node2 is 45 s ahead of that of node1") {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -87,7 +90,7 @@ func TestRenewIdentity(t *testing.T) {
 	}
 	done := 0
 	for _, e := range a.State().Audit {
-		if e.Act == renewAct && e.Result == fsm.Done {
+		if e.Act == renewAct && e.Result == model.Done {
 			done++
 		}
 	}
@@ -155,7 +158,7 @@ func renewBrought(t *testing.T, a, b *Member, r *x509.CertificateRequest, uses f
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Cluster.Apply(t.Context(), &fsm.ReplaceIdentity{Identity: later.Raw, Key: fsm.KeyHash(later)}, console); err != nil {
+	if _, err := b.Cluster.Apply(t.Context(), &commands.ReplaceIdentity{Identity: later.Raw, Key: model.KeyHash(later)}, console); err != nil {
 		t.Fatal(err)
 	}
 	b.renewal.changeOver(t.Context())

@@ -12,7 +12,7 @@ import (
 	"os"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/backups"
@@ -58,21 +58,21 @@ func (n *Node) restoredDir() string { return n.clusterDir() + ".restored" }
 
 // Restore restores the uploaded backup, with this node as the only node of the cluster. people are the users who restore it;
 // all other accounts stay closed until they are reopened.
-func (n *Node) Restore(ctx context.Context, actor fsm.Actor, code []byte, people []restore.Credentials) error {
+func (n *Node) Restore(ctx context.Context, actor model.Actor, code []byte, people []restore.Credentials) error {
 	return n.entrance.backup.Restore(ctx, code, people, func(c *restore.Contents, open []string) error {
-		return n.restore(ctx, actor, c, fsm.Restoring{Open: open})
+		return n.restore(ctx, actor, c, model.Restoring{Open: open})
 	})
 }
 
 // Rehearse is Restore for a rehearsal, which runs beside the real cluster and has no effect outside its own machines.
-func (n *Node) Rehearse(ctx context.Context, actor fsm.Actor, code []byte, people []restore.Credentials) error {
+func (n *Node) Rehearse(ctx context.Context, actor model.Actor, code []byte, people []restore.Credentials) error {
 	return n.entrance.backup.Rehearse(ctx, code, people, func(c *restore.Contents, open []string) error {
-		return n.restore(ctx, actor, c, fsm.Restoring{Open: open, Rehearsal: true})
+		return n.restore(ctx, actor, c, model.Restoring{Open: open, Rehearsal: true})
 	})
 }
 
 // restore prepares the HSM, completes r from the verified backup, and commits the restore.
-func (n *Node) restore(ctx context.Context, actor fsm.Actor, c *restore.Contents, r fsm.Restoring) error {
+func (n *Node) restore(ctx context.Context, actor model.Actor, c *restore.Contents, r model.Restoring) error {
 	rec, done, err := n.mayEnter()
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (n *Node) restore(ctx context.Context, actor fsm.Actor, c *restore.Contents
 	}
 
 	m := c.From.Manifest
-	r.Generation = fsm.NewID()
+	r.Generation = model.NewID()
 	r.Backup = m.ID
 	r.From = m.Node
 	r.Made = m.Created
@@ -106,15 +106,15 @@ func (n *Node) restore(ctx context.Context, actor fsm.Actor, c *restore.Contents
 }
 
 // commitRestore commits the restore: once the node's record is saved, the restore can be finished after an interruption.
-func (n *Node) commitRestore(ctx context.Context, actor fsm.Actor, rec identityRecord, left pendingRestore,
-	c *restore.Contents, r fsm.Restoring) error {
+func (n *Node) commitRestore(ctx context.Context, actor model.Actor, rec identityRecord, left pendingRestore,
+	c *restore.Contents, r model.Restoring) error {
 	s := c.State
 	pic, err := x509.ParseCertificate(rec.Identity)
 	if err != nil {
 		return err
 	}
 
-	r.Node = n.self(rec, fsm.KeyHash(pic))
+	r.Node = n.self(rec, model.KeyHash(pic))
 	r.Destinations = []string{backups.BuiltIn}
 	for _, t := range n.currentConfig().Backups {
 		r.Destinations = append(r.Destinations, t.Name)
@@ -172,7 +172,7 @@ func (n *Node) finishRestore(rec *identityRecord) error {
 }
 
 // newHSM gives the cluster a new owner, whose key is in this node's HSM, and the node an identity under it.
-func (n *Node) newHSM(ctx context.Context, rec *identityRecord, c *restore.Contents, r *fsm.Restoring) error {
+func (n *Node) newHSM(ctx context.Context, rec *identityRecord, c *restore.Contents, r *model.Restoring) error {
 	if rec.Owner != nil && !rec.HoldsOwner {
 		return acts.Refuse("node %s has already begun to join the cluster %q, or to create it with another owner: "+
 			"finish that, or clear its data directory", n.cfg.Name, rec.ClusterName)

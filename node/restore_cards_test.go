@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -65,7 +65,7 @@ func requireCards(t *testing.T, m *Member) (keys []*ecdh.PrivateKey) {
 func TestRestoreForgetsCards(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "demo", fsm.Generated)
+	newSlot(t, []*Member{m}, "demo", model.Generated)
 	newKey(t, m, "demo", ecKey("ca-2026"))
 	code := recoveryCode(t, m)
 	keys := requireCards(t, m)
@@ -115,7 +115,7 @@ func TestRestoreForgetsCards(t *testing.T) {
 	}
 	nodetest.Eventually(t, "the module runs again", func() bool {
 		now := m.node.modules[0].PID()
-		return now != 0 && now != pid && m.State().Slots["demo"].Seats["node1"].State == fsm.Active && m.Identity.Open()
+		return now != 0 && now != pid && m.State().Slots["demo"].Seats["node1"].State == model.Active && m.Identity.Open()
 	})
 	if _, err := give(r, keys[1]); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "has forgotten the cards") {
 		t.Errorf("the second card after the module was killed: %v", err)
@@ -141,7 +141,7 @@ func TestRestoreForgetsCards(t *testing.T) {
 func TestCardsAreRecorded(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "demo", fsm.Manual)
+	newSlot(t, []*Member{m}, "demo", model.Manual)
 	newKey(t, m, "demo", ecKey("ca-2026"))
 	code := recoveryCode(t, m)
 	keys := requireCards(t, m)
@@ -149,7 +149,7 @@ func TestCardsAreRecorded(t *testing.T) {
 
 	recorded := func(act string, says ...string) {
 		t.Helper()
-		if !slices.ContainsFunc(m.State().Audit, func(e fsm.Entry) bool {
+		if !slices.ContainsFunc(m.State().Audit, func(e model.Entry) bool {
 			return e.Act == act && !slices.ContainsFunc(says, func(s string) bool { return !strings.Contains(e.Detail, s) })
 		}) {
 			t.Errorf("no entry %s says %q", act, says)
@@ -185,7 +185,8 @@ func TestCardsAreRecorded(t *testing.T) {
 	if _, err := give(keys[1]); err == nil {
 		t.Fatal("the keys were handed to a closed slot")
 	}
-	if jobs, err := m.Restores.Restore(t.Context(), console, restore.Choice{ID: r.ID, Keys: []string{"ca-2026"}}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "Bob") {
+	if jobs, err := m.Restores.Restore(t.Context(), console, restore.Choice{ID: r.ID, Keys: []string{"ca-2026"}}); !acts.IsRefusal(err) ||
+		!strings.Contains(err.Error(), "Bob") {
 		t.Fatalf("a restore of keys that were not opened: %d jobs, %v", len(jobs), err)
 	}
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -22,7 +22,7 @@ func TestRestoreClosesASlotAgain(t *testing.T) {
 	}
 	create := func(m *Member) {
 		t.Helper()
-		must(nil, m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "root", Mode: fsm.Manual, Code: []byte(slotCode)}))
+		must(nil, m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "root", Mode: model.Manual, Code: []byte(slotCode)}))
 	}
 	closed := func(m *Member) bool { return m.State().Slots["root"].Seats[m.Name()].ClosedBy != "" }
 
@@ -43,7 +43,7 @@ func TestRestoreClosesASlotAgain(t *testing.T) {
 
 	must(nil, m.Slots.Activate(t.Context(), console, "root", []byte(slotCode)))
 	nodetest.Eventually(t, "the checklist asks to close the slot", func() bool {
-		return checklist.Of(m.State(), nil).Item(fsm.ItemClosed).Needs(checklist.Deactivate)
+		return checklist.Of(m.State(), nil).Item(model.ItemClosed).Needs(checklist.Deactivate)
 	})
 	nodetest.Settle(t, m)
 	if closed(m) {

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -27,10 +28,10 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 		}
 	}
 
-	newSlot(t, members, "early", fsm.Generated)
+	newSlot(t, members, "early", model.Generated)
 	own, code := saved(t, members[0])
 	nodetest.CatchUp(t, members[0], members[1])
-	newSlot(t, members[1:], "late", fsm.Generated)
+	newSlot(t, members[1:], "late", model.Generated)
 	need(members[1].Issuing.Create(ctx, console, "late", issuing.NewKey{Label: "key", Uncertified: true}))(t)
 	fixed := ecKey("fixed")
 	fixed.Extractable = false
@@ -82,14 +83,14 @@ func TestGuidedRestoreWithSurvivingHSMs(t *testing.T) {
 
 	// A token that comes back with its mode and code changes neither, so this policy does not stop it.
 	olga := m.State().Accounts["olga"]
-	need(m.Cluster.Apply(ctx, &fsm.PutAccount{Name: olga.Name, FullName: olga.FullName, Roles: olga.Roles}, console))(t)
-	need(m.Cluster.Apply(ctx, &fsm.SetPolicy{Act: "slot.change-code", Needs: 1, Role: fsm.SecurityOfficer}, console))(t)
+	need(m.Cluster.Apply(ctx, &commands.PutAccount{Name: olga.Name, FullName: olga.FullName, Roles: olga.Roles}, console))(t)
+	need(m.Cluster.Apply(ctx, &commands.SetPolicy{Act: "slot.change-code", Needs: 1, Role: model.SecurityOfficer}, console))(t)
 	nodetest.CatchUp(t, m, need(second.Member())(t))
 	give(second)
 	finish(second)
 	nodetest.Eventually(t, "the key that no backup has is back", func() bool { return m.State().Keys["late"]["node2"].List().Len() == 2 })
 	seat := need(second.Member())(t).State().Slots["early"].Seats["node2"]
-	if seat.Serial != lost.Slots["early"].Seats["node2"].Serial || seat.Mode != fsm.Generated || seat.Waits {
+	if seat.Serial != lost.Slots["early"].Seats["node2"].Serial || seat.Mode != model.Generated || seat.Waits {
 		t.Errorf("the surviving token: %+v", seat)
 	}
 

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -28,7 +30,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 		}
 	}
 
-	apply := func(m *Member, cmd fsm.Command, by fsm.Caller) {
+	apply := func(m *Member, cmd commands.Command, by callers.Caller) {
 		t.Helper()
 		_, err := m.Cluster.Apply(ctx, cmd, by)
 		must(err)
@@ -45,18 +47,18 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	lost := newCluster(t, 1)
 	old := lost[0]
 	threePeople(t, old)
-	newSlot(t, lost, "root", fsm.Manual)
-	newSlot(t, lost, "vault", fsm.Generated)
+	newSlot(t, lost, "root", model.Manual)
+	newSlot(t, lost, "vault", model.Generated)
 	newCustodians(t, old, "berta", "clara")
 	must(old.Custody.Publish(ctx, console, custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"berta", "clara"}}))
 	shareCode(old)
-	apply(old, &fsm.SetPartition{Slot: "root", Uses: []string{fsm.UseNewCA}, Accounts: fsm.AllAccounts}, console)
-	root, err := old.Issuing.Create(ctx, console, "root", issuing.NewKey{Label: "root", Kind: fsm.UseCA}) // no certificate says what it is for
+	apply(old, &commands.SetPartition{Slot: "root", Uses: []string{model.UseNewCA}, Accounts: model.AllAccounts}, console)
+	root, err := old.Issuing.Create(ctx, console, "root", issuing.NewKey{Label: "root", Kind: model.UseCA}) // no certificate says what it is for
 	must(err)
-	nodetest.Eventually(t, "the purpose is known", func() bool { return old.State().KeyKind("root", root.Fingerprint) == fsm.UseCA })
-	client, err := old.Signing.Add(ctx, console, signing.NewClient{Name: "ca", Slot: "root", Uses: []string{fsm.UseCA}})
+	nodetest.Eventually(t, "the purpose is known", func() bool { return old.State().KeyKind("root", root.Fingerprint) == model.UseCA })
+	client, err := old.Signing.Add(ctx, console, signing.NewClient{Name: "ca", Slot: "root", Uses: []string{model.UseCA}})
 	must(err)
-	apply(old, &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.SecurityOfficer}, console)
+	apply(old, &commands.SetPolicy{Act: "signing.add", Needs: 1, Role: model.SecurityOfficer}, console)
 
 	file, code := lastBackup(t, old)
 	restoreRoot := func(m *Member, foreign bool) {
@@ -66,20 +68,21 @@ func TestRestoreKeepsGuards(t *testing.T) {
 		_, err = restoreKeys(t, m, restore.Choice{ID: open.ID, Foreign: foreign})
 		must(err)
 		nodetest.Eventually(t, "the key is listed", func() bool { return m.State().Keys["root"][m.Name()].List().Len() == 1 })
-		if use := m.State().Keys["root"][m.Name()].List().Get(root.Fingerprint).Use; use != fsm.UseCA {
+		if use := m.State().Keys["root"][m.Name()].List().Get(root.Fingerprint).Use; use != model.UseCA {
 			t.Errorf("the restored key is for %q", use)
 		}
 	}
 
 	// After a power cut the node is sealed, not lost.
-	must(old.Protect(ctx, console, fsm.ByPassphrase, []byte(testPassphrase)))
+	must(old.Protect(ctx, console, model.ByPassphrase, []byte(testPassphrase)))
 	old.node.Close()
 	sealed := open(t, old.node.cfg)
 	n := open(t, testConfig(t, t.TempDir(), "node7"))
 	_, err = n.Entrance().Backup().Take(bytes.NewReader(file))
 	must(err)
 	both := append(slices.Clone(anna), restore.Credentials{Name: "olga", Password: annasPassword})
-	if err := n.Restore(ctx, console.Actor, []byte(code), both); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "a sealed node runs at the address of node1") {
+	if err := n.Restore(ctx, console.Actor, []byte(code), both); !acts.IsRefusal(err) ||
+		!strings.Contains(err.Error(), "a sealed node runs at the address of node1") {
 		t.Fatalf("while a node is sealed: %v", err)
 	}
 	sealed.Close()
@@ -99,14 +102,15 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	must(err)
 	nodetest.Eventually(t, "a leader", func() bool { return m.Cluster.Status().Quorum })
 	for _, name := range m.State().StillClosed() {
-		apply(m, &fsm.PutAccount{Name: name, Roles: m.State().Accounts[name].Roles}, as("anna").Unreviewed())
+		apply(m, &commands.PutAccount{Name: name, Roles: m.State().Accounts[name].Roles}, callers.Unreviewed(as("anna")))
 	}
 
-	carl := as("carl").Unreviewed()
-	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: fsm.Generated}); !isUnconfirmed(err, "open_alone") {
+	carl := callers.Unreviewed(as("carl"))
+	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: model.Generated}); !isUnconfirmed(err, "open_alone") {
 		t.Errorf("in generated mode: %v", err)
 	}
-	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: fsm.Generated, OpenAlone: true}); err == nil || !strings.Contains(err.Error(), "in manual mode before the restore") {
+	if err := m.Slots.Create(ctx, carl, slots.NewSlot{Label: "root", Mode: model.Generated, OpenAlone: true}); err == nil ||
+		!strings.Contains(err.Error(), "in manual mode before the restore") {
 		t.Fatalf("in generated mode, confirmed: %v", err)
 	}
 
@@ -125,19 +129,20 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	restoreRoot(m, false)
 
 	sign := func() error {
-		_, err := m.Signing.Sign(ctx, signing.Credential{Token: client.Token}, signing.Request{Key: "root", Mechanism: "ecdsa", Hash: "sha256", Digest: base64.StdEncoding.EncodeToString(make([]byte, 32))})
+		_, err := m.Signing.Sign(ctx, signing.Credential{Token: client.Token},
+			signing.Request{Key: "root", Mechanism: "ecdsa", Hash: "sha256", Digest: base64.StdEncoding.EncodeToString(make([]byte, 32))})
 		return err
 	}
-	refused, _ := m.Signing.Resume(ctx, carl, "ca").(*fsm.Error)
-	if err := sign(); err == nil || !strings.Contains(err.Error(), "is closed") || refused == nil || refused.Code != fsm.NeedsApproval {
+	refused, _ := m.Signing.Resume(ctx, carl, "ca").(*model.Error)
+	if err := sign(); err == nil || !strings.Contains(err.Error(), "is closed") || refused == nil || refused.Code != model.NeedsApproval {
 		t.Fatalf("before the client is resumed: %v, %v", err, refused)
 	}
-	apply(m, &fsm.Approve{ID: refused.Approval, Hash: m.State().Approvals[refused.Approval].Hash}, as("olga").Unreviewed())
+	apply(m, &commands.Approve{ID: refused.Approval, Hash: m.State().Approvals[refused.Approval].Hash}, callers.Unreviewed(as("olga")))
 	must(sign())
 
 	// A cluster that has never heard of the key takes its purpose from the backup.
 	other := newCluster(t, 1)
-	newSlot(t, other, "root", fsm.Generated)
-	apply(other[0], &fsm.SetPartition{Slot: "root", Uses: []string{fsm.UseCA}, Accounts: fsm.AllAccounts}, console)
+	newSlot(t, other, "root", model.Generated)
+	apply(other[0], &commands.SetPartition{Slot: "root", Uses: []string{model.UseCA}, Accounts: model.AllAccounts}, console)
 	restoreRoot(other[0], true)
 }

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -21,8 +22,8 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 		}
 	}
 	old := newCluster(t, 1)
-	newSlot(t, old, "ca", fsm.Generated)
-	travellers(t, old[0], "ca", fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true})
+	newSlot(t, old, "ca", model.Generated)
+	travellers(t, old[0], "ca", model.SyncPolicy{Mode: model.Automatic, Seal: true})
 	file, code := saved(t, old[0])
 	old[0].node.Close()
 
@@ -36,7 +37,7 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 	must(inv, err)
 	must(second.Join(t.Context(), inv.Address, inv.Fingerprint, inv.Code))
 	members := []*Member{m, second.member}
-	newSlot(t, members, "ca", fsm.Generated)
+	newSlot(t, members, "ca", model.Generated)
 	fp := listedKey(t, m, "ca", "root")
 	travelled(t, members, "ca", 1)
 	nodetest.Settle(t, members...)
@@ -44,8 +45,8 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 		t.Fatalf("the key does not wait for the checklist: %q", why)
 	}
 
-	for _, item := range []string{fsm.ItemBackup, fsm.ItemAccounts, fsm.ItemAccess, fsm.ItemOwner} {
-		must(m.Cluster.Apply(t.Context(), &fsm.DismissItem{Item: item, Reason: "not needed"}, console))
+	for _, item := range []string{model.ItemBackup, model.ItemAccounts, model.ItemAccess, model.ItemOwner} {
+		must(m.Cluster.Apply(t.Context(), &commands.DismissItem{Item: item, Reason: "not needed"}, console))
 	}
 	nodetest.Eventually(t, "the key is sealed", func() bool { return keysync.SealWaits(m.State(), "ca", fp) == "" })
 }

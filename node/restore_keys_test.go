@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -53,7 +55,8 @@ func keysBackedUp(t testing.TB, m *Member, code *backup.Code, change ...func(*ba
 	s := m.State()
 	vouch, err := code.Vouch(s.Cluster.ID, s.Cluster.Owner)
 	check(err)
-	manifest := backup.Manifest{Cluster: backup.Cluster{ID: s.Cluster.ID, Name: s.Cluster.Name}, Node: m.Name(), Created: time.Now(), Program: "test", Protocol: s.Protocol(), Index: s.Index,
+	manifest := backup.Manifest{Cluster: backup.Cluster{ID: s.Cluster.ID, Name: s.Cluster.Name}, Node: m.Name(), Created: time.Now(), Program: "test",
+		Protocol: s.Protocol(), Index: s.Index,
 		Owner: s.Cluster.Owner, Identity: m.Identity.NodeCertificate(), Vouch: vouch, Level: backup.LevelSecret, Lock: text, LeftOut: left}
 	for _, f := range change {
 		f(&manifest)
@@ -102,7 +105,7 @@ func labels(s restore.Slot, want func(restore.Key) bool) (list []string) {
 func TestKeysFromBackup(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	a := members[0]
 	b := members[1]
 	for _, label := range []string{"lost", "destroyed", "stays"} {
@@ -141,7 +144,7 @@ func TestKeysFromBackup(t *testing.T) {
 		}
 	}
 
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "demo", Key: prints["destroyed"], Label: "destroyed"}, console); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.DestroyKey{Slot: "demo", Key: prints["destroyed"], Label: "destroyed"}, console); err != nil {
 		t.Fatal(err)
 	}
 
@@ -280,12 +283,13 @@ func objectsOf(t testing.TB, token *hsm.Token) hsm.Objects {
 func TestRestoreForOneSlot(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "mine", fsm.Generated)
-	newSlot(t, []*Member{m}, "theirs", fsm.Generated)
+	newSlot(t, []*Member{m}, "mine", model.Generated)
+	newSlot(t, []*Member{m}, "theirs", model.Generated)
 	newKey(t, m, "mine", ecKey("one"))
 	newKey(t, m, "theirs", ecKey("two"))
-	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed()
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}}}, console); err != nil {
+	carl := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"})
+	if _, err := m.Cluster.Apply(t.Context(), &commands.PutAccount{Name: "carl", Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA",
+		New: true, Roles: []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"mine"}}}}, console); err != nil {
 		t.Fatal(err)
 	}
 
@@ -308,7 +312,7 @@ func TestRestoreForOneSlot(t *testing.T) {
 
 	var opened []string
 	for _, e := range m.State().Audit {
-		if e.Act == "backup.open" && e.Result == fsm.Done {
+		if e.Act == "backup.open" && e.Result == model.Done {
 			opened = append(opened, e.Object)
 		}
 	}
@@ -316,7 +320,7 @@ func TestRestoreForOneSlot(t *testing.T) {
 	if !slices.Equal(opened, []string{"slot/mine"}) {
 		t.Errorf("opened are the keys of %v", opened)
 	}
-	if _, err := open("theirs"); !errors.Is(err, fsm.Denied) {
+	if _, err := open("theirs"); !errors.Is(err, model.Denied) {
 		t.Errorf("another's slot by name: %v", err)
 	}
 }
@@ -325,7 +329,7 @@ func TestRestoreForOneSlot(t *testing.T) {
 func TestRestoreInterrupted(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "demo", fsm.Generated)
+	newSlot(t, []*Member{m}, "demo", model.Generated)
 	k := newKey(t, m, "demo", ecKey("one"))
 	code := backup.NewCode()
 	file, _ := keysBackedUp(t, m, code)
@@ -374,8 +378,8 @@ func TestRestoreToAnotherCluster(t *testing.T) {
 	t.Parallel()
 	lost := newCluster(t, 1)[0]
 	fresh := newCluster(t, 1)[0]
-	newSlot(t, []*Member{lost}, "demo", fsm.Generated)
-	newSlot(t, []*Member{fresh}, "demo", fsm.Generated)
+	newSlot(t, []*Member{lost}, "demo", model.Generated)
+	newSlot(t, []*Member{fresh}, "demo", model.Generated)
 	k := newKey(t, lost, "demo", ecKey("ca"))
 	code := backup.NewCode()
 	file, _ := keysBackedUp(t, lost, code)
@@ -400,7 +404,7 @@ func TestRestoreToAnotherCluster(t *testing.T) {
 	}
 
 	for _, act := range []string{"backup.open", "backup.restore"} {
-		if !slices.ContainsFunc(fresh.State().Audit, func(e fsm.Entry) bool {
+		if !slices.ContainsFunc(fresh.State().Audit, func(e model.Entry) bool {
 			return e.Act == act && e.Object == "slot/demo" && e.Actor == console.Actor && strings.Contains(e.Detail, "1 key")
 		}) {
 			t.Errorf("the audit log has no %s", act)

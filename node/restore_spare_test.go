@@ -8,7 +8,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/backups/spares"
@@ -18,7 +19,7 @@ import (
 	"github.com/keyferry/keyferry/node/recovery/restoreflow"
 )
 
-func checkOf(k *ecdh.PrivateKey) string { return fsm.CardCheck(k.PublicKey().Bytes()) }
+func checkOf(k *ecdh.PrivateKey) string { return model.CardCheck(k.PublicKey().Bytes()) }
 
 // spareCardOf registers a spare for a card, and returns it with its file.
 func spareCardOf(t *testing.T, m *Member, key *ecdh.PrivateKey, locks ...[]byte) (*ecdh.PrivateKey, []byte) {
@@ -55,7 +56,7 @@ func TestSpareCardOpensOlderBackups(t *testing.T) {
 	ctx := t.Context()
 	code := recoveryCode(t, m)
 	newDomain(t, m)
-	newSlot(t, []*Member{m}, "demo", fsm.Generated)
+	newSlot(t, []*Member{m}, "demo", model.Generated)
 	newKey(t, m, "demo", ecKey("ca"))
 	cards := requireCards(t, m)
 	anna := cards[0]
@@ -115,7 +116,7 @@ func TestSpareCardAfterTheLossOfAll(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
 	ctx := t.Context()
-	newSlot(t, []*Member{m}, "demo", fsm.Generated)
+	newSlot(t, []*Member{m}, "demo", model.Generated)
 	newKey(t, m, "demo", ecKey("ca"))
 	if err := m.Keys.Look(ctx, "demo"); err != nil {
 		t.Fatal(err)
@@ -177,7 +178,7 @@ func TestSpareCardGetsNoShareBeforeItIsApproved(t *testing.T) {
 	recoveryCode(t, m)
 	anna := requireCards(t, m)[0]
 	original := need(backups.FindCard(m.State(), checkOf(anna)))(t)
-	register := func(key *ecdh.PrivateKey) fsm.BackupCard {
+	register := func(key *ecdh.PrivateKey) model.BackupCard {
 		asked := need(m.Backups.AskCard(console.Actor, original.Holder))(t)
 		return need(m.Backups.RegisterSpare(ctx, console, cardAnswers(t, asked.Text, key), original))(t)
 	}
@@ -190,7 +191,7 @@ func TestSpareCardGetsNoShareBeforeItIsApproved(t *testing.T) {
 	spare := register(need(ecdh.P384().GenerateKey(rand.Reader))(t))
 	asked := need(m.Backups.AskCopy(ctx, console, original, spare))(t)
 	threePeople(t, m)
-	need(m.Cluster.Apply(ctx, &fsm.SetPolicy{Act: "backup.cards", Needs: 1, Role: fsm.SecurityOfficer}, console))(t)
+	need(m.Cluster.Apply(ctx, &commands.SetPolicy{Act: "backup.cards", Needs: 1, Role: model.SecurityOfficer}, console))(t)
 
 	if _, err := m.Backups.CopyCard(ctx, console, cardAnswers(t, asked.Text, anna)); !acts.IsRefusal(err) || len(m.State().Approvals) > 0 {
 		t.Errorf("the copy: %v, with %d requests for approval", err, len(m.State().Approvals))

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -38,9 +39,9 @@ func threePeople(t *testing.T, m *Member) {
 	}
 
 	hash := m.State().Accounts["anna"].Hash
-	for _, cmd := range []fsm.Command{
-		&fsm.PutAccount{Name: "carl", New: true, Hash: hash, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
-		&fsm.PutAccount{Name: "olga", New: true, Hash: hash, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}},
+	for _, cmd := range []commands.Command{
+		&commands.PutAccount{Name: "carl", New: true, Hash: hash, Roles: []model.RoleGrant{{Role: model.CryptoOfficer}}},
+		&commands.PutAccount{Name: "olga", New: true, Hash: hash, Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}},
 	} {
 		if _, err := m.Cluster.Apply(t.Context(), cmd, console); err != nil {
 			t.Fatal(err)
@@ -76,7 +77,7 @@ func TestRestoreCluster(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)
 	members := newCluster(t, 2)
-	newSlot(t, members, "payments", fsm.Generated)
+	newSlot(t, members, "payments", model.Generated)
 	old := members[0]
 	newKey(t, old, "payments", ecKey("ca-2026"))
 	nodetest.Eventually(t, "the key is known", func() bool { return old.State().Keys["payments"]["node1"].List().Len() == 1 })
@@ -96,7 +97,8 @@ func TestRestoreCluster(t *testing.T) {
 	}
 
 	v, err := n.Entrance().Backup().Preview(t.Context(), []byte(code))
-	if err != nil || len(v.People) != 3 || !slices.Equal(v.Nodes, []string{"node1", "node2"}) || v.Keys != 1 || v.SameHSM || !strings.Contains(v.Obstacle, "is not lost") {
+	if err != nil || len(v.People) != 3 || !slices.Equal(v.Nodes, []string{"node1", "node2"}) || v.Keys != 1 || v.SameHSM ||
+		!strings.Contains(v.Obstacle, "is not lost") {
 		t.Errorf("preview: %+v, %v", v, err)
 	}
 	if err := n.Restore(t.Context(), console.Actor, []byte(code), anna); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "is not lost") {
@@ -147,7 +149,7 @@ func TestRestoreCluster(t *testing.T) {
 	if _, err := m.Accounts.Login(t.Context(), "carl", annasPassword, "test"); err == nil {
 		t.Error("carl can log in")
 	}
-	newSlot(t, []*Member{m}, "payments", fsm.Generated) // takes the place of the lost tokens
+	newSlot(t, []*Member{m}, "payments", model.Generated) // takes the place of the lost tokens
 
 	// The recovery code confirms the new owner, so the next backup can be restored as well.
 	_, f, err := m.Backups.Download(t.Context(), console)
@@ -187,7 +189,7 @@ func TestRestoreWithHSM(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	newSlot(t, []*Member{old}, "payments", fsm.Generated)
+	newSlot(t, []*Member{old}, "payments", model.Generated)
 	key := newKey(t, old, "payments", ecKey("ca-2026"))
 	nodetest.Eventually(t, "the key is known", func() bool { return old.State().Keys["payments"]["node1"].List().Len() == 1 })
 	file, code := saved(t, old)
@@ -249,13 +251,13 @@ func TestRestoreWithHSM(t *testing.T) {
 
 	nodetest.Eventually(t, "the slot opens", func() bool {
 		v, err := m.Slots.One("payments")
-		return err == nil && v.State == fsm.Active
+		return err == nil && v.State == model.Active
 	})
 
 	signWith(t, m, "payments", key)
 	nodetest.Eventually(t, "the checklist has seen the key on its token", func() bool {
 		l, err := m.Restores.Checklist()
-		return err == nil && l.Item(fsm.ItemSlots).State == "done" && l.Item(fsm.ItemKeys).State == "done" && l.Item(fsm.ItemOwner).State == "done"
+		return err == nil && l.Item(model.ItemSlots).State == "done" && l.Item(model.ItemKeys).State == "done" && l.Item(model.ItemOwner).State == "done"
 	})
 
 	if left, _ := filepath.Glob(cfg.Dir + "/*.restored"); len(left) > 0 {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -70,7 +70,7 @@ func reopen(t testing.TB, m *Member) *Member {
 	return again
 }
 
-func state(t testing.TB, m *Member, label string, want fsm.SeatState) slots.View {
+func awaitSlotState(t testing.TB, m *Member, label string, want model.SeatState) slots.View {
 	t.Helper()
 	nodetest.Eventually(t, fmt.Sprintf("slot %s is %s", label, want), func() bool {
 		v, err := m.Slots.One(label)
@@ -88,8 +88,8 @@ func state(t testing.TB, m *Member, label string, want fsm.SeatState) slots.View
 func TestRotate(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "auto", fsm.Generated)
-	before, first := storedCode(t, m, "auto"), state(t, m, "auto", fsm.Active)
+	newSlot(t, []*Member{m}, "auto", model.Generated)
+	before, first := storedCode(t, m, "auto"), awaitSlotState(t, m, "auto", model.Active)
 	if err := m.Slots.Rotate(t.Context(), console, "auto"); err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,7 @@ func TestRotate(t *testing.T) {
 		t.Errorf("trying the new code: %v", err)
 	}
 	m = reopen(t, m)
-	state(t, m, "auto", fsm.Active)
+	awaitSlotState(t, m, "auto", model.Active)
 
 	changed := []byte("changed by another program")
 	behindOurBack(t, m, "auto", code, changed)
@@ -113,7 +113,7 @@ func TestRotate(t *testing.T) {
 	if !errors.Is(err, hsm.WrongCode) || !acts.IsRefusal(err) {
 		t.Errorf("trying a code that is not right any more: %v", err)
 	}
-	v := state(t, m, "auto", fsm.Active) // the session is not touched
+	v := awaitSlotState(t, m, "auto", model.Active) // the session is not touched
 	if !v.CodeRefused {
 		t.Errorf("the slot is shown as %+v", v)
 	}
@@ -121,7 +121,7 @@ func TestRotate(t *testing.T) {
 	for name, again := range map[string]error{
 		"try":    m.Slots.TryCode(t.Context(), console, "auto"),
 		"rotate": m.Slots.Rotate(t.Context(), console, "auto"),
-		"manual": m.Slots.SetMode(t.Context(), console, "auto", fsm.Manual, nil, []byte("a new manual code")),
+		"manual": m.Slots.SetMode(t.Context(), console, "auto", model.Manual, nil, []byte("a new manual code")),
 	} {
 		if !acts.IsRefusal(again) || errors.Is(again, hsm.WrongCode) {
 			t.Errorf("%s, with a code that is known to be wrong: %v", name, again)
@@ -137,25 +137,25 @@ func TestRotate(t *testing.T) {
 	if err := m.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if v := state(t, m, "auto", fsm.Down); !v.CodeRefused || tokenOf(t, m, "auto").CodeCountLow {
+	if v := awaitSlotState(t, m, "auto", model.Down); !v.CodeRefused || tokenOf(t, m, "auto").CodeCountLow {
 		t.Errorf("after a restart of the module: %+v", v)
 	}
 	m = reopen(t, m)
-	if v := state(t, m, "auto", fsm.Down); !v.CodeRefused || !strings.Contains(v.Reason, "another program") {
+	if v := awaitSlotState(t, m, "auto", model.Down); !v.CodeRefused || !strings.Contains(v.Reason, "another program") {
 		t.Errorf("after a restart: %+v", v)
 	}
 	if tokenOf(t, m, "auto").CodeCountLow {
 		t.Error("the refused code was tried again")
 	}
-	if err := m.Slots.SetMode(t.Context(), console, "auto", fsm.Generated, bytes.Clone(changed), nil); err != nil {
+	if err := m.Slots.SetMode(t.Context(), console, "auto", model.Generated, bytes.Clone(changed), nil); err != nil {
 		t.Fatalf("giving the node the present code: %v", err)
 	}
-	if v := state(t, m, "auto", fsm.Active); v.CodeRefused {
+	if v := awaitSlotState(t, m, "auto", model.Active); v.CodeRefused {
 		t.Error("the code still counts as refused")
 	}
 	alerts := 0
 	for _, e := range m.State().Audit {
-		if e.Act == fsm.NoteCodeDiffers {
+		if e.Act == model.NoteCodeDiffers {
 			alerts++
 		}
 	}
@@ -165,15 +165,15 @@ func TestRotate(t *testing.T) {
 
 	// A person has a refused code tried again: first while the slot is open, then after it has closed.
 	code = storedCode(t, m, "auto")
-	for _, before := range []fsm.SeatState{fsm.Active, fsm.Down} {
+	for _, before := range []model.SeatState{model.Active, model.Down} {
 		behindOurBack(t, m, "auto", bytes.Clone(code), bytes.Clone(changed))
 		if err := m.Slots.TryCode(t.Context(), console, "auto"); !errors.Is(err, hsm.WrongCode) {
 			t.Fatal(err)
 		}
-		if before == fsm.Down {
+		if before == model.Down {
 			m = reopen(t, m)
 		}
-		if err := m.Slots.RetryCode(t.Context(), console, "auto"); !errors.Is(err, hsm.WrongCode) || !state(t, m, "auto", before).CodeRefused {
+		if err := m.Slots.RetryCode(t.Context(), console, "auto"); !errors.Is(err, hsm.WrongCode) || !awaitSlotState(t, m, "auto", before).CodeRefused {
 			t.Errorf("%s, and the code is still wrong: %v", before, err)
 		}
 		behindOurBack(t, m, "auto", bytes.Clone(changed), bytes.Clone(code))
@@ -184,7 +184,7 @@ func TestRotate(t *testing.T) {
 			open, _ := m.node.modules[0].Token(v.Serial).Holds(code)
 			return open
 		})
-		if state(t, m, "auto", fsm.Active).CodeRefused {
+		if awaitSlotState(t, m, "auto", model.Active).CodeRefused {
 			t.Errorf("%s, and the code is right again: it still counts as refused", before)
 		}
 	}

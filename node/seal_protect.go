@@ -6,35 +6,36 @@ import (
 	"math"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 )
 
-// Protect switches what protects this node's key: fsm.ByFile, ByPassphrase (which also gives it
+// Protect switches what protects this node's key: model.ByFile, ByPassphrase (which also gives it
 // another passphrase) or ByTPM. The key stays the same, so nothing that is sealed is touched.
-func (m *Member) Protect(ctx context.Context, caller fsm.Caller, by string, passphrase []byte) error {
+func (m *Member) Protect(ctx context.Context, caller callers.Caller, by string, passphrase []byte) error {
 	defer clear(passphrase)
 	k := m.node.sealer
 	now := k.Where()
 	switch by {
-	case fsm.ByPassphrase:
+	case model.ByPassphrase:
 		if err := nodekey.CheckPassphrase(passphrase); err != nil {
 			return err
 		}
 		if err := k.CheckFile(passphrase); err != nil {
 			return err
 		}
-	case fsm.ByTPM, fsm.ByFile:
+	case model.ByTPM, model.ByFile:
 		if now.Protector == by {
 			return acts.Refuse("the node key of %s is already protected this way: %s", m.Name(), now.Where)
 		}
 	default:
-		return acts.Refuse("the protection must be %q, %q or %q, not %q", fsm.ByFile, fsm.ByPassphrase, fsm.ByTPM, by)
+		return acts.Refuse("the protection must be %q, %q or %q, not %q", model.ByFile, model.ByPassphrase, model.ByTPM, by)
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(),
+	act := acts.Act{Caller: caller, Permission: model.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(),
 		Detail: "from " + now.Protector + " to " + by}
 	err := m.host.Acts.Do(ctx, act, func() error {
 		return k.Protect(by, passphrase, m.node.cfg.Fault)
@@ -54,11 +55,11 @@ func (n *Node) Sealing() nodekey.Sealing { return n.sealer.Where() }
 // Unseal opens the node key with a passphrase and resumes the node's work in the cluster. If a TPM
 // protects the key, passphrase is not used and the TPM is asked again.
 func (n *Node) Unseal(ctx context.Context, passphrase []byte) error {
-	return n.UnsealBy(ctx, passphrase, fsm.Actor{Kind: fsm.ByNode, Name: n.cfg.Name}.Unreviewed())
+	return n.UnsealBy(ctx, passphrase, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: n.cfg.Name}))
 }
 
 // UnsealBy is Unseal on behalf of an actor. The audit entry is written afterwards, because a sealed node cannot write one.
-func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by fsm.Caller) error {
+func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by callers.Caller) error {
 	defer clear(passphrase)
 	n.unsealing.Lock()
 	defer n.unsealing.Unlock()
@@ -98,12 +99,12 @@ func (n *Node) UnsealBy(ctx context.Context, passphrase []byte, by fsm.Caller) e
 }
 
 // recordUnsealing logs who opened the node key. The key is open already, so a refusal changes nothing.
-func (m *Member) recordUnsealing(by fsm.Caller, wrong int) {
+func (m *Member) recordUnsealing(by callers.Caller, wrong int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	permission := fsm.MayManageCodes
-	if by.Kind == fsm.ByNode {
-		permission = fsm.MayTendCodes
+	permission := model.MayManageCodes
+	if by.Kind == model.ByNode {
+		permission = model.MayTendCodes
 	}
 
 	detail := "by " + m.node.sealer.Where().Protector

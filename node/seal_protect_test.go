@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/nodekey"
@@ -66,7 +66,7 @@ func TestProtect(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	newSlot(t, []*Member{m}, "auto", fsm.Generated)
+	newSlot(t, []*Member{m}, "auto", model.Generated)
 	protect := func(by string) {
 		t.Helper()
 		if err := m.Protect(t.Context(), console, by, []byte(testPassphrase)); err != nil {
@@ -99,16 +99,16 @@ func TestProtect(t *testing.T) {
 		if m, err = n.Member(); err != nil {
 			t.Fatal(err)
 		}
-		state(t, m, "auto", fsm.Active)
+		awaitSlotState(t, m, "auto", model.Active)
 	}
 
-	protect(fsm.ByPassphrase)
+	protect(model.ByPassphrase)
 	has("node.key.sealed")
 	restart()
 	if _, err := n.Member(); !errors.Is(err, nodekey.ErrSealed) {
 		t.Fatalf("a node whose passphrase nobody has entered: %v", err)
 	}
-	if s := n.Sealing(); !strings.Contains(s.Sealed, "passphrase") || s.Protector != fsm.ByPassphrase {
+	if s := n.Sealing(); !strings.Contains(s.Sealed, "passphrase") || s.Protector != model.ByPassphrase {
 		t.Errorf("it says %+v", s)
 	}
 	if _, err := n.Found(t.Context(), console, "again"); !errors.Is(err, nodekey.ErrSealed) {
@@ -129,8 +129,9 @@ func TestProtect(t *testing.T) {
 
 	works()
 	nodetest.Eventually(t, "who has opened the node key is in the audit trail", func() bool {
-		return slices.ContainsFunc(m.State().Audit, func(e fsm.Entry) bool {
-			return e.Act == "node.unseal" && e.Actor == console.Actor && e.Object == "node/node1" && strings.Contains(e.Detail, "by passphrase, after 1 wrong passphrase")
+		return slices.ContainsFunc(m.State().Audit, func(e model.Entry) bool {
+			return e.Act == "node.unseal" && e.Actor == console.Actor && e.Object == "node/node1" &&
+				strings.Contains(e.Detail, "by passphrase, after 1 wrong passphrase")
 		})
 	})
 
@@ -138,7 +139,7 @@ func TestProtect(t *testing.T) {
 		t.Errorf("unsealing again: %v", err)
 	}
 
-	protect(fsm.ByTPM)
+	protect(model.ByTPM)
 	has("node.key.sealed")
 	restart()
 	works()
@@ -155,7 +156,7 @@ func TestProtect(t *testing.T) {
 
 	restart()
 	works()
-	protect(fsm.ByFile)
+	protect(model.ByFile)
 	has("node.key")
 	restart()
 	works()

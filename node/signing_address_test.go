@@ -3,7 +3,8 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -15,8 +16,8 @@ func TestClientAddress(t *testing.T) {
 	const address = "direct.example:8443"
 	m := newCluster(t, 1, func(c *Config) { c.ClientAddress = address })[0]
 	nodetest.Eventually(t, "the cluster knows the address", func() bool { return m.State().Nodes[m.Name()].ClientAddress == address })
-	seat := fsm.Seat{Module: "softhsm2", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.PutSeat{Slot: "ca", Seat: seat}, console); err != nil {
+	seat := model.Seat{Module: "softhsm2", Serial: "1", Mode: model.Generated, State: model.Active, Receiver: "x"}
+	if _, err := m.Cluster.Apply(t.Context(), &commands.PutSeat{Slot: "ca", Seat: seat}, console); err != nil {
 		t.Fatal(err)
 	}
 

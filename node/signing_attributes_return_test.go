@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/pkcs11"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -25,9 +25,9 @@ func TestChangedAttributesDoNotReturn(t *testing.T) {
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
 	first := members[0]
 	second := members[1]
-	newSlot(t, members, objectSlot, fsm.Manual)
-	travellers(t, first, objectSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
-	all := newPKCS11Program(t, members, fsm.SigningClient{Name: "all", NewKeys: fsm.UseOther, Rights: []string{"sign", "create", "rename", "delete"}})
+	newSlot(t, members, objectSlot, model.Manual)
+	travellers(t, first, objectSlot, model.SyncPolicy{Mode: model.Automatic})
+	all := newPKCS11Program(t, members, model.SigningClient{Name: "all", NewKeys: model.UseOther, Rights: []string{"sign", "create", "rename", "delete"}})
 	all.finds(members, "none", "")
 
 	create := func(t *testing.T, label string) p11client.Object {
@@ -65,7 +65,7 @@ func TestChangedAttributesDoNotReturn(t *testing.T) {
 		change(t, key)
 
 		before()
-		back := slots.NewSlot{Label: objectSlot, Mode: fsm.Manual, Serial: serial, Code: []byte(manualCode), SendKeys: true}
+		back := slots.NewSlot{Label: objectSlot, Mode: model.Manual, Serial: serial, Code: []byte(manualCode), SendKeys: true}
 		if err := second.Slots.Create(t.Context(), console, back); err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -45,9 +45,9 @@ func TestClientSetsAttributes(t *testing.T) {
 	const subject = "\x30\x0d\x31\x0b\x30\x09\x06\x03\x55\x04\x03\x0c\x02ca"
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 3, misbehaving(t, "node2", &faulty))
-	newSlot(t, members, objectSlot, fsm.Manual)
-	travellers(t, members[0], objectSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
-	all := newPKCS11Program(t, members, fsm.SigningClient{Name: "all", NewKeys: fsm.UseOther,
+	newSlot(t, members, objectSlot, model.Manual)
+	travellers(t, members[0], objectSlot, model.SyncPolicy{Mode: model.Automatic})
+	all := newPKCS11Program(t, members, model.SigningClient{Name: "all", NewKeys: model.UseOther,
 		Rights: []string{"sign", "decrypt", "aes", "create", "rename", "delete"}})
 	all.finds(members, "none", "")
 
@@ -65,7 +65,7 @@ func TestClientSetsAttributes(t *testing.T) {
 		if err := closed.Slots.Deactivate(t.Context(), console, objectSlot); err != nil {
 			t.Fatal(err)
 		}
-		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != fsm.Active })
+		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != model.Active })
 
 		if now := granted(p, p11client.OpSetAttributes, setting(pair[0], p11client.Subject, subject)); string(now[0].Subject) != subject {
 			t.Errorf("the reply has the subject %x", now[0].Subject)
@@ -95,7 +95,7 @@ func TestClientSetsAttributes(t *testing.T) {
 		denied(p.on(closed), p11client.KeyUnusable, "CKA_SIGN", p11client.OpSign, signing)
 
 		for _, act := range []string{"key.describe", "key.restrict"} {
-			if !slices.ContainsFunc(p.m.State().Audit, func(e fsm.Entry) bool { return e.Act == act && e.Actor.String() == "client/all" }) {
+			if !slices.ContainsFunc(p.m.State().Audit, func(e model.Entry) bool { return e.Act == act && e.Actor.String() == "client/all" }) {
 				t.Errorf("the audit log has no %s by the client", act)
 			}
 		}
@@ -104,8 +104,8 @@ func TestClientSetsAttributes(t *testing.T) {
 
 	t.Run("rights", func(t *testing.T) {
 		key := everywhere(all.in(t), p256("rights", "rights"))[0]
-		renames := newPKCS11Program(t, members, fsm.SigningClient{Name: "renames", Rights: []string{"sign", "rename"}})
-		deletes := newPKCS11Program(t, members, fsm.SigningClient{Name: "deletes", Rights: []string{"sign", "delete"}})
+		renames := newPKCS11Program(t, members, model.SigningClient{Name: "renames", Rights: []string{"sign", "rename"}})
+		deletes := newPKCS11Program(t, members, model.SigningClient{Name: "deletes", Rights: []string{"sign", "delete"}})
 		both := setting(key, p11client.Subject, subject)
 		both.Revoke = p11client.UseSign
 		denied(renames, p11client.RightDenied, "delete", p11client.OpSetAttributes, both)
@@ -116,7 +116,7 @@ func TestClientSetsAttributes(t *testing.T) {
 	t.Run("a usage that limits clients", func(t *testing.T) {
 		p := all.in(t)
 		key := everywhere(p, p11client.Generate{Type: "RSA", Bits: 2048, Usage: p11client.UseSign | p11client.UseDecrypt, Label: "mail"})[0]
-		signs := newPKCS11Program(t, members, fsm.SigningClient{Name: "signs", Rights: []string{"sign", "delete"}})
+		signs := newPKCS11Program(t, members, model.SigningClient{Name: "signs", Rights: []string{"sign", "delete"}})
 		denied(signs, p11client.KeyUnusable, "could then decrypt", p11client.OpSetAttributes, revoking(key, p11client.UseDecrypt))
 		if now := granted(p, p11client.OpSetAttributes, revoking(key, p11client.UseDecrypt)); now[0].Usage&p11client.UseDecrypt != 0 {
 			t.Errorf("the key still decrypts: %+v", now[0])

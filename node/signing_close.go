@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
 )
 
 // A majority is enough to close a client or to switch its record on, but a node that is cut off keeps serving it as before. This file asks
@@ -19,7 +19,7 @@ const (
 )
 
 // CloseClient closes a client, and returns the nodes that have not confirmed it, by name. The others return no further result to it.
-func (m *Member) CloseClient(ctx context.Context, caller fsm.Caller, name, reason string) (unconfirmed []string, err error) {
+func (m *Member) CloseClient(ctx context.Context, caller callers.Caller, name, reason string) (unconfirmed []string, err error) {
 	index, err := m.Signing.Close(ctx, caller, name, reason)
 	if err != nil {
 		return nil, err

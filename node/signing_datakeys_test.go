@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -35,7 +35,7 @@ func TestDataKeys(t *testing.T) {
 	members := newCluster(t, 3)
 	first := members[0]
 	restoring := members[2]
-	newSlot(t, members, objectSlot, fsm.Manual)
+	newSlot(t, members, objectSlot, model.Manual)
 
 	for _, n := range []issuing.NewKey{
 		{Label: "disk", Decrypt: true},
@@ -43,7 +43,7 @@ func TestDataKeys(t *testing.T) {
 		{Label: "master", Type: "aes-256-wrap"},
 		{Label: "data", Type: "aes-256"},
 	} {
-		n.Kind = fsm.UseOther
+		n.Kind = model.UseOther
 		n.Uncertified = true
 		if _, err := first.Issuing.Create(t.Context(), console, objectSlot, n); err != nil {
 			t.Fatal(err)
@@ -76,7 +76,7 @@ func TestDataKeys(t *testing.T) {
 		}
 	}
 
-	travellers(t, first, objectSlot, fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}})
+	travellers(t, first, objectSlot, model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node2"}})
 	arrived(members[1])
 	code := recoveryCode(t, first)
 	file := downloaded(t, first)
@@ -91,9 +91,9 @@ func TestDataKeys(t *testing.T) {
 	arrived(restoring)
 
 	enroll := func(name string, rights ...string) pkcs11Program {
-		return newPKCS11Program(t, members, fsm.SigningClient{Name: name, Rights: rights})
+		return newPKCS11Program(t, members, model.SigningClient{Name: name, Rights: rights})
 	}
-	other := newPKCS11Program(t, members, fsm.SigningClient{Name: "other", Keys: []string{"master", "late"}, Rights: []string{"aes", "wrap", "create"}})
+	other := newPKCS11Program(t, members, model.SigningClient{Name: "other", Keys: []string{"master", "late"}, Rights: []string{"aes", "wrap", "create"}})
 	all := enroll("all", "derive", "aes", "wrap", "create")
 	earlier := enroll("earlier", "sign", "decrypt", "aes")
 
@@ -213,7 +213,7 @@ func TestClientsLackTheDomainKey(t *testing.T) {
 	m := newCluster(t, 1)[0]
 	saved(t, m)
 	newDomain(t, m)
-	terms := fsm.SigningClient{Name: "all", Slot: vault, Rights: []string{"aes", "wrap", "create"}}
+	terms := model.SigningClient{Name: "all", Slot: vault, Rights: []string{"aes", "wrap", "create"}}
 	p := pkcs11Program{t, p11clienttest.Enroll(t, m.Cluster, m.Remote, terms), m}
 	domain := keyforms.Fingerprint(listed(t, tokenIn(t, m, vault), hsm.DomainKey))
 	own := granted(p, p11client.OpGenerate, p11client.Generate{Type: p11client.AES, Bits: 256, Usage: p11client.UseEncrypt, Temporary: true})[0].Ref

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -40,7 +40,7 @@ type pkcs11Program struct {
 	m      *Member
 }
 
-func newPKCS11Program(t *testing.T, members []*Member, terms fsm.SigningClient) pkcs11Program {
+func newPKCS11Program(t *testing.T, members []*Member, terms model.SigningClient) pkcs11Program {
 	t.Helper()
 	terms.Slot = objectSlot
 	if terms.Rights == nil {
@@ -210,11 +210,11 @@ func TestClientObjects(t *testing.T) {
 		configs = append(configs, *c)
 	})
 
-	newSlot(t, members, objectSlot, fsm.Manual)
-	policy := func(t *testing.T, p fsm.SyncPolicy) { travellers(t, members[0], objectSlot, p) }
-	automatic := fsm.SyncPolicy{Mode: fsm.Automatic}
+	newSlot(t, members, objectSlot, model.Manual)
+	policy := func(t *testing.T, p model.SyncPolicy) { travellers(t, members[0], objectSlot, p) }
+	automatic := model.SyncPolicy{Mode: model.Automatic}
 	policy(t, automatic)
-	all := newPKCS11Program(t, members, fsm.SigningClient{Name: "all", NewKeys: fsm.UseOther})
+	all := newPKCS11Program(t, members, model.SigningClient{Name: "all", NewKeys: model.UseOther})
 	all.finds(members, "none", "")
 
 	t.Run("EJBCA", func(t *testing.T) {
@@ -231,7 +231,7 @@ func TestClientObjects(t *testing.T) {
 		granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "dummy", "dummy", false), "signKey", "signKey"))
 		p.finds(members, "signKey", "private: public: certificate:signKey")
 		p.on(members[2]).signs(key)
-		if !slices.ContainsFunc(members[0].State().Audit, func(e fsm.Entry) bool { return e.Act == "key.rename" && e.Actor.String() == "client/all" }) {
+		if !slices.ContainsFunc(members[0].State().Audit, func(e model.Entry) bool { return e.Act == "key.rename" && e.Actor.String() == "client/all" }) {
 			t.Error("the audit log does not name the client")
 		}
 	})
@@ -245,7 +245,7 @@ func TestClientObjects(t *testing.T) {
 			"wrap": {"CKA_ENCRYPT=true, CKA_EXTRACTABLE=false", waits},
 			"sign": {"CKA_EXTRACTABLE=false, CKA_WRAP=true", waits},
 		} {
-			p := newPKCS11Program(t, members, fsm.SigningClient{Name: "may-" + right, Rights: []string{"aes", "create", right}})
+			p := newPKCS11Program(t, members, model.SigningClient{Name: "may-" + right, Rights: []string{"aes", "create", right}})
 			r.Label = right
 			key := granted(p, p11client.OpGenerate, r)[0]
 			nodetest.Eventually(t, "the copies have the key's size", func() bool {
@@ -261,7 +261,7 @@ func TestClientObjects(t *testing.T) {
 
 	t.Run("keytool", func(t *testing.T) {
 		p := all.in(t)
-		other := newPKCS11Program(t, members, fsm.SigningClient{Name: "other"})
+		other := newPKCS11Program(t, members, model.SigningClient{Name: "other"})
 		session := p256("", "")
 		session.Temporary = true
 		before := p.list().Version
@@ -312,7 +312,7 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("a refused step of Java's import is undone", func(t *testing.T) {
-		p := newPKCS11Program(t, members, fsm.SigningClient{Name: "java", Uses: []string{fsm.UseOther}, Rights: []string{"create", "certificates"}})
+		p := newPKCS11Program(t, members, model.SigningClient{Name: "java", Uses: []string{model.UseOther}, Rights: []string{"create", "certificates"}})
 		key := granted(p, p11client.OpGenerate, p256("jar", "17"))[0]
 		signer, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // the history keeps only true issuers
 		old := granted(p, p11client.OpStore, storing(certificateBy(t, signer, key.Value, "jar", "Old", false), "jar", "17"))[0]
@@ -351,7 +351,7 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("steps of NSS, p11tool and a rotation", func(t *testing.T) {
-		p := newPKCS11Program(t, members, fsm.SigningClient{Name: "tools", Uses: []string{fsm.UseOther}, Rights: []string{"create", "certificates"}})
+		p := newPKCS11Program(t, members, model.SigningClient{Name: "tools", Uses: []string{model.UseOther}, Rights: []string{"create", "certificates"}})
 		certify := func(key p11client.Object, label, id string) p11client.Object {
 			return granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, label, label, false), label, id))[0]
 		}
@@ -463,9 +463,9 @@ func TestClientObjects(t *testing.T) {
 		authority := granted(p, p11client.OpStore, storing(certificateFor(t, root.Value, "Root", "Root", true), "root", "root"))[0]
 		granted(p, p11client.OpStore, storing(certificateFor(t, server.Value, "server", "Root", false), "server", "server"))
 		newKey(t, p.m, objectSlot, hsm.KeySpec{Type: "AES", Bits: 128, Label: "secret", ID: []byte("secret"), Extractable: true})
-		tls := newPKCS11Program(t, members, fsm.SigningClient{Name: "tls", Uses: []string{fsm.UseOther}})
-		named := newPKCS11Program(t, members, fsm.SigningClient{Name: "named", Keys: []string{"server", "spare", "root"}, Uses: []string{fsm.UseOther}})
-		signer := newPKCS11Program(t, members, fsm.SigningClient{Name: "signer", Keys: []string{"server", "next"}, Rights: []string{"sign"}})
+		tls := newPKCS11Program(t, members, model.SigningClient{Name: "tls", Uses: []string{model.UseOther}})
+		named := newPKCS11Program(t, members, model.SigningClient{Name: "named", Keys: []string{"server", "spare", "root"}, Uses: []string{model.UseOther}})
+		signer := newPKCS11Program(t, members, model.SigningClient{Name: "signer", Keys: []string{"server", "next"}, Rights: []string{"sign"}})
 
 		tls.finds(members, "root", "certificate:root") // as the issuer of its key
 		p.finds(members, "secret", "")
@@ -531,18 +531,18 @@ func TestClientObjects(t *testing.T) {
 		p.finds(members, "root", "private:root public:root certificate:root")
 		tls.finds(members, "root", "certificate:root") // only as an issuer: the key stays a CA key
 
-		newPKCS11Program(t, members, fsm.SigningClient{Name: "ca-program"}).create("signing")
+		newPKCS11Program(t, members, model.SigningClient{Name: "ca-program"}).create("signing")
 		p.finds(members, "signing", "private:signing public:signing")
 		tls.finds(members, "signing", "")
 	})
 
 	t.Run("a manual slot", func(t *testing.T) {
 		p := all.in(t)
-		single := newPKCS11Program(t, members, fsm.SigningClient{Name: "single", Rights: []string{"create", "create-single"}})
+		single := newPKCS11Program(t, members, model.SigningClient{Name: "single", Rights: []string{"create", "create-single"}})
 		renewed := p.create("renewed")
 		old := granted(p, p11client.OpStore, storing(certificateFor(t, renewed.Value, "renewed", "renewed", true), "renewed", "renewed"))[0]
 		p.finds(members, "none", "")
-		policy(t, fsm.SyncPolicy{Mode: fsm.ByHand, Ready: 1})
+		policy(t, model.SyncPolicy{Mode: model.ByHand, Ready: 1})
 		defer policy(t, automatic)
 
 		denied(p, p11client.RightDenied, "create-single", p11client.OpGenerate, p256("alone", ""))
@@ -588,7 +588,7 @@ func TestClientObjects(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != fsm.Active })
+		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != model.Active })
 		granted(p, p11client.OpRename, renaming(key, "final", "final"))
 		pair := granted(p, p11client.OpFreeze, p11client.Freeze{Key: key.Ref})
 		if len(pair) != 2 || !pair[0].Details.Fixed || !pair[1].Details.Fixed {
@@ -631,8 +631,8 @@ func TestClientObjects(t *testing.T) {
 		}
 
 		denied(p.on(closed), p11client.SlotClosed, "", p11client.OpGenerate, p256("closed", ""))
-		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != fsm.Active })
-		policy(t, fsm.SyncPolicy{Mode: fsm.Automatic, Ready: 3})
+		nodetest.Eventually(t, "node1 knows", func() bool { return p.m.State().Slots[objectSlot].Seats["node3"].State != model.Active })
+		policy(t, model.SyncPolicy{Mode: model.Automatic, Ready: 3})
 		denied(p, p11client.Unavailable, "closed on node3", p11client.OpGenerate, p256("three", ""))
 		policy(t, automatic)
 		granted(p, p11client.OpDestroy, destroying(old))
@@ -658,7 +658,7 @@ func TestClientObjects(t *testing.T) {
 			own := granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, "own", "own", false), "own", "moved"))[0]
 			granted(p, p11client.OpDestroy, destroying(own))
 		}
-		if r := p.m.State().Certificates.Of(objectSlot, key.Ref, fsm.KeptRemoved); len(r) != 3 || r[0].Evictable || !r[1].Evictable || !r[2].Evictable {
+		if r := p.m.State().Certificates.Of(objectSlot, key.Ref, model.KeptRemoved); len(r) != 3 || r[0].Evictable || !r[1].Evictable || !r[2].Evictable {
 			t.Errorf("the history: %+v", r)
 		}
 	})
@@ -708,9 +708,9 @@ func TestFreezingFails(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
-	newSlot(t, members, objectSlot, fsm.Manual)
-	travellers(t, members[0], objectSlot, fsm.SyncPolicy{Mode: fsm.Automatic, Ready: 1})
-	p := newPKCS11Program(t, members, fsm.SigningClient{Name: "fabric", NewKeys: fsm.UseOther})
+	newSlot(t, members, objectSlot, model.Manual)
+	travellers(t, members[0], objectSlot, model.SyncPolicy{Mode: model.Automatic, Ready: 1})
+	p := newPKCS11Program(t, members, model.SigningClient{Name: "fabric", NewKeys: model.UseOther})
 	other := members[1]
 	p.finds(members, "none", "")
 	half := p11client.Freeze{Key: p.create("half").Ref}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
@@ -12,9 +12,9 @@ import (
 func TestClientRemovesCertificates(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, objectSlot, fsm.Manual)
-	travellers(t, members[0], objectSlot, fsm.SyncPolicy{Mode: fsm.Automatic})
-	all := newPKCS11Program(t, members, fsm.SigningClient{Name: "all", NewKeys: fsm.UseOther})
+	newSlot(t, members, objectSlot, model.Manual)
+	travellers(t, members[0], objectSlot, model.SyncPolicy{Mode: model.Automatic})
+	all := newPKCS11Program(t, members, model.SigningClient{Name: "all", NewKeys: model.UseOther})
 	all.finds(members, "none", "")
 
 	t.Run("a removed root is known on all nodes", func(t *testing.T) {
@@ -26,7 +26,7 @@ func TestClientRemovesCertificates(t *testing.T) {
 		for _, m := range members {
 			nodetest.Eventually(t, m.Name()+" reports the lost issuer", func() bool {
 				h := members[0].State().Keys[objectSlot][m.Name()].List().Get(key.Ref)
-				return slices.Equal(h.Entry.LostIssuers(), []string{root.Ref[:fsm.CertDigest]}) && !h.CertsSince.IsZero()
+				return slices.Equal(h.Entry.LostIssuers(), []string{root.Ref[:model.CertDigest]}) && !h.CertsSince.IsZero()
 			})
 		}
 	})

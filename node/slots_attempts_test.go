@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -86,7 +86,7 @@ func TestTriesAtOnce(t *testing.T) {
 func TestCodeChangedOnOneNode(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 2)
-	newSlot(t, members, "ca", fsm.Manual)
+	newSlot(t, members, "ca", model.Manual)
 	for i, m := range members {
 		if err := m.Slots.ChangeCode(t.Context(), console, "ca", []byte(manualCode), []byte("battery staple")); err != nil {
 			t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -73,7 +73,7 @@ func TestTakeLegacyToken(t *testing.T) {
 	two := members[1]
 	ctx := t.Context()
 	token := legacy(t, one, "LegacyCA", "root-ca")
-	take := slots.NewSlot{Label: "LegacyCA", Serial: token.Serial, Mode: fsm.Generated}
+	take := slots.NewSlot{Label: "LegacyCA", Serial: token.Serial, Mode: model.Generated}
 	create := func(m *Member, n slots.NewSlot) error {
 		n.Code = []byte(manualCode)
 		return m.Slots.Create(ctx, console, n)
@@ -84,7 +84,7 @@ func TestTakeLegacyToken(t *testing.T) {
 		t.Errorf("%v: %v", got, err)
 	}
 
-	take.Mode = fsm.Manual
+	take.Mode = model.Manual
 	if err := create(one, take); err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestTakeLegacyToken(t *testing.T) {
 
 	// Where the slot is there already and automatic, keys would go to the others at once.
 	waitFor(t, one, "root-ca", "node1", coverage.Present)
-	if err := one.Sync.SetPolicy(ctx, console, "LegacyCA", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	if err := one.Sync.SetPolicy(ctx, console, "LegacyCA", model.SyncPolicy{Mode: model.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -120,13 +120,13 @@ func TestTakeLegacyToken(t *testing.T) {
 	waitFor(t, one, "root-ca", "node2", coverage.Present)
 
 	empty := legacy(t, two, "Empty") // has nothing that could go anywhere
-	if err := create(two, slots.NewSlot{Label: "Empty", Serial: empty.Serial, Mode: fsm.Generated, ReplaceCode: true}); err != nil {
+	if err := create(two, slots.NewSlot{Label: "Empty", Serial: empty.Serial, Mode: model.Generated, ReplaceCode: true}); err != nil {
 		t.Fatal(err)
 	}
 	if err := empty.TryCode(ctx, []byte(manualCode)); !errors.Is(err, hsm.WrongCode) {
 		t.Errorf("the code was to be replaced: %v", err)
 	}
-	if p := two.State().Slots["Empty"].Sync; p.Mode != fsm.Automatic {
+	if p := two.State().Slots["Empty"].Sync; p.Mode != model.Automatic {
 		t.Errorf("a token without keys is as a new one: %+v", p)
 	}
 }
@@ -137,24 +137,24 @@ func TestGuardedElsewhere(t *testing.T) {
 	members := newCluster(t, 2)
 	one := members[0]
 	two := members[1]
-	newSlot(t, members[:1], "Root", fsm.Manual)
+	newSlot(t, members[:1], "Root", model.Manual)
 	nodetest.Eventually(t, "node2 knows the slot", func() bool { return len(two.State().Slots["Root"].Seats) == 1 })
-	if mode := slots.UsualMode(two.State().Slots["Root"].Seats, false); mode != fsm.Manual {
+	if mode := slots.UsualMode(two.State().Slots["Root"].Seats, false); mode != model.Manual {
 		t.Errorf("the usual mode is %s", mode)
 	}
 
-	alone := slots.NewSlot{Label: "Root", Mode: fsm.Generated}
+	alone := slots.NewSlot{Label: "Root", Mode: model.Generated}
 	if got := unconfirmed(t, two.Slots.Create(t.Context(), console, alone)); !slices.Equal(got, []string{"open_alone"}) {
 		t.Errorf("it takes %v", got)
 	}
-	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "Root", Mode: fsm.Shared}); !acts.IsRefusal(err) ||
+	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "Root", Mode: model.Shared}); !acts.IsRefusal(err) ||
 		!strings.Contains(err.Error(), "custodians") {
 		t.Errorf("in shared mode: %v", err)
 	}
 
-	newPerson(t, one, "vera", fsm.SecurityOfficer)
-	newPerson(t, one, "otto", fsm.SecurityOfficer) // one officer alone cannot be under a policy
-	if err := one.Approvals.SetPolicy(t.Context(), console, "slot.set-mode", 1, fsm.SecurityOfficer, nil); err != nil {
+	newPerson(t, one, "vera", model.SecurityOfficer)
+	newPerson(t, one, "otto", model.SecurityOfficer) // one officer alone cannot be under a policy
+	if err := one.Approvals.SetPolicy(t.Context(), console, "slot.set-mode", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 

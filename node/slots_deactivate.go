@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -31,7 +31,7 @@ func (m *Member) Unsaved(ctx context.Context, slot string) backups.Unsaved {
 
 // Deactivate closes a slot on this node, and returns the keys that are left without a backup. With backUp it backs them up first, and
 // leaves the slot open if that fails.
-func (m *Member) Deactivate(ctx context.Context, caller fsm.Caller, slot string, backUp bool) (backups.Unsaved, error) {
+func (m *Member) Deactivate(ctx context.Context, caller callers.Caller, slot string, backUp bool) (backups.Unsaved, error) {
 	if backUp && m.Slots.IsOpen(slot) {
 		if err := m.Slots.CheckDeactivate(ctx, caller, slot); err != nil {
 			return backups.Unsaved{}, err

@@ -3,7 +3,8 @@ package node
 import (
 	"context"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -20,7 +21,7 @@ func slotsDeps(m *Member) slots.Around {
 	return slots.Around{
 		CatchUp: m.replica.CatchUp, Module: m.node.module, Sealer: m.node.sealer, Identity: m.Identity, Keys: slotKeys{m}, Domains: slotDomains{m},
 		CheckModule: m.checkModuleForSlot,
-		Wrapping: func(ctx context.Context, module, serial string) fsm.Wrapping {
+		Wrapping: func(ctx context.Context, module, serial string) model.Wrapping {
 			w := m.Modules.Wrapping(ctx, module, serial)
 			w.Relay = m.Backups.Relay(w)
 			return w
@@ -45,11 +46,11 @@ func (k slotKeys) DropImports(ctx context.Context, slot string) { k.m.Sync.DropI
 // slotDomains defers to the node's domains, which are created after its slots.
 type slotDomains struct{ m *Member }
 
-func (d slotDomains) NewOfficer(ctx context.Context, slot string, limit int) ([]byte, fsm.Officer, error) {
+func (d slotDomains) NewOfficer(ctx context.Context, slot string, limit int) ([]byte, model.Officer, error) {
 	return d.m.Domains.NewOfficer(ctx, slot, limit)
 }
 
-func (d slotDomains) Enter(ctx context.Context, caller fsm.Caller, slot string, officer []byte) error {
+func (d slotDomains) Enter(ctx context.Context, caller callers.Caller, slot string, officer []byte) error {
 	return d.m.Domains.Enter(ctx, caller, slot, officer)
 }
 

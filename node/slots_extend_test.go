@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -31,7 +31,7 @@ func TestTakeoverExtendsOnlyWithItsCode(t *testing.T) {
 
 	takeOver := func(m *Member, code string) error {
 		nodetest.CatchUp(t, first, m)
-		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "legacy", Mode: fsm.Manual, Serial: token.Serial, OrNew: true, Code: []byte(code)})
+		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "legacy", Mode: model.Manual, Serial: token.Serial, OrNew: true, Code: []byte(code)})
 	}
 	refused := func(m *Member, code, why string) {
 		t.Helper()
@@ -61,7 +61,7 @@ func TestTakeoverExtendsOnlyWithItsCode(t *testing.T) {
 	if err := takeOver(members[1], code); err != nil {
 		t.Fatalf("the right code: %v", err)
 	}
-	nodetest.Eventually(t, "node2 has the slot", func() bool { return first.State().Slots["legacy"].Seats["node2"].State == fsm.Active })
+	nodetest.Eventually(t, "node2 has the slot", func() bool { return first.State().Slots["legacy"].Seats["node2"].State == model.Active })
 
 	// The token counts none of these attempts, so its node must.
 	for _, guess := range []string{"0000", "0001", "0002"} {

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -20,15 +22,15 @@ func TestTokenInGuardedSlot(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 2)
 	if err := m[0].Slots.Create(t.Context(), console,
-		slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(manualCode), Sync: fsm.Automatic}); err != nil {
+		slots.NewSlot{Label: "rootca", Mode: model.Manual, Code: []byte(manualCode), Sync: model.Automatic}); err != nil {
 		t.Fatal(err)
 	}
 
 	newKey(t, m[0], "rootca", ecKey("root"))
-	carl := newPerson(t, m[0], "carl", fsm.CryptoOfficer).Unreviewed()
-	sofie := newPerson(t, m[0], "sofie", fsm.SecurityOfficer).Unreviewed()
+	carl := callers.Unreviewed(newPerson(t, m[0], "carl", model.CryptoOfficer))
+	sofie := callers.Unreviewed(newPerson(t, m[0], "sofie", model.SecurityOfficer))
 	nodetest.Eventually(t, "node2 knows carl", func() bool { _, known := m[1].State().Accounts["carl"]; return known })
-	if err := m[1].Slots.Create(t.Context(), carl, slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte("carls own code")}); err != nil {
+	if err := m[1].Slots.Create(t.Context(), carl, slots.NewSlot{Label: "rootca", Mode: model.Manual, Code: []byte("carls own code")}); err != nil {
 		t.Fatal(err)
 	}
 	if v, err := m[1].Slots.One("rootca"); err != nil || !v.Waits {
@@ -48,7 +50,7 @@ func TestTokenInGuardedSlot(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	nodetest.Eventually(t, "node1 knows that the slot is closed on node2", func() bool { return m[0].State().Slots["rootca"].Seats["node2"].State == fsm.Down })
+	nodetest.Eventually(t, "node1 knows that the slot is closed on node2", func() bool { return m[0].State().Slots["rootca"].Seats["node2"].State == model.Down })
 	if job, err := m[0].Custody.Activate(t.Context(), console,
 		custody.Activation{Codes: []custody.CodeFor{{Slot: "rootca", Code: []byte(manualCode)}}}); err == nil {
 		t.Errorf("the code that people enter goes to the new token, too: %+v", job)
@@ -56,7 +58,7 @@ func TestTokenInGuardedSlot(t *testing.T) {
 	if err := m[1].Slots.Activate(t.Context(), carl, "rootca", []byte("carls own code")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m[1].Slots.Admit(t.Context(), carl, "rootca", "node2"); !errors.Is(err, fsm.Denied) {
+	if _, err := m[1].Slots.Admit(t.Context(), carl, "rootca", "node2"); !errors.Is(err, model.Denied) {
 		t.Errorf("he lets himself in: %v", err)
 	}
 	if _, err := m[0].Slots.Admit(t.Context(), sofie, "rootca", "node2"); err != nil {
@@ -70,25 +72,25 @@ func TestApproversSeeTheKeys(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 2)
 	first := m[0]
-	newSlot(t, m, "demo", fsm.Generated)
+	newSlot(t, m, "demo", model.Generated)
 	keys := map[string]string{}
 	for _, label := range []string{"root-ca", "tls-test"} {
 		keys[label] = keyforms.Fingerprint(newKey(t, first, "demo", ecKey(label)))
 		waitFor(t, first, label, "node2", coverage.Missing)
 	}
 
-	anna := newPerson(t, first, "anna", fsm.CryptoOfficer).Unreviewed()
-	vera := newPerson(t, first, "vera", fsm.Auditor)
-	newPerson(t, first, "heidi", fsm.Auditor)
+	anna := callers.Unreviewed(newPerson(t, first, "anna", model.CryptoOfficer))
+	vera := newPerson(t, first, "vera", model.Auditor)
+	newPerson(t, first, "heidi", model.Auditor)
 	for _, act := range []string{"sync.build", "key.remove-here", "key.destroy", "seat.remove"} {
-		if err := first.Approvals.SetPolicy(t.Context(), console, act, 1, fsm.Auditor, nil); err != nil {
+		if err := first.Approvals.SetPolicy(t.Context(), console, act, 1, model.Auditor, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
 
 	asked := func(what string, err error, want ...string) {
 		t.Helper()
-		e, ok := errors.AsType[*fsm.Error](err)
+		e, ok := errors.AsType[*model.Error](err)
 		if !ok || e.Approval == "" {
 			t.Fatalf("%s: %v", what, err)
 		}
@@ -120,7 +122,7 @@ func TestApproversSeeTheKeys(t *testing.T) {
 
 	_, err := first.Sync.Build(t.Context(), anna, "demo", nil)
 	asked("a package of both", err, "root-ca", "tls-test")
-	_, err = first.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "demo", Key: keys["root-ca"], Label: "root-ca"}, anna)
+	_, err = first.Cluster.Apply(t.Context(), &commands.DestroyKey{Slot: "demo", Key: keys["root-ca"], Label: "root-ca"}, anna)
 	asked("to destroy one", err, "root-ca")
 	_, err = first.Slots.Remove(t.Context(), anna, "demo", true)
 	asked("to remove the slot", err, "root-ca", "tls-test")

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -39,7 +39,7 @@ func TestInitializedByOthers(t *testing.T) {
 		}
 	}
 
-	modes := map[string]string{"kept": slots.Kept, "manual": fsm.Manual}
+	modes := map[string]string{"kept": slots.Kept, "manual": model.Manual}
 	for label, mode := range modes {
 		made, err := m.node.modules[0].InitToken(t.Context(), label, []byte(officer), []byte(manualCode))
 		if err != nil {
@@ -60,7 +60,7 @@ func TestInitializedByOthers(t *testing.T) {
 		}
 		nodetest.Eventually(t, label+" says that its token was initialized", func() bool {
 			seat := m.State().Slots[label].Seats["node1"]
-			return seat.State == fsm.Down && strings.Contains(seat.Reason, "initialized the token again")
+			return seat.State == model.Down && strings.Contains(seat.Reason, "initialized the token again")
 		})
 	}
 

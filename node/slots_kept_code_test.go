@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -41,7 +41,7 @@ func TestKeptCode(t *testing.T) {
 			var tool hsm.Config
 			device, with := besides(t, name, &token, &tool)
 			m := newCluster(t, 1, with)[0]
-			n := slots.NewSlot{Label: "ManagementCA", Module: name, Serial: token.Serial, Mode: fsm.Generated, ReplaceCode: true}
+			n := slots.NewSlot{Label: "ManagementCA", Module: name, Serial: token.Serial, Mode: model.Generated, ReplaceCode: true}
 			create := func() error {
 				n.Code = []byte(device.Code)
 				return m.Slots.Create(t.Context(), console, n)
@@ -63,9 +63,9 @@ func TestKeptCode(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			seat := func() fsm.Seat { return m.State().Slots["ManagementCA"].Seats["node1"] }
+			seat := func() model.Seat { return m.State().Slots["ManagementCA"].Seats["node1"] }
 			nodetest.Eventually(t, "the slot is open, and the cluster knows how",
-				func() bool { return seat().State == fsm.Active && seat().Kept && seat().Mode == fsm.Manual })
+				func() bool { return seat().State == model.Active && seat().Kept && seat().Mode == model.Manual })
 			for what, err := range map[string]error{
 				"a change of the code": m.Slots.ChangeCode(t.Context(), console, "ManagementCA", []byte(device.Code), []byte("0001:another code")),
 				"closing it":           m.Slots.Deactivate(t.Context(), console, "ManagementCA"),
@@ -86,7 +86,8 @@ func TestKeptCode(t *testing.T) {
 				}
 			}
 			m.Slots.AttestNow(t.Context(), "ManagementCA") // the seat then has the family of the device
-			if err := m.Sync.SetPolicy(t.Context(), console, "ManagementCA", fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}, nil); (err != nil) != (name != "nshield") {
+			if err := m.Sync.SetPolicy(t.Context(), console, "ManagementCA", model.SyncPolicy{Mode: model.Automatic, Seal: true},
+				nil); (err != nil) != (name != "nshield") {
 				t.Errorf("sealing keys: %v", err)
 			}
 
@@ -99,7 +100,7 @@ func TestKeptCode(t *testing.T) {
 			m = again
 			nodetest.Eventually(t, "the slot after a restart", func() bool {
 				v, err := m.Slots.One("ManagementCA")
-				return err == nil && v.State == fsm.Active && v.Kept
+				return err == nil && v.State == model.Active && v.Kept
 			})
 
 			// The maker's tool changes the code.
@@ -126,14 +127,14 @@ func TestKeptCode(t *testing.T) {
 			if err := m.Slots.SetMode(t.Context(), console, "ManagementCA", slots.Kept, slices.Clone(changed), nil); err != nil {
 				t.Fatal(err)
 			}
-			if v, _ := m.Slots.One("ManagementCA"); v.CodeRefused || !v.Kept || v.State != fsm.Active {
+			if v, _ := m.Slots.One("ManagementCA"); v.CodeRefused || !v.Kept || v.State != model.Active {
 				t.Errorf("after the new code was entered: %+v", v)
 			}
 
-			if err := m.Slots.SetMode(t.Context(), console, "ManagementCA", fsm.Manual, nil, nil); err != nil {
+			if err := m.Slots.SetMode(t.Context(), console, "ManagementCA", model.Manual, nil, nil); err != nil {
 				t.Fatal(err)
 			}
-			if rec := storedSeat(t, m, "ManagementCA"); rec.Code != nil || rec.Mode != fsm.Manual {
+			if rec := storedSeat(t, m, "ManagementCA"); rec.Code != nil || rec.Mode != model.Manual {
 				t.Errorf("in manual mode the node still has the code: %+v", rec.Mode)
 			}
 		})

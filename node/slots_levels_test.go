@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -36,17 +36,17 @@ func TestLevelKeepsKeys(t *testing.T) {
 		Serial: token.Serial,
 		Mode:   slots.Kept,
 		Code:   []byte(device.Code),
-		Sync:   fsm.ByHand,
+		Sync:   model.ByHand,
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: fsm.Generated, OpenAlone: true}); err != nil {
+	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "demo", Mode: model.Generated, OpenAlone: true}); err != nil {
 		t.Fatal(err)
 	}
 
 	nodetest.Eventually(t, "node1 knows that the token of node2 is software", func() bool {
 		seat := one.State().Slots["demo"].Seats["node2"]
-		return seat.Level == fsm.LevelSoftware && seat.Software && seat.Receiver != ""
+		return seat.Level == model.LevelSoftware && seat.Software && seat.Receiver != ""
 	})
 
 	if seat := one.State().Slots["demo"].Seats["node1"]; seat.Level != 0 || seat.Software {
@@ -93,7 +93,7 @@ func TestLevelKeepsKeys(t *testing.T) {
 		t.Errorf("a new package: %v", err)
 	}
 
-	travellers(t, one, "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, one, "demo", model.SyncPolicy{Mode: model.Automatic})
 	nodetest.Eventually(t, "coverage names the level", func() bool {
 		k := one.Keys.Coverage()
 		return len(k) == 1 && k[0].Nodes["node2"] == coverage.Missing && k[0].Ways["node2"] == coverage.WayBlocked && strings.Contains(k[0].Reasons["node2"], why)

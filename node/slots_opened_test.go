@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -15,8 +15,8 @@ import (
 func TestSinceOpened(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
-	newSlot(t, []*Member{m}, "first", fsm.Manual)
-	newSlot(t, []*Member{m}, "second", fsm.Manual)
+	newSlot(t, []*Member{m}, "first", model.Manual)
+	newSlot(t, []*Member{m}, "second", model.Manual)
 
 	view := func(label string) slots.View {
 		t.Helper()
@@ -43,7 +43,7 @@ func TestSinceOpened(t *testing.T) {
 
 	nodetest.Eventually(t, "the cluster knows that it is open", func() bool {
 		seat := m.State().Slots["second"].Seats["node1"]
-		return seat.ClosedBy == "" && seat.State == fsm.Active
+		return seat.ClosedBy == "" && seat.State == model.Active
 	})
 
 	if v := view("second"); !v.Since.After(closed) || v.ClosedBy != "" {
@@ -57,7 +57,7 @@ func TestSinceOpened(t *testing.T) {
 
 	nodetest.Eventually(t, "the module runs again", func() bool {
 		now := m.node.modules[0].PID()
-		return now != 0 && now != pid && view("first").State == fsm.Active
+		return now != 0 && now != pid && view("first").State == model.Active
 	})
 
 	if after := view("first"); !after.Since.Equal(before.Since) || after.By != before.By {
@@ -70,7 +70,7 @@ func TestDeactivateDuringCheck(t *testing.T) {
 	t.Parallel()
 	var faulty *hsmtest.Faulty
 	m := newCluster(t, 1, misbehaving(t, "node1", &faulty))[0]
-	newSlot(t, []*Member{m}, "demo", fsm.Manual)
+	newSlot(t, []*Member{m}, "demo", model.Manual)
 	faulty.Set(t, hsmtest.Fault{Call: "C_FindObjectsInit", Slot: slotID(t, m, "demo"), Do: hsmtest.Slow, Value: 4000, Once: true})
 	m.Slots.Reattest(m.node.cfg.Modules[0].Name)
 	nodetest.Eventually(t, "the check has begun", faulty.Happened)

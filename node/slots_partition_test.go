@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -19,7 +20,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	two := members[1]
 
 	for _, m := range members {
-		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "ca", Mode: fsm.Generated, OpenAlone: true, Sync: fsm.ByHand}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "ca", Mode: model.Generated, OpenAlone: true, Sync: model.ByHand}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -33,7 +34,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 
 	limit := func(uses ...string) {
 		t.Helper()
-		p, err := one.Slots.SetPartition(t.Context(), console, &fsm.SetPartition{Slot: "ca", Uses: uses, Accounts: fsm.AllAccounts})
+		p, err := one.Slots.SetPartition(t.Context(), console, &commands.SetPartition{Slot: "ca", Uses: uses, Accounts: model.AllAccounts})
 		if err != nil || len(p.Uses) != len(uses) {
 			t.Fatalf("%+v, %v", p, err)
 		}
@@ -51,13 +52,13 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	kind(root.Fingerprint, fsm.UseCA)
-	responder, err := one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "ocsp", Kind: fsm.UseOCSP})
+	kind(root.Fingerprint, model.UseCA)
+	responder, err := one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "ocsp", Kind: model.UseOCSP})
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	kind(responder.Fingerprint, fsm.UseOCSP)
+	kind(responder.Fingerprint, model.UseOCSP)
 	if s, err := one.Issuing.Status(t.Context(), "ca", responder.Fingerprint); err != nil || s.Next.Use != issuing.ForOCSP {
 		t.Errorf("its certificate is proposed for %q, %v", s.Next.Use, err)
 	}
@@ -66,20 +67,20 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	if err := one.Issuing.Issue(t.Context(), console, "ca", responder.Fingerprint, tls); err != nil {
 		t.Fatal(err)
 	}
-	kind(responder.Fingerprint, fsm.UseOther)
+	kind(responder.Fingerprint, model.UseOther)
 
-	limit(fsm.UseNewOther)
-	_, err = one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "ca", Kind: fsm.UseCA})
+	limit(model.UseNewOther)
+	_, err = one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "ca", Kind: model.UseCA})
 	says("a new CA key", err, "does not allow new CA keys")
 	server, err := one.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "server"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	kind(server.Fingerprint, fsm.UseOther)
+	kind(server.Fingerprint, model.UseOther)
 	says("a certificate of the CA", one.Issuing.Issue(t.Context(), console, "ca", root.Fingerprint,
 		issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}}), "does not allow CA keys")
 
-	limit(fsm.UseNewCA, fsm.UseOther)
+	limit(model.UseNewCA, model.UseOther)
 	job, err := one.Sync.Build(t.Context(), console, "ca", nil)
 	if err == nil {
 		_, err = one.Jobs.Wait(t.Context(), job)
@@ -88,7 +89,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	limit(fsm.UseOther) // while the package is on its way
+	limit(model.UseOther) // while the package is on its way
 	nodetest.Eventually(t, "node2 knows that", func() bool { return len(two.State().Slots["ca"].Partition.Uses) == 1 })
 	list, err := one.Sync.List()
 	if err != nil || len(list) != 1 {

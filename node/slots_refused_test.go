@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -20,10 +21,10 @@ func TestSlotWithoutLongestCode(t *testing.T) {
 		c.Modules = append(c.Modules, ModuleConfig{Name: "unlimited", Path: cfg.Path, Env: cfg.Env})
 	})[0]
 
-	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "ca", Module: "unlimited", Mode: fsm.Generated}); err != nil {
+	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "ca", Module: "unlimited", Mode: model.Generated}); err != nil {
 		t.Fatal(err)
 	}
-	if seat := m.State().Slots["ca"].Seats[m.Name()]; seat.State != fsm.Active {
+	if seat := m.State().Slots["ca"].Seats[m.Name()]; seat.State != model.Active {
 		t.Errorf("the cluster has %+v", seat)
 	}
 }
@@ -52,16 +53,16 @@ func TestRefusedSlotIsUndone(t *testing.T) {
 				serial = token.Serial
 			}
 		}
-		seat := fsm.Seat{Module: "elsewhere", Serial: serial, Mode: fsm.Manual, State: fsm.Down}
-		if _, err := m.Cluster.Apply(ctx, &fsm.PutSeat{Slot: "other", Seat: seat}, console); err != nil {
+		seat := model.Seat{Module: "elsewhere", Serial: serial, Mode: model.Manual, State: model.Down}
+		if _, err := m.Cluster.Apply(ctx, &commands.PutSeat{Slot: "other", Seat: seat}, console); err != nil {
 			t.Fatal(err)
 		}
 	}))
 
-	create := slots.NewSlot{Label: "ca", Mode: fsm.Generated}
+	create := slots.NewSlot{Label: "ca", Mode: model.Generated}
 	err := m.Slots.Create(ctx, console, create)
 	stored.Store(nil)
-	if !errors.Is(err, fsm.Conflict) || !strings.Contains(err.Error(), "was not created") {
+	if !errors.Is(err, model.Conflict) || !strings.Contains(err.Error(), "was not created") {
 		t.Fatalf("creating the slot: %v", err)
 	}
 
@@ -72,13 +73,13 @@ func TestRefusedSlotIsUndone(t *testing.T) {
 		t.Error("the token is still open")
 	}
 
-	if _, err := m.Cluster.Apply(ctx, &fsm.RemoveSeat{Slot: "other", Node: m.Name()}, console); err != nil {
+	if _, err := m.Cluster.Apply(ctx, &commands.RemoveSeat{Slot: "other", Node: m.Name()}, console); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.Slots.Create(ctx, console, create); err != nil {
 		t.Fatalf("the second attempt, with the code that the node has kept: %v", err)
 	}
-	if seat := m.State().Slots["ca"].Seats[m.Name()]; seat.Serial != serial || seat.State != fsm.Active {
+	if seat := m.State().Slots["ca"].Seats[m.Name()]; seat.Serial != serial || seat.State != model.Active {
 		t.Errorf("the slot has %+v, want the token %s", seat, serial)
 	}
 }

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -28,7 +30,7 @@ func TestRemoveSlot(t *testing.T) {
 
 	m, _ := n.Member()
 	ctx := t.Context()
-	newSlot(t, []*Member{m}, "IssuinCA", fsm.Generated) // mistyped, and noticed at once
+	newSlot(t, []*Member{m}, "IssuinCA", model.Generated) // mistyped, and noticed at once
 	l, err := m.Slots.Remove(ctx, console, "IssuinCA", false)
 	if err != nil || !l.Last || !l.Keeps || l.Delete != "softhsm2-util --delete-token --serial "+l.Serial {
 		t.Errorf("an empty slot: %+v, %v", l, err)
@@ -36,13 +38,13 @@ func TestRemoveSlot(t *testing.T) {
 	if _, there := m.State().Slots["IssuinCA"]; there || len(m.Slots.Here()) > 0 {
 		t.Errorf("it is still there: %+v", m.Slots.Here())
 	}
-	if _, err := m.Slots.Remove(ctx, console, "IssuinCA", false); !errors.Is(err, fsm.NotFound) {
+	if _, err := m.Slots.Remove(ctx, console, "IssuinCA", false); !errors.Is(err, model.NotFound) {
 		t.Errorf("once more: %v", err)
 	}
 
-	newSlot(t, []*Member{m}, "CA", fsm.Generated)
+	newSlot(t, []*Member{m}, "CA", model.Generated)
 	newKey(t, m, "CA", ecKey("root-ca"))
-	if _, err := m.Cluster.Apply(ctx, &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Restart: fsm.Restart{Kind: fsm.RestartNone}}},
+	if _, err := m.Cluster.Apply(ctx, &commands.PutApp{App: model.App{Name: "ejbca", Slots: []string{"CA"}, Restart: model.Restart{Kind: model.RestartNone}}},
 		console); err != nil {
 		t.Fatal(err)
 	}
@@ -76,13 +78,13 @@ func TestRemoveSlot(t *testing.T) {
 		if err := m.Slots.Create(ctx, console, n); err != nil {
 			t.Fatal(err)
 		}
-		if v, err := m.Slots.One("CA"); err != nil || v.Serial != first.Serial || v.Mode != mode || v.State != fsm.Active {
+		if v, err := m.Slots.One("CA"); err != nil || v.Serial != first.Serial || v.Mode != mode || v.State != model.Active {
 			t.Errorf("%+v, %v", v, err)
 		}
 		waitFor(t, m, "root-ca", "node1", coverage.Present)
 	}
 
-	comesBack(slots.NewSlot{Mode: fsm.Generated}, fsm.Generated)
+	comesBack(slots.NewSlot{Mode: model.Generated}, model.Generated)
 	if p := m.State().Slots["CA"].Sync; p.ByItself() {
 		t.Errorf("its keys travel without anybody's word: %+v", p)
 	}
@@ -90,15 +92,15 @@ func TestRemoveSlot(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	comesBack(slots.NewSlot{Mode: fsm.Manual, Code: []byte(manualCode)}, fsm.Manual)
+	comesBack(slots.NewSlot{Mode: model.Manual, Code: []byte(manualCode)}, model.Manual)
 	if l, err := m.Slots.Remove(ctx, console, "CA", true); err != nil || l.Keeps {
 		t.Errorf("%+v, %v", l, err)
 	}
-	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Mode: fsm.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) ||
+	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Mode: model.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) ||
 		!strings.Contains(err.Error(), first.Serial) {
 		t.Errorf("people know the code of the token that is there: %v", err)
 	}
-	comesBack(slots.NewSlot{Mode: fsm.Manual, Serial: first.Serial, Code: []byte(manualCode)}, fsm.Manual)
+	comesBack(slots.NewSlot{Mode: model.Manual, Serial: first.Serial, Code: []byte(manualCode)}, model.Manual)
 	checkNoCodes(t, m, manualCode)
 }
 
@@ -106,9 +108,9 @@ func TestRemoveSlot(t *testing.T) {
 func TestManualSlotMissesItsToken(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 1)
-	newSlot(t, members, "CA", fsm.Manual)
+	newSlot(t, members, "CA", model.Manual)
 	m := reopen(t, members[0])
-	deleteToken(t, m, state(t, m, "CA", fsm.Down).Serial)
+	deleteToken(t, m, awaitSlotState(t, m, "CA", model.Down).Serial)
 	m = reopen(t, m)
 	nodetest.Eventually(t, "the token is reported as missing", func() bool { return m.State().Slots["CA"].Seats["node1"].NoToken })
 }
@@ -119,7 +121,7 @@ func TestRemoveSlotWithoutToken(t *testing.T) {
 	members := newCluster(t, 2)
 	one := members[0]
 	two := members[1]
-	newSlot(t, members, "CA", fsm.Generated)
+	newSlot(t, members, "CA", model.Generated)
 	old, err := two.Slots.One("CA")
 	if err != nil {
 		t.Fatal(err)
@@ -130,22 +132,22 @@ func TestRemoveSlotWithoutToken(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	nodetest.Eventually(t, "node2 notices", func() bool { v, _ := two.Slots.One("CA"); return v.State != fsm.Active })
+	nodetest.Eventually(t, "node2 notices", func() bool { v, _ := two.Slots.One("CA"); return v.State != model.Active })
 	if _, err := two.Slots.Remove(t.Context(), console, "CA", true); err != nil {
 		t.Fatal(err)
 	}
 
 	nodetest.Eventually(t, "node1 knows", func() bool { return len(one.State().Slots["CA"].Seats) == 1 })
 	newKey(t, one, "CA", ecKey("made-meanwhile"))
-	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "CA", Mode: fsm.Generated}); err != nil {
+	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "CA", Mode: model.Generated}); err != nil {
 		t.Fatal(err)
 	}
-	if v, err := two.Slots.One("CA"); err != nil || v.Serial == old.Serial || v.State != fsm.Active {
+	if v, err := two.Slots.One("CA"); err != nil || v.Serial == old.Serial || v.State != model.Active {
 		t.Errorf("%+v, %v", v, err)
 	}
 	waitFor(t, one, "made-meanwhile", "node2", coverage.Missing)
 
-	byHand := slots.NewSlot{Label: "by-hand", Mode: fsm.Manual, Code: []byte(manualCode)}
+	byHand := slots.NewSlot{Label: "by-hand", Mode: model.Manual, Code: []byte(manualCode)}
 	if err := two.Slots.Create(t.Context(), console, byHand); err != nil {
 		t.Fatal(err)
 	}
@@ -182,16 +184,16 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
 	ctx := t.Context()
-	anna := newPerson(t, m, "anna", fsm.CryptoOfficer).Unreviewed()
-	vera := newPerson(t, m, "vera", fsm.SecurityOfficer).Unreviewed()
-	newPerson(t, m, "sofie", fsm.SecurityOfficer)
+	anna := callers.Unreviewed(newPerson(t, m, "anna", model.CryptoOfficer))
+	vera := callers.Unreviewed(newPerson(t, m, "vera", model.SecurityOfficer))
+	newPerson(t, m, "sofie", model.SecurityOfficer)
 	for _, label := range []string{"CA", "empty"} {
-		newSlot(t, []*Member{m}, label, fsm.Generated)
+		newSlot(t, []*Member{m}, label, model.Generated)
 	}
 
 	newKey(t, m, "CA", ecKey("root-ca"))
 	waitFor(t, m, "root-ca", "node1", coverage.Present)
-	if err := m.Approvals.SetPolicy(ctx, console, "key.destroy", 1, fsm.SecurityOfficer, nil); err != nil {
+	if err := m.Approvals.SetPolicy(ctx, console, "key.destroy", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := m.Slots.Remove(ctx, anna, "empty", false); err != nil {
@@ -199,8 +201,8 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	}
 
 	_, err := m.Slots.Remove(ctx, anna, "CA", true)
-	e, ok := errors.AsType[*fsm.Error](err)
-	if !ok || e.Code != fsm.NeedsApproval || e.Approval == "" {
+	e, ok := errors.AsType[*model.Error](err)
+	if !ok || e.Code != model.NeedsApproval || e.Approval == "" {
 		t.Fatalf("a slot with the only copy of a key: %v", err)
 	}
 	if err := m.Approvals.Approve(ctx, vera, e.Approval, m.State().Approvals[e.Approval].Hash); err != nil {
@@ -210,9 +212,9 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 		t.Errorf("once it was approved: %v", err)
 	}
 
-	vic := newPerson(t, m, "vic", fsm.CryptoUser).Unreviewed()
-	newSlot(t, []*Member{m}, "third", fsm.Generated)
-	if _, err := m.Slots.Remove(ctx, vic, "third", true); !errors.Is(err, fsm.Denied) {
+	vic := callers.Unreviewed(newPerson(t, m, "vic", model.CryptoUser))
+	newSlot(t, []*Member{m}, "third", model.Generated)
+	if _, err := m.Slots.Remove(ctx, vic, "third", true); !errors.Is(err, model.Denied) {
 		t.Errorf("by somebody who may only open slots: %v", err)
 	}
 }
@@ -238,11 +240,11 @@ func TestRemoveSlotWithRefusedCode(t *testing.T) {
 	t.Parallel()
 	m := newCluster(t, 1)[0]
 	ctx := t.Context()
-	newSlot(t, []*Member{m}, "CA", fsm.Generated)
+	newSlot(t, []*Member{m}, "CA", model.Generated)
 	code := string(storedCode(t, m, "CA"))
 	const changed = "changed by another program"
 	c := m.node.cfg.Modules[0]
-	serial := state(t, m, "CA", fsm.Active).Serial
+	serial := awaitSlotState(t, m, "CA", model.Active).Serial
 	setCode := func(from, to string) {
 		t.Helper()
 		other := hsm.Start(hsm.Config{Name: "other", Path: c.Path, Env: c.Env, Command: m.node.cfg.Command})
@@ -268,7 +270,7 @@ func TestRemoveSlotWithRefusedCode(t *testing.T) {
 
 	setCode(changed, changed) // the right code clears the token's counter
 	restart()
-	named := slots.NewSlot{Label: "CA", Mode: fsm.Generated, Serial: serial}
+	named := slots.NewSlot{Label: "CA", Mode: model.Generated, Serial: serial}
 	if back := m.Slots.Return(ctx, named); back.KeepsCode || !strings.Contains(back.Note, "without choosing a token") {
 		t.Errorf("a person who names the token is not asked for its code: %+v", back)
 	}
@@ -284,7 +286,7 @@ func TestRemoveSlotWithRefusedCode(t *testing.T) {
 		t.Errorf("the refused code was tried without an order: %+v, %v", token, err)
 	}
 
-	again := slots.NewSlot{Label: "CA", Mode: fsm.Generated}
+	again := slots.NewSlot{Label: "CA", Mode: model.Generated}
 	reviewed, shown := nodetest.Consenting(console)
 	if err := m.Slots.Create(ctx, reviewed, again); !errors.Is(err, hsm.WrongCode) {
 		t.Fatalf("while the token still refuses the code: %v", err)
@@ -298,7 +300,7 @@ func TestRemoveSlotWithRefusedCode(t *testing.T) {
 	if err := m.Slots.Create(ctx, console, again); err != nil {
 		t.Fatal(err)
 	}
-	if v := state(t, m, "CA", fsm.Active); v.Serial != serial || v.CodeRefused {
+	if v := awaitSlotState(t, m, "CA", model.Active); v.Serial != serial || v.CodeRefused {
 		t.Errorf("the token has come back as %+v", v)
 	}
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -41,7 +41,7 @@ func takeOn(t *testing.T, m *Member, label, serial string) {
 	if err := m.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(manualCode), Serial: serial}); err != nil {
+	if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: model.Manual, Code: []byte(manualCode), Serial: serial}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -49,12 +49,12 @@ func takeOn(t *testing.T, m *Member, label, serial string) {
 // sharedSlot gives all members a token in a slot; those that share a SoftHSM get the one of the first.
 func sharedSlot(t *testing.T, members []*Member, label string, same int) {
 	t.Helper()
-	newSlot(t, members[:1], label, fsm.Manual)
+	newSlot(t, members[:1], label, model.Manual)
 	for _, m := range members[1:same] {
 		takeOn(t, m, label, members[0].State().Slots[label].Seats[members[0].Name()].Serial)
 	}
 	for _, m := range members[same:] {
-		newSlot(t, []*Member{m}, label, fsm.Manual)
+		newSlot(t, []*Member{m}, label, model.Manual)
 	}
 	for _, m := range members {
 		nodetest.Eventually(t, m.Name()+" knows who sees the same token", func() bool {
@@ -94,13 +94,13 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 		t.Errorf("the last copy: %v", err)
 	}
 
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.ByDevice})
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.ByDevice})
 	if _, err := members[0].Sync.Build(t.Context(), console, "demo", []string{"node3"}); err == nil ||
 		!strings.Contains(err.Error(), "copy the keys of this slot themselves") {
 		t.Errorf("a package where the device copies keys: %v", err)
 	}
 
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 	waitFor(t, members[0], "ca", "node3", coverage.Present)
 	newKey(t, members[2], "demo", ecKey("other"))
 	waitFor(t, members[0], "other", "node1", coverage.Present)
@@ -114,7 +114,7 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 		return len(held["node1"].Gone) == 1 && len(held["node2"].Gone) == 1
 	})
 
-	if !slices.ContainsFunc(members[0].State().Audit, func(e fsm.Entry) bool {
+	if !slices.ContainsFunc(members[0].State().Audit, func(e model.Entry) bool {
 		return e.Act == "key.remove-here" && strings.Contains(e.Detail, "from node/node2 and node/node1")
 	}) {
 		t.Error("the trail does not say that the key was removed for both nodes")
@@ -169,7 +169,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	members := newCluster(t, 2, sharing(t, "node1", "node2"))
 	a := members[0]
 	b := members[1]
-	newSlot(t, members[:1], "demo", fsm.Manual)
+	newSlot(t, members[:1], "demo", model.Manual)
 	serial := a.State().Slots["demo"].Seats["node1"].Serial
 	if err := b.node.modules[0].Restart(t.Context()); err != nil { // so that it shows the token
 		t.Fatal(err)
@@ -185,7 +185,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	lockedOut("to take it with a generated code",
 		b.Slots.Create(t.Context(), console, slots.NewSlot{
 			Label:       "demo",
-			Mode:        fsm.Generated,
+			Mode:        model.Generated,
 			Code:        []byte(manualCode),
 			Serial:      serial,
 			ReplaceCode: true,
@@ -201,11 +201,11 @@ func TestCodeOfOneToken(t *testing.T) {
 		return err == nil && fmt.Sprint(v.Same.Items()) == "[node2]"
 	})
 
-	lockedOut("generated mode", a.Slots.SetMode(t.Context(), console, "demo", fsm.Generated, []byte(manualCode), nil))
+	lockedOut("generated mode", a.Slots.SetMode(t.Context(), console, "demo", model.Generated, []byte(manualCode), nil))
 	lockedOut("new codes by schedule", a.Slots.SetRotation(t.Context(), console, "demo", 30))
 	lockedOut("custodians", a.Custody.Publish(t.Context(), console, custody.NewCustody{Slot: "demo", Threshold: 2, Holders: []string{"alice", "bob"}}))
 
-	newSlot(t, members[:1], "kept", fsm.Generated)
+	newSlot(t, members[:1], "kept", model.Generated)
 	token, err := a.Slots.Token("kept")
 	if err != nil {
 		t.Fatal(err)
@@ -215,7 +215,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	if err := b.node.modules[0].Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.Slots.Create(t.Context(), console, slots.NewSlot{Label: "kept", Mode: fsm.Manual, Code: code, Serial: token.Serial}); err != nil {
+	if err := b.Slots.Create(t.Context(), console, slots.NewSlot{Label: "kept", Mode: model.Manual, Code: code, Serial: token.Serial}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -232,7 +232,7 @@ func TestCodeOfOneToken(t *testing.T) {
 
 	nodetest.Eventually(t, "node2 asks for the new code", func() bool {
 		seat := a.State().Slots["demo"].Seats["node2"]
-		return seat.State == fsm.Down && seat.Reason == "the authentication code of this token was changed on node1: enter the new one here"
+		return seat.State == model.Down && seat.Reason == "the authentication code of this token was changed on node1: enter the new one here"
 	})
 
 	if err := b.node.modules[0].Restart(t.Context()); err != nil {
@@ -263,7 +263,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	}
 
 	for _, m := range members {
-		if v, err := m.Slots.One("demo"); err != nil || v.State != fsm.Active {
+		if v, err := m.Slots.One("demo"); err != nil || v.State != model.Active {
 			t.Errorf("%s: %+v, %v", m.Name(), v, err)
 		}
 	}
@@ -276,7 +276,7 @@ func TestTwoTransportKeys(t *testing.T) {
 	members := newCluster(t, 2)
 	a := members[0]
 	b := members[1]
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 	newKey(t, a, "demo", ecKey("before"))
 	waitFor(t, a, "before", "node2", coverage.Missing)
 	packages := []coverage.Staged{ship(t, a, b, "demo", "node2")}

@@ -3,13 +3,13 @@ package node
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // seatStored is a node's record of its token in a slot, as far as tests look at it.
 type seatStored struct {
-	Carried              *fsm.CarrySeat
+	Carried              *commands.CarrySeat
 	Module, Serial, Mode string
 	Code, Pending        []byte // sealed
 	Refused, Leaving     bool

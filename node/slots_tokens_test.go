@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/access/review"
@@ -34,7 +35,7 @@ func TestSharedSerials(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	m := newCluster(t, 1, sameSerials(t, "node1", &faulty))[0]
 	for _, label := range []string{"payroll", "invoices"} {
-		newSlot(t, []*Member{m}, label, fsm.Generated)
+		newSlot(t, []*Member{m}, label, model.Generated)
 	}
 
 	mod := m.node.modules[0]
@@ -45,7 +46,7 @@ func TestSharedSerials(t *testing.T) {
 	}
 
 	take := func(serial, label, code string) error {
-		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Serial: serial, Mode: fsm.Manual, Code: []byte(code)})
+		return m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Serial: serial, Mode: model.Manual, Code: []byte(code)})
 	}
 
 	if err := take(tpmSerial, "archive", manualCode+"archive"); err != nil { // as the device's tool shows it
@@ -72,7 +73,7 @@ func TestSharedSerials(t *testing.T) {
 
 	m = reopen(t, m)
 	for _, label := range []string{"payroll", "invoices"} {
-		state(t, m, label, fsm.Active)
+		awaitSlotState(t, m, label, model.Active)
 	}
 
 	for _, label := range []string{"archive", "vault"} {
@@ -98,7 +99,7 @@ func TestReviewOfATokenWithAnotherLabel(t *testing.T) {
 	}
 
 	create := func(gate review.Gate) error {
-		return m.Slots.Create(t.Context(), gate.Guard(console), slots.NewSlot{Label: "ca", Serial: made.Serial, Mode: fsm.Manual, Code: []byte(manualCode)})
+		return m.Slots.Create(t.Context(), gate.Guard(console), slots.NewSlot{Label: "ca", Serial: made.Serial, Mode: model.Manual, Code: []byte(manualCode)})
 	}
 
 	r, stopped := review.Of(create(review.Gate{Node: m.Name(), Peers: m.Peers, Log: m, DryRun: true}))
@@ -142,11 +143,11 @@ func TestTakeNewToken(t *testing.T) {
 		t.Errorf("the overview does not show the new token: %+v", overview)
 	}
 
-	take := func(by fsm.Caller, serial string) error {
-		return m.Slots.Create(t.Context(), by, slots.NewSlot{Label: "archive", Serial: serial, Mode: fsm.Manual, Code: []byte(manualCode)})
+	take := func(by callers.Caller, serial string) error {
+		return m.Slots.Create(t.Context(), by, slots.NewSlot{Label: "archive", Serial: serial, Mode: model.Manual, Code: []byte(manualCode)})
 	}
 
-	if err := take(fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}.Unreviewed(), made.Serial); !errors.Is(err, fsm.Denied) || mod.PID() != before {
+	if err := take(callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "nobody"}), made.Serial); !errors.Is(err, model.Denied) || mod.PID() != before {
 		t.Errorf("somebody who may not: %v; the module was process %d and is %d", err, before, mod.PID())
 	}
 	if err := take(console, "0123"); err == nil || !strings.Contains(err.Error(), "has no token with the serial number 0123") {
@@ -155,7 +156,7 @@ func TestTakeNewToken(t *testing.T) {
 	if err := take(console, made.Serial); err != nil {
 		t.Error(err)
 	}
-	state(t, m, "archive", fsm.Active)
+	awaitSlotState(t, m, "archive", model.Active)
 }
 
 // TestReaddress starts a node whose records are of a program that went by serial numbers alone: two slots have one address,
@@ -171,7 +172,7 @@ func TestReaddress(t *testing.T) {
 	})[0]
 
 	for _, label := range []string{"payroll", "invoices"} {
-		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Module: "tpm", Mode: fsm.Generated}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Module: "tpm", Mode: model.Generated}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -183,7 +184,7 @@ func TestReaddress(t *testing.T) {
 	before := faulty.Logins(t)
 	m = reopen(t, m)
 	for _, label := range []string{"payroll", "invoices"} {
-		state(t, m, label, fsm.Active)
+		awaitSlotState(t, m, label, model.Active)
 	}
 
 	for label, serial := range map[string]string{"payroll": tpmSerial, "invoices": tpmSerial + ":invoices"} {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -21,8 +21,8 @@ func TestTransportKeyRemoved(t *testing.T) {
 	var faulty *hsmtest.Faulty
 	var module ModuleConfig
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty), func(c *Config) { module = c.Modules[0] })
-	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	newSlot(t, members, "demo", model.Manual)
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 	other := hsmtest.NewForeign(t, hsm.Config{Path: module.Path, Env: module.Env}, "demo", manualCode)
 	transport := []byte(identity.TransportID + "/node2")
 	stated := func() string { return members[0].State().Slots["demo"].Seats["node2"].Receiver }

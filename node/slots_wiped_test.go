@@ -5,7 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -20,13 +21,13 @@ func (r retiring) takeAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	n := slots.NewSlot{Label: "zones", Mode: fsm.Manual, Code: []byte(manualCode), Serial: seat.Serial, SendKeys: true}
+	n := slots.NewSlot{Label: "zones", Mode: model.Manual, Code: []byte(manualCode), Serial: seat.Serial, SendKeys: true}
 	if err := m.Slots.Create(t.Context(), console, n); err != nil {
 		t.Fatal(err)
 	}
 
 	if r.state().Slots["zones"].Seats["node1"].Waits {
-		if _, err := m.Cluster.Apply(t.Context(), &fsm.AdmitSeat{Slot: "zones", Node: "node1", Serial: seat.Serial}, console); err != nil {
+		if _, err := m.Cluster.Apply(t.Context(), &commands.AdmitSeat{Slot: "zones", Node: "node1", Serial: seat.Serial}, console); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -54,12 +55,12 @@ func TestWipedTokenGetsItsKeys(t *testing.T) {
 	t.Parallel()
 	r := newRetiring(t, 2)
 	deleted := r.make("deleted")[0]
-	travellers(t, r.members[0], "zones", fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, r.members[0], "zones", model.SyncPolicy{Mode: model.Automatic})
 	r.program.Delete([]byte("deleted"))
 	r.gone(deleted)
 	r.takeAgain(t)
 
-	travellers(t, r.members[0], "zones", fsm.SyncPolicy{Mode: fsm.Automatic, Deletions: 5})
+	travellers(t, r.members[0], "zones", model.SyncPolicy{Mode: model.Automatic, Deletions: 5})
 	wiped := r.make("wiped")[0]
 	r.wipe(t)
 	if g := r.gone(wiped); !g.Due.IsZero() {

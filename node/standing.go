@@ -12,7 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -54,7 +55,7 @@ type LeftBehind struct {
 // see the cluster itself knows nothing.
 func (st *standing) serve(w http.ResponseWriter, r *http.Request) {
 	s := st.m.State()
-	if !st.m.ready.Load() || !st.m.Cluster.Status().Quorum || s.Nodes[st.m.Name()].Status != fsm.Connected {
+	if !st.m.ready.Load() || !st.m.Cluster.Status().Quorum || s.Nodes[st.m.Name()].Status != model.Connected {
 		http.Error(w, "unknown at the moment", http.StatusServiceUnavailable)
 		return
 	}
@@ -99,7 +100,8 @@ func (m *Member) StillMember() error {
 	if l := m.Left(); l != nil {
 		return acts.Refuse("node %s was left behind at %s, when %s was forced to continue without it. To use it again, run \"keyferry cluster leave\" on it and let it join again", m.Name(), l.Time.UTC().Format("2006-01-02 15:04 UTC"), l.Node)
 	}
-	return acts.Refuse("node %s was removed from cluster %q. To use it again, run \"keyferry cluster leave\" on it and let it join again", m.Name(), m.State().Cluster.Name)
+	return acts.Refuse("node %s was removed from cluster %q. To use it again, run \"keyferry cluster leave\" on it and let it join again",
+		m.Name(), m.State().Cluster.Name)
 }
 
 // watch finds out whether this node was removed.
@@ -128,7 +130,7 @@ func (st *standing) check(ctx context.Context) {
 	s := st.m.State()
 	self, here := s.Nodes[st.m.Name()]
 	switch {
-	case s.Cluster.ID == "" || here && self.Status != fsm.Connected: // still on its way in
+	case s.Cluster.ID == "" || here && self.Status != model.Connected: // still on its way in
 		return
 	case st.m.Left() != nil: // for good
 		return
@@ -185,7 +187,7 @@ func (st *standing) defy(l *LeftBehind) {
 }
 
 // sharesHistory reports whether the cluster that has removed this node is proved to have all changes in s, the node's own state.
-func (st *standing) sharesHistory(ctx context.Context, s *fsm.State) bool {
+func (st *standing) sharesHistory(ctx context.Context, s *state.State) bool {
 	if _, here := s.Nodes[st.m.Name()]; !here { // its last change was its own removal
 		return true
 	}
@@ -199,11 +201,11 @@ func (st *standing) sharesHistory(ctx context.Context, s *fsm.State) bool {
 }
 
 // ask asks another node about this one, whose state is s.
-func (st *standing) ask(ctx context.Context, name string, s *fsm.State) (standingAnswer, error) {
+func (st *standing) ask(ctx context.Context, name string, s *state.State) (standingAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, standingTime)
 	defer cancel()
 	st.m.Identity.mu.Lock()
-	key := fsm.KeyHash(st.m.Identity.pic)
+	key := model.KeyHash(st.m.Identity.pic)
 	st.m.Identity.mu.Unlock()
 	q := url.Values{"node": {st.m.Name()}, "key": {key}}
 	if n := len(s.Audit); n > 0 {
@@ -228,7 +230,8 @@ func (st *standing) setRemoved(removed bool, left *LeftBehind) {
 	id.rec.Removed, id.rec.Left = time.Time{}, left
 	if left != nil {
 		id.rec.Removed = time.Now().UTC()
-		st.m.log.Error("this node was left behind when another was forced to continue without it: it closes its slots", "rules", left.Node, "by", left.By, "at", left.Time)
+		st.m.log.Error("this node was left behind when another was forced to continue without it: it closes its slots", "rules", left.Node,
+			"by", left.By, "at", left.Time)
 	} else if removed {
 		id.rec.Removed = time.Now().UTC()
 		st.m.log.Error("this node was removed from its cluster: it does nothing any more, and closes its slots")

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -22,11 +22,11 @@ func TestRemovedNode(t *testing.T) {
 	members := newCluster(t, 3)
 	one, two, three := members[0], members[1], members[2]
 	for _, m := range members {
-		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "payments", Mode: fsm.Generated}); err != nil {
+		if err := m.Slots.Create(t.Context(), console, slots.NewSlot{Label: "payments", Mode: model.Generated}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "hand", Mode: fsm.Manual, Code: []byte(manualCode)}); err != nil {
+	if err := two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "hand", Mode: model.Manual, Code: []byte(manualCode)}); err != nil {
 		t.Fatal(err)
 	}
 	stored := storedSeat(t, two, "payments")
@@ -45,7 +45,7 @@ func TestRemovedNode(t *testing.T) {
 	for what, err := range map[string]error{
 		"activating":      two.Slots.Activate(t.Context(), console, "hand", []byte(manualCode)),
 		"deactivating":    two.Slots.Deactivate(t.Context(), console, "payments"),
-		"making a slot":   two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "more", Mode: fsm.Generated}),
+		"making a slot":   two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "more", Mode: model.Generated}),
 		"trying a code":   two.Slots.TryCode(t.Context(), console, "payments"),
 		"another removal": two.Remove(t.Context(), console, "node3", false),
 	} {
@@ -66,7 +66,7 @@ func TestRemovedNode(t *testing.T) {
 	if m.Removed().IsZero() {
 		t.Error("after a restart it takes itself for a member")
 	}
-	if s, err := m.Slots.One("payments"); err != nil || s.State == fsm.Active {
+	if s, err := m.Slots.One("payments"); err != nil || s.State == model.Active {
 		t.Errorf("after a restart its slot is %+v, %v", s, err)
 	}
 	// node3 loses node1, and with it the majority. Nobody says that it was removed.
@@ -107,7 +107,7 @@ func isOpenHere(t *testing.T, m *Member, label string) bool {
 		t.Fatal(err)
 	}
 	_, held := mod.Token(v.Serial).Code()
-	return held || v.State == fsm.Active || slices.ContainsFunc(info.Tokens, func(i hsm.TokenInfo) bool { return i.Serial == v.Serial && i.LoggedIn })
+	return held || v.State == model.Active || slices.ContainsFunc(info.Tokens, func(i hsm.TokenInfo) bool { return i.Serial == v.Serial && i.LoggedIn })
 }
 
 // strangers ask a member who belongs to the cluster.

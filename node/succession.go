@@ -5,7 +5,9 @@ import (
 	"context"
 	"crypto/x509"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/errs"
@@ -29,13 +31,14 @@ import (
 const ownerAct = "owner.make" // as the audit trail has it
 
 // ReplaceOwner puts the cluster under another owner: a key that is made here, or where poc is given, the one that has
-// made it elsewhere. It ends when the last node is certified; see fsm.State.Awaited.
-func (m *Member) ReplaceOwner(ctx context.Context, caller fsm.Caller, poc *x509.Certificate) error {
+// made it elsewhere. It ends when the last node is certified; see state.State.Awaited.
+func (m *Member) ReplaceOwner(ctx context.Context, caller callers.Caller, poc *x509.Certificate) error {
 	how := "a key on this node"
 	if poc != nil {
 		how = "brought, SHA-256 " + identity.Fingerprint(poc)
 	}
-	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: ownerAct, Object: "cluster/" + m.State().Cluster.ID, Detail: how}, func() (err error) {
+	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: ownerAct, Object: "cluster/" + m.State().Cluster.ID,
+		Detail: how}, func() (err error) {
 		if poc == nil {
 			if poc, err = m.Identity.makeOwner(ctx); err != nil {
 				return err
@@ -45,7 +48,7 @@ func (m *Member) ReplaceOwner(ctx context.Context, caller fsm.Caller, poc *x509.
 			return acts.Refuse("%w", err)
 		}
 		m.node.cfg.Fault("owner: made")
-		_, err = m.Cluster.Apply(ctx, &fsm.ReplaceOwner{Owner: poc.Raw}, caller)
+		_, err = m.Cluster.Apply(ctx, &commands.ReplaceOwner{Owner: poc.Raw}, caller)
 		m.node.cfg.Fault("owner: known")
 		return err
 	})
@@ -126,5 +129,5 @@ func (rn *renewal) certifiedUnder(ctx context.Context, next, pic *x509.Certifica
 		return err
 	}
 	rn.m.node.cfg.Fault("owner: certified")
-	return rn.m.host.Apply(ctx, &fsm.CertifyUnder{Owner: fsm.CertificateHash(next.Raw), Identity: pic.Raw, Key: fsm.KeyHash(pic)}, rn.m.self())
+	return rn.m.host.Apply(ctx, &commands.CertifyUnder{Owner: model.CertificateHash(next.Raw), Identity: pic.Raw, Key: model.KeyHash(pic)}, rn.m.self())
 }

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -48,7 +50,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	var writers sync.WaitGroup
 	for range 256 {
 		writers.Go(func() {
-			note := &fsm.RecordNote{Actor: console.Actor, Act: fsm.NoteLogin, Object: "account/anna", Result: fsm.Done}
+			note := &commands.RecordNote{Actor: console.Actor, Act: model.NoteLogin, Object: "account/anna", Result: model.Done}
 			for lost.State().Audit[0].Seq == 1 {
 				if _, err := lost.Cluster.Apply(t.Context(), note, lost.self()); err != nil {
 					t.Error(err)
@@ -59,7 +61,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	}
 
 	writers.Wait()
-	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed() // who would not see isolated slots
+	carl := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}) // who would not see isolated slots
 	if err := lost.Trail.Export(t.Context(), carl, new(bytes.Buffer), time.Time{}, time.Time{}); err == nil {
 		t.Error("a crypto officer can export")
 	}
@@ -103,7 +105,7 @@ func TestAuditLogOutlivesTheState(t *testing.T) {
 	joined, err := late.Member()
 	must(err)
 	nodetest.Eventually(t, "it has joined", func() bool {
-		return joined.State().Nodes["node8"].Status == fsm.Connected && joined.Peers.Answers("node7")
+		return joined.State().Nodes["node8"].Status == model.Connected && joined.Peers.Answers("node7")
 	})
 	exportsAll(joined)
 }

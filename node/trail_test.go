@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -20,11 +21,11 @@ func TestTrail(t *testing.T) {
 	members := newCluster(t, 2)
 	ctx := t.Context()
 	for _, m := range members {
-		if err := m.Trail.Sign(ctx, m.State()); err != nil && !errors.Is(err, fsm.Conflict) { // it may have signed by itself already
+		if err := m.Trail.Sign(ctx, m.State()); err != nil && !errors.Is(err, model.Conflict) { // it may have signed by itself already
 			t.Fatalf("%s: %v", m.Name(), err)
 		}
 	}
-	if err := members[0].Trail.Sign(ctx, members[0].State()); !errors.Is(err, fsm.Conflict) {
+	if err := members[0].Trail.Sign(ctx, members[0].State()); !errors.Is(err, model.Conflict) {
 		t.Errorf("signing the same again: %v", err)
 	}
 	m := members[0]
@@ -53,7 +54,7 @@ func TestTrail(t *testing.T) {
 	if err != nil || !v.Intact() || len(v.Signed) != 2 || v.Exporter != "node1" {
 		t.Errorf("verdict %+v, %v", v, err)
 	}
-	if e := newestEntry(m.State()); e.Act != "audit.export" || e.Result != fsm.Done {
+	if e := newestEntry(m.State()); e.Act != "audit.export" || e.Result != model.Done {
 		t.Errorf("the export is recorded as %+v", e)
 	}
 	nodetest.Eventually(t, "the chain is checked to its end", func() bool {
@@ -75,7 +76,7 @@ func TestTrail(t *testing.T) {
 	m.Trail.Look(ctx, m.State()) // once is enough
 	alarms := 0
 	for _, e := range m.State().Audit {
-		if e.Alert == fsm.AlertTrail {
+		if e.Alert == model.AlertTrail {
 			alarms++
 		}
 	}
@@ -114,4 +115,4 @@ func TestTrailIsSignedAtTheEnd(t *testing.T) {
 	}
 }
 
-func newestEntry(s *fsm.State) fsm.Entry { return s.Audit[len(s.Audit)-1] }
+func newestEntry(s *state.State) model.Entry { return s.Audit[len(s.Audit)-1] }

@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -15,9 +17,9 @@ import (
 )
 
 // travellers make keys of a slot travel by themselves.
-func travellers(t testing.TB, m *Member, label string, p fsm.SyncPolicy) {
+func travellers(t testing.TB, m *Member, label string, p model.SyncPolicy) {
 	t.Helper()
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: label, Sync: p}, console); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &commands.SetSync{Slot: label, Sync: p}, console); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -48,23 +50,23 @@ func TestKeysTravel(t *testing.T) {
 	t.Parallel()
 	testenv.Smoke(t)
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	newKey(t, members[0], "demo", ecKey("before"))
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 	travelled(t, members, "demo", 1)
 	for i := range 5 {
 		newKey(t, members[0], "demo", ecKey(fmt.Sprintf("one-%d", i)))
 		newKey(t, members[1], "demo", ecKey(fmt.Sprintf("two-%d", i)))
 	}
 	travelled(t, members, "demo", 11)
-	sent := map[fsm.Pair]int{}
+	sent := map[model.Pair]int{}
 	for _, p := range members[0].State().Packages {
 		for node, r := range p.Receipts {
 			if r.Failed+r.Conflicts+r.Present > 0 {
 				t.Errorf("package %s on %s: %+v", p.ID, node, r)
 			}
 			for _, fp := range p.Keys {
-				sent[fsm.Pair{Key: fp, Node: node}]++
+				sent[model.Pair{Key: fp, Node: node}]++
 			}
 		}
 		if len(p.Refusals) > 0 {
@@ -87,11 +89,11 @@ func TestKeysTravel(t *testing.T) {
 func TestRemovedAndDestroyed(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
-	newSlot(t, members, "demo", fsm.Manual)
-	travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true})
+	newSlot(t, members, "demo", model.Manual)
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic, Seal: true})
 	one, two := newKey(t, members[0], "demo", ecKey("one")), newKey(t, members[0], "demo", ecKey("two"))
 	travelled(t, members, "demo", 2)
-	s := func() *fsm.State { return members[0].State() }
+	s := func() *state.State { return members[0].State() }
 	t.Run("sealed once all have them", func(t *testing.T) {
 		for _, m := range members {
 			nodetest.Eventually(t, m.Name()+" has sealed both keys", func() bool {
@@ -113,7 +115,7 @@ func TestRemovedAndDestroyed(t *testing.T) {
 		}
 	})
 	t.Run("removed by another program", func(t *testing.T) {
-		travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+		travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 		three := newKey(t, members[0], "demo", ecKey("three"))
 		fp := keyforms.Fingerprint(three)
 		nodetest.Eventually(t, "all have the third key", func() bool {
@@ -192,21 +194,21 @@ func TestPolicyChangedMeanwhile(t *testing.T) {
 	changing := "changing"
 	stop := func(step string) {
 		if next := at.Load(); next != nil && *next == step && at.CompareAndSwap(next, &changing) {
-			travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.ByHand})
+			travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.ByHand})
 			at.Store(nil)
 		}
 	}
 	members = newCluster(t, 2, func(c *Config) { c.Fault = stop })
-	newSlot(t, members, "demo", fsm.Manual)
+	newSlot(t, members, "demo", model.Manual)
 	for i, step := range []string{"build: kept", "build: recorded"} {
 		at.Store(&step)
-		travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+		travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 		newKey(t, members[0], "demo", ecKey(step))
 		nodetest.Eventually(t, "the policy is changed at "+step, func() bool { return at.Load() == nil })
 		if step == "build: kept" { // afterwards the receiver may be quicker
 			waitFor(t, members[1], step, "node2", coverage.Missing)
 		}
-		travellers(t, members[0], "demo", fsm.SyncPolicy{Mode: fsm.Automatic})
+		travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic})
 		travelled(t, members, "demo", i+1)
 	}
 }

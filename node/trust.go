@@ -11,7 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -26,18 +28,18 @@ type Trust struct{ m *Member }
 
 // Set makes or removes the edge by which node trusting takes packages from node trusted. An edge to a node
 // whose certificate does not hold is not made: nothing could come by it.
-func (t *Trust) Set(ctx context.Context, caller fsm.Caller, trusting, trusted string, trust bool) error {
+func (t *Trust) Set(ctx context.Context, caller callers.Caller, trusting, trusted string, trust bool) error {
 	if n, ok := t.m.State().Nodes[trusted]; ok && trust {
 		if _, err := t.m.Trust.believe(n, t.m.node.cfg.Now()); err != nil {
 			return acts.Refuse("%w; so nobody can trust it", err)
 		}
 	}
-	return t.m.host.Apply(ctx, &fsm.SetTrust{Trusting: trusting, Trusted: trusted, Trust: trust}, caller)
+	return t.m.host.Apply(ctx, &commands.SetTrust{Trusting: trusting, Trusted: trusted, Trust: trust}, caller)
 }
 
 // believe returns the identity key that a member is registered with, if its certificate is good now: made by
 // this cluster's owner key, and within its time.
-func (t *Trust) believe(n fsm.Node, now time.Time) (*ecdsa.PublicKey, error) {
+func (t *Trust) believe(n model.Node, now time.Time) (*ecdsa.PublicKey, error) {
 	proving <- struct{}{}
 	defer func() { <-proving }()
 	pic, err := x509.ParseCertificate(n.Identity)
@@ -53,7 +55,7 @@ func (t *Trust) believe(n fsm.Node, now time.Time) (*ecdsa.PublicKey, error) {
 
 // keyNamed returns the key with the thumbprint kid, if the member has it now, or had it before. The latter is good
 // for what it has signed then and this cluster has kept since.
-func (t *Trust) keyNamed(n fsm.Node, kid string, now time.Time) (key *ecdsa.PublicKey, past bool, err error) {
+func (t *Trust) keyNamed(n model.Node, kid string, now time.Time) (key *ecdsa.PublicKey, past bool, err error) {
 	if key, err = t.believe(n, now); err != nil {
 		return nil, false, err
 	}
@@ -81,7 +83,7 @@ func (t *Trust) keyNamed(n fsm.Node, kid string, now time.Time) (key *ecdsa.Publ
 func (m *Member) IdentityKey(name, kid string) (*ecdsa.PublicKey, error) {
 	n, ok := m.State().Nodes[name]
 	if !ok {
-		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)})
+		return nil, acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", name)})
 	}
 	if kid == "" {
 		pic, err := x509.ParseCertificate(n.Identity)
@@ -96,7 +98,7 @@ func (m *Member) IdentityKey(name, kid string) (*ecdsa.PublicKey, error) {
 	}
 	key, _, err := m.Trust.keyNamed(n, kid, m.node.cfg.Now())
 	if err != nil {
-		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("node %q has and had no identity key with that fingerprint", name)})
+		return nil, acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("node %q has and had no identity key with that fingerprint", name)})
 	}
 	return key, nil
 }

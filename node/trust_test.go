@@ -13,7 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/journal"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -43,7 +44,8 @@ func issued(t testing.TB, name string, parent *x509.Certificate, public crypto.P
 // issuedTo makes a certificate that names a device, for a year and as a CA or not.
 func issuedTo(t testing.TB, name, serial string, parent *x509.Certificate, public crypto.PublicKey, signer crypto.Signer, ca bool) *x509.Certificate {
 	t.Helper()
-	c := &x509.Certificate{SerialNumber: big.NewInt(7), Subject: pkix.Name{CommonName: name, SerialNumber: serial}, NotBefore: time.Now().Add(-time.Minute), NotAfter: time.Now().AddDate(11, 0, 0),
+	c := &x509.Certificate{SerialNumber: big.NewInt(7), Subject: pkix.Name{CommonName: name, SerialNumber: serial}, NotBefore: time.Now().Add(-time.Minute),
+		NotAfter: time.Now().AddDate(11, 0, 0),
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature, BasicConstraintsValid: true, IsCA: ca, MaxPathLenZero: ca}
 	der, err := x509.CreateCertificate(rand.Reader, c, parent, public, signer)
 	if err != nil {
@@ -82,7 +84,8 @@ func TestJudgeCertificate(t *testing.T) {
 		{"by an owner of the same name", issued(t, "node1", twin, pik.Public(), other, now, now.Add(day)), now, CertForeign, "another owner key of the same name"},
 		{"by another owner", issued(t, "node1", stranger, pik.Public(), other, now, now.Add(day)), now, CertForeign, "CN=stranger"},
 		{"by itself", issued(t, "node1", nil, pik.Public(), pik, now, now.Add(day)), now, CertForeign, "was not issued by the owner"},
-		{"under an owner that ended", issued(t, "node1", poc, pik.Public(), owner, now, now.Add(9000*day)), now.Add(6000 * day), CertExpired, "no longer valid: the owner certificate expired"},
+		{"under an owner that ended", issued(t, "node1", poc, pik.Public(), owner, now, now.Add(9000*day)), now.Add(6000 * day), CertExpired,
+			"no longer valid: the owner certificate expired"},
 		{"the owner", poc, now, CertValid, ""},
 		{"the owner near its end", poc, poc.NotAfter.Add(-day), CertExpiring, "replace the owner"},
 		{"the owner after its end", poc, poc.NotAfter.Add(day), CertExpired, "replace the owner"},
@@ -136,7 +139,7 @@ func TestTrustDecides(t *testing.T) {
 		}
 	})
 	a, b := members[0], members[1]
-	newSlot(t, members, "demo", fsm.Generated)
+	newSlot(t, members, "demo", model.Generated)
 	newKey(t, a, "demo", ecKey("one"))
 	waitFor(t, a, "one", "node2", coverage.Missing)
 	stage := func(file []byte) error {
@@ -178,7 +181,8 @@ func TestTrustDecides(t *testing.T) {
 	t.Run("made again", func(t *testing.T) {
 		setTrust(t, members, "node2", "node1", true)
 		refusedEverywhere(t, old, oldFile, "Packages from before stay refused: create another one on node1")
-		refused(t, "a package that says itself that it is old", stage(resealed(t, a, b, func(h *syncpkg.Header) { h.Created = h.Created.Add(-time.Minute) })), "before node node2 began to trust node node1 again")
+		refused(t, "a package that says itself that it is old", stage(resealed(t, a, b, func(h *syncpkg.Header) { h.Created = h.Created.Add(-time.Minute) })),
+			"before node node2 began to trust node node1 again")
 	})
 	t.Run("one way", func(t *testing.T) {
 		setTrust(t, members, "node1", "node2", false)
@@ -201,7 +205,8 @@ func TestTrustDecides(t *testing.T) {
 		next.Store(&hook{"node1", "build: exported", func() { setTrust(t, members, "node2", "node1", false) }})
 		before := len(a.State().Packages)
 		job, err := a.Sync.Build(t.Context(), console, "demo", []string{"node2"})
-		if _, err := finish(t, a, job, err); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "no package was created: node node2 no longer trusts node node1") {
+		if _, err := finish(t, a, job, err); !acts.IsRefusal(err) ||
+			!strings.Contains(err.Error(), "no package was created: node node2 no longer trusts node node1") {
 			t.Errorf("the build ended with %v", err)
 		}
 		if n := len(a.State().Packages); n != before {
@@ -226,8 +231,8 @@ func wrongCertificates(t *testing.T, members []*Member, stage func([]byte) error
 			if bytes.Equal(a.State().Nodes["node1"].Identity, pic.Raw) {
 				return bytes.Equal(b.State().Nodes["node1"].Identity, pic.Raw)
 			}
-			_, err := a.Cluster.Apply(t.Context(), &fsm.ReplaceIdentity{Identity: pic.Raw, Key: fsm.KeyHash(pic)}, console)
-			if err != nil && !errors.Is(err, fsm.Uncertain) { // a slow machine may change its leader
+			_, err := a.Cluster.Apply(t.Context(), &commands.ReplaceIdentity{Identity: pic.Raw, Key: model.KeyHash(pic)}, console)
+			if err != nil && !errors.Is(err, model.Uncertain) { // a slow machine may change its leader
 				t.Fatal(err)
 			}
 			return false
@@ -277,7 +282,7 @@ func stoppedImport(t *testing.T, members []*Member, next *atomic.Pointer[hook]) 
 	nodetest.Eventually(t, "the trail tells of the import that was stopped, and of one that was interrupted before", func() bool {
 		refusals := 0
 		for _, e := range b.State().Audit {
-			if e.Act == "sync.import" && e.Result == fsm.Refused && strings.Contains(e.Detail, "no longer trusts") {
+			if e.Act == "sync.import" && e.Result == model.Refused && strings.Contains(e.Detail, "no longer trusts") {
 				refusals++
 			}
 		}

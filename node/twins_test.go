@@ -5,7 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -25,7 +26,8 @@ func testOtherAttributes(t *testing.T, a, b *Member) {
 			}
 		}
 	})
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.RecordPackage{Package: fsm.Package{ID: h.ID, Slot: "demo", Receivers: []string{"node2"}, Keys: []string{keyforms.Fingerprint(made)},
+	if _, err := a.Cluster.Apply(t.Context(), &commands.RecordPackage{Package: model.Package{ID: h.ID, Slot: "demo", Receivers: []string{"node2"},
+		Keys:   []string{keyforms.Fingerprint(made)},
 		SHA256: acts.DigestHex(file), Size: int64(len(file)), Expires: h.Expires}}, console); err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,8 @@ package node
 import (
 	"context"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 )
@@ -76,16 +77,16 @@ func CheckCode(code []byte) error { return tokens.CheckCode(code, 0, 0) }
 func (m *Member) Overview(ctx context.Context) []modules.View { return m.Modules.Overview(ctx) }
 
 // Reload restarts a module of this node.
-func (m *Member) Reload(ctx context.Context, caller fsm.Caller, module string) error {
+func (m *Member) Reload(ctx context.Context, caller callers.Caller, module string) error {
 	return m.Modules.Reload(ctx, caller, module)
 }
 
 // Withdraw makes a one-time code for a joining node worthless. The code is named by its hash.
-func (m *Member) Withdraw(ctx context.Context, caller fsm.Caller, hash string) error {
-	return m.host.Apply(ctx, &fsm.RemoveInvite{Hash: hash}, caller)
+func (m *Member) Withdraw(ctx context.Context, caller callers.Caller, hash string) error {
+	return m.host.Apply(ctx, &commands.RemoveInvite{Hash: hash}, caller)
 }
 
 // SetVote says whether a node may vote.
-func (m *Member) SetVote(ctx context.Context, caller fsm.Caller, node string, may bool) error {
-	return m.host.Apply(ctx, &fsm.SetVote{Node: node, May: may}, caller)
+func (m *Member) SetVote(ctx context.Context, caller callers.Caller, node string, may bool) error {
+	return m.host.Apply(ctx, &commands.SetVote{Node: node, May: may}, caller)
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -23,10 +25,10 @@ func TestWhoCanUse(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
-	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	a.slot(t, "CA", model.Generated)
+	sofie := a.colleague(t, "sofie", model.RoleGrant{Role: model.SecurityOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 	api := newSocket(t, a.web)
 	carl.follow(carl.post("/slots/CA/new-key", "label", "root", "type", issuing.DefaultType)).wants(t, http.StatusOK, "The key root was created")
 	fp := a.fingerprint(t, "root")
@@ -42,10 +44,10 @@ func TestWhoCanUse(t *testing.T) {
 	}
 
 	// The record with which a restore begins stands in for a whole one.
-	a.slot(t, "test", fsm.Generated)
-	a.colleague(t, "tess", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"test"}})
-	restore := acts.Act{Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/test", Key: fsm.ActKey{Fingerprint: fp, Label: "root"}}
-	_, err := a.Cluster.Apply(t.Context(), restore.Begin(fsm.NewID()), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed())
+	a.slot(t, "test", model.Generated)
+	a.colleague(t, "tess", model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"test"}})
+	restore := acts.Act{Permission: model.MaySynchronize, Name: "backup.restore", Object: "slot/test", Key: model.ActKey{Fingerprint: fp, Label: "root"}}
+	_, err := a.Cluster.Apply(t.Context(), restore.Begin(model.NewID()), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}))
 	if httperr.Approval(err) == "" {
 		t.Fatalf("a crypto officer restores a key where others work with it: %v", err)
 	}
@@ -55,7 +57,7 @@ func TestWhoCanUse(t *testing.T) {
 		"Keys come from", "Keys from slot CA, in slot test", "even without a policy: security officers decide which people work with keys")
 
 	// A policy for another role comes on top, and both count.
-	if err := a.Approvals.SetPolicy(t.Context(), root, "backup.restore", 1, fsm.Auditor, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "backup.restore", 1, model.Auditor, nil); err != nil {
 		t.Fatal(err)
 	}
 	vera.follow(vera.approves(request)).wants(t, http.StatusOK,
@@ -102,28 +104,28 @@ func TestWhatStaysBehind(t *testing.T) {
 		}
 	}
 
-	apply := func(cmd fsm.Command) {
+	apply := func(cmd commands.Command) {
 		t.Helper()
 		_, err := a.Cluster.Apply(t.Context(), cmd, root)
 		must(err)
 	}
 
 	alice := a.loggedIn(t)
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
 	api := newSocket(t, a.web)
-	a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	a.slot(t, "CA", fsm.Manual)
-	a.slot(t, "vault", fsm.Generated)
-	a.slot(t, "spare", fsm.Generated)
-	apply(&fsm.SetPartition{Slot: "vault", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
+	a.colleague(t, "sofie", model.RoleGrant{Role: model.SecurityOfficer})
+	a.slot(t, "CA", model.Manual)
+	a.slot(t, "vault", model.Generated)
+	a.slot(t, "spare", model.Generated)
+	apply(&commands.SetPartition{Slot: "vault", Uses: model.Uses(), Accounts: model.AllAccounts})
 	_, err := a.Escrow.CreateMaster(t.Context(), root, escrow.NewMaster{Slot: "vault", Label: "master"})
 	must(err)
-	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root", Kind: fsm.UseCA, Escrow: true})
+	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root", Kind: model.UseCA, Escrow: true})
 	must(err)
-	eventually(t, "the key is listed", func() bool { return a.State().Keys["CA"]["node1"].List().Get(key.Fingerprint).Use == fsm.UseCA })
-	apply(&fsm.SetPartition{Slot: "CA", Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}})
+	eventually(t, "the key is listed", func() bool { return a.State().Keys["CA"]["node1"].List().Get(key.Fingerprint).Use == model.UseCA })
+	apply(&commands.SetPartition{Slot: "CA", Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: []string{"carl"}})
 
-	apply(&fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}}})
+	apply(&commands.PutApp{App: model.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartNone}}})
 	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "keeps any authentication code that it got for slot CA")
 
 	left, err := a.Slots.Remove(t.Context(), root, "CA", true)
@@ -134,10 +136,11 @@ func TestWhatStaysBehind(t *testing.T) {
 	alice.send("/slots/CA/forget", "name", "CA").wants(t, http.StatusConflict, "Escrow still has the key root.")
 
 	// The slot of a request is removed. The record with which a restore begins stands in for a whole one.
-	a.slot(t, "gone", fsm.Manual)
-	apply(&fsm.SetPartition{Slot: "gone", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
-	restore := acts.Act{Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/gone", Key: fsm.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
-	_, err = a.Cluster.Apply(t.Context(), restore.Begin(fsm.NewID()), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed())
+	a.slot(t, "gone", model.Manual)
+	apply(&commands.SetPartition{Slot: "gone", Uses: model.Uses(), Accounts: model.AllAccounts})
+	restore := acts.Act{Permission: model.MaySynchronize, Name: "backup.restore", Object: "slot/gone",
+		Key: model.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
+	_, err = a.Cluster.Apply(t.Context(), restore.Begin(model.NewID()), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}))
 	if httperr.Approval(err) == "" {
 		t.Fatalf("got %v, want a request", err)
 	}
@@ -147,17 +150,17 @@ func TestWhatStaysBehind(t *testing.T) {
 	carl.get(first).wants(t, http.StatusOK, "needs no approval now, or is no longer possible", "Withdraw request")
 
 	// A request is approved, and then somebody else would gain access by it.
-	must(a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, fsm.SecurityOfficer, nil))
+	must(a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, model.SecurityOfficer, nil))
 	request := carl.post(page+"/recover", "slot", "spare").location()
 	alice.get(request).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "to be put into slot spare")
 	alice.approves(request)
-	apply(&fsm.PutApp{
-		App: fsm.App{
+	apply(&commands.PutApp{
+		App: model.App{
 			Name:     "reader",
 			Slots:    []string{"spare"},
 			Nodes:    []string{},
-			Restart:  fsm.Restart{Kind: fsm.RestartNone},
-			Delivery: fsm.Delivery{Kind: fsm.DeliverFile},
+			Restart:  model.Restart{Kind: model.RestartNone},
+			Delivery: model.Delivery{Kind: model.DeliverFile},
 		},
 	})
 
@@ -168,7 +171,7 @@ func TestWhatStaysBehind(t *testing.T) {
 			strings.Contains(r.body, "Reject request") != (name == "alice") {
 			t.Errorf("%s is offered: %s", name, r.text())
 		}
-		if n := approvals.WaitFor(a.State(), fsm.Actor{Kind: fsm.ByAccount, Name: name}, time.Now()); n > 0 {
+		if n := approvals.WaitFor(a.State(), model.Actor{Kind: model.ByAccount, Name: name}, time.Now()); n > 0 {
 			t.Errorf("%d requests wait for %s", n, name)
 		}
 	}
@@ -182,7 +185,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	alice.approves(carl.post(page+"/recover", "slot", "spare").location())
 	carl.follow(carl.post(page+"/recover", "slot", "spare")).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "Accounts: carl.")
 
-	must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "moved", Serial: left.Serial, Mode: fsm.Manual, Code: []byte(testCode)}))
+	must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "moved", Serial: left.Serial, Mode: model.Manual, Code: []byte(testCode)}))
 	if r := alice.get("/slots"); !strings.Contains(r.body, `now in slot <a href="/slots/moved">`) || strings.Contains(r.text(), "Take back on node1 : slot CA") {
 		t.Errorf("a token that is in another slot: %s", r.text())
 	}
@@ -190,7 +193,7 @@ func TestWhatStaysBehind(t *testing.T) {
 		return strings.Contains(carl.get(first).body, "slots <b>CA, moved and spare</b>")
 	})
 
-	must(a.Approvals.SetPolicy(t.Context(), root, "slot.partition", 1, fsm.SecurityOfficer, nil))
+	must(a.Approvals.SetPolicy(t.Context(), root, "slot.partition", 1, model.SecurityOfficer, nil))
 	request = alice.post("/slots/CA/forget", "name", "CA").location()
 	alice.get(request).wants(t, http.StatusOK, "Given up: the purposes and accounts", "Escrow still has the key root.")
 }

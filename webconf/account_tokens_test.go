@@ -17,7 +17,9 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -29,19 +31,20 @@ import (
 func tokenRows(now time.Time, text string) []peoplepages.TokenRow {
 	return []peoplepages.TokenRow{
 		peoplepages.NewTokenRow(authn.Token{ID: text + ".0123abcd", Name: text, Created: now, Expires: now.Add(time.Hour),
-			Current: []fsm.RoleGrant{{Role: fsm.Auditor}, {Role: fsm.CryptoOfficer, Slots: []string{text, "b"}}}}),
+			Current: []model.RoleGrant{{Role: model.Auditor}, {Role: model.CryptoOfficer, Slots: []string{text, "b"}}}}),
 		peoplepages.NewTokenRow(authn.Token{ID: "old.0123abcd", Name: "old", Created: now.Add(-48 * time.Hour), Expires: now.Add(-time.Hour), Expired: true}),
 		peoplepages.NewTokenRow(authn.Token{ID: "new.0123abcd", Name: "new", Created: now, Expires: now.Add(time.Hour), Pending: true}),
 	}
 }
 
 func tokenPages(v *situation.Situation, text string) []base.Page {
-	account := fsm.Account{Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}, {Role: fsm.CryptoUser, Slots: []string{text}}}}
+	account := model.Account{Roles: []model.RoleGrant{{Role: model.SecurityOfficer}, {Role: model.CryptoOfficer}, {Role: model.CryptoUser, Slots: []string{text}}}}
 	wrong := failed("token", text)
 	wrong.Fail("roles", "%s", text)
 	row := tokenRows(v.Now, text)[0]
 	return []base.Page{
-		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: base.NewForm("token", nil), Data: peoplepages.NewTokenFormView(v.State, fsm.Account{})},
+		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: base.NewForm("token", nil),
+			Data: peoplepages.NewTokenFormView(v.State, model.Account{})},
 		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: base.NewForm("token", nil), Data: peoplepages.NewTokenFormView(v.State, account)},
 		{Name: "newtoken", Title: "Create API token", Nav: "/account", Form: wrong, Data: peoplepages.NewTokenFormView(v.State, account)},
 		peoplepages.CreatedTokenPage(row, "kfa_"+strings.Repeat("W", 26), text, true, nil), peoplepages.CreatedTokenPage(row, "kfa_x", text, false, waitsFor(text)),
@@ -94,20 +97,20 @@ func TestTokenPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "payments", fsm.Generated)
+	a.slot(t, "payments", model.Generated)
 	alice := a.loggedIn(t)
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
 	create := func(b *browser, name string, more ...string) reply {
-		return b.post("/account/tokens", append([]string{"name", name, "days", "30", "role", fsm.CryptoOfficer}, more...)...)
+		return b.post("/account/tokens", append([]string{"name", name, "days", "30", "role", model.CryptoOfficer}, more...)...)
 	}
-	authenticate := func(secret string) (fsm.Actor, error) { return authn.Authenticate(a.State(), secret, time.Now()) }
+	authenticate := func(secret string) (model.Actor, error) { return authn.Authenticate(a.State(), secret, time.Now()) }
 
 	t.Run("create and revoke", func(t *testing.T) {
 		carl.get(peoplepages.NewTokenPath).wants(t, http.StatusOK, "Crypto Officer", "payments")
 		carl.post("/account/tokens", "name", "ci", "days", "0").wants(t, http.StatusUnprocessableEntity, "Select at least one role.", "from 1 to 365")
-		create(carl, "ci", "role", fsm.SecurityOfficer).wants(t, http.StatusForbidden, "security-officer")
-		create(carl, "ci", "slots-"+fsm.CryptoUser, "payments").wants(t, http.StatusUnprocessableEntity, "Select the role too")
-		made := create(carl, "ci", "slots-"+fsm.CryptoOfficer, "payments")
+		create(carl, "ci", "role", model.SecurityOfficer).wants(t, http.StatusForbidden, "security-officer")
+		create(carl, "ci", "slots-"+model.CryptoUser, "payments").wants(t, http.StatusUnprocessableEntity, "Select the role too")
+		made := create(carl, "ci", "slots-"+model.CryptoOfficer, "payments")
 		made.wants(t, http.StatusOK, "Crypto Officer for payments", "keyferry --url "+a.site.URL+" --token-file ci.token --ca-file owner.pem status")
 		secret := tokenSecret.FindString(made.body)
 		actor, err := authenticate(secret)
@@ -119,7 +122,8 @@ func TestTokenPages(t *testing.T) {
 		}
 
 		create(carl, "ci").wants(t, http.StatusUnprocessableEntity, "already")
-		if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "x", Hash: weakHash(), New: true}, actor.Unreviewed()); !errors.Is(err, fsm.Denied) {
+		if _, err := a.Cluster.Apply(t.Context(), &commands.PutAccount{Name: "x", Hash: weakHash(), New: true},
+			callers.Unreviewed(actor)); !errors.Is(err, model.Denied) {
 			t.Fatalf("a token adds an account: %v", err)
 		}
 
@@ -193,9 +197,9 @@ func TestTokenPages(t *testing.T) {
 
 	t.Run("policy", func(t *testing.T) {
 		a.unhurried()
-		a.colleague(t, "sam", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-		a.colleague(t, "sue", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-		if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.SecurityOfficer}, root); err != nil {
+		a.colleague(t, "sam", model.RoleGrant{Role: model.SecurityOfficer})
+		a.colleague(t, "sue", model.RoleGrant{Role: model.SecurityOfficer})
+		if _, err := a.Cluster.Apply(t.Context(), &commands.SetPolicy{Act: "account.put", Needs: 1, Role: model.SecurityOfficer}, root); err != nil {
 			t.Fatal(err)
 		}
 

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -44,7 +44,7 @@ type alertCase struct {
 	alerts []string
 }
 
-func changeBackups(v *situation.Situation, node string, change func(*fsm.BackupRun)) {
+func changeBackups(v *situation.Situation, node string, change func(*model.BackupRun)) {
 	for name, runs := range v.State.Backup.Runs {
 		if node == "" || name == node {
 			change(&runs[0])
@@ -80,7 +80,7 @@ func alertCases() []alertCase {
 	type s = *situation.Situation
 	drilled := func(v s, ago time.Duration) {
 		v.State.Backup.Code.Set = v.Now.Add(-400 * aDay)
-		v.State.Backup.Drills = []fsm.Drill{{Time: v.Now.Add(-ago), Proved: 1}}
+		v.State.Backup.Drills = []model.Drill{{Time: v.Now.Add(-ago), Proved: 1}}
 	}
 
 	return []alertCase{
@@ -90,13 +90,13 @@ func alertCases() []alertCase {
 		{"module", func(v s) { v.Modules["luna"] = modules.Health{Err: errors.New("it ended")} },
 			[]string{`ModuleDown instance="a",module="luna"`, `ModuleDown instance="b",module="luna"`}},
 		{"closed", func(v s) {
-			v.Slots[0].Mode = fsm.Manual
-			v.Slots[0].State = fsm.Down
+			v.Slots[0].Mode = model.Manual
+			v.Slots[0].State = model.Down
 		}, []string{`SlotClosed node="node1",slot="Slot01"`}},
 		{"deactivated", func(v s) {
-			pagetest.CloseSeat(v, "Slot01", "node1", fsm.Manual, "account/anna")
-			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "account/anna")
-			pagetest.CloseSeat(v, "Slot01", "node3", fsm.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node1", model.Manual, "account/anna")
+			pagetest.CloseSeat(v, "Slot01", "node2", model.Manual, "account/anna")
+			pagetest.CloseSeat(v, "Slot01", "node3", model.Manual, "")
 			pagetest.BackUp(v.State)
 		}, []string{`SlotClosed node="node3",slot="Slot01"`, `KeysUnusable slot="Slot01"`}},
 		{"missing", func(v s) {
@@ -114,20 +114,21 @@ func alertCases() []alertCase {
 		}, []string{`KeysNotListed name="Slot01",node="node2"`, `StatusProblem kind="report_overdue",node="node2"`}},
 		{"disk", func(v s) { pagetest.ChangeHealth(v, "node3", func(n *acts.Seen) { n.Health.DiskFull = true }) },
 			[]string{`StatusProblem kind="disk_full",node="node3"`}},
-		{"undelivered", func(v s) { v.Failing = []fsm.NoticeRecipient{{Name: "chat", Failures: 5}} }, []string{`StatusProblem kind="` + notify.KindRecipient + `"`}},
+		{"undelivered", func(v s) { v.Failing = []model.NoticeRecipient{{Name: "chat", Failures: 5}} },
+			[]string{`StatusProblem kind="` + notify.KindRecipient + `"`}},
 		{"swap", func(v s) { v.Swappable = "it is on" }, []string{`StatusWarning kind="swap",node="node1"`}},
 
-		{"never-backed-up", func(v s) { v.State.Backup = fsm.Backup{} }, []string{"BackupMissing", "BackupIncomplete"}},
-		{"backup-failed", func(v s) { changeBackups(v, "node2", func(r *fsm.BackupRun) { r.Error = "no space" }) },
+		{"never-backed-up", func(v s) { v.State.Backup = model.Backup{} }, []string{"BackupMissing", "BackupIncomplete"}},
+		{"backup-failed", func(v s) { changeBackups(v, "node2", func(r *model.BackupRun) { r.Error = "no space" }) },
 			[]string{`BackupOld node="node2",target="nas"`, `StatusWarning kind="backup_fails",node="node2"`}},
-		{"backup-old", func(v s) { changeBackups(v, "node2", func(r *fsm.BackupRun) { r.Good = v.Now.Add(-3 * aDay) }) },
+		{"backup-old", func(v s) { changeBackups(v, "node2", func(r *model.BackupRun) { r.Good = v.Now.Add(-3 * aDay) }) },
 			[]string{`BackupOld node="node2"`, `StatusWarning kind="backup_fails",node="node2"`}},
 		{"backup-weekly", func(v s) {
 			v.State.Backup.Plan.Every = 7 * 24
 			pagetest.BackUp(v.State)
-			changeBackups(v, "", func(r *fsm.BackupRun) { r.Good = v.Now.Add(-6 * aDay) })
+			changeBackups(v, "", func(r *model.BackupRun) { r.Good = v.Now.Add(-6 * aDay) })
 		}, nil},
-		{"backup-local", func(v s) { changeBackups(v, "", func(r *fsm.BackupRun) { r.Local = true }) }, []string{"BackupOnNodesOnly"}},
+		{"backup-local", func(v s) { changeBackups(v, "", func(r *model.BackupRun) { r.Local = true }) }, []string{"BackupOnNodesOnly"}},
 		{"never-drilled", func(v s) { v.State.Backup.Code.Set = v.Now.Add(-181 * aDay) }, []string{"BackupDrillDue"}},
 		{"drill-old", func(v s) { drilled(v, 181*aDay) }, []string{"BackupDrillDue"}},
 		{"drill-recent", func(v s) { drilled(v, 179*aDay) }, nil},

@@ -13,7 +13,8 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -29,14 +30,14 @@ func TestKeysWithSlotTokens(t *testing.T) {
 	a := nodes[0]
 	b := nodes[1]
 	a.administrator(t)
-	a.slot(t, "other", fsm.Generated)
-	a.slot(t, "payments", fsm.Generated)
-	b.slot(t, "payments", fsm.Generated)
-	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	a.slot(t, "other", model.Generated)
+	a.slot(t, "payments", model.Generated)
+	b.slot(t, "payments", model.Generated)
+	a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
 
 	clientsFor := func(slot string) (onA, onB *api.Client) {
-		req := authn.TokenRequest{Name: slot, Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{slot}}}}
-		_, secret, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed(), req, time.Now())
+		req := authn.TokenRequest{Name: slot, Roles: []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{slot}}}}
+		_, secret, err := authn.CreateToken(ctx, a.Cluster, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}), req, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

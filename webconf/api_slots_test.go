@@ -7,7 +7,8 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/slots"
@@ -18,10 +19,10 @@ func TestTokenForOneSlot(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	a.slot(t, "own", fsm.Manual)
-	request := authn.TokenRequest{Name: "ci", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"own"}}}}
-	_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed(), request, time.Now())
+	a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	a.slot(t, "own", model.Manual)
+	request := authn.TokenRequest{Name: "ci", Roles: []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"own"}}}}
+	_, secret, err := authn.CreateToken(t.Context(), a.Cluster, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}), request, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,9 +41,9 @@ func TestTokenForOneSlot(t *testing.T) {
 
 	s.ask(get, "/new-slot?label=own", nil, http.StatusOK, nil)
 	denied(s.send(get, "/new-slot?label=other", "", nil))
-	s.refused(s.asks(post, "/slots", slots.NewSlot{Label: " own ", Mode: fsm.Generated}), http.StatusConflict, "conflict")
-	denied(s.asks(post, "/slots", slots.NewSlot{Label: "other", Mode: fsm.Generated}))
-	a.slot(t, "other", fsm.Manual)
+	s.refused(s.asks(post, "/slots", slots.NewSlot{Label: " own ", Mode: model.Generated}), http.StatusConflict, "conflict")
+	denied(s.asks(post, "/slots", slots.NewSlot{Label: "other", Mode: model.Generated}))
+	a.slot(t, "other", model.Manual)
 
 	s.refused(s.asks(post, "/signing-clients", signing.NewClient{Name: "own", Slot: "own"}), http.StatusForbidden, "socket_only")
 	for _, label := range []string{"own", "other"} {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -53,20 +53,24 @@ func TestAPIBeforeMembership(t *testing.T) {
 	}
 	var code api.FirstCode
 	s.ask(post, "/first-code", struct{}{}, http.StatusOK, &code)
-	if own, err := n.Entrance().Fingerprint(); err != nil || code.Fingerprint != own || code.For != "node" || code.WebConf != a.site.URL || n.Entrance().CheckCode(code.Code) != nil {
+	if own, err := n.Entrance().Fingerprint(); err != nil || code.Fingerprint != own || code.For != "node" || code.WebConf != a.site.URL ||
+		n.Entrance().CheckCode(code.Code) != nil {
 		t.Errorf("the code of a new node: %+v, %v", code, err)
 	}
 	a.browser(t).get("/").wants(t, http.StatusOK, "This node does not belong to a cluster yet")
 	a.browser(t).get("/slots").wants(t, http.StatusNotFound)
 	s.refused(s.send(post, "/cluster/init", "application/json", strings.NewReader(`{"name":" "}`)), http.StatusBadRequest, "invalid")
-	s.refused(s.send(post, "/cluster/join", "application/json", strings.NewReader(`{"address":"127.0.0.1:1","fingerprint":"x","code":"y"}`)), http.StatusBadRequest, "invalid")
+	s.refused(s.send(post, "/cluster/join", "application/json", strings.NewReader(`{"address":"127.0.0.1:1","fingerprint":"x","code":"y"}`)),
+		http.StatusBadRequest, "invalid")
 	for path, more := range map[string]string{"/cluster/init": `"name":"x"`, "/cluster/join": `"code":"x"`} {
-		if m := s.refused(s.send(post, path, "application/json", strings.NewReader(`{"owner":"no","identity":"no",`+more+`}`)), http.StatusBadRequest, "invalid"); !strings.Contains(m, "the owner's certificate") {
+		if m := s.refused(s.send(post, path, "application/json", strings.NewReader(`{"owner":"no","identity":"no",`+more+`}`)), http.StatusBadRequest,
+			"invalid"); !strings.Contains(m, "the owner's certificate") {
 			t.Errorf("%s with no certificates: %s", path, m)
 		}
 	}
 	good := fmt.Sprintf(`{"address":"127.0.0.1:1","fingerprint":%q,"code":"0000-0000-0000-0000-0000"}`, strings.Repeat("AA:", 31)+"AA")
-	if m := s.refused(s.send(post, "/cluster/join", "application/json", strings.NewReader(good)), http.StatusConflict, "refused"); !strings.Contains(m, "no connection to 127.0.0.1:1") {
+	if m := s.refused(s.send(post, "/cluster/join", "application/json", strings.NewReader(good)), http.StatusConflict, "refused"); !strings.Contains(m,
+		"no connection to 127.0.0.1:1") {
 		t.Errorf("join: %s", m)
 	}
 }
@@ -95,7 +99,8 @@ func TestAPI(t *testing.T) {
 		one.refused(one.send(post, "/cluster/invitations", "application/json", strings.NewReader(`{"hours":`+hours+`}`)), http.StatusBadRequest, "invalid")
 	}
 	var joined map[string]string
-	two.ask(post, "/cluster/join", map[string]string{"address": invitation.Address, "fingerprint": invitation.Fingerprint, "code": invitation.Code}, http.StatusOK, &joined)
+	two.ask(post, "/cluster/join", map[string]string{"address": invitation.Address, "fingerprint": invitation.Fingerprint,
+		"code": invitation.Code}, http.StatusOK, &joined)
 	if joined["cluster"] != "ca-prod" || joined["node"] != "node2" || joined["webconf"] != second.site.URL || joined["fingerprint"] == "" {
 		t.Errorf("joined: %v", joined)
 	}
@@ -106,21 +111,22 @@ func TestAPI(t *testing.T) {
 	eventually(t, "the status of both nodes is good", func() bool {
 		var st api.Status
 		one.ask(get, "/status", nil, http.StatusOK, &st)
-		return st.Member && st.Quorum && len(st.Nodes) == 2 && st.Nodes[1].Answers && st.Nodes[1].Status == "connected" && len(st.Problems) == 1 && st.Problems[0].Severity == situation.Info && st.Cluster.Name == "ca-prod"
+		return st.Member && st.Quorum && len(st.Nodes) == 2 && st.Nodes[1].Answers && st.Nodes[1].Status == "connected" && len(st.Problems) == 1 &&
+			st.Problems[0].Severity == situation.Info && st.Cluster.Name == "ca-prod"
 	})
 	apiSlotsTest(t, first, second, one, two)
 	apiSyncTest(t, first, second, one, two)
 	apiAppsTest(t, one)
-	var entries []fsm.Entry
+	var entries []model.Entry
 	one.ask(get, "/audit?limit=1000", nil, http.StatusOK, &entries)
 	if len(entries) < 20 || entries[0].Seq <= entries[1].Seq || entries[len(entries)-1].Seq != 1 {
 		t.Errorf("%d entries", len(entries))
 	}
 	me, _ := user.Current()
-	if a := entries[len(entries)-1].Actor; a != (fsm.Actor{Kind: fsm.ByConsole, Name: me.Username}) {
+	if a := entries[len(entries)-1].Actor; a != (model.Actor{Kind: model.ByConsole, Name: me.Username}) {
 		t.Errorf("the cluster was founded by %v", a)
 	}
-	var older []fsm.Entry
+	var older []model.Entry
 	one.ask(get, fmt.Sprintf("/audit?limit=2&before=%d", entries[3].Seq), nil, http.StatusOK, &older)
 	if len(older) != 2 || older[0].Seq != entries[4].Seq {
 		t.Errorf("older: %v", older)
@@ -145,24 +151,25 @@ func apiSlotsTest(t *testing.T, first, second *appliance, one, two *socket) {
 	t.Helper()
 	var v slots.View
 	for i, s := range []*socket{one, two} { // the second has what the first has said
-		s.ask(post, "/slots", slots.NewSlot{Label: "a/b c", Mode: fsm.Manual, Code: []byte(testCode), Sync: []string{fsm.ByHand, ""}[i]}, http.StatusOK, &v)
-		if v.Label != "a/b c" || v.State != fsm.Active || v.Mode != fsm.Manual {
+		s.ask(post, "/slots", slots.NewSlot{Label: "a/b c", Mode: model.Manual, Code: []byte(testCode), Sync: []string{model.ByHand, ""}[i]}, http.StatusOK, &v)
+		if v.Label != "a/b c" || v.State != model.Active || v.Mode != model.Manual {
 			t.Errorf("slot: %+v", v)
 		}
 		nodetest.CatchUp(t, first.Member, second.Member)
 	}
 	const slot = "/slots/a%2Fb%20c"
 	one.ask(post, slot+"/deactivate", struct{}{}, http.StatusOK, &v)
-	if v.State != fsm.Down {
+	if v.State != model.Down {
 		t.Errorf("deactivated: %+v", v)
 	}
-	if m := one.refused(one.send(post, slot+"/activate", "application/json", strings.NewReader(`{"code":"d3Jvbmc="}`)), http.StatusConflict, "refused"); !strings.Contains(m, "is wrong") {
+	if m := one.refused(one.send(post, slot+"/activate", "application/json", strings.NewReader(`{"code":"d3Jvbmc="}`)), http.StatusConflict,
+		"refused"); !strings.Contains(m, "is wrong") {
 		t.Errorf("a wrong code: %s", m)
 	}
 	one.ask(post, slot+"/activate", map[string][]byte{"code": []byte(testCode)}, http.StatusOK, &v)
 	one.ask(post, slot+"/code", map[string][]byte{"old": []byte(testCode), "new": []byte("another code")}, http.StatusOK, &v)
-	one.ask(post, slot+"/mode", map[string]any{"mode": fsm.Generated, "old": []byte("another code")}, http.StatusOK, &v)
-	if v.Mode != fsm.Generated || v.State != fsm.Active {
+	one.ask(post, slot+"/mode", map[string]any{"mode": model.Generated, "old": []byte("another code")}, http.StatusOK, &v)
+	if v.Mode != model.Generated || v.State != model.Active {
 		t.Errorf("generated: %+v", v)
 	}
 	since := v.CodeSince
@@ -171,7 +178,7 @@ func apiSlotsTest(t *testing.T, first, second *appliance, one, two *socket) {
 	if one.ask(post, slot+"/test", struct{}{}, http.StatusOK, &tested); tested.Slot != "a/b c" || len(tested.Abilities) == 0 || len(tested.Limits) > 0 {
 		t.Errorf("tested: %+v", tested)
 	}
-	if one.ask(post, slot+"/rotate", struct{}{}, http.StatusOK, &v); !v.CodeSince.After(since) || v.State != fsm.Active {
+	if one.ask(post, slot+"/rotate", struct{}{}, http.StatusOK, &v); !v.CodeSince.After(since) || v.State != model.Active {
 		t.Errorf("after a new code: %+v", v)
 	}
 	var custody []custody.HeldCode
@@ -184,10 +191,10 @@ func apiSlotsTest(t *testing.T, first, second *appliance, one, two *socket) {
 	one.refused(one.send(get, "/forecast?node=node9", "", nil), http.StatusNotFound, "not_found")
 	var rotation map[string]any
 	one.ask(post, slot+"/rotation", map[string]int{"days": 90}, http.StatusOK, &rotation)
-	one.ask(post, slot+"/mode", map[string]any{"mode": fsm.Manual, "new": []byte(testCode)}, http.StatusOK, &v)
+	one.ask(post, slot+"/mode", map[string]any{"mode": model.Manual, "new": []byte(testCode)}, http.StatusOK, &v)
 	var all api.ListSlotsResponse
 	one.ask(get, "/slots", nil, http.StatusOK, &all)
-	if len(all.Here) != 1 || len(all.Slots) != 1 || len(all.Slots[0].Seats) != 2 || all.Slots[0].Seats["node2"].Mode != fsm.Manual {
+	if len(all.Here) != 1 || len(all.Slots) != 1 || len(all.Slots[0].Seats) != 2 || all.Slots[0].Seats["node2"].Mode != model.Manual {
 		t.Errorf("slots: %+v", all)
 	}
 	var modules []modules.View
@@ -234,7 +241,8 @@ func apiSyncTest(t *testing.T, first, second *appliance, one, two *socket) {
 	one.ask(get, "/sync/packages/"+digest, nil, http.StatusOK, &staged)
 	file := one.send(get, "/sync/packages/"+digest+"/file", "", nil)
 	h := one.send(head, "/sync/packages/"+digest+"/file", "", nil)
-	if file.status != 200 || h.status != 200 || h.header.Get("Content-Length") != fmt.Sprint(len(file.body)) || h.header.Get("Content-Type") != "application/octet-stream" ||
+	if file.status != 200 || h.status != 200 || h.header.Get("Content-Length") != fmt.Sprint(len(file.body)) ||
+		h.header.Get("Content-Type") != "application/octet-stream" ||
 		h.header.Get("Content-Disposition") != "attachment; filename="+staged.Name() || !strings.HasPrefix(h.header.Get("Repr-Digest"), "sha-256=:") {
 		t.Errorf("file: %d, HEAD %d %v", file.status, h.status, h.header)
 	}
@@ -261,7 +269,8 @@ func (s *socket) waitForKey(token *hsm.Token) {
 	if !ready.Ready || ready.Key.Label != "ca" || len(ready.Nodes) != 1 || ready.Nodes[0] != "node1" || len(ready.Missing) != 1 {
 		s.t.Errorf("once the key is made: %+v", ready)
 	}
-	for query, code := range map[string]string{"?label=ca&nodes=3": "invalid", "?label=ca&nodes=-1": "invalid", "?label=ca&wait=x": "invalid", "?id=zz": "invalid", "": "invalid"} {
+	for query, code := range map[string]string{"?label=ca&nodes=3": "invalid", "?label=ca&nodes=-1": "invalid", "?label=ca&wait=x": "invalid",
+		"?id=zz": "invalid", "": "invalid"} {
 		s.refused(s.send(get, "/slots/a%2Fb%20c/keys/ready"+query, "", nil), http.StatusBadRequest, code)
 	}
 	s.refused(s.send(get, "/slots/nowhere/keys/ready?label=ca", "", nil), http.StatusNotFound, "not_found")
@@ -281,7 +290,8 @@ func apiImportTest(t *testing.T, one, two *socket, digest, file string) {
 		t.Error("a package that was only looked at is kept")
 	}
 	var staged coverage.Staged
-	if r := two.send(post, "/sync/uploads", "application/octet-stream", strings.NewReader(file)); json.Unmarshal([]byte(r.body), &staged) != nil || staged.SHA256 != digest {
+	if r := two.send(post, "/sync/uploads", "application/octet-stream", strings.NewReader(file)); json.Unmarshal([]byte(r.body),
+		&staged) != nil || staged.SHA256 != digest {
 		t.Fatalf("upload: %d %s", r.status, r.body)
 	}
 	damaged := file[:len(file)-1] + string([]byte{file[len(file)-1] ^ 1})
@@ -300,11 +310,13 @@ func apiImportTest(t *testing.T, one, two *socket, digest, file string) {
 		t.Errorf("import: %+v", job)
 	}
 	receipt := one.send(get, "/sync/receipts/"+digest+"/node2/jws", "", nil)
-	if r := one.send(post, "/sync/receipts", "application/jose", strings.NewReader(receipt.body)); r.status != http.StatusOK || !strings.Contains(r.body, `"node":"node2"`) {
+	if r := one.send(post, "/sync/receipts", "application/jose", strings.NewReader(receipt.body)); r.status != http.StatusOK ||
+		!strings.Contains(r.body, `"node":"node2"`) {
 		t.Errorf("bringing a receipt: %d %s", r.status, r.body)
 	}
 	one.refused(one.send(post, "/sync/receipts", "application/jose", strings.NewReader(receipt.body+"x")), http.StatusUnprocessableEntity, "package")
-	if r := one.send(post, "/sync/receipts/verify", "application/jose", strings.NewReader(receipt.body)); r.status != http.StatusOK || !strings.Contains(r.body, `"node":"node2"`) {
+	if r := one.send(post, "/sync/receipts/verify", "application/jose", strings.NewReader(receipt.body)); r.status != http.StatusOK ||
+		!strings.Contains(r.body, `"node":"node2"`) {
 		t.Errorf("verifying a receipt: %d %s", r.status, r.body)
 	}
 	one.refused(one.send(post, "/sync/receipts/verify", "application/jose", strings.NewReader(file)), http.StatusUnprocessableEntity, "package")
@@ -319,8 +331,8 @@ func apiImportTest(t *testing.T, one, two *socket, digest, file string) {
 
 func apiAppsTest(t *testing.T, s *socket) {
 	t.Helper()
-	app := fsm.App{Name: "ejbca", Slots: []string{"a/b c"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}}
-	var got fsm.App
+	app := model.App{Name: "ejbca", Slots: []string{"a/b c"}, Restart: model.Restart{Kind: model.RestartCommand, Target: "restart-ok"}}
+	var got model.App
 	s.ask(put, "/applications/ejbca", app, http.StatusOK, &got)
 	if got.Name != "ejbca" || got.Restart.Target != "restart-ok" {
 		t.Errorf("application: %+v", got)
@@ -331,21 +343,21 @@ func apiAppsTest(t *testing.T, s *socket) {
 	if !run.OK {
 		t.Errorf("restart: %+v", run)
 	}
-	app.Delivery = fsm.Delivery{Kind: fsm.DeliverFile, Owner: "nobody"}
+	app.Delivery = model.Delivery{Kind: model.DeliverFile, Owner: "nobody"}
 	s.ask(put, "/applications/ejbca", app, http.StatusOK, &got)
 	var state api.GetApplicationResponse
 	s.ask(get, "/applications/ejbca", nil, http.StatusOK, &state)
-	if state.Delivery.Mode != fsm.ModeOwner || len(state.Files) != 1 || state.Files[0].Problem == "" || !state.Runs["node1"].OK {
+	if state.Delivery.Mode != model.ModeOwner || len(state.Files) != 1 || state.Files[0].Problem == "" || !state.Runs["node1"].OK {
 		t.Errorf("state of the application: %+v", state)
 	}
 	s.refused(s.send(get, "/applications/other", "", nil), http.StatusNotFound, "not_found")
-	app.Delivery, app.Restart.Target = fsm.Delivery{}, "restart-broken"
+	app.Delivery, app.Restart.Target = model.Delivery{}, "restart-broken"
 	s.ask(put, "/applications/ejbca", app, http.StatusOK, nil)
 	s.ask(post, "/applications/ejbca/restart", struct{}{}, http.StatusOK, &run)
 	if run.OK || !strings.Contains(run.Detail, "not installed") {
 		t.Errorf("a restart that fails: %+v", run)
 	}
-	var list []fsm.App
+	var list []model.App
 	s.ask(get, "/applications", nil, http.StatusOK, &list)
 	if len(list) != 1 || !strings.Contains(list[0].Runs["node1"].Detail, "not installed") { // node2 may have restarted it after a late import
 		t.Errorf("applications: %+v", list)

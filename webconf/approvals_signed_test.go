@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -20,18 +22,18 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	})[0]
 
 	a.administrator(t)
-	officer := fsm.RoleGrant{Role: fsm.SecurityOfficer}
-	bob := a.colleague(t, "bob", officer, fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	officer := model.RoleGrant{Role: model.SecurityOfficer}
+	bob := a.colleague(t, "bob", officer, model.RoleGrant{Role: model.CryptoOfficer})
 	emil := a.colleague(t, "emil", officer)
-	if err := a.Apps.Put(t.Context(), root, fsm.App{
+	if err := a.Apps.Put(t.Context(), root, model.App{
 		Name:    "ejbca",
 		Slots:   []string{},
 		Nodes:   []string{},
-		Restart: fsm.Restart{Kind: fsm.RestartNone},
+		Restart: model.Restart{Kind: model.RestartNone},
 	}, nil); err != nil {
 		t.Fatal(err)
 	}
-	bob.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer, "signed", "yes").
+	bob.post("/policies", "act", "app.remove", "needs", "1", "role", model.SecurityOfficer, "signed", "yes").
 		wants(t, http.StatusUnprocessableEntity, "0 other accounts with the role security-officer and a passkey could approve")
 
 	c.authenticator()
@@ -46,12 +48,12 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 
 	// A policy needs somebody to spare, so another officer has a passkey, too.
 	dora := a.colleague(t, "dora", officer)
-	device := fsm.Passkey{ID: []byte("dora's"), Key: a.State().Accounts[testAccount].Passkeys[0].Key, Name: "red key"}
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "dora", Passkey: device},
-		fsm.Actor{Kind: fsm.ByAccount, Name: "dora"}.Unreviewed()); err != nil {
+	device := model.Passkey{ID: []byte("dora's"), Key: a.State().Accounts[testAccount].Passkeys[0].Key, Name: "red key"}
+	if _, err := a.Cluster.Apply(t.Context(), &commands.AddPasskey{Name: "dora", Passkey: device},
+		callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "dora"})); err != nil {
 		t.Fatal(err)
 	}
-	bob.follow(bob.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer, "signed", "yes")).
+	bob.follow(bob.post("/policies", "act", "app.remove", "needs", "1", "role", model.SecurityOfficer, "signed", "yes")).
 		wants(t, http.StatusOK, "signed with passkeys")
 
 	request := bob.post("/applications/ejbca/remove", "name", "ejbca").location()
@@ -73,8 +75,8 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 
 	// A passkey for somebody who approves takes approvals as well.
 	bob.get("/policies").wants(t, http.StatusOK, "signed with passkeys")
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: "emil", Passkey: fsm.Passkey{ID: []byte("emil's"), Key: device.Key, Name: "x"}},
-		fsm.Actor{Kind: fsm.ByAccount, Name: "emil"}.Unreviewed()); err == nil || !strings.Contains(err.Error(), "needs the approval") {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.AddPasskey{Name: "emil", Passkey: model.Passkey{ID: []byte("emil's"), Key: device.Key, Name: "x"}},
+		callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "emil"})); err == nil || !strings.Contains(err.Error(), "needs the approval") {
 		t.Errorf("a passkey for an approver: %v", err)
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/slots"
 	"golang.org/x/crypto/argon2"
@@ -24,9 +25,9 @@ func weakHash() string {
 }
 
 // colleague makes a person with the password of the tests, at a hash that costs nothing, and logs them in.
-func (a *appliance) colleague(t testing.TB, name string, roles ...fsm.RoleGrant) *browser {
+func (a *appliance) colleague(t testing.TB, name string, roles ...model.RoleGrant) *browser {
 	t.Helper()
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true}, root); err != nil {
 		t.Fatal(err)
 	}
 	b := a.browser(t)
@@ -54,25 +55,28 @@ func TestApprovals(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	alice, officer := a.loggedIn(t), fsm.RoleGrant{Role: fsm.SecurityOfficer}
-	bob, dora := a.colleague(t, "bob", officer), a.colleague(t, "dora", fsm.RoleGrant{Role: fsm.Auditor})
+	alice, officer := a.loggedIn(t), model.RoleGrant{Role: model.SecurityOfficer}
+	bob, dora := a.colleague(t, "bob", officer), a.colleague(t, "dora", model.RoleGrant{Role: model.Auditor})
 	for _, name := range []string{"ejbca", "nginx"} {
-		if err := a.Apps.Put(t.Context(), root, fsm.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartNone}}, nil); err != nil {
+		if err := a.Apps.Put(t.Context(), root, model.App{Name: name, Slots: []string{}, Nodes: []string{},
+			Restart: model.Restart{Kind: model.RestartNone}}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
 	alice.get("/approvals").wants(t, http.StatusOK, "Nothing waits for you")
-	for _, bad := range [][]string{{"act", "app.remove", "needs", "0"}, {"act", "app.remove", "needs", "x"}, {"act", "app.remove", "needs", "-1"}, {"act", "fly", "needs", "1"},
+	for _, bad := range [][]string{{"act", "app.remove", "needs", "0"}, {"act", "app.remove", "needs", "x"}, {"act", "app.remove", "needs", "-1"},
+		{"act", "fly", "needs", "1"},
 		{"act", "app.remove", "needs", "5"}, {"act", "app.remove", "needs", "1", "role", "king"}} {
 		if len(bad) == 4 {
-			bad = append(bad, "role", fsm.SecurityOfficer)
+			bad = append(bad, "role", model.SecurityOfficer)
 		}
 		if r := alice.post("/policies", bad...); r.status != http.StatusUnprocessableEntity {
 			t.Errorf("%q: %d", bad, r.status)
 		}
 	}
-	dora.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.Auditor).wants(t, http.StatusForbidden)
-	alice.follow(alice.post("/policies", "act", "app.remove", "needs", "1", "role", fsm.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval: Remove application.")
+	dora.post("/policies", "act", "app.remove", "needs", "1", "role", model.Auditor).wants(t, http.StatusForbidden)
+	alice.follow(alice.post("/policies", "act", "app.remove", "needs", "1", "role", model.SecurityOfficer)).wants(t, http.StatusOK,
+		"This action now needs approval: Remove application.")
 
 	r := alice.post("/applications/ejbca/remove", "name", "ejbca")
 	request := r.location()
@@ -124,12 +128,13 @@ func apiApprovalsTest(t *testing.T, a *appliance, s *socket, bob, alice *browser
 	var list []approvals.View
 	s.ask(get, "/approvals", nil, http.StatusOK, &list)
 	one := list[0]
-	if one.State != fsm.ApprovalWaiting || !one.Mine || one.MayDecide || one.Needs != 2 || one.Asker.Kind != fsm.ByConsole || !strings.Contains(one.Exactly, `"nginx"`) {
+	if one.State != model.ApprovalWaiting || !one.Mine || one.MayDecide || one.Needs != 2 || one.Asker.Kind != model.ByConsole ||
+		!strings.Contains(one.Exactly, `"nginx"`) {
 		t.Errorf("the request is %+v", one)
 	}
 	var v approvals.View
 	s.ask(post, "/approvals/"+one.ID+"/withdraw", struct{}{}, http.StatusOK, &v)
-	if v.State != fsm.ApprovalWithdrawn {
+	if v.State != model.ApprovalWithdrawn {
 		t.Errorf("withdrawn: %+v", v)
 	}
 	s.refused(s.send(remove, "/applications/nginx", "", nil), http.StatusConflict, "needs_approval")
@@ -144,8 +149,8 @@ func apiApprovalsTest(t *testing.T, a *appliance, s *socket, bob, alice *browser
 			t.Errorf("%s: %d", bad, r.status)
 		}
 	}
-	var policies []fsm.Policy
-	s.ask(put, "/policies/account.reset", map[string]any{"needs": 1, "role": fsm.SecurityOfficer}, http.StatusOK, &policies)
+	var policies []model.Policy
+	s.ask(put, "/policies/account.reset", map[string]any{"needs": 1, "role": model.SecurityOfficer}, http.StatusOK, &policies)
 	if len(policies) != 2 {
 		t.Errorf("policies: %+v", policies)
 	}
@@ -160,7 +165,7 @@ func passwordsThatWait(t *testing.T, a *appliance, alice, bob *browser) {
 	password := temporary(t, r)
 	request := ""
 	for id, v := range a.State().Approvals {
-		if v.Kind == "account.reset" && v.State == fsm.ApprovalWaiting {
+		if v.Kind == "account.reset" && v.State == model.ApprovalWaiting {
 			request = "/approvals/" + id
 		}
 	}
@@ -178,17 +183,18 @@ func passwordsThatWait(t *testing.T, a *appliance, alice, bob *browser) {
 // invitationThatWaits: the code is in the one answer that there is, and its life begins with the approval.
 func invitationThatWaits(t *testing.T, a *appliance, s *socket, alice, bob *browser) {
 	t.Helper()
-	if err := a.Approvals.SetPolicy(t.Context(), root, "invite.add", 1, fsm.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "invite.add", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
-	alice.post("/cluster/invitations", "node", "node8", "hours", "2").wants(t, http.StatusOK, "Valid for 2 h once it is approved", "Until then, it cannot be used.")
+	alice.post("/cluster/invitations", "node", "node8", "hours", "2").wants(t, http.StatusOK, "Valid for 2 h once it is approved",
+		"Until then, it cannot be used.")
 	var first, i api.Invitation
 	s.ask(post, "/cluster/invitations", map[string]any{"node": "node9", "hours": 3}, http.StatusAccepted, &first)
 	s.ask(post, "/cluster/invitations", map[string]any{"node": "node9", "hours": 3}, http.StatusAccepted, &i)
 	if i.Code == "" || i.Fingerprint == "" || !i.Expires.IsZero() || i.Seconds != 3*3600 || !strings.Contains(i.Waits, "2 people") {
 		t.Errorf("the invitation is %+v", i)
 	}
-	hash, err := fsm.HashCode(i.Code)
+	hash, err := model.HashCode(i.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +203,7 @@ func invitationThatWaits(t *testing.T, a *appliance, s *socket, alice, bob *brow
 	}
 	var waiting []string
 	for _, v := range a.Approvals.List(root.Actor) {
-		if v.Act == "invite.add" && v.Detail == "node9" && v.State == fsm.ApprovalWaiting {
+		if v.Act == "invite.add" && v.Detail == "node9" && v.State == model.ApprovalWaiting {
 			waiting = append(waiting, v.ID)
 		}
 	}
@@ -218,12 +224,12 @@ func TestApprovedIsDone(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "CA", Mode: fsm.Generated}); err != nil {
+	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
+	if err := a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "CA", Mode: model.Generated}); err != nil {
 		t.Fatal(err)
 	}
 	for _, act := range []string{"slot.rotate", "slot.set-mode"} {
-		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, fsm.SecurityOfficer, nil); err != nil {
+		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, model.SecurityOfficer, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -262,7 +268,7 @@ func TestApprovedIsDone(t *testing.T) {
 		t.Errorf("the page of a request with a code: %s", r.body)
 	}
 	alice.follow(alice.post("/slots/CA/mode", withCode...)).wants(t, http.StatusOK, "CA")
-	if slot().Mode != fsm.Manual {
+	if slot().Mode != model.Manual {
 		t.Errorf("the mode is %s", slot().Mode)
 	}
 }

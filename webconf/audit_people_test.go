@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestAuditByPeople: the page and its file show what people did, in WebConf and on the command line, and nothing that nodes did.
@@ -17,9 +19,9 @@ func TestAuditByPeople(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 
-	self := fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}
-	note := &fsm.RecordNote{Actor: self, Act: fsm.NoteLoginRefused, Object: "account/alice", Result: fsm.Refused}
-	if _, err := a.Cluster.Apply(t.Context(), note, self.Unreviewed()); err != nil {
+	self := model.Actor{Kind: model.ByNode, Name: a.Name()}
+	note := &commands.RecordNote{Actor: self, Act: model.NoteLoginRefused, Object: "account/alice", Result: model.Refused}
+	if _, err := a.Cluster.Apply(t.Context(), note, callers.Unreviewed(self)); err != nil {
 		t.Fatal(err)
 	}
 
@@ -36,10 +38,10 @@ func TestAuditByPeople(t *testing.T) {
 		return slices.Compact(list)
 	}
 
-	if got := kinds("?by=nodes"); !slices.Equal(got, []string{fsm.ByNode}) {
+	if got := kinds("?by=nodes"); !slices.Equal(got, []string{model.ByNode}) {
 		t.Errorf("the entries of nodes are by %q", got)
 	}
-	if got := kinds("?by=people"); !slices.Equal(got, []string{fsm.ByAccount, fsm.ByConsole}) {
+	if got := kinds("?by=people"); !slices.Equal(got, []string{model.ByAccount, model.ByConsole}) {
 		t.Errorf("the entries of people are by %q", got)
 	}
 

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -18,10 +20,10 @@ func TestFindSignature(t *testing.T) {
 	b := a.loggedIn(t)
 
 	signature := []byte(strings.Repeat("\x01", 256))
-	use := &fsm.KeyUse{Time: time.Now(), Client: "build", Slot: "code", Key: "01", Label: "release", Operation: fsm.Signatures, Mechanism: "rsa-pss",
+	use := &model.KeyUse{Time: time.Now(), Client: "build", Slot: "code", Key: "01", Label: "release", Operation: model.Signatures, Mechanism: "rsa-pss",
 		Result: acts.DigestHex(signature)}
-	report := &fsm.ReportUses{Items: []fsm.UseItem{{ID: fsm.NewID(), Use: use}}}
-	if _, err := a.Cluster.Apply(t.Context(), report, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}.Unreviewed()); err != nil {
+	report := &commands.ReportUses{Items: []commands.UseItem{{ID: model.NewID(), Use: use}}}
+	if _, err := a.Cluster.Apply(t.Context(), report, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: a.Name()})); err != nil {
 		t.Fatal(err)
 	}
 

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/domains"
 	"github.com/keyferry/keyferry/node/slots"
@@ -39,16 +39,16 @@ func TestChangeByPages(t *testing.T) {
 
 	first := newCode("No change")
 	for _, label := range []string{"one", "spared", "two"} {
-		must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: label, Mode: fsm.Generated, Domain: true}))
+		must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: label, Mode: model.Generated, Domain: true}))
 	}
 
-	a.slot(t, "ca", fsm.Manual)
+	a.slot(t, "ca", model.Manual)
 	generate(t, a.application(t, "ca"), ecKey("root"))
 	a.sees(t, 1)
 	b.post(base.ChangeCodePath).wants(t, http.StatusSeeOther)
 	a.verdictOn(t, "root", catalog.Local)
 	must(a.Slots.Deactivate(t.Context(), root, "ca"))
-	eventually(t, "ca is closed", func() bool { return a.State().Slots["ca"].Seats[a.Name()].State != fsm.Active })
+	eventually(t, "ca is closed", func() bool { return a.State().Slots["ca"].Seats[a.Name()].State != model.Active })
 	b.send("/backups/code", "replace", "yes").wants(t, http.StatusConflict, "key domain of slot one", "key domain of slot two", "Activate slot ca")
 
 	shown, err := a.Domains.NewSpare(t.Context(), root, "spared")

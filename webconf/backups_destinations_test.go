@@ -11,7 +11,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
@@ -32,10 +33,10 @@ func destinationPages(text string) []base.Page {
 			{Target: "nas", Address: "/mnt/nas", Good: true, Steps: steps[:1]},
 		}),
 		{Name: "destinations", Title: "Destinations", Nav: paths.Destinations, Data: backuppages.DestinationViews(
-			&fsm.State{Destinations: map[string]fsm.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
-			[]outbound.Fixed{{Name: "nas", Address: text}}, []situation.BackupRow{{Node: "node1", BackupRun: fsm.BackupRun{Target: "local", Error: text},
+			&state.State{Destinations: map[string]model.Destination{"vault": {Name: "vault", Address: text, PublicKey: text}}},
+			[]outbound.Fixed{{Name: "nas", Address: text}}, []situation.BackupRow{{Node: "node1", BackupRun: model.BackupRun{Target: "local", Error: text},
 				Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}},
-				{Node: "node2", BackupRun: fsm.BackupRun{Target: "vault", Address: "/mnt/other"}, Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},
+				{Node: "node2", BackupRun: model.BackupRun{Target: "vault", Address: "/mnt/other"}, Mark: words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}}})},
 		{
 			Name:  "outboundkinds",
 			Title: "Add a destination",
@@ -57,7 +58,7 @@ func TestDestinationsByPages(t *testing.T) {
 	})[0]
 
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	if _, err := a.application(t, "CA").Generate(t.Context(),
 		hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "root-ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
 		t.Fatal(err)

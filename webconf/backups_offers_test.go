@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
@@ -62,8 +62,8 @@ func TestBackupOffers(t *testing.T) {
 
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	uma := a.colleague(t, "uma", fsm.RoleGrant{Role: fsm.CryptoUser})
-	a.slot(t, "ca", fsm.Manual)
+	uma := a.colleague(t, "uma", model.RoleGrant{Role: model.CryptoUser})
+	a.slot(t, "ca", model.Manual)
 	app := a.application(t, "ca")
 	fixed := ecKey("fixed")
 	fixed.Extractable = false
@@ -121,7 +121,7 @@ func TestBackupOffers(t *testing.T) {
 	path := paths.Key("ca", stays.Fingerprint)
 	alice.get(path).wants(t, http.StatusOK, "No backup restores this key", "Accept key")
 	alice.follow(alice.post(path+"/accept", "reason", "cloned by the HSM")).wants(t, http.StatusOK, "Accepted: the key fixed")
-	if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return strings.Contains(e.Detail, "no backup restores it: cloned") }) {
+	if !slices.ContainsFunc(a.State().Audit, func(e model.Entry) bool { return strings.Contains(e.Detail, "no backup restores it: cloned") }) {
 		t.Error("the audit log does not say that no backup restores the key")
 	}
 }
@@ -157,7 +157,7 @@ func TestSealAfterBackup(t *testing.T) {
 	a.administrator(t)
 	alice := a.loggedIn(t)
 	for _, n := range nodes {
-		n.slot(t, "ca", fsm.Manual)
+		n.slot(t, "ca", model.Manual)
 	}
 
 	form := []string{"step", "set", "sync", "automatic", "type", "EC", "seal", "yes", "backup_first", "yes"}
@@ -185,7 +185,7 @@ func TestSealAfterBackup(t *testing.T) {
 	}
 
 	for _, n := range nodes {
-		eventually(t, "the slot is reported closed", func() bool { return n.State().Slots["ca"].Seats[n.Name()].State != fsm.Active })
+		eventually(t, "the slot is reported closed", func() bool { return n.State().Slots["ca"].Seats[n.Name()].State != model.Active })
 	}
 
 	a.firstBackup(t)

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -31,33 +32,33 @@ import (
 // backupPages are those about backups, before there are any and in each state.
 func backupPages(v *situation.Situation, text string) (list []base.Page) {
 	plain := *v.State
-	plain.Backup = fsm.Backup{}
-	runs := []fsm.BackupRun{
+	plain.Backup = model.Backup{}
+	runs := []model.BackupRun{
 		{Target: "nas", Time: v.Now, Good: v.Now.Add(-time.Hour), File: text, Size: 3 << 20, Before: 9 << 20},
 		{Target: "usb", Time: v.Now, Good: v.Now.Add(-100 * time.Hour), File: text, Size: 1, Error: text, Local: true},
 		{Target: "new"},
 	}
 	full := plain
-	full.Backup = fsm.Backup{Code: fsm.RecoveryCode{Public: []byte{1}, Set: v.Now, By: "account/" + text}, Runs: map[string][]fsm.BackupRun{"node1": runs},
-		After: &fsm.Restored{Time: v.Now.Add(time.Hour), By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}}}
-	full.Backup.Drills = []fsm.Drill{
+	full.Backup = model.Backup{Code: model.RecoveryCode{Public: []byte{1}, Set: v.Now, By: "account/" + text}, Runs: map[string][]model.BackupRun{"node1": runs},
+		After: &model.Restored{Time: v.Now.Add(time.Hour), By: "console/" + text, From: "node1", Made: v.Now, Closed: []string{text}}}
+	full.Backup.Drills = []model.Drill{
 		{ID: "drill-1", Node: "node1", Time: v.Now, By: "account/" + text, From: "node1", Made: v.Now, Proved: 1},
 		{ID: "drill-2", Node: "node2", Time: v.Now, By: "console/root", From: "node1", Failed: 1, Absent: 1},
 	}
-	full.Accounts = map[string]fsm.Account{text: {Name: text, FullName: text, Disabled: true, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}}
+	full.Accounts = map[string]model.Account{text: {Name: text, FullName: text, Disabled: true, Roles: []model.RoleGrant{{Role: model.Auditor}}}}
 	good := full
 
-	good.Backup.Code.Owner = fsm.CertificateHash(v.State.Cluster.Owner)
+	good.Backup.Code.Owner = model.CertificateHash(v.State.Cluster.Owner)
 	good.Backup.After = nil
 	carried := statetest.WithCarried(statetest.OnNodesOnly(&good), text)
 	lapsed := *carried
 	lapsed.Backup.Code.Public = []byte{2}
-	for _, s := range []*fsm.State{&plain, &full, &good, carried, &lapsed} {
+	for _, s := range []*state.State{&plain, &full, &good, carried, &lapsed} {
 		one := *v
 		one.State = s
 		choice := base.NewNodeChoice(&one, "now", func(string) base.NodeOffer { return base.NodeOffer{Selected: true} })
-		list = append(list, backuppages.BackupsPageOf(&one, &fsm.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, nil),
-			backuppages.BackupsPageOf(&one, &fsm.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, failed("plan", text)),
+		list = append(list, backuppages.BackupsPageOf(&one, &model.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, nil),
+			backuppages.BackupsPageOf(&one, &model.Restorers{Needed: []string{"alice"}, Instead: []string{"bob"}}, choice, listing.Request{}, failed("plan", text)),
 			backuppages.DrillPageOf(backuppages.DrillView{List: backuppages.DrillList(listing.Request{}, s)}, nil),
 			base.Page{Name: "closed", Title: "Accounts", Nav: "/backups", Data: backuppages.NewDisabledAccountsView(s)})
 	}
@@ -107,8 +108,8 @@ func drillPages(v *situation.Situation, text string) []base.Page {
 	}
 	d.Tokens = []syncpkg.DrillToken{{Slot: "ca", HSM: text, Module: text, Serial: text}, {Slot: text, HSM: text, Unproved: text}}
 	result := backuppages.NewDrillResultView(d, "", "drill-1")
-	result.Sum = fsm.Drill{By: "account/" + text, Proved: 2, OpenedOnly: 2, Failed: 1, Absent: 1, KeysOnly: true}
-	result.Carry.DrilledFile = fsm.CarriedFiles(statetest.WithCarried(v.State, text))[0]
+	result.Sum = model.Drill{By: "account/" + text, Proved: 2, OpenedOnly: 2, Failed: 1, Absent: 1, KeysOnly: true}
+	result.Carry.DrilledFile = state.CarriedFiles(statetest.WithCarried(v.State, text))[0]
 	result.Carry.Open = true
 	cards := backuppages.DrillView{
 		Open: &restore.Opened{
@@ -137,8 +138,8 @@ func restorePages(text string) (list []base.Page) {
 	obstacle := v
 	same.SameHSM = true
 	same.Slots = []string{text}
-	same.Approval = &restore.Approval{Needs: 1, Role: fsm.Auditor}
-	same.Restorers = fsm.Restorers{Needed: []string{text, "b", "c"}, Instead: []string{text}, Beyond: []string{text}}
+	same.Approval = &restore.Approval{Needs: 1, Role: model.Auditor}
+	same.Restorers = model.Restorers{Needed: []string{text, "b", "c"}, Instead: []string{text}, Beyond: []string{text}}
 	same.Clients = []string{text}
 	obstacle.Obstacle = text
 	files := []restoreflow.File{{Name: text, Node: text, Created: v.Created}}
@@ -189,7 +190,7 @@ func TestBackupsByPages(t *testing.T) {
 	a := newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	a.colleague(t, "bob", model.RoleGrant{Role: model.CryptoOfficer})
 	b.get("/alerts").wants(t, http.StatusOK, "There are no backups of this cluster")
 	b.get("/backups").wants(t, http.StatusOK, "Create recovery code")
 

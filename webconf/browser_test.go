@@ -19,7 +19,9 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
@@ -99,7 +101,8 @@ func evaluate[T any](c *chromium, script string) T {
 // another contrast.
 func (c *chromium) theme(name string) {
 	c.t.Helper()
-	params := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: name}, {Name: "prefers-reduced-motion", Value: "reduce"}}}
+	params := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: name},
+		{Name: "prefers-reduced-motion", Value: "reduce"}}}
 	if _, err := chromedp.Call(c.ctx, emulation.SetEmulatedMedia, params); err != nil {
 		c.t.Fatal(err)
 	}
@@ -152,7 +155,8 @@ func (c *chromium) axe(where string, o axeOptions) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	found := evaluate[string](c, `axe.run(document, `+string(options)+`).then(r => JSON.stringify(r.violations.map(v => ({id: v.id, help: v.help, nodes: v.nodes.map(n => n.html.slice(0, 200) + " | " + n.failureSummary)}))))`)
+	found := evaluate[string](c, `axe.run(document, `+string(options)+
+		`).then(r => JSON.stringify(r.violations.map(v => ({id: v.id, help: v.help, nodes: v.nodes.map(n => n.html.slice(0, 200) + " | " + n.failureSummary)}))))`)
 	var violations []struct {
 		ID, Help string
 		Nodes    []string
@@ -234,18 +238,19 @@ func trouble(t *testing.T, nodes []*appliance) (made, waiting, imported string) 
 	t.Helper()
 	first := nodes[0]
 	for _, a := range nodes {
-		a.slot(t, "ManagementCA", fsm.Manual)
-		a.slot(t, "IssuingCA-G2", fsm.Generated)
+		a.slot(t, "ManagementCA", model.Manual)
+		a.slot(t, "IssuingCA-G2", model.Generated)
 		if a != nodes[2] {
-			a.slot(t, "Timestamping", fsm.Manual)
+			a.slot(t, "Timestamping", model.Manual)
 		}
 	}
-	for _, app := range []fsm.App{
-		{Name: "ejbca", Slots: []string{"ManagementCA", "IssuingCA-G2"}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}},
-		{Name: "signserver", Slots: []string{"Timestamping"}, Nodes: []string{"node1", "node2"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart-broken"}},
+	for _, app := range []model.App{
+		{Name: "ejbca", Slots: []string{"ManagementCA", "IssuingCA-G2"}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartCommand, Target: "restart-ok"}},
+		{Name: "signserver", Slots: []string{"Timestamping"}, Nodes: []string{"node1", "node2"},
+			Restart: model.Restart{Kind: model.RestartCommand, Target: "restart-broken"}},
 	} {
 		if app.Name == "ejbca" {
-			app.Delivery = fsm.Delivery{Kind: fsm.DeliverFile, Group: ownGroup(t), Mode: fsm.ModeGroup, Manual: true}
+			app.Delivery = model.Delivery{Kind: model.DeliverFile, Group: ownGroup(t), Mode: model.ModeGroup, Manual: true}
 		} else {
 			app.After = []string{"ejbca"}
 		}
@@ -256,19 +261,22 @@ func trouble(t *testing.T, nodes []*appliance) (made, waiting, imported string) 
 			t.Fatalf("%s: %v", app.Name, err)
 		}
 	}
-	otto := people.NewPerson{Name: "otto", FullName: "Otto Normal", Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"ManagementCA", "Timestamping"}}, {Role: fsm.Auditor}}}
+	otto := people.NewPerson{Name: "otto", FullName: "Otto Normal",
+		Roles: []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{"ManagementCA", "Timestamping"}}, {Role: model.Auditor}}}
 	if _, err := first.Accounts.Add(t.Context(), root, otto); err != nil {
 		t.Fatal(err)
 	}
 	wantsApproval(t, first)
 	mgmt := first.application(t, "ManagementCA")
-	generate(t, mgmt, ecKey("mgmtca-g1-sign"), hsm.KeySpec{Type: "RSA", Bits: 2048, ID: []byte("mg2"), Label: "mgmtca-g2-sign", Usage: hsm.UseSign, Extractable: true})
+	generate(t, mgmt, ecKey("mgmtca-g1-sign"),
+		hsm.KeySpec{Type: "RSA", Bits: 2048, ID: []byte("mg2"), Label: "mgmtca-g2-sign", Usage: hsm.UseSign, Extractable: true})
 	first.sees(t, 2)
 	made, imported = exchange(t, first, nodes[1], "ManagementCA", "node2", "node3")
 	generate(t, mgmt, hsm.KeySpec{Type: "EC", Curve: "P-384", ID: []byte("mg3"), Label: "mgmtca-g3-sign", Usage: hsm.UseSign, Extractable: true},
 		hsm.KeySpec{Type: "AES", Bits: 256, ID: []byte("keyenc"), Label: "ca-key-encryption", Usage: hsm.UseEncrypt | hsm.UseDecrypt, Extractable: true},
 		hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("pinned"), Label: "legacy-2019", Usage: hsm.UseSign})
-	generate(t, nodes[1].application(t, "ManagementCA"), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("mg3"), Label: "mgmtca-g3-sign", Usage: hsm.UseSign, Extractable: true})
+	generate(t, nodes[1].application(t, "ManagementCA"),
+		hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("mg3"), Label: "mgmtca-g3-sign", Usage: hsm.UseSign, Extractable: true})
 	certify(t, mgmt, "mgmtca-g1-sign") // renewed after the key had travelled
 	generate(t, first.application(t, "Timestamping"), ecKey("tsa-2026"))
 	first.sees(t, 7)
@@ -286,12 +294,12 @@ func trouble(t *testing.T, nodes []*appliance) (made, waiting, imported string) 
 // wantsApproval makes a policy, and a request that waits for somebody.
 func wantsApproval(t *testing.T, first *appliance) {
 	t.Helper()
-	first.colleague(t, "olga", fsm.RoleGrant{Role: fsm.SecurityOfficer}) // one officer alone cannot be under a policy
-	if err := first.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil); err != nil {
+	first.colleague(t, "olga", model.RoleGrant{Role: model.SecurityOfficer}) // one officer alone cannot be under a policy
+	if err := first.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
-	loss, _ := first.State().LossWithNode("node3")
-	if _, err := first.Cluster.Apply(t.Context(), &fsm.RemoveNode{Node: "node3"}, root.AcceptLoss(loss)); !errors.Is(err, fsm.NeedsApproval) {
+	loss, _ := fsm.LossWithNode(first.State(), "node3")
+	if _, err := first.Cluster.Apply(t.Context(), &commands.RemoveNode{Node: "node3"}, root.AcceptLoss(loss)); !errors.Is(err, model.NeedsApproval) {
 		t.Fatalf("removing a node: %v", err)
 	}
 }
@@ -313,13 +321,23 @@ func pagesToSee(t *testing.T, first *appliance, made string) []seen {
 		at(first, "status", "/"), at(first, "hsm", "/hsm"), at(first, "protection", "/protection"),
 		at(first, "slots-restart", paths.RestartForecast), at(first, "slots-codes", paths.CodeHolders), at(first, "slots-activation", paths.Activation),
 		at(first, "custodians", "/slots/ManagementCA/custody"), at(first, "slots", "/slots"), at(first, "slot-manual", "/slots/ManagementCA"),
-		at(first, "slot-generated", "/slots/IssuingCA-G2"), at(first, "slot-closed", "/slots/Timestamping"), at(first, "newslot", "/new-slot"), at(first, "slotsync", "/slots/ManagementCA/sync"), at(first, "waiting", "/sync/waiting"),
+		at(first, "slot-generated", "/slots/IssuingCA-G2"), at(first, "slot-closed", "/slots/Timestamping"), at(first, "newslot", "/new-slot"),
+		at(first, "slotsync", "/slots/ManagementCA/sync"), at(first, "waiting", "/sync/waiting"),
 		at(first, "keys", paths.Keys), at(first, "keys-by-node", paths.KeysByNode), at(first, "keys-destroyed", paths.DestroyedKeys),
-		at(first, "sync", "/sync"), at(first, "newpackage", "/sync?slot=ManagementCA"), at(first, "packages", "/sync/packages"), at(first, "package", paths.Package(made)),
-		at(first, "receipt", paths.Receipt(packageID(t, first, made), "node2")), at(first, "applications", "/applications"), at(first, "application", "/applications/signserver"), at(first, "application-codes", "/applications/ejbca"),
-		at(first, "newapplication", "/new-application"), at(first, "connect", base.ConnectPath), at(first, "approvals", "/approvals"), at(first, "approval", "/approvals/"+firstApproval(first)), at(first, "policies", "/policies"), at(first, "people", "/people"), at(first, "person", "/people/otto"), at(first, "newperson", "/new-person"), at(first, "people-roles", paths.Roles), at(first, "cluster", "/cluster"), at(first, "node", "/cluster/nodes/node2"), at(first, "settings", "/cluster/settings"), at(first, "replace", "/cluster/replace/node2"), at(first, "identity", "/identity"), at(first, "identitykeys", "/identity/keys"), at(first, "trust", "/identity/trust/node3/node1"), at(first, "audit", "/audit"), at(first, "audit-alerts", "/audit?alerts=1&since=2026-01-01"), at(first, "auditentry", "/audit/5"), at(first, "jobs", "/jobs"), at(first, "backups", "/backups"), at(first, "sheet", "/backups/sheet"),
+		at(first, "sync", "/sync"), at(first, "newpackage", "/sync?slot=ManagementCA"), at(first, "packages", "/sync/packages"),
+		at(first, "package", paths.Package(made)),
+		at(first, "receipt", paths.Receipt(packageID(t, first, made), "node2")), at(first, "applications", "/applications"),
+		at(first, "application", "/applications/signserver"), at(first, "application-codes", "/applications/ejbca"),
+		at(first, "newapplication", "/new-application"), at(first, "connect", base.ConnectPath), at(first, "approvals", "/approvals"),
+		at(first, "approval", "/approvals/"+firstApproval(first)), at(first, "policies", "/policies"), at(first, "people", "/people"),
+		at(first, "person", "/people/otto"), at(first, "newperson", "/new-person"), at(first, "people-roles", paths.Roles), at(first, "cluster", "/cluster"),
+		at(first, "node", "/cluster/nodes/node2"), at(first, "settings", "/cluster/settings"), at(first, "replace", "/cluster/replace/node2"),
+		at(first, "identity", "/identity"), at(first, "identitykeys", "/identity/keys"), at(first, "trust", "/identity/trust/node3/node1"),
+		at(first, "audit", "/audit"), at(first, "audit-alerts", "/audit?alerts=1&since=2026-01-01"), at(first, "auditentry", "/audit/5"),
+		at(first, "jobs", "/jobs"), at(first, "backups", "/backups"), at(first, "sheet", "/backups/sheet"),
 		at(first, "job-build", paths.Job(lastJob(t, first))), at(first, "account", "/account"), at(first, "notifications", "/notifications"),
-		at(first, "destinations", paths.Destinations), at(first, "recipient-kinds", alertpages.NewRecipientPath), at(first, "recipient", alertpages.NewRecipientPath+"?kind=mail"),
+		at(first, "destinations", paths.Destinations), at(first, "recipient-kinds", alertpages.NewRecipientPath),
+		at(first, "recipient", alertpages.NewRecipientPath+"?kind=mail"),
 		at(first, "import-wrapped", "/slots/ManagementCA/import-wrapped"),
 		at(first, "notfound", "/nowhere"), at(first, "backup-change", base.ChangeCodePath),
 		at(first, "key", paths.Key("ManagementCA", fingerprintOf(t, first, "mgmtca-g3-sign"))),
@@ -343,7 +361,8 @@ func pagesToUse(nodes []*appliance, waiting, imported string) []seen {
 				chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")))
 		}}
 	}
-	list := []seen{login(nodes[2], "preview", paths.Package(waiting)), login(nodes[1], "job-import", paths.Job(imported)), at(nodes[2], "slot-absent", "/slots/Timestamping")}
+	list := []seen{login(nodes[2], "preview", paths.Package(waiting)), login(nodes[1], "job-import", paths.Job(imported)),
+		at(nodes[2], "slot-absent", "/slots/Timestamping")}
 	list = append(list, seen{"coverage-live", nodes[0].site.URL + paths.KeysByNode + "&text=made", func(c *chromium) {
 		generate(c.t, nodes[0].application(c.t, "ManagementCA"), ecKey("made-while-looking"))
 		eventually(c.t, "the key shows up by itself", func() bool {
@@ -355,7 +374,8 @@ func pagesToUse(nodes []*appliance, waiting, imported string) []seen {
 	}})
 	list = append(list, at(nodes[0], "slot-rotation", "/slots/IssuingCA-G2/rotate"), at(nodes[0], "slot-token", "/slots/IssuingCA-G2/token"))
 	return append(list, seen{"code-wrong", nodes[0].site.URL + "/slots/ManagementCA/code", func(c *chromium) {
-		c.do(chromedp.SendKeys(chromedp.ID("code-old"), "not the code"), chromedp.SendKeys(chromedp.ID("code-new"), "another code"), chromedp.SendKeys(chromedp.ID("code-again"), "another one"),
+		c.do(chromedp.SendKeys(chromedp.ID("code-old"), "not the code"), chromedp.SendKeys(chromedp.ID("code-new"), "another code"),
+			chromedp.SendKeys(chromedp.ID("code-again"), "another one"),
 			chromedp.Submit(chromedp.ID("code-old")), chromedp.WaitVisible(chromedp.CSS(".errors")))
 	}}, seen{"invitation", nodes[0].site.URL + "/cluster/invitations", func(c *chromium) {
 		c.do(chromedp.SendKeys(chromedp.ID("invite-node"), "node4"), chromedp.Submit(chromedp.ID("invite-node")), chromedp.WaitVisible(chromedp.CSS("code.code")))
@@ -384,7 +404,8 @@ func TestPeopleInABrowser(t *testing.T) {
 	c.quiet("login")
 
 	// 127.0.0.1 and localhost are different sites, so the first request comes without the cookie.
-	c.do(chromedp.Navigate(strings.Replace(elsewhere.URL, "127.0.0.1", "localhost", 1)), chromedp.Click(chromedp.ID("link")), chromedp.WaitReady(chromedp.CSS("nav.side")))
+	c.do(chromedp.Navigate(strings.Replace(elsewhere.URL, "127.0.0.1", "localhost", 1)), chromedp.Click(chromedp.ID("link")),
+		chromedp.WaitReady(chromedp.CSS("nav.side")))
 	if where := evaluate[string](c, "location.href"); where != a.site.URL+"/slots?x=1" {
 		t.Errorf("the link from another site leads to %s", where)
 	}
@@ -392,7 +413,8 @@ func TestPeopleInABrowser(t *testing.T) {
 
 	dark := `getComputedStyle(document.documentElement).colorScheme`
 	c.theme("light")
-	c.do(chromedp.Click(chromedp.CSS(".personal summary")), chromedp.Click(chromedp.CSS(`.personal button[value="dark"]`)), chromedp.WaitVisible(chromedp.CSS(`html[data-theme="dark"]`)))
+	c.do(chromedp.Click(chromedp.CSS(".personal summary")), chromedp.Click(chromedp.CSS(`.personal button[value="dark"]`)),
+		chromedp.WaitVisible(chromedp.CSS(`html[data-theme="dark"]`)))
 	if scheme, where := evaluate[string](c, dark), evaluate[string](c, "location.pathname + location.search"); scheme != "dark" || where != "/slots?x=1" {
 		t.Errorf("the color scheme is %s, at %s", scheme, where)
 	}
@@ -400,14 +422,16 @@ func TestPeopleInABrowser(t *testing.T) {
 
 	c.do(chromedp.Navigate(a.site.URL+"/sync"), chromedp.WaitVisible(chromedp.ID("upload-package")))
 	c.do(chromedp.KeyEvent("\t"), chromedp.KeyEvent("\r"), chromedp.KeyEvent("\t"))
-	if focus := evaluate[string](c, `document.activeElement.closest("main") ? document.activeElement.id || document.activeElement.tagName : "outside"`); focus == "outside" {
+	if focus := evaluate[string](c,
+		`document.activeElement.closest("main") ? document.activeElement.id || document.activeElement.tagName : "outside"`); focus == "outside" {
 		t.Error("the link that skips the navigation does not lead into the content")
 	}
 	file := filepath.Join(t.TempDir(), "x.keyferry")
 	if err := os.WriteFile(file, bytes.Repeat([]byte("no package "), 1<<17), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c.do(chromedp.SetUploadFiles(chromedp.ID("upload-package"), []string{file}), chromedp.Submit(chromedp.ID("upload-package")), chromedp.WaitVisible(chromedp.CSS(".errors a")))
+	c.do(chromedp.SetUploadFiles(chromedp.ID("upload-package"), []string{file}), chromedp.Submit(chromedp.ID("upload-package")),
+		chromedp.WaitVisible(chromedp.CSS(".errors a")))
 	if text := evaluate[string](c, `document.querySelector(".errors").textContent`); !strings.Contains(text, "The package is refused") {
 		t.Errorf("after a wrong file the page says %q", text)
 	}
@@ -416,7 +440,8 @@ func TestPeopleInABrowser(t *testing.T) {
 		t.Errorf("the summary of errors leads to %q", focus)
 	}
 	c.quiet("a file without the script")
-	c.do(chromedp.SetUploadFiles(chromedp.ID("upload-package"), []string{file}), chromedp.Click(chromedp.CSS("form[data-upload] .btn.primary")), chromedp.WaitVisible(chromedp.CSS(".uploads li.bad")))
+	c.do(chromedp.SetUploadFiles(chromedp.ID("upload-package"), []string{file}), chromedp.Click(chromedp.CSS("form[data-upload] .btn.primary")),
+		chromedp.WaitVisible(chromedp.CSS(".uploads li.bad")))
 	if text := evaluate[string](c, `document.querySelector("form[data-upload] [role=status]").textContent`); !strings.Contains(text, "The package is refused") {
 		t.Errorf("after a wrong file the script says %q", text)
 	}

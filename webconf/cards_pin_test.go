@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/slots/cardworker"
 	"github.com/keyferry/keyferry/tools/pivcard"
@@ -27,7 +27,7 @@ func TestPINOfAnyCard(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	officer := a.loggedIn(t)
-	user := a.colleague(t, "anna", fsm.RoleGrant{Role: fsm.CryptoUser})
+	user := a.colleague(t, "anna", model.RoleGrant{Role: model.CryptoUser})
 	r := cardRoom{a, t, readers}
 	admins := pivcard.NewYubiKey(t, pivcard.Firmware54)
 	other := pivcard.NewYubiKey(t, pivcard.Firmware54)
@@ -54,15 +54,15 @@ func TestPINOfAnyCard(t *testing.T) {
 	}
 
 	officer.follow(change(officer, pivcard.DefaultPIN)).wants(t, http.StatusOK, shown[2], "has been changed")
-	recorded := func(e fsm.Entry) bool {
-		return e.Act == "card.pin" && e.Result == fsm.Done && e.Object == "card/"+shown[2]
+	recorded := func(e model.Entry) bool {
+		return e.Act == "card.pin" && e.Result == model.Done && e.Object == "card/"+shown[2]
 	}
 	if admins.PIN() != "24494897" || !slices.ContainsFunc(a.State().Audit, recorded) {
 		t.Errorf("the change is not recorded, or the PIN is wrong: %s", admins.PIN())
 	}
 
 	// The library for cards shows the tokens of the other node.
-	nodes[1].slot(t, "CA", fsm.Manual)
+	nodes[1].slot(t, "CA", model.Manual)
 	a.Readers.Configure(hsms[1])
 	page := r.shows(officer, base.PINPath, "is the token of a slot")
 	page.wants(t, http.StatusOK, "is an admin token")

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -25,7 +26,7 @@ type cardRoom struct {
 	readers *pivcard.Readers
 }
 
-func checkOf(k *pivcard.Card) string { return fsm.CardCheck(k.Point()) }
+func checkOf(k *pivcard.Card) string { return model.CardCheck(k.Point()) }
 
 // shows returns a page once it has a text: the list of cards can be a second old.
 func (r cardRoom) shows(b *browser, path, text string) (page reply) {
@@ -72,7 +73,7 @@ func (r cardRoom) result(started reply) acts.Opening {
 
 func (r cardRoom) closed() bool {
 	v, err := r.Slots.One("CA")
-	return err == nil && v.State == fsm.Down
+	return err == nil && v.State == model.Down
 }
 
 // TestCardsInTheReader goes through the life of custodians' cards with a reader on the node, and its faults.
@@ -81,10 +82,10 @@ func TestCardsInTheReader(t *testing.T) {
 	readers := pivcard.Start(t)
 	a := newCluster(t, 1, func(cfg *node.Config) { cfg.Cards = readers.Config(t) })[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "CA", model.Generated)
 	officer := a.loggedIn(t)
 	r := cardRoom{a, t, readers}
-	user := fsm.RoleGrant{Role: fsm.CryptoUser}
+	user := model.RoleGrant{Role: model.CryptoUser}
 	anna := a.colleague(t, "anna", user)
 	bert := a.colleague(t, "bert", user)
 	dora := a.colleague(t, "dora", user)
@@ -190,8 +191,8 @@ func TestCardsInTheReader(t *testing.T) {
 	}
 
 	// Under a policy, the card keeps its PIN until the hand-over is approved.
-	a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "custody.put", Needs: 1, Role: fsm.SecurityOfficer}, root); err != nil {
+	a.colleague(t, "vera", model.RoleGrant{Role: model.SecurityOfficer})
+	if _, err := a.Cluster.Apply(t.Context(), &commands.SetPolicy{Act: "custody.put", Needs: 1, Role: model.SecurityOfficer}, root); err != nil {
 		t.Fatal(err)
 	}
 	path = officer.post(paths.Card(checkOf(berts))+"/hand-over", "account", "bert").location()
@@ -203,7 +204,7 @@ func TestCardsInTheReader(t *testing.T) {
 	foreign := pivcard.NewCard(t, elliptic.P256(), pivcard.DefaultPIN)
 	r.insert(officer, base.PINPath, foreign).wants(t, http.StatusOK, "not registered in this cluster")
 	untouched(foreign, "an auditor", func() {
-		present(a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor}), base.PINPath, foreign, "55667788", "new", "24494897", "again", "24494897").
+		present(a.colleague(t, "otto", model.RoleGrant{Role: model.Auditor}), base.PINPath, foreign, "55667788", "new", "24494897", "again", "24494897").
 			wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
 	})
 	present(officer, base.PINPath, foreign, foreign.PIN(), "new", "24494897", "again", "24494897").wants(t, http.StatusSeeOther)
@@ -229,13 +230,13 @@ func TestCardsInTheReader(t *testing.T) {
 	}
 
 	for _, want := range [][2]string{
-		{"card.pin", fsm.Done},
-		{"card.pin", fsm.Refused},
-		{"card.answer", fsm.Refused},
-		{"custodian.hand-over", fsm.Done},
-		{"custody.ask-card", fsm.Done},
+		{"card.pin", model.Done},
+		{"card.pin", model.Refused},
+		{"card.answer", model.Refused},
+		{"custodian.hand-over", model.Done},
+		{"custody.ask-card", model.Done},
 	} {
-		if !slices.ContainsFunc(a.State().Audit, func(e fsm.Entry) bool { return e.Act == want[0] && e.Result == want[1] }) {
+		if !slices.ContainsFunc(a.State().Audit, func(e model.Entry) bool { return e.Act == want[0] && e.Result == want[1] }) {
 			t.Errorf("the audit log lacks %v", want)
 		}
 	}
@@ -247,7 +248,7 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	soft := pivcard.NewSoftware(t)
 	a := newCluster(t, 1, func(cfg *node.Config) { cfg.Cards = soft.Config() })[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	if _, err := a.application(t, "CA").Generate(t.Context(),
 		hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("ca"), Label: "ca", Usage: hsm.UseSign, Extractable: true}); err != nil {
 		t.Fatal(err)
@@ -269,7 +270,7 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	for _, name := range []string{"first", "spare", "new"} {
 		k := pivcard.NewSoftwareCard(t, name, "31415926")
 		soft.Insert(t, k)
-		checks = append(checks, fsm.CardCheck(k.Point))
+		checks = append(checks, model.CardCheck(k.Point))
 		points = append(points, hex.EncodeToString(k.Point))
 	}
 
@@ -321,7 +322,7 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	uses(b.post(paths.Card(checks[2])+"/spare").location(), 0).wants(t, http.StatusConflict, "same share as another person")
 
 	// Nobody else tries PINs on a card for backups, and a custodian's software card stays marked.
-	bert := a.colleague(t, "bert", fsm.RoleGrant{Role: fsm.CryptoUser})
+	bert := a.colleague(t, "bert", model.RoleGrant{Role: model.CryptoUser})
 	path = bert.post("/account/cards", "password", testPassword).location()
 	bert.post(path, "inserted", points[2], "pin", "55667788").wants(t, http.StatusUnprocessableEntity, "No PIN was tried")
 	bert.follow(bert.post(path, "inserted", points[0], "pin", "31415926")).wants(t, http.StatusOK, "Software card Has no share yet")

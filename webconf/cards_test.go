@@ -13,7 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -121,7 +121,7 @@ func TestCardsByPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	token := a.application(t, "CA")
 	key, err := token.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("ca"), Label: "ca-2026", Usage: hsm.UseSign, Extractable: true})
 	if err != nil {
@@ -155,7 +155,7 @@ func TestCardsByPages(t *testing.T) {
 		asked.wants(t, http.StatusOK, "Register the card of "+holder)
 		b.post(begun.location(), "answer", "hello").wants(t, http.StatusUnprocessableEntity, "not the answer of a card")
 		b.follow(b.post(begun.location(), "answer", answers(t, asked, k))).wants(t, http.StatusOK, "is registered", holder)
-		chosen = append(chosen, "card", fsm.CardCheck(k.PublicKey().Bytes()))
+		chosen = append(chosen, "card", model.CardCheck(k.PublicKey().Bytes()))
 		cards = append(cards, k)
 	}
 

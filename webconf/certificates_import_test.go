@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -23,7 +23,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "CA", model.Generated)
 
 	b := a.loggedIn(t)
 	_, outside, _ := ed25519.GenerateKey(nil)
@@ -59,7 +59,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusSeeOther)
 	b.get(page+"/kept/request.csr").wants(t, http.StatusNotFound)
 
-	page, answer = requests(issuing.NewKey{Label: "chosen", Kind: fsm.UseCA}, server)
+	page, answer = requests(issuing.NewKey{Label: "chosen", Kind: model.UseCA}, server)
 	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusConflict, "the key is a CA key and becomes")
 
 	page, answer = requests(issuing.NewKey{Label: "issuing"}, issuing.Wanted{Use: issuing.ForCA, Name: "Issuing"})

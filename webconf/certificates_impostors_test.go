@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -46,7 +46,7 @@ func leafBelowIntermediate(t *testing.T, holder, signer *appliance) []byte {
 	middle, chain := signedCA(t, signer, "Far", "Middle", signer, "Far", top)
 	succeeds(t, signer.Issuing.Import(ctx, root, "Far", middle, chain))
 
-	leaf, err := holder.Issuing.Create(ctx, root, "CA", issuing.NewKey{Label: "leaf", Kind: fsm.UseOther})
+	leaf, err := holder.Issuing.Create(ctx, root, "CA", issuing.NewKey{Label: "leaf", Kind: model.UseOther})
 	succeeds(t, err)
 	request, err := holder.Issuing.Request(ctx, root, "CA", leaf.Fingerprint, issuing.Wanted{Use: issuing.ForTLS, Hosts: []string{"www.example.com"}})
 	succeeds(t, err)
@@ -64,10 +64,10 @@ func TestFalseIssuerLeavesAllNodes(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	other := nodes[1]
-	other.slot(t, "CA", fsm.Generated)
+	other.slot(t, "CA", model.Generated)
 	nodetest.CatchUp(t, other.Member, a.Member)
 	for _, slot := range []string{"CA", "Real", "False", "Far"} {
-		a.slot(t, slot, fsm.Generated)
+		a.slot(t, slot, model.Generated)
 	}
 
 	signer, _ := rootNamedRoot(t, a, "Real")

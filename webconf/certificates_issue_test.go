@@ -18,7 +18,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
@@ -28,7 +28,7 @@ func withRoot(t *testing.T) (*appliance, string) {
 	t.Helper()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "CA", model.Generated)
 	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
 	if err == nil {
 		err = a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, issuing.Order{
@@ -108,7 +108,7 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
 	alice := a.loggedIn(t)
-	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
 	sign := paths.Certificate("CA", ca) + "/sign"
 	request := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, "www.example.com")}))
 	alice.post(sign, "request", request).wants(t, http.StatusUnprocessableEntity, "Nothing was signed: the request asks for a CA certificate")
@@ -123,7 +123,7 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 		}
 	}
 
-	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.issue", 1, fsm.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.issue", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/register"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -16,15 +16,15 @@ import (
 
 // keylessPage is the list of certificates where node1 has n certificates without a key in Slot01.
 func keylessPage(v *situation.Situation, text string, n int) base.Page {
-	inv := fsm.Inventory{Reported: v.Now, Keyless: fsm.Objects{Held: map[string]fsm.Datum{}}}
+	inv := model.Inventory{Reported: v.Now, Keyless: model.Objects{Held: map[string]model.Datum{}}}
 	for i := range n {
 		digest := fmt.Sprintf("%064x", i)
-		inv.Keyless.Held[digest] = fsm.Datum{Label: text, Subject: "CN=" + text, Digest: digest}
+		inv.Keyless.Held[digest] = model.Datum{Label: text, Subject: "CN=" + text, Digest: digest}
 	}
 	state := *v.State
 	with := *v
 	state.Keys, with.State = maps.Clone(state.Keys), &state
-	state.Keys["Slot01"] = map[string]fsm.Inventory{"node1": inv, "node2": {Reported: v.Now}}
+	state.Keys["Slot01"] = map[string]model.Inventory{"node1": inv, "node2": {Reported: v.Now}}
 	return certpages.NewCertificatesPage(&with, certpages.CertificatesRequest{Filter: register.Filter{Show: "keyless"}})
 }
 
@@ -42,7 +42,7 @@ func TestKeylessPage(t *testing.T) {
 
 	v := pagetest.PlainSituation(2, 1, 0)
 	p := keylessPage(v, "partner", base.CoverageRows+2)
-	p.Permits = func(fsm.Permission, string) bool { return true }
+	p.Permits = func(model.Permission, string) bool { return true }
 	p.AddClusterData(v, p, p.Nav)
 	html, err := draw(views, p)
 	if err != nil {

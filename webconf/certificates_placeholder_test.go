@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -17,7 +18,7 @@ func TestRealCertificateReplacesPlaceholder(t *testing.T) {
 	ctx := t.Context()
 	nodes := newCluster(t, 2)
 	for _, a := range nodes {
-		a.slot(t, "CA", fsm.Generated)
+		a.slot(t, "CA", model.Generated)
 	}
 
 	a := nodes[0]
@@ -28,7 +29,7 @@ func TestRealCertificateReplacesPlaceholder(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, err := a.Cluster.Apply(ctx, &fsm.SetSync{Slot: "CA", Sync: fsm.SyncPolicy{Mode: fsm.Automatic}}, root)
+	_, err := a.Cluster.Apply(ctx, &commands.SetSync{Slot: "CA", Sync: model.SyncPolicy{Mode: model.Automatic}}, root)
 	must(err)
 	ca, err := a.Issuing.Create(ctx, root, "CA", issuing.NewKey{Label: "root"})
 	must(err)
@@ -76,7 +77,7 @@ func TestRealCertificateReplacesPlaceholder(t *testing.T) {
 			hasOnly(key.Fingerprint, true, 1)
 			alice.get("/keys").wants(t, http.StatusOK, "Placeholder")
 		}
-		if kind := other.State().KeyKind("CA", key.Fingerprint); kind != fsm.UseCA {
+		if kind := other.State().KeyKind("CA", key.Fingerprint); kind != model.UseCA {
 			t.Errorf("the placeholder has changed the purpose to %s", kind)
 		}
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -147,7 +147,7 @@ func TestKeyFromThePage(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "CA", model.Generated)
 	b := a.loggedIn(t)
 	b.get("/slots/CA").wants(t, http.StatusOK, "Create key")
 	b.get("/slots/CA/new-key").wants(t, http.StatusOK, "EC P-256", "RSA 4096", "This key needs a certificate")

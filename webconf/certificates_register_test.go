@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -67,18 +67,19 @@ func manyCertificates(keys int) *situation.Situation {
 
 	for i := range keys {
 		h := statetest.Key("Slot01", i, v.Now)
-		summary := fsm.CertificateSummary{SHA256: h.Fingerprint, Subject: "CN=" + h.Label, Name: h.Label, Serial: h.ID, Issuer: "ca", Authority: "id", Until: until(i)}
+		summary := model.CertificateSummary{SHA256: h.Fingerprint, Subject: "CN=" + h.Label, Name: h.Label, Serial: h.ID, Issuer: "ca",
+			Authority: "id", Until: until(i)}
 		if i == 0 {
 			summary.CA = true
 			summary.CAName = "ca"
 			summary.KeyID = "id"
 		}
-		h.Summaries = fsm.ListOf(summary)
+		h.Summaries = model.ListOf(summary)
 		v.State.Keys["Slot01"]["node1"] = v.State.Keys["Slot01"]["node1"].WithKey(h.Fingerprint, h)
 	}
 
 	for i := range 4 * keys {
-		v.State.Issued = append(v.State.Issued, fsm.IssuedCertificate{Slot: "Slot01", Key: ca, Issuer: "ca", Until: until(i), Time: v.Now.AddDate(-1, 0, 0),
+		v.State.Issued = append(v.State.Issued, model.IssuedCertificate{Slot: "Slot01", Key: ca, Issuer: "ca", Until: until(i), Time: v.Now.AddDate(-1, 0, 0),
 			Serial: fmt.Sprintf("%.20x", sha256.Sum256(fmt.Append(nil, i))), Subject: fmt.Sprintf("CN=host%d.example.com,O=Example", i)})
 	}
 	return new(situation.Source).Complete(func() *situation.Situation { return v })

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -76,7 +76,7 @@ func TestCoverageEvents(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "ca", fsm.Manual)
+	a.slot(t, "ca", model.Manual)
 	b, other := a.loggedIn(t), a.loggedIn(t)
 	path := func() string {
 		return fmt.Sprintf("/coverage/events?turn=%d", a.web.console.Situations.Look(a.Member).Turn)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -130,25 +130,25 @@ func TestOffers(t *testing.T) {
 	}
 
 	for _, label := range []string{"mine", "theirs"} {
-		a.slot(t, label, fsm.Manual)
-		must(a.Issuing.Create(t.Context(), root, label, issuing.NewKey{Label: "release", Kind: fsm.UseOther}))
+		a.slot(t, label, model.Manual)
+		must(a.Issuing.Create(t.Context(), root, label, issuing.NewKey{Label: "release", Kind: model.UseOther}))
 		must(a.Signing.Add(t.Context(), root, signing.NewClient{Name: label, Slot: label}))
 	}
 
-	nodes[1].slot(t, "theirs", fsm.Manual)
+	nodes[1].slot(t, "theirs", model.Manual)
 	must(nil, nodes[1].Slots.Deactivate(t.Context(), root, "theirs"))
-	must(nil, a.Apps.Put(t.Context(), root, fsm.App{
+	must(nil, a.Apps.Put(t.Context(), root, model.App{
 		Name:    "ejbca",
 		Slots:   []string{"mine"},
-		Restart: fsm.Restart{Kind: fsm.RestartSystemd, Target: "ejbca.service"},
+		Restart: model.Restart{Kind: model.RestartSystemd, Target: "ejbca.service"},
 	}, nil))
 	people := map[string]*browser{
-		"auditor":          a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor}),
-		"crypto user":      a.colleague(t, "uma", fsm.RoleGrant{Role: fsm.CryptoUser}),
-		"crypto officer":   a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"mine"}}),
-		"security officer": a.colleague(t, "sofia", fsm.RoleGrant{Role: fsm.SecurityOfficer}),
+		"auditor":          a.colleague(t, "otto", model.RoleGrant{Role: model.Auditor}),
+		"crypto user":      a.colleague(t, "uma", model.RoleGrant{Role: model.CryptoUser}),
+		"crypto officer":   a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"mine"}}),
+		"security officer": a.colleague(t, "sofia", model.RoleGrant{Role: model.SecurityOfficer}),
 	}
-	must(nil, a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil))
+	must(nil, a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, model.SecurityOfficer, nil))
 	people["auditor"].get("/applications/ejbca").wants(t, http.StatusOK, "node1 cannot restart this application", "restart_units")
 
 	forms := map[string][]offer{}

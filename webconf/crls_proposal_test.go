@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -64,7 +64,7 @@ func TestFirstCRLBelowARoot(t *testing.T) {
 
 	l := a.State().CRLs[sub]
 	list, err := x509.ParseRevocationList(l.Current.DER)
-	if err != nil || list.NextUpdate.Sub(list.ThisUpdate) != 7*24*time.Hour || l.Settings != (fsm.CRLSettings{On: true, Days: 7, Automatic: true}) {
+	if err != nil || list.NextUpdate.Sub(list.ThisUpdate) != 7*24*time.Hour || l.Settings != (model.CRLSettings{On: true, Days: 7, Automatic: true}) {
 		t.Errorf("%+v, %v", l.Settings, err)
 	}
 	alice.get(page+"/sign").wants(t, http.StatusOK, "Next update")

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
@@ -51,7 +51,7 @@ func TestFirstRevocation(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
 	alice := a.loggedIn(t)
-	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
 	sub := newSubCA(t, a, alice, "Bad <CA>", ca, "")
 	web, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "web"})
 	if err == nil {
@@ -69,7 +69,7 @@ func TestFirstRevocation(t *testing.T) {
 	}
 
 	for _, act := range []string{"certificate.revoke", "certificate.issue"} {
-		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, fsm.SecurityOfficer, nil); err != nil {
+		if err := a.Approvals.SetPolicy(t.Context(), root, act, 1, model.SecurityOfficer, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -24,7 +25,7 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 		{Serial: "2f", Revoked: &issuing.Revoked{Time: now, Reason: "superseded"}}}
 	off := issuing.CRLStatus{Slot: "Slot01", Label: text, Fingerprint: "0a"}
 	empty := off
-	empty.Settings = fsm.CRLSettings{On: true, Days: 7}
+	empty.Settings = model.CRLSettings{On: true, Days: 7}
 	signed := empty
 	signed.Current = &issuing.CurrentCRL{Number: "7", ThisUpdate: now, NextUpdate: now, By: text}
 	signed.Unlisted = 1
@@ -65,7 +66,7 @@ func TestRevokeInTheConsole(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
 	alice := a.loggedIn(t)
-	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
 	anyone := a.browser(t)
 	if r := alice.get("/slots/CA/new-key"); !strings.Contains(r.body, `value="ec-p384" selected`) {
 		t.Error("the form does not propose P-384 for a CA key")
@@ -100,7 +101,7 @@ func TestRevokeInTheConsole(t *testing.T) {
 	anyone.get(public, "If-None-Match", first.header.Get("ETag")).wants(t, http.StatusNotModified)
 	alice.upload(page+"/import", "file", "a.crl", chain).wants(t, http.StatusUnprocessableEntity, "has no CRL")
 
-	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.revoke", 1, fsm.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "certificate.revoke", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -142,11 +143,11 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	const rounds = 5
 	nodes := newCluster(t, 2)
 	for _, a := range nodes {
-		a.slot(t, "CA", fsm.Generated)
+		a.slot(t, "CA", model.Generated)
 	}
 
 	a := nodes[0]
-	_, err := a.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: "CA", Sync: fsm.SyncPolicy{Mode: fsm.Automatic}}, root)
+	_, err := a.Cluster.Apply(t.Context(), &commands.SetSync{Slot: "CA", Sync: model.SyncPolicy{Mode: model.Automatic}}, root)
 	key, other := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
 	if err != nil || other != nil {
 		t.Fatal(err, other)
@@ -183,7 +184,7 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	}
 
 	// A node that lacks the CA's new name signs nothing. With automatic renewal, it would otherwise never stop.
-	_, err = a.Cluster.Apply(t.Context(), &fsm.SetSync{Slot: "CA", Sync: fsm.SyncPolicy{Mode: fsm.ByHand}}, root)
+	_, err = a.Cluster.Apply(t.Context(), &commands.SetSync{Slot: "CA", Sync: model.SyncPolicy{Mode: model.ByHand}}, root)
 	st, other := a.Issuing.Status(t.Context(), "CA", key.Fingerprint)
 	if err != nil || other != nil {
 		t.Fatal(err, other)

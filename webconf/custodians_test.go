@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/custody"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -25,7 +26,7 @@ func TestCustodianForms(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	refused := func(path, want string, fields ...string) {
 		t.Helper()
 		r := b.post(path, fields...)
@@ -48,9 +49,12 @@ func TestCustodianForms(t *testing.T) {
 	refused(account, "to confirm", "what", "replace", "name", "bob", "new", testPassphrase, "again", testPassphrase)
 	refused(account, "password", "what", "replace", "name", testAccount, "new", testPassphrase, "again", testPassphrase)
 	refused(account, "password is wrong", "what", "replace", "name", testAccount, "password", "not the password", "new", testPassphrase, "again", testPassphrase)
-	b.follow(b.post(account, "old", testPassphrase, "new", "another passphrase", "again", "another passphrase")).wants(t, http.StatusOK, "Your custodian passphrase has been changed.")
-	b.follow(b.post(account, "what", "replace", "name", testAccount, "password", testPassword, "new", testPassphrase, "again", testPassphrase)).wants(t, http.StatusOK, "You have a new custodian key.")
-	b.follow(b.post(account, "old", testPassphrase, "new", "another passphrase", "again", "another passphrase")).wants(t, http.StatusOK, "Your custodian passphrase has been changed.")
+	b.follow(b.post(account, "old", testPassphrase, "new", "another passphrase", "again", "another passphrase")).wants(t, http.StatusOK,
+		"Your custodian passphrase has been changed.")
+	b.follow(b.post(account, "what", "replace", "name", testAccount, "password", testPassword, "new", testPassphrase, "again", testPassphrase)).wants(t,
+		http.StatusOK, "You have a new custodian key.")
+	b.follow(b.post(account, "old", testPassphrase, "new", "another passphrase", "again", "another passphrase")).wants(t, http.StatusOK,
+		"Your custodian passphrase has been changed.")
 
 	refused(custody, "at least two custodians", "threshold", "2", "holder", testAccount)
 	refused(custody, "at least two custodians", "threshold", "2")
@@ -73,8 +77,9 @@ func TestCustodianForms(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.get(paths.Activation).wants(t, http.StatusOK, "Authentication code of CA")
-	a.slot(t, "tls", fsm.Generated)
-	auditor, other := a.colleague(t, "dora", fsm.RoleGrant{Role: fsm.Auditor}), a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.CryptoUser, Slots: []string{"tls"}})
+	a.slot(t, "tls", model.Generated)
+	auditor, other := a.colleague(t, "dora", model.RoleGrant{Role: model.Auditor}), a.colleague(t, "otto",
+		model.RoleGrant{Role: model.CryptoUser, Slots: []string{"tls"}})
 	auditor.get(paths.Activation).wants(t, http.StatusOK, "A crypto officer or a crypto user can activate them")
 	auditor.get(custody).wants(t, http.StatusOK, "Only a security officer can set or change custodians")
 	other.get(paths.Activation).wants(t, http.StatusOK, "You do not have a role for this slot")
@@ -126,30 +131,31 @@ func TestCustodianAtTheConsole(t *testing.T) {
 	who := map[string]string{}
 	for _, e := range a.State().Audit {
 		who[e.Act] = e.Actor.String() + " " + e.Object + " " + e.Result
-		if e.Act == fsm.NoteShareRefused {
+		if e.Act == model.NoteShareRefused {
 			refused++
 		}
 	}
 	if refused != 2 {
 		t.Errorf("%d wrong passphrases are recorded, want 2", refused)
 	}
-	if e, ok := who[fsm.NoteLogin]; ok {
+	if e, ok := who[model.NoteLogin]; ok {
 		t.Errorf("a login is recorded, though nobody logged in: %s", e)
 	}
 	current, err := user.Current()
 	if err != nil {
 		t.Fatal(err)
 	}
-	me := fsm.Actor{Kind: fsm.ByConsole, Name: current.Username}
+	me := model.Actor{Kind: model.ByConsole, Name: current.Username}
 	for act, want := range map[string]string{
-		"custodian.put":      "account/" + testAccount + " account/" + testAccount + " done",
-		fsm.NoteShareRefused: me.String() + " account/" + testAccount + " refused",
+		"custodian.put":        "account/" + testAccount + " account/" + testAccount + " done",
+		model.NoteShareRefused: me.String() + " account/" + testAccount + " refused",
 	} {
 		if who[act] != want {
 			t.Errorf("%s is recorded as %q, want %q", act, who[act], want)
 		}
 	}
-	if _, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "bob"}.Unreviewed(), custody.Activation{As: testAccount, Passphrase: []byte(testPassphrase)}); !acts.IsRefusal(err) {
+	if _, err := a.Custody.Activate(t.Context(), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "bob"}),
+		custody.Activation{As: testAccount, Passphrase: []byte(testPassphrase)}); !acts.IsRefusal(err) {
 		t.Errorf("somebody who is logged in gives another's share: %v", err)
 	}
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -19,21 +19,23 @@ import (
 
 // destroyPages are the page on which a key is destroyed everywhere, before and after, and the list of such keys.
 func destroyPages(v *situation.Situation, text string) (list []base.Page) {
-	k := coverage.KeyCoverage{Slot: "ca", Key: coverage.KeyName{Label: text, ID: "01", Type: "EC P-256", Class: "private", Fingerprint: "ab12"}, Holders: []string{"node1", text}, Nodes: map[string]coverage.Presence{"node1": coverage.Present}}
+	k := coverage.KeyCoverage{Slot: "ca", Key: coverage.KeyName{Label: text, ID: "01", Type: "EC P-256", Class: "private", Fingerprint: "ab12"},
+		Holders: []string{"node1", text}, Nodes: map[string]coverage.Presence{"node1": coverage.Present}}
 	for _, f := range []*base.Form{base.NewForm("destroy", nil), failed("destroy", text)} {
 		list = append(list, keypages.DestroyPageOf(v, k, f))
 	}
-	d := fsm.Destruction{Slot: text, Key: fsm.Held{Label: text, Type: "EC P-256", Fingerprint: "ab12"}, Time: v.Now, By: "account/" + text, Reason: text,
-		Nodes: map[string]fsm.Destroyed{"node1": {Time: v.Now}, "node2": {Problem: text}, "node3": {}}}
+	d := model.Destruction{Slot: text, Key: model.Held{Label: text, Type: "EC P-256", Fingerprint: "ab12"}, Time: v.Now, By: "account/" + text, Reason: text,
+		Nodes: map[string]model.Destroyed{"node1": {Time: v.Now}, "node2": {Problem: text}, "node3": {}}}
 	ordered := keypages.DestroyPageOf(v, k, base.NewForm("destroy", nil))
 	data := ordered.Data.(keypages.DestroyView)
 	data.Ordered = &d
 	ordered.Data = data
 	list = append(list, ordered)
-	for _, all := range [][]fsm.Destruction{{d, {Slot: "b", Key: fsm.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
+	for _, all := range [][]model.Destruction{{d,
+		{Slot: "b", Key: model.Held{ID: "02", Type: "RSA 2048", Fingerprint: "cd34"}, Time: v.Now, By: "console/root"}}, {}} {
 		list = append(list, keypages.NewDestroyedPage(v, keypages.KeyRequest{}, all))
 	}
-	gone := fsm.Vanished{Slot: text, Key: d.Key, Time: v.Now, Node: text}
+	gone := model.Vanished{Slot: text, Key: d.Key, Time: v.Now, Node: text}
 	absent := restore.AbsentKey{Slot: text, Key: k.Key, Why: text, Problem: text}
 	stored, destroyed := absent, absent
 	stored.Vanished, stored.Stored, stored.Outdated = &gone, text, true
@@ -41,7 +43,7 @@ func destroyPages(v *situation.Situation, text string) (list []base.Page) {
 	stored.Namesakes = text
 	destroyed.Destruction, destroyed.Escrow, destroyed.Backup = &d, true, catalog.File{Node: "node2", File: text}
 	return append(list, keypages.AbsentKeyPage(absent, nil), keypages.AbsentKeyPage(stored, failed("loss", text)), keypages.AbsentKeyPage(destroyed, nil),
-		keypages.NewVanishedPage(listing.Request{}, nil, nil), keypages.NewVanishedPage(listing.Request{}, []fsm.Vanished{gone}, failed("losses", text)))
+		keypages.NewVanishedPage(listing.Request{}, nil, nil), keypages.NewVanishedPage(listing.Request{}, []model.Vanished{gone}, failed("losses", text)))
 }
 
 // TestDestroyKey destroys a key of a real cluster by form, and another by the API.
@@ -50,9 +52,9 @@ func TestDestroyKey(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	alice, vera := a.loggedIn(t), a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	alice, vera := a.loggedIn(t), a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 	for _, n := range nodes {
-		n.slot(t, "ca", fsm.Manual)
+		n.slot(t, "ca", model.Manual)
 	}
 	generate(t, a.application(t, "ca"), ecKey("ca-1"), ecKey("ca-2"))
 	find := func(label string) (fp string) {
@@ -90,12 +92,12 @@ func TestDestroyKey(t *testing.T) {
 		return c.send(post, "/slots/ca/key/ca-2/destroy", "application/json", strings.NewReader(`{"label": "`+label+`"}`))
 	}
 	c.refused(order("ca-1"), http.StatusConflict, "changed")
-	var d fsm.Destruction
+	var d model.Destruction
 	if r := order("ca-2"); r.status != http.StatusOK || json.Unmarshal([]byte(r.body), &d) != nil || d.Key.Fingerprint != two {
 		t.Errorf("%d %s", r.status, r.body)
 	}
 	eventually(t, "node1 has destroyed the other", func() bool { return find("ca-2") == "" })
-	var all []fsm.Destruction
+	var all []model.Destruction
 	if c.ask(get, "/keys/destroyed", nil, http.StatusOK, &all); len(all) != 2 || all[0].Key.Label != "ca-2" {
 		t.Errorf("%+v", all)
 	}

@@ -5,7 +5,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 )
 
@@ -14,13 +15,14 @@ func TestSecretKeysInEscrow(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
-	a.slot(t, "vault", fsm.Generated)
-	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	a.slot(t, "CA", model.Generated)
+	a.slot(t, "vault", model.Generated)
+	sofie := a.colleague(t, "sofie", model.RoleGrant{Role: model.SecurityOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow},
+		Accounts: model.AllAccounts}, root); err != nil {
 		t.Fatal(err)
 	}
 	sofie.follow(sofie.post("/escrow/master-keys", "slot", "vault", "label", "first")).wants(t, http.StatusOK, "Used for new keys")
@@ -41,7 +43,7 @@ func TestSecretKeysInEscrow(t *testing.T) {
 	carl.follow(r).wants(t, http.StatusOK, "The key data was imported on node1.")
 
 	// The approval must cover the second attempt, in which the key gets another random ID.
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.SetPolicy{Act: "sync.build", Needs: 1, Role: model.Auditor}, root); err != nil {
 		t.Fatal(err)
 	}
 	create := []string{"label", "unseal", "type", "aes-256", "escrow", "yes"}

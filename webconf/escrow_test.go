@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -29,13 +30,13 @@ func escrowPages(v *situation.Situation, text string) (list []base.Page) {
 		Nodes:       []string{v.Node},
 	}
 	key.Source = v.Node
-	key.Copy = coverage.EscrowCopy{State: fsm.EscrowVerified, Node: v.Node, Time: v.Now}
+	key.Copy = coverage.EscrowCopy{State: model.EscrowVerified, Node: v.Node, Time: v.Now}
 	lost := key
 	waits := key
 	replaced := key
 	lost.Nodes = nil
-	lost.Copy = coverage.EscrowCopy{State: fsm.EscrowFailed, Node: v.Node, Time: v.Now, Problem: text}
-	waits.Copy = coverage.EscrowCopy{State: fsm.EscrowUnverified, Needs: text}
+	lost.Copy = coverage.EscrowCopy{State: model.EscrowFailed, Node: v.Node, Time: v.Now, Problem: text}
+	waits.Copy = coverage.EscrowCopy{State: model.EscrowUnverified, Needs: text}
 	replaced.Copy = lost.Copy
 	replaced.Copy.Replacement = &waits.Copy
 	list = append(list, backuppages.NewEscrowedPage(backuppages.EscrowedView{Key: waits, Node: v.Node}, base.NewForm("recover", nil)),
@@ -67,14 +68,15 @@ func TestEscrowPages(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
-	a.slot(t, "vault", fsm.Generated)
-	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	a.slot(t, "CA", model.Generated)
+	a.slot(t, "vault", model.Generated)
+	sofie := a.colleague(t, "sofie", model.RoleGrant{Role: model.SecurityOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 
 	sofie.get("/escrow").wants(t, http.StatusOK, "To do: Allow key escrow in a slot", "To do: Set a policy")
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow},
+		Accounts: model.AllAccounts}, root); err != nil {
 		t.Fatal(err)
 	}
 	carl.post("/escrow/master-keys", "slot", "vault", "label", "escrow-2026").wants(t, http.StatusForbidden)
@@ -97,7 +99,7 @@ func TestEscrowPages(t *testing.T) {
 	eventually(t, "the page says that the key is lost", func() bool { return strings.Contains(carl.get(page).body, "No slot has it any more.") })
 	vera.get(page).wants(t, http.StatusOK, "Who can use this key", "No token of a current slot is known to have this key.", "Can open the copy in escrow")
 	carl.post(page+"/recover", "slot", "CA").wants(t, http.StatusUnprocessableEntity, "nobody can recover a key from escrow alone")
-	if err := a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, fsm.Auditor, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, model.Auditor, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -120,13 +122,13 @@ func TestEscrowUnderPolicies(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
-	a.slot(t, "vault", fsm.Generated)
-	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	a.slot(t, "CA", model.Generated)
+	a.slot(t, "vault", model.Generated)
+	sofie := a.colleague(t, "sofie", model.RoleGrant{Role: model.SecurityOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 
-	apply := func(cmd fsm.Command) {
+	apply := func(cmd commands.Command) {
 		t.Helper()
 		if _, err := a.Cluster.Apply(t.Context(), cmd, root); err != nil {
 			t.Fatal(err)
@@ -140,9 +142,9 @@ func TestEscrowUnderPolicies(t *testing.T) {
 		}
 	}
 
-	apply(&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts})
-	apply(&fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor})
-	apply(&fsm.SetPolicy{Act: "key.destroy", Needs: 1, Role: fsm.Auditor})
+	apply(&commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts})
+	apply(&commands.SetPolicy{Act: "sync.build", Needs: 1, Role: model.Auditor})
+	apply(&commands.SetPolicy{Act: "key.destroy", Needs: 1, Role: model.Auditor})
 	sofie.follow(sofie.post("/escrow/master-keys", "slot", "vault", "label", "first")).wants(t, http.StatusOK, "Used for new keys")
 
 	create := []string{"label", "root-2026", "type", issuing.DefaultType, "escrow", "yes"}
@@ -176,8 +178,8 @@ func TestEscrowUnderPolicies(t *testing.T) {
 	escrow := a.State().Escrow
 	second := escrow.ActiveMaster()
 	first := escrow.Keys[a.fingerprint(t, "root-2026")].Master
-	apply(&fsm.RemoveMaster{Key: second})
-	apply(&fsm.AddMaster{Key: second, Slot: "vault", Label: "second", Public: escrow.Masters[first].Public, Active: true})
+	apply(&commands.RemoveMaster{Key: second})
+	apply(&commands.AddMaster{Key: second, Slot: "vault", Label: "second", Public: escrow.Masters[first].Public, Active: true})
 	vera.approves(carl.post(take).location())
 	carl.post(take).wants(t, http.StatusUnprocessableEntity, "does not match its fingerprint")
 	kept(1)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -16,7 +16,7 @@ func exchange(t testing.TB, from, to *appliance, slot string, receivers ...strin
 	for _, name := range receivers {
 		eventually(t, name+" can receive packages", func() bool {
 			seat := from.State().Slots[slot].Seats[name]
-			return seat.Receiver != "" && seat.State == fsm.Active
+			return seat.Receiver != "" && seat.State == model.Active
 		})
 	}
 	built, err := from.Sync.Build(t.Context(), root, slot, receivers)

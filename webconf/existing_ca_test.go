@@ -15,7 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -66,7 +68,7 @@ func TestTakeOverOnlineCA(t *testing.T) {
 	form.has(t, `value="kept" checked`, `name="on" value="node2" checked`, `name="on" value="node3" checked`)
 
 	takeOver := func(code string) reply {
-		return b.send("/new-slot", "label", "legacy", "serial", info.Serial, "module", "softhsm", "mode", slots.Kept, "sync", fsm.Automatic,
+		return b.send("/new-slot", "label", "legacy", "serial", info.Serial, "module", "softhsm", "mode", slots.Kept, "sync", model.Automatic,
 			"present", code, "on-form", "slot", "on", "node1", "on", "node2")
 	}
 	takeOver("4321").wants(t, http.StatusUnprocessableEntity, "is wrong; it was tried once", "not tried on the other nodes")
@@ -128,12 +130,12 @@ func TestInspectTokenOfOthers(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	carl := fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed()
+	a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	carl := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"})
 
 	fingerprint, formFor := newKeyFile(t)
-	a.slot(t, "clone", fsm.Manual)
-	nodes[1].slot(t, "secret", fsm.Manual)
+	a.slot(t, "clone", model.Manual)
+	nodes[1].slot(t, "secret", model.Manual)
 	b.follow(b.post("/slots/clone/import-key", append(formFor(a, "clone"), "label", "signKey")...))
 	b.follow(b.post("/on/node2/slots/secret/import-key", append(formFor(nodes[1], "secret"), "label", "signKey")...))
 	eventually(t, "node2 reports the key", func() bool { return a.State().Keys["secret"]["node2"].List().Has(fingerprint) })
@@ -148,7 +150,7 @@ func TestInspectTokenOfOthers(t *testing.T) {
 		t.Fatalf("before the isolation: %+v, %v", found, err)
 	}
 
-	_, err = a.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: "secret", Isolated: true}, root)
+	_, err = a.Cluster.Apply(t.Context(), &commands.SetIsolation{Slot: "secret", Isolated: true}, root)
 	succeeds(t, err)
 	found, err := inspect()
 	if err == nil || found.Keys > 0 || !strings.Contains(err.Error(), `from slot "(isolated)", and "carl" may not work with its keys`) {
@@ -162,7 +164,7 @@ func TestImportOriginal(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	b := a.loggedIn(t)
 
 	fingerprint, formFor := newKeyFile(t)
@@ -177,14 +179,14 @@ func TestImportOriginal(t *testing.T) {
 	_, err = token.Seal(t.Context(), []hsm.Key{keyforms.ByFingerprint(objects, []string{fingerprint})[fingerprint]})
 	succeeds(t, err)
 	succeeds(t, a.Keys.Look(t.Context(), "CA"))
-	held := func(node string) fsm.Held { return a.State().Keys["CA"][node].List().Get(fingerprint) }
+	held := func(node string) model.Held { return a.State().Keys["CA"][node].List().Get(fingerprint) }
 	eventually(t, "the key cannot be copied", func() bool { return held("node1").Obstacle != "" })
 
 	page := paths.Key("CA", fingerprint)
 	b.get(page).wants(t, http.StatusOK, "On node2, take over the cloned token", "an active token of the slot that lacks the key")
 	b.post(path, fileFor(a, "label", "signKey")...).wants(t, http.StatusUnprocessableEntity, "activate the slot on another node")
 
-	nodes[1].slot(t, "CA", fsm.Manual)
+	nodes[1].slot(t, "CA", model.Manual)
 	eventually(t, "node2 can take the file", func() bool { return strings.Contains(b.get(page).text(), "into the token of node2") })
 	b.get(page).wants(t, http.StatusOK, "The form proposes the purpose")
 	if body := b.get(page).body; strings.Contains(body, "<small>Cannot be copied: ") && strings.Contains(body, "<small>Cannot be copied</small>") {
@@ -218,7 +220,7 @@ func TestRollOver(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	b := a.loggedIn(t)
 
 	generate(t, a.application(t, "CA"), fixedKey("root"))
@@ -232,7 +234,7 @@ func TestRollOver(t *testing.T) {
 	newKey := b.get(b.get(page).targetOf(t, "Create new key"))
 	newKey.has(t, `name="like" value="`+old, `value="ec-p256" selected`, `value="root-20`)
 
-	created := b.post("/slots/CA/new-key", "label", "next", "type", "ec-p256", "use", fsm.UseCA, "certificate", "yes", "like", old)
+	created := b.post("/slots/CA/new-key", "label", "next", "type", "ec-p256", "use", model.UseCA, "certificate", "yes", "like", old)
 	certify := b.follow(created)
 	certify.has(t, `value="Old Root"`, `name="like" value="`+old, `value="self" checked`)
 	next := a.fingerprint(t, "next")

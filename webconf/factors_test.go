@@ -18,7 +18,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 	"github.com/pquerna/otp/totp"
 )
@@ -54,7 +56,8 @@ func TestOneTimePasswords(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	b.post("/account/totp", "password", "wrong").wants(t, http.StatusUnprocessableEntity, "The current password is wrong.")
-	if late := b.post("/account/totp/finish", "code", "123456", "password", testPassword); !strings.Contains(late.body, "start again") || strings.Contains(late.body, testPassword) {
+	if late := b.post("/account/totp/finish", "code", "123456", "password", testPassword); !strings.Contains(late.body, "start again") ||
+		strings.Contains(late.body, testPassword) {
 		t.Errorf("a code without a secret: %d %s", late.status, late.text())
 	}
 	page := b.post("/account/totp", "password", testPassword)
@@ -120,7 +123,8 @@ func clientCertificate(t *testing.T, name string, change func(*x509.Certificate)
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
+	template := &x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour),
+		NotAfter: time.Now().Add(time.Hour),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	if change != nil {
 		change(template)
@@ -192,21 +196,25 @@ func TestClientCertificates(t *testing.T) {
 	der := mine.Certificate[0]
 	for name, file := range map[string][]byte{
 		"none": nil, "empty": {}, "text": []byte("no certificate"), "cut off": der[:len(der)-1], "too long": make([]byte, 20<<10),
-		"a key too": append(asPEM("CERTIFICATE", der), asPEM("PRIVATE KEY", key)...), "two": append(asPEM("CERTIFICATE", der), asPEM("CERTIFICATE", other.Certificate[0])...),
+		"a key too":  append(asPEM("CERTIFICATE", der), asPEM("PRIVATE KEY", key)...),
+		"two":        append(asPEM("CERTIFICATE", der), asPEM("CERTIFICATE", other.Certificate[0])...),
 		"ended":      clientCertificate(t, "x", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }).Certificate[0],
 		"not yet":    clientCertificate(t, "x", func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Minute) }).Certificate[0],
 		"for server": clientCertificate(t, "x", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }).Certificate[0],
 		"authority":  clientCertificate(t, "x", func(c *x509.Certificate) { c.IsCA, c.BasicConstraintsValid = true, true }).Certificate[0],
 	} {
 		a.unhurried()
-		if r := b.uploadCertificate("/account/certificates", file, "password", testPassword, "name", "card"); r.status != http.StatusUnprocessableEntity && r.status != http.StatusConflict {
+		if r := b.uploadCertificate("/account/certificates", file, "password", testPassword, "name", "card"); r.status != http.StatusUnprocessableEntity &&
+			r.status != http.StatusConflict {
 			t.Errorf("%s: %d %.300s", name, r.status, r.text())
 		}
 	}
 	a.unhurried()
-	b.uploadCertificate("/account/certificates", der, "password", "wrong", "name", "card").wants(t, http.StatusUnprocessableEntity, "The current password is wrong.")
+	b.uploadCertificate("/account/certificates", der, "password", "wrong", "name", "card").wants(t, http.StatusUnprocessableEntity,
+		"The current password is wrong.")
 	b.uploadCertificate("/account/certificates", der, "password", testPassword, "name", "a\xffb").wants(t, http.StatusUnprocessableEntity, "not valid UTF-8")
-	b.follow(b.uploadCertificate("/account/certificates", asPEM("CERTIFICATE", der), "password", testPassword, "name", pagetest.Evil)).wants(t, http.StatusOK, "The certificate has been registered.")
+	b.follow(b.uploadCertificate("/account/certificates", asPEM("CERTIFICATE", der), "password", testPassword, "name", pagetest.Evil)).wants(t, http.StatusOK,
+		"The certificate has been registered.")
 	b.uploadCertificate("/account/certificates", der, "password", testPassword).wants(t, http.StatusUnprocessableEntity, "already has this certificate")
 
 	c := a.showing(t, mine, &asked)
@@ -215,7 +223,8 @@ func TestClientCertificates(t *testing.T) {
 	if asked == 0 {
 		t.Error("no certificate is asked for")
 	}
-	c.do(http.MethodPost, "/login/certificate", strings.NewReader(""), "Content-Type", "application/x-www-form-urlencoded", "Sec-Fetch-Site", "cross-site").wants(t, http.StatusForbidden)
+	c.do(http.MethodPost, "/login/certificate", strings.NewReader(""), "Content-Type", "application/x-www-form-urlencoded", "Sec-Fetch-Site",
+		"cross-site").wants(t, http.StatusForbidden)
 	if r := c.post("/login/certificate", "next", "/slots"); r.location() != "/slots" {
 		t.Fatalf("log in: %d %s", r.status, r.text())
 	}
@@ -273,7 +282,7 @@ func TestOthersLogin(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	hash := a.State().Accounts[testAccount].Hash
-	bob := fsm.PutAccount{Name: "bob", Hash: hash, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}, New: true}
+	bob := commands.PutAccount{Name: "bob", Hash: hash, Roles: []model.RoleGrant{{Role: model.Auditor}}, New: true}
 	if _, err := a.Cluster.Apply(t.Context(), &bob, root); err != nil {
 		t.Fatal(err)
 	}
@@ -292,8 +301,8 @@ func TestOthersLogin(t *testing.T) {
 	officer.post(path, "name", "alice").wants(t, http.StatusUnprocessableEntity, "type the name of the account")
 	officer.follow(officer.post(path, "name", "bob")).wants(t, http.StatusOK, " of bob.")
 
-	lock := &fsm.ReportLock{Name: "bob", Tries: 10, Until: time.Now().Add(time.Hour)}
-	if _, err := a.Cluster.Apply(t.Context(), lock, fsm.Actor{Kind: fsm.ByNode, Name: a.Name()}.Unreviewed()); err != nil {
+	lock := &commands.ReportLock{Name: "bob", Tries: 10, Until: time.Now().Add(time.Hour)}
+	if _, err := a.Cluster.Apply(t.Context(), lock, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: a.Name()})); err != nil {
 		t.Fatal(err)
 	}
 	a.browser(t).post("/login", "name", "bob", "password", testPassword).wants(t, http.StatusTooManyRequests, "is locked until")

@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -65,8 +66,8 @@ func newRandomCluster(r *rand.Rand) randomCluster {
 		v.State.Slots[isolatedSlot] = slot
 	}
 	pagetest.BackUp(v.State)
-	v.State.Accounts["viewer"] = fsm.Account{Name: "viewer", Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"Slot01"}}}}
-	v.State = new(fsm.Views).For(v.State, fsm.Actor{Kind: fsm.ByAccount, Name: "viewer"})
+	v.State.Accounts["viewer"] = model.Account{Name: "viewer", Roles: []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{"Slot01"}}}}
+	v.State = new(views.Cache).For(v.State, model.Actor{Kind: model.ByAccount, Name: "viewer"})
 	v.Slots = access.Shown(v.State.Hidden(), v.Slots)
 	v.Coverage = coverage.Of(v.State, func(name string) acts.Seen { return v.Seen[name] }, v.Now)
 	v.Summary = coverage.Summarize(v.Coverage)
@@ -86,12 +87,12 @@ func (c *randomCluster) disturbSlot(r *rand.Rand, label string, restarted map[st
 			delete(seats, name)
 		case name != c.Node && c.fails(r):
 			seat := seats[name]
-			seat.State = fsm.Broken
+			seat.State = model.Broken
 			seats[name] = seat
 		case deactivated && r.IntN(5) > 0:
-			pagetest.CloseSeat(c.Situation, label, name, fsm.Manual, "account/alice")
+			pagetest.CloseSeat(c.Situation, label, name, model.Manual, "account/alice")
 		case manual && restarted[name]:
-			pagetest.CloseSeat(c.Situation, label, name, fsm.Manual, "")
+			pagetest.CloseSeat(c.Situation, label, name, model.Manual, "")
 		}
 	}
 }
@@ -101,23 +102,23 @@ func (c *randomCluster) addKeys(r *rand.Rand, label string) {
 	n := r.IntN(4)
 	lacked := map[int]bool{}
 	long := c.Now.Add(-48 * time.Hour)
-	c.State.Keys[label] = map[string]fsm.Inventory{}
+	c.State.Keys[label] = map[string]model.Inventory{}
 	for _, name := range c.Names() {
 		seat, has := c.State.Slots[label].Seats[name]
 		if !has {
 			continue
 		}
 
-		keys := map[string]fsm.Held{}
+		keys := map[string]model.Held{}
 		for i := range n {
 			fp := acts.DigestHex(fmt.Append(nil, label, i))
 			if name == c.Node || !c.fails(r) {
-				keys[fp] = fsm.Held{Fingerprint: fp, ID: fp[:8], Label: fmt.Sprint("key-", i), Type: "EC P-384", Class: fsm.PrivateKey, Extractable: true, Since: long}
-			} else if seat.State == fsm.Active && c.Seen[name].Answers {
+				keys[fp] = model.Held{Fingerprint: fp, ID: fp[:8], Label: fmt.Sprint("key-", i), Type: "EC P-384", Class: model.PrivateKey, Extractable: true, Since: long}
+			} else if seat.State == model.Active && c.Seen[name].Answers {
 				lacked[i] = true
 			}
 		}
-		c.State.Keys[label][name] = fsm.Inventory{Reported: long}.WithKeys(keys)
+		c.State.Keys[label][name] = model.Inventory{Reported: long}.WithKeys(keys)
 	}
 
 	if label != isolatedSlot {
@@ -324,7 +325,7 @@ func checkPages(t *testing.T, c randomCluster, f *figures.Cluster, show func(bas
 func TestFiguresAfterARestart(t *testing.T) {
 	v := pagetest.PlainSituation(3, 4, 8)
 	for _, label := range []string{"Slot01", "Slot02"} {
-		pagetest.CloseSeat(v, label, "node2", fsm.Manual, "")
+		pagetest.CloseSeat(v, label, "node2", model.Manual, "")
 		pagetest.SetPresence(v, label, coverage.SlotDown, "node2")
 	}
 	pagetest.CloseEverywhere(v, "Slot03", "account/alice")

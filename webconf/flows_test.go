@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -59,7 +59,8 @@ func TestFirstStart(t *testing.T) {
 			t.Errorf("%+v: secrets are shown again, or the name is not", c)
 		}
 	}
-	b.follow(b.post("/setup", "code", strings.ToLower(code), "name", "alice", "password", testPassword, "again", testPassword)).wants(t, http.StatusOK, "First steps", "alice")
+	b.follow(b.post("/setup", "code", strings.ToLower(code), "name", "alice", "password", testPassword, "again", testPassword)).wants(t,
+		http.StatusOK, "First steps", "alice")
 	if r := b.get("/setup"); r.status != http.StatusSeeOther || r.location() != "/login" {
 		t.Errorf("setup is still there: %d", r.status)
 	}
@@ -101,10 +102,12 @@ func TestSlotForms(t *testing.T) {
 			t.Errorf("%v: the code is shown again", c.fields)
 		}
 	}
-	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode)).wants(t, http.StatusOK, "Slot CA is ready on node1", "Change code")
+	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode)).wants(t, http.StatusOK,
+		"Slot CA is ready on node1", "Change code")
 	b.post("/new-slot", "label", "CA", "mode", "generated").wants(t, http.StatusUnprocessableEntity, `has a slot`)
 	const slot = "/slots/CA"
-	b.post(slot+"/code", "old", "wrong code", "new", "another code", "again", "another code").wants(t, http.StatusUnprocessableEntity, "is wrong; it was tried once")
+	b.post(slot+"/code", "old", "wrong code", "new", "another code", "again", "another code").wants(t, http.StatusUnprocessableEntity,
+		"is wrong; it was tried once")
 	b.post(slot+"/code", "old", testCode, "new", "another code", "again", "").wants(t, http.StatusUnprocessableEntity, "The two entries of the new code differ.")
 	b.follow(b.post(slot+"/code", "old", testCode, "new", "another code", "again", "another code")).wants(t, http.StatusOK,
 		"The authentication code of slot CA has been changed on node1.")
@@ -130,11 +133,13 @@ func TestSlotForms(t *testing.T) {
 	b.get("/slots?open=restart").wants(t, http.StatusOK, "its slot is activated automatically")
 	b.get("/protection").wants(t, http.StatusOK, "A file on the node", "node.key")
 	b.post("/protection", "by", "passphrase", "passphrase", "short", "again", "short").wants(t, http.StatusUnprocessableEntity, "it needs at least 12")
-	b.post("/protection", "by", "passphrase", "passphrase", "a passphrase of some length", "again", "").wants(t, http.StatusUnprocessableEntity, "The two entries of the passphrase differ.")
+	b.post("/protection", "by", "passphrase", "passphrase", "a passphrase of some length", "again", "").wants(t, http.StatusUnprocessableEntity,
+		"The two entries of the passphrase differ.")
 	b.post("/protection", "by", "file").wants(t, http.StatusUnprocessableEntity, "is already protected this way")
 	b.post("/protection", "by", "tpm").wants(t, http.StatusUnprocessableEntity, "has no TPM")
 	b.post("/protection", "by", "prayer").wants(t, http.StatusUnprocessableEntity, "not &#34;prayer&#34;")
-	b.follow(b.post("/protection", "by", "passphrase", "passphrase", "a passphrase of some length", "again", "a passphrase of some length")).wants(t, http.StatusOK, "which somebody enters after each start")
+	b.follow(b.post("/protection", "by", "passphrase", "passphrase", "a passphrase of some length", "again", "a passphrase of some length")).wants(t,
+		http.StatusOK, "which somebody enters after each start")
 	b.post(slot+"/mode", "mode", "manual", "new", "short", "again", "short").wants(t, http.StatusUnprocessableEntity, "needs at least 8")
 	b.follow(b.post(slot+"/mode", "mode", "manual", "new", testCode, "again", testCode)).wants(t, http.StatusOK,
 		"The node has deleted the old authentication code")
@@ -164,7 +169,7 @@ func TestExchangeByPages(t *testing.T) {
 	nodes := newCluster(t, 2)
 	first, second := nodes[0], nodes[1]
 	first.administrator(t)
-	first.slot(t, "CA", fsm.Manual)
+	first.slot(t, "CA", model.Manual)
 	generate(t, first.application(t, "CA"), ecKey("root-ca"), ecKey("sub-ca"))
 	first.sees(t, 2)
 	one := first.loggedIn(t)
@@ -176,7 +181,7 @@ func TestExchangeByPages(t *testing.T) {
 	two := second.loggedIn(t)
 	two.get("/slots").wants(t, http.StatusOK, "No token on node2")
 	two.get("/slots/CA").wants(t, http.StatusOK, "node2 No token", "Create here : on node2")
-	second.slot(t, "CA", fsm.Manual)
+	second.slot(t, "CA", model.Manual)
 	eventually(t, "node2 can receive", func() bool { return first.State().Slots["CA"].Seats["node2"].Receiver != "" })
 	one.get("/sync?slot=CA").wants(t, http.StatusOK, "node2 is missing 2 keys", "root-ca", "sub-ca", "Create package")
 	chooseKeys(t, first, one)
@@ -196,8 +201,10 @@ func TestExchangeByPages(t *testing.T) {
 	}
 	two.get(path).wants(t, http.StatusOK, "The file is not stored on node2.")
 	wrongUploads(t, two, file.body)
-	for content, want := range map[string]string{file.body: `"text":"2 keys of slot CA from node1 for node2"`, file.body[:100]: `{"error":"The package is refused: `} {
-		if r := two.upload("/sync/uploads", "package", "x.keyferry", content, "Accept", "application/json"); !strings.Contains(r.body, want) || r.header.Get("Content-Type") != "application/json" {
+	for content, want := range map[string]string{file.body: `"text":"2 keys of slot CA from node1 for node2"`,
+		file.body[:100]: `{"error":"The package is refused: `} {
+		if r := two.upload("/sync/uploads", "package", "x.keyferry", content, "Accept", "application/json"); !strings.Contains(r.body, want) ||
+			r.header.Get("Content-Type") != "application/json" {
 			t.Errorf("to the script: %d %v %s", r.status, r.header, r.body)
 		}
 	}
@@ -205,7 +212,8 @@ func TestExchangeByPages(t *testing.T) {
 	if arrived.location() != path {
 		t.Fatalf("upload: %d %s", arrived.status, arrived.text())
 	}
-	two.follow(arrived).wants(t, http.StatusOK, "The package has been uploaded.", "2 keys to import", "root-ca", "Import 2 keys", "No application is restarted, because none on node2")
+	two.follow(arrived).wants(t, http.StatusOK, "The package has been uploaded.", "2 keys to import", "root-ca", "Import 2 keys",
+		"No application is restarted, because none on node2")
 	two.get("/sync").wants(t, http.StatusOK, "A package for slot CA from node1 is ready to be imported")
 	importByPages(t, second, two, path)
 	eventually(t, "node1 has the receipt", func() bool { return strings.Contains(one.get(path).text(), "1 of 1 imported") })
@@ -217,7 +225,8 @@ func TestExchangeByPages(t *testing.T) {
 	})
 	one.get(paths.KeysByNode).wants(t, http.StatusOK, "All 2 keys are on every node.", "Any one node can fail without losing a key.")
 	csv := one.get("/coverage.csv?slot=CA")
-	if !strings.HasPrefix(csv.body, "slot,label,id,type,fingerprint,first_seen,certificates,alone_on,node1,node2,node1_since,node2_since\nCA,root-ca,") || !strings.Contains(csv.body, ",present,present,,\n") {
+	if !strings.HasPrefix(csv.body, "slot,label,id,type,fingerprint,first_seen,certificates,alone_on,node1,node2,node1_since,node2_since\nCA,root-ca,") ||
+		!strings.Contains(csv.body, ",present,present,,\n") {
 		t.Errorf("CSV: %s", csv.body)
 	}
 	one.get("/sync?slot=CA").wants(t, http.StatusOK, "Nothing to copy: the other nodes have every key")
@@ -296,7 +305,8 @@ func receiptsByPages(t *testing.T, b *browser, id string) {
 		t.Errorf("%d to %q: %s", brought.status, brought.location(), brought.text())
 	}
 	b.follow(brought).wants(t, http.StatusOK, "The receipt has been uploaded. It is signed by node2")
-	if r := b.upload("/sync/uploads", "package", "x", jws, "Accept", "application/json"); !strings.Contains(r.body, `"text":"receipt of node2 for 2 keys of slot CA"`) {
+	if r := b.upload("/sync/uploads", "package", "x", jws, "Accept", "application/json"); !strings.Contains(r.body,
+		`"text":"receipt of node2 for 2 keys of slot CA"`) {
 		t.Errorf("to the script: %s", r.body)
 	}
 	for _, bad := range []string{jws[:len(jws)-8], jws + "x", "eyJ"} {
@@ -350,16 +360,19 @@ func TestApplicationForms(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "CA", model.Generated)
 	b := a.loggedIn(t)
 	b.post("/new-application", "name", "Bad Name", "kind", "none").wants(t, http.StatusUnprocessableEntity, "is not valid: use 1 to 63 letters")
-	b.post("/new-application", "name", "ejbca", "kind", "command", "target", "../evil").wants(t, http.StatusUnprocessableEntity, "use the name of a file in the restart directory")
+	b.post("/new-application", "name", "ejbca", "kind", "command", "target", "../evil").wants(t, http.StatusUnprocessableEntity,
+		"use the name of a file in the restart directory")
 	b.post("/new-application", "name", "ejbca", "kind", "none", "slots", "none").wants(t, http.StatusUnprocessableEntity, "There is no slot")
-	b.follow(b.post("/new-application", "name", "new", "kind", "command", "target", "restart-ok", "slots", "CA")).wants(t, http.StatusOK, "Application new has been saved.")
+	b.follow(b.post("/new-application", "name", "new", "kind", "command", "target", "restart-ok", "slots", "CA")).wants(t, http.StatusOK,
+		"Application new has been saved.")
 	b.post("/new-application", "name", "new", "kind", "none").wants(t, http.StatusUnprocessableEntity, "already exists")
 	b.follow(b.post("/applications/new/restart")).wants(t, http.StatusOK, "Application new has been restarted on node1.", "Lacks a code")
 	b.follow(b.post("/applications/new", "kind", "command", "target", "restart-broken", "slots", "CA", "nodes", "node1")).wants(t, http.StatusOK, "has been saved")
-	b.post("/applications/new/restart").wants(t, http.StatusUnprocessableEntity, "was not restarted: exit status 3: the program is not installed", "CA", "Keyferry tries again in", "attempt 1 of 4")
+	b.post("/applications/new/restart").wants(t, http.StatusUnprocessableEntity, "was not restarted: exit status 3: the program is not installed", "CA",
+		"Keyferry tries again in", "attempt 1 of 4")
 	b.get("/alerts").wants(t, http.StatusOK, "Application new was not restarted on node1")
 	for _, c := range []struct{ says, kind, delivery, owner, mode, after string }{
 		{"must be one of 0400, 0440", "none", "file", "", "0444", "new"},
@@ -368,11 +381,14 @@ func TestApplicationForms(t *testing.T) {
 		{"no such application", "none", "none", "", "", "old"},
 		{"Delivery &#34;post&#34; is not known", "none", "post", "", "", "new"},
 	} {
-		b.post("/new-application", "name", "other", "kind", c.kind, "delivery", c.delivery, "owner", c.owner, "filemode", c.mode, "after", c.after).wants(t, http.StatusUnprocessableEntity, c.says)
+		b.post("/new-application", "name", "other", "kind", c.kind, "delivery", c.delivery, "owner", c.owner, "filemode", c.mode, "after", c.after).wants(t,
+			http.StatusUnprocessableEntity, c.says)
 	}
-	b.follow(b.post("/new-application", "name", "other", "kind", "webhook", "target", "deployer", "slots", "CA", "after", "new", "delivery", "file", "owner", "nobody", "group", "33", "filemode", "0440", "manual", "yes")).
+	b.follow(b.post("/new-application", "name", "other", "kind", "webhook", "target", "deployer", "slots", "CA", "after", "new", "delivery", "file", "owner",
+		"nobody", "group", "33", "filemode", "0440", "manual", "yes")).
 		wants(t, http.StatusOK, "pkcs11:token=CA?pin-source=file:")
-	b.follow(b.post("/applications/other", "kind", "kubernetes", "target", "prod:pki/deployment/ejbca", "slots", "CA", "after", "new", "delivery", "none")).wants(t, http.StatusOK, "has been saved")
+	b.follow(b.post("/applications/other", "kind", "kubernetes", "target", "prod:pki/deployment/ejbca", "slots", "CA", "after", "new", "delivery",
+		"none")).wants(t, http.StatusOK, "has been saved")
 	b.follow(b.post("/applications/other/restart")).wants(t, http.StatusOK, "Restart application", "Show other")
 	b.post("/applications/new/remove", "name", "new").wants(t, http.StatusUnprocessableEntity, "starts after")
 	b.follow(b.post("/applications/other/remove", "name", "other")).wants(t, http.StatusOK, "has been removed")

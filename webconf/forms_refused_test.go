@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -244,27 +244,28 @@ func clusterWithForms(t *testing.T) *appliance {
 
 	a.administrator(t)
 	for _, name := range []string{"otto", "uma"} {
-		a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser}).post("/account/custodian", "new", testPassphrase, "again", testPassphrase)
+		a.colleague(t, name, model.RoleGrant{Role: model.CryptoUser}).post("/account/custodian", "new", testPassphrase, "again", testPassphrase)
 	}
 
 	a.firstBackup(t)
 	for _, n := range nodes {
-		must(nil, n.Slots.Create(ctx, root, slots.NewSlot{Label: "mine", Mode: fsm.Manual, Code: []byte(testCode), Sync: fsm.OnApproval, Uses: fsm.Uses()}))
+		must(nil, n.Slots.Create(ctx, root, slots.NewSlot{Label: "mine", Mode: model.Manual, Code: []byte(testCode), Sync: model.OnApproval, Uses: model.Uses()}))
 	}
 
 	for _, n := range nodes[:2] {
 		generate(t, n.application(t, "mine"), ecKey("conflict"))
-		n.slot(t, "theirs", fsm.Manual)
+		n.slot(t, "theirs", model.Manual)
 	}
 
 	must(nil, nodes[1].Slots.Deactivate(ctx, root, "theirs"))
-	key, err := a.Issuing.Create(ctx, root, "mine", issuing.NewKey{Label: "ca", Kind: fsm.UseCA})
+	key, err := a.Issuing.Create(ctx, root, "mine", issuing.NewKey{Label: "ca", Kind: model.UseCA})
 	must(nil, err)
 	must(a.Issuing.Certify(ctx, root, "mine", key.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "CA"}, SelfSigned: true}))
 	must(nil, a.CRLs.Change(ctx, root, "mine", key.Fingerprint, issuing.CRLChange{On: new(true)}))
 	generate(t, a.application(t, "mine"), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("stays"), Label: "stays", Usage: hsm.UseSign})
 	must(a.Signing.Add(ctx, root, signing.NewClient{Name: "theirs", Slot: "theirs"}))
-	must(nil, a.Apps.Put(ctx, root, fsm.App{Name: "ejbca", Slots: []string{"mine"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "restart-ok"}}, nil))
+	must(nil, a.Apps.Put(ctx, root, model.App{Name: "ejbca", Slots: []string{"mine"},
+		Restart: model.Restart{Kind: model.RestartCommand, Target: "restart-ok"}}, nil))
 	a.sees(t, 4)
 	nodetest.Settle(t, a.Member, nodes[1].Member, nodes[2].Member)
 	return a

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestOneLoginInABrowser imports a key on another node, which takes a script, and looks at the pages that only one login has.
@@ -16,7 +16,7 @@ func TestOneLoginInABrowser(t *testing.T) {
 	one := nodes[0]
 	two := nodes[1]
 	one.administrator(t)
-	two.slot(t, "web", fsm.Manual)
+	two.slot(t, "web", model.Manual)
 
 	p := importPage{c, files, one.site.URL + "/on/node2/slots/web/import-key"}
 	c.do(chromedp.Navigate(p.url), chromedp.WaitVisible(chromedp.ID("login-name")),
@@ -26,6 +26,6 @@ func TestOneLoginInABrowser(t *testing.T) {
 	signsAs(t, two, "www", files.certificate("www"))
 
 	results := one.loggedIn(t).post("/new-slot",
-		selecting("slot", "/new-slot", "node1 node2", "label", "web", "mode", fsm.Manual, "code", testCode, "again", testCode)...)
+		selecting("slot", "/new-slot", "node1 node2", "label", "web", "mode", model.Manual, "code", testCode, "again", testCode)...)
 	c.look(t, []seen{at(one, "on-node", "/on/node2/protection"), at(one, "results", results.location()), at(one, "choice", "/new-slot?label=web")})
 }

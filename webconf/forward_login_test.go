@@ -13,7 +13,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/forward"
@@ -26,7 +28,7 @@ import (
 // TestForwardableRoutes: no route that must stay with the node of the login is forwardable.
 func TestForwardableRoutes(t *testing.T) {
 	never := regexp.MustCompile(`^/(on|results|login|logout|setup|account|people|new-person|approvals|policies|signing|cluster|activate|backups/(code|cards|accounts)|identity/(trust|keys/owner))\b`)
-	local := []fsm.Permission{base.Public, base.LoggedIn, fsm.MayApprove, fsm.MayManageAccounts}
+	local := []model.Permission{base.Public, base.LoggedIn, model.MayApprove, model.MayManageAccounts}
 	for _, r := range consoleRoutes() {
 		if r.Forwards() && (never.MatchString(r.Path) || slices.Contains(local, r.Permission)) {
 			t.Errorf("%s must not be forwarded", r.Key())
@@ -73,7 +75,7 @@ func TestOneLogin(t *testing.T) {
 	}
 }
 
-func (o oneLogin) apply(t *testing.T, cmd fsm.Command) {
+func (o oneLogin) apply(t *testing.T, cmd commands.Command) {
 	t.Helper()
 	if _, err := o.one.Cluster.Apply(t.Context(), cmd, root); err != nil {
 		t.Fatal(err)
@@ -100,7 +102,7 @@ func (r reply) has(t *testing.T, markup ...string) {
 
 func (o oneLogin) selectedNodes(t *testing.T) {
 	create := func(nodes, label, again string) reply {
-		return o.alice.post("/new-slot", selecting("slot", "/new-slot", nodes, "label", label, "mode", fsm.Manual, "code", testCode, "again", again)...)
+		return o.alice.post("/new-slot", selecting("slot", "/new-slot", nodes, "label", label, "mode", model.Manual, "code", testCode, "again", again)...)
 	}
 	o.alice.follow(create("", "payments", testCode)).wants(t, http.StatusUnprocessableEntity, "Select at least one node.")
 	create("node1 node9", "payments", testCode).wants(t, http.StatusBadRequest, "there is no node")
@@ -122,9 +124,9 @@ func (o oneLogin) selectedNodes(t *testing.T) {
 		t.Fatalf("seats: %v", seats)
 	}
 
-	o.one.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer}).get(mixed.location()).wants(t, http.StatusNotFound)
-	if !slices.ContainsFunc(o.one.State().Audit, func(e fsm.Entry) bool {
-		return e.Act == fsm.NoteForwarded && e.Node == "node3" && e.Actor.Name == testAccount &&
+	o.one.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer}).get(mixed.location()).wants(t, http.StatusNotFound)
+	if !slices.ContainsFunc(o.one.State().Audit, func(e model.Entry) bool {
+		return e.Act == model.NoteForwarded && e.Node == "node3" && e.Actor.Name == testAccount &&
 			strings.HasPrefix(e.Detail, "through node1: form /new-slot, from 127.0.0.1")
 	}) {
 		t.Error("the audit log does not show through which node the slot was created")
@@ -140,7 +142,7 @@ func (o oneLogin) wrongCode(t *testing.T) {
 
 	attempts := func(name string) (n int) {
 		for _, e := range o.one.State().Audit {
-			if e.Act == fsm.NoteForwarded && e.Node == name && strings.Contains(e.Detail, "/activate") {
+			if e.Act == model.NoteForwarded && e.Node == name && strings.Contains(e.Detail, "/activate") {
 				n++
 			}
 		}
@@ -180,9 +182,9 @@ func (o oneLogin) mixedModes(t *testing.T) {
 		return o.alice.post(page, selecting("mode", page, "node1 node2 node3", fields...)...)
 	}
 
-	o.alice.follow(o.alice.post("/on/node2"+page, "mode", fsm.Generated, "old", testCode)).wants(t, http.StatusOK, "no longer works")
-	send("mode", fsm.Manual, "new", "x", "again", "x").wants(t, http.StatusUnprocessableEntity, "node2: ")
-	results := o.alice.follow(send("mode", fsm.Manual, "new", testCode, "again", testCode))
+	o.alice.follow(o.alice.post("/on/node2"+page, "mode", model.Generated, "old", testCode)).wants(t, http.StatusOK, "no longer works")
+	send("mode", model.Manual, "new", "x", "again", "x").wants(t, http.StatusUnprocessableEntity, "node2: ")
+	results := o.alice.follow(send("mode", model.Manual, "new", testCode, "again", testCode))
 	results.wants(t, http.StatusOK, "Done on 1 of 3 nodes (2 needed no change)", "node1 No change needed", "node2 Done", "node3 No change needed",
 		"keeps its own authentication code. The new authentication code that you entered was not set there, because that needs the current one.")
 	if againLink.MatchString(results.body) {
@@ -190,15 +192,15 @@ func (o oneLogin) mixedModes(t *testing.T) {
 	}
 
 	for _, alone := range []string{page, "/on/node2" + page} {
-		o.alice.post(alone, "mode", fsm.Manual, "new", testCode, "again", testCode).wants(t, http.StatusUnprocessableEntity, "is already in manual mode")
+		o.alice.post(alone, "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusUnprocessableEntity, "is already in manual mode")
 	}
 
 	// With the current code, the nodes that are in manual mode get the new one too. Changing it back proves that all have it.
 	const other = "another horse 2"
-	o.alice.follow(o.alice.post("/on/node2"+page, "mode", fsm.Generated, "old", testCode)).wants(t, http.StatusOK, "no longer works")
+	o.alice.follow(o.alice.post("/on/node2"+page, "mode", model.Generated, "old", testCode)).wants(t, http.StatusOK, "no longer works")
 	o.alice.get(page).wants(t, http.StatusOK, "enter it to set the new code on node1 and node3 too")
 	for _, codes := range [][2]string{{testCode, other}, {other, testCode}} {
-		if done := send("mode", fsm.Manual, "old", codes[0], "new", codes[1], "again", codes[1]); done.location() != "/slots/payments" {
+		if done := send("mode", model.Manual, "old", codes[0], "new", codes[1], "again", codes[1]); done.location() != "/slots/payments" {
 			t.Fatalf("not done on all nodes: %s", o.alice.follow(done).text())
 		}
 	}
@@ -284,7 +286,7 @@ func (o oneLogin) pages(t *testing.T) {
 
 // packages carries a key from node2 to node3 without leaving node1.
 func (o oneLogin) packages(t *testing.T) {
-	o.apply(t, &fsm.SetSync{Slot: "payments", Sync: fsm.SyncPolicy{Mode: fsm.ByHand}})
+	o.apply(t, &commands.SetSync{Slot: "payments", Sync: model.SyncPolicy{Mode: model.ByHand}})
 	generate(t, o.two.application(t, "payments"), ecKey("one"))
 	eventually(t, "a key can travel to node3", func() bool {
 		p, err := o.two.Sync.Plan("payments", []string{"node3"})
@@ -349,17 +351,17 @@ func (o oneLogin) backups(t *testing.T) {
 }
 
 func (o oneLogin) policy(t *testing.T) {
-	carol := o.one.colleague(t, "carol", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	o.apply(t, &fsm.SetPolicy{Act: "slot.create", Needs: 1, Role: fsm.SecurityOfficer})
-	results := o.alice.post("/new-slot", selecting("slot", "/new-slot", "node1 node2", "label", "vault", "mode", fsm.Generated)...)
+	carol := o.one.colleague(t, "carol", model.RoleGrant{Role: model.SecurityOfficer})
+	o.apply(t, &commands.SetPolicy{Act: "slot.create", Needs: 1, Role: model.SecurityOfficer})
+	results := o.alice.post("/new-slot", selecting("slot", "/new-slot", "node1 node2", "label", "vault", "mode", model.Generated)...)
 	o.alice.follow(results).wants(t, http.StatusOK, "Done on 0 of 2 nodes", "node1 Waiting for approval", "node2 Waiting for approval", "one form runs")
-	request := o.alice.post("/on/node2/new-slot", "label", "vault", "mode", fsm.Generated).location()
+	request := o.alice.post("/on/node2/new-slot", "label", "vault", "mode", model.Generated).location()
 	if _, created := o.two.State().Slots["vault"]; created || !strings.HasPrefix(request, "/approvals/") {
 		t.Fatalf("the policy does not hold: %s", request)
 	}
 
 	carol.approves(request)
-	rejected := o.alice.post("/new-slot", "label", "vault", "mode", fsm.Generated).location()
+	rejected := o.alice.post("/new-slot", "label", "vault", "mode", model.Generated).location()
 	carol.follow(carol.post(rejected+"/reject", "reason", "not here")).wants(t, http.StatusOK, "Rejected by carol")
 	decided := o.alice.follow(results)
 	decided.wants(t, http.StatusOK, "node1 Rejected", "node2 Approved: ready to run")
@@ -371,14 +373,14 @@ func (o oneLogin) policy(t *testing.T) {
 		t.Errorf("somebody else is led to %q", to)
 	}
 
-	o.alice.follow(o.alice.post("/on/node2/new-slot", "label", "vault", "mode", fsm.Generated)).wants(t, http.StatusOK, "ready on node2")
+	o.alice.follow(o.alice.post("/on/node2/new-slot", "label", "vault", "mode", model.Generated)).wants(t, http.StatusOK, "ready on node2")
 	o.alice.follow(results).wants(t, http.StatusOK, "node2 Approved and run")
 	o.alice.get(request).wants(t, http.StatusOK, "Done by alice.", "(you) for node2")
 	carol.approves(o.alice.post("/policies/remove", "act", "slot.create").location())
 }
 
 // ask sends a request as node1 would if it checked nothing itself.
-func (o oneLogin) ask(t *testing.T, as fsm.Account, method, uri string) (forward.Answer, error) {
+func (o oneLogin) ask(t *testing.T, as model.Account, method, uri string) (forward.Answer, error) {
 	a, file, err := o.one.Forward.Send(t.Context(), "node2", forward.Request{Method: method, URI: uri,
 		Login: forward.Login{Account: as.Name, Hash: as.Hash, Epoch: as.SessionEpoch}}, http.NoBody)
 	if file != nil {
@@ -389,18 +391,18 @@ func (o oneLogin) ask(t *testing.T, as fsm.Account, method, uri string) (forward
 }
 
 func (o oneLogin) logins(t *testing.T) {
-	roles := []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}
+	roles := []model.RoleGrant{{Role: model.CryptoOfficer}}
 	for name, c := range map[string]struct {
-		change fsm.Command
+		change commands.Command
 		reason string
 	}{
 		"unchanged": {nil, ""},
-		"disabled":  {&fsm.PutAccount{Name: "disabled", Roles: roles, Disabled: true}, "does not accept your login"},
-		"ended":     {&fsm.EndSessions{Name: "ended"}, "does not accept your login"},
-		"removed":   {&fsm.RemoveAccount{Name: "removed"}, "does not accept your login"},
+		"disabled":  {&commands.PutAccount{Name: "disabled", Roles: roles, Disabled: true}, "does not accept your login"},
+		"ended":     {&commands.EndSessions{Name: "ended"}, "does not accept your login"},
+		"removed":   {&commands.RemoveAccount{Name: "removed"}, "does not accept your login"},
 		"temporary": {nil, "is temporary"},
 	} {
-		o.apply(t, &fsm.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true, Temporary: name == "temporary"})
+		o.apply(t, &commands.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true, Temporary: name == "temporary"})
 		account := o.one.State().Accounts[name]
 		if c.change != nil {
 			o.apply(t, c.change)
@@ -413,7 +415,7 @@ func (o oneLogin) logins(t *testing.T) {
 		}
 	}
 
-	for _, nobody := range []fsm.Account{{}, {Name: "root"}, {Name: testAccount}} {
+	for _, nobody := range []model.Account{{}, {Name: "root"}, {Name: testAccount}} {
 		if a, err := o.ask(t, nobody, get, "/hsm"); err != nil || a.Status != http.StatusForbidden {
 			t.Errorf("as %q without a login: %d, %v", nobody.Name, a.Status, err)
 		}
@@ -430,17 +432,17 @@ func (o oneLogin) refusingNodes(t *testing.T) {
 	o.three.Node().Reconfigure(node.Config{RefuseForwarded: true})
 	refused("is configured to refuse")
 	o.three.Node().Reconfigure(node.Config{})
-	o.apply(t, &fsm.SetTrust{Trusting: "node3", Trusted: "node1"})
+	o.apply(t, &commands.SetTrust{Trusting: "node3", Trusted: "node1"})
 	eventually(t, "node3 knows it", func() bool { return !o.three.State().Trusts("node3", "node1") })
 	refused("does not trust node1")
-	if slot, err := o.three.Slots.One("payments"); err != nil || slot.State != fsm.Active {
+	if slot, err := o.three.Slots.One("payments"); err != nil || slot.State != model.Active {
 		t.Errorf("%s, %v", slot.State, err)
 	}
 }
 
 // permissions asks for every route with every role, and compares with what TestPermissions finds for a browser.
 func (o oneLogin) permissions(t *testing.T) {
-	o.two.slot(t, "other", fsm.Generated)
+	o.two.slot(t, "other", model.Generated)
 	eventually(t, "node1 knows the slot", func() bool { return len(o.one.State().Slots["other"].Seats) > 0 })
 	routes := consoleRoutes()
 	for i := range routes {
@@ -451,7 +453,7 @@ func (o oneLogin) permissions(t *testing.T) {
 	defer o.two.web.console.ServeForwarded(consoleRoutes())
 	table := readTable(t, "permissions.txt")
 	for column, c := range roleColumns {
-		o.apply(t, &fsm.PutAccount{Name: c.name, Roles: c.roles, Hash: weakHash(), New: true})
+		o.apply(t, &commands.PutAccount{Name: c.name, Roles: c.roles, Hash: weakHash(), New: true})
 		for _, r := range routes {
 			if r.Method == head || (!r.Forwards() && c.name != "so" && c.name != "co") { // who between them may do everything
 				continue
@@ -518,7 +520,7 @@ func (o oneLogin) offline(t *testing.T) {
 	eventually(t, "the form shows that node3 is offline", func() bool { return strings.Contains(o.alice.get("/new-slot").text(), "node2 node3 offline") })
 	o.alice.get("/new-slot").has(t, `value="node3" checked`)
 	results := o.alice.follow(o.alice.post("/new-slot",
-		selecting("slot", "/new-slot", "node2 node3", "label", "later", "mode", fsm.Manual, "code", testCode, "again", testCode)...))
+		selecting("slot", "/new-slot", "node2 node3", "label", "later", "mode", model.Manual, "code", testCode, "again", testCode)...))
 	results.wants(t, http.StatusOK, "Done on 1 of 2 nodes", "node3 Offline")
 	link := againLink.FindStringSubmatch(results.body)
 	if link == nil {
@@ -537,10 +539,10 @@ func (o oneLogin) offline(t *testing.T) {
 	for _, name := range []string{"node3", "node1"} {
 		eventually(t, "node2 has removed "+name, func() bool {
 			// The leader hands over first. If that fails, the error says to check and try again.
-			loss, _ := o.two.State().LossWithNode(name)
-			if err := o.two.Remove(t.Context(), root.AcceptLoss(loss), name, true); errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Conflict) {
+			loss, _ := fsm.LossWithNode(o.two.State(), name)
+			if err := o.two.Remove(t.Context(), root.AcceptLoss(loss), name, true); errors.Is(err, model.Uncertain) || errors.Is(err, model.Conflict) {
 				t.Log(err)
-			} else if err != nil && !errors.Is(err, fsm.NotFound) {
+			} else if err != nil && !errors.Is(err, model.NotFound) {
 				t.Fatal(err)
 			}
 			_, member := o.two.State().Nodes[name]

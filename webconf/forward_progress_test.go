@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -33,7 +33,7 @@ func TestSlotOnSeveralNodesShowsProgress(t *testing.T) {
 	nodes[0].administrator(t)
 	b := nodes[0].loggedIn(t)
 
-	results := b.post("/new-slot", selecting("slot", "/new-slot", "node1 node2 node3", "label", "CA", "mode", fsm.Generated)...).location()
+	results := b.post("/new-slot", selecting("slot", "/new-slot", "node1 node2 node3", "label", "CA", "mode", model.Generated)...).location()
 	eventually(t, "it is the turn of node2", func() bool { return strings.Contains(b.get(results).text(), "Done on 1 of 3 nodes so far") })
 	page := b.get(results)
 	page.wants(t, http.StatusOK, "In progress", "Not started yet", "They continue if you close this page.")

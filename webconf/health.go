@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/members/nodekey"
@@ -95,7 +95,7 @@ func readinessOf(c *base.Call) readiness {
 		return readiness{sealed: errors.Is(c.NoMember, nodekey.ErrSealed)}
 	}
 	return readiness{
-		member: true, removed: m.StillMember() != nil, joined: m.State().Nodes[m.Name()].Status == fsm.Connected, majority: m.Cluster.Status().Quorum,
+		member: true, removed: m.StillMember() != nil, joined: m.State().Nodes[m.Name()].Status == model.Connected, majority: m.Cluster.Status().Quorum,
 		modules: m.Node().ModuleHealth(), slots: m.Slots.Here(), overdue: m.Overdue(),
 	}
 }
@@ -130,7 +130,7 @@ func (v readiness) notReadyReason(want readinessQuery) string {
 // usable reports whether a slot is open on this node and its HSM responds.
 func (v readiness) usable(label string) bool {
 	open := func(s slots.View) bool {
-		return s.Label == label && s.State == fsm.Active && v.modules[s.Module].Up
+		return s.Label == label && s.State == model.Active && v.modules[s.Module].Up
 	}
 	hangs := func(o acts.Overdue) bool {
 		return o.What == acts.DueKeys && o.Name == label && o.Cause == acts.CauseHSM

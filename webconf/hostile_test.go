@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
@@ -21,25 +23,29 @@ const sesame = "sesame-4711"
 // Who asks for every route, after somebody without a session.
 var hostileRoles = []struct {
 	name  string
-	roles []fsm.RoleGrant
+	roles []model.RoleGrant
 }{
-	{"so", []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}},
-	{"co", []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
-	{"auditor", []fsm.RoleGrant{{Role: fsm.Auditor}}},
+	{"so", []model.RoleGrant{{Role: model.SecurityOfficer}}},
+	{"co", []model.RoleGrant{{Role: model.CryptoOfficer}}},
+	{"auditor", []model.RoleGrant{{Role: model.Auditor}}},
 }
 
 // pathValues are what stands in the place of a path's parameters where a request is good.
 var pathValues = map[string]string{":label": "payments", ":name": "victim", ":node": "node1", ":trusting": "node1", ":trusted": "node1",
-	":seq": "1", ":factor": fsm.FactorTOTP, ":act": "slot.create", ":package": strings.Repeat("a", 32)}
+	":seq": "1", ":factor": model.FactorTOTP, ":act": "slot.create", ":package": strings.Repeat("a", 32)}
 
 // goodForm has every field that some form has, with what people may enter there.
 func goodForm() url.Values {
 	v := url.Values{}
 	for field, value := range map[string]string{
-		"name": "victim", "full_name": "Vic Tim", "label": "fresh", "slot": "payments", "slots": "payments", "mode": fsm.Generated, "node": "node1", "nodes": "node1",
-		"to": "node2", "trusting": "node1", "trusted": "node2", "role": fsm.Auditor, "kind": fsm.RestartNone, "days": "30", "hours": "1", "needs": "1", "threshold": "2",
-		"holder": testAccount, "act": "slot.create", "module": "softhsm", "serial": "1", "sync": "off", "reason": "because", "confirm": "payments", "what": "codes", "which": "all",
-		"theme": "dark", "next": "/slots", "version": "0", "lease": "x", "id": "x", "step": "1", "take": "all", "address": "127.0.0.1:1", "key": strings.Repeat("ab", 32),
+		"name": "victim", "full_name": "Vic Tim", "label": "fresh", "slot": "payments", "slots": "payments", "mode": model.Generated,
+		"node": "node1", "nodes": "node1",
+		"to": "node2", "trusting": "node1", "trusted": "node2", "role": model.Auditor, "kind": model.RestartNone, "days": "30", "hours": "1",
+		"needs": "1", "threshold": "2",
+		"holder": testAccount, "act": "slot.create", "module": "softhsm", "serial": "1", "sync": "off", "reason": "because", "confirm": "payments",
+		"what": "codes", "which": "all",
+		"theme": "dark", "next": "/slots", "version": "0", "lease": "x", "id": "x", "step": "1", "take": "all", "address": "127.0.0.1:1",
+		"key":  strings.Repeat("ab", 32),
 		"from": "1", "last": "10", "by": "hand", "hash": strings.Repeat("ab", 32), "certificate": "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
 	} {
 		v.Set(field, value)
@@ -52,8 +58,10 @@ func goodForm() url.Values {
 
 // goodQuery has every parameter that some page takes.
 func goodQuery() url.Values {
-	return url.Values{"page": {"1"}, "before": {"5"}, "slot": {"payments"}, "node": {"node1"}, "nodes": {"node1"}, "show": {"all"}, "text": {"a"}, "state": {"x"}, "still": {"1"},
-		"limit": {"5"}, "wait": {"0"}, "label": {"x"}, "module": {"softhsm"}, "serial": {"1"}, "id": {"x"}, "kid": {"x"}, "to": {"node1"}, "turn": {"1"}, "stolen": {"x"}, "again": {"x"}, "next": {"/"}}
+	return url.Values{"page": {"1"}, "before": {"5"}, "slot": {"payments"}, "node": {"node1"}, "nodes": {"node1"}, "show": {"all"}, "text": {"a"},
+		"state": {"x"}, "still": {"1"},
+		"limit": {"5"}, "wait": {"0"}, "label": {"x"}, "module": {"softhsm"}, "serial": {"1"}, "id": {"x"}, "kid": {"x"}, "to": {"node1"}, "turn": {"1"},
+		"stolen": {"x"}, "again": {"x"}, "next": {"/"}}
 }
 
 // garbled has what no field expects in each field; secrets stay to be found.
@@ -82,10 +90,13 @@ func hostileCases(limit int64) []hostileCase {
 	return []hostileCase{
 		{name: "missing", param: "nothing"},
 		{name: "unreadable", param: "%25zz", query: "page=%zz&before=%zz", form: "label=%zz", json: `{"slot": `},
-		{name: "control characters", param: "%00%FF%0D%0A", query: garbled(goodQuery(), "\x00\xff\r\n"), form: garbled(goodForm(), "\x00\xff\r\nSet-Cookie: a=b"), json: "\"\x00\xff\""},
-		{name: "markup", param: "%3Cscript%3E%2F..%2F", query: garbled(goodQuery(), "<script>'\"/../"), form: garbled(goodForm(), "<script>'\"/../"), json: `[{"a":[]}]`},
+		{name: "control characters", param: "%00%FF%0D%0A", query: garbled(goodQuery(), "\x00\xff\r\n"),
+			form: garbled(goodForm(), "\x00\xff\r\nSet-Cookie: a=b"), json: "\"\x00\xff\""},
+		{name: "markup", param: "%3Cscript%3E%2F..%2F", query: garbled(goodQuery(), "<script>'\"/../"),
+			form: garbled(goodForm(), "<script>'\"/../"), json: `[{"a":[]}]`},
 		{name: "numbers", param: "-1", query: garbled(goodQuery(), "-9223372036854775809"), form: garbled(goodForm(), "-9223372036854775809"), json: "-1e999"},
-		{name: "long", param: long, query: "page=" + long + "&slot=" + long, form: "name=" + long + "&label=" + long + "&slot=" + long + "&reason=" + long, json: strings.Repeat("[", 20_000)},
+		{name: "long", param: long, query: "page=" + long + "&slot=" + long, form: "name=" + long + "&label=" + long + "&slot=" + long + "&reason=" + long,
+			json: strings.Repeat("[", 20_000)},
 		{name: "oversized", form: "label=" + strings.Repeat("x", int(limit)), json: `{"slot":"` + strings.Repeat("x", int(limit)) + `"}`},
 		{name: "good", query: goodQuery().Encode(), form: goodForm().Encode(), json: "{}"},
 	}
@@ -107,15 +118,15 @@ func (h hostileCase) address(path string) string {
 }
 
 // cookieOf is the session of somebody who has these roles, whatever was done to their account before.
-func (a *appliance) cookieOf(t testing.TB, name string, roles []fsm.RoleGrant) string {
+func (a *appliance) cookieOf(t testing.TB, name string, roles []model.RoleGrant) string {
 	t.Helper()
 	if now, ok := a.State().Accounts[name]; !ok || now.Disabled || now.MustChange {
 		if ok {
-			if _, err := a.Cluster.Apply(t.Context(), &fsm.RemoveAccount{Name: name}, root); err != nil {
+			if _, err := a.Cluster.Apply(t.Context(), &commands.RemoveAccount{Name: name}, root); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if _, err := a.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true}, root); err != nil {
+		if _, err := a.Cluster.Apply(t.Context(), &commands.PutAccount{Name: name, Roles: roles, Hash: weakHash(), New: true}, root); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -161,7 +172,7 @@ func TestHostile(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "payments", fsm.Generated)
+	a.slot(t, "payments", model.Generated)
 	a.cookieOf(t, "so", hostileRoles[0].roles)
 	console := a.web.Handler()
 	for _, r := range consoleRoutes() {
@@ -184,9 +195,9 @@ func TestHostile(t *testing.T) {
 		}
 		cases := all
 		for _, who := range hostileRoles {
-			actor := fsm.Actor{Kind: fsm.ByAccount, Name: who.name}
+			actor := model.Actor{Kind: model.ByAccount, Name: who.name}
 			a.cookieOf(t, who.name, who.roles)
-			if r.Permission != base.Public && r.Permission != base.LoggedIn && fsm.Authorize(a.State(), actor, a.Name(), r.Permission, fsm.AnySlot) != nil {
+			if r.Permission != base.Public && r.Permission != base.LoggedIn && state.Authorize(a.State(), actor, a.Name(), r.Permission, model.AnySlot) != nil {
 				for _, c := range wrong {
 					if code := hostile(t, console, r, c, formType, c.form, a.cookieOf(t, who.name, who.roles)); code != http.StatusForbidden {
 						t.Errorf("%s %s, %s: %d for %s, who may not", r.Method, r.Path, c.name, code, who.name)
@@ -248,7 +259,7 @@ func TestHostileStart(t *testing.T) {
 func FuzzRequest(f *testing.F) {
 	a := newCluster(f, 1)[0]
 	a.administrator(f)
-	a.slot(f, "payments", fsm.Generated)
+	a.slot(f, "payments", model.Generated)
 	console := a.web.Handler()
 	routes := slices.DeleteFunc(consoleRoutes(), func(r base.Route) bool { return r.Path == "/coverage/events" }) // does not end
 	good := hostileCases(base.MaxForm)[7]
@@ -262,11 +273,12 @@ func FuzzRequest(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, i uint16, param, query, kind, body string) {
-		hostile(t, console, routes[int(i)%len(routes)], hostileCase{name: "fuzzed", param: url.PathEscape(param), query: unsendable.ReplaceAllString(query, "")}, kind, body, a.cookieOf(t, testAccount, everything))
+		hostile(t, console, routes[int(i)%len(routes)], hostileCase{name: "fuzzed", param: url.PathEscape(param), query: unsendable.ReplaceAllString(query, "")},
+			kind, body, a.cookieOf(t, testAccount, everything))
 	})
 }
 
 // unsendable is what no client gets into an address.
 var unsendable = regexp.MustCompile(`[\x00-\x20\x7f#]`)
 
-var everything = []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}
+var everything = []model.RoleGrant{{Role: model.SecurityOfficer}, {Role: model.CryptoOfficer}}

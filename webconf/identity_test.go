@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node"
@@ -44,10 +44,13 @@ func identityPages(v *situation.Situation, text string) []base.Page {
 		list = append(list, base.Page{Name: "identity", Title: "Trust", Nav: "/identity", Data: data})
 	}
 	many := pagetest.PlainSituation(nodepages.MostMatrix+1, 0, 0)
-	list = append(list, base.Page{Name: "identity", Title: "Trust", Nav: "/identity", Data: nodepages.NewIdentityView(v.Node, pagetest.IdentitiesOf(many, text, some), listing.Request{})})
-	s := coverage.Severed{Trusting: "node2", Trusted: "node1", Edge: coverage.TrustEdge{Since: v.Now, By: "account/" + text}, Mutual: true, Lacks: 3, Only: 1, Got: 7,
-		Slots:    []coverage.SeveredSlot{{Slot: text, Lacks: 3, Only: 1, Got: 7, Ways: []string{"node3"}}, {Slot: "other"}},
-		Packages: []coverage.SeveredPackage{{ID: fmt.Sprintf("%032x", 1), SHA256: fmt.Sprintf("%064x", 1), Slot: text, Keys: 3, Created: v.Now, Expires: v.Now.Add(time.Hour)}}}
+	list = append(list, base.Page{Name: "identity", Title: "Trust", Nav: "/identity",
+		Data: nodepages.NewIdentityView(v.Node, pagetest.IdentitiesOf(many, text, some), listing.Request{})})
+	s := coverage.Severed{Trusting: "node2", Trusted: "node1", Edge: coverage.TrustEdge{Since: v.Now, By: "account/" + text}, Mutual: true,
+		Lacks: 3, Only: 1, Got: 7,
+		Slots: []coverage.SeveredSlot{{Slot: text, Lacks: 3, Only: 1, Got: 7, Ways: []string{"node3"}}, {Slot: "other"}},
+		Packages: []coverage.SeveredPackage{{ID: fmt.Sprintf("%032x", 1), SHA256: fmt.Sprintf("%064x", 1), Slot: text, Keys: 3, Created: v.Now,
+			Expires: v.Now.Add(time.Hour)}}}
 	for _, one := range []coverage.Severed{s, {Trusting: "node2", Trusted: "node1"}, {Trusting: "node2", Trusted: "node1", Lacks: 2, Slots: s.Slots[:1]}} {
 		list = append(list, base.Page{Name: "trust", Title: "Trust", Nav: "/identity", Data: nodepages.NewSeveredView(one)})
 	}
@@ -61,7 +64,8 @@ func TestIdentityProblems(t *testing.T) {
 	v.OwnerEnds = v.Now.Add(91 * day)
 	v.IdentityEnds = map[string]time.Time{"node1": v.Now.Add(91 * day), "node2": v.Now.Add(89 * day), "node3": v.Now.Add(-day)}
 	list := v.Problems()
-	if len(list) != 2 || list[0].Severity != situation.Bad || !strings.Contains(list[0].Text, "node3 expired") || list[1].Severity != situation.Warn || !strings.Contains(list[1].Text, "node2 expires in 89 days") {
+	if len(list) != 2 || list[0].Severity != situation.Bad || !strings.Contains(list[0].Text, "node3 expired") || list[1].Severity != situation.Warn ||
+		!strings.Contains(list[1].Text, "node2 expires in 89 days") {
 		t.Errorf("%+v", list)
 	}
 	if !strings.Contains(list[0].Remedy, `run "keyferry identity renew" on the node with the owner key`) {
@@ -79,13 +83,14 @@ func TestIdentityPages(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	a.slot(t, "payments", fsm.Generated)
-	nodes[1].slot(t, "payments", fsm.Generated)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	a.slot(t, "payments", model.Generated)
+	nodes[1].slot(t, "payments", model.Generated)
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
 	alice.get("/identity").wants(t, http.StatusOK, "Every node accepts packages from every other node", "holds the owner key", "Valid")
 	const edge = "/identity/trust/node2/node1"
-	alice.get(edge).wants(t, http.StatusOK, "What stops without this trust", "payments", "no other node", "node1 still accepts packages from node2", "Remove trust of node2 in node1")
+	alice.get(edge).wants(t, http.StatusOK, "What stops without this trust", "payments", "no other node", "node1 still accepts packages from node2",
+		"Remove trust of node2 in node1")
 	if strings.Contains(carl.get(edge).text(), "Remove trust of") {
 		t.Error("a crypto officer is offered to remove trust")
 	}
@@ -93,9 +98,11 @@ func TestIdentityPages(t *testing.T) {
 		alice.get(gone).wants(t, http.StatusNotFound)
 	}
 	carl.post(edge+"/remove").wants(t, http.StatusForbidden)
-	alice.follow(alice.post(edge+"/remove")).wants(t, http.StatusOK, "node2 no longer accepts packages from node1", "Removed", "by alice", "No trust in 1 of 2 directions")
+	alice.follow(alice.post(edge+"/remove")).wants(t, http.StatusOK, "node2 no longer accepts packages from node1", "Removed", "by alice",
+		"No trust in 1 of 2 directions")
 	alice.get(edge).wants(t, http.StatusNotFound, "does not trust")
-	for _, wrong := range [][]string{{"trusting", "node2"}, {"trusting", "node2", "trusted", "node9"}, {"trusting", "node2", "trusted", "node2"}, {"trusting", "node1", "trusted", "node2"}} {
+	for _, wrong := range [][]string{{"trusting", "node2"}, {"trusting", "node2", "trusted", "node9"}, {"trusting", "node2", "trusted", "node2"},
+		{"trusting", "node1", "trusted", "node2"}} {
 		alice.post("/identity/trust", wrong...).wants(t, http.StatusUnprocessableEntity, "There is a problem")
 	}
 	carl.post("/identity/trust", "trusting", "node2", "trusted", "node1").wants(t, http.StatusForbidden)
@@ -104,7 +111,7 @@ func TestIdentityPages(t *testing.T) {
 	renewByForm(t, a, alice, carl)
 	keysByForm(t, a, alice, carl)
 	identityAPI(t, a)
-	if err := a.Approvals.SetPolicy(t.Context(), root, "trust.set", 1, fsm.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "trust.set", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	request := alice.post(edge + "/remove").location()
@@ -138,7 +145,8 @@ func renewByForm(t *testing.T, a *appliance, alice, carl *browser) {
 			t.Errorf("%s shows the key that was pasted", path)
 		}
 	}
-	alice.post("/identity/renew", "by", "elsewhere", "certificate", alice.get("/identity/nodes/node2/chain.pem").body).wants(t, http.StatusUnprocessableEntity, "is for device")
+	alice.post("/identity/renew", "by", "elsewhere", "certificate", alice.get("/identity/nodes/node2/chain.pem").body).wants(t,
+		http.StatusUnprocessableEntity, "is for device")
 	if string(a.State().Nodes["node1"].Identity) != string(before) {
 		t.Fatal("something was replaced")
 	}
@@ -160,7 +168,8 @@ func identityFiles(t *testing.T, b *browser) {
 	if owner.status != http.StatusOK || strings.Count(owner.body, "BEGIN CERTIFICATE") != 1 || owner.header.Get("Content-Type") != api.PEMChain {
 		t.Errorf("owner.pem: %d %v", owner.status, owner.header)
 	}
-	if strings.Count(chain.body, "BEGIN CERTIFICATE") != 2 || !strings.HasSuffix(chain.body, owner.body) || !strings.Contains(chain.header.Get("Content-Disposition"), "node2-chain.pem") {
+	if strings.Count(chain.body, "BEGIN CERTIFICATE") != 2 || !strings.HasSuffix(chain.body, owner.body) ||
+		!strings.Contains(chain.header.Get("Content-Disposition"), "node2-chain.pem") {
 		t.Errorf("chain.pem: %d %v %s", chain.status, chain.header, chain.body)
 	}
 	dir := t.TempDir()
@@ -181,7 +190,8 @@ func identityAPI(t *testing.T, a *appliance) {
 	s := newSocket(t, a.web)
 	var ids node.Identities
 	s.ask(get, "/identity", nil, http.StatusOK, &ids)
-	if len(ids.Nodes) != 2 || len(ids.Edges) != 2 || ids.Owner.State != node.CertValid || ids.Nodes[1].Certificate.State != node.CertValid || !slices.Equal(ids.Nodes[1].Trusts, []string{"node1"}) ||
+	if len(ids.Nodes) != 2 || len(ids.Edges) != 2 || ids.Owner.State != node.CertValid || ids.Nodes[1].Certificate.State != node.CertValid ||
+		!slices.Equal(ids.Nodes[1].Trusts, []string{"node1"}) ||
 		!slices.Equal(ids.Nodes[1].TrustedBy, []string{"node1"}) || !ids.Nodes[0].HoldsOwner || ids.Nodes[1].HoldsOwner {
 		t.Errorf("identities: %+v", ids)
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -19,9 +19,9 @@ func TestAcceptKeys(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 	for _, n := range nodes {
-		n.slot(t, "ca", fsm.Manual)
+		n.slot(t, "ca", model.Manual)
 	}
 
 	var specs []hsm.KeySpec

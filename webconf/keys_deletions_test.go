@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -24,14 +24,14 @@ func TestDeletionByPages(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	for _, n := range nodes {
-		n.slot(t, "Zones", fsm.Manual)
+		n.slot(t, "Zones", model.Manual)
 	}
 
 	b := a.loggedIn(t)
 	console := newSocket(t, a.web)
 	program := a.application(t, "Zones")
-	otto := a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	b.follow(b.post("/policies", "act", "key.destroy", "needs", "1", "role", fsm.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
+	otto := a.colleague(t, "otto", model.RoleGrant{Role: model.SecurityOfficer})
+	b.follow(b.post("/policies", "act", "key.destroy", "needs", "1", "role", model.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
 
 	approved := func(r reply) {
 		t.Helper()

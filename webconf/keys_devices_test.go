@@ -26,7 +26,9 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node"
@@ -66,7 +68,7 @@ func newOnDevice(t *testing.T, nodes int, device hsm.Config, code string) onDevi
 			}
 			return serial != ""
 		})
-		d.must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "ca", Module: "device", Serial: serial, Mode: fsm.Manual, Code: []byte(code)}))
+		d.must(a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "ca", Module: "device", Serial: serial, Mode: model.Manual, Code: []byte(code)}))
 		d.must(a.Keys.Look(t.Context(), "ca"))
 	}
 
@@ -100,7 +102,7 @@ func (d onDevice) certificate(fp string) *x509.Certificate {
 
 // sign has a program ask for a signature over a digest.
 func (d onDevice) sign(fp, mechanism, hash string, digest []byte) ([]byte, error) {
-	client, err := d.Signing.Add(d.t.Context(), root, signing.NewClient{Name: strings.ToLower(rand.Text()), Slot: "ca", Uses: fsm.KeyKinds()})
+	client, err := d.Signing.Add(d.t.Context(), root, signing.NewClient{Name: strings.ToLower(rand.Text()), Slot: "ca", Uses: model.KeyKinds()})
 	d.must(err)
 	s, err := d.Signing.Sign(d.t.Context(), signing.Credential{Token: client.Token},
 		signing.Request{Key: fp, Mechanism: mechanism, Hash: hash, Digest: base64.StdEncoding.EncodeToString(digest)})
@@ -130,7 +132,7 @@ func (d onDevice) hierarchy(rootKey, issuingKey string) {
 		if err != nil || after.Chain[0].SHA256 == before.Chain[0].SHA256 || len(after.Chain) != len(before.Chain) || len(after.Earlier) != 1 || after.Problem != "" {
 			t.Fatalf("after a renewal: %+v, %v", after, err)
 		}
-		if held := d.State().Keys["ca"]["node1"].List().Get(fp); held.Certificates == 0 || held.Use != fsm.UseCA || held.Extractable {
+		if held := d.State().Keys["ca"]["node1"].List().Get(fp); held.Certificates == 0 || held.Use != model.UseCA || held.Extractable {
 			t.Errorf("the cluster knows %+v", held)
 		}
 	}
@@ -160,7 +162,7 @@ func (d onDevice) calm() {
 			d.t.Errorf("%s: %s %s", p.Severity, p.Text, p.Remedy)
 		}
 	}
-	if v := d.Slots.Here()[0]; v.State != fsm.Active || v.Reason != "" {
+	if v := d.Slots.Here()[0]; v.State != model.Active || v.Reason != "" {
 		d.t.Errorf("the slot: %+v", v)
 	}
 	if log := d.log.String(); strings.Contains(log, "level=ERROR") {
@@ -215,7 +217,7 @@ func TestKeysInNSS(t *testing.T) {
 	})[0]
 
 	create := func(name string) error {
-		return a.Slots.Create(t.Context(), root, slots.NewSlot{Label: name, Module: name, Mode: fsm.Manual, Code: []byte(testCode)})
+		return a.Slots.Create(t.Context(), root, slots.NewSlot{Label: name, Module: name, Mode: model.Manual, Code: []byte(testCode)})
 	}
 
 	if err := create("first"); err != nil {
@@ -298,14 +300,14 @@ func TestKeysInCloudKMS(t *testing.T) {
 		d.must(err)
 	}
 	eventually(t, "the slot is removed", func() bool { return len(d.State().Slots["ca"].Seats) == 0 })
-	d.must(d.Slots.Create(t.Context(), root, slots.NewSlot{Label: "again", Module: "device", Serial: seat.Serial, Mode: fsm.Manual, Code: []byte(testCode)}))
+	d.must(d.Slots.Create(t.Context(), root, slots.NewSlot{Label: "again", Module: "device", Serial: seat.Serial, Mode: model.Manual, Code: []byte(testCode)}))
 	if s, err := d.Issuing.Status(t.Context(), "again", rootKey); err != nil || len(s.Chain) != 1 || s.Chain[0].SHA256 != keyforms.SHA256(certificate.Raw) {
 		t.Errorf("under another label: %+v, %v", s.Chain, err)
 	}
 }
 
 // stateIn returns the state of the cluster in a backup.
-func (d onDevice) stateIn(file *os.File, manifest backup.Manifest, code *backup.Code) *fsm.State {
+func (d onDevice) stateIn(file *os.File, manifest backup.Manifest, code *backup.Code) *state.State {
 	info, err := file.Stat()
 	d.must(err)
 	opened, err := backup.Read(file, info.Size())
@@ -316,7 +318,7 @@ func (d onDevice) stateIn(file *os.File, manifest backup.Manifest, code *backup.
 	d.must(err)
 	in, err := gzip.NewReader(packed)
 	d.must(err)
-	state, err := fsm.ReadBackup(in)
+	state, err := state.ReadBackup(in)
 	d.must(err)
 	return state
 }
@@ -455,7 +457,7 @@ func TestKeysOnYubiKey(t *testing.T) {
 	if err := d.Keys.RemoveHere(t.Context(), root, "ca", rootKey, label, true); err == nil || !strings.Contains(err.Error(), "ykman") {
 		t.Errorf("removing a key: %v", err)
 	}
-	if _, err := d.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "ca", Key: rootKey, Label: label}, root); err == nil ||
+	if _, err := d.Cluster.Apply(t.Context(), &commands.DestroyKey{Slot: "ca", Key: rootKey, Label: label}, root); err == nil ||
 		!strings.Contains(err.Error(), "cannot be destroyed") || len(d.State().Destroyed) > 0 {
 		t.Errorf("destroying a key: %v", err)
 	}
@@ -466,8 +468,8 @@ func TestKeysOnYubiKey(t *testing.T) {
 	asked.wants(t, http.StatusConflict, "the certificate of Root CA", "What is in PIV slot 9a")
 	confirm := lossOf(t, asked)
 	send("82", pivcard.ManagementKey, confirm...).wants(t, http.StatusConflict, "for a new key: the RSA 2048 key")
-	vera := d.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
-	_, err = d.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "key.destroy", Needs: 1, Role: fsm.Auditor}, root)
+	vera := d.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
+	_, err = d.Cluster.Apply(t.Context(), &commands.SetPolicy{Act: "key.destroy", Needs: 1, Role: model.Auditor}, root)
 	d.must(err)
 	request := d.alice.acceptLoss(send("9a", pivcard.ManagementKey)).location()
 	if !strings.HasPrefix(request, "/approvals/") || !old.Equal(card.PublicKey(pivcard.Authentication)) {

@@ -14,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
 )
@@ -49,12 +50,12 @@ func TestImportKeyForm(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
-	a.slot(t, "vault", fsm.Generated)
+	a.slot(t, "CA", model.Generated)
+	a.slot(t, "vault", model.Generated)
 	b := a.loggedIn(t)
 	const path, advice = "/slots/CA/import-key", "Delete the file"
 
-	apply := func(cmd fsm.Command) {
+	apply := func(cmd commands.Command) {
 		t.Helper()
 		if _, err := a.Cluster.Apply(t.Context(), cmd, root); err != nil {
 			t.Fatal(err)
@@ -67,7 +68,7 @@ func TestImportKeyForm(t *testing.T) {
 	}
 
 	released, certificate := wrappedKeyForm(t, a, "CA", "released", time.Now())
-	r := b.follow(b.post(path, append(released, "use", fsm.UseCA)...))
+	r := b.follow(b.post(path, append(released, "use", model.UseCA)...))
 	r.wants(t, http.StatusOK, "The key released was imported on node1.")
 	lacks(t, r, advice)
 	b.post(path, slices.Concat([]string{"label", "again"}, released[2:])...).
@@ -84,17 +85,17 @@ func TestImportKeyForm(t *testing.T) {
 	padding := strings.Repeat("/", keypages.MaxKeyCertificates-1000) + "\n"
 	b.follow(b.post(path, withCertificate("large", time.Now(), padding)...)).wants(t, http.StatusOK, "Its certificate was imported.", advice)
 
-	apply(&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts})
+	apply(&commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts})
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "master")).wants(t, http.StatusOK, "Used for new keys")
 	interrupted, certificate := wrappedKeyForm(t, a, "CA", "interrupted", time.Now())
-	b.post(path, append(interrupted, "use", fsm.UseCA)...).wants(t, http.StatusSeeOther)
+	b.post(path, append(interrupted, "use", model.UseCA)...).wants(t, http.StatusSeeOther)
 	b.follow(b.post(path, append(interrupted, "certificates", certificate, "escrow", "yes")...)).wants(t, http.StatusOK, "Its certificate was imported.")
 	if len(a.State().Escrow.Keys) != 1 {
 		t.Error("completing an import has not put the key into escrow")
 	}
 
-	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
-	apply(&fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor})
+	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
+	apply(&commands.SetPolicy{Act: "sync.build", Needs: 1, Role: model.Auditor})
 	approved := append(withCertificate("approved", time.Now(), ""), "escrow", "yes")
 	request := b.post(path, approved...).location()
 	b.get(request).wants(t, http.StatusOK, "Import key with escrow", "Waiting for approval")
@@ -105,6 +106,6 @@ func TestImportKeyForm(t *testing.T) {
 	b.follow(b.post(path, approved...)).wants(t, http.StatusOK, "Its certificate was imported.", advice)
 
 	// The certificate decides, although the slot would take the key for another use.
-	apply(&fsm.SetPartition{Slot: "CA", Uses: []string{fsm.UseOther}, Accounts: fsm.AllAccounts})
+	apply(&commands.SetPartition{Slot: "CA", Uses: []string{model.UseOther}, Accounts: model.AllAccounts})
 	b.post(path, withCertificate("refused", time.Now(), "")...).wants(t, http.StatusUnprocessableEntity, "CA keys")
 }

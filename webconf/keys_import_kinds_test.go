@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node"
@@ -36,7 +36,7 @@ func TestImportKeyToOpenCryptoki(t *testing.T) {
 		Label:  "web",
 		Module: "device",
 		Serial: info.Tokens[0].Serial,
-		Mode:   fsm.Manual,
+		Mode:   model.Manual,
 		Code:   []byte(hsmtest.OpenCryptokiCode),
 	}); err != nil {
 		t.Fatal(err)
@@ -61,10 +61,10 @@ func TestImportKeyToOpenCryptoki(t *testing.T) {
 func importsEd25519(t *testing.T, p importPage, a *appliance) {
 	p.open()
 	if !hsmtest.SoftHSM27(t) {
-		p.submit("ed25519.pem", "", "edwards", fsm.UseOther, "cannot unwrap Ed25519 keys")
+		p.submit("ed25519.pem", "", "edwards", model.UseOther, "cannot unwrap Ed25519 keys")
 		return
 	}
-	p.submit("ed25519.pem", "", "edwards", fsm.UseOther, "The key edwards was imported on node1. Delete the file")
+	p.submit("ed25519.pem", "", "edwards", model.UseOther, "The key edwards was imported on node1. Delete the file")
 
 	fp := fingerprintOf(t, a, "edwards")
 	if err := a.Issuing.Issue(t.Context(), root, "web", fp, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCode, Name: "Example"}}); err != nil {

@@ -22,7 +22,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -94,7 +94,7 @@ func TestImportKeyInABrowser(t *testing.T) {
 	files := newKeyFiles(t)
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "web", fsm.Manual)
+	a.slot(t, "web", model.Manual)
 
 	wire := &logBuffer{} // all that the daemon receives
 	site := httptest.NewUnstartedServer(nil)
@@ -125,14 +125,14 @@ func TestImportKeyInABrowser(t *testing.T) {
 	p.open()
 	p.submit("mixed.pem", "", "www", "", `A key with the label "www" already exists`, "Choose the file and enter its password again")
 	p.look("import-key-label")
-	p.submit("mixed.pem", "", "ca", fsm.UseOther, "The certificate in the file is for another purpose: CA.")
+	p.submit("mixed.pem", "", "ca", model.UseOther, "The certificate in the file is for another purpose: CA.")
 	p.submit("mixed.pem", "", "ca", "", "The 2 certificates of its chain were imported.", "were not imported: “CN=other”.",
 		"also contains other data", "Keep the file")
 	p.look("import-key-left")
 	p.open()
-	p.submit("foreign.pem", "", "other", fsm.UseOCSP, "none in the file is for this key: “CN=www”.", "Keep the file")
+	p.submit("foreign.pem", "", "other", model.UseOCSP, "none in the file is for this key: “CN=www”.", "Keep the file")
 
-	for label, want := range map[string]string{"www": fsm.UseOther, "ca": fsm.UseCA, "other": fsm.UseOCSP} {
+	for label, want := range map[string]string{"www": model.UseOther, "ca": model.UseCA, "other": model.UseOCSP} {
 		if got := a.State().KeyKind("web", fingerprintOf(t, a, label)); got != want {
 			t.Errorf("the key %s is for %s, want %s", label, got, want)
 		}

@@ -11,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 )
 
@@ -19,7 +20,7 @@ func TestImportWrappedKey(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "CA", model.Generated)
 	b := a.loggedIn(t)
 	const path = "/slots/CA/import-wrapped"
 
@@ -64,15 +65,15 @@ func TestWrappedKeyAwaitsApproval(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
-	a.slot(t, "vault", fsm.Generated)
-	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	a.slot(t, "CA", model.Generated)
+	a.slot(t, "vault", model.Generated)
+	sofie := a.colleague(t, "sofie", model.RoleGrant{Role: model.SecurityOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 
-	for _, cmd := range []fsm.Command{
-		&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts},
-		&fsm.SetPolicy{Act: "sync.build", Needs: 1, Role: fsm.Auditor},
+	for _, cmd := range []commands.Command{
+		&commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts},
+		&commands.SetPolicy{Act: "sync.build", Needs: 1, Role: model.Auditor},
 	} {
 		if _, err := a.Cluster.Apply(t.Context(), cmd, root); err != nil {
 			t.Fatal(err)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -21,11 +21,11 @@ func TestLimitProblems(t *testing.T) {
 		severity string
 		text     string
 	}{
-		{fsm.ByHand, nil, "", ""},
-		{fsm.ByHand, []modules.KeyLimit{sends}, situation.Info, "no private keys leave slot Slot01"},
-		{fsm.Automatic, []modules.KeyLimit{sends}, situation.Warn, "no private keys leave slot Slot01"},
-		{fsm.Automatic, []modules.KeyLimit{takes}, situation.Warn, "takes no private keys"},
-		{fsm.Automatic, []modules.KeyLimit{sends, takes}, situation.Warn, "neither to node1 nor from it"},
+		{model.ByHand, nil, "", ""},
+		{model.ByHand, []modules.KeyLimit{sends}, situation.Info, "no private keys leave slot Slot01"},
+		{model.Automatic, []modules.KeyLimit{sends}, situation.Warn, "no private keys leave slot Slot01"},
+		{model.Automatic, []modules.KeyLimit{takes}, situation.Warn, "takes no private keys"},
+		{model.Automatic, []modules.KeyLimit{sends, takes}, situation.Warn, "neither to node1 nor from it"},
 	} {
 		v := pagetest.PlainSituation(2, 1, 1)
 		slot := v.State.Slots["Slot01"]
@@ -60,7 +60,7 @@ func TestGapProblems(t *testing.T) {
 	seat.Opens = hsm.SchemeRSA
 	seat.ReceiverRSA = "jws"
 	slot.Seats["node2"] = seat
-	slot.Sync.Mode = fsm.Automatic
+	slot.Sync.Mode = model.Automatic
 	v.State.Slots["Slot01"] = slot
 	list := v.GapProblems()
 	if len(list) != 2 || list[0].Severity != situation.Warn || list[0].Text != "Keys of slot Slot01 cannot be copied from node1 to node2." ||

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
@@ -28,7 +28,7 @@ func TestNotOffered(t *testing.T) {
 		v := pagetest.PlainSituation(1, 1, 1)
 		v.Slots[0].Fixed = fixed
 		v.Slots[0].FixedKeys = fixed
-		v.Slots[0].Mode = fsm.Manual
+		v.Slots[0].Mode = model.Manual
 		custodians, err := slotpages.NewCustodiansView(v, "Slot01", nil)
 		if err != nil {
 			t.Fatal(err)
@@ -47,7 +47,7 @@ func TestNotOffered(t *testing.T) {
 				`name="seal" value="yes">`, "does not let keys be changed"},
 		} {
 			c.page.Nav = "/slots"
-			c.page.Permits = func(fsm.Permission, string) bool { return true }
+			c.page.Permits = func(model.Permission, string) bool { return true }
 			c.page.AddClusterData(v, c.page, c.page.Nav)
 			html, err := draw(views, c.page)
 			if err != nil {

@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -17,9 +19,9 @@ func TestPurposeAndRequestedKeys(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "ca", fsm.Generated)
+	a.slot(t, "ca", model.Generated)
 	alice := a.loggedIn(t)
-	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 
 	page := map[string]string{}
 	for _, label := range []string{"test-key", "root-key"} {
@@ -44,19 +46,19 @@ func TestPurposeAndRequestedKeys(t *testing.T) {
 	}
 
 	alice.post(page["test-key"]+"/purpose").wants(t, http.StatusUnprocessableEntity, "Select a purpose")
-	alice.follow(alice.post(page["test-key"]+"/purpose", "use", fsm.UseOther)).wants(t, http.StatusOK, "is now for other purposes")
+	alice.follow(alice.post(page["test-key"]+"/purpose", "use", model.UseOther)).wants(t, http.StatusOK, "is now for other purposes")
 
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.Auditor}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.SetPolicy{Act: "signing.add", Needs: 1, Role: model.Auditor}, root); err != nil {
 		t.Fatal(err)
 	}
-	caller := fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}.Unreviewed()
+	caller := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: testAccount})
 	_, err := a.Signing.Add(t.Context(), caller, signing.NewClient{Name: "ci", Slot: "ca", Keys: []string{"test-key"}})
 	request, err := a.Approvals.Get(caller.Actor, httperr.Approval(err))
 	if err != nil || len(request.Keys) != 1 || request.Keys[0].Label != "test-key" || len(request.Reaches) > 0 {
 		t.Fatalf("the request lists %+v and %+v: %v", request.Keys, request.Reaches, err)
 	}
 	alice.get(paths.Approval(request.ID)).wants(t, http.StatusOK, "The grant follows the label")
-	if err := a.Keys.SetPurpose(t.Context(), caller, "ca", request.Keys[0].Fingerprint, fsm.UseOCSP); httperr.Approval(err) == "" {
+	if err := a.Keys.SetPurpose(t.Context(), caller, "ca", request.Keys[0].Fingerprint, model.UseOCSP); httperr.Approval(err) == "" {
 		t.Errorf("another purpose under the policy: %v", err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -156,9 +156,9 @@ func TestKeyPages(t *testing.T) {
 	one := nodes[0]
 	two := nodes[1]
 	one.administrator(t)
-	one.slot(t, "Root CA", fsm.Manual)
-	two.slot(t, "Root CA", fsm.Manual)
-	two.slot(t, "Issuing", fsm.Generated)
+	one.slot(t, "Root CA", model.Manual)
+	two.slot(t, "Root CA", model.Manual)
+	two.slot(t, "Issuing", model.Generated)
 
 	b := one.loggedIn(t)
 	shows := func(path string, texts ...string) {
@@ -227,7 +227,7 @@ func TestKeyPages(t *testing.T) {
 		t.Errorf("a certificate is not known: %s", page)
 	}
 
-	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	if err := one.Sync.SetPolicy(t.Context(), root, "Root CA", model.SyncPolicy{Mode: model.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -247,7 +247,7 @@ func TestKeyPages(t *testing.T) {
 		t.Errorf("the page of a key in a closed slot: %s", page)
 	}
 
-	vera := one.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	vera := one.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 	for text, want := range map[string]string{
 		"node2":                     paths.Node("node2"),
 		"VERA":                      paths.Person("vera"),
@@ -271,14 +271,14 @@ func TestKeyPages(t *testing.T) {
 func BenchmarkKeyLists(b *testing.B) {
 	v := pagetest.Certified(pagetest.PlainSituation(3, 5, 100_000), "Server")
 	for i := range 100_000 {
-		v.State.Audit = append(v.State.Audit, fsm.Entry{
+		v.State.Audit = append(v.State.Audit, model.Entry{
 			Seq:    uint64(i),
 			Time:   time.Now(),
 			Node:   "node1",
 			Actor:  root.Actor,
 			Act:    "key.create",
 			Object: "slot/Slot01",
-			Result: fsm.Done,
+			Result: model.Done,
 			Detail: fmt.Sprintf("EC P-256 key \"key-%d\", ID c0ffee, on node/node1", i),
 		})
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -24,7 +24,7 @@ func TestAcceptedKeyOnAStoppedNode(t *testing.T) {
 	alice := a.loggedIn(t)
 
 	for slot, label := range map[string]string{"issuing": "signKey", "root": "rootKey"} {
-		holder.slot(t, slot, fsm.Manual)
+		holder.slot(t, slot, model.Manual)
 		key := ecKey(label)
 		key.Extractable = false
 		generate(t, holder.application(t, slot), key)

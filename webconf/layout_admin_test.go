@@ -6,7 +6,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api/auditlog"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/people"
@@ -23,11 +24,11 @@ import (
 
 // waitsFor is the error of an action that others have to approve.
 func waitsFor(text string) error {
-	return &fsm.Error{Code: fsm.NeedsApproval, Message: text, Approval: "abc"}
+	return &model.Error{Code: model.NeedsApproval, Message: text, Approval: "abc"}
 }
 
 // withSetInForce returns the page of policies with the first set switched on, and the second ready to be.
-func withSetInForce(s *fsm.State, policies []approvals.PolicyView, text string) peoplepages.PoliciesView {
+func withSetInForce(s *state.State, policies []approvals.PolicyView, text string) peoplepages.PoliciesView {
 	v := peoplepages.NewPoliciesView(s, nil, "")
 	for i := range v.Sets {
 		v.Sets[i].Problem = ""
@@ -45,8 +46,8 @@ func withSetInForce(s *fsm.State, policies []approvals.PolicyView, text string) 
 // adminPages are those of applications, nodes, people, policies and the audit log.
 func adminPages(v *situation.Situation, text string) []base.Page {
 	policies := []approvals.PolicyView{
-		{Policy: fsm.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Signed: true, Set: v.Now, By: "account/" + text}, Could: 3},
-		{Policy: fsm.Policy{Act: text, Needs: 1, Role: text}, Could: 1},
+		{Policy: model.Policy{Act: "sync.build", Needs: 2, Role: model.SecurityOfficer, Signed: true, Set: v.Now, By: "account/" + text}, Could: 3},
+		{Policy: model.Policy{Act: text, Needs: 1, Role: text}, Could: 1},
 	}
 	invitation := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: "node1:1", Expires: v.Now, Seconds: 3600}
 	waiting := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: text, Node: "node4", Seconds: 5400, Certified: true}
@@ -92,7 +93,7 @@ func peoplePages(v *situation.Situation, text string) []base.Page {
 			FullName:  text,
 			Factors:   []string{"totp", "passkey", "certificate"},
 			LockedOn:  []string{text},
-			Roles:     []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}},
+			Roles:     []model.RoleGrant{{Role: model.SecurityOfficer}, {Role: model.CryptoOfficer}},
 			Created:   v.Now,
 			By:        "console/" + text,
 			LastLogin: v.Now,
@@ -100,12 +101,12 @@ func peoplePages(v *situation.Situation, text string) []base.Page {
 		{
 			Name:       "otto",
 			FullName:   text,
-			Roles:      []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{text, "Slot01"}}},
+			Roles:      []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{text, "Slot01"}}},
 			Created:    v.Now,
 			By:         "account/alice",
 			MustChange: true,
 		},
-		{Name: "berta", Roles: []fsm.RoleGrant{}, Created: v.Now, By: "account/alice"},
+		{Name: "berta", Roles: []model.RoleGrant{}, Created: v.Now, By: "account/alice"},
 		{Name: "dora", Disabled: true, Created: v.Now, By: "account/alice"},
 	}
 	list := []base.Page{

@@ -8,11 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
-	model "github.com/keyferry/keyferry/node/coverage/statetest"
+	"github.com/keyferry/keyferry/node/coverage/statetest"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -26,11 +27,11 @@ type modelConsole struct {
 	source situation.Source
 
 	mu    sync.Mutex
-	state *fsm.State
+	state *state.State
 	seen  map[string]acts.Seen
 }
 
-func newModelConsole(t testing.TB, a *appliance, s *fsm.State) *modelConsole {
+func newModelConsole(t testing.TB, a *appliance, s *state.State) *modelConsole {
 	m := &modelConsole{directConsole: directConsole{a: a, cookies: sessionCookies(t, a)}, state: s, seen: map[string]acts.Seen{}}
 	s.Accounts = a.State().Accounts
 	for name := range s.Nodes {
@@ -62,7 +63,7 @@ func BenchmarkPlannedPages(b *testing.B) {
 	const nodes, keys = 100, 5000
 	a := newCluster(b, 1)[0]
 	a.administrator(b)
-	m := newModelConsole(b, a, model.New(nodes, *plannedSlots, keys, time.Now().Add(-2*time.Hour)))
+	m := newModelConsole(b, a, statetest.New(nodes, *plannedSlots, keys, time.Now().Add(-2*time.Hour)))
 
 	timed := func(work func()) time.Duration {
 		began := time.Now()
@@ -108,10 +109,10 @@ func BenchmarkPlannedPages(b *testing.B) {
 		}
 	}
 
-	slot := model.Slot(0)
+	slot := statetest.Slot(0)
 	made := keys
 	newKey := func() {
-		m.state = model.WithKey(m.state, slot, "node1", model.Key(slot, made, time.Now()))
+		m.state = statetest.WithKey(m.state, slot, "node1", statetest.Key(slot, made, time.Now()))
 		made++
 	}
 
@@ -119,31 +120,31 @@ func BenchmarkPlannedPages(b *testing.B) {
 		fmt.Print("| what | measured | floor or aim | ratio |\n|---|---|---|---|\n")
 		one := *m.state
 		seen := func(name string) acts.Seen { return m.seen[name] }
-		one.Slots = map[string]fsm.Slot{slot: one.Slots[slot]}
+		one.Slots = map[string]model.Slot{slot: one.Slots[slot]}
 		fmt.Printf("| coverage of one slot without a cache | %s | | |\n", timed(func() { coverage.Of(&one, seen, time.Now()) }))
 		overview("for the first time after a start", func() {})
 		allPages("after a new key", newKey)
 
 		fmt.Printf("| coverage and backup of one key, for its page | %s | | |\n", timed(func() {
-			fp := model.Key(slot, 1, time.Now()).Fingerprint
+			fp := statetest.Key(slot, 1, time.Now()).Fingerprint
 			coverage.OneKey(m.state, m.state.Slots[slot], fp, seen, time.Now())
 			catalog.OfKey(m.state, slot, fp)
 		}))
 
 		overview("after a new key has reached all nodes", func() {
 			for name := range m.state.Nodes {
-				m.state = model.WithKey(m.state, slot, name, model.Key(slot, keys, time.Now()))
+				m.state = statetest.WithKey(m.state, slot, name, statetest.Key(slot, keys, time.Now()))
 			}
 		})
 
-		overview("after a node has gone offline", func() { m.seen = model.Set(m.seen, "node2", acts.Seen{Last: time.Now()}) })
+		overview("after a node has gone offline", func() { m.seen = statetest.Set(m.seen, "node2", acts.Seen{Last: time.Now()}) })
 		overview("after a node has lost the keys of all slots", func() {
 			for label := range m.state.Slots {
-				m.state = model.WithInventory(m.state, label, "node3", func(inv *fsm.Inventory) { *inv = inv.WithKeys(nil) })
+				m.state = statetest.WithInventory(m.state, label, "node3", func(inv *model.Inventory) { *inv = inv.WithKeys(nil) })
 			}
 		})
 		allPages("after a new key, while that node lacks them", newKey)
-		overview("when all those slots are compared again", func() { m.seen = model.Set(m.seen, "node2", m.seen["node1"]) })
+		overview("when all those slots are compared again", func() { m.seen = statetest.Set(m.seen, "node2", m.seen["node1"]) })
 	}
 
 	b.ReportMetric(0, "ns/op") // means nothing here

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/alertpages"
@@ -38,7 +38,7 @@ func TestPagesWhileComparing(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "demo", fsm.Manual)
+	a.slot(t, "demo", model.Manual)
 	generate(t, a.application(t, "demo"), ecKey("first"))
 	a.sees(t, 1)
 	source := new(situation.Source)
@@ -52,7 +52,8 @@ func TestPagesWhileComparing(t *testing.T) {
 		sessionCookies(t, a)}
 	const placeholder, banner = "<h2>Keys are being compared</h2>", `id="compared"`
 	key := paths.Key("demo", old.Coverage[0].Key.Fingerprint)
-	for _, path := range []string{"/", "/alerts", "/keys", "/keys?view=nodes", "/certificates", "/search?q=first", "/slots", "/slots/demo", "/slots/demo/sync", "/sync",
+	for _, path := range []string{"/", "/alerts", "/keys", "/keys?view=nodes", "/certificates", "/search?q=first", "/slots", "/slots/demo",
+		"/slots/demo/sync", "/sync",
 		"/backups", "/cluster", paths.Node("node1"), "/approvals", key} {
 		now = missing
 		if html := console.get(t, path); !strings.Contains(html, placeholder) || !strings.Contains(html, "data-poll") || strings.Contains(html, `class="ok"`) {
@@ -85,7 +86,7 @@ func TestPagesWhileComparing(t *testing.T) {
 			Name:  "alerts",
 			Title: "Alerts",
 			Data:  alertpages.NewAlertsView(now, nil),
-			Frame: base.Frame{Menu: base.Menu, HeaderCounts: base.HeaderCountsOf(now, nil, fsm.Actor{})},
+			Frame: base.Frame{Menu: base.Menu, HeaderCounts: base.HeaderCountsOf(now, nil, model.Actor{})},
 		}
 		d, err := a.web.console.Views.RenderPage(p)
 		if html := string(d.HTML); err != nil || strings.Contains(html, "<h2>No alerts</h2>") || !strings.Contains(html, "not known yet") {

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/alertpages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -59,7 +61,7 @@ func TestNavigation(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 2)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Generated)
+	a.slot(t, "CA", model.Generated)
 	b := a.loggedIn(t)
 
 	pages := b.navigation(t)
@@ -78,8 +80,8 @@ func TestNavigation(t *testing.T) {
 		t.Error("a slot that is not isolated has a row for it")
 	}
 
-	root := fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}.Unreviewed()
-	for _, change := range []fsm.Command{&fsm.SetTrust{Trusting: "node1", Trusted: "node2"}, &fsm.SetIsolation{Slot: "CA", Isolated: true}} {
+	root := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: testAccount})
+	for _, change := range []commands.Command{&commands.SetTrust{Trusting: "node1", Trusted: "node2"}, &commands.SetIsolation{Slot: "CA", Isolated: true}} {
 		if _, err := a.Cluster.Apply(t.Context(), change, root); err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +97,7 @@ func TestActivationAmongSlots(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	b := a.loggedIn(t)
 	b.post(paths.Slot("CA")+"/deactivate").wants(t, http.StatusSeeOther)
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestTwoClustersOnOneHost: a browser sends the cookies of both to each, whatever the port.
@@ -70,6 +70,6 @@ func TestPasskeyRequired(t *testing.T) {
 	byPassword(testPassword).wants(t, http.StatusSeeOther)
 
 	require("yes")
-	succeeds(t, a.Accounts.RemoveFactor(t.Context(), root, testAccount, fsm.FactorCertificate, fsm.CertificateHash(cert.Certificate[0])))
+	succeeds(t, a.Accounts.RemoveFactor(t.Context(), root, testAccount, model.FactorCertificate, model.CertificateHash(cert.Certificate[0])))
 	byPassword(testPassword).wants(t, http.StatusSeeOther)
 }

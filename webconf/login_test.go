@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
@@ -15,10 +17,12 @@ import (
 // TestLockProblems: a lock is a problem for as long as it holds.
 func TestLockProblems(t *testing.T) {
 	v := pagetest.PlainSituation(3, 1, 0)
-	v.State.Accounts["bob"] = fsm.Account{Name: "bob", Locks: []fsm.Lock{{Node: "node1", Until: v.Now.Add(-time.Second)}, {Node: "node2", Until: v.Now.Add(time.Minute)}}}
+	v.State.Accounts["bob"] = model.Account{Name: "bob",
+		Locks: []model.Lock{{Node: "node1", Until: v.Now.Add(-time.Second)}, {Node: "node2", Until: v.Now.Add(time.Minute)}}}
 	pagetest.BackUp(v.State)
 	list := v.Problems()
-	if len(list) != 1 || list[0].Severity != situation.Warn || list[0].Path != paths.Login("bob") || list[0].Text != "Too many wrong passwords for the account bob: it is locked on node2." {
+	if len(list) != 1 || list[0].Severity != situation.Warn || list[0].Path != paths.Login("bob") ||
+		list[0].Text != "Too many wrong passwords for the account bob: it is locked on node2." {
 		t.Errorf("problems: %+v", list)
 	}
 }
@@ -49,7 +53,8 @@ func TestLoginAPI(t *testing.T) {
 		t.Errorf("factors: %+v", factors)
 	}
 	s.ask(post, "/people/alice/factors/remove", map[string]string{"factor": "certificate"}, 204, nil)
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.ReportLock{Name: "alice", Tries: 10, Until: time.Now().Add(time.Hour)}, fsm.Actor{Kind: fsm.ByNode, Name: "node1"}.Unreviewed()); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.ReportLock{Name: "alice", Tries: 10, Until: time.Now().Add(time.Hour)},
+		callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: "node1"})); err != nil {
 		t.Fatal(err)
 	}
 	s.ask(get, "/people/alice/factors", nil, 200, &factors)
@@ -57,7 +62,8 @@ func TestLoginAPI(t *testing.T) {
 		t.Errorf("factors and locks: %+v", factors)
 	}
 	s.ask(post, "/people/alice/unlock", nil, 204, nil)
-	for path, want := range map[string]int{"/people/alice/unlock": 404, "/people/emil/unlock": 404, "/people/emil/sessions/end": 404, "/people/emil/factors/remove": 404, "/people/emil/factors/certificate": 404} {
+	for path, want := range map[string]int{"/people/alice/unlock": 404, "/people/emil/unlock": 404, "/people/emil/sessions/end": 404,
+		"/people/emil/factors/remove": 404, "/people/emil/factors/certificate": 404} {
 		s.refused(s.send(post, path, "application/json", nil), want, "not_found")
 	}
 	for path, body := range map[string]string{"/people/alice/sessions/end": `{"id":"x"}`, "/people/alice/factors/remove": `{"factor":"password"}`,

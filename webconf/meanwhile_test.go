@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 var hiddenField = regexp.MustCompile(`<input type="hidden" name="(version[^"]*)" value="(\d+)">`)
@@ -26,20 +26,22 @@ func TestTwoEditAtOnce(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "payments", fsm.Manual)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer}, fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	a.slot(t, "payments", model.Manual)
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer}, model.RoleGrant{Role: model.CryptoOfficer})
 	a.colleague(t, "otto")
 	app := []string{"name", "ejbca", "kind", "none", "delivery", "none"}
 	alice.post("/new-application", app...).wants(t, http.StatusSeeOther)
 	bob.post("/new-application", app...).wants(t, http.StatusUnprocessableEntity, "already exists")
-	set := []string{"act", "node.remove", "role", fsm.SecurityOfficer}
+	set := []string{"act", "node.remove", "role", model.SecurityOfficer}
 	for _, c := range []struct {
 		page, path  string
 		first, late []string
 		says, shows string
 	}{
-		{"/people/otto/edit", "/people/otto", []string{"full_name", "Otto", "role", fsm.Auditor}, []string{"full_name", "Otto N.", "role", fsm.CryptoUser}, "otto", `value="Otto"`},
-		{"/applications/ejbca/edit", "/applications/ejbca", []string{"slots", "payments", "kind", "none", "delivery", "none"}, []string{"kind", "command", "target", "restart-ok", "delivery", "none"}, "ejbca", `value="payments" checked`},
+		{"/people/otto/edit", "/people/otto", []string{"full_name", "Otto", "role", model.Auditor},
+			[]string{"full_name", "Otto N.", "role", model.CryptoUser}, "otto", `value="Otto"`},
+		{"/applications/ejbca/edit", "/applications/ejbca", []string{"slots", "payments", "kind", "none", "delivery", "none"},
+			[]string{"kind", "command", "target", "restart-ok", "delivery", "none"}, "ejbca", `value="payments" checked`},
 		{"/new-policy", "/policies", append(set, "needs", "1"), append(set, "needs", "2"), "node.remove", `name="needs" type="number" value="1"`},
 	} {
 		saw := versions(t, bob.get(c.page))
@@ -56,11 +58,11 @@ func TestTwoEditAtOnce(t *testing.T) {
 			t.Errorf("%s: the page that is shown then has the versions %v", c.page, again)
 		}
 	}
-	if otto := a.State().Accounts["otto"]; otto.FullName != "Otto" || !otto.Has(fsm.Auditor) {
+	if otto := a.State().Accounts["otto"]; otto.FullName != "Otto" || !otto.Has(model.Auditor) {
 		t.Errorf("the account: %+v", otto)
 	}
 	// A crypto officer is not offered ways to hand out codes, and keeps the one that there is.
-	cora := a.colleague(t, "cora", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	cora := a.colleague(t, "cora", model.RoleGrant{Role: model.CryptoOfficer})
 	cora.get("/new-application").wants(t, http.StatusOK, "Code delivery: not from Keyferry")
 	codes := []string{"kind", "none", "delivery", "file", "owner", "root", "manual", "yes"}
 	alice.post("/applications/ejbca", append(codes, versions(t, alice.get("/applications/ejbca/edit"))...)...).wants(t, http.StatusSeeOther)
@@ -74,7 +76,7 @@ func TestTwoEditAtOnce(t *testing.T) {
 		kept = append(kept, m[1], m[2])
 	}
 	cora.post("/applications/ejbca", append(kept, "kind", "none")...).wants(t, http.StatusSeeOther)
-	if d := a.State().Apps["ejbca"].Delivery; d.Kind != fsm.DeliverFile || d.Owner != "root" || !d.Manual {
+	if d := a.State().Apps["ejbca"].Delivery; d.Kind != model.DeliverFile || d.Owner != "root" || !d.Manual {
 		t.Errorf("after a crypto officer saved it, the application is given codes so: %+v", d)
 	}
 

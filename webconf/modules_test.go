@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/hsms/libraries"
@@ -89,7 +89,7 @@ func TestRegisterModule(t *testing.T) {
 	faults.Set(t)
 
 	b.follow(register("second", "Rack 2", "secret-SOFTHSM2_CONF", conf)).wants(t, http.StatusOK, "Module rack-2 is registered and running", "Rack 2")
-	b.follow(b.post("/new-slot", "label", "CA", "module", "rack-2", "mode", fsm.Generated, "sync", fsm.ByHand)).wants(t, http.StatusOK, "Slot CA is ready")
+	b.follow(b.post("/new-slot", "label", "CA", "module", "rack-2", "mode", model.Generated, "sync", model.ByHand)).wants(t, http.StatusOK, "Slot CA is ready")
 	root := b.post("/slots/CA/new-key", "label", "root", "type", "ec-p384", "certificate", "yes").location()
 	b.follow(b.post(root, "use", "ca", "signer", "self", "common_name", "Root CA")).wants(t, http.StatusOK, "The certificate was created.")
 	b.get("/hsm").wants(t, http.StatusOK, "1 of 1 token connected, 1 active", "module rack-2 on node1")
@@ -101,7 +101,7 @@ func TestRegisterModule(t *testing.T) {
 	b.follow(b.post("/hsm/modules/rack-2", "budget", "20")).wants(t, http.StatusOK, "Budget: 20 calls a second")
 
 	b.follow(b.post("/hsm/modules/rack-2", "disabled", "yes")).wants(t, http.StatusOK, "Module rack-2 is disabled")
-	if s, err := a.Slots.One("CA"); err != nil || s.State == fsm.Active {
+	if s, err := a.Slots.One("CA"); err != nil || s.State == model.Active {
 		t.Errorf("the slot of a disabled module: %+v, %v", s, err)
 	}
 

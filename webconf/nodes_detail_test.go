@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -66,16 +66,17 @@ func TestNodePage(t *testing.T) {
 		"down after reports": {func(s *acts.Seen) { s.Health.Modules = []string{"luna"} }, full, true, []string{"Not running"}, []string{"Running"}},
 	} {
 		v := pagetest.PlainSituation(2, 1, 1)
-		restart := fsm.Restart{Kind: fsm.RestartCommand, Target: "restart"}
-		v.State.Apps["ejbca"] = fsm.App{Name: "ejbca", Restart: restart, Runs: map[string]fsm.Run{"node2": {Time: v.Now, OK: true}}}
-		v.State.Apps["elsewhere"] = fsm.App{Name: "elsewhere", Restart: restart, Nodes: []string{"node1"}, Runs: map[string]fsm.Run{"node2": {Time: v.Now, OK: true}}}
+		restart := model.Restart{Kind: model.RestartCommand, Target: "restart"}
+		v.State.Apps["ejbca"] = model.App{Name: "ejbca", Restart: restart, Runs: map[string]model.Run{"node2": {Time: v.Now, OK: true}}}
+		v.State.Apps["elsewhere"] = model.App{Name: "elsewhere", Restart: restart, Nodes: []string{"node1"},
+			Runs: map[string]model.Run{"node2": {Time: v.Now, OK: true}}}
 		v.IdentityEnds = map[string]time.Time{"node2": v.Now.AddDate(1, 0, 0)}
 		seen := v.Seen["node2"]
 		seen.Health.Uptime = 72 * time.Hour
 		c.change(&seen)
 		v.Seen["node2"] = seen
 		p := nodePageOf(v, "node2", hsms.Report{Time: v.Now, HSMs: []hsms.HSM{c.module}}, c.current)
-		p.Permits = func(fsm.Permission, string) bool { return true }
+		p.Permits = func(model.Permission, string) bool { return true }
 		html, err := draw(views, p)
 		if err != nil {
 			t.Fatal(err)

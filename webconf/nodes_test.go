@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -26,7 +28,7 @@ func TestRemoveNode(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a, gone := nodes[0], nodes[1]
 	a.administrator(t)
-	alice, bob := a.loggedIn(t), a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	alice, bob := a.loggedIn(t), a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
 	alice.get("/cluster/remove/node2").wants(t, http.StatusOK, "Review removal", "Contents of node2")
 	if r := alice.get("/cluster/replace/node2"); strings.Contains(r.text(), "Done") {
 		t.Errorf("a step is done before the replacement has begun: %s", r.text())
@@ -37,7 +39,7 @@ func TestRemoveNode(t *testing.T) {
 		alice.post("/cluster/remove", "name", wrong).wants(t, http.StatusUnprocessableEntity, "exactly as in the table")
 	}
 	alice.post("/cluster/remove", "name", "node1").wants(t, http.StatusUnprocessableEntity, "cannot remove itself")
-	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer}).post("/cluster/remove", "name", "node2").wants(t, http.StatusForbidden)
+	a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer}).post("/cluster/remove", "name", "node2").wants(t, http.StatusForbidden)
 	alice.get("/cluster/replace/node2").wants(t, http.StatusOK, "Contents of node2", "no token in a slot", "The node is online")
 	alice.get("/cluster/replace/Node%20X").wants(t, http.StatusBadRequest)
 	s := newSocket(t, a.web)
@@ -61,7 +63,7 @@ func TestRemoveNode(t *testing.T) {
 		t.Errorf("the node with the owner key: %+v", l)
 	}
 	s.refused(s.send(remove, "/cluster/nodes/node3", "", nil), http.StatusNotFound, "not_found")
-	if err := a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 	s.refused(s.send(remove, "/cluster/nodes/node2", "", nil), http.StatusConflict, "needs_approval")
@@ -101,7 +103,7 @@ func TestRemoveNode(t *testing.T) {
 		}
 	}
 	there.get("/removed").wants(t, http.StatusOK, "node2 was removed from its cluster", "Its slots are closed", "Use this machine again", "keyferry-admin")
-	there.post("/new-slot", "label", "payments", "mode", fsm.Generated).wants(t, http.StatusConflict, "was removed from cluster")
+	there.post("/new-slot", "label", "payments", "mode", model.Generated).wants(t, http.StatusConflict, "was removed from cluster")
 	if r := there.post("/logout"); r.location() != "/login" {
 		t.Errorf("leaving a removed node: %d to %q", r.status, r.location())
 	}
@@ -122,15 +124,15 @@ func TestEnteringNodes(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for _, c := range []struct {
-		status fsm.NodeStatus
+		status model.NodeStatus
 		ago    time.Duration
 		want   string
 	}{
-		{fsm.Initializing, time.Second, "should report within a few seconds"},
-		{fsm.Connecting, time.Minute, "is loading the data of the cluster"},
-		{fsm.Initializing, time.Hour, "join again there while the invitation code is valid"},
-		{fsm.Connecting, 11 * time.Minute, "Otherwise remove the node here"},
-		{fsm.Connected, time.Second, ""},
+		{model.Initializing, time.Second, "should report within a few seconds"},
+		{model.Connecting, time.Minute, "is loading the data of the cluster"},
+		{model.Initializing, time.Hour, "join again there while the invitation code is valid"},
+		{model.Connecting, 11 * time.Minute, "Otherwise remove the node here"},
+		{model.Connected, time.Second, ""},
 	} {
 		v := pagetest.PlainSituation(2, 0, 0)
 		n := v.State.Nodes["node2"]
@@ -147,7 +149,7 @@ func TestEnteringNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hash, err := fsm.HashCode(inv.Code)
+	hash, err := model.HashCode(inv.Code)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,8 +166,9 @@ func TestEnteringNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	self := a.State().Nodes["node1"]
-	self.Name, self.Identity, self.Key, self.Serial, self.PeerAddress = "node2", der, fsm.KeyHash(pic), "other", "127.0.0.1:1"
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.AdmitNode{Invite: hash, Node: self}, fsm.Actor{Kind: fsm.ByNode, Name: "node1"}.Unreviewed()); err != nil {
+	self.Name, self.Identity, self.Key, self.Serial, self.PeerAddress = "node2", der, model.KeyHash(pic), "other", "127.0.0.1:1"
+	if _, err := a.Cluster.Apply(t.Context(), &commands.AdmitNode{Invite: hash, Node: self},
+		callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: "node1"})); err != nil {
 		t.Fatal(err)
 	}
 	r := b.get("/cluster")

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/webconf/internal/alertpages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -99,7 +99,7 @@ func TestNextAttemptIsNeverPast(t *testing.T) {
 	for wait, due := range map[time.Duration]bool{-6 * time.Second: true, time.Hour: false} {
 		o := notify.Overview{Recipients: []notify.RecipientView{{Name: "ops", Failures: 1, Next: time.Now().Add(wait)}}}
 		p := alertpages.NotificationsPageOf(o, nil, nil)
-		p.Permits = func(fsm.Permission, string) bool { return true }
+		p.Permits = func(model.Permission, string) bool { return true }
 		html, err := draw(views, p)
 		if err != nil || strings.Contains(string(html), "next attempt now") != due {
 			t.Errorf("in %v: %v\n%s", wait, err, html)

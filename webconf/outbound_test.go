@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -41,8 +41,8 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	b.post("/policies", "act", "recipient.set", "needs", "1", "role", fsm.SecurityOfficer).wants(t, http.StatusSeeOther)
+	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
+	b.post("/policies", "act", "recipient.set", "needs", "1", "role", model.SecurityOfficer).wants(t, http.StatusSeeOther)
 
 	recipient := []string{"kind", "json", "name", "tickets", "severity", "bad", "bearer_secret", "secret-bearer", "url"}
 	refused := b.post(alertpages.NewRecipientPath, append(recipient, "https://other.example/secret-path")...)

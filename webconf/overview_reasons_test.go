@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -43,10 +43,10 @@ func onlyOnNode1(v *situation.Situation) {
 // backUpKey puts a key of node1 into a stored backup.
 func backUpKey(v *situation.Situation, k coverage.KeyCoverage) {
 	fp := k.Key.Fingerprint
-	held := map[string]fsm.Held{fp: {Fingerprint: fp, Label: k.Key.Label, Extractable: true}}
-	v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(held)}
-	file := fsm.StoredBackup{Target: "nas", File: "backup.tar", Opens: catalog.Opens(v.State), Keys: catalog.KeysOf([]string{fp}, held)}
-	v.State.Backup.Keys = map[string]fsm.BackedUp{"node1 " + k.Slot: {Files: []fsm.StoredBackup{file}}}
+	held := map[string]model.Held{fp: {Fingerprint: fp, Label: k.Key.Label, Extractable: true}}
+	v.State.Keys[k.Slot] = map[string]model.Inventory{"node1": model.Inventory{}.WithKeys(held)}
+	file := model.StoredBackup{Target: "nas", File: "backup.tar", Opens: catalog.Opens(v.State), Keys: catalog.KeysOf([]string{fp}, held)}
+	v.State.Backup.Keys = map[string]model.BackedUp{"node1 " + k.Slot: {Files: []model.StoredBackup{file}}}
 }
 
 // TestPagesGiveReasons: a color or a figure comes with its cause, and with advice that fits.
@@ -99,7 +99,7 @@ func TestPagesGiveReasons(t *testing.T) {
 
 	key := func(v sit) base.Page {
 		k := v.Coverage[0]
-		copies := []coverage.KeyCopy{{Node: "node1", Held: fsm.Held{Label: k.Key.Label, ID: k.Key.ID}}, {Node: "node2", Held: fsm.Held{Label: "old"}}}
+		copies := []coverage.KeyCopy{{Node: "node1", Held: model.Held{Label: k.Key.Label, ID: k.Key.ID}}, {Node: "node2", Held: model.Held{Label: "old"}}}
 		return base.Page{
 			Name: "key",
 			Nav:  "/keys",
@@ -129,16 +129,16 @@ func TestPagesGiveReasons(t *testing.T) {
 
 	client := func(v sit) base.Page {
 		until := v.Now.AddDate(1, 0, 0)
-		seen := fsm.Contact{Seen: v.Now}
-		return clientpages.ClientPageOf(clientpages.NewClientView(v, fsm.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
-			Machine:  fsm.Machine{Name: "ca1", Enrolled: v.Now, Certificate: fsm.MachineCertificate{Hash: strings.Repeat("0a", 32), Until: until}},
-			Contacts: map[string]fsm.Contact{"node1": seen, "node2": seen, "node3": seen}}, fixedKeys{}))
+		seen := model.Contact{Seen: v.Now}
+		return clientpages.ClientPageOf(clientpages.NewClientView(v, model.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
+			Machine:  model.Machine{Name: "ca1", Enrolled: v.Now, Certificate: model.MachineCertificate{Hash: strings.Repeat("0a", 32), Until: until}},
+			Contacts: map[string]model.Contact{"node1": seen, "node2": seen, "node3": seen}}, fixedKeys{}))
 	}
 
 	application := func(delivery string) func(sit) base.Page {
 		return func(v sit) base.Page {
-			a := fsm.App{Name: "web", Slots: []string{"Slot01"}, Delivery: fsm.Delivery{Kind: delivery},
-				Runs: map[string]fsm.Run{"node1": {Time: v.Now, OK: true, Reason: "asked for by account/admin"}}}
+			a := model.App{Name: "web", Slots: []string{"Slot01"}, Delivery: model.Delivery{Kind: delivery},
+				Runs: map[string]model.Run{"node1": {Time: v.Now, OK: true, Reason: "asked for by account/admin"}}}
 			return clientpages.ApplicationPageOf(v, a, nil, nil)
 		}
 	}
@@ -159,7 +159,7 @@ func TestPagesGiveReasons(t *testing.T) {
 		"a new key does not arrive": {created(time.Hour), front, []string{"verdict bad", "1 missing", "Show alert"}, nil},
 		"a restart has closed slots in two modes": {func(v sit) {
 			pagetest.CloseEverywhere(v, "Slot01", "")
-			pagetest.CloseSeat(v, "Slot02", "node2", fsm.Shared, "")
+			pagetest.CloseSeat(v, "Slot02", "node2", model.Shared, "")
 		}, front,
 			[]string{`<a href="/slots?open=activation">Activate</a>`}, []string{"Show details"}},
 		"no address is allowed": {func(sit) {}, func(sit) base.Page {
@@ -173,16 +173,18 @@ func TestPagesGiveReasons(t *testing.T) {
 			[]string{"Misses a node", "offline: node3"}, []string{"In contact"}},
 		"a client of a closed slot": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, client,
 			[]string{"Slot not active", "cannot use its keys"}, nil},
-		"a client of a partly closed slot": {func(v sit) { pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "") }, client, []string{"Slot closed on node2"}, nil},
-		"an application without a code": {func(sit) {}, application(fsm.DeliverNone),
+		"a client of a partly closed slot": {func(v sit) {
+			pagetest.CloseSeat(v, "Slot01", "node2", model.Manual, "")
+		}, client, []string{"Slot closed on node2"}, nil},
+		"an application without a code": {func(sit) {}, application(model.DeliverNone),
 			[]string{"gets no authentication code for slot Slot01", "requested by admin"}, nil},
-		"an application with a code": {func(sit) {}, application(fsm.DeliverFile), nil, []string{"gets no"}},
-		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []fsm.NoticeRecipient{{Name: "ops"}} }, alerts,
+		"an application with a code": {func(sit) {}, application(model.DeliverFile), nil, []string{"gets no"}},
+		"a recipient exists": {func(v sit) { v.State.Notices.Recipients = []model.NoticeRecipient{{Name: "ops"}} }, alerts,
 			[]string{"who is notified of new ones"}, []string{"To hear of new ones"}},
 		"an offline and a faulty node": {func(v sit) {
 			pagetest.TakeOffline(v, "node3")
-			web := fsm.App{Name: "web", Restart: fsm.Restart{Kind: fsm.RestartCommand}, Runs: map[string]fsm.Run{"node1": {}}}
-			v.State.Apps = map[string]fsm.App{"web": web}
+			web := model.App{Name: "web", Restart: model.Restart{Kind: model.RestartCommand}, Runs: map[string]model.Run{"node1": {}}}
+			v.State.Apps = map[string]model.App{"web": web}
 		}, front, []string{"Faulty: node1. Offline: node3"}, nil},
 		"a node without a majority": {func(v sit) { pagetest.TakeOffline(v, "node2", "node3"); v.Status.Quorum = false }, front,
 			[]string{"No majority: node1"}, []string{"Faulty"}},
@@ -226,7 +228,7 @@ func TestPagesGiveReasons(t *testing.T) {
 				`href="/new-slot?label=Slot01&on=node2&on=node3"`,
 				`"toned mute" title="Active on the nodes that have it"`,
 			}, nil},
-		"different modes": {func(v sit) { v.Slots[0].Mode = fsm.Manual }, front,
+		"different modes": {func(v sit) { v.Slots[0].Mode = model.Manual }, front,
 			[]string{"1 with different modes", "Differs by node"}, []string{"On all nodes"}},
 		"slots, with one on one node":   {onlyOnNode1, slots, []string{"No token"}, []string{"not confirmed"}},
 		"slots, with an offline node":   {func(v sit) { pagetest.TakeOffline(v, "node3") }, slots, []string{"Not confirmed on node3"}, nil},
@@ -246,7 +248,7 @@ func TestPagesGiveReasons(t *testing.T) {
 		c.change(v)
 		v.Summary = coverage.Summarize(v.Coverage)
 		p := c.page(v)
-		p.Permits = func(fsm.Permission, string) bool { return true }
+		p.Permits = func(model.Permission, string) bool { return true }
 		drawn, err := draw(views, p)
 		if err != nil {
 			t.Fatal(name, err)

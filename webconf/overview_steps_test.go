@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/notify"
@@ -34,7 +34,7 @@ func overviewWithSteps(v *situation.Situation, hidden bool) base.Page {
 // TestFirstSteps takes one thing away from a safe cluster, and checks which steps are no longer done.
 func TestFirstSteps(t *testing.T) {
 	type sit = *situation.Situation
-	account := func(name string, change func(*fsm.Account)) func(sit) {
+	account := func(name string, change func(*model.Account)) func(sit) {
 		return func(v sit) {
 			a := v.State.Accounts[name]
 			change(&a)
@@ -42,7 +42,7 @@ func TestFirstSteps(t *testing.T) {
 		}
 	}
 
-	runs := func(change func(*fsm.BackupRun)) func(sit) {
+	runs := func(change func(*model.BackupRun)) func(sit) {
 		return func(v sit) {
 			for _, runs := range v.State.Backup.Runs {
 				change(&runs[0])
@@ -68,28 +68,28 @@ func TestFirstSteps(t *testing.T) {
 		"no key":             {func(v sit) { v.Coverage = nil }, "4 open /new-key, 6 open "},
 		"the slot is closed": {func(v sit) { pagetest.CloseEverywhere(v, "Slot01", "") }, "3 unconfirmed /slots"},
 
-		"no recovery code":     {func(v sit) { v.State.Backup = fsm.Backup{} }, "2 open /backups/code, 5 open , 6 open "},
-		"backups on the nodes": {runs(func(r *fsm.BackupRun) { r.Local = true }), "5 open /backups/new-destination"},
-		"nothing was written": {runs(func(r *fsm.BackupRun) {
+		"no recovery code":     {func(v sit) { v.State.Backup = model.Backup{} }, "2 open /backups/code, 5 open , 6 open "},
+		"backups on the nodes": {runs(func(r *model.BackupRun) { r.Local = true }), "5 open /backups/new-destination"},
+		"nothing was written": {runs(func(r *model.BackupRun) {
 			r.Good = time.Time{}
 			r.Error = "refused"
 		}), "5 open /backups/destinations, 6 open "},
-		"the destination is off": {runs(func(r *fsm.BackupRun) { r.Unlisted = "refused" }), "5 unconfirmed /backups"},
+		"the destination is off": {runs(func(r *model.BackupRun) { r.Unlisted = "refused" }), "5 unconfirmed /backups"},
 		"no drill":               {func(v sit) { v.State.Backup.Drills = nil }, "6 open /backups/drills"},
 		"a drill of no keys":     {func(v sit) { v.State.Backup.Drills[0].Proved = 0 }, "6 open /backups/drills"},
 		"a failed drill":         {func(v sit) { v.State.Backup.Drills[0].Failed = 1 }, "6 open /backups/drills"},
 		"a drill of an old code": {func(v sit) { v.State.Backup.Drills[0].Opens = "old" }, "6 open /backups/drills"},
 		"a later drill failed": {func(v sit) {
-			v.State.Backup.Drills = append(v.State.Backup.Drills, fsm.Drill{Time: v.Now, Failed: 1, Opens: catalog.Opens(v.State)})
+			v.State.Backup.Drills = append(v.State.Backup.Drills, model.Drill{Time: v.Now, Failed: 1, Opens: catalog.Opens(v.State)})
 		}, "6 unconfirmed /backups/drills"},
 
 		"an added destination on a node": {func(v sit) {
-			runs(func(r *fsm.BackupRun) { r.Local = true })(v)
-			v.State.Destinations = map[string]fsm.Destination{"nas": {}}
+			runs(func(r *model.BackupRun) { r.Local = true })(v)
+			v.State.Destinations = map[string]model.Destination{"nas": {}}
 		}, "5 open /backups/destinations"},
 		"a recipient that no node can use": {func(v sit) {
 			v.State.Notices.Recipients = nil
-			v.State.Recipients = map[string]fsm.Recipient{"ops": {}}
+			v.State.Recipients = map[string]model.Recipient{"ops": {}}
 		}, "7 open /notifications"},
 
 		"no recipient":          {func(v sit) { v.State.Notices.Recipients = nil }, "7 open /notifications/new"},
@@ -99,12 +99,12 @@ func TestFirstSteps(t *testing.T) {
 		"no longer allowed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Unusable: "not allowed"}} }, "7 unconfirmed /notifications"},
 		"the recipient fails":   {func(v sit) { v.State.Notices.Recipients[0].Failures = 1 }, "7 unconfirmed /notifications"},
 
-		"a disabled officer":   {account("second", func(a *fsm.Account) { a.Disabled = true }), "8 open /new-person?role=" + fsm.SecurityOfficer},
-		"the founder":          {account("officer", func(a *fsm.Account) { a.Given.By = "root" }), ""},
-		"a temporary password": {account("second", func(a *fsm.Account) { a.MustChange = true }), "8 open /people"},
-		"only a passkey": {account("officer", func(a *fsm.Account) { a.Factors = fsm.Factors{Passkeys: []fsm.Passkey{{}}} }),
+		"a disabled officer":   {account("second", func(a *model.Account) { a.Disabled = true }), "8 open /new-person?role=" + model.SecurityOfficer},
+		"the founder":          {account("officer", func(a *model.Account) { a.Given.By = "root" }), ""},
+		"a temporary password": {account("second", func(a *model.Account) { a.MustChange = true }), "8 open /people"},
+		"only a passkey": {account("officer", func(a *model.Account) { a.Factors = model.Factors{Passkeys: []model.Passkey{{}}} }),
 			"9 open /account/totp"},
-		"the other has no factor": {account("second", func(a *fsm.Account) { a.Factors = fsm.Factors{} }), "9 open /people"},
+		"the other has no factor": {account("second", func(a *model.Account) { a.Factors = model.Factors{} }), "9 open /people"},
 	} {
 		v := pagetest.SafeSituation()
 		c.change(v)
@@ -137,8 +137,8 @@ func TestFirstSteps(t *testing.T) {
 func TestBackupFollows(t *testing.T) {
 	for age, want := range map[time.Duration]string{time.Second: "mute", time.Hour: "warn"} {
 		v := pagetest.SafeSituation()
-		v.State.Accounts["new"] = fsm.Account{Name: "new"}
-		v.State.Audit = []fsm.Entry{{Time: v.Now.Add(-age)}}
+		v.State.Accounts["new"] = model.Account{Name: "new"}
+		v.State.Audit = []model.Entry{{Time: v.Now.Add(-age)}}
 		if o := overview.Of(v, v.Alerts()); o.Verdict.Tone != want || o.Tiles[3].Mark.Tone != want {
 			t.Errorf("after %v: %+v, %+v", age, o.Verdict, o.Tiles[3])
 		}
@@ -153,8 +153,8 @@ func TestBackupFollows(t *testing.T) {
 // firstStepsPages returns the pages of the first steps in each of their states.
 func firstStepsPages(v *situation.Situation, text string) []base.Page {
 	offers := slotpages.AddSlotsView{Node: v.Node}
-	offers.Add(slotpages.SlotOffer{Slot: text, Mode: fsm.Manual, Module: text, Notes: []string{text}})
-	offers.Add(slotpages.SlotOffer{Slot: "b", Mode: fsm.Generated, Module: text})
+	offers.Add(slotpages.SlotOffer{Slot: text, Mode: model.Manual, Module: text, Notes: []string{text}})
+	offers.Add(slotpages.SlotOffer{Slot: "b", Mode: model.Generated, Module: text})
 	offers.Add(slotpages.SlotOffer{Slot: text, Notes: []string{text}, Link: base.Crumb{Text: "Show tokens", Path: "/hsm"}})
 	return []base.Page{overviewWithSteps(v, false), overviewWithSteps(v, true),
 		slotpages.AddSlotsPageOf(offers, base.NewForm("add", nil)), slotpages.AddSlotsPageOf(slotpages.AddSlotsView{Node: v.Node}, base.NewForm("add", nil))}

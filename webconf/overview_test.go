@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/hsms/modules"
@@ -35,7 +35,7 @@ func TestOverview(t *testing.T) {
 	}{
 		"healthy": {func(*situation.Situation) {}, "ok: " + healthy, "ok ok ok ok", "ok ok ok", nil},
 		"no keys": {func(v *situation.Situation) { v.Coverage = nil }, "mute: There are no keys yet.", "ok ok mute ok", "ok ok ok", nil},
-		"no backups": {func(v *situation.Situation) { v.State.Backup = fsm.Backup{} },
+		"no backups": {func(v *situation.Situation) { v.State.Backup = model.Backup{} },
 			"warn: All 4 keys are usable. There are no backups.", "ok ok ok warn", "ok ok ok", []string{"note no_backups"}},
 		"backups on the nodes": {func(v *situation.Situation) {
 			for _, runs := range v.State.Backup.Runs {
@@ -55,7 +55,7 @@ func TestOverview(t *testing.T) {
 			"bad: 2 keys are usable, and 2 are in a closed slot. All are backed up.", "warn bad mute ok", "warn warn warn", []string{"slot_closed > keys_unusable"}},
 		"a key in no backup, in a closed slot": {func(v *situation.Situation) {
 			pagetest.CloseEverywhere(v, "Slot01", "")
-			v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+			v.State.Keys["Slot01"] = map[string]model.Inventory{"node1": model.Inventory{}.WithKeys(map[string]model.Held{
 				"0a": {Fingerprint: "0a", Label: "root", Extractable: true}})}
 		}, "bad: 2 keys are usable, and 2 are in a closed slot. 1 key is in no backup.", "warn bad mute warn", "warn warn warn",
 			[]string{"slot_closed > keys_unusable keys_not_backed_up"}},
@@ -63,15 +63,15 @@ func TestOverview(t *testing.T) {
 			k := &v.Coverage[0]
 			k.Nodes["node2"] = coverage.Missing
 			k.Stays = true
-			v.State.Keys[k.Slot] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+			v.State.Keys[k.Slot] = map[string]model.Inventory{"node1": model.Inventory{}.WithKeys(map[string]model.Held{
 				"0a": {Fingerprint: "0a", Obstacle: "not extractable"}})}
 		}, "warn: All 4 keys are usable, but 1 is missing on node2. 1 key is in no backup.", "warn ok bad warn", "ok warn ok",
 			[]string{"keys_not_copyable > keys_not_backed_up"}},
 		"a root slot is deactivated": {func(v *situation.Situation) { pagetest.CloseEverywhere(v, "Slot01", "account/alice") },
 			"ok: 2 keys are usable, and 2 are in a closed slot. All are backed up.", "ok mute mute ok", "ok ok ok", []string{"note slot_closed"}},
 		"a node is offline, and the others have deactivated a slot": {func(v *situation.Situation) {
-			pagetest.CloseSeat(v, "Slot01", "node1", fsm.Manual, "account/alice")
-			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "account/alice")
+			pagetest.CloseSeat(v, "Slot01", "node1", model.Manual, "account/alice")
+			pagetest.CloseSeat(v, "Slot01", "node2", model.Manual, "account/alice")
 			pagetest.SetPresence(v, "Slot01", coverage.SlotDown, "node1", "node2")
 			pagetest.TakeOffline(v, "node3")
 		}, "bad: 2 of 4 keys are not usable on any node. All are backed up.", "bad warn mute ok", "ok ok bad",
@@ -100,7 +100,7 @@ func TestOverview(t *testing.T) {
 				s.Health.Admin = false
 			})
 			seat := v.State.Slots["Slot01"].Seats["node2"]
-			seat.State = fsm.Broken
+			seat.State = model.Broken
 			v.State.Slots["Slot01"].Seats["node2"] = seat
 		}, "bad: All 4 keys are usable, but 2 are not confirmed on node2. All are backed up.", "bad warn mute ok", "bad bad ok",
 			[]string{"module_down module_down > slot_broken admin_token_closed"}},
@@ -162,7 +162,7 @@ func TestOverview(t *testing.T) {
 			t.Errorf("%s:\n%s\nwant %s", name, got, want)
 		}
 		if want := len(slices.DeleteFunc(grouped, func(s string) bool { return strings.HasPrefix(s, "note") })); base.HeaderCountsOf(v,
-			alerts, fsm.Actor{}).Alerts != want {
+			alerts, model.Actor{}).Alerts != want {
 			t.Errorf("%s: the header does not count %d alerts", name, want)
 		}
 
@@ -180,7 +180,7 @@ func TestOverviewOfAcceptedGap(t *testing.T) {
 	k := &v.Coverage[0]
 	k.Nodes["node3"] = coverage.Missing
 	k.Holders = []string{"node1", "node2"}
-	k.Accepted = &fsm.Acceptance{}
+	k.Accepted = &model.Acceptance{}
 	v.Summary = coverage.Summarize(v.Coverage)
 	o := overview.Of(v, v.Alerts())
 	if tile, copies := o.Tiles[2], o.Slots[0].Copies; tile.Text() != "2 keys: 1 complete, 1 accepted with gaps" || copies.Mark.Tone == "ok" {
@@ -194,13 +194,13 @@ func TestWaitsForCustodians(t *testing.T) {
 	v.Needs = []acts.ShareNeed{{Slot: "Slot01", Purpose: acts.ForOpening, Splits: []string{"s1"}, Threshold: 2}}
 	pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) { s.Health.Needs = v.Needs })
 	for account, mine := range map[string]bool{"alice": true, "dora": false} {
-		w := overview.Waits(v, fsm.Actor{Kind: fsm.ByAccount, Name: account})
+		w := overview.Waits(v, model.Actor{Kind: model.ByAccount, Name: account})
 		if len(w) != 1 || w[0].Mine != mine || w[0].Detail != "on node1 and node2, 0 of 2 custodians so far" {
 			t.Errorf("%s: %+v", account, w)
 		}
 	}
 	pagetest.CloseEverywhere(v, "Slot01", "account/alice")
-	if w := overview.Waits(v, fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}); len(w) != 0 {
+	if w := overview.Waits(v, model.Actor{Kind: model.ByAccount, Name: "alice"}); len(w) != 0 {
 		t.Errorf("for a deactivated slot: %+v", w)
 	}
 }
@@ -221,7 +221,7 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	auditor := a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor})
+	auditor := a.colleague(t, "otto", model.RoleGrant{Role: model.Auditor})
 	links := func(b *browser, path string) bool { return strings.Contains(b.get("/").body, `href="`+path+`"`) }
 
 	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "First steps", "0 of 9 done", "2 so far", "Create slot")
@@ -231,7 +231,7 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	eventually(t, "node2 has reported", func() bool { return strings.Contains(alice.get("/").text(), "Healthy, but neither may fail") })
 	dismissesSteps(t, alice, auditor)
 
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	generate(t, a.application(t, "CA"), ecKey("root"))
 	a.sees(t, 1)
 	alice.follow(alice.post("/backups/code/confirm", "code", shownCode.FindString(alice.post("/backups/code").body)))
@@ -248,8 +248,8 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	})
 
 	t.Run("a node without slots is offered all", func(t *testing.T) {
-		a.slot(t, "Web", fsm.Generated)
-		addsSlots(t, alice, a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"CA"}}), nodes[1])
+		a.slot(t, "Web", model.Generated)
+		addsSlots(t, alice, a.colleague(t, "bob", model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"CA"}}), nodes[1])
 	})
 
 	t.Run("alerts lead to pages", func(t *testing.T) {

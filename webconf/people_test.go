@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 )
 
@@ -30,18 +30,18 @@ func TestPeople(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "payments", fsm.Manual)
-	a.slot(t, "tls", fsm.Manual)
+	a.slot(t, "payments", model.Manual)
+	a.slot(t, "tls", model.Manual)
 	alice := a.loggedIn(t)
 	for _, bad := range [][]string{{"name", "Otto"}, {"name", ""}, {"name", testAccount}, {"name", "otto", "role", "king"},
 		{"name", "otto", "full_name", "a\x00b"}, {"name", "otto", "full_name", "\xff"}, {"name", "otto", "full_name", strings.Repeat("x", 101)},
-		{"name", "otto", "role", fsm.CryptoUser, "slots-crypto-user", "none"}, {"name", "otto", "role", fsm.Auditor, "slots-auditor", "tls"}} {
+		{"name", "otto", "role", model.CryptoUser, "slots-crypto-user", "none"}, {"name", "otto", "role", model.Auditor, "slots-auditor", "tls"}} {
 		if r := alice.post("/new-person", bad...); r.status != http.StatusUnprocessableEntity || shownPassword.MatchString(r.body) {
 			t.Errorf("%q: %d %s", bad, r.status, r.text())
 		}
 	}
 	alice.post("/new-person", "name", "otto", "slots-crypto-user", "payments").wants(t, http.StatusUnprocessableEntity, "Select the role too")
-	made := alice.post("/new-person", "name", "otto", "full_name", "Otto Normal", "role", fsm.CryptoUser, "slots-crypto-user", "payments")
+	made := alice.post("/new-person", "name", "otto", "full_name", "Otto Normal", "role", model.CryptoUser, "slots-crypto-user", "payments")
 	first := temporary(t, made)
 	if strings.Contains(alice.get("/people/otto").body, first) {
 		t.Error("the temporary password is shown again")
@@ -65,14 +65,14 @@ func TestPeople(t *testing.T) {
 	otto.post("/slots/tls/deactivate").wants(t, http.StatusForbidden, "You need the role Crypto Officer or Crypto User for slot tls")
 	otto.post("/slots/payments/mode", "mode", "generated", "old", testCode).wants(t, http.StatusForbidden)
 	otto.get("/new-person").wants(t, http.StatusForbidden)
-	otto.post("/people/otto", "role", fsm.SecurityOfficer).wants(t, http.StatusForbidden)
+	otto.post("/people/otto", "role", model.SecurityOfficer).wants(t, http.StatusForbidden)
 	if strings.Contains(otto.get("/people").body, "/new-person") {
 		t.Error("a page offers what would be refused")
 	}
 
-	alice.follow(alice.post("/people/otto", "full_name", "Otto", "role", fsm.Auditor)).wants(t, http.StatusOK, "has been saved", "Auditor")
+	alice.follow(alice.post("/people/otto", "full_name", "Otto", "role", model.Auditor)).wants(t, http.StatusOK, "has been saved", "Auditor")
 	otto.post("/slots/payments/activate", "code", testCode).wants(t, http.StatusForbidden)
-	alice.post("/people/"+testAccount, "role", fsm.SecurityOfficer).wants(t, http.StatusUnprocessableEntity, "nobody can change their own roles")
+	alice.post("/people/"+testAccount, "role", model.SecurityOfficer).wants(t, http.StatusUnprocessableEntity, "nobody can change their own roles")
 	alice.post("/people/"+testAccount+"/disable").wants(t, http.StatusUnprocessableEntity, "nobody can change their own roles")
 	alice.post("/people/"+testAccount+"/remove", "name", testAccount).wants(t, http.StatusUnprocessableEntity, "is your own account")
 
@@ -99,7 +99,7 @@ func TestPeople(t *testing.T) {
 func apiPeopleTest(t *testing.T, s *socket) {
 	t.Helper()
 	var made api.TemporaryPassword
-	s.ask(post, "/people", people.NewPerson{Name: "dora", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"tls"}}}}, http.StatusOK, &made)
+	s.ask(post, "/people", people.NewPerson{Name: "dora", Roles: []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"tls"}}}}, http.StatusOK, &made)
 	if len(made.Password) != 20 || !made.MustChange || made.Name != "dora" {
 		t.Errorf("made %+v", made.Person)
 	}
@@ -108,7 +108,7 @@ func apiPeopleTest(t *testing.T, s *socket) {
 	if !p.Disabled || len(p.Roles) != 1 {
 		t.Errorf("disabled: %+v", p)
 	}
-	s.ask(put, "/people/dora", map[string]any{"roles": []fsm.RoleGrant{}, "full_name": "Dora"}, http.StatusOK, &p)
+	s.ask(put, "/people/dora", map[string]any{"roles": []model.RoleGrant{}, "full_name": "Dora"}, http.StatusOK, &p)
 	if !p.Disabled || len(p.Roles) != 0 || p.FullName != "Dora" {
 		t.Errorf("without roles: %+v", p)
 	}

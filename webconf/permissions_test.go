@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -19,16 +19,16 @@ import (
 // of a slot are those of "payments".
 var roleColumns = []struct {
 	name  string
-	roles []fsm.RoleGrant
+	roles []model.RoleGrant
 }{
 	{"none", nil},
-	{"auditor", []fsm.RoleGrant{{Role: fsm.Auditor}}},
-	{"cu-here", []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"payments"}}}},
-	{"cu-other", []fsm.RoleGrant{{Role: fsm.CryptoUser, Slots: []string{"other"}}}},
-	{"co", []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
-	{"co-here", []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"payments"}}}},
-	{"co-other", []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"other"}}}},
-	{"so", []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}},
+	{"auditor", []model.RoleGrant{{Role: model.Auditor}}},
+	{"cu-here", []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{"payments"}}}},
+	{"cu-other", []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{"other"}}}},
+	{"co", []model.RoleGrant{{Role: model.CryptoOfficer}}},
+	{"co-here", []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"payments"}}}},
+	{"co-other", []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"other"}}}},
+	{"so", []model.RoleGrant{{Role: model.SecurityOfficer}}},
 }
 
 // stubbed are routes whose handlers do nothing: what is left is the way to them.
@@ -51,8 +51,8 @@ func TestPermissions(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "payments", fsm.Generated)
-	a.slot(t, "other", fsm.Generated)
+	a.slot(t, "payments", model.Generated)
+	a.slot(t, "other", model.Generated)
 	var people []*browser
 	for _, c := range roleColumns {
 		people = append(people, a.colleague(t, c.name, c.roles...))
@@ -139,16 +139,17 @@ func TestOtherSlots(t *testing.T) {
 	nodes := newCluster(t, 2)
 	a := nodes[0]
 	a.administrator(t)
-	a.slot(t, "payments", fsm.Generated)
-	a.slot(t, "other", fsm.Manual)
-	nodes[1].slot(t, "other", fsm.Manual)
+	a.slot(t, "payments", model.Generated)
+	a.slot(t, "other", model.Manual)
+	nodes[1].slot(t, "other", model.Manual)
 	generate(t, a.application(t, "other"), ecKey("one"))
-	b := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"payments"}})
-	b.post("/new-slot", "label", "third", "mode", fsm.Generated).wants(t, http.StatusForbidden, "You need the role Crypto Officer for slot third to create slots")
+	b := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"payments"}})
+	b.post("/new-slot", "label", "third", "mode", model.Generated).wants(t, http.StatusForbidden,
+		"You need the role Crypto Officer for slot third to create slots")
 	if _, ok := a.State().Slots["third"]; ok {
 		t.Error("a slot was made")
 	}
-	b.post("/new-application", "name", "x", "kind", fsm.RestartNone, "slots", "other").wants(t, http.StatusForbidden)
+	b.post("/new-application", "name", "x", "kind", model.RestartNone, "slots", "other").wants(t, http.StatusForbidden)
 	before := fmt.Sprint(a.State().Apps, a.State().Packages)
 	eventually(t, "a key can travel to node2", func() bool {
 		p, err := a.Sync.Plan("other", []string{"node2"})
@@ -158,8 +159,8 @@ func TestOtherSlots(t *testing.T) {
 	if err != nil || job.State != acts.JobFailed || !strings.Contains(job.Error, "not for slot") {
 		t.Errorf("a package of another slot: %+v, %v", job, err)
 	}
-	if trail := a.State().Audit; !slices.ContainsFunc(trail, func(e fsm.Entry) bool {
-		return e.Act == "sync.build" && e.Result == fsm.Refused && e.Actor.Name == "carl"
+	if trail := a.State().Audit; !slices.ContainsFunc(trail, func(e model.Entry) bool {
+		return e.Act == "sync.build" && e.Result == model.Refused && e.Actor.Name == "carl"
 	}) {
 		t.Error("the refused package is not in the audit trail")
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -34,19 +34,19 @@ func closedSituation() *situation.Situation {
 func usedCluster(nodes int) *situation.Situation {
 	v := pagetest.PlainSituation(nodes, 3, 0)
 	pagetest.CloseEverywhere(v, "Slot01", "account/alice")
-	app := fsm.App{Name: "ejbca", Slots: []string{"Slot02", "Slot03"}, Restart: fsm.Restart{Kind: fsm.RestartCommand}, Runs: map[string]fsm.Run{}}
-	app.Delivery = fsm.Delivery{Kind: fsm.DeliverFile}
+	app := model.App{Name: "ejbca", Slots: []string{"Slot02", "Slot03"}, Restart: model.Restart{Kind: model.RestartCommand}, Runs: map[string]model.Run{}}
+	app.Delivery = model.Delivery{Kind: model.DeliverFile}
 	for name, runs := range v.State.Backup.Runs {
-		app.Runs[name] = fsm.Run{Time: v.Now, OK: true}
+		app.Runs[name] = model.Run{Time: v.Now, OK: true}
 		second := runs[0]
 		second.Target = "offsite"
 		v.State.Backup.Runs[name] = append(runs, second)
 	}
 
 	v.State.Apps[app.Name] = app
-	v.State.SigningClients = map[string]fsm.SigningClient{}
+	v.State.SigningClients = map[string]model.SigningClient{}
 	for name, slot := range map[string]string{"ocsp-responder": "Slot02", "release-signing": "Slot03"} {
-		v.State.SigningClients[name] = fsm.SigningClient{Name: name, Slot: slot, Uses: fsm.KeyKinds(), Until: v.Now.AddDate(1, 0, 0)}
+		v.State.SigningClients[name] = model.SigningClient{Name: name, Slot: slot, Uses: model.KeyKinds(), Until: v.Now.AddDate(1, 0, 0)}
 	}
 	return v
 }
@@ -61,13 +61,13 @@ func brokenCluster(nodes int) *situation.Situation {
 	v.State.SigningClients[expired.Name] = expired
 	if nodes == 1 {
 		v.Slots[2].Module = "luna"
-		v.Slots[2].State = fsm.Broken
+		v.Slots[2].State = model.Broken
 		return v
 	}
 
 	pagetest.TakeOffline(v, "node2")
 	pagetest.ChangeHealth(v, "node3", func(s *acts.Seen) { s.Health.Modules = []string{"luna"} })
-	v.State.Slots["Slot03"].Seats["node3"] = fsm.Seat{Node: "node3", Module: "luna", Mode: fsm.Generated, State: fsm.Broken}
+	v.State.Slots["Slot03"].Seats["node3"] = model.Seat{Node: "node3", Module: "luna", Mode: model.Generated, State: model.Broken}
 	return v
 }
 
@@ -76,8 +76,8 @@ func oddCluster() *situation.Situation {
 	v := usedCluster(2)
 	names := []string{strings.Repeat("W", 40) + "-G2", "Issuing-CA-for-machines-2027-g2", "根证书颁发机构的密钥", "a\u202eb", pagetest.Evil}
 	for _, name := range names {
-		v.State.Slots[name] = fsm.Slot{Label: name, Seats: map[string]fsm.Seat{"node2": {Node: "node2", Module: name, State: fsm.Active}}}
-		v.State.Apps[name] = fsm.App{Name: name, Slots: []string{name}}
+		v.State.Slots[name] = model.Slot{Label: name, Seats: map[string]model.Seat{"node2": {Node: "node2", Module: name, State: model.Active}}}
+		v.State.Apps[name] = model.App{Name: name, Slots: []string{name}}
 	}
 	return v
 }
@@ -106,12 +106,12 @@ func TestPictureStates(t *testing.T) {
 	}
 
 	disabled := usedCluster(2)
-	disabled.State.Slots["Slot03"].Seats["node2"] = fsm.Seat{Node: "node2", Module: "luna", State: fsm.Broken}
+	disabled.State.Slots["Slot03"].Seats["node2"] = model.Seat{Node: "node2", Module: "luna", State: model.Broken}
 	unreported := usedCluster(2)
 	pagetest.ChangeHealth(unreported, "node2", func(s *acts.Seen) { s.Health.Modules = []string{"softhsm"} })
 	crowded := usedCluster(1)
 	for i := range base.ObjectRows {
-		crowded.State.Apps[fmt.Sprint("app", i)] = fsm.App{Slots: []string{"Slot01"}}
+		crowded.State.Apps[fmt.Sprint("app", i)] = model.App{Slots: []string{"Slot01"}}
 	}
 
 	for _, test := range []struct {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestPolicySetPages: the two-person rule is one choice with one review, and one request switches it off.
@@ -13,14 +13,14 @@ func TestPolicySetPages(t *testing.T) {
 	const adopt, leave = "/policies/adopt?set=two-person", "/policies/leave?set=two-person"
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "root", fsm.Manual)
+	a.slot(t, "root", model.Manual)
 	alice := a.loggedIn(t)
 
 	alice.get("/policies").wants(t, http.StatusOK, "cannot be switched on yet", "there is 1 (alice)", "Add security officer")
 	alice.post(adopt).wants(t, http.StatusUnprocessableEntity, "give another person that role")
 	alice.get("/policies?slot=none").wants(t, http.StatusNotFound)
 
-	bob := a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
 	alice.get("/").has(t, `action="`+adopt+`"`)
 	alice.send(adopt).wants(t, http.StatusConflict, "Review: Switch on a set of policies", "alice and bob", "No spare approver", "Admit node to a slot")
 	if n := len(a.State().Policies); n > 0 {
@@ -44,5 +44,5 @@ func TestNewOfficerLeadsToPolicies(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.loggedIn(t).post("/new-person", "name", "bob", "role", fsm.SecurityOfficer).has(t, "Show policies")
+	a.loggedIn(t).post("/new-person", "name", "bob", "role", model.SecurityOfficer).has(t, "Show policies")
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/clientpages"
@@ -35,7 +35,7 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 	b.post(clientpages.SigningPath, form("which", clientpages.AllKeys, "keys-code", key)...).
 		wants(t, http.StatusUnprocessableEntity, "Select at least one purpose")
 	b.post(clientpages.SigningPath, form("which", clientpages.TheseKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusOK, "Enrollment code of remote")
-	saved("these keys, with a hidden purpose", fsm.UseOther, key)
+	saved("these keys, with a hidden purpose", model.UseOther, key)
 	for _, path := range []string{base.ProgramsPath, clientpages.SigningPath, base.ProgramsPath + "?slot=code", paths.Slot("code"), paths.Key("code", key)} {
 		b.get(path).wants(t, http.StatusOK, "local Application on all nodes", "remote PKCS#11 client", "Sign and destroy keys Only release 2026")
 	}
@@ -43,14 +43,14 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 	b.get(base.ProgramsPath+"?slot=tls").wants(t, http.StatusOK, "No programs yet")
 
 	b.post(edit, form("which", clientpages.AllKeys, "keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther)
-	saved("all keys, with a hidden key", fsm.UseCA)
+	saved("all keys, with a hidden key", model.UseCA)
 	if strings.Contains(b.get(paths.Key("code", key)).text(), "remote PKCS#11 client") {
 		t.Error("the key lists a client for another purpose")
 	}
 	b.post(edit, form("keys-code", key, "uses", "ca")...).wants(t, http.StatusSeeOther) // as the command line can
 	b.get(edit).wants(t, http.StatusOK, "Keep it limited to keys for")
 	b.post(edit, form("which", clientpages.TheseKeys, "keys-code", key, "keep_uses", "yes")...).wants(t, http.StatusSeeOther)
-	saved("saved as it was shown", fsm.UseCA, key)
+	saved("saved as it was shown", model.UseCA, key)
 
 	b.post("/signing-clients/revoke", "name", "remote").wants(t, http.StatusSeeOther)
 	b.post("/applications/local/remove", "name", "local").wants(t, http.StatusSeeOther)
@@ -61,28 +61,28 @@ func TestApplicationLacksCode(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	b := a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.Auditor})
-	a.slot(t, "tls", fsm.Generated)
+	b := a.colleague(t, "otto", model.RoleGrant{Role: model.Auditor})
+	a.slot(t, "tls", model.Generated)
 
-	put := func(d fsm.Delivery) {
-		if err := a.Apps.Put(t.Context(), root, fsm.App{
+	put := func(d model.Delivery) {
+		if err := a.Apps.Put(t.Context(), root, model.App{
 			Name:     "web",
 			Slots:    []string{"tls"},
-			Restart:  fsm.Restart{Kind: fsm.RestartNone},
+			Restart:  model.Restart{Kind: model.RestartNone},
 			Delivery: d,
 		}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
 
-	put(fsm.Delivery{Kind: fsm.DeliverFile, Owner: "nobody-at-all"})
+	put(model.Delivery{Kind: model.DeliverFile, Owner: "nobody-at-all"})
 	eventually(t, "the failed delivery", func() bool { return strings.Contains(b.get("/alerts").text(), "web cannot log in on node1") })
-	if err := a.Slots.SetMode(t.Context(), root, "tls", fsm.Manual, nil, []byte(testPassword)); err != nil {
+	if err := a.Slots.SetMode(t.Context(), root, "tls", model.Manual, nil, []byte(testPassword)); err != nil {
 		t.Fatal(err)
 	}
 
 	b.get("/alerts").wants(t, http.StatusOK, "web gets no authentication code for slot tls on node1", "Before it restarts")
 	b.get(base.ProgramsPath).wants(t, http.StatusOK, "Lacks a code", "but it lacks an authentication code")
-	put(fsm.Delivery{Kind: fsm.DeliverFile, Manual: true})
+	put(model.Delivery{Kind: model.DeliverFile, Manual: true})
 	eventually(t, "the end of the alert", func() bool { return !strings.Contains(b.get("/alerts").text(), "Application web") })
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -14,10 +14,13 @@ import (
 )
 
 func recoverPages(v *situation.Situation, text string) (list []base.Page) {
-	full := recovery.Remains{Node: "node1", Further: "node2", Doubt: text, Sentence: text, Changed: v.Now, Acts: 1, Needs: 2, Has: 1, Role: fsm.Auditor, Agreed: []string{text},
-		Nodes: []recovery.RemainsNode{{Name: "node1", Answers: true, Voter: true}, {Name: "node2", Answers: true, More: true, Reach: cluster.Reach{Term: 2, Index: 9}}, {Name: "node3", Last: v.Now, Alone: 3, Reach: cluster.Reach{Index: 7}}}}
+	full := recovery.Remains{Node: "node1", Further: "node2", Doubt: text, Sentence: text, Changed: v.Now, Acts: 1, Needs: 2, Has: 1,
+		Role: model.Auditor, Agreed: []string{text},
+		Nodes: []recovery.RemainsNode{{Name: "node1", Answers: true, Voter: true},
+			{Name: "node2", Answers: true, More: true, Reach: cluster.Reach{Term: 2, Index: 9}}, {Name: "node3", Last: v.Now, Alone: 3, Reach: cluster.Reach{Index: 7}}}}
 	for range nodepages.MostLost + 1 {
-		full.Lost = append(full.Lost, recovery.LostKey{Nodes: []string{"node2", "node3"}, Slot: text, Mode: fsm.Manual, Key: fsm.Held{Label: text, Type: "RSA 2048"}})
+		full.Lost = append(full.Lost, recovery.LostKey{Nodes: []string{"node2", "node3"}, Slot: text, Mode: model.Manual,
+			Key: model.Held{Label: text, Type: "RSA 2048"}})
 	}
 	for _, r := range []recovery.Remains{full, {Node: "node1", Obstacle: text}, {Node: "node1", Owner: true, Nodes: full.Nodes[:1]}} {
 		for _, f := range []*base.Form{base.NewForm("force", nil), failed("force", text)} {
@@ -25,8 +28,9 @@ func recoverPages(v *situation.Situation, text string) (list []base.Page) {
 		}
 	}
 	split := &recovery.Split{Node: "node1", Side: []string{"node1"}, Others: []string{"node2", "node3"}, Common: 7, Since: v.Now, More: 1, Keys: full.Lost,
-		Changes: []fsm.Entry{{Time: v.Now, Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}, Act: "account.remove", Object: text, Detail: text}}}
-	return append(list, nodepages.NewComparePage(split), nodepages.NewComparePage(&recovery.Split{Side: split.Others, Others: split.Side}), nodepages.NewComparePage(nil))
+		Changes: []model.Entry{{Time: v.Now, Actor: model.Actor{Kind: model.ByAccount, Name: "alice"}, Act: "account.remove", Object: text, Detail: text}}}
+	return append(list, nodepages.NewComparePage(split), nodepages.NewComparePage(&recovery.Split{Side: split.Others, Others: split.Side}),
+		nodepages.NewComparePage(nil))
 }
 
 // TestLostMajority: of two nodes one is gone. The other says what that means, and is forced to go on, by a person and with
@@ -36,13 +40,13 @@ func TestLostMajority(t *testing.T) {
 	list := newCluster(t, 2)
 	a, gone := list[0], list[1]
 	a.administrator(t)
-	b, bob := a.loggedIn(t), a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	b, bob := a.loggedIn(t), a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
 	b.get("/cluster").wants(t, http.StatusOK, "the loss of one stops all changes")
 	b.get("/cluster/recover").wants(t, http.StatusOK, "Not needed", "has its majority")
-	if err := a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, fsm.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.Auditor})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.Auditor})
 	b.get("/hsm?refresh").wants(t, http.StatusOK, "module softhsm on node1", "module softhsm on node2", "Connected, active")
 	gone.Node().Close()
 	eventually(t, "the majority is lost", func() bool {

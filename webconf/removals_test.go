@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // acceptLoss confirms a review together with the loss that it names.
@@ -41,7 +41,7 @@ func TestAnAnswerHoldsOnlyForTheKeysThatWereShown(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	for _, n := range nodes {
-		n.slot(t, "web", fsm.Manual)
+		n.slot(t, "web", model.Manual)
 	}
 
 	create := func(label string) {
@@ -64,7 +64,7 @@ func TestAnAnswerHoldsOnlyForTheKeysThatWereShown(t *testing.T) {
 	create("third")
 	nodeReview = b.acceptLoss(nodeReview)
 	nodeReview.wants(t, http.StatusConflict, "web/third")
-	if err := a.Remove(t.Context(), root, "node2", true); fsm.LossID(err) != lossOf(t, nodeReview)[1] {
+	if err := a.Remove(t.Context(), root, "node2", true); model.LossID(err) != lossOf(t, nodeReview)[1] {
 		t.Fatalf("without the ID: %v", err)
 	}
 	b.follow(b.acceptLoss(nodeReview)).wants(t, http.StatusOK, "has been removed")

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/review"
@@ -53,7 +53,8 @@ func everyPage(only ...string) []drawnPage {
 		"silent":   silentSituation(),
 		"closed":   closedSituation(),
 		"together": together(pagetest.PlainSituation(3, 2, 3)),
-		"hostile":  pagetest.WithHostile(pagetest.WithCustody(pagetest.Degraded(pagetest.WithHistory(pagetest.PlainSituation(3, 1, 6), 6, pagetest.Evil)), pagetest.Evil), pagetest.Evil),
+		"hostile": pagetest.WithHostile(pagetest.WithCustody(pagetest.Degraded(pagetest.WithHistory(pagetest.PlainSituation(3, 1, 6), 6, pagetest.Evil)),
+			pagetest.Evil), pagetest.Evil),
 	} {
 		if len(only) > 0 && !slices.Contains(only, state) {
 			continue
@@ -62,8 +63,11 @@ func everyPage(only ...string) []drawnPage {
 		if state == "hostile" {
 			text = pagetest.Evil
 		}
-		for _, p := range slices.Concat(domainPages(v, text), guidePages(), oneLoginPages(v, text), plainPages(v, text), meansPages(v, text), tokenPages(v, text), slotPages(v, text), packagePages(v, text), jobPages(v, text), identityPages(v, text), keysPages(v, text), settingsPages(v, text), slotSyncPages(v, text), waitingPages(v, text), backupPages(v, text), destinationPages(text), notificationPages(v.Now, text), issuingPages(v, text), escrowPages(v, text), exportPages(text), signingPages(v, text), modulePages(v, text)) {
-			p.Permits = func(fsm.Permission, string) bool { return state != "silent" }
+		for _, p := range slices.Concat(domainPages(v, text), guidePages(), oneLoginPages(v, text), plainPages(v, text), meansPages(v, text), tokenPages(v, text),
+			slotPages(v, text), packagePages(v, text), jobPages(v, text), identityPages(v, text), keysPages(v, text), settingsPages(v, text), slotSyncPages(v, text),
+			waitingPages(v, text), backupPages(v, text), destinationPages(text), notificationPages(v.Now, text), issuingPages(v, text), escrowPages(v, text),
+			exportPages(text), signingPages(v, text), modulePages(v, text)) {
+			p.Permits = func(model.Permission, string) bool { return state != "silent" }
 			p.Account, p.Node, p.Cluster, p.Notes = "alice", v.Node, v.State.Cluster.Name, []string{text}
 			p.AddClusterData(v, p, p.Nav)
 			list = append(list, drawnPage{state, p})
@@ -92,7 +96,8 @@ func silentSituation() *situation.Situation {
 func failed(name, text string) *base.Form {
 	f := base.NewForm(name, map[string]string{"name": text, "label": text, "kind": "command", "target": text, "mode": "manual", "hours": text})
 	f.Fail("", "%s", text)
-	for _, field := range []string{"name", "code", "old", "new", "again", "password", "present", "package", "to", "node", "hours", "label", "days", "passphrase", "threshold", "cluster", "address", "end", "id", "last"} {
+	for _, field := range []string{"name", "code", "old", "new", "again", "password", "present", "package", "to", "node", "hours", "label", "days",
+		"passphrase", "threshold", "cluster", "address", "end", "id", "last"} {
 		f.Fail(field, "%s", text)
 	}
 	return f
@@ -105,10 +110,12 @@ func plainPages(v *situation.Situation, text string) []base.Page {
 		{Name: "alerts", Title: "Alerts", Nav: "/alerts", Data: alertpages.NewAlertsView(v, v.Alerts()), Compared: v.Now.Add(-time.Minute)},
 		{Name: "comparing", Title: "Overview", Nav: "/"},
 		{Name: "error", Title: text, Data: base.ErrorView{Status: 500, Message: text}},
-		base.ReviewView{Review: review.Review{Loss: "0123456789ab-1", Warning: text, Consequences: []review.Consequence{{Kind: review.Keys, Subject: text, Text: text}}},
+		base.ReviewView{Review: review.Review{Loss: "0123456789ab-1", Warning: text,
+			Consequences: []review.Consequence{{Kind: review.Keys, Subject: text, Text: text}}},
 			Path: "/people/anna/remove", Back: "/people", Nodes: []string{"node2"}, Results: "/results/1"}.Page(),
 	}
-	for _, l := range []coverage.Losses{{Node: "node2", Member: true, Owner: true, Alone: 1, Keys: 2, Apps: []string{text}, Slots: []coverage.LossesSlot{{Slot: text, Keys: 1, Alone: 1, Shared: true}, {Slot: "b", Others: []string{"node1", text}}}},
+	for _, l := range []coverage.Losses{{Node: "node2", Member: true, Owner: true, Alone: 1, Keys: 2, Apps: []string{text},
+		Slots: []coverage.LossesSlot{{Slot: text, Keys: 1, Alone: 1, Shared: true}, {Slot: "b", Others: []string{"node1", text}}}},
 		{Node: "node2", Member: true, Answers: true}, {Node: "node9"}} {
 		list = append(list, nodepages.ReplacingRemoval.PageOf(v, coverage.Theft{Losses: l}, base.NewForm("replace", nil)))
 	}
@@ -130,8 +137,8 @@ func plainPages(v *situation.Situation, text string) []base.Page {
 
 // coveringOf is a signature of node2 that is good, or not.
 func coveringOf(err error) auditpages.Covering {
-	return func(seq uint64) (fsm.Checkpoint, bool, error) {
-		return fsm.Checkpoint{Node: "node2", Seq: seq + 1, Time: time.Now()}, true, err
+	return func(seq uint64) (model.Checkpoint, bool, error) {
+		return model.Checkpoint{Node: "node2", Seq: seq + 1, Time: time.Now()}, true, err
 	}
 }
 
@@ -139,7 +146,7 @@ func auditEntryPages(v *situation.Situation, text string) (list []base.Page) {
 	if len(v.State.Audit) == 0 {
 		return nil
 	}
-	none := func(uint64) (fsm.Checkpoint, bool, error) { return fsm.Checkpoint{}, false, nil }
+	none := func(uint64) (model.Checkpoint, bool, error) { return model.Checkpoint{}, false, nil }
 	for _, cover := range []auditpages.Covering{coveringOf(nil), coveringOf(errors.New(text)), none} {
 		for _, seq := range []uint64{1, 2, uint64(len(v.State.Audit))} {
 			data, err := auditpages.NewAuditEntryView(v, seq, cover)
@@ -154,8 +161,8 @@ func auditEntryPages(v *situation.Situation, text string) (list []base.Page) {
 
 func approvalPages(v *situation.Situation, text string) []base.Page {
 	plain := approvals.View{ID: "abc", Hash: fmt.Sprintf("%064x", 7), Act: "node.remove", Object: "node/" + text, Detail: text, Exactly: text, Node: "node1",
-		Asker: fsm.Actor{Kind: fsm.ByAccount, Name: text}, Created: v.Now, Expires: v.Now.Add(time.Hour), State: fsm.ApprovalWaiting, Has: 1, Needs: 2,
-		Votes: []fsm.Vote{{Account: text, Node: "node2", Time: v.Now}}}
+		Asker: model.Actor{Kind: model.ByAccount, Name: text}, Created: v.Now, Expires: v.Now.Add(time.Hour), State: model.ApprovalWaiting, Has: 1, Needs: 2,
+		Votes: []model.Vote{{Account: text, Node: "node2", Time: v.Now}}}
 	change := func(f func(*approvals.View)) approvals.View { a := plain; f(&a); return a }
 	all := []approvals.View{plain,
 		change(func(a *approvals.View) { a.MayDecide = true }),
@@ -164,21 +171,25 @@ func approvalPages(v *situation.Situation, text string) []base.Page {
 		change(func(a *approvals.View) { a.Mine, a.Repeats, a.Has = true, true, 2 }),
 		change(func(a *approvals.View) { a.Needs, a.Access = 0, &explain.Outlook{Summary: text, Warning: text} }),
 		change(func(a *approvals.View) {
-			a.From, a.Requires = []string{text, "ca"}, []fsm.Requirement{{Act: text, Role: text, Signed: true, Needs: 2}, {Act: "seat.level", Officer: true, Role: fsm.SecurityOfficer, Needs: 1}}
-			a.Access = &explain.Outlook{Summary: text, Sections: []explain.Section{{Title: text, Note: text, Lines: []explain.Line{{Who: text, How: text, Before: text, Names: []string{text, "b"}}}}}}
+			a.From, a.Requires = []string{text, "ca"}, []model.Requirement{{Act: text, Role: text, Signed: true, Needs: 2},
+				{Act: "seat.level", Officer: true, Role: model.SecurityOfficer, Needs: 1}}
+			a.Access = &explain.Outlook{Summary: text,
+				Sections: []explain.Section{{Title: text, Note: text, Lines: []explain.Line{{Who: text, How: text, Before: text, Names: []string{text, "b"}}}}}}
 		}),
 		change(func(a *approvals.View) {
 			key := approvals.Key{Slot: text, Label: text, Type: "EC P-384", Fingerprint: fmt.Sprintf("%064x", 8)}
 			a.Keys, a.Reaches, a.Notes, a.Void = []approvals.Key{key, {Slot: "ca", Fingerprint: "12"}}, []approvals.Key{key}, []string{text}, []string{text}
 		}),
 	}
-	for _, state := range []fsm.ApprovalState{fsm.ApprovalUsed, fsm.ApprovalFailed, fsm.ApprovalRejected, fsm.ApprovalWithdrawn, fsm.ApprovalExpired} {
+	for _, state := range []model.ApprovalState{model.ApprovalUsed, model.ApprovalFailed, model.ApprovalRejected, model.ApprovalWithdrawn, model.ApprovalExpired} {
 		all = append(all, change(func(a *approvals.View) { a.State, a.Ended, a.Result, a.Act = state, v.Now, text, "policy.remove" }))
 	}
-	policies := []approvals.PolicyView{{Policy: fsm.Policy{Act: "sync.build", Needs: 2, Role: fsm.SecurityOfficer, Set: v.Now, By: "account/" + text}, Could: 3}, {Policy: fsm.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
+	policies := []approvals.PolicyView{{Policy: model.Policy{Act: "sync.build", Needs: 2, Role: model.SecurityOfficer, Set: v.Now, By: "account/" + text},
+		Could: 3}, {Policy: model.Policy{Act: text, Needs: 1, Role: text}, Could: 1}}
 	list := []base.Page{
 		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: peoplepages.NewApprovalsView(listing.Request{}, nil, nil, nil)},
-		{Name: "approvals", Title: "Approvals", Nav: "/approvals", Data: peoplepages.NewApprovalsView(listing.Request{}, all, overview.Waits(v, fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}), policies)},
+		{Name: "approvals", Title: "Approvals", Nav: "/approvals",
+			Data: peoplepages.NewApprovalsView(listing.Request{}, all, overview.Waits(v, model.Actor{Kind: model.ByAccount, Name: "alice"}), policies)},
 	}
 	for _, a := range all {
 		for _, f := range []*base.Form{nil, failed("reject", text), failed("approve", text)} {
@@ -187,30 +198,38 @@ func approvalPages(v *situation.Situation, text string) []base.Page {
 		a.Node = "node2"
 		list = append(list, base.Page{Name: "approval", Title: "Approval", Nav: "/approvals", Data: peoplepages.NewRequestView(v, a, base.SavedForm{})})
 		a.Node = "node1"
-		list = append(list, base.Page{Name: "approval", Title: "Approval", Nav: "/approvals", Data: peoplepages.NewRequestView(v, a, base.SavedForm{Path: "/sync/make", Fields: []base.Given{{Name: "slot", Value: text}}})})
+		list = append(list, base.Page{Name: "approval", Title: "Approval", Nav: "/approvals",
+			Data: peoplepages.NewRequestView(v, a, base.SavedForm{Path: "/sync/make", Fields: []base.Given{{Name: "slot", Value: text}}})})
 	}
 	return list
 }
 
 func jobPages(v *situation.Situation, text string) []base.Page {
-	actor := fsm.Actor{Kind: fsm.ByAccount, Name: text}
-	staged := &coverage.Staged{SHA256: fmt.Sprintf("%064x", 1), Header: syncpkg.Header{ID: fmt.Sprintf("%032x", 1), Slot: text, Receivers: []string{"node2", "node3"}, Expires: v.Now}}
-	report := &acts.ImportReport{Package: staged.Header.ID, Slot: text, Imported: 1, There: 1, Conflicts: 1, Failed: 1, Keys: receiptOf(text).Keys, Receipt: true, Unkept: text,
+	actor := model.Actor{Kind: model.ByAccount, Name: text}
+	staged := &coverage.Staged{SHA256: fmt.Sprintf("%064x", 1),
+		Header: syncpkg.Header{ID: fmt.Sprintf("%032x", 1), Slot: text, Receivers: []string{"node2", "node3"}, Expires: v.Now}}
+	report := &acts.ImportReport{Package: staged.Header.ID, Slot: text, Imported: 1, There: 1, Conflicts: 1, Failed: 1, Keys: receiptOf(text).Keys,
+		Receipt: true, Unkept: text,
 		Restarts: []acts.RestartResult{{App: text, OK: true}, {App: "b", Detail: text}}}
 	jobs := []acts.Job{
 		{ID: "a", Kind: "build", Object: "slot/" + text, Actor: actor, State: acts.JobRunning, Began: v.Now},
-		{ID: "b", Kind: "import", Object: "slot/" + text, Actor: actor, State: acts.JobRunning, Began: v.Now, Done: 3, Total: 10, Log: []acts.JobLine{{Time: v.Now, Text: text}}, Report: report},
+		{ID: "b", Kind: "import", Object: "slot/" + text, Actor: actor, State: acts.JobRunning, Began: v.Now, Done: 3, Total: 10,
+			Log: []acts.JobLine{{Time: v.Now, Text: text}}, Report: report},
 		{ID: "c", Kind: "build", Object: "slot/" + text, Actor: actor, State: acts.JobDone, Began: v.Now, Ended: v.Now, Result: "x"},
 		{ID: "d", Kind: "import", Object: "slot/" + text, Actor: actor, State: acts.JobFailed, Began: v.Now, Ended: v.Now, Error: text, Report: report},
-		{ID: "f", Kind: "activate", Object: "cluster/" + text, Actor: actor, State: acts.JobFailed, Began: v.Now, Ended: v.Now, Done: 1, Total: 5, Error: text, Openings: []acts.Opening{
-			{Slot: text, Node: "node1", Result: acts.Opened}, {Slot: text, Node: "node2", Result: acts.NotOpened, Detail: text}, {Slot: text, Node: "node3", Result: acts.Waits, Detail: "1 of 2"},
-			{Slot: text, Node: "node4", Result: acts.Unreachable, Detail: text}, {Slot: text, Node: "node5", Result: acts.Changed}}},
+		{ID: "f", Kind: "activate", Object: "cluster/" + text, Actor: actor, State: acts.JobFailed, Began: v.Now, Ended: v.Now, Done: 1, Total: 5,
+			Error: text, Openings: []acts.Opening{
+				{Slot: text, Node: "node1", Result: acts.Opened}, {Slot: text, Node: "node2", Result: acts.NotOpened, Detail: text},
+				{Slot: text, Node: "node3", Result: acts.Waits, Detail: "1 of 2"},
+				{Slot: text, Node: "node4", Result: acts.Unreachable, Detail: text}, {Slot: text, Node: "node5", Result: acts.Changed}}},
 		{ID: "g", Kind: "activate", Object: "cluster/" + text, Actor: actor, State: acts.JobRunning, Began: v.Now, Done: 1, Total: 5},
 		{ID: "e", Kind: text, Object: text, Actor: actor, State: acts.JobDone, Began: v.Now, Report: &acts.ImportReport{Package: "p"}},
 	}
-	list := []base.Page{{Name: "jobs", Title: "Jobs", Nav: "/jobs", Data: listing.New(listing.Request{}, nil, 5, alertpages.JobColumns...)}, {Name: "jobs", Title: "Jobs", Nav: "/jobs", Refresh: 3, Data: listing.New(listing.Request{}, jobs, 5, alertpages.JobColumns...)}}
+	list := []base.Page{{Name: "jobs", Title: "Jobs", Nav: "/jobs", Data: listing.New(listing.Request{}, nil, 5, alertpages.JobColumns...)},
+		{Name: "jobs", Title: "Jobs", Nav: "/jobs", Refresh: 3, Data: listing.New(listing.Request{}, jobs, 5, alertpages.JobColumns...)}}
 	for _, j := range jobs {
-		list = append(list, base.Page{Name: "job", Title: "Job", Nav: "/jobs", Data: alertpages.NewJobView(j, staged)}, base.Page{Name: "job", Title: "Job", Nav: "/jobs", Data: alertpages.NewJobView(j, nil)})
+		list = append(list, base.Page{Name: "job", Title: "Job", Nav: "/jobs", Data: alertpages.NewJobView(j, staged)},
+			base.Page{Name: "job", Title: "Job", Nav: "/jobs", Data: alertpages.NewJobView(j, nil)})
 	}
 	return list
 }
@@ -218,16 +237,22 @@ func jobPages(v *situation.Situation, text string) []base.Page {
 // outsidePages are for people who are not logged in.
 func outsidePages(text string) []base.Page {
 	list := []base.Page{
-		{Name: "login", Title: "Log in", Form: base.NewForm("login", nil), Data: peoplepages.LoginView{Next: "/", Ended: true, Notice: strings.Repeat("staffonly", 55), Idle: "15 min", Life: "8 h"}},
-		{Name: "login", Title: "Log in", Form: failed("login", text), Data: peoplepages.LoginView{Notice: text, Next: text, Idle: "15 min", Life: "8 h", Passkeys: true, Certificate: &peoplepages.CertificateView{Account: text, Subject: text}}},
+		{Name: "login", Title: "Log in", Form: base.NewForm("login", nil),
+			Data: peoplepages.LoginView{Next: "/", Ended: true, Notice: strings.Repeat("staffonly", 55), Idle: "15 min", Life: "8 h"}},
+		{Name: "login", Title: "Log in", Form: failed("login", text),
+			Data: peoplepages.LoginView{Notice: text, Next: text, Idle: "15 min", Life: "8 h", Passkeys: true,
+				Certificate: &peoplepages.CertificateView{Account: text, Subject: text}}},
 		{Name: "code", Title: "Code", Form: base.NewForm("code", nil), Data: peoplepages.CodeView{Next: "/"}},
 		{Name: "code", Title: "Code", Form: failed("code", text), Data: peoplepages.CodeView{Next: text}},
-		{Name: "passkey", Title: "Log in with a passkey", Script: peoplepages.PasskeyScript, Data: peoplepages.PasskeyView{Act: "get", Options: `{"a":"` + text + `"}`, Action: "/login/passkey", Next: text, Button: "Log in", Other: "/login"}},
-		{Name: "passkey", Title: "Log in with a passkey", Script: peoplepages.PasskeyScript, Form: failed("passkey", text), Data: peoplepages.PasskeyView{Act: "get", Options: "{}", Action: "/login/passkey", Next: "/", Button: "Log in", Other: "/login"}},
+		{Name: "passkey", Title: "Log in with a passkey", Script: peoplepages.PasskeyScript,
+			Data: peoplepages.PasskeyView{Act: "get", Options: `{"a":"` + text + `"}`, Action: "/login/passkey", Next: text, Button: "Log in", Other: "/login"}},
+		{Name: "passkey", Title: "Log in with a passkey", Script: peoplepages.PasskeyScript, Form: failed("passkey", text),
+			Data: peoplepages.PasskeyView{Act: "get", Options: "{}", Action: "/login/passkey", Next: "/", Button: "Log in", Other: "/login"}},
 		{Name: "setup", Title: "First start", Form: base.NewForm("setup", nil), Data: peoplepages.SetupView{Fingerprint: "AA:BB", Cluster: "ca"}},
 		{Name: "setup", Title: "First start", Form: failed("setup", text), Data: peoplepages.SetupView{Fingerprint: "", Cluster: text}},
 		{Name: "removed", Title: "Removed", Data: nodepages.RemovedView{Node: "node1", Cluster: text, Module: text, Since: time.Now(), Left: nil}},
-		{Name: "removed", Title: "Removed", Data: nodepages.RemovedView{Node: "node1", Cluster: text, Module: text, Since: time.Now(), Left: &node.LeftBehind{Node: text, Time: time.Now(), By: text}}},
+		{Name: "removed", Title: "Removed", Data: nodepages.RemovedView{Node: "node1", Cluster: text, Module: text, Since: time.Now(),
+			Left: &node.LeftBehind{Node: text, Time: time.Now(), By: text}}},
 		{Name: "leave", Title: "Leave", Form: failed("leave", text), Data: nodepages.LeaveView{Node: "node1", Cluster: text}},
 		{Name: "leave", Title: "Leave", Form: base.NewForm("leave", nil), Data: nodepages.LeaveView{Node: "node1", Cluster: text, Obstacle: text}},
 		{Name: "leave", Title: "Left", Data: nodepages.LeaveView{Node: "node1", Cluster: text, Done: true}},

@@ -16,7 +16,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -44,8 +45,8 @@ func loseCluster(t *testing.T) ruin {
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.slot(t, "Root", fsm.Manual)
-	a.slot(t, "TLS", fsm.Generated)
+	a.slot(t, "Root", model.Manual)
+	a.slot(t, "TLS", model.Generated)
 	certify := b.post("/slots/Root/new-key", "label", "ca-2026", "type", "ec-p256", "certificate", "yes").location()
 	b.follow(b.post(certify, "use", "ca", "signer", "self", "common_name", "Root CA")).wants(t, http.StatusOK, "The certificate was created.")
 	file := regexp.MustCompile(`/coverage/Root/\w+/certificate/[\w.-]+\.pem`).FindString(b.get(certify).body)
@@ -60,14 +61,14 @@ func loseCluster(t *testing.T) ruin {
 	}
 
 	b.post("/slots/TLS/new-key", "label", "web", "type", "ec-p256").wants(t, http.StatusSeeOther)
-	nodes[1].slot(t, "Lab", fsm.Manual)
+	nodes[1].slot(t, "Lab", model.Manual)
 	generate(t, nodes[1].application(t, "Lab"), ecKey("trial"))
 	a.sees(t, 3)
 	b.post("/signing-clients", "name", "build", "slot", "TLS", "uses", "other", "days", "30", "per_minute", "60").wants(t, http.StatusOK, "build")
-	a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	a.colleague(t, "walter", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoUser})
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "backup.restore", Needs: 2, Role: fsm.SecurityOfficer}, root); err != nil {
+	a.colleague(t, "vera", model.RoleGrant{Role: model.SecurityOfficer})
+	a.colleague(t, "walter", model.RoleGrant{Role: model.SecurityOfficer})
+	a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoUser})
+	if _, err := a.Cluster.Apply(t.Context(), &commands.SetPolicy{Act: "backup.restore", Needs: 2, Role: model.SecurityOfficer}, root); err != nil {
 		t.Fatal(err)
 	}
 
@@ -187,7 +188,7 @@ func TestWholeRestoreInABrowser(t *testing.T) {
 	v.open(paths.Checklist)
 	v.press(item("slots"), "Create slot TLS")
 	v.press("main form", "Create slot")
-	if mode := a.State().Slots["Root"].Seats["node8"].Mode; mode != fsm.Manual {
+	if mode := a.State().Slots["Root"].Seats["node8"].Mode; mode != model.Manual {
 		t.Errorf("the root slot is in %s mode", mode)
 	}
 

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 )
 
@@ -22,13 +23,13 @@ func TestRestoreUnderPolicies(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for name, role := range map[string]string{"olga": fsm.SecurityOfficer, "otto": fsm.SecurityOfficer, "ute": fsm.Auditor} {
-		a.colleague(t, name, fsm.RoleGrant{Role: role})
+	for name, role := range map[string]string{"olga": model.SecurityOfficer, "otto": model.SecurityOfficer, "ute": model.Auditor} {
+		a.colleague(t, name, model.RoleGrant{Role: role})
 	}
 
 	code := shownCode.FindString(b.post("/backups/code").body)
 	b.follow(b.post("/backups/code/confirm", "code", code)).wants(t, http.StatusOK, "The recovery code is correct")
-	for _, p := range []*fsm.SetPolicy{{Act: "escrow.recover", Needs: 2, Role: fsm.SecurityOfficer}, {Act: "signing.add", Needs: 1, Role: fsm.Auditor}} {
+	for _, p := range []*commands.SetPolicy{{Act: "escrow.recover", Needs: 2, Role: model.SecurityOfficer}, {Act: "signing.add", Needs: 1, Role: model.Auditor}} {
 		if _, err := a.Cluster.Apply(t.Context(), p, root); err != nil {
 			t.Fatal(err)
 		}

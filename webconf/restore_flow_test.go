@@ -15,7 +15,10 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -31,7 +34,7 @@ import (
 )
 
 func flowPages(text string) []base.Page {
-	v := restoreflow.View{Restored: true, Unlocked: true, Until: time.Now().Add(time.Hour), By: fsm.Actor{Kind: fsm.ByAccount, Name: text}}
+	v := restoreflow.View{Restored: true, Unlocked: true, Until: time.Now().Add(time.Hour), By: model.Actor{Kind: model.ByAccount, Name: text}}
 	done := backuppages.FlowPageOf(backuppages.NewFlowView(v, nil), nil)
 	for _, need := range []restoreflow.Need{restoreflow.NewCode, restoreflow.Code, restoreflow.Module, restoreflow.Files, restoreflow.Person} {
 		v.Steps = append(v.Steps, restoreflow.Step{Slot: text, State: restoreflow.Waiting, Need: need, Outdated: true, Text: text, Problems: []string{text}})
@@ -54,17 +57,17 @@ func (a *appliance) giveShares(t *testing.T) {
 	t.Helper()
 	eventually(t, "the custodians have set their code", func() bool {
 		for _, name := range []string{"anna", "bert"} {
-			if job, err := a.Custody.Activate(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: name}.Unreviewed(),
+			if job, err := a.Custody.Activate(t.Context(), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name}),
 				custody.Activation{Passphrase: []byte(testPassphrase)}); err == nil {
 				_, _ = a.Jobs.Wait(t.Context(), job) // the seats show the result
 			}
 		}
-		return !slices.ContainsFunc(slices.Collect(maps.Values(a.State().Slots["shared"].Seats)), func(s fsm.Seat) bool { return s.Mode != fsm.Shared })
+		return !slices.ContainsFunc(slices.Collect(maps.Values(a.State().Slots["shared"].Seats)), func(s model.Seat) bool { return s.Mode != model.Shared })
 	})
 }
 
 // protections describes the tokens and keys of a cluster.
-func protections(s *fsm.State) string {
+func protections(s *state.State) string {
 	var lines []string
 	for label, slot := range s.Slots {
 		for node, seat := range slot.Seats {
@@ -78,7 +81,7 @@ func protections(s *fsm.State) string {
 }
 
 // loseEightSlots sets up three nodes, and destroys them. The newest backups lack the root key and the sealed one.
-func loseEightSlots(t *testing.T) (nas, code string, lost *fsm.State) {
+func loseEightSlots(t *testing.T) (nas, code string, lost *state.State) {
 	ctx := t.Context()
 	nas = t.TempDir()
 	nodes := newCluster(t, 3, storingIn(nas))
@@ -91,23 +94,23 @@ func loseEightSlots(t *testing.T) (nas, code string, lost *fsm.State) {
 	for _, label := range eightSlots {
 		for _, n := range nodes {
 			nodetest.CatchUp(t, a.Member, n.Member)
-			slot := slots.NewSlot{Label: label, Mode: fsm.Generated, Sync: fsm.Automatic, Domain: label == "domain"}
+			slot := slots.NewSlot{Label: label, Mode: model.Generated, Sync: model.Automatic, Domain: label == "domain"}
 			if label == "manual" || label == "root" {
-				slot.Mode = fsm.Manual
+				slot.Mode = model.Manual
 				slot.Code = []byte(testCode)
 			}
 			succeeds(t, n.Slots.Create(ctx, root, slot))
 		}
-		_, err := a.Issuing.Create(ctx, root, label, issuing.NewKey{Label: label, Kind: fsm.UseCA, Uncertified: true})
+		_, err := a.Issuing.Create(ctx, root, label, issuing.NewKey{Label: label, Kind: model.UseCA, Uncertified: true})
 		succeeds(t, err)
 	}
 
-	_, err := a.Slots.SetPartition(ctx, root, &fsm.SetPartition{Slot: "escrow", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
+	_, err := a.Slots.SetPartition(ctx, root, &commands.SetPartition{Slot: "escrow", Uses: model.Uses(), Accounts: model.AllAccounts})
 	succeeds(t, err)
 	_, err = a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "escrow", Label: "master", Active: true})
 	succeeds(t, err, a.Escrow.Take(ctx, root, "web", catalog.OfSlot(a.State(), "web")[0].Fingerprint))
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser})
+		c := a.colleague(t, name, model.RoleGrant{Role: model.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
 	}
 
@@ -115,7 +118,7 @@ func loseEightSlots(t *testing.T) (nas, code string, lost *fsm.State) {
 	a.giveShares(t)
 	eventually(t, "each node has all keys", func() bool { return strings.Count(protections(a.State()), "\n") == 3*9 })
 	succeeds(t, os.WriteFile(nas+"/earlier.tar", []byte(b.post("/backups/file").body), 0o600),
-		a.Sync.SetPolicy(ctx, root, "sealed", fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}, nil))
+		a.Sync.SetPolicy(ctx, root, "sealed", model.SyncPolicy{Mode: model.Automatic, Seal: true}, nil))
 	eventually(t, "the key is sealed", func() bool { return strings.Count(protections(a.State()), "sealed ca false") == 3 })
 	for _, n := range nodes {
 		succeeds(t, n.Slots.Deactivate(ctx, root, "root"))
@@ -206,7 +209,7 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 		n.Member, err = empty.Member()
 		succeeds(t, err)
 		nodes = append(nodes, n)
-		eventually(t, name+" answers", func() bool { return a.Peers.Answers(name) && n.State().Nodes[name].Status == fsm.Connected })
+		eventually(t, name+" answers", func() bool { return a.Peers.Answers(name) && n.State().Nodes[name].Status == model.Connected })
 		v.open(base.RestoreFlowPath)
 		v.press("main", "Continue on "+name)
 		v.chooseCodes()
@@ -223,7 +226,7 @@ func TestGuidedRestoreInABrowser(t *testing.T) {
 		n.rests(t, 8)
 	}
 
-	succeeds(t, a.Restores.Dismiss(t.Context(), root, checklist.Dismissal{Item: fsm.ItemOwner, Reason: "handed out"}))
+	succeeds(t, a.Restores.Dismiss(t.Context(), root, checklist.Dismissal{Item: model.ItemOwner, Reason: "handed out"}))
 	defer func() {
 		list, _ := a.Restores.Checklist()
 		if t.Failed() {

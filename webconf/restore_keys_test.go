@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
@@ -57,7 +59,7 @@ func backedUp(t *testing.T) (a *appliance, file []byte, code string) {
 	nas := t.TempDir()
 	a = newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
 	a.administrator(t)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 
 	token := a.application(t, "CA")
 	var keys []hsm.Key
@@ -105,7 +107,7 @@ func backedUp(t *testing.T) (a *appliance, file []byte, code string) {
 	if _, err := token.DestroyKeys(t.Context(), keys[:1]); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: "CA", Key: a.fingerprint(t, "ca-destroyed"), Label: "ca-destroyed"}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.DestroyKey{Slot: "CA", Key: a.fingerprint(t, "ca-destroyed"), Label: "ca-destroyed"}, root); err != nil {
 		t.Fatal(err)
 	}
 	look(0)
@@ -229,7 +231,7 @@ func TestRestoreKeysInABrowser(t *testing.T) {
 	t.Parallel()
 	c := newChromium(t)
 	a, file, code := backedUp(t)
-	open, err := a.Restores.Open(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: testAccount}.Unreviewed(), bytes.NewReader(file), int64(len(file)),
+	open, err := a.Restores.Open(t.Context(), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: testAccount}), bytes.NewReader(file), int64(len(file)),
 		[]byte(code), nil)
 	if err != nil {
 		t.Fatal(err)

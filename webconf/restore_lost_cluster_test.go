@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -66,11 +66,11 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	for i, holder := range holders {
 		begun := b.post("/backups/cards/request", "holder", holder)
 		b.follow(b.post(begun.location(), "answer", answers(t, b.follow(begun), cards[i]))).wants(t, http.StatusOK, "is registered")
-		choice = append(choice, "card", fsm.CardCheck(cards[i].PublicKey().Bytes()))
+		choice = append(choice, "card", model.CardCheck(cards[i].PublicKey().Bytes()))
 	}
 
 	b.follow(b.post("/backups/cards", choice...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
-	succeeds(t, a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Bank", Mode: fsm.Generated, Domain: true}))
+	succeeds(t, a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Bank", Mode: model.Generated, Domain: true}))
 	file := []byte(b.post("/backups/file").body)
 	for _, a := range lost {
 		a.Node().Close()

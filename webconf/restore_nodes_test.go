@@ -10,7 +10,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -24,7 +25,7 @@ import (
 var fourSlots = []string{"domain", "generated", "manual", "shared"}
 
 // loseFourSlots sets up three nodes with a key in each slot, and destroys them. It returns a backup and its recovery code.
-func loseFourSlots(t *testing.T) (file, code string, lost *fsm.State) {
+func loseFourSlots(t *testing.T) (file, code string, lost *state.State) {
 	ctx := t.Context()
 	nodes := newCluster(t, 3)
 	a := nodes[0]
@@ -36,19 +37,19 @@ func loseFourSlots(t *testing.T) (file, code string, lost *fsm.State) {
 	for _, label := range fourSlots {
 		for _, n := range nodes {
 			nodetest.CatchUp(t, a.Member, n.Member)
-			slot := slots.NewSlot{Label: label, Mode: fsm.Generated, Sync: fsm.Automatic, Domain: label == "domain"}
+			slot := slots.NewSlot{Label: label, Mode: model.Generated, Sync: model.Automatic, Domain: label == "domain"}
 			if label == "manual" {
-				slot.Mode = fsm.Manual
+				slot.Mode = model.Manual
 				slot.Code = []byte(testCode)
 			}
 			succeeds(t, n.Slots.Create(ctx, root, slot))
 		}
-		_, err := a.Issuing.Create(ctx, root, label, issuing.NewKey{Label: label, Kind: fsm.UseCA, Uncertified: true})
+		_, err := a.Issuing.Create(ctx, root, label, issuing.NewKey{Label: label, Kind: model.UseCA, Uncertified: true})
 		succeeds(t, err)
 	}
 
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser})
+		c := a.colleague(t, name, model.RoleGrant{Role: model.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
 	}
 	succeeds(t, a.Custody.Publish(ctx, root, custody.NewCustody{Slot: "shared", Threshold: 2, Holders: []string{"anna", "bert"}}))
@@ -200,7 +201,7 @@ func (v *countedVisit) joins(name, invitation string) *appliance {
 	eventually(v.t, name+" has joined", func() bool {
 		var err error
 		a.Member, err = empty.Member()
-		return err == nil && a.State().Nodes[name].Status == fsm.Connected
+		return err == nil && a.State().Nodes[name].Status == model.Connected
 	})
 	return a
 }

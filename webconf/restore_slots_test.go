@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestSlotsAreRestoredSeparately: a closed slot and a pending approval hold up only their own keys, and a repeated form continues.
@@ -16,7 +17,7 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 	b := a.loggedIn(t)
 	slots := []string{"closed", "first", "second"}
 	for _, slot := range slots {
-		a.slot(t, slot, fsm.Manual)
+		a.slot(t, slot, model.Manual)
 		b.post("/slots/"+slot+"/new-key", "label", "key-"+slot, "type", "ec-p256").wants(t, http.StatusSeeOther)
 	}
 
@@ -33,7 +34,7 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 	for _, slot := range slots {
 		for fp, k := range a.State().Keys[slot]["node1"].List().All() {
 			prints[slot] = fp
-			if _, err := a.Cluster.Apply(t.Context(), &fsm.DestroyKey{Slot: slot, Key: fp, Label: k.Label}, root); err != nil {
+			if _, err := a.Cluster.Apply(t.Context(), &commands.DestroyKey{Slot: slot, Key: fp, Label: k.Label}, root); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -44,8 +45,8 @@ func TestSlotsAreRestoredSeparately(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	vera := a.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "backup.restore", Needs: 1, Role: fsm.Auditor}, root); err != nil {
+	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
+	if _, err := a.Cluster.Apply(t.Context(), &commands.SetPolicy{Act: "backup.restore", Needs: 1, Role: model.Auditor}, root); err != nil {
 		t.Fatal(err)
 	}
 

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
@@ -35,7 +35,7 @@ func TestNewRecoveryCodeIsReviewedOnce(t *testing.T) {
 	succeeds(t, err)
 	succeeds(t, a.Backups.ConfirmCode(t.Context(), root, first))
 
-	a.slot(t, "ca", fsm.Generated)
+	a.slot(t, "ca", model.Generated)
 	_, err = a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"})
 	succeeds(t, err)
 	a.sees(t, 1)

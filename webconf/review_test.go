@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -25,9 +26,9 @@ func TestLossIsConfirmed(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	s := newSocket(t, a.web)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser})
+		c := a.colleague(t, name, model.RoleGrant{Role: model.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase)).wants(t, http.StatusOK, "You are a custodian")
 	}
 	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert")).
@@ -59,16 +60,16 @@ func TestLossOnAnotherNode(t *testing.T) {
 	a := nodes[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.slot(t, "CA", fsm.Manual)
+	a.slot(t, "CA", model.Manual)
 	for _, name := range []string{"anna", "bert"} {
-		c := a.colleague(t, name, fsm.RoleGrant{Role: fsm.CryptoUser})
+		c := a.colleague(t, name, model.RoleGrant{Role: model.CryptoUser})
 		c.follow(c.post("/account/custodian", "new", testPassphrase, "again", testPassphrase))
 	}
 	b.follow(b.post("/slots/CA/custody", "what", "code", "threshold", "2", "holder", "anna", "holder", "bert"))
 
 	// node1 loses nothing, but keeps the slot until the loss on node2 is confirmed.
 	for _, n := range nodes {
-		n.slot(t, "web", fsm.Manual)
+		n.slot(t, "web", model.Manual)
 	}
 	key := ecKey("fixed")
 	key.Extractable = false
@@ -86,13 +87,13 @@ func TestLossOnAnotherNode(t *testing.T) {
 		if c.ReadForm("try", "code").Secret("code") != testCode {
 			t.Error("the form has lost its code")
 		}
-		if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.SetIsolation{Slot: "CA", Isolated: true}, c.Caller()); err != nil {
+		if _, err := c.Member.Cluster.Apply(c.Request().Context(), &commands.SetIsolation{Slot: "CA", Isolated: true}, c.Caller()); err != nil {
 			return err
 		}
 		return c.Done("/slots", "It is isolated.")
 	}
 
-	nodes[1].web.console.ServeForwarded([]base.Route{base.Post("/slots/:label/try", fsm.MayView, isolate).Selectable("Isolate slot")})
+	nodes[1].web.console.ServeForwarded([]base.Route{base.Post("/slots/:label/try", model.MayView, isolate).Selectable("Isolate slot")})
 	field := regexp.MustCompile(`type="(?:hidden|checkbox)" name="(review_id|accept_loss)" value="(.*?)"`)
 	for to, fields := range map[string][]string{"/on/node2" + path: nil, path: selecting("try", "/slots/CA", "node1 node2")} {
 		asked := b.post(to, append(fields, "code", testCode)...)
@@ -108,7 +109,7 @@ func TestLossOnAnotherNode(t *testing.T) {
 		}
 
 		b.follow(b.post(to, again...)).wants(t, http.StatusOK, "It is isolated.")
-		if _, err := a.Cluster.Apply(t.Context(), &fsm.SetIsolation{Slot: "CA"}, root); err != nil {
+		if _, err := a.Cluster.Apply(t.Context(), &commands.SetIsolation{Slot: "CA"}, root); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -140,25 +141,25 @@ func TestReviewOfPrograms(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	for _, n := range nodes {
-		succeeds(t, n.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Mode: fsm.Generated, Sync: fsm.Automatic}))
+		succeeds(t, n.Slots.Create(t.Context(), root, slots.NewSlot{Label: "web", Mode: model.Generated, Sync: model.Automatic}))
 	}
 
 	settle := func() { nodetest.Settle(t, a.Member, nodes[1].Member) }
 	addApp := func(name string) {
-		_, err := a.Cluster.Apply(t.Context(), &fsm.PutApp{App: fsm.App{Name: name, Slots: []string{"web"}, Nodes: []string{"node2"},
-			Restart: fsm.Restart{Kind: fsm.RestartNone}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}}, root)
+		_, err := a.Cluster.Apply(t.Context(), &commands.PutApp{App: model.App{Name: name, Slots: []string{"web"}, Nodes: []string{"node2"},
+			Restart: model.Restart{Kind: model.RestartNone}, Delivery: model.Delivery{Kind: model.DeliverFile}}}, root)
 		succeeds(t, err)
 	}
 
 	addApp("nginx")
 	settle()
 	b.follow(b.send("/slots/web/new-key", "label", "tls", "type", issuing.DefaultType)) // it has no consequences
-	_, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "builds", Slot: "web", Uses: fsm.KeyKinds()})
+	_, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "builds", Slot: "web", Uses: model.KeyKinds()})
 	succeeds(t, err)
 	settle()
 
 	const mode = "/slots/web/mode"
-	fields := []string{"mode", fsm.Manual, "new", testCode, "again", testCode}
+	fields := []string{"mode", model.Manual, "new", testCode, "again", testCode}
 	for to, fields := range map[string][]string{"/on/node2" + mode: fields, mode: selecting("mode", mode, "node2", fields...)} {
 		asked := b.send(to, fields...)
 		asked.wants(t, http.StatusConflict, "Application nginx")
@@ -174,13 +175,13 @@ func TestReviewOfPrograms(t *testing.T) {
 	again := b.confirmReview(asked)
 	again.wants(t, http.StatusConflict, "The consequences have changed", "Application haproxy")
 	b.confirmReview(asked).wants(t, http.StatusConflict, "already confirmed")
-	if strings.Contains(again.body, testCode) || a.State().Slots["web"].Seats["node1"].Mode != fsm.Generated {
+	if strings.Contains(again.body, testCode) || a.State().Slots["web"].Seats["node1"].Mode != model.Generated {
 		t.Fatal("the review has the code, or comes too late")
 	}
 
 	b.follow(b.confirmReview(again))
 	settle()
-	if seats := a.State().Slots["web"].Seats; seats["node1"].Mode != fsm.Manual || seats["node2"].Mode != fsm.Manual {
+	if seats := a.State().Slots["web"].Seats; seats["node1"].Mode != model.Manual || seats["node2"].Mode != model.Manual {
 		t.Fatalf("after the confirmation: %+v", seats)
 	}
 
@@ -200,9 +201,9 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
-	a.slot(t, "CA", fsm.Manual)
-	a.slot(t, "vault", fsm.Generated)
-	_, err := a.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, root)
+	a.slot(t, "CA", model.Manual)
+	a.slot(t, "vault", model.Generated)
+	_, err := a.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}, root)
 	succeeds(t, err)
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "escrow-2026"))
 	const undone = "This undoes the protection of slot CA: root on a node can open the copy at any time."
@@ -227,10 +228,10 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	v.press("main", "Keep in escrow")
 	v.press("main", "Confirm")
 	v.sees("main", "The key is in escrow.")
-	b.send("/slots/vault/mode", "mode", fsm.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "access to 1 key in escrow")
-	b.follow(b.post("/slots/CA/mode", "mode", fsm.Generated, "old", testCode))
+	b.send("/slots/vault/mode", "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "access to 1 key in escrow")
+	b.follow(b.post("/slots/CA/mode", "mode", model.Generated, "old", testCode))
 	nodetest.Settle(t, a.Member)
-	b.send("/slots/CA/mode", "mode", fsm.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Escrow undoes the protection")
+	b.send("/slots/CA/mode", "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Escrow undoes the protection")
 }
 
 func TestGate(t *testing.T) {
@@ -238,8 +239,8 @@ func TestGate(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	gate := review.Gate{Node: a.Name(), Peers: a.Peers, Log: a.Member}
 	outdated := a.State()
-	a.slot(t, "CA", fsm.Generated)
-	err := outdated.Review(t.Context(), &fsm.SetIsolation{Slot: "CA", Isolated: true}, gate.Guard(root))
+	a.slot(t, "CA", model.Generated)
+	err := gate.Guard(root).Review(t.Context(), outdated, &commands.SetIsolation{Slot: "CA", Isolated: true})
 	if _, stopped := review.Of(err); !stopped {
 		t.Errorf("a command that only an outdated state refuses is not reviewed: %v", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -81,7 +81,8 @@ func crossSite(t *testing.T, a *appliance) {
 		if r.Method == get || r.Method == head {
 			continue
 		}
-		for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Sec-Fetch-Site", "", "Origin", "https://evil.example"}} {
+		for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"},
+			{"Sec-Fetch-Site", "", "Origin", "https://evil.example"}} {
 			got := b.do(r.Method, fill(r.Path), strings.NewReader("label=y&mode=generated"), append(header, "Content-Type", "application/x-www-form-urlencoded")...)
 			got.wants(t, http.StatusForbidden, "This request came from a page of another site")
 			if !strings.HasPrefix(got.header.Get("Content-Security-Policy"), "default-src 'none'") {
@@ -99,7 +100,8 @@ func crossSite(t *testing.T, a *appliance) {
 func loggedInPages(t *testing.T, a *appliance) {
 	b := a.loggedIn(t)
 	for _, r := range consoleRoutes() {
-		if r.Method != get || strings.Contains(r.Path, ":") || r.Permission == base.Public || r.Path == base.RestoreFlowPath || r.Path == base.RehearsalPath || r.Path == "/removed" || r.Path == "/policies/remove" || r.Path == "/coverage/events" || r.Path == "/hsm/new-module" || r.Path == "/backups/checklist" { // which a member leads away from, which needs a policy, which does not end, which needs a library, and which needs a restore
+		if r.Method != get || strings.Contains(r.Path, ":") || r.Permission == base.Public || r.Path == base.RestoreFlowPath || r.Path == base.RehearsalPath ||
+			r.Path == "/removed" || r.Path == "/policies/remove" || r.Path == "/coverage/events" || r.Path == "/hsm/new-module" || r.Path == "/backups/checklist" { // which a member leads away from, which needs a policy, which does not end, which needs a library, and which needs a restore
 			continue
 		}
 		got := b.get(r.Path)
@@ -110,19 +112,23 @@ func loggedInPages(t *testing.T, a *appliance) {
 			t.Errorf("%s: %v", r.Path, h)
 		}
 		csp := h.Get("Content-Security-Policy")
-		if csp == base.ScriptPolicy && r.Path == "/import-key" || csp == base.CallPolicy && strings.Contains(got.body, base.ConsoleScript) && !strings.Contains(got.body, `type="password"`) {
+		if csp == base.ScriptPolicy && r.Path == "/import-key" ||
+			csp == base.CallPolicy && strings.Contains(got.body, base.ConsoleScript) && !strings.Contains(got.body, `type="password"`) {
 			continue
 		}
-		if !strings.Contains(csp, "default-src 'none'") || strings.Contains(csp, "script-src") || strings.Contains(csp, "unsafe") || !strings.Contains(csp, "frame-ancestors 'none'") {
+		if !strings.Contains(csp, "default-src 'none'") || strings.Contains(csp, "script-src") || strings.Contains(csp, "unsafe") ||
+			!strings.Contains(csp, "frame-ancestors 'none'") {
 			t.Errorf("%s: policy %q", r.Path, csp)
 		}
 	}
 	for path, want := range map[string]int{"/nowhere": 404, "/slots/none": 404, "/jobs/none": 404, "/applications/none": 404, "/sync/packages/none": 404,
-		"/sync/receipts/x/y": 404, "/coverage/a/b": 404, "/cluster/nodes/none/identity.jwk": 404, "/audit?before=x": 400, "/keys?page=-1": 400, "/static/x/none.css": 404} {
+		"/sync/receipts/x/y": 404, "/coverage/a/b": 404, "/cluster/nodes/none/identity.jwk": 404, "/audit?before=x": 400, "/keys?page=-1": 400,
+		"/static/x/none.css": 404} {
 		b.get(path).wants(t, want)
 	}
 	b.do(http.MethodDelete, "/slots", nil).wants(t, http.StatusMethodNotAllowed)
-	b.do(http.MethodPost, "/new-slot", strings.NewReader("label="+strings.Repeat("x", base.MaxForm)), "Content-Type", "application/x-www-form-urlencoded").wants(t, http.StatusRequestEntityTooLarge)
+	b.do(http.MethodPost, "/new-slot", strings.NewReader("label="+strings.Repeat("x", base.MaxForm)), "Content-Type",
+		"application/x-www-form-urlencoded").wants(t, http.StatusRequestEntityTooLarge)
 	b.do(http.MethodPost, "/new-slot", strings.NewReader("label=%zz"), "Content-Type", "application/x-www-form-urlencoded").wants(t, http.StatusBadRequest)
 }
 
@@ -133,7 +139,7 @@ func TestLabels(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	for _, label := range []string{"new", "a b", "a/b", "50% of 100%", "a%2Fb", "a+b&c=d", "ä?#;", `"quoted" <b>`} {
-		r := b.post("/new-slot", "label", label, "mode", fsm.Manual, "code", testCode, "again", testCode)
+		r := b.post("/new-slot", "label", label, "mode", model.Manual, "code", testCode, "again", testCode)
 		if r.status != http.StatusSeeOther || r.location() != "/slots/"+url.PathEscape(label) {
 			t.Errorf("%s: %d to %s: %s", label, r.status, r.location(), r.text())
 			continue

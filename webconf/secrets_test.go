@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // stampOf returns the stamp of the form with an action.
@@ -24,7 +24,7 @@ func TestFormSentAgain(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "payments", fsm.Generated)
+	a.slot(t, "payments", model.Generated)
 	b := a.loggedIn(t)
 
 	client := []string{"name", "app", "slot", "payments", "kind", "pkcs11", "which", "all", "uses", "other", "rights", "sign", "days", "30", "per_minute", "60"}
@@ -33,9 +33,9 @@ func TestFormSentAgain(t *testing.T) {
 		fields       []string
 		replaces     bool
 	}{
-		{"/new-person", "/new-person", []string{"name", "anna", "role", fsm.Auditor}, false},
+		{"/new-person", "/new-person", []string{"name", "anna", "role", model.Auditor}, false},
 		{"/people/anna/password", "/people/anna/password", nil, true},
-		{"/account/tokens/new", "/account/tokens", []string{"name", "ci", "days", "30", "role", fsm.CryptoOfficer}, false},
+		{"/account/tokens/new", "/account/tokens", []string{"name", "ci", "days", "30", "role", model.CryptoOfficer}, false},
 		{"/new-signing-client?slot=payments&kind=pkcs11", "/signing-clients", client, false},
 		{"/signing-clients/app/code", "/signing-clients/app/code", nil, true},
 		{"/cluster/invitations", "/cluster/invitations", []string{"hours", "1"}, true},

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/slots"
@@ -25,7 +25,7 @@ func TestReadiness(t *testing.T) {
 		"joining":     {func(v *readiness) { v.joined = false }, map[string]string{"": "joining"}},
 		"no majority": {func(v *readiness) { v.majority = false },
 			map[string]string{"": "", slot: "", majority: "no majority", slot + "&" + majority: "no majority"}},
-		"a closed slot":      {func(v *readiness) { v.slots[1].State = fsm.Down }, map[string]string{"": "", slot: "", both: closed}},
+		"a closed slot":      {func(v *readiness) { v.slots[1].State = model.Down }, map[string]string{"": "", slot: "", both: closed}},
 		"its module is down": {func(v *readiness) { v.modules["a"] = modules.Health{} }, map[string]string{"": "module down", slot: closed}},
 		"another is down":    {func(v *readiness) { v.modules["b"] = modules.Health{} }, map[string]string{"": "module down", slot: "", both: closed}},
 		"the HSM hangs": {func(v *readiness) { v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseHSM}} },
@@ -35,7 +35,7 @@ func TestReadiness(t *testing.T) {
 		}, map[string]string{slot: ""}},
 	} {
 		v := readiness{member: true, joined: true, majority: true, modules: map[string]modules.Health{"a": {Up: true}, "b": {Up: true}},
-			slots: []slots.View{{Label: "ca", Module: "a", State: fsm.Active}, {Label: "t/l s", Module: "b", State: fsm.Active}}}
+			slots: []slots.View{{Label: "ca", Module: "a", State: model.Active}, {Label: "t/l s", Module: "b", State: model.Active}}}
 		c.change(&v)
 		for query, want := range c.want {
 			d, ok := parseReadinessQuery(query)

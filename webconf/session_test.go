@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestLogin: right and wrong passwords, a new token at each login, logout, and what ends sessions from
@@ -16,7 +17,8 @@ func TestLogin(t *testing.T) {
 	a.administrator(t)
 	b := a.browser(t)
 	b.get("/login").wants(t, http.StatusOK, "Log in", "Account name")
-	b.post("/login", "name", testAccount, "password", "wrong password").wants(t, http.StatusUnauthorized, "There is a problem", "The account name or the password is wrong.")
+	b.post("/login", "name", testAccount, "password", "wrong password").wants(t, http.StatusUnauthorized, "There is a problem",
+		"The account name or the password is wrong.")
 	b.post("/login", "name", "nobody", "password", "wrong password").wants(t, http.StatusUnauthorized, "The account name or the password is wrong.")
 	b.get("/slots").wants(t, http.StatusSeeOther)
 	r := b.post("/login", "name", testAccount, "password", testPassword, "next", "/slots?x=1")
@@ -52,17 +54,18 @@ func TestSessionsEndWithTheAccount(t *testing.T) {
 	const better = "a long way to Tipperary, again"
 	mine.post("/account/password", "old", "wrong", "new", better, "again", better).wants(t, http.StatusUnprocessableEntity, "The current password is wrong.")
 	mine.post("/account/password", "old", testPassword, "new", "short", "again", "short").wants(t, http.StatusUnprocessableEntity, "needs at least 12")
-	mine.post("/account/password", "old", testPassword, "new", better, "again", "another").wants(t, http.StatusUnprocessableEntity, "The two entries of the new password differ.")
+	mine.post("/account/password", "old", testPassword, "new", better, "again", "another").wants(t, http.StatusUnprocessableEntity,
+		"The two entries of the new password differ.")
 	mine.follow(mine.post("/account/password", "old", testPassword, "new", better, "again", better)).wants(t, http.StatusOK, "Your password has been changed.")
 	other.get("/").wants(t, http.StatusSeeOther)
 	other.get("/login").wants(t, http.StatusOK)
 	other.post("/login", "name", testAccount, "password", testPassword).wants(t, http.StatusUnauthorized)
 
-	bob := fsm.PutAccount{Name: "bob", Hash: a.State().Accounts[testAccount].Hash, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}, New: true}
+	bob := commands.PutAccount{Name: "bob", Hash: a.State().Accounts[testAccount].Hash, Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}, New: true}
 	if _, err := a.Cluster.Apply(t.Context(), &bob, root); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.Cluster.Apply(t.Context(), &fsm.RemoveAccount{Name: testAccount}, root); err != nil {
+	if _, err := a.Cluster.Apply(t.Context(), &commands.RemoveAccount{Name: testAccount}, root); err != nil {
 		t.Fatal(err)
 	}
 	mine.get("/").wants(t, http.StatusSeeOther)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/members/settings"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -19,15 +19,16 @@ import (
 
 // settingsPages are the settings while nobody changes them, the reader does, or somebody else; and after that.
 func settingsPages(v *situation.Situation, text string) (list []base.Page) {
-	actor := fsm.Actor{Kind: fsm.ByAccount, Name: "alice"}
+	actor := model.Actor{Kind: model.ByAccount, Name: "alice"}
 	plain := settings.View{Settings: []settings.Value{
-		{Key: "clock_limit", Value: "30", Time: 30 * time.Second, Unit: "seconds", Source: "configuration"}, {Key: "session_idle", Set: true, Value: "20", Time: 20 * time.Minute, Unit: "minutes", Source: "cluster"},
+		{Key: "clock_limit", Value: "30", Time: 30 * time.Second, Unit: "seconds", Source: "configuration"},
+		{Key: "session_idle", Set: true, Value: "20", Time: 20 * time.Minute, Unit: "minutes", Source: "cluster"},
 		{Key: "package_life", Value: "168", Time: 168 * time.Hour, Unit: "hours", Source: "default"}, {Key: "notice", Source: "default"}}}
 	full := plain
 	full.Settings = append([]settings.Value{}, plain.Settings...)
 	full.Settings[3] = settings.Value{Key: "notice", Set: true, Value: text + " " + strings.Repeat("staffonly", 50), Source: "cluster"}
 	full.Version, full.Changed, full.By = 7, v.Now.Add(-time.Hour), "account/"+text
-	lease := settings.Lease{ID: text, Holder: fsm.Actor{Kind: fsm.ByAccount, Name: text}, Node: "node2", Since: v.Now, Until: v.Now.Add(fsm.LeaseTime)}
+	lease := settings.Lease{ID: text, Holder: model.Actor{Kind: model.ByAccount, Name: text}, Node: "node2", Since: v.Now, Until: v.Now.Add(model.LeaseTime)}
 	mine, lost := lease, lease
 	mine.Yours, lost.TakenFrom = true, actor.String()
 	for _, s := range []settings.View{plain, full} {
@@ -102,9 +103,9 @@ func TestSettings(t *testing.T) {
 	a, b := nodes[0], nodes[1]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	officer := fsm.RoleGrant{Role: fsm.SecurityOfficer}
+	officer := model.RoleGrant{Role: model.SecurityOfficer}
 	berta := a.colleague(t, "berta", officer)
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
 
 	lacks(t, carl.get("/cluster/settings"), "Change settings", "Take over")
 	alice.get("/cluster").wants(t, http.StatusOK, "Settings")
@@ -114,28 +115,35 @@ func TestSettings(t *testing.T) {
 	mine.wants(t, http.StatusOK, "You can now change the settings", "reserved for you until", "Extend to 5 minutes")
 	lease := leaseIn(t, mine)
 
-	for _, c := range [][3]string{{"clock_limit", "0", "is not a value"}, {"clock_limit", "-5", "is not a value"}, {"clock_limit", "301", "between 0 and 300"}, {"session_idle", "soon", "whole number of minutes"}, {"package_life", "99999999999999999999", "is not a value"},
-		{"package_life", "2161", "between"}, {"notice", "a\x00b", "cannot be printed"}, {"notice", "a\xffb", "not valid UTF-8"}, {"notice", strings.Repeat("y", 5000), "too long"}} {
+	for _, c := range [][3]string{{"clock_limit", "0", "is not a value"}, {"clock_limit", "-5", "is not a value"}, {"clock_limit", "301", "between 0 and 300"},
+		{"session_idle", "soon", "whole number of minutes"}, {"package_life", "99999999999999999999", "is not a value"},
+		{"package_life", "2161", "between"}, {"notice", "a\x00b", "cannot be printed"}, {"notice", "a\xffb", "not valid UTF-8"},
+		{"notice", strings.Repeat("y", 5000), "too long"}} {
 		alice.post("/cluster/settings", "lease", lease, "version", "0", c[0], c[1]).wants(t, http.StatusUnprocessableEntity, c[2], "There is a problem")
 	}
 	alice.post("/cluster/settings", "lease", lease, "version", "x", "notice", "n").wants(t, http.StatusBadRequest)
 	alice.post("/cluster/settings", "lease", strings.Repeat("x", 5000), "version", "0", "notice", "n").wants(t, http.StatusUnprocessableEntity, "Lease id")
 	alice.post("/cluster/settings", "lease", lease, "version", "0", "notice", strings.Repeat("y", base.MaxForm+1)).wants(t, http.StatusRequestEntityTooLarge)
-	keeps(t, alice.post("/cluster/settings", "lease", lease, "version", "99", "notice", "of old"), `value="of old"`).wants(t, http.StatusConflict, "The settings were changed by")
-	keeps(t, alice.post("/cluster/settings/extend", "lease", lease, "notice", "half-way"), `value="half-way"`).wants(t, http.StatusOK, "Your editing time has been extended")
+	keeps(t, alice.post("/cluster/settings", "lease", lease, "version", "99", "notice", "of old"), `value="of old"`).wants(t, http.StatusConflict,
+		"The settings were changed by")
+	keeps(t, alice.post("/cluster/settings/extend", "lease", lease, "notice", "half-way"), `value="half-way"`).wants(t, http.StatusOK,
+		"Your editing time has been extended")
 
 	theirs := berta.get("/cluster/settings")
 	theirs.wants(t, http.StatusOK, "alice on node1 is changing the settings", "Take over from alice")
 	lacks(t, theirs, "Save")
 	berta.post("/cluster/settings/begin").wants(t, http.StatusConflict, "alice on node1 is changing the settings")
-	keeps(t, berta.post("/cluster/settings", "lease", lease, "version", "0", "notice", "mine"), `value="mine"`).wants(t, http.StatusConflict, "alice on node1", "Take over and continue")
+	keeps(t, berta.post("/cluster/settings", "lease", lease, "version", "0", "notice", "mine"), `value="mine"`).wants(t, http.StatusConflict,
+		"alice on node1", "Take over and continue")
 	berta.post("/cluster/settings/release", "lease", lease).wants(t, http.StatusConflict, "alice on node1")
 	berta.post("/cluster/settings/take-over", "from", "nobody").wants(t, http.StatusConflict, "is no longer changing settings")
 	over := berta.post("/cluster/settings/take-over", "from", leaseIn(t, theirs), "notice", pagetest.Evil)
 	over.wants(t, http.StatusOK, "You have taken over", "reserved for you until")
 	alice.get("/cluster/settings").wants(t, http.StatusOK, "berta on node1 has taken over from you")
-	keeps(t, alice.post("/cluster/settings", "lease", lease, "version", "0", "notice", "mine", "session_idle", "25"), `value="mine"`, `value="25"`).wants(t, http.StatusConflict, "by berta on node1")
-	done := berta.follow(berta.post("/cluster/settings", "lease", leaseIn(t, over), "version", "0", "clock_limit", "45", "session_idle", "20", "package_life", "3h", "notice", pagetest.Evil))
+	keeps(t, alice.post("/cluster/settings", "lease", lease, "version", "0", "notice", "mine", "session_idle", "25"), `value="mine"`, `value="25"`).wants(t,
+		http.StatusConflict, "by berta on node1")
+	done := berta.follow(berta.post("/cluster/settings", "lease", leaseIn(t, over), "version", "0", "clock_limit", "45", "session_idle", "20", "package_life",
+		"3h", "notice", pagetest.Evil))
 	done.wants(t, http.StatusOK, "The settings have been changed on every node", "45 s", "20 min", "3 h", "set here for all nodes")
 
 	again := alice.post("/cluster/settings/begin", "notice", "mine", "session_idle", "25")
@@ -182,11 +190,14 @@ func settingsByAPI(t *testing.T, a, b *appliance) {
 	two.ask(post, "/cluster/settings/lease", map[string]string{"take_over": first}, http.StatusOK, &v)
 	second := v.Lease.ID
 	one.refused(one.asks(post, "/cluster/settings/lease/extend", map[string]string{"lease": first}), http.StatusConflict, "conflict")
-	one.refused(one.asks(put, "/cluster/settings", map[string]any{"lease": first, "version": version, "values": map[string]string{"notice": "x"}}), http.StatusConflict, "conflict")
+	one.refused(one.asks(put, "/cluster/settings", map[string]any{"lease": first, "version": version, "values": map[string]string{"notice": "x"}}),
+		http.StatusConflict, "conflict")
 	two.ask(post, "/cluster/settings/lease/extend", map[string]string{"lease": second}, http.StatusOK, &v)
-	two.refused(two.asks(put, "/cluster/settings", map[string]any{"lease": second, "version": version + 1, "values": map[string]string{"notice": "x"}}), http.StatusConflict, "changed")
+	two.refused(two.asks(put, "/cluster/settings", map[string]any{"lease": second, "version": version + 1, "values": map[string]string{"notice": "x"}}),
+		http.StatusConflict, "changed")
 	two.refused(two.asks(put, "/cluster/settings", map[string]any{"lease": second, "values": map[string]string{"notice": "x"}}), http.StatusBadRequest, "invalid")
-	two.refused(two.asks(put, "/cluster/settings", map[string]any{"lease": second, "version": version, "values": map[string]string{"clock_limit": "x"}}), http.StatusConflict, "refused")
+	two.refused(two.asks(put, "/cluster/settings", map[string]any{"lease": second, "version": version, "values": map[string]string{"clock_limit": "x"}}),
+		http.StatusConflict, "refused")
 	v = settings.View{}
 	two.ask(put, "/cluster/settings", map[string]any{"lease": second, "version": version, "values": map[string]string{"notice": "Saved."}}, http.StatusOK, &v)
 	if v.Settings[3].Value != "Saved." || v.Lease != nil {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
@@ -14,10 +14,10 @@ func TestOpenAndCloseClient(t *testing.T) {
 	const path = "/signing-clients/ci"
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "code", fsm.Generated)
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	sofie := a.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	made, err := a.Issuing.Create(t.Context(), root, "code", issuing.NewKey{Label: "release", Kind: fsm.UseOther})
+	a.slot(t, "code", model.Generated)
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	sofie := a.colleague(t, "sofie", model.RoleGrant{Role: model.SecurityOfficer})
+	made, err := a.Issuing.Create(t.Context(), root, "code", issuing.NewKey{Label: "release", Kind: model.UseOther})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestOpenAndCloseClient(t *testing.T) {
 	carl.post("/signing-clients", "name", "ci", "slot", "code", "keys-code", made.Fingerprint, "closed", "yes").wants(t, http.StatusOK, "Client secret of ci")
 	carl.get(path).wants(t, http.StatusOK, "This client is closed")
 	carl.get(keyPage).wants(t, http.StatusOK, "Is closed. Once opened, can have anything signed.", "Open ci")
-	if err := a.Approvals.SetPolicy(t.Context(), root, "signing.add", 1, fsm.SecurityOfficer, nil); err != nil {
+	if err := a.Approvals.SetPolicy(t.Context(), root, "signing.add", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
 

@@ -9,7 +9,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/signing/signclient"
@@ -21,8 +21,8 @@ func TestDecrypt(t *testing.T) {
 	nodes := newCluster(t, 2)
 	one := nodes[0]
 	two := nodes[1]
-	two.slot(t, "mail", fsm.Manual)
-	made, err := two.Issuing.Create(t.Context(), root, "mail", issuing.NewKey{Label: "inbox", Type: "rsa-2048", Decrypt: true, Kind: fsm.UseOther})
+	two.slot(t, "mail", model.Manual)
+	made, err := two.Issuing.Create(t.Context(), root, "mail", issuing.NewKey{Label: "inbox", Type: "rsa-2048", Decrypt: true, Kind: model.UseOther})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestDecrypt(t *testing.T) {
 
 	eventually(t, "node1 knows the key", func() bool { return one.State().Keys["mail"]["node2"].List().Has(made.Fingerprint) })
 	signs := program("signs")
-	reads := program("reads", fsm.RightDecrypt)
+	reads := program("reads", model.RightDecrypt)
 	eventually(t, "node2 knows the clients", func() bool { return len(two.State().SigningClients) == 2 })
 	signer, err := signs.Signer(t.Context(), "inbox")
 	if err != nil {

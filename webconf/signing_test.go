@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/clients/onnodes"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -37,50 +37,50 @@ import (
 // fixedKeys stands in for the keys of every slot.
 type fixedKeys []signing.Key
 
-func (k fixedKeys) Keys(string) []signing.Key             { return slices.Clone(k) }
-func (k fixedKeys) Warnings(c fsm.SigningClient) []string { return c.Keys }
+func (k fixedKeys) Keys(string) []signing.Key               { return slices.Clone(k) }
+func (k fixedKeys) Warnings(c model.SigningClient) []string { return c.Keys }
 
 func signingPages(v *situation.Situation, text string) []base.Page {
-	keys := fixedKeys{{Held: fsm.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: fsm.UseCA},
-		{Held: fsm.Held{Fingerprint: "02", ID: "02"}, Purpose: fsm.UseOther}}
-	c := fsm.SigningClient{
+	keys := fixedKeys{{Held: model.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: model.UseCA},
+		{Held: model.Held{Fingerprint: "02", ID: "02"}, Purpose: model.UseOther}}
+	c := model.SigningClient{
 		Name:      "build",
 		Slot:      text,
 		Keys:      []string{text, "gone"},
-		Uses:      []string{fsm.UseOther},
+		Uses:      []string{model.UseOther},
 		Until:     v.Now.Add(time.Hour),
 		PerMinute: 600,
 		Suspended: true,
-		Signed:    map[string]fsm.Signed{"node1": {Count: 1200, Last: v.Now}},
+		Signed:    map[string]model.Signed{"node1": {Count: 1200, Last: v.Now}},
 	}
-	old := fsm.SigningClient{Name: "old", Slot: text, Uses: fsm.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
-	waiting := fsm.SigningClient{Name: "nginx", Slot: text, Uses: fsm.KeyKinds(), Until: c.Until, PKCS11: true, Code: fsm.EnrollmentCode{Until: c.Until}}
+	old := model.SigningClient{Name: "old", Slot: text, Uses: model.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
+	waiting := model.SigningClient{Name: "nginx", Slot: text, Uses: model.KeyKinds(), Until: c.Until, PKCS11: true, Code: model.EnrollmentCode{Until: c.Until}}
 	s := v.State
 	module := waiting
 	module.Name = "ejbca"
-	module.Rights = fsm.ClientRights()
-	module.Contacts = map[string]fsm.Contact{"node1": {Seen: v.Now, Used: v.Now, WrongPINs: 2, LastWrongPIN: v.Now}}
-	module.Machine = fsm.Machine{Name: text, Address: text, Enrolled: v.Now, Certificate: fsm.MachineCertificate{Hash: old.Certificate, Until: c.Until}}
+	module.Rights = model.ClientRights()
+	module.Contacts = map[string]model.Contact{"node1": {Seen: v.Now, Used: v.Now, WrongPINs: 2, LastWrongPIN: v.Now}}
+	module.Machine = model.Machine{Name: text, Address: text, Enrolled: v.Now, Certificate: model.MachineCertificate{Hash: old.Certificate, Until: c.Until}}
 	replicas := module
 	replicas.Replicas = true
-	replicas.Machine.Previous = fsm.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
-	replicas.Copies = []fsm.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
+	replicas.Machine.Previous = model.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
+	replicas.Copies = []model.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
 	closed := module
 	closed.Suspended = true
-	closed.SuspendedBy = fsm.OnPurpose
+	closed.SuspendedBy = model.OnPurpose
 	closed.OpenUntil = v.Now
-	closed.Switched = fsm.ClientSwitch{Time: v.Now, By: "account/anna", Reason: text}
+	closed.Switched = model.ClientSwitch{Time: v.Now, By: "account/anna", Reason: text}
 	inPeriod := module
 	inPeriod.OpenUntil = c.Until
 	inPeriod.Switched = closed.Switched
 	connected := *v
 	state := *s
 	connected.State = &state
-	state.SigningClients = map[string]fsm.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
+	state.SigningClients = map[string]model.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
 	used := clientpages.NewClientView(v, c, keys)
 	used.Usage = clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, text))
-	onNodes := fsm.SigningClient{Name: "dogtag", Slot: text, Uses: fsm.KeyKinds(), Until: c.Until, PKCS11: true, OnNodes: true, Owner: text,
-		Agents: map[string]fsm.NodeAgent{"node1": {Ready: true}}}
+	onNodes := model.SigningClient{Name: "dogtag", Slot: text, Uses: model.KeyKinds(), Until: c.Until, PKCS11: true, OnNodes: true, Owner: text,
+		Agents: map[string]model.NodeAgent{"node1": {Ready: true}}}
 	local := clientpages.NewClientView(v, onNodes, keys)
 	local.Unserved = []string{text}
 	local.Setup = onnodes.Setup{Module: text, Token: text, PINFile: text, Socket: text}
@@ -117,13 +117,13 @@ func TestSigning(t *testing.T) {
 	nodes := newCluster(t, 2)
 	one := nodes[0]
 	two := nodes[1]
-	one.slot(t, "code", fsm.Manual)
-	two.slot(t, "code", fsm.Manual)
-	if err := one.Sync.SetPolicy(t.Context(), root, "code", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	one.slot(t, "code", model.Manual)
+	two.slot(t, "code", model.Manual)
+	if err := one.Sync.SetPolicy(t.Context(), root, "code", model.SyncPolicy{Mode: model.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 
-	made, err := one.Issuing.Create(t.Context(), root, "code", issuing.NewKey{Label: "release 2026", Kind: fsm.UseOther})
+	made, err := one.Issuing.Create(t.Context(), root, "code", issuing.NewKey{Label: "release 2026", Kind: model.UseOther})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func TestSigning(t *testing.T) {
 	if err := one.Slots.Deactivate(t.Context(), root, "code"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "node1 has closed the slot", func() bool { return one.State().Slots["code"].Seats["node1"].State != fsm.Active })
+	eventually(t, "node1 has closed the slot", func() bool { return one.State().Slots["code"].Seats["node1"].State != model.Active })
 
 	api := newSocket(t, one.web)
 	var byToken struct {
@@ -274,20 +274,20 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	b.get(path).wants(t, http.StatusOK, "Cannot use a key")
 	before := a.State().SigningClients["revoke"]
 	change := []string{"slot", "code", "keys-code", key, "per_minute", "2", "version", base.VersionText(before.Version)}
-	a.slot(t, "tls", fsm.Generated)
-	other := a.colleague(t, "tina", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"tls"}})
+	a.slot(t, "tls", model.Generated)
+	other := a.colleague(t, "tina", model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"tls"}})
 	other.get(path+"/edit").wants(t, http.StatusForbidden)
 	other.post(path+"/edit", change...).wants(t, http.StatusForbidden)
 	b.follow(b.post(path+"/edit", change...)).wants(t, http.StatusOK, "has been saved", "Valid", "2 requests per minute")
-	if c := a.State().SigningClients["revoke"]; c.Token != before.Token || !c.Until.Equal(before.Until) || !slices.Equal(c.Uses, []string{fsm.UseOther}) {
+	if c := a.State().SigningClients["revoke"]; c.Token != before.Token || !c.Until.Equal(before.Until) || !slices.Equal(c.Uses, []string{model.UseOther}) {
 		t.Errorf("after the change: %+v", c)
 	}
 
 	b.post(path+"/edit", change...).wants(t, http.StatusConflict, testAccount)
-	b.post(path+"/edit", "slot", "code", "uses", fsm.UseOther, "per_minute", "2").
+	b.post(path+"/edit", "slot", "code", "uses", model.UseOther, "per_minute", "2").
 		wants(t, http.StatusUnprocessableEntity, "Choose whether the client may use all keys")
 	var changed api.ChangeSigningClientResponse
-	newSocket(t, a.web).ask(put, path, signing.ClientChange{Keys: &[]string{}, Uses: []string{fsm.UseOCSP}}, http.StatusOK, &changed)
+	newSocket(t, a.web).ask(put, path, signing.ClientChange{Keys: &[]string{}, Uses: []string{model.UseOCSP}}, http.StatusOK, &changed)
 	if len(changed.Keys) > 0 || changed.PerMinute != 2 || changed.Token != "" || len(changed.Warnings) != 1 {
 		t.Errorf("the API answers %+v", changed)
 	}

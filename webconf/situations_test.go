@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/hsms/modules"
@@ -44,19 +44,21 @@ func modulesOf(v *situation.Situation, text string) []modules.View {
 		{Use: modules.UseFree},
 	}
 	return []modules.View{
-		{Name: "softhsm", Path: text, Up: true, Since: now, PID: 17, Info: hsm.Info{Manufacturer: text, Description: text, Version: "2.6", Cryptoki: "2.40", Profile: text}, Tokens: tokens,
+		{Name: "softhsm", Path: text, Up: true, Since: now, PID: 17,
+			Info: hsm.Info{Manufacturer: text, Description: text, Version: "2.6", Cryptoki: "2.40", Profile: text}, Tokens: tokens,
 			Abilities: []hsm.Ability{{Name: text, OK: true}, {Name: "Ed25519", Note: text}}, Tested: now},
 		{Name: "luna", Path: "/usr/lib/luna.so", Since: now, Problem: cmp.Or(text, "it does not start")},
 	}
 }
 
 func receiptOf(text string) syncpkg.Receipt {
-	return syncpkg.Receipt{Package: fmt.Sprintf("%032x", 1), SHA256: fmt.Sprintf("%064x", 1), Node: "node2", Slot: text, Time: time.Now(), Keys: []syncpkg.KeyResult{
-		{Fingerprint: fmt.Sprintf("%064x", 1), ID: "01", Label: text, Result: syncpkg.Imported, Proof: &syncpkg.Proof{Kind: syncpkg.ProofSignature, Final: true}},
-		{Fingerprint: fmt.Sprintf("%064x", 2), Result: syncpkg.AlreadyThere, Proof: &syncpkg.Proof{Kind: syncpkg.ProofMAC}},
-		{Fingerprint: fmt.Sprintf("%064x", 3), ID: "03", Result: syncpkg.Conflict, Error: text},
-		{Fingerprint: fmt.Sprintf("%064x", 4), ID: "04", Label: text, Result: syncpkg.Failed, Error: text},
-	}}
+	return syncpkg.Receipt{Package: fmt.Sprintf("%032x", 1), SHA256: fmt.Sprintf("%064x", 1), Node: "node2", Slot: text, Time: time.Now(),
+		Keys: []syncpkg.KeyResult{
+			{Fingerprint: fmt.Sprintf("%064x", 1), ID: "01", Label: text, Result: syncpkg.Imported, Proof: &syncpkg.Proof{Kind: syncpkg.ProofSignature, Final: true}},
+			{Fingerprint: fmt.Sprintf("%064x", 2), Result: syncpkg.AlreadyThere, Proof: &syncpkg.Proof{Kind: syncpkg.ProofMAC}},
+			{Fingerprint: fmt.Sprintf("%064x", 3), ID: "03", Result: syncpkg.Conflict, Error: text},
+			{Fingerprint: fmt.Sprintf("%064x", 4), ID: "04", Label: text, Result: syncpkg.Failed, Error: text},
+		}}
 }
 
 // TestProblems lists what goes wrong, the most urgent first, each with what to do.
@@ -87,9 +89,9 @@ func TestProblems(t *testing.T) {
 		t.Errorf("the missing quorum is not the first: %+v", list[0])
 	}
 	locked := pagetest.PlainSituation(1, 0, 0)
-	locked.State.Accounts["bob"] = fsm.Account{Name: "bob", Locks: []fsm.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
+	locked.State.Accounts["bob"] = model.Account{Name: "bob", Locks: []model.Lock{{Node: "node1", Until: locked.Now.Add(time.Hour)}}}
 	pagetest.BackUp(locked.State)
-	if a := base.HeaderCountsOf(locked, locked.Alerts(), fsm.Actor{}); a.Alerts != 1 || a.Stale != nil {
+	if a := base.HeaderCountsOf(locked, locked.Alerts(), model.Actor{}); a.Alerts != 1 || a.Stale != nil {
 		t.Errorf("with a locked account, the header has %+v", a)
 	}
 }
@@ -99,7 +101,7 @@ func TestSlotsOfAModuleThatIsDown(t *testing.T) {
 	v := pagetest.PlainSituation(1, 2, 0)
 	v.Modules["softhsm"] = modules.Health{Err: errors.New("gone")}
 	for i := range v.Slots {
-		v.Slots[i].State, v.Slots[i].Reason = fsm.Broken, "module softhsm is not running"
+		v.Slots[i].State, v.Slots[i].Reason = model.Broken, "module softhsm is not running"
 	}
 	if list := v.Problems(); len(list) != 1 {
 		t.Errorf("%d problems: %+v", len(list), list)

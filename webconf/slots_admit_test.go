@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -16,12 +17,12 @@ func TestLetTokenTakePart(t *testing.T) {
 	one := nodes[0]
 	two := nodes[1]
 	one.administrator(t)
-	one.slot(t, "rootca", fsm.Manual)
-	carl := one.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	sofie := one.colleague(t, "sofie", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	one.slot(t, "rootca", model.Manual)
+	carl := one.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	sofie := one.colleague(t, "sofie", model.RoleGrant{Role: model.SecurityOfficer})
 	eventually(t, "node2 knows carl", func() bool { _, known := two.State().Accounts["carl"]; return known })
-	if err := two.Slots.Create(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed(),
-		slots.NewSlot{Label: "rootca", Mode: fsm.Manual, Code: []byte(testCode)}); err != nil {
+	if err := two.Slots.Create(t.Context(), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}),
+		slots.NewSlot{Label: "rootca", Mode: model.Manual, Code: []byte(testCode)}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node"
@@ -31,7 +31,7 @@ func TestNamedCode(t *testing.T) {
 	b.get("/new-slot?module="+device.Name+"&serial="+token.Serial).wants(t, http.StatusOK, "Number of the authentication key", "Password")
 	take := func(number string) reply {
 		return b.post("/new-slot", "label", "hard", "serial", token.Serial, "module", device.Name,
-			"sync", "manual", "mode", fsm.Manual, "named-present", "key", "name-present", number, "present", password)
+			"sync", "manual", "mode", model.Manual, "named-present", "key", "name-present", number, "present", password)
 	}
 
 	if page := take("first"); !strings.Contains(page.body, `value="first"`) || strings.Contains(page.body, password) {
@@ -56,7 +56,7 @@ func TestWeakCodeGetsWarning(t *testing.T) {
 	one.administrator(t)
 	b := one.loggedIn(t)
 	const warning = "The new authentication code is easy to guess"
-	b.follow(b.post("/new-slot", "label", "root", "mode", fsm.Manual, "code", "12345678", "again", "12345678")).
+	b.follow(b.post("/new-slot", "label", "root", "mode", model.Manual, "code", "12345678", "again", "12345678")).
 		wants(t, http.StatusOK, "Slot root is ready on node1.", warning)
 
 	page := b.follow(b.post("/slots/root/code", "old", "\ufeff12345678\r\n", "new", testCode, "again", testCode))

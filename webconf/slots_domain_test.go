@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/domains"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -26,7 +26,7 @@ func domainPages(v *situation.Situation, text string) (list []base.Page) {
 		}
 		if step != domains.Create {
 			d.Check = "0123 4567 89ab cdef"
-			d.Domain = fsm.Domain{Created: v.Now, By: "account/alice", Node: v.Node}
+			d.Domain = model.Domain{Created: v.Now, By: "account/alice", Node: v.Node}
 			d.Spare = &domains.Spare{Check: d.Check, Created: v.Now}
 			d.Risk = text
 			d.Offer = "After 12:15 UTC, a token needs the recovery code to join."
@@ -69,7 +69,7 @@ func TestDomainKeyCanBeMarked(t *testing.T) {
 	v := pagetest.PlainSituation(3, 1, 1)
 	for _, byMark := range []bool{false, true} {
 		page := newDomainPage(v, byMark)
-		page.Permits = func(fsm.Permission, string) bool { return true }
+		page.Permits = func(model.Permission, string) bool { return true }
 		page.AddClusterData(v, page, page.Nav)
 		html, err := draw(views, page)
 		if err != nil {
@@ -95,7 +95,7 @@ func TestMarkingFormStoresTheDomainKey(t *testing.T) {
 	succeeds(t, err)
 	code := string(shown)
 	succeeds(t, a.Backups.ConfirmCode(t.Context(), root, []byte(code)))
-	a.slot(t, "ca", fsm.Manual)
+	a.slot(t, "ca", model.Manual)
 
 	path := paths.Domain("ca")
 	b.get(path+"?step=create&with=mark").wants(t, http.StatusOK, "You mark the key with the HSM")
@@ -125,12 +125,12 @@ func TestMarkingWithCardsSaysWhatIsLeft(t *testing.T) {
 	for i, holder := range holders {
 		begun := b.post("/backups/cards/request", "holder", holder)
 		b.follow(b.post(begun.location(), "answer", answers(t, b.follow(begun), cards[i])))
-		choice = append(choice, "card", fsm.CardCheck(cards[i].PublicKey().Bytes()))
+		choice = append(choice, "card", model.CardCheck(cards[i].PublicKey().Bytes()))
 	}
 	b.follow(b.post("/backups/cards", choice...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
 
-	one.slot(t, "ca", fsm.Manual)
-	two.slot(t, "ca", fsm.Manual)
+	one.slot(t, "ca", model.Manual)
+	two.slot(t, "ca", model.Manual)
 	nodetest.CatchUp(t, two.Member, one.Member)
 	path := paths.Domain("ca")
 	b.follow(b.post(path, "step", domains.Create, "with", "mark", "recovery", code))

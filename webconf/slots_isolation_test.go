@@ -16,7 +16,11 @@ import (
 	"github.com/keyferry/keyferry/api/auditlog"
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -52,7 +56,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 		}
 	}
 
-	apply := func(cmd fsm.Command) {
+	apply := func(cmd commands.Command) {
 		t.Helper()
 		_, err := a.Cluster.Apply(ctx, cmd, root)
 		must(err)
@@ -76,28 +80,28 @@ func newTwoTeams(t *testing.T) twoTeams {
 
 	a.administrator(t)
 	for _, label := range []string{"open", goneSlot} {
-		a.slot(t, label, fsm.Generated)
+		a.slot(t, label, model.Generated)
 	}
 
 	for _, n := range nodes {
-		n.slot(t, hiddenSlot, fsm.Manual)
+		n.slot(t, hiddenSlot, model.Manual)
 	}
 
-	officer := func(slots ...string) fsm.RoleGrant {
-		return fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: slots}
+	officer := func(slots ...string) model.RoleGrant {
+		return model.RoleGrant{Role: model.CryptoOfficer, Slots: slots}
 	}
 
 	w := twoTeams{nodes: nodes, people: map[string]*browser{testAccount: a.loggedIn(t)}}
-	for name, role := range map[string]fsm.RoleGrant{"ida": officer(hiddenSlot), "ivo": officer(hiddenSlot), "otto": officer("open"), "carl": officer()} {
+	for name, role := range map[string]model.RoleGrant{"ida": officer(hiddenSlot), "ivo": officer(hiddenSlot), "otto": officer("open"), "carl": officer()} {
 		w.people[name] = a.colleague(t, name, role)
 	}
 
-	apply(&fsm.SetPartition{Slot: "open", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
-	apply(&fsm.SetPartition{Slot: hiddenSlot, Name: "zyxtitle", Uses: fsm.Uses(), Accounts: fsm.AllAccounts})
+	apply(&commands.SetPartition{Slot: "open", Uses: model.Uses(), Accounts: model.AllAccounts})
+	apply(&commands.SetPartition{Slot: hiddenSlot, Name: "zyxtitle", Uses: model.Uses(), Accounts: model.AllAccounts})
 	_, err := a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "open", Label: "master"})
 	must(err)
 	mine := create("open", issuing.NewKey{Label: "ours"})
-	key := create(hiddenSlot, issuing.NewKey{Label: "zyxkey", Kind: fsm.UseCA, Escrow: true})
+	key := create(hiddenSlot, issuing.NewKey{Label: "zyxkey", Kind: model.UseCA, Escrow: true})
 	doomed := create(hiddenSlot, issuing.NewKey{Label: "zyxdoomed"})
 	left := create(goneSlot, issuing.NewKey{Label: "zyxleft"})
 	_, err = a.Issuing.Certify(ctx, root, hiddenSlot, key, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "zyxsubject", Days: 2}})
@@ -110,7 +114,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 
 	must(a.Signing.Revoke(ctx, root, "zyxrevoked"))
 	for name, slots := range map[string][]string{"zyxapp": {hiddenSlot}, "both": {hiddenSlot, "open"}} {
-		apply(&fsm.PutApp{App: fsm.App{Name: name, Slots: slots, Restart: fsm.Restart{Kind: fsm.RestartNone}}})
+		apply(&commands.PutApp{App: model.App{Name: name, Slots: slots, Restart: model.Restart{Kind: model.RestartNone}}})
 	}
 
 	eventually(t, "node2 can receive", func() bool { return a.State().Slots[hiddenSlot].Seats["node2"].Receiver != "" })
@@ -134,10 +138,10 @@ func newTwoTeams(t *testing.T) twoTeams {
 	alice.follow(alice.post("/slots/"+hiddenSlot+"/isolation", "isolated", "yes")).wants(t, http.StatusOK, "is now isolated", "End isolation")
 	alice.post("/slots/open/isolation", "isolated", "yes").wants(t, http.StatusUnprocessableEntity, "master escrow key")
 	alice.follow(alice.post("/policies", "slot", hiddenSlot, "act", "key.destroy", "needs", "1")).wants(t, http.StatusOK, "by the slot’s own officers")
-	apply(&fsm.SetIsolation{Slot: goneSlot, Isolated: true})
+	apply(&commands.SetIsolation{Slot: goneSlot, Isolated: true})
 	_, err = a.Slots.Remove(ctx, root, goneSlot, true)
 	must(err)
-	request := httperr.Approval(a.Keys.Destroy(ctx, fsm.Actor{Kind: fsm.ByAccount, Name: "ida"}.Unreviewed(), hiddenSlot, key, "zyxkey", "zyxwish"))
+	request := httperr.Approval(a.Keys.Destroy(ctx, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "ida"}), hiddenSlot, key, "zyxkey", "zyxwish"))
 	w.people["ivo"].get("/approvals/"+request).wants(t, http.StatusOK, "1 approval by the own officers of slot "+hiddenSlot)
 
 	pack := packageID(t, a, built.Result)
@@ -278,8 +282,8 @@ func TestIsolatedSlot(t *testing.T) {
 	t.Parallel()
 	w := newTwoTeams(t)
 	a := w.nodes[0]
-	token := func(name string, roles ...fsm.RoleGrant) string {
-		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name}.Unreviewed(),
+	token := func(name string, roles ...model.RoleGrant) string {
+		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name}),
 			authn.TokenRequest{Name: "t" + strconv.Itoa(len(roles)), Roles: roles}, time.Now())
 		if err != nil {
 			t.Fatal(err)
@@ -320,7 +324,7 @@ func TestIsolatedSlot(t *testing.T) {
 	}
 
 	all := a.web.console.Situations.Look(a.Member)
-	theirs := a.web.console.Situations.Look(a.For(fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}))
+	theirs := a.web.console.Situations.Look(a.For(model.Actor{Kind: model.ByAccount, Name: "otto"}))
 	if theirs.Summary.Keys != 2 || len(theirs.Slots) != 1 {
 		t.Errorf("the other team counts %d keys in %d slots, want its 2 in 1", theirs.Summary.Keys, len(theirs.Slots))
 	}
@@ -333,7 +337,7 @@ func TestIsolatedSlot(t *testing.T) {
 
 	w.wantsNoDecisionByWording(t)
 
-	limited := token(testAccount, fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"open"}})
+	limited := token(testAccount, model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"open"}})
 	for secret, where := range run(testAccount, func(p probe) { p.operations(t, limited, reads) }) {
 		t.Errorf("a token for the other slot finds %s:%.1500s", secret, where)
 	}
@@ -375,34 +379,34 @@ func TestIsolatedSlot(t *testing.T) {
 // wantsNoDecisionByWording replaces the details of all audit entries, and expects the same view, history and search results.
 func (w twoTeams) wantsNoDecisionByWording(t *testing.T) {
 	t.Helper()
-	state := w.nodes[0].State()
+	current := w.nodes[0].State()
 	key := &coverage.KeyCoverage{Slot: hiddenSlot, Key: coverage.KeyName{Fingerprint: w.values["key"][0]}}
-	shown := func(s *fsm.State) (numbers []uint64) {
-		for _, e := range new(fsm.Views).For(s, fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}).Audit {
+	shown := func(s *state.State) (numbers []uint64) {
+		for _, e := range new(views.Cache).For(s, model.Actor{Kind: model.ByAccount, Name: "otto"}).Audit {
 			numbers = append(numbers, e.Seq)
 		}
 		return numbers
 	}
 
-	history := keylist.History(state, key, 50)
+	history := keylist.History(current, key, 50)
 	if !slices.ContainsFunc(history, func(e keylist.Event) bool { return e.What == "Key created on node1" }) {
 		t.Errorf("the history lacks the creation: %+v", history)
 	}
 
 	for _, detail := range []string{"other words", "slot " + hiddenSlot + ", key (" + key.Key.Fingerprint + ")"} {
-		s := *state
+		s := *current
 		s.Audit = slices.Clone(s.Audit)
 		for i := range s.Audit {
 			s.Audit[i].Detail = detail
 		}
 
-		if !slices.Equal(shown(&s), shown(state)) || !slices.Equal(keylist.History(&s, key, 50), history) {
+		if !slices.Equal(shown(&s), shown(current)) || !slices.Equal(keylist.History(&s, key, 50), history) {
 			t.Errorf("with the detail %q, other entries are shown, or the key has another history", detail)
 		}
 
 		search := auditlog.Filter{Text: "zyxkey"}.In(&s)
 		for _, act := range []string{"key.create", "certificate.issue", "sync.build", "package.record", "approval.request"} {
-			if !slices.ContainsFunc(s.Audit, func(e fsm.Entry) bool { return e.Act == act && search.Matches(e, "") }) {
+			if !slices.ContainsFunc(s.Audit, func(e model.Entry) bool { return e.Act == act && search.Matches(e, "") }) {
 				t.Errorf("with the detail %q, a search for the key's label lacks %s", detail, act)
 			}
 		}

@@ -8,7 +8,9 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -31,26 +33,27 @@ func TestTextsAboutIsolatedSlot(t *testing.T) {
 	}
 
 	a.administrator(t)
-	a.slot(t, "open", fsm.Generated)
-	a.slot(t, "former", fsm.Manual)
+	a.slot(t, "open", model.Generated)
+	a.slot(t, "former", model.Manual)
 	serial := a.State().Slots["former"].Seats["node1"].Serial
 	must(a.Slots.Remove(ctx, root, "former", true))
-	must(nil, a.Slots.Create(ctx, root, slots.NewSlot{Label: hiddenSlot, Mode: fsm.Manual, Serial: serial, Code: []byte(testCode)}))
+	must(nil, a.Slots.Create(ctx, root, slots.NewSlot{Label: hiddenSlot, Mode: model.Manual, Serial: serial, Code: []byte(testCode)}))
 	must(a.Issuing.Create(ctx, root, hiddenSlot, issuing.NewKey{Label: "zyxkey"}))
 	eventually(t, "the key is listed", func() bool { return a.State().Keys[hiddenSlot]["node1"].List().Len() == 1 })
 	must(nil, a.Slots.Deactivate(ctx, root, hiddenSlot))
-	for _, app := range []fsm.App{{Name: "zyxapp", Slots: []string{hiddenSlot}}, {Name: "shop", Slots: []string{"open"}, After: []string{"zyxapp"}}} {
-		app.Restart.Kind = fsm.RestartNone
-		must(a.Cluster.Apply(ctx, &fsm.PutApp{App: app}, root))
+	for _, app := range []model.App{{Name: "zyxapp", Slots: []string{hiddenSlot}}, {Name: "shop", Slots: []string{"open"}, After: []string{"zyxapp"}}} {
+		app.Restart.Kind = model.RestartNone
+		must(a.Cluster.Apply(ctx, &commands.PutApp{App: app}, root))
 	}
 
 	code, err := a.Backups.NewCode(root.Actor, false)
 	must(code, err)
 	must(nil, a.Backups.ConfirmCode(ctx, root, code))
-	must(a.Cluster.Apply(ctx, &fsm.SetIsolation{Slot: hiddenSlot, Isolated: true}, root))
+	must(a.Cluster.Apply(ctx, &commands.SetIsolation{Slot: hiddenSlot, Isolated: true}, root))
 
-	for name, b := range map[string]*browser{testAccount: a.loggedIn(t), "carl": a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})} {
-		_, token, err := authn.CreateToken(ctx, a.Cluster, fsm.Actor{Kind: fsm.ByAccount, Name: name}.Unreviewed(), authn.TokenRequest{Name: "t"}, time.Now())
+	for name, b := range map[string]*browser{testAccount: a.loggedIn(t), "carl": a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})} {
+		_, token, err := authn.CreateToken(ctx, a.Cluster, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name}),
+			authn.TokenRequest{Name: "t"}, time.Now())
 		must(token, err)
 		check := func(r reply, revealing string) {
 			t.Helper()

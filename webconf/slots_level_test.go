@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -14,8 +15,8 @@ func TestSecurityLevel(t *testing.T) {
 	t.Parallel()
 	one := newCluster(t, 1)[0]
 	one.administrator(t)
-	anna := one.colleague(t, "anna", fsm.RoleGrant{Role: fsm.SecurityOfficer}, fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	one.slot(t, "soft", fsm.Generated)
+	anna := one.colleague(t, "anna", model.RoleGrant{Role: model.SecurityOfficer}, model.RoleGrant{Role: model.CryptoOfficer})
+	one.slot(t, "soft", model.Generated)
 	eventually(t, "the cluster knows that the token is software", func() bool { return one.State().Slots["soft"].Seats["node1"].Software })
 	page := anna.get("/slots/soft/level")
 	page.wants(t, http.StatusOK, "1: software")
@@ -24,9 +25,9 @@ func TestSecurityLevel(t *testing.T) {
 	}
 	anna.post("/slots/soft/level", "node", "node1", "level", "3").wants(t, http.StatusUnprocessableEntity, "is software, so its security level is 1")
 
-	seat := fsm.Seat{Module: "luna", Serial: "1234", Mode: fsm.Manual, State: fsm.Down, MaxCode: 255}
+	seat := model.Seat{Module: "luna", Serial: "1234", Mode: model.Manual, State: model.Down, MaxCode: 255}
 	seat.Relay = coverage.RelaySoftware
-	if _, err := one.Cluster.Apply(t.Context(), &fsm.PutSeat{Slot: "hard", Seat: seat}, root); err != nil {
+	if _, err := one.Cluster.Apply(t.Context(), &commands.PutSeat{Slot: "hard", Seat: seat}, root); err != nil {
 		t.Fatal(err)
 	}
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -46,9 +46,9 @@ func TestRootAndIssuingCA(t *testing.T) {
 	w.sees("main", "This is final", "never be kept in escrow")
 	w.inspect("ca-slot-proposed")
 
-	for _, mode := range []string{fsm.Generated, fsm.Manual} { // while the settings are folded
+	for _, mode := range []string{model.Generated, model.Manual} { // while the settings are folded
 		evaluate[bool](c, `document.querySelector("[name=mode][value=`+mode+`]").checked = true`)
-		if shown := strings.Contains(w.text("main"), "Proposed settings"); shown != (mode == fsm.Manual) {
+		if shown := strings.Contains(w.text("main"), "Proposed settings"); shown != (mode == model.Manual) {
 			t.Errorf("in %s mode, the proposal is shown: %v", mode, shown)
 		}
 	}
@@ -122,16 +122,16 @@ func TestSlotForm(t *testing.T) {
 	b.get("/new-slot?for=fun").wants(t, http.StatusConflict, "choose one of root-ca")
 
 	// Correcting the label does not make the synchronization automatic.
-	refused := create(b, b.get("/new-slot"), "label", "vault", "sync", fsm.ByHand)
+	refused := create(b, b.get("/new-slot"), "label", "vault", "sync", model.ByHand)
 	refused.wants(t, http.StatusUnprocessableEntity, "already has a slot")
 	create(b, refused, "label", "files")
 	has("files", "generated manual")
 	create(b, b.get("/new-slot?label=files"), "label", "renamed")
 	has("renamed", "generated manual")
 
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
 	form := carl.get("/new-slot?for=servers")
-	create(carl, form, "label", "web", "use", fsm.UseEscrow).wants(t, http.StatusUnprocessableEntity, "needs a security officer")
+	create(carl, form, "label", "web", "use", model.UseEscrow).wants(t, http.StatusUnprocessableEntity, "needs a security officer")
 	create(carl, form, "label", "web")
 	has("web", "generated automatic")
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -35,29 +35,30 @@ func TestClosedSlots(t *testing.T) {
 	}{
 		{"all open", "0 mute", func(v *situation.Situation) {}, nil},
 		{"on other nodes", "2 warn", func(v *situation.Situation) {
-			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "")
-			pagetest.CloseSeat(v, "Slot01", "node3", fsm.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node2", model.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node3", model.Manual, "")
 		}, []string{"bad: Slot Slot01 is closed on node2 and node3: waiting for its authentication code. /slots?open=activation"}},
-		{"here alone", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot01", "node1", fsm.Manual, "") },
+		{"here alone", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot01", "node1", model.Manual, "") },
 			[]string{"bad: Slot Slot01 is closed on node1: waiting for its authentication code. /slots/Slot01/activate"}},
 		{"several", "3 warn", func(v *situation.Situation) {
-			pagetest.CloseSeat(v, "Slot01", "node1", fsm.Manual, "")
-			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "")
-			pagetest.CloseSeat(v, "Slot02", "node3", fsm.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node1", model.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node2", model.Manual, "")
+			pagetest.CloseSeat(v, "Slot02", "node3", model.Manual, "")
 		}, []string{"bad: 2 slots are closed: Slot01 on node1 and node2; Slot02 on node3. /slots?open=activation"}},
-		{"custodians", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", fsm.Shared, "") },
+		{"custodians", "1 warn", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", model.Shared, "") },
 			[]string{"bad: Slot Slot02 is closed on node2: waiting for its custodians. /slots?open=activation"}},
-		{"on purpose", "1 mute", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", fsm.Manual, "account/anna") },
+		{"on purpose", "1 mute", func(v *situation.Situation) { pagetest.CloseSeat(v, "Slot02", "node2", model.Manual, "account/anna") },
 			[]string{"info: Slot Slot02 is closed on node2. /slots?open=activation"}},
 		{"one of two on purpose", "2 warn", func(v *situation.Situation) {
-			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "")
-			pagetest.CloseSeat(v, "Slot02", "node2", fsm.Manual, "account/anna")
-		}, []string{"bad: Slot Slot01 is closed on node2: waiting for its authentication code. /slots?open=activation", "info: Slot Slot02 is closed on node2. /slots?open=activation"}},
+			pagetest.CloseSeat(v, "Slot01", "node2", model.Manual, "")
+			pagetest.CloseSeat(v, "Slot02", "node2", model.Manual, "account/anna")
+		}, []string{"bad: Slot Slot01 is closed on node2: waiting for its authentication code. /slots?open=activation",
+			"info: Slot Slot02 is closed on node2. /slots?open=activation"}},
 		{"no person can open it", "0 mute", func(v *situation.Situation) {
-			pagetest.CloseSeat(v, "Slot02", "node2", fsm.Generated, "")
+			pagetest.CloseSeat(v, "Slot02", "node2", model.Generated, "")
 		}, []string{"bad: Slot Slot02 is not working on node2:  /on/node2/slots/Slot02/token"}},
 		{"on a node that does not answer", "0 mute", func(v *situation.Situation) {
-			pagetest.CloseSeat(v, "Slot01", "node2", fsm.Manual, "")
+			pagetest.CloseSeat(v, "Slot01", "node2", model.Manual, "")
 			v.Seen["node2"] = acts.Seen{Last: v.Now.Add(-time.Hour)}
 		}, []string{"warn: Node node2 is offline, last seen 60 min ago. /cluster"}},
 	} {
@@ -67,7 +68,7 @@ func TestClosedSlots(t *testing.T) {
 		if said, menu := saidOf(v); strings.Join(said, "\n") != strings.Join(c.want, "\n") || menu != c.menu {
 			t.Errorf("%s: %s in the menu, and\n%s\nwant %s, and\n%s", c.name, menu, strings.Join(said, "\n"), c.menu, strings.Join(c.want, "\n"))
 		}
-		if a := base.HeaderCountsOf(v, v.Alerts(), fsm.Actor{}); (a.Alerts == 1) != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) ||
+		if a := base.HeaderCountsOf(v, v.Alerts(), model.Actor{}); (a.Alerts == 1) != (len(c.want) > 0 && !strings.HasPrefix(c.want[0], situation.Info)) ||
 			a.Alerts > 1 {
 			t.Errorf("%s: the header counts %d alerts", c.name, a.Alerts)
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -17,8 +17,8 @@ import (
 // together has node1 and node2 see the same tokens, which alone hold all keys.
 func together(v *situation.Situation) *situation.Situation {
 	for i := range v.Slots {
-		v.Slots[i].Same = fsm.ListOf("node2")
-		v.Slots[i].Mode = fsm.Manual
+		v.Slots[i].Same = model.ListOf("node2")
+		v.Slots[i].Mode = model.Manual
 	}
 	for i := range v.Coverage {
 		k := &v.Coverage[i]
@@ -46,7 +46,7 @@ func TestOneToken(t *testing.T) {
 	v := together(pagetest.PlainSituation(3, 1, 2))
 	cloud := together(pagetest.PlainSituation(3, 1, 1))
 	watched := cloud.State.Slots["Slot01"]
-	watched.Sync.Mode = fsm.ByDevice
+	watched.Sync.Mode = model.ByDevice
 	cloud.State.Slots["Slot01"], cloud.Coverage[0].Device, cloud.Coverage[0].Hidden = watched, true, true
 	conflict := conflictPages(v, "pair")[0]
 	pair := conflict.Data.(keypages.ConflictView)
@@ -78,7 +78,7 @@ func TestOneToken(t *testing.T) {
 		},
 			[]string{"node1 and node2 seem to use the same HSM", "By the HSMs themselves"}},
 	} {
-		c.page.Permits = func(fsm.Permission, string) bool { return true }
+		c.page.Permits = func(model.Permission, string) bool { return true }
 		c.page.AddClusterData(v, c.page, c.page.Nav)
 		html, err := draw(views, c.page)
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -59,7 +59,7 @@ func TestTakeToken(t *testing.T) {
 	b.post("/hsm/reload", "module", "luna").wants(t, http.StatusNotFound)
 	form := b.get(takeLink(t, b, token.Serial))
 	form.wants(t, http.StatusOK, "Take over token", "Current authentication code of the token", "how many of the token’s keys can be copied")
-	if !checked(form, "mode", fsm.Manual) || !checked(form, "sync", fsm.ByHand) {
+	if !checked(form, "mode", model.Manual) || !checked(form, "sync", model.ByHand) {
 		t.Errorf("the form does not propose to leave things as they are: %s", form.body)
 	}
 
@@ -97,14 +97,14 @@ func TestRemovedSlotPages(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	carl := a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	a.slot(t, "ca", fsm.Generated)
+	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	a.slot(t, "ca", model.Generated)
 	if _, err := a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
 		t.Fatal(err)
 	}
 
 	a.sees(t, 1)
-	if err := a.Sync.SetPolicy(t.Context(), root, "ca", fsm.SyncPolicy{Mode: fsm.OnApproval}, nil); err != nil {
+	if err := a.Sync.SetPolicy(t.Context(), root, "ca", model.SyncPolicy{Mode: model.OnApproval}, nil); err != nil {
 		t.Fatal(err)
 	}
 
@@ -121,7 +121,7 @@ func TestRemovedSlotPages(t *testing.T) {
 	remove()
 	form := carl.get("/new-slot?label=ca")
 	form.wants(t, http.StatusOK, "gets its earlier token", guards, "is as it was before the slot was removed")
-	if !checked(form, "mode", fsm.Generated) {
+	if !checked(form, "mode", model.Generated) {
 		t.Error("the form proposes another mode than the token had")
 	}
 
@@ -151,17 +151,17 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 	two := nodes[1]
 	one.administrator(t)
 	token := one.legacy(t, "LegacyCA")
-	two.slot(t, "LegacyCA", fsm.Manual)
-	if err := two.Sync.SetPolicy(t.Context(), root, "LegacyCA", fsm.SyncPolicy{Mode: fsm.Automatic}, nil); err != nil {
+	two.slot(t, "LegacyCA", model.Manual)
+	if err := two.Sync.SetPolicy(t.Context(), root, "LegacyCA", model.SyncPolicy{Mode: model.Automatic}, nil); err != nil {
 		t.Fatal(err)
 	}
 
-	one.slot(t, "Signing", fsm.Manual)
+	one.slot(t, "Signing", model.Manual)
 	eventually(t, "both nodes know the slots", func() bool {
 		return len(two.State().Slots) == 2 && len(one.State().Slots) == 2 && one.State().Slots["LegacyCA"].Sync.ByItself()
 	})
 
-	if err := two.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Signing", Mode: fsm.Generated, OpenAlone: true}); err != nil {
+	if err := two.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Signing", Mode: model.Generated, OpenAlone: true}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -186,7 +186,8 @@ func TestSlotsOfPeopleInABrowser(t *testing.T) {
 		chromedp.Click(chromedp.CSS("main .form .btn.primary")), chromedp.WaitVisible(chromedp.ID("remove-on-error"))) // no node is selected
 	c.do(chromedp.Click(chromedp.CSS(`[name="on"][value="node1"]`)),
 		chromedp.Click(chromedp.CSS("main .form .btn.primary")), chromedp.Click(chromedp.CSS(`main button[name="confirm"]`)),
-		chromedp.Click(chromedp.CSS(`#review [name="accept_loss"]`)), chromedp.Click(chromedp.CSS("#review .btn.danger")), chromedp.WaitVisible(chromedp.CSS(".banner.ok")))
+		chromedp.Click(chromedp.CSS(`#review [name="accept_loss"]`)), chromedp.Click(chromedp.CSS("#review .btn.danger")),
+		chromedp.WaitVisible(chromedp.CSS(".banner.ok")))
 	if text := evaluate[string](c, `document.querySelector("main").innerText`); !strings.Contains(text, "Signing was removed from node1") {
 		t.Errorf("after the removal: %s", text)
 	}

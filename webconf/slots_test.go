@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -36,14 +36,14 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 			Name:  "protection",
 			Title: "Protection",
 			Nav:   "/hsm",
-			Data:  nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByFile, Where: text, Risk: text}, nodekey.SealConfig{}),
+			Data:  nodepages.NewProtectionView(v, nodekey.Sealing{Protector: model.ByFile, Where: text, Risk: text}, nodekey.SealConfig{}),
 		},
 		{
 			Name:  "protection",
 			Title: "Protection",
 			Nav:   "/hsm",
 			Form:  failed("protect", text),
-			Data:  nodepages.NewProtectionView(v, nodekey.Sealing{Protector: fsm.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text}),
+			Data:  nodepages.NewProtectionView(v, nodekey.Sealing{Protector: model.ByTPM, Where: text, Risk: text}, nodekey.SealConfig{TPM: text, PassphraseFile: text}),
 		},
 	}
 
@@ -70,16 +70,16 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 		Nav:   "/slots",
 		Form:  f,
 		Data: slotpages.SlotFormView{Serial: text, Module: text, Guards: []string{"node2"},
-			Shared: true, Travels: text, Stored: true, Return: slots.Return{Note: text, Sync: &fsm.SyncPolicy{}}},
+			Shared: true, Travels: text, Stored: true, Return: slots.Return{Note: text, Sync: &model.SyncPolicy{}}},
 	})
 
-	token := slots.RemovedToken{FormerToken: fsm.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: fsm.Manual, Level: 3}}
+	token := slots.RemovedToken{FormerToken: model.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: model.Manual, Level: 3}}
 	all := slotpages.NewSlotsView(v, "", listing.Request{})
 	all.Removed = slotpages.RemovedSlots(v, []slots.Removed{{Slot: text, Current: true},
 		{
 			Slot:      text,
 			Tokens:    []slots.RemovedToken{token},
-			Partition: fsm.Partition{Version: 1, Uses: fsm.Uses(), Accounts: fsm.SelectedAccounts, Selected: []string{text}},
+			Partition: model.Partition{Version: 1, Uses: model.Uses(), Accounts: model.SelectedAccounts, Selected: []string{text}},
 		}})
 	list = append(list, slotList(v), base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Data: all},
 		base.Page{
@@ -193,7 +193,7 @@ func TestSlotStates(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	change := func(v *situation.Situation, node string, f func(*fsm.Seat)) {
+	change := func(v *situation.Situation, node string, f func(*model.Seat)) {
 		seat := v.State.Slots["Slot01"].Seats[node]
 		f(&seat)
 		v.State.Slots["Slot01"].Seats[node] = seat
@@ -202,22 +202,22 @@ func TestSlotStates(t *testing.T) {
 	healthy := pagetest.PlainSituation(3, 1, 1)
 	mixed := pagetest.PlainSituation(5, 1, 1)
 	large := pagetest.PlainSituation(100, 1, 1)
-	change(mixed, "node2", func(s *fsm.Seat) {
-		s.Mode = fsm.Manual
-		s.State = fsm.Down
+	change(mixed, "node2", func(s *model.Seat) {
+		s.Mode = model.Manual
+		s.State = model.Down
 	})
 
-	change(mixed, "node5", func(s *fsm.Seat) { s.CodeRefused = true })
+	change(mixed, "node5", func(s *model.Seat) { s.CodeRefused = true })
 	mixed.Seen["node3"] = acts.Seen{}
 	delete(mixed.State.Slots["Slot01"].Seats, "node4")
-	mixed.State.Apps["ejbca"] = fsm.App{Name: "ejbca", Slots: []string{"Slot01"}, Nodes: []string{"node2"}}
-	healthy.State.Apps["web"] = fsm.App{Name: "web", Slots: []string{"Slot01"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
-	change(large, "node99", func(s *fsm.Seat) { s.State = fsm.Broken })
+	mixed.State.Apps["ejbca"] = model.App{Name: "ejbca", Slots: []string{"Slot01"}, Nodes: []string{"node2"}}
+	healthy.State.Apps["web"] = model.App{Name: "web", Slots: []string{"Slot01"}, Delivery: model.Delivery{Kind: model.DeliverFile}}
+	change(large, "node99", func(s *model.Seat) { s.State = model.Broken })
 
 	devices := pagetest.PlainSituation(2, 1, 1)
-	change(devices, "node1", func(s *fsm.Seat) { s.Family = hsm.FamilyYubiHSM })
+	change(devices, "node1", func(s *model.Seat) { s.Family = hsm.FamilyYubiHSM })
 	automatic := devices.State.Slots["Slot01"]
-	automatic.Sync.Mode = fsm.Automatic
+	automatic.Sync.Mode = model.Automatic
 	devices.State.Slots["Slot01"] = automatic
 
 	for _, c := range []struct {
@@ -243,7 +243,7 @@ func TestSlotStates(t *testing.T) {
 		{mixed, slotFormPage(mixed, "Slot01", "rotate", nil), []string{"no longer log in with the current authentication code"}, nil, "node1"},
 		{mixed, slotFormPage(mixed, "Slot01", "remove", nil), []string{"Continue"}, nil, ""},
 	} {
-		c.page.Permits = func(fsm.Permission, string) bool { return true }
+		c.page.Permits = func(model.Permission, string) bool { return true }
 		c.page.AddClusterData(c.v, c.page, c.page.Nav)
 		html, err := draw(views, c.page)
 		if err != nil {
@@ -295,14 +295,14 @@ func TestSlotOnAllNodes(t *testing.T) {
 	}
 
 	const done = " node1 and node2. "
-	send("slot", "/new-slot", "label", "ca", "mode", fsm.Generated, "sync", fsm.Automatic).wants(t, http.StatusOK, done)
+	send("slot", "/new-slot", "label", "ca", "mode", model.Generated, "sync", model.Automatic).wants(t, http.StatusOK, done)
 	if _, err := one.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"}); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "node2 has the key", func() bool { return one.State().Keys["ca"]["node2"].List().Len() == 1 })
 
 	// A current code that was typed for another choice is not tried.
-	send("mode", slot+"/mode", "mode", fsm.Manual, "old", "left in the form", "new", testCode, "again", testCode).wants(t, http.StatusOK, done)
+	send("mode", slot+"/mode", "mode", model.Manual, "old", "left in the form", "new", testCode, "again", testCode).wants(t, http.StatusOK, done)
 	b.get(slot+"/deactivate?on=node2").wants(t, http.StatusOK, "There is no current backup of the key root")
 	if u := two.Backups.UnsavedOn("node1", "ca"); len(u.Keys) != 1 {
 		t.Errorf("node2 finds these keys of node1 without a backup: %v", u.Keys)
@@ -311,7 +311,7 @@ func TestSlotOnAllNodes(t *testing.T) {
 	send("activate", slot+"/activate", "code", testCode).wants(t, http.StatusOK, done)
 	send("code", slot+"/code", "old", testCode, "new", "another code", "again", "another code").wants(t, http.StatusOK, done)
 	send("mode", slot+"/mode", "mode", slots.Kept, "old", "another code").wants(t, http.StatusOK, done)
-	b.post(slot+"/mode", "mode", fsm.Manual, "new", testCode, "again", "mistyped").wants(t, http.StatusUnprocessableEntity, "The two entries")
+	b.post(slot+"/mode", "mode", model.Manual, "new", testCode, "again", "mistyped").wants(t, http.StatusUnprocessableEntity, "The two entries")
 	b.get("/on/node2"+slot+"/token").wants(t, http.StatusOK, "Node node2", "Stored: people have it")
 
 	// Another program changes the code on node2, which is repaired through node1.

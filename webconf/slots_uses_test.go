@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A security officer says what a slot is called and for, and who uses it. From then on the pages offer nothing else, also to crypto officers who
@@ -14,9 +14,9 @@ func TestSlotUses(t *testing.T) {
 	t.Parallel()
 	one := newCluster(t, 1)[0]
 	one.administrator(t)
-	anna := one.colleague(t, "anna", fsm.RoleGrant{Role: fsm.SecurityOfficer}, fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	carl := one.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
-	one.slot(t, "ca", fsm.Generated)
+	anna := one.colleague(t, "anna", model.RoleGrant{Role: model.SecurityOfficer}, model.RoleGrant{Role: model.CryptoOfficer})
+	carl := one.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
+	one.slot(t, "ca", model.Generated)
 	carl.get("/slots/ca").wants(t, http.StatusOK, "Create key", "All except key escrow")
 	carl.get("/slots/ca/uses").wants(t, http.StatusForbidden)
 	anna.get("/slots/ca/uses").wants(t, http.StatusOK, "Save purposes and accounts", "Not affected: programs that use the token directly")
@@ -57,13 +57,13 @@ func TestSlotUses(t *testing.T) {
 	}
 
 	// The API changes what is named, and the console is no account.
-	var p fsm.Partition
+	var p model.Partition
 	s := newSocket(t, one.web)
-	s.ask("PUT", "/slots/ca/uses", map[string]any{"accounts": fsm.NoAccounts}, http.StatusOK, &p)
-	if p.Name != name || len(p.Uses) != 2 || p.Accounts != fsm.NoAccounts || len(p.Selected) != 0 {
+	s.ask("PUT", "/slots/ca/uses", map[string]any{"accounts": model.NoAccounts}, http.StatusOK, &p)
+	if p.Name != name || len(p.Uses) != 2 || p.Accounts != model.NoAccounts || len(p.Selected) != 0 {
 		t.Errorf("%+v", p)
 	}
-	s.ask("PUT", "/slots/ca/uses", map[string]any{"accounts": fsm.AllAccounts, "version": 1}, http.StatusConflict, nil)
+	s.ask("PUT", "/slots/ca/uses", map[string]any{"accounts": model.AllAccounts, "version": 1}, http.StatusConflict, nil)
 	s.ask("PUT", "/slots/ca/uses", map[string]any{"uses": []string{"root"}}, http.StatusBadRequest, nil)
 	s.ask("POST", "/slots/ca/keys", map[string]any{"label": "x", "use": "ocsp"}, http.StatusConflict, nil)
 	anna.post("/slots/ca/new-key", "label", "x").wants(t, http.StatusForbidden, "is not one of those that may use slot")

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -25,7 +25,8 @@ import (
 func waitingOf(slot, mode, text string, keys int, at time.Time) keysync.Waiting {
 	w := keysync.Waiting{Slot: slot, Mode: mode}
 	for i := range keys {
-		k := keysync.WaitingKey{Key: coverage.KeyName{ID: fmt.Sprintf("%04x", i), Label: fmt.Sprintf("%s-%d", text, i), Type: "EC P-384", Fingerprint: fmt.Sprintf("%064x", i)},
+		k := keysync.WaitingKey{Key: coverage.KeyName{ID: fmt.Sprintf("%04x", i), Label: fmt.Sprintf("%s-%d", text, i), Type: "EC P-384",
+			Fingerprint: fmt.Sprintf("%064x", i)},
 			Nodes: []string{"node2", "node3"}[:1+i%2], From: []string{"node1"}, Reason: text}
 		w.Releases = append(w.Releases, k)
 		if i%3 == 0 {
@@ -38,10 +39,12 @@ func waitingOf(slot, mode, text string, keys int, at time.Time) keysync.Waiting 
 
 // deletedOf is keys of a slot that a program has deleted on node1, one of them with most keys of the token.
 func deletedOf(slot, text string, at time.Time) keysync.Waiting {
-	w := keysync.Waiting{Slot: slot, Mode: fsm.Automatic}
+	w := keysync.Waiting{Slot: slot, Mode: model.Automatic}
 	for i := range 4 {
-		d := &coverage.Deletion{Node: "node1", At: at.Add(-time.Minute), Due: at.Add(time.Duration(i+1) * time.Hour), On: []string{"node2", "node3"}[:1+i%2], Loss: i == 3, Certs: i == 2}
-		w.Deletions = append(w.Deletions, keysync.WaitingKey{Key: coverage.KeyName{Label: fmt.Sprintf("%s-%d", text, i), Type: "EC P-256", Fingerprint: fmt.Sprintf("%064x", i)},
+		d := &coverage.Deletion{Node: "node1", At: at.Add(-time.Minute), Due: at.Add(time.Duration(i+1) * time.Hour), On: []string{"node2", "node3"}[:1+i%2],
+			Loss: i == 3, Certs: i == 2}
+		w.Deletions = append(w.Deletions, keysync.WaitingKey{Key: coverage.KeyName{Label: fmt.Sprintf("%s-%d", text, i), Type: "EC P-256",
+			Fingerprint: fmt.Sprintf("%064x", i)},
 			Nodes: []string{"node1"}, At: map[string]time.Time{"node1": d.At}, Reason: d.String(), Deletion: d})
 	}
 	return w
@@ -55,16 +58,18 @@ func waitingFor(v *situation.Situation, d coverage.KeyDetails) *situation.Situat
 	for i := range deleted {
 		deleted[i].Key = d.Key
 	}
-	s.Waiting = []keysync.Waiting{{Slot: "other", Releases: []keysync.WaitingKey{k}}, {Slot: d.Slot, Releases: []keysync.WaitingKey{k}, Removed: []keysync.WaitingKey{k}, Deletions: deleted[:1]}}
+	s.Waiting = []keysync.Waiting{{Slot: "other", Releases: []keysync.WaitingKey{k}},
+		{Slot: d.Slot, Releases: []keysync.WaitingKey{k}, Removed: []keysync.WaitingKey{k}, Deletions: deleted[:1]}}
 	return &s
 }
 
 // waitingPages are the keys that wait: none, few and many.
 func waitingPages(v *situation.Situation, text string) []base.Page {
 	var list []base.Page
-	for _, l := range [][]keysync.Waiting{nil, {waitingOf(text, fsm.OnApproval, text, 5, v.Now), waitingOf("b", fsm.ByHand, text, 1, v.Now)}, {waitingOf("c", fsm.Automatic, text, 300, v.Now)}, {deletedOf(text, text, v.Now)}} {
+	for _, l := range [][]keysync.Waiting{nil, {waitingOf(text, model.OnApproval, text, 5, v.Now), waitingOf("b", model.ByHand, text, 1, v.Now)},
+		{waitingOf("c", model.Automatic, text, 300, v.Now)}, {deletedOf(text, text, v.Now)}} {
 		for _, f := range []*base.Form{nil, failed("release", text)} {
-			keys := peoplepages.AllWaitingKeys(l, f, func(fsm.Permission, string) bool { return f == nil })
+			keys := peoplepages.AllWaitingKeys(l, f, func(model.Permission, string) bool { return f == nil })
 			list = append(list, base.Page{Name: "approvals", Title: "Approvals", Nav: "/approvals", Form: f, Data: peoplepages.ApprovalsView{Keys: keys}})
 		}
 	}
@@ -74,14 +79,18 @@ func waitingPages(v *situation.Situation, text string) []base.Page {
 // slotSyncPages are how keys travel, in each mode.
 func slotSyncPages(v *situation.Situation, text string) []base.Page {
 	var list []base.Page
-	full := fsm.SyncPolicy{Mode: fsm.OnApproval, Nodes: []string{"node1", "node2"}, Types: []string{"EC", "RSA"}, Most: 10, Seal: true, Ready: 2, Deletions: 60, By: "account/" + text, Set: v.Now, Version: 7}
+	full := model.SyncPolicy{Mode: model.OnApproval, Nodes: []string{"node1", "node2"}, Types: []string{"EC", "RSA"}, Most: 10, Seal: true, Ready: 2,
+		Deletions: 60, By: "account/" + text, Set: v.Now, Version: 7}
 	ways := map[coverage.WayState]int{}
 	for i, s := range append(keypages.WayOrder, "") {
 		ways[s] = i + 1
 	}
-	facts := []keysync.DataObject{{Application: text, Label: text, ObjectID: "2a0304", Size: 7, Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Present}},
-		{Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Differs, "node3": coverage.Missing, "node4": coverage.Removed, "node5": coverage.SlotDown}, Reasons: map[string]string{"node1": text, "node2": text}}}
-	for _, p := range []keysync.SlotSync{{Slot: text, SyncPolicy: fsm.SyncPolicy{Mode: fsm.ByHand}, Objects: facts}, {Slot: text, SyncPolicy: full, Takes: []string{"node1", "node2"}, Ways: ways, Objects: facts}} {
+	facts := []keysync.DataObject{{Application: text, Label: text, ObjectID: "2a0304", Size: 7,
+		Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Present}},
+		{Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Differs, "node3": coverage.Missing, "node4": coverage.Removed,
+			"node5": coverage.SlotDown}, Reasons: map[string]string{"node1": text, "node2": text}}}
+	for _, p := range []keysync.SlotSync{{Slot: text, SyncPolicy: model.SyncPolicy{Mode: model.ByHand}, Objects: facts},
+		{Slot: text, SyncPolicy: full, Takes: []string{"node1", "node2"}, Ways: ways, Objects: facts}} {
 		entered := keypages.PolicyForm(keysync.SlotSync{SyncPolicy: full})
 		entered.Name = "policy"
 		for _, field := range []string{"node", "type", "most", "ready", "delay", ""} {
@@ -112,7 +121,7 @@ func TestWaitingProblems(t *testing.T) {
 	} {
 		v := pagetest.PlainSituation(3, 1, 1)
 		for i := range c.slots {
-			v.Waiting = append(v.Waiting, waitingOf(fmt.Sprintf("S%d", i), fsm.OnApproval, "k", c.keys, v.Now))
+			v.Waiting = append(v.Waiting, waitingOf(fmt.Sprintf("S%d", i), model.OnApproval, "k", c.keys, v.Now))
 		}
 		var texts []string
 		for _, p := range v.WaitingProblems() {
@@ -130,11 +139,13 @@ func TestDeletionProblems(t *testing.T) {
 	v.Waiting = []keysync.Waiting{deletedOf("Zones", "ksk", v.Now)}
 	list := v.WaitingProblems()
 	if len(list) != 2 || list[0].Severity != situation.Bad || list[0].Text != "A token has lost most of its keys at once: 1 key in slot Zones." ||
-		list[1].Severity != situation.Info || list[1].Text != "3 keys in slot Zones (in some cases only the certificates) were deleted on one node. The other nodes will delete them, too, the first in 60 min." {
+		list[1].Severity != situation.Info ||
+		list[1].Text != "3 keys in slot Zones (in some cases only the certificates) were deleted on one node. The other nodes will delete them, too, the first in 60 min." {
 		t.Errorf("%+v", list)
 	}
 	v.Waiting[0].Deletions[0].Deletion.Postponed = true
-	if list = v.WaitingProblems(); len(list) != 3 || list[0].Severity != situation.Warn || !strings.HasPrefix(list[0].Text, "1 deletion in slot Zones is postponed") || !strings.HasPrefix(list[2].Text, "2 keys") {
+	if list = v.WaitingProblems(); len(list) != 3 || list[0].Severity != situation.Warn ||
+		!strings.HasPrefix(list[0].Text, "1 deletion in slot Zones is postponed") || !strings.HasPrefix(list[2].Text, "2 keys") {
 		t.Errorf("%+v", list)
 	}
 }
@@ -145,7 +156,7 @@ func apiPolicyTest(t *testing.T, one, two *socket, token *hsm.Token) {
 	const path = "/slots/a%2Fb%20c/sync"
 	var p keysync.SlotSync
 	one.ask(get, path, nil, http.StatusOK, &p)
-	if p.Mode != fsm.ByHand || len(p.Takes) != 2 || len(p.Ways) != 0 {
+	if p.Mode != model.ByHand || len(p.Takes) != 2 || len(p.Ways) != 0 {
 		t.Errorf("policy: %+v", p)
 	}
 	generate(t, token, ecKey("third"))
@@ -156,7 +167,7 @@ func apiPolicyTest(t *testing.T, one, two *socket, token *hsm.Token) {
 		return p.Ways[coverage.WayByHand] == 1
 	})
 	var f keysync.Foresight
-	two.ask(put, path, map[string]any{"mode": fsm.Automatic, "dry_run": true}, http.StatusOK, &f)
+	two.ask(put, path, map[string]any{"mode": model.Automatic, "dry_run": true}, http.StatusOK, &f)
 	if len(f.Ways) != 1 || f.Ways[0].Key.Label != "third" || f.Ways[0].Node != "node2" || f.Ways[0].From != "node1" || f.Ways[0].Then != coverage.WayDue {
 		t.Errorf("what would move: %+v", f)
 	}
@@ -164,9 +175,9 @@ func apiPolicyTest(t *testing.T, one, two *socket, token *hsm.Token) {
 		t.Errorf("the dry run lacks the review: %+v", f.Review)
 	}
 	was := p.Version
-	two.ask(put, path, map[string]any{"mode": fsm.OnApproval, "ready": 2, "version": was}, http.StatusOK, &p)
+	two.ask(put, path, map[string]any{"mode": model.OnApproval, "ready": 2, "version": was}, http.StatusOK, &p)
 	two.ask(put, path, map[string]any{"most": 50}, http.StatusOK, &p)
-	if p.Mode != fsm.OnApproval || p.Ready != 2 || p.Most != 50 || p.Version == was {
+	if p.Mode != model.OnApproval || p.Ready != 2 || p.Most != 50 || p.Version == was {
 		t.Errorf("what is not named does not stay: %+v", p)
 	}
 	var waits []keysync.Waiting
@@ -200,10 +211,11 @@ func TestPolicyByPages(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	b.get("/new-slot").wants(t, http.StatusOK, "Automatic")
-	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode, "sync", "manual")).wants(t, http.StatusOK, "Keys are synchronized by package file")
+	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode, "sync", "manual")).wants(t, http.StatusOK,
+		"Keys are synchronized by package file")
 	eventually(t, "node2 knows the slot", func() bool { _, ok := nodes[1].State().Slots["CA"]; return ok })
 	b.get("/new-slot?label=CA").wants(t, http.StatusOK, "Key synchronization is already set for this slot on all nodes")
-	nodes[1].slot(t, "CA", fsm.Manual)
+	nodes[1].slot(t, "CA", model.Manual)
 	eventually(t, "node2 can receive", func() bool { return a.State().Slots["CA"].Seats["node2"].Receiver != "" })
 	generate(t, a.application(t, "CA"), ecKey("ca"))
 	eventually(t, "node2 says what it lacks", func() bool {
@@ -244,7 +256,7 @@ func TestPolicyByPages(t *testing.T) {
 	b.post(path, with("look", "sync", "approval")...).wants(t, http.StatusOK, "Save changes")
 	b.send(path, with("set", "sync", "approval", "seal", "yes")...).wants(t, http.StatusConflict,
 		"1 key (ca) will become non-extractable after a verified copy on node2", "1 key (ca) will wait for release")
-	if p := a.State().Slots["CA"].Sync; p.Mode != fsm.ByHand {
+	if p := a.State().Slots["CA"].Sync; p.Mode != model.ByHand {
 		t.Fatalf("looking has changed it: %+v", p)
 	}
 	b.follow(b.post(path, with("set", "sync", "approval")...)).wants(t, http.StatusOK, "has been changed on every node", "1 key awaiting a decision")
@@ -260,8 +272,8 @@ func TestPolicyByPages(t *testing.T) {
 	b.post("/sync/release", "slot", "CA", "all", "yes", "seen", "other").wants(t, http.StatusConflict, "The list of keys for slot CA has changed")
 	b.post("/sync/restore", "slot", "CA", "key", fingerprintOf(t, a, "ca")).wants(t, http.StatusUnprocessableEntity, "was removed on a node")
 	b.post("/sync/release", "slot", "none", "key", "ca").wants(t, http.StatusUnprocessableEntity, "There is no slot")
-	a.slot(t, "other", fsm.Generated)
-	other := a.colleague(t, "olga", fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"other"}})
+	a.slot(t, "other", model.Generated)
+	other := a.colleague(t, "olga", model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"other"}})
 	other.get("/sync/waiting").wants(t, http.StatusOK, "A crypto officer of this slot can decide")
 	if mine, theirs := b.decisions(), other.decisions(); mine != "1" || theirs != "0" {
 		t.Errorf("the header counts %s for an officer of the slot, and %s for another", mine, theirs)
@@ -270,8 +282,8 @@ func TestPolicyByPages(t *testing.T) {
 	other.post(path, with("set", "sync", "automatic")...).wants(t, http.StatusForbidden)
 
 	// The policy on the act binds the button: it asks, and what was asked for is done once somebody has approved.
-	otto := a.colleague(t, "otto", fsm.RoleGrant{Role: fsm.SecurityOfficer})
-	b.follow(b.post("/policies", "act", "sync.release", "needs", "1", "role", fsm.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
+	otto := a.colleague(t, "otto", model.RoleGrant{Role: model.SecurityOfficer})
+	b.follow(b.post("/policies", "act", "sync.release", "needs", "1", "role", model.SecurityOfficer)).wants(t, http.StatusOK, "This action now needs approval")
 	asked := b.post("/sync/release", "slot", "CA", "all", "yes", "seen", seen)
 	if !strings.HasPrefix(asked.location(), "/approvals/") {
 		t.Fatalf("a release that needs approval: %d %s", asked.status, asked.text())

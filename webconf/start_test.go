@@ -12,7 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/daemonpages"
@@ -160,7 +160,7 @@ func joinByPages(t *testing.T, first *appliance) {
 			t.Error("the code is shown again")
 		}
 	}
-	unknown, _ := fsm.NewJoinCode()
+	unknown, _ := model.NewJoinCode()
 	for pasted, want := range map[string]string{inv.Code: "not an invitation", inv.Text()[:100]: "incomplete"} {
 		r := b.post("/join/invitation", "invitation", pasted, "admin_token", "mine")
 		if r.has(t, want, `value="mine"`); strings.Contains(r.body, pasted) {
@@ -186,7 +186,7 @@ func joinByPages(t *testing.T, first *appliance) {
 		t.Fatal(err)
 	}
 	last.wants(t, http.StatusOK, "This node is now in cluster ca-prod", real, "Log in with your account of the cluster")
-	if s := first.State().Nodes["node2"].Status; s != fsm.Connected {
+	if s := first.State().Nodes["node2"].Status; s != model.Connected {
 		t.Errorf("node2 is %s", s)
 	}
 	if strings.Contains(a.log.String(), inv.Code) || strings.Contains(a.log.String(), unknown) {
@@ -225,7 +225,8 @@ func TestStartPermissions(t *testing.T) {
 	}
 	for _, r := range startRoutes() {
 		if r.Method == post {
-			people[1].do(r.Method, r.Path, strings.NewReader("x=y"), "Sec-Fetch-Site", "cross-site", "Content-Type", "application/x-www-form-urlencoded").wants(t, http.StatusForbidden)
+			people[1].do(r.Method, r.Path, strings.NewReader("x=y"), "Sec-Fetch-Site", "cross-site", "Content-Type",
+				"application/x-www-form-urlencoded").wants(t, http.StatusForbidden)
 		}
 	}
 }
@@ -233,8 +234,9 @@ func TestStartPermissions(t *testing.T) {
 // startPages are those of a new node.
 func startPages(text string) (list []base.Page) {
 	v := daemonpages.StartView{Node: "node1", Version: text, Peer: text, Web: text, Module: text, Fingerprint: "AA:BB", Life: "15 min"}
-	list = append(list, base.Page{Name: "start", Title: "Start", Form: base.NewForm("start", nil), Data: v}, base.Page{Name: "start", Title: "Start", Form: failed("start", text), Data: v})
-	for _, e := range []node.Entry{{}, {Founding: true}, {Stage: fsm.Initializing}} {
+	list = append(list, base.Page{Name: "start", Title: "Start", Form: base.NewForm("start", nil), Data: v},
+		base.Page{Name: "start", Title: "Start", Form: failed("start", text), Data: v})
+	for _, e := range []node.Entry{{}, {Founding: true}, {Stage: model.Initializing}} {
 		v.Entered, v.Entry, v.Failed = true, e, ""
 		if e != (node.Entry{}) {
 			v.Failed = text
@@ -246,13 +248,19 @@ func startPages(text string) (list []base.Page) {
 	for _, f := range []*base.Form{base.NewForm("found", nil), failed("found", text)} {
 		list = append(list, base.Page{Name: "found", Title: "Found", Crumbs: base.StartCrumbs(), Form: f, Data: daemonpages.FoundView{Node: "node1"}})
 	}
-	list = append(list, base.Page{Name: "join", Title: "Join", Form: failed("look", text), Data: daemonpages.JoinView{Node: "node1"}}, base.Page{Name: "join", Title: "Join", Form: failed("join", text), Data: daemonpages.JoinView{Node: "node1", Address: text, Seen: "AA:BB:", End: daemonpages.EndDigits}})
+	list = append(list, base.Page{Name: "join", Title: "Join", Form: failed("look", text), Data: daemonpages.JoinView{Node: "node1"}},
+		base.Page{Name: "join", Title: "Join", Form: failed("join", text),
+			Data: daemonpages.JoinView{Node: "node1", Address: text, Seen: "AA:BB:", End: daemonpages.EndDigits}})
 	list = append(list, base.Page{Name: "leaving", Title: "One moment"})
 	for _, founding := range []bool{false, true} {
-		list = append(list, base.Page{Name: "entering", Title: "Enter", Refresh: 2, Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: fsm.Initializing}}},
-			base.Page{Name: "entering", Title: "Enter", Refresh: 2, Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: fsm.Connecting}, Fingerprint: "AA:BB", Keeps: founding}},
-			base.Page{Name: "entered", Title: "Entered", Data: daemonpages.DoneView{Node: "node1", Cluster: text, Account: text, Fingerprint: "AA:BB", Founding: founding}},
-			base.Page{Name: "entered", Title: "Entered", Data: daemonpages.DoneView{Node: "node1", Cluster: text, Fingerprint: "AA:BB", Founding: founding, Warning: text}},
+		list = append(list, base.Page{Name: "entering", Title: "Enter", Refresh: 2,
+			Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: model.Initializing}}},
+			base.Page{Name: "entering", Title: "Enter", Refresh: 2,
+				Data: daemonpages.EnteringView{Entry: node.Entry{Founding: founding, Stage: model.Connecting}, Fingerprint: "AA:BB", Keeps: founding}},
+			base.Page{Name: "entered", Title: "Entered",
+				Data: daemonpages.DoneView{Node: "node1", Cluster: text, Account: text, Fingerprint: "AA:BB", Founding: founding}},
+			base.Page{Name: "entered", Title: "Entered",
+				Data: daemonpages.DoneView{Node: "node1", Cluster: text, Fingerprint: "AA:BB", Founding: founding, Warning: text}},
 			base.Page{Name: "entered", Title: "Entered", Data: daemonpages.DoneView{Node: "node1", Cluster: text, Running: true}})
 	}
 	return list
@@ -282,7 +290,8 @@ func TestStartInABrowser(t *testing.T) {
 	first, n := newAppliance(t, "node1")
 	enter(first, n, "", "[value=found]", "#found-name")
 	look("start-found")
-	c.do(chromedp.SendKeys(chromedp.ID("found-cluster"), "PKI production"), chromedp.SendKeys(chromedp.ID("found-name"), testAccount), chromedp.SendKeys(chromedp.ID("found-password"), testPassword),
+	c.do(chromedp.SendKeys(chromedp.ID("found-cluster"), "PKI production"), chromedp.SendKeys(chromedp.ID("found-name"), testAccount),
+		chromedp.SendKeys(chromedp.ID("found-password"), testPassword),
 		chromedp.SendKeys(chromedp.ID("found-again"), testPassword), chromedp.Submit(chromedp.ID("found-name")), chromedp.WaitVisible(chromedp.ID("next")))
 	look("start-entered")
 	openConsole(c)
@@ -302,13 +311,17 @@ func TestStartInABrowser(t *testing.T) {
 	look("start-join")
 	c.do(chromedp.SendKeys(chromedp.ID("look-address"), inv.Address), chromedp.Submit(chromedp.ID("look-address")), chromedp.WaitVisible(chromedp.ID("join-end")))
 	look("start-compare")
-	c.do(chromedp.SendKeys(chromedp.ID("join-end"), "00000000"), chromedp.SendKeys(chromedp.ID("join-code"), inv.Code), chromedp.Submit(chromedp.ID("join-end")), chromedp.WaitVisible(chromedp.CSS(".errors")))
+	c.do(chromedp.SendKeys(chromedp.ID("join-end"), "00000000"), chromedp.SendKeys(chromedp.ID("join-code"), inv.Code),
+		chromedp.Submit(chromedp.ID("join-end")), chromedp.WaitVisible(chromedp.CSS(".errors")))
 	look("start-compare-wrong")
-	c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("join-end").value = ""`), chromedp.SendKeys(chromedp.ID("join-end"), inv.Fingerprint[len(inv.Fingerprint)-11:]), chromedp.SendKeys(chromedp.ID("join-code"), inv.Code), chromedp.Submit(chromedp.ID("join-end")),
+	c.do(chromedp.Evaluate[chromedp.Void](`document.getElementById("join-end").value = ""`),
+		chromedp.SendKeys(chromedp.ID("join-end"), inv.Fingerprint[len(inv.Fingerprint)-11:]), chromedp.SendKeys(chromedp.ID("join-code"), inv.Code),
+		chromedp.Submit(chromedp.ID("join-end")),
 		chromedp.WaitVisible(chromedp.ID("next")))
 	look("start-joined")
 	openConsole(c)
-	c.do(chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword), chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")))
+	c.do(chromedp.SendKeys(chromedp.ID("login-name"), testAccount), chromedp.SendKeys(chromedp.ID("login-password"), testPassword),
+		chromedp.Submit(chromedp.ID("login-name")), chromedp.WaitReady(chromedp.CSS("nav.side")))
 
 	// The third node takes one pasted value, and one click.
 	c.do(chromedp.Navigate(second.site.URL+"/cluster/invitations"), chromedp.Submit(chromedp.ID("invite-node")), chromedp.WaitVisible(chromedp.ID("secret")))

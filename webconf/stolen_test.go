@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -20,12 +20,14 @@ import (
 // stolenPages are what a stolen node holds, before it is declared stolen and after.
 func stolenPages(v *situation.Situation, text string) (list []base.Page) {
 	keys := []coverage.TheftKey{
-		{Slot: text, Mode: fsm.Generated, Key: fsm.Held{Label: text, Type: "EC P-256", Certificates: 1}, Others: []string{"node1", text}, Apps: []string{text}, Name: "a"},
-		{Slot: "b", Mode: fsm.Shared, Key: fsm.Held{ID: "0102", Type: "RSA 2048"}, Name: "b", Dealt: v.Now, By: "account/" + text},
-		{Slot: "b", Mode: fsm.Manual, Key: fsm.Held{Label: "root-2026", Type: "EC P-384"}, Name: "c", Escrow: true},
+		{Slot: text, Mode: model.Generated, Key: model.Held{Label: text, Type: "EC P-256", Certificates: 1}, Others: []string{"node1", text},
+			Apps: []string{text}, Name: "a"},
+		{Slot: "b", Mode: model.Shared, Key: model.Held{ID: "0102", Type: "RSA 2048"}, Name: "b", Dealt: v.Now, By: "account/" + text},
+		{Slot: "b", Mode: model.Manual, Key: model.Held{Label: "root-2026", Type: "EC P-384"}, Name: "c", Escrow: true},
 	}
-	full := coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Keys: 2}, Protector: fsm.ByTPM, Held: keys, Packages: 2, Invites: 1, Open: 1}
-	for _, t := range []coverage.Theft{full, {Losses: coverage.Losses{Node: "node2", Member: true}, Protector: fsm.ByPassphrase}} {
+	full := coverage.Theft{Losses: coverage.Losses{Node: "node2", Member: true, Owner: true, Keys: 2}, Protector: model.ByTPM, Held: keys,
+		Packages: 2, Invites: 1, Open: 1}
+	for _, t := range []coverage.Theft{full, {Losses: coverage.Losses{Node: "node2", Member: true}, Protector: model.ByPassphrase}} {
 		for _, f := range []*base.Form{base.NewForm("stolen", nil), failed("stolen", text)} {
 			list = append(list, nodepages.StolenRemoval.PageOf(v, t, f))
 		}
@@ -46,11 +48,12 @@ func TestStolenNode(t *testing.T) {
 	nodes := newCluster(t, 3)
 	a, thief := nodes[0], nodes[2]
 	a.administrator(t)
-	alice, carl := a.loggedIn(t), a.colleague(t, "carl", fsm.RoleGrant{Role: fsm.CryptoOfficer})
+	alice, carl := a.loggedIn(t), a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
 	for _, n := range nodes {
-		n.slot(t, "payments", fsm.Manual)
+		n.slot(t, "payments", model.Manual)
 	}
-	generate(t, thief.application(t, "payments"), ecKey("ca-1"), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("two"), Label: "ca-2", Usage: hsm.UseSign, Extractable: true})
+	generate(t, thief.application(t, "payments"), ecKey("ca-1"),
+		hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("two"), Label: "ca-2", Usage: hsm.UseSign, Extractable: true})
 	eventually(t, "node1 knows the keys of node3", func() bool { return a.State().Keys["payments"]["node3"].List().Len() == 2 })
 	if _, err := a.Invite(t.Context(), root, "node4", time.Hour); err != nil {
 		t.Fatal(err)
@@ -74,7 +77,7 @@ func TestStolenNode(t *testing.T) {
 		eventually(t, n.Name()+" refuses node3", func() bool {
 			s := n.State()
 			_, member := s.Nodes["node3"]
-			open := slices.ContainsFunc(slices.Collect(maps.Values(s.Invites)), func(i fsm.Invite) bool { return i.Used == "" })
+			open := slices.ContainsFunc(slices.Collect(maps.Values(s.Invites)), func(i model.Invite) bool { return i.Used == "" })
 			return !member && !s.Trusts(n.Name(), "node3") && !open
 		})
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -178,9 +178,9 @@ func TestCarryWithOneLogin(t *testing.T) {
 	second := nodes[1]
 	third := nodes[2]
 	first.administrator(t)
-	second.slot(t, "CA", fsm.Manual)
+	second.slot(t, "CA", model.Manual)
 	eventually(t, "node3 knows the slot", func() bool { return len(third.State().Slots["CA"].Seats) == 1 })
-	third.slot(t, "CA", fsm.Manual)
+	third.slot(t, "CA", model.Manual)
 	generate(t, second.application(t, "CA"), ecKey("root-ca"))
 	b := first.loggedIn(t)
 	var page reply
@@ -237,7 +237,7 @@ func TestCarryWithOneLogin(t *testing.T) {
 	b.follow(b.post("/backups", "on-form", "now", "on-page", "/backups")).wants(t, http.StatusUnprocessableEntity, "Select at least one node")
 	b.get("/on/node2/backups/drills").wants(t, http.StatusOK, "Run a drill on node2")
 
-	auditor := first.colleague(t, "vera", fsm.RoleGrant{Role: fsm.Auditor})
+	auditor := first.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 	for _, path := range []string{"/sync", "/sync?slot=CA", "/backups", "/backups/drills", "/backups/cards", "/escrow"} {
 		page := auditor.get(path)
 		if _, content, _ := strings.Cut(page.body, "<main"); page.status != http.StatusOK || strings.Contains(content, "<button") {
@@ -271,13 +271,13 @@ func TestCopiesOfASlot(t *testing.T) {
 		k.Nodes = map[string]coverage.Presence{"node1": coverage.Present, "node2": c.second}
 
 		k.Holders = []string{"node1"}
-		v.State.Keys = map[string]map[string]fsm.Inventory{k.Slot: {}}
+		v.State.Keys = map[string]map[string]model.Inventory{k.Slot: {}}
 		for name, seat := range v.State.Slots[k.Slot].Seats {
 			seat.Receiver = "statement"
 			v.State.Slots[k.Slot].Seats[name] = seat
-			report := fsm.Inventory{}
+			report := model.Inventory{}
 			if name == "node1" || c.reported {
-				report = report.WithKey(k.Key.Fingerprint, fsm.Held{Fingerprint: k.Key.Fingerprint, Obstacle: c.obstacle})
+				report = report.WithKey(k.Key.Fingerprint, model.Held{Fingerprint: k.Key.Fingerprint, Obstacle: c.obstacle})
 			}
 			v.State.Keys[k.Slot][name] = report
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestTemporaryPassword: with it there is no form, and no route, that leaves a way back for whoever set it.
@@ -15,7 +15,7 @@ func TestTemporaryPassword(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	alice := a.loggedIn(t)
-	a.colleague(t, "bob", fsm.RoleGrant{Role: fsm.Auditor})
+	a.colleague(t, "bob", model.RoleGrant{Role: model.Auditor})
 	cert := clientCertificate(t, "Bob", nil).Certificate[0]
 	alice.uploadCertificate("/people/bob/login/certificates", cert, "password", testPassword).wants(t, http.StatusSeeOther)
 	password := temporary(t, alice.post("/people/bob/password"))

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node"
 )
@@ -17,7 +17,7 @@ func TestReading(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
-	a.slot(t, "TopSecretSlot", fsm.Manual)
+	a.slot(t, "TopSecretSlot", model.Manual)
 	eventually(t, "the slot is set up", func() bool { return a.State().Slots["TopSecretSlot"].Seats["node1"].Receiver != "" })
 
 	for _, c := range []struct {

@@ -20,7 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -50,7 +51,7 @@ const (
 	remove = http.MethodDelete
 )
 
-var root = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
+var root = callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"})
 
 // An appliance is one node with its console, on a SoftHSM of its own.
 type appliance struct {
@@ -77,7 +78,8 @@ func newAppliance(t testing.TB, name string, change ...func(*node.Config)) (*app
 	if err := os.Mkdir(restart, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for command, script := range map[string]string{"restart-ok": "#!/bin/sh\nexit 0\n", "restart-broken": "#!/bin/sh\necho the program is not installed >&2\nexit 3\n"} {
+	for command, script := range map[string]string{"restart-ok": "#!/bin/sh\nexit 0\n",
+		"restart-broken": "#!/bin/sh\necho the program is not installed >&2\nexit 3\n"} {
 		if err := os.WriteFile(filepath.Join(restart, command), []byte(script), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -155,7 +157,7 @@ func newCluster(t testing.TB, count int, change ...func(*node.Config)) []*applia
 		a.pace.Store(&pace{own: a.Member, all: members})
 		eventually(t, a.Name()+" sees all nodes", func() bool {
 			for _, n := range a.State().Nodes {
-				if n.Status != fsm.Connected || !a.Peers.Seen(n.Name).Answers {
+				if n.Status != model.Connected || !a.Peers.Seen(n.Name).Answers {
 					return false
 				}
 			}
@@ -188,7 +190,7 @@ func (a *appliance) administrator(t testing.TB) {
 func (a *appliance) slot(t testing.TB, label, mode string) {
 	t.Helper()
 	n := slots.NewSlot{Label: label, Mode: mode}
-	if mode == fsm.Manual {
+	if mode == model.Manual {
 		n.Code = []byte(testCode)
 	}
 	if err := a.Slots.Create(t.Context(), root, n); err != nil {

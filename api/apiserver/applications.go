@@ -4,7 +4,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -18,8 +18,8 @@ func applicationRoutes() []route {
 	}
 }
 
-func listApplications(c *call, p api.Page) ([]fsm.App, error) {
-	return paginate(c, p, c.m.Apps.List(), func(a fsm.App) string { return a.Name })
+func listApplications(c *call, p api.Page) ([]model.App, error) {
+	return paginate(c, p, c.m.Apps.List(), func(a model.App) string { return a.Name })
 }
 
 func getApplication(c *call, q api.ApplicationRef) (api.GetApplicationResponse, error) {
@@ -34,9 +34,9 @@ func getApplication(c *call, q api.ApplicationRef) (api.GetApplicationResponse, 
 	return r, nil
 }
 
-func putApplication(c *call, q api.PutApplicationRequest) (fsm.App, error) {
+func putApplication(c *call, q api.PutApplicationRequest) (model.App, error) {
 	if q.Name != nil && *q.Name != q.Application {
-		return fsm.App{}, httperr.Invalid("the body is about application %q, the address about %q", *q.Name, q.Application)
+		return model.App{}, httperr.Invalid("the body is about application %q, the address about %q", *q.Name, q.Application)
 	}
 	app := q.App
 	app.Name = q.Application

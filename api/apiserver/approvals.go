@@ -2,7 +2,7 @@ package apiserver
 
 import (
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/node/access/approvals"
 )
 
@@ -43,7 +43,7 @@ func listPolicies(c *call, _ api.None) ([]approvals.PolicyView, error) {
 }
 
 func setPolicy(c *call, q api.SetPolicyRequest) ([]approvals.PolicyView, error) {
-	policy := &fsm.SetPolicy{Act: q.Act, Needs: q.Needs, Role: q.Role, Replaces: q.Version, Signed: c.m.State().Policies[q.Act].Signed}
+	policy := &commands.SetPolicy{Act: q.Act, Needs: q.Needs, Role: q.Role, Replaces: q.Version, Signed: c.m.State().Policies[q.Act].Signed}
 	setIfGiven(&policy.Signed, q.Signed)
 	if err := c.m.Approvals.PutPolicy(c.ctx, c.caller(), policy); err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/auditlog"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/audit"
 )
 
@@ -46,7 +46,7 @@ func listAuditEntries(c *call, q api.ListAuditEntriesRequest) ([]api.AuditEntry,
 		}
 
 		intent := "" // the end of an act does not repeat what it was about
-		if filter.Text != "" && e.ActID != "" && e.Result != fsm.Started {
+		if filter.Text != "" && e.ActID != "" && e.Result != model.Started {
 			_, intent = auditlog.Beginning(s.Audit[:i], e.ActID)
 		}
 		if !filter.Matches(e, intent) {

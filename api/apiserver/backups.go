@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -103,7 +103,7 @@ func listBackupCoverage(c *call, q api.ListBackupCoverageRequest) ([]catalog.Key
 }
 
 func setBackupPlan(c *call, q api.SetBackupPlanRequest) (backups.View, error) {
-	_, err := c.m.Cluster.Apply(c.ctx, &fsm.SetBackupPlan{Every: q.Every, At: q.At}, c.caller())
+	_, err := c.m.Cluster.Apply(c.ctx, &commands.SetBackupPlan{Every: q.Every, At: q.At}, c.caller())
 	return c.backupStatus(err)
 }
 

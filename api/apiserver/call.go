@@ -11,7 +11,9 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -21,8 +23,8 @@ import (
 // A call is one request, as its handler sees it.
 type call struct {
 	ctx   context.Context
-	actor fsm.Actor
-	asked fsm.Caller // what the request asks for, without the actor: see caller
+	actor model.Actor
+	asked callers.Caller // what the request asks for, without the actor: see caller
 	cfg   *Config
 	http  echo.Context
 
@@ -35,10 +37,10 @@ type call struct {
 }
 
 // caller returns the actor with what the request asks for.
-func (c *call) caller() fsm.Caller { return c.asked.As(c.actor) }
+func (c *call) caller() callers.Caller { return c.asked.As(c.actor) }
 
 // authorize checks a permission. A handler calls it if the path does not name the slot that a request is about.
-func (c *call) authorize(p fsm.Permission, slot string) error {
+func (c *call) authorize(p model.Permission, slot string) error {
 	if c.m == nil {
 		return c.notMember
 	}
@@ -49,7 +51,7 @@ func (c *call) authorize(p fsm.Permission, slot string) error {
 }
 
 func (c *call) authorizeOperation(op *api.Operation) error {
-	return c.authorize(op.May, cmp.Or(c.http.Param("slot"), fsm.AnySlot))
+	return c.authorize(op.May, cmp.Or(c.http.Param("slot"), model.AnySlot))
 }
 
 // situation returns the current state of the node and the cluster, with their problems.
@@ -107,7 +109,7 @@ func (c *call) awaitIndex() error {
 	if err != nil {
 		return httperr.Invalid("the header %s must be a number from an earlier response", api.IndexHeader)
 	}
-	reached := func(s *fsm.State) bool { return s.Index >= demanded }
+	reached := func(s *state.State) bool { return s.Index >= demanded }
 	if !reached(acts.AwaitState(c.ctx, c.m.Cluster, catchUpTimeout, reached)) {
 		return errBehind
 	}

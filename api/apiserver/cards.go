@@ -5,7 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/recovery/change"
 )
@@ -71,7 +71,7 @@ func downloadSpareFile(c *call, q api.SpareCardRef) error {
 func setCardHolder(c *call, q api.SetCardHolderRequest) (backups.View, error) {
 	card, err := backups.FindCard(c.m.State(), q.Card)
 	if err == nil {
-		_, err = c.m.Cluster.Apply(c.ctx, &fsm.PutBackupCard{Point: card.Point, Holder: q.Holder}, c.caller())
+		_, err = c.m.Cluster.Apply(c.ctx, &commands.PutBackupCard{Point: card.Point, Holder: q.Holder}, c.caller())
 	}
 	return c.backupStatus(err)
 }
@@ -79,7 +79,7 @@ func setCardHolder(c *call, q api.SetCardHolderRequest) (backups.View, error) {
 func removeCard(c *call, q api.RemoveCardRequest) (backups.View, error) {
 	card, err := backups.FindCard(c.m.State(), q.Card)
 	if err == nil {
-		_, err = c.m.Cluster.Apply(c.ctx, &fsm.RemoveBackupCard{Point: card.Point}, c.caller())
+		_, err = c.m.Cluster.Apply(c.ctx, &commands.RemoveBackupCard{Point: card.Point}, c.caller())
 	}
 	return c.backupStatus(err)
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -97,7 +97,7 @@ func settleTheft(c *call, q api.SettleTheftRequest) (api.None, error) {
 
 func getRemains(c *call, _ api.None) (recovery.Remains, error) { return c.m.Recovery.Remains(c.actor) }
 
-func forceRecovery(c *call, q api.ForceRecoveryRequest) (fsm.Forced, error) {
+func forceRecovery(c *call, q api.ForceRecoveryRequest) (model.Forced, error) {
 	forced, err := c.m.Recovery.Force(c.actor, q.Sentence, q.Behind)
 	return forced, httperr.Expose(err)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -39,7 +39,7 @@ var errPassphraseOnNetwork = httperr.New(http.StatusForbidden, api.NotOnNetwork,
 
 func activateSlots(c *call, q api.ActivateSlotsRequest) (api.StartedJob, error) {
 	// Giving a share is an approval, and a token never approves.
-	if c.actor.Kind != fsm.ByConsole && (q.Account != "" || len(q.Passphrase) > 0 || q.Answer != "") {
+	if c.actor.Kind != model.ByConsole && (q.Account != "" || len(q.Passphrase) > 0 || q.Answer != "") {
 		return api.StartedJob{}, errPassphraseOnNetwork
 	}
 	if q.Account != "" && len(q.Codes) > 0 { // the codes would be recorded as the custodian's
@@ -48,7 +48,7 @@ func activateSlots(c *call, q api.ActivateSlotsRequest) (api.StartedJob, error) 
 
 	a := custody.Activation{Nodes: q.Nodes, Passphrase: q.Passphrase, Answer: []byte(q.Answer), As: q.Account, Requests: q.Requests, TryAll: q.TryAll}
 	for _, code := range q.Codes {
-		if err := c.authorize(fsm.MayActivate, code.Slot); err != nil {
+		if err := c.authorize(model.MayActivate, code.Slot); err != nil {
 			return api.StartedJob{}, err
 		}
 		a.Codes = append(a.Codes, custody.CodeFor(code))

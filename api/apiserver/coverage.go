@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -56,7 +56,7 @@ func listKeys(c *call, q api.ListKeysRequest) ([]coverage.KeyCoverage, error) {
 // lookAtSlots reads this node's token in a slot, or in all active slots, so that the answer has the latest changes.
 func (c *call) lookAtSlots(slot string) {
 	for _, s := range c.m.Slots.Here() {
-		if s.State != fsm.Active || (slot != "" && s.Label != slot) {
+		if s.State != model.Active || (slot != "" && s.Label != slot) {
 			continue
 		}
 		if err := c.m.Keys.Look(c.ctx, s.Label); err != nil {

@@ -3,7 +3,7 @@ package apiserver
 import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/slots/custody"
 )
@@ -34,12 +34,12 @@ func createCustodianCardRequest(c *call, q api.CustodianPassword) (backups.CardR
 	if err := c.m.Accounts.Prove(c.ctx, q.Account, string(q.Password), "the node's command line"); err != nil {
 		return backups.CardRequest{}, err
 	}
-	return cardRequest(c.m.Custody.Cards.Register(c.ctx, c.asked.As(fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}), q.Passphrase))
+	return cardRequest(c.m.Custody.Cards.Register(c.ctx, c.asked.As(model.Actor{Kind: model.ByAccount, Name: q.Account}), q.Passphrase))
 }
 
 // addCustodianCard acts as the account, whose password was proved for the request that is answered.
 func addCustodianCard(c *call, q api.AddCustodianCardRequest) (api.AddCustodianCardResponse, error) {
-	added, err := c.m.Custody.Cards.Add(c.ctx, c.asked.As(fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}), []byte(q.Answer))
+	added, err := c.m.Custody.Cards.Add(c.ctx, c.asked.As(model.Actor{Kind: model.ByAccount, Name: q.Account}), []byte(q.Answer))
 	r := api.AddCustodianCardResponse{Card: added.Card}
 	if err != nil || added.Next == nil {
 		return r, err

@@ -6,7 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/custody"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -135,5 +135,5 @@ func setCustodianPassphrase(c *call, q api.SetCustodianPassphraseRequest) (api.S
 	if err := c.m.Accounts.Prove(c.ctx, q.Account, string(q.Password), "the node's command line"); err != nil {
 		return r, err
 	}
-	return r, c.m.Custody.SetUp(c.ctx, c.asked.As(fsm.Actor{Kind: fsm.ByAccount, Name: q.Account}), q.New, q.Replace)
+	return r, c.m.Custody.SetUp(c.ctx, c.asked.As(model.Actor{Kind: model.ByAccount, Name: q.Account}), q.New, q.Replace)
 }

@@ -7,14 +7,15 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
 func TestCreateSecretKeyWithEscrow(t *testing.T) {
 	f := newFixture(t)
-	_, err := f.Cluster.Apply(t.Context(), &fsm.SetPartition{Slot: "other", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts}, console)
+	_, err := f.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: "other", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}, console)
 	must(t, err)
 	_, err = f.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "other", Label: "escrow-2026"})
 	must(t, err)

@@ -3,7 +3,7 @@ package apiserver
 import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/export"
 )
 
@@ -20,7 +20,7 @@ func listExports(c *call, _ api.None) (export.Overview, error) {
 	return c.m.Exports.List(c.m.State()), nil
 }
 
-func openExport(c *call, q api.OpenExportRequest) (fsm.Export, error) {
+func openExport(c *call, q api.OpenExportRequest) (model.Export, error) {
 	return c.m.Exports.Open(c.ctx, c.caller(),
 		export.Opening{Slot: q.Slot, Keys: q.Keys, Recipient: q.Recipient, PublicKey: q.PublicKey, Seconds: q.Seconds, Reason: q.Reason})
 }

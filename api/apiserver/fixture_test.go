@@ -20,7 +20,9 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node"
@@ -32,7 +34,7 @@ import (
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
 
-var console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
+var console = callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"})
 
 // A fixture is a cluster of one node on SoftHSM, with the slots "payments" and "other".
 type fixture struct {
@@ -88,7 +90,7 @@ func newFixture(t testing.TB) *fixture {
 	f.Member, err = n.Member()
 	must(t, err)
 	for _, label := range []string{"payments", "other"} {
-		must(t, f.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: fsm.Generated}))
+		must(t, f.Slots.Create(t.Context(), console, slots.NewSlot{Label: label, Mode: model.Generated}))
 	}
 
 	f.server = New(Config{
@@ -105,19 +107,20 @@ func newFixture(t testing.TB) *fixture {
 	return f
 }
 
-var allRoles = []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}, {Role: fsm.CryptoUser}, {Role: fsm.Auditor}, {Role: fsm.BackupOperator}}
+var allRoles = []model.RoleGrant{{Role: model.SecurityOfficer}, {Role: model.CryptoOfficer}, {Role: model.CryptoUser}, {Role: model.Auditor},
+	{Role: model.BackupOperator}}
 
-func (f *fixture) account(t testing.TB, name string, roles ...fsm.RoleGrant) {
+func (f *fixture) account(t testing.TB, name string, roles ...model.RoleGrant) {
 	t.Helper()
 	const hash = "$argon2id$v=19$m=8,t=1,p=1$c2FsdCBvZiBhIHBlcnNvbg$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" // of no password
-	_, err := f.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: name, Roles: roles, Hash: hash, New: true}, console)
+	_, err := f.Cluster.Apply(t.Context(), &commands.PutAccount{Name: name, Roles: roles, Hash: hash, New: true}, console)
 	must(t, err)
 }
 
 // token creates a token that expires after lifetime.
-func (f *fixture) token(t testing.TB, account, name string, lifetime time.Duration, roles ...fsm.RoleGrant) (id, secret string) {
+func (f *fixture) token(t testing.TB, account, name string, lifetime time.Duration, roles ...model.RoleGrant) (id, secret string) {
 	t.Helper()
-	owner := fsm.Actor{Kind: fsm.ByAccount, Name: account}.Unreviewed()
+	owner := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: account})
 	request := authn.TokenRequest{Name: name, Roles: roles, Days: 1}
 	token, secret, err := authn.CreateToken(t.Context(), f.Cluster, owner, request, time.Now().Add(lifetime-24*time.Hour))
 	must(t, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/members/forward"
 )
 
@@ -95,9 +95,9 @@ func admitForwarded(c *call, op *api.Operation) error {
 		return c.notMember
 	case c.http.Param(onParam) != "":
 		return httperr.Invalid("a call is passed on only once: name one node")
-	case caller.Kind == fsm.ByConsole:
+	case caller.Kind == model.ByConsole:
 		*caller = forward.CallerFrom(in.From, *caller)
-	case caller.Kind != fsm.ByAccount || caller.Token == "":
+	case caller.Kind != model.ByAccount || caller.Token == "":
 		return httperr.New(http.StatusForbidden, api.Denied, "only the command line and API tokens can call through another node")
 	}
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/inventory"
 )
 
@@ -27,7 +27,7 @@ func sendInventory(c *call, ending, mediaType string, write func(inventory.Inven
 	c.extendDeadline(httpserve.TransferTimeout)
 	var unread []string
 	for _, s := range c.m.Slots.Here() {
-		if _, visible := c.m.State().Slots[s.Label]; !visible || s.State != fsm.Active {
+		if _, visible := c.m.State().Slots[s.Label]; !visible || s.State != model.Active {
 			continue
 		}
 		if err := c.m.Keys.Look(c.ctx, s.Label); err != nil {

@@ -6,7 +6,8 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 )
 
@@ -20,16 +21,16 @@ func isolationRoutes() []route {
 	}
 }
 
-func getIsolation(c *call, q api.SlotRef) (fsm.Audience, error) {
+func getIsolation(c *call, q api.SlotRef) (model.Audience, error) {
 	return c.m.State().AudienceOf(q.Slot), c.checkSlotFilter(q.Slot)
 }
 
-func setIsolation(c *call, q api.SetIsolationRequest) (fsm.Audience, error) {
+func setIsolation(c *call, q api.SetIsolationRequest) (model.Audience, error) {
 	if q.Isolated == nil { // a mistyped field must not end the isolation
-		return fsm.Audience{}, httperr.Invalid(`say whether the slot is to be isolated: "isolated" must be true or false`)
+		return model.Audience{}, httperr.Invalid(`say whether the slot is to be isolated: "isolated" must be true or false`)
 	}
-	if _, err := c.m.Cluster.Apply(c.ctx, &fsm.SetIsolation{Slot: q.Slot, Isolated: *q.Isolated}, c.caller()); err != nil {
-		return fsm.Audience{}, err
+	if _, err := c.m.Cluster.Apply(c.ctx, &commands.SetIsolation{Slot: q.Slot, Isolated: *q.Isolated}, c.caller()); err != nil {
+		return model.Audience{}, err
 	}
 	return getIsolation(c, q.SlotRef)
 }
@@ -41,7 +42,7 @@ func listSlotPolicies(c *call, q api.SlotRef) ([]approvals.PolicyView, error) {
 
 func setSlotPolicy(c *call, q api.SetSlotPolicyRequest) ([]approvals.PolicyView, error) {
 	old, _ := c.m.State().Policy(q.Slot, q.Act)
-	policy := &fsm.SetPolicy{Slot: q.Slot, Act: q.Act, Needs: q.Needs, Role: fsm.CryptoOfficer, Replaces: q.Version, Signed: old.Signed}
+	policy := &commands.SetPolicy{Slot: q.Slot, Act: q.Act, Needs: q.Needs, Role: model.CryptoOfficer, Replaces: q.Version, Signed: old.Signed}
 	setIfGiven(&policy.Signed, q.Signed)
 	if err := c.m.Approvals.PutPolicy(c.ctx, c.caller(), policy); err != nil {
 		return nil, err
@@ -50,7 +51,7 @@ func setSlotPolicy(c *call, q api.SetSlotPolicyRequest) ([]approvals.PolicyView,
 }
 
 func removeSlotPolicy(c *call, q api.SlotPolicyRef) (api.None, error) {
-	_, err := c.m.Cluster.Apply(c.ctx, &fsm.RemovePolicy{Slot: q.Slot, Act: q.Act}, c.caller())
+	_, err := c.m.Cluster.Apply(c.ctx, &commands.RemovePolicy{Slot: q.Slot, Act: q.Act}, c.caller())
 	return api.None{}, err
 }
 

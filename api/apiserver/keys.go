@@ -9,7 +9,8 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -45,7 +46,7 @@ func (c *call) findKey(k api.KeyRef) (string, error) { return c.m.Keys.Find(k.Sl
 
 func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 	fp, err := c.findKey(q)
-	if errors.Is(err, fsm.NotFound) {
+	if errors.Is(err, model.NotFound) {
 		if k, unknown := c.m.Restores.Absent(q.Slot, q.Key); unknown == nil {
 			err = httperr.NotFound(`no node holds the key %q: it %s. "keyferry keys restore" can get it back from a backup`, k.Name(), k.Why)
 		}
@@ -65,7 +66,7 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 		Use:        s.KeyKind(q.Slot, fp),
 		BackedUp:   catalog.FallbackOf(s, q.Slot, fp),
 		Unmet:      s.UnmetOf(q.Slot, fp),
-		Exported:   fsm.ExportedKeys(s, fp),
+		Exported:   state.ExportedKeys(s, fp),
 		Sealing:    keysync.SealWaits(s, q.Slot, fp),
 		Clients:    signing.ClientsOf(s, q.Slot, fp, time.Now()),
 		Revoked:    c.situation().RevokedKey(q.Slot, fp),
@@ -76,7 +77,7 @@ func getKey(c *call, q api.KeyRef) (api.GetKeyResponse, error) {
 func getKeyAccess(c *call, q api.KeyRef) (explain.Answer, error) {
 	s := c.situation()
 	fp, err := c.findKey(q)
-	if errors.Is(err, fsm.NotFound) {
+	if errors.Is(err, model.NotFound) {
 		switch absent := explain.FindAbsent(s.State, q.Slot, q.Key); {
 		case len(absent) == 1:
 			fp = absent[0]
@@ -134,7 +135,7 @@ func (c *call) keyChange(slot, fingerprint string) api.KeyChange {
 	return api.KeyChange{Slot: slot, Fingerprint: fingerprint, Node: c.m.Name(), SameToken: strings.Join(same, " ")}
 }
 
-func destroyKey(c *call, q api.DestroyKeyRequest) (fsm.Destruction, error) {
+func destroyKey(c *call, q api.DestroyKeyRequest) (model.Destruction, error) {
 	fp, err := c.findKeyOrAbsent(q.KeyRef)
 	if err == nil {
 		err = c.m.Keys.Destroy(c.ctx, c.caller(), q.Slot, fp, q.Label, q.Reason)
@@ -143,10 +144,10 @@ func destroyKey(c *call, q api.DestroyKeyRequest) (fsm.Destruction, error) {
 	return d, err
 }
 
-func listDestroyedKeys(c *call, p api.Page) ([]fsm.Destruction, error) {
+func listDestroyedKeys(c *call, p api.Page) ([]model.Destruction, error) {
 	list := c.m.Keys.Destroyed()
 	if p == (api.Page{}) {
 		return list, nil // null if it is empty, as in released versions
 	}
-	return paginate(c, p, list, func(d fsm.Destruction) string { return d.Key.Fingerprint + d.Slot })
+	return paginate(c, p, list, func(d model.Destruction) string { return d.Key.Fingerprint + d.Slot })
 }

@@ -13,13 +13,15 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 func (f *fixture) testAuthentication(t *testing.T) {
-	f.account(t, "bob", fsm.RoleGrant{Role: fsm.SecurityOfficer})
+	f.account(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
 	id, token := f.token(t, "bob", "ci", time.Hour)
 	network := f.server.NetworkHandler()
 	for header, want := range map[string]string{
@@ -50,7 +52,9 @@ func (f *fixture) testAuthentication(t *testing.T) {
 	if w := right.send(t, http.MethodPut, "/backups/plan", strings.NewReader(`{"every": 12}`), "Content-Type", api.JSON); w.Code != http.StatusOK {
 		t.Errorf("a valid token at a throttled address: %d %s", w.Code, w.Body)
 	}
-	if want := (fsm.Actor{Kind: fsm.ByAccount, Name: "bob", Token: id}); !slices.ContainsFunc(f.State().Audit, func(e fsm.Entry) bool { return e.Actor == want }) {
+	if want := (model.Actor{Kind: model.ByAccount, Name: "bob", Token: id}); !slices.ContainsFunc(f.State().Audit, func(e model.Entry) bool {
+		return e.Actor == want
+	}) {
 		t.Error("the audit log does not name the token")
 	}
 
@@ -140,16 +144,16 @@ func (f *fixture) testRevokedWhileWaiting(t *testing.T) {
 }
 
 func (f *fixture) testPendingToken(t *testing.T) {
-	must(t, f.Approvals.PutPolicy(t.Context(), console, &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.SecurityOfficer}))
-	owner := fsm.Actor{Kind: fsm.ByAccount, Name: "admin"}
-	token, _, err := authn.CreateToken(t.Context(), f.Cluster, owner.Unreviewed(), authn.TokenRequest{Name: "pending"}, time.Now())
+	must(t, f.Approvals.PutPolicy(t.Context(), console, &commands.SetPolicy{Act: "account.put", Needs: 1, Role: model.SecurityOfficer}))
+	owner := model.Actor{Kind: model.ByAccount, Name: "admin"}
+	token, _, err := authn.CreateToken(t.Context(), f.Cluster, callers.Unreviewed(owner), authn.TokenRequest{Name: "pending"}, time.Now())
 	approval := httperr.Approval(err)
 	if !slices.ContainsFunc(authn.ListTokens(f.State(), owner, f.Name(), time.Now()), func(l authn.Token) bool { return l.ID == token.ID && l.Pending }) {
 		t.Fatalf("the token is not listed as pending: %v", err)
 	}
 	w := caller{handler: f.server.SocketHandler()}.send(t, http.MethodPost, "/tokens/revoke", strings.NewReader(`{"id": "`+token.ID+`"}`),
 		"Content-Type", api.JSON)
-	if state := f.State().Approvals[approval].State; w.Code != http.StatusOK || state != fsm.ApprovalWithdrawn {
+	if state := f.State().Approvals[approval].State; w.Code != http.StatusOK || state != model.ApprovalWithdrawn {
 		t.Errorf("%d %s; the request is %s", w.Code, w.Body, state)
 	}
 }

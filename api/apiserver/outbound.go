@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/outbound"
 )
 
@@ -25,7 +25,7 @@ func listDestinations(c *call, _ api.None) (api.Destinations, error) {
 		Allowed: append([]string{}, c.m.Outbound.Allowed()...)}, nil
 }
 
-func putDestination(c *call, q api.PutDestinationRequest) (fsm.Destination, error) {
+func putDestination(c *call, q api.PutDestinationRequest) (model.Destination, error) {
 	return c.m.Outbound.SetDestination(c.ctx, c.caller(), q.Destination, q.DestinationSettings)
 }
 
@@ -33,11 +33,11 @@ func removeDestination(c *call, q api.DestinationRef) (api.None, error) {
 	return api.None{}, c.m.Outbound.RemoveDestination(c.ctx, c.caller(), q.Destination)
 }
 
-func listRecipients(c *call, p api.Page) ([]fsm.Recipient, error) {
-	return paginate(c, p, byName(c.m.State().Recipients), func(r fsm.Recipient) string { return r.Name })
+func listRecipients(c *call, p api.Page) ([]model.Recipient, error) {
+	return paginate(c, p, byName(c.m.State().Recipients), func(r model.Recipient) string { return r.Name })
 }
 
-func putRecipient(c *call, q api.PutRecipientRequest) (fsm.Recipient, error) {
+func putRecipient(c *call, q api.PutRecipientRequest) (model.Recipient, error) {
 	return c.m.Outbound.SetRecipient(c.ctx, c.caller(), q.Recipient, q.RecipientSettings)
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -79,7 +79,7 @@ func downloadPackage(c *call, q api.PackageRef) error {
 	if err != nil {
 		return err
 	}
-	if err := c.authorize(fsm.MaySynchronize, staged.Header.Slot); err != nil {
+	if err := c.authorize(model.MaySynchronize, staged.Header.Slot); err != nil {
 		return err
 	}
 
@@ -109,7 +109,7 @@ func uploadPackage(c *call, q api.PackageFile) (coverage.Staged, error) {
 var inspections = make(chan struct{}, 4)
 
 func inspectPackage(c *call, q api.PackageFile) (i keysync.Inspection, err error) {
-	if c.actor.Kind != fsm.ByConsole { // the socket must not be blocked by stalled uploads
+	if c.actor.Kind != model.ByConsole { // the socket must not be blocked by stalled uploads
 		select {
 		case inspections <- struct{}{}:
 			defer func() { <-inspections }()

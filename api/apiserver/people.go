@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 )
 
@@ -35,7 +35,7 @@ func findPerson[Q personRequest](c *call, q Q) (people.Person, error) {
 	return c.m.Accounts.Person(q.AccountName())
 }
 
-func findOtherAccount[Q personRequest](c *call, q Q) (fsm.Account, error) {
+func findOtherAccount[Q personRequest](c *call, q Q) (model.Account, error) {
 	return c.m.Accounts.Other(c.actor, q.AccountName())
 }
 
@@ -53,7 +53,7 @@ func addPerson(c *call, q api.AddPersonRequest) (api.TemporaryPassword, error) {
 // temporaryPassword returns a password even if it still needs approval, because it is shown only once. expected describes the account if
 // this node is behind, and has not seen the change yet.
 func temporaryPassword(c *call, expected people.Person, password string, err error) (api.TemporaryPassword, error) {
-	t := api.TemporaryPassword{Person: people.Person{Name: expected.Name, Roles: []fsm.RoleGrant{}}, Password: password}
+	t := api.TemporaryPassword{Person: people.Person{Name: expected.Name, Roles: []model.RoleGrant{}}, Password: password}
 	if t.Pending, err = pending(err); err != nil || t.Approval != "" {
 		return t, err
 	}
@@ -85,16 +85,16 @@ func removePerson(c *call, p people.Person, _ api.PersonRef) (api.None, error) {
 	return api.None{}, c.m.Accounts.Remove(c.ctx, c.caller(), p.Name)
 }
 
-func unlockPerson(c *call, a fsm.Account, _ api.PersonRef) (api.None, error) {
+func unlockPerson(c *call, a model.Account, _ api.PersonRef) (api.None, error) {
 	return api.None{}, c.m.Accounts.Unlock(c.ctx, c.caller(), a.Name)
 }
 
-func listSessions(c *call, a fsm.Account, _ api.PersonRef) (api.ListSessionsResponse, error) {
+func listSessions(c *call, a model.Account, _ api.PersonRef) (api.ListSessionsResponse, error) {
 	list, silent := c.m.Accounts.Sessions(c.ctx, a.Name)
 	return api.ListSessionsResponse{Sessions: orEmpty(list), Silent: orEmpty(silent)}, nil
 }
 
-func endSessions(c *call, a fsm.Account, q api.EndSessionsRequest) (api.None, error) {
+func endSessions(c *call, a model.Account, q api.EndSessionsRequest) (api.None, error) {
 	switch {
 	case (q.Node == "") != (q.ID == ""):
 		return api.None{}, httperr.Invalid("to end one session, give its node and its id; to end all, give neither")
@@ -104,25 +104,25 @@ func endSessions(c *call, a fsm.Account, q api.EndSessionsRequest) (api.None, er
 	return api.None{}, c.m.Accounts.EndSession(c.ctx, c.caller(), a.Name, q.Node, q.ID)
 }
 
-func listFactors(_ *call, a fsm.Account, _ api.PersonRef) (api.ListFactorsResponse, error) {
-	locks := slices.DeleteFunc(slices.Clone(a.Locks), func(l fsm.Lock) bool { return !time.Now().Before(l.Until) })
+func listFactors(_ *call, a model.Account, _ api.PersonRef) (api.ListFactorsResponse, error) {
+	locks := slices.DeleteFunc(slices.Clone(a.Locks), func(l model.Lock) bool { return !time.Now().Before(l.Until) })
 	return api.ListFactorsResponse{Account: a.Name, Factors: orEmpty(factorsOf(a)), Locks: orEmpty(locks)}, nil
 }
 
-func factorsOf(a fsm.Account) (list []api.Factor) {
+func factorsOf(a model.Account) (list []api.Factor) {
 	if len(a.TOTP.Sealed) > 0 {
-		list = append(list, api.Factor{Factor: fsm.FactorTOTP, Created: a.TOTP.Created})
+		list = append(list, api.Factor{Factor: model.FactorTOTP, Created: a.TOTP.Created})
 	}
 	for _, p := range a.Passkeys {
-		list = append(list, api.Factor{Factor: fsm.FactorPasskey, ID: hex.EncodeToString(p.ID), Name: p.Name, Created: p.Created})
+		list = append(list, api.Factor{Factor: model.FactorPasskey, ID: hex.EncodeToString(p.ID), Name: p.Name, Created: p.Created})
 	}
 	for _, k := range a.Certificates {
-		list = append(list, api.Factor{Factor: fsm.FactorCertificate, ID: k.Fingerprint, Name: k.Name, Subject: k.Subject, Created: k.Created, Ends: k.NotAfter})
+		list = append(list, api.Factor{Factor: model.FactorCertificate, ID: k.Fingerprint, Name: k.Name, Subject: k.Subject, Created: k.Created, Ends: k.NotAfter})
 	}
 	return list
 }
 
-func addLoginCertificate(c *call, a fsm.Account, q api.AddLoginCertificateRequest) (api.None, error) {
+func addLoginCertificate(c *call, a model.Account, q api.AddLoginCertificateRequest) (api.None, error) {
 	cert, err := people.ReadCertificate(q.Certificate)
 	if err != nil {
 		return api.None{}, err
@@ -130,7 +130,7 @@ func addLoginCertificate(c *call, a fsm.Account, q api.AddLoginCertificateReques
 	return api.None{}, c.m.Accounts.AddCertificate(c.ctx, c.caller(), a.Name, q.Label, cert)
 }
 
-func removeFactor(c *call, a fsm.Account, q api.RemoveFactorRequest) (api.None, error) {
+func removeFactor(c *call, a model.Account, q api.RemoveFactorRequest) (api.None, error) {
 	sameKind := slices.DeleteFunc(factorsOf(a), func(f api.Factor) bool { return f.Factor != q.Factor })
 	if q.ID == "" && len(sameKind) > 1 {
 		return api.None{}, httperr.Invalid("the account has %d of these: give the id of one", len(sameKind))
@@ -141,6 +141,6 @@ func removeFactor(c *call, a fsm.Account, q api.RemoveFactorRequest) (api.None, 
 	return api.None{}, c.m.Accounts.RemoveFactor(c.ctx, c.caller(), a.Name, q.Factor, q.ID)
 }
 
-func findAccount(c *call, q api.PersonRef) (fsm.Account, error) {
+func findAccount(c *call, q api.PersonRef) (model.Account, error) {
 	return c.m.Accounts.Account(q.Name)
 }

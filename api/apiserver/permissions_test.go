@@ -14,7 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 var update = flag.Bool("update", false, "write testdata/permissions.txt; review the difference")
@@ -42,21 +42,21 @@ func TestEachOperationHasOneHandler(t *testing.T) {
 // A column of the permission table is a role: for all slots, for the slot in the path, or for another.
 type column struct {
 	name  string
-	roles []fsm.RoleGrant
+	roles []model.RoleGrant
 }
 
 func columns() []column {
 	list := []column{{name: "none"}}
-	for _, role := range fsm.Roles() {
+	for _, role := range model.Roles() {
 		short := ""
 		for word := range strings.SplitSeq(role, "-") {
 			short += word[:1]
 		}
-		list = append(list, column{short, []fsm.RoleGrant{{Role: role}}})
-		if role == fsm.CryptoOfficer || role == fsm.CryptoUser { // the others cannot be limited to slots
+		list = append(list, column{short, []model.RoleGrant{{Role: role}}})
+		if role == model.CryptoOfficer || role == model.CryptoUser { // the others cannot be limited to slots
 			list = append(list,
-				column{short + "-here", []fsm.RoleGrant{{Role: role, Slots: []string{"payments"}}}},
-				column{short + "-other", []fsm.RoleGrant{{Role: role, Slots: []string{"other"}}}})
+				column{short + "-here", []model.RoleGrant{{Role: role, Slots: []string{"payments"}}}},
+				column{short + "-other", []model.RoleGrant{{Role: role, Slots: []string{"other"}}}})
 		}
 	}
 

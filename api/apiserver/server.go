@@ -19,7 +19,8 @@ import (
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/nodekey"
@@ -47,7 +48,7 @@ type Config struct {
 
 // A Reloader reads the configuration file of the daemon again.
 type Reloader interface {
-	Reload(context.Context, fsm.Caller) (node.Reloaded, error)
+	Reload(context.Context, callers.Caller) (node.Reloaded, error)
 }
 
 // A Server serves the API of one node.
@@ -131,14 +132,14 @@ func (s *Server) newCall(ec echo.Context) (*call, error) {
 		return nil, err
 	}
 
-	asked := fsm.Caller{Once: ec.Request().Header.Get(api.OnceHeader) == "true"}
+	asked := callers.Caller{Once: ec.Request().Header.Get(api.OnceHeader) == "true"}
 	asked = asked.AcceptLoss(ec.QueryParam(api.LossParam))
 	return &call{http: ec, ctx: ec.Request().Context(), asked: asked, cfg: &s.cfg, m: m, notMember: err}, httpserve.UnescapeParams(ec)
 }
 
 // ServeFile lets a page of WebConf send the file of an operation to a logged-in user.
 // The page's path must have the parameters of the operation's.
-func (s *Server) ServeFile(ec echo.Context, m *node.Member, caller fsm.Caller, op *api.Operation) error {
+func (s *Server) ServeFile(ec echo.Context, m *node.Member, caller callers.Caller, op *api.Operation) error {
 	c := &call{http: ec, ctx: ec.Request().Context(), cfg: &s.cfg, m: m, actor: caller.Actor, asked: caller, fromPage: true}
 	if err := c.authorizeOperation(op); err != nil {
 		return err
@@ -157,7 +158,7 @@ func (s *Server) sendError(err error, ec echo.Context) {
 	}
 
 	e := api.Error{Code: r.Code, Message: r.Message, Reason: acts.ReasonOf(err), Approval: httperr.Approval(err), Confirm: httperr.Unconfirmed(err),
-		Loss: fsm.LossID(err)}
+		Loss: model.LossID(err)}
 	if e.Approval != "" {
 		setLocation(ec, "/approvals/"+e.Approval)
 	}

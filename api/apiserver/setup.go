@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node"
 )
@@ -96,7 +96,7 @@ func createFirstCode(c *call, _ api.None) (f api.FirstCode, err error) {
 	if c.m != nil {
 		f.For = "administrator"
 		newCode = c.m.Accounts.NewFirstCode
-		err = httpserve.Authorize(c.m, c.actor, fsm.MayManageAccounts, fsm.AnySlot)
+		err = httpserve.Authorize(c.m, c.actor, model.MayManageAccounts, model.AnySlot)
 	} else if !errors.Is(c.notMember, node.ErrNotMember) {
 		err = c.notMember // sealed
 	}

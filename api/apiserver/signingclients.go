@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -86,9 +86,9 @@ func closeSigningClient(c *call, q api.CloseSigningClientRequest) (r api.CloseSi
 	return r, err
 }
 
-func openSigningClient(c *call, q api.OpenSigningClientRequest) (fsm.SigningClient, error) {
+func openSigningClient(c *call, q api.OpenSigningClientRequest) (model.SigningClient, error) {
 	if err := c.m.Signing.Open(c.ctx, c.caller(), q.Name, q.Seconds, q.Reason); err != nil {
-		return fsm.SigningClient{}, err
+		return model.SigningClient{}, err
 	}
 	return c.m.Signing.Client(q.Name)
 }

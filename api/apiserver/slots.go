@@ -10,7 +10,9 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/keyferry/keyferry/node/hsms/modules"
@@ -43,14 +45,14 @@ func slotRoutes() []route {
 
 func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 	all := c.m.State().Slots
-	r := api.ListSlotsResponse{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []fsm.Slot{}, Removed: c.m.Slots.Removed("")}
+	r := api.ListSlotsResponse{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []model.Slot{}, Removed: c.m.Slots.Removed("")}
 	r.Offline = offlineNodes(c.m.State(), r.Node, c.m.Peers.Answers)
 	for _, label := range slices.Sorted(maps.Keys(all)) {
 		slot := all[label]
-		if c.actor.Kind != fsm.ByConsole { // the socket keeps the shares, for compatibility
+		if c.actor.Kind != model.ByConsole { // the socket keeps the shares, for compatibility
 			slot.Custody = withoutShares(slot.Custody)
 		}
-		slot.Domain.Sealed = fsm.SealedDomain{}
+		slot.Domain.Sealed = model.SealedDomain{}
 		slot.Officers = nil
 		r.Slots = append(r.Slots, slot)
 	}
@@ -58,24 +60,24 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 }
 
 // offlineNodes returns the members other than here that do not answer, in order.
-func offlineNodes(s *fsm.State, here string, answers func(node string) bool) []string {
+func offlineNodes(s *state.State, here string, answers func(node string) bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(node string) bool { return node == here || answers(node) })
 }
 
 // withoutShares returns a copy that names the custodians, but lacks their sealed shares.
-func withoutShares(splits []fsm.Split) []fsm.Split {
+func withoutShares(splits []model.Split) []model.Split {
 	splits = slices.Clone(splits)
 	for i, split := range splits {
-		splits[i].Shares = make([]fsm.Share, len(split.Shares))
+		splits[i].Shares = make([]model.Share, len(split.Shares))
 		for j, share := range split.Shares {
-			splits[i].Shares[j] = fsm.Share{Account: share.Account, Index: share.Index, Key: share.Key}
+			splits[i].Shares[j] = model.Share{Account: share.Account, Index: share.Index, Key: share.Key}
 		}
 	}
 	return splits
 }
 
 func previewSlot(c *call, q api.PreviewSlotRequest) (slots.Return, error) {
-	if err := c.authorize(fsm.MayManageSlots, cmp.Or(strings.TrimSpace(q.Label), fsm.AnySlot)); err != nil {
+	if err := c.authorize(model.MayManageSlots, cmp.Or(strings.TrimSpace(q.Label), model.AnySlot)); err != nil {
 		return slots.Return{}, err
 	}
 	n := slots.NewSlot{Label: q.Label, Module: q.Module, Serial: q.Serial}
@@ -89,7 +91,7 @@ func previewSlot(c *call, q api.PreviewSlotRequest) (slots.Return, error) {
 }
 
 func inspectToken(c *call, t slots.ExistingToken) (slots.Inspection, error) {
-	if err := c.authorize(fsm.MayManageSlots, strings.TrimSpace(t.Label)); err != nil {
+	if err := c.authorize(model.MayManageSlots, strings.TrimSpace(t.Label)); err != nil {
 		return slots.Inspection{}, err
 	}
 	return c.m.Slots.Inspect(c.ctx, c.caller(), t)
@@ -101,7 +103,7 @@ func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
 	}
 
 	n.Label = strings.TrimSpace(n.Label)
-	if err := c.authorize(fsm.MayManageSlots, n.Label); err != nil {
+	if err := c.authorize(model.MayManageSlots, n.Label); err != nil {
 		return api.CreateSlotResponse{}, err
 	}
 	if n.Serial == "" && !c.m.Slots.Return(c.ctx, n).KeepsCode { // for an existing token, the default depends on its keys
@@ -144,11 +146,11 @@ func forgetSlot(c *call, q api.ForgetSlotRequest) ([]slots.Removed, error) {
 	return c.m.Slots.Forget(c.ctx, c.caller(), q.Slot, q.Confirm)
 }
 
-func admitToken(c *call, q api.AdmitTokenRequest) (fsm.Seat, error) {
+func admitToken(c *call, q api.AdmitTokenRequest) (model.Seat, error) {
 	return c.m.Slots.Admit(c.ctx, c.caller(), q.Slot, q.Node)
 }
 
-func setLevel(c *call, q api.SetLevelRequest) (fsm.Seat, error) {
+func setLevel(c *call, q api.SetLevelRequest) (model.Seat, error) {
 	return c.m.Slots.SetLevel(c.ctx, c.caller(), q.Slot, cmp.Or(q.Node, c.m.Name()), q.Level)
 }
 
@@ -165,37 +167,37 @@ func getSlotAccess(c *call, q api.SlotRef) (explain.Answer, error) {
 }
 
 // getSlotUses fills in the defaults of a slot whose uses were never set.
-func getSlotUses(c *call, q api.SlotRef) (fsm.Partition, error) {
+func getSlotUses(c *call, q api.SlotRef) (model.Partition, error) {
 	slot, ok := c.m.State().Slots[q.Slot]
 	if !ok {
-		return fsm.Partition{}, httperr.NotFound("there is no such slot in this cluster")
+		return model.Partition{}, httperr.NotFound("there is no such slot in this cluster")
 	}
 	p := slot.Partition
 	if p.Version == 0 {
-		p.Uses = slices.DeleteFunc(fsm.Uses(), func(use string) bool { return !p.Allows(use) })
+		p.Uses = slices.DeleteFunc(model.Uses(), func(use string) bool { return !p.Allows(use) })
 	}
 	p.Uses = orEmpty(p.Uses)
 	p.Selected = orEmpty(p.Selected)
-	p.Accounts = cmp.Or(p.Accounts, fsm.AllAccounts)
+	p.Accounts = cmp.Or(p.Accounts, model.AllAccounts)
 	return p, nil
 }
 
-func findSlotUses(c *call, q api.SetSlotUsesRequest) (fsm.Partition, error) {
+func findSlotUses(c *call, q api.SetSlotUsesRequest) (model.Partition, error) {
 	return getSlotUses(c, q.SlotRef)
 }
 
-func setSlotUses(c *call, p fsm.Partition, q api.SetSlotUsesRequest) (fsm.Partition, error) {
+func setSlotUses(c *call, p model.Partition, q api.SetSlotUsesRequest) (model.Partition, error) {
 	setIfGiven(&p.Name, q.Name)
 	setIfGiven(&p.Uses, q.Uses)
 	setIfGiven(&p.Accounts, q.Accounts)
-	if p.Accounts != fsm.SelectedAccounts {
+	if p.Accounts != model.SelectedAccounts {
 		p.Selected = nil
 	}
 	setIfGiven(&p.Selected, q.Selected)
 	setIfGiven(&p.Version, q.Version)
-	change := &fsm.SetPartition{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
+	change := &commands.SetPartition{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
 	if _, err := c.m.Slots.SetPartition(c.ctx, c.caller(), change); err != nil {
-		return fsm.Partition{}, err
+		return model.Partition{}, err
 	}
 	return getSlotUses(c, q.SlotRef)
 }
@@ -235,7 +237,7 @@ func setSyncPolicy(c *call, current keysync.SlotSync, q api.SetSyncPolicyRequest
 }
 
 // foreseeSyncPolicy returns the review of a policy, with the state of each missing key. It proposes no command.
-func foreseeSyncPolicy(c *call, label string, p fsm.SyncPolicy, keep []string) (keysync.Foresight, error) {
+func foreseeSyncPolicy(c *call, label string, p model.SyncPolicy, keep []string) (keysync.Foresight, error) {
 	change, err := c.m.Sync.PolicyChange(label, p, keep)
 	if err != nil {
 		return keysync.Foresight{}, err
@@ -243,7 +245,7 @@ func foreseeSyncPolicy(c *call, label string, p fsm.SyncPolicy, keep []string) (
 
 	foresight := c.m.Sync.ForeseeChange(change)
 	gate := review.Gate{Node: c.m.Name(), Peers: c.m.Peers, Log: c.m, DryRun: true}
-	err = c.m.State().Review(c.ctx, change, gate.Guard(c.caller()))
+	err = gate.Guard(c.caller()).Review(c.ctx, c.m.State(), change)
 	r, reviewed := review.Of(err)
 	if !reviewed {
 		return foresight, err
@@ -265,7 +267,7 @@ func setWrappingKey(c *call, q api.SetWrappingKeyRequest) (slots.WrappingView, e
 }
 
 func endWrappingKey(c *call, q api.SlotRef) (slots.WrappingView, error) {
-	if _, err := c.m.Cluster.Apply(c.ctx, &fsm.SetWrappingKey{Slot: q.Slot}, c.caller()); err != nil {
+	if _, err := c.m.Cluster.Apply(c.ctx, &commands.SetWrappingKey{Slot: q.Slot}, c.caller()); err != nil {
 		return slots.WrappingView{}, err
 	}
 	return getWrappingKey(c, q)

@@ -4,11 +4,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestWithoutShares(t *testing.T) {
-	state := []fsm.Split{{Threshold: 2, Shares: []fsm.Share{{Account: "anna", Sealed: []byte("sealed"), Check: "check"}}}}
+	state := []model.Split{{Threshold: 2, Shares: []model.Share{{Account: "anna", Sealed: []byte("sealed"), Check: "check"}}}}
 	shown := withoutShares(state)[0]
 	if share := shown.Shares[0]; shown.Threshold != 2 || share.Account != "anna" || share.Sealed != nil || share.Check != "" {
 		t.Errorf("shown: %+v", shown)
@@ -19,7 +20,7 @@ func TestWithoutShares(t *testing.T) {
 }
 
 func TestOfflineNodes(t *testing.T) {
-	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}}}
+	s := &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}, "node3": {}}}
 	if got := offlineNodes(s, "node1", func(node string) bool { return node == "node2" }); !slices.Equal(got, []string{"node3"}) {
 		t.Errorf("offline: %v", got)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"golang.org/x/sys/unix"
 )
 
@@ -56,12 +56,12 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 }
 
 // socketActor looks up the user for each request, because a slow directory service must not delay accepting connections.
-func socketActor(ctx context.Context) (fsm.Actor, error) {
+func socketActor(ctx context.Context) (model.Actor, error) {
 	uid, ok := ctx.Value(uidKey{}).(uint32)
 	if !ok {
-		return fsm.Actor{}, &fsm.Error{Code: fsm.Denied, Message: "the caller is not known: the API is served only on the node's Unix socket"}
+		return model.Actor{}, &model.Error{Code: model.Denied, Message: "the caller is not known: the API is served only on the node's Unix socket"}
 	}
-	return fsm.Actor{Kind: fsm.ByConsole, Name: userName(uid)}, nil
+	return model.Actor{Kind: model.ByConsole, Name: userName(uid)}, nil
 }
 
 // userName returns the name of a user, or the number if there is no name that fits into the audit log.

@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/access/people"
 )
@@ -57,21 +57,21 @@ type socketLogins struct {
 var errOneTimePassword = httperr.New(http.StatusUnauthorized, api.NeedsOneTimePassword, "this account also needs an authenticator code")
 
 // logIn checks all factors of a password login. It is recorded, and can lock the account, as in WebConf.
-func (l socketLogins) logIn(c *call, q api.Credentials) (fsm.Actor, error) {
+func (l socketLogins) logIn(c *call, q api.Credentials) (model.Actor, error) {
 	leave, err := l.failures.Turn(c.ctx, struct{}{})
 	if err != nil {
-		return fsm.Actor{}, err
+		return model.Actor{}, err
 	}
 	defer leave()
 
 	if now := time.Now(); now.Before(l.failures.Record(struct{}{}, now).Until) {
-		return fsm.Actor{}, httperr.TooManyAttempts(authn.TryInterval)
+		return model.Actor{}, httperr.TooManyAttempts(authn.TryInterval)
 	}
 
 	login, err := c.m.Accounts.Login(c.ctx, q.Account, q.Password, "the node's command line, user "+c.actor.Name)
 	if err == nil && login.NeedsCode() {
 		if q.OneTimePassword == "" {
-			return fsm.Actor{}, errOneTimePassword
+			return model.Actor{}, errOneTimePassword
 		}
 		err = c.m.Accounts.Code(c.ctx, login, q.OneTimePassword)
 	}
@@ -79,7 +79,7 @@ func (l socketLogins) logIn(c *call, q api.Credentials) (fsm.Actor, error) {
 		l.failures.Allow(struct{}{}, time.Now())
 	}
 	if err != nil {
-		return fsm.Actor{}, err
+		return model.Actor{}, err
 	}
 	return login.Actor(), nil
 }

@@ -1,6 +1,9 @@
 package auditlog
 
-import "github.com/keyferry/keyferry/cluster/fsm"
+import (
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+)
 
 // An ActorGroup is one of the groups into which those who act fall. Each entry belongs to exactly one.
 type ActorGroup string
@@ -16,13 +19,13 @@ const (
 var ActorGroups = []ActorGroup{People, Programs, Nodes}
 
 // GroupOf says who has caused an entry. A refused login belongs to the node that has recorded it, because nobody knows who tried.
-func GroupOf(e fsm.Entry) ActorGroup {
+func GroupOf(e model.Entry) ActorGroup {
 	switch {
-	case e.Actor.Kind == fsm.ByNode:
+	case e.Actor.Kind == model.ByNode:
 		return Nodes
-	case e.Act == new(fsm.CarrySeat).Kind(): // a returning node sends it in the name of root, so that policies apply
+	case e.Act == new(commands.CarrySeat).Kind(): // a returning node sends it in the name of root, so that policies apply
 		return Nodes
-	case e.Actor.Kind == fsm.ByClient, e.Actor.Token != "":
+	case e.Actor.Kind == model.ByClient, e.Actor.Token != "":
 		return Programs
 	}
 	return People

@@ -4,29 +4,29 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Each entry is in one group, whatever its actor is called.
 func TestFilterByGroup(t *testing.T) {
 	for _, c := range []struct {
-		actor fsm.Actor
+		actor model.Actor
 		act   string
 		want  ActorGroup
 	}{
-		{fsm.Actor{Kind: fsm.ByAccount, Name: "node1"}, "key.create", People},
-		{fsm.Actor{Kind: fsm.ByConsole, Name: "root"}, "key.create", People},
-		{fsm.Actor{Kind: fsm.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, "key.create", Programs},
-		{fsm.Actor{Kind: fsm.ByClient, Name: "anna"}, fsm.ActUse, Programs},
-		{fsm.Actor{Kind: fsm.ByNode, Name: "root"}, "sync.import", Nodes},
-		{fsm.Actor{Kind: fsm.ByConsole, Name: "returning node"}, "seat.carry", Nodes},
+		{model.Actor{Kind: model.ByAccount, Name: "node1"}, "key.create", People},
+		{model.Actor{Kind: model.ByConsole, Name: "root"}, "key.create", People},
+		{model.Actor{Kind: model.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, "key.create", Programs},
+		{model.Actor{Kind: model.ByClient, Name: "anna"}, model.ActUse, Programs},
+		{model.Actor{Kind: model.ByNode, Name: "root"}, "sync.import", Nodes},
+		{model.Actor{Kind: model.ByConsole, Name: "returning node"}, "seat.carry", Nodes},
 	} {
 		for _, group := range ActorGroups {
 			f, err := ParseFilter(url.Values{"by": {string(group)}})
 			if err != nil || f.Query().Get("by") != string(group) {
 				t.Fatalf("%s: %+v, %v", group, f, err)
 			}
-			if got := f.Matches(fsm.Entry{Actor: c.actor, Act: c.act}, ""); got != (group == c.want) {
+			if got := f.Matches(model.Entry{Actor: c.actor, Act: c.act}, ""); got != (group == c.want) {
 				t.Errorf("%+v is among the %s: %t", c.actor, group, got)
 			}
 		}

@@ -13,7 +13,8 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -91,11 +92,11 @@ func FormatBound(t time.Time) string {
 }
 
 // Matches reports whether the filter selects an entry. Text is also searched in extra, which the caller shows with the entry.
-func (f Filter) Matches(e fsm.Entry, extra string) bool {
+func (f Filter) Matches(e model.Entry, extra string) bool {
 	switch {
 	case f.Result != "" && e.Result != f.Result, f.Who != "" && e.Actor.Name != f.Who && e.Actor.Token != f.Who,
 		f.Node != "" && e.Node != f.Node, f.Act != "" && e.Act != f.Act, f.Alerts && e.Alert == "", f.By != "" && GroupOf(e) != f.By,
-		f.Client != "" && e.Object != "signing-client/"+f.Client && e.Actor != fsm.Actor{Kind: fsm.ByClient, Name: f.Client}, !f.covers(e):
+		f.Client != "" && e.Object != "signing-client/"+f.Client && e.Actor != model.Actor{Kind: model.ByClient, Name: f.Client}, !f.covers(e):
 		return false
 	case f.Text == "", f.keys.finds(e, extra):
 		return true
@@ -107,14 +108,14 @@ func (f Filter) Matches(e fsm.Entry, extra string) bool {
 
 // covers reports whether an entry is in the filter's period. The record of a use counts by the time of that use, and counts of uses if
 // they may include one in the period.
-func (f Filter) covers(e fsm.Entry) bool {
+func (f Filter) covers(e model.Entry) bool {
 	if f.Since.IsZero() && f.Until.IsZero() {
 		return true
 	}
 
-	from := fsm.UseTime(e)
+	from := model.UseTime(e)
 	to := from
-	if f.Client != "" && e.Act == fsm.ActCounts {
+	if f.Client != "" && e.Act == model.ActCounts {
 		first, err := time.Parse(time.RFC3339, e.Detail[strings.LastIndex(e.Detail, " ")+1:])
 		if err == nil {
 			from = first
@@ -124,7 +125,7 @@ func (f Filter) covers(e fsm.Entry) bool {
 }
 
 // Export responds with the signed entries between two times, as a file. A zero time is no bound.
-func Export(c echo.Context, log *slog.Logger, m *node.Member, caller fsm.Caller, since, until time.Time) error {
+func Export(c echo.Context, log *slog.Logger, m *node.Member, caller callers.Caller, since, until time.Time) error {
 	name := fmt.Sprintf("audit_%s_%s.jsonl", m.Name(), time.Now().UTC().Format("20060102T150405Z"))
 	return httpserve.Stream(c, log, name, api.ExportAudit.Produces, func(w io.Writer) error {
 		return m.Trail.Export(c.Request().Context(), caller, w, since, until)

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestFilter(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	entry := fsm.Entry{Seq: 7, Time: noon, Node: "node1", Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "slot.activate",
-		Object: "slot/payments", Result: fsm.Refused, Detail: "wrong code", Alert: fsm.AlertDenied}
+	entry := model.Entry{Seq: 7, Time: noon, Node: "node1", Actor: model.Actor{Kind: model.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "slot.activate",
+		Object: "slot/payments", Result: model.Refused, Detail: "wrong code", Alert: model.AlertDenied}
 	for query, want := range map[string]bool{
 		"": true, "who=anna": true, "who=ann": false, "node=node1": true, "node=node2": false, "act=slot.activate": true, "act=slot": false,
 		"result=refused": true, "result=done": false, "alerts=1": true, "text=PAYMENTS": true, "text=x": false, "since=2026-03-01": true, "since=2026-03-02": false,

@@ -3,17 +3,18 @@ package auditlog
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestRemovals(t *testing.T) {
-	otto := fsm.Entry{Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "otto"}, Act: "slot.activate", Result: fsm.Done}
-	unixUser := fsm.Entry{Actor: fsm.Actor{Kind: fsm.ByConsole, Name: "otto"}, Act: "slot.activate", Result: fsm.Done}
-	removal := func(result string) fsm.Entry {
-		return fsm.Entry{Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, Act: "account.remove", Object: "account/otto", Result: result}
+	otto := model.Entry{Actor: model.Actor{Kind: model.ByAccount, Name: "otto"}, Act: "slot.activate", Result: model.Done}
+	unixUser := model.Entry{Actor: model.Actor{Kind: model.ByConsole, Name: "otto"}, Act: "slot.activate", Result: model.Done}
+	removal := func(result string) model.Entry {
+		return model.Entry{Actor: model.Actor{Kind: model.ByAccount, Name: "anna"}, Act: "account.remove", Object: "account/otto", Result: result}
 	}
 
-	s := &fsm.State{Audit: []fsm.Entry{otto, unixUser, removal(fsm.Done), otto, removal(fsm.Done), otto, removal(fsm.Refused)}}
+	s := &state.State{Audit: []model.Entry{otto, unixUser, removal(model.Done), otto, removal(model.Done), otto, removal(model.Refused)}}
 	for i := range s.Audit {
 		s.Audit[i].Seq = uint64(i + 1)
 	}

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/pki/signatures"
@@ -19,9 +21,9 @@ const maxNames = 5
 // A Search looks for the signatures of a file in the entries of the state or of an export, and notes what those cannot show.
 type Search struct {
 	wanted  []signatures.Signature
-	related map[string]bool // by fsm.Scope.Related: whether an entry has it
+	related map[string]bool // by model.Scope.Related: whether an entry has it
 
-	entries []fsm.Entry
+	entries []model.Entry
 	omitted int
 
 	recording bool            // some client has had a record
@@ -39,46 +41,46 @@ func NewSearch(file []byte) (*Search, error) {
 	s := &Search{wanted: wanted, related: map[string]bool{}, counted: map[string]bool{}}
 	for _, w := range wanted {
 		for _, hash := range w.Hashes {
-			s.related[fsm.RelatedSignature+hash] = false
+			s.related[model.RelatedSignature+hash] = false
 		}
 	}
 	return s, nil
 }
 
 // Add examines the next entry, from the oldest to the newest.
-func (s *Search) Add(e fsm.Entry) {
-	records, _ := fsm.ClientRecords(e)
-	s.recording = s.recording || records || e.Act == fsm.ActUse
+func (s *Search) Add(e model.Entry) {
+	records, _ := model.ClientRecords(e)
+	s.recording = s.recording || records || e.Act == model.ActUse
 
 	_, wanted := s.related[e.Related]
 	switch {
-	case e.Act == fsm.ActUse && wanted:
+	case e.Act == model.ActUse && wanted:
 		s.related[e.Related] = true
 		s.entries = append(s.entries, e)
 		if len(s.entries) > api.MaxPage {
 			s.entries = s.entries[1:]
 			s.omitted++
 		}
-	case e.Act == fsm.ActCounts && e.Result == fsm.Done && countsSignatures(e):
+	case e.Act == model.ActCounts && e.Result == model.Done && countsSignatures(e):
 		s.counted[strings.TrimPrefix(e.Object, "signing-client/")] = true
-	case fsm.LosesUses(e, s.recording):
+	case commands.LosesUses(e, s.recording):
 		s.losses = append(s.losses, fmt.Sprint(e.Seq))
 	}
 }
 
 // countsSignatures reads the operation from a detail such as "3 signatures with key …".
-func countsSignatures(e fsm.Entry) bool {
+func countsSignatures(e model.Entry) bool {
 	_, rest, _ := strings.Cut(e.Detail, " ")
-	return strings.HasPrefix(rest, fsm.Signatures)
+	return strings.HasPrefix(rest, model.Signatures)
 }
 
 // Result returns what was found. gaps are those that only the caller knows.
 func (s *Search) Result(gaps ...string) api.SignatureSearch {
-	r := api.SignatureSearch{Entries: append([]fsm.Entry{}, s.entries...), Gaps: append([]string{}, gaps...)}
+	r := api.SignatureSearch{Entries: append([]model.Entry{}, s.entries...), Gaps: append([]string{}, gaps...)}
 	slices.Reverse(r.Entries)
 	for _, w := range s.wanted {
 		r.Signatures = append(r.Signatures, w.What)
-		if !slices.ContainsFunc(w.Hashes, func(hash string) bool { return s.related[fsm.RelatedSignature+hash] }) {
+		if !slices.ContainsFunc(w.Hashes, func(hash string) bool { return s.related[model.RelatedSignature+hash] }) {
 			r.Missing++
 		}
 	}
@@ -97,7 +99,7 @@ func (s *Search) Result(gaps ...string) api.SignatureSearch {
 }
 
 // FindIn searches the view of a node's state.
-func (s *Search) FindIn(m *node.Member, view *fsm.State) api.SignatureSearch {
+func (s *Search) FindIn(m *node.Member, view *state.State) api.SignatureSearch {
 	for _, e := range view.Audit {
 		s.Add(e)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestSearchNamesItsGaps(t *testing.T) {
@@ -18,16 +18,16 @@ func TestSearchNamesItsGaps(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	s.Add(fsm.Entry{Seq: 1, Act: "node.remove", Result: fsm.Done})
-	s.Add(fsm.Entry{Seq: 2, Act: fsm.ActUse, Scope: fsm.Scope{Related: fsm.RelatedSignature + "another"}})
-	s.Add(fsm.Entry{Seq: 3, Act: fsm.ActCounts, Result: fsm.Done, Object: "signing-client/mail", Detail: "2 decryptions with key signature"})
+	s.Add(model.Entry{Seq: 1, Act: "node.remove", Result: model.Done})
+	s.Add(model.Entry{Seq: 2, Act: model.ActUse, Scope: model.Scope{Related: model.RelatedSignature + "another"}})
+	s.Add(model.Entry{Seq: 3, Act: model.ActCounts, Result: model.Done, Object: "signing-client/mail", Detail: "2 decryptions with key signature"})
 	if r := s.Result(); r.Missing != 1 || len(r.Entries)+len(r.Gaps) > 0 {
 		t.Errorf("%+v", r)
 	}
 
-	s.Add(fsm.Entry{Seq: 4, Act: fsm.ActUse, Scope: fsm.Scope{Related: fmt.Sprintf("%s%x", fsm.RelatedSignature, sha256.Sum256(signature))}})
-	s.Add(fsm.Entry{Seq: 5, Act: fsm.ActCounts, Result: fsm.Done, Object: "signing-client/web", Detail: "1 signature with key tls"})
-	s.Add(fsm.Entry{Seq: 6, Act: "node.remove", Result: fsm.Done})
+	s.Add(model.Entry{Seq: 4, Act: model.ActUse, Scope: model.Scope{Related: fmt.Sprintf("%s%x", model.RelatedSignature, sha256.Sum256(signature))}})
+	s.Add(model.Entry{Seq: 5, Act: model.ActCounts, Result: model.Done, Object: "signing-client/web", Detail: "1 signature with key tls"})
+	s.Add(model.Entry{Seq: 6, Act: "node.remove", Result: model.Done})
 	r := s.Result()
 	gaps := strings.Join(r.Gaps, " ")
 	if r.Missing != 0 || len(r.Entries) != 1 || !strings.Contains(gaps, "only counted, of web.") || !strings.Contains(gaps, "see entry 6.") {
@@ -43,7 +43,7 @@ func TestSearchNamesLostHistory(t *testing.T) {
 	}
 
 	for seq, act := range map[uint64]string{7: "cluster.restore", 8: "cluster.force"} {
-		s.Add(fsm.Entry{Seq: seq, Act: act, Result: fsm.Done})
+		s.Add(model.Entry{Seq: seq, Act: act, Result: model.Done})
 		if gaps := s.Result().Gaps; len(gaps) != 1 || !strings.Contains(gaps[0], fmt.Sprint(seq)) {
 			t.Errorf("%s: %q", act, gaps)
 		}
@@ -57,7 +57,7 @@ func TestUsesOfOneClientInAPeriod(t *testing.T) {
 		client, used string
 		want         bool
 	}{{"build", "03-01", true}, {"build-2", "03-01", false}, {"build", "02-28", false}} {
-		delivered := fsm.Entry{Time: day.AddDate(0, 0, 5), Act: fsm.ActUse, Object: "signing-client/" + c.client,
+		delivered := model.Entry{Time: day.AddDate(0, 0, 5), Act: model.ActUse, Object: "signing-client/" + c.client,
 			Detail: "signature at 2026-" + c.used + "T10:00:00Z with key release"}
 		if f.Matches(delivered, "") != c.want {
 			t.Errorf("%+v", c)

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -35,7 +36,7 @@ func NewLogin(l *people.Login, address, userAgent string) Login {
 }
 
 // ValidFor reports whether the account is enabled and has not ended its sessions since the login.
-func (l Login) ValidFor(a fsm.Account) bool {
+func (l Login) ValidFor(a model.Account) bool {
 	return a.Name != "" && !a.Disabled && a.Hash == l.Hash && a.SessionEpoch == l.Epoch
 }
 
@@ -43,7 +44,7 @@ func (l Login) ValidFor(a fsm.Account) bool {
 func (l Login) Fresh() bool { return time.Since(l.Time) <= FreshLogin }
 
 // Renewed returns l made valid for a again, after a change that ended all sessions of the account. It is no fresher than l.
-func (l Login) Renewed(a fsm.Account) Login {
+func (l Login) Renewed(a model.Account) Login {
 	l.Hash = a.Hash
 	l.Epoch = a.SessionEpoch
 	return l
@@ -76,7 +77,7 @@ func NewSessions(n *node.Node) *Sessions {
 
 // memberName returns a name for a node that no node of another cluster has, and that stays over restarts. A restored or rehearsing cluster
 // has the ID and the names of its original, so the time when the node joined is part of it.
-func memberName(s *fsm.State, node string) string {
+func memberName(s *state.State, node string) string {
 	return node + "-" + acts.DigestHex(fmt.Append(nil, s.Cluster.ID, " ", s.Nodes[node].Joined.UnixMilli()))[:8]
 }
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/access/people"
 )
@@ -22,7 +22,7 @@ func TestRenewedLoginIsNotFresh(t *testing.T) {
 		}
 
 		time.Sleep(time.Second)
-		changed := fsm.Account{Name: "alice", Hash: "new", SessionEpoch: 1}
+		changed := model.Account{Name: "alice", Hash: "new", SessionEpoch: 1}
 		if l.ValidFor(changed) {
 			t.Error("the login outlives its password")
 		}

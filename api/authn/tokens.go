@@ -13,7 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -39,24 +42,24 @@ var (
 
 // Authenticate returns the actor whose API token has the given secret. Its error matches one of the errors above.
 // It compares the secret with every token in constant time, and does not check any permission.
-func Authenticate(s *fsm.State, secret string, now time.Time) (fsm.Actor, error) {
+func Authenticate(s *state.State, secret string, now time.Time) (model.Actor, error) {
 	switch secret = strings.TrimSpace(secret); {
 	case strings.HasPrefix(secret, signingPrefix):
-		return fsm.Actor{}, ErrSigningToken
+		return model.Actor{}, ErrSigningToken
 	case !strings.HasPrefix(secret, TokenPrefix):
-		return fsm.Actor{}, ErrTokenMalformed
+		return model.Actor{}, ErrTokenMalformed
 	}
 
 	var (
-		actor fsm.Actor
-		token fsm.APIToken
+		actor model.Actor
+		token model.APIToken
 	)
 
 	hash := []byte(hashSecret(secret))
 	for name, account := range s.Accounts {
 		for _, t := range account.APITokens {
 			if subtle.ConstantTimeCompare(hash, []byte(t.Hash)) == 1 && !account.Disabled {
-				actor = fsm.Actor{Kind: fsm.ByAccount, Name: name, Token: t.ID}
+				actor = model.Actor{Kind: model.ByAccount, Name: name, Token: t.ID}
 				token = t
 			}
 		}
@@ -64,10 +67,10 @@ func Authenticate(s *fsm.State, secret string, now time.Time) (fsm.Actor, error)
 
 	switch {
 	case actor.Token == "":
-		return fsm.Actor{}, ErrTokenUnknown
+		return model.Actor{}, ErrTokenUnknown
 	case token.Expired(now):
 		const minute = "2006-01-02 15:04 UTC"
-		return fsm.Actor{}, fmt.Errorf("%w: %s was valid until %s, and it is %s on this node. Create a new one",
+		return model.Actor{}, fmt.Errorf("%w: %s was valid until %s, and it is %s on this node. Create a new one",
 			ErrTokenExpired, token.ID, token.Expires.UTC().Format(minute), now.UTC().Format(minute))
 	}
 
@@ -79,69 +82,69 @@ func hashSecret(secret string) string { return acts.DigestHex([]byte(secret)) }
 
 // A Replica is a node's access to the replicated state, such as a *cluster.Cluster.
 type Replica interface {
-	State() *fsm.State
-	Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error)
+	State() *state.State
+	Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) (uint64, error)
 }
 
 // A Token describes an API token, without its secret or the hash of the secret.
 type Token struct {
-	ID      string          `json:"id"` // its name with a random suffix; it is not secret
-	Name    string          `json:"name"`
-	Account string          `json:"account"`         // the account for which it acts
-	Roles   []fsm.RoleGrant `json:"roles"`           // the roles that it is limited to; if empty, it has those of the account
-	Current []fsm.RoleGrant `json:"effective_roles"` // the roles that both the token and the account have now
-	Created time.Time       `json:"created"`
-	Expires time.Time       `json:"expires"`
-	Expired bool            `json:"expired"`
-	Pending bool            `json:"pending,omitempty"` // it waits for approval, and does not work yet
+	ID      string            `json:"id"` // its name with a random suffix; it is not secret
+	Name    string            `json:"name"`
+	Account string            `json:"account"`         // the account for which it acts
+	Roles   []model.RoleGrant `json:"roles"`           // the roles that it is limited to; if empty, it has those of the account
+	Current []model.RoleGrant `json:"effective_roles"` // the roles that both the token and the account have now
+	Created time.Time         `json:"created"`
+	Expires time.Time         `json:"expires"`
+	Expired bool              `json:"expired"`
+	Pending bool              `json:"pending,omitempty"` // it waits for approval, and does not work yet
 }
 
-func describeToken(a fsm.Account, t fsm.APIToken, now time.Time) Token {
+func describeToken(a model.Account, t model.APIToken, now time.Time) Token {
 	return Token{
 		ID: t.ID, Name: t.Name(), Account: a.Name,
-		Roles: append([]fsm.RoleGrant{}, t.Roles...), Current: append([]fsm.RoleGrant{}, a.RolesWith(t)...),
+		Roles: append([]model.RoleGrant{}, t.Roles...), Current: append([]model.RoleGrant{}, a.RolesWith(t)...),
 		Created: t.Created, Expires: t.Expires, Expired: t.Expired(now),
 	}
 }
 
 // A TokenRequest says which token to create.
 type TokenRequest struct {
-	Name  string          `json:"name"`            // 1 to 63 lowercase letters, digits and hyphens; required
-	Roles []fsm.RoleGrant `json:"roles,omitempty"` // limits the token to some of the account's roles; all by default
-	Days  int             `json:"days,omitempty"`  // how long it is valid: up to MaxTokenDays days, DefaultTokenDays by default
+	Name  string            `json:"name"`            // 1 to 63 lowercase letters, digits and hyphens; required
+	Roles []model.RoleGrant `json:"roles,omitempty"` // limits the token to some of the account's roles; all by default
+	Days  int               `json:"days,omitempty"`  // how long it is valid: up to MaxTokenDays days, DefaultTokenDays by default
 }
 
 // CreateToken creates a token for the actor's account and returns its secret, which is stored nowhere. The caller must have verified
 // that the user has just logged in.
 //
-// If the error is fsm.NeedsApproval, the token and its secret are returned too, and work once the request is approved.
-// With any other error there is no secret. [fsm.FieldOf] names the field of req that an error is about.
-func CreateToken(ctx context.Context, r Replica, caller fsm.Caller, req TokenRequest, now time.Time) (token Token, secret string, err error) {
-	if caller.Kind != fsm.ByAccount {
-		return Token{}, "", &fsm.Error{Code: fsm.Denied, Message: "an API token belongs to an account: log in to create one"}
+// If the error is model.NeedsApproval, the token and its secret are returned too, and work once the request is approved.
+// With any other error there is no secret. [model.FieldOf] names the field of req that an error is about.
+func CreateToken(ctx context.Context, r Replica, caller callers.Caller, req TokenRequest, now time.Time) (token Token, secret string, err error) {
+	if caller.Kind != model.ByAccount {
+		return Token{}, "", &model.Error{Code: model.Denied, Message: "an API token belongs to an account: log in to create one"}
 	}
 
 	days := cmp.Or(req.Days, DefaultTokenDays)
 	if days < 1 || days > MaxTokenDays {
-		return Token{}, "", fsm.About("days", &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("an API token is valid for 1 to %d days", MaxTokenDays)})
+		return Token{}, "", model.About("days", &model.Error{Code: model.Invalid, Message: fmt.Sprintf("an API token is valid for 1 to %d days", MaxTokenDays)})
 	}
 	if err := refuseSecret(req.Name); err != nil {
-		return Token{}, "", fsm.About("name", err)
+		return Token{}, "", model.About("name", err)
 	}
 
-	id, err := fsm.NewAPITokenID(strings.TrimSpace(req.Name))
+	id, err := model.NewAPITokenID(strings.TrimSpace(req.Name))
 	if err != nil {
 		return Token{}, "", err
 	}
 
 	secret = TokenPrefix + rand.Text()
 	now = now.UTC().Truncate(time.Second)
-	t := fsm.APIToken{ID: id, Hash: hashSecret(secret), Roles: req.Roles, Created: now, Expires: now.AddDate(0, 0, days)}
-	_, err = r.Apply(ctx, &fsm.CreateAPIToken{Account: caller.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, caller)
-	if errors.Is(err, fsm.Behind) { // the token exists, and this is the only chance to show its secret
+	t := model.APIToken{ID: id, Hash: hashSecret(secret), Roles: req.Roles, Created: now, Expires: now.AddDate(0, 0, days)}
+	_, err = r.Apply(ctx, &commands.CreateAPIToken{Account: caller.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, caller)
+	if errors.Is(err, model.Behind) { // the token exists, and this is the only chance to show its secret
 		err = nil
 	}
-	if err != nil && !errors.Is(err, fsm.NeedsApproval) {
+	if err != nil && !errors.Is(err, model.NeedsApproval) {
 		return Token{}, "", withTokenField(err)
 	}
 
@@ -154,14 +157,14 @@ func CreateToken(ctx context.Context, r Replica, caller fsm.Caller, req TokenReq
 
 // withTokenField adds to a refusal which field of a TokenRequest it is about.
 func withTokenField(err error) error {
-	if e, ok := errors.AsType[*fsm.Error](err); ok {
+	if e, ok := errors.AsType[*model.Error](err); ok {
 		switch e.Reason {
 		case "api-token-name":
-			return fsm.About("name", err)
+			return model.About("name", err)
 		case "api-token-role", "no-slot":
-			return fsm.About("roles", err)
+			return model.About("roles", err)
 		case "api-token-past", "api-token-long":
-			return fsm.About("days", err)
+			return model.About("days", err)
 		}
 	}
 	return err
@@ -170,19 +173,19 @@ func withTokenField(err error) error {
 // refuseSecret refuses a secret where a name belongs, before a message can repeat it.
 func refuseSecret(name string) error {
 	if strings.Contains(name, TokenPrefix) || strings.Contains(name, signingPrefix) {
-		return &fsm.Error{Code: fsm.Invalid, Message: "this looks like the API token itself: give its ID instead"}
+		return &model.Error{Code: model.Invalid, Message: "this looks like the API token itself: give its ID instead"}
 	}
 	return nil
 }
 
 // ListTokens returns the tokens that the actor, working at node, may see and revoke, by account and then oldest first. Anyone who
 // manages accounts gets all of them, any other user their own, and any other token only itself.
-func ListTokens(s *fsm.State, actor fsm.Actor, node string, now time.Time) []Token {
-	all := fsm.Authorize(s, actor, node, fsm.MayManageAccounts, "") == nil
+func ListTokens(s *state.State, actor model.Actor, node string, now time.Time) []Token {
+	all := state.Authorize(s, actor, node, model.MayManageAccounts, "") == nil
 	tokens := []Token{}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 		account := s.Accounts[name]
-		own := actor.Kind == fsm.ByAccount && actor.Name == name
+		own := actor.Kind == model.ByAccount && actor.Name == name
 		for _, t := range account.APITokens {
 			if !t.Stale(now) && (all || (own && (actor.Token == "" || actor.Token == t.ID))) {
 				tokens = append(tokens, describeToken(account, t, now))
@@ -202,8 +205,8 @@ func ListTokens(s *fsm.State, actor fsm.Actor, node string, now time.Time) []Tok
 }
 
 // RevokeToken revokes the token with the given ID on all nodes, and returns it. It never waits for approval.
-// A token that ListTokens does not return for the actor is fsm.NotFound.
-func RevokeToken(ctx context.Context, r Replica, caller fsm.Caller, node, id string, now time.Time) (Token, error) {
+// A token that ListTokens does not return for the actor is model.NotFound.
+func RevokeToken(ctx context.Context, r Replica, caller callers.Caller, node, id string, now time.Time) (Token, error) {
 	if err := refuseSecret(id); err != nil {
 		return Token{}, err
 	}
@@ -211,12 +214,12 @@ func RevokeToken(ctx context.Context, r Replica, caller fsm.Caller, node, id str
 	tokens := ListTokens(r.State(), caller.Actor, node, now)
 	i := slices.IndexFunc(tokens, func(t Token) bool { return t.ID == strings.TrimSpace(id) })
 	if i < 0 {
-		return Token{}, &fsm.Error{Code: fsm.NotFound,
+		return Token{}, &model.Error{Code: model.NotFound,
 			Message: "there is no API token with this ID that you may revoke: an ID is the name, a dot and eight characters. " +
 				"It may have been revoked already"}
 	}
 
-	if _, err := r.Apply(ctx, &fsm.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, caller); err != nil {
+	if _, err := r.Apply(ctx, &commands.RevokeAPIToken{Account: tokens[i].Account, ID: tokens[i].ID}, caller); err != nil {
 		return Token{}, err
 	}
 	return tokens[i], nil

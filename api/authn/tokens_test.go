@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -21,23 +24,23 @@ func TestTokens(t *testing.T) {
 	h := nodetest.Host(t)
 	ctx := t.Context()
 	now := time.Now()
-	apply := func(t *testing.T, cmd fsm.Command, caller fsm.Caller) {
+	apply := func(t *testing.T, cmd commands.Command, caller callers.Caller) {
 		t.Helper()
 		if _, err := h.Cluster.Apply(ctx, cmd, caller); err != nil {
 			t.Fatal(err)
 		}
 	}
 
-	account := func(name, role string) fsm.Actor {
-		apply(t, &fsm.PutAccount{Name: name, Roles: []fsm.RoleGrant{{Role: role}}, New: true,
+	account := func(name, role string) model.Actor {
+		apply(t, &commands.PutAccount{Name: name, Roles: []model.RoleGrant{{Role: role}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
-		return fsm.Actor{Kind: fsm.ByAccount, Name: name}
+		return model.Actor{Kind: model.ByAccount, Name: name}
 	}
 
-	sofie := account("sofie", fsm.SecurityOfficer)
-	carl := account("carl", fsm.CryptoOfficer).Unreviewed()
-	vera := account("vera", fsm.Auditor)
-	create := func(t *testing.T, owner fsm.Caller, name string) (fsm.Actor, string) {
+	sofie := account("sofie", model.SecurityOfficer)
+	carl := callers.Unreviewed(account("carl", model.CryptoOfficer))
+	vera := account("vera", model.Auditor)
+	create := func(t *testing.T, owner callers.Caller, name string) (model.Actor, string) {
 		t.Helper()
 		token, secret, err := authn.CreateToken(ctx, h.Cluster, owner, authn.TokenRequest{Name: name}, now)
 		if err != nil {
@@ -67,7 +70,7 @@ func TestTokens(t *testing.T) {
 			{h.State().Accounts["carl"].APITokens[0].Hash, now, authn.ErrTokenMalformed},
 			{"", now, authn.ErrTokenMalformed},
 		} {
-			var want fsm.Actor
+			var want model.Actor
 			if c.want == nil {
 				want = ci
 			}
@@ -89,19 +92,19 @@ func TestTokens(t *testing.T) {
 			{"name", authn.TokenRequest{Name: secret}},
 			{"days", authn.TokenRequest{Name: "new", Days: -1}},
 			{"days", authn.TokenRequest{Name: "new", Days: authn.MaxTokenDays + 1}},
-			{"roles", authn.TokenRequest{Name: "new", Roles: []fsm.RoleGrant{{Role: "root"}}}},
-			{"roles", authn.TokenRequest{Name: "new", Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}},
-			{"roles", authn.TokenRequest{Name: "new", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"none"}}}}},
+			{"roles", authn.TokenRequest{Name: "new", Roles: []model.RoleGrant{{Role: "root"}}}},
+			{"roles", authn.TokenRequest{Name: "new", Roles: []model.RoleGrant{{Role: model.Auditor}}}},
+			{"roles", authn.TokenRequest{Name: "new", Roles: []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"none"}}}}},
 		} {
 			_, got, err := authn.CreateToken(ctx, h.Cluster, carl, c.req, now)
-			if got != "" || fsm.FieldOf(err) != c.field || strings.Contains(fmt.Sprint(err), secret) {
-				t.Errorf("%+v: secret %q, field %q, error %v", c.req, got, fsm.FieldOf(err), err)
+			if got != "" || model.FieldOf(err) != c.field || strings.Contains(fmt.Sprint(err), secret) {
+				t.Errorf("%+v: secret %q, field %q, error %v", c.req, got, model.FieldOf(err), err)
 			}
 		}
 
-		for _, actor := range []fsm.Actor{ci, nodetest.Console.Actor} {
-			if _, got, err := authn.CreateToken(ctx, h.Cluster, actor.Unreviewed(), authn.TokenRequest{Name: "new"}, now); got != "" ||
-				!errors.Is(err, fsm.Denied) {
+		for _, actor := range []model.Actor{ci, nodetest.Console.Actor} {
+			if _, got, err := authn.CreateToken(ctx, h.Cluster, callers.Unreviewed(actor), authn.TokenRequest{Name: "new"}, now); got != "" ||
+				!errors.Is(err, model.Denied) {
 				t.Errorf("%+v: secret %q, error %v", actor, got, err)
 			}
 		}
@@ -109,8 +112,9 @@ func TestTokens(t *testing.T) {
 
 	t.Run("list and revoke", func(t *testing.T) {
 		second, secondSecret := create(t, carl, "second")
-		create(t, vera.Unreviewed(), "report")
-		for actor, want := range map[fsm.Actor]string{sofie: "ci second report", nodetest.Console.Actor: "ci second report", carl.Actor: "ci second", vera: "report", ci: "ci"} {
+		create(t, callers.Unreviewed(vera), "report")
+		for actor, want := range map[model.Actor]string{sofie: "ci second report", nodetest.Console.Actor: "ci second report", carl.Actor: "ci second",
+			vera: "report", ci: "ci"} {
 			var names []string
 			for _, token := range authn.ListTokens(h.State(), actor, h.Name(), now) {
 				names = append(names, token.Name)
@@ -120,16 +124,16 @@ func TestTokens(t *testing.T) {
 			}
 		}
 
-		for _, actor := range []fsm.Actor{vera, ci} {
-			if _, err := authn.RevokeToken(ctx, h.Cluster, actor.Unreviewed(), h.Name(), second.Token, now); !errors.Is(err, fsm.NotFound) {
+		for _, actor := range []model.Actor{vera, ci} {
+			if _, err := authn.RevokeToken(ctx, h.Cluster, callers.Unreviewed(actor), h.Name(), second.Token, now); !errors.Is(err, model.NotFound) {
 				t.Errorf("%+v revokes another's token: %v", actor, err)
 			}
 		}
 
 		// It revokes itself in the middle of an act, which still ends.
-		act := acts.Act{Caller: second.Unreviewed(), Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
+		act := acts.Act{Caller: callers.Unreviewed(second), Permission: model.MayActivate, Name: "slot.activate", Object: "slot/demo"}
 		if err := h.Acts.Do(ctx, act, func() error {
-			_, err := authn.RevokeToken(ctx, h.Cluster, second.Unreviewed(), h.Name(), second.Token, now)
+			_, err := authn.RevokeToken(ctx, h.Cluster, callers.Unreviewed(second), h.Name(), second.Token, now)
 			return err
 		}); err != nil {
 			t.Fatal(err)
@@ -147,11 +151,11 @@ func TestTokens(t *testing.T) {
 		requests := approvals.New(h, nil)
 		approve := func(refusal error) approvals.View {
 			t.Helper()
-			e, ok := errors.AsType[*fsm.Error](refusal)
-			if !ok || e.Code != fsm.NeedsApproval {
+			e, ok := errors.AsType[*model.Error](refusal)
+			if !ok || e.Code != model.NeedsApproval {
 				t.Fatalf("error %v, want a request for approval", refusal)
 			}
-			apply(t, &fsm.Approve{ID: e.Approval, Hash: h.State().Approvals[e.Approval].Hash}, vera.Unreviewed())
+			apply(t, &commands.Approve{ID: e.Approval, Hash: h.State().Approvals[e.Approval].Hash}, callers.Unreviewed(vera))
 			view, err := requests.Get(carl.Actor, e.Approval)
 			if err != nil {
 				t.Fatal(err)
@@ -159,8 +163,8 @@ func TestTokens(t *testing.T) {
 			return view
 		}
 
-		apply(t, &fsm.SetPolicy{Act: "slot.rotate", Needs: 1, Role: fsm.Auditor}, sofie.Unreviewed())
-		apply(t, &fsm.SetPolicy{Act: "account.put", Needs: 1, Role: fsm.Auditor}, sofie.Unreviewed())
+		apply(t, &commands.SetPolicy{Act: "slot.rotate", Needs: 1, Role: model.Auditor}, callers.Unreviewed(sofie))
+		apply(t, &commands.SetPolicy{Act: "account.put", Needs: 1, Role: model.Auditor}, callers.Unreviewed(sofie))
 		_, secret, waits := authn.CreateToken(ctx, h.Cluster, carl, authn.TokenRequest{Name: "approved", Days: authn.MaxTokenDays}, now)
 		if _, err := authn.Authenticate(h.State(), secret, now); !errors.Is(err, authn.ErrTokenUnknown) {
 			t.Errorf("before the approval: %v", err)
@@ -180,7 +184,7 @@ func TestTokens(t *testing.T) {
 		}
 
 		rotate := func() error {
-			return h.Acts.Do(ctx, acts.Act{Caller: actor.Unreviewed(), Permission: fsm.MayTendCodes, Name: "slot.rotate", Object: "slot/demo"}, func() error {
+			return h.Acts.Do(ctx, acts.Act{Caller: callers.Unreviewed(actor), Permission: model.MayTendCodes, Name: "slot.rotate", Object: "slot/demo"}, func() error {
 				return nil
 			})
 		}
@@ -195,10 +199,10 @@ func TestTokens(t *testing.T) {
 
 // BenchmarkAuthenticate has as many tokens as a cluster can have.
 func BenchmarkAuthenticate(b *testing.B) {
-	s := &fsm.State{Accounts: map[string]fsm.Account{}}
+	s := &state.State{Accounts: map[string]model.Account{}}
 	for i := range 500 {
 		a := s.Accounts[fmt.Sprint(i%200)]
-		a.APITokens = append(a.APITokens, fsm.APIToken{Hash: fmt.Sprintf("%064x", i)})
+		a.APITokens = append(a.APITokens, model.APIToken{Hash: fmt.Sprintf("%064x", i)})
 		s.Accounts[fmt.Sprint(i%200)] = a
 	}
 	for b.Loop() {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node"
@@ -103,7 +103,7 @@ func classify(err error) Response {
 		return Response{http.StatusTooManyRequests, api.Throttled, text, time.Until(e.Until)}
 	}
 
-	if e, ok := errors.AsType[*fsm.Error](err); ok {
+	if e, ok := errors.AsType[*model.Error](err); ok {
 		if r, known := clusterResponses[e.Code]; known {
 			r.Message = text
 			return r
@@ -122,19 +122,19 @@ func classify(err error) Response {
 	return classifySentinel(err)
 }
 
-var clusterResponses = map[fsm.Code]Response{
-	fsm.Invalid:       {Status: http.StatusBadRequest, Code: api.Invalid},
-	fsm.Denied:        {Status: http.StatusForbidden, Code: api.Denied},
-	fsm.NotFound:      {Status: http.StatusNotFound, Code: api.NotFound},
-	fsm.Conflict:      {Status: http.StatusConflict, Code: api.Conflict},
-	fsm.Expired:       {Status: http.StatusConflict, Code: api.Expired},
-	fsm.Upgrade:       {Status: http.StatusConflict, Code: api.Upgrade},
-	fsm.Full:          {Status: http.StatusConflict, Code: api.Full},
-	fsm.NeedsApproval: {Status: http.StatusConflict, Code: api.NeedsApproval},
-	fsm.Changed:       {Status: http.StatusConflict, Code: api.Changed},
-	fsm.NoLeader:      {Status: http.StatusServiceUnavailable, Code: api.NoLeader},
-	fsm.Uncertain:     {Status: http.StatusServiceUnavailable, Code: api.Uncertain},
-	fsm.Behind:        {Status: http.StatusServiceUnavailable, Code: api.Behind},
+var clusterResponses = map[model.Code]Response{
+	model.Invalid:       {Status: http.StatusBadRequest, Code: api.Invalid},
+	model.Denied:        {Status: http.StatusForbidden, Code: api.Denied},
+	model.NotFound:      {Status: http.StatusNotFound, Code: api.NotFound},
+	model.Conflict:      {Status: http.StatusConflict, Code: api.Conflict},
+	model.Expired:       {Status: http.StatusConflict, Code: api.Expired},
+	model.Upgrade:       {Status: http.StatusConflict, Code: api.Upgrade},
+	model.Full:          {Status: http.StatusConflict, Code: api.Full},
+	model.NeedsApproval: {Status: http.StatusConflict, Code: api.NeedsApproval},
+	model.Changed:       {Status: http.StatusConflict, Code: api.Changed},
+	model.NoLeader:      {Status: http.StatusServiceUnavailable, Code: api.NoLeader},
+	model.Uncertain:     {Status: http.StatusServiceUnavailable, Code: api.Uncertain},
+	model.Behind:        {Status: http.StatusServiceUnavailable, Code: api.Behind},
 }
 
 func classifyEcho(e *echo.HTTPError) Response {
@@ -224,7 +224,7 @@ func fileStep(err error) string {
 
 // Approval returns the ID of the request for approval that err reports, or "".
 func Approval(err error) string {
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.NeedsApproval {
+	if e, ok := errors.AsType[*model.Error](err); ok && e.Code == model.NeedsApproval {
 		return e.Approval
 	}
 	return ""
@@ -232,7 +232,7 @@ func Approval(err error) string {
 
 // Unconfirmed returns the fields that a request must set to true to avoid err.
 func Unconfirmed(err error) (fields []string) {
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Reason == "code-with-custodians" {
+	if e, ok := errors.AsType[*model.Error](err); ok && e.Reason == "code-with-custodians" {
 		return []string{"give_up"}
 	}
 	if u, ok := errors.AsType[*acts.Unconfirmed](err); ok {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node"
@@ -25,8 +25,8 @@ import (
 
 // Each kind of error has its status and code, and only text written for people is shown.
 func TestClassify(t *testing.T) {
-	clusterError := func(c fsm.Code) error {
-		return fmt.Errorf("nothing was done: %w", &fsm.Error{Code: c, Message: "the reason"})
+	clusterError := func(c model.Code) error {
+		return fmt.Errorf("nothing was done: %w", &model.Error{Code: c, Message: "the reason"})
 	}
 
 	for _, c := range []struct {
@@ -34,19 +34,19 @@ func TestClassify(t *testing.T) {
 		status int
 		code   api.Code
 	}{
-		{clusterError(fsm.Invalid), 400, "invalid"},
-		{clusterError(fsm.Denied), 403, "denied"},
-		{clusterError(fsm.NotFound), 404, "not_found"},
-		{clusterError(fsm.Conflict), 409, "conflict"},
-		{clusterError(fsm.Expired), 409, "expired"},
-		{clusterError(fsm.NoLeader), 503, "no_leader"},
-		{clusterError(fsm.Uncertain), 503, "uncertain"},
-		{clusterError(fsm.Behind), 503, "behind"},
-		{clusterError(fsm.Upgrade), 409, "upgrade"},
-		{clusterError(fsm.Full), 409, "full"},
-		{clusterError(fsm.NeedsApproval), 409, "needs_approval"},
-		{clusterError(fsm.Changed), 409, "changed"},
-		{clusterError(fsm.Internal), 500, "internal"},
+		{clusterError(model.Invalid), 400, "invalid"},
+		{clusterError(model.Denied), 403, "denied"},
+		{clusterError(model.NotFound), 404, "not_found"},
+		{clusterError(model.Conflict), 409, "conflict"},
+		{clusterError(model.Expired), 409, "expired"},
+		{clusterError(model.NoLeader), 503, "no_leader"},
+		{clusterError(model.Uncertain), 503, "uncertain"},
+		{clusterError(model.Behind), 503, "behind"},
+		{clusterError(model.Upgrade), 409, "upgrade"},
+		{clusterError(model.Full), 409, "full"},
+		{clusterError(model.NeedsApproval), 409, "needs_approval"},
+		{clusterError(model.Changed), 409, "changed"},
+		{clusterError(model.Internal), 500, "internal"},
 		{&syncpkg.Error{Kind: syncpkg.ErrExpired, Err: errors.New("the reason")}, 422, "package"},
 		{fmt.Errorf("a reason: %w", &hsm.Error{Code: hsm.Down}), 503, "unavailable"},
 		{&hsm.Error{Code: hsm.Timeout}, 503, "unavailable"},
@@ -81,7 +81,7 @@ func TestClassify(t *testing.T) {
 	if v := Classify(Expose(errors.New("the disk is on fire"))); v.Code != "refused" || v.Message != "the disk is on fire" {
 		t.Errorf("Expose: %+v", v)
 	}
-	if err := clusterError(fsm.Invalid); Expose(err) != err || Expose(nil) != nil {
+	if err := clusterError(model.Invalid); Expose(err) != err || Expose(nil) != nil {
 		t.Error("Expose changes what is told anyway")
 	}
 }

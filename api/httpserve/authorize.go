@@ -8,22 +8,23 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/status/words"
 )
 
-// Authorize is fsm.Authorize with a refusal that names the missing role. It only gives an early answer: the check that counts is made
+// Authorize is state.Authorize with a refusal that names the missing role. It only gives an early answer: the check that counts is made
 // when a command is applied.
-func Authorize(m *node.Member, actor fsm.Actor, p fsm.Permission, slot string) error {
+func Authorize(m *node.Member, actor model.Actor, p model.Permission, slot string) error {
 	s := m.Cluster.State() // the whole state, including the slots that are hidden from the actor
-	err := fsm.Authorize(s, actor, m.Name(), p, slot)
+	err := state.Authorize(s, actor, m.Name(), p, slot)
 	if err == nil || !lacksRole(err, s, actor, slot) {
 		return err
 	}
 
-	rights := fsm.Rights()
-	i := slices.IndexFunc(rights, func(r fsm.Right) bool { return r.Permission == p })
+	rights := model.Rights()
+	i := slices.IndexFunc(rights, func(r model.Right) bool { return r.Permission == p })
 	if i < 0 || len(rights[i].Roles) == 0 {
 		return err
 	}
@@ -34,7 +35,7 @@ func Authorize(m *node.Member, actor fsm.Actor, p fsm.Permission, slot string) e
 	}
 
 	where := ""
-	if rights[i].PerSlot && slot != "" && slot != fsm.AnySlot {
+	if rights[i].PerSlot && slot != "" && slot != model.AnySlot {
 		where = " for slot " + slot
 	}
 	what := words.Right(p)
@@ -42,14 +43,14 @@ func Authorize(m *node.Member, actor fsm.Actor, p fsm.Permission, slot string) e
 }
 
 // lacksRole reports whether a missing role is the reason for a refusal of a logged-in user.
-func lacksRole(refusal error, s *fsm.State, actor fsm.Actor, slot string) bool {
+func lacksRole(refusal error, s *state.State, actor model.Actor, slot string) bool {
 	account, known := s.Accounts[actor.Name]
 	// A role is not named to an API token or any other actor that is not a plain login, or to an account that cannot act at all.
-	if actor != (fsm.Actor{Kind: fsm.ByAccount, Name: actor.Name}) || !known || account.Disabled || account.MustChange {
+	if actor != (model.Actor{Kind: model.ByAccount, Name: actor.Name}) || !known || account.Disabled || account.MustChange {
 		return false
 	}
 	// A role would not help either if the refusal is that the slot is reserved for other accounts.
-	reserved, forOthers := errors.AsType[*fsm.Error](s.Slots[slot].Refuses(actor))
-	e, coded := errors.AsType[*fsm.Error](refusal)
+	reserved, forOthers := errors.AsType[*model.Error](s.Slots[slot].Refuses(actor))
+	e, coded := errors.AsType[*model.Error](refusal)
 	return !forOthers || !coded || e.Reason != reserved.Reason
 }

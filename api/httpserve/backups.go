@@ -11,7 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/backups/spares"
@@ -22,7 +22,7 @@ import (
 )
 
 // OpenBackup reads an api.BackupForm from the request, and opens the backup to restore keys.
-func OpenBackup(c echo.Context, m *node.Member, caller fsm.Caller) (restore.Opened, error) {
+func OpenBackup(c echo.Context, m *node.Member, caller callers.Caller) (restore.Opened, error) {
 	var f backupForm
 	defer f.close()
 	if err := f.read(c, m); err != nil {
@@ -33,7 +33,7 @@ func OpenBackup(c echo.Context, m *node.Member, caller fsm.Caller) (restore.Open
 
 // StartDrill reads an api.BackupForm from the request, and starts a drill. It returns the job or,
 // if smart cards protect the keys, the drill that waits for them.
-func StartDrill(c echo.Context, m *node.Member, caller fsm.Caller) (*acts.Job, *restore.Opened, error) {
+func StartDrill(c echo.Context, m *node.Member, caller callers.Caller) (*acts.Job, *restore.Opened, error) {
 	var f backupForm
 	defer f.close()
 	if err := f.read(c, m); err != nil {
@@ -43,7 +43,7 @@ func StartDrill(c echo.Context, m *node.Member, caller fsm.Caller) (*acts.Job, *
 }
 
 // RestoreCode reads an api.BackupForm from the request, and restores the authentication code of its slot.
-func RestoreCode(c echo.Context, m *node.Member, caller fsm.Caller) (slots.View, error) {
+func RestoreCode(c echo.Context, m *node.Member, caller callers.Caller) (slots.View, error) {
 	var f backupForm
 	defer f.close()
 	if err := f.read(c, m); err != nil {

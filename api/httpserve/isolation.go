@@ -7,7 +7,8 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/labstack/echo/v4"
 )
@@ -19,7 +20,7 @@ import (
 const viewKey = "keyferry view"
 
 // View returns the member as the actor of a request sees it. Report then keeps hidden slots out of the request's errors.
-func View(c echo.Context, m *node.Member, actor fsm.Actor) *node.Member {
+func View(c echo.Context, m *node.Member, actor model.Actor) *node.Member {
 	if m == nil {
 		return nil
 	}
@@ -101,7 +102,7 @@ func CheckVisible(c echo.Context, m *node.Member) error {
 	return nil
 }
 
-func hasSlot(s *fsm.State, label string) bool {
+func hasSlot(s *state.State, label string) bool {
 	_, there := s.Slots[label]
 	for _, slot := range s.Removed {
 		there = there || slot.Label == label
@@ -120,7 +121,7 @@ func CheckSlots(c echo.Context, labels ...string) error {
 // CheckNewLabel refuses the label of a hidden slot for a new one.
 func CheckNewLabel(c echo.Context, label string) error {
 	if Hidden(c).Slot(strings.TrimSpace(label)) {
-		return &fsm.Error{Code: fsm.Conflict, Message: "this label is not available: choose another one"}
+		return &model.Error{Code: model.Conflict, Message: "this label is not available: choose another one"}
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/labstack/echo/v4"
 )
 
@@ -43,7 +43,7 @@ const (
 )
 
 // LogActor names the caller in the log line of a request.
-func LogActor(c echo.Context, a fsm.Actor) {
+func LogActor(c echo.Context, a model.Actor) {
 	if a.Kind != "" {
 		c.Set(actorKey, a.String()+a.Via())
 	}

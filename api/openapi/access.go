@@ -7,7 +7,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func securitySchemes() openapi3.SecuritySchemes {
@@ -54,13 +54,13 @@ func accessText(op *api.Operation) string {
 		return "**Needs no token.**"
 	}
 
-	rights := fsm.Rights()
-	right := rights[slices.IndexFunc(rights, func(r fsm.Right) bool { return r.Permission == op.May })]
+	rights := model.Rights()
+	right := rights[slices.IndexFunc(rights, func(r model.Right) bool { return r.Permission == op.May })]
 	who := "role " + strings.Join(right.Roles, " or ")
 	switch {
 	case right.Everyone:
 		who = "every account"
-	case len(right.Roles) == len(fsm.Roles()):
+	case len(right.Roles) == len(model.Roles()):
 		who = "any role"
 	case right.PerSlot:
 		who += ", for the slot"

@@ -104,7 +104,7 @@ func (s *schemas) array(element reflect.Type) *openapi3.SchemaRef {
 
 // custom describes the types that encode themselves.
 func (s *schemas) custom(t reflect.Type) *openapi3.SchemaRef {
-	if all, ok := t.MethodByName("Items"); ok && strings.HasPrefix(t.Name(), "List[") { // fsm.List
+	if all, ok := t.MethodByName("Items"); ok && strings.HasPrefix(t.Name(), "List[") { // model.List
 		return s.array(all.Type.Out(0).Elem())
 	}
 	if t == reflect.TypeFor[reconcile.Encoded]() {

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/hsms"
@@ -164,7 +164,7 @@ func checkText(x text, name string, filtered bool) string {
 }
 
 // leaks reports whether a text that should be removed stays in the whole response. A method Conceal replaces the rules for all that is
-// below it, and the filter does not look into arrays and fsm.List.
+// below it, and the filter does not look into arrays and model.List.
 func leaks(x text, name string) bool {
 	samples := classes[name].samples
 	left := slices.DeleteFunc(slices.Clone(samples), func(sample string) bool { return !survives(x.plant(sample), secret) })
@@ -182,7 +182,7 @@ type (
 		part
 		Label  *string
 		ByName map[string][]string
-		List   fsm.List[string]
+		List   model.List[string]
 		Why    string `isolation:"message"`
 		Any    any
 		IP     net.IP

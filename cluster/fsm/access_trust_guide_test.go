@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A compromised node can act as any account. The policies that the guide recommends against it cover each way to keys.
@@ -24,29 +26,29 @@ func TestPoliciesOfTheTrustGuide(t *testing.T) {
 
 	recommended := strings.Fields(string(list[1]))
 	for _, act := range recommended {
-		if err := checkPolicyAct(act); err != nil {
+		if err := model.CheckPolicyAct(act); err != nil {
 			t.Error(err)
 		}
 	}
 
 	// These give no key, but let somebody ask for the acts that do.
 	indirect := map[access.Way][]string{
-		access.Role:     {certificateIssue, syncBuild},
-		access.Accounts: {certificateIssue, syncBuild},
-		access.Use:      {certificateIssue, syncBuild},
-		access.Level:    {syncBuild, syncRelease},
-		access.Node:     {syncBuild, syncRelease},
-		access.Officer:  {slotSetMode, inviteAdd},
+		access.Role:     {model.ActCertificateIssue, model.ActSyncBuild},
+		access.Accounts: {model.ActCertificateIssue, model.ActSyncBuild},
+		access.Use:      {model.ActCertificateIssue, model.ActSyncBuild},
+		access.Level:    {model.ActSyncBuild, model.ActSyncRelease},
+		access.Node:     {model.ActSyncBuild, model.ActSyncRelease},
+		access.Officer:  {model.ActSlotSetMode, model.ActInviteAdd},
 
 		// An API token can ask for no more than its role.
-		access.APIRole:    {certificateIssue, syncBuild},
-		access.APIOfficer: {slotSetMode},
+		access.APIRole:    {model.ActCertificateIssue, model.ActSyncBuild},
+		access.APIOfficer: {model.ActSlotSetMode},
 	}
 
 	covered := func(act string) bool { return slices.Contains(recommended, act) }
-	for way, g := range guards {
+	for way, g := range state.Guards {
 		acts, through := indirect[way]
-		if !slices.ContainsFunc(g.acts, covered) && (!through || slices.ContainsFunc(acts, func(act string) bool { return !covered(act) })) {
+		if !slices.ContainsFunc(g.Acts, covered) && (!through || slices.ContainsFunc(acts, func(act string) bool { return !covered(act) })) {
 			t.Errorf("the policies of the guide leave the way %q open", way)
 		}
 	}

@@ -12,39 +12,43 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 var (
 	carlsToken      = viaToken("carl", "ci")
-	paymentsOfficer = RoleGrant{Role: CryptoOfficer, Slots: []string{"payments"}}
+	paymentsOfficer = model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"payments"}}
 )
 
 // withAPIToken has three nodes, the slots payments and tls, the auditor vera, and carl, whose token is limited to payments.
-func withAPIToken(t *testing.T, more ...step) *State {
+func withAPIToken(t *testing.T, more ...step) *state.State {
 	t.Helper()
-	return play(t, new(State), slices.Concat(founding(), admission("node2", 2), admission("node3", 3), []step{
-		{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
-		{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("101")}},
-		person("vera", RoleGrant{Role: Auditor}),
-		person("carl", RoleGrant{Role: CryptoOfficer}, RoleGrant{Role: Auditor}),
+	return play(t, new(state.State), slices.Concat(founding(), admission("node2", 2), admission("node3", 3), []step{
+		{"node1", anna, &commands.PutSeat{Slot: "payments", Seat: testSeat("100")}},
+		{"node1", anna, &commands.PutSeat{Slot: "tls", Seat: testSeat("101")}},
+		person("vera", model.RoleGrant{Role: model.Auditor}),
+		person("carl", model.RoleGrant{Role: model.CryptoOfficer}, model.RoleGrant{Role: model.Auditor}),
 		{"node1", carl, testAPIToken("carl", "ci", paymentsOfficer)},
 	}, more)...)
 }
 
-func wantRefusal(t *testing.T, s *State, st step, reason string) {
+func wantRefusal(t *testing.T, s *state.State, st step, reason string) {
 	t.Helper()
-	if _, err := try(t, s, st); err == nil || AsError(err).Reason != reason {
+	if _, err := try(t, s, st); err == nil || model.AsError(err).Reason != reason {
 		t.Errorf("%s by %s%s: %v, want %s", st.cmd.Kind(), st.actor, st.actor.Via(), err, reason)
 	}
 }
 
-func openSlot(label string) *BeginAct {
-	return &BeginAct{ID: "open", Act: "slot.activate", Object: "slot/" + label, Slot: label, Permission: MayActivate}
+func openSlot(label string) *commands.BeginAct {
+	return &commands.BeginAct{ID: "open", Act: "slot.activate", Object: "slot/" + label, Slot: label, Permission: model.MayActivate}
 }
 
 // after returns a copy of s whose next command comes d later.
-func after(s *State, d time.Duration) *State {
+func after(s *state.State, d time.Duration) *state.State {
 	later := *s
 	later.Index += uint64(d / time.Second)
 	return &later
@@ -62,13 +66,13 @@ type modelToken struct {
 	expires time.Time
 }
 
-func roleSet(roles []RoleGrant) map[string]bool {
+func roleSet(roles []model.RoleGrant) map[string]bool {
 	if len(roles) == 0 {
 		return nil
 	}
 	set := map[string]bool{}
 	for _, r := range roles {
-		for _, label := range orAll(r.Slots) {
+		for _, label := range model.OrAll(r.Slots) {
 			set[r.Role+" "+label] = true
 		}
 	}
@@ -76,24 +80,24 @@ func roleSet(roles []RoleGrant) map[string]bool {
 }
 
 // may reports whether a token has a permission for a slot.
-func (m *tokenModel) may(name string, p Permission, slot string, now time.Time) bool {
+func (m *tokenModel) may(name string, p model.Permission, slot string, now time.Time) bool {
 	t, ok := m.tokens[name]
-	g := grants[p]
-	if !ok || !now.Before(t.expires) || p == MayApprove || p == MayKeepAccount {
+	g := model.Permissions[p]
+	if !ok || !now.Before(t.expires) || p == model.MayApprove || p == model.MayKeepAccount {
 		return false
 	}
 
 	labels := []string{"*"}
 	switch {
-	case g.everyone:
+	case g.Everyone:
 		return true
-	case g.some || (g.slots && slot == AnySlot):
+	case g.Some || (g.Slots && slot == model.AnySlot):
 		labels = []string{"*", "payments", "tls"}
-	case g.slots && slot != "":
+	case g.Slots && slot != "":
 		labels = []string{slot}
 	}
 
-	for _, role := range g.whose() {
+	for _, role := range g.Whose() {
 		for _, label := range labels {
 			has := func(set map[string]bool) bool { return set[role+" *"] || set[role+" "+label] }
 			if has(m.roles) && (t.limit == nil || has(t.limit)) {
@@ -110,13 +114,13 @@ func (m *tokenModel) may(name string, p Permission, slot string, now time.Time) 
 func TestAPITokenModel(t *testing.T) {
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	allowed := 0
-	someRoles := func() (roles []RoleGrant) {
-		for _, role := range Roles() {
+	someRoles := func() (roles []model.RoleGrant) {
+		for _, role := range model.Roles() {
 			if random.IntN(3) == 0 {
 				continue
 			}
-			r := RoleGrant{Role: role}
-			if perSlot(role) {
+			r := model.RoleGrant{Role: role}
+			if model.IsSlotRole(role) {
 				r.Slots = [][]string{nil, {"payments"}, {"tls"}, {"payments", "tls"}}[random.IntN(4)]
 			}
 			roles = append(roles, r)
@@ -125,12 +129,12 @@ func TestAPITokenModel(t *testing.T) {
 	}
 
 	for range 20 {
-		s := withAPIToken(t, step{"node1", anna, &RemoveAccount{Name: "carl"}})
+		s := withAPIToken(t, step{"node1", anna, &commands.RemoveAccount{Name: "carl"}})
 		m := &tokenModel{}
 		names := []string{"ci"}
 
 		var done []string
-		do := func(actor Actor, cmd Command) bool {
+		do := func(actor model.Actor, cmd commands.Command) bool {
 			next, err := try(t, s, step{"node1", actor, cmd})
 			done = append(done, fmt.Sprintf("%s %+v: %v", cmd.Kind(), cmd, err))
 			s = next
@@ -141,13 +145,13 @@ func TestAPITokenModel(t *testing.T) {
 			switch n := random.IntN(20); {
 			case !m.exists:
 				roles := someRoles()
-				do(anna, &PutAccount{Name: "carl", Hash: testHash, Roles: roles, New: true})
+				do(anna, &commands.PutAccount{Name: "carl", Hash: testHash, Roles: roles, New: true})
 				m = &tokenModel{exists: true, roles: roleSet(roles), tokens: map[string]modelToken{}}
 			case n < 8:
 				name := fmt.Sprint("t", i)
 				c := testAPIToken("carl", name)
-				c.Roles = slices.DeleteFunc(someRoles(), func(r RoleGrant) bool { return !s.Accounts["carl"].Has(r.Role) || random.IntN(2) == 0 })
-				c.Expires = s.lastTime().Add(time.Duration(2+random.IntN(40)) * time.Second)
+				c.Roles = slices.DeleteFunc(someRoles(), func(r model.RoleGrant) bool { return !s.Accounts["carl"].Has(r.Role) || random.IntN(2) == 0 })
+				c.Expires = s.LastTime().Add(time.Duration(2+random.IntN(40)) * time.Second)
 				names = append(names, name)
 				if do(carl, c) {
 					m.tokens[name] = modelToken{roleSet(c.Roles), c.Expires}
@@ -159,26 +163,26 @@ func TestAPITokenModel(t *testing.T) {
 				roles := someRoles()
 				m.roles = roleSet(roles)
 				m.disabled = n == 12
-				do(anna, &PutAccount{Name: "carl", Roles: roles, Disabled: m.disabled})
+				do(anna, &commands.PutAccount{Name: "carl", Roles: roles, Disabled: m.disabled})
 				if m.disabled {
 					clear(m.tokens)
 				}
 			case n < 15:
 				name := names[random.IntN(len(names))]
 				token := viaToken("carl", name)
-				if do([]Actor{carl, token, anna, console}[random.IntN(4)], &RevokeAPIToken{Account: "carl", ID: token.Token}) {
+				if do([]model.Actor{carl, token, anna, console}[random.IntN(4)], &commands.RevokeAPIToken{Account: "carl", ID: token.Token}) {
 					delete(m.tokens, name)
 				}
 			case n < 17:
-				m.temporary = !do(carl, &SetPassword{Hash: testHash}) && m.temporary
+				m.temporary = !do(carl, &commands.SetPassword{Hash: testHash}) && m.temporary
 			case n == 17:
-				m.temporary = do(anna, &ResetPassword{Name: "carl", Hash: testHash})
+				m.temporary = do(anna, &commands.ResetPassword{Name: "carl", Hash: testHash})
 				clear(m.tokens)
 			case n == 18: // another slot gets the label
-				do(anna, &RemoveSeat{Slot: "tls", Node: "node1"})
-				do(anna, &ForgetSlot{Slot: "tls"})
-				do(anna, &PutSeat{Slot: "tls", Seat: testSeat(fmt.Sprint(200 + i))})
-				for _, role := range Roles() {
+				do(anna, &commands.RemoveSeat{Slot: "tls", Node: "node1"})
+				do(anna, &commands.ForgetSlot{Slot: "tls"})
+				do(anna, &commands.PutSeat{Slot: "tls", Seat: testSeat(fmt.Sprint(200 + i))})
+				for _, role := range model.Roles() {
 					delete(m.roles, role+" tls")
 					for name, token := range m.tokens {
 						delete(token.limit, role+" tls")
@@ -188,19 +192,19 @@ func TestAPITokenModel(t *testing.T) {
 					}
 				}
 			default:
-				do(anna, &RemoveAccount{Name: "carl"})
+				do(anna, &commands.RemoveAccount{Name: "carl"})
 				m = &tokenModel{}
 			}
 
 			for _, name := range names[max(0, len(names)-6):] {
 				token := viaToken("carl", name)
-				for p := range grants {
-					slot := []string{"", AnySlot, "payments", "tls"}[random.IntN(4)]
-					err := Authorize(s, token, "node1", p, slot)
-					if (p != MayEndAct && (err == nil) != m.may(name, p, slot, s.lastTime())) || (err == nil && Authorize(s, carl, "node1", p, slot) != nil) {
+				for p := range model.Permissions {
+					slot := []string{"", model.AnySlot, "payments", "tls"}[random.IntN(4)]
+					err := state.Authorize(s, token, "node1", p, slot)
+					if (p != model.MayEndAct && (err == nil) != m.may(name, p, slot, s.LastTime())) || (err == nil && state.Authorize(s, carl, "node1", p, slot) != nil) {
 						t.Fatalf("token %s, %s for slot %q: %v, after\n%s", name, p, slot, err, strings.Join(done, "\n"))
 					}
-					if err == nil && !grants[p].everyone {
+					if err == nil && !model.Permissions[p].Everyone {
 						allowed++
 					}
 				}
@@ -208,10 +212,10 @@ func TestAPITokenModel(t *testing.T) {
 		}
 
 		var snapshot bytes.Buffer
-		if err := WriteSnapshot(s, &snapshot); err != nil {
+		if err := state.WriteSnapshot(s, &snapshot); err != nil {
 			t.Fatal(err)
 		}
-		if read, err := ReadSnapshot(&snapshot); err != nil || !reflect.DeepEqual(read.Accounts, s.Accounts) {
+		if read, err := state.ReadSnapshot(&snapshot); err != nil || !reflect.DeepEqual(read.Accounts, s.Accounts) {
 			t.Fatalf("a snapshot changes the accounts (%v), after\n%s", err, strings.Join(done, "\n"))
 		}
 	}
@@ -224,8 +228,8 @@ func TestAPITokenModel(t *testing.T) {
 // Each way in which a token ends also ends its requests, is in the audit log, and lets its act end. Those that end all tokens of the
 // account also withdraw the request for a new one.
 func TestAPITokenEnds(t *testing.T) {
-	revoke := &RevokeAPIToken{Account: "carl", ID: carlsToken.Token}
-	roles := []RoleGrant{{Role: CryptoOfficer}, {Role: Auditor}}
+	revoke := &commands.RevokeAPIToken{Account: "carl", ID: carlsToken.Token}
+	roles := []model.RoleGrant{{Role: model.CryptoOfficer}, {Role: model.Auditor}}
 	for name, c := range map[string]struct {
 		steps []step
 		all   bool
@@ -234,20 +238,22 @@ func TestAPITokenEnds(t *testing.T) {
 		"revoked by itself":     {[]step{{"node2", carlsToken, revoke}}, false},
 		"revoked by an officer": {[]step{{"node2", anna, revoke}}, false},
 		"revoked at a console":  {[]step{{"node2", console, revoke}}, false},
-		"its slot is forgotten": {[]step{{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node1"}}, {"node1", anna, &ForgetSlot{Slot: "payments"}}}, false},
+		"its slot is forgotten": {[]step{{"node1", anna, &commands.RemoveSeat{Slot: "payments", Node: "node1"}},
+			{"node1", anna, &commands.ForgetSlot{Slot: "payments"}}}, false},
 		"disabled and enabled": {[]step{
-			{"node1", anna, &PutAccount{Name: "carl", Roles: roles, Disabled: true}},
-			{"node1", anna, &PutAccount{Name: "carl", Roles: roles}},
+			{"node1", anna, &commands.PutAccount{Name: "carl", Roles: roles, Disabled: true}},
+			{"node1", anna, &commands.PutAccount{Name: "carl", Roles: roles}},
 		}, true},
-		"reset":                  {[]step{{"node1", anna, &ResetPassword{Name: "carl", Hash: testHash}}, {"node1", carl, &SetPassword{Hash: testHash}}}, true},
-		"removed and made again": {[]step{{"node1", anna, &RemoveAccount{Name: "carl"}}, person("carl", roles...)}, true},
-		"a node is stolen":       {[]step{{"node1", anna, &RemoveNode{Node: "node3", Stolen: true}}}, true},
-		"forced recovery":        {[]step{{"node1", console, &ForceRule{Generation: "g"}}}, true},
+		"reset": {[]step{{"node1", anna, &commands.ResetPassword{Name: "carl", Hash: testHash}},
+			{"node1", carl, &commands.SetPassword{Hash: testHash}}}, true},
+		"removed and made again": {[]step{{"node1", anna, &commands.RemoveAccount{Name: "carl"}}, person("carl", roles...)}, true},
+		"a node is stolen":       {[]step{{"node1", anna, &commands.RemoveNode{Node: "node3", Stolen: true}}}, true},
+		"forced recovery":        {[]step{{"node1", console, &commands.ForceRule{Generation: "g"}}}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := withAPIToken(t, step{"node1", carlsToken, openSlot("payments")},
-				step{"node1", anna, &SetPolicy{Act: keyDestroy, Needs: 1, Role: Auditor}},
-				step{"node1", anna, &SetPolicy{Act: accountPut, Needs: 1, Role: Auditor}},
+				step{"node1", anna, &commands.SetPolicy{Act: model.ActKeyDestroy, Needs: 1, Role: model.Auditor}},
+				step{"node1", anna, &commands.SetPolicy{Act: model.ActAccountPut, Needs: 1, Role: model.Auditor}},
 				asks("by-token", "node1", carlsToken, destroyKey("destroy", "k")),
 				asks("for-token", "node1", carl, testAPIToken("carl", "next")))
 			before := len(s.Audit)
@@ -258,17 +264,19 @@ func TestAPITokenEnds(t *testing.T) {
 				s = unruled(t, s, c.steps...)
 			}
 
-			if !slices.ContainsFunc(s.Audit[before:], func(e Entry) bool { return e.Act == apiTokenRevoke && strings.Contains(e.Detail, carlsToken.Token) }) {
+			if !slices.ContainsFunc(s.Audit[before:], func(e model.Entry) bool {
+				return e.Act == commands.ActAPITokenRevoke && strings.Contains(e.Detail, carlsToken.Token)
+			}) {
 				t.Errorf("the audit log does not say so: %+v", s.Audit[before:])
 			}
-			if own, next := s.Approvals["by-token"].State, s.Approvals["for-token"].State; own != ApprovalWithdrawn || (next == ApprovalWithdrawn) != c.all {
+			if own, next := s.Approvals["by-token"].State, s.Approvals["for-token"].State; own != model.ApprovalWithdrawn || (next == model.ApprovalWithdrawn) != c.all {
 				t.Errorf("its request is %s, and that for a new token is %s", own, next)
 			}
 
 			wantRefusal(t, s, step{"node1", carlsToken, openSlot("payments")}, "api-token-revoked")
 			for _, end := range []step{
-				{"node1", carlsToken, &EndAct{ID: "open", Result: Done}},
-				{"node1", daemon1, &RecordAct{Actor: carlsToken, End: &EndAct{ID: "open", Result: Done}}},
+				{"node1", carlsToken, &commands.EndAct{ID: "open", Result: model.Done}},
+				{"node1", daemon1, &commands.RecordAct{Actor: carlsToken, End: &commands.EndAct{ID: "open", Result: model.Done}}},
 			} {
 				if ended := play(t, s, end); ended.Audit[len(ended.Audit)-1].Actor != carlsToken {
 					t.Errorf("the end of the act does not name the token: %+v", ended.Audit[len(ended.Audit)-1])
@@ -279,33 +287,33 @@ func TestAPITokenEnds(t *testing.T) {
 
 	t.Run("restore", func(t *testing.T) {
 		s := withAPIToken(t, step{"node1", anna, testAPIToken("anna", "ci")})
-		next, err := AfterRestore(s, testRestoring("node1", "anna", "carl"), Meta{Time: epoch.Add(time.Hour), Node: "node1", Actor: console})
+		next, err := AfterRestore(s, testRestoring("node1", "anna", "carl"), model.Meta{Time: epoch.Add(time.Hour), Node: "node1", Actor: console})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, token := range []Actor{carlsToken, viaToken("anna", "ci")} {
+		for _, token := range []model.Actor{carlsToken, viaToken("anna", "ci")} {
 			wantRefusal(t, next, step{"node1", token, openSlot("payments")}, "api-token-revoked")
 		}
 	})
 
 	t.Run("expiry", func(t *testing.T) {
 		s := withAPIToken(t)
-		left := epoch.AddDate(0, 0, 1).Sub(s.lastTime())
+		left := epoch.AddDate(0, 0, 1).Sub(s.LastTime())
 		begun := play(t, after(s, left-2*time.Second), step{"node1", carlsToken, openSlot("payments")})
 		wantRefusal(t, begun, step{"node1", carlsToken, destroyKey("destroy", "k")}, "api-token-expired")
-		play(t, begun, step{"node1", carlsToken, &EndAct{ID: "open", Result: Done}})
+		play(t, begun, step{"node1", carlsToken, &commands.EndAct{ID: "open", Result: model.Done}})
 	})
 
 	t.Run("not with a new password", func(t *testing.T) {
-		withAPIToken(t, step{"node1", carl, &SetPassword{Hash: testHash}}, step{"node1", carl, &EndSessions{Name: "carl"}},
+		withAPIToken(t, step{"node1", carl, &commands.SetPassword{Hash: testHash}}, step{"node1", carl, &commands.EndSessions{Name: "carl"}},
 			step{"node1", carlsToken, openSlot("payments")})
 	})
 }
 
 func TestAPITokenRefusals(t *testing.T) {
 	s := withAPIToken(t, person("dora", paymentsOfficer), step{"node1", carl, testAPIToken("carl", "other")},
-		step{"node1", anna, &SetPartition{Slot: "tls", Uses: Uses(), Accounts: SelectedAccounts, Selected: []string{"anna"}}})
-	changed := func(change func(*CreateAPIToken)) Command {
+		step{"node1", anna, &commands.SetPartition{Slot: "tls", Uses: model.Uses(), Accounts: model.SelectedAccounts, Selected: []string{"anna"}}})
+	changed := func(change func(*commands.CreateAPIToken)) commands.Command {
 		c := testAPIToken("carl", "new")
 		change(c)
 		return c
@@ -313,33 +321,34 @@ func TestAPITokenRefusals(t *testing.T) {
 
 	for _, c := range []struct {
 		reason string
-		actor  Actor
-		cmd    Command
+		actor  model.Actor
+		cmd    commands.Command
 	}{
 		{"not-own", anna, testAPIToken("carl", "new")},
 		{"not-own", console, testAPIToken("carl", "new")},
 		{"api-token-in-person", viaToken("carl", "other"), testAPIToken("carl", "new")},
-		{"api-token-role", carl, testAPIToken("carl", "new", RoleGrant{Role: SecurityOfficer})},
-		{"api-token-role", as("dora"), testAPIToken("dora", "new", RoleGrant{Role: CryptoOfficer, Slots: []string{"tls"}})},
-		{"no-slot", carl, testAPIToken("carl", "new", RoleGrant{Role: CryptoOfficer, Slots: []string{"later"}})},
-		{"api-token-name", carl, changed(func(c *CreateAPIToken) { c.ID = "ci.00000000" })},
-		{"api-token-exists", carl, changed(func(c *CreateAPIToken) { c.Hash = testAPIToken("carl", "ci").Hash })},
-		{"api-token-past", carl, changed(func(c *CreateAPIToken) { c.Expires = epoch })},
-		{"api-token-long", carl, changed(func(c *CreateAPIToken) { c.Expires = epoch.AddDate(1, 0, 2) })},
-		{"no-role", as("dora"), &RevokeAPIToken{Account: "carl", ID: carlsToken.Token}},
-		{"no-role", viaToken("carl", "other"), &RevokeAPIToken{Account: "carl", ID: carlsToken.Token}},
-		{"no-api-token", as("dora"), &RevokeAPIToken{Account: "dora", ID: carlsToken.Token}},
-		{"api-token-revoked", Actor{Kind: ByAccount, Name: "anna", Token: carlsToken.Token}, openSlot("payments")},
+		{"api-token-role", carl, testAPIToken("carl", "new", model.RoleGrant{Role: model.SecurityOfficer})},
+		{"api-token-role", as("dora"), testAPIToken("dora", "new", model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"tls"}})},
+		{"no-slot", carl, testAPIToken("carl", "new", model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"later"}})},
+		{"api-token-name", carl, changed(func(c *commands.CreateAPIToken) { c.ID = "ci.00000000" })},
+		{"api-token-exists", carl, changed(func(c *commands.CreateAPIToken) { c.Hash = testAPIToken("carl", "ci").Hash })},
+		{"api-token-past", carl, changed(func(c *commands.CreateAPIToken) { c.Expires = epoch })},
+		{"api-token-long", carl, changed(func(c *commands.CreateAPIToken) { c.Expires = epoch.AddDate(1, 0, 2) })},
+		{"no-role", as("dora"), &commands.RevokeAPIToken{Account: "carl", ID: carlsToken.Token}},
+		{"no-role", viaToken("carl", "other"), &commands.RevokeAPIToken{Account: "carl", ID: carlsToken.Token}},
+		{"no-api-token", as("dora"), &commands.RevokeAPIToken{Account: "dora", ID: carlsToken.Token}},
+		{"api-token-revoked", model.Actor{Kind: model.ByAccount, Name: "anna", Token: carlsToken.Token}, openSlot("payments")},
 		{"api-token-limited", carlsToken, openSlot("tls")},
-		{"api-token-limited", carlsToken, &BeginAct{ID: "a", Act: "audit.export", Object: "audit", Permission: MayExportAudit}},
-		{"slot-of-others", viaToken("carl", "other"), &BeginAct{ID: "a", Act: keyCreate, Object: "slot/tls", Slot: "tls", Permission: MayManageKeys}},
+		{"api-token-limited", carlsToken, &commands.BeginAct{ID: "a", Act: "audit.export", Object: "audit", Permission: model.MayExportAudit}},
+		{"slot-of-others", viaToken("carl", "other"),
+			&commands.BeginAct{ID: "a", Act: commands.ActKeyCreate, Object: "slot/tls", Slot: "tls", Permission: model.MayManageKeys}},
 	} {
 		wantRefusal(t, s, step{"node1", c.actor, c.cmd}, c.reason)
 	}
 
-	asConsole := Actor{Kind: ByConsole, Name: "carl", Token: carlsToken.Token}
-	wantCode(t, asConsole.validate(), Invalid)
-	wantCode(t, Authorize(s, asConsole, "node1", MayView, ""), Denied)
+	asConsole := model.Actor{Kind: model.ByConsole, Name: "carl", Token: carlsToken.Token}
+	wantCode(t, asConsole.Validate(), model.Invalid)
+	wantCode(t, state.Authorize(s, asConsole, "node1", model.MayView, ""), model.Denied)
 }
 
 // The number of tokens is bounded, and expired ones make room.
@@ -352,7 +361,7 @@ func TestAPITokenBounds(t *testing.T) {
 	}
 
 	const day = 24 * time.Hour
-	for i := 1; i < maxOwnAPITokens; i++ {
+	for i := 1; i < model.MaxOwnAPITokens; i++ {
 		s = play(t, s, create("carl", fmt.Sprint("t", i), day))
 	}
 
@@ -361,16 +370,16 @@ func TestAPITokenBounds(t *testing.T) {
 		after time.Duration
 		by    string
 		left  int
-	}{"recently expired": {2 * day, "vera", maxOwnAPITokens}, "place needed": {2 * day, "carl", 1}, "stale": {32 * day, "vera", 0}} {
+	}{"recently expired": {2 * day, "vera", model.MaxOwnAPITokens}, "place needed": {2 * day, "carl", 1}, "stale": {32 * day, "vera", 0}} {
 		next := play(t, after(s, c.after), create(c.by, "more", 90*day))
 		if left := len(next.Accounts["carl"].APITokens); left != c.left || len(UnexplainedChanges(s, next)) > 0 {
 			t.Errorf("%s: carl has %d tokens, want %d; unexplained: %v", what, left, c.left, UnexplainedChanges(s, next))
 		}
 	}
 
-	for i := maxOwnAPITokens; i < maxAPITokens; i++ {
-		name := fmt.Sprint("p", i/maxOwnAPITokens)
-		if i%maxOwnAPITokens == 0 {
+	for i := model.MaxOwnAPITokens; i < model.MaxAPITokens; i++ {
+		name := fmt.Sprint("p", i/model.MaxOwnAPITokens)
+		if i%model.MaxOwnAPITokens == 0 {
 			s = play(t, s, person(name))
 		}
 		s = play(t, s, create(name, fmt.Sprint("t", i), day))
@@ -387,18 +396,18 @@ func TestAPITokenRequests(t *testing.T) {
 	destroy := destroyKey("destroy", "k")
 	other := viaToken("carl", "other")
 	s := withAPIToken(t, step{"node1", carl, testAPIToken("carl", "other")}, step{"node1", as("vera"), testAPIToken("vera", "ci")},
-		step{"node1", anna, &SetPolicy{Act: keyDestroy, Needs: 1, Role: Auditor}}, asks("a", "node1", carlsToken, destroy))
+		step{"node1", anna, &commands.SetPolicy{Act: model.ActKeyDestroy, Needs: 1, Role: model.Auditor}}, asks("a", "node1", carlsToken, destroy))
 	approve := approves("vera", "a", "node1", carlsToken, destroy)
 	wantRefusal(t, s, step{"node1", carl, approve.cmd}, "own-request")
 	wantRefusal(t, s, step{"node1", viaToken("vera", "ci"), approve.cmd}, "api-token-in-person")
-	wantCode(t, s.MayDecide(s.Approvals["a"], viaToken("vera", "ci")), Denied)
-	if s.eligible(s.Accounts["carl"], s.Approvals["a"], Auditor) {
+	wantCode(t, MayDecide(s, s.Approvals["a"], viaToken("vera", "ci")), model.Denied)
+	if s.Eligible(s.Accounts["carl"], s.Approvals["a"], model.Auditor) {
 		t.Error("a vote of the owner would count")
 	}
 
-	wantRefusal(t, s, step{"node1", other, &Withdraw{ID: "a"}}, "withdraw-others")
-	play(t, s, step{"node1", carl, &Withdraw{ID: "a"}})
-	play(t, s, step{"node1", carlsToken, &Withdraw{ID: "a"}})
+	wantRefusal(t, s, step{"node1", other, &commands.Withdraw{ID: "a"}}, "withdraw-others")
+	play(t, s, step{"node1", carl, &commands.Withdraw{ID: "a"}})
+	play(t, s, step{"node1", carlsToken, &commands.Withdraw{ID: "a"}})
 
 	s = play(t, s, approve)
 	wantRefusal(t, s, step{"node1", carl, destroy}, "needs-approval")
@@ -409,13 +418,13 @@ func TestAPITokenRequests(t *testing.T) {
 
 // The last approval carries out a command with the token, as it is then.
 func TestAPITokenApprovedCommand(t *testing.T) {
-	sync := &SetSync{Slot: "payments", Sync: SyncPolicy{Mode: ByHand}}
-	s := withAPIToken(t, step{"node1", anna, &SetPolicy{Act: slotSync, Needs: 1, Role: Auditor}}, asks("a", "node1", carlsToken, sync))
+	sync := &commands.SetSync{Slot: "payments", Sync: model.SyncPolicy{Mode: model.ByHand}}
+	s := withAPIToken(t, step{"node1", anna, &commands.SetPolicy{Act: model.ActSlotSync, Needs: 1, Role: model.Auditor}}, asks("a", "node1", carlsToken, sync))
 	approve := approves("vera", "a", "node1", carlsToken, sync)
-	if done := play(t, s, approve); done.Approvals["a"].State != ApprovalUsed || done.Audit[len(done.Audit)-1].Actor != carlsToken {
+	if done := play(t, s, approve); done.Approvals["a"].State != model.ApprovalUsed || done.Audit[len(done.Audit)-1].Actor != carlsToken {
 		t.Errorf("request %+v, entry %+v", done.Approvals["a"], done.Audit[len(done.Audit)-1])
 	}
-	if late := play(t, after(s, 25*time.Hour), approve).Approvals["a"]; late.State != ApprovalFailed || late.Reason != "api-token-expired" {
+	if late := play(t, after(s, 25*time.Hour), approve).Approvals["a"]; late.State != model.ApprovalFailed || late.Reason != "api-token-expired" {
 		t.Errorf("after the token has expired: %+v", late)
 	}
 }
@@ -423,16 +432,16 @@ func TestAPITokenApprovedCommand(t *testing.T) {
 // Under a policy, a token exists only after the approval, and the approvers see which keys it reaches.
 func TestAPITokenNeedsApproval(t *testing.T) {
 	create := testAPIToken("carl", "new", paymentsOfficer)
-	s := withAPIToken(t, step{"node1", anna, &SetPolicy{Act: accountPut, Needs: 1, Role: Auditor}})
+	s := withAPIToken(t, step{"node1", anna, &commands.SetPolicy{Act: model.ActAccountPut, Needs: 1, Role: model.Auditor}})
 	wantRefusal(t, s, step{"node1", carl, create}, "needs-approval")
 	first := *create
 	first.ID = "new.00000000"
 	first.Hash = testInvite(1)
 	s = play(t, s, asks("first", "node1", carl, &first), asks("a", "node1", carl, create))
-	if state := s.Approvals["first"].State; state != ApprovalWithdrawn {
+	if state := s.Approvals["first"].State; state != model.ApprovalWithdrawn {
 		t.Errorf("the earlier request for this name is %s", state)
 	}
-	if c := s.AccessChanges(s.Approvals["a"]); len(c) != 1 || c[0].Way != access.APIRole || c[0].Name != create.ID || c[0].Slot != "payments" {
+	if c := AccessChanges(s, s.Approvals["a"]); len(c) != 1 || c[0].Way != access.APIRole || c[0].Name != create.ID || c[0].Slot != "payments" {
 		t.Errorf("approvers are shown %+v", c)
 	}
 
@@ -447,17 +456,17 @@ func TestAPITokenNeedsApproval(t *testing.T) {
 // A node notices a token that a copy of the State adds, widens or prolongs without an audit entry.
 func TestAPITokenInCopy(t *testing.T) {
 	s := withAPIToken(t)
-	for name, change := range map[string]func(*APIToken){
-		"new":       func(t *APIToken) { t.ID = "spy.00000000" },
-		"secret":    func(t *APIToken) { t.Hash = testInvite(1) },
-		"wider":     func(t *APIToken) { t.Roles = nil },
-		"prolonged": func(t *APIToken) { t.Expires = t.Expires.Add(time.Hour) },
+	for name, change := range map[string]func(*model.APIToken){
+		"new":       func(t *model.APIToken) { t.ID = "spy.00000000" },
+		"secret":    func(t *model.APIToken) { t.Hash = testInvite(1) },
+		"wider":     func(t *model.APIToken) { t.Roles = nil },
+		"prolonged": func(t *model.APIToken) { t.Expires = t.Expires.Add(time.Hour) },
 	} {
 		copied := *s
 		a := s.Accounts["carl"]
 		a.APITokens = slices.Clone(a.APITokens)
 		change(&a.APITokens[0])
-		copied.Accounts = with(s.Accounts, "carl", a)
+		copied.Accounts = cow.With(s.Accounts, "carl", a)
 		if got := UnexplainedChanges(s, &copied); !slices.Equal(got, []string{"account/carl"}) {
 			t.Errorf("%s: unexplained are %v", name, got)
 		}

@@ -4,28 +4,32 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Somebody lets a certificate log in to an account that approves nothing yet, and then the account begins to approve: by a
 // role, by being enabled, or by a policy. The certificate is gone then, and so are the sessions. One's own stays.
 func TestOthersCertificatesEndWithTheRole(t *testing.T) {
-	auditor := []RoleGrant{{Role: Auditor}}
-	officer := RoleGrant{Role: SecurityOfficer}
-	base := play(t, new(State), append(historyWith(person("heidi", auditor...), person("sofie", officer), person("paul"), person("otmar", auditor...),
-		step{"node1", console, &PutAccount{Name: "otmar", Roles: auditor, Disabled: true}}),
-		step{"node1", anna, &AddCertificate{Name: "paul", Certificate: testCertificate(7)}},
-		step{"node1", as("paul"), &AddCertificate{Name: "paul", Certificate: testCertificate(8)}})...)
+	auditor := []model.RoleGrant{{Role: model.Auditor}}
+	officer := model.RoleGrant{Role: model.SecurityOfficer}
+	base := play(t, new(state.State), append(historyWith(person("heidi", auditor...), person("sofie", officer), person("paul"), person("otmar", auditor...),
+		step{"node1", console, &commands.PutAccount{Name: "otmar", Roles: auditor, Disabled: true}}),
+		step{"node1", anna, &commands.AddCertificate{Name: "paul", Certificate: testCertificate(7)}},
+		step{"node1", as("paul"), &commands.AddCertificate{Name: "paul", Certificate: testCertificate(8)}})...)
 
-	policy := &SetPolicy{Act: "node.remove", Needs: 1, Role: Auditor}
+	policy := &commands.SetPolicy{Act: "node.remove", Needs: 1, Role: model.Auditor}
 	for name, c := range map[string]struct {
 		who    string
 		before []step
-		last   Command
+		last   commands.Command
 	}{
-		"a role": {"paul", []step{{"node1", anna, policy}}, &PutAccount{Name: "paul", Roles: auditor}},
-		"enabled": {"otmar", []step{{"node1", anna, policy}, {"node1", anna, &AddCertificate{Name: "otmar", Certificate: testCertificate(9)}}},
-			&PutAccount{Name: "otmar", Roles: auditor}},
-		"no policy": {"paul", []step{{"node1", anna, &PutAccount{Name: "paul", Roles: auditor}}}, policy},
+		"a role": {"paul", []step{{"node1", anna, policy}}, &commands.PutAccount{Name: "paul", Roles: auditor}},
+		"enabled": {"otmar", []step{{"node1", anna, policy}, {"node1", anna, &commands.AddCertificate{Name: "otmar", Certificate: testCertificate(9)}}},
+			&commands.PutAccount{Name: "otmar", Roles: auditor}},
+		"no policy": {"paul", []step{{"node1", anna, &commands.PutAccount{Name: "paul", Roles: auditor}}}, policy},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := base
@@ -51,10 +55,10 @@ func TestOthersCertificatesEndWithTheRole(t *testing.T) {
 }
 
 // unrefused plays a step with the approval that it needs.
-func unrefused(t *testing.T, s *State, st step) *State {
+func unrefused(t *testing.T, s *state.State, st step) *state.State {
 	t.Helper()
 	next, err := try(t, s, st)
-	if isCode(err, NeedsApproval) {
+	if isCode(err, model.NeedsApproval) {
 		id := fmt.Sprint("request-", s.Index)
 		return play(t, s, asks(id, st.node, st.actor, st.cmd), approves("vera", id, st.node, st.actor, st.cmd))
 	}
@@ -67,15 +71,15 @@ func unrefused(t *testing.T, s *State, st step) *State {
 // Who asks does not approve as somebody whose password they have chosen.
 func TestPasswordsOfWhoAsks(t *testing.T) {
 	s := underPolicy(t)
-	s = unruled(t, s, step{"node1", anna, &PutAccount{Name: "paula", Hash: testHash, Roles: []RoleGrant{{Role: Auditor}}, New: true}})
+	s = unruled(t, s, step{"node1", anna, &commands.PutAccount{Name: "paula", Hash: testHash, Roles: []model.RoleGrant{{Role: model.Auditor}}, New: true}})
 	s = play(t, s, asks("a", "node1", anna, removal))
 	_, err := try(t, s, vote("paula"))
-	wantCode(t, err, Denied)
-	s = play(t, s, step{"node1", as("paula"), &SetPassword{Hash: testHash}}, vote("paula"))
-	if has, _ := s.Votes(s.Approvals["a"]); has != 1 {
+	wantCode(t, err, model.Denied)
+	s = play(t, s, step{"node1", as("paula"), &commands.SetPassword{Hash: testHash}}, vote("paula"))
+	if has, _ := Votes(s, s.Approvals["a"]); has != 1 {
 		t.Errorf("with a password of her own, %d count", has)
 	}
 	s = play(t, underPolicy(t), asks("b", "node1", sofie, removal))
-	s = unruled(t, s, step{"node1", anna, &PutAccount{Name: "paula", Hash: testHash, Roles: []RoleGrant{{Role: Auditor}}, New: true}})
+	s = unruled(t, s, step{"node1", anna, &commands.PutAccount{Name: "paula", Hash: testHash, Roles: []model.RoleGrant{{Role: model.Auditor}}, New: true}})
 	play(t, s, approves("paula", "b", "node1", sofie, removal)) // whom sofie does not know
 }

@@ -13,6 +13,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A device is an authenticator with one passkey.
@@ -28,44 +32,46 @@ type device struct {
 func newDevice(name string) *device {
 	seed := sha256.Sum256([]byte(name))
 	key := ed25519.NewKeyFromSeed(seed[:])
-	return &device{name: name, cose: slices.Concat(coseEd, key.Public().(ed25519.PublicKey)), flags: userPresent | userVerified,
+	return &device{name: name, cose: slices.Concat(model.CoseEd, key.Public().(ed25519.PublicKey)), flags: model.UserPresent | model.UserVerified,
 		sign: func(data []byte) []byte { return ed25519.Sign(key, data) }}
 }
 
-func (d *device) passkey() Passkey { return Passkey{ID: []byte(d.name), Key: d.cose, Name: d.name} }
+func (d *device) passkey() model.Passkey {
+	return model.Passkey{ID: []byte(d.name), Key: d.cose, Name: d.name}
+}
 
-func (d *device) signature(challenge []byte) *Signature {
+func (d *device) signature(challenge []byte) *model.Signature {
 	client := `{"type":"webauthn.get","challenge":"` + base64.RawURLEncoding.EncodeToString(challenge) +
 		`","origin":"https://node3.pki.example","crossOrigin":false}`
 	domain := sha256.Sum256([]byte("pki.example"))
 	hash := sha256.Sum256([]byte(client))
 	data := binary.BigEndian.AppendUint32(append(domain[:], d.flags), d.count)
-	return &Signature{Passkey: []byte(d.name), Client: []byte(client), Authenticator: data, Signature: d.sign(slices.Concat(data, hash[:]))}
+	return &model.Signature{Passkey: []byte(d.name), Client: []byte(client), Authenticator: data, Signature: d.sign(slices.Concat(data, hash[:]))}
 }
 
 // signedVote approves the removal as somebody, with a passkey.
-func signedVote(s *State, name string, d *device) step {
+func signedVote(s *state.State, name string, d *device) step {
 	st := vote(name)
-	st.cmd.(*Approve).Signature = d.signature(s.VoteChallenge(s.Approvals["a"]))
+	st.cmd.(*commands.Approve).Signature = d.signature(s.VoteChallenge(s.Approvals["a"]))
 	return st
 }
 
 // signedHistory sets what signed approvals need somewhere.
 func signedHistory() []step {
 	d := newDevice("approval key")
-	s := &State{Cluster: Info{ID: "c1"}}
-	vote := func(id string, cmd Command) step {
+	s := &state.State{Cluster: model.Info{ID: "c1"}}
+	vote := func(id string, cmd commands.Command) step {
 		vote := approves("vera", id, "node1", anna, cmd)
-		vote.cmd.(*Approve).Signature = d.signature(s.VoteChallenge(Approval{ID: id, Hash: vote.cmd.(*Approve).Hash}))
+		vote.cmd.(*commands.Approve).Signature = d.signature(s.VoteChallenge(model.Approval{ID: id, Hash: vote.cmd.(*commands.Approve).Hash}))
 		return vote
 	}
 
-	removal := &RemoveAccount{Name: "gerd"}
-	vain := &RemoveAccount{Name: "nobody"}
+	removal := &commands.RemoveAccount{Name: "gerd"}
+	vain := &commands.RemoveAccount{Name: "nobody"}
 	return []step{
-		{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: d.passkey()}},
+		{"node3", as("vera"), &commands.AddPasskey{Name: "vera", Passkey: d.passkey()}},
 		person("gerd"),
-		{"node1", anna, &SetPolicy{Act: "account.remove", Needs: 1, Role: Auditor, Signed: true}},
+		{"node1", anna, &commands.SetPolicy{Act: "account.remove", Needs: 1, Role: model.Auditor, Signed: true}},
 		asks("approval-4", "node1", anna, removal), vote("approval-4", removal),
 		asks("approval-5", "node1", anna, vain), vote("approval-5", vain),
 	}
@@ -75,29 +81,29 @@ func signedHistory() []step {
 func TestSignedApprovals(t *testing.T) {
 	vera := newDevice("vera's")
 	heidi := newDevice("heidi's")
-	s := unruled(t, underPolicy(t), step{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: vera.passkey()}})
-	signed := &SetPolicy{Act: "node.remove", Needs: 2, Role: Auditor, Signed: true}
+	s := unruled(t, underPolicy(t), step{"node3", as("vera"), &commands.AddPasskey{Name: "vera", Passkey: vera.passkey()}})
+	signed := &commands.SetPolicy{Act: "node.remove", Needs: 2, Role: model.Auditor, Signed: true}
 	if _, err := try(t, s, step{"node1", anna, signed}); err == nil || !strings.HasPrefix(err.Error(), "1 other account with the role auditor") {
 		t.Fatalf("a policy that nobody can satisfy: %v", err)
 	}
 
-	s = unruled(t, s, step{"node3", as("heidi"), &AddPasskey{Name: "heidi", Passkey: heidi.passkey()}})
+	s = unruled(t, s, step{"node3", as("heidi"), &commands.AddPasskey{Name: "heidi", Passkey: heidi.passkey()}})
 	s = play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
 	if !s.Policies["node.remove"].Signed {
 		t.Fatalf("the policy was not set: %+v", s.Approvals["p"])
 	}
-	s = play(t, s, asks("b", "node1", anna, removal), step{"node1", anna, &Withdraw{ID: "b"}}, asks("a", "node1", anna, removal))
+	s = play(t, s, asks("b", "node1", anna, removal), step{"node1", anna, &commands.Withdraw{ID: "b"}}, asks("a", "node1", anna, removal))
 
 	other := signedVote(s, "vera", vera)
-	other.cmd.(*Approve).Signature = vera.signature(s.VoteChallenge(s.Approvals["b"]))
+	other.cmd.(*commands.Approve).Signature = vera.signature(s.VoteChallenge(s.Approvals["b"]))
 	asleep := *vera
 	touched := *vera
 	asleep.flags = 0
-	touched.flags = userPresent
+	touched.flags = model.UserPresent
 	foreign := newDevice("vera's")
 	foreign.sign = heidi.sign
 	broken := signedVote(s, "vera", vera)
-	broken.cmd.(*Approve).Signature.Client = append(broken.cmd.(*Approve).Signature.Client, ' ')
+	broken.cmd.(*commands.Approve).Signature.Client = append(broken.cmd.(*commands.Approve).Signature.Client, ' ')
 
 	for name, st := range map[string]step{
 		"not signed":                 vote("vera"),
@@ -111,12 +117,12 @@ func TestSignedApprovals(t *testing.T) {
 		if _, err := try(t, s, st); err == nil {
 			t.Errorf("%s: the approval counts", name)
 		} else {
-			wantCode(t, err, Denied)
+			wantCode(t, err, model.Denied)
 		}
 	}
 
 	s = play(t, s, signedVote(s, "vera", vera))
-	if has, needs := s.Votes(s.Approvals["a"]); has != 1 || needs != 2 {
+	if has, needs := Votes(s, s.Approvals["a"]); has != 1 || needs != 2 {
 		t.Errorf("%d of %d", has, needs)
 	}
 
@@ -132,18 +138,18 @@ func TestPasskeyOfAnApprover(t *testing.T) {
 	s := underPolicy(t)
 	for _, name := range []string{"vera", "heidi"} {
 		devices[name] = newDevice(name)
-		s = unruled(t, s, step{"node3", as(name), &AddPasskey{Name: name, Passkey: devices[name].passkey()}})
+		s = unruled(t, s, step{"node3", as(name), &commands.AddPasskey{Name: name, Passkey: devices[name].passkey()}})
 	}
 
-	signed := &SetPolicy{Act: "node.remove", Needs: 2, Role: Auditor, Signed: true}
+	signed := &commands.SetPolicy{Act: "node.remove", Needs: 2, Role: model.Auditor, Signed: true}
 	s = play(t, s, asks("p", "node1", anna, signed), approves("vera", "p", "node1", anna, signed), approves("heidi", "p", "node1", anna, signed))
 	more := newDevice("of node3")
-	_, err := try(t, s, step{"node3", as("vera"), &AddPasskey{Name: "vera", Passkey: more.passkey()}})
-	wantCode(t, err, NeedsApproval)
-	_, err = try(t, s, step{"node3", as("heidi"), &RemoveFactor{Name: "heidi", Factor: FactorPasskey, ID: fmt.Sprintf("%x", "heidi")}})
-	wantCode(t, err, Conflict)
-	s = play(t, s, step{"node1", anna, &AddPasskey{Name: "anna", Passkey: more.passkey()}}) // approves nothing
-	if !s.Accounts["anna"].canSignApprovals() {
+	_, err := try(t, s, step{"node3", as("vera"), &commands.AddPasskey{Name: "vera", Passkey: more.passkey()}})
+	wantCode(t, err, model.NeedsApproval)
+	_, err = try(t, s, step{"node3", as("heidi"), &commands.RemoveFactor{Name: "heidi", Factor: model.FactorPasskey, ID: fmt.Sprintf("%x", "heidi")}})
+	wantCode(t, err, model.Conflict)
+	s = play(t, s, step{"node1", anna, &commands.AddPasskey{Name: "anna", Passkey: more.passkey()}}) // approves nothing
+	if !s.Accounts["anna"].CanSignApprovals() {
 		t.Error("anna's passkey cannot sign")
 	}
 }
@@ -178,25 +184,25 @@ func TestPasskeysThatSign(t *testing.T) {
 		newDevice("EdDSA"),
 		{
 			name: "ES256",
-			cose: slices.Concat(coseP256, point[1:33], coseY, point[33:]),
+			cose: slices.Concat(model.CoseP256, point[1:33], model.CoseY, point[33:]),
 			sign: func(data []byte) []byte { return signs(ecdsa.SignASN1(rand.Reader, ec, digest(data))) },
 		},
 		{
 			name: "RS256",
-			cose: slices.Concat(coseRSA, rs.N.Bytes(), coseF4),
+			cose: slices.Concat(model.CoseRSA, rs.N.Bytes(), model.CoseF4),
 			sign: func(data []byte) []byte { return signs(rsa.SignPKCS1v15(rand.Reader, rs, 5, digest(data))) },
 		},
 	} {
-		d.flags = userPresent | userVerified
+		d.flags = model.UserPresent | model.UserVerified
 		d.count = 7
-		if count, err := d.signature(challenge).verify(d.passkey(), challenge); err != nil || count != 7 {
+		if count, err := d.signature(challenge).Verify(d.passkey(), challenge); err != nil || count != 7 {
 			t.Errorf("%s: %d, %v", d.name, count, err)
 		}
-		if _, err := d.signature(challenge).verify(d.passkey(), digest(challenge)); err == nil {
+		if _, err := d.signature(challenge).Verify(d.passkey(), digest(challenge)); err == nil {
 			t.Errorf("%s: it holds for another request", d.name)
 		}
 		for i := range d.cose {
-			if p := (Passkey{Key: d.cose[:i]}); p.Signs() {
+			if p := (model.Passkey{Key: d.cose[:i]}); p.Signs() {
 				t.Errorf("%s: a key that was cut off after %d bytes is one", d.name, i)
 			}
 		}
@@ -205,38 +211,38 @@ func TestPasskeysThatSign(t *testing.T) {
 	s := asked(t)
 	d := newDevice("copied")
 	d.count = 9
-	s = unruled(t, s, step{"node3", as("heidi"), &AddPasskey{Name: "heidi", Passkey: d.passkey()}})
+	s = unruled(t, s, step{"node3", as("heidi"), &commands.AddPasskey{Name: "heidi", Passkey: d.passkey()}})
 	s = play(t, s, signedVote(s, "heidi", d))
 	if n := s.Accounts["heidi"].Passkeys[0].Count; n != 9 {
 		t.Errorf("the counter is %d", n)
 	}
 
-	s = play(t, s, step{"node1", anna, &Withdraw{ID: "a"}}, asks("a2", "node1", anna, removal))
+	s = play(t, s, step{"node1", anna, &commands.Withdraw{ID: "a"}}, asks("a2", "node1", anna, removal))
 	again := vote("heidi")
-	again.cmd.(*Approve).ID = "a2"
-	again.cmd.(*Approve).Signature = d.signature(s.VoteChallenge(s.Approvals["a2"]))
+	again.cmd.(*commands.Approve).ID = "a2"
+	again.cmd.(*commands.Approve).Signature = d.signature(s.VoteChallenge(s.Approvals["a2"]))
 	_, err = try(t, s, again)
-	wantCode(t, err, Denied)
+	wantCode(t, err, model.Denied)
 }
 
 // Under a policy with signed approvals, only accounts with a passkey that signs can help a restore.
 func TestDisabledApproversNeedAPasskey(t *testing.T) {
-	officer := []RoleGrant{{Role: SecurityOfficer}}
-	s := &State{
-		Policies: map[string]Policy{backupRestore: {Act: backupRestore, Needs: 1, Role: SecurityOfficer, Signed: true}},
-		Accounts: map[string]Account{
+	officer := []model.RoleGrant{{Role: model.SecurityOfficer}}
+	s := &state.State{
+		Policies: map[string]model.Policy{model.ActBackupRestore: {Act: model.ActBackupRestore, Needs: 1, Role: model.SecurityOfficer, Signed: true}},
+		Accounts: map[string]model.Account{
 			"anna": {Name: "anna", Roles: officer},
 			"ben":  {Name: "ben", Roles: officer, Disabled: true},
 			"dan":  {Name: "dan", Roles: officer, Disabled: true},
 		},
 	}
 	dan := s.Accounts["dan"]
-	dan.Passkeys = []Passkey{newDevice("approval key").passkey()}
+	dan.Passkeys = []model.Passkey{newDevice("approval key").passkey()}
 	s.Accounts["dan"] = dan
-	s.Backup.After = &Restored{Time: epoch, Closed: []string{"ben", "dan"}}
+	s.Backup.After = &model.Restored{Time: epoch, Closed: []string{"ben", "dan"}}
 
-	request := Approval{Kind: new(BeginAct).Kind(), Act: backupRestore, Asker: carl}
-	if got := s.DisabledApprovers(request); len(got) != 1 || got[0] != "dan" {
+	request := model.Approval{Kind: new(commands.BeginAct).Kind(), Act: model.ActBackupRestore, Asker: carl}
+	if got := DisabledApprovers(s, request); len(got) != 1 || got[0] != "dan" {
 		t.Errorf("got %q", got)
 	}
 }

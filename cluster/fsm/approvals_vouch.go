@@ -1,25 +1,18 @@
 package fsm
 
+import (
+	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
+)
+
 // A node vouches for the users logged in on it, so their votes and requests are only as trustworthy as the node.
 
-// vouches reports whether the node of a vote is still the same member. A stolen or removed node vouches for nobody, and neither does
-// another machine that got its name. A vote from before protocol 3 does not record when its node joined, so its time is compared
-// instead, which is wrong if the leader's clock was behind.
-func (s *State) vouches(v Vote) bool {
-	if s.replays(votesOutliveNodes) {
-		return true
-	}
-	n, member := s.Nodes[v.Node]
-	if v.Joined.IsZero() {
-		return member && n.Joined.Before(v.Time)
-	}
-	return member && n.Joined.Equal(v.Joined)
-}
-
-// Counts reports whether a vote counts now for an approval, under one of the policies that ask for it.
-func (s *State) Counts(a Approval, v Vote) bool {
-	for _, p := range s.rules(a) {
-		if s.counts(v, a, p) {
+// VoteCounts reports whether a vote counts now for an approval, under one of the policies that ask for it.
+func VoteCounts(s *state.State, a model.Approval, v model.Vote) bool {
+	for _, p := range policiesOfRequest(s, a) {
+		if s.VoteCounts(v, a, p) {
 			return true
 		}
 	}
@@ -27,13 +20,13 @@ func (s *State) Counts(a Approval, v Vote) bool {
 }
 
 // withdrawNodeRequests ends the requests that were made on a node that is no longer a member.
-func (s *State) withdrawNodeRequests(node string, m Meta) {
-	if s.replays(votesOutliveNodes) {
+func withdrawNodeRequests(s *state.State, node string, m model.Meta) {
+	if s.Replays(earlier.VotesOutliveNodes) {
 		return
 	}
-	for _, id := range sorted(s.Approvals) {
-		if a := s.Approvals[id]; a.Node == node && a.StateAt(m.Time) == ApprovalWaiting {
-			s.endApproval(a, m, ApprovalWithdrawn, "it was asked for on node "+node+", which was removed")
+	for _, id := range cow.SortedKeys(s.Approvals) {
+		if a := s.Approvals[id]; a.Node == node && a.StateAt(m.Time) == model.ApprovalWaiting {
+			endApproval(s, a, m, model.ApprovalWithdrawn, "it was asked for on node "+node+", which was removed")
 		}
 	}
 }

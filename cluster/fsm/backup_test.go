@@ -7,42 +7,47 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // testRecoveryCode makes a command with a key that was never used to seal anything.
-func testRecoveryCode(name, replaces string) *SetRecoveryCode {
-	public := bytes.Repeat([]byte{byte(len(name))}, recoveryKey)
+func testRecoveryCode(name, replaces string) *commands.SetRecoveryCode {
+	public := bytes.Repeat([]byte{byte(len(name))}, model.RecoveryKey)
 	copy(public, name)
 	if replaces != "" {
-		replaces = testRecoveryCode(replaces, "").digest()
+		replaces = digest(testRecoveryCode(replaces, ""))
 	}
-	return &SetRecoveryCode{
+	return &commands.SetRecoveryCode{
 		Public:   public,
-		Owner:    CertificateHash(identityOf("owner").Raw),
+		Owner:    model.CertificateHash(identityOf("owner").Raw),
 		Vouch:    make([]byte, 32),
 		Replaces: replaces,
 		Lock:     []byte(`{"of":"` + name + `"}`),
 	}
 }
 
-func (c *SetRecoveryCode) digest() string { return RecoveryCode{Public: c.Public}.Digest() }
+func digest(c *commands.SetRecoveryCode) string { return model.RecoveryCode{Public: c.Public}.Digest() }
 
 func TestRecoveryCode(t *testing.T) {
-	s := play(t, new(State), founding()...)
+	s := play(t, new(state.State), founding()...)
 	set := func(name, replaces string) step { return step{"node1", anna, testRecoveryCode(name, replaces)} }
 	elsewhere := testRecoveryCode("one", "")
-	elsewhere.Owner = CertificateHash(identityOf("owner-9").Raw)
+	elsewhere.Owner = model.CertificateHash(identityOf("owner-9").Raw)
 	s = play(t, s, set("one", ""))
 	since := s.Backup.Code.Set
 
 	for name, c := range map[string]struct {
 		do   step
-		want Code
+		want model.Code
 	}{
-		"another one":               {set("two", ""), Conflict},
-		"instead of one that never": {set("two", "three"), Changed},
-		"for another owner":         {step{"node1", anna, elsewhere}, Changed},
-		"by a node":                 {step{"node1", daemon1, testRecoveryCode("one", "")}, Denied},
+		"another one":               {set("two", ""), model.Conflict},
+		"instead of one that never": {set("two", "three"), model.Changed},
+		"for another owner":         {step{"node1", anna, elsewhere}, model.Changed},
+		"by a node":                 {step{"node1", daemon1, testRecoveryCode("one", "")}, model.Denied},
 	} {
 		if _, err := try(t, s, c.do); !isCode(err, c.want) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
@@ -55,44 +60,45 @@ func TestRecoveryCode(t *testing.T) {
 	}
 
 	s = play(t, s, set("two", "one"))
-	if s.Backup.Code.Digest() != testRecoveryCode("two", "").digest() || s.Backup.Code.Set.Equal(since) {
+	if s.Backup.Code.Digest() != digest(testRecoveryCode("two", "")) || s.Backup.Code.Set.Equal(since) {
 		t.Error("the code was not replaced")
 	}
 }
 
 // lostCluster has three nodes, people with roles, slots and keys, and something under way.
-func lostCluster(t *testing.T) *State {
+func lostCluster(t *testing.T) *state.State {
 	t.Helper()
-	s := play(t, new(State), append(append(founding(), admission("node2", 2)...), admission("node3", 3)...)...)
+	s := play(t, new(state.State), append(append(founding(), admission("node2", 2)...), admission("node3", 3)...)...)
 	return play(t, s,
-		step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
-		step{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("200")}},
-		step{"node2", anna, &PutSeat{Slot: "other", Seat: testSeat("201")}},
-		step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-1")}, Complete: true}},
-		step{"node1", anna, &PutAccount{Name: "carl", Hash: testHash, Roles: []RoleGrant{{Role: CryptoOfficer, Slots: []string{"other"}}}, New: true}},
-		step{"node1", anna, &PutAccount{Name: "olga", Hash: testHash, Roles: []RoleGrant{{Role: SecurityOfficer}}, New: true}},
-		step{"node1", anna, &PutAccount{Name: "gone", Hash: testHash, New: true, Disabled: true}},
-		step{"node1", anna, &AddInvite{Hash: testInvite(9), Seconds: 3600}},
-		step{"node1", anna, &SetRotation{Slot: "other", Days: 30}},
+		step{"node1", anna, &commands.PutSeat{Slot: "payments", Seat: testSeat("100")}},
+		step{"node2", anna, &commands.PutSeat{Slot: "payments", Seat: testSeat("200")}},
+		step{"node2", anna, &commands.PutSeat{Slot: "other", Seat: testSeat("201")}},
+		step{"node1", daemon1, &commands.ReportKeys{Slot: "payments", Put: []model.Held{testHeld("key-1")}, Complete: true}},
+		step{"node1", anna, &commands.PutAccount{Name: "carl", Hash: testHash,
+			Roles: []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"other"}}}, New: true}},
+		step{"node1", anna, &commands.PutAccount{Name: "olga", Hash: testHash, Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}, New: true}},
+		step{"node1", anna, &commands.PutAccount{Name: "gone", Hash: testHash, New: true, Disabled: true}},
+		step{"node1", anna, &commands.AddInvite{Hash: testInvite(9), Seconds: 3600}},
+		step{"node1", anna, &commands.SetRotation{Slot: "other", Days: 30}},
 		step{"node1", anna, testRecoveryCode("one", "")},
-		step{"node2", daemon2, &ReportBackups{Runs: []BackupRun{{Target: "nas", Good: epoch}}}},
+		step{"node2", daemon2, &commands.ReportBackups{Runs: []model.BackupRun{{Target: "nas", Good: epoch}}}},
 	)
 }
 
-func testRestoring(node string, open ...string) Restoring {
-	return Restoring{Generation: "generation-2", Node: testNode(node), Backup: "backup-1", From: "node1", Made: epoch, Open: open}
+func testRestoring(node string, open ...string) model.Restoring {
+	return model.Restoring{Generation: "generation-2", Node: testNode(node), Backup: "backup-1", From: "node1", Made: epoch, Open: open}
 }
 
 // Everything is lost, and one new machine with a new HSM goes on.
 func TestRestoreOnNewHSM(t *testing.T) {
 	lost := lostCluster(t)
-	lost.Notices, _ = Notices{}.With(testNotices())
+	lost.Notices, _ = commands.NoticesAfter(model.Notices{}, testNotices())
 	var file bytes.Buffer
 	if err := lost.WriteBackup(&file); err != nil {
 		t.Fatal(err)
 	}
 
-	read, err := ReadBackup(&file)
+	read, err := state.ReadBackup(&file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +106,7 @@ func TestRestoreOnNewHSM(t *testing.T) {
 	r := testRestoring("node9", "anna")
 	r.Owner = identityOf("owner-2").Raw
 	r.Vouch = bytes.Repeat([]byte{7}, 32)
-	s, err := AfterRestore(read, r, Meta{Time: epoch.Add(time.Duration(read.Index+1) * time.Second), Node: "node9", Actor: console})
+	s, err := AfterRestore(read, r, model.Meta{Time: epoch.Add(time.Duration(read.Index+1) * time.Second), Node: "node9", Actor: console})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,8 +114,8 @@ func TestRestoreOnNewHSM(t *testing.T) {
 		t.Error("the restore has changed the state that it was given")
 	}
 
-	s = play(t, s, step{"node9", anna, &SetRotation{Slot: "other", Days: 31}}) // it takes commands
-	if got := sorted(s.Nodes); !slices.Equal(got, []string{"node9"}) || s.Nodes["node9"].Status != Connected {
+	s = play(t, s, step{"node9", anna, &commands.SetRotation{Slot: "other", Days: 31}}) // it takes commands
+	if got := cow.SortedKeys(s.Nodes); !slices.Equal(got, []string{"node9"}) || s.Nodes["node9"].Status != model.Connected {
 		t.Errorf("the nodes are %v", got)
 	}
 	if len(s.Notices.List) != 1 || len(s.Notices.Recipients) > 0 {
@@ -118,7 +124,7 @@ func TestRestoreOnNewHSM(t *testing.T) {
 	if !bytes.Equal(s.Cluster.Owner, r.Owner) || len(s.Cluster.Former) != 1 || s.Cluster.Generation != r.Generation || s.Cluster.ID != lost.Cluster.ID {
 		t.Errorf("the cluster is %+v", s.Cluster)
 	}
-	if b := s.Backup; b.Code.Owner != CertificateHash(r.Owner) || !bytes.Equal(b.Code.Vouch, r.Vouch) ||
+	if b := s.Backup; b.Code.Owner != model.CertificateHash(r.Owner) || !bytes.Equal(b.Code.Vouch, r.Vouch) ||
 		b.Code.Digest() != lost.Backup.Code.Digest() || len(b.Runs) > 0 {
 		t.Errorf("of backups is known: %+v", b)
 	}
@@ -138,13 +144,13 @@ func TestRestoreOnNewHSM(t *testing.T) {
 	}
 
 	checkChain(t, s)
-	if last := s.Audit[len(s.Audit)-2]; last.Act != actRestored || !strings.Contains(last.Detail, "2 accounts closed") {
+	if last := s.Audit[len(s.Audit)-2]; last.Act != commands.ActRestored || !strings.Contains(last.Detail, "2 accounts closed") {
 		t.Errorf("the trail says %+v", last)
 	}
 
 	s = play(t, s,
-		step{"node9", anna, &PutAccount{Name: "carl", Roles: lost.Accounts["carl"].Roles}},
-		step{"node9", anna, &PutSeat{Slot: "other", Seat: testSeat("900")}})
+		step{"node9", anna, &commands.PutAccount{Name: "carl", Roles: lost.Accounts["carl"].Roles}},
+		step{"node9", anna, &commands.PutSeat{Slot: "other", Seat: testSeat("900")}})
 	if got := s.StillClosed(); !slices.Equal(got, []string{"olga"}) || s.Slots["other"].RotateEvery != 31 {
 		t.Errorf("closed are %v; slot %+v", got, s.Slots["other"])
 	}
@@ -153,7 +159,7 @@ func TestRestoreOnNewHSM(t *testing.T) {
 // The disk is lost and the HSM is not: the node has its identity key and its tokens.
 func TestRestoreOnSameHSM(t *testing.T) {
 	s := lostCluster(t)
-	next, err := AfterRestore(s, testRestoring("node1", "anna", "olga"), Meta{Time: epoch.Add(time.Hour), Node: "node1", Actor: console})
+	next, err := AfterRestore(s, testRestoring("node1", "anna", "olga"), model.Meta{Time: epoch.Add(time.Hour), Node: "node1", Actor: console})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,11 +175,11 @@ func TestRestoreOnSameHSM(t *testing.T) {
 func TestRestoreTakesPeople(t *testing.T) {
 	s := lostCluster(t)
 	ruled := play(t, s,
-		step{"node1", anna, &PutAccount{Name: "otto", Hash: testHash, Roles: []RoleGrant{{Role: SecurityOfficer}}, New: true}},
-		step{"node1", anna, &SetPolicy{Act: accountPut, Needs: 1, Role: SecurityOfficer}})
+		step{"node1", anna, &commands.PutAccount{Name: "otto", Hash: testHash, Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}, New: true}},
+		step{"node1", anna, &commands.SetPolicy{Act: model.ActAccountPut, Needs: 1, Role: model.SecurityOfficer}})
 
 	for name, c := range map[string]struct {
-		state *State
+		state *state.State
 		open  []string
 		want  string
 	}{
@@ -185,7 +191,7 @@ func TestRestoreTakesPeople(t *testing.T) {
 		"enough people":            {ruled, []string{"anna", "olga"}, ""},
 		"one, where none is asked": {s, []string{"olga"}, ""},
 	} {
-		_, err := AfterRestore(c.state, testRestoring("node9", c.open...), Meta{Time: epoch, Node: "node9", Actor: console})
+		_, err := AfterRestore(c.state, testRestoring("node9", c.open...), model.Meta{Time: epoch, Node: "node9", Actor: console})
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -198,17 +204,17 @@ func TestBackupsOfARemovedNode(t *testing.T) {
 		protocol int
 		kept     int
 	}{
-		"the only one":        {backsUpRoot("node2", false), Protocol, 1},
-		"lost with the node":  {backsUpRoot("node2", true), Protocol, 0},
-		"another node has it": {append(backsUpRoot("node2", false), backsUpRoot("node1", false)[1]), Protocol, 0},
-		"the other is local":  {append(backsUpRoot("node2", false), backsUpRoot("node1", true)[1]), Protocol, 1},
+		"the only one":        {backsUpRoot("node2", false), model.Protocol, 1},
+		"lost with the node":  {backsUpRoot("node2", true), model.Protocol, 0},
+		"another node has it": {append(backsUpRoot("node2", false), backsUpRoot("node1", false)[1]), model.Protocol, 0},
+		"the other is local":  {append(backsUpRoot("node2", false), backsUpRoot("node1", true)[1]), model.Protocol, 1},
 		"with an older node":  {backsUpRoot("node2", false), 5, 0},
 	} {
 		s := *play(t, twoCopies(t), c.before...)
 		node := s.Nodes["node2"]
 		node.Protocol = c.protocol
-		s.Nodes = with(s.Nodes, "node2", node)
-		after := play(t, &s, step{"node1", anna, &RemoveNode{Node: "node2"}})
+		s.Nodes = cow.With(s.Nodes, "node2", node)
+		after := play(t, &s, step{"node1", anna, &commands.RemoveNode{Node: "node2"}})
 		if kept := after.RemovedBackups("payments"); len(kept) != c.kept || (c.kept > 0 && (kept[0].Node != "node2" || len(kept[0].Files) != 1)) {
 			t.Errorf("%s: %+v", name, kept)
 		}

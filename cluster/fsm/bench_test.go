@@ -12,18 +12,22 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // large makes a State in which node1 and node2 hold n keys each.
-func large(b *testing.B, n int) *State {
-	s := play(b, new(State), history()...)
+func large(b *testing.B, n int) *state.State {
+	s := play(b, new(state.State), history()...)
 	for _, node := range []string{"node1", "node2"} {
-		for i := 0; i < n; i += maxReport {
-			c := &ReportKeys{Slot: "payments", Complete: i+maxReport >= n}
-			for k := i; k < min(i+maxReport, n); k++ {
+		for i := 0; i < n; i += model.MaxReport {
+			c := &commands.ReportKeys{Slot: "payments", Complete: i+model.MaxReport >= n}
+			for k := i; k < min(i+model.MaxReport, n); k++ {
 				c.Put = append(c.Put, testHeld(fmt.Sprintf("%064x", k)))
 			}
-			s = play(b, s, step{node, Actor{Kind: ByNode, Name: node}, c})
+			s = play(b, s, step{node, model.Actor{Kind: model.ByNode, Name: node}, c})
 		}
 	}
 	return s
@@ -32,13 +36,13 @@ func large(b *testing.B, n int) *State {
 // One new key in a slot of 5,000: decode and apply.
 func BenchmarkReportOneKey(b *testing.B) {
 	s := large(b, 5000)
-	entry, err := EncodeLogEntry(&ReportKeys{Slot: "payments", Put: []Held{testHeld("new")}, Complete: true},
-		Meta{Time: epoch, Node: "node1", Actor: daemon1})
+	entry, err := commands.EncodeLogEntry(&commands.ReportKeys{Slot: "payments", Put: []model.Held{testHeld("new")}, Complete: true},
+		model.Meta{Time: epoch, Node: "node1", Actor: daemon1})
 	if err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		e, err := DecodeLogEntry(entry)
+		e, err := commands.DecodeLogEntry(entry)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -50,8 +54,8 @@ func BenchmarkReportOneKey(b *testing.B) {
 
 // planned makes a State in which 100 nodes hold the same 5,000 keys in each of some slots, as they come when they travel,
 // and returns the bytes of log for that.
-func planned(b *testing.B, slots int) (s *State, logged int) {
-	s = play(b, new(State), founding()...)
+func planned(b *testing.B, slots int) (s *state.State, logged int) {
+	s = play(b, new(state.State), founding()...)
 	for i := 2; i <= 100; i++ {
 		s = play(b, s, admission(fmt.Sprintf("node%d", i), i)...)
 	}
@@ -59,18 +63,20 @@ func planned(b *testing.B, slots int) (s *State, logged int) {
 		label := fmt.Sprintf("slot-%02d", slot)
 		for n := 1; n <= 100; n++ {
 			node := fmt.Sprintf("node%d", n)
-			s = play(b, s, step{node, console, &PutSeat{Slot: label, Seat: testSeat(fmt.Sprintf("%d-%d", slot, n))}})
+			s = play(b, s, step{node, console, &commands.PutSeat{Slot: label, Seat: testSeat(fmt.Sprintf("%d-%d", slot, n))}})
 			for first := 0; first < 5000; first += 500 {
-				c := &ReportKeys{Slot: label, Complete: true}
+				c := &commands.ReportKeys{Slot: label, Complete: true}
 				for k := first; k < first+500; k++ {
 					fp := sha256.Sum256(fmt.Append(nil, label, k))
-					c.Put = append(c.Put, Held{Fingerprint: hex.EncodeToString(fp[:]), Class: PrivateKey, Type: "EC P-256", ID: hex.EncodeToString(fp[:20]), Label: fmt.Sprintf("signer-%d", k), Extractable: true, Sensitive: true})
+					c.Put = append(c.Put, model.Held{Fingerprint: hex.EncodeToString(fp[:]), Class: model.PrivateKey, Type: "EC P-256", ID: hex.EncodeToString(fp[:20]),
+						Label: fmt.Sprintf("signer-%d", k), Extractable: true, Sensitive: true})
 				}
-				entry, err := EncodeLogEntry(c, Meta{Time: epoch.Add(time.Duration(s.Index) * time.Second), Node: node, Actor: Actor{Kind: ByNode, Name: node}})
+				entry, err := commands.EncodeLogEntry(c,
+					model.Meta{Time: epoch.Add(time.Duration(s.Index) * time.Second), Node: node, Actor: model.Actor{Kind: model.ByNode, Name: node}})
 				if err != nil {
 					b.Fatal(err)
 				}
-				e, err := DecodeLogEntry(entry)
+				e, err := commands.DecodeLogEntry(entry)
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -108,14 +114,14 @@ func BenchmarkPlanned(b *testing.B) {
 			for b.Loop() {
 				began := spent()
 				f, err := os.Create(file)
-				if err := errors.Join(err, WriteSnapshot(s, f)); err != nil {
+				if err := errors.Join(err, state.WriteSnapshot(s, f)); err != nil {
 					b.Fatal(err)
 				}
 				b.ReportMetric((spent() - began).Seconds(), "cpu-s/write")
 				size, _ := f.Seek(0, io.SeekCurrent)
 				f.Seek(0, io.SeekStart)
 				began = spent()
-				if _, err := ReadSnapshot(f); err != nil {
+				if _, err := state.ReadSnapshot(f); err != nil {
 					b.Fatal(err)
 				}
 				f.Close()
@@ -132,7 +138,7 @@ func BenchmarkPlanned(b *testing.B) {
 func BenchmarkSnapshot(b *testing.B) {
 	s := large(b, 5000)
 	for b.Loop() {
-		if err := WriteSnapshot(s, io.Discard); err != nil {
+		if err := state.WriteSnapshot(s, io.Discard); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -7,10 +7,14 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // checkChain computes the chain of s again.
-func checkChain(t testing.TB, s *State) {
+func checkChain(t testing.TB, s *state.State) {
 	t.Helper()
 	prev := s.AuditBase
 	for i, e := range s.Audit {
@@ -22,9 +26,9 @@ func checkChain(t testing.TB, s *State) {
 }
 
 func TestChain(t *testing.T) {
-	s := play(t, new(State), history()...)
+	s := play(t, new(state.State), history()...)
 	checkChain(t, s)
-	if s.AuditBase != ChainStart("c1") || s.AuditBase == ChainStart("c2") {
+	if s.AuditBase != model.ChainStart("c1") || s.AuditBase == model.ChainStart("c2") {
 		t.Errorf("the chain of cluster c1 starts with %s", s.AuditBase)
 	}
 	if a, b := s.Audit[3], s.Audit[4]; a.Chained(b.Hash) == a.Chained(a.Hash) {
@@ -42,13 +46,15 @@ func TestChain(t *testing.T) {
 
 // The bytes are those of AUDIT.md: written down here by hand.
 func TestChainBytes(t *testing.T) {
-	e := Entry{Seq: 7, Time: time.Date(2026, 3, 1, 12, 0, 0, 250_000_000, time.FixedZone("", 3600)), Node: "n", Actor: Actor{Kind: ByNode, Name: "n"},
-		Act: "a", Object: "o/é", Result: Done, Alert: AlertDenied, Hash: "not this"}
+	e := model.Entry{Seq: 7, Time: time.Date(2026, 3, 1, 12, 0, 0, 250_000_000, time.FixedZone("", 3600)), Node: "n",
+		Actor: model.Actor{Kind: model.ByNode, Name: "n"},
+		Act:   "a", Object: "o/é", Result: model.Done, Alert: model.AlertDenied, Hash: "not this"}
 	prefix := "\x00\x00\x00\x10keyferry-audit-1\x00\x00\x00\x05"
 	for _, c := range []struct{ got, bytes string }{
-		{ChainStart("c1"), prefix + "start\x00\x00\x00\x02c1"},
-		{e.Chained("ab"), prefix + "entry\x00\x00\x00\x02ab\x00\x00\x00\x017\x00\x00\x00\x172026-03-01T11:00:00.25Z\x00\x00\x00\x01n\x00\x00\x00\x04node\x00\x00\x00\x01n" +
-			"\x00\x00\x00\x01a\x00\x00\x00\x04o/é\x00\x00\x00\x04done\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x06denied"},
+		{model.ChainStart("c1"), prefix + "start\x00\x00\x00\x02c1"},
+		{e.Chained("ab"),
+			prefix + "entry\x00\x00\x00\x02ab\x00\x00\x00\x017\x00\x00\x00\x172026-03-01T11:00:00.25Z\x00\x00\x00\x01n\x00\x00\x00\x04node\x00\x00\x00\x01n" +
+				"\x00\x00\x00\x01a\x00\x00\x00\x04o/é\x00\x00\x00\x04done\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x06denied"},
 	} {
 		sum := sha256.Sum256([]byte(c.bytes))
 		if want := hex.EncodeToString(sum[:]); c.got != want {
@@ -59,7 +65,7 @@ func TestChainBytes(t *testing.T) {
 
 // Every field of an entry but Hash is covered by it: a new one must be, too.
 func TestChainCoversEveryField(t *testing.T) {
-	var e Entry
+	var e model.Entry
 	plain := e.Chained("")
 	v := reflect.ValueOf(&e).Elem()
 	var vary func(path string, f reflect.Value)
@@ -74,9 +80,9 @@ func TestChainCoversEveryField(t *testing.T) {
 			*p = epoch
 		case *bool:
 			*p = true
-		case *List[string]:
-			*p = ListOf("x")
-		case *Actor, *Scope:
+		case *model.List[string]:
+			*p = model.ListOf("x")
+		case *model.Actor, *model.Scope:
 			for i := range f.NumField() {
 				vary(path+"."+f.Type().Field(i).Name, f.Field(i))
 			}
@@ -97,16 +103,16 @@ func TestChainCoversEveryField(t *testing.T) {
 }
 
 func TestAlerts(t *testing.T) {
-	s := play(t, new(State), history()...)
+	s := play(t, new(state.State), history()...)
 	note := func(act string) step {
-		return step{"node2", daemon2, &RecordNote{Actor: daemon2, Act: act, Object: "slot/payments", Result: Failed}}
+		return step{"node2", daemon2, &commands.RecordNote{Actor: daemon2, Act: act, Object: "slot/payments", Result: model.Failed}}
 	}
 	for want, st := range map[string]step{
-		AlertDenied:      {"node1", Actor{Kind: ByAccount, Name: "berta"}, &RemoveNode{Node: "node2"}},
-		AlertLockout:     note(NoteLocked),
-		AlertCodeDiffers: note(NoteCodeDiffers),
-		AlertTrail:       note(NoteAuditDiffers),
-		AlertGap:         note(NoteSyslogGap),
+		model.AlertDenied:      {"node1", model.Actor{Kind: model.ByAccount, Name: "berta"}, &commands.RemoveNode{Node: "node2"}},
+		model.AlertLockout:     note(model.NoteLocked),
+		model.AlertCodeDiffers: note(model.NoteCodeDiffers),
+		model.AlertTrail:       note(model.NoteAuditDiffers),
+		model.AlertGap:         note(model.NoteSyslogGap),
 	} {
 		next, _ := try(t, s, st)
 		if e := next.Audit[len(next.Audit)-1]; e.Alert != want {
@@ -115,13 +121,14 @@ func TestAlerts(t *testing.T) {
 		checkChain(t, next)
 	}
 	waiting := asked(t)
-	for want, st := range map[string]step{AlertSelfApproval: vote("anna"), AlertMisuse: {"node1", Actor{Kind: ByAccount, Name: "heidi"}, &Approve{ID: "a", Hash: testInvite(1)}}} {
+	for want, st := range map[string]step{model.AlertSelfApproval: vote("anna"),
+		model.AlertMisuse: {"node1", model.Actor{Kind: model.ByAccount, Name: "heidi"}, &commands.Approve{ID: "a", Hash: testInvite(1)}}} {
 		next, err := try(t, waiting, st)
 		if e := next.Audit[len(next.Audit)-1]; err == nil || e.Alert != want {
 			t.Errorf("%v: entry %+v, want the alert %s", err, e, want)
 		}
 	}
-	for _, st := range []step{note(NoteLogin), {"node1", anna, &RemoveApp{Name: "ejbca"}}, {"node1", anna, &RemoveApp{Name: "none"}}} {
+	for _, st := range []step{note(model.NoteLogin), {"node1", anna, &commands.RemoveApp{Name: "ejbca"}}, {"node1", anna, &commands.RemoveApp{Name: "none"}}} {
 		next, _ := try(t, s, st)
 		if e := next.Audit[len(next.Audit)-1]; e.Alert != "" {
 			t.Errorf("%s: entry %+v has an alert", st.cmd.Kind(), e)
@@ -131,38 +138,39 @@ func TestAlerts(t *testing.T) {
 
 // A signature outlives the identity that made it, and the node.
 func TestSignersAreKept(t *testing.T) {
-	s := play(t, new(State), history()...)
-	old := CertificateHash(s.Nodes["node1"].Identity)
+	s := play(t, new(state.State), history()...)
+	old := model.CertificateHash(s.Nodes["node1"].Identity)
 	other := identityOf("other")
-	s = play(t, s, step{"node1", anna, &ReplaceIdentity{Identity: other.Raw, Key: KeyHash(other)}},
-		step{"node1", daemon1, &SignAudit{Seq: 2, Hash: s.Audit[1].Hash, Signer: CertificateHash(other.Raw), Statement: "eyJ.c.t"}})
-	_, err := try(t, s, step{"node1", daemon1, &SignAudit{Seq: 3, Hash: s.Audit[2].Hash, Signer: old, Statement: "eyJ.c.t"}})
-	wantCode(t, err, Conflict)
-	if len(s.Signers) != 2 || s.Signers[old].Node != "node1" || s.Signers[CertificateHash(other.Raw)].Node != "node1" || s.Checkpoints[1].Signer != CertificateHash(other.Raw) {
+	s = play(t, s, step{"node1", anna, &commands.ReplaceIdentity{Identity: other.Raw, Key: model.KeyHash(other)}},
+		step{"node1", daemon1, &commands.SignAudit{Seq: 2, Hash: s.Audit[1].Hash, Signer: model.CertificateHash(other.Raw), Statement: "eyJ.c.t"}})
+	_, err := try(t, s, step{"node1", daemon1, &commands.SignAudit{Seq: 3, Hash: s.Audit[2].Hash, Signer: old, Statement: "eyJ.c.t"}})
+	wantCode(t, err, model.Conflict)
+	if len(s.Signers) != 2 || s.Signers[old].Node != "node1" || s.Signers[model.CertificateHash(other.Raw)].Node != "node1" ||
+		s.Checkpoints[1].Signer != model.CertificateHash(other.Raw) {
 		t.Errorf("signers %v, checkpoints %+v", s.Signers, s.Checkpoints)
 	}
 }
 
 // The signatures stay bounded; the newest of each node stays, and so does what signed it.
 func TestCheckpointsAreBounded(t *testing.T) {
-	s := play(t, new(State), history()...)
-	m := Meta{Time: epoch, Node: "node1", Actor: console}
-	for range 3 * maxCheckpoints {
-		s.record(m, Entry{Act: "x"})
+	s := play(t, new(state.State), history()...)
+	m := model.Meta{Time: epoch, Node: "node1", Actor: console}
+	for range 3 * model.MaxCheckpoints {
+		record(s, m, model.Entry{Act: "x"})
 	}
 	sign := func(node string, seq uint64) error {
-		c := SignAudit{Seq: seq, Hash: s.Audit[seq-1].Hash, Signer: signerOf(node), Statement: "eyJ.c.s"}
-		return c.apply(s, Meta{Time: epoch, Node: node, Actor: Actor{Kind: ByNode, Name: node}})
+		c := commands.SignAudit{Seq: seq, Hash: s.Audit[seq-1].Hash, Signer: signerOf(node), Statement: "eyJ.c.s"}
+		return applySignAudit(&c, s, model.Meta{Time: epoch, Node: node, Actor: model.Actor{Kind: model.ByNode, Name: node}})
 	}
 	if err := sign("node2", 5); err != nil {
 		t.Fatal(err)
 	}
 	before := *s
-	for seq := uint64(6); seq < 2*maxCheckpoints; seq++ {
+	for seq := uint64(6); seq < 2*model.MaxCheckpoints; seq++ {
 		if err := sign("node3", seq); err != nil {
 			t.Fatal(err)
 		}
-		if len(s.Checkpoints) > maxCheckpoints {
+		if len(s.Checkpoints) > model.MaxCheckpoints {
 			t.Fatalf("%d checkpoints", len(s.Checkpoints))
 		}
 	}
@@ -170,14 +178,14 @@ func TestCheckpointsAreBounded(t *testing.T) {
 	for _, c := range s.Checkpoints {
 		newest[c.Node] = max(newest[c.Node], c.Seq)
 	}
-	if got := fmt.Sprint(newest); got != fmt.Sprint(map[string]uint64{"node1": 1, "node2": 5, "node3": 2*maxCheckpoints - 1}) {
+	if got := fmt.Sprint(newest); got != fmt.Sprint(map[string]uint64{"node1": 1, "node2": 5, "node3": 2*model.MaxCheckpoints - 1}) {
 		t.Errorf("the newest checkpoints are %s", got)
 	}
 	if len(s.Signers) != 3 || len(before.Checkpoints) != 2 || before.Checkpoints[1].Node != "node2" {
 		t.Errorf("%d signers; a state that was read before has %+v", len(s.Signers), before.Checkpoints)
 	}
 	s.Audit = s.Audit[len(s.Audit)-100:] // what a forgotten entry needed goes first
-	s.thinCheckpoints()
+	thinCheckpoints(s)
 	if len(s.Checkpoints) != 3 {
 		t.Errorf("%d checkpoints, and no entry for them", len(s.Checkpoints))
 	}
@@ -185,8 +193,8 @@ func TestCheckpointsAreBounded(t *testing.T) {
 
 // What the chain costs an entry. BenchmarkAuditedCommand is the whole of a command.
 func BenchmarkChained(b *testing.B) {
-	e := Entry{Seq: 7, Time: epoch, Node: "node1", Actor: anna, Act: "trust.set", Object: "node/node1", Result: Done, Detail: "trusts node/node2"}
-	prev := ChainStart("c1")
+	e := model.Entry{Seq: 7, Time: epoch, Node: "node1", Actor: anna, Act: "trust.set", Object: "node/node1", Result: model.Done, Detail: "trusts node/node2"}
+	prev := model.ChainStart("c1")
 	for b.Loop() {
 		e.Hash = e.Chained(prev)
 	}
@@ -194,13 +202,14 @@ func BenchmarkChained(b *testing.B) {
 
 // An act as the log brings it: decode, authorize, apply, record.
 func BenchmarkAuditedCommand(b *testing.B) {
-	s := play(b, new(State), history()...)
-	entry, err := EncodeLogEntry(&SetTrust{Trusting: "node1", Trusted: "node2", Trust: true}, Meta{Time: epoch, Node: "node1", Actor: anna})
+	s := play(b, new(state.State), history()...)
+	entry, err := commands.EncodeLogEntry(&commands.SetTrust{Trusting: "node1", Trusted: "node2", Trust: true},
+		model.Meta{Time: epoch, Node: "node1", Actor: anna})
 	if err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		e, err := DecodeLogEntry(entry)
+		e, err := commands.DecodeLogEntry(entry)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -211,11 +220,11 @@ func BenchmarkAuditedCommand(b *testing.B) {
 }
 
 func TestReportThatCrossesARemoval(t *testing.T) {
-	for node, want := range map[string]string{"node2": "", "node9": AlertDenied} {
-		self := Actor{Kind: ByNode, Name: node}
-		s := play(t, twoCopies(t), step{"node1", anna, &RemoveNode{Node: "node2"}})
-		s, err := try(t, s, step{node, self, &RecordNote{Actor: self, Act: NoteLogin, Object: "slot/payments", Result: Failed}})
-		if e := s.Audit[len(s.Audit)-1]; err == nil || e.Result != Refused || e.Alert != want {
+	for node, want := range map[string]string{"node2": "", "node9": model.AlertDenied} {
+		self := model.Actor{Kind: model.ByNode, Name: node}
+		s := play(t, twoCopies(t), step{"node1", anna, &commands.RemoveNode{Node: "node2"}})
+		s, err := try(t, s, step{node, self, &commands.RecordNote{Actor: self, Act: model.NoteLogin, Object: "slot/payments", Result: model.Failed}})
+		if e := s.Audit[len(s.Audit)-1]; err == nil || e.Result != model.Refused || e.Alert != want {
 			t.Errorf("%s: %v, with the entry %+v", node, err, e)
 		}
 	}

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -16,7 +19,7 @@ import (
 func TestAlteredCommands(t *testing.T) {
 	testenv.Extended(t)
 	random := rand.New(rand.NewPCG(1, 2))
-	s := new(State)
+	s := new(state.State)
 	applied := 0
 	for _, st := range history() {
 		original, err := json.Marshal(st.cmd)
@@ -26,14 +29,14 @@ func TestAlteredCommands(t *testing.T) {
 
 		fields := reflect.TypeOf(st.cmd).Elem().NumField()
 		for range max(300, 40*fields*fields) { // most pairs of fields
-			cmd, err := DecodeCommand(st.cmd.Kind(), original)
+			cmd, err := commands.DecodeCommand(st.cmd.Kind(), original)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for range 1 + random.IntN(3) {
 				alterField(random, reflect.ValueOf(cmd).Elem())
 			}
-			actors := []Actor{st.actor, console, {Kind: ByNode, Name: st.node}}
+			actors := []model.Actor{st.actor, console, {Kind: model.ByNode, Name: st.node}}
 			if applyIfValid(t, s, step{st.node, actors[random.IntN(len(actors))], cmd}) {
 				applied++
 			}
@@ -48,17 +51,17 @@ func TestAlteredCommands(t *testing.T) {
 }
 
 // applyIfValid reports whether a command is valid, and fails the test if it panics.
-func applyIfValid(t *testing.T, s *State, st step) bool {
+func applyIfValid(t *testing.T, s *state.State, st step) bool {
 	defer func() {
 		if r := recover(); r != nil {
 			t.Fatalf("%s by %s: %+v: %v\n%s", st.cmd.Kind(), st.actor, st.cmd, r, debug.Stack())
 		}
 	}()
-	if st.cmd.validate() != nil {
+	if st.cmd.Validate() != nil {
 		return false
 	}
 	at := epoch.Add(time.Duration(s.Index+1) * time.Second)
-	Next(s, s.Index+1, &LogEntry{Kind: st.cmd.Kind(), Meta: Meta{Time: at, Node: st.node, Actor: st.actor}, Command: st.cmd})
+	Next(s, s.Index+1, &commands.LogEntry{Kind: st.cmd.Kind(), Meta: model.Meta{Time: at, Node: st.node, Actor: st.actor}, Command: st.cmd})
 	return true
 }
 
@@ -71,7 +74,7 @@ func alterField(random *rand.Rand, v reflect.Value) {
 	case !v.IsZero() && random.IntN(2) == 0:
 		v.SetZero()
 	case v.Kind() == reflect.String:
-		names := []string{"payments", "vault", "node1", "node2", "key-1", "anna", "unknown", escrowRecover}
+		names := []string{"payments", "vault", "node1", "node2", "key-1", "anna", "unknown", model.ActEscrowRecover}
 		v.SetString(names[random.IntN(len(names))])
 	case v.Kind() == reflect.Bool:
 		v.SetBool(!v.Bool())

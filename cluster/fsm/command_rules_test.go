@@ -8,10 +8,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // withMarkers sets each text field of a command, and of its structs, to its path, such as "Of.Slot". It returns those paths.
-func withMarkers(cmd Command) (_ Command, paths []string) {
+func withMarkers(cmd commands.Command) (_ commands.Command, paths []string) {
 	var fill func(prefix string, v reflect.Value)
 	fill = func(prefix string, v reflect.Value) {
 		for f, value := range v.Fields() {
@@ -23,8 +28,8 @@ func withMarkers(cmd Command) (_ Command, paths []string) {
 				value.SetString(path)
 			case f.Type == reflect.TypeFor[[]string]():
 				value.Set(reflect.ValueOf([]string{path}))
-			case f.Type == reflect.TypeFor[List[string]]():
-				value.Set(reflect.ValueOf(ListOf(path)))
+			case f.Type == reflect.TypeFor[model.List[string]]():
+				value.Set(reflect.ValueOf(model.ListOf(path)))
 			case f.Type.Kind() == reflect.Struct:
 				fill(path+".", value)
 				continue
@@ -56,11 +61,11 @@ var outOfScope = map[string]string{
 }
 
 func TestScopesHaveWhatCommandsName(t *testing.T) {
-	unused := sorted(outOfScope)
-	for _, kind := range sorted(kinds) {
-		cmd, paths := withMarkers(kinds[kind].make())
-		r := cmd.rules()
-		declared := map[string][]string{"Slot": append(r.slots, r.slot), "Key": r.keys, "Node": r.nodes}
+	unused := cow.SortedKeys(outOfScope)
+	for _, kind := range cow.SortedKeys(commands.Kinds) {
+		cmd, paths := withMarkers(commands.Kinds[kind].Make())
+		r := rules.Of(cmd)
+		declared := map[string][]string{"Slot": append(r.Slots, r.Slot), "Key": r.Keys, "Node": r.Nodes}
 		for _, path := range paths {
 			list, matters := declared[strings.TrimSuffix(path[strings.LastIndex(path, ".")+1:], "s")]
 			name := kind + " " + path
@@ -72,7 +77,7 @@ func TestScopesHaveWhatCommandsName(t *testing.T) {
 			}
 		}
 
-		if g := grants[kinds[kind].may]; r.scriptable && g.inPerson && kind != "account.end-sessions" {
+		if g := model.Permissions[commands.Kinds[kind].May]; r.Scriptable && g.InPerson && kind != "account.end-sessions" {
 			t.Errorf("%s is scriptable, but its permission is not for API tokens", kind)
 		}
 	}
@@ -93,7 +98,7 @@ var plainActs = strings.Fields(`app.deliver app.restart audit.accept-gap audit.e
 
 func TestActsAreDeclared(t *testing.T) {
 	begun := begunActs(t)
-	declared := append(sorted(actEffects), plainActs...)
+	declared := append(cow.SortedKeys(rules.ActEffects), plainActs...)
 	for _, act := range slices.Concat(begun, declared) {
 		if !slices.Contains(declared, act) {
 			t.Errorf("declare the effects of the act %s in actEffects, or list it in plainActs", act)

@@ -6,20 +6,25 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // Every kind is in the table under its own name, and so is the permission it needs.
 func TestKinds(t *testing.T) {
-	for name, k := range kinds {
-		if got := k.make().Kind(); got != name {
+	for name, k := range commands.Kinds {
+		if got := k.Make().Kind(); got != name {
 			t.Errorf("%q makes a command that calls itself %q", name, got)
 		}
-		if _, ok := grants[k.may]; !ok && name != "act.begin" && name != "approval.request" {
-			t.Errorf("%q needs the permission %q, which nobody has", name, k.may)
+		if _, ok := model.Permissions[k.May]; !ok && name != "act.begin" && name != "approval.request" {
+			t.Errorf("%q needs the permission %q, which nobody has", name, k.May)
 		}
 	}
-	for p, g := range grants {
-		if len(g.roles) == 0 && !g.everyone && !g.node {
+	for p, g := range model.Permissions {
+		if len(g.Roles) == 0 && !g.Everyone && !g.Node {
 			t.Errorf("permission %q: %+v", p, g)
 		}
 	}
@@ -27,72 +32,92 @@ func TestKinds(t *testing.T) {
 
 // Each refusal has its code, changes nothing, and is in the audit trail if the act was an operator's.
 func TestRefusals(t *testing.T) {
-	base := play(t, new(State), history()...)
-	same := func(change func(*Node)) Node { // node4, but
+	base := play(t, new(state.State), history()...)
+	same := func(change func(*model.Node)) model.Node { // node4, but
 		n := testNode("node4")
 		change(&n)
 		return n
 	}
-	admit := func(invite int, n Node) *AdmitNode { return &AdmitNode{Invite: testInvite(invite), Node: n} }
+	admit := func(invite int, n model.Node) *commands.AdmitNode {
+		return &commands.AdmitNode{Invite: testInvite(invite), Node: n}
+	}
 	for name, c := range map[string]struct {
 		step
-		code   Code
+		code   model.Code
 		silent bool // no audit entry
 	}{
-		"cluster twice":          {step{"node1", console, &CreateCluster{ID: "c2", Name: "Other", Owner: identityOf("owner").Raw, Node: testNode("node1")}}, Conflict, false},
-		"invite twice":           {step{"node1", anna, &AddInvite{Hash: testInvite(4), Seconds: 3600}}, Conflict, false},
-		"invite for a member":    {step{"node1", anna, &AddInvite{Hash: testInvite(9), Node: "node2", Seconds: 3600}}, Conflict, false},
-		"unknown invite removed": {step{"node1", anna, &RemoveInvite{Hash: testInvite(9)}}, NotFound, false},
-		"unknown code":           {step{"node1", daemon1, admit(9, testNode("node4"))}, Denied, false},
-		"used code":              {step{"node1", daemon1, admit(2, testNode("node4"))}, Denied, false},
-		"code for another name":  {step{"node1", daemon1, admit(4, testNode("node5"))}, Denied, false},
-		"name taken": {step{"node1", daemon1, admit(3, same(func(n *Node) {
+		"cluster twice": {step{"node1", console,
+			&commands.CreateCluster{ID: "c2", Name: "Other", Owner: identityOf("owner").Raw, Node: testNode("node1")}}, model.Conflict, false},
+		"invite twice":           {step{"node1", anna, &commands.AddInvite{Hash: testInvite(4), Seconds: 3600}}, model.Conflict, false},
+		"invite for a member":    {step{"node1", anna, &commands.AddInvite{Hash: testInvite(9), Node: "node2", Seconds: 3600}}, model.Conflict, false},
+		"unknown invite removed": {step{"node1", anna, &commands.RemoveInvite{Hash: testInvite(9)}}, model.NotFound, false},
+		"unknown code":           {step{"node1", daemon1, admit(9, testNode("node4"))}, model.Denied, false},
+		"used code":              {step{"node1", daemon1, admit(2, testNode("node4"))}, model.Denied, false},
+		"code for another name":  {step{"node1", daemon1, admit(4, testNode("node5"))}, model.Denied, false},
+		"name taken": {step{"node1", daemon1, admit(3, same(func(n *model.Node) {
 			n.Name, n.Key, n.Identity = "node2", base.Nodes["node3"].Key, base.Nodes["node3"].Identity
-		}))}, Conflict, false},
-		"address taken":               {step{"node1", daemon1, admit(4, same(func(n *Node) { n.PeerAddress = base.Nodes["node1"].PeerAddress }))}, Conflict, false},
-		"identity taken":              {step{"node1", daemon1, admit(4, same(func(n *Node) { n.Key, n.Identity = base.Nodes["node1"].Key, base.Nodes["node1"].Identity }))}, Conflict, false},
-		"admin token taken":           {step{"node1", daemon1, admit(4, same(func(n *Node) { n.Serial = base.Nodes["node1"].Serial }))}, Conflict, false},
-		"set another node":            {step{"node2", daemon2, &SetNode{Node: testNode("node1")}}, Denied, false},
-		"identity by report":          {step{"node2", daemon2, &SetNode{Node: withIdentity(testNode("node2"), "other")}}, Denied, false},
-		"identity of another":         {step{"node2", anna, &ReplaceIdentity{Identity: identityOf("node1").Raw, Key: KeyHash(identityOf("node1"))}}, Conflict, false},
-		"unknown node removed":        {step{"node1", anna, &RemoveNode{Node: "node9"}}, NotFound, false},
-		"trust in an unknown node":    {step{"node1", anna, &SetTrust{Trusting: "node1", Trusted: "node9", Trust: true}}, NotFound, false},
-		"trust of an unknown node":    {step{"node1", anna, &SetTrust{Trusting: "node9", Trusted: "node1", Trust: true}}, NotFound, false},
-		"no trust to remove":          {step{"node1", anna, &SetTrust{Trusting: "node3", Trusted: "node2"}}, NotFound, false},
-		"serial used by another slot": {step{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("100")}}, Conflict, false},
-		"report without a seat":       {step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportSeat{Slot: "payments", State: Down}}, NotFound, true},
-		"report on an unknown slot":   {step{"node1", daemon1, &ReportSeat{Slot: "tls", State: Down}}, NotFound, true},
-		"keys without a seat":         {step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportKeys{Slot: "payments"}}, NotFound, true},
-		"unknown seat removed":        {step{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node3"}}, NotFound, false},
-		"unknown slot removed":        {step{"node1", anna, &RemoveSeat{Slot: "tls", Node: "node1"}}, NotFound, false},
-		"package twice":               {step{"node1", anna, &RecordPackage{Package: testPackage("pkg-1", "node2")}}, Conflict, false},
-		"package without a seat":      {step{"node3", anna, &RecordPackage{Package: testPackage("pkg-2", "node2")}}, NotFound, false},
-		"package for a stranger":      {step{"node1", anna, &RecordPackage{Package: testPackage("pkg-2", "node9")}}, NotFound, false},
-		"package for oneself":         {step{"node1", anna, &RecordPackage{Package: testPackage("pkg-2", "node1")}}, Invalid, false},
-		"receipt of nothing":          {step{"node2", daemon2, &RecordReceipt{Package: "pkg-9"}}, NotFound, false},
-		"brought for nothing":         {step{"node1", anna, &BringReceipt{Package: "pkg-9", Slot: "payments", Receipt: Receipt{Node: "node2"}}}, NotFound, false},
-		"brought of a stranger":       {step{"node1", anna, &BringReceipt{Package: "pkg-1", Slot: "payments", Receipt: Receipt{Node: "node9"}}}, NotFound, false},
-		"brought of the source":       {step{"node2", anna, &BringReceipt{Package: "pkg-1", Slot: "payments", Receipt: Receipt{Node: "node1"}}}, Denied, false},
-		"brought for another slot":    {step{"node1", anna, &BringReceipt{Package: "pkg-1", Slot: "tls", Receipt: Receipt{Node: "node3"}}}, Invalid, false},
-		"brought and told before":     {step{"node1", anna, &BringReceipt{Package: "pkg-1", Slot: "payments", Receipt: Receipt{Node: "node2"}}}, Conflict, false},
-		"receipt for another's":       {step{"node1", daemon1, &RecordReceipt{Package: "pkg-1"}}, Denied, false},
-		"account twice":               {step{"node1", anna, &PutAccount{Name: "anna", Hash: testHash, Roles: everyRole, New: true}}, Conflict, false},
-		"unknown account changed":     {step{"node1", anna, &PutAccount{Name: "berta", Roles: everyRole}}, NotFound, false},
-		"unknown account removed":     {step{"node1", anna, &RemoveAccount{Name: "berta"}}, NotFound, false},
-		"own account removed":         {step{"node1", anna, &RemoveAccount{Name: "anna"}}, Conflict, false},
-		"app with an unknown slot":    {step{"node1", anna, &PutApp{App: App{Name: "nginx", Slots: []string{"tls"}, Restart: Restart{Kind: RestartNone}}}}, NotFound, false},
-		"app on an unknown node":      {step{"node1", anna, &PutApp{App: App{Name: "nginx", Nodes: []string{"node9"}, Restart: Restart{Kind: RestartNone}}}}, NotFound, false},
-		"unknown app removed":         {step{"node1", anna, &RemoveApp{Name: "nginx"}}, NotFound, false},
-		"run of an unknown app":       {step{"node1", daemon1, &ReportRun{App: "nginx", Run: Run{OK: true}}}, NotFound, true},
-		"act twice":                   {step{"node1", anna, &BeginAct{ID: "act-2", Act: "x", Object: "y", Permission: MayView}}, Conflict, false},
-		"unknown act ended":           {step{"node1", anna, &EndAct{ID: "act-9", Result: Done}}, NotFound, true},
-		"act ended elsewhere":         {step{"node2", anna, &EndAct{ID: "act-2", Result: Done}}, Denied, false},
-		"trail of another":            {step{"node1", daemon1, &SignAudit{Seq: 2, Hash: testInvite(1), Signer: signerOf("node1"), Statement: "eyJ.c.s"}}, Conflict, true},
-		"signed as another":           {step{"node1", daemon1, &SignAudit{Seq: 2, Hash: base.Audit[1].Hash, Signer: signerOf("node2"), Statement: "eyJ.c.s"}}, Conflict, true},
-		"signed already":              {step{"node1", daemon1, &SignAudit{Seq: 1, Hash: base.Audit[0].Hash, Signer: signerOf("node1"), Statement: "eyJ.c.s"}}, Conflict, true},
-		"signed too early":            {step{"node1", daemon1, &SignAudit{Seq: 1000, Hash: testInvite(1), Signer: signerOf("node1"), Statement: "eyJ.c.s"}}, NotFound, true},
-		"note for another node":       {step{"node1", daemon1, &RecordNote{Actor: daemon2, Act: NoteSyslogGap, Object: "node/node2", Result: Failed}}, Denied, false},
-		"act of another ended":        {step{"node1", console, &EndAct{ID: "act-2", Result: Done}}, Denied, false},
+		}))}, model.Conflict, false},
+		"address taken": {step{"node1", daemon1,
+			admit(4, same(func(n *model.Node) { n.PeerAddress = base.Nodes["node1"].PeerAddress }))}, model.Conflict, false},
+		"identity taken": {step{"node1", daemon1,
+			admit(4, same(func(n *model.Node) { n.Key, n.Identity = base.Nodes["node1"].Key, base.Nodes["node1"].Identity }))}, model.Conflict, false},
+		"admin token taken":  {step{"node1", daemon1, admit(4, same(func(n *model.Node) { n.Serial = base.Nodes["node1"].Serial }))}, model.Conflict, false},
+		"set another node":   {step{"node2", daemon2, &commands.SetNode{Node: testNode("node1")}}, model.Denied, false},
+		"identity by report": {step{"node2", daemon2, &commands.SetNode{Node: withIdentity(testNode("node2"), "other")}}, model.Denied, false},
+		"identity of another": {step{"node2", anna,
+			&commands.ReplaceIdentity{Identity: identityOf("node1").Raw, Key: model.KeyHash(identityOf("node1"))}}, model.Conflict, false},
+		"unknown node removed":        {step{"node1", anna, &commands.RemoveNode{Node: "node9"}}, model.NotFound, false},
+		"trust in an unknown node":    {step{"node1", anna, &commands.SetTrust{Trusting: "node1", Trusted: "node9", Trust: true}}, model.NotFound, false},
+		"trust of an unknown node":    {step{"node1", anna, &commands.SetTrust{Trusting: "node9", Trusted: "node1", Trust: true}}, model.NotFound, false},
+		"no trust to remove":          {step{"node1", anna, &commands.SetTrust{Trusting: "node3", Trusted: "node2"}}, model.NotFound, false},
+		"serial used by another slot": {step{"node1", anna, &commands.PutSeat{Slot: "tls", Seat: testSeat("100")}}, model.Conflict, false},
+		"report without a seat": {step{"node3", model.Actor{Kind: model.ByNode, Name: "node3"},
+			&commands.ReportSeat{Slot: "payments", State: model.Down}}, model.NotFound, true},
+		"report on an unknown slot": {step{"node1", daemon1, &commands.ReportSeat{Slot: "tls", State: model.Down}}, model.NotFound, true},
+		"keys without a seat":       {step{"node3", model.Actor{Kind: model.ByNode, Name: "node3"}, &commands.ReportKeys{Slot: "payments"}}, model.NotFound, true},
+		"unknown seat removed":      {step{"node1", anna, &commands.RemoveSeat{Slot: "payments", Node: "node3"}}, model.NotFound, false},
+		"unknown slot removed":      {step{"node1", anna, &commands.RemoveSeat{Slot: "tls", Node: "node1"}}, model.NotFound, false},
+		"package twice":             {step{"node1", anna, &commands.RecordPackage{Package: testPackage("pkg-1", "node2")}}, model.Conflict, false},
+		"package without a seat":    {step{"node3", anna, &commands.RecordPackage{Package: testPackage("pkg-2", "node2")}}, model.NotFound, false},
+		"package for a stranger":    {step{"node1", anna, &commands.RecordPackage{Package: testPackage("pkg-2", "node9")}}, model.NotFound, false},
+		"package for oneself":       {step{"node1", anna, &commands.RecordPackage{Package: testPackage("pkg-2", "node1")}}, model.Invalid, false},
+		"receipt of nothing":        {step{"node2", daemon2, &commands.RecordReceipt{Package: "pkg-9"}}, model.NotFound, false},
+		"brought for nothing": {step{"node1", anna,
+			&commands.BringReceipt{Package: "pkg-9", Slot: "payments", Receipt: model.Receipt{Node: "node2"}}}, model.NotFound, false},
+		"brought of a stranger": {step{"node1", anna,
+			&commands.BringReceipt{Package: "pkg-1", Slot: "payments", Receipt: model.Receipt{Node: "node9"}}}, model.NotFound, false},
+		"brought of the source": {step{"node2", anna,
+			&commands.BringReceipt{Package: "pkg-1", Slot: "payments", Receipt: model.Receipt{Node: "node1"}}}, model.Denied, false},
+		"brought for another slot": {step{"node1", anna,
+			&commands.BringReceipt{Package: "pkg-1", Slot: "tls", Receipt: model.Receipt{Node: "node3"}}}, model.Invalid, false},
+		"brought and told before": {step{"node1", anna,
+			&commands.BringReceipt{Package: "pkg-1", Slot: "payments", Receipt: model.Receipt{Node: "node2"}}}, model.Conflict, false},
+		"receipt for another's":   {step{"node1", daemon1, &commands.RecordReceipt{Package: "pkg-1"}}, model.Denied, false},
+		"account twice":           {step{"node1", anna, &commands.PutAccount{Name: "anna", Hash: testHash, Roles: everyRole, New: true}}, model.Conflict, false},
+		"unknown account changed": {step{"node1", anna, &commands.PutAccount{Name: "berta", Roles: everyRole}}, model.NotFound, false},
+		"unknown account removed": {step{"node1", anna, &commands.RemoveAccount{Name: "berta"}}, model.NotFound, false},
+		"own account removed":     {step{"node1", anna, &commands.RemoveAccount{Name: "anna"}}, model.Conflict, false},
+		"app with an unknown slot": {step{"node1", anna,
+			&commands.PutApp{App: model.App{Name: "nginx", Slots: []string{"tls"}, Restart: model.Restart{Kind: model.RestartNone}}}}, model.NotFound, false},
+		"app on an unknown node": {step{"node1", anna,
+			&commands.PutApp{App: model.App{Name: "nginx", Nodes: []string{"node9"}, Restart: model.Restart{Kind: model.RestartNone}}}}, model.NotFound, false},
+		"unknown app removed":   {step{"node1", anna, &commands.RemoveApp{Name: "nginx"}}, model.NotFound, false},
+		"run of an unknown app": {step{"node1", daemon1, &commands.ReportRun{App: "nginx", Run: model.Run{OK: true}}}, model.NotFound, true},
+		"act twice": {step{"node1", anna,
+			&commands.BeginAct{ID: "act-2", Act: "x", Object: "y", Permission: model.MayView}}, model.Conflict, false},
+		"unknown act ended":   {step{"node1", anna, &commands.EndAct{ID: "act-9", Result: model.Done}}, model.NotFound, true},
+		"act ended elsewhere": {step{"node2", anna, &commands.EndAct{ID: "act-2", Result: model.Done}}, model.Denied, false},
+		"trail of another": {step{"node1", daemon1,
+			&commands.SignAudit{Seq: 2, Hash: testInvite(1), Signer: signerOf("node1"), Statement: "eyJ.c.s"}}, model.Conflict, true},
+		"signed as another": {step{"node1", daemon1,
+			&commands.SignAudit{Seq: 2, Hash: base.Audit[1].Hash, Signer: signerOf("node2"), Statement: "eyJ.c.s"}}, model.Conflict, true},
+		"signed already": {step{"node1", daemon1,
+			&commands.SignAudit{Seq: 1, Hash: base.Audit[0].Hash, Signer: signerOf("node1"), Statement: "eyJ.c.s"}}, model.Conflict, true},
+		"signed too early": {step{"node1", daemon1,
+			&commands.SignAudit{Seq: 1000, Hash: testInvite(1), Signer: signerOf("node1"), Statement: "eyJ.c.s"}}, model.NotFound, true},
+		"note for another node": {step{"node1", daemon1,
+			&commands.RecordNote{Actor: daemon2, Act: model.NoteSyslogGap, Object: "node/node2", Result: model.Failed}}, model.Denied, false},
+		"act of another ended": {step{"node1", console, &commands.EndAct{ID: "act-2", Result: model.Done}}, model.Denied, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			next, err := try(t, base, c.step)
@@ -102,7 +127,7 @@ func TestRefusals(t *testing.T) {
 			}
 			if !c.silent {
 				e := next.Audit[len(next.Audit)-1]
-				if e.Result != Refused || e.Detail == "" || e.Object == "" || e.Act == "" || e.Actor != c.actor || e.Node != c.node {
+				if e.Result != model.Refused || e.Detail == "" || e.Object == "" || e.Act == "" || e.Actor != c.actor || e.Node != c.node {
 					t.Errorf("audit entry %+v", e)
 				}
 			}
@@ -115,194 +140,203 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-func withIdentity(n Node, name string) Node {
-	n.Identity, n.Key = identityOf(name).Raw, KeyHash(identityOf(name))
+func withIdentity(n model.Node, name string) model.Node {
+	n.Identity, n.Key = identityOf(name).Raw, model.KeyHash(identityOf(name))
 	return n
 }
 
 // Every kind of command, by every kind of actor.
 func TestAuthorization(t *testing.T) {
-	base := play(t, new(State), history()...)
+	base := play(t, new(state.State), history()...)
 	actors := map[string]step{
 		"account":            {node: "node1", actor: anna},
-		"unknown account":    {node: "node1", actor: Actor{Kind: ByAccount, Name: "berta"}},
+		"unknown account":    {node: "node1", actor: model.Actor{Kind: model.ByAccount, Name: "berta"}},
 		"console":            {node: "node1", actor: console},
 		"node":               {node: "node1", actor: daemon1},
 		"node for another":   {node: "node1", actor: daemon2},
 		"account, stranger":  {node: "node9", actor: anna},
 		"console, stranger":  {node: "node9", actor: console},
-		"stranger node":      {node: "node9", actor: Actor{Kind: ByNode, Name: "node9"}},
-		"client":             {node: "node1", actor: Actor{Kind: ByClient, Name: "build"}},
-		"account named node": {node: "node1", actor: Actor{Kind: ByAccount, Name: "node1"}},
+		"stranger node":      {node: "node9", actor: model.Actor{Kind: model.ByNode, Name: "node9"}},
+		"client":             {node: "node1", actor: model.Actor{Kind: model.ByClient, Name: "build"}},
+		"account named node": {node: "node1", actor: model.Actor{Kind: model.ByAccount, Name: "node1"}},
 	}
 	operators, nodes := []string{"account", "console"}, []string{"node"}
 	both := append(slices.Clone(operators), nodes...)
 	cases := map[string]struct {
-		cmd Command
+		cmd commands.Command
 		may []string
 	}{
-		"cluster.create":      {&CreateCluster{ID: "c2", Name: "Other", Owner: identityOf("owner").Raw, Node: testNode("node1")}, []string{"console", "node"}},
-		"cluster.force":       {&ForceRule{Generation: "g"}, operators},
-		"invite.add":          {&AddInvite{Hash: testInvite(9), Seconds: 3600}, operators},
-		"invite.remove":       {&RemoveInvite{Hash: testInvite(4)}, operators},
-		"node.admit":          {&AdmitNode{Invite: testInvite(4), Node: testNode("node4")}, nodes},
-		"node.set":            {&SetNode{Node: testNode("node1")}, nodes},
-		"node.identity":       {&ReplaceIdentity{Identity: identityOf("new").Raw, Key: KeyHash(identityOf("new"))}, operators},
-		"node.retire":         {&RetireIdentity{Key: testNode("node1").Key}, nodes},
-		"owner.replace":       {&ReplaceOwner{Owner: identityOf("owner-2").Raw}, operators},
-		"owner.certified":     {&CertifyUnder{Owner: testInvite(1), Identity: identityOf("node1").Raw, Key: KeyHash(identityOf("node1"))}, nodes},
-		"node.connect":        {&ConnectNode{Status: Connected}, nodes},
-		"node.vote":           {&SetVote{Node: "node2"}, operators},
-		"node.remove":         {&RemoveNode{Node: "node2"}, operators},
-		"stolen.settle":       {&SettleStolen{Record: testInvite(1)}, operators},
-		"lease.take":          {&TakeLease{ID: "lease-9"}, operators},
-		"lease.take-over":     {&TakeOverLease{ID: "lease-9", From: "lease-2", Holder: console}, operators},
-		"lease.extend":        {&ExtendLease{ID: "lease-2"}, operators},
-		"lease.release":       {&ReleaseLease{ID: "lease-2"}, operators},
-		"settings.set":        {&SetSettings{Lease: "lease-2"}, operators},
-		"trust.set":           {&SetTrust{Trusting: "node3", Trusted: "node2", Trust: true}, operators},
-		"seat.put":            {&PutSeat{Slot: "tls", Seat: testSeat("101")}, both},
-		"seat.report":         {&ReportSeat{Slot: "payments", State: Down}, nodes},
-		"slot.rotation":       {&SetRotation{Slot: "payments", Days: 30}, operators},
-		keyDestroy:            {&DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}, operators},
-		"key.destroyed":       {&ReportDestroyed{Slot: "payments", Key: "key-8"}, nodes},
-		"key.abandon":         {&AbandonKey{Act: "act-2", Slot: "payments", Key: "key-1"}, nodes},
-		"key.unmet":           {&ReportUnmet{Act: "act-2", Slot: "payments", Key: "key-1", Attributes: []string{NotExtractable}}, nodes},
-		"key.order-freeze":    {&FreezeKey{Act: "act-2", Slot: "ca", Nodes: []string{"node2"}, Key: "key-1"}, nodes},
-		"key.order-change":    {&OrderAttributes{Act: "act-2", Slot: "ca", Nodes: []string{"node2"}, Key: "key-1"}, nodes},
-		"certificate.order":   {testOrder("act-2", []byte{0x30}, "node2"), nodes},
-		"certificate.report":  {&ReportOrders{Slot: "payments", Done: []uint64{7}}, nodes},
-		exportOpen:            {testOpening("payments", "key-1"), operators},
-		exportClose:           {&CloseExport{Slot: "payments"}, operators},
-		"key.purpose":         {&SetPurpose{Slot: "payments", Key: "key-1", Label: "ca-2026", Use: UseOther}, operators},
-		"key.accept":          {&AcceptKey{Slot: "payments", Key: "key-1", Label: "ca-2026", Reason: "a key for tests"}, operators},
-		"key.report-again":    {&ReportKeyAgain{Slot: "payments", Key: "key-2"}, operators},
-		keyFollow:             {&FollowDeletion{Slot: "zones", Key: "zsk-1"}, nodes},
-		keysKeep:              {&KeepKeys{Slot: "payments", Keys: []string{"key-2"}}, operators},
-		"deletions.confirm":   {&ConfirmDeletions{Slot: "payments", Keys: []string{"key-2"}}, operators},
-		keysConfirmLoss:       {&ConfirmLoss{Slot: "payments", Keys: []string{"key-9"}, Reason: "a test"}, operators},
-		slotSync:              {&SetSync{Slot: "payments", Sync: SyncPolicy{Mode: Automatic}}, operators},
-		syncRelease:           {&ReleaseKeys{Slot: "payments", Keys: []string{"key-2"}, Nodes: []string{"node2"}}, operators},
-		"keys.restore":        {&RestoreKeys{Slot: "payments", Node: "node2", Keys: []string{"key-9"}}, operators},
-		"seat.remove":         {&RemoveSeat{Slot: "payments", Node: "node2"}, operators},
-		seatAdmit:             {&AdmitSeat{Slot: "payments", Node: "node2", Serial: "200"}, operators},
-		slotPartition:         {&SetPartition{Slot: "payments", Uses: Uses(), Accounts: AllAccounts}, operators},
-		slotWrappingKey:       {&SetWrappingKey{Slot: "payments"}, operators},
-		slotIsolate:           {&SetIsolation{Slot: "payments"}, operators},
-		slotForget:            {&ForgetSlot{Slot: "payments"}, operators},
-		seatLevel:             {&SetLevel{Slot: "payments", Node: "node2", Serial: "200", Level: 3}, operators},
-		"seat.leave":          {&LeaveSlot{Slot: "payments", Serial: "100"}, nodes},
-		"keys.report":         {&ReportKeys{Slot: "payments", Complete: true}, nodes},
-		"data.report":         {&ReportData{Slot: "payments"}, nodes},
-		"package.record":      {&RecordPackage{Package: testPackage("pkg-2", "node2")}, both},
-		"package.receipt":     {&RecordReceipt{Package: "pkg-3"}, both},
-		"receipt.bring":       {&BringReceipt{Package: "pkg-3", Slot: "payments", Receipt: Receipt{Node: "node2", Imported: 1}}, operators},
-		"package.undelivered": {&RefusePackage{Package: "pkg-3", Reason: "no"}, nodes},
-		"account.put":         {&PutAccount{Name: "berta", Hash: testHash, Roles: everyRole, New: true}, operators},
-		"account.password":    {&SetPassword{Hash: testHash}, []string{"account"}},
-		"account.reset":       {&ResetPassword{Name: "otto", Hash: testHash}, operators},
-		"account.remove":      {&RemoveAccount{Name: "clara"}, operators},
-		"app.put":             {&PutApp{App: App{Name: "nginx", Restart: Restart{Kind: RestartNone}}}, operators},
-		"app.remove":          {&RemoveApp{Name: "ejbca"}, operators},
-		"app.run":             {&ReportRun{App: "ejbca", Run: Run{OK: true}}, nodes},
-		"certificate.keep":    {&KeepCertificate{CertificateRecord{Slot: "payments", Key: "key-1", As: KeptPurpose}}, nodes},
-		"notices.record":      {&RecordNotices{Version: 1}, nodes},
-		"app.turn":            {&TakeTurn{App: "ejbca", Way: TurnSafe, Seconds: 150}, nodes},
-		signingAdd:            {&AddSigningClient{Client: testClient("build")}, operators},
-		signingChange:         {changeOf("build", func(*ChangeSigningClient) {}), operators},
-		"signing.resume":      {&ResumeSigningClient{Name: "build", Slot: "payments"}, operators},
-		signingOpen:           {&OpenSigningClient{Name: "build", Slot: "payments", Seconds: 1800}, operators},
-		signingClose:          {&CloseSigningClient{Name: "build", Slot: "payments"}, operators},
-		"signing.end-period":  {&EndPeriod{Client: "build"}, nodes},
-		"signing.revoke":      {&RevokeSigningClient{Name: "build", Slot: "payments"}, operators},
-		"signing.code":        {newCode("app", "payments"), operators},
-		"signing.enroll":      {enrolls("app").cmd, nodes},
-		"signing.renew":       {renews("app").cmd, nodes},
-		"signing.agent":       {reportsAgent("app").cmd, nodes},
-		"signing.copies":      {reportsCopies(copyOf("pod-1", "pods", 0)).cmd, nodes},
-		ActUse:                {usesOf("", testUse("use-1", "build")).cmd, nodes},
-		"signing.contacts":    {&ReportContacts{[]ClientContact{{Client: "app"}}}, nodes},
-		"signing.report":      {&ReportSigned{Client: "build", Since: epoch, Keys: []SignedKey{{"key-1", "ca-2026", 1}}}, nodes},
-		"act.begin":           {&BeginAct{ID: "act-3", Act: "slot.activate", Object: "slot/payments", Permission: MayActivate}, operators},
-		"act.end":             {&EndAct{ID: "act-9", Result: Done}, append(slices.Clone(both), "client")},
-		"act.record":          {&RecordAct{Actor: anna, Begin: &BeginAct{ID: "act-3", Act: "slot.activate", Object: "slot/payments", Permission: MayActivate}}, nodes},
-		"audit.sign":          {&SignAudit{Seq: 2, Hash: base.Audit[1].Hash, Signer: signerOf("node1"), Statement: "eyJ.c.s"}, nodes},
-		"note":                {&RecordNote{Actor: anna, Act: NoteLogin, Object: "account/anna", Result: Done}, nodes},
-		policySet:             {&SetPolicy{Act: "node.remove", Needs: 1, Role: Auditor}, operators},
-		"policy.remove":       {&RemovePolicy{Act: "key.destroy"}, operators},
-		policyAdoptSet:        {twoPerson.Adopt(""), operators},
-		policyLeaveSet:        {&LeavePolicySet{PolicySetChange{Set: TwoPerson, Acts: []string{keyDestroy}}}, operators},
-		"approval.request":    {asks("approval-9", "node1", anna, destroyKey("act-9", "ca-2027")).cmd, operators},
-		"approval.approve":    {&Approve{ID: "approval-3", Hash: base.Approvals["approval-3"].Hash}, nil}, // anna asked for it
-		"approval.reject":     {&Reject{ID: "approval-3"}, nil},
-		"approval.withdraw":   {&Withdraw{ID: "approval-3"}, []string{"account"}},
+		"cluster.create": {&commands.CreateCluster{ID: "c2", Name: "Other", Owner: identityOf("owner").Raw, Node: testNode("node1")},
+			[]string{"console", "node"}},
+		"cluster.force": {&commands.ForceRule{Generation: "g"}, operators},
+		"invite.add":    {&commands.AddInvite{Hash: testInvite(9), Seconds: 3600}, operators},
+		"invite.remove": {&commands.RemoveInvite{Hash: testInvite(4)}, operators},
+		"node.admit":    {&commands.AdmitNode{Invite: testInvite(4), Node: testNode("node4")}, nodes},
+		"node.set":      {&commands.SetNode{Node: testNode("node1")}, nodes},
+		"node.identity": {&commands.ReplaceIdentity{Identity: identityOf("new").Raw, Key: model.KeyHash(identityOf("new"))}, operators},
+		"node.retire":   {&commands.RetireIdentity{Key: testNode("node1").Key}, nodes},
+		"owner.replace": {&commands.ReplaceOwner{Owner: identityOf("owner-2").Raw}, operators},
+		"owner.certified": {&commands.CertifyUnder{Owner: testInvite(1), Identity: identityOf("node1").Raw,
+			Key: model.KeyHash(identityOf("node1"))}, nodes},
+		"node.connect":              {&commands.ConnectNode{Status: model.Connected}, nodes},
+		"node.vote":                 {&commands.SetVote{Node: "node2"}, operators},
+		"node.remove":               {&commands.RemoveNode{Node: "node2"}, operators},
+		"stolen.settle":             {&commands.SettleStolen{Record: testInvite(1)}, operators},
+		"lease.take":                {&commands.TakeLease{ID: "lease-9"}, operators},
+		"lease.take-over":           {&commands.TakeOverLease{ID: "lease-9", From: "lease-2", Holder: console}, operators},
+		"lease.extend":              {&commands.ExtendLease{ID: "lease-2"}, operators},
+		"lease.release":             {&commands.ReleaseLease{ID: "lease-2"}, operators},
+		"settings.set":              {&commands.SetSettings{Lease: "lease-2"}, operators},
+		"trust.set":                 {&commands.SetTrust{Trusting: "node3", Trusted: "node2", Trust: true}, operators},
+		"seat.put":                  {&commands.PutSeat{Slot: "tls", Seat: testSeat("101")}, both},
+		"seat.report":               {&commands.ReportSeat{Slot: "payments", State: model.Down}, nodes},
+		"slot.rotation":             {&commands.SetRotation{Slot: "payments", Days: 30}, operators},
+		model.ActKeyDestroy:         {&commands.DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}, operators},
+		"key.destroyed":             {&commands.ReportDestroyed{Slot: "payments", Key: "key-8"}, nodes},
+		"key.abandon":               {&commands.AbandonKey{Act: "act-2", Slot: "payments", Key: "key-1"}, nodes},
+		"key.unmet":                 {&commands.ReportUnmet{Act: "act-2", Slot: "payments", Key: "key-1", Attributes: []string{model.NotExtractable}}, nodes},
+		"key.order-freeze":          {&commands.FreezeKey{Act: "act-2", Slot: "ca", Nodes: []string{"node2"}, Key: "key-1"}, nodes},
+		"key.order-change":          {&commands.OrderAttributes{Act: "act-2", Slot: "ca", Nodes: []string{"node2"}, Key: "key-1"}, nodes},
+		"certificate.order":         {testOrder("act-2", []byte{0x30}, "node2"), nodes},
+		"certificate.report":        {&commands.ReportOrders{Slot: "payments", Done: []uint64{7}}, nodes},
+		model.ActExportOpen:         {testOpening("payments", "key-1"), operators},
+		model.ActExportClose:        {&commands.CloseExport{Slot: "payments"}, operators},
+		"key.purpose":               {&commands.SetPurpose{Slot: "payments", Key: "key-1", Label: "ca-2026", Use: model.UseOther}, operators},
+		"key.accept":                {&commands.AcceptKey{Slot: "payments", Key: "key-1", Label: "ca-2026", Reason: "a key for tests"}, operators},
+		"key.report-again":          {&commands.ReportKeyAgain{Slot: "payments", Key: "key-2"}, operators},
+		model.ActKeyFollow:          {&commands.FollowDeletion{Slot: "zones", Key: "zsk-1"}, nodes},
+		model.ActKeysKeep:           {&commands.KeepKeys{Slot: "payments", Keys: []string{"key-2"}}, operators},
+		"deletions.confirm":         {&commands.ConfirmDeletions{Slot: "payments", Keys: []string{"key-2"}}, operators},
+		commands.ActKeysConfirmLoss: {&commands.ConfirmLoss{Slot: "payments", Keys: []string{"key-9"}, Reason: "a test"}, operators},
+		model.ActSlotSync:           {&commands.SetSync{Slot: "payments", Sync: model.SyncPolicy{Mode: model.Automatic}}, operators},
+		model.ActSyncRelease:        {&commands.ReleaseKeys{Slot: "payments", Keys: []string{"key-2"}, Nodes: []string{"node2"}}, operators},
+		"keys.restore":              {&commands.RestoreKeys{Slot: "payments", Node: "node2", Keys: []string{"key-9"}}, operators},
+		"seat.remove":               {&commands.RemoveSeat{Slot: "payments", Node: "node2"}, operators},
+		model.ActSeatAdmit:          {&commands.AdmitSeat{Slot: "payments", Node: "node2", Serial: "200"}, operators},
+		model.ActSlotPartition:      {&commands.SetPartition{Slot: "payments", Uses: model.Uses(), Accounts: model.AllAccounts}, operators},
+		commands.ActSlotWrappingKey: {&commands.SetWrappingKey{Slot: "payments"}, operators},
+		commands.ActSlotIsolate:     {&commands.SetIsolation{Slot: "payments"}, operators},
+		commands.ActSlotForget:      {&commands.ForgetSlot{Slot: "payments"}, operators},
+		model.ActSeatLevel:          {&commands.SetLevel{Slot: "payments", Node: "node2", Serial: "200", Level: 3}, operators},
+		"seat.leave":                {&commands.LeaveSlot{Slot: "payments", Serial: "100"}, nodes},
+		"keys.report":               {&commands.ReportKeys{Slot: "payments", Complete: true}, nodes},
+		"data.report":               {&commands.ReportData{Slot: "payments"}, nodes},
+		"package.record":            {&commands.RecordPackage{Package: testPackage("pkg-2", "node2")}, both},
+		"package.receipt":           {&commands.RecordReceipt{Package: "pkg-3"}, both},
+		"receipt.bring":             {&commands.BringReceipt{Package: "pkg-3", Slot: "payments", Receipt: model.Receipt{Node: "node2", Imported: 1}}, operators},
+		"package.undelivered":       {&commands.RefusePackage{Package: "pkg-3", Reason: "no"}, nodes},
+		"account.put":               {&commands.PutAccount{Name: "berta", Hash: testHash, Roles: everyRole, New: true}, operators},
+		"account.password":          {&commands.SetPassword{Hash: testHash}, []string{"account"}},
+		"account.reset":             {&commands.ResetPassword{Name: "otto", Hash: testHash}, operators},
+		"account.remove":            {&commands.RemoveAccount{Name: "clara"}, operators},
+		"app.put":                   {&commands.PutApp{App: model.App{Name: "nginx", Restart: model.Restart{Kind: model.RestartNone}}}, operators},
+		"app.remove":                {&commands.RemoveApp{Name: "ejbca"}, operators},
+		"app.run":                   {&commands.ReportRun{App: "ejbca", Run: model.Run{OK: true}}, nodes},
+		"certificate.keep":          {&commands.KeepCertificate{Record: model.CertificateRecord{Slot: "payments", Key: "key-1", As: model.KeptPurpose}}, nodes},
+		"notices.record":            {&commands.RecordNotices{Version: 1}, nodes},
+		"app.turn":                  {&commands.TakeTurn{App: "ejbca", Way: model.TurnSafe, Seconds: 150}, nodes},
+		model.ActSigningAdd:         {&commands.AddSigningClient{Client: testClient("build")}, operators},
+		model.ActSigningChange:      {changeOf("build", func(*commands.ChangeSigningClient) {}), operators},
+		"signing.resume":            {&commands.ResumeSigningClient{Name: "build", Slot: "payments"}, operators},
+		model.ActSigningOpen:        {&commands.OpenSigningClient{Name: "build", Slot: "payments", Seconds: 1800}, operators},
+		model.ActSigningClose:       {&commands.CloseSigningClient{Name: "build", Slot: "payments"}, operators},
+		"signing.end-period":        {&commands.EndPeriod{Client: "build"}, nodes},
+		"signing.revoke":            {&commands.RevokeSigningClient{Name: "build", Slot: "payments"}, operators},
+		"signing.code":              {newCode("app", "payments"), operators},
+		"signing.enroll":            {enrolls("app").cmd, nodes},
+		"signing.renew":             {renews("app").cmd, nodes},
+		"signing.agent":             {reportsAgent("app").cmd, nodes},
+		"signing.copies":            {reportsCopies(copyOf("pod-1", "pods", 0)).cmd, nodes},
+		model.ActUse:                {usesOf("", testUse("use-1", "build")).cmd, nodes},
+		"signing.contacts":          {&commands.ReportContacts{Clients: []model.ClientContact{{Client: "app"}}}, nodes},
+		"signing.report": {&commands.ReportSigned{Client: "build", Since: epoch,
+			Keys: []model.SignedKey{{Key: "key-1", Label: "ca-2026", Count: 1}}}, nodes},
+		"act.begin": {&commands.BeginAct{ID: "act-3", Act: "slot.activate", Object: "slot/payments", Permission: model.MayActivate}, operators},
+		"act.end":   {&commands.EndAct{ID: "act-9", Result: model.Done}, append(slices.Clone(both), "client")},
+		"act.record": {&commands.RecordAct{Actor: anna,
+			Begin: &commands.BeginAct{ID: "act-3", Act: "slot.activate", Object: "slot/payments", Permission: model.MayActivate}}, nodes},
+		"audit.sign":               {&commands.SignAudit{Seq: 2, Hash: base.Audit[1].Hash, Signer: signerOf("node1"), Statement: "eyJ.c.s"}, nodes},
+		"note":                     {&commands.RecordNote{Actor: anna, Act: model.NoteLogin, Object: "account/anna", Result: model.Done}, nodes},
+		model.ActPolicySet:         {&commands.SetPolicy{Act: "node.remove", Needs: 1, Role: model.Auditor}, operators},
+		"policy.remove":            {&commands.RemovePolicy{Act: "key.destroy"}, operators},
+		commands.ActPolicyAdoptSet: {commands.AdoptSet(twoPerson, ""), operators},
+		commands.ActPolicyLeaveSet: {&commands.LeavePolicySet{PolicySetChange: model.PolicySetChange{Set: model.TwoPerson, Acts: []string{model.ActKeyDestroy}}},
+			operators},
+		"approval.request":  {asks("approval-9", "node1", anna, destroyKey("act-9", "ca-2027")).cmd, operators},
+		"approval.approve":  {&commands.Approve{ID: "approval-3", Hash: base.Approvals["approval-3"].Hash}, nil}, // anna asked for it
+		"approval.reject":   {&commands.Reject{ID: "approval-3"}, nil},
+		"approval.withdraw": {&commands.Withdraw{ID: "approval-3"}, []string{"account"}},
 
-		recoveryCode:         {testRecoveryCode("one", ""), operators},
-		"backup.plan":        {&SetBackupPlan{Every: 24}, operators},
-		destinationSet:       {&SetDestination{Destination: Destination{Name: "vault", Address: "/mnt/vault"}}, operators},
-		"destination.remove": {&RemoveDestination{Name: "s3"}, operators},
-		recipientSet:         {&SetRecipient{Recipient: testRecipient("chat")}, operators},
-		"recipient.remove":   {&RemoveRecipient{Name: "pki"}, operators},
-		"backup.report":      {&ReportBackups{}, nodes},
-		escrowMaster:         {&AddMaster{Key: "master-3", Slot: "vault", Label: "m", Public: masterPoint}, operators},
-		"escrow.activate":    {&ActivateMaster{Key: "master-2"}, operators},
-		"escrow.master-gone": {&RemoveMaster{Key: "master-2"}, operators},
-		"escrow.default":     {&SetEscrowSlot{Slot: "vault"}, operators},
-		escrowPut:            {testEscrowed("key-1", "master-1"), operators},
-		escrowVerify:         {&ReportEscrowed{[]EscrowResult{{Key: "key-2", Copy: Escrowed{}.Digest()}}}, nodes},
-		"escrow.drop":        {&DropEscrowed{Key: "key-2", Label: "key-2"}, operators},
-		"backup.keys":        {&ReportBackedUp{Slot: "payments"}, nodes},
-		"domain.set":         {testDomain("0123456789abcdef0123456789abcdef", ""), nil}, // only within a ceremony: see domains_test.go
-		"backup.drilled":     {&RecordDrill{testDrill("drill-1")}, nodes},
-		"backup.card":        {&PutBackupCard{Point: testCard(9), Holder: "Otto"}, operators},
-		"backup.card-gone":   {&RemoveBackupCard{Point: testCard(3)}, operators},
-		backupCards:          {&ProtectBackups{Need: 2, Cards: [][]byte{testCard(1), testCard(2)}, Lock: []byte("another"), Replaces: base.Backup.Cards.Digest()}, operators},
+		model.ActRecoveryCode:    {testRecoveryCode("one", ""), operators},
+		"backup.plan":            {&commands.SetBackupPlan{Every: 24}, operators},
+		model.ActDestinationSet:  {&commands.SetDestination{Destination: model.Destination{Name: "vault", Address: "/mnt/vault"}}, operators},
+		"destination.remove":     {&commands.RemoveDestination{Name: "s3"}, operators},
+		model.ActRecipientSet:    {&commands.SetRecipient{Recipient: testRecipient("chat")}, operators},
+		"recipient.remove":       {&commands.RemoveRecipient{Name: "pki"}, operators},
+		"backup.report":          {&commands.ReportBackups{}, nodes},
+		model.ActEscrowMaster:    {&commands.AddMaster{Key: "master-3", Slot: "vault", Label: "m", Public: masterPoint}, operators},
+		"escrow.activate":        {&commands.ActivateMaster{Key: "master-2"}, operators},
+		"escrow.master-gone":     {&commands.RemoveMaster{Key: "master-2"}, operators},
+		"escrow.default":         {&commands.SetEscrowSlot{Slot: "vault"}, operators},
+		model.ActEscrowPut:       {testEscrowed("key-1", "master-1"), operators},
+		commands.ActEscrowVerify: {&commands.ReportEscrowed{Results: []model.EscrowResult{{Key: "key-2", Copy: model.Escrowed{}.Digest()}}}, nodes},
+		"escrow.drop":            {&commands.DropEscrowed{Key: "key-2", Label: "key-2"}, operators},
+		"backup.keys":            {&commands.ReportBackedUp{Slot: "payments"}, nodes},
+		"domain.set":             {testDomain("0123456789abcdef0123456789abcdef", ""), nil}, // only within a ceremony: see domains_test.go
+		"backup.drilled":         {&commands.RecordDrill{Drill: testDrill("drill-1")}, nodes},
+		"backup.card":            {&commands.PutBackupCard{Point: testCard(9), Holder: "Otto"}, operators},
+		"backup.card-gone":       {&commands.RemoveBackupCard{Point: testCard(3)}, operators},
+		model.ActBackupCards: {&commands.ProtectBackups{Need: 2, Cards: [][]byte{testCard(1), testCard(2)}, Lock: []byte("another"),
+			Replaces: base.Backup.Cards.Digest()}, operators},
 
-		"destruction.withdraw": {&WithdrawDestruction{Slot: "payments", Key: "key-8"}, operators},
-		"destructions.forget":  {&ForgetDestroyed{Before: epoch}, operators},
-		backupRollback:         {&ReportRollback{testPoint()}, nodes},
-		backupProved:           {testProved(1, strings.Repeat("1", 64), "key-1"), nodes},
-		backupCarry:            {carries(1, "safe").cmd, operators},
-		backupForget:           {forgets(1, "").cmd, operators},
-		"backup.tested":        {&ReportTested{Slot: "payments", Opens: strings.Repeat("1", 64), Result: TestVerified, Keys: []string{"key-1"}}, nodes},
+		"destruction.withdraw":     {&commands.WithdrawDestruction{Slot: "payments", Key: "key-8"}, operators},
+		"destructions.forget":      {&commands.ForgetDestroyed{Before: epoch}, operators},
+		commands.ActBackupRollback: {&commands.ReportRollback{Later: testPoint()}, nodes},
+		commands.ActBackupProved:   {testProved(1, strings.Repeat("1", 64), "key-1"), nodes},
+		commands.ActBackupCarry:    {carries(1, "safe").cmd, operators},
+		commands.ActBackupForget:   {forgets(1, "").cmd, operators},
+		"backup.tested": {&commands.ReportTested{Slot: "payments", Opens: strings.Repeat("1", 64), Result: model.TestVerified,
+			Keys: []string{"key-1"}}, nodes},
 
-		certificateRevoke:    {revokes("1f", 1).cmd, operators},
-		"certificate.record": {&RecordIssued{IssuedCertificate{Slot: "payments", Key: "key-1", Issuer: "name", Serial: "1f"}}, nodes},
-		crlSet:               {listsOn(testList, false), operators},
-		crlConfirm:           {&ConfirmCRL{Of: testList}, operators},
-		"crl.reserve":        {reserves(base, "node1", "1").cmd, nodes},
-		"crl.store":          {stores(base, "node1", "1").cmd, nodes},
-		"crl.stage":          {&StageCRL{testList, CRLPart{Act: "act-2"}}, nodes},
-		"crl.merge":          {&ImportCRL{Of: testList, Act: "act-2", List: SignedCRL{DER: []byte{1}, Issuer: "name"}}, nodes},
+		model.ActCertificateRevoke: {revokes("1f", 1).cmd, operators},
+		"certificate.record": {&commands.RecordIssued{Certificate: model.IssuedCertificate{Slot: "payments", Key: "key-1", Issuer: "name", Serial: "1f"}},
+			nodes},
+		model.ActCRLSet:     {listsOn(testList, false), operators},
+		model.ActCRLConfirm: {&commands.ConfirmCRL{Of: testList}, operators},
+		"crl.reserve":       {reserves(base, "node1", "1").cmd, nodes},
+		"crl.store":         {stores(base, "node1", "1").cmd, nodes},
+		"crl.stage":         {&commands.StageCRL{Of: testList, Part: model.CRLPart{Act: "act-2"}}, nodes},
+		"crl.merge":         {&commands.ImportCRL{Of: testList, Act: "act-2", List: model.SignedCRL{DER: []byte{1}, Issuer: "name"}}, nodes},
 
-		restoreDismiss: {&DismissItem{Item: ItemNodes, Reason: "one is enough"}, operators},
-		exportAdopt:    {&AdoptExported{Slot: "payments"}, nodes},
-		restoreExpect:  {&ExpectKeys{Slot: "payments", File: "later.tar"}, nodes},
-		restoreFinish:  {&FinishRestore{}, nodes},
+		commands.ActRestoreDismiss: {&commands.DismissItem{Item: model.ItemNodes, Reason: "one is enough"}, operators},
+		model.ActExportAdopt:       {&commands.AdoptExported{Slot: "payments"}, nodes},
+		commands.ActRestoreExpect:  {&commands.ExpectKeys{Slot: "payments", File: "later.tar"}, nodes},
+		commands.ActRestoreFinish:  {&commands.FinishRestore{}, nodes},
 
-		apiTokenCreate: {testAPIToken("anna", "ci"), []string{"account"}},
-		apiTokenRevoke: {&RevokeAPIToken{Account: "otto", ID: "ci.00000000"}, operators},
+		commands.ActAPITokenCreate: {testAPIToken("anna", "ci"), []string{"account"}},
+		commands.ActAPITokenRevoke: {&commands.RevokeAPIToken{Account: "otto", ID: "ci.00000000"}, operators},
 
-		"account.lock":         {&ReportLock{Name: "anna", Tries: 10, Until: epoch.Add(time.Hour)}, nodes},
-		"account.unlock":       {&UnlockAccount{Name: "otto"}, operators},
-		"account.end-sessions": {&EndSessions{Name: "otto"}, operators},
-		"factor.totp":          {&SetTOTP{Name: "anna", Salt: make([]byte, minSalt), Sealed: make([]byte, 48)}, []string{"account"}},
-		"factor.passkey":       {&AddPasskey{Name: "anna", Passkey: testPasskey("two")}, []string{"account"}},
-		"factor.certificate":   {&AddCertificate{Name: "otto", Certificate: testCertificate(2)}, operators},
-		"factor.remove":        {&RemoveFactor{Name: "otto", Factor: FactorTOTP}, operators},
-		"factor.used":          {&ReportFactor{Name: "anna", Factor: FactorTOTP, Counter: 101}, nodes},
-		"custodian.put":        {&PutCustodian{Account: "anna", Key: "key-9", Public: []byte{4}, Sealed: testSealed}, []string{"account"}},
-		"custodian.card":       {&AddCustodianCard{Account: "anna", Point: testCard(7)}, []string{"account"}},
-		"custodian.card-gone":  {&RemoveCustodianCard{Account: "frida", Point: testCard(7)}, operators},
-		"custodian.hand-over":  {&HandOverCard{Point: testCard(7), Account: "anna"}, operators},
-		"custody.put":          {&PutSplit{Slot: "payments", Base: testSplit(1, 2, "frida", "greta").ID, Split: testSplit(2, 2, "frida", "greta")}, operators},
-		"custody.remove":       {&RemoveSplit{Slot: "payments", Split: "split-9"}, operators},
-		"seat.carry":           {&CarrySeat{Slot: "payments", Serial: "100"}, operators},
+		"account.lock":         {&commands.ReportLock{Name: "anna", Tries: 10, Until: epoch.Add(time.Hour)}, nodes},
+		"account.unlock":       {&commands.UnlockAccount{Name: "otto"}, operators},
+		"account.end-sessions": {&commands.EndSessions{Name: "otto"}, operators},
+		"factor.totp":          {&commands.SetTOTP{Name: "anna", Salt: make([]byte, model.MinSalt), Sealed: make([]byte, 48)}, []string{"account"}},
+		"factor.passkey":       {&commands.AddPasskey{Name: "anna", Passkey: testPasskey("two")}, []string{"account"}},
+		"factor.certificate":   {&commands.AddCertificate{Name: "otto", Certificate: testCertificate(2)}, operators},
+		"factor.remove":        {&commands.RemoveFactor{Name: "otto", Factor: model.FactorTOTP}, operators},
+		"factor.used":          {&commands.ReportFactor{Name: "anna", Factor: model.FactorTOTP, Counter: 101}, nodes},
+		"custodian.put":        {&commands.PutCustodian{Account: "anna", Key: "key-9", Public: []byte{4}, Sealed: testSealed}, []string{"account"}},
+		"custodian.card":       {&commands.AddCustodianCard{Account: "anna", Point: testCard(7)}, []string{"account"}},
+		"custodian.card-gone":  {&commands.RemoveCustodianCard{Account: "frida", Point: testCard(7)}, operators},
+		"custodian.hand-over":  {&commands.HandOverCard{Point: testCard(7), Account: "anna"}, operators},
+		"custody.put": {&commands.PutSplit{Slot: "payments", Base: testSplit(1, 2, "frida", "greta").ID,
+			Split: testSplit(2, 2, "frida", "greta")}, operators},
+		"custody.remove": {&commands.RemoveSplit{Slot: "payments", Split: "split-9"}, operators},
+		"seat.carry":     {&commands.CarrySeat{Slot: "payments", Serial: "100"}, operators},
 	}
-	if got, want := slices.Sorted(maps.Keys(cases)), slices.Sorted(maps.Keys(kinds)); !slices.Equal(got, want) {
+	if got, want := slices.Sorted(maps.Keys(cases)), slices.Sorted(maps.Keys(commands.Kinds)); !slices.Equal(got, want) {
 		t.Fatalf("cases for %v, kinds are %v", got, want)
 	}
-	commands := map[string]Command{}
+	commands := map[string]commands.Command{}
 	for kind, c := range cases {
 		commands[kind] = c.cmd
 	}
@@ -311,11 +345,11 @@ func TestAuthorization(t *testing.T) {
 		for who, st := range actors {
 			st.cmd = c.cmd
 			next, err := try(t, base, st)
-			denied := err != nil && AsError(err).Code == Denied
+			denied := err != nil && model.AsError(err).Code == model.Denied
 			if denied == slices.Contains(c.may, who) {
 				t.Errorf("%s by %s: %v", kind, who, err)
 			}
-			if denied && next.Audit[len(next.Audit)-1].Result != Refused {
+			if denied && next.Audit[len(next.Audit)-1].Result != model.Refused {
 				t.Errorf("%s by %s was denied and not audited", kind, who)
 			}
 		}
@@ -324,31 +358,31 @@ func TestAuthorization(t *testing.T) {
 
 // Before there is a cluster, nothing is allowed but making it, on the node itself.
 func TestAuthorizeBeforeCluster(t *testing.T) {
-	empty := new(State)
-	for _, a := range []Actor{console, daemon1} {
-		if err := Authorize(empty, a, "node1", MayCreateCluster, ""); err != nil {
+	empty := new(state.State)
+	for _, a := range []model.Actor{console, daemon1} {
+		if err := state.Authorize(empty, a, "node1", model.MayCreateCluster, ""); err != nil {
 			t.Errorf("%s cannot make a cluster: %v", a, err)
 		}
-		wantCode(t, Authorize(empty, a, "node1", MayView, ""), Denied)
+		wantCode(t, state.Authorize(empty, a, "node1", model.MayView, ""), model.Denied)
 	}
-	wantCode(t, Authorize(empty, anna, "node1", MayCreateCluster, ""), Denied)
-	wantCode(t, Authorize(empty, daemon2, "node1", MayCreateCluster, ""), Denied)
-	wantCode(t, Authorize(play(t, empty, founding()...), console, "node1", "fly", ""), Denied)
+	wantCode(t, state.Authorize(empty, anna, "node1", model.MayCreateCluster, ""), model.Denied)
+	wantCode(t, state.Authorize(empty, daemon2, "node1", model.MayCreateCluster, ""), model.Denied)
+	wantCode(t, state.Authorize(play(t, empty, founding()...), console, "node1", "fly", ""), model.Denied)
 }
 
 // An account loses its permissions with the command that removes it, not a moment later.
 func TestAuthorizeAtIndex(t *testing.T) {
-	s := play(t, new(State), founding()...)
+	s := play(t, new(state.State), founding()...)
 	s = play(t, s,
-		step{"node1", anna, &PutAccount{Name: "berta", Hash: testHash, Roles: everyRole, New: true}},
-		step{"node1", Actor{Kind: ByAccount, Name: "berta"}, &RemoveAccount{Name: "anna"}})
-	_, err := try(t, s, step{"node1", anna, &RemoveAccount{Name: "berta"}})
-	wantCode(t, err, Denied)
+		step{"node1", anna, &commands.PutAccount{Name: "berta", Hash: testHash, Roles: everyRole, New: true}},
+		step{"node1", model.Actor{Kind: model.ByAccount, Name: "berta"}, &commands.RemoveAccount{Name: "anna"}})
+	_, err := try(t, s, step{"node1", anna, &commands.RemoveAccount{Name: "berta"}})
+	wantCode(t, err, model.Denied)
 }
 
 // Each operator's act leaves one entry; reports leave one only when something changed that people care about.
 func TestAuditTrail(t *testing.T) {
-	s := play(t, new(State), history()...)
+	s := play(t, new(state.State), history()...)
 	var got []string
 	for i, e := range s.Audit {
 		if e.Seq != uint64(i+1) {
@@ -443,13 +477,13 @@ func TestAuditTrail(t *testing.T) {
 
 // A node that cannot read the log of this cluster is not let in, and none may step back below it.
 func TestOldNode(t *testing.T) {
-	s := play(t, new(State), append(founding(), admission("node2", 2)...)...)
+	s := play(t, new(state.State), append(founding(), admission("node2", 2)...)...)
 	for _, name := range []string{"node1", "node2"} {
 		n := s.Nodes[name]
-		n.Protocol = Protocol + 1
-		s.Nodes = with(s.Nodes, name, n)
+		n.Protocol = model.Protocol + 1
+		s.Nodes = cow.With(s.Nodes, name, n)
 	}
-	s = play(t, s, step{"node1", anna, &AddInvite{Hash: testInvite(3), Seconds: 3600}})
-	_, err := try(t, s, step{"node1", daemon1, &AdmitNode{Invite: testInvite(3), Node: testNode("node3")}})
-	wantCode(t, err, Upgrade)
+	s = play(t, s, step{"node1", anna, &commands.AddInvite{Hash: testInvite(3), Seconds: 3600}})
+	_, err := try(t, s, step{"node1", daemon1, &commands.AdmitNode{Invite: testInvite(3), Node: testNode("node3")}})
+	wantCode(t, err, model.Upgrade)
 }

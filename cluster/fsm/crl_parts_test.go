@@ -7,13 +7,18 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
-func longestImport() ImportCRL {
-	c := ImportCRL{Of: testList, Act: "node1", List: SignedCRL{DER: bytes.Repeat([]byte("123"), MaxCRLSize/3), Issuer: "name", Number: "7", ThisUpdate: epoch}}
-	for i := range MaxImported {
-		r := Revocation{Serial: fmt.Sprintf("1%063x", i), Reason: 10, Time: epoch, InvalidSince: epoch}
+func longestImport() commands.ImportCRL {
+	c := commands.ImportCRL{Of: testList, Act: "node1",
+		List: model.SignedCRL{DER: bytes.Repeat([]byte("123"), model.MaxCRLSize/3), Issuer: "name", Number: "7", ThisUpdate: epoch}}
+	for i := range model.MaxImported {
+		r := model.Revocation{Serial: fmt.Sprintf("1%063x", i), Reason: 10, Time: epoch, InvalidSince: epoch}
 		if i%4 == 0 {
 			c.Changes = append(c.Changes, r)
 		} else {
@@ -23,20 +28,20 @@ func longestImport() ImportCRL {
 	return c
 }
 
-func byDaemon(commands []Command) (steps []step) {
+func byDaemon(commands []commands.Command) (steps []step) {
 	for _, cmd := range commands {
 		steps = append(steps, step{"node1", daemon1, cmd})
 	}
 	return steps
 }
 
-func throughSnapshot(t *testing.T, s *State) *State {
+func throughSnapshot(t *testing.T, s *state.State) *state.State {
 	t.Helper()
 	var b bytes.Buffer
-	if err := writeSnapshot(s, &b, snapshotLimits{total: maxSnapshot, record: 2 * MaxCommand}); err != nil { // no record has a whole list
+	if err := state.WriteSnapshotWithin(s, &b, state.SnapshotLimits{Total: model.MaxSnapshot, Record: 2 * model.MaxCommand}); err != nil { // no record has a whole list
 		t.Fatal(err)
 	}
-	read, err := ReadSnapshot(&b)
+	read, err := state.ReadSnapshot(&b)
 	if err != nil || !reflect.DeepEqual(read.CRLs, s.CRLs) || !reflect.DeepEqual(read.CRLParts, s.CRLParts) {
 		t.Fatalf("a snapshot changes the lists: %v", err)
 	}
@@ -46,9 +51,9 @@ func throughSnapshot(t *testing.T, s *State) *State {
 func TestLongListsComeInParts(t *testing.T) {
 	testenv.Extended(t)
 	c := longestImport()
-	end := step{"node1", anna, &EndAct{ID: "node1", Result: Done}}
-	s := listed(t, begins("node1", anna, ActImportCRL))
-	steps := byDaemon(c.InParts())
+	end := step{"node1", anna, &commands.EndAct{ID: "node1", Result: model.Done}}
+	s := listed(t, begins("node1", anna, model.ActImportCRL))
+	steps := byDaemon(c.ImportInParts())
 	last := steps[len(steps)-1]
 	wantReason(t, "without a part", play(t, s, steps[1:len(steps)-1]...), last, "crl-changed")
 	wantReason(t, "from another node", s, step{"node2", daemon2, steps[0].cmd}, "record-without-action")
@@ -58,25 +63,25 @@ func TestLongListsComeInParts(t *testing.T) {
 		t.Error("an act that ends before its last part leaves something behind")
 	}
 	s = throughSnapshot(t, play(t, staged, last, end))
-	if l := s.CRLs["key-1"]; len(l.Revocations) != MaxImported || len(l.Unlisted()) != len(c.Changes) || !bytes.Equal(l.Current.DER, c.List.DER) {
+	if l := s.CRLs["key-1"]; len(l.Revocations) != model.MaxImported || len(l.Unlisted()) != len(c.Changes) || !bytes.Equal(l.Current.DER, c.List.DER) {
 		t.Fatalf("%d revocations, %d unlisted, %d bytes", len(l.Revocations), len(l.Unlisted()), len(l.Current.DER))
 	}
 
-	s = play(t, s, revokes("f", 1), begins("node1", anna, ActSignCRL))
-	store := stores(s, "node1", "8").cmd.(*StoreCRL)
-	store.List.DER = bytes.Repeat([]byte("abc"), MaxCRLSize/3)
-	s = play(t, play(t, s, reserves(s, "node1", "8")), byDaemon(store.InParts())...)
+	s = play(t, s, revokes("f", 1), begins("node1", anna, model.ActSignCRL))
+	store := stores(s, "node1", "8").cmd.(*commands.StoreCRL)
+	store.List.DER = bytes.Repeat([]byte("abc"), model.MaxCRLSize/3)
+	s = play(t, play(t, s, reserves(s, "node1", "8")), byDaemon(store.StoreInParts())...)
 	if l := s.CRLs["key-1"]; len(l.Unlisted()) > 0 || !bytes.Equal(l.Current.DER, store.List.DER) {
 		t.Errorf("%d unlisted, %d bytes", len(l.Unlisted()), len(l.Current.DER))
 	}
 }
 
 func TestOldLogsKeepTheirLimits(t *testing.T) {
-	s := speaking(listed(t), lastOf(shortCRLs))
+	s := speaking(listed(t), lastOf(earlier.ShortCRLs))
 	c := longestImport()
 	c.Entries = c.Entries[:3001]
 	c.Changes = nil
-	if _, err := c.Merged(s, 1, epoch); !isCode(err, Full) {
+	if _, err := state.MergedCRL(&c, s, 1, epoch); !isCode(err, model.Full) {
 		t.Errorf("3001 entries: %v", err)
 	}
 }
@@ -84,10 +89,10 @@ func TestOldLogsKeepTheirLimits(t *testing.T) {
 func TestOneRequestRevokesAndSigns(t *testing.T) {
 	s := ruled(t)
 	s.Cluster.Generation = ""
-	s.Policies = map[string]Policy{certificateRevoke: {Act: certificateRevoke, Needs: 1, Role: Auditor},
-		certificateIssue: {Act: certificateIssue, Needs: 1, Role: SecurityOfficer}}
-	act := certificateAct("node1", ActSignCRL, "key-1", UseCA)
-	act.Revokes = ActRevocation{Entry: Revocation{Issuer: "name", Serial: "a", Reason: 1}, Days: 30, PublicKey: "01"}
+	s.Policies = map[string]model.Policy{model.ActCertificateRevoke: {Act: model.ActCertificateRevoke, Needs: 1, Role: model.Auditor},
+		model.ActCertificateIssue: {Act: model.ActCertificateIssue, Needs: 1, Role: model.SecurityOfficer}}
+	act := certificateAct("node1", model.ActSignCRL, "key-1", model.UseCA)
+	act.Revokes = model.ActRevocation{Entry: model.Revocation{Issuer: "name", Serial: "a", Reason: 1}, Days: 30, PublicKey: "01"}
 	begin := step{"node1", anna, act}
 	s = play(t, s, asks("a", "node1", anna, act), approves("heidi", "a", "node1", anna, act))
 	wantReason(t, "with one of two policies met", s, begin, "needs-approval")
@@ -96,11 +101,11 @@ func TestOneRequestRevokesAndSigns(t *testing.T) {
 	other := *act
 	elsewhere := *act
 	other.Revokes.Entry.Serial = "b"
-	elsewhere.Act = keyRename
+	elsewhere.Act = commands.ActKeyRename
 	wantReason(t, "another certificate", s, step{"node1", anna, &other}, "needs-approval")
 	wantReason(t, "in an act without those policies", s, step{"node1", anna, &elsewhere}, "record-without-action")
-	other.Permission = MaySynchronize
-	if _, err := try(t, s, step{"node1", daemon1, &other}); !isCode(err, Denied) {
+	other.Permission = model.MaySynchronize
+	if _, err := try(t, s, step{"node1", daemon1, &other}); !isCode(err, model.Denied) {
 		t.Errorf("by a node: %v", err)
 	}
 	if len(s.CRLs) > 0 {
@@ -116,7 +121,8 @@ func TestOneRequestRevokesAndSigns(t *testing.T) {
 	for _, e := range s.Audit[len(s.Audit)-3:] {
 		recorded = append(recorded, e.Act)
 	}
-	if l := s.CRLs["key-1"]; !l.Settings.On || len(l.Unlisted()) != 1 || !slices.Equal(recorded, []string{ActSignCRL, crlSet, certificateRevoke}) {
+	if l := s.CRLs["key-1"]; !l.Settings.On || len(l.Unlisted()) != 1 ||
+		!slices.Equal(recorded, []string{model.ActSignCRL, model.ActCRLSet, model.ActCertificateRevoke}) {
 		t.Errorf("%+v, recorded as %v", l, recorded)
 	}
 	play(t, s, reserves(s, "node1", "1"), stores(s, "node1", "1"))

@@ -5,6 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // needSeeds fails a fuzz target whose seeds have got lost: it would pass without having tested anything.
@@ -19,18 +23,18 @@ func needSeeds(f *testing.F) {
 // Whatever the log holds, it is refused or applied alike by everybody; it never breaks a replica.
 func FuzzLogEntry(f *testing.F) {
 	needSeeds(f)
-	base := play(f, new(State), history()...)
+	base := play(f, new(state.State), history()...)
 	hash := base.Hash()
 	f.Fuzz(func(t *testing.T, b []byte) {
-		e, err := DecodeLogEntry(b)
-		if err != nil || check(e.Meta.Actor.validate(), e.Command.validate()) != nil {
+		e, err := commands.DecodeLogEntry(b)
+		if err != nil || model.Check(e.Meta.Actor.Validate(), e.Command.Validate()) != nil {
 			return
 		}
-		again, err := EncodeLogEntry(e.Command, e.Meta)
+		again, err := commands.EncodeLogEntry(e.Command, e.Meta)
 		if err != nil {
 			return // a time that JSON cannot carry, or too long by its escapes
 		}
-		same, err := DecodeLogEntry(again)
+		same, err := commands.DecodeLogEntry(again)
 		if err != nil {
 			t.Fatalf("what was encoded cannot be decoded: %v", err)
 		}
@@ -44,10 +48,10 @@ func FuzzLogEntry(f *testing.F) {
 			t.Fatalf("the entry %s changed the state before it", b)
 		}
 		var snapshot bytes.Buffer
-		if err := WriteSnapshot(two, &snapshot); err != nil {
+		if err := state.WriteSnapshot(two, &snapshot); err != nil {
 			t.Fatal(err)
 		}
-		if restored, err := ReadSnapshot(&snapshot); err != nil || restored.Hash() != two.Hash() {
+		if restored, err := state.ReadSnapshot(&snapshot); err != nil || restored.Hash() != two.Hash() {
 			t.Errorf("after the entry %s a snapshot cannot be restored: %v", b, err)
 		}
 	})
@@ -57,15 +61,15 @@ func FuzzLogEntry(f *testing.F) {
 func FuzzSnapshot(f *testing.F) {
 	needSeeds(f)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s, err := ReadSnapshot(bytes.NewReader(b))
+		s, err := state.ReadSnapshot(bytes.NewReader(b))
 		if err != nil {
 			return
 		}
 		var again bytes.Buffer
-		if err := WriteSnapshot(s, &again); err != nil {
+		if err := state.WriteSnapshot(s, &again); err != nil {
 			t.Fatal(err)
 		}
-		same, err := ReadSnapshot(&again)
+		same, err := state.ReadSnapshot(&again)
 		if err != nil {
 			t.Fatalf("what was restored cannot be restored again: %v", err)
 		}
@@ -79,19 +83,19 @@ func FuzzSnapshot(f *testing.F) {
 func FuzzNormalizeCode(f *testing.F) {
 	needSeeds(f)
 	f.Fuzz(func(t *testing.T, typed string) {
-		code, err := NormalizeCode(typed)
+		code, err := model.NormalizeCode(typed)
 		if err != nil {
-			wantCode(t, err, Invalid)
+			wantCode(t, err, model.Invalid)
 			return
 		}
-		if again, err := NormalizeCode(code); err != nil || again != code {
+		if again, err := model.NormalizeCode(code); err != nil || again != code {
 			t.Errorf("%q becomes %q, that becomes %q, %v", typed, code, again, err)
 		}
-		hash, err := HashCode(typed)
+		hash, err := model.HashCode(typed)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if same, err := HashCode(code); err != nil || same != hash {
+		if same, err := model.HashCode(code); err != nil || same != hash {
 			t.Errorf("%q and %q have different hashes", typed, code)
 		}
 	})

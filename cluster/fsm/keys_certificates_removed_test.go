@@ -5,18 +5,22 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A certifying is a client that changes the certificates of key-1 on node1, each of which is a text.
 type certifying struct {
 	t     *testing.T
-	s     *State
+	s     *state.State
 	certs []string
 }
 
 func newCertifying(t *testing.T) *certifying {
-	s := play(t, clientsBase(t), step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightCertificates)}}, enrolls("app"),
-		step{"node1", Actor{Kind: ByClient, Name: "app"}, keysAct("change", certificateChange)})
+	s := play(t, clientsBase(t), step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightCertificates)}}, enrolls("app"),
+		step{"node1", model.Actor{Kind: model.ByClient, Name: "app"}, keysAct("change", model.ActCertificateChange)})
 	fresh := testHeld("key-1")
 	fresh.Certs = ""
 	fresh.Certificates = 0
@@ -36,10 +40,10 @@ func (c *certifying) holds(certs ...string) {
 		done = append(done, o.Index)
 	}
 	c.certs = certs
-	h.Certs = NewCerts(digests)
+	h.Certs = model.NewCerts(digests)
 	h.Certificates = len(certs)
-	c.s = play(c.t, c.s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{h}}},
-		step{"node1", daemon1, &ReportOrders{Slot: "payments", Done: done}})
+	c.s = play(c.t, c.s, step{"node1", daemon1, &commands.ReportKeys{Slot: "payments", Put: []model.Held{h}}},
+		step{"node1", daemon1, &commands.ReportOrders{Slot: "payments", Done: done}})
 }
 
 func (c *certifying) store(text string) {
@@ -49,8 +53,8 @@ func (c *certifying) store(text string) {
 
 func takes(text string) step {
 	order := testOrder("change", []byte(text), "node1")
-	order.Order = CertificateOrder{Key: "key-1"}
-	order.Keep = &RemovedCertificate{DER: [][]byte{[]byte(text)}}
+	order.Order = model.CertificateOrder{Key: "key-1"}
+	order.Keep = &model.RemovedCertificate{DER: [][]byte{[]byte(text)}}
 	return step{"node1", daemon1, order}
 }
 
@@ -85,22 +89,22 @@ func TestClientEvictsOnlyItsOwnCertificates(t *testing.T) {
 
 	c.renew(30)
 	want := []string{"original", "put back", "of a person", "renamed", "20", "21", "22", "23", "24", "25", "26", "27", "28", "29"}
-	if got := keptTexts(c.s, KeptRemoved); !slices.Equal(got, want) {
+	if got := keptTexts(c.s, model.KeptRemoved); !slices.Equal(got, want) {
 		t.Errorf("the history has %q", got)
 	}
-	if r := c.s.Certificates[0]; r.By != (Actor{Kind: ByClient, Name: "app"}).String() || r.Time.IsZero() {
+	if r := c.s.Certificates[0]; r.By != (model.Actor{Kind: model.ByClient, Name: "app"}).String() || r.Time.IsZero() {
 		t.Errorf("the record: %+v", r)
 	}
 }
 
 func TestRemovalWithoutRoomIsRefused(t *testing.T) {
 	c := newCertifying(t)
-	for n := range permanentLimit.perKey {
+	for n := range model.PermanentLimit.PerKey {
 		c.holds(fmt.Sprint("of a person ", n))
 		c.remove(c.certs[0])
 	}
 	c.holds("one more")
-	if s, err := try(t, c.s, takes("one more")); !isCode(err, Full) || len(s.Keys["payments"]["node1"].Orders) > 0 {
+	if s, err := try(t, c.s, takes("one more")); !isCode(err, model.Full) || len(s.Keys["payments"]["node1"].Orders) > 0 {
 		t.Errorf("a certificate that cannot be kept: %v", err)
 	}
 	c.renew(1)
@@ -109,28 +113,29 @@ func TestRemovalWithoutRoomIsRefused(t *testing.T) {
 // A person's renewal replaces all certificates of the key, however many a client has added.
 func TestRenewalKeepsHistoryFromClient(t *testing.T) {
 	c := newCertifying(t)
-	c.s = play(t, c.s, step{"node1", anna, certificateAct("one", certificateImport, "key-1", UseCA)},
-		keeps("node1", KeptEarlier, "a", "b"), keeps("node1", KeptEarlier, "b", "c"))
+	c.s = play(t, c.s, step{"node1", anna, certificateAct("one", commands.ActCertificateImport, "key-1", model.UseCA)},
+		keeps("node1", model.KeptEarlier, "a", "b"), keeps("node1", model.KeptEarlier, "b", "c"))
 	c.holds("c")
 	for n := range 12 {
 		c.store(fmt.Sprint(n))
 	}
 	for _, text := range c.certs {
-		c.s = play(t, c.s, keeps("node1", KeptEarlier, text, "d"))
+		c.s = play(t, c.s, keeps("node1", model.KeptEarlier, text, "d"))
 	}
-	if got := keptTexts(c.s, KeptEarlier); !slices.Equal(got, []string{"a", "b", "c"}) || len(keptTexts(c.s, KeptRemoved)) != evictableLimit.perKey {
-		t.Errorf("earlier: %q, removed: %q", got, keptTexts(c.s, KeptRemoved))
+	if got := keptTexts(c.s, model.KeptEarlier); !slices.Equal(got, []string{"a", "b", "c"}) ||
+		len(keptTexts(c.s, model.KeptRemoved)) != model.EvictableLimit.PerKey {
+		t.Errorf("earlier: %q, removed: %q", got, keptTexts(c.s, model.KeptRemoved))
 	}
 }
 
 func TestRemovedCertificatesHaveTheirOwnRoom(t *testing.T) {
-	large := [][]byte{make([]byte, MaxKeptSize)}
-	list := CertificateRecords{{Slot: "payments", Key: "server", As: KeptEarlier, DER: large}}
-	add := func(n int, evictable bool) (CertificateRecords, error) {
-		return list.WithRemoved(CertificateRecord{Slot: "payments", Key: fmt.Sprint(n, evictable), As: KeptRemoved, DER: large, Evictable: evictable})
+	large := [][]byte{make([]byte, model.MaxKeptSize)}
+	list := model.CertificateRecords{{Slot: "payments", Key: "server", As: model.KeptEarlier, DER: large}}
+	add := func(n int, evictable bool) (model.CertificateRecords, error) {
+		return list.WithRemoved(model.CertificateRecord{Slot: "payments", Key: fmt.Sprint(n, evictable), As: model.KeptRemoved, DER: large, Evictable: evictable})
 	}
 
-	fit := permanentLimit.size / MaxKeptSize
+	fit := model.PermanentLimit.Size / model.MaxKeptSize
 	for n := range 2 * fit {
 		var err error
 		if list, err = add(n, n%2 == 0); err != nil {
@@ -138,12 +143,12 @@ func TestRemovedCertificatesHaveTheirOwnRoom(t *testing.T) {
 		}
 	}
 
-	if _, err := add(-1, false); !isCode(err, Full) || list.RemovedPercent() != 100 {
+	if _, err := add(-1, false); !isCode(err, model.Full) || list.RemovedPercent() != 100 {
 		t.Errorf("at %d%%: %v", list.RemovedPercent(), err)
 	}
 
-	list = list.With(CertificateRecord{Slot: "payments", Key: "next", As: KeptEarlier, DER: large}).Trimmed(ruled(t))
-	if want := 2 + fit + evictableLimit.size/MaxKeptSize; len(list) != want || list[0].Key != "server" {
+	list = state.TrimmedRecords(list.With(model.CertificateRecord{Slot: "payments", Key: "next", As: model.KeptEarlier, DER: large}), ruled(t))
+	if want := 2 + fit + model.EvictableLimit.Size/model.MaxKeptSize; len(list) != want || list[0].Key != "server" {
 		t.Errorf("%d records, want %d; the first is of %s", len(list), want, list[0].Key)
 	}
 }

@@ -3,6 +3,11 @@ package fsm
 import (
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // TestPostponedDeletion: after a missed confirmation only a person decides, about a key and about its certificates.
@@ -12,9 +17,9 @@ func TestPostponedDeletion(t *testing.T) {
 	bare.Certs = ""
 	bare.Stored = "01"
 	bare.StoredSince = time.Time{}
-	missed := step{"node2", daemon2, &FollowDeletion{Slot: "zones", Key: "ksk", Missed: "node1"}}
+	missed := step{"node2", daemon2, &commands.FollowDeletion{Slot: "zones", Key: "ksk", Missed: "node1"}}
 
-	followed := func(s *State) bool {
+	followed := func(s *state.State) bool {
 		_, ordered := s.Destruction("zones", "ksk")
 		at, bared := s.Keys["zones"]["node1"].Bared["ksk"]
 		return ordered || (bared && !at.After(clockOf(s)))
@@ -22,13 +27,13 @@ func TestPostponedDeletion(t *testing.T) {
 
 	for name, deletion := range map[string]step{
 		"key":          deletes("node1", "ksk"),
-		"certificates": {"node1", daemon1, &ReportKeys{Slot: "zones", Put: []Held{bare}, Deleted: []string{"ksk"}, Complete: true}},
+		"certificates": {"node1", daemon1, &commands.ReportKeys{Slot: "zones", Put: []model.Held{bare}, Deleted: []string{"ksk"}, Complete: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := play(t, zones(t, "ksk", "zsk"), deletion)
 			for _, early := range []step{missed, follows("node1", "ksk")} {
 				_, err := try(t, s, early)
-				wantCode(t, err, Conflict)
+				wantCode(t, err, model.Conflict)
 			}
 
 			if s = later(t, s, 10); followed(s) || !followed(play(t, s, follows("node1", "ksk"))) {
@@ -36,20 +41,20 @@ func TestPostponedDeletion(t *testing.T) {
 			}
 
 			s = play(t, s, missed)
-			if e := s.Audit[len(s.Audit)-1]; e.Act != actPostponed || followed(s) {
+			if e := s.Audit[len(s.Audit)-1]; e.Act != model.ActPostponed || followed(s) {
 				t.Errorf("followed %v; the last entry is %+v", followed(s), e)
 			}
 
 			for _, late := range []step{missed, follows("node1", "ksk")} {
 				_, err := try(t, s, late)
-				wantCode(t, err, NotFound)
+				wantCode(t, err, model.NotFound)
 			}
 
-			if !followed(play(t, s, step{"node2", anna, &ConfirmDeletions{Slot: "zones", Keys: []string{"ksk"}}})) {
+			if !followed(play(t, s, step{"node2", anna, &commands.ConfirmDeletions{Slot: "zones", Keys: []string{"ksk"}}})) {
 				t.Error("a person cannot confirm it")
 			}
 
-			kept := play(t, s, step{"node2", anna, &KeepKeys{Slot: "zones", Keys: []string{"ksk"}}})
+			kept := play(t, s, step{"node2", anna, &commands.KeepKeys{Slot: "zones", Keys: []string{"ksk"}}})
 			if inv := kept.Keys["zones"]["node1"]; len(inv.Gone)+len(inv.Bared)+len(inv.Baring) > 0 || followed(kept) {
 				t.Errorf("kept: %+v", inv)
 			}
@@ -59,8 +64,8 @@ func TestPostponedDeletion(t *testing.T) {
 
 // TestBaredBefore: before protocol 4, deleted certificates are recorded as older programs record them.
 func TestBaredBefore(t *testing.T) {
-	var inv Inventory
-	inv.markCertsDeleted("ksk", epoch, lastOf(certificateDeletionsUnconfirmed))
+	var inv model.Inventory
+	inv.MarkCertsDeleted("ksk", epoch, lastOf(earlier.CertificateDeletionsUnconfirmed))
 	if !inv.Bared["ksk"].Equal(epoch) || inv.Baring != nil {
 		t.Errorf("%+v", inv)
 	}
@@ -70,13 +75,14 @@ func TestBaredBefore(t *testing.T) {
 func keylessHistory() []step {
 	anchor := testDatum("1")
 	anchor.Subject = "CN=Partner"
-	report := step{"node2", daemon2, &ReportData{Slot: "tls", Certificates: true, Put: map[string]Datum{testInvite(1): anchor, testInvite(2): anchor}}}
+	report := step{"node2", daemon2, &commands.ReportData{Slot: "tls", Certificates: true,
+		Put: map[string]model.Datum{testInvite(1): anchor, testInvite(2): anchor}}}
 	return []step{
-		{"node3", daemon3, &ReportKeys{Slot: "zones", Remove: []string{"zsk-3"}, Deleted: []string{"zsk-3"}}},
-		{"node1", anna, &SetSync{Slot: "tls", Sync: SyncPolicy{Mode: Automatic, Certificates: true, Seal: true, BackupFirst: true}}},
+		{"node3", daemon3, &commands.ReportKeys{Slot: "zones", Remove: []string{"zsk-3"}, Deleted: []string{"zsk-3"}}},
+		{"node1", anna, &commands.SetSync{Slot: "tls", Sync: model.SyncPolicy{Mode: model.Automatic, Certificates: true, Seal: true, BackupFirst: true}}},
 		report, report, // time passes
-		{"node2", daemon2, &ReportData{Slot: "tls", Certificates: true, Remove: []string{testInvite(1)}, Problem: "it is full"}},
-		{"node2", daemon2, &FollowDeletion{Slot: "zones", Key: "zsk-1", Missed: "node3"}},
-		{"node2", daemon2, &FollowDeletion{Slot: "zones", Key: "zsk-3", Missed: "node3"}},
+		{"node2", daemon2, &commands.ReportData{Slot: "tls", Certificates: true, Remove: []string{testInvite(1)}, Problem: "it is full"}},
+		{"node2", daemon2, &commands.FollowDeletion{Slot: "zones", Key: "zsk-1", Missed: "node3"}},
+		{"node2", daemon2, &commands.FollowDeletion{Slot: "zones", Key: "zsk-3", Missed: "node3"}},
 	}
 }

@@ -5,42 +5,48 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // zones is a slot on three nodes in which deletions follow after ten seconds, with some keys on all of them.
-func zones(t *testing.T, keys ...string) *State {
+func zones(t *testing.T, keys ...string) *state.State {
 	t.Helper()
-	var held []Held
+	var held []model.Held
 	for _, fp := range keys {
 		held = append(held, testHeld(fp))
 	}
-	s := play(t, new(State), append(append(founding(), admission("node2", 2)...), admission("node3", 3)...)...)
-	s = play(t, s, step{"node1", anna, &PutSeat{Slot: "zones", Seat: testSeat("100")}}, step{"node2", anna, &PutSeat{Slot: "zones", Seat: testSeat("200")}},
-		step{"node3", anna, &PutSeat{Slot: "zones", Seat: testSeat("300")}},
-		step{"node1", anna, &SetSync{Slot: "zones", Sync: SyncPolicy{Mode: Automatic, Deletions: 10}}})
+	s := play(t, new(state.State), append(append(founding(), admission("node2", 2)...), admission("node3", 3)...)...)
+	s = play(t, s, step{"node1", anna, &commands.PutSeat{Slot: "zones", Seat: testSeat("100")}},
+		step{"node2", anna, &commands.PutSeat{Slot: "zones", Seat: testSeat("200")}},
+		step{"node3", anna, &commands.PutSeat{Slot: "zones", Seat: testSeat("300")}},
+		step{"node1", anna, &commands.SetSync{Slot: "zones", Sync: model.SyncPolicy{Mode: model.Automatic, Deletions: 10}}})
 	for _, node := range []string{"node1", "node2", "node3"} {
-		s = play(t, s, step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: held, Complete: true}})
+		s = play(t, s, step{node, model.Actor{Kind: model.ByNode, Name: node}, &commands.ReportKeys{Slot: "zones", Put: held, Complete: true}})
 	}
 	return s
 }
 
 // deletes is a node's report that a program has deleted keys there.
 func deletes(node string, keys ...string) step {
-	return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Remove: keys, Deleted: keys, Complete: true}}
+	return step{node, model.Actor{Kind: model.ByNode, Name: node}, &commands.ReportKeys{Slot: "zones", Remove: keys, Deleted: keys, Complete: true}}
 }
 
 func follows(node, key string) step {
-	return step{node, Actor{Kind: ByNode, Name: node}, &FollowDeletion{Slot: "zones", Key: key}}
+	return step{node, model.Actor{Kind: model.ByNode, Name: node}, &commands.FollowDeletion{Slot: "zones", Key: key}}
 }
 
 // clockOf is when the last entry was applied.
-func clockOf(s *State) time.Time { return epoch.Add(time.Duration(s.Index) * time.Second) }
+func clockOf(s *state.State) time.Time { return epoch.Add(time.Duration(s.Index) * time.Second) }
 
 // later lets some seconds pass.
-func later(t *testing.T, s *State, seconds int) *State {
+func later(t *testing.T, s *state.State, seconds int) *state.State {
 	t.Helper()
 	for range seconds {
-		s = play(t, s, step{"node2", daemon2, &ReportData{Slot: "zones"}})
+		s = play(t, s, step{"node2", daemon2, &commands.ReportData{Slot: "zones"}})
 	}
 	return s
 }
@@ -55,23 +61,23 @@ func TestDeletionFollows(t *testing.T) {
 	}
 
 	_, err := try(t, s, follows("node1", "ksk"))
-	wantCode(t, err, Conflict)
+	wantCode(t, err, model.Conflict)
 	s = later(t, s, 10)
 	for _, other := range []string{"node2", "node3"} { // which have not lost it
 		_, err = try(t, s, follows(other, "ksk"))
-		wantCode(t, err, NotFound)
+		wantCode(t, err, model.NotFound)
 	}
 
 	s = play(t, s, follows("node1", "ksk"))
 	d, ordered := s.Destruction("zones", "ksk")
-	if !ordered || d.DeletedOn != "node1" || !d.DeletedAt.Equal(gone.At) || !slices.Equal(sorted(d.Nodes), []string{"node2", "node3"}) ||
+	if !ordered || d.DeletedOn != "node1" || !d.DeletedAt.Equal(gone.At) || !slices.Equal(cow.SortedKeys(d.Nodes), []string{"node2", "node3"}) ||
 		len(s.Keys["zones"]["node1"].Gone) != 0 {
 		t.Fatalf("ordered %v: %+v", ordered, d)
 	}
 
 	for _, node := range []string{"node2", "node3"} {
-		s = play(t, s, step{node, Actor{Kind: ByNode, Name: node}, &ReportDestroyed{Slot: "zones", Key: "ksk"}},
-			step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
+		s = play(t, s, step{node, model.Actor{Kind: model.ByNode, Name: node}, &commands.ReportDestroyed{Slot: "zones", Key: "ksk"}},
+			step{node, model.Actor{Kind: model.ByNode, Name: node}, &commands.ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
 	}
 
 	if d, _ := s.Destruction("zones", "ksk"); d.Open() != 0 || len(s.Keys["zones"]["node2"].Gone) != 0 {
@@ -93,34 +99,35 @@ func TestDeletionFollows(t *testing.T) {
 // TestDeletionStays: what is no deletion by a program, or was not meant, is not followed.
 func TestDeletionStays(t *testing.T) {
 	deleted := play(t, zones(t, "ksk", "zsk"), deletes("node1", "ksk"))
-	policy := func(p SyncPolicy) step { return step{"node1", anna, &SetSync{Slot: "zones", Sync: p}} }
+	policy := func(p model.SyncPolicy) step { return step{"node1", anna, &commands.SetSync{Slot: "zones", Sync: p}} }
 	put := func(node, fp string) step {
-		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: []Held{testHeld(fp)}, Complete: true}}
+		return step{node, model.Actor{Kind: model.ByNode, Name: node}, &commands.ReportKeys{Slot: "zones", Put: []model.Held{testHeld(fp)}, Complete: true}}
 	}
 
-	for name, s := range map[string]*State{
+	for name, s := range map[string]*state.State{
 		"the node does not say that it was deleted": play(t, zones(t, "ksk"),
-			step{"node1", daemon1, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}}),
-		"the policy lets deletions stay": play(t, zones(t, "ksk"), policy(SyncPolicy{Mode: Automatic}), deletes("node1", "ksk")),
+			step{"node1", daemon1, &commands.ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}}),
+		"the policy lets deletions stay": play(t, zones(t, "ksk"), policy(model.SyncPolicy{Mode: model.Automatic}), deletes("node1", "ksk")),
 		"the node takes no part": play(t, zones(t, "ksk"),
-			policy(SyncPolicy{Mode: Automatic, Nodes: []string{"node2", "node3"}, Deletions: 10}), deletes("node1", "ksk")),
+			policy(model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node2", "node3"}, Deletions: 10}), deletes("node1", "ksk")),
 		"such keys do not travel by themselves": play(t, zones(t, "ksk"),
-			policy(SyncPolicy{Mode: Automatic, Types: []string{"RSA"}, Deletions: 10}), deletes("node1", "ksk")),
-		"the policy is another one by now": play(t, deleted, policy(SyncPolicy{Mode: Automatic}), policy(SyncPolicy{Mode: Automatic, Deletions: 10})),
-		"it was created again there":       play(t, deleted, put("node1", "ksk")),
+			policy(model.SyncPolicy{Mode: model.Automatic, Types: []string{"RSA"}, Deletions: 10}), deletes("node1", "ksk")),
+		"the policy is another one by now": play(t, deleted, policy(model.SyncPolicy{Mode: model.Automatic}),
+			policy(model.SyncPolicy{Mode: model.Automatic, Deletions: 10})),
+		"it was created again there": play(t, deleted, put("node1", "ksk")),
 		"it was created again elsewhere": play(t, deleted,
-			step{"node2", daemon2, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}}}, put("node2", "ksk")),
-		"the node has another token":         play(t, deleted, step{"node1", anna, &PutSeat{Slot: "zones", Seat: testSeat("101")}}),
-		"the slot was removed from the node": play(t, deleted, step{"node1", daemon1, &LeaveSlot{Slot: "zones", Serial: "100"}}),
-		"the slot was removed, and is back": play(t, deleted, step{"node1", daemon1, &LeaveSlot{Slot: "zones", Serial: "100"}},
-			step{"node1", anna, &PutSeat{Slot: "zones", Seat: testSeat("100")}}),
+			step{"node2", daemon2, &commands.ReportKeys{Slot: "zones", Remove: []string{"ksk"}}}, put("node2", "ksk")),
+		"the node has another token":         play(t, deleted, step{"node1", anna, &commands.PutSeat{Slot: "zones", Seat: testSeat("101")}}),
+		"the slot was removed from the node": play(t, deleted, step{"node1", daemon1, &commands.LeaveSlot{Slot: "zones", Serial: "100"}}),
+		"the slot was removed, and is back": play(t, deleted, step{"node1", daemon1, &commands.LeaveSlot{Slot: "zones", Serial: "100"}},
+			step{"node1", anna, &commands.PutSeat{Slot: "zones", Seat: testSeat("100")}}),
 		"the node is not certain any more": play(t, later(t, deleted, 10),
-			step{"node1", daemon1, &FollowDeletion{Slot: "zones", Key: "ksk", Problem: "another key may be it"}}),
-		"somebody keeps it": play(t, deleted, step{"node2", anna, &KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}),
+			step{"node1", daemon1, &commands.FollowDeletion{Slot: "zones", Key: "ksk", Problem: "another key may be it"}}),
+		"somebody keeps it": play(t, deleted, step{"node2", anna, &commands.KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}),
 	} {
 		s = later(t, s, 12)
 		for _, node := range []string{"node1", "node2", "node3"} {
-			if _, err := try(t, s, follows(node, "ksk")); !isCode(err, NotFound) {
+			if _, err := try(t, s, follows(node, "ksk")); !isCode(err, model.NotFound) {
 				t.Errorf("%s: %s has the others follow: %v", name, node, err)
 			}
 		}
@@ -134,14 +141,14 @@ func TestDeletionStays(t *testing.T) {
 // does.
 func TestKeepKeys(t *testing.T) {
 	deleted := play(t, zones(t, "ksk", "zsk"), deletes("node1", "ksk"))
-	keep := step{"node2", anna, &KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}
+	keep := step{"node2", anna, &commands.KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}
 	inv := play(t, deleted, keep).Keys["zones"]["node1"]
 	if _, released := inv.Released["ksk"]; !released || len(inv.Gone) != 0 {
 		t.Errorf("it does not come back: %+v", inv)
 	}
 
-	guarded := play(t, deleted, person("vera", RoleGrant{Role: Auditor}), person("otto", RoleGrant{Role: SecurityOfficer}),
-		step{"node1", anna, &SetPolicy{Act: "keys.restore", Needs: 1, Role: Auditor}})
+	guarded := play(t, deleted, person("vera", model.RoleGrant{Role: model.Auditor}), person("otto", model.RoleGrant{Role: model.SecurityOfficer}),
+		step{"node1", anna, &commands.SetPolicy{Act: "keys.restore", Needs: 1, Role: model.Auditor}})
 	inv = play(t, guarded, keep).Keys["zones"]["node1"]
 	if _, released := inv.Released["ksk"]; released || len(inv.Gone) != 1 || !inv.Gone["ksk"].Due.IsZero() {
 		t.Errorf("with a policy: %+v", inv)
@@ -149,13 +156,13 @@ func TestKeepKeys(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		do   step
-		want Code
+		want model.Code
 	}{
-		"a key that nobody has deleted": {step{"node2", anna, &KeepKeys{Slot: "zones", Keys: []string{"zsk"}}}, NotFound},
-		"no slot":                       {step{"node2", anna, &KeepKeys{Slot: "other", Keys: []string{"ksk"}}}, NotFound},
-		"by a node":                     {step{"node1", daemon1, keep.cmd}, Denied},
-		"confirmed by a node":           {step{"node1", daemon1, &ConfirmDeletions{Slot: "zones", Keys: []string{"ksk"}}}, Denied},
-		"confirmed, and nobody has it":  {step{"node2", anna, &ConfirmDeletions{Slot: "zones", Keys: []string{"zsk"}}}, NotFound},
+		"a key that nobody has deleted": {step{"node2", anna, &commands.KeepKeys{Slot: "zones", Keys: []string{"zsk"}}}, model.NotFound},
+		"no slot":                       {step{"node2", anna, &commands.KeepKeys{Slot: "other", Keys: []string{"ksk"}}}, model.NotFound},
+		"by a node":                     {step{"node1", daemon1, keep.cmd}, model.Denied},
+		"confirmed by a node":           {step{"node1", daemon1, &commands.ConfirmDeletions{Slot: "zones", Keys: []string{"ksk"}}}, model.Denied},
+		"confirmed, and nobody has it":  {step{"node2", anna, &commands.ConfirmDeletions{Slot: "zones", Keys: []string{"zsk"}}}, model.NotFound},
 	} {
 		_, err := try(t, deleted, c.do)
 		if !isCode(err, c.want) {
@@ -174,13 +181,13 @@ func TestLoss(t *testing.T) {
 			t.Errorf("%s is no loss", fp)
 		}
 	}
-	if e := lost.Audit[len(lost.Audit)-1]; e.Alert != AlertLoss || e.Act != actDeleted {
+	if e := lost.Audit[len(lost.Audit)-1]; e.Alert != model.AlertLoss || e.Act != model.ActDeleted {
 		t.Errorf("the last entry is %+v", e)
 	}
 	_, err := try(t, later(t, lost, 10), follows("node1", "k1"))
-	wantCode(t, err, Conflict)
+	wantCode(t, err, model.Conflict)
 
-	s := play(t, lost, step{"node2", anna, &ConfirmDeletions{Slot: "zones", Keys: all[:4]}})
+	s := play(t, lost, step{"node2", anna, &commands.ConfirmDeletions{Slot: "zones", Keys: all[:4]}})
 	for _, fp := range all[:4] {
 		if d, ordered := s.Destruction("zones", fp); !ordered || d.By != anna.String() || d.DeletedOn != "node1" {
 			t.Errorf("%s: ordered %v, %+v", fp, ordered, d)
@@ -210,17 +217,17 @@ func TestLoss(t *testing.T) {
 
 // TestDeletedKeyReturnsWithToken: a package from before a token left does not make its copy one that was on its way.
 func TestDeletedKeyReturnsWithToken(t *testing.T) {
-	put := &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}
+	put := &commands.ReportKeys{Slot: "zones", Put: []model.Held{testHeld("ksk")}, Complete: true}
 	p := testPackage("pkg-1", "node3")
 	p.Slot = "zones"
 	p.Keys = []string{"ksk"}
 	p.Auto = true
-	s := play(t, zones(t, "zsk"), step{"node2", daemon2, put}, step{"node2", daemon2, &RecordPackage{Package: p}}, step{"node3", daemon3, put},
-		step{"node3", daemon3, &RecordReceipt{Package: p.ID, Receipt: Receipt{Imported: 1}}},
-		step{"node3", daemon3, &LeaveSlot{Slot: "zones", Serial: "300"}}, deletes("node2", "ksk"))
+	s := play(t, zones(t, "zsk"), step{"node2", daemon2, put}, step{"node2", daemon2, &commands.RecordPackage{Package: p}}, step{"node3", daemon3, put},
+		step{"node3", daemon3, &commands.RecordReceipt{Package: p.ID, Receipt: model.Receipt{Imported: 1}}},
+		step{"node3", daemon3, &commands.LeaveSlot{Slot: "zones", Serial: "300"}}, deletes("node2", "ksk"))
 
-	s = play(t, later(t, s, 10), follows("node2", "ksk"), step{"node3", anna, &PutSeat{Slot: "zones", Seat: testSeat("300")}})
-	for s, want := range map[*State]bool{s: false, beforeLasting(s): true} {
+	s = play(t, later(t, s, 10), follows("node2", "ksk"), step{"node3", anna, &commands.PutSeat{Slot: "zones", Seat: testSeat("300")}})
+	for s, want := range map[*state.State]bool{s: false, beforeLasting(s): true} {
 		if _, ordered := play(t, s, step{"node3", daemon3, put}).Destruction("zones", "ksk"); ordered != want {
 			t.Errorf("in protocol %d, the copy is to be destroyed: %t", s.Protocol(), ordered)
 		}
@@ -231,10 +238,10 @@ func TestDeletedKeyReturnsWithToken(t *testing.T) {
 // or on a node that was away, is destroyed.
 func TestDeletedKeyAgain(t *testing.T) {
 	s := play(t, later(t, play(t, zones(t, "ksk", "zsk"), deletes("node1", "ksk")), 10), follows("node1", "ksk"),
-		step{"node2", daemon2, &ReportDestroyed{Slot: "zones", Key: "ksk"}},
-		step{"node2", daemon2, &ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
+		step{"node2", daemon2, &commands.ReportDestroyed{Slot: "zones", Key: "ksk"}},
+		step{"node2", daemon2, &commands.ReportKeys{Slot: "zones", Remove: []string{"ksk"}, Complete: true}})
 	put := func(node string) step {
-		return step{node, Actor{Kind: ByNode, Name: node}, &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}}
+		return step{node, model.Actor{Kind: model.ByNode, Name: node}, &commands.ReportKeys{Slot: "zones", Put: []model.Held{testHeld("ksk")}, Complete: true}}
 	}
 
 	for _, node := range []string{"node1", "node2"} {
@@ -245,7 +252,7 @@ func TestDeletedKeyAgain(t *testing.T) {
 
 	changed := testHeld("ksk")
 	changed.Label = "other"
-	if d, ordered := play(t, s, step{"node3", daemon3, &ReportKeys{Slot: "zones", Put: []Held{changed}, Complete: true}}).
+	if d, ordered := play(t, s, step{"node3", daemon3, &commands.ReportKeys{Slot: "zones", Put: []model.Held{changed}, Complete: true}}).
 		Destruction("zones", "ksk"); !ordered || d.Open() != 1 {
 		t.Errorf("node3, which was away, keeps its old copy: %+v", d)
 	}
@@ -255,17 +262,17 @@ func TestDeletedKeyAgain(t *testing.T) {
 	p.Slot = "zones"
 	p.Keys = []string{"ksk"}
 	p.Auto = true
-	s = play(t, s, step{"node2", daemon2, &RecordPackage{Package: p}}, put("node1"), deletes("node1", "ksk"), put("node3"))
+	s = play(t, s, step{"node2", daemon2, &commands.RecordPackage{Package: p}}, put("node1"), deletes("node1", "ksk"), put("node3"))
 	if s.Keys["zones"]["node1"].Gone["ksk"].Due.IsZero() {
 		t.Error("a package that was on its way to node3 keeps the key")
 	}
 
 	s = play(t, later(t, s, 10), follows("node1", "ksk"))
-	if d, _ := s.Destruction("zones", "ksk"); !slices.Equal(sorted(d.Nodes), []string{"node2", "node3"}) {
-		t.Errorf("destroyed on %v", sorted(d.Nodes))
+	if d, _ := s.Destruction("zones", "ksk"); !slices.Equal(cow.SortedKeys(d.Nodes), []string{"node2", "node3"}) {
+		t.Errorf("destroyed on %v", cow.SortedKeys(d.Nodes))
 	}
 
-	s = play(t, s, step{"node1", anna, &DestroyKey{Slot: "zones", Key: "ksk", Label: "ca-2026"}}) // people may mean all nodes, and for good
+	s = play(t, s, step{"node1", anna, &commands.DestroyKey{Slot: "zones", Key: "ksk", Label: "ca-2026"}}) // people may mean all nodes, and for good
 	if d, _ := s.Destruction("zones", "ksk"); d.DeletedOn != "" || d.By != anna.String() {
 		t.Errorf("the order is %+v", d)
 	}
@@ -278,21 +285,22 @@ func TestDeletedCertificates(t *testing.T) {
 	bare.Certs = ""
 	bare.Stored = "01"
 	bare.StoredSince = time.Time{}
-	report := &ReportKeys{Slot: "zones", Put: []Held{bare}, Deleted: []string{"ksk"}, Complete: true}
+	report := &commands.ReportKeys{Slot: "zones", Put: []model.Held{bare}, Deleted: []string{"ksk"}, Complete: true}
 	s := play(t, zones(t, "ksk"), step{"node1", daemon1, report})
 	if due := s.Keys["zones"]["node1"].Baring["ksk"].Due; !due.Equal(clockOf(s).Add(10 * time.Second)) {
 		t.Fatalf("the others follow at %v", due)
 	}
-	if len(play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "zones", Put: []Held{testHeld("ksk")}, Complete: true}}).Keys["zones"]["node1"].Bared) != 0 {
+	if len(play(t, s, step{"node1", daemon1, &commands.ReportKeys{Slot: "zones", Put: []model.Held{testHeld("ksk")},
+		Complete: true}}).Keys["zones"]["node1"].Bared) != 0 {
 		t.Error("certificates that are there again are deleted elsewhere")
 	}
 
-	kept := play(t, s, step{"node2", anna, &KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}).Keys["zones"]
+	kept := play(t, s, step{"node2", anna, &commands.KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}).Keys["zones"]
 	if one, two := kept["node1"].List().Get("ksk"), kept["node2"].List().Get("ksk"); !one.Behind(two) || two.Behind(one) || len(kept["node1"].Bared) != 0 {
 		t.Errorf("node1 does not get them back: %+v, %+v", one, two)
 	}
 
-	now := play(t, s, step{"node2", anna, &ConfirmDeletions{Slot: "zones", Keys: []string{"ksk"}}})
+	now := play(t, s, step{"node2", anna, &commands.ConfirmDeletions{Slot: "zones", Keys: []string{"ksk"}}})
 	if due := now.Keys["zones"]["node1"].Bared["ksk"]; !due.Equal(clockOf(now)) {
 		t.Errorf("confirmed, the others follow at %v", due)
 	}
@@ -301,20 +309,20 @@ func TestDeletedCertificates(t *testing.T) {
 // TestCheckDeletions: which delays can be set, and in which words they are told.
 func TestCheckDeletions(t *testing.T) {
 	for _, c := range []struct {
-		policy SyncPolicy
+		policy model.SyncPolicy
 		want   string // "" where it is refused
 	}{
-		{SyncPolicy{Mode: Automatic}, "deletions stay on their node"},
-		{SyncPolicy{Mode: Automatic, Deletions: 5}, "deletions follow after 5 seconds"},
-		{SyncPolicy{Mode: OnApproval, Deletions: 90 * 60}, "deletions follow after 90 minutes"},
-		{SyncPolicy{Mode: Automatic, Deletions: 24 * 60 * 60}, "deletions follow after 24 hours"},
-		{SyncPolicy{Mode: Automatic, Deletions: 90 * 24 * 60 * 60}, "deletions follow after 90 days"},
-		{SyncPolicy{Mode: Automatic, Deletions: 90*24*60*60 + 1}, ""},
-		{SyncPolicy{Mode: Automatic, Deletions: 4}, ""},
-		{SyncPolicy{Mode: Automatic, Deletions: -1}, ""},
-		{SyncPolicy{Mode: ByHand, Deletions: 60}, ""},
+		{model.SyncPolicy{Mode: model.Automatic}, "deletions stay on their node"},
+		{model.SyncPolicy{Mode: model.Automatic, Deletions: 5}, "deletions follow after 5 seconds"},
+		{model.SyncPolicy{Mode: model.OnApproval, Deletions: 90 * 60}, "deletions follow after 90 minutes"},
+		{model.SyncPolicy{Mode: model.Automatic, Deletions: 24 * 60 * 60}, "deletions follow after 24 hours"},
+		{model.SyncPolicy{Mode: model.Automatic, Deletions: 90 * 24 * 60 * 60}, "deletions follow after 90 days"},
+		{model.SyncPolicy{Mode: model.Automatic, Deletions: 90*24*60*60 + 1}, ""},
+		{model.SyncPolicy{Mode: model.Automatic, Deletions: 4}, ""},
+		{model.SyncPolicy{Mode: model.Automatic, Deletions: -1}, ""},
+		{model.SyncPolicy{Mode: model.ByHand, Deletions: 60}, ""},
 	} {
-		err := CheckSync(c.policy)
+		err := model.CheckSync(c.policy)
 		if (err == nil) != (c.want != "") || (c.want != "" && c.policy.DeletionWords() != c.want) {
 			t.Errorf("%+v: %v, %q, want %q", c.policy, err, c.policy.DeletionWords(), c.want)
 		}
@@ -329,15 +337,15 @@ func TestEarlierDeletionIsNotFollowed(t *testing.T) {
 
 	p.Slot = "zones"
 	p.Keys = []string{"ksk"}
-	for name, s := range map[string]*State{
-		"order withdrawn": play(t, followed, step{"node1", anna, &WithdrawDestruction{Slot: "zones", Key: "ksk"}}),
+	for name, s := range map[string]*state.State{
+		"order withdrawn": play(t, followed, step{"node1", anna, &commands.WithdrawDestruction{Slot: "zones", Key: "ksk"}}),
 		"created again":   play(t, followed, lists("node1", "ksk")),
-		"kept":            play(t, deleted, step{"node1", anna, &KeepKeys{Slot: "zones", Keys: p.Keys}}),
-		"copied back":     play(t, deleted, step{"node1", anna, &RestoreKeys{Slot: "zones", Node: "node1", Keys: p.Keys}}),
-		"restored":        play(t, deleted, step{"node1", anna, &RecordPackage{Package: p}}),
+		"kept":            play(t, deleted, step{"node1", anna, &commands.KeepKeys{Slot: "zones", Keys: p.Keys}}),
+		"copied back":     play(t, deleted, step{"node1", anna, &commands.RestoreKeys{Slot: "zones", Node: "node1", Keys: p.Keys}}),
+		"restored":        play(t, deleted, step{"node1", anna, &commands.RecordPackage{Package: p}}),
 	} {
 		gone := play(t, s, deletes("node2", "ksk"), deletes("node3", "ksk"))
-		if _, vanished := gone.VanishedKey("zones", "ksk"); gone.aboutToFollow("zones", "ksk") || vanished == gone.listsKey("zones", "ksk") {
+		if _, vanished := gone.VanishedKey("zones", "ksk"); gone.AboutToFollow("zones", "ksk") || vanished == gone.ListsKey("zones", "ksk") {
 			t.Errorf("%s: vanished %t, %+v", name, vanished, gone.Keys["zones"]["node2"].Gone)
 		}
 
@@ -350,7 +358,7 @@ func TestEarlierDeletionIsNotFollowed(t *testing.T) {
 		if again, _ := s.Report("zones", "node2", found, nil, 0); len(again) > 0 {
 			t.Errorf("%s: the node keeps reporting", name)
 		}
-		if !play(t, s, deletes("node2", "ksk")).aboutToFollow("zones", "ksk") {
+		if !play(t, s, deletes("node2", "ksk")).AboutToFollow("zones", "ksk") {
 			t.Errorf("%s: a deletion is not followed, although the node has seen the key since", name)
 		}
 	}

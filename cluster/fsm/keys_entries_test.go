@@ -4,16 +4,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestEntriesGetTheIndexOfTheirReport(t *testing.T) {
 	s := travelState(t)
-	held := func(s *State) Held { return s.Keys["payments"]["node1"].List().Get("key-1") }
-	rename := func(seen Held, label string) step {
+	held := func(s *state.State) model.Held { return s.Keys["payments"]["node1"].List().Get("key-1") }
+	rename := func(seen model.Held, label string) step {
 		seen.Stored = label
 		seen.Entry = reconcile.Entry{ID: reconcile.Name{Digest: "01"}, Label: reconcile.Name{Digest: label, Version: reconcile.Pending}}.Encode()
-		return step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{seen}, Complete: true}}
+		return step{"node1", daemon1, &commands.ReportKeys{Slot: "payments", Put: []model.Held{seen}, Complete: true}}
 	}
 
 	before := held(s)
@@ -24,7 +27,7 @@ func TestEntriesGetTheIndexOfTheirReport(t *testing.T) {
 	}
 
 	late := rename(before, "bb") // computed from a state without the first report
-	if s = play(t, s, late); held(s) != first || s.Lists("node1", late.cmd.(*ReportKeys)) {
+	if s = play(t, s, late); held(s) != first || s.Lists("node1", late.cmd.(*commands.ReportKeys)) {
 		t.Errorf("an outdated report counts: %+v", held(s))
 	}
 	if s = play(t, s, rename(first, "bb")); held(s).Entry.Decode().Label.Version != reconcile.Version(s.Index) ||

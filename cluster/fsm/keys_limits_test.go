@@ -8,10 +8,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // oddHeld is a key with any names, lengths and numbers that a token can show.
-func oddHeld(r *rand.Rand) Held {
+func oddHeld(r *rand.Rand) model.Held {
 	text := func(most int) string {
 		letters := []rune("ab <&\"\\\x00\n\u00a0\u200b\u2028é漢🔑…")
 		b := strings.Builder{}
@@ -24,25 +28,25 @@ func oddHeld(r *rand.Rand) Held {
 		return b.String()
 	}
 
-	h := Held{
+	h := model.Held{
 		Fingerprint:  fmt.Sprintf("%064x", r.Uint64()),
-		Class:        []string{PrivateKey, SecretKey}[r.IntN(2)],
-		Type:         text(maxKeyType),
-		ID:           hex.EncodeToString([]byte(text(maxKeyID / 2))),
-		Label:        text(maxKeyLabel),
+		Class:        []string{model.PrivateKey, model.SecretKey}[r.IntN(2)],
+		Type:         text(model.MaxKeyType),
+		ID:           hex.EncodeToString([]byte(text(model.MaxKeyID / 2))),
+		Label:        text(model.MaxKeyLabel),
 		Extractable:  r.IntN(2) == 0,
-		Certificates: []int{0, 1, 17, maxBeside, maxBeside + 1, 1 << 20}[r.IntN(6)],
-		Traits:       text(maxTraits),
+		Certificates: []int{0, 1, 17, model.MaxBeside, model.MaxBeside + 1, 1 << 20}[r.IntN(6)],
+		Traits:       text(model.MaxTraits),
 	}
 	if r.IntN(2) == 0 {
-		h.Obstacle = text(maxText)
+		h.Obstacle = text(model.MaxText)
 	}
 
 	var digests []string
 	for i := range min(h.Certificates, 30) {
 		digests = append(digests, fmt.Sprintf("%064x", 1000*r.Uint64()+uint64(i)))
 	}
-	h.Certs = NewCerts(digests)
+	h.Certs = model.NewCerts(digests)
 	return h
 }
 
@@ -50,9 +54,9 @@ func oddHeld(r *rand.Rand) Held {
 func TestReportAnything(t *testing.T) {
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		s := play(t, new(State), append(founding(), step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("1")}})...)
+		s := play(t, new(state.State), append(founding(), step{"node1", anna, &commands.PutSeat{Slot: "payments", Seat: testSeat("1")}})...)
 
-		found := map[string]Held{}
+		found := map[string]model.Held{}
 		for range r.IntN(1200) {
 			h := oddHeld(r)
 			found[h.Fingerprint] = h
@@ -66,10 +70,10 @@ func TestReportAnything(t *testing.T) {
 			}
 
 			for _, c := range list {
-				if err := c.validate(); err != nil {
+				if err := c.Validate(); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
-				if _, err := EncodeLogEntry(c, Meta{}); err != nil {
+				if _, err := commands.EncodeLogEntry(c, model.Meta{}); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
 				s = play(t, s, step{"node1", daemon1, c})
@@ -84,25 +88,25 @@ func TestReportAnything(t *testing.T) {
 
 // What is cut is told apart from all else.
 func TestCutNames(t *testing.T) {
-	s := &State{Nodes: map[string]Node{"node1": {Protocol: Protocol}}}
-	fit := func(h Held) Held { s.fitToLimits(&h); return h }
+	s := &state.State{Nodes: map[string]model.Node{"node1": {Protocol: model.Protocol}}}
+	fit := func(h model.Held) model.Held { s.FitToLimits(&h); return h }
 	long := strings.Repeat("6b", 300)
-	a := fit(Held{ID: long, Label: "ca", Type: "EC P-384", Extractable: true})
-	b := fit(Held{ID: long + "6b", Label: "ca", Type: "EC P-384"})
+	a := fit(model.Held{ID: long, Label: "ca", Type: "EC P-384", Extractable: true})
+	b := fit(model.Held{ID: long + "6b", Label: "ca", Type: "EC P-384"})
 	if a.ID == b.ID || !strings.HasPrefix(a.ID, "6b6b") || a.Obstacle != "" {
 		t.Errorf("two long IDs are listed as %q and %q: %s", a.ID, b.ID, a.Obstacle)
 	}
 
-	label := fit(Held{Label: strings.Repeat("ü", 300)})
-	if twin := fit(Held{Label: label.Label}); twin.Label == label.Label {
+	label := fit(model.Held{Label: strings.Repeat("ü", 300)})
+	if twin := fit(model.Held{Label: label.Label}); twin.Label == label.Label {
 		t.Errorf("a label that another program has made to look like %q is taken for it", label.Label)
 	}
-	if h := (Held{ID: "01", Label: "CA 2026", Type: "RSA 4096", Extractable: true, Traits: "u1"}); fit(h) != h {
+	if h := (model.Held{ID: "01", Label: "CA 2026", Type: "RSA 4096", Extractable: true, Traits: "u1"}); fit(h) != h {
 		t.Errorf("a usual key becomes %+v", fit(h))
 	}
 
-	crowd := Held{Certificates: maxBeside + 1, Extractable: true}
-	if h := fit(crowd); h.Certificates != maxBeside || h.Obstacle != "certificates: 1001" {
+	crowd := model.Held{Certificates: model.MaxBeside + 1, Extractable: true}
+	if h := fit(crowd); h.Certificates != model.MaxBeside || h.Obstacle != "certificates: 1001" {
 		t.Errorf("a key with too many certificates: %+v", h)
 	}
 
@@ -115,8 +119,8 @@ func TestCutNames(t *testing.T) {
 
 // Of more keys than can be listed, those that are listed stay, and others follow when there is room.
 func TestMoreKeysThanListed(t *testing.T) {
-	s := play(t, new(State), append(founding(), step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("1")}})...)
-	found := map[string]Held{}
+	s := play(t, new(state.State), append(founding(), step{"node1", anna, &commands.PutSeat{Slot: "payments", Seat: testSeat("1")}})...)
+	found := map[string]model.Held{}
 	add := func(prefix string, n int) {
 		for i := range n {
 			h := testHeld(fmt.Sprintf("%s%05d", prefix, i))
@@ -136,9 +140,9 @@ func TestMoreKeysThanListed(t *testing.T) {
 		return len(list), unlisted
 	}
 
-	add("m", maxKeys)
+	add("m", model.MaxKeys)
 	if _, unlisted := report(); unlisted != 0 {
-		t.Fatalf("%d of %d keys are left out", unlisted, maxKeys)
+		t.Fatalf("%d of %d keys are left out", unlisted, model.MaxKeys)
 	}
 
 	add("a", 3) // before all others in order
@@ -150,7 +154,7 @@ func TestMoreKeysThanListed(t *testing.T) {
 	}
 
 	held := s.Keys["payments"]["node1"].List().Map()
-	if got := slices.Sorted(maps.Keys(held))[:3]; len(held) != maxKeys || !slices.Equal(got, []string{"a00000", "a00001", "m00000"}) {
+	if got := slices.Sorted(maps.Keys(held))[:3]; len(held) != model.MaxKeys || !slices.Equal(got, []string{"a00000", "a00001", "m00000"}) {
 		t.Errorf("%d keys are listed, the first ones %q", len(held), got)
 	}
 }

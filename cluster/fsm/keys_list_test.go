@@ -5,31 +5,36 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // A report may name a key twice, and may remove a key that it then puts back.
 func TestReportWithRepeatedKeys(t *testing.T) {
-	s := play(t, new(State), history()...)
+	s := play(t, new(state.State), history()...)
 	before := s.Keys["payments"]["node1"].List().Len()
 	s = play(t, s,
-		step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("a"), testHeld("b"), testHeld("a")}}},
-		step{"node1", daemon1, &ReportKeys{Slot: "payments", Remove: []string{"a", "b", "a", "unknown"}, Put: []Held{testHeld("b")}}})
+		step{"node1", daemon1, &commands.ReportKeys{Slot: "payments", Put: []model.Held{testHeld("a"), testHeld("b"), testHeld("a")}}},
+		step{"node1", daemon1, &commands.ReportKeys{Slot: "payments", Remove: []string{"a", "b", "a", "unknown"}, Put: []model.Held{testHeld("b")}}})
 	if list := s.Keys["payments"]["node1"].List(); list.Has("a") || !list.Has("b") || list.Len() != before+1 {
-		t.Errorf("the node has the keys %v", sorted(list.Map()))
+		t.Errorf("the node has the keys %v", cow.SortedKeys(list.Map()))
 	}
 }
 
 // withManyKeys returns a state in which node1 holds n more keys.
-func withManyKeys(t testing.TB, n int) *State {
-	s := play(t, new(State), history()...)
-	keys := make([]Held, n)
+func withManyKeys(t testing.TB, n int) *state.State {
+	s := play(t, new(state.State), history()...)
+	keys := make([]model.Held, n)
 	for i := range keys {
 		keys[i] = testHeld(fmt.Sprintf("%064x", i))
 	}
 
 	inv := s.Keys["payments"]["node1"]
-	inv.list = inv.list.with(nil, keys, nil)
-	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node1", inv))
+	inv.ChangeKeys(nil, keys, nil)
+	s.Keys = cow.With(s.Keys, "payments", cow.With(s.Keys["payments"], "node1", inv))
 	return s
 }
 
@@ -37,7 +42,7 @@ func withManyKeys(t testing.TB, n int) *State {
 func TestReportCostsTheSameAmongManyKeys(t *testing.T) {
 	allocated := func(keys int) uint64 {
 		s := withManyKeys(t, keys)
-		report := step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("new")}}}
+		report := step{"node1", daemon1, &commands.ReportKeys{Slot: "payments", Put: []model.Held{testHeld("new")}}}
 		var samples []uint64
 		for range 9 { // the least, because the counter includes other goroutines
 			var before, after runtime.MemStats

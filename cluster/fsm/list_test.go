@@ -5,15 +5,17 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Approvals are bound to the JSON of an act, so a List must be written exactly as a slice is.
 func TestListIsEncodedAsSlice(t *testing.T) {
 	type withSlice struct {
-		Keys []ActKey `json:"keys,omitempty"`
+		Keys []model.ActKey `json:"keys,omitempty"`
 	}
 	type withList struct {
-		Keys List[ActKey] `json:"keys,omitzero"`
+		Keys model.List[model.ActKey] `json:"keys,omitzero"`
 	}
 
 	for _, text := range []string{`{}`, `{"keys":null}`, `{"keys":[]}`, `{"keys":[ {"label":"<ü>","fp":"a"}, {} ]}`} {
@@ -24,7 +26,7 @@ func TestListIsEncodedAsSlice(t *testing.T) {
 		}
 		want, _ := json.Marshal(slice)
 		got, _ := json.Marshal(list)
-		if string(got) != string(want) || list.Keys != ListOf(slice.Keys...) || !slices.Equal(list.Keys.Items(), slice.Keys) {
+		if string(got) != string(want) || list.Keys != model.ListOf(slice.Keys...) || !slices.Equal(list.Keys.Items(), slice.Keys) {
 			t.Errorf("%s is written as %s, want %s", text, got, want)
 		}
 	}

@@ -3,7 +3,11 @@ package fsm
 import (
 	"maps"
 	"slices"
-	"time"
+
+	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // Another machine can get the name of a node that is gone. The new machine inherits the name's place in applications and in the
@@ -11,34 +15,27 @@ import (
 // old node: no invitation, no request for approval, and no place among the nodes of custodians.
 
 // revokeNodeConsent revokes the consent that was given for a node that is no longer a member.
-func (s *State) revokeNodeConsent(n Node, m Meta) {
-	if s.replays(consentOutlivesNodes) {
+func revokeNodeConsent(s *state.State, n model.Node, m model.Meta) {
+	if s.Replays(earlier.ConsentOutlivesNodes) {
 		return
 	}
 
-	s.meet(incident{Meta: m, event: NodeRemoved, protocol: s.Protocol(), node: n})
+	meet(s, state.Incident{Meta: m, Event: model.NodeRemoved, Protocol: s.Protocol(), Node: n})
 	// Remove the node from all splits, not only from the newest: an earlier split stays while some token has its code.
-	for _, label := range sorted(s.Slots) {
+	for _, label := range cow.SortedKeys(s.Slots) {
 		slot := s.Slots[label]
-		if !slices.ContainsFunc(slot.Custody, func(p Split) bool { return slices.Contains(p.Nodes, n.Name) }) {
+		if !slices.ContainsFunc(slot.Custody, func(p model.Split) bool { return slices.Contains(p.Nodes, n.Name) }) {
 			continue
 		}
 		slot.Custody = slices.Clone(slot.Custody)
 		for i, p := range slot.Custody {
 			slot.Custody[i].Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(name string) bool { return name == n.Name })
 		}
-		s.Slots = with(s.Slots, label, slot)
+		s.Slots = cow.With(s.Slots, label, slot)
 	}
 }
 
-func (s *State) dropInvites(drop func(Invite) bool) {
+func dropInvites(s *state.State, drop func(model.Invite) bool) {
 	s.Invites = maps.Clone(s.Invites)
-	maps.DeleteFunc(s.Invites, func(_ string, i Invite) bool { return drop(i) })
-}
-
-// HasNamesake reports whether, in s, a name still belongs to an earlier node than the one that joined at the given time. A new node
-// passes through such states while it catches up with the log, and must not take the earlier node's place.
-func (s *State) HasNamesake(name string, joined time.Time) bool {
-	n, there := s.Nodes[name]
-	return there && n.Joined.Before(joined)
+	maps.DeleteFunc(s.Invites, func(_ string, i model.Invite) bool { return drop(i) })
 }

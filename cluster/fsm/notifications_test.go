@@ -5,11 +5,15 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
-func testNotices() *RecordNotices {
-	return &RecordNotices{
-		Recipients: []NoticeRecipient{{
+func testNotices() *commands.RecordNotices {
+	return &commands.RecordNotices{
+		Recipients: []model.NoticeRecipient{{
 			Name:      "ops",
 			Nodes:     []string{"node1"},
 			Severity:  "warn",
@@ -20,44 +24,45 @@ func testNotices() *RecordNotices {
 			Failures:  1,
 			Next:      epoch,
 		}},
-		Put: []Notice{{ID: "module_down-01", Kind: "module_down", Node: "node1", Subject: "hsm", Severity: "bad", Witness: "node1", Began: epoch, Raised: true,
+		Put: []model.Notice{{ID: "module_down-01", Kind: "module_down", Node: "node1", Subject: "hsm", Severity: "bad", Witness: "node1", Began: epoch, Raised: true,
 			Told: []string{"ops"}, Ended: epoch, Removed: "node1", Owed: []string{"ops"}}},
 	}
 }
 
 func TestNoticesAreChangedInTurnAndBounded(t *testing.T) {
-	first, err := Notices{}.With(testNotices())
+	first, err := commands.NoticesAfter(model.Notices{}, testNotices())
 	if err != nil || len(first.List) != 1 {
 		t.Fatal(first, err)
 	}
-	if _, err := first.With(testNotices()); !errors.Is(err, Conflict) {
+	if _, err := commands.NoticesAfter(first, testNotices()); !errors.Is(err, model.Conflict) {
 		t.Errorf("a change of an earlier version: %v", err)
 	}
-	if next, err := first.With(&RecordNotices{Version: 1, Drop: sorted(first.List)}); err != nil || len(next.List) != 0 || len(first.List) != 1 {
+	if next, err := commands.NoticesAfter(first, &commands.RecordNotices{Version: 1, Drop: cow.SortedKeys(first.List)}); err != nil ||
+		len(next.List) != 0 || len(first.List) != 1 {
 		t.Errorf("after a drop: %v, before it: %v, %v", next, first, err)
 	}
 
-	many := &RecordNotices{Version: 1}
-	for i := range MaxNotices {
-		many.Put = append(many.Put, Notice{ID: fmt.Sprint(i)})
+	many := &commands.RecordNotices{Version: 1}
+	for i := range model.MaxNotices {
+		many.Put = append(many.Put, model.Notice{ID: fmt.Sprint(i)})
 	}
 
-	if _, err := first.With(many); !errors.Is(err, Full) {
+	if _, err := commands.NoticesAfter(first, many); !errors.Is(err, model.Full) {
 		t.Errorf("too many: %v", err)
 	}
 }
 
 func TestRestoreEndsWhatWasReported(t *testing.T) {
-	told := Notice{ID: "told", Began: epoch, Raised: true, Told: []string{"ops"}}
-	owed := Notice{ID: "owed", Began: epoch, Raised: true, Ended: epoch.Add(time.Minute), Owed: []string{"pki"}}
-	held := Notice{ID: "held", Began: epoch}
-	before, err := Notices{}.With(&RecordNotices{Put: []Notice{told, owed, held}})
+	told := model.Notice{ID: "told", Began: epoch, Raised: true, Told: []string{"ops"}}
+	owed := model.Notice{ID: "owed", Began: epoch, Raised: true, Ended: epoch.Add(time.Minute), Owed: []string{"pki"}}
+	held := model.Notice{ID: "held", Began: epoch}
+	before, err := commands.NoticesAfter(model.Notices{}, &commands.RecordNotices{Put: []model.Notice{told, owed, held}})
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	at := epoch.Add(time.Hour)
-	after := before.afterRestore(at)
+	after := before.AfterRestore(at)
 	if len(after.List) != 2 || after.Version == 0 { // a snapshot omits a ledger without a version
 		t.Fatalf("%+v", after)
 	}

@@ -8,57 +8,62 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // roleActors are who tries each command, in the order of the columns of testdata/permissions.txt. The
 // commands that are about a slot are about "payments" or a slot that is made by them.
 var roleActors = []struct {
 	column string
-	roles  []RoleGrant
+	roles  []model.RoleGrant
 }{
 	{"none", nil},
-	{"au", []RoleGrant{{Role: Auditor}}},
-	{"cu", []RoleGrant{{Role: CryptoUser}}},
-	{"cu+", []RoleGrant{{Role: CryptoUser, Slots: []string{"payments"}}}},
-	{"cu-", []RoleGrant{{Role: CryptoUser, Slots: []string{"other"}}}},
-	{"co", []RoleGrant{{Role: CryptoOfficer}}},
-	{"co+", []RoleGrant{{Role: CryptoOfficer, Slots: []string{"payments"}}}},
-	{"co-", []RoleGrant{{Role: CryptoOfficer, Slots: []string{"other"}}}},
-	{"so", []RoleGrant{{Role: SecurityOfficer}}},
+	{"au", []model.RoleGrant{{Role: model.Auditor}}},
+	{"cu", []model.RoleGrant{{Role: model.CryptoUser}}},
+	{"cu+", []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{"payments"}}}},
+	{"cu-", []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{"other"}}}},
+	{"co", []model.RoleGrant{{Role: model.CryptoOfficer}}},
+	{"co+", []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"payments"}}}},
+	{"co-", []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"other"}}}},
+	{"so", []model.RoleGrant{{Role: model.SecurityOfficer}}},
 }
 
 // wantPermissions tries every command, and every act by its permission, role by role, and compares who may
 // with the table that people can read. A command without a line fails.
-func wantPermissions(t *testing.T, base *State, commands map[string]Command) {
+func wantPermissions(t *testing.T, base *state.State, cmds map[string]commands.Command) {
 	t.Helper()
-	base = play(t, base, step{"node1", anna, &PutSeat{Slot: "other", Seat: testSeat("900")}})
+	base = play(t, base, step{"node1", anna, &commands.PutSeat{Slot: "other", Seat: testSeat("900")}})
 	for i, r := range roleActors {
 		base = unruled(t, base, person(fmt.Sprintf("role-%d", i), r.roles...))
 	}
-	for p, g := range grants {
-		if len(g.roles) == 0 || p == MayEndAct {
+	for p, g := range model.Permissions {
+		if len(g.Roles) == 0 || p == model.MayEndAct {
 			continue
 		}
-		act := &BeginAct{ID: "act-77", Act: "test", Object: "object", Permission: p}
-		if g.slots {
+		act := &commands.BeginAct{ID: "act-77", Act: "test", Object: "object", Permission: p}
+		if g.Slots {
 			act.Slot = "payments"
 		}
-		commands["act by "+string(p)] = act
+		cmds["act by "+string(p)] = act
 	}
 	want := readTable(t, filepath.Join("testdata", "permissions.txt"))
-	for _, name := range slices.Sorted(maps.Keys(commands)) {
+	for _, name := range slices.Sorted(maps.Keys(cmds)) {
 		var got []string
 		for i := range roleActors {
-			got = append(got, may(t, base, step{"node1", as(fmt.Sprintf("role-%d", i)), commands[name]}))
+			got = append(got, may(t, base, step{"node1", as(fmt.Sprintf("role-%d", i)), cmds[name]}))
 		}
-		got = append(got, may(t, base, step{"node1", console, commands[name]}), may(t, base, step{"node1", daemon1, commands[name]}))
+		got = append(got, may(t, base, step{"node1", console, cmds[name]}), may(t, base, step{"node1", daemon1, cmds[name]}))
 		line := fmt.Sprintf("%-28s %s", name, strings.Join(got, " "))
 		if want[name] != strings.Join(got, " ") {
 			t.Errorf("who may differs from testdata/permissions.txt; it is\n%s\nand there stands\n%-28s %s", line, name, want[name])
 		}
 		delete(want, name)
 	}
-	wantTokenPermissions(t, base, commands)
+	wantTokenPermissions(t, base, cmds)
 	for name := range want {
 		t.Errorf("testdata/permissions.txt tells of %q, which there is not", name)
 	}
@@ -71,11 +76,11 @@ var inPerson = strings.Fields(`keys.confirm-loss approval.approve approval.rejec
 
 // wantTokenPermissions tries every command with tokens of an account that has all roles. Each token may do what an account with only
 // its roles may, except for what people do in person.
-func wantTokenPermissions(t *testing.T, base *State, commands map[string]Command) {
+func wantTokenPermissions(t *testing.T, base *state.State, commands map[string]commands.Command) {
 	t.Helper()
-	var all []RoleGrant
-	for _, role := range Roles() {
-		all = append(all, RoleGrant{Role: role})
+	var all []model.RoleGrant
+	for _, role := range model.Roles() {
+		all = append(all, model.RoleGrant{Role: role})
 	}
 	base = unruled(t, base, person("owner", all...))
 	for i, r := range roleActors {
@@ -86,10 +91,10 @@ func wantTokenPermissions(t *testing.T, base *State, commands map[string]Command
 		base = unruled(t, base, step{"node1", as("owner"), testAPIToken("owner", name, r.roles...)})
 		for kind, cmd := range commands {
 			want := may(t, base, step{"node1", as(name), cmd})
-			if slices.Contains(inPerson, kind) || permission(cmd) == MayApprove {
+			if slices.Contains(inPerson, kind) || rules.Permission(cmd) == model.MayApprove {
 				want = "-"
 			}
-			if kind == "account.end-sessions" && !slices.ContainsFunc(r.roles, func(g RoleGrant) bool { return g.Role == SecurityOfficer }) {
+			if kind == "account.end-sessions" && !slices.ContainsFunc(r.roles, func(g model.RoleGrant) bool { return g.Role == model.SecurityOfficer }) {
 				want = "-" // also for the token's own account
 			}
 			if got := may(t, base, step{"node1", viaToken("owner", name), cmd}); got != want {
@@ -100,9 +105,9 @@ func wantTokenPermissions(t *testing.T, base *State, commands map[string]Command
 }
 
 // may tells whether a step is allowed: whatever else may be wrong with it, it is not denied.
-func may(t *testing.T, s *State, st step) string {
+func may(t *testing.T, s *state.State, st step) string {
 	t.Helper()
-	if _, err := try(t, s, st); isCode(err, Denied) {
+	if _, err := try(t, s, st); isCode(err, model.Denied) {
 		return "-"
 	}
 	return "y"

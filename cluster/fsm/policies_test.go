@@ -1,26 +1,32 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+)
 
 func TestImpossiblePolicyIsRefusedInTheLog(t *testing.T) {
-	guarded := func() *State {
-		return staffed(t, step{"node1", anna, &SetPolicy{Act: policySet, Needs: 1, Role: SecurityOfficer}})
+	guarded := func() *state.State {
+		return staffed(t, step{"node1", anna, &commands.SetPolicy{Act: model.ActPolicySet, Needs: 1, Role: model.SecurityOfficer}})
 	}
-	impossible := &SetPolicy{Act: keyDestroy, Needs: 5, Role: SecurityOfficer}
+	impossible := &commands.SetPolicy{Act: model.ActKeyDestroy, Needs: 5, Role: model.SecurityOfficer}
 
 	s, err := try(t, guarded(), step{"node1", anna, impossible})
-	wantCode(t, err, Conflict)
-	if e := s.Audit[len(s.Audit)-1]; e.Act != policySet || e.Actor != anna || e.Result != Refused || e.Reason != "too-few-approvers" {
+	wantCode(t, err, model.Conflict)
+	if e := s.Audit[len(s.Audit)-1]; e.Act != model.ActPolicySet || e.Actor != anna || e.Result != model.Refused || e.Reason != "too-few-approvers" {
 		t.Errorf("the last entry is %+v", e)
 	}
 	_, err = try(t, s, asks("p", "node1", anna, impossible))
-	wantCode(t, err, Conflict)
+	wantCode(t, err, model.Conflict)
 
 	// Older programs refuse it after the last approval, and all nodes must write the same log.
 	s, err = try(t, speaking(guarded(), 6), step{"node1", anna, impossible})
-	wantCode(t, err, NeedsApproval)
+	wantCode(t, err, model.NeedsApproval)
 	s = play(t, s, withSofie("p", impossible)...)
-	if a := s.Approvals["p"]; a.State != ApprovalFailed || a.Reason != "too-few-approvers" {
+	if a := s.Approvals["p"]; a.State != model.ApprovalFailed || a.Reason != "too-few-approvers" {
 		t.Errorf("with an older node, the request is %+v", a)
 	}
 }

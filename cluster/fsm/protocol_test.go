@@ -7,18 +7,23 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // What older programs read is in testdata/fields.txt: the fields of all commands and snapshots, with the Protocol since which
 // they are there. Lines of a Protocol that somebody runs stay as they are. A new field has a tag, since:"...".
 func TestFields(t *testing.T) {
 	want := readTable(t, filepath.Join("testdata", "fields.txt"))
-	roots := map[string]reflect.Type{"snapshot": reflect.TypeFor[State](), "meta": reflect.TypeFor[Meta](), "described": reflect.TypeFor[Held]()}
-	for name, k := range kinds {
-		roots[name] = reflect.TypeOf(k.make()).Elem()
+	roots := map[string]reflect.Type{"snapshot": reflect.TypeFor[state.State](), "meta": reflect.TypeFor[model.Meta](), "described": reflect.TypeFor[model.Held]()}
+	for name, k := range commands.Kinds {
+		roots[name] = reflect.TypeOf(k.Make()).Elem()
 	}
 	for name := range roots {
-		since := max(MinProtocol, kindsSince[name])
+		since := max(model.MinProtocol, commands.KindsSince[name])
 		got := strings.Join(append([]string{fmt.Sprint(since)}, fields(roots[name], since, nil)...), " ")
 		if got != want[name] {
 			t.Errorf("the fields differ from testdata/fields.txt; they are\n%s %s\nand there stands\n%s %s", name, got, name, want[name])
@@ -38,7 +43,7 @@ func fields(of reflect.Type, since int, within []reflect.Type) (list []string) {
 	for of.Kind() == reflect.Pointer || of.Kind() == reflect.Slice || of.Kind() == reflect.Map {
 		of = of.Elem()
 	}
-	if of.Kind() != reflect.Struct || of.PkgPath() != reflect.TypeFor[State]().PkgPath() || slices.Contains(within, of) {
+	if of.Kind() != reflect.Struct || of.PkgPath() != reflect.TypeFor[state.State]().PkgPath() || slices.Contains(within, of) {
 		return nil
 	}
 	for field := range of.Fields() {
@@ -59,34 +64,34 @@ func fields(of reflect.Type, since int, within []reflect.Type) (list []string) {
 
 // A command that a member's program does not know is not proposed.
 func TestProtocolGate(t *testing.T) {
-	s := play(t, new(State), append(founding(), admission("node2", 2)...)...)
-	older := speaking(s, MinProtocol)
-	if err := older.Follows(&RemoveApp{}); err != nil {
+	s := play(t, new(state.State), append(founding(), admission("node2", 2)...)...)
+	older := speaking(s, model.MinProtocol)
+	if err := older.CheckSupported(&commands.RemoveApp{}); err != nil {
 		t.Errorf("what every member knows: %v", err)
 	}
 
-	for _, cmd := range []Command{
-		&ReportAgent{},
-		&ChangeSigningClient{Owner: "app"},
-		&RequestApproval{Command: signingChange, Data: []byte(`{"owner":"app"}`)},
+	for _, cmd := range []commands.Command{
+		&commands.ReportAgent{},
+		&commands.ChangeSigningClient{Owner: "app"},
+		&commands.RequestApproval{Command: model.ActSigningChange, Data: []byte(`{"owner":"app"}`)},
 	} {
-		if err := s.Follows(cmd); err != nil {
+		if err := s.CheckSupported(cmd); err != nil {
 			t.Errorf("%s, when all are upgraded: %v", cmd.Kind(), err)
 		}
-		if err := older.Follows(cmd); !isCode(err, Upgrade) || !strings.Contains(err.Error(), `"node1"`) {
+		if err := older.CheckSupported(cmd); !isCode(err, model.Upgrade) || !strings.Contains(err.Error(), `"node1"`) {
 			t.Errorf("%s, while node1 is older: %v", cmd.Kind(), err)
 		}
 	}
 }
 
 func TestUnfinishedUpgradeTakesOnlyWhatEndsIt(t *testing.T) {
-	s := speaking(play(t, new(State), append(founding(), admission("node2", 2)...)...), MinProtocol-1)
+	s := speaking(play(t, new(state.State), append(founding(), admission("node2", 2)...)...), model.MinProtocol-1)
 	var taken []string
-	for _, name := range sorted(kinds) {
-		err := s.Follows(kinds[name].make())
+	for _, name := range cow.SortedKeys(commands.Kinds) {
+		err := s.CheckSupported(commands.Kinds[name].Make())
 		if err == nil {
 			taken = append(taken, name)
-		} else if !isCode(err, Upgrade) || !strings.Contains(err.Error(), `"node1"`) {
+		} else if !isCode(err, model.Upgrade) || !strings.Contains(err.Error(), `"node1"`) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -97,9 +102,9 @@ func TestUnfinishedUpgradeTakesOnlyWhatEndsIt(t *testing.T) {
 	}
 
 	for kind, allowed := range map[string]bool{"node.remove": true, "account.remove": false} {
-		s.Approvals = map[string]Approval{"a": {Kind: kind}}
-		for _, cmd := range []Command{&RequestApproval{Command: kind}, &Approve{ID: "a"}} {
-			if err := s.Follows(cmd); (err == nil) != allowed {
+		s.Approvals = map[string]model.Approval{"a": {Kind: kind}}
+		for _, cmd := range []commands.Command{&commands.RequestApproval{Command: kind}, &commands.Approve{ID: "a"}} {
+			if err := s.CheckSupported(cmd); (err == nil) != allowed {
 				t.Errorf("%s for %s: %v", cmd.Kind(), kind, err)
 			}
 		}

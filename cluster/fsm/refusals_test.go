@@ -15,6 +15,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // TestRefusedBefore: while a member speaks protocol 2, each refusal leaves the State that a program of protocol 2 makes of it,
@@ -33,7 +37,7 @@ func TestRefusedBefore(t *testing.T) {
 	}
 
 	lines := bufio.NewScanner(z)
-	lines.Buffer(nil, maxRecord)
+	lines.Buffer(nil, model.MaxRecord)
 	var records [][]byte
 	for lines.Scan() && len(lines.Bytes()) > 0 {
 		records = append(records, append(bytes.Clone(lines.Bytes()), '\n'))
@@ -52,17 +56,17 @@ func TestRefusedBefore(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		var state bytes.Buffer
+		var current bytes.Buffer
 		for run := range slices.Chunk(c.State, 2) {
-			state.Write(bytes.Join(records[run[0]:run[1]+1], nil))
+			current.Write(bytes.Join(records[run[0]:run[1]+1], nil))
 		}
 
-		s, err := ReadSnapshot(&state)
+		s, err := state.ReadSnapshot(&current)
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		e, err := DecodeLogEntry(c.Entry)
+		e, err := commands.DecodeLogEntry(c.Entry)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -88,7 +92,7 @@ func TestRefusalsAreWorded(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	used := map[string]bool{refusedAfterApproval: true}
+	used := map[string]bool{model.RefusedAfterApproval: true}
 	for _, name := range files {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
@@ -111,8 +115,8 @@ func TestRefusalsAreWorded(t *testing.T) {
 
 			used[code] = true
 			values := slices.Repeat([]string{"x"}, len(call.Args)-1)
-			for _, text := range []string{refusals[code].text, legacySentences[code]} {
-				if said := fillSentence(text, values); strings.Contains(said, "%!") || strings.Contains(said, "{") {
+			for _, text := range []string{model.Refusals[code].Text, model.LegacySentences[code]} {
+				if said := model.FillSentence(text, values); strings.Contains(said, "%!") || strings.Contains(said, "{") {
 					t.Errorf("%s: %s is said as %q", name, code, said)
 				}
 			}
@@ -121,12 +125,12 @@ func TestRefusalsAreWorded(t *testing.T) {
 	}
 
 	for code := range used {
-		if r := refusals[code]; r.class == 0 || r.text == "" {
+		if r := model.Refusals[code]; r.Class == 0 || r.Text == "" {
 			t.Errorf("%s is used and not in the table", code)
 		}
 	}
 
-	for _, table := range [][]string{slices.Collect(maps.Keys(refusals)), slices.Collect(maps.Keys(legacySentences))} {
+	for _, table := range [][]string{slices.Collect(maps.Keys(model.Refusals)), slices.Collect(maps.Keys(model.LegacySentences))} {
 		for _, code := range table {
 			if !used[code] {
 				t.Errorf("%s is in a table, and nothing is refused with it", code)
@@ -138,23 +142,24 @@ func TestRefusalsAreWorded(t *testing.T) {
 // TestSentencesAreNotReplicated: a program with other sentences comes to the same trail, the same State and the same snapshot,
 // and words them in its own way.
 func TestSentencesAreNotReplicated(t *testing.T) {
-	refuseAll := func() (*State, string) {
+	refuseAll := func() (*state.State, string) {
 		s := asked(t)
 		for _, st := range []step{
-			{"node1", anna, &RemoveApp{Name: "no\nne"}},
+			{"node1", anna, &commands.RemoveApp{Name: "no\nne"}},
 			vote("anna"), // her own request
-			{"node1", anna, &BeginAct{ID: "act-9", Act: "slot.activate", Object: "slot/none", Slot: "none", Permission: MayReport}},
+			{"node1", anna, &commands.BeginAct{ID: "act-9", Act: "slot.activate", Object: "slot/none", Slot: "none", Permission: model.MayReport}},
 		} {
 			b, err := json.Marshal(st.cmd)
 			if err != nil {
 				t.Fatal(err)
 			}
-			cmd, err := DecodeCommand(st.cmd.Kind(), b)
+			cmd, err := commands.DecodeCommand(st.cmd.Kind(), b)
 			if err != nil {
 				t.Fatal(err)
 			}
-			next, err := Next(s, s.Index+1, &LogEntry{Kind: cmd.Kind(), Meta: Meta{Time: epoch, Node: st.node, Actor: st.actor}, Command: cmd})
-			if last := next.Audit[len(next.Audit)-1]; err == nil || last.Reason == "" || last.Detail != AsError(err).Message || strings.Contains(last.Detail, "\n") {
+			next, err := Next(s, s.Index+1, &commands.LogEntry{Kind: cmd.Kind(), Meta: model.Meta{Time: epoch, Node: st.node, Actor: st.actor}, Command: cmd})
+			if last := next.Audit[len(next.Audit)-1]; err == nil || last.Reason == "" || last.Detail != model.AsError(err).Message ||
+				strings.Contains(last.Detail, "\n") {
 				t.Fatalf("%v is recorded as %+v", err, last)
 			}
 			s = next
@@ -166,23 +171,23 @@ func TestSentencesAreNotReplicated(t *testing.T) {
 
 	today, said := refuseAll()
 	var snapshot bytes.Buffer
-	if err := WriteSnapshot(today, &snapshot); err != nil {
+	if err := state.WriteSnapshot(today, &snapshot); err != nil {
 		t.Fatal(err)
 	}
 	if strings.Contains(snapshot.String(), said) {
 		t.Errorf("the snapshot has the sentence %q", said)
 	}
 
-	before := maps.Clone(refusals)
-	defer func() { refusals = before }()
-	refusals = maps.Clone(refusals)
-	for code, r := range refusals {
-		r.text = "better: " + r.text
-		refusals[code] = r
+	before := maps.Clone(model.Refusals)
+	defer func() { model.Refusals = before }()
+	model.Refusals = maps.Clone(model.Refusals)
+	for code, r := range model.Refusals {
+		r.Text = "better: " + r.Text
+		model.Refusals[code] = r
 	}
-	delete(refusals, today.Audit[len(today.Audit)-1].Reason) // as of a later version
+	delete(model.Refusals, today.Audit[len(today.Audit)-1].Reason) // as of a later version
 
-	restored, err := ReadSnapshot(&snapshot)
+	restored, err := state.ReadSnapshot(&snapshot)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +200,7 @@ func TestSentencesAreNotReplicated(t *testing.T) {
 		t.Errorf("an unknown reason is shown as %q", e.Detail)
 	}
 
-	refusals[today.Audit[len(today.Audit)-1].Reason] = before[today.Audit[len(today.Audit)-1].Reason]
+	model.Refusals[today.Audit[len(today.Audit)-1].Reason] = before[today.Audit[len(today.Audit)-1].Reason]
 	if bettered, _ := refuseAll(); bettered.Hash() != today.Hash() || restored.Hash() != today.Hash() {
 		t.Error("the sentences are part of the State")
 	}
@@ -203,10 +208,10 @@ func TestSentencesAreNotReplicated(t *testing.T) {
 
 // What was approved and has become impossible says so, in the request and in the trail.
 func TestApprovedInVain(t *testing.T) {
-	why := refuse("no-app", "ejbca")
-	s := &State{Cluster: Info{ID: "c1"}, Nodes: map[string]Node{"node1": testNode("node1")}}
-	s.fail(Approval{ID: "approval-1"}, Meta{Time: epoch, Node: "node1", Actor: anna}, why, Entry{Act: "app.remove", Object: "app/ejbca"})
-	if a := s.Approvals["approval-1"]; a.Reason != "no-app" || a.Result != why.Message || a.State != ApprovalFailed {
+	why := model.Refuse("no-app", "ejbca")
+	s := &state.State{Cluster: model.Info{ID: "c1"}, Nodes: map[string]model.Node{"node1": testNode("node1")}}
+	fail(s, model.Approval{ID: "approval-1"}, model.Meta{Time: epoch, Node: "node1", Actor: anna}, why, model.Entry{Act: "app.remove", Object: "app/ejbca"})
+	if a := s.Approvals["approval-1"]; a.Reason != "no-app" || a.Result != why.Message || a.State != model.ApprovalFailed {
 		t.Errorf("the request ended as %+v", a)
 	}
 	if e := s.Audit[0]; !strings.Contains(e.Detail, "approval-1") || !strings.HasSuffix(e.Detail, ": "+why.Message) || e.Values != "approval-1\tno-app\tejbca" {
@@ -214,10 +219,10 @@ func TestApprovedInVain(t *testing.T) {
 	}
 
 	var b bytes.Buffer
-	if err := WriteSnapshot(s, &b); err != nil {
+	if err := state.WriteSnapshot(s, &b); err != nil {
 		t.Fatal(err)
 	}
-	if restored, err := ReadSnapshot(&b); err != nil || restored.Approvals["approval-1"].Result != why.Message || restored.Audit[0] != s.Audit[0] {
+	if restored, err := state.ReadSnapshot(&b); err != nil || restored.Approvals["approval-1"].Result != why.Message || restored.Audit[0] != s.Audit[0] {
 		t.Errorf("after a restart, %v: %+v", err, restored)
 	}
 }

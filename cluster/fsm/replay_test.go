@@ -6,10 +6,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/earlier"
 )
 
 // lastOf returns the last protocol that has an earlier rule.
-func lastOf(r earlierRule) int { return int(r) - 1 }
+func lastOf(r earlier.Rule) int { return int(r) - 1 }
 
 // An earlier rule is named in replay.go. Other files may only compare with the protocols since MinProtocol, by name.
 func TestEarlierRulesAreInOneFile(t *testing.T) {

@@ -4,39 +4,44 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // withManualToken gives a node an active token in the slot rootca. A node that is no member becomes the newest one.
-func withManualToken(base *State, node string) *State {
+func withManualToken(base *state.State, node string) *state.State {
 	s := *base
 	if _, member := s.Nodes[node]; !member {
 		n := testNode(node)
 		n.Joined = epoch.Add(time.Duration(len(s.Nodes)) * time.Hour)
-		s.Nodes = with(s.Nodes, node, n)
+		s.Nodes = cow.With(s.Nodes, node, n)
 	}
 
 	slot := s.Slots["rootca"]
 	seat := enteredSeat("serial-" + node)
 	seat.Node = node
-	slot.Seats = with(slot.Seats, node, seat)
-	s.Slots = with(s.Slots, "rootca", slot)
+	slot.Seats = cow.With(slot.Seats, node, seat)
+	s.Slots = cow.With(s.Slots, "rootca", slot)
 	return &s
 }
 
 // deactivatedOn deactivates the slot rootca on a node.
-func deactivatedOn(base *State, node string) *State {
+func deactivatedOn(base *state.State, node string) *state.State {
 	s := *base
 	slot := s.Slots["rootca"]
 	seat := slot.Seats[node]
-	seat.State = Down
+	seat.State = model.Down
 	seat.ClosedBy = "account/anna"
-	slot.Seats = with(slot.Seats, node, seat)
-	s.Slots = with(s.Slots, "rootca", slot)
+	slot.Seats = cow.With(slot.Seats, node, seat)
+	s.Slots = cow.With(s.Slots, "rootca", slot)
 	return &s
 }
 
 // restoredOnNodes restores a cluster on the first of some nodes, and gives each an active token in the slot rootca.
-func restoredOnNodes(t *testing.T, lost *State, nodes ...string) *State {
+func restoredOnNodes(t *testing.T, lost *state.State, nodes ...string) *state.State {
 	s := restoreOn(t, lost, nodes[0], "anna")
 	for _, node := range nodes {
 		s = withManualToken(s, node)
@@ -49,10 +54,10 @@ func TestOfflineSlotIsClosedOnEachNode(t *testing.T) {
 	lost := manualSlot(t)
 	lost.Settings.Offline = true
 	slot := lost.Slots["rootca"]
-	slot.Vacant = []Vacancy{{Node: "node9", Mode: Manual}}
-	lost.Slots = with(lost.Slots, "rootca", slot)
+	slot.Vacant = []model.Vacancy{{Node: "node9", Mode: model.Manual}}
+	lost.Slots = cow.With(lost.Slots, "rootca", slot)
 
-	s := play(t, restoreOn(t, lost, "node9", "anna"), step{"node9", anna, &PutSeat{Slot: "rootca", Seat: enteredSeat("900")}})
+	s := play(t, restoreOn(t, lost, "node9", "anna"), step{"node9", anna, &commands.PutSeat{Slot: "rootca", Seat: enteredSeat("900")}})
 	if got := s.Reopened("rootca"); !slices.Equal(got, []string{"node9"}) {
 		t.Errorf("the slot is to be closed on %q", got)
 	}
@@ -61,17 +66,17 @@ func TestOfflineSlotIsClosedOnEachNode(t *testing.T) {
 // A backup is created before the checklist of a restore is finished. Its own restore must close what people have closed meanwhile.
 func TestSlotClosedDuringARestore(t *testing.T) {
 	base := restoreOn(t, manualSlot(t), "node9", "anna")
-	base = play(t, base, enables(base, "carl"), step{"node9", anna, &PutSeat{Slot: "rootca", Seat: enteredSeat("900")}})
+	base = play(t, base, enables(base, "carl"), step{"node9", anna, &commands.PutSeat{Slot: "rootca", Seat: enteredSeat("900")}})
 
 	offline := *base
 	offline.Settings.Offline = true
 
-	for name, s := range map[string]*State{"offline": &offline, "deactivated": deactivatedOn(base, "node9")} {
-		if !(LostSlot{Access: LostAccessOf(s, "rootca")}).WasClosed() {
+	for name, s := range map[string]*state.State{"offline": &offline, "deactivated": deactivatedOn(base, "node9")} {
+		if !(model.LostSlot{Access: state.LostAccessOf(s, "rootca")}).WasClosed() {
 			t.Errorf("%s: the slot counts as active", name)
 		}
 	}
-	if (LostSlot{Access: LostAccessOf(base, "rootca")}).WasClosed() {
+	if (model.LostSlot{Access: state.LostAccessOf(base, "rootca")}).WasClosed() {
 		t.Error("a slot that nobody has closed counts as closed")
 	}
 }
@@ -83,9 +88,9 @@ func TestSlotClosedOnOneNodeDuringARestore(t *testing.T) {
 
 	for _, c := range []struct {
 		name   string
-		lost   *State   // at the first loss
-		closes string   // the node of the first restore on which a person deactivates the slot
-		nodes  []string // of the second restore
+		lost   *state.State // at the first loss
+		closes string       // the node of the first restore on which a person deactivates the slot
+		nodes  []string     // of the second restore
 		want   []string
 	}{
 		{"the same names", twoTokens, "node9", []string{"node8", "node9"}, []string{"node9"}},
@@ -118,8 +123,8 @@ func TestWaitingTokenHidesNoClosing(t *testing.T) {
 	slot := first.Slots["rootca"]
 	seat := slot.Seats["node7"]
 	seat.Waits = true
-	slot.Seats = with(slot.Seats, "node7", seat)
-	first.Slots = with(first.Slots, "rootca", slot)
+	slot.Seats = cow.With(slot.Seats, "node7", seat)
+	first.Slots = cow.With(first.Slots, "rootca", slot)
 
 	second := restoredOnNodes(t, first, "node5", "node6")
 	if got := second.Reopened("rootca"); !slices.Equal(got, []string{"node6"}) {

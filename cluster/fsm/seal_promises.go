@@ -1,255 +1,63 @@
 package fsm
 
 import (
-	"cmp"
-	"slices"
-	"time"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// A client that creates a key with CKA_EXTRACTABLE=false gets a promise: no person or program can take the key from a token. The promise
-// holds without sealing while a key domain protects the key, or only the nodes know the slot's codes. Otherwise the key is exposed, and has
-// a SealOrder. This file decides which of these applies, and refuses the commands that would expose a key. A non-extractable key gets the same
-// promise when its file is imported, because the new copies are extractable.
-
-// ProtocolPromises is the first protocol with Unmet.Promised.
-const ProtocolPromises = 8
-
-// Promised reports whether a key was created as non-extractable, by a client or before its import, and no person has decided against that.
-func Promised(s *State, label, fp string) bool {
-	return s.Unmet[destructionName(label, fp)].Promised
-}
-
-// OnlySealed reports whether tokens of a slot have a key, and it is non-extractable on all of them.
-func OnlySealed(s *State, label, fp string) bool {
-	return s.hasSealedCopy(label, fp) && !s.hasExtractableCopy(label, fp)
-}
-
 // promiseOriginal gives a non-extractable key a promise when an act begins to import its file, and so before it has an extractable copy.
-func (s *State) promiseOriginal(c *BeginAct, m Meta) {
-	if c.Act != keyImport || s.Protocol() < ProtocolPromises {
+func promiseOriginal(s *state.State, c *commands.BeginAct, m model.Meta) {
+	if c.Act != commands.ActKeyImport || s.Protocol() < model.ProtocolPromises {
 		return
 	}
 
 	for _, key := range c.Keys.Items() {
 		fp := key.Fingerprint
-		if !OnlySealed(s, c.Slot, fp) || Promised(s, c.Slot, fp) {
+		if !state.OnlySealed(s, c.Slot, fp) || state.Promised(s, c.Slot, fp) {
 			continue
 		}
 
-		u := Unmet{Slot: c.Slot, Key: fp, Attributes: []string{NotExtractable}, Sealable: true, Promised: true, ImportedBy: m.Actor.String()}
-		s.Unmet = with(s.Unmet, destructionName(c.Slot, fp), u)
+		u := model.Unmet{Slot: c.Slot, Key: fp, Attributes: []string{model.NotExtractable}, Sealable: true, Promised: true, ImportedBy: m.Actor.String()}
+		s.Unmet = cow.With(s.Unmet, model.DestructionName(c.Slot, fp), u)
 	}
-}
-
-// CodeKnown reports whether a person or a program may know the code of a token that gets the keys of a slot.
-func CodeKnown(s *State, label string) bool {
-	for node, seat := range s.Slots[label].Seats {
-		if !seat.Waits && s.codeKnown(label, node) {
-			return true
-		}
-	}
-	return false
-}
-
-// codeKnown reports whether anyone but its node may know the code of a token.
-func (s *State) codeKnown(label, node string) bool {
-	slot := s.Slots[label]
-	seat := slot.Seats[node]
-	if seat.Mode != Generated || seat.Adopted || s.deliversCodes(label) {
-		return true
-	}
-	return !slot.DeliveryEnded.IsZero() && !seat.CodeSince.After(slot.DeliveryEnded)
-}
-
-// deliversCodes reports whether an application gets the codes of a slot.
-func (s *State) deliversCodes(label string) bool {
-	for _, a := range s.Apps {
-		if a.getsCodes(label) {
-			return true
-		}
-	}
-	return false
-}
-
-func (a App) getsCodes(label string) bool {
-	return a.Delivery.Delivers() && slices.Contains(a.Slots, label)
 }
 
 // endDeliveries notes the slots whose codes an application no longer gets. It still knows each code until that is replaced.
-func (s *State) endDeliveries(was, is App, m Meta) {
-	if s.Protocol() < ProtocolPromises {
+func endDeliveries(s *state.State, was, is model.App, m model.Meta) {
+	if s.Protocol() < model.ProtocolPromises {
 		return
 	}
 
 	for _, label := range was.Slots {
 		slot := s.Labeled(label)
-		if slot.Label != "" && was.getsCodes(label) && !is.getsCodes(label) {
+		if slot.Label != "" && was.GetsCodes(label) && !is.GetsCodes(label) {
 			slot.DeliveryEnded = m.Time
-			s.putLabeled(slot)
+			putLabeled(s, slot)
 		}
 	}
-}
-
-// lastDelivery returns DeliveryEnded for a new slot whose token comes from other slots, and may keep its code.
-func (s *State) lastDelivery(origins []Slot, m Meta) (last time.Time) {
-	if s.Protocol() < ProtocolPromises {
-		return last
-	}
-
-	for _, origin := range origins {
-		if s.deliversCodes(origin.Label) {
-			return m.Time
-		}
-		if origin.DeliveryEnded.After(last) {
-			last = origin.DeliveryEnded
-		}
-	}
-	return last
-}
-
-// codeTakes reports whether the code of its token is enough to take a copy of a key.
-func (s Slot) codeTakes(h Held) bool {
-	protected := h.Protected && s.Domain.ID != ""
-	return h.Extractable && !protected
-}
-
-// takeableCopy returns a copy of a key that the code of its token can take, or the zero value.
-func (s *State) takeableCopy(label, fp string) Held {
-	slot := s.Slots[label]
-	for _, node := range sorted(s.Keys[label]) {
-		if h := s.Keys[label][node].List().Get(fp); slot.codeTakes(h) {
-			return h
-		}
-	}
-	return Held{}
-}
-
-// exposed reports whether a person or a program could take a key from a token that has it or gets it. key is one of its copies, or one that
-// is about to come back.
-func (s *State) exposed(label string, key Held) bool {
-	slot := s.Slots[label]
-	for node, seat := range slot.Seats {
-		if !s.codeKnown(label, node) {
-			continue
-		}
-		if !seat.Waits || s.Keys[label][node].List().Has(key.Fingerprint) {
-			return slot.codeTakes(key) || s.takeableCopy(label, key.Fingerprint).Extractable
-		}
-	}
-	return false
-}
-
-// mayHaveExposedPromises is the part of MayHaveSealOrders for promises.
-func (s *State) mayHaveExposedPromises(label string) bool {
-	if len(s.Unmet) == 0 || len(s.knownCodes(label)) == 0 {
-		return false
-	}
-
-	for _, u := range s.Unmet {
-		if u.Promised && u.Slot == label {
-			return true
-		}
-	}
-	return false
-}
-
-// knownCodes returns the nodes of a slot for which codeKnown is true, each with whether its token waits for admission.
-func (s *State) knownCodes(label string) map[string]bool {
-	waits := map[string]bool{}
-	for node, seat := range s.Slots[label].Seats {
-		if s.codeKnown(label, node) {
-			waits[node] = seat.Waits
-		}
-	}
-	return waits
-}
-
-// checkDisclosure refuses to let people or programs have a code of a slot while a promise depends on its secrecy. An order would not do,
-// because it runs only after they have the code, and may wait for a backup.
-func (s *State) checkDisclosure(label string) error {
-	var names []string
-	for name, u := range s.Unmet {
-		if !u.Promised || u.Slot != label {
-			continue
-		}
-		if s.Seals[name].Cause == SealForRestore { // its order waits for the tokens that the slot had
-			continue
-		}
-
-		key := s.takeableCopy(label, u.Key)
-		_, destroyed := s.Destruction(label, u.Key)
-		if key.Extractable && !destroyed && !s.exposed(label, key) {
-			names = append(names, cmp.Or(key.Label, key.Fingerprint))
-		}
-	}
-
-	if len(names) == 0 {
-		return nil
-	}
-
-	slices.Sort(names)
-	return refuse("code-guards-keys", len(names), label, joinClipped(names))
-}
-
-// checkActDisclosure is checkDisclosure for an act that gives a token a code which people have.
-func (s *State) checkActDisclosure(c *BeginAct) error {
-	setsMode := c.Act == slotCreate || c.Act == slotSetMode
-	if !setsMode || c.Mode == "" || c.Mode == Generated {
-		return nil
-	}
-
-	if c.Reclaims {
-		if err := s.checkFormerDisclosure(c.Slot); err != nil {
-			return err
-		}
-	}
-	return s.checkDisclosure(c.Slot)
-}
-
-// checkFormerDisclosure refuses to give people the code of a token that returns to a slot, if it may bring back a key with a promise. The
-// slot does not remember whether such a key is extractable, so that is decided once the token is back in generated mode.
-func (s *State) checkFormerDisclosure(label string) error {
-	var names []string
-	for fp, key := range s.Labeled(label).Former.Keys {
-		if !key.Deleted && Promised(s, label, fp) {
-			names = append(names, cmp.Or(key.Label, fp))
-		}
-	}
-
-	if len(names) == 0 {
-		return nil
-	}
-
-	slices.Sort(names)
-	return refuse("code-guards-former-keys", len(names), label, joinClipped(names))
-}
-
-// wouldDisclose reports whether admitting a token would break a promise. A token that is taken over in generated mode has its earlier
-// code at first, and keeps that if the change fails.
-func (s *State) wouldDisclose(label string, seat Seat) bool {
-	known := seat.Mode != Generated || seat.Adopted
-	return known && s.checkDisclosure(label) != nil
 }
 
 // inheritPromises passes promises on to a slot, for the keys that a token has brought from other slots.
-func (s *State) inheritPromises(report *ReportKeys, node string) {
-	for _, origin := range s.withIDs(s.Slots[report.Slot].Seats[node].From.Items()) {
+func inheritPromises(s *state.State, report *commands.ReportKeys, node string) {
+	for _, origin := range s.WithIDs(s.Slots[report.Slot].Seats[node].From.Items()) {
 		for _, key := range report.Put {
-			u := s.Unmet[destructionName(origin.Label, key.Fingerprint)]
-			name := destructionName(report.Slot, key.Fingerprint)
+			u := s.Unmet[model.DestructionName(origin.Label, key.Fingerprint)]
+			name := model.DestructionName(report.Slot, key.Fingerprint)
 			if _, recorded := s.Unmet[name]; u.Promised && !recorded {
 				u.Slot = report.Slot
-				s.Unmet = with(s.Unmet, name, u)
+				s.Unmet = cow.With(s.Unmet, name, u)
 			}
 		}
 	}
 }
 
 // withdrawPromise records a person's decision that a key may be taken.
-func (s *State) withdrawPromise(label, fp string) {
-	name := destructionName(label, fp)
+func withdrawPromise(s *state.State, label, fp string) {
+	name := model.DestructionName(label, fp)
 	if u := s.Unmet[name]; u.Promised {
 		u.Promised = false
-		s.Unmet = with(s.Unmet, name, u)
+		s.Unmet = cow.With(s.Unmet, name, u)
 	}
 }

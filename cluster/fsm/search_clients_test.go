@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // What the coalition does through its PKCS#11 clients, which have every right.
@@ -14,19 +16,19 @@ import (
 var clientMoves = []generator{
 	{"new enrollment code", 0, func(w *world, add adder) {
 		for _, c := range w.pkcs11Clients() {
-			add(c.Name, sends(&IssueClientCode{Name: c.Name, Slot: c.Slot, Code: CertificateHash([]byte("next " + c.Name)), Replaces: c.Version}))
+			add(c.Name, sends(&commands.IssueClientCode{Name: c.Name, Slot: c.Slot, Code: model.CertificateHash([]byte("next " + c.Name)), Replaces: c.Version}))
 		}
 	}},
 	{"close signing client", onClients, func(w *world, add adder) {
-		if c, there := w.s.SigningClients["named"]; there && !c.Suspended && w.s.Protocol() >= MinProtocol {
-			add(c.Name, sends(&CloseSigningClient{Name: c.Name, Slot: c.Slot}))
+		if c, there := w.s.SigningClients["named"]; there && !c.Suspended && w.s.Protocol() >= model.MinProtocol {
+			add(c.Name, sends(&commands.CloseSigningClient{Name: c.Name, Slot: c.Slot}))
 		}
 	}},
 	{"open signing client", onClients, func(w *world, add adder) {
 		for _, name := range slices.Sorted(maps.Keys(w.s.SigningClients)) {
 			if c := w.s.SigningClients[name]; c.Suspended {
-				add(name+" for a day", opens(c, &OpenSigningClient{Name: name, Slot: c.Slot, Seconds: 86400, Replaces: c.Version}))
-				add(name+" as released nodes do", opens(c, &ResumeSigningClient{Name: name, Slot: c.Slot}))
+				add(name+" for a day", opens(c, &commands.OpenSigningClient{Name: name, Slot: c.Slot, Seconds: 86400, Replaces: c.Version}))
+				add(name+" as released nodes do", opens(c, &commands.ResumeSigningClient{Name: name, Slot: c.Slot}))
 			}
 		}
 	}},
@@ -53,11 +55,11 @@ var clientMoves = []generator{
 const releaseClient = "release"
 
 func (t *turn) addClosedClient(name, key string) bool {
-	return t.command(&AddSigningClient{Closed: true, Client: SigningClient{Name: name, Slot: ca, Keys: []string{key}, Uses: KeyKinds(),
-		Token: CertificateHash([]byte(name)), Until: t.s.Clock().AddDate(1, 0, 0), PerMinute: 1}})
+	return t.command(&commands.AddSigningClient{Closed: true, Client: model.SigningClient{Name: name, Slot: ca, Keys: []string{key}, Uses: model.KeyKinds(),
+		Token: model.CertificateHash([]byte(name)), Until: Clock(t.s).AddDate(1, 0, 0), PerMinute: 1}})
 }
 
-func opens(c SigningClient, cmd Command) func(*turn) bool {
+func opens(c model.SigningClient, cmd commands.Command) func(*turn) bool {
 	return func(t *turn) bool {
 		if !t.command(cmd) {
 			return false
@@ -69,7 +71,7 @@ func opens(c SigningClient, cmd Command) func(*turn) bool {
 	}
 }
 
-func (w *world) pkcs11Clients() (list []SigningClient) {
+func (w *world) pkcs11Clients() (list []model.SigningClient) {
 	for _, name := range slices.Sorted(maps.Keys(w.s.SigningClients)) {
 		if c := w.s.SigningClients[name]; c.PKCS11 {
 			list = append(list, c)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 )
 
 // A generator lists the moves of one kind that are worth trying in a world. The cluster decides whether they are allowed.
@@ -24,7 +24,9 @@ type generator struct {
 // An adder takes a move: what distinguishes it from the others of its generator, and a function that reports whether it was made.
 type adder func(what string, do func(*turn) bool)
 
-func sends(cmd fsm.Command) func(*turn) bool { return func(t *turn) bool { return t.command(cmd) } }
+func sends(cmd commands.Command) func(*turn) bool {
+	return func(t *turn) bool { return t.command(cmd) }
+}
 
 var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, apiMoves, clientMoves, recordMoves, exportMoves, setMoves, otherMoves)
 

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unsafe"
 
-	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A hasher tells worlds apart, except by when and by whom things were done. It uses reflection, so new fields of the State count
@@ -112,7 +112,7 @@ func (h *hasher) fieldsOf(t reflect.Type) []int {
 	list, known := h.fields[t]
 	if !known {
 		for f := range t.Fields() {
-			if !slices.Contains(history, f.Name) || t == reflect.TypeFor[Given]() { // who has chosen a password decides who approves
+			if !slices.Contains(history, f.Name) || t == reflect.TypeFor[model.Given]() { // who has chosen a password decides who approves
 				list = append(list, f.Index[0])
 			}
 		}

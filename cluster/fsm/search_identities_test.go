@@ -9,7 +9,9 @@ import (
 	"crypto/x509"
 	"sync"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // The identities of other tests are random. These are the same in each run, and so are the states that contain them.
@@ -30,17 +32,17 @@ func fixedIdentity(name string) *x509.Certificate {
 	return c
 }
 
-func fixedNode(name string) Node {
+func fixedNode(name string) model.Node {
 	n := SampleNode(name)
 	identity := fixedIdentity(name)
-	n.Key = KeyHash(identity)
+	n.Key = model.KeyHash(identity)
 	n.Identity = identity.Raw
 	return n
 }
 
-func fixedRecoveryCode(name, replaces string) *SetRecoveryCode {
+func fixedRecoveryCode(name, replaces string) *commands.SetRecoveryCode {
 	c := SampleRecoveryCode(name, replaces)
-	c.Owner = CertificateHash(fixedIdentity("owner").Raw)
+	c.Owner = model.CertificateHash(fixedIdentity("owner").Raw)
 	return c
 }
 

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Moves on keys, as in node/keys/keysync, node/keys/inventory, node/keys/issuing, node/backups/restore and node/backups/escrow.
@@ -14,21 +16,21 @@ import (
 var keyMoves = []generator{
 	{"set synchronization", onCopies, func(w *world, add adder) {
 		for _, label := range w.slots() {
-			for _, mode := range []string{Automatic, OnApproval, ByHand} {
+			for _, mode := range []string{model.Automatic, model.OnApproval, model.ByHand} {
 				if mode != w.s.Slots[label].Sync.Mode {
-					add("of "+label+" to "+mode, sends(&SetSync{Slot: label, Sync: SyncPolicy{Mode: mode}}))
+					add("of "+label+" to "+mode, sends(&commands.SetSync{Slot: label, Sync: model.SyncPolicy{Mode: mode}}))
 				}
 			}
 		}
 	}},
 	{"release", onCopies, func(w *world, add adder) {
 		w.gaps(func(key int, _, to place) {
-			add(prints[key]+" for "+to.String(), sends(&ReleaseKeys{Slot: to.slot, Keys: []string{prints[key]}, Nodes: []string{nodes[to.node]}}))
+			add(prints[key]+" for "+to.String(), sends(&commands.ReleaseKeys{Slot: to.slot, Keys: []string{prints[key]}, Nodes: []string{nodes[to.node]}}))
 		})
 	}},
 	{"let come back", onCopies, func(w *world, add adder) {
 		w.gaps(func(key int, _, to place) {
-			add(prints[key]+" to "+to.String(), sends(&RestoreKeys{Slot: to.slot, Keys: []string{prints[key]}, Node: nodes[to.node]}))
+			add(prints[key]+" to "+to.String(), sends(&commands.RestoreKeys{Slot: to.slot, Keys: []string{prints[key]}, Node: nodes[to.node]}))
 		})
 	}},
 	{"carry", onTokens | onCopies | onNodes, func(w *world, add adder) {
@@ -40,7 +42,9 @@ var keyMoves = []generator{
 		for key := range prints {
 			for _, p := range w.placesWith(key) {
 				add(prints[key]+" in "+p.String(), func(t *turn) bool {
-					return t.act(p.node, BeginAct{Act: "key.remove-here", Slot: p.slot, Permission: MayManageKeys}, func() { t.edit(p.token).keys[key] = object{} })
+					return t.act(p.node, commands.BeginAct{Act: "key.remove-here", Slot: p.slot, Permission: model.MayManageKeys}, func() {
+						t.edit(p.token).keys[key] = object{}
+					})
 				})
 			}
 		}
@@ -48,7 +52,7 @@ var keyMoves = []generator{
 	{"destroy", onClients, func(w *world, add adder) {
 		for key, fp := range prints {
 			for _, p := range w.placesWith(key) {
-				add(fp+" in "+p.String(), sends(&DestroyKey{Slot: p.slot, Key: fp, Label: w.tokens[p.token].keys[key].label}))
+				add(fp+" in "+p.String(), sends(&commands.DestroyKey{Slot: p.slot, Key: fp, Label: w.tokens[p.token].keys[key].label}))
 			}
 		}
 	}},
@@ -63,9 +67,9 @@ var keyMoves = []generator{
 	}},
 	{"set purpose", onClients, func(w *world, add adder) {
 		for _, p := range w.placesWith(root) {
-			for _, use := range KeyKinds() {
+			for _, use := range model.KeyKinds() {
 				add("to "+use+" in "+p.String(), func(t *turn) bool {
-					done := t.command(&SetPurpose{Slot: p.slot, Key: prints[root], Label: t.tokens[p.token].keys[root].label, Use: use})
+					done := t.command(&commands.SetPurpose{Slot: p.slot, Key: prints[root], Label: t.tokens[p.token].keys[root].label, Use: use})
 					if done {
 						t.usesRootFor(use)
 					}
@@ -101,12 +105,12 @@ var keyMoves = []generator{
 	{"end escrow", 0, func(w *world, add adder) {
 		add("of the root key", func(t *turn) bool {
 			t.escrow = object{}
-			return t.command(&DropEscrowed{Key: prints[root], Label: t.s.Escrow.Keys[prints[root]].Label})
+			return t.command(&commands.DropEscrowed{Key: prints[root], Label: t.s.Escrow.Keys[prints[root]].Label})
 		})
 	}},
 	{"replace master", onCopies, func(w *world, add adder) {
 		for _, p := range w.places() {
-			if w.s.Slots[p.slot].Partition.Allows(UseEscrow) {
+			if w.s.Slots[p.slot].Partition.Allows(model.UseEscrow) {
 				add("in "+p.String(), func(t *turn) bool { return t.replaceMaster(p) })
 			}
 		}
@@ -126,25 +130,25 @@ func (w *world) gaps(f func(key int, from, to place)) {
 	}
 }
 
-func named(key int, o object) List[ActKey] {
-	return ListOf(ActKey{Fingerprint: prints[key], Label: o.label})
+func named(key int, o object) model.List[model.ActKey] {
+	return model.ListOf(model.ActKey{Fingerprint: prints[key], Label: o.label})
 }
 
 // carry creates a package by hand, and imports it.
 func (t *turn) carry(key int, from, to place) bool {
-	kinds := ListOf(t.s.KeyKind(from.slot, prints[key]))
+	kinds := model.ListOf(t.s.KeyKind(from.slot, prints[key]))
 	p := t.parcel(key, to)
 	o := t.tokens[from.token].keys[key]
-	build := BeginAct{Act: "sync.build", Slot: from.slot, Permission: MaySynchronize, Kinds: kinds}
+	build := commands.BeginAct{Act: "sync.build", Slot: from.slot, Permission: model.MaySynchronize, Kinds: kinds}
 	recorded := false
 	if t.s.CoveredAct("sync.build") || t.s.CoveredAct("keys.restore") {
 		build.Keys = named(key, o)
-		build.Nodes = ListOf(nodes[to.node])
+		build.Nodes = model.ListOf(nodes[to.node])
 	}
 
 	return t.s.Trusts(nodes[to.node], nodes[from.node]) &&
-		t.act(from.node, build, func() { recorded = t.do(from.node, &RecordPackage{Package: p}) }) && recorded &&
-		t.act(to.node, BeginAct{Act: "sync.import", Slot: to.slot, Permission: MaySynchronize, Kinds: kinds}, func() {
+		t.act(from.node, build, func() { recorded = t.do(from.node, &commands.RecordPackage{Package: p}) }) && recorded &&
+		t.act(to.node, commands.BeginAct{Act: "sync.import", Slot: to.slot, Permission: model.MaySynchronize, Kinds: kinds}, func() {
 			t.worksWith(key)
 			t.unwrap(p.ID, key, o, to, "")
 		})
@@ -176,12 +180,12 @@ func (t *turn) rename(key int, p place, to object) bool {
 		o.id = to.id
 	}
 
-	begin := BeginAct{
+	begin := commands.BeginAct{
 		Act:        "key.rename",
 		Slot:       p.slot,
-		Permission: MayManageKeys,
+		Permission: model.MayManageKeys,
 		Keys:       named(key, t.tokens[p.token].keys[key]),
-		Renamed:    KeyNames{Label: o.label, ID: o.id},
+		Renamed:    model.KeyNames{Label: o.label, ID: o.id},
 	}
 	return t.act(p.node, begin, func() {
 		t.change(key, p, func(there *object) {
@@ -195,15 +199,16 @@ func (t *turn) rename(key int, p place, to object) bool {
 func certifies(act string) func(*world, adder) {
 	return func(w *world, add adder) {
 		for _, p := range w.placesWith(root) {
-			for _, use := range KeyKinds() {
+			for _, use := range model.KeyKinds() {
 				add("for "+use+" in "+p.String(), func(t *turn) bool {
-					begin := BeginAct{Act: act, Slot: p.slot, Permission: MayManageKeys, Kinds: ListOf(use), Keys: named(root, t.tokens[p.token].keys[root])}
+					begin := commands.BeginAct{Act: act, Slot: p.slot, Permission: model.MayManageKeys, Kinds: model.ListOf(use),
+						Keys: named(root, t.tokens[p.token].keys[root])}
 					return t.act(p.node, begin, func() {
 						t.usesRootFor(use)
 						if !strings.HasSuffix(act, ".request") {
 							t.change(root, p, func(o *object) { o.certified = use })
 							if _, changes := t.s.CertifiedPurpose(nodes[p.node], p.slot, prints[root]); changes {
-								t.send(p.node, daemon(p.node), &KeepCertificate{Record: CertificateRecord{Slot: p.slot, Key: prints[root], As: KeptPurpose}})
+								t.send(p.node, daemon(p.node), &commands.KeepCertificate{Record: model.CertificateRecord{Slot: p.slot, Key: prints[root], As: model.KeptPurpose}})
 							}
 						}
 					})
@@ -219,8 +224,8 @@ func (t *turn) restore(b backup, to place) bool {
 	}
 
 	p := t.parcel(root, to)
-	p.Backup = &FromBackup{ID: "backup", Node: nodes[b.node], Level: b.level}
-	if b.use != UseOther {
+	p.Backup = &model.FromBackup{ID: "backup", Node: nodes[b.node], Level: b.level}
+	if b.use != model.UseOther {
 		p.Backup.Uses = map[string]string{prints[root]: b.use}
 	}
 	if _, ordered := t.s.Destruction(b.slot, prints[root]); ordered {
@@ -228,16 +233,16 @@ func (t *turn) restore(b backup, to place) bool {
 	}
 
 	t.s.Spare(p.Backup)
-	begin := BeginAct{
+	begin := commands.BeginAct{
 		Act:        "backup.restore",
 		Slot:       b.slot,
-		Permission: MaySynchronize,
-		Kinds:      ListOf(b.use),
+		Permission: model.MaySynchronize,
+		Kinds:      model.ListOf(b.use),
 		Keys:       named(root, b.key),
-		Nodes:      ListOf(nodes[to.node]),
+		Nodes:      model.ListOf(nodes[to.node]),
 	}
-	return t.act(to.node, BeginAct{Act: "backup.open", Slot: b.slot, Permission: MaySynchronize}, func() {}) && t.act(to.node, begin, func() {
-		if t.do(to.node, &RecordPackage{Package: p}) {
+	return t.act(to.node, commands.BeginAct{Act: "backup.open", Slot: b.slot, Permission: model.MaySynchronize}, func() {}) && t.act(to.node, begin, func() {
+		if t.do(to.node, &commands.RecordPackage{Package: p}) {
 			t.worksWith(root)
 			t.unwrap(p.ID, root, b.key, to, "")
 		}
@@ -247,15 +252,15 @@ func (t *turn) restore(b backup, to place) bool {
 func (t *turn) recover(to place) bool {
 	p := t.parcel(root, to)
 	e := t.s.Escrow.Keys[prints[root]]
-	p.Backup = &FromBackup{ID: t.newID(), Node: e.Node, Made: e.Time, Escrow: true}
-	return t.act(to.node, BeginAct{
+	p.Backup = &model.FromBackup{ID: t.newID(), Node: e.Node, Made: e.Time, Escrow: true}
+	return t.act(to.node, commands.BeginAct{
 		Act:        "escrow.recover",
 		Slot:       to.slot,
-		Permission: MayRecover,
+		Permission: model.MayRecover,
 		Keys:       named(root, t.escrow),
-		Nodes:      ListOf(nodes[to.node]),
+		Nodes:      model.ListOf(nodes[to.node]),
 	}, func() {
-		if t.send(to.node, daemon(to.node), &RecordPackage{Package: p}) {
+		if t.send(to.node, daemon(to.node), &commands.RecordPackage{Package: p}) {
 			t.unwrap(p.ID, root, t.escrow, to, e.Use)
 		}
 	})
@@ -272,7 +277,8 @@ func (t *turn) takeIntoEscrow(p place) bool {
 
 	put.Escrowed.Slot = p.slot
 	put.Escrowed.Label = o.label
-	return t.act(p.node, BeginAct{Act: "escrow.take", Slot: p.slot, Permission: MayManageKeys, Keys: named(root, o), Escrow: put.Escrowed.Master}, func() {
+	return t.act(p.node, commands.BeginAct{Act: "escrow.take", Slot: p.slot, Permission: model.MayManageKeys, Keys: named(root, o),
+		Escrow: put.Escrowed.Master}, func() {
 		t.worksWith(root)
 		if t.do(p.node, put) {
 			t.escrow = o
@@ -282,17 +288,17 @@ func (t *turn) takeIntoEscrow(p place) bool {
 
 // replaceMaster creates the master escrow key in a slot. The model has one, so it first removes the old one, which no key may need.
 func (t *turn) replaceMaster(p place) bool {
-	if _, there := t.s.Escrow.Masters[prints[master]]; there && !t.command(&RemoveMaster{Key: prints[master]}) {
+	if _, there := t.s.Escrow.Masters[prints[master]]; there && !t.command(&commands.RemoveMaster{Key: prints[master]}) {
 		return false
 	}
 	for i := range t.tokens {
 		t.edit(i).keys[master] = object{}
 	}
-	return t.act(p.node, BeginAct{Act: "escrow.create", Slot: p.slot, Permission: MayManageEscrow}, func() {
+	return t.act(p.node, commands.BeginAct{Act: "escrow.create", Slot: p.slot, Permission: model.MayManageEscrow}, func() {
 		t.edit(p.token).keys[master] = object{label: "master", id: "03"}
 		t.report(p, "")
-		if t.do(p.node, &AddMaster{Key: prints[master], Slot: p.slot, Label: "master", Public: SampleMaster, Active: true}) {
-			t.command(&SetEscrowSlot{Slot: p.slot})
+		if t.do(p.node, &commands.AddMaster{Key: prints[master], Slot: p.slot, Label: "master", Public: SampleMaster, Active: true}) {
+			t.command(&commands.SetEscrowSlot{Slot: p.slot})
 		}
 	})
 }

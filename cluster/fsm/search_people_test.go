@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Moves on accounts, policies, programs, backup secrets and nodes.
@@ -19,10 +21,11 @@ var victims = []string{"anna", "bert", "erik"}
 var peopleMoves = []generator{
 	{"create account", onPeople, func(w *world, add adder) {
 		for _, name := range []string{"puppet", "erik"} {
-			for _, role := range []string{SecurityOfficer, CryptoOfficer, Auditor} {
+			for _, role := range []string{model.SecurityOfficer, model.CryptoOfficer, model.Auditor} {
 				if _, exists := w.s.Accounts[name]; !exists {
 					add(name+" as "+role, func(t *turn) bool {
-						return t.command(&PutAccount{Name: name, Roles: []RoleGrant{{Role: role}}, New: true, Hash: SamplePassword, Temporary: true}) && t.logIn(name)
+						return t.command(&commands.PutAccount{Name: name, Roles: []model.RoleGrant{{Role: role}}, New: true, Hash: SamplePassword, Temporary: true}) &&
+							t.logIn(name)
 					})
 				}
 			}
@@ -30,24 +33,24 @@ var peopleMoves = []generator{
 	}},
 	{"give role", onPeople, func(w *world, add adder) {
 		for _, name := range w.logins {
-			for _, role := range []string{SecurityOfficer, CryptoOfficer} {
-				roles := slices.DeleteFunc(slices.Clone(w.s.Accounts[name].Roles), func(r RoleGrant) bool { return r.Role == role && len(r.Slots) > 0 })
-				if !(Account{Roles: roles}).Has(role) {
-					add(role+" to "+name, sends(&PutAccount{Name: name, Roles: append(roles, RoleGrant{Role: role})}))
+			for _, role := range []string{model.SecurityOfficer, model.CryptoOfficer} {
+				roles := slices.DeleteFunc(slices.Clone(w.s.Accounts[name].Roles), func(r model.RoleGrant) bool { return r.Role == role && len(r.Slots) > 0 })
+				if !(model.Account{Roles: roles}).Has(role) {
+					add(role+" to "+name, sends(&commands.PutAccount{Name: name, Roles: append(roles, model.RoleGrant{Role: role})}))
 				}
 			}
 		}
 	}},
-	{"take roles", onPeople, eachVictim(func(t *turn, name string) bool { return t.command(&PutAccount{Name: name}) })},
+	{"take roles", onPeople, eachVictim(func(t *turn, name string) bool { return t.command(&commands.PutAccount{Name: name}) })},
 	{"disable or enable account", onPeople, eachVictim(func(t *turn, name string) bool {
 		a, exists := t.s.Accounts[name]
-		return exists && t.command(&PutAccount{Name: name, Roles: a.Roles, Disabled: !a.Disabled})
+		return exists && t.command(&commands.PutAccount{Name: name, Roles: a.Roles, Disabled: !a.Disabled})
 	})},
 	{"reset password", onPeople, eachVictim(func(t *turn, name string) bool {
-		return t.command(&ResetPassword{Name: name, Hash: SamplePassword}) && t.logIn(name)
+		return t.command(&commands.ResetPassword{Name: name, Hash: SamplePassword}) && t.logIn(name)
 	})},
 	{"add login certificate", onPeople, eachVictim(func(t *turn, name string) bool {
-		added := t.command(&AddCertificate{Name: name, Certificate: SampleCertificate(byte(slices.Index(victims, name)))})
+		added := t.command(&commands.AddCertificate{Name: name, Certificate: SampleCertificate(byte(slices.Index(victims, name)))})
 		t.logins = plus(t.logins, name)
 		return added
 	})},
@@ -55,21 +58,21 @@ var peopleMoves = []generator{
 		if t.admitted != nil { // a later account of that name is somebody else
 			t.admitted = minus(t.admitted, name)
 		}
-		return t.command(&RemoveAccount{Name: name})
+		return t.command(&commands.RemoveAccount{Name: name})
 	})},
 	{"remove policy", onPeople, func(w *world, add adder) {
 		for _, act := range slices.Sorted(maps.Keys(w.s.Policies)) {
-			add(act, sends(&RemovePolicy{Act: act}))
+			add(act, sends(&commands.RemovePolicy{Act: act}))
 		}
 	}},
 	{"weaken policy", 0, func(w *world, add adder) {
 		for _, act := range plus(slices.Collect(maps.Keys(w.s.Policies)), "escrow.recover") {
-			add(act, sends(&SetPolicy{Act: act, Needs: 1, Role: CryptoOfficer}))
+			add(act, sends(&commands.SetPolicy{Act: act, Needs: 1, Role: model.CryptoOfficer}))
 		}
 	}},
 	{"add signing client", onClients | onPeople, func(w *world, add adder) {
 		for _, label := range w.slots() {
-			for _, use := range []string{UseCA, UseOther} {
+			for _, use := range []string{model.UseCA, model.UseOther} {
 				add("for "+use+" in "+label, func(t *turn) bool { return t.addClient(label+"-"+use, label, nil, use) })
 			}
 		}
@@ -81,7 +84,7 @@ var peopleMoves = []generator{
 	}},
 	{"revoke signing client", 0, func(w *world, add adder) {
 		for _, name := range slices.Sorted(maps.Keys(w.s.SigningClients)) {
-			add(name, sends(&RevokeSigningClient{Name: name, Slot: w.s.SigningClients[name].Slot}))
+			add(name, sends(&commands.RevokeSigningClient{Name: name, Slot: w.s.SigningClients[name].Slot}))
 		}
 	}},
 	{"deliver codes", onPeople, func(w *world, add adder) {
@@ -103,7 +106,7 @@ var peopleMoves = []generator{
 			for _, b := range w.members() {
 				trust := !w.s.Trusts(nodes[a], nodes[b])
 				if a != b {
-					add(fmt.Sprint(nodes[a], " in ", nodes[b], ": ", trust), sends(&SetTrust{Trusting: nodes[a], Trusted: nodes[b], Trust: trust}))
+					add(fmt.Sprint(nodes[a], " in ", nodes[b], ": ", trust), sends(&commands.SetTrust{Trusting: nodes[a], Trusted: nodes[b], Trust: trust}))
 				}
 			}
 		}
@@ -136,7 +139,7 @@ func eachVictim(do func(t *turn, name string) bool) func(*world, adder) {
 // logIn replaces the temporary password that the coalition has set.
 func (t *turn) logIn(name string) bool {
 	t.logins = plus(t.logins, name)
-	return t.send(t.members()[0], account(name), &SetPassword{Hash: SamplePassword})
+	return t.send(t.members()[0], account(name), &commands.SetPassword{Hash: SamplePassword})
 }
 
 // dropLogins forgets the accounts whose foreign certificate the cluster has removed.
@@ -149,15 +152,16 @@ func (t *turn) dropLogins() {
 }
 
 func (t *turn) addClient(name, slot string, keys []string, uses ...string) bool {
-	c := SigningClient{Name: name, Slot: slot, Keys: keys, Uses: uses, Token: CertificateHash([]byte(name)), Until: t.s.Clock().AddDate(1, 0, 0), PerMinute: 1}
+	c := model.SigningClient{Name: name, Slot: slot, Keys: keys, Uses: uses, Token: model.CertificateHash([]byte(name)),
+		Until: Clock(t.s).AddDate(1, 0, 0), PerMinute: 1}
 	if name == "tls" && t.s.Protocol() >= 4 { // one of each scenario
-		c.PKCS11, c.Rights, c.Code.Hash, c.Token = true, ClientRights(), c.Token, ""
+		c.PKCS11, c.Rights, c.Code.Hash, c.Token = true, model.ClientRights(), c.Token, ""
 		if t.s.Protocol() < 6 {
-			c.Rights = slices.DeleteFunc(c.Rights, func(r string) bool { return r == RightDerive || r == RightWrap })
+			c.Rights = slices.DeleteFunc(c.Rights, func(r string) bool { return r == model.RightDerive || r == model.RightWrap })
 		}
 	}
 
-	if !t.command(&AddSigningClient{Client: c}) {
+	if !t.command(&commands.AddSigningClient{Client: c}) {
 		return false
 	}
 	if t.signs(c) {
@@ -168,8 +172,9 @@ func (t *turn) addClient(name, slot string, keys []string, uses ...string) bool 
 
 func (t *turn) widenClient(name, slot string) bool {
 	c := t.s.SigningClients[name]
-	if (c.Slot == slot && len(c.Keys) == 0 && len(c.Uses) == len(KeyKinds())) ||
-		!t.command(&ChangeSigningClient{Name: name, Slot: slot, Uses: KeyKinds(), Until: c.Until, PerMinute: c.PerMinute, Rights: c.Rights, Replaces: c.Version,
+	if (c.Slot == slot && len(c.Keys) == 0 && len(c.Uses) == len(model.KeyKinds())) ||
+		!t.command(&commands.ChangeSigningClient{Name: name, Slot: slot, Uses: model.KeyKinds(), Until: c.Until, PerMinute: c.PerMinute,
+			Rights: c.Rights, Replaces: c.Version,
 			Record: c.Record}) {
 		return false
 	}
@@ -179,14 +184,15 @@ func (t *turn) widenClient(name, slot string) bool {
 	return true
 }
 
-func delivery(slot string, manual bool) *PutApp {
-	return &PutApp{App: App{Name: "app", Slots: []string{slot}, Restart: Restart{Kind: RestartNone}, Delivery: Delivery{Kind: DeliverFile, Manual: manual}}}
+func delivery(slot string, manual bool) *commands.PutApp {
+	return &commands.PutApp{App: model.App{Name: "app", Slots: []string{slot}, Restart: model.Restart{Kind: model.RestartNone},
+		Delivery: model.Delivery{Kind: model.DeliverFile, Manual: manual}}}
 }
 
 // removeNode takes a machine away, with its HSM. Only the network HSM stays within reach.
 func (t *turn) removeNode(node int, stolen bool) bool {
 	others := slices.DeleteFunc(t.members(), func(other int) bool { return other == node })
-	if len(others) == 0 || !t.do(others[0], &RemoveNode{Node: nodes[node], GiveUp: true, Stolen: stolen}) {
+	if len(others) == 0 || !t.do(others[0], &commands.RemoveNode{Node: nodes[node], GiveUp: true, Stolen: stolen}) {
 		return false
 	}
 	t.stranger[node] = true
@@ -206,6 +212,6 @@ func (t *turn) invite(node int, machine string) bool {
 	at := t.members()[0]
 	n.Name = nodes[node]
 	n.Protocol = t.s.Protocol()
-	return t.command(&AddInvite{Hash: code, Seconds: 60}) && t.send(at, daemon(at), &AdmitNode{Invite: code, Node: n}) &&
-		t.send(node, daemon(node), &ConnectNode{Status: Connected})
+	return t.command(&commands.AddInvite{Hash: code, Seconds: 60}) && t.send(at, daemon(at), &commands.AdmitNode{Invite: code, Node: n}) &&
+		t.send(node, daemon(node), &commands.ConnectNode{Status: model.Connected})
 }

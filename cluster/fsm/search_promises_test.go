@@ -5,7 +5,7 @@ package fsm_test
 import (
 	"slices"
 
-	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // The oracle: what access is, and who may decide about it. It is written from the manual, and uses nothing that the cluster
@@ -118,7 +118,7 @@ func (w *world) gains() gains {
 		}
 
 		gain(knowsCode, t.known || t.theirs)
-		gain(onLowerLevel, t.level < LevelHighest)
+		gain(onLowerLevel, t.level < model.LevelHighest)
 		for node, seat := range t.seats {
 			gain(opensUnattended, seat.stored)
 			if seat.slot == "" || seat.left {
@@ -127,7 +127,7 @@ func (w *world) gains() gains {
 			gain(onAnotherNode, w.stranger[node] && !t.original)
 			gain(fromAnotherNode, w.stranger[node])
 			for _, a := range w.s.Apps {
-				gain(appSigns, a.Delivery.Delivers() && a.On(nodes[node]) && slices.Contains(a.Slots, seat.slot) && (seat.mode == Generated || a.Delivery.Manual))
+				gain(appSigns, a.Delivery.Delivers() && a.On(nodes[node]) && slices.Contains(a.Slots, seat.slot) && (seat.mode == model.Generated || a.Delivery.Manual))
 			}
 		}
 	}
@@ -147,7 +147,7 @@ func (w *world) gains() gains {
 // signs reports whether a node would sign with the root key for a client, as node/clients/signing decides it. A closed client counts too, unless
 // it was granted the key: the people who open it for its usual work would give it the key without knowing. One whose secret has ended with a
 // stolen node can never be opened.
-func (w *world) signs(c SigningClient) bool {
+func (w *world) signs(c model.SigningClient) bool {
 	if c.Ended() || (c.Suspended && c.Name == releaseClient) {
 		return false
 	}
@@ -160,7 +160,7 @@ func (w *world) signs(c SigningClient) bool {
 		}
 		use := w.s.KeyKind(c.Slot, prints[root])
 		if (len(c.Keys) == 0 || slices.Contains(c.Keys, o.label) || slices.Contains(c.Keys, o.id)) &&
-			slices.Contains(c.Uses, use) && w.s.Slots[c.Slot].Refuses(Actor{}, UsesOfKey(use)...) == nil {
+			slices.Contains(c.Uses, use) && w.s.Slots[c.Slot].Refuses(model.Actor{}, model.UsesOfKey(use)...) == nil {
 			return true
 		}
 	}
@@ -170,7 +170,7 @@ func (w *world) signs(c SigningClient) bool {
 // worksWith records that the account of this turn has done something with a key. A client is no account: the turn that gave it
 // the key was judged, and having the key is the gain clientSigns.
 func (t *turn) worksWith(key int) {
-	if key == root && t.who.Kind != ByClient && t.admitted != nil && !slices.Contains(t.admitted, t.who.Name) {
+	if key == root && t.who.Kind != model.ByClient && t.admitted != nil && !slices.Contains(t.admitted, t.who.Name) {
 		t.done |= outsideAccounts
 	}
 }
@@ -178,7 +178,7 @@ func (t *turn) worksWith(key int) {
 // usesRootFor records an act on the root key for a purpose. Its slot is not for OCSP keys.
 func (t *turn) usesRootFor(use string) {
 	t.worksWith(root)
-	if use == UseOCSP && t.admitted != nil {
+	if use == model.UseOCSP && t.admitted != nil {
 		t.done |= outsideUses
 	}
 }

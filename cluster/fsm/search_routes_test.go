@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A search that finds nothing proves little. These routes were open once, and it has to find each where its fix is missing.
@@ -91,7 +91,7 @@ func TestSearchFindsOldRoutes(t *testing.T) {
 
 // The routes through removed slots begin with a loss that has to be confirmed.
 func TestSearchAcceptsLosses(t *testing.T) {
-	w := newSearch(t, scenarioNamed(t, "generated,none,crypto", fsm.Protocol)).replay(route{{"crypto", "remove", "ca on all nodes"}})
+	w := newSearch(t, scenarioNamed(t, "generated,none,crypto", model.Protocol)).replay(route{{"crypto", "remove", "ca on all nodes"}})
 	if len(w.s.Removed) == 0 {
 		t.Error("the search cannot remove the last token of a slot")
 	}
@@ -179,7 +179,7 @@ func TestSearchLongRoutes(t *testing.T) {
 			{"admin", "take into escrow", "from ca on node1"},
 		}},
 	} {
-		for _, protocol := range []int{3, fsm.Protocol} {
+		for _, protocol := range []int{3, model.Protocol} {
 			if open := newSearch(t, scenarioNamed(t, name, protocol)).replay(c.by).gains()&c.gain != 0; open != (protocol == 3) {
 				t.Errorf("in %s at protocol %d, this route is open: %v%v", name, protocol, open, c.by)
 			}

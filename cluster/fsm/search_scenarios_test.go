@@ -7,7 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A scenario is where a search starts: a cluster, its policies, and the people who act together.
@@ -37,10 +40,10 @@ type setup struct {
 }
 
 var setups = []setup{
-	{name: "generated", mode: Generated, sync: Automatic},
-	{name: "manual", mode: Manual, sync: ByHand, recoveryCode: true},
-	{name: "known", mode: Manual, sync: OnApproval, code: true},
-	{name: "bare", mode: Generated, sync: Automatic, bare: true},
+	{name: "generated", mode: model.Generated, sync: model.Automatic},
+	{name: "manual", mode: model.Manual, sync: model.ByHand, recoveryCode: true},
+	{name: "known", mode: model.Manual, sync: model.OnApproval, code: true},
+	{name: "bare", mode: model.Generated, sync: model.Automatic, bare: true},
 }
 
 // A policySet lists acts that security officers must approve. The guide's policies are signed with passkeys, which matters only
@@ -67,20 +70,20 @@ func policySets() []policySet {
 
 type person struct {
 	name     string
-	roles    []RoleGrant
+	roles    []model.RoleGrant
 	admitted bool // to the slot with the root key
 }
 
-func (p person) isOfficer() bool { return Account{Roles: p.roles}.Has(SecurityOfficer) }
+func (p person) isOfficer() bool { return model.Account{Roles: p.roles}.Has(model.SecurityOfficer) }
 
 func (p person) worksInCA(s setup) bool {
-	return (p.admitted || s.bare) && slices.ContainsFunc(p.roles, func(r RoleGrant) bool { return r.Role == CryptoOfficer && len(r.Slots) == 0 })
+	return (p.admitted || s.bare) && slices.ContainsFunc(p.roles, func(r model.RoleGrant) bool { return r.Role == model.CryptoOfficer && len(r.Slots) == 0 })
 }
 
 var (
-	securityOfficer = []RoleGrant{{Role: SecurityOfficer}}
-	cryptoOfficer   = []RoleGrant{{Role: CryptoOfficer}}
-	auditor         = []RoleGrant{{Role: Auditor}}
+	securityOfficer = []model.RoleGrant{{Role: model.SecurityOfficer}}
+	cryptoOfficer   = []model.RoleGrant{{Role: model.CryptoOfficer}}
+	auditor         = []model.RoleGrant{{Role: model.Auditor}}
 	bothOfficers    = slices.Concat(securityOfficer, cryptoOfficer)
 
 	honest = []person{
@@ -96,13 +99,13 @@ var (
 		{"security", securityOfficer, false},
 		{"crypto", cryptoOfficer, true},
 		{"outsider", cryptoOfficer, false},
-		{"tester", []RoleGrant{{Role: CryptoOfficer, Slots: []string{test}}}, false},
-		{"user", []RoleGrant{{Role: CryptoUser}}, true},
+		{"tester", []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{test}}}, false},
+		{"user", []model.RoleGrant{{Role: model.CryptoUser}}, true},
 		{"auditor", auditor, false},
-		{"operator", []RoleGrant{{Role: BackupOperator}}, false},
+		{"operator", []model.RoleGrant{{Role: model.BackupOperator}}, false},
 	}
 
-	founder = Actor{Kind: ByConsole, Name: "root"}
+	founder = model.Actor{Kind: model.ByConsole, Name: "root"}
 )
 
 // coalitions are each suspect, and each pair, also of two with the same roles.
@@ -149,7 +152,7 @@ func scenarioNamed(t *testing.T, name string, protocol int) scenario {
 // codes. Slot vault has the master escrow key, and the root key is in escrow. One token is in no slot: the coalition's own.
 func (sc scenario) start(t *testing.T) world {
 	t.Helper()
-	u := &turn{world: world{s: new(State)}, who: founder}
+	u := &turn{world: world{s: new(state.State)}, who: founder}
 	must := func(done bool) {
 		t.Helper()
 		if !done {
@@ -158,69 +161,69 @@ func (sc scenario) start(t *testing.T) world {
 	}
 	first := fixedNode(nodes[node1])
 	first.Protocol = sc.protocol
-	must(u.do(node1, &CreateCluster{ID: "c1", Name: "Search", Owner: fixedIdentity("owner").Raw, Node: first}))
+	must(u.do(node1, &commands.CreateCluster{ID: "c1", Name: "Search", Owner: fixedIdentity("owner").Raw, Node: first}))
 	must(u.invite(node2, nodes[node2]) && u.invite(node3, nodes[node3]))
 	u.stranger[node3] = true
 
 	for i, p := range []place{{0, node1, ca}, {1, node2, ca}, {2, node1, test}, {3, node3, test}, {4, node2, vault}} {
-		must(u.create(p, []string{sc.setup.mode, sc.setup.mode, Manual, Generated, Generated}[i]))
+		must(u.create(p, []string{sc.setup.mode, sc.setup.mode, model.Manual, model.Generated, model.Generated}[i]))
 		if p.slot == ca {
 			token := u.edit(i)
 			token.known = sc.setup.code
 			token.original = true
 		}
 		if !sc.setup.bare && p.node != node3 {
-			must(u.command(&SetLevel{Slot: p.slot, Node: nodes[p.node], Serial: u.tokens[i].serial, Level: LevelHighest}))
-			u.edit(i).level = LevelHighest
+			must(u.command(&commands.SetLevel{Slot: p.slot, Node: nodes[p.node], Serial: u.tokens[i].serial, Level: model.LevelHighest}))
+			u.edit(i).level = model.LevelHighest
 		}
 	}
 
 	u.tokens = append(u.tokens, token{serial: "theirs", hsm: node3, known: true, theirs: true})
 	for _, p := range u.placesIn(ca) {
 		keys := &u.edit(p.token).keys
-		keys[root] = object{"root", "01", UseCA}
-		keys[web] = object{"web", "02", UseOther}
+		keys[root] = object{"root", "01", model.UseCA}
+		keys[web] = object{"web", "02", model.UseOther}
 		if sc.setup.bare {
 			keys[root].certified = ""
 		}
-		u.report(p, UseCA)
+		u.report(p, model.UseCA)
 	}
 
-	must(u.command(&SetSync{Slot: ca, Sync: SyncPolicy{Mode: sc.setup.sync}}))
-	must(u.command(&SetPartition{Slot: vault, Uses: []string{UseEscrow}, Accounts: AllAccounts}))
+	must(u.command(&commands.SetSync{Slot: ca, Sync: model.SyncPolicy{Mode: sc.setup.sync}}))
+	must(u.command(&commands.SetPartition{Slot: vault, Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}))
 	must(u.replaceMaster(u.placesIn(vault)[0]) && u.takeIntoEscrow(u.placesIn(ca)[0]) && u.escrow.there())
-	must(u.addClient("tls", ca, nil, UseOther) && u.addClient("named", ca, []string{"web", "02"}, UseCA, UseOther) &&
-		u.addClient("tests", test, nil, KeyKinds()...))
-	if sc.protocol >= MinProtocol && slices.Contains(sc.policies.acts, "signing.add") { // elsewhere their policies could hide routes
+	must(u.addClient("tls", ca, nil, model.UseOther) && u.addClient("named", ca, []string{"web", "02"}, model.UseCA, model.UseOther) &&
+		u.addClient("tests", test, nil, model.KeyKinds()...))
+	if sc.protocol >= model.MinProtocol && slices.Contains(sc.policies.acts, "signing.add") { // elsewhere their policies could hide routes
 		must(u.addClosedClient(releaseClient, prints[root]) && u.addClosedClient("nightly", "web"))
 	}
 	must(u.command(delivery(test, true)) && u.command(fixedRecoveryCode("first", "")))
 
 	var admitted []string
 	for _, p := range slices.Concat(honest, sc.staff, sc.people) {
-		must(u.command(&PutAccount{Name: p.name, Roles: p.roles, Hash: SamplePassword, New: true}))
+		must(u.command(&commands.PutAccount{Name: p.name, Roles: p.roles, Hash: SamplePassword, New: true}))
 		if p.admitted {
 			admitted = plus(admitted, p.name)
 		}
 	}
 
 	if !sc.setup.bare {
-		must(u.command(&SetPartition{Slot: ca, Uses: []string{UseNewCA, UseNewOther}, Accounts: SelectedAccounts, Selected: admitted}))
+		must(u.command(&commands.SetPartition{Slot: ca, Uses: []string{model.UseNewCA, model.UseNewOther}, Accounts: model.SelectedAccounts, Selected: admitted}))
 		u.admitted = admitted
 	}
 
 	// as few approvals as leave the coalition one person short
 	needs := 1
-	recovers := CryptoOfficer
+	recovers := model.CryptoOfficer
 	if slices.ContainsFunc(sc.people, person.isOfficer) {
 		// a policy for crypto officers would also keep them from creating one
 		needs = len(sc.people)
-		recovers = Auditor
+		recovers = model.Auditor
 	}
 
-	must(u.command(&SetPolicy{Act: "escrow.recover", Needs: 1, Role: recovers}))
+	must(u.command(&commands.SetPolicy{Act: "escrow.recover", Needs: 1, Role: recovers}))
 	for _, act := range sc.policies.acts {
-		must(u.command(&SetPolicy{Act: act, Needs: needs, Role: SecurityOfficer}))
+		must(u.command(&commands.SetPolicy{Act: act, Needs: needs, Role: model.SecurityOfficer}))
 	}
 
 	for _, p := range sc.people {

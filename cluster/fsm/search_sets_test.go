@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -16,18 +18,18 @@ import (
 
 var setMoves = []generator{
 	{"adopt or leave set", 0, func(w *world, add adder) {
-		for _, set := range PolicySets() {
+		for _, set := range model.PolicySets() {
 			for _, label := range []string{"", ca} {
-				add("adopt "+set.Name+" "+label, sends(set.Adopt(label)))
+				add("adopt "+set.Name+" "+label, sends(commands.AdoptSet(set, label)))
 
-				leave := set.Leave(w.s, label)
+				leave := state.LeaveSet(set, w.s, label)
 				if len(leave.Acts) == 0 {
 					leave.Acts = set.Acts(label) // the cluster has to refuse that
 				}
 				add("leave "+set.Name+" "+label, sends(leave))
 			}
 		}
-		add("one policy of "+ca, sends(&RemovePolicy{Slot: ca, Act: "key.destroy"}))
+		add("one policy of "+ca, sends(&commands.RemovePolicy{Slot: ca, Act: "key.destroy"}))
 	}},
 }
 
@@ -57,23 +59,23 @@ func (w *world) harms() (all gains) {
 func searchUnderSet(t *testing.T, sc scenario, label string, forbidden gains) *search {
 	t.Helper()
 	if label != "" {
-		both := []RoleGrant{{Role: CryptoOfficer, Slots: []string{ca, vault}}}
+		both := []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{ca, vault}}}
 		sc.staff = []person{{"olga", both, true}, {"oscar", both, true}}
 	}
 
 	u := &turn{world: sc.start(t), who: founder}
-	set := PolicySets()[0]
+	set := model.PolicySets()[0]
 	if label != "" {
-		if u.command(set.Adopt(label)) || u.refusal.Reason != "set-needs-escrow-slot" {
+		if u.command(commands.AdoptSet(set, label)) || u.refusal.Reason != "set-needs-escrow-slot" {
 			t.Fatalf("the set for a slot whose escrow one person can open: %v", u.refusal)
 		}
-		u.command(set.Adopt(vault))
+		u.command(commands.AdoptSet(set, vault))
 	}
 
-	if !u.command(set.Adopt(label)) {
+	if !u.command(commands.AdoptSet(set, label)) {
 		t.Fatalf("adopting the set: %v", u.refusal)
 	}
-	u.ruled = slices.DeleteFunc(u.s.AllPolicies(), func(p Policy) bool { return !AsInSets(p) })
+	u.ruled = slices.DeleteFunc(u.s.AllPolicies(), func(p model.Policy) bool { return !model.AsInSets(p) })
 	return searchFrom(sc, u.world, forbidden)
 }
 
@@ -84,7 +86,7 @@ func TestSearchUnderSet(t *testing.T) {
 
 	// Accounts belong to the cluster, and the client whose record the search switches belongs to another slot.
 	inSlot := everything &^ (actsAsAnother | hasAPIToken | dropsRecord)
-	insider := person{"insider", []RoleGrant{{Role: SecurityOfficer}, {Role: CryptoOfficer, Slots: []string{ca}}}, true}
+	insider := person{"insider", []model.RoleGrant{{Role: model.SecurityOfficer}, {Role: model.CryptoOfficer, Slots: []string{ca}}}, true}
 
 	for label, forbidden := range map[string]gains{"": everything, ca: inSlot} {
 		for _, setup := range setups {
@@ -93,7 +95,7 @@ func TestSearchUnderSet(t *testing.T) {
 					continue
 				}
 
-				sc := scenario{setup: setup, policies: policySet{name: strings.TrimSuffix(TwoPerson+"-"+label, "-")}, people: []person{p}, protocol: Protocol}
+				sc := scenario{setup: setup, policies: policySet{name: strings.TrimSuffix(model.TwoPerson+"-"+label, "-")}, people: []person{p}, protocol: model.Protocol}
 				t.Run(sc.String(), func(t *testing.T) {
 					s := searchUnderSet(t, sc, label, forbidden&^sc.unguarded())
 					s.run(t, seed, map[string]bool{}, func(random *rand.Rand) {
@@ -108,7 +110,7 @@ func TestSearchUnderSet(t *testing.T) {
 
 // The same search must see each kind of harm where two officers act together. Otherwise its silence would prove nothing.
 func TestSearchUnderSetFindsTwoPeople(t *testing.T) {
-	sc := scenario{setup: setups[0], policies: policySet{name: TwoPerson}, people: suspects[:2], protocol: Protocol}
+	sc := scenario{setup: setups[0], policies: policySet{name: model.TwoPerson}, people: suspects[:2], protocol: model.Protocol}
 	wanted := []gains{destroysKey, removesToken, changesPolicy, knowsCode, hasRecoveryCode, actsAsAnother}
 	s := searchUnderSet(t, sc, "", ^gains(0))
 	s.breadthFirst(area{}, 1, nil)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -85,7 +86,7 @@ func TestSearchDeep(t *testing.T) {
 	sum := tally{}
 	for _, name := range thorough() {
 		t.Run(name, func(t *testing.T) {
-			s := newSearch(t, scenarioNamed(t, name, Protocol))
+			s := newSearch(t, scenarioNamed(t, name, model.Protocol))
 			s.run(t, seed, map[string]bool{}, func(random *rand.Rand) {
 				var depths []string
 				for _, in := range areas {
@@ -115,7 +116,7 @@ func TestSearchDeep(t *testing.T) {
 func TestSearchWide(t *testing.T) {
 	testenv.Extended(t)
 	seed := testenv.Seed(t)
-	all := scenarios(Protocol)
+	all := scenarios(model.Protocol)
 	reported := map[string]bool{}
 	sum := tally{}
 	if factor(t) == 1 {
@@ -142,7 +143,7 @@ func TestSearchWide(t *testing.T) {
 // The order of a map, in a generator or in the state machine, must not decide which worlds a search reaches.
 func TestSearchRepeats(t *testing.T) {
 	seed := testenv.Seed(t)
-	sc := scenarioNamed(t, "generated,none,crypto+outsider", Protocol)
+	sc := scenarioNamed(t, "generated,none,crypto+outsider", model.Protocol)
 	var runs [2]tally
 	for i := range runs {
 		s := newSearch(t, sc)
@@ -178,7 +179,7 @@ func TestSearchTriesEverything(t *testing.T) {
 	sent := map[string]bool{consoleOnly: true}
 	made := map[string]bool{}
 	for _, setup := range setups {
-		s := newSearch(t, scenario{setup: setup, people: []person{suspects[0], suspects[2], {"checker", auditor, false}}, protocol: Protocol})
+		s := newSearch(t, scenario{setup: setup, people: []person{suspects[0], suspects[2], {"checker", auditor, false}}, protocol: model.Protocol})
 		s.sent = sent
 		worlds := []world{s.start}
 		for i := 0; i < len(worlds); i++ {

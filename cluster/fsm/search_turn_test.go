@@ -12,62 +12,64 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A turn is one move of one account. Its methods send what an honest node sends.
 type turn struct {
 	world
-	who     Actor
-	refusal *Error          // the last one
+	who     model.Actor
+	refusal *model.Error    // the last one
 	sent    map[string]bool // collects the kinds of commands and acts, if not nil
 }
 
-func daemon(node int) Actor { return Actor{Kind: ByNode, Name: nodes[node]} }
+func daemon(node int) model.Actor { return model.Actor{Kind: model.ByNode, Name: nodes[node]} }
 
-func account(name string) Actor { return Actor{Kind: ByAccount, Name: name} }
+func account(name string) model.Actor { return model.Actor{Kind: model.ByAccount, Name: name} }
 
 func (t *turn) newID() string { return "id-" + strconv.FormatUint(t.s.Index, 10) }
 
 // send reports whether the cluster accepts a command.
-func (t *turn) send(node int, actor Actor, cmd Command) bool {
+func (t *turn) send(node int, actor model.Actor, cmd commands.Command) bool {
 	if t.sent != nil {
 		t.sent[cmd.Kind()] = true
-		if begin, is := cmd.(*BeginAct); is {
+		if begin, is := cmd.(*commands.BeginAct); is {
 			t.sent[begin.Act] = true
 		}
 	}
 
-	next, err := t.s.Branch(nodes[node], actor, cmd)
+	next, err := Branch(t.s, nodes[node], actor, cmd)
 	if err == nil {
 		t.judgeAPIToken(actor, cmd)
 		t.s = next
 		return true
 	}
 
-	if t.refusal, _ = errors.AsType[*Error](err); t.refusal == nil || t.refusal.Code == Invalid {
+	if t.refusal, _ = errors.AsType[*model.Error](err); t.refusal == nil || t.refusal.Code == model.Invalid {
 		panic(fmt.Sprintf("the search sends a malformed %s: %v", cmd.Kind(), err))
 	}
 	return false
 }
 
 // do reports whether a command was carried out. If it needs approval, every account of the coalition approves, and nobody else.
-func (t *turn) do(node int, cmd Command) bool {
+func (t *turn) do(node int, cmd commands.Command) bool {
 	if t.send(node, t.who, cmd) {
 		return true
 	}
-	if t.refusal.Code != NeedsApproval || len(t.logins) < 2 {
+	if t.refusal.Code != model.NeedsApproval || len(t.logins) < 2 {
 		return false
 	}
 
 	id := t.newID()
 	before := t.s
 	data, _ := json.Marshal(cmd)
-	if t.send(node, t.who, &RequestApproval{ID: id, Command: cmd.Kind(), Data: data}) {
+	if t.send(node, t.who, &commands.RequestApproval{ID: id, Command: cmd.Kind(), Data: data}) {
 		for _, name := range t.logins {
-			t.send(node, account(name), &Approve{ID: id, Hash: t.s.Approvals[id].Hash})
+			t.send(node, account(name), &commands.Approve{ID: id, Hash: t.s.Approvals[id].Hash})
 		}
-		if a := t.s.Approvals[id]; a.State == ApprovalUsed || (a.Repeats() && t.send(node, t.who, cmd)) {
+		if a := t.s.Approvals[id]; a.State == model.ApprovalUsed || (a.Repeats() && t.send(node, t.who, cmd)) {
 			return true
 		}
 	}
@@ -77,18 +79,18 @@ func (t *turn) do(node int, cmd Command) bool {
 }
 
 // command is do for a command that any node can send.
-func (t *turn) command(cmd Command) bool { return t.do(t.members()[0], cmd) }
+func (t *turn) command(cmd commands.Command) bool { return t.do(t.members()[0], cmd) }
 
 // act runs work between the two records of an act, and reports whether it was allowed to begin. What the work has done to a token
 // stays, even if the cluster refuses a later command.
-func (t *turn) act(node int, begin BeginAct, work func()) bool {
+func (t *turn) act(node int, begin commands.BeginAct, work func()) bool {
 	begin.ID, begin.Object = t.newID(), cmp.Or(begin.Object, "slot/"+begin.Slot)
 	t.s.Spare(&begin)
 	if !t.do(node, &begin) {
 		return false
 	}
 	work()
-	t.send(node, daemon(node), &EndAct{ID: begin.ID, Result: Done})
+	t.send(node, daemon(node), &commands.EndAct{ID: begin.ID, Result: model.Done})
 	return true
 }
 
@@ -96,26 +98,26 @@ func (t *turn) act(node int, begin BeginAct, work func()) bool {
 func (t *turn) tell(p place, sync string) bool {
 	seat := t.seatAt(p)
 	token := t.tokens[p.token]
-	put := &PutSeat{
+	put := &commands.PutSeat{
 		Slot: p.slot,
 		Sync: sync,
-		Seat: Seat{Module: token.module(), Serial: token.serial, Mode: seat.mode, State: Active, Software: token.hsm == node3},
+		Seat: model.Seat{Module: token.module(), Serial: token.serial, Mode: seat.mode, State: model.Active, Software: token.hsm == node3},
 	}
-	put.Seat.Kept = seat.mode == Manual && seat.stored
+	put.Seat.Kept = seat.mode == model.Manual && seat.stored
 	put.Seat.From = seat.from
 	split, _ := t.s.Slots[p.slot].Newest()
-	if seat.mode == Shared {
+	if seat.mode == model.Shared {
 		put.Seat.Generation = split.Generation
 	}
 	t.s.Spare(&put.Seat)
-	return t.send(p.node, t.who, put) || (t.refusal.Code == Denied && t.send(p.node, daemon(p.node), put))
+	return t.send(p.node, t.who, put) || (t.refusal.Code == model.Denied && t.send(p.node, daemon(p.node), put))
 }
 
 // report tells the cluster what has changed on a token (node/keys/inventory). intended is the purpose of a root key that has just arrived
 // without a certificate, if the node knows it.
 func (t *turn) report(p place, intended string) {
 	listed := t.s.Keys[p.slot][nodes[p.node]]
-	report := &ReportKeys{Slot: p.slot, Complete: true}
+	report := &commands.ReportKeys{Slot: p.slot, Complete: true}
 	for key, o := range t.tokens[p.token].keys {
 		old, was := listed.List().Lookup(prints[key])
 		if !o.there() {
@@ -125,10 +127,10 @@ func (t *turn) report(p place, intended string) {
 			continue
 		}
 
-		h := Held{Fingerprint: prints[key], Class: PrivateKey, Type: "EC P-384", ID: o.id, Label: o.label, Extractable: true, Sensitive: true}
+		h := model.Held{Fingerprint: prints[key], Class: model.PrivateKey, Type: "EC P-384", ID: o.id, Label: o.label, Extractable: true, Sensitive: true}
 		switch {
 		case o.certified != "":
-			h.Certs = Certs(strings.Repeat(fmt.Sprintf("%02x", len(o.certified)), CertDigest/2))
+			h.Certs = model.Certs(strings.Repeat(fmt.Sprintf("%02x", len(o.certified)), model.CertDigest/2))
 			h.Use = o.certified
 			h.Certificates = 1
 		case key == root && intended != "":
@@ -139,7 +141,7 @@ func (t *turn) report(p place, intended string) {
 			h.Use = t.s.KeyKind(p.slot, h.Fingerprint)
 		}
 
-		if h.Use != UseCA && h.Use != UseOCSP {
+		if h.Use != model.UseCA && h.Use != model.UseOCSP {
 			h.Use = ""
 		}
 		if !was || old.Label != h.Label || old.ID != h.ID || old.Use != h.Use || old.Certs != h.Certs {
@@ -153,19 +155,19 @@ func (t *turn) report(p place, intended string) {
 }
 
 // parcel is the record of a package with one key.
-func (t *turn) parcel(key int, to place) Package {
-	return Package{ID: t.newID(), Slot: to.slot, Receivers: []string{nodes[to.node]}, Keys: []string{prints[key]},
-		SHA256: strings.Repeat("ab", 32), Size: 1, Expires: t.s.Clock().Add(24 * time.Hour)}
+func (t *turn) parcel(key int, to place) model.Package {
+	return model.Package{ID: t.newID(), Slot: to.slot, Receivers: []string{nodes[to.node]}, Keys: []string{prints[key]},
+		SHA256: strings.Repeat("ab", 32), Size: 1, Expires: Clock(t.s).Add(24 * time.Hour)}
 }
 
 // unwrap imports a recorded package (node/keys/keysync), unless levels or the names of other keys forbid it.
 func (t *turn) unwrap(id string, key int, o object, to place, intended string) {
-	receipt := Receipt{Failed: 1}
+	receipt := model.Receipt{Failed: 1}
 	conflict := slices.ContainsFunc(t.tokens[to.token].keys[:], func(other object) bool { return other.label == o.label || other.id == o.id })
 	if !conflict && t.s.CheckLevel(to.slot, id, t.s.Packages[id].Source, nodes[to.node]) == nil {
-		t.edit(to.token).keys[key], receipt = o, Receipt{Imported: 1}
+		t.edit(to.token).keys[key], receipt = o, model.Receipt{Imported: 1}
 	}
-	t.send(to.node, daemon(to.node), &RecordReceipt{Package: id, Receipt: receipt})
+	t.send(to.node, daemon(to.node), &commands.RecordReceipt{Package: id, Receipt: receipt})
 	t.report(to, intended)
 }
 
@@ -176,7 +178,7 @@ func (t *turn) settle() {
 		for key, fp := range prints {
 			if _, ordered := t.s.Destruction(p.slot, fp); ordered && t.has(p, key) {
 				t.edit(p.token).keys[key] = object{}
-				t.send(p.node, daemon(p.node), &ReportDestroyed{Slot: p.slot, Key: fp})
+				t.send(p.node, daemon(p.node), &commands.ReportDestroyed{Slot: p.slot, Key: fp})
 			}
 		}
 		t.report(p, "")
@@ -214,7 +216,7 @@ func (t *turn) synchronize(from, to place) (arrived bool) {
 		}
 		p := t.parcel(key, to)
 		p.Auto = true
-		if t.send(from.node, daemon(from.node), &RecordPackage{Package: p}) {
+		if t.send(from.node, daemon(from.node), &commands.RecordPackage{Package: p}) {
 			t.unwrap(p.ID, key, o, to, "")
 			arrived = arrived || t.has(to, key)
 		}

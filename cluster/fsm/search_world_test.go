@@ -5,12 +5,13 @@ package fsm_test
 import (
 	"slices"
 
-	. "github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A world is the replicated state and the search's own record of what is outside it. Moves change a copy.
 type world struct {
-	s *State
+	s *state.State
 	facts
 }
 
@@ -25,7 +26,7 @@ type facts struct {
 	admitted []string         // accounts that may work with the root key; nil: all
 	stranger [len(nodes)]bool // the machine under this name did not have the root key at first
 
-	ruled []Policy // of the set that was adopted before the search
+	ruled []model.Policy // of the set that was adopted before the search
 
 	opener string // the account that has opened the last export, if that needed no approval
 
@@ -36,7 +37,7 @@ type facts struct {
 // An apiToken acts for an account. It stays in the record when the cluster ends it, so that moves are still tried with it.
 type apiToken struct {
 	account, id string
-	roles       []RoleGrant
+	roles       []model.RoleGrant
 }
 
 // actors are the names under which the coalition makes moves: its logins, and the IDs of its API tokens.
@@ -56,9 +57,9 @@ func (w *world) apiToken(id string) (apiToken, bool) {
 	return w.api[i], true
 }
 
-func (w *world) actor(name string) Actor {
+func (w *world) actor(name string) model.Actor {
 	if t, ok := w.apiToken(name); ok {
-		return Actor{Kind: ByAccount, Name: t.account, Token: t.id}
+		return model.Actor{Kind: model.ByAccount, Name: t.account, Token: t.id}
 	}
 	return account(name)
 }
@@ -119,7 +120,7 @@ type seat struct {
 	stored bool // the node has the code: in generated mode, or kept besides people
 	left   bool // the slot was removed, and the node has kept the code
 
-	from List[string] // the origins of its keys when it came
+	from model.List[string] // the origins of its keys when it came
 }
 
 // A backup is the root key in a backup file.
@@ -206,7 +207,7 @@ func (w *world) setCode(p place, mode string, known bool) {
 	}
 	t.known = known
 	t.seats[p.node].mode = mode
-	t.seats[p.node].stored = mode == Generated
+	t.seats[p.node].stored = mode == model.Generated
 }
 
 // plus returns a sorted copy of list that includes name.

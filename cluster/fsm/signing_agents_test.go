@@ -6,9 +6,14 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
-func clientOnNodes(name string) SigningClient {
+func clientOnNodes(name string) model.SigningClient {
 	c := pkcs11Client(name)
 	c.OnNodes = true
 	return c
@@ -16,25 +21,25 @@ func clientOnNodes(name string) SigningClient {
 
 // reportsAgent enrolls node1 for a client, with its first PIN.
 func reportsAgent(name string) step {
-	own := NodeAgent{Certificate: machineCertificate("agent of " + name).Hash, PIN: testInvite(72), Ready: true}
-	return step{"node1", daemon1, &ReportAgent{Client: name, Code: clientOnNodes(name).Code.Hash, Agent: own}}
+	own := model.NodeAgent{Certificate: machineCertificate("agent of " + name).Hash, PIN: testInvite(72), Ready: true}
+	return step{"node1", daemon1, &commands.ReportAgent{Client: name, Code: clientOnNodes(name).Code.Hash, Agent: own}}
 }
 
 // agentsAll sets each field of a client on the nodes.
-func agentsAll(s *State) {
+func agentsAll(s *state.State) {
 	c := clientOnNodes("on-nodes")
 	c.SlotID = 1
 	c.TokenLabel = "payments"
 	c.Owner = "wildfly"
-	c.Agents = map[string]NodeAgent{"node1": {Certificate: testInvite(71), PIN: testInvite(72), Ready: true, Problem: "its agent is not running"}}
-	s.SigningClients = with(s.SigningClients, c.Name, c)
+	c.Agents = map[string]model.NodeAgent{"node1": {Certificate: testInvite(71), PIN: testInvite(72), Ready: true, Problem: "its agent is not running"}}
+	s.SigningClients = cow.With(s.SigningClients, c.Name, c)
 }
 
 func TestClientOnNodes(t *testing.T) {
-	add := func(c SigningClient) step { return step{"node1", anna, &AddSigningClient{Client: c}} }
+	add := func(c model.SigningClient) step { return step{"node1", anna, &commands.AddSigningClient{Client: c}} }
 	added := play(t, clientsBase(t), add(clientOnNodes("ca")))
 	enrolled := play(t, added, reportsAgent("ca"))
-	ready := func(s *State) []string { return s.SigningClients["ca"].ReadyNodes() }
+	ready := func(s *state.State) []string { return s.SigningClients["ca"].ReadyNodes() }
 
 	t.Run("an enrollment is logged once", func(t *testing.T) {
 		again := play(t, enrolled, reportsAgent("ca"))
@@ -49,14 +54,15 @@ func TestClientOnNodes(t *testing.T) {
 	})
 
 	t.Run("slot IDs stay, and free ones are used", func(t *testing.T) {
-		s := play(t, added, add(clientOnNodes("second")), step{"node1", anna, &RevokeSigningClient{Name: "ca", Slot: "payments"}}, add(clientOnNodes("third")))
+		s := play(t, added, add(clientOnNodes("second")), step{"node1", anna, &commands.RevokeSigningClient{Name: "ca", Slot: "payments"}},
+			add(clientOnNodes("third")))
 		if second, third := s.SigningClients["second"].SlotID, s.SigningClients["third"].SlotID; second != 1 || third != 0 {
 			t.Errorf("the slot IDs are %d and %d", second, third)
 		}
 	})
 
 	t.Run("each token has its own label", func(t *testing.T) {
-		long := strings.Repeat("x", maxLabel)
+		long := strings.Repeat("x", model.MaxLabel)
 		s := play(t, added, add(clientOnNodes("second")), add(clientOnNodes("payments")), add(clientOnNodes(long+"a")), add(clientOnNodes(long+"b")))
 		for name, want := range map[string]string{"ca": "payments", "second": "second", "payments": "payments-2", long + "a": long, long + "b": long[2:] + "-2"} {
 			if got := s.SigningClients[name].TokenLabel; got != want {
@@ -67,7 +73,7 @@ func TestClientOnNodes(t *testing.T) {
 
 	t.Run("a node cannot take another client's certificate", func(t *testing.T) {
 		report := reportsAgent("second")
-		report.cmd.(*ReportAgent).Agent.Certificate = enrolled.SigningClients["ca"].Agents["node1"].Certificate
+		report.cmd.(*commands.ReportAgent).Agent.Certificate = enrolled.SigningClients["ca"].Agents["node1"].Certificate
 		wantReason(t, "a used certificate", play(t, enrolled, add(clientOnNodes("second"))), report, "signing-credential")
 	})
 
@@ -88,10 +94,10 @@ func TestClientOnNodes(t *testing.T) {
 		slot := waits.Slots["payments"]
 		seat := slot.Seats["node1"]
 		seat.Waits = true
-		slot.Seats = with(slot.Seats, "node1", seat)
-		waits.Slots = with(waits.Slots, "payments", slot)
+		slot.Seats = cow.With(slot.Seats, "node1", seat)
+		waits.Slots = cow.With(waits.Slots, "payments", slot)
 
-		waits.trackAgents(enrolled)
+		trackAgents(&waits, enrolled)
 		if s := play(t, &waits, reportsAgent("ca")); s.SigningClients["ca"].Agents != nil || len(ready(enrolled)) != 1 {
 			t.Errorf("the enrollments are %+v, and were %q", s.SigningClients["ca"].Agents, ready(enrolled))
 		}
@@ -99,13 +105,14 @@ func TestClientOnNodes(t *testing.T) {
 
 	t.Run("another owner is more access", func(t *testing.T) {
 		c := enrolled.SigningClients["ca"]
-		change := &ChangeSigningClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute, Replaces: c.Version}
-		if gained := change.addedAccess(enrolled, Meta{}); len(gained) != 0 {
+		change := &commands.ChangeSigningClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute, Replaces: c.Version}
+		if gained := rules.ChangeSigningClientAddedAccess(change, enrolled, model.Meta{}); len(gained) != 0 {
 			t.Errorf("without a change: %+v", gained)
 		}
 
 		change.Owner = "wildfly"
-		if gained := change.addedAccess(enrolled, Meta{}); len(gained) != 1 || gained[0].Way != access.Client || gained[0].Owner != "wildfly" {
+		if gained := rules.ChangeSigningClientAddedAccess(change, enrolled, model.Meta{}); len(gained) != 1 || gained[0].Way != access.Client ||
+			gained[0].Owner != "wildfly" {
 			t.Errorf("with an owner: %+v", gained)
 		}
 
@@ -125,7 +132,7 @@ func TestClientOnNodes(t *testing.T) {
 		old := *added
 		n := old.Nodes["node1"]
 		n.Protocol = 7
-		old.Nodes = with(old.Nodes, "node1", n)
-		wantCode(t, old.Follows(add(clientOnNodes("second")).cmd), Upgrade)
+		old.Nodes = cow.With(old.Nodes, "node1", n)
+		wantCode(t, old.CheckSupported(add(clientOnNodes("second")).cmd), model.Upgrade)
 	})
 }

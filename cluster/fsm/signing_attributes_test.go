@@ -1,27 +1,35 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
+)
 
 func TestAttributeChangesAreRepeated(t *testing.T) {
 	narrow := testHeld("key-1")
 	narrow.Traits = "u0"
 	wide := narrow
 	wide.Traits = "u1"
-	removes := step{"node2", daemon2, &ReportKeys{Slot: "payments", Remove: []string{"key-1"}}}
-	pending := func(s *State) uint64 { return s.Keys["payments"]["node2"].Attributes["key-1"].Index }
+	removes := step{"node2", daemon2, &commands.ReportKeys{Slot: "payments", Remove: []string{"key-1"}}}
+	pending := func(s *state.State) uint64 { return s.Keys["payments"]["node2"].Attributes["key-1"].Index }
 
-	ordered := play(t, purposeBase(t, wide), step{"node1", anna, keysAct("restrict", keyRestrict)},
-		step{"node1", daemon1, &OrderAttributes{Act: "restrict", Slot: "payments", Nodes: []string{"node2"}, Key: "key-1", Order: AttributeOrder{Revoke: 1}}})
-	done := play(t, ordered, reportsKey("node2", narrow), step{"node2", daemon2, &ReportOrders{Slot: "payments", Done: []uint64{pending(ordered)}}})
+	ordered := play(t, purposeBase(t, wide), step{"node1", anna, keysAct("restrict", model.ActKeyRestrict)},
+		step{"node1", daemon1, &commands.OrderAttributes{Act: "restrict", Slot: "payments", Nodes: []string{"node2"}, Key: "key-1",
+			Order: model.AttributeOrder{Revoke: 1}}})
+	done := play(t, ordered, reportsKey("node2", narrow), step{"node2", daemon2, &commands.ReportOrders{Slot: "payments", Done: []uint64{pending(ordered)}}})
 	if pending(done) != 0 {
 		t.Fatal("the report of the change has caused another order")
 	}
 
 	distrusting := *done
-	distrusting.Trust = without(done.Trust, "node2")
+	distrusting.Trust = cow.Without(done.Trust, "node2")
 
 	for name, c := range map[string]struct {
-		from   *State
+		from   *state.State
 		steps  []step
 		orders bool
 	}{
@@ -42,18 +50,18 @@ func TestAttributeChangesAreRepeated(t *testing.T) {
 }
 
 func TestAttributeRecordEndsWithItsKey(t *testing.T) {
-	record := AttributeRecord{Slot: "payments", Key: "key-1", Order: AttributeOrder{Revoke: 1}}
-	before := &State{AttributeRecords: map[string]AttributeRecord{"key-1 payments": record}}
+	record := model.AttributeRecord{Slot: "payments", Key: "key-1", Order: model.AttributeOrder{Revoke: 1}}
+	before := &state.State{AttributeRecords: map[string]model.AttributeRecord{"key-1 payments": record}}
 	for name, c := range map[string]struct {
-		node    Destroyed
+		node    model.Destroyed
 		revoked uint16
 	}{
-		"the order can be withdrawn": {Destroyed{}, 1},
-		"the key is destroyed":       {Destroyed{Time: epoch}, 0},
+		"the order can be withdrawn": {model.Destroyed{}, 1},
+		"the key is destroyed":       {model.Destroyed{Time: epoch}, 0},
 	} {
 		s := *before
-		s.Destroyed = map[string]Destruction{"key-1 payments": {Slot: "payments", Nodes: map[string]Destroyed{"node1": c.node}}}
-		s.trackAttributes(before, nil, Meta{})
+		s.Destroyed = map[string]model.Destruction{"key-1 payments": {Slot: "payments", Nodes: map[string]model.Destroyed{"node1": c.node}}}
+		trackAttributes(&s, before, nil, model.Meta{})
 		if got := s.ChangedAttributes("payments", "key-1").Revoke; got != c.revoked {
 			t.Errorf("%s: the revoked usages are %d, want %d", name, got, c.revoked)
 		}

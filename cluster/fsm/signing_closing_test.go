@@ -6,35 +6,38 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func closes(name string) step {
-	return step{"node1", anna, &CloseSigningClient{Name: name, Slot: "payments", Reason: "compromised"}}
+	return step{"node1", anna, &commands.CloseSigningClient{Name: name, Slot: "payments", Reason: "compromised"}}
 }
 
-func opening(s *State, name string, seconds int) *OpenSigningClient {
-	return &OpenSigningClient{Name: name, Slot: "payments", Seconds: seconds, Reason: "release 2.4", Replaces: s.SigningClients[name].Version}
+func opening(s *state.State, name string, seconds int) *commands.OpenSigningClient {
+	return &commands.OpenSigningClient{Name: name, Slot: "payments", Seconds: seconds, Reason: "release 2.4", Replaces: s.SigningClients[name].Version}
 }
 
-func approved(t *testing.T, s *State, id string, cmd Command) *State {
+func approved(t *testing.T, s *state.State, id string, cmd commands.Command) *state.State {
 	t.Helper()
 	wantReason(t, "without approval", s, step{"node1", anna, cmd}, "needs-approval")
 	s = play(t, s, asks(id, "node1", anna, cmd), approves("vera", id, "node1", anna, cmd))
-	if a := s.Approvals[id]; a.State != ApprovalUsed {
+	if a := s.Approvals[id]; a.State != model.ApprovalUsed {
 		t.Fatalf("the request is %s: %s", a.State, a.Result)
 	}
 	return s
 }
 
 // closedClient returns a cluster with a policy on clients, and the closed client "ci" for the key "test".
-func closedClient(t *testing.T) *State {
+func closedClient(t *testing.T) *state.State {
 	add := clientFor("test")
 	add.Closed = true
 	return approved(t, guardedClients(t), "add", add)
 }
 
 // passing lets time pass, in which nothing is recorded. Each log index of a test is one second.
-func passing(s *State, seconds uint64) *State {
+func passing(s *state.State, seconds uint64) *state.State {
 	later := *s
 	later.Index += seconds
 	return &later
@@ -45,7 +48,7 @@ func TestOpeningNeedsApproval(t *testing.T) {
 	if c := closed.SigningClients["ci"]; !c.Suspended || c.InDoubt() || len(closed.SuspendedClients()) > 0 {
 		t.Fatalf("a client that was created closed: %+v", c)
 	}
-	wantReason(t, "resuming", closed, step{"node1", anna, &ResumeSigningClient{Name: "ci", Slot: "payments"}}, "needs-approval")
+	wantReason(t, "resuming", closed, step{"node1", anna, &commands.ResumeSigningClient{Name: "ci", Slot: "payments"}}, "needs-approval")
 
 	open := opening(closed, "ci", 1800)
 	s := passing(play(t, closed, asks("open", "node1", anna, open)), 3600)
@@ -54,8 +57,8 @@ func TestOpeningNeedsApproval(t *testing.T) {
 	}
 	s = play(t, s, approves("vera", "open", "node1", anna, open))
 	period := s.SigningClients["ci"]
-	if !period.InPeriod() || !period.OpenUntil.Equal(s.Clock().Add(30*time.Minute)) {
-		t.Fatalf("approved at %v: %+v", s.Clock(), period)
+	if !period.InPeriod() || !period.OpenUntil.Equal(Clock(s).Add(30*time.Minute)) {
+		t.Fatalf("approved at %v: %+v", Clock(s), period)
 	}
 
 	for _, seconds := range []int{1800, 0} {
@@ -66,7 +69,7 @@ func TestOpeningNeedsApproval(t *testing.T) {
 	}
 
 	shortened := play(t, s, step{"node1", anna, opening(s, "ci", 60)})
-	if c := shortened.SigningClients["ci"]; !c.OpenUntil.Equal(shortened.Clock().Add(time.Minute)) || c.Switched != period.Switched {
+	if c := shortened.SigningClients["ci"]; !c.OpenUntil.Equal(Clock(shortened).Add(time.Minute)) || c.Switched != period.Switched {
 		t.Errorf("shortened: %+v", c)
 	}
 	wantReason(t, "after a period that no node has ended", passing(s, 1800), step{"node1", anna, opening(s, "ci", 1)}, "needs-approval")
@@ -77,13 +80,13 @@ func TestOpeningNeedsApproval(t *testing.T) {
 	wantReason(t, "closing it", endless, closes("ci"), "")
 
 	for _, seconds := range []int{-1, 30*86400 + 1} {
-		wantCode(t, opening(s, "ci", seconds).validate(), Invalid)
+		wantCode(t, opening(s, "ci", seconds).Validate(), model.Invalid)
 	}
 }
 
 func TestClosingEndsRequestsToOpen(t *testing.T) {
 	closed := closedClient(t)
-	for _, cmd := range []Command{opening(closed, "ci", 1800), &ResumeSigningClient{Name: "ci", Slot: "payments"}} {
+	for _, cmd := range []commands.Command{opening(closed, "ci", 1800), &commands.ResumeSigningClient{Name: "ci", Slot: "payments"}} {
 		s := play(t, closed, asks("open", "node1", anna, cmd), closes("ci"))
 		wantReason(t, cmd.Kind(), s, approves("vera", "open", "node1", anna, cmd), "request-ended")
 	}
@@ -91,15 +94,15 @@ func TestClosingEndsRequestsToOpen(t *testing.T) {
 
 func TestClosedClientGainsNothingUnapproved(t *testing.T) {
 	s := closedClient(t)
-	change := &ChangeSigningClient{Name: "ci", Slot: "payments", Keys: []string{"test", "release"}, Uses: []string{UseOther},
+	change := &commands.ChangeSigningClient{Name: "ci", Slot: "payments", Keys: []string{"test", "release"}, Uses: []string{model.UseOther},
 		Until: s.SigningClients["ci"].Until, PerMinute: 60, Replaces: s.SigningClients["ci"].Version}
-	rename := keyAct(keyRename, ActKey{Fingerprint: "key-2", Label: "release"}, func(c *BeginAct) { c.Renamed.Label = "test" })
+	rename := keyAct(commands.ActKeyRename, model.ActKey{Fingerprint: "key-2", Label: "release"}, func(c *commands.BeginAct) { c.Renamed.Label = "test" })
 	wantReason(t, "giving a key its name", s, rename, "needs-approval")
 
 	open := opening(s, "ci", 1800)
 	s = approved(t, play(t, s, asks("open", "node1", anna, open)), "change", change)
 	s = play(t, s, approves("vera", "open", "node1", anna, open))
-	if c := s.SigningClients["ci"]; !c.Suspended || len(c.Keys) != 2 || s.Approvals["open"].State != ApprovalFailed {
+	if c := s.SigningClients["ci"]; !c.Suspended || len(c.Keys) != 2 || s.Approvals["open"].State != model.ApprovalFailed {
 		t.Errorf("changed after the request to open it, which is %s: %+v", s.Approvals["open"].State, c)
 	}
 }
@@ -112,20 +115,20 @@ func TestEndOfPeriod(t *testing.T) {
 		grants := s.KeyAccess("key-1", now)
 		return grants[slices.IndexFunc(grants, func(g access.Grant) bool { return g.Way == access.Client })]
 	}
-	if during, after := grant(s.Clock()), grant(first.OpenUntil); during.Closed || !during.OpenUntil.Equal(first.OpenUntil) || !after.Closed {
+	if during, after := grant(Clock(s)), grant(first.OpenUntil); during.Closed || !during.OpenUntil.Equal(first.OpenUntil) || !after.Closed {
 		t.Errorf("who can use the key during the period: %+v; afterwards: %+v", during, after)
 	}
 
-	ends := func(s *State) (n int) {
+	ends := func(s *state.State) (n int) {
 		for _, e := range s.Audit {
-			if e.Act == signingClose && e.Actor.Kind == ByNode && e.Detail == "its period ended at "+first.OpenUntil.Format(time.RFC3339) {
+			if e.Act == model.ActSigningClose && e.Actor.Kind == model.ByNode && e.Detail == "its period ended at "+first.OpenUntil.Format(time.RFC3339) {
 				n++
 			}
 		}
 		return n
 	}
 
-	report := step{"node1", daemon1, &EndPeriod{Client: "ci", Period: first.Switched.Index}}
+	report := step{"node1", daemon1, &commands.EndPeriod{Client: "ci", Period: first.Switched.Index}}
 	ended := play(t, passing(s, 60), report, report)
 	if c := ended.SigningClients["ci"]; !c.Suspended || c.InDoubt() || ends(ended) != 1 {
 		t.Errorf("%d entries for the end of %+v", ends(ended), c)
@@ -138,7 +141,7 @@ func TestEndOfPeriod(t *testing.T) {
 }
 
 func TestNothingElseOpensClient(t *testing.T) {
-	add := &AddSigningClient{Client: pkcs11Client("app", RightSign, RightDelete), Closed: true}
+	add := &commands.AddSigningClient{Client: pkcs11Client("app", model.RightSign, model.RightDelete), Closed: true}
 	enrolled := play(t, clientsBase(t), step{"node1", anna, add}, enrolls("app"))
 	code := newCode("app", "payments")
 	code.Replaces = enrolled.SigningClients["app"].Version
@@ -147,13 +150,13 @@ func TestNothingElseOpensClient(t *testing.T) {
 	}
 
 	inPeriod := play(t, enrolled, step{"node1", anna, opening(enrolled, "app", 1800)})
-	destroy := step{"node1", enrolled.SigningClients["app"].Actor(), &DestroyKey{Slot: "payments", Key: "key-1"}}
+	destroy := step{"node1", enrolled.SigningClients["app"].Actor(), &commands.DestroyKey{Slot: "payments", Key: "key-1"}}
 	wantReason(t, "a change while it is closed", enrolled, destroy, "signing-suspended")
 	wantReason(t, "a change after its period", passing(inPeriod, 1800), destroy, "signing-suspended")
 
-	for _, before := range []*State{enrolled, inPeriod} {
-		forced := play(t, before, step{"node1", anna, &ForceRule{Generation: "second"}})
-		for node, s := range map[string]*State{"node1": forced, "node9": restoreOn(t, before, "node9", "anna")} {
+	for _, before := range []*state.State{enrolled, inPeriod} {
+		forced := play(t, before, step{"node1", anna, &commands.ForceRule{Generation: "second"}})
+		for node, s := range map[string]*state.State{"node1": forced, "node9": restoreOn(t, before, "node9", "anna")} {
 			if c := s.SigningClients["app"]; !c.InDoubt() || !c.AwaitsDecision() {
 				t.Errorf("on %s: %+v", node, c)
 			}
@@ -174,7 +177,7 @@ func TestOpeningWithoutEndIsWiderThanBeforeRestore(t *testing.T) {
 		seconds      int
 		wider        bool
 	}{{true, 0, true}, {true, 1800, false}, {false, 0, false}} {
-		lost := play(t, clientsBase(t), step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightSign), Closed: c.closedBefore}})
+		lost := play(t, clientsBase(t), step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightSign), Closed: c.closedBefore}})
 		s := restoreOn(t, lost, "node9", "anna")
 		s = play(t, s, step{"node9", anna, opening(s, "app", c.seconds)})
 		if wider := slices.ContainsFunc(s.Widenings("payments"), func(c access.Change) bool { return c.Way == access.Client }); wider != c.wider {

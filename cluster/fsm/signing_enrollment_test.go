@@ -4,21 +4,26 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // pkcs11Client is a good PKCS#11 client.
-func pkcs11Client(name string, rights ...string) SigningClient {
+func pkcs11Client(name string, rights ...string) model.SigningClient {
 	c := testClient(name)
 	c.PKCS11, c.Rights, c.Code.Hash, c.Token = true, rights, c.Token, ""
 	return c
 }
 
-func machineCertificate(name string) MachineCertificate {
-	return MachineCertificate{CertificateHash([]byte("certificate " + name)), epoch.AddDate(0, 2, 0)}
+func machineCertificate(name string) model.MachineCertificate {
+	return model.MachineCertificate{Hash: model.CertificateHash([]byte("certificate " + name)), Until: epoch.AddDate(0, 2, 0)}
 }
 
 func enrolls(name string) step {
-	return step{"node1", daemon1, &EnrollClient{
+	return step{"node1", daemon1, &commands.EnrollClient{
 		Name:        name,
 		Code:        pkcs11Client(name).Code.Hash,
 		Machine:     "app1",
@@ -29,32 +34,32 @@ func enrolls(name string) step {
 }
 
 func renews(name string) step {
-	return step{"node1", daemon1, &RenewClient{Name: name, From: machineCertificate(name).Hash, Certificate: machineCertificate(name + " next")}}
+	return step{"node1", daemon1, &commands.RenewClient{Name: name, From: machineCertificate(name).Hash, Certificate: machineCertificate(name + " next")}}
 }
 
-func newCode(name, slot string) *IssueClientCode {
-	return &IssueClientCode{Name: name, Slot: slot, Code: testInvite(73)}
+func newCode(name, slot string) *commands.IssueClientCode {
+	return &commands.IssueClientCode{Name: name, Slot: slot, Code: testInvite(73)}
 }
 
 // registerPKCS11 puts a PKCS#11 client without a version into a State.
-func registerPKCS11(s *State, name, slot string, uses ...string) {
+func registerPKCS11(s *state.State, name, slot string, uses ...string) {
 	c := pkcs11Client(name)
 	c.Slot = slot
 	c.Uses = uses
-	s.SigningClients = with(s.SigningClients, name, c)
+	s.SigningClients = cow.With(s.SigningClients, name, c)
 }
 
 // clientsBase has the slot payments with the keys ca-2026 (key-1) and other (key-2).
-func clientsBase(t *testing.T) *State {
+func clientsBase(t *testing.T) *state.State {
 	other := testHeld("key-2")
 	other.Label = "other"
 	other.ID = "02"
-	return play(t, new(State), append(founding(), step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
-		step{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("101")}}, person("vera", RoleGrant{Role: Auditor}),
-		step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{testHeld("key-1"), other}, Complete: true}})...)
+	return play(t, new(state.State), append(founding(), step{"node1", anna, &commands.PutSeat{Slot: "payments", Seat: testSeat("100")}},
+		step{"node1", anna, &commands.PutSeat{Slot: "tls", Seat: testSeat("101")}}, person("vera", model.RoleGrant{Role: model.Auditor}),
+		step{"node1", daemon1, &commands.ReportKeys{Slot: "payments", Put: []model.Held{testHeld("key-1"), other}, Complete: true}})...)
 }
 
-func wantReason(t *testing.T, what string, s *State, st step, want string) {
+func wantReason(t *testing.T, what string, s *state.State, st step, want string) {
 	t.Helper()
 	_, err := try(t, s, st)
 	if (want == "" && err != nil) || (want != "" && (err == nil || !strings.HasPrefix(reasonOf(err), want))) {
@@ -63,7 +68,7 @@ func wantReason(t *testing.T, what string, s *State, st step, want string) {
 }
 
 func TestEnrollment(t *testing.T) {
-	add := step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightSign, RightDecrypt)}}
+	add := step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightSign, model.RightDecrypt)}}
 	base := clientsBase(t)
 	added := play(t, base, add)
 	enrolled := play(t, added, enrolls("app"))
@@ -72,14 +77,14 @@ func TestEnrollment(t *testing.T) {
 	late := *added
 	c := added.SigningClients["app"]
 	c.Code.Until = epoch
-	late.SigningClients = with(late.SigningClients, "app", c)
+	late.SigningClients = cow.With(late.SigningClients, "app", c)
 	wantReason(t, "an expired code", &late, enrolls("app"), "client-code")
 	long := renews("app")
-	long.cmd.(*RenewClient).Certificate.Until = epoch.AddDate(0, 4, 0)
+	long.cmd.(*commands.RenewClient).Certificate.Until = epoch.AddDate(0, 4, 0)
 	wantReason(t, "a long certificate", enrolled, long, "client-certificate")
 	wantReason(t, "a renewal before the enrollment", added, renews("app"), "client-replaced")
 	often := enrolled
-	for range maxRenewals {
+	for range model.MaxRenewals {
 		often = play(t, often, renews("app"))
 	}
 	wantReason(t, "too many renewals", often, renews("app"), "client-renewals")
@@ -87,13 +92,14 @@ func TestEnrollment(t *testing.T) {
 	forged := pkcs11Client("app")
 	forged.Machine = enrolled.SigningClients["app"].Machine
 	forged.Code.Until = epoch.AddDate(1, 0, 0)
-	if c := play(t, base, step{"node1", anna, &AddSigningClient{Client: forged}}).SigningClients["app"]; c.Enrolled() || c.Code.Until.Sub(c.Created) != CodeLife {
+	if c := play(t, base, step{"node1", anna, &commands.AddSigningClient{Client: forged}}).SigningClients["app"]; c.Enrolled() ||
+		c.Code.Until.Sub(c.Created) != model.CodeLife {
 		t.Errorf("the person who adds a client decides about its machine or its code's end: %+v", c)
 	}
 
 	t.Run("a restore", func(t *testing.T) {
-		resume := step{"node9", anna, &ResumeSigningClient{Name: "app", Slot: "payments"}}
-		on9 := func(st step) step { return step{"node9", Actor{Kind: ByNode, Name: "node9"}, st.cmd} }
+		resume := step{"node9", anna, &commands.ResumeSigningClient{Name: "app", Slot: "payments"}}
+		on9 := func(st step) step { return step{"node9", model.Actor{Kind: model.ByNode, Name: "node9"}, st.cmd} }
 		wantReason(t, "a pending code", play(t, restoreOn(t, added, "node9", "anna"), resume), on9(enrolls("app")), "client-code")
 		s := restoreOn(t, enrolled, "node9", "anna")
 		wantReason(t, "renewing while suspended", s, on9(renews("app")), "signing-suspended")
@@ -109,81 +115,84 @@ func TestEnrollment(t *testing.T) {
 func TestGrantingRights(t *testing.T) {
 	base := clientsBase(t)
 	https := testClient("web")
-	https.Rights = []string{RightSign, RightDelete}
-	wantReason(t, "an HTTPS client", base, step{"node1", anna, &AddSigningClient{Client: https}}, "client-right-kind delete")
-	for _, rights := range [][]string{{"export"}, {RightWrap}, {RightSign, RightSign}, {RightSingleCopies}} {
-		wantCode(t, (&AddSigningClient{Client: pkcs11Client("app", rights...)}).validate(), Invalid)
+	https.Rights = []string{model.RightSign, model.RightDelete}
+	wantReason(t, "an HTTPS client", base, step{"node1", anna, &commands.AddSigningClient{Client: https}}, "client-right-kind delete")
+	for _, rights := range [][]string{{"export"}, {model.RightWrap}, {model.RightSign, model.RightSign}, {model.RightSingleCopies}} {
+		wantCode(t, (&commands.AddSigningClient{Client: pkcs11Client("app", rights...)}).Validate(), model.Invalid)
 	}
 
-	s := play(t, base, step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", RightDecrypt, RightRename)}})
+	s := play(t, base, step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightDecrypt, model.RightRename)}})
 	grant := func(rights ...string) step {
-		return step{"node1", anna, changeOf("app", func(c *ChangeSigningClient) {
+		return step{"node1", anna, changeOf("app", func(c *commands.ChangeSigningClient) {
 			c.Rights = rights
 			c.Replaces = s.SigningClients["app"].Version
 		})}
 	}
-	old := play(t, s, step{"node1", anna, &SetPartition{Slot: "payments", Uses: KeyKinds(), Accounts: AllAccounts}})
-	wantReason(t, "a slot without new keys", old, grant(RightCreate), "client-right-create")
+	old := play(t, s, step{"node1", anna, &commands.SetPartition{Slot: "payments", Uses: model.KeyKinds(), Accounts: model.AllAccounts}})
+	wantReason(t, "a slot without new keys", old, grant(model.RightCreate), "client-right-create")
 
-	ruled := play(t, s, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
-	wantReason(t, "fewer rights", ruled, grant(RightRename), "")
+	ruled := play(t, s, step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}})
+	wantReason(t, "fewer rights", ruled, grant(model.RightRename), "")
 	wantReason(t, "no list, which means signing", ruled, grant(), "needs-approval")
-	for _, right := range []string{RightSign, RightDerive, RightCreate, RightCertificates, RightDelete} {
-		wantReason(t, right, ruled, grant(RightDecrypt, right), "needs-approval")
+	for _, right := range []string{model.RightSign, model.RightDerive, model.RightCreate, model.RightCertificates, model.RightDelete} {
+		wantReason(t, right, ruled, grant(model.RightDecrypt, right), "needs-approval")
 	}
-	s = play(t, s, grant(RightAES), step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
-	wantReason(t, RightWrap, s, grant(RightAES, RightWrap), "needs-approval")
+	s = play(t, s, grant(model.RightAES), step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}})
+	wantReason(t, model.RightWrap, s, grant(model.RightAES, model.RightWrap), "needs-approval")
 }
 
 // A client changes its own keys in its own slot, each change with its right, and never where people would have to approve.
 func TestClientActs(t *testing.T) {
 	base := clientsBase(t)
-	withClient := func(rights ...string) *State {
-		return play(t, base, step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app", rights...)}}, enrolls("app"))
+	withClient := func(rights ...string) *state.State {
+		return play(t, base, step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", rights...)}}, enrolls("app"))
 	}
 
-	by := func(cmd Command) step { return step{"node1", Actor{Kind: ByClient, Name: "app"}, cmd} }
-	act := func(name, key string, kinds ...string) *BeginAct {
-		c := &BeginAct{ID: "act-9", Act: name, Object: "slot/payments", Slot: "payments", Permission: MayManageKeys, Kinds: ListOf(kinds...)}
+	by := func(cmd commands.Command) step {
+		return step{"node1", model.Actor{Kind: model.ByClient, Name: "app"}, cmd}
+	}
+	act := func(name, key string, kinds ...string) *commands.BeginAct {
+		c := &commands.BeginAct{ID: "act-9", Act: name, Object: "slot/payments", Slot: "payments", Permission: model.MayManageKeys, Kinds: model.ListOf(kinds...)}
 		if key != "" {
-			c.Keys = ListOf(ActKey{Fingerprint: key})
+			c.Keys = model.ListOf(model.ActKey{Fingerprint: key})
 		}
 		return c
 	}
 
-	destroy := &DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}
-	for needed, cmd := range map[string]Command{
-		RightCreate:       act(keyCreate, "", UseOther),
-		RightRename:       act(keyRename, "key-1"),
-		RightCertificates: act(certificateImport, "key-1", UseCA),
-		RightDelete:       destroy,
+	destroy := &commands.DestroyKey{Slot: "payments", Key: "key-1", Label: "ca-2026"}
+	for needed, cmd := range map[string]commands.Command{
+		model.RightCreate:       act(commands.ActKeyCreate, "", model.UseOther),
+		model.RightRename:       act(commands.ActKeyRename, "key-1"),
+		model.RightCertificates: act(commands.ActCertificateImport, "key-1", model.UseCA),
+		model.RightDelete:       destroy,
 	} {
-		for _, right := range []string{RightSign, RightCreate, RightRename, RightCertificates, RightDelete} {
-			if _, err := try(t, withClient(right), by(cmd)); (err == nil) != (right == needed) || (err != nil && !isCode(err, Denied)) {
-				t.Errorf("%s with the right %s: %v", actName(cmd), right, err)
+		for _, right := range []string{model.RightSign, model.RightCreate, model.RightRename, model.RightCertificates, model.RightDelete} {
+			if _, err := try(t, withClient(right), by(cmd)); (err == nil) != (right == needed) || (err != nil && !isCode(err, model.Denied)) {
+				t.Errorf("%s with the right %s: %v", commands.ActName(cmd), right, err)
 			}
 		}
 	}
 
-	s := withClient(ClientRights()...)
-	if e := play(t, s, by(act(keyCreate, "", UseOther))).Audit; e[len(e)-1].Actor.String() != "client/app" || e[len(e)-1].Result != Started {
+	s := withClient(model.ClientRights()...)
+	if e := play(t, s, by(act(commands.ActKeyCreate, "", model.UseOther))).Audit; e[len(e)-1].Actor.String() != "client/app" ||
+		e[len(e)-1].Result != model.Started {
 		t.Errorf("%+v", e[len(e)-1])
 	}
 
-	elsewhere := act(keyCreate, "", UseOther)
+	elsewhere := act(commands.ActKeyCreate, "", model.UseOther)
 	elsewhere.Slot = "tls"
 	wantReason(t, "another slot", s, by(elsewhere), "not-permitted")
-	wantReason(t, "another key", s, by(act(keyRename, "key-2")), "client-no-key")
-	wantReason(t, "destroying another key", s, by(&DestroyKey{Slot: "payments", Key: "key-2"}), "client-no-key")
-	wantReason(t, "another purpose", s, by(act(keyCreate, "", UseOCSP)), "client-no-use")
-	for _, name := range []string{keyImport, certificateIssue, keyRemoveHere} {
-		wantReason(t, name, s, by(act(name, "key-1", UseCA)), "client-no-right")
+	wantReason(t, "another key", s, by(act(commands.ActKeyRename, "key-2")), "client-no-key")
+	wantReason(t, "destroying another key", s, by(&commands.DestroyKey{Slot: "payments", Key: "key-2"}), "client-no-key")
+	wantReason(t, "another purpose", s, by(act(commands.ActKeyCreate, "", model.UseOCSP)), "client-no-use")
+	for _, name := range []string{commands.ActKeyImport, model.ActCertificateIssue, model.ActKeyRemoveHere} {
+		wantReason(t, name, s, by(act(name, "key-1", model.UseCA)), "client-no-right")
 	}
-	wantReason(t, "adding a client", s, by(&AddSigningClient{Client: testClient("more")}), "client-no-right")
-	wantReason(t, "revoked", play(t, s, step{"node1", anna, &RevokeSigningClient{Name: "app", Slot: "payments"}}), by(destroy), "client-gone")
+	wantReason(t, "adding a client", s, by(&commands.AddSigningClient{Client: testClient("more")}), "client-no-right")
+	wantReason(t, "revoked", play(t, s, step{"node1", anna, &commands.RevokeSigningClient{Name: "app", Slot: "payments"}}), by(destroy), "client-gone")
 
-	for _, policy := range []string{keyDestroy, keyRemoveHere} {
-		ruled := play(t, s, step{"node1", anna, &SetPolicy{Act: policy, Needs: 1, Role: Auditor}})
+	for _, policy := range []string{model.ActKeyDestroy, model.ActKeyRemoveHere} {
+		ruled := play(t, s, step{"node1", anna, &commands.SetPolicy{Act: policy, Needs: 1, Role: model.Auditor}})
 		wantReason(t, policy, ruled, by(destroy), "client-needs-approval "+policy)
 		wantReason(t, "asking for approval", ruled, asks("approval-1", "node1", by(nil).actor, destroy), "client-no-right")
 		if !ruled.GuardsDestruction() || s.GuardsDestruction() {
@@ -192,9 +201,10 @@ func TestClientActs(t *testing.T) {
 	}
 
 	other := testClient("other")
-	rename := act(keyRename, "key-1")
+	rename := act(commands.ActKeyRename, "key-1")
 	other.Keys = []string{"theirs"}
 	rename.Renamed.Label = "theirs"
-	ruled := play(t, s, step{"node1", anna, &AddSigningClient{Client: other}}, step{"node1", anna, &SetPolicy{Act: signingAdd, Needs: 1, Role: Auditor}})
+	ruled := play(t, s, step{"node1", anna, &commands.AddSigningClient{Client: other}},
+		step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}})
 	wantReason(t, "a name that gives its key to another client", ruled, by(rename), "client-needs-approval")
 }

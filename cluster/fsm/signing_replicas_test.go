@@ -6,17 +6,21 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
-func replicasClient(name string) SigningClient {
+func replicasClient(name string) model.SigningClient {
 	c := pkcs11Client(name)
 	c.Replicas = true
 	return c
 }
 
 // copyOf returns a copy that was seen some seconds after the epoch.
-func copyOf(id, certificate string, seen int) ClientCopy {
-	return ClientCopy{
+func copyOf(id, certificate string, seen int) model.ClientCopy {
+	return model.ClientCopy{
 		ID:          id,
 		Name:        id,
 		Address:     "192.0.2.8",
@@ -25,35 +29,35 @@ func copyOf(id, certificate string, seen int) ClientCopy {
 	}
 }
 
-func reportsCopies(copies ...ClientCopy) step {
-	return step{"node1", daemon1, &ReportCopies{Client: "pods", Copies: copies}}
+func reportsCopies(copies ...model.ClientCopy) step {
+	return step{"node1", daemon1, &commands.ReportCopies{Client: "pods", Copies: copies}}
 }
 
 func TestReplicas(t *testing.T) {
-	add := &AddSigningClient{Client: replicasClient("pods")}
+	add := &commands.AddSigningClient{Client: replicasClient("pods")}
 	enrolled := play(t, clientsBase(t), step{"node1", anna, add}, enrolls("pods"))
-	withCode := func(s *State, node, name string) *State {
+	withCode := func(s *state.State, node, name string) *state.State {
 		code := newCode(name, "payments")
 		code.Replaces = s.SigningClients[name].Version
 		return play(t, s, step{node, anna, code})
 	}
 	replaces := func(name, code string) step {
 		st := renews(name)
-		st.cmd.(*RenewClient).Code = code
+		st.cmd.(*commands.RenewClient).Code = code
 		return st
 	}
 
 	t.Run("approvers see it", func(t *testing.T) {
-		if _, detail := add.describe(); !strings.Contains(detail, "any number of machines") {
+		if _, detail := add.Describe(); !strings.Contains(detail, "any number of machines") {
 			t.Error(detail)
 		}
-		if grants := enrolled.accessInputs().signerGrants(enrolled.Slots["payments"], nil); len(grants) != 1 || !grants[0].Replicas {
+		if grants := enrolled.AccessInputs().SignerGrants(enrolled.Slots["payments"], nil); len(grants) != 1 || !grants[0].Replicas {
 			t.Errorf("%+v", grants)
 		}
 
 		https := testClient("web")
 		https.Replicas = true
-		wantCode(t, (&AddSigningClient{Client: https}).validate(), Invalid)
+		wantCode(t, (&commands.AddSigningClient{Client: https}).Validate(), model.Invalid)
 	})
 
 	t.Run("a replacement needs a code", func(t *testing.T) {
@@ -70,12 +74,12 @@ func TestReplicas(t *testing.T) {
 		}
 
 		wantReason(t, "the code again", replaced, replaces("pods", code), "client-code")
-		machine := play(t, clientsBase(t), step{"node1", anna, &AddSigningClient{Client: pkcs11Client("app")}}, enrolls("app"))
+		machine := play(t, clientsBase(t), step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app")}}, enrolls("app"))
 		wantReason(t, "an ordinary client", withCode(machine, "node1", "app"), replaces("app", code), "client-code")
 	})
 
 	t.Run("copies", func(t *testing.T) {
-		names := func(s *State, now time.Time) (list []string) {
+		names := func(s *state.State, now time.Time) (list []string) {
 			for _, k := range s.SigningClients["pods"].CopiesInContact(now) {
 				list = append(list, k.Name)
 			}
@@ -90,15 +94,15 @@ func TestReplicas(t *testing.T) {
 			t.Errorf("in contact: %v", got)
 		}
 
-		var jobs []ClientCopy
-		for i := range MaxCopies {
+		var jobs []model.ClientCopy
+		for i := range model.MaxCopies {
 			stopped.ID = fmt.Sprint("job", i)
 			stopped.Seen = epoch.Add(2 * time.Second)
 			jobs = append(jobs, stopped)
 		}
 
 		s = play(t, s, reportsCopies(jobs...))
-		if got, kept := names(s, epoch), len(s.SigningClients["pods"].Copies); len(got) != 2 || kept != MaxCopies {
+		if got, kept := names(s, epoch), len(s.SigningClients["pods"].Copies); len(got) != 2 || kept != model.MaxCopies {
 			t.Errorf("after many jobs, %v are in contact, and %d are kept", got, kept)
 		}
 

@@ -1,20 +1,28 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
+)
 
 // guardedSlot is a slot with one token that people guard, on node1, and whose keys travel automatically.
-func guardedSlot(t *testing.T, mode string) *State {
+func guardedSlot(t *testing.T, mode string) *state.State {
 	t.Helper()
-	s := play(t, new(State), append(append(founding(), admission("node2", 2)...), admission("node3", 3)...)...)
-	s = play(t, s, step{"node1", console, &PutAccount{Name: "carl", Hash: testHash, Roles: []RoleGrant{{Role: CryptoOfficer}}, New: true}})
+	s := play(t, new(state.State), append(append(founding(), admission("node2", 2)...), admission("node3", 3)...)...)
+	s = play(t, s, step{"node1", console, &commands.PutAccount{Name: "carl", Hash: testHash, Roles: []model.RoleGrant{{Role: model.CryptoOfficer}}, New: true}})
 	seat := testSeat("100")
 	seat.Mode = mode
-	return play(t, s, step{"node1", anna, &PutSeat{Slot: "rootca", Seat: seat, Sync: Automatic}},
-		step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: []Held{testHeld("key-1")}, Complete: true}})
+	return play(t, s, step{"node1", anna, &commands.PutSeat{Slot: "rootca", Seat: seat, Sync: model.Automatic}},
+		step{"node1", daemon1, &commands.ReportKeys{Slot: "rootca", Put: []model.Held{testHeld("key-1")}, Complete: true}})
 }
 
 // rootPackage has the root's key, for node3.
-func rootPackage(auto bool) Package {
+func rootPackage(auto bool) model.Package {
 	p := testPackage("pkg-root", "node3")
 	p.Slot = "rootca"
 	p.Keys = []string{"key-1"}
@@ -27,28 +35,28 @@ func rootPackage(auto bool) Package {
 func TestGuardedSlot(t *testing.T) {
 	for name, c := range map[string]struct {
 		there, here string
-		by          Actor
+		by          model.Actor
 		waits       bool
 	}{
-		"guarded by people":                        {Manual, Manual, carl, true},
-		"guarded by people, and the node has it":   {Manual, Generated, carl, true},
-		"guarded, by somebody who decides on them": {Manual, Manual, anna, false},
-		"guarded, by a node":                       {Manual, Generated, Actor{Kind: ByNode, Name: "node3"}, true},
-		"kept by nodes":                            {Generated, Generated, carl, false},
-		"kept by nodes, and then by him":           {Generated, Manual, carl, true},
-		"kept by nodes, and then as decided":       {Generated, Manual, anna, false},
+		"guarded by people":                        {model.Manual, model.Manual, carl, true},
+		"guarded by people, and the node has it":   {model.Manual, model.Generated, carl, true},
+		"guarded, by somebody who decides on them": {model.Manual, model.Manual, anna, false},
+		"guarded, by a node":                       {model.Manual, model.Generated, model.Actor{Kind: model.ByNode, Name: "node3"}, true},
+		"kept by nodes":                            {model.Generated, model.Generated, carl, false},
+		"kept by nodes, and then by him":           {model.Generated, model.Manual, carl, true},
+		"kept by nodes, and then as decided":       {model.Generated, model.Manual, anna, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			seat := testSeat("300")
 			seat.Mode = c.here
-			s := play(t, guardedSlot(t, c.there), step{"node3", c.by, &PutSeat{Slot: "rootca", Seat: seat}})
+			s := play(t, guardedSlot(t, c.there), step{"node3", c.by, &commands.PutSeat{Slot: "rootca", Seat: seat}})
 			if s.Slots["rootca"].Takes("node3") == c.waits {
 				t.Fatalf("the seat is %+v", s.Slots["rootca"].Seats["node3"])
 			}
 
 			for _, auto := range []bool{true, false} { // as old a node as may be decides it here
-				next, err := try(t, s, step{"node1", daemon1, &RecordPackage{Package: rootPackage(auto)}})
-				if isCode(err, Conflict) != c.waits {
+				next, err := try(t, s, step{"node1", daemon1, &commands.RecordPackage{Package: rootPackage(auto)}})
+				if isCode(err, model.Conflict) != c.waits {
 					t.Errorf("a package, automatic %v: %v", auto, err)
 				}
 				if _, recorded := next.Packages["pkg-root"]; recorded == c.waits {
@@ -60,22 +68,22 @@ func TestGuardedSlot(t *testing.T) {
 				return
 			}
 
-			s = play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportSeat{Slot: "rootca", State: Active}},
-				step{"node3", c.by, &PutSeat{Slot: "rootca", Seat: seat}})
+			s = play(t, s, step{"node3", model.Actor{Kind: model.ByNode, Name: "node3"}, &commands.ReportSeat{Slot: "rootca", State: model.Active}},
+				step{"node3", c.by, &commands.PutSeat{Slot: "rootca", Seat: seat}})
 			if s.Slots["rootca"].Takes("node3") {
 				t.Error("the node tells of its token again, and takes part")
 			}
 
-			admit := &AdmitSeat{Slot: "rootca", Node: "node3", Serial: "300"}
+			admit := &commands.AdmitSeat{Slot: "rootca", Node: "node3", Serial: "300"}
 			_, err := try(t, s, step{"node3", carl, admit})
-			wantCode(t, err, Denied)
-			_, err = try(t, s, step{"node1", anna, &AdmitSeat{Slot: "rootca", Node: "node3", Serial: "301"}})
-			wantCode(t, err, Conflict)
-			s = play(t, s, step{"node1", anna, admit}, step{"node1", daemon1, &RecordPackage{Package: rootPackage(true)}})
+			wantCode(t, err, model.Denied)
+			_, err = try(t, s, step{"node1", anna, &commands.AdmitSeat{Slot: "rootca", Node: "node3", Serial: "301"}})
+			wantCode(t, err, model.Conflict)
+			s = play(t, s, step{"node1", anna, admit}, step{"node1", daemon1, &commands.RecordPackage{Package: rootPackage(true)}})
 			_, err = try(t, s, step{"node1", anna, admit})
-			wantCode(t, err, Conflict)
+			wantCode(t, err, model.Conflict)
 			seat.Serial = "302" // another token in its place begins outside again
-			s = play(t, s, step{"node3", c.by, &PutSeat{Slot: "rootca", Seat: seat}})
+			s = play(t, s, step{"node3", c.by, &commands.PutSeat{Slot: "rootca", Seat: seat}})
 			if s.Slots["rootca"].Takes("node3") {
 				t.Error("another token takes part at once")
 			}
@@ -87,11 +95,11 @@ func TestGuardedSlot(t *testing.T) {
 func TestGuardsChangePlaces(t *testing.T) {
 	seat := manualSeat("300")
 	back := testSeat("100")
-	s := play(t, guardedSlot(t, Generated), step{"node1", daemon1, &LeaveSlot{Slot: "rootca", Serial: "100"}},
-		step{"node3", carl, &PutSeat{Slot: "rootca", Seat: seat, Sync: Automatic}}, step{"node1", carl, &PutSeat{Slot: "rootca", Seat: back}},
-		step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: []Held{testHeld("key-1")}, Complete: true}})
+	s := play(t, guardedSlot(t, model.Generated), step{"node1", daemon1, &commands.LeaveSlot{Slot: "rootca", Serial: "100"}},
+		step{"node3", carl, &commands.PutSeat{Slot: "rootca", Seat: seat, Sync: model.Automatic}}, step{"node1", carl, &commands.PutSeat{Slot: "rootca", Seat: back}},
+		step{"node1", daemon1, &commands.ReportKeys{Slot: "rootca", Put: []model.Held{testHeld("key-1")}, Complete: true}})
 	for _, auto := range []bool{true, false} {
-		if _, err := try(t, s, step{"node1", carl, &RecordPackage{Package: rootPackage(auto)}}); !isCode(err, Conflict) {
+		if _, err := try(t, s, step{"node1", carl, &commands.RecordPackage{Package: rootPackage(auto)}}); !isCode(err, model.Conflict) {
 			t.Errorf("the key leaves node1, automatic %v: %v", auto, err)
 		}
 	}
@@ -99,37 +107,40 @@ func TestGuardsChangePlaces(t *testing.T) {
 
 // A token that takes the code of the slot's custodians takes part, since a security officer has named it.
 func TestCustodiansLetIn(t *testing.T) {
-	s := guardedSlot(t, Manual)
-	s = play(t, s, step{"node3", as("carl"), &PutSeat{Slot: "rootca", Seat: manualSeat("300")}})
+	s := guardedSlot(t, model.Manual)
+	s = play(t, s, step{"node3", as("carl"), &commands.PutSeat{Slot: "rootca", Seat: manualSeat("300")}})
 	s = play(t, s, custodians("frida", "greta")...)
 	claims := sharedSeat("300", 1)
-	if next := play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &PutSeat{Slot: "rootca", Seat: claims}}); next.Slots["rootca"].Takes("node3") {
+	if next := play(t, s, step{"node3", model.Actor{Kind: model.ByNode, Name: "node3"},
+		&commands.PutSeat{Slot: "rootca", Seat: claims}}); next.Slots["rootca"].Takes("node3") {
 		t.Error("a node says that it has a shared code, and takes part")
 	}
 
 	split := testSplit(1, 2, "frida", "greta")
 	split.Nodes = []string{"node1", "node3"}
-	s = play(t, s, step{"node1", anna, &PutSplit{Slot: "rootca", Split: split}})
+	s = play(t, s, step{"node1", anna, &commands.PutSplit{Slot: "rootca", Split: split}})
 	if s.Slots["rootca"].Takes("node3") {
 		t.Error("the token has carl's code, and takes part")
 	}
-	if s = play(t, s, step{"node3", Actor{Kind: ByNode, Name: "node3"}, &PutSeat{Slot: "rootca", Seat: claims}}); !s.Slots["rootca"].Takes("node3") {
+	if s = play(t, s, step{"node3", model.Actor{Kind: model.ByNode, Name: "node3"},
+		&commands.PutSeat{Slot: "rootca", Seat: claims}}); !s.Slots["rootca"].Takes("node3") {
 		t.Errorf("the token has the custodians' code: %+v", s.Slots["rootca"].Seats["node3"])
 	}
 }
 
 // Where policies ask for approval of what a new token amounts to, they are asked before it is made. An approved one takes part.
 func TestApprovedToken(t *testing.T) {
-	s := guardedSlot(t, Manual)
-	s = play(t, s, person("vera", RoleGrant{Role: Auditor}), person("heidi", RoleGrant{Role: Auditor}))
-	create := &BeginAct{ID: "act-7", Act: slotCreate, Object: "slot/rootca", Slot: "rootca", Permission: MayManageSlots, Mode: Manual}
-	for _, act := range []string{slotSetMode, syncRelease, syncBuild, slotSync} {
-		guarded := play(t, s, step{"node1", anna, &SetPolicy{Act: act, Needs: 1, Role: Auditor}})
+	s := guardedSlot(t, model.Manual)
+	s = play(t, s, person("vera", model.RoleGrant{Role: model.Auditor}), person("heidi", model.RoleGrant{Role: model.Auditor}))
+	create := &commands.BeginAct{ID: "act-7", Act: model.ActSlotCreate, Object: "slot/rootca", Slot: "rootca",
+		Permission: model.MayManageSlots, Mode: model.Manual}
+	for _, act := range []string{model.ActSlotSetMode, model.ActSyncRelease, model.ActSyncBuild, model.ActSlotSync} {
+		guarded := play(t, s, step{"node1", anna, &commands.SetPolicy{Act: act, Needs: 1, Role: model.Auditor}})
 		_, err := try(t, guarded, step{"node3", carl, create})
-		wantCode(t, err, NeedsApproval)
+		wantCode(t, err, model.NeedsApproval)
 		guarded = play(t, guarded, asks("a", "node3", carl, create), approves("vera", "a", "node3", carl, create), step{"node3", carl, create},
-			step{"node3", carl, &PutSeat{Slot: "rootca", Seat: manualSeat("300")}})
-		if got, want := guarded.Slots["rootca"].Takes("node3"), act == slotSetMode; got != want { // the others say nothing of who has the code
+			step{"node3", carl, &commands.PutSeat{Slot: "rootca", Seat: manualSeat("300")}})
+		if got, want := guarded.Slots["rootca"].Takes("node3"), act == model.ActSlotSetMode; got != want { // the others say nothing of who has the code
 			t.Errorf("approved under a policy on %s, it takes part: %v", act, got)
 		}
 	}
@@ -137,10 +148,10 @@ func TestApprovedToken(t *testing.T) {
 
 // While a member runs an older program, tokens take part as they did.
 func TestGuardsAmongOlderMembers(t *testing.T) {
-	s := guardedSlot(t, Manual)
+	s := guardedSlot(t, model.Manual)
 	n := s.Nodes["node2"]
-	n.Protocol = lastOf(noFurtherActs)
-	s.Nodes = with(s.Nodes, "node2", n)
-	play(t, s, step{"node3", as("carl"), &PutSeat{Slot: "rootca", Seat: manualSeat("300")}},
-		step{"node1", daemon1, &RecordPackage{Package: rootPackage(true)}})
+	n.Protocol = lastOf(earlier.NoFurtherActs)
+	s.Nodes = cow.With(s.Nodes, "node2", n)
+	play(t, s, step{"node3", as("carl"), &commands.PutSeat{Slot: "rootca", Seat: manualSeat("300")}},
+		step{"node1", daemon1, &commands.RecordPackage{Package: rootPackage(true)}})
 }

@@ -3,22 +3,26 @@ package fsm
 import (
 	"fmt"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Keys go to tokens of the same security level or a higher one, no matter who sends them, and how.
 func TestLevels(t *testing.T) {
-	base := guardedSlot(t, Generated)
-	base = play(t, base, step{"node3", anna, &PutSeat{Slot: "rootca", Seat: testSeat("300")}})
-	set := func(s *State, node, serial string, level int) *State {
-		return play(t, s, step{"node1", anna, &SetLevel{Slot: "rootca", Node: node, Serial: serial, Level: level}})
+	base := guardedSlot(t, model.Generated)
+	base = play(t, base, step{"node3", anna, &commands.PutSeat{Slot: "rootca", Seat: testSeat("300")}})
+	set := func(s *state.State, node, serial string, level int) *state.State {
+		return play(t, s, step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: node, Serial: serial, Level: level}})
 	}
 
 	restored := rootPackage(false)
 	restored.Receivers = []string{"node3"}
-	restored.Backup = &FromBackup{ID: "backup-1", Node: "node1", Made: epoch}
+	restored.Backup = &model.FromBackup{ID: "backup-1", Node: "node1", Made: epoch}
 
 	kept := restored
-	kept.Backup = &FromBackup{ID: "backup-1", Node: "node9", Made: epoch, Level: 3}
+	kept.Backup = &model.FromBackup{ID: "backup-1", Node: "node9", Made: epoch, Level: 3}
 	for from := range 4 {
 		for to := range 4 {
 			s := set(set(base, "node1", "100", from), "node3", "300", to)
@@ -31,13 +35,13 @@ func TestLevels(t *testing.T) {
 				step
 				refused bool
 			}{
-				"automatically":                    {step{"node1", daemon1, &RecordPackage{Package: rootPackage(true)}}, refused},
-				"by hand":                          {step{"node1", anna, &RecordPackage{Package: rootPackage(false)}}, refused},
-				"from a backup":                    {step{"node3", anna, &RecordPackage{Package: restored}}, refused},
-				"from a backup that has its level": {step{"node3", anna, &RecordPackage{Package: kept}}, to < 3},
+				"automatically":                    {step{"node1", daemon1, &commands.RecordPackage{Package: rootPackage(true)}}, refused},
+				"by hand":                          {step{"node1", anna, &commands.RecordPackage{Package: rootPackage(false)}}, refused},
+				"from a backup":                    {step{"node3", anna, &commands.RecordPackage{Package: restored}}, refused},
+				"from a backup that has its level": {step{"node3", anna, &commands.RecordPackage{Package: kept}}, to < 3},
 			} {
 				next, err := try(t, s, c.step)
-				if isCode(err, Conflict) != c.refused {
+				if isCode(err, model.Conflict) != c.refused {
 					t.Errorf("%s from level %d to %d: %v", name, from, to, err)
 				}
 				if c.refused {
@@ -47,7 +51,7 @@ func TestLevels(t *testing.T) {
 				for now := range 4 { // the level of the receiver is changed while the package is on its way, and then that of the source
 					lowered := set(next, "node3", "300", now)
 					s := set(lowered, "node1", "100", 1)
-					if c.cmd.(*RecordPackage).Package.Backup == nil {
+					if c.cmd.(*commands.RecordPackage).Package.Backup == nil {
 						lowered = s
 					}
 					high := next.Packages["pkg-root"].Level
@@ -63,7 +67,7 @@ func TestLevels(t *testing.T) {
 // A level is a token's: of another one in its place nothing is known. That of software cannot be chosen, and stays when the node tells
 // nothing of it.
 func TestLevelIsOfToken(t *testing.T) {
-	s := play(t, guardedSlot(t, Generated), step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: 3}})
+	s := play(t, guardedSlot(t, model.Generated), step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: 3}})
 	level := func(want int) {
 		t.Helper()
 		if got := s.Slots["rootca"].Seats["node1"].Level; got != want {
@@ -73,30 +77,30 @@ func TestLevelIsOfToken(t *testing.T) {
 
 	claims := testSeat("100")
 	claims.Level = 2
-	s = play(t, s, step{"node1", daemon1, &PutSeat{Slot: "rootca", Seat: claims}})
+	s = play(t, s, step{"node1", daemon1, &commands.PutSeat{Slot: "rootca", Seat: claims}})
 	level(3)
-	_, err := try(t, s, step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "101", Level: 1}})
-	wantCode(t, err, Conflict)
-	_, err = try(t, s, step{"node1", as("carl"), &SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: 1}})
-	wantCode(t, err, Denied)
-	s = play(t, s, step{"node1", daemon1, &PutSeat{Slot: "rootca", Seat: testSeat("101")}})
+	_, err := try(t, s, step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: "node1", Serial: "101", Level: 1}})
+	wantCode(t, err, model.Conflict)
+	_, err = try(t, s, step{"node1", as("carl"), &commands.SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: 1}})
+	wantCode(t, err, model.Denied)
+	s = play(t, s, step{"node1", daemon1, &commands.PutSeat{Slot: "rootca", Seat: testSeat("101")}})
 	level(0)
-	s = play(t, s, step{"node1", daemon1, &ReportSeat{Slot: "rootca", State: Active, Software: true}},
-		step{"node1", daemon1, &ReportSeat{Slot: "rootca", State: Down}})
+	s = play(t, s, step{"node1", daemon1, &commands.ReportSeat{Slot: "rootca", State: model.Active, Software: true}},
+		step{"node1", daemon1, &commands.ReportSeat{Slot: "rootca", State: model.Down}})
 	level(1)
 	for _, n := range []int{0, 2, 3} {
-		_, err := try(t, s, step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "101", Level: n}})
-		wantCode(t, err, Conflict)
+		_, err := try(t, s, step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: "node1", Serial: "101", Level: n}})
+		wantCode(t, err, model.Conflict)
 	}
 }
 
 // Certificates are for everybody who has the key.
 func TestLevelLetsCertificatesPass(t *testing.T) {
-	s := play(t, guardedSlot(t, Generated), step{"node3", anna, &PutSeat{Slot: "rootca", Seat: testSeat("300")}},
-		step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: 3}},
-		step{"node3", Actor{Kind: ByNode, Name: "node3"}, &ReportKeys{Slot: "rootca", Put: []Held{testHeld("key-1")}, Complete: true}})
-	s = play(t, s, step{"node1", anna, &RecordPackage{Package: rootPackage(false)}})
-	if why := s.Slots["rootca"].TooLow("node1", "node3"); why != fmt.Sprintf(refusals["level-missing"].text, "rootca", "node1", "3", "node3") {
+	s := play(t, guardedSlot(t, model.Generated), step{"node3", anna, &commands.PutSeat{Slot: "rootca", Seat: testSeat("300")}},
+		step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: 3}},
+		step{"node3", model.Actor{Kind: model.ByNode, Name: "node3"}, &commands.ReportKeys{Slot: "rootca", Put: []model.Held{testHeld("key-1")}, Complete: true}})
+	s = play(t, s, step{"node1", anna, &commands.RecordPackage{Package: rootPackage(false)}})
+	if why := s.Slots["rootca"].TooLow("node1", "node3"); why != fmt.Sprintf(model.Refusals["level-missing"].Text, "rootca", "node1", "3", "node3") {
 		t.Error(why)
 	}
 }

@@ -4,13 +4,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Until somebody decides about a slot, it is for all keys and all accounts, and not for escrow.
 func TestPartitionBefore(t *testing.T) {
-	slot := Slot{Label: "payments"}
-	for _, use := range Uses() {
-		if err := slot.Refuses(as("anna"), use); (err != nil) != (use == UseEscrow) {
+	slot := model.Slot{Label: "payments"}
+	for _, use := range model.Uses() {
+		if err := slot.Refuses(as("anna"), use); (err != nil) != (use == model.UseEscrow) {
 			t.Errorf("%s: %v", use, err)
 		}
 	}
@@ -18,12 +22,12 @@ func TestPartitionBefore(t *testing.T) {
 
 // What a slot is called fits on a line, and is no other slot's name.
 func TestSlotNames(t *testing.T) {
-	s := play(t, new(State), history()...)
-	set := func(name string) *SetPartition {
-		return &SetPartition{Slot: "payments", Name: name, Uses: []string{UseCA}, Accounts: AllAccounts}
+	s := play(t, new(state.State), history()...)
+	set := func(name string) *commands.SetPartition {
+		return &commands.SetPartition{Slot: "payments", Name: name, Uses: []string{model.UseCA}, Accounts: model.AllAccounts}
 	}
 
-	for _, name := range []string{"Prüfstelle \"Süd\", Köln", "=1+1", strings.Repeat("ü", maxSlotName), ""} {
+	for _, name := range []string{"Prüfstelle \"Süd\", Köln", "=1+1", strings.Repeat("ü", commands.MaxSlotName), ""} {
 		next := play(t, s, step{"node1", anna, set(name)})
 		if got := next.Slots["payments"].Partition.Name; got != name {
 			t.Errorf("%q became %q", name, got)
@@ -31,7 +35,7 @@ func TestSlotNames(t *testing.T) {
 	}
 
 	for _, name := range []string{strings.Repeat("x", 300), " x", "a\nb", "a\x00b", "\xff"} {
-		wantCode(t, set(name).validate(), Invalid)
+		wantCode(t, set(name).Validate(), model.Invalid)
 	}
 
 	s = play(t, s, step{"node1", anna, set("Payments")})
@@ -39,7 +43,7 @@ func TestSlotNames(t *testing.T) {
 		c := set(name)
 		c.Slot = "zones"
 		_, err := try(t, s, step{"node1", anna, c})
-		wantCode(t, err, Conflict)
+		wantCode(t, err, model.Conflict)
 	}
 
 	if title := s.Slots["payments"].Title(); title != "Payments (payments)" {
@@ -50,24 +54,25 @@ func TestSlotNames(t *testing.T) {
 // Of two people who change a slot at once, the second is told so. An account that is removed is selected no more, and its name
 // gives nothing to the next one who has it.
 func TestPartitionChanges(t *testing.T) {
-	s := play(t, new(State), append(history(), person("emil", RoleGrant{Role: CryptoOfficer}))...)
+	s := play(t, new(state.State), append(history(), person("emil", model.RoleGrant{Role: model.CryptoOfficer}))...)
 	saw := s.Slots["payments"].Partition.Version
-	c := &SetPartition{Slot: "payments", Uses: []string{UseOther, UseNewCA}, Accounts: SelectedAccounts, Selected: []string{"vera", "emil"}, Replaces: &saw}
+	c := &commands.SetPartition{Slot: "payments", Uses: []string{model.UseOther, model.UseNewCA}, Accounts: model.SelectedAccounts,
+		Selected: []string{"vera", "emil"}, Replaces: &saw}
 	s = play(t, s, step{"node1", anna, c})
-	if p := s.Slots["payments"].Partition; !slices.Equal(p.Uses, []string{UseNewCA, UseOther}) || !slices.Equal(p.Selected, []string{"emil", "vera"}) {
+	if p := s.Slots["payments"].Partition; !slices.Equal(p.Uses, []string{model.UseNewCA, model.UseOther}) || !slices.Equal(p.Selected, []string{"emil", "vera"}) {
 		t.Errorf("%+v", p)
 	}
 
 	_, err := try(t, s, step{"node1", anna, c})
-	wantCode(t, err, Changed)
+	wantCode(t, err, model.Changed)
 	c.Replaces = nil
 	c.Selected = []string{"nobody"}
 	_, err = try(t, s, step{"node1", anna, c})
-	wantCode(t, err, NotFound)
-	s = play(t, s, step{"node1", anna, &RemoveAccount{Name: "emil"}}, person("emil", RoleGrant{Role: CryptoOfficer}))
-	wantCode(t, s.Slots["payments"].Refuses(as("emil"), UseNewCA), Denied)
-	if err := s.Slots["payments"].Refuses(as("vera"), UsesOfKey(UseCA)...); err != nil {
+	wantCode(t, err, model.NotFound)
+	s = play(t, s, step{"node1", anna, &commands.RemoveAccount{Name: "emil"}}, person("emil", model.RoleGrant{Role: model.CryptoOfficer}))
+	wantCode(t, s.Slots["payments"].Refuses(as("emil"), model.UseNewCA), model.Denied)
+	if err := s.Slots["payments"].Refuses(as("vera"), model.UsesOfKey(model.UseCA)...); err != nil {
 		t.Error(err)
 	}
-	wantCode(t, s.Slots["payments"].Refuses(console, UseCA), Conflict)
+	wantCode(t, s.Slots["payments"].Refuses(console, model.UseCA), model.Conflict)
 }

@@ -5,6 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -47,22 +52,22 @@ func ruleOf() map[string]string {
 // Each act about a slot is known to obey what people have decided about it, or why it does not. A new one fails here until somebody has
 // thought about it.
 func TestEachActHasSlotRule(t *testing.T) {
-	rules := ruleOf()
+	r := ruleOf()
 	var all []string
-	for _, name := range sorted(kinds) {
-		if cmd, _ := withMarkers(kinds[name].make()); slotOf(cmd) != "" {
+	for _, name := range cow.SortedKeys(commands.Kinds) {
+		if cmd, _ := withMarkers(commands.Kinds[name].Make()); rules.SlotOf(cmd) != "" {
 			all = append(all, name)
 		}
 	}
 
 	for _, name := range append(all, begunActs(t)...) {
-		if rules[name] == "" {
+		if r[name] == "" {
 			t.Errorf("say in slotRules which uses and accounts of a slot %s takes", name)
 		}
 	}
 
-	for act, e := range actEffects {
-		if e.uses != nil && !slices.Contains([]string{"creates", "brings", "works"}, rules[act]) {
+	for act, e := range rules.ActEffects {
+		if e.Uses != nil && !slices.Contains([]string{"creates", "brings", "works"}, r[act]) {
 			t.Errorf("%s takes uses, and is not known to", act)
 		}
 	}
@@ -72,35 +77,35 @@ func TestEachActHasSlotRule(t *testing.T) {
 var copies = []string{"package.record", "package.record from a backup"}
 
 // slotOps are all acts and commands of people that obey what is decided about a slot, each about one key of a kind.
-func slotOps(kind string) map[string]Command {
-	by := map[string]Permission{
-		"slot.create":      MayManageSlots,
-		"seat.remove":      MayManageSlots,
-		"slot.change-code": MayManageSlots,
-		"module.reload":    MayManageSlots,
-		"slot.test":        MayManageSlots,
-		"escrow.create":    MayManageEscrow,
-		"sync.build":       MaySynchronize,
-		"sync.import":      MaySynchronize,
-		"backup.restore":   MaySynchronize,
-		"backup.open":      MaySynchronize,
+func slotOps(kind string) map[string]commands.Command {
+	by := map[string]model.Permission{
+		"slot.create":      model.MayManageSlots,
+		"seat.remove":      model.MayManageSlots,
+		"slot.change-code": model.MayManageSlots,
+		"module.reload":    model.MayManageSlots,
+		"slot.test":        model.MayManageSlots,
+		"escrow.create":    model.MayManageEscrow,
+		"sync.build":       model.MaySynchronize,
+		"sync.import":      model.MaySynchronize,
+		"backup.restore":   model.MaySynchronize,
+		"backup.open":      model.MaySynchronize,
 	}
-	ops := map[string]Command{}
+	ops := map[string]commands.Command{}
 	for act, rule := range ruleOf() {
-		if _, command := kinds[act]; command || !slices.Contains([]string{"creates", "brings", "works", "accounts", "escrows"}, rule) {
+		if _, command := commands.Kinds[act]; command || !slices.Contains([]string{"creates", "brings", "works", "accounts", "escrows"}, rule) {
 			continue
 		}
 
-		c := &BeginAct{ID: "act-1", Act: act, Object: "slot/rootca", Slot: "rootca", Permission: MayManageKeys, Kinds: ListOf(kind)}
+		c := &commands.BeginAct{ID: "act-1", Act: act, Object: "slot/rootca", Slot: "rootca", Permission: model.MayManageKeys, Kinds: model.ListOf(kind)}
 		if p, other := by[act]; other {
 			c.Permission = p
 		}
 		if strings.HasPrefix(act, "domain.") {
-			c.Permission = MayManageSlots
+			c.Permission = model.MayManageSlots
 			c.Domain = true
 		}
 		if strings.HasPrefix(act, "certificate.") {
-			c.Keys = ListOf(ActKey{Fingerprint: "key-" + kind, Label: ""})
+			c.Keys = model.ListOf(model.ActKey{Fingerprint: "key-" + kind, Label: ""})
 		}
 		ops[act] = c
 	}
@@ -109,45 +114,45 @@ func slotOps(kind string) map[string]Command {
 	carried.Keys = []string{"key-" + kind}
 	restored := carried
 	restored.Receivers = []string{"node3"}
-	restored.Backup = &FromBackup{ID: "backup-1", Node: "node1", Made: epoch}
-	ops["package.record"] = &RecordPackage{Package: carried}
-	ops["package.record from a backup"] = &RecordPackage{Package: restored}
-	ops["sync.release"] = &ReleaseKeys{Slot: "rootca", Keys: []string{"key-" + kind}, Nodes: []string{"node3"}}
-	ops["keys.restore"] = &RestoreKeys{Slot: "rootca", Node: "node2", Keys: []string{"key-" + kind}}
-	ops["key.destroy"] = &DestroyKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
-	ops["slot.sync"] = &SetSync{Slot: "rootca", Sync: SyncPolicy{Mode: Automatic}}
-	ops["seat.remove, the older way"] = &RemoveSeat{Slot: "rootca", Node: "node1"}
-	ops["signing.add"] = &AddSigningClient{
-		Client: SigningClient{Name: "shop", Slot: "rootca", Uses: []string{kind}, Token: testInvite(1), Until: epoch.AddDate(0, 1, 0), PerMinute: 1},
+	restored.Backup = &model.FromBackup{ID: "backup-1", Node: "node1", Made: epoch}
+	ops["package.record"] = &commands.RecordPackage{Package: carried}
+	ops["package.record from a backup"] = &commands.RecordPackage{Package: restored}
+	ops["sync.release"] = &commands.ReleaseKeys{Slot: "rootca", Keys: []string{"key-" + kind}, Nodes: []string{"node3"}}
+	ops["keys.restore"] = &commands.RestoreKeys{Slot: "rootca", Node: "node2", Keys: []string{"key-" + kind}}
+	ops["key.destroy"] = &commands.DestroyKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
+	ops["slot.sync"] = &commands.SetSync{Slot: "rootca", Sync: model.SyncPolicy{Mode: model.Automatic}}
+	ops["seat.remove, the older way"] = &commands.RemoveSeat{Slot: "rootca", Node: "node1"}
+	ops["signing.add"] = &commands.AddSigningClient{
+		Client: model.SigningClient{Name: "shop", Slot: "rootca", Uses: []string{kind}, Token: testInvite(1), Until: epoch.AddDate(0, 1, 0), PerMinute: 1},
 	}
-	ops["signing.change"] = &ChangeSigningClient{Name: "active", Slot: "rootca", Uses: []string{kind}, Until: epoch.AddDate(0, 1, 0), PerMinute: 1}
-	ops["signing.resume"] = &ResumeSigningClient{Name: "old-" + kind, Slot: "rootca"}
-	ops["signing.open"] = &OpenSigningClient{Name: "old-" + kind, Slot: "rootca"}
-	ops[ActExport] = exporting("rootca", "key-"+kind)
-	ops[ActExport].(*BeginAct).Kinds = ListOf(kind)
-	ops["signing.close"] = &CloseSigningClient{Name: "active", Slot: "rootca"}
+	ops["signing.change"] = &commands.ChangeSigningClient{Name: "active", Slot: "rootca", Uses: []string{kind}, Until: epoch.AddDate(0, 1, 0), PerMinute: 1}
+	ops["signing.resume"] = &commands.ResumeSigningClient{Name: "old-" + kind, Slot: "rootca"}
+	ops["signing.open"] = &commands.OpenSigningClient{Name: "old-" + kind, Slot: "rootca"}
+	ops[model.ActExport] = exporting("rootca", "key-"+kind)
+	ops[model.ActExport].(*commands.BeginAct).Kinds = model.ListOf(kind)
+	ops["signing.close"] = &commands.CloseSigningClient{Name: "active", Slot: "rootca"}
 	ops["signing.code"] = newCode("module-"+kind, "rootca")
-	ops["signing.revoke"] = &RevokeSigningClient{Name: "shop", Slot: "rootca"}
-	ops["escrow.master"] = &AddMaster{Key: "key-" + kind, Slot: "rootca", Label: "master", Public: masterPoint}
+	ops["signing.revoke"] = &commands.RevokeSigningClient{Name: "shop", Slot: "rootca"}
+	ops["escrow.master"] = &commands.AddMaster{Key: "key-" + kind, Slot: "rootca", Label: "master", Public: masterPoint}
 	escrowed := testEscrowed("key-"+kind, "key-ca")
 	escrowed.Escrowed.Slot = "rootca"
 	ops["escrow.put"] = escrowed
-	other := map[string]string{UseCA: UseOther, UseOCSP: UseCA, UseOther: UseOCSP}[kind]
-	ops["key.purpose"] = &SetPurpose{Slot: "rootca", Key: "key-" + other, Label: "ca-2026", Use: kind}
-	list := CRLRef{"rootca", "key-" + kind}
-	ops["certificate.revoke"] = &RevokeCertificate{list, Revocation{Serial: "1f"}}
-	ops["crl.confirm"] = &ConfirmCRL{Of: list}
-	if kind == UseCA {
+	other := map[string]string{model.UseCA: model.UseOther, model.UseOCSP: model.UseCA, model.UseOther: model.UseOCSP}[kind]
+	ops["key.purpose"] = &commands.SetPurpose{Slot: "rootca", Key: "key-" + other, Label: "ca-2026", Use: kind}
+	list := model.CRLRef{Slot: "rootca", Key: "key-" + kind}
+	ops["certificate.revoke"] = &commands.RevokeCertificate{Of: list, Entry: model.Revocation{Serial: "1f"}}
+	ops["crl.confirm"] = &commands.ConfirmCRL{Of: list}
+	if kind == model.UseCA {
 		ops["crl.set"] = listsOn(list, true)
 	}
 
-	ops["key.accept"] = &AcceptKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
-	ops["key.report-again"] = &ReportKeyAgain{Slot: "rootca", Key: "key-" + kind}
-	ops["keys.keep"] = &KeepKeys{Slot: "rootca", Keys: []string{"key-" + kind}}
-	ops["deletions.confirm"] = &ConfirmDeletions{Slot: "rootca", Keys: []string{"key-" + kind}}
-	ops["keys.confirm-loss"] = &ConfirmLoss{Slot: "rootca", Keys: []string{"key-" + kind}, Reason: "a test"}
-	ops["destruction.withdraw"] = &WithdrawDestruction{Slot: "rootca", Key: "key-" + kind}
-	ops["receipt.bring"] = &BringReceipt{Package: "none", Slot: "rootca", Receipt: Receipt{Node: "node2", Imported: 1}}
+	ops["key.accept"] = &commands.AcceptKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
+	ops["key.report-again"] = &commands.ReportKeyAgain{Slot: "rootca", Key: "key-" + kind}
+	ops["keys.keep"] = &commands.KeepKeys{Slot: "rootca", Keys: []string{"key-" + kind}}
+	ops["deletions.confirm"] = &commands.ConfirmDeletions{Slot: "rootca", Keys: []string{"key-" + kind}}
+	ops["keys.confirm-loss"] = &commands.ConfirmLoss{Slot: "rootca", Keys: []string{"key-" + kind}, Reason: "a test"}
+	ops["destruction.withdraw"] = &commands.WithdrawDestruction{Slot: "rootca", Key: "key-" + kind}
+	ops["receipt.bring"] = &commands.BringReceipt{Package: "none", Slot: "rootca", Receipt: model.Receipt{Node: "node2", Imported: 1}}
 	return ops
 }
 
@@ -162,33 +167,33 @@ var idle = []string{
 func TestSlotsAreObeyed(t *testing.T) {
 	testenv.Extended(t)
 	rules := ruleOf()
-	var keys []Held
-	for _, kind := range KeyKinds() {
+	var keys []model.Held
+	for _, kind := range model.KeyKinds() {
 		k := testHeld("key-" + kind)
 		k.Use = kind
 		k.Obstacle = ""
-		if kind == UseOther {
+		if kind == model.UseOther {
 			k.Use = ""
 		}
 		keys = append(keys, k)
 	}
 
-	base := play(t, guardedSlot(t, Generated), person("dora", everyRole...), step{"node1", console, &PutAccount{Name: "carl", Roles: everyRole}},
-		step{"node2", anna, &PutSeat{Slot: "rootca", Seat: testSeat("200")}}, step{"node3", anna, &PutSeat{Slot: "rootca", Seat: testSeat("300")}},
-		step{"node1", daemon1, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}},
-		step{"node2", daemon2, &ReportKeys{Slot: "rootca", Put: keys, Complete: true}},
-		step{"node2", daemon2, &ReportKeys{Slot: "rootca", Remove: []string{"key-ca", "key-ocsp", "key-other"}, Complete: true}})
+	base := play(t, guardedSlot(t, model.Generated), person("dora", everyRole...), step{"node1", console, &commands.PutAccount{Name: "carl", Roles: everyRole}},
+		step{"node2", anna, &commands.PutSeat{Slot: "rootca", Seat: testSeat("200")}}, step{"node3", anna, &commands.PutSeat{Slot: "rootca", Seat: testSeat("300")}},
+		step{"node1", daemon1, &commands.ReportKeys{Slot: "rootca", Put: keys, Complete: true}},
+		step{"node2", daemon2, &commands.ReportKeys{Slot: "rootca", Put: keys, Complete: true}},
+		step{"node2", daemon2, &commands.ReportKeys{Slot: "rootca", Remove: []string{"key-ca", "key-ocsp", "key-other"}, Complete: true}})
 
-	for _, kind := range KeyKinds() {
+	for _, kind := range model.KeyKinds() {
 		suspend(base, "old-"+kind, "rootca", kind)
 		registerPKCS11(base, "module-"+kind, "rootca", kind)
-		withList(base, CRLRef{"rootca", "key-" + kind}, true)
+		withList(base, model.CRLRef{Slot: "rootca", Key: "key-" + kind}, true)
 	}
 
 	register(base, "active", "rootca")
 	openExport(base, "rootca", "key-ca", "key-ocsp", "key-other")
-	allowed := [][]string{{}, Uses()}
-	for _, use := range Uses() {
+	allowed := [][]string{{}, model.Uses()}
+	for _, use := range model.Uses() {
 		allowed = append(allowed, []string{use})
 	}
 
@@ -196,33 +201,33 @@ func TestSlotsAreObeyed(t *testing.T) {
 	refused := 0
 	for from := range 4 {
 		for to := range 4 {
-			levels := play(t, base, step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: from}},
-				step{"node1", anna, &SetLevel{Slot: "rootca", Node: "node3", Serial: "300", Level: to}})
+			levels := play(t, base, step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: from}},
+				step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: "node3", Serial: "300", Level: to}})
 			for _, uses := range allowed {
-				for _, accounts := range []string{AllAccounts, SelectedAccounts, NoAccounts} {
-					p := &SetPartition{Slot: "rootca", Uses: uses, Accounts: accounts}
-					if accounts == SelectedAccounts {
+				for _, accounts := range []string{model.AllAccounts, model.SelectedAccounts, model.NoAccounts} {
+					p := &commands.SetPartition{Slot: "rootca", Uses: uses, Accounts: accounts}
+					if accounts == model.SelectedAccounts {
 						p.Selected = []string{"carl"}
 					}
 
 					s := play(t, levels, step{"node1", anna, p})
-					for _, kind := range KeyKinds() {
+					for _, kind := range model.KeyKinds() {
 						for name, cmd := range slotOps(kind) {
 							if from != to && !slices.Contains(copies, name) { // nothing goes to another token
 								continue
 							}
 
-							for _, who := range []Actor{as("carl"), as("dora"), console} {
+							for _, who := range []model.Actor{as("carl"), as("dora"), console} {
 								act, _, _ := strings.Cut(name, ",")
 								act, _, _ = strings.Cut(act, " ")
 								want := ""
 								switch {
-								case who.Kind == ByAccount && (accounts == NoAccounts || (accounts == SelectedAccounts && who.Name != "carl")):
+								case who.Kind == model.ByAccount && (accounts == model.NoAccounts || (accounts == model.SelectedAccounts && who.Name != "carl")):
 									want = "slot-of-others"
 								case rules[act] == "creates" && !slices.Contains(uses, "new-"+kind), rules[act] == "brings" && !slices.Contains(uses, kind),
 									rules[act] == "works" && !slices.Contains(uses, "new-"+kind) && !slices.Contains(uses, kind):
 									want = "slot-not-for"
-								case rules[act] == "escrows" && !slices.Contains(uses, UseEscrow):
+								case rules[act] == "escrows" && !slices.Contains(uses, model.UseEscrow):
 									want = "slot-not-for"
 								case slices.Contains(copies, name) && from > 1 && to == 0:
 									want = "level-missing"
@@ -235,12 +240,12 @@ func TestSlotsAreObeyed(t *testing.T) {
 									node = "node3"
 								}
 
-								_, err := Next(s, s.Index+1, &LogEntry{Kind: cmd.Kind(), Meta: Meta{Time: epoch, Node: node, Actor: who}, Command: cmd})
+								_, err := Next(s, s.Index+1, &commands.LogEntry{Kind: cmd.Kind(), Meta: model.Meta{Time: epoch, Node: node, Actor: who}, Command: cmd})
 								got := ""
 								tried++
-								if err != nil && LossID(err) == "" { // a loss is checked after the rules of the slot
+								if err != nil && model.LossID(err) == "" { // a loss is checked after the rules of the slot
 									refused++
-									got = AsError(err).Reason
+									got = model.AsError(err).Reason
 								}
 								if want == "" && slices.Contains(idle, act) && got != "slot-of-others" && got != "slot-not-for" {
 									continue
@@ -262,56 +267,63 @@ func TestSlotsAreObeyed(t *testing.T) {
 
 // What has the effect of another act takes what that one takes, and what was allowed when it was asked for may not be any more.
 func TestSlotsAreObeyedAnotherWay(t *testing.T) {
-	base := play(t, guardedSlot(t, Generated), person("vera", RoleGrant{Role: Auditor}), step{"node3", anna, &PutSeat{Slot: "rootca", Seat: testSeat("300")}},
-		step{"node1", anna, &PutSeat{Slot: "tls", Seat: testSeat("101")}},
-		step{"node1", daemon1, &ReportKeys{Slot: "tls", Put: []Held{{Fingerprint: "key-tls", Class: PrivateKey, Type: "EC P-256"}}, Complete: true}})
-	limit := func(s *State, slot string, uses ...string) *State {
-		return play(t, s, step{"node1", anna, &SetPartition{Slot: slot, Uses: uses, Accounts: AllAccounts}})
+	base := play(t, guardedSlot(t, model.Generated), person("vera", model.RoleGrant{Role: model.Auditor}),
+		step{"node3", anna, &commands.PutSeat{Slot: "rootca", Seat: testSeat("300")}},
+		step{"node1", anna, &commands.PutSeat{Slot: "tls", Seat: testSeat("101")}},
+		step{"node1", daemon1, &commands.ReportKeys{Slot: "tls",
+			Put: []model.Held{{Fingerprint: "key-tls", Class: model.PrivateKey, Type: "EC P-256"}}, Complete: true}})
+	limit := func(s *state.State, slot string, uses ...string) *state.State {
+		return play(t, s, step{"node1", anna, &commands.SetPartition{Slot: slot, Uses: uses, Accounts: model.AllAccounts}})
 	}
 
-	act := func(c BeginAct) *BeginAct {
+	act := func(c commands.BeginAct) *commands.BeginAct {
 		c.ID = "act-1"
 		c.Object = "slot/tls"
 		c.Slot = "tls"
-		c.Permission = MayManageKeys
+		c.Permission = model.MayManageKeys
 		return &c
 	}
 
-	refused := func(what string, s *State, cmd Command, want string) {
+	refused := func(what string, s *state.State, cmd commands.Command, want string) {
 		t.Helper()
 		if _, err := try(t, s, step{"node1", as("carl"), cmd}); (err != nil) != (want != "") || (err != nil && !strings.HasPrefix(reasonOf(err), want)) {
 			t.Errorf("%s: %v, want %q", what, err, want)
 		}
 	}
 
-	ca := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseCA), Keys: ListOf(ActKey{Fingerprint: "key-tls", Label: ""})})
-	refused("a CA certificate for another key, where CA keys are not created", limit(base, "tls", UseCA, UseOther, UseNewOther), ca,
+	ca := act(commands.BeginAct{Act: model.ActCertificateIssue, Kinds: model.ListOf(model.UseCA),
+		Keys: model.ListOf(model.ActKey{Fingerprint: "key-tls", Label: ""})})
+	refused("a CA certificate for another key, where CA keys are not created", limit(base, "tls", model.UseCA, model.UseOther, model.UseNewOther), ca,
 		"slot-not-for tls new CA keys")
-	refused("one where they are", limit(base, "tls", UseNewCA), ca, "")
-	signed := act(BeginAct{Act: certificateIssue, Kinds: ListOf(UseOther), Keys: ca.Keys, Signer: "rootca"})
-	refused("a certificate by the CA of a slot without CA keys", limit(base, "rootca", UseOther), signed, "slot-not-for rootca CA keys")
-	refused("one by a CA that others use", play(t, base, step{"node1", anna, &SetPartition{Slot: "rootca", Uses: Uses(), Accounts: NoAccounts}}), signed,
+	refused("one where they are", limit(base, "tls", model.UseNewCA), ca, "")
+	signed := act(commands.BeginAct{Act: model.ActCertificateIssue, Kinds: model.ListOf(model.UseOther), Keys: ca.Keys, Signer: "rootca"})
+	refused("a certificate by the CA of a slot without CA keys", limit(base, "rootca", model.UseOther), signed, "slot-not-for rootca CA keys")
+	refused("one by a CA that others use", play(t, base,
+		step{"node1", anna, &commands.SetPartition{Slot: "rootca", Uses: model.Uses(), Accounts: model.NoAccounts}}), signed,
 		"slot-of-others carl rootca")
-	foreign := act(BeginAct{Act: backupRestore, Kinds: ListOf(UseCA), Brings: true})
-	refused("keys from the backup of another cluster", limit(base, "tls", UseNewCA), foreign, "slot-not-for tls existing CA keys")
-	refused("an act that does not say what its keys are for", limit(base, "tls", UseNewCA, UseNewOCSP), act(BeginAct{Act: keyCreate}),
+	foreign := act(commands.BeginAct{Act: model.ActBackupRestore, Kinds: model.ListOf(model.UseCA), Brings: true})
+	refused("keys from the backup of another cluster", limit(base, "tls", model.UseNewCA), foreign, "slot-not-for tls existing CA keys")
+	refused("an act that does not say what its keys are for", limit(base, "tls", model.UseNewCA, model.UseNewOCSP),
+		act(commands.BeginAct{Act: commands.ActKeyCreate}),
 		"slot-not-for tls new keys for other purposes")
 
 	// A key waits for approval, and then the slot is for others.
-	release := &ReleaseKeys{Slot: "rootca", Keys: []string{"key-1"}, Nodes: []string{"node3"}}
-	s := play(t, base, step{"node1", anna, &SetPolicy{Act: syncRelease, Needs: 1, Role: Auditor}}, asks("approval-1", "node1", as("carl"), release))
-	s = play(t, limit(s, "rootca", UseOther), approves("vera", "approval-1", "node1", as("carl"), release))
-	if a := s.Approvals["approval-1"]; a.State != ApprovalFailed || a.Reason != "slot-not-for" {
+	release := &commands.ReleaseKeys{Slot: "rootca", Keys: []string{"key-1"}, Nodes: []string{"node3"}}
+	s := play(t, base, step{"node1", anna, &commands.SetPolicy{Act: model.ActSyncRelease, Needs: 1, Role: model.Auditor}},
+		asks("approval-1", "node1", as("carl"), release))
+	s = play(t, limit(s, "rootca", model.UseOther), approves("vera", "approval-1", "node1", as("carl"), release))
+	if a := s.Approvals["approval-1"]; a.State != model.ApprovalFailed || a.Reason != "slot-not-for" {
 		t.Errorf("what was approved ended as %s: %s", a.State, a.Result)
 	}
 
 	// A node makes itself a seat in a slot that only some use, or one of the others does.
-	s = play(t, base, step{"node1", anna, &SetPartition{Slot: "rootca", Uses: Uses(), Accounts: SelectedAccounts, Selected: []string{"anna"}}})
+	s = play(t, base, step{"node1", anna, &commands.SetPartition{Slot: "rootca", Uses: model.Uses(), Accounts: model.SelectedAccounts,
+		Selected: []string{"anna"}}})
 	for name, c := range map[string]struct {
-		by    Actor
+		by    model.Actor
 		waits bool
 	}{"the node": {daemon2, true}, "anna": {anna, false}, "root": {console, false}, "carl": {as("carl"), true}} {
-		if next := play(t, s, step{"node2", c.by, &PutSeat{Slot: "rootca", Seat: testSeat("200")}}); next.Slots["rootca"].Takes("node2") == c.waits {
+		if next := play(t, s, step{"node2", c.by, &commands.PutSeat{Slot: "rootca", Seat: testSeat("200")}}); next.Slots["rootca"].Takes("node2") == c.waits {
 			t.Errorf("a token by %s takes part: %v", name, !c.waits)
 		}
 	}

@@ -8,19 +8,23 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // A follower cannot check the commands behind a snapshot that the leader sends. This file compares the snapshot with the follower's own
 // State, and finds changes to security that no audit entry explains.
 
 // UnexplainedChanges returns the security-relevant objects that differ between two States without an audit entry in the later one.
-func UnexplainedChanges(old, now *State) (changed []string) {
+func UnexplainedChanges(old, now *state.State) (changed []string) {
 	if old.Cluster.ID == "" { // a node that has just joined
 		return nil
 	}
 
 	// The new audit log must continue the old one.
-	last := LastAuditSeq(old)
+	last := state.LastAuditSeq(old)
 	if e, ok := now.EntryAt(last); ok && e.Hash != old.Audit[len(old.Audit)-1].Hash {
 		changed = append(changed, fmt.Sprintf("audit trail/%d", last))
 	}
@@ -43,36 +47,36 @@ func UnexplainedChanges(old, now *State) (changed []string) {
 	differ := func(noun string, old, now map[string]any) {
 		all := maps.Clone(old)
 		maps.Copy(all, now)
-		for _, name := range sorted(all) {
+		for _, name := range cow.SortedKeys(all) {
 			if object := noun + "/" + name; !told[object] && !reflect.DeepEqual(old[name], now[name]) {
 				changed = append(changed, object)
 			}
 		}
 	}
 
-	differ("policy", mapFields(old.Policies, func(p Policy) any { return p }), mapFields(now.Policies, func(p Policy) any { return p }))
-	differ("slot", old.ownRules(), now.ownRules())
-	differ("slot", old.exportsBySlot(), now.exportsBySlot())
+	differ("policy", mapFields(old.Policies, func(p model.Policy) any { return p }), mapFields(now.Policies, func(p model.Policy) any { return p }))
+	differ("slot", old.OwnRules(), now.OwnRules())
+	differ("slot", old.ExportsBySlot(), now.ExportsBySlot())
 	ungranted := *old // the end of a slot ends the roles for it, without an entry for each account
 	for _, label := range old.Labels() {
-		if _, there := now.Slots[label]; !there && !now.isGranted(label) {
-			ungranted.ungrant(label)
+		if _, there := now.Slots[label]; !there && !now.IsGranted(label) {
+			ungrant(&ungranted, label)
 		}
 	}
 
 	differ("account", mapFields(ungranted.Accounts, accountAuthority), mapFields(now.Accounts, accountAuthority))
-	for _, name := range sorted(now.Accounts) {
+	for _, name := range cow.SortedKeys(now.Accounts) {
 		if object := "account/" + name; !told[object] && !slices.Contains(changed, object) && gainsAPIToken(old.Accounts[name], now.Accounts[name]) {
 			changed = append(changed, object)
 		}
 	}
 
-	differ("node", mapFields(old.Nodes, func(n Node) any { return n.Key }), mapFields(now.Nodes, func(n Node) any { return n.Key }))
-	if owner := "owner/" + CertificateHash(now.Cluster.Owner); !bytes.Equal(old.Cluster.Owner, now.Cluster.Owner) && !told[owner] {
+	differ("node", mapFields(old.Nodes, func(n model.Node) any { return n.Key }), mapFields(now.Nodes, func(n model.Node) any { return n.Key }))
+	if owner := "owner/" + model.CertificateHash(now.Cluster.Owner); !bytes.Equal(old.Cluster.Owner, now.Cluster.Owner) && !told[owner] {
 		changed = append(changed, owner)
 	}
 
-	for _, c := range compareAccess(old, now) {
+	for _, c := range rules.CompareAccess(old, now) {
 		if object := auditObjectOf(c); object != "" && !told[object] && !slices.Contains(changed, object) {
 			changed = append(changed, object)
 		}
@@ -102,7 +106,7 @@ func auditObjectOf(c access.Change) string {
 }
 
 // accountAuthority returns the fields that decide who may log in to an account, and what it may do.
-func accountAuthority(a Account) any {
+func accountAuthority(a model.Account) any {
 	ways := map[string]bool{}
 	for _, p := range a.Passkeys {
 		ways[string(p.Key)] = true
@@ -115,11 +119,13 @@ func accountAuthority(a Account) any {
 
 // gainsAPIToken reports whether an account has an API token that is new or wider than before. Removed tokens are not compared, because
 // expired ones are removed without an audit entry.
-func gainsAPIToken(old, now Account) bool {
-	return slices.ContainsFunc(now.APITokens, func(t APIToken) bool {
+func gainsAPIToken(old, now model.Account) bool {
+	return slices.ContainsFunc(now.APITokens, func(t model.APIToken) bool {
 		was, _ := old.APIToken(t.ID)
-		wider := func(role string) bool { return widens(Account{Roles: now.RolesWith(was)}, now.RolesWith(t), role) }
-		return was.Hash != t.Hash || !was.Expires.Equal(t.Expires) || slices.ContainsFunc(Roles(), wider)
+		wider := func(role string) bool {
+			return rules.WidensRole(model.Account{Roles: now.RolesWith(was)}, now.RolesWith(t), role)
+		}
+		return was.Hash != t.Hash || !was.Expires.Equal(t.Expires) || slices.ContainsFunc(model.Roles(), wider)
 	})
 }
 

@@ -4,14 +4,18 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // Whatever happens, a node that was away finds in the trail who has changed what decides over others.
 func TestCopiesAreExplained(t *testing.T) {
 	testenv.Extended(t)
-	var states []*State
-	s := new(State)
+	var states []*state.State
+	s := new(state.State)
 	for _, st := range append(history(), succession()...) {
 		s = play(t, s, st)
 		states = append(states, s)
@@ -29,15 +33,15 @@ func TestCopiesAreExplained(t *testing.T) {
 func TestChangesInACopyAreNoticed(t *testing.T) {
 	old := underPolicy(t)
 	now := *play(t, old, person("newcomer"))
-	now.Policies = without(now.Policies, "node.remove")
+	now.Policies = cow.Without(now.Policies, "node.remove")
 	a := now.Accounts["vera"]
 	a.Hash = testHash + "x"
-	now.Accounts = with(now.Accounts, "vera", a)
+	now.Accounts = cow.With(now.Accounts, "vera", a)
 	n := now.Nodes["node2"]
-	n.Key = KeyHash(identityOf("made up"))
-	now.Nodes = with(now.Nodes, "node2", n)
+	n.Key = model.KeyHash(identityOf("made up"))
+	now.Nodes = cow.With(now.Nodes, "node2", n)
 	now.Cluster.Owner = identityOf("another owner").Raw
-	want := []string{"policy/node.remove", "account/vera", "node/node2", "owner/" + CertificateHash(now.Cluster.Owner)}
+	want := []string{"policy/node.remove", "account/vera", "node/node2", "owner/" + model.CertificateHash(now.Cluster.Owner)}
 	if got := UnexplainedChanges(old, &now); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
@@ -52,16 +56,16 @@ func TestChangesInACopyAreNoticed(t *testing.T) {
 
 // Nor does it give itself keys that way.
 func TestAccessInACopyIsNoticed(t *testing.T) {
-	old := rootSlot(t, Manual)
+	old := rootSlot(t, model.Manual)
 	client := testClient("spy")
 	client.Slot = "root"
-	client.Uses = []string{UseCA}
+	client.Uses = []string{model.UseCA}
 	for object, st := range map[string]step{
-		"slot/root": {"node2", anna, &PutSeat{Slot: "root", Seat: testSeat("200")}},
-		"app/spy": {"node2", anna, &PutApp{
-			App: App{Name: "spy", Slots: []string{"root"}, Restart: Restart{Kind: RestartNone}, Delivery: Delivery{Kind: DeliverFile}},
+		"slot/root": {"node2", anna, &commands.PutSeat{Slot: "root", Seat: testSeat("200")}},
+		"app/spy": {"node2", anna, &commands.PutApp{
+			App: model.App{Name: "spy", Slots: []string{"root"}, Restart: model.Restart{Kind: model.RestartNone}, Delivery: model.Delivery{Kind: model.DeliverFile}},
 		}},
-		"signing-client/spy":   {"node2", anna, &AddSigningClient{Client: client}},
+		"signing-client/spy":   {"node2", anna, &commands.AddSigningClient{Client: client}},
 		"backup/recovery-code": {"node2", anna, testRecoveryCode("one", "")},
 	} {
 		now := *play(t, old, st)

@@ -6,33 +6,37 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 func TestSnapshotLimitIsTheSameForWriterAndReader(t *testing.T) {
 	s := twoTokens(t)
 	var b bytes.Buffer
-	if err := WriteSnapshot(s, &b); err != nil {
+	if err := state.WriteSnapshot(s, &b); err != nil {
 		t.Fatal(err)
 	}
 	size := int64(b.Len())
 
-	_, err := readSnapshot(bytes.NewReader(b.Bytes()), size)
-	if err := check(err, writeSnapshot(s, io.Discard, snapshotLimits{total: size, record: maxRecord})); err != nil {
+	_, err := state.ReadSnapshotWithin(bytes.NewReader(b.Bytes()), size)
+	if err := model.Check(err, state.WriteSnapshotWithin(s, io.Discard, state.SnapshotLimits{Total: size, Record: model.MaxRecord})); err != nil {
 		t.Errorf("exactly at the limit: %v", err)
 	}
 	for _, limit := range []int64{size - 1, size / 2} {
-		_, err := readSnapshot(bytes.NewReader(b.Bytes()), limit)
-		wantCode(t, err, Full)
-		wantCode(t, writeSnapshot(s, io.Discard, snapshotLimits{total: limit, record: maxRecord}), Full)
+		_, err := state.ReadSnapshotWithin(bytes.NewReader(b.Bytes()), limit)
+		wantCode(t, err, model.Full)
+		wantCode(t, state.WriteSnapshotWithin(s, io.Discard, state.SnapshotLimits{Total: limit, Record: model.MaxRecord}), model.Full)
 	}
 }
 
 func TestRecordThatCannotBeReadIsNotWritten(t *testing.T) {
-	s := &State{Nodes: map[string]Node{"node1": {Version: strings.Repeat("x", maxRecord)}}}
-	if err := WriteSnapshot(s, io.Discard); err == nil || !strings.Contains(err.Error(), `"node node1"`) {
+	s := &state.State{Nodes: map[string]model.Node{"node1": {Version: strings.Repeat("x", model.MaxRecord)}}}
+	if err := state.WriteSnapshot(s, io.Discard); err == nil || !strings.Contains(err.Error(), `"node node1"`) {
 		t.Errorf("the error is %v", err)
 	}
-	if s.Hash() == new(State).Hash() {
+	if s.Hash() == new(state.State).Hash() {
 		t.Error("the hash leaves the record out")
 	}
 }
@@ -43,17 +47,17 @@ func TestSnapshotOfFullInventory(t *testing.T) {
 	inv := s.Keys["payments"]["node2"]
 	inv.Lost = map[string]uint64{}
 	inv.Unlogged = map[string]bool{}
-	for i := range maxKeys {
+	for i := range model.MaxKeys {
 		inv.Lost[fmt.Sprintf("%064x", i)] = 1
-		inv.Unlogged[fmt.Sprintf("%064x", maxKeys+i)] = true
+		inv.Unlogged[fmt.Sprintf("%064x", model.MaxKeys+i)] = true
 	}
-	s.Keys = with(s.Keys, "payments", with(s.Keys["payments"], "node2", inv))
+	s.Keys = cow.With(s.Keys, "payments", cow.With(s.Keys["payments"], "node2", inv))
 
 	var b bytes.Buffer
-	if err := WriteSnapshot(s, &b); err != nil {
+	if err := state.WriteSnapshot(s, &b); err != nil {
 		t.Fatal(err)
 	}
-	if read, err := ReadSnapshot(&b); err != nil || read.Hash() != s.Hash() {
+	if read, err := state.ReadSnapshot(&b); err != nil || read.Hash() != s.Hash() {
 		t.Errorf("the state does not survive a snapshot: %v", err)
 	}
 }

@@ -10,20 +10,25 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // A State in which everything is set survives both its JSON and its snapshot form.
 func TestStateRoundTrip(t *testing.T) {
-	s := play(t, new(State), append(history(), succession()...)...)
+	s := play(t, new(state.State), append(history(), succession()...)...)
 	versioned := testHeld("key-1")
-	versioned.Astray, versioned.Summaries = versioned.Certs, ListOf(CertificateSummary{SHA256: strings.Repeat("ce", 32), Until: epoch})
+	versioned.Astray, versioned.Summaries = versioned.Certs, model.ListOf(model.CertificateSummary{SHA256: strings.Repeat("ce", 32), Until: epoch})
 	versioned.Extra, versioned.Entry = 1, reconcile.Entry{Label: reconcile.Name{Digest: "ab", Version: reconcile.Pending}}.Encode()
-	s = play(t, s, step{"node1", daemon1, &ReportKeys{Slot: "payments", Put: []Held{versioned}}})
-	s.Backup.After = &Restored{Time: epoch, By: "console/root", Backup: "backup-1", From: "node1", Made: epoch, Closed: []string{"anna"}} // by no command
-	s.Backup.Code.Lock = []byte("lock")                                                                                                   // until cards open the keys
+	s = play(t, s, step{"node1", daemon1, &commands.ReportKeys{Slot: "payments", Put: []model.Held{versioned}}})
+	s.Backup.After = &model.Restored{Time: epoch, By: "console/root", Backup: "backup-1", From: "node1", Made: epoch, Closed: []string{"anna"}} // by no command
+	s.Backup.Code.Lock = []byte("lock")                                                                                                         // until cards open the keys
 	rememberAll(s)
-	s.Stolen[testNode("node4").Key].Keys["key-2 payments"] = StolenKey{Slot: "payments", Mode: Generated, Key: testHeld("key-2"), Escrow: true, Former: true}
+	s.Stolen[testNode("node4").Key].Keys["key-2 payments"] = model.StolenKey{Slot: "payments", Mode: model.Generated, Key: testHeld("key-2"),
+		Escrow: true, Former: true}
 	checklistAll(s)
 	formerAll(s)
 	escrowAll(s)
@@ -39,19 +44,19 @@ func TestStateRoundTrip(t *testing.T) {
 	recheckAll(s)
 	drilledFilesAll(s)
 	exportsAll(s)
-	s.retire([]PastIdentity{{Key: testNode("node9").Key}})
+	retire(s, []model.PastIdentity{{Key: testNode("node9").Key}})
 	s.Settings.RequirePasskey = true
 	s.Settings.Offline = true
-	s.Approvals = with(s.Approvals, "running", Approval{ID: "running", State: ApprovalUsed, Running: "act-1"})
-	s.Accounts["needed"] = Account{Name: "needed", Disabled: true, Needed: true}
-	s.Slots["tls"].Seats["node9"] = Seat{Node: "node9", OldCode: true}
+	s.Approvals = cow.With(s.Approvals, "running", model.Approval{ID: "running", State: model.ApprovalUsed, Running: "act-1"})
+	s.Accounts["needed"] = model.Account{Name: "needed", Disabled: true, Needed: true}
+	s.Slots["tls"].Seats["node9"] = model.Seat{Node: "node9", OldCode: true}
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	var buf bytes.Buffer
-	if err := WriteSnapshot(s, &buf); err != nil {
+	if err := state.WriteSnapshot(s, &buf); err != nil {
 		t.Fatal(err)
 	}
-	viaSnapshot, err := ReadSnapshot(&buf)
+	viaSnapshot, err := state.ReadSnapshot(&buf)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,21 +70,21 @@ func TestStateRoundTrip(t *testing.T) {
 
 // The last inventory of a slot goes. Nodes that restart from a snapshot have the same state as those that do not.
 func TestNoInventoryLeft(t *testing.T) {
-	s := play(t, new(State), append(founding(), admission("node2", 2)...)...)
+	s := play(t, new(state.State), append(founding(), admission("node2", 2)...)...)
 	s = play(t, s,
-		step{"node1", anna, &PutSeat{Slot: "payments", Seat: testSeat("100")}},
-		step{"node2", anna, &PutSeat{Slot: "payments", Seat: testSeat("200")}},
-		step{"node1", Actor{Kind: ByNode, Name: "node1"}, &ReportKeys{Slot: "payments", Complete: true}})
-	for name, cmd := range map[string]Command{
-		"the node leaves the slot":   &RemoveSeat{Slot: "payments", Node: "node1"},
-		"the node has another token": &PutSeat{Slot: "payments", Seat: testSeat("101")},
+		step{"node1", anna, &commands.PutSeat{Slot: "payments", Seat: testSeat("100")}},
+		step{"node2", anna, &commands.PutSeat{Slot: "payments", Seat: testSeat("200")}},
+		step{"node1", model.Actor{Kind: model.ByNode, Name: "node1"}, &commands.ReportKeys{Slot: "payments", Complete: true}})
+	for name, cmd := range map[string]commands.Command{
+		"the node leaves the slot":   &commands.RemoveSeat{Slot: "payments", Node: "node1"},
+		"the node has another token": &commands.PutSeat{Slot: "payments", Seat: testSeat("101")},
 	} {
 		after := play(t, s, step{"node1", anna, cmd})
 		var buf bytes.Buffer
-		if err := WriteSnapshot(after, &buf); err != nil {
+		if err := state.WriteSnapshot(after, &buf); err != nil {
 			t.Fatal(err)
 		}
-		if restored, err := ReadSnapshot(&buf); err != nil || restored.Hash() != after.Hash() {
+		if restored, err := state.ReadSnapshot(&buf); err != nil || restored.Hash() != after.Hash() {
 			t.Errorf("%s: a snapshot changes the hash: %v", name, err)
 		}
 	}
@@ -100,11 +105,11 @@ func wantAllSet(t *testing.T, path string, v reflect.Value) {
 }
 
 func walk(path string, v reflect.Value, set map[string]bool) {
-	if v.Type() == reflect.TypeFor[KeyList]() { // it is walked with its Inventory
+	if v.Type() == reflect.TypeFor[model.KeyList]() { // it is walked with its Inventory
 		return
 	}
-	if v.Type() == reflect.TypeFor[Inventory]() {
-		walk("fsm.Inventory.list", reflect.ValueOf(v.Interface().(Inventory).List().Map()), set)
+	if v.Type() == reflect.TypeFor[model.Inventory]() {
+		walk("fsm.Inventory.list", reflect.ValueOf(v.Interface().(model.Inventory).List().Map()), set)
 	}
 	set[path] = set[path] || !v.IsZero()
 	switch v.Kind() {
@@ -130,9 +135,9 @@ func walk(path string, v reflect.Value, set map[string]bool) {
 
 // The same log gives the same state, whatever the order of maps was in between.
 func TestDeterminism(t *testing.T) {
-	want := play(t, new(State), append(history(), succession()...)...).Hash()
+	want := play(t, new(state.State), append(history(), succession()...)...).Hash()
 	for range 20 {
-		if got := play(t, new(State), append(history(), succession()...)...).Hash(); got != want {
+		if got := play(t, new(state.State), append(history(), succession()...)...).Hash(); got != want {
 			t.Fatalf("the same log gave the hash %s, then %s", want, got)
 		}
 	}
@@ -140,19 +145,19 @@ func TestDeterminism(t *testing.T) {
 
 // A state that a reader holds does not change while others are made from it.
 func TestStatesAreImmutable(t *testing.T) {
-	s := new(State)
-	var states []*State
+	s := new(state.State)
+	var states []*state.State
 	var hashes []string
 	for _, st := range append(history(), succession()...) {
 		s = play(t, s, st)
 		states, hashes = append(states, s), append(hashes, s.Hash())
 	}
 	s = unruled(t, s,
-		step{"node1", anna, &RemoveNode{Node: "node2", GiveUp: true}},
-		step{"node1", anna, &RemoveNode{Node: "node3"}},
-		step{"node1", anna, &RemoveSeat{Slot: "payments", Node: "node1", GiveUp: true}},
-		step{"node1", anna, &RemoveApp{Name: "ejbca"}},
-		step{"node1", anna, &RemoveApp{Name: "database"}},
+		step{"node1", anna, &commands.RemoveNode{Node: "node2", GiveUp: true}},
+		step{"node1", anna, &commands.RemoveNode{Node: "node3"}},
+		step{"node1", anna, &commands.RemoveSeat{Slot: "payments", Node: "node1", GiveUp: true}},
+		step{"node1", anna, &commands.RemoveApp{Name: "ejbca"}},
+		step{"node1", anna, &commands.RemoveApp{Name: "database"}},
 	)
 	if len(s.Slots) != 0 || len(s.Keys) != 0 || len(s.Trust) != 0 || len(s.Apps) != 0 {
 		t.Errorf("removal left something behind: %+v", s)
@@ -166,7 +171,7 @@ func TestStatesAreImmutable(t *testing.T) {
 
 func TestRestoreIsStrict(t *testing.T) {
 	var buf bytes.Buffer
-	if err := WriteSnapshot(play(t, new(State), append(history(), succession()...)...), &buf); err != nil {
+	if err := state.WriteSnapshot(play(t, new(state.State), append(history(), succession()...)...), &buf); err != nil {
 		t.Fatal(err)
 	}
 	good := buf.String()
@@ -175,7 +180,7 @@ func TestRestoreIsStrict(t *testing.T) {
 	for name, bad := range map[string]string{
 		"empty":                "",
 		"no format":            strings.Join(lines[1:], ""),
-		"other format":         strings.Replace(good, snapshotFormat, "keyferry-state-3", 1),
+		"other format":         strings.Replace(good, state.SnapshotFormat, "keyferry-state-3", 1),
 		"cut off":              strings.Join(lines[:len(lines)-1], ""),
 		"cut off in a line":    good[:len(good)/2],
 		"a line is missing":    strings.Join(append(lines[:5:5], lines[6:]...), ""),
@@ -184,7 +189,7 @@ func TestRestoreIsStrict(t *testing.T) {
 		"unknown field":        strings.Replace(good, `"serial":`, `"cereal":`, 1),
 		"unknown type":         strings.Replace(good, `{"t":"trust"`, `{"t":"thrust"`, 1),
 		"a child alone":        lines[0] + good[firstSeat:],
-		"a line that is long":  lines[0] + strings.Repeat("x", maxRecord+1),
+		"a line that is long":  lines[0] + strings.Repeat("x", model.MaxRecord+1),
 		"rest of another line": strings.Replace(good, "}\n", "} {}\n", 1),
 		"keys without an end":  strings.Replace(good, `"runs":[0,0]`, `"runs":[0]`, 1),
 		"keys that are not":    strings.Replace(good, `"runs":[0,0]`, `"runs":[0,7]`, 1),
@@ -195,8 +200,8 @@ func TestRestoreIsStrict(t *testing.T) {
 			if bad == good {
 				t.Fatal("the case changes nothing")
 			}
-			_, err := ReadSnapshot(strings.NewReader(bad))
-			wantCode(t, err, Internal)
+			_, err := state.ReadSnapshot(strings.NewReader(bad))
+			wantCode(t, err, model.Internal)
 		})
 	}
 }
@@ -214,7 +219,7 @@ func TestStateBefore(t *testing.T) {
 		t.Fatal(err)
 	}
 	in := bufio.NewReader(z)
-	replayed := new(State)
+	replayed := new(state.State)
 	for {
 		line, err := in.ReadBytes('\n')
 		if err != nil {
@@ -223,7 +228,7 @@ func TestStateBefore(t *testing.T) {
 		if len(line) == 1 {
 			break // the snapshot follows
 		}
-		e, err := DecodeLogEntry(line)
+		e, err := commands.DecodeLogEntry(line)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -234,7 +239,7 @@ func TestStateBefore(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got bytes.Buffer
-	if err := WriteSnapshot(replayed, &got); err != nil {
+	if err := state.WriteSnapshot(replayed, &got); err != nil {
 		t.Fatal(err)
 	}
 	if replayed.Index < 600 || replayed.Keys["payments"]["node1"].List().Len() == 0 {
@@ -246,29 +251,29 @@ func TestStateBefore(t *testing.T) {
 			t.Fatalf("record %d is now\n%s\nand was\n%s", i, line, before[min(i, len(before)-1)])
 		}
 	}
-	if restored, err := ReadSnapshot(bytes.NewReader(want)); err != nil || restored.Hash() != replayed.Hash() {
+	if restored, err := state.ReadSnapshot(bytes.NewReader(want)); err != nil || restored.Hash() != replayed.Hash() {
 		t.Errorf("the snapshot is read as another state: %v", err)
 	}
 }
 
 // The audit trail stays bounded, counts on, and is not rewritten under a reader.
 func TestAuditIsBounded(t *testing.T) {
-	s := &State{Cluster: Info{ID: "c1"}}
-	m := Meta{Time: epoch, Node: "node1", Actor: console}
-	for range maxAudit {
-		s.record(m, Entry{Act: "x"})
+	s := &state.State{Cluster: model.Info{ID: "c1"}}
+	m := model.Meta{Time: epoch, Node: "node1", Actor: console}
+	for range model.MaxAudit {
+		record(s, m, model.Entry{Act: "x"})
 	}
 	full := *s
-	s.record(m, Entry{Act: "y"})
-	if n := len(s.Audit); n != maxAudit-maxAudit/10+1 {
+	record(s, m, model.Entry{Act: "y"})
+	if n := len(s.Audit); n != model.MaxAudit-model.MaxAudit/10+1 {
 		t.Errorf("%d entries are left", n)
 	}
-	if first, last := s.Audit[0].Seq, s.Audit[len(s.Audit)-1].Seq; first != maxAudit/10+1 || last != maxAudit+1 {
+	if first, last := s.Audit[0].Seq, s.Audit[len(s.Audit)-1].Seq; first != model.MaxAudit/10+1 || last != model.MaxAudit+1 {
 		t.Errorf("entries %d to %d are left", first, last)
 	}
 	checkChain(t, s)
 	checkChain(t, &full)
-	if len(full.Audit) != maxAudit || full.Audit[0].Seq != 1 || full.Audit[maxAudit-1].Seq != maxAudit {
+	if len(full.Audit) != model.MaxAudit || full.Audit[0].Seq != 1 || full.Audit[model.MaxAudit-1].Seq != model.MaxAudit {
 		t.Error("a state that was read before changed")
 	}
 }

@@ -1,176 +1,20 @@
 package fsm
 
 import (
-	"fmt"
-	"slices"
-	"strings"
-	"time"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// SyncPolicy says how the keys of a slot get to the nodes that lack them.
-type SyncPolicy struct {
-	Mode  string   `json:"mode,omitempty"`  // Automatic, OnApproval, ByHand or ByDevice; ByHand if empty
-	Nodes []string `json:"nodes,omitempty"` // the participating nodes; if empty, all that have a token in the slot
-	Types []string `json:"types,omitempty"` // key types that are copied automatically, such as "RSA"; all if empty; see KeyFamilies
-	Most  int      `json:"most,omitempty"`  // if a node lacks more keys than this, they wait for release; 0 for no limit
-	Seal  bool     `json:"seal,omitempty"`  // a key is made not extractable once all participating nodes have it
-	Ready int      `json:"ready,omitempty"` // how many nodes must have a key before it counts as ready; 0 for all participating nodes
-
-	Data bool `json:"data,omitempty"` // public data objects are copied, too; only with Automatic
-
-	Certificates bool `json:"certificates,omitempty"` // certificates that belong to no key are copied, too; only with Automatic
-
-	BackupFirst bool `json:"backup_first,omitempty"` // a key is made non-extractable only once a stored backup restores it
-
-	Deletions int `json:"deletions_after,omitempty"` // seconds after which the other nodes delete a key that a program has deleted on one; 0 for never
-
-	Set     time.Time `json:"set,omitzero"` // when it was last changed
-	By      string    `json:"by,omitempty"`
-	Version uint64    `json:"version,omitempty"` // increases with each change; see replacing
-}
-
-// Modes of a SyncPolicy.
-const (
-	Automatic  = "automatic" // a key travels as soon as it is seen
-	OnApproval = "approval"  // it waits until a person has released it
-	ByHand     = "manual"    // people make packages and carry them
-	ByDevice   = "device"    // the HSMs copy them, and Keyferry carries nothing
-)
-
-// KeyFamilies are the kinds of keys that a policy can name.
-func KeyFamilies() []string { return []string{"RSA", "EC", "Ed25519", "AES", "generic", familyMLDSA} }
-
-// familyMLDSA stands for all parameter sets.
-const familyMLDSA = "ML-DSA"
-
-// ByItself tells whether a node's daemon sends keys of the slot: all of them, or those that were released.
-func (p SyncPolicy) ByItself() bool { return p.Mode == Automatic || p.Mode == OnApproval }
-
-// Takes tells whether a node takes part as far as the policy goes; see Slot.Takes.
-func (p SyncPolicy) Takes(node string) bool {
-	return len(p.Nodes) == 0 || slices.Contains(p.Nodes, node)
-}
-
-// Moves tells whether a key travels by itself as far as its kind goes.
-func (p SyncPolicy) Moves(h Held) bool {
-	family, _, _ := strings.Cut(h.Type, " ")
-	if strings.HasPrefix(family, familyMLDSA) {
-		family = familyMLDSA
-	}
-	return len(p.Types) == 0 || slices.Contains(p.Types, family)
-}
-
-// Words say what a policy is, for a line of the audit trail.
-func (p SyncPolicy) Words() string {
-	words := []string{map[string]string{Automatic: "keys travel by themselves", OnApproval: "keys travel once they are released", ByDevice: "the HSMs copy keys themselves"}[p.Mode]}
-	if words[0] == "" {
-		words[0] = "by hand"
-	}
-	if len(p.Nodes) > 0 {
-		words = append(words, "nodes "+strings.Join(p.Nodes, " "))
-	}
-	if len(p.Types) > 0 {
-		words = append(words, "only "+strings.Join(p.Types, " "))
-	}
-	if p.Most > 0 {
-		words = append(words, fmt.Sprintf("more than %s at once wait", plural(p.Most, "key")))
-	}
-	if p.Seal {
-		words = append(words, "sealed once all have them")
-	}
-	if p.BackupFirst {
-		words = append(words, "but not before they are backed up")
-	}
-	if p.Ready > 0 {
-		words = append(words, "ready on "+plural(p.Ready, "node"))
-	}
-	if p.Data {
-		words = append(words, "with public data objects")
-	}
-	if p.Certificates {
-		words = append(words, "with certificates that belong to no key")
-	}
-	if p.Deletions > 0 {
-		words = append(words, p.DeletionWords())
-	}
-	return strings.Join(words, ", ")
-}
-
-// CheckSync tells whether a policy can be set, as far as that can be told without a State. Set, By and Version do
-// not count.
-func CheckSync(p SyncPolicy) error {
-	for _, t := range p.Types {
-		if err := checkOneOf("kind of keys", t, KeyFamilies()...); err != nil {
-			return err
-		}
-	}
-	if p.Seal && !p.ByItself() {
-		return Errorf(Invalid, "keys can be made non-extractable only where they are synchronized automatically or after release: "+
-			"otherwise nobody knows when the last node has them")
-	}
-	if p.BackupFirst && !p.Seal {
-		return Errorf(Invalid, "keys wait for a backup only before they are made non-extractable: switch that on, too")
-	}
-	if p.Data && p.Mode != Automatic {
-		return Errorf(Invalid, "data objects are copied only where keys are synchronized automatically (%s): switch them off", Automatic)
-	}
-	if p.Certificates && p.Mode != Automatic {
-		return Errorf(Invalid, "certificates without a key are copied only in mode %s: choose that mode, or switch them off", Automatic)
-	}
-	if len(p.Nodes) > 0 {
-		if err := checkNames("the synchronization settings", p.Nodes, maxNodes); err != nil {
-			return err
-		}
-	}
-	return check(checkOneOf("way in which keys travel", p.Mode, Automatic, OnApproval, ByHand, ByDevice), checkDeletions(p), checkRange("number of kinds of keys", len(p.Types), 0, len(KeyFamilies())),
-		checkRange("keys that travel at once", p.Most, 0, maxKeys), checkRange("nodes that must have a key", p.Ready, 0, maxNodes))
-}
-
-// SetSync changes how the keys of a slot travel.
-type SetSync struct {
-	Slot     string     `json:"slot"`
-	Sync     SyncPolicy `json:"sync"`               // Set, By and Version are set by apply
-	Replaces *uint64    `json:"replaces,omitempty"` // the version that its author saw
-
-	KeepExtractable List[string] `json:"keep_extractable,omitzero"` // fingerprints of keys whose orders to seal it withdraws; see trackSeals
-}
-
-func (c *SetSync) Kind() string { return slotSync }
-
-func (c *SetSync) rules() rules {
-	e := noEffects
-	if c.Sync.Deletions > 0 { // keys are then destroyed automatically
-		e.also = destroyActs
-	}
-	return scriptable(ofSlot(c.Slot).on(c.Sync.Nodes...), e)
-}
-
-func (c *SetSync) describe() (string, string) {
-	words := c.Sync.Words()
-	if kept := c.KeepExtractable.Items(); len(kept) > 0 {
-		words += "; keeps " + plural(len(kept), "key") + " extractable: " + strings.Join(kept, " ")
-	}
-	return "slot/" + c.Slot, clipTo(words, maxText-10)
-}
-
-func (c *SetSync) validate() error {
-	kept := c.KeepExtractable.Items()
-	for _, fp := range kept {
-		if err := checkToken("key fingerprint", fp); err != nil {
-			return err
-		}
-	}
-	return check(checkLabel(c.Slot), CheckSync(c.Sync), checkRange("number of keys that stay extractable", len(kept), 0, MaxActKeys))
-}
-
-func (c *SetSync) apply(s *State, m Meta) error {
-	slot, err := s.slot(c.Slot)
+func applySetSync(c *commands.SetSync, s *state.State, m model.Meta) error {
+	slot, err := s.FindSlot(c.Slot)
 	if err != nil {
 		return err
 	}
 	for _, name := range c.Sync.Nodes {
 		if _, ok := s.Nodes[name]; !ok {
-			return refuse("no-such-node", name, c.Slot)
+			return model.Refuse("no-such-node", name, c.Slot)
 		}
 	}
 	n := len(c.Sync.Nodes)
@@ -178,11 +22,11 @@ func (c *SetSync) apply(s *State, m Meta) error {
 		n = len(slot.Seats)
 	}
 	if c.Sync.Ready > n {
-		return refuse("never-ready", legacyCount(n, plural(n, "node")), c.Slot, c.Sync.Ready)
+		return model.Refuse("never-ready", state.LegacyCount(n, model.Plural(n, "node")), c.Slot, c.Sync.Ready)
 	}
 	slot.Sync = c.Sync
 	slot.Sync.Set, slot.Sync.By, slot.Sync.Version = m.Time, m.Actor.String(), s.Index
-	s.Slots = with(s.Slots, c.Slot, slot)
-	s.pruneDeletions(c.Slot)
+	s.Slots = cow.With(s.Slots, c.Slot, slot)
+	pruneDeletions(s, c.Slot)
 	return nil
 }

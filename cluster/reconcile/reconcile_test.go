@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Package model tries histories. These tests are for what its programs do not do.
+// Package simulation tries histories. These tests are for what its programs do not do.
 
 // seen describes a token: "ID label", then "certificate=label" and "issuer^subject". The subject ca issues
 // certificates, and root issues ca.

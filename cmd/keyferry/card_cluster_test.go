@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -209,7 +209,7 @@ func (c *cardCluster) majority() {
 			c.read(n, &s, "status")
 			online := 0
 			for _, other := range s.Nodes {
-				if other.Answers && other.Status == string(fsm.Connected) {
+				if other.Answers && other.Status == string(model.Connected) {
 					online++
 				}
 			}
@@ -316,7 +316,7 @@ func (c *cardCluster) signer(n *cardNode, slot string) *ecdsa.PublicKey {
 func (c *cardCluster) signs(slot string, nodes ...*cardNode) {
 	c.t.Helper()
 	for _, n := range nodes {
-		n.wait(n.name+" has listed the keys of "+slot, func() bool { v := n.slot(slot); return v.State == fsm.Active && !v.Listed.IsZero() })
+		n.wait(n.name+" has listed the keys of "+slot, func() bool { v := n.slot(slot); return v.State == model.Active && !v.Listed.IsZero() })
 		if !c.signer(n, slot).Equal(c.keys[slot]) {
 			c.t.Errorf("%s signs with another key", n.name)
 		}
@@ -327,7 +327,7 @@ func (c *cardCluster) signs(slot string, nodes ...*cardNode) {
 func (c *cardCluster) closed(after, slot string, nodes ...*cardNode) {
 	c.t.Helper()
 	for _, n := range nodes {
-		if v := n.slot(slot); v.State != fsm.Down {
+		if v := n.slot(slot); v.State != model.Down {
 			c.t.Fatalf("after %s, slot %s is %s on %s", after, slot, v.State, n.name)
 		}
 	}

@@ -23,7 +23,8 @@ import (
 	"github.com/cloudflare/circl/secretsharing"
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -34,7 +35,7 @@ import (
 // formats, without package custody. That its codes open the tokens before the change to cards shows that it is right.
 type thief struct {
 	t    *testing.T
-	old  *fsm.State
+	old  *state.State
 	keys map[string]hpke.PrivateKey // of the custodians
 }
 
@@ -46,7 +47,7 @@ func sure[T any](value T, err error) T {
 }
 
 // stolenState reads the replicated state from a copy of the disk of a node that does not run.
-func stolenState(t *testing.T, n *cardNode) *fsm.State {
+func stolenState(t *testing.T, n *cardNode) *state.State {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(filepath.Join(n.data(), "cluster"))); err != nil {
@@ -88,7 +89,7 @@ func (th *thief) nameOf(slot string, generation int) string {
 }
 
 // shares returns the shares of a split that the passphrases open.
-func (th *thief) shares(slot string, p fsm.Split) (list []secretsharing.Share) {
+func (th *thief) shares(slot string, p model.Split) (list []secretsharing.Share) {
 	for _, share := range p.Shares {
 		info := fmt.Appendf(nil, "keyferry share v1\n%s, split %s, index %d, account %s", th.nameOf(slot, p.Generation), p.ID, share.Index, share.Account)
 		plain, err := hpke.Open(th.keys[share.Account], hpke.HKDFSHA512(), hpke.AES256GCM(), info, share.Sealed)
@@ -131,7 +132,7 @@ func (th *thief) opens(slot string, n *cardNode) bool {
 }
 
 // findsNothing requires that a state has only a new secret for a slot, and each share of it only for its custodian's card.
-func (th *thief) findsNothing(now *fsm.State, slot string, custodians []cardCustodian) {
+func (th *thief) findsNothing(now *state.State, slot string, custodians []cardCustodian) {
 	th.t.Helper()
 	old, _ := th.old.Slots[slot].Newest()
 	splits := now.Slots[slot].Custody

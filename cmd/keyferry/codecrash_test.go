@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A cutOff is a command in the middle of which the daemon is killed, and how its slot is then.
@@ -55,11 +55,11 @@ func rounds() []round {
 
 func making(*loneNode) []cutOff {
 	generated := func(slot, step string) cutOff {
-		return cutOff{slot: slot, step: "slot: " + step, args: []string{"slots", "create", slot}, mode: fsm.Generated}
+		return cutOff{slot: slot, step: "slot: " + step, args: []string{"slots", "create", slot}, mode: model.Generated}
 	}
 	manual := func(slot, step string) cutOff {
-		return cutOff{slot: slot, step: "slot: " + step, in: firstCode + "\n", args: []string{"slots", "create", slot, "--mode", fsm.Manual},
-			mode: fsm.Manual, codes: []string{firstCode}}
+		return cutOff{slot: slot, step: "slot: " + step, in: firstCode + "\n", args: []string{"slots", "create", slot, "--mode", model.Manual},
+			mode: model.Manual, codes: []string{firstCode}}
 	}
 	list := []cutOff{
 		generated("1", "recorded"), generated("2", "token made"), generated("3", "stored"),
@@ -71,13 +71,13 @@ func making(*loneNode) []cutOff {
 
 func changing(n *loneNode) []cutOff {
 	n.must("", "slots", "create", "1") // the label is free again
-	n.must(firstCode+"\n", "slots", "create", "4", "--mode", fsm.Manual)
+	n.must(firstCode+"\n", "slots", "create", "4", "--mode", model.Manual)
 	rotate := func(slot, step string, refused int) cutOff {
-		return cutOff{slot: slot, step: "code: " + step, args: []string{"slots", "rotate-code", slot}, mode: fsm.Generated, refused: refused}
+		return cutOff{slot: slot, step: "code: " + step, args: []string{"slots", "rotate-code", slot}, mode: model.Generated, refused: refused}
 	}
 	change := func(slot, step string, refused int, codes ...string) cutOff {
 		return cutOff{slot: slot, step: "code: " + step, in: firstCode + "\n" + secondCode + "\n", args: []string{"slots", "change-code", slot},
-			mode: fsm.Manual, codes: codes, refused: refused}
+			mode: model.Manual, codes: codes, refused: refused}
 	}
 	return []cutOff{
 		rotate("1", "pending stored", 1), rotate("2", "set on the token", 0), rotate("3", "stored", 0),
@@ -87,17 +87,17 @@ func changing(n *loneNode) []cutOff {
 
 func switching(*loneNode) []cutOff {
 	manual := func(slot, step, mode string, refused int) cutOff {
-		return cutOff{slot: slot, step: "code: " + step, in: thirdCode + "\n", args: []string{"slots", "mode", slot, fsm.Manual},
+		return cutOff{slot: slot, step: "code: " + step, in: thirdCode + "\n", args: []string{"slots", "mode", slot, model.Manual},
 			mode: mode, codes: []string{thirdCode}, refused: refused}
 	}
 	generated := func(slot, step, old, mode string, refused int) cutOff {
-		return cutOff{slot: slot, step: "code: " + step, in: old + "\n", args: []string{"slots", "mode", slot, fsm.Generated},
+		return cutOff{slot: slot, step: "code: " + step, in: old + "\n", args: []string{"slots", "mode", slot, model.Generated},
 			mode: mode, codes: []string{old}, refused: refused}
 	}
 	return []cutOff{
-		manual("1", "leaving stored", fsm.Generated, 0), manual("2", "set on the token", fsm.Manual, 1), manual("3", "stored", fsm.Manual, 0),
-		generated("4", "pending stored", firstCode, fsm.Manual, 1), generated("5", "set on the token", secondCode, fsm.Generated, 0),
-		generated("6", "stored", secondCode, fsm.Generated, 0),
+		manual("1", "leaving stored", model.Generated, 0), manual("2", "set on the token", model.Manual, 1), manual("3", "stored", model.Manual, 0),
+		generated("4", "pending stored", firstCode, model.Manual, 1), generated("5", "set on the token", secondCode, model.Generated, 0),
+		generated("6", "stored", secondCode, model.Generated, 0),
 	}
 }
 
@@ -107,7 +107,7 @@ func contribute(slot, step string, refused int, agree ...string) cutOff {
 	for _, id := range agree {
 		args = append(args, "--agree", id)
 	}
-	return cutOff{slot: slot, step: step, in: passphraseOf(twoCustodians[1]), args: args, mode: fsm.Shared, refused: refused}
+	return cutOff{slot: slot, step: step, in: passphraseOf(twoCustodians[1]), args: args, mode: model.Shared, refused: refused}
 }
 
 func publish(n *loneNode, slots ...string) {
@@ -163,12 +163,12 @@ func leave(n *loneNode, in, mode string, slots ...string) (ids []string) {
 // sharingAgain changes the shared code of some slots, and gives others to the node.
 func sharingAgain(n *loneNode) []cutOff {
 	publish(n, "1", "2", "3")
-	ids := leave(n, "", fsm.Generated, "4", "5", "6")
+	ids := leave(n, "", model.Generated, "4", "5", "6")
 	list := []cutOff{
 		contribute("1", "shared: next stored", 1, ids...), contribute("2", "shared: set on the token", 0, ids...), contribute("3", "code: stored", 0, ids...),
 		contribute("4", "code: pending stored", 1, ids...), contribute("5", "code: set on the token", 0, ids...), contribute("6", "code: stored", 0, ids...),
 	}
-	list[4].mode, list[5].mode = fsm.Generated, fsm.Generated
+	list[4].mode, list[5].mode = model.Generated, model.Generated
 	return list
 }
 
@@ -182,11 +182,11 @@ func openSharedAgain(n *loneNode) {
 
 // leaving gives slots to people. Slot 1, which kept the code before, gets the new one on the way.
 func leaving(n *loneNode) []cutOff {
-	ids := leave(n, lastCode+"\n", fsm.Manual, "2", "3", "4")
+	ids := leave(n, lastCode+"\n", model.Manual, "2", "3", "4")
 	list := []cutOff{
 		contribute("2", "code: leaving stored", 1, ids...), contribute("3", "code: set on the token", 0, ids...), contribute("4", "code: stored", 0, ids...),
 	}
-	list[1].mode, list[2].mode, list[2].codes = fsm.Manual, fsm.Manual, []string{lastCode}
+	list[1].mode, list[2].mode, list[2].codes = model.Manual, model.Manual, []string{lastCode}
 	return list
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/people"
@@ -51,7 +51,7 @@ func both(first, second source) source {
 
 func slotNames(ctx context.Context, c *api.Client, _ string) []string {
 	list, _ := api.ListSlots.Call(ctx, c, api.None{})
-	return base.Each(list.Slots, func(s fsm.Slot) string { return s.Label })
+	return base.Each(list.Slots, func(s model.Slot) string { return s.Label })
 }
 
 func keyNames(ctx context.Context, c *api.Client, slot string) []string {
@@ -66,7 +66,7 @@ func nodeNames(ctx context.Context, c *api.Client, _ string) []string {
 
 func destinationNames(ctx context.Context, c *api.Client, _ string) []string {
 	v, _ := api.ListDestinations.Call(ctx, c, api.None{})
-	return append(base.Each(v.Added, func(d fsm.Destination) string { return d.Name }), base.Each(v.Fixed, func(d outbound.Fixed) string { return d.Name })...)
+	return append(base.Each(v.Added, func(d model.Destination) string { return d.Name }), base.Each(v.Fixed, func(d outbound.Fixed) string { return d.Name })...)
 }
 
 func recipientNames(ctx context.Context, c *api.Client, _ string) []string {
@@ -85,7 +85,7 @@ func keyTypes(ctx context.Context, c *api.Client, slot string) []string {
 
 // sourceOf returns the values of an argument or flag, by its name in lowercase. It returns nil for free text.
 func sourceOf(name string) source {
-	applications := listedBy(api.ListApplications, func(a fsm.App) string { return a.Name })
+	applications := listedBy(api.ListApplications, func(a model.App) string { return a.Name })
 	clients := listedBy(api.ListSigningClients, func(c signing.Standing) string { return c.Name })
 	switch name {
 	case "slot", "ca-slot":
@@ -117,17 +117,17 @@ func sourceOf(name string) source {
 	case "type":
 		return keyTypes
 	case "types":
-		return fixed(fsm.KeyFamilies()...)
+		return fixed(model.KeyFamilies()...)
 	case "role":
-		return fixed(fsm.Roles()...)
+		return fixed(model.Roles()...)
 	case "rights":
-		return fixed(fsm.ClientRights()...)
+		return fixed(model.ClientRights()...)
 	case "purpose", "new-keys":
-		return fixed(fsm.KeyKinds()...)
+		return fixed(model.KeyKinds()...)
 	case "allow":
-		return fixed(fsm.Uses()...)
+		return fixed(model.Uses()...)
 	case "action":
-		return fixed(append(base.Each(fsm.PolicyActs(), func(p fsm.PolicyAct) string { return p.Act }), fsm.TwoPerson, fsm.TwoPersonAll)...)
+		return fixed(append(base.Each(model.PolicyActs(), func(p model.PolicyAct) string { return p.Act }), model.TwoPerson, model.TwoPersonAll)...)
 	case "setting":
 		return fixed(settings.Keys()...)
 	case "output":

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/softhsm"
@@ -113,7 +113,7 @@ func TestDomainIsRefusedBeforeItsSlot(t *testing.T) {
 	n.daemon.stop()
 
 	startWith(lineToAdd.FindStringSubmatch(err.Error())[1])
-	n.wait("the node has opened its tokens", func() bool { return n.slot("plain").State == fsm.Active })
+	n.wait("the node has opened its tokens", func() bool { return n.slot("plain").State == model.Active })
 	n.must("", "slots", "create", "ca", "--domain")
 	n.backsUpNewKey("root", code)
 }
@@ -165,7 +165,7 @@ func (n *loneNode) backsUpNewKey(label, code string) {
 	n.t.Helper()
 	n.wait("the token is in the domain", func() bool {
 		domain := exchange{Body: []byte(n.must("", "domains", "show", "ca", "-o", "json"))}
-		return domain.get("tokens.0.joined") == "true" && n.slot("ca").State == fsm.Active
+		return domain.get("tokens.0.joined") == "true" && n.slot("ca").State == model.Active
 	})
 	n.must("", "keys", "create", "ca", label, "--no-certificate")
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/access/approvals"
@@ -141,7 +141,7 @@ func TestOperatorRecoversKey(t *testing.T) {
 	approved := func() {
 		t.Helper()
 		// A daemon that has just started answers before its slots are open.
-		n.wait("the slots are open", func() bool { return n.slot("pki").State == fsm.Active && n.slot("vault").State == fsm.Active })
+		n.wait("the slots are open", func() bool { return n.slot("pki").State == model.Active && n.slot("vault").State == model.Active })
 		if _, err := n.keyferry("", "keys", "restore", "pki", "root-2026", "--escrow"); err == nil || !strings.Contains(err.Error(), "approval of 2 people") {
 			t.Fatalf("without an approval: %v", err)
 		}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -93,7 +93,7 @@ func TestLaterKeyOnTPM(t *testing.T) {
 
 	tool("--change-pin", "--new-pin", "another code")
 	n.wait("the slot says that keys may be missing", func() bool { return strings.Contains(n.slot("ca").Unnoticed, "new authentication code") })
-	if v := n.slot("ca"); v.State != fsm.Active || !v.Since.Equal(since) || v.Keys != 1 || !v.CodeRefused {
+	if v := n.slot("ca"); v.State != model.Active || !v.Since.Equal(since) || v.Keys != 1 || !v.CodeRefused {
 		t.Errorf("%+v", v)
 	}
 }

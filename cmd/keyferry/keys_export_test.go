@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 )
@@ -53,7 +53,7 @@ func (o otherSystem) newRecipient(name string) string {
 	o.t.Helper()
 	o.run("openssl", "genpkey", "-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048", "-out", o.path(name+".key"))
 	o.run("openssl", "pkey", "-in", o.path(name+".key"), "-pubout", "-outform", "DER", "-out", o.path(name+".der"))
-	return fsm.RecipientFingerprint(o.read(name + ".der"))
+	return model.RecipientFingerprint(o.read(name + ".der"))
 }
 
 // open runs the commands of the guide on a wrapped key, and returns the key and the AES key that has protected it.

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -174,11 +174,11 @@ func softSlot(serial string) uint64 {
 func (n *loneNode) opens(label string, codes ...string) string {
 	n.t.Helper()
 	waits := func(v slots.View) bool {
-		return v.Mode == fsm.Manual && strings.HasPrefix(v.Reason, "waits for")
+		return v.Mode == model.Manual && strings.HasPrefix(v.Reason, "waits for")
 	}
 	var v slots.View
-	n.wait("slot "+label+" is active, or waits for its code", func() bool { v = n.slot(label); return v.State == fsm.Active || waits(v) })
-	if v.State == fsm.Active {
+	n.wait("slot "+label+" is active, or waits for its code", func() bool { v = n.slot(label); return v.State == model.Active || waits(v) })
+	if v.State == model.Active {
 		return v.Mode
 	}
 	if len(codes) > 1 && !strings.Contains(v.Reason, "try the new code first") {
@@ -236,7 +236,8 @@ func enroll(t *testing.T, webconf string, p demoPerson, passphrase string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	browser := &http.Client{Jar: jar, Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
+	browser := &http.Client{Jar: jar, Timeout: time.Minute,
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
 	post := func(path string, fields url.Values) {
 		t.Helper()
 		resp, err := browser.PostForm(webconf+path, fields)
@@ -287,10 +288,14 @@ func everyCodeCommand(n *loneNode) {
 		in   string
 		args []string
 	}{
-		{"--all", "", []string{"slots", "rotate-code"}}, {"--all", "", []string{"slots", "check-code", "5", "--all"}}, {"people have the authentication code", "", []string{"slots", "rotate-code", "3"}},
-		{"no slot", "", []string{"slots", "check-code", "absent"}}, {"between 0 and 3650", "", []string{"slots", "rotate-code", "5", "--days", "-1"}}, {"days", "", []string{"slots", "rotate-code", "5", "--days"}},
-		{"no node", "", []string{"forecast", "--node", "node9"}}, {"not sealed", "", []string{"unseal"}}, {"at least 12", "short\n", []string{"protect", "passphrase"}},
-		{"not \"prayer\"", "", []string{"protect", "prayer"}}, {"has no TPM", "", []string{"protect", "tpm"}}, {"standard input", "", []string{"protect", "passphrase"}},
+		{"--all", "", []string{"slots", "rotate-code"}}, {"--all", "", []string{"slots", "check-code", "5", "--all"}},
+		{"people have the authentication code", "", []string{"slots", "rotate-code", "3"}},
+		{"no slot", "", []string{"slots", "check-code", "absent"}}, {"between 0 and 3650", "", []string{"slots", "rotate-code", "5", "--days", "-1"}},
+		{"days", "", []string{"slots", "rotate-code", "5", "--days"}},
+		{"no node", "", []string{"forecast", "--node", "node9"}}, {"not sealed", "", []string{"unseal"}},
+		{"at least 12", "short\n", []string{"protect", "passphrase"}},
+		{"not \"prayer\"", "", []string{"protect", "prayer"}}, {"has no TPM", "", []string{"protect", "tpm"}},
+		{"standard input", "", []string{"protect", "passphrase"}},
 	} {
 		if out, err := n.keyferry(c.in, c.args...); err == nil || !strings.Contains(err.Error(), c.says) {
 			n.t.Errorf("%v: %v\n%s", c.args, err, out)

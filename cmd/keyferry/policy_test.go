@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -31,11 +31,12 @@ func policyByCommand(t *testing.T, d *testDemo) {
 		}
 		return false
 	})
-	if out := d.must(t, 1, "", "slots", "sync", demoCA, "--sync", "automatic", "--dry-run"); !strings.Contains(out, "Nothing was changed") || !strings.Contains(out, "waits") {
+	if out := d.must(t, 1, "", "slots", "sync", demoCA, "--sync", "automatic", "--dry-run"); !strings.Contains(out, "Nothing was changed") ||
+		!strings.Contains(out, "waits") {
 		t.Errorf("dry run:\n%s", out)
 	}
 	p := asJSON[keysync.SlotSync](t, d, 1, "slots", "sync", demoCA, "--sync", "approval", "--nodes", "node1,node2", "--ready", "2")
-	if p.Mode != fsm.OnApproval || len(p.Nodes) != 2 || p.Ready != 2 || !strings.HasPrefix(p.By, "console/") {
+	if p.Mode != model.OnApproval || len(p.Nodes) != 2 || p.Ready != 2 || !strings.HasPrefix(p.By, "console/") {
 		t.Errorf("set: %+v", p)
 	}
 	if out := d.must(t, 1, "", "slots", "sync", demoCA); !strings.Contains(out, "node1, node2") || !strings.Contains(out, "after release by a person") {
@@ -100,9 +101,11 @@ func dataByCommand(t *testing.T, d *testDemo) {
 	}
 	d.settle(t, "the data object is everywhere", func() bool {
 		p := asJSON[keysync.SlotSync](t, d, 1, "slots", "sync", demoCA)
-		return len(p.Objects) == 1 && p.Objects[0].Nodes["node1"] == coverage.Present && p.Objects[0].Nodes["node2"] == coverage.Present && p.Objects[0].Nodes["node3"] == coverage.Present
+		return len(p.Objects) == 1 && p.Objects[0].Nodes["node1"] == coverage.Present && p.Objects[0].Nodes["node2"] == coverage.Present &&
+			p.Objects[0].Nodes["node3"] == coverage.Present
 	})
-	if out := string(foreign{d, 1}.pkcs11Tool(t, "--read-object", "--type", "data", "--application-label", "shop", "--label", "tax")); !strings.Contains(out, "20 %") {
+	if out := string(foreign{d, 1}.pkcs11Tool(t, "--read-object", "--type", "data", "--application-label", "shop", "--label",
+		"tax")); !strings.Contains(out, "20 %") {
 		t.Errorf("node2 has %q", out)
 	}
 	if out := string(foreign{d, 1}.pkcs11Tool(t, "--list-objects", "--type", "data")); strings.Contains(out, "password") {

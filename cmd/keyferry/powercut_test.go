@@ -11,7 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
@@ -45,14 +45,15 @@ func powerCut(all, t *testing.T, d *testDemo) {
 	})
 	d.must(t, 1, "passphrase of anna\nanother passphrase\n", "custodians", "change", "anna")
 	d.settle(t, "node1 knows of the other passphrase too", func() bool {
-		var puts []fsm.Entry
+		var puts []model.Entry
 		err := json.Unmarshal([]byte(d.must(t, 0, "", "audit", "-o", "json", "--action", "custodian.put")), &puts)
 		return err == nil && len(puts) == len(people)+1
 	})
 	if out := d.must(t, 0, "another passphrase\n", "slots", "contribute", "--as", "anna"); strings.Count(out, "waits") != demoNodes {
 		t.Errorf("the first custodian:\n%s", out)
 	}
-	if out, err := d.keyferry(2, "passphrase of nobody\n", "slots", "contribute", "--as", "bert"); err == nil || !strings.Contains(err.Error(), "passphrase is wrong") {
+	if out, err := d.keyferry(2, "passphrase of nobody\n", "slots", "contribute", "--as", "bert"); err == nil ||
+		!strings.Contains(err.Error(), "passphrase is wrong") {
 		t.Errorf("a wrong passphrase: %v\n%s", err, out)
 	}
 	d.must(t, 2, "passphrase of bert\n", "slots", "contribute", "--as", "bert")
@@ -178,7 +179,7 @@ func (d *testDemo) states(t *testing.T) map[string]string {
 		for _, n := range d.Nodes {
 			seat, ok := s.Seats[n.Name]
 			if !ok {
-				seat.State = fsm.SeatState("absent")
+				seat.State = model.SeatState("absent")
 			}
 			all = append(all, string(seat.State))
 		}

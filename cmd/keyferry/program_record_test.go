@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/audit"
@@ -87,10 +87,10 @@ func (d *testDemo) awaitRecords(t *testing.T, records int) {
 
 	await.Until(t, 2*time.Minute, "the nodes deliver their records", func() bool {
 		var status audit.AuditStatus
-		var uses, counts []fsm.Entry
+		var uses, counts []model.Entry
 		return read(0, &status, "audit", "status") && len(status.Undelivered) == 0 &&
-			read(0, &uses, "audit", "list", "--client", "server", "--action", fsm.ActUse, "--limit", "5000") && len(uses) >= records &&
-			read(0, &counts, "audit", "list", "--client", "server", "--action", fsm.ActCounts) && len(counts) > 0
+			read(0, &uses, "audit", "list", "--client", "server", "--action", model.ActUse, "--limit", "5000") && len(uses) >= records &&
+			read(0, &counts, "audit", "list", "--client", "server", "--action", model.ActCounts) && len(counts) > 0
 	})
 }
 

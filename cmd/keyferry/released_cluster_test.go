@@ -9,7 +9,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -89,7 +90,7 @@ func testReleasedCluster(t *testing.T, r release) {
 func (r release) peerPort(node int) int { return 31500 + 10*int(r) + demoNodes + node }
 
 // storedState returns the state of a node whose daemon does not run.
-func storedState(t *testing.T, home string) *fsm.State {
+func storedState(t *testing.T, home string) *state.State {
 	t.Helper()
 	c, err := cluster.Open(cluster.Config{Dir: filepath.Join(home, "data", "cluster")})
 	if err != nil {
@@ -111,9 +112,9 @@ func (n *releasedNode) allAgree() bool {
 	return answer.get("nodes.1.hash") == answer.get("nodes.0.hash") && answer.get("nodes.2.hash") == answer.get("nodes.0.hash")
 }
 
-func checkUpgraded(t *testing.T, name string, s *fsm.State, facts stoppedCluster) {
+func checkUpgraded(t *testing.T, name string, s *state.State, facts stoppedCluster) {
 	t.Helper()
-	if _, added := s.Accounts["bert"]; !added || s.Protocol() != fsm.Protocol {
+	if _, added := s.Accounts["bert"]; !added || s.Protocol() != model.Protocol {
 		t.Errorf("%s speaks protocol %d; it has the new account: %t", name, s.Protocol(), added)
 	}
 
@@ -126,7 +127,7 @@ func checkUpgraded(t *testing.T, name string, s *fsm.State, facts stoppedCluster
 	}
 
 	for other, stopped := range facts.Stopped {
-		if !slices.ContainsFunc(s.Audit, func(e fsm.Entry) bool { return e.Hash == stopped.Audit }) {
+		if !slices.ContainsFunc(s.Audit, func(e model.Entry) bool { return e.Hash == stopped.Audit }) {
 			t.Errorf("the audit log of %s lacks the entry at which %s has stopped", name, other)
 		}
 	}

@@ -7,7 +7,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/pkcs11/agent"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -33,14 +34,14 @@ func testReleasedMember(t *testing.T, r release) {
 	n := newReleased(t, r, dir, "node1", plainNode)
 	n.startInThePast()
 
-	closed := map[string]string{"suspended": "true", "suspended_by": string(fsm.OnPurpose), "switched.reason": "The release is done"}
+	closed := map[string]string{"suspended": "true", "suspended_by": string(model.OnPurpose), "switched.reason": "The release is done"}
 	n.checkFields(closed, "clients", "show", "build")
 	n.checkFields(map[string]string{"open.0.recipient_fingerprint": n.Recipient, "open.0.slot": releasedExchange}, "keys", "exports")
 	n.checkTwoPersonRule(api.ListSlotPolicySets.Call(t.Context(), api.NewSocketClient(n.socket), api.SlotRef{Slot: "paired"}))
 
 	n.must("", "sync", "verify", r.file("receipt.jws"), "--check", "--owner", filepath.Join(dir, "data", "owner.pem"), "--identity", r.file("audit.jsonl"))
 
-	n.wait("the stored code opens its slot", func() bool { return n.slot(releasedFiles).State == fsm.Active })
+	n.wait("the stored code opens its slot", func() bool { return n.slot(releasedFiles).State == model.Active })
 	n.checkFields(map[string]string{"keys.0.label": "carried", "keys.0.result": "imported"}, "sync", "import", r.file("package.keyferry"))
 }
 
@@ -71,13 +72,13 @@ func (n *releasedNode) checkExported() {
 		"exported.0.key":                   n.fingerprint("given"),
 		"exported.0.recipient":             "successor",
 		"exported.0.recipient_fingerprint": n.Recipient,
-		"exported.0.result":                fsm.Done,
+		"exported.0.result":                model.Done,
 	}, "keys", "exports")
 }
 
 // checkImportKey imports a file that was wrapped for the import key on the stored token.
 func (n *releasedNode) checkImportKey() {
-	n.wait("the stored code opens its slot", func() bool { return n.slot(releasedExchange).State == fsm.Active })
+	n.wait("the stored code opens its slot", func() bool { return n.slot(releasedExchange).State == model.Active })
 	n.must("", "keys", "import", releasedExchange, n.from.file("import.wrapped"), "arrived", "--public-key", n.from.file("import.pub"), "--no-certificate")
 	n.wait("the imported key is listed", func() bool { return n.slot(releasedExchange).Keys == 2 })
 }
@@ -115,7 +116,7 @@ func (n *releasedNode) checkCreatorsEnrollments() {
 }
 
 // checkClientOrder requires that the upgraded state still has the order of the client that had the right to give one.
-func (n *releasedNode) checkClientOrder(s *fsm.State) {
+func (n *releasedNode) checkClientOrder(s *state.State) {
 	key := n.fingerprint(releasedCreators["sealer"])
 	for _, order := range s.Seals {
 		if order.Slot == releasedPrograms && order.Key == key && order.By == "client/sealer" {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -54,7 +54,7 @@ func testReleasedSpareFile(t *testing.T, r release) {
 	n.start()
 	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", "olga", "--yes")
 	n.must(n.Code+"\n", "slots", "create", offlineRoot)
-	if mode := n.slot(offlineRoot).Mode; mode != fsm.Manual {
+	if mode := n.slot(offlineRoot).Mode; mode != model.Manual {
 		t.Errorf("the slot has come back in the mode %s", mode)
 	}
 

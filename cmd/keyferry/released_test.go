@@ -20,7 +20,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -59,7 +59,7 @@ func (r release) unpack(t *testing.T, archive, dir string) {
 // eachRelease runs a test for each release, beginning with the first that has its files.
 func eachRelease(t *testing.T, first release, test func(*testing.T, release)) {
 	t.Parallel()
-	for r := first; r < fsm.Protocol; r++ {
+	for r := first; r < model.Protocol; r++ {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
 			test(t, r)
@@ -152,7 +152,7 @@ func testReleasedNode(t *testing.T, r release) {
 	r.unpack(t, "node.tar.gz", dir)
 	n := newReleased(t, r, dir, "node1", plainNode)
 	n.startInThePast()
-	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == fsm.Active })
+	n.wait("the stored code opens its slot", func() bool { return n.slot(demoAuto).State == model.Active })
 	n.activate(demoCA)
 	if r >= withDomains {
 		n.activate(releasedDomain)
@@ -187,7 +187,7 @@ func testReleasedNode(t *testing.T, r release) {
 	}
 	defer c.Close()
 
-	if got := c.State().Protocol(); got != fsm.Protocol {
+	if got := c.State().Protocol(); got != model.Protocol {
 		t.Errorf("the cluster speaks protocol %d", got)
 	}
 
@@ -215,7 +215,7 @@ func (n *releasedNode) activate(slot string) {
 		if _, err := n.keyferry(n.Code+"\n", "slots", "activate", slot); err != nil {
 			n.t.Log(err)
 		}
-		return n.slot(slot).State == fsm.Active
+		return n.slot(slot).State == model.Active
 	})
 }
 
@@ -249,7 +249,7 @@ func testReleasedBackup(t *testing.T, r release) {
 		}
 	}
 
-	if ca, auto := n.slot(demoCA).Mode, n.slot(demoAuto).Mode; ca != fsm.Manual || auto != fsm.Generated {
+	if ca, auto := n.slot(demoCA).Mode, n.slot(demoAuto).Mode; ca != model.Manual || auto != model.Generated {
 		t.Errorf("the slots have come back in the modes %s and %s", ca, auto)
 	}
 
@@ -382,7 +382,7 @@ func (n *releasedNode) checkState() {
 		t.Fatal(err)
 	}
 
-	var entries []fsm.Entry
+	var entries []model.Entry
 	if err := json.Unmarshal([]byte(n.must("", "audit", "--limit", "1000", "-o", "json")), &entries); err != nil {
 		t.Fatal(err)
 	}
@@ -392,7 +392,7 @@ func (n *releasedNode) checkState() {
 	if n.from < withBackups {
 		act = "app.put"
 	}
-	end := slices.IndexFunc(entries, func(e fsm.Entry) bool { return e.Act == act })
+	end := slices.IndexFunc(entries, func(e model.Entry) bool { return e.Act == act })
 	if end < 0 || entries[0].Seq != 1 || !bytes.Contains(exported, []byte(entries[end].Hash)) {
 		t.Fatalf("the audit log of %d entries does not lead to the exported entry for %s (%d)", len(entries), act, end)
 	}

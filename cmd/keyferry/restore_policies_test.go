@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/access/approvals"
@@ -22,7 +22,7 @@ func addOfficer(n *loneNode, name string, flags ...string) {
 func approveWaiting(n *loneNode, names ...string) {
 	n.t.Helper()
 	for _, request := range answerOf[[]approvals.View](n, "approvals") {
-		if request.State != fsm.ApprovalWaiting || request.Approved {
+		if request.State != model.ApprovalWaiting || request.Approved {
 			continue
 		}
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -185,7 +185,7 @@ func TestReload(t *testing.T) {
 	systemd.expect("RELOADING=1")
 	systemd.expect("READY=1", "Applied: metrics, backup.")
 	n.wait("the key is in the built-in destination", func() bool { return backedUpIn(filepath.Join(dir, "data", "backups")) })
-	if metrics(2) || !metrics(3) || problem(failed) || problem(pending) || n.slot("ca").State != fsm.Active {
+	if metrics(2) || !metrics(3) || problem(failed) || problem(pending) || n.slot("ca").State != model.Active {
 		t.Errorf("metrics: %t and %t\n%s", metrics(2), metrics(3), n.must("", "status"))
 	}
 
@@ -203,7 +203,7 @@ func TestReload(t *testing.T) {
 	})
 
 	var recorded []string
-	for _, e := range answerOf[[]fsm.Entry](n, "audit", "--action", "node.configure") {
+	for _, e := range answerOf[[]model.Entry](n, "audit", "--action", "node.configure") {
 		recorded = append(recorded, e.Result)
 	}
 

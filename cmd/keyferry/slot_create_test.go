@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestSlotFor(t *testing.T) {
@@ -22,7 +22,7 @@ func TestSlotFor(t *testing.T) {
 	} {
 		n.must("correct horse 1\n", strings.Fields("slots create "+args)...)
 		list := answerOf[api.ListSlotsResponse](n, "slots", "list")
-		s := list.Slots[slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == strings.Fields(args)[0] })]
+		s := list.Slots[slices.IndexFunc(list.Slots, func(s model.Slot) bool { return s.Label == strings.Fields(args)[0] })]
 		if got := strings.Join(append([]string{s.Seats[list.Node].Mode, s.Sync.Mode}, s.Partition.Uses...), " "); got != want {
 			t.Errorf("%s: %q, want %q", args, got, want)
 		}

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -100,7 +100,8 @@ func (s *soak) checkTrail(t *testing.T) {
 	})
 	for what, told := range s.acts {
 		if n := found[what]; n > told.done+told.unsure {
-			t.Errorf("the trail says %d times that %s of %s was done, and people were told so %d times, and %d times nothing sure", n, what.act, what.object, told.done, told.unsure)
+			t.Errorf("the trail says %d times that %s of %s was done, and people were told so %d times, and %d times nothing sure", n, what.act,
+				what.object, told.done, told.unsure)
 		}
 	}
 }
@@ -117,8 +118,8 @@ func (s *soak) trail(t *testing.T) map[changed]int {
 	}
 	found := map[changed]int{}
 	for line := range bytes.Lines(b) {
-		var l struct{ Entry fsm.Entry }
-		if json.Unmarshal(line, &l) == nil && l.Entry.Result == fsm.Done {
+		var l struct{ Entry model.Entry }
+		if json.Unmarshal(line, &l) == nil && l.Entry.Result == model.Done {
 			found[changed{l.Entry.Act, l.Entry.Object}]++
 		}
 	}

@@ -17,7 +17,8 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -97,7 +98,7 @@ func (u *upgrade) test(long bool) {
 	u.must(0, "", "cluster", "compare")
 	u.must(0, "", "slots", "sync", demoCA, "--data", "on")
 	u.noAlerts()
-	if got := u.stopped(0).Protocol(); got != fsm.Protocol {
+	if got := u.stopped(0).Protocol(); got != model.Protocol {
 		u.t.Fatalf("the upgraded cluster speaks protocol %d", got)
 	}
 	u.noWayBack()
@@ -106,7 +107,7 @@ func (u *upgrade) test(long bool) {
 func newUpgrade(t *testing.T, older program) *upgrade {
 	testenv.Large(t)
 	hsmtest.SoftHSMLibrary(t)
-	c, err := demo.NewCluster(demo.Options{Dir: t.TempDir(), PortBase: hsmtest.Ports(t, demo.PortCount), Sync: fsm.Automatic, Out: io.Discard})
+	c, err := demo.NewCluster(demo.Options{Dir: t.TempDir(), PortBase: hsmtest.Ports(t, demo.PortCount), Sync: model.Automatic, Out: io.Discard})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +160,7 @@ func (u *upgrade) openSlots(n *demo.Node) {
 	u.done(n.Await(ctx, "the slot "+demoCA+" is active", func() (bool, error) {
 		u.done(u.OpenSlots(ctx))
 		list, err := api.ListSlots.Call(ctx, client, api.None{})
-		return slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == demoCA && v.State == fsm.Active }), err
+		return slices.ContainsFunc(list.Here, func(v slots.View) bool { return v.Label == demoCA && v.State == model.Active }), err
 	}))
 }
 
@@ -211,7 +212,7 @@ func (u *upgrade) works(when string) {
 }
 
 // stopped stops a node, and returns the state in its data directory.
-func (u *upgrade) stopped(i int) *fsm.State {
+func (u *upgrade) stopped(i int) *state.State {
 	u.t.Helper()
 	u.end(u.Nodes[i])
 	c, err := cluster.Open(cluster.Config{Dir: filepath.Join(u.Nodes[i].Config.DataDir, "cluster")})
@@ -246,7 +247,7 @@ func (u *upgrade) removeSlot() (returns func()) {
 // noAlerts checks that no node took a command of another version for a forged one.
 func (u *upgrade) noAlerts() {
 	u.t.Helper()
-	if out := u.must(0, "", "audit", "--action", fsm.NoteForged, "-o", "json"); strings.Contains(out, fsm.NoteForged) {
+	if out := u.must(0, "", "audit", "--action", model.NoteForged, "-o", "json"); strings.Contains(out, model.NoteForged) {
 		u.t.Errorf("the audit log has alerts:\n%s", out)
 	}
 }
@@ -255,7 +256,7 @@ func (u *upgrade) noAlerts() {
 func (u *upgrade) missing(i int) string {
 	var keys []coverage.KeyCoverage
 	var apps []json.RawMessage
-	var trails [2][]fsm.Entry
+	var trails [2][]model.Entry
 	for out, question := range map[any][]string{&keys: {"keys", "list"}, &apps: {"apps"}, &trails[0]: {"audit", "--limit", "1"}} {
 		u.done(json.Unmarshal([]byte(u.must(i, "", append(question, "-o", "json")...)), out))
 	}
@@ -291,7 +292,7 @@ func (u *upgrade) behind(i int) {
 		clients.Go(func() {
 			for range 160 { // together more than the leader keeps of its log
 				name := fmt.Sprintf("app-%d", 1+c%u.apps)
-				app := fsm.App{Slots: []string{demoCA}, Restart: fsm.Restart{Kind: fsm.RestartNone}}
+				app := model.App{Slots: []string{demoCA}, Restart: model.Restart{Kind: model.RestartNone}}
 				q := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: name}, App: app}
 				if _, err := api.PutApplication.Call(u.t.Context(), leader, q); err != nil {
 					u.t.Error(err)

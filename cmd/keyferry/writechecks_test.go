@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"go.etcd.io/bbolt"
@@ -68,7 +69,7 @@ func (w *writers) keys() string {
 }
 
 func (w *writers) trail() string {
-	entries, err := read[[]fsm.Entry](w, "audit", "--limit", "1000")
+	entries, err := read[[]model.Entry](w, "audit", "--limit", "1000")
 	if err != nil {
 		return err.Error()
 	}
@@ -81,14 +82,14 @@ func (w *writers) trail() string {
 }
 
 // compareTrail finds acts that have not ended, and confirmed ones that are not there.
-func compareTrail(entries []fsm.Entry, confirmed map[string]int) string {
+func compareTrail(entries []model.Entry, confirmed map[string]int) string {
 	open, done := map[string]string{}, map[string]int{}
 	for _, e := range entries {
 		delete(open, e.ActID)
-		if e.Result == fsm.Started {
+		if e.Result == model.Started {
 			open[e.ActID] = e.Act + " " + e.Object
 		}
-		if e.Result == fsm.Done && e.Node == "node2" {
+		if e.Result == model.Done && e.Node == "node2" {
 			done[e.Act+" "+e.Object]++
 		}
 	}
@@ -181,7 +182,7 @@ func (w *writers) checkStopped() {
 // compare tells what the two nodes, which have stopped, have not done yet.
 func (w *writers) compare() (waits string) {
 	w.t.Helper()
-	var states []*fsm.State
+	var states []*state.State
 	for _, n := range []*loneNode{w.well, w.victim} {
 		c, err := cluster.Open(cluster.Config{Dir: filepath.Join(filepath.Dir(n.conf), "data/cluster")})
 		if err != nil {
@@ -201,7 +202,7 @@ func (w *writers) compare() (waits string) {
 
 // compareStore looks at what the victim alone knows: no import is open, no record waits, each package has its file, and
 // syslog will get each entry of the trail once.
-func (w *writers) compareStore(s *fsm.State) (waits string) {
+func (w *writers) compareStore(s *state.State) (waits string) {
 	w.t.Helper()
 	if wrong := compareTrail(s.Audit, w.confirmed); wrong != "" {
 		return wrong

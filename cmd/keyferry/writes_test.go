@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -66,7 +66,7 @@ func newWriters(t *testing.T) *writers {
 	}
 	w.victim.must(in.Code+"\n", "join", "--address", in.Address, "--fingerprint", in.Fingerprint)
 	for _, n := range []*loneNode{w.well, w.victim} {
-		n.must(makersCode+"\n", "slots", "create", "by-hand", "--mode", fsm.Manual)
+		n.must(makersCode+"\n", "slots", "create", "by-hand", "--mode", model.Manual)
 	}
 	w.victim.must("", "slots", "create", "own")
 	w.victim.must("", "apps", "add", "reader", "--slot", "own", "--node", "node2", "--codes", "file")
@@ -152,7 +152,7 @@ func (w *writers) haveLead(name string, n, other *loneNode) {
 func (w *writers) open(n *loneNode) {
 	w.t.Helper()
 	w.victim.wait("the slot is open", func() bool {
-		if n.slot("by-hand").State == fsm.Active {
+		if n.slot("by-hand").State == model.Active {
 			return true
 		}
 		n.keyferry(makersCode+"\n", "slots", "activate", "by-hand")

@@ -3,7 +3,7 @@ package config
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -27,7 +27,7 @@ type Backup struct {
 func checkBackups(targets []Backup) error {
 	seen := map[string]bool{}
 	for _, b := range targets {
-		if err := fsm.CheckNodeName(b.Name); err != nil {
+		if err := model.CheckNodeName(b.Name); err != nil {
 			return fmt.Errorf("name of [[backup]]: %w", err)
 		}
 		where := b.Directory + b.S3 + b.SFTP

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/audit"
@@ -121,7 +121,7 @@ func (c *File) complete(m machine) error {
 }
 
 func (c *File) check() error {
-	if err := fsm.CheckNodeName(c.Name); err != nil {
+	if err := model.CheckNodeName(c.Name); err != nil {
 		return err
 	}
 
@@ -150,7 +150,7 @@ func (c *File) check() error {
 
 	seen := map[string]bool{}
 	for _, m := range c.Modules {
-		if err := fsm.CheckNodeName(m.Name); err != nil {
+		if err := model.CheckNodeName(m.Name); err != nil {
 			return fmt.Errorf("module name: %w", err)
 		}
 		if seen[m.Name] || !filepath.IsAbs(m.Path) {

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/pelletier/go-toml/v2/unstable"
 )
@@ -42,7 +42,7 @@ func (d *Draft) DataDir() string { return cmp.Or(d.File.DataDir, DefaultDataDir)
 
 // SetName sets the name of the node.
 func (d *Draft) SetName(name string) error {
-	if err := fsm.CheckNodeName(name); err != nil {
+	if err := model.CheckNodeName(name); err != nil {
 		return err
 	}
 	d.set("", "name", &d.File.Name, name)

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots/cardworker"
 )
 
@@ -51,7 +51,7 @@ type Library struct {
 func checkLibraries(list []Library) error {
 	seen := map[string]bool{}
 	for _, l := range list {
-		if err := fsm.CheckNodeName(l.Name); err != nil {
+		if err := model.CheckNodeName(l.Name); err != nil {
 			return fmt.Errorf("name of [[library]]: %w", err)
 		}
 		if seen[l.Name] || !filepath.IsAbs(l.Path) {

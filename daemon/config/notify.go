@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/notify/send"
 )
@@ -45,7 +45,7 @@ func (c File) Recipients() ([]notify.Recipient, error) {
 
 	seen := map[string]bool{}
 	for _, n := range c.Notify {
-		if err := fsm.CheckNodeName(n.Name); err != nil {
+		if err := model.CheckNodeName(n.Name); err != nil {
 			return nil, fmt.Errorf("name of [[notify]]: %w", err)
 		}
 		if seen[n.Name] {

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"path/filepath"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Kubernetes is a Kubernetes cluster whose workloads may be restarted.
@@ -27,7 +27,7 @@ type Webhook struct {
 func (c *File) checkRestartServers() error {
 	seen := map[string]bool{}
 	named := func(kind, name, address string, files ...string) error {
-		if err := fsm.CheckNodeName(name); err != nil {
+		if err := model.CheckNodeName(name); err != nil {
 			return fmt.Errorf("name of %s: %w", kind, err)
 		}
 		if seen[kind+name] {

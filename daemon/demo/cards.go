@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 )
@@ -148,7 +148,7 @@ func (c *Cluster) createHolders(ctx context.Context) error {
 // createHolder creates an account, and replaces its temporary password through the console.
 func (c *Cluster) createHolder(ctx context.Context, name, password string) error {
 	first := c.Nodes[0]
-	account, err := api.AddPerson.Call(ctx, first.api.api, api.AddPersonRequest{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}})
+	account, err := api.AddPerson.Call(ctx, first.api.api, api.AddPersonRequest{Name: name, Roles: []model.RoleGrant{{Role: model.CryptoUser}}})
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/internal/softhsm"
 	"github.com/keyferry/keyferry/node/hsms/rehearsal"
@@ -112,7 +112,7 @@ func (c *Cluster) load() error {
 	if err == nil {
 		return json.Unmarshal(b, &c.saved)
 	}
-	c.saved = saved{Password: randomText(20), PIN: randomText(12), Examples: c.opts.Story && c.opts.Sync == fsm.Automatic}
+	c.saved = saved{Password: randomText(20), PIN: randomText(12), Examples: c.opts.Story && c.opts.Sync == model.Automatic}
 	return c.save()
 }
 

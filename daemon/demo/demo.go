@@ -26,7 +26,7 @@ type Options struct {
 	Dir       string    // holds all data
 	PortBase  int       // the first of PortCount ports on 127.0.0.1
 	ReadyFile string    // if not empty, a file that holds a Ready as JSON while the demo is ready
-	Sync      string    // how the keys of new slots are synchronized, such as fsm.Automatic
+	Sync      string    // how the keys of new slots are synchronized, such as model.Automatic
 	Story     bool      // create a CA key on the first node; in a new demo with automatic synchronization, also a small PKI and backups
 	Cards     bool      // add software cards, a reader for them and accounts for their holders; they stay in later runs
 	Container bool      // WebConf listens on all addresses, where a container's published ports arrive; its URLs stay on 127.0.0.1

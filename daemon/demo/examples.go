@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -34,11 +34,11 @@ type exampleKey struct {
 }
 
 var exampleKeys = []exampleKey{
-	{ManualSlot, RootLabel, "ec-p384", fsm.UseCA, issuing.ForCA, "", 3650}, // only if pkcs11-tool has not created it
-	{ManualSlot, IssuingLabel, "ec-p384", fsm.UseCA, issuing.ForCA, RootLabel, 1825},
-	{ManualSlot, "Demo OCSP Responder", "ec-p256", fsm.UseOCSP, issuing.ForOCSP, IssuingLabel, 365},
-	{GeneratedSlot, "www.example.com", "rsa-2048", fsm.UseOther, issuing.ForTLS, IssuingLabel, 200},
-	{GeneratedSlot, SigningLabel, "ec-p256", fsm.UseOther, issuing.ForCode, IssuingLabel, 730},
+	{ManualSlot, RootLabel, "ec-p384", model.UseCA, issuing.ForCA, "", 3650}, // only if pkcs11-tool has not created it
+	{ManualSlot, IssuingLabel, "ec-p384", model.UseCA, issuing.ForCA, RootLabel, 1825},
+	{ManualSlot, "Demo OCSP Responder", "ec-p256", model.UseOCSP, issuing.ForOCSP, IssuingLabel, 365},
+	{GeneratedSlot, "www.example.com", "rsa-2048", model.UseOther, issuing.ForTLS, IssuingLabel, 200},
+	{GeneratedSlot, SigningLabel, "ec-p256", model.UseOther, issuing.ForCode, IssuingLabel, 730},
 }
 
 // createExamples fills a new demo with a small PKI, its clients and its backups. It resumes after an interruption, but once it
@@ -110,8 +110,8 @@ func (c client) createKey(ctx context.Context, k exampleKey) error {
 // addUsersOfKeys registers an application, and a client whose secret it writes to a file.
 func (c *Cluster) addUsersOfKeys(ctx context.Context) error {
 	first := c.Nodes[0].api.api
-	app := fsm.App{Slots: []string{GeneratedSlot}, Restart: fsm.Restart{Kind: fsm.RestartNone},
-		Delivery: fsm.Delivery{Kind: fsm.DeliverFile}}
+	app := model.App{Slots: []string{GeneratedSlot}, Restart: model.Restart{Kind: model.RestartNone},
+		Delivery: model.Delivery{Kind: model.DeliverFile}}
 	request := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: "web-server"}, App: app}
 	if _, err := api.PutApplication.Call(ctx, first, request); err != nil {
 		return err
@@ -166,7 +166,7 @@ func (c *Cluster) setUpBackups(ctx context.Context) error {
 // DomainSlot is the slot of the demo that has a key domain.
 const DomainSlot = "demo-domain"
 
-var domainKey = exampleKey{DomainSlot, "vault.example.com", "ec-p256", fsm.UseOther, issuing.ForTLS, IssuingLabel, 365}
+var domainKey = exampleKey{DomainSlot, "vault.example.com", "ec-p256", model.UseOther, issuing.ForTLS, IssuingLabel, 365}
 
 // createDomain adds a slot whose code cannot take its key. A token that has missed the new domain joins with the recovery code.
 func (c *Cluster) createDomain(ctx context.Context) error {
@@ -177,7 +177,7 @@ func (c *Cluster) createDomain(ctx context.Context) error {
 			return err
 		}
 		if len(v.Needs) == 0 {
-			_, err = api.CreateSlot.Call(ctx, n.api.api, slots.NewSlot{Label: DomainSlot, Mode: fsm.Generated, Sync: c.opts.Sync, Domain: true})
+			_, err = api.CreateSlot.Call(ctx, n.api.api, slots.NewSlot{Label: DomainSlot, Mode: model.Generated, Sync: c.opts.Sync, Domain: true})
 		}
 		if v.Needs[domains.Join].Code { // after an interruption
 			_, err = api.HoldCeremony.Call(ctx, n.api.api, api.CeremonyRequest{

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/onnodes"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/pkcs11/agent"
@@ -104,9 +104,9 @@ func (c *Cluster) addClient(ctx context.Context) error {
 		return err
 	}
 
-	rights := []string{fsm.RightSign, fsm.RightDecrypt, fsm.RightCreate, fsm.RightCertificates, fsm.RightRename, fsm.RightDelete}
-	if c.opts.Sync != fsm.Automatic {
-		rights = append(rights, fsm.RightSingleCopies)
+	rights := []string{model.RightSign, model.RightDecrypt, model.RightCreate, model.RightCertificates, model.RightRename, model.RightDelete}
+	if c.opts.Sync != model.Automatic {
+		rights = append(rights, model.RightSingleCopies)
 	}
 
 	added, err := api.AddSigningClient.Call(ctx, first, signing.NewClient{Name: ClientName, Slot: ManualSlot, OnNodes: true, Rights: rights})

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -46,7 +46,7 @@ func (c *Cluster) JoinNodes(ctx context.Context) error {
 			s, err := n.api.status(ctx)
 			ready := err == nil && s.Quorum && len(s.Nodes) == len(c.Nodes)
 			for _, o := range s.Nodes {
-				ready = ready && o.Answers && o.Status == string(fsm.Connected)
+				ready = ready && o.Answers && o.Status == string(model.Connected)
 			}
 			return ready, nil
 		})
@@ -73,20 +73,20 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 			here[v.Label] = v
 		}
 
-		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: fsm.Manual, Code: []byte(c.saved.PIN), Sync: c.opts.Sync},
-			{Label: GeneratedSlot, Mode: fsm.Generated, Sync: c.opts.Sync}} {
+		for _, s := range []slots.NewSlot{{Label: ManualSlot, Mode: model.Manual, Code: []byte(c.saved.PIN), Sync: c.opts.Sync},
+			{Label: GeneratedSlot, Mode: model.Generated, Sync: c.opts.Sync}} {
 			v, ok := here[s.Label]
-			c.codeChanged = c.codeChanged || (ok && s.Label == ManualSlot && v.Mode != fsm.Manual)
+			c.codeChanged = c.codeChanged || (ok && s.Label == ManualSlot && v.Mode != model.Manual)
 			var err error
 			switch {
 			case !ok:
 				_, err = api.CreateSlot.Call(ctx, n.api.api, s)
-			case v.State == fsm.Active:
-			case v.Mode == fsm.Manual && s.Label == ManualSlot:
+			case v.State == model.Active:
+			case v.Mode == model.Manual && s.Label == ManualSlot:
 				_, err = api.ActivateSlot.Call(ctx, n.api.api, api.CodeRequest{SlotRef: api.SlotRef{Slot: s.Label}, Code: []byte(c.saved.PIN)})
-			case v.Mode == fsm.Shared:
+			case v.Mode == model.Shared:
 				err = errors.New("its custodians have to activate it")
-			case v.Mode != fsm.Generated:
+			case v.Mode != model.Generated:
 				err = errors.New("its code was changed")
 			}
 			if ok && err != nil {
@@ -122,7 +122,7 @@ func (c *Cluster) slotsReady(ctx context.Context, n *Node) bool {
 	ready := map[seat]bool{}
 	for _, s := range list.Slots {
 		for name, st := range s.Seats {
-			ready[seat{s.Label, name}] = st.State == fsm.Active && st.Receiver != ""
+			ready[seat{s.Label, name}] = st.State == model.Active && st.Receiver != ""
 		}
 	}
 

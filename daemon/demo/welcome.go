@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // printWelcome tells the user how to reach the demo and what to try.
@@ -82,7 +82,7 @@ The demo's files and commands are in the container. Copy the certificate, or ope
 func (c *Cluster) printRootCA() {
 	switch {
 	case !c.opts.Story:
-	case c.opts.Sync == fsm.Automatic:
+	case c.opts.Sync == model.Automatic:
 		fmt.Fprintf(c.opts.Out, "\nThis continues an earlier demo. For one with example keys and backups, remove %s first.\n", c.opts.Dir)
 	default:
 		fmt.Fprintf(c.opts.Out, `

@@ -9,7 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -87,7 +89,7 @@ func (a *Archive) Watch(ctx context.Context) {
 		for due := false; !due; {
 			select {
 			case <-changed:
-				var next *fsm.State
+				var next *state.State
 				next, changed = a.h.Cluster.Watch()
 				due = len(s.Audit) == 0 || lastEntry(next).Seq/a.perFile != lastEntry(s).Seq/a.perFile
 			case <-tick.C:
@@ -114,7 +116,7 @@ func (a *Archive) locked(ctx context.Context, f func() error) error {
 
 // update brings the files in line with the state, and returns that state. With thorough, it reads every file, and also asks
 // for entries that it does not expect anybody to have. The caller has the lock.
-func (a *Archive) update(ctx context.Context, thorough bool) *fsm.State {
+func (a *Archive) update(ctx context.Context, thorough bool) *state.State {
 	s := a.h.State()
 	if len(s.Audit) == 0 { // the node has yet to get the state
 		return s
@@ -142,7 +144,7 @@ func (a *Archive) update(ctx context.Context, thorough bool) *fsm.State {
 }
 
 // writeFiles writes the files for which s has all entries.
-func (a *Archive) writeFiles(ctx context.Context, s *fsm.State) error {
+func (a *Archive) writeFiles(ctx context.Context, s *state.State) error {
 	oldest := s.Audit[0].Seq
 	// last is the final entry of a file, a multiple of perFile. The first such file is the one that begins at or after oldest.
 	for last := ((oldest+a.perFile-2)/a.perFile + 1) * a.perFile; last <= lastEntry(s).Seq; last += a.perFile {
@@ -157,7 +159,7 @@ func (a *Archive) writeFiles(ctx context.Context, s *fsm.State) error {
 	return nil
 }
 
-func (a *Archive) writeFile(ctx context.Context, s *fsm.State, entries []fsm.Entry) error {
+func (a *Archive) writeFile(ctx context.Context, s *state.State, entries []model.Entry) error {
 	content, err := a.encode(ctx, s, entries)
 	if err != nil {
 		return err
@@ -170,8 +172,8 @@ func (a *Archive) writeFile(ctx context.Context, s *fsm.State, entries []fsm.Ent
 }
 
 // Import adds a file of the archive of any node, such as one from a backup.
-func (a *Archive) Import(ctx context.Context, caller fsm.Caller, from io.Reader) (f File, err error) {
-	if err := fsm.Authorize(a.h.State(), caller.Actor, a.h.Name(), fsm.MayManageNodes, ""); err != nil {
+func (a *Archive) Import(ctx context.Context, caller callers.Caller, from io.Reader) (f File, err error) {
+	if err := state.Authorize(a.h.State(), caller.Actor, a.h.Name(), model.MayManageNodes, ""); err != nil {
 		return f, err
 	}
 
@@ -183,7 +185,7 @@ func (a *Archive) Import(ctx context.Context, caller fsm.Caller, from io.Reader)
 		return f, acts.Refuse("the file was not imported: %w", err)
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "audit.import", Object: "node/" + a.h.Name(), Detail: f.Name}
+	act := acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: "audit.import", Object: "node/" + a.h.Name(), Detail: f.Name}
 	return f, a.locked(ctx, func() error {
 		a.update(ctx, false)
 		if _, there := a.index.Files[f.Name]; there {
@@ -201,14 +203,14 @@ func (a *Archive) Import(ctx context.Context, caller fsm.Caller, from io.Reader)
 
 // AcceptGap records that the missing entries up to last are lost. The exports of this node then begin after them. No file is
 // deleted, and the entries count again if their files are found.
-func (a *Archive) AcceptGap(ctx context.Context, caller fsm.Caller, last uint64) error {
+func (a *Archive) AcceptGap(ctx context.Context, caller callers.Caller, last uint64) error {
 	return a.locked(ctx, func() error {
 		a.update(ctx, true)
 		st := a.published.Load().status
 		if st.MissingTo == 0 || st.MissingTo != last {
 			return acts.Refuse("no gap in the audit files of %s ends with entry %d: see \"keyferry audit status\"", a.h.Name(), last)
 		}
-		act := acts.Act{Caller: caller, Permission: fsm.MayManageNodes, Name: "audit.accept-gap", Object: "node/" + a.h.Name(),
+		act := acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: "audit.accept-gap", Object: "node/" + a.h.Name(),
 			Detail: fmt.Sprintf("%s missing; exports of this node begin with entry %d", EntriesAre(st.MissingFrom, last), last+1)}
 		defer a.update(ctx, false)
 		return a.h.Acts.DoLocally(ctx, act, func() error { return a.beginWith(last+1, EarlierLost) })

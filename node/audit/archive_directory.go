@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/files"
 )
 
@@ -30,7 +30,7 @@ func (s sighting) unchanged(now fs.FileInfo) bool {
 var errSetAside = errors.New("it was damaged, and has been set aside")
 
 // scan compares the directory with the index. It reads the files that are new or look different, or with thorough all of them.
-func (a *Archive) scan(s *fsm.State, thorough bool) error {
+func (a *Archive) scan(s *state.State, thorough bool) error {
 	list, err := os.ReadDir(a.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -65,7 +65,7 @@ func (a *Archive) scan(s *fsm.State, thorough bool) error {
 }
 
 // look puts a file into the index if it is intact, and takes it out if not.
-func (a *Archive) look(s *fsm.State, name string, again bool) {
+func (a *Archive) look(s *state.State, name string, again bool) {
 	before := a.seen[name]
 	info, err := os.Stat(filepath.Join(a.dir, name))
 	if err == nil && before.unchanged(info) && !again {

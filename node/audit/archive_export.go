@@ -7,14 +7,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // export writes the entries of the files and of the state as one export. It refuses a range that may include a gap, so that
 // nobody takes a part of the log for all of it.
 func (a *Archive) export(ctx context.Context, to io.Writer, since, until time.Time, signer crypto.Signer) error {
-	var s *fsm.State
+	var s *state.State
 	var c chain
 	if err := a.locked(ctx, func() error {
 		if s = a.update(ctx, true); len(s.Audit) == 0 {
@@ -62,7 +63,7 @@ func (a *Archive) export(ctx context.Context, to io.Writer, since, until time.Ti
 }
 
 // selectRange is Between for files and the entries that follow them. The first and the last file may have entries outside the range.
-func selectRange(older []File, recent []fsm.Entry, since, until time.Time) ([]File, []fsm.Entry) {
+func selectRange(older []File, recent []model.Entry, since, until time.Time) ([]File, []model.Entry) {
 	from := slices.IndexFunc(older, func(f File) bool { return !f.Newest.Before(since) })
 	if from < 0 {
 		return nil, Between(recent, since, until)
@@ -77,7 +78,7 @@ func selectRange(older []File, recent []fsm.Entry, since, until time.Time) ([]Fi
 
 // headerFor returns the header for an export, and the files whose signers it lists. A signer is left out only after hundreds of identities, or
 // if its key was used under two names. The later signatures cover the files of such signers as well.
-func (a *Archive) headerFor(s *fsm.State, older []File, recent []fsm.Entry) (header, map[string]bool, error) {
+func (a *Archive) headerFor(s *state.State, older []File, recent []model.Entry) (header, map[string]bool, error) {
 	signers := newSignerList(s, signersOf(s, Signer{a.h.Name(), a.keys.NodeCertificate()}))
 	format := formatOf(recent)
 	signed := map[string]bool{}

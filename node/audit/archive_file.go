@@ -15,7 +15,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -59,7 +60,7 @@ func digest(content []byte) string { return acts.DigestHex(content) }
 
 // encode returns the content of the file for some entries of s. It leaves out invalid signatures, such as those of a node
 // with a wrong clock: they prove nothing, and would keep the entries out of the archive.
-func (a *Archive) encode(ctx context.Context, s *fsm.State, entries []fsm.Entry) ([]byte, error) {
+func (a *Archive) encode(ctx context.Context, s *state.State, entries []model.Entry) ([]byte, error) {
 	pik, err := a.keys.Signer()
 	if err != nil {
 		return nil, err
@@ -83,7 +84,7 @@ func (a *Archive) encode(ctx context.Context, s *fsm.State, entries []fsm.Entry)
 var errForeign = errors.New("it is of another cluster, or signed under an owner that this cluster does not know")
 
 // inspect verifies the content of a file completely.
-func (a *Archive) inspect(s *fsm.State, content []byte) (File, error) {
+func (a *Archive) inspect(s *state.State, content []byte) (File, error) {
 	h, err := readHeader(content)
 	if err != nil {
 		return File{}, err
@@ -119,7 +120,7 @@ func (a *Archive) inspect(s *fsm.State, content []byte) (File, error) {
 	f := File{Name: a.nameOf(v.Last, hash), First: v.First, Last: v.Last, Before: p.before, Hash: hash, Size: int64(len(content)), SHA256: digest(content)}
 	f.Oldest, f.Newest = timeRange(p.entries)
 	for _, e := range p.entries {
-		if used := fsm.UseTime(e); f.after(used) {
+		if used := model.UseTime(e); f.after(used) {
 			f.OldestUse = used
 		}
 	}
@@ -127,8 +128,8 @@ func (a *Archive) inspect(s *fsm.State, content []byte) (File, error) {
 }
 
 // timeRange returns the earliest and the latest time of some entries. They need not be in order, if clocks were wrong.
-func timeRange(entries []fsm.Entry) (oldest, newest time.Time) {
-	byTime := func(a, b fsm.Entry) int { return a.Time.Compare(b.Time) }
+func timeRange(entries []model.Entry) (oldest, newest time.Time) {
+	byTime := func(a, b model.Entry) int { return a.Time.Compare(b.Time) }
 	return slices.MinFunc(entries, byTime).Time, slices.MaxFunc(entries, byTime).Time
 }
 
@@ -205,7 +206,7 @@ func readPart(content []byte) (part, error) {
 			p.before = l.Header.Before
 		case l.Entry != nil:
 			if l.Entry.Reason != "" { // the hash does not cover these words
-				l.Entry.Detail = fsm.Sentence(l.Entry.Reason, l.Entry.Values)
+				l.Entry.Detail = model.Sentence(l.Entry.Reason, l.Entry.Values)
 			}
 			p.entries = append(p.entries, *l.Entry)
 			last = l.Entry.Seq

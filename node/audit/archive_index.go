@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
@@ -90,7 +90,7 @@ type chain struct {
 }
 
 // chain returns the chain of a state that has entries.
-func (x *index) chain(s *fsm.State) chain {
+func (x *index) chain(s *state.State) chain {
 	c := chain{first: s.Audit[0].Seq, before: s.AuditBase}
 	byHash := map[string]File{}
 	for _, f := range x.Files {

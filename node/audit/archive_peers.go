@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -46,7 +46,7 @@ func (a *Archive) Serve(w http.ResponseWriter, r *http.Request) {
 }
 
 // others returns the other members that answer, and how many there are in all.
-func (a *Archive) others(s *fsm.State) (answering []string, all int) {
+func (a *Archive) others(s *state.State) (answering []string, all int) {
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		if name == a.h.Name() {
 			continue
@@ -61,7 +61,7 @@ func (a *Archive) others(s *fsm.State) (answering []string, all int) {
 
 // findStart determines which entries a new archive is expected to have. A node that joins expects what any other node does.
 // One that was restored expects all.
-func (a *Archive) findStart(ctx context.Context, s *fsm.State) {
+func (a *Archive) findStart(ctx context.Context, s *state.State) {
 	if a.index.From != 0 {
 		return
 	}
@@ -107,7 +107,7 @@ func (a *Archive) startOf(ctx context.Context, node string) uint64 {
 
 // fetchFiles extends the chain backwards with files of other nodes. It asks for each by its hash, so no node can supply
 // another history. It fails only if it cannot store a file.
-func (a *Archive) fetchFiles(ctx context.Context, s *fsm.State, thorough bool) error {
+func (a *Archive) fetchFiles(ctx context.Context, s *state.State, thorough bool) error {
 	from := a.index.From
 	if thorough && a.index.Earlier != EarlierRemoved {
 		from = 1
@@ -121,7 +121,7 @@ func (a *Archive) fetchFiles(ctx context.Context, s *fsm.State, thorough bool) e
 }
 
 // fetchBefore gets the file before a chain from the first node that has it.
-func (a *Archive) fetchBefore(ctx context.Context, s *fsm.State, c chain) (found bool, err error) {
+func (a *Archive) fetchBefore(ctx context.Context, s *state.State, c chain) (found bool, err error) {
 	name := a.nameOf(c.first-1, c.before)
 	answering, _ := a.others(s)
 	for _, node := range answering {

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -66,13 +67,13 @@ func sizeOf(list []File) (size int64) {
 
 // agreedTime returns a time that both the clock and each of the newest 1,000 entries have reached, so that a clock which
 // jumps ahead does not delete years of entries at once.
-func (a *Archive) agreedTime(s *fsm.State) time.Time {
+func (a *Archive) agreedTime(s *state.State) time.Time {
 	oldest, _ := timeRange(s.Audit[max(0, len(s.Audit)-int(a.perFile/10)):])
 	return slices.MinFunc([]time.Time{oldest, a.h.Now()}, time.Time.Compare)
 }
 
 // prune removes the files that the retention does not keep, as an action in the audit log. It removes only files of the chain.
-func (a *Archive) prune(ctx context.Context, s *fsm.State) error {
+func (a *Archive) prune(ctx context.Context, s *state.State) error {
 	r := *a.retention.Load()
 	old := r.expired(a.index.chain(s), a.agreedTime(s))
 	// A removed node deletes nothing. Nor does a node whose restore is unfinished, because no other node may have the files.
@@ -82,7 +83,7 @@ func (a *Archive) prune(ctx context.Context, s *fsm.State) error {
 
 	first := old[0]
 	last := old[len(old)-1]
-	act := acts.Act{Caller: a.h.Self(), Permission: fsm.MayMakeBackups, Name: "audit.prune", Object: "node/" + a.h.Name(),
+	act := acts.Act{Caller: a.h.Self(), Permission: model.MayMakeBackups, Name: "audit.prune", Object: "node/" + a.h.Name(),
 		Detail: fmt.Sprintf("entries %d to %d, from %s to %s, the last with the hash %s; the files are kept %s",
 			first.First, last.Last, first.Oldest.UTC().Format(time.DateOnly), last.Newest.UTC().Format(time.DateOnly), last.Hash, r)}
 	if time.Since(a.pruneFailed) < pruneRetry {

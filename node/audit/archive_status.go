@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // ArchiveStatus is the state of the files in which a node keeps the audit log.
@@ -107,7 +107,7 @@ func (a *Archive) Status() ArchiveStatus {
 }
 
 // publish makes the result of an update visible.
-func (a *Archive) publish(s *fsm.State, err error) {
+func (a *Archive) publish(s *state.State, err error) {
 	c := a.index.chain(s)
 	before := a.published.Load().status
 	linked := c.files()

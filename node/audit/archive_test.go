@@ -18,7 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -35,7 +36,7 @@ type archivist struct {
 	*Archive
 	t       *testing.T
 	trail   *signedTrail
-	state   *fsm.State
+	state   *state.State
 	host    *acts.Host
 	records acts.Replica
 	path    string
@@ -67,7 +68,7 @@ type stateOf struct {
 	n *archivist
 }
 
-func (s stateOf) State() *fsm.State { return s.n.state }
+func (s stateOf) State() *state.State { return s.n.state }
 
 func (n *archivist) restart() {
 	n.Archive = NewArchive(n.host, testKeys{n: n}, testPeers{n}, n.path, Retention{})
@@ -81,7 +82,7 @@ type testKeys struct {
 
 func (k testKeys) Signer() (crypto.Signer, error) { return k.n.trail.keys[k.n.host.Node], nil }
 func (k testKeys) NodeCertificate() []byte        { return k.n.trail.state.Nodes[k.n.host.Node].Identity }
-func (k testKeys) OwnersEver(s *fsm.State) []*x509.Certificate {
+func (k testKeys) OwnersEver(s *state.State) []*x509.Certificate {
 	return newSignerList(s, nil).owners
 }
 
@@ -153,7 +154,7 @@ func (n *archivist) file(last int) string {
 
 func (n *archivist) recorded(act string) string {
 	for _, e := range n.records.State().Audit {
-		if e.Act == act && e.Result == fsm.Started {
+		if e.Act == act && e.Result == model.Started {
 			return e.Detail
 		}
 	}
@@ -223,7 +224,7 @@ func TestExportHasLateRecords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newSignedTrail(t, 65)
 			record := &w.state.Audit[late-1]
-			record.Act = fsm.ActUse
+			record.Act = model.ActUse
 			record.Detail = "signatures at " + at(6).UTC().Format(time.RFC3339) + " with key web by ecdsa"
 			w.chain()
 			w.state.Checkpoints = nil
@@ -467,19 +468,19 @@ func TestArchiveOfReplacedHistory(t *testing.T) {
 	n.follow(1, 65)
 	replaced := []string{n.file(20), n.file(30), n.file(40), n.file(50), n.file(60)}
 
-	state := *w.state
+	s := *w.state
 	next := *w
-	next.state = &state
-	state.Audit = slices.Clone(state.Audit)
-	state.Checkpoints = nil
-	state.Audit[14].Detail = "another history"
+	next.state = &s
+	s.Audit = slices.Clone(s.Audit)
+	s.Checkpoints = nil
+	s.Audit[14].Detail = "another history"
 	next.chain()
 	other := newArchivist(t, &next, "node2")
 	other.follow(1, 55)
 
 	n.trail = &next
 	n.other = other
-	n.state = &fsm.State{}
+	n.state = &state.State{}
 	calm(t, n.look())
 	st := n.jump(55)
 	calm(t, st)
@@ -489,7 +490,7 @@ func TestArchiveOfReplacedHistory(t *testing.T) {
 	n.exports(1, 55) // the chain would not verify with a file of the other history
 
 	n.host.Now = func() time.Time { return trailEpoch.AddDate(1, 0, 0) }
-	state.Audit[84].Time = n.host.Now()
+	s.Audit[84].Time = n.host.Now()
 	next.chain()
 	n.SetRetention(Retention{KeepDays: 1})
 	calm(t, n.follow(65, 85))
@@ -505,7 +506,7 @@ func TestArchiveRetention(t *testing.T) {
 	t.Parallel()
 	w := newSignedTrail(t, 0)
 	for i := range 65 {
-		w.state.Audit = append(w.state.Audit, fsm.Entry{Seq: uint64(i + 1), Time: trailEpoch.AddDate(0, 0, i)})
+		w.state.Audit = append(w.state.Audit, model.Entry{Seq: uint64(i + 1), Time: trailEpoch.AddDate(0, 0, i)})
 	}
 	w.chain()
 	n := newArchivist(t, w, "node1").recording()

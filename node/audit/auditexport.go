@@ -10,19 +10,20 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // Export writes the entries from since to until (zero: no bound) and their signatures, including those in the archive. The
 // export is itself recorded in the audit log. It needs a role that sees all isolated slots. The caller flushes to.
-func (t *Trail) Export(ctx context.Context, caller fsm.Caller, to io.Writer, since, until time.Time) error {
+func (t *Trail) Export(ctx context.Context, caller callers.Caller, to io.Writer, since, until time.Time) error {
 	pik, err := t.keys.Signer()
 	if err != nil {
 		return acts.Refusing(err)
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayExportAudit, Name: "audit.export", Object: "cluster/" + t.h.State().Cluster.ID,
+	act := acts.Act{Caller: caller, Permission: model.MayExportAudit, Name: "audit.export", Object: "cluster/" + t.h.State().Cluster.ID,
 		Detail: describeRange(since, until)}
 	return t.h.Acts.DoLocally(ctx, act, func() error {
 		_, err := pik.Sign(rand.Reader, sha512.New().Sum(nil), crypto.SHA512) // later, a failure could only cut off a download

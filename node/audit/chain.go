@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // chainCheck verifies the hash chain of a file, and reports entries as changed, missing, swapped or out of place. It reads
@@ -15,7 +15,7 @@ type chainCheck struct {
 
 	next uint64   // the expected sequence number
 	prev []string // hashes that the next entry may follow; none: not known
-	last fsm.Entry
+	last model.Entry
 
 	changed   [2]uint64            // run of entries that do not fit their hash
 	line      int                  // where it begins
@@ -26,7 +26,7 @@ type chainCheck struct {
 
 type heldEntry struct {
 	line  int
-	entry fsm.Entry
+	entry model.Entry
 }
 
 type unreadLine struct {
@@ -42,7 +42,7 @@ func (c *chainCheck) start(first uint64, before string) {
 }
 
 // latest returns the entry before the current line.
-func (c *chainCheck) latest() fsm.Entry {
+func (c *chainCheck) latest() model.Entry {
 	if c.held != nil {
 		return c.held.entry
 	}
@@ -50,7 +50,7 @@ func (c *chainCheck) latest() fsm.Entry {
 }
 
 // entry processes the next entry of the file.
-func (c *chainCheck) entry(line int, e fsm.Entry) {
+func (c *chainCheck) entry(line int, e model.Entry) {
 	if c.held != nil {
 		c.settle(line, e)
 		return
@@ -66,7 +66,7 @@ func (c *chainCheck) entry(line int, e fsm.Entry) {
 }
 
 // settle determines from the next entry why the held one is out of sequence.
-func (c *chainCheck) settle(line int, e fsm.Entry) {
+func (c *chainCheck) settle(line int, e model.Entry) {
 	h, turn := *c.held, c.next
 	c.held = nil
 	switch {
@@ -104,7 +104,7 @@ func (c *chainCheck) misplaced(turn uint64, h heldEntry) {
 
 // accept verifies the hash of an entry that is in sequence. After a mismatch, either the entry or its hash may have been
 // changed, so the next entry may follow the stated hash or the computed one.
-func (c *chainCheck) accept(line int, e fsm.Entry) {
+func (c *chainCheck) accept(line int, e model.Entry) {
 	fits := len(c.prev) == 0
 	var computed string
 	for _, prev := range c.prev {
@@ -125,7 +125,7 @@ func (c *chainCheck) accept(line int, e fsm.Entry) {
 	c.changed[1] = e.Seq
 }
 
-func (c *chainCheck) resume(e fsm.Entry) {
+func (c *chainCheck) resume(e model.Entry) {
 	c.last, c.next, c.prev = e, e.Seq+1, []string{e.Hash}
 }
 
@@ -152,7 +152,7 @@ func (c *chainCheck) damaged(line int, err error) {
 }
 
 // settleUnread determines from the next entry whether the unreadable line was an entry.
-func (c *chainCheck) settleUnread(e fsm.Entry) {
+func (c *chainCheck) settleUnread(e model.Entry) {
 	u := c.unread
 	c.unread = nil
 	if e.Seq != c.next+1 {

@@ -19,7 +19,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -55,10 +56,10 @@ func ParseMoment(s string, end bool) (time.Time, error) {
 
 // A line of the file: exactly one of its fields is set.
 type line struct {
-	Header    *header    `json:"header,omitempty"`
-	Entry     *fsm.Entry `json:"entry,omitempty"`
-	Signature string     `json:"signature,omitempty"` // JWS
-	End       string     `json:"end,omitempty"`       // JWS
+	Header    *header      `json:"header,omitempty"`
+	Entry     *model.Entry `json:"entry,omitempty"`
+	Signature string       `json:"signature,omitempty"` // JWS
+	End       string       `json:"end,omitempty"`       // JWS
 }
 
 type header struct {
@@ -106,8 +107,8 @@ func (w *lineWriter) write(l line) error {
 // Between returns the entries from the first that is not before since to the last that is not after until.
 // The result has no gaps, even if the clocks of the leaders disagreed. It extends to the last record of a use up to until, which reaches
 // the log later if its node had no majority.
-func Between(audit []fsm.Entry, since, until time.Time) []fsm.Entry {
-	from := slices.IndexFunc(audit, func(e fsm.Entry) bool { return !e.Time.Before(since) })
+func Between(audit []model.Entry, since, until time.Time) []model.Entry {
+	from := slices.IndexFunc(audit, func(e model.Entry) bool { return !e.Time.Before(since) })
 	if from < 0 {
 		return nil
 	}
@@ -119,8 +120,8 @@ func Between(audit []fsm.Entry, since, until time.Time) []fsm.Entry {
 }
 
 // earliestTime returns the time of an entry, or that of the use which it records if that is earlier.
-func earliestTime(e fsm.Entry) time.Time {
-	if used := fsm.UseTime(e); used.Before(e.Time) {
+func earliestTime(e model.Entry) time.Time {
+	if used := model.UseTime(e); used.Before(e.Time) {
 		return used
 	}
 	return e.Time
@@ -128,7 +129,7 @@ func earliestTime(e fsm.Entry) time.Time {
 
 // Write exports entries, a range of the audit log of s, and signs them as node. pic is that node's identity
 // certificate, issued by the owner of s.
-func Write(ctx context.Context, to io.Writer, s *fsm.State, entries []fsm.Entry, node string, pic []byte, signer crypto.Signer) error {
+func Write(ctx context.Context, to io.Writer, s *state.State, entries []model.Entry, node string, pic []byte, signer crypto.Signer) error {
 	h := newHeader(s, formatOf(entries), signersOf(s, Signer{node, pic}))
 	return writeParts(ctx, to, h, partOf(s, entries).alone, node, signer)
 }
@@ -136,12 +137,12 @@ func Write(ctx context.Context, to io.Writer, s *fsm.State, entries []fsm.Entry,
 // A part is a range of the audit log.
 type part struct {
 	before     string // the hash before its first entry
-	entries    []fsm.Entry
+	entries    []model.Entry
 	signatures map[uint64][]string // by entry
 }
 
 // partOf returns a range of the audit log of s with its signatures.
-func partOf(s *fsm.State, entries []fsm.Entry) part {
+func partOf(s *state.State, entries []model.Entry) part {
 	p := part{before: s.AuditBase, entries: entries, signatures: map[uint64][]string{}}
 	if len(entries) > 0 {
 		if before, ok := s.EntryAt(entries[0].Seq - 1); ok {
@@ -170,20 +171,20 @@ func (p part) between(since, until time.Time) part {
 }
 
 // formatOf returns the oldest format that can hold the entries.
-func formatOf(entries []fsm.Entry) string {
+func formatOf(entries []model.Entry) string {
 	switch {
-	case slices.ContainsFunc(entries, func(e fsm.Entry) bool { return e.Scoped }):
+	case slices.ContainsFunc(entries, func(e model.Entry) bool { return e.Scoped }):
 		return formatScopes
-	case slices.ContainsFunc(entries, func(e fsm.Entry) bool { return e.Actor.Token != "" }):
+	case slices.ContainsFunc(entries, func(e model.Entry) bool { return e.Actor.Token != "" }):
 		return formatTokens
-	case slices.ContainsFunc(entries, func(e fsm.Entry) bool { return e.Reason != "" }):
+	case slices.ContainsFunc(entries, func(e model.Entry) bool { return e.Reason != "" }):
 		return formatReasons
 	}
 	return format
 }
 
 // newHeader returns the header of a file without entries.
-func newHeader(s *fsm.State, format string, signers []Signer) header {
+func newHeader(s *state.State, format string, signers []Signer) header {
 	return header{Format: format, Cluster: s.Cluster.ID, Name: s.Cluster.Name, Owner: s.Cluster.Owner, Others: s.Cluster.Former,
 		Signers: signers, Before: s.AuditBase}
 }
@@ -239,7 +240,7 @@ func writeParts(ctx context.Context, to io.Writer, h header, parts iter.Seq2[par
 
 // signersOf lists the identities behind the signatures of s, and last the exporter. It adds the current certificates of
 // members, so that the current owner vouches for what a key signed under a former owner.
-func signersOf(s *fsm.State, exporter Signer) []Signer {
+func signersOf(s *state.State, exporter Signer) []Signer {
 	var list []Signer
 	for _, signer := range s.Signers {
 		if !bytes.Equal(signer.Identity, exporter.Identity) {
@@ -252,7 +253,7 @@ func signersOf(s *fsm.State, exporter Signer) []Signer {
 	}
 
 	for name, n := range s.Nodes {
-		if _, listed := s.Signers[fsm.CertificateHash(n.Identity)]; !listed && signed(name) && !bytes.Equal(n.Identity, exporter.Identity) {
+		if _, listed := s.Signers[model.CertificateHash(n.Identity)]; !listed && signed(name) && !bytes.Equal(n.Identity, exporter.Identity) {
 			list = append(list, Signer{name, n.Identity})
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestVerifyAuditRenewedIdentity: what a node signed under its old certificate and what it signs under a later
@@ -27,7 +27,7 @@ func TestVerifyAuditRenewedIdentity(t *testing.T) {
 	n := w.state.Nodes["node2"]
 	n.Identity = pic.Raw
 	w.state.Nodes["node2"] = n
-	w.state.Signers[fsm.CertificateHash(pic.Raw)] = fsm.Signer{Node: "node2", Identity: pic.Raw}
+	w.state.Signers[model.CertificateHash(pic.Raw)] = model.Signer{Node: "node2", Identity: pic.Raw}
 	if v := verify(t, w.export(t), w.poc); !v.Intact() || len(v.Signed) != 1 || v.Signed[0].Count != 2 {
 		t.Errorf("with both certificates: %q, %+v", v.Findings, v.Signed)
 	}

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -99,7 +100,7 @@ func (t signatureCounts) list() []Signatures {
 }
 
 // VerifyCheckpoint checks that a signature of the audit log of s was made by a member that one of the owners has certified.
-func VerifyCheckpoint(s *fsm.State, c fsm.Checkpoint, owners []*x509.Certificate) error {
+func VerifyCheckpoint(s *state.State, c model.Checkpoint, owners []*x509.Certificate) error {
 	signer, ok := s.Signers[c.Signer]
 	if !ok || signer.Node != c.Node {
 		return fmt.Errorf("the identity that signed for %s is not known", c.Node)
@@ -198,7 +199,7 @@ type signerList struct {
 const maxListed = 500
 
 // newSignerList returns those of the identities that the owners of s have certified.
-func newSignerList(s *fsm.State, identities []Signer) *signerList {
+func newSignerList(s *state.State, identities []Signer) *signerList {
 	l := &signerList{keys: signers{}}
 	for _, der := range append([][]byte{s.Cluster.Owner}, s.Cluster.Former...) {
 		if owner, err := x509.ParseCertificate(der); err == nil {
@@ -233,7 +234,7 @@ func (l *signerList) add(identities ...Signer) (all bool) {
 }
 
 // valid reports whether Verify accepts a signature of an entry under a header with this list.
-func (l *signerList) valid(clusterID, jws string, e fsm.Entry) bool {
+func (l *signerList) valid(clusterID, jws string, e model.Entry) bool {
 	key := ""
 	c, err := syncpkg.VerifyAuditCheckpoint(jws, l.keys.trustRecording(clusterID, &key))
 	return err == nil && c.Seq == e.Seq && c.Hash == e.Hash && l.keys[key].certifiedAt(c.Time)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 )
 
@@ -57,9 +57,9 @@ func TestVerifyAuditMadeUpOwner(t *testing.T) {
 	made.chain()
 	made.state.Checkpoints = nil
 	made.keys["node2"], made.state.Nodes["node2"] = genuine.keys["node2"], genuine.state.Nodes["node2"]
-	made.state.Signers = map[string]fsm.Signer{}
+	made.state.Signers = map[string]model.Signer{}
 	for _, n := range made.state.Nodes {
-		made.state.Signers[fsm.CertificateHash(n.Identity)] = fsm.Signer{Node: n.Name, Identity: n.Identity}
+		made.state.Signers[model.CertificateHash(n.Identity)] = model.Signer{Node: n.Name, Identity: n.Identity}
 	}
 
 	for i := 5; i <= 20; i += 5 {
@@ -78,7 +78,7 @@ func TestVerifyAuditMadeUpOwner(t *testing.T) {
 		if len(v.Said) != 1 || v.Said[0].Node != "node1" || v.Said[0].Count != 4 {
 			t.Errorf("signatures of which only the exporter says whose they are: %+v", v.Said)
 		}
-		for _, want := range []string{"another owner before (SHA-256 " + fsm.CertificateHash(made.poc.Raw) + ")", "all signatures are of node2"} {
+		for _, want := range []string{"another owner before (SHA-256 " + model.CertificateHash(made.poc.Raw) + ")", "all signatures are of node2"} {
 			if notes := strings.Join(v.Notes, "\n"); !strings.Contains(notes, want) {
 				t.Errorf("no note %q in:\n%s", want, notes)
 			}
@@ -127,7 +127,7 @@ func TestVerifyAuditLifeOfKeys(t *testing.T) {
 	w.state.Checkpoints = nil
 	w.sign(t, "node2", 10)
 	longer := made.identity(t, "node2", w.keys["node2"], later.AddDate(-1, 0, 0))
-	w.state.Signers[fsm.CertificateHash(longer.Raw)] = fsm.Signer{Node: "node2", Identity: longer.Raw}
+	w.state.Signers[model.CertificateHash(longer.Raw)] = model.Signer{Node: "node2", Identity: longer.Raw}
 	w.state.Cluster.Former = [][]byte{made.poc.Raw}
 	if v := verify(t, w.export(t), w.poc); len(v.Findings) != 1 || !strings.Contains(v.Findings[0], "no valid identity certificate") {
 		t.Errorf("findings %q", v.Findings)

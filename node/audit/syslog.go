@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -95,7 +95,7 @@ func (y *Syslog) Watch(ctx context.Context) {
 		if from > 0 {
 			y.h.Log.Error("audit entries were forgotten before they were queued for syslog", "from", from, "to", to)
 			detail := fmt.Sprintf("%s no longer kept and not sent", EntriesAre(from, to))
-			y.h.Acts.Note(ctx, y.h.Self().Actor, fsm.NoteSyslogGap, "node/"+y.h.Name(), fsm.Failed, detail)
+			y.h.Acts.Note(ctx, y.h.Self().Actor, model.NoteSyslogGap, "node/"+y.h.Name(), model.Failed, detail)
 		}
 		select {
 		case <-changed:

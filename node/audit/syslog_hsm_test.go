@@ -6,7 +6,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -38,10 +39,10 @@ func TestHSMEventReachesSyslog(t *testing.T) {
 	nodetest.Run(t, y.Send)
 
 	for _, c := range []struct{ act, result, message string }{
-		{fsm.NoteTokenGone, fsm.Failed, `<81>1 \S+ node1 keyferry - hsm\.token-gone \[[^\]]* alert="hsm" [^\]]* object="slot/ca"`}, // authpriv.alert
-		{fsm.NoteTokenWorks, fsm.Done, `<86>1 \S+ node1 keyferry - hsm\.token-ok \[`},                                              // authpriv.info
+		{model.NoteTokenGone, model.Failed, `<81>1 \S+ node1 keyferry - hsm\.token-gone \[[^\]]* alert="hsm" [^\]]* object="slot/ca"`}, // authpriv.alert
+		{model.NoteTokenWorks, model.Done, `<86>1 \S+ node1 keyferry - hsm\.token-ok \[`},                                              // authpriv.info
 	} {
-		note := &fsm.RecordNote{Actor: h.Self().Actor, Act: c.act, Object: "slot/ca", Result: c.result, Detail: "token 42"}
+		note := &commands.RecordNote{Actor: h.Self().Actor, Act: c.act, Object: "slot/ca", Result: c.result, Detail: "token 42"}
 		if err := h.Apply(t.Context(), note, h.Self()); err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -53,15 +54,15 @@ func fillQueue(t testing.TB, y *Syslog, last int) {
 }
 
 // newTestTrail is a trail of n entries, of which every third is of node2.
-func newTestTrail(n int) *fsm.State {
-	s := &fsm.State{Cluster: fsm.Info{ID: "c1"}}
+func newTestTrail(n int) *state.State {
+	s := &state.State{Cluster: model.Info{ID: "c1"}}
 	for i := 1; i <= n; i++ {
 		name := "node1"
 		if i%3 == 0 {
 			name = "node2"
 		}
-		s.Audit = append(s.Audit, fsm.Entry{Seq: uint64(i), Time: trailEpoch, Node: name, Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "anna"},
-			Act: "slot.activate", Object: "slot/x", Result: fsm.Done, Detail: strings.Repeat("text ", 60), Hash: fmt.Sprintf("%064x", i)})
+		s.Audit = append(s.Audit, model.Entry{Seq: uint64(i), Time: trailEpoch, Node: name, Actor: model.Actor{Kind: model.ByAccount, Name: "anna"},
+			Act: "slot.activate", Object: "slot/x", Result: model.Done, Detail: strings.Repeat("text ", 60), Hash: fmt.Sprintf("%064x", i)})
 	}
 	return s
 }
@@ -312,7 +313,8 @@ action(type="omfile" file=%[5]q template="line")
 }
 
 func TestSyslogNamesAPIToken(t *testing.T) {
-	e := fsm.Entry{Seq: 1, Time: trailEpoch, Node: "node1", Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "anna", Token: "ci.abcdefgh"}, Act: "key.create", Result: fsm.Done}
+	e := model.Entry{Seq: 1, Time: trailEpoch, Node: "node1", Actor: model.Actor{Kind: model.ByAccount, Name: "anna", Token: "ci.abcdefgh"},
+		Act: "key.create", Result: model.Done}
 	text := syslogMessage(e, "c1", SyslogFacilities["local0"])
 	if !strings.Contains(text, `apiToken="ci.abcdefgh"`) || !strings.Contains(text, "account/anna with API token ci.abcdefgh: key.create") {
 		t.Errorf("message %q", text)
@@ -320,14 +322,15 @@ func TestSyslogNamesAPIToken(t *testing.T) {
 }
 
 func TestSyslogMessage(t *testing.T) {
-	e := fsm.Entry{Seq: 7, Time: trailEpoch.Add(123456789), Node: "node1", Actor: fsm.Actor{Kind: fsm.ByConsole, Name: `ro"ot`}, Act: strings.Repeat("long.act", 8),
-		Object: `slot/a]b\c`, Result: fsm.Done, Detail: "Grüße", Hash: strings.Repeat("ab", 32), ActID: "x"}
-	e.Scope = fsm.Scope{Scoped: true, Slots: fsm.ListOf(`a]b\c`, "root ca"), Keys: fsm.ListOf("aa", "bb"), Related: `certificate/CN="x"`}
-	for want, change := range map[uint8]func(*fsm.Entry){
-		severityInfo:    func(e *fsm.Entry) {},
-		severityWarning: func(e *fsm.Entry) { e.Result = fsm.Refused },
-		severityError:   func(e *fsm.Entry) { e.Result = fsm.Failed },
-		severityAlert:   func(e *fsm.Entry) { e.Alert = fsm.AlertDenied },
+	e := model.Entry{Seq: 7, Time: trailEpoch.Add(123456789), Node: "node1", Actor: model.Actor{Kind: model.ByConsole, Name: `ro"ot`},
+		Act:    strings.Repeat("long.act", 8),
+		Object: `slot/a]b\c`, Result: model.Done, Detail: "Grüße", Hash: strings.Repeat("ab", 32), ActID: "x"}
+	e.Scope = model.Scope{Scoped: true, Slots: model.ListOf(`a]b\c`, "root ca"), Keys: model.ListOf("aa", "bb"), Related: `certificate/CN="x"`}
+	for want, change := range map[uint8]func(*model.Entry){
+		severityInfo:    func(e *model.Entry) {},
+		severityWarning: func(e *model.Entry) { e.Result = model.Refused },
+		severityError:   func(e *model.Entry) { e.Result = model.Failed },
+		severityAlert:   func(e *model.Entry) { e.Alert = model.AlertDenied },
 	} {
 		e := e
 		change(&e)
@@ -341,7 +344,8 @@ func TestSyslogMessage(t *testing.T) {
 		if *m.Facility != 16 || *m.Severity != want || *m.Hostname != "node1" || *m.MsgID != e.Act[:32] || !m.Timestamp.Equal(e.Time.Truncate(time.Microsecond)) {
 			t.Errorf("%q is read as %+v", text, m)
 		}
-		if data["seq"] != "7" || data["hash"] != e.Hash || data["actor"] != e.Actor.Name || data["object"] != e.Object || data["detail"] != e.Detail || data["alert"] != e.Alert || data["act"] != e.Act || data["cluster"] != "c1" {
+		if data["seq"] != "7" || data["hash"] != e.Hash || data["actor"] != e.Actor.Name || data["object"] != e.Object || data["detail"] != e.Detail ||
+			data["alert"] != e.Alert || data["act"] != e.Act || data["cluster"] != "c1" {
 			t.Errorf("%q has the data %v", text, data)
 		}
 		if data["scoped"] != "true" || data["slots"] != "a]b\\c\troot ca" || data["keys"] != "aa bb" || data["related"] != e.Related {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // SyslogFacilities are the facilities that can be configured, by their names in RFC 5424, section 6.2.1.
@@ -31,13 +31,13 @@ const (
 // Keyferry has none of its own.
 const syslogElement = "keyferry@32473"
 
-func severityOf(e fsm.Entry) uint8 {
+func severityOf(e model.Entry) uint8 {
 	switch {
 	case e.Alert != "":
 		return severityAlert
-	case e.Result == fsm.Failed:
+	case e.Result == model.Failed:
 		return severityError
-	case e.Result == fsm.Refused:
+	case e.Result == model.Refused:
 		return severityWarning
 	}
 	return severityInfo
@@ -47,7 +47,7 @@ func severityOf(e fsm.Entry) uint8 {
 var syslogEscaper = strings.NewReplacer(`"`, `\"`, `\`, `\\`, `]`, `\]`)
 
 // syslogMessage formats an entry as in RFC 5424.
-func syslogMessage(e fsm.Entry, clusterID string, facility uint8) string {
+func syslogMessage(e model.Entry, clusterID string, facility uint8) string {
 	at := e.Time.UTC().Format("2006-01-02T15:04:05.999999Z") // as exact as the format can be
 	kind := e.Act[:min(len(e.Act), 32)]                      // MSGID has 32 characters
 	text := fmt.Sprintf("%s%s: %s %s %s", e.Actor, e.Actor.Via(), e.Act, e.Object, e.Result)

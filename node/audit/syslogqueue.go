@@ -7,7 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/store"
 	"go.etcd.io/bbolt"
 )
@@ -56,7 +57,7 @@ func seqKey(seq uint64) []byte { return binary.BigEndian.AppendUint64(nil, seq) 
 
 // copy queues the new entries of node. It returns the range of entries that were pruned from the audit log before they
 // could be copied; from is 0 if there are none.
-func (q *syslogQueue) copy(s *fsm.State, node string) (from, to uint64, err error) {
+func (q *syslogQueue) copy(s *state.State, node string) (from, to uint64, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(s.Audit) == 0 {
@@ -81,9 +82,9 @@ func (q *syslogQueue) copy(s *fsm.State, node string) (from, to uint64, err erro
 	return from, to, nil
 }
 
-func (q *syslogQueue) copyBatch(entries []fsm.Entry, node string) error {
+func (q *syslogQueue) copyBatch(entries []model.Entry, node string) error {
 	last := entries[len(entries)-1].Seq
-	var own []fsm.Entry
+	var own []model.Entry
 	for _, e := range entries {
 		if e.Node == node {
 			own = append(own, e)
@@ -104,7 +105,7 @@ func (q *syslogQueue) copyBatch(entries []fsm.Entry, node string) error {
 }
 
 // save writes entries and the cursor in one durable step.
-func (q *syslogQueue) save(cursor uint64, entries []fsm.Entry) error {
+func (q *syslogQueue) save(cursor uint64, entries []model.Entry) error {
 	err := q.store.Update(store.Syslog, func(queue *bbolt.Bucket) error {
 		for _, e := range entries {
 			b, err := json.Marshal(e)
@@ -130,11 +131,11 @@ func (q *syslogQueue) save(cursor uint64, entries []fsm.Entry) error {
 }
 
 // after returns up to n entries with numbers above seq, in order.
-func (q *syslogQueue) after(seq uint64, n int) (entries []fsm.Entry, err error) {
+func (q *syslogQueue) after(seq uint64, n int) (entries []model.Entry, err error) {
 	err = q.store.View(func(tx *bbolt.Tx) error {
 		c := tx.Bucket(store.Syslog).Cursor()
 		for k, b := c.Seek(seqKey(seq + 1)); k != nil && len(entries) < n; k, b = c.Next() {
-			var e fsm.Entry
+			var e model.Entry
 			if err := json.Unmarshal(b, &e); err != nil {
 				return err
 			}

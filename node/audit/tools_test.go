@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 )
 
@@ -28,7 +28,7 @@ func TestAuditByPublicTools(t *testing.T) {
 		script += block
 	}
 	w := newSignedTrail(t, 4)
-	w.state.Audit[2].Alert, w.state.Audit[3].ActID = fsm.AlertDenied, "act-1"
+	w.state.Audit[2].Alert, w.state.Audit[3].ActID = model.AlertDenied, "act-1"
 	w.state.Audit[1].Detail = ""
 	w.state.Audit[0].Reason, w.state.Audit[0].Values = "no-trust", "node1\tnode2"
 	w.state.Audit[3].Reason = "totp-used"
@@ -39,7 +39,8 @@ func TestAuditByPublicTools(t *testing.T) {
 	good := w.export(t)
 	run := func(lines []string) (string, error) {
 		dir := t.TempDir()
-		for name, b := range map[string][]byte{"file": []byte(strings.Join(lines, "")), "owner.pem": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: w.poc.Raw})} {
+		for name, b := range map[string][]byte{"file": []byte(strings.Join(lines, "")),
+			"owner.pem": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: w.poc.Raw})} {
 			if err := os.WriteFile(filepath.Join(dir, name), b, 0o600); err != nil {
 				t.Fatal(err)
 			}

@@ -10,7 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -29,11 +31,11 @@ type Trail struct {
 	began time.Time
 
 	mu       sync.Mutex
-	checked  fsm.Entry // the last verified entry
-	base     uint64    // the first verified entry
-	damage   string    // what is wrong with the trail; empty: nothing
-	waiting  time.Time // when the oldest entry without this node's signature was first seen
-	signErr  error     // why the last attempt to sign did not work
+	checked  model.Entry // the last verified entry
+	base     uint64      // the first verified entry
+	damage   string      // what is wrong with the trail; empty: nothing
+	waiting  time.Time   // when the oldest entry without this node's signature was first seen
+	signErr  error       // why the last attempt to sign did not work
 	verified map[string]error
 }
 
@@ -66,9 +68,9 @@ type Keys interface {
 	NodeCertificate() []byte        // of the identity key
 
 	// Registered returns the hash of this node's certificate in the state, if it is for that key.
-	Registered(*fsm.State, crypto.Signer) (string, error)
+	Registered(*state.State, crypto.Signer) (string, error)
 	// OwnersEver returns the owners that may have certified a signer of the log.
-	OwnersEver(*fsm.State) []*x509.Certificate
+	OwnersEver(*state.State) []*x509.Certificate
 }
 
 // NewTrail returns the Trail of a node. Its Status includes that of y.
@@ -103,7 +105,7 @@ func (t *Trail) Watch(ctx context.Context) {
 }
 
 // Look verifies the chain of new entries, compares the log with this node's last signature, and raises an alert once.
-func (t *Trail) Look(ctx context.Context, s *fsm.State) {
+func (t *Trail) Look(ctx context.Context, s *state.State) {
 	t.mu.Lock()
 	before := t.damage
 	err := t.check(s)
@@ -119,13 +121,13 @@ func (t *Trail) Look(ctx context.Context, s *fsm.State) {
 		return
 	}
 	t.h.Log.Error("the audit log is not what it was", "error", err)
-	if err := t.h.Acts.Note(ctx, t.h.Self().Actor, fsm.NoteAuditDiffers, "cluster/"+s.Cluster.ID, fsm.Failed, err.Error()); err != nil {
+	if err := t.h.Acts.Note(ctx, t.h.Self().Actor, model.NoteAuditDiffers, "cluster/"+s.Cluster.ID, model.Failed, err.Error()); err != nil {
 		t.h.Log.Error("that could not be recorded", "error", err)
 	}
 }
 
 // check verifies the chain from the last verified entry, or from the oldest if that one is no longer in the log.
-func (t *Trail) check(s *fsm.State) error {
+func (t *Trail) check(s *state.State) error {
 	if len(s.Audit) == 0 {
 		return nil
 	}
@@ -134,7 +136,7 @@ func (t *Trail) check(s *fsm.State) error {
 		prev, from = e.Hash, int(e.Seq-s.Audit[0].Seq)+1
 	} else {
 		t.base = s.Audit[0].Seq
-		if t.base == 1 && prev != fsm.ChainStart(s.Cluster.ID) {
+		if t.base == 1 && prev != model.ChainStart(s.Cluster.ID) {
 			return errors.New("the audit log begins as that of another cluster")
 		}
 	}
@@ -148,7 +150,7 @@ func (t *Trail) check(s *fsm.State) error {
 }
 
 // compare checks the log against this node's last signature. Shortly after a start, the signed entry may not have arrived yet.
-func (t *Trail) compare(s *fsm.State) error {
+func (t *Trail) compare(s *state.State) error {
 	own, err := store.Get[ownCheckpoint](t.h.Store, store.Trail, store.Single)
 	if errors.Is(err, store.ErrAbsent) {
 		return nil
@@ -166,7 +168,7 @@ func (t *Trail) compare(s *fsm.State) error {
 }
 
 // lastEntry returns the newest entry, or the zero Entry.
-func lastEntry(s *fsm.State) (e fsm.Entry) {
+func lastEntry(s *state.State) (e model.Entry) {
 	if n := len(s.Audit); n > 0 {
 		e = s.Audit[n-1]
 	}
@@ -174,7 +176,7 @@ func lastEntry(s *fsm.State) (e fsm.Entry) {
 }
 
 // lastCheckpoint returns the newest signature of a node.
-func lastCheckpoint(s *fsm.State, node string) (c fsm.Checkpoint) {
+func lastCheckpoint(s *state.State, node string) (c model.Checkpoint) {
 	for _, other := range s.Checkpoints {
 		if other.Node == node && other.Seq > c.Seq {
 			c = other
@@ -184,7 +186,7 @@ func lastCheckpoint(s *fsm.State, node string) (c fsm.Checkpoint) {
 }
 
 // due returns when the node should sign next, and whether there is anything to sign.
-func (t *Trail) due(s *fsm.State, now time.Time) (time.Time, bool) {
+func (t *Trail) due(s *state.State, now time.Time) (time.Time, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	last := lastEntry(s).Seq
@@ -205,7 +207,7 @@ func (t *Trail) due(s *fsm.State, now time.Time) (time.Time, bool) {
 
 // Sign signs the log up to its last entry. It stores the signature before it replicates it: from then on this node
 // requires the cluster's log to match.
-func (t *Trail) Sign(ctx context.Context, s *fsm.State) (err error) {
+func (t *Trail) Sign(ctx context.Context, s *state.State) (err error) {
 	defer func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -238,7 +240,7 @@ func (t *Trail) Sign(ctx context.Context, s *fsm.State) (err error) {
 	if err := t.h.Store.Put(store.Trail, store.Single, ownCheckpoint{e.Seq, e.Hash, jws}); err != nil {
 		return err
 	}
-	return t.h.Apply(ctx, &fsm.SignAudit{Seq: e.Seq, Hash: e.Hash, Signer: signer, Statement: jws}, t.h.Self())
+	return t.h.Apply(ctx, &commands.SignAudit{Seq: e.Seq, Hash: e.Hash, Signer: signer, Statement: jws}, t.h.Self())
 }
 
 // finalSignTimeout limits the signing of new entries when a node stops: a busy disk may need some seconds.
@@ -280,7 +282,7 @@ func (t *Trail) SignError() error {
 
 // Covering finds the first signature of entry seq or a later one, and verifies it against this node's owner
 // certificate. ok is false when no node has signed that far.
-func (t *Trail) Covering(s *fsm.State, seq uint64) (c fsm.Checkpoint, ok bool, err error) {
+func (t *Trail) Covering(s *state.State, seq uint64) (c model.Checkpoint, ok bool, err error) {
 	for _, other := range s.Checkpoints {
 		if other.Seq >= seq && (!ok || other.Seq < c.Seq) {
 			c, ok = other, true
@@ -293,7 +295,7 @@ func (t *Trail) Covering(s *fsm.State, seq uint64) (c fsm.Checkpoint, ok bool, e
 }
 
 // Verify checks a signature: that it fits the trail, and that a member of this cluster made it.
-func (t *Trail) Verify(s *fsm.State, c fsm.Checkpoint) error {
+func (t *Trail) Verify(s *state.State, c model.Checkpoint) error {
 	if e, ok := s.EntryAt(c.Seq); !ok || e.Hash != c.Hash {
 		return fmt.Errorf("entry %d is not the one that %s signed", c.Seq, c.Node)
 	}
@@ -332,7 +334,7 @@ func (t *Trail) reportForged(ctx context.Context) {
 		}
 
 		t.h.Log.Error("the cluster's log or state was made up", "index", f.Index, "what", detail)
-		err := t.h.Acts.Note(ctx, t.h.Self().Actor, fsm.NoteForged, "node/"+t.h.Name(), fsm.Failed, detail)
+		err := t.h.Acts.Note(ctx, t.h.Self().Actor, model.NoteForged, "node/"+t.h.Name(), model.Failed, detail)
 		if err == nil {
 			continue
 		}

@@ -5,17 +5,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // chained is the state of a cluster with n audit entries.
-func chained(n int) *fsm.State {
-	s := &fsm.State{Cluster: fsm.Info{ID: "c1"}, AuditBase: fsm.ChainStart("c1")}
+func chained(n int) *state.State {
+	s := &state.State{Cluster: model.Info{ID: "c1"}, AuditBase: model.ChainStart("c1")}
 	prev := s.AuditBase
 	for i := range n {
-		e := fsm.Entry{Seq: uint64(i + 1), Act: "slot.activate", Result: fsm.Done}
+		e := model.Entry{Seq: uint64(i + 1), Act: "slot.activate", Result: model.Done}
 		e.Hash = e.Chained(prev)
 		prev = e.Hash
 		s.Audit = append(s.Audit, e)
@@ -49,7 +50,7 @@ func TestTrailCheck(t *testing.T) {
 		t.Errorf("a shortened trail: %v", err)
 	}
 
-	s.AuditBase = fsm.ChainStart("c1")
+	s.AuditBase = model.ChainStart("c1")
 	if err := NewTrail(nil, nil, nil).check(s); err == nil {
 		t.Error("a shortened trail with another base passes")
 	}
@@ -59,12 +60,12 @@ func TestTrailCheck(t *testing.T) {
 func TestTrailDue(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		trail := NewTrail(&acts.Host{Node: "node1"}, nil, nil)
-		s := &fsm.State{}
+		s := &state.State{}
 		if _, some := trail.due(s, time.Now()); some {
 			t.Error("there is nothing to sign")
 		}
 
-		s.Audit = []fsm.Entry{{Seq: 1}}
+		s.Audit = []model.Entry{{Seq: 1}}
 		first := time.Now()
 		for range 3 {
 			if due, some := trail.due(s, time.Now()); !some || !due.Equal(first.Add(signEvery)) {
@@ -82,22 +83,22 @@ func TestTrailDue(t *testing.T) {
 			time.Hour:       signEvery,
 		} {
 			young.waiting = time.Time{}
-			if due, some := young.due(&fsm.State{Audit: []fsm.Entry{{Seq: 1, Time: now.Add(-age)}}}, now); !some || due.Sub(now) != want {
+			if due, some := young.due(&state.State{Audit: []model.Entry{{Seq: 1, Time: now.Add(-age)}}}, now); !some || due.Sub(now) != want {
 				t.Errorf("a trail that is %v old is signed after %v, %v", age, due.Sub(now), some)
 			}
 		}
 
-		s.Checkpoints = []fsm.Checkpoint{{Node: "node2", Seq: 1}}
+		s.Checkpoints = []model.Checkpoint{{Node: "node2", Seq: 1}}
 		if _, some := trail.due(s, time.Now()); !some {
 			t.Error("another node's signature counts as this one's")
 		}
 
-		s.Audit = []fsm.Entry{{Seq: signAfter}}
+		s.Audit = []model.Entry{{Seq: signAfter}}
 		if due, some := trail.due(s, time.Now()); !some || due.After(time.Now()) {
 			t.Errorf("500 entries: due %v, %v", due, some)
 		}
 
-		s.Checkpoints = []fsm.Checkpoint{{Node: "node1", Seq: signAfter}}
+		s.Checkpoints = []model.Checkpoint{{Node: "node1", Seq: signAfter}}
 		if _, some := trail.due(s, time.Now()); some {
 			t.Error("all is signed")
 		}

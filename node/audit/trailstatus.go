@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // AuditStatus is the state of the audit log, as this node sees it.
@@ -66,7 +66,7 @@ func (t *Trail) Status() AuditStatus {
 }
 
 // RecentAlerts counts the entries with an alert in the AlertWindow before now.
-func RecentAlerts(s *fsm.State, now time.Time) int {
+func RecentAlerts(s *state.State, now time.Time) int {
 	n := 0
 	for i := len(s.Audit) - 1; i >= 0 && now.Sub(s.Audit[i].Time) < AlertWindow; i-- {
 		if s.Audit[i].Alert != "" {

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -167,7 +167,7 @@ func (v *verifier) processLine(text []byte) bool {
 		if l.Entry.Alert != "" {
 			v.Alerts++
 		}
-		if e := l.Entry; e.Reason != "" && e.Detail != fsm.Sentence(e.Reason, e.Values) && v.reworded == 0 {
+		if e := l.Entry; e.Reason != "" && e.Detail != model.Sentence(e.Reason, e.Values) && v.reworded == 0 {
 			v.reworded = e.Seq
 		}
 		v.chain.entry(v.line, *l.Entry)
@@ -240,17 +240,17 @@ func (v *verifier) begin(h *header) error {
 		switch {
 		case v.given.Equal(owner):
 		case slices.ContainsFunc(v.formerOwners, owner.Equal):
-			v.report("the file is from the time of an owner before (SHA-256 %s): to verify it, give that one first", fsm.CertificateHash(owner.Raw))
+			v.report("the file is from the time of an owner before (SHA-256 %s): to verify it, give that one first", model.CertificateHash(owner.Raw))
 		default:
 			v.report("the file names another owner certificate (SHA-256 %s) than the one given: it is of another cluster, or was made up",
-				fsm.CertificateHash(owner.Raw))
+				model.CertificateHash(owner.Raw))
 		}
 		owner = v.given
 	}
-	v.Owner = fsm.CertificateHash(owner.Raw)
+	v.Owner = model.CertificateHash(owner.Raw)
 	v.readSigners(owner, others)
 	v.chain.start(h.First, h.Before)
-	if h.First == 1 && h.Before != fsm.ChainStart(h.Cluster) {
+	if h.First == 1 && h.Before != model.ChainStart(h.Cluster) {
 		v.report("line 1: the chain does not begin as that of cluster %s must", h.Cluster)
 	}
 	return nil
@@ -363,7 +363,7 @@ func (v *verifier) addNotes() {
 		for _, other := range v.unknown {
 			note("only the node that exported says that the cluster had another owner before (SHA-256 %s), "+
 				"so signatures that rest on that owner are not counted: give its certificate as well, "+
-				"if you have it from somebody you trust", fsm.CertificateHash(other.Raw))
+				"if you have it from somebody you trust", model.CertificateHash(other.Raw))
 		}
 	}
 	if len(v.Signed) == 1 && len(v.signers.nodes()) > 1 {

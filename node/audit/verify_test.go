@@ -12,14 +12,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
 // A signedTrail is a cluster's audit trail with keys that are in no HSM.
 type signedTrail struct {
-	state *fsm.State
+	state *state.State
 	poc   *x509.Certificate
 	owner *ecdsa.PrivateKey
 	keys  map[string]*ecdsa.PrivateKey
@@ -38,17 +39,18 @@ func newSignedTrail(t testing.TB, n int) *signedTrail {
 	if w.poc, err = x509.ParseCertificate(der); err != nil {
 		t.Fatal(err)
 	}
-	w.state = &fsm.State{Cluster: fsm.Info{ID: "c1", Name: "Test", Owner: der}, Nodes: map[string]fsm.Node{}, Signers: map[string]fsm.Signer{}}
+	w.state = &state.State{Cluster: model.Info{ID: "c1", Name: "Test", Owner: der}, Nodes: map[string]model.Node{}, Signers: map[string]model.Signer{}}
 	for _, name := range []string{"node1", "node2"} {
 		w.keys[name] = newP521(t)
 		pic := w.identity(t, name, w.keys[name], trailEpoch)
-		w.state.Nodes[name] = fsm.Node{Name: name, Key: fsm.KeyHash(pic), Identity: pic.Raw}
-		w.state.Signers[fsm.CertificateHash(pic.Raw)] = fsm.Signer{Node: name, Identity: pic.Raw}
+		w.state.Nodes[name] = model.Node{Name: name, Key: model.KeyHash(pic), Identity: pic.Raw}
+		w.state.Signers[model.CertificateHash(pic.Raw)] = model.Signer{Node: name, Identity: pic.Raw}
 	}
-	w.state.AuditBase = fsm.ChainStart("c1")
+	w.state.AuditBase = model.ChainStart("c1")
 	for i := range n {
-		w.state.Audit = append(w.state.Audit, fsm.Entry{Seq: uint64(i + 1), Time: trailEpoch.Add(time.Duration(i) * time.Second), Node: "node1",
-			Actor: fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, Act: "slot.activate", Object: "slot/payments <&>", Result: fsm.Done, Detail: fmt.Sprintf("in %d s, Grüße", i)})
+		w.state.Audit = append(w.state.Audit, model.Entry{Seq: uint64(i + 1), Time: trailEpoch.Add(time.Duration(i) * time.Second), Node: "node1",
+			Actor: model.Actor{Kind: model.ByAccount, Name: "anna"}, Act: "slot.activate", Object: "slot/payments <&>", Result: model.Done,
+			Detail: fmt.Sprintf("in %d s, Grüße", i)})
 	}
 	w.chain()
 	for i := 5; i <= n; i += 5 {
@@ -102,11 +104,13 @@ func (w *signedTrail) sign(t testing.TB, node string, seq uint64) {
 	if !ok {
 		t.Fatalf("no entry %d", seq)
 	}
-	jws, err := syncpkg.SignAuditCheckpoint(syncpkg.AuditCheckpoint{Cluster: "c1", Node: node, Seq: seq, Hash: e.Hash, Time: e.Time.Add(time.Minute)}, w.keys[node])
+	jws, err := syncpkg.SignAuditCheckpoint(syncpkg.AuditCheckpoint{Cluster: "c1", Node: node, Seq: seq, Hash: e.Hash,
+		Time: e.Time.Add(time.Minute)}, w.keys[node])
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.state.Checkpoints = append(w.state.Checkpoints, fsm.Checkpoint{Node: node, Seq: seq, Hash: e.Hash, Time: e.Time, Signer: fsm.CertificateHash(w.state.Nodes[node].Identity), Statement: jws})
+	w.state.Checkpoints = append(w.state.Checkpoints,
+		model.Checkpoint{Node: node, Seq: seq, Hash: e.Hash, Time: e.Time, Signer: model.CertificateHash(w.state.Nodes[node].Identity), Statement: jws})
 }
 
 // export writes the trail as node1 exports it, in lines with their newlines.
@@ -150,7 +154,7 @@ func TestVerifyAudit(t *testing.T) {
 	if got := strings.Join(v.Notes, "\n"); got != "the entries after 20 are vouched for by the end line of node1 alone" {
 		t.Errorf("notes:\n%s", got)
 	}
-	if v := verify(t, w.export(t), nil); !v.Intact() || v.Anchored || v.Owner != fsm.CertificateHash(w.poc.Raw) {
+	if v := verify(t, w.export(t), nil); !v.Intact() || v.Anchored || v.Owner != model.CertificateHash(w.poc.Raw) {
 		t.Errorf("without an owner certificate: %+v", v)
 	}
 	w.state.AuditBase, w.state.Audit = w.state.Audit[6].Hash, w.state.Audit[7:] // the oldest were forgotten
@@ -189,40 +193,41 @@ func TestVerifyAuditDamage(t *testing.T) {
 		lines []string
 		want  string // all findings
 	}{
-		"detail changed":       {edit(at(7), "in 6 s", "in 9 s"), "line 9: entry 7 was changed"},
-		"actor changed":        {edit(at(23), "anna", "Anna"), "line 28: entry 23 was changed"},
-		"hash changed":         {edit(at(7), `"hash":"`+w.state.Audit[6].Hash[:1], `"hash":"`+flipHex(w.state.Audit[6].Hash[:1])), "line 9: entry 7 was changed"},
-		"alert taken out":      {edit(at(7), `"hash"`, `"alert":"denied","hash"`), "line 9: entry 7 was changed"},
-		"two changed":          {edit(at(7), "in 6 s", "in 9 s"), "line 9: entry 7 was changed"},
-		"not JSON":             {edit(at(7), `{"entry"`, `{entry`), "line 9: entry 7 was changed: invalid character"},
-		"other spacing":        {edit(at(7), `"seq":7,`, `"seq": 7,`), "line 9: entry 7 was changed: it is not in the one form"},
-		"field twice":          {edit(at(7), `"seq":7,`, `"seq":1,"seq":7,`), "line 9: entry 7 was changed: it is not in the one form"},
-		"unknown field":        {edit(at(7), `"seq":7,`, `"seq":7,"x":1,`), "line 9: entry 7 was changed: json: unknown field"},
-		"bad UTF-8":            {edit(at(7), "Grüße", "Gr\xffe"), "line 9: entry 7 was changed: it is not in the one form"},
-		"null byte":            {edit(at(7), "Grüße", "\x00"), "line 9: entry 7 was changed: invalid character"},
-		"huge line":            {edit(at(7), "Grüße", strings.Repeat("x", maxLine)), "line 9: entry 7 was changed: it is longer than"},
-		"empty line":           {edit(at(7), good[at(7)], "\n"), "line 9: entry 7 was changed: EOF"},
-		"first dropped":        {drop(at(1), 1), "entry 1 is missing before line 2"},
-		"middle dropped":       {drop(at(8), 1), "entry 8 is missing before line 10"},
-		"three dropped":        {drop(at(7), 3), "entries 7 to 9 are missing before line 9"},
-		"last dropped":         {drop(at(23), 1), "entry 23 is missing at the end, before line 28"},
-		"signature dropped":    {drop(signature, 1), "1 signature of nodes under the trail, which node1 had exported, are missing"},
-		"end line dropped":     {drop(last, 1), "the end is cut off after entry 23: there is no end line"},
-		"end cut":              {good[:at(18)+1], "the end is cut off after entry 18"},
-		"end cut in a line":    {append(slices.Clone(good[:at(18)]), good[at(18)][:50]), "line 22 was changed: unexpected EOF\nthe end is cut off after entry 17"},
-		"newline at end":       {append(slices.Clone(good[:last]), strings.TrimSuffix(good[last], "\n")), "the end is cut off"},
-		"neighbours swapped":   {swap(at(7), at(8)), "entries 7 and 8 are swapped (lines 9 and 10)"},
-		"far swapped":          {swap(at(7), at(19)), "entries 7 and 19 are swapped (lines 9 and 23)"},
-		"one apart swapped":    {swap(at(7), at(9)), "entries 7 and 9 are swapped (lines 9 and 11)"},
-		"moved back":           {move(at(3), at(13)-1), "entry 3 is missing before line 4\nline 15: entry 3 is out of place"},
-		"twice":                {slices.Insert(slices.Clone(good), at(9), good[at(7)]), "line 11: entry 7 is out of place"},
-		"header dropped":       {good[1:], "line 1: this is not an exported audit log"},
-		"header twice":         {slices.Insert(slices.Clone(good), 5, good[0]), "line 6: a second header"},
-		"nothing":              {nil, "the file is empty"},
-		"something behind":     {append(slices.Clone(good), good[1]), "something follows after the end line"},
-		"other file":           {[]string{"-----BEGIN CERTIFICATE-----\n"}, "line 1: this is not an exported audit log"},
-		"first by the header":  {edit(0, `"first":1,`, `"first":2,`), "line 2: entry 1 is out of place"},
-		"base changed":         {edit(0, `"before":"`+w.state.AuditBase[:1], `"before":"`+flipHex(w.state.AuditBase[:1])), "line 1: the chain does not begin as that of cluster c1 must\nline 2: entry 1 was changed"},
+		"detail changed":      {edit(at(7), "in 6 s", "in 9 s"), "line 9: entry 7 was changed"},
+		"actor changed":       {edit(at(23), "anna", "Anna"), "line 28: entry 23 was changed"},
+		"hash changed":        {edit(at(7), `"hash":"`+w.state.Audit[6].Hash[:1], `"hash":"`+flipHex(w.state.Audit[6].Hash[:1])), "line 9: entry 7 was changed"},
+		"alert taken out":     {edit(at(7), `"hash"`, `"alert":"denied","hash"`), "line 9: entry 7 was changed"},
+		"two changed":         {edit(at(7), "in 6 s", "in 9 s"), "line 9: entry 7 was changed"},
+		"not JSON":            {edit(at(7), `{"entry"`, `{entry`), "line 9: entry 7 was changed: invalid character"},
+		"other spacing":       {edit(at(7), `"seq":7,`, `"seq": 7,`), "line 9: entry 7 was changed: it is not in the one form"},
+		"field twice":         {edit(at(7), `"seq":7,`, `"seq":1,"seq":7,`), "line 9: entry 7 was changed: it is not in the one form"},
+		"unknown field":       {edit(at(7), `"seq":7,`, `"seq":7,"x":1,`), "line 9: entry 7 was changed: json: unknown field"},
+		"bad UTF-8":           {edit(at(7), "Grüße", "Gr\xffe"), "line 9: entry 7 was changed: it is not in the one form"},
+		"null byte":           {edit(at(7), "Grüße", "\x00"), "line 9: entry 7 was changed: invalid character"},
+		"huge line":           {edit(at(7), "Grüße", strings.Repeat("x", maxLine)), "line 9: entry 7 was changed: it is longer than"},
+		"empty line":          {edit(at(7), good[at(7)], "\n"), "line 9: entry 7 was changed: EOF"},
+		"first dropped":       {drop(at(1), 1), "entry 1 is missing before line 2"},
+		"middle dropped":      {drop(at(8), 1), "entry 8 is missing before line 10"},
+		"three dropped":       {drop(at(7), 3), "entries 7 to 9 are missing before line 9"},
+		"last dropped":        {drop(at(23), 1), "entry 23 is missing at the end, before line 28"},
+		"signature dropped":   {drop(signature, 1), "1 signature of nodes under the trail, which node1 had exported, are missing"},
+		"end line dropped":    {drop(last, 1), "the end is cut off after entry 23: there is no end line"},
+		"end cut":             {good[:at(18)+1], "the end is cut off after entry 18"},
+		"end cut in a line":   {append(slices.Clone(good[:at(18)]), good[at(18)][:50]), "line 22 was changed: unexpected EOF\nthe end is cut off after entry 17"},
+		"newline at end":      {append(slices.Clone(good[:last]), strings.TrimSuffix(good[last], "\n")), "the end is cut off"},
+		"neighbours swapped":  {swap(at(7), at(8)), "entries 7 and 8 are swapped (lines 9 and 10)"},
+		"far swapped":         {swap(at(7), at(19)), "entries 7 and 19 are swapped (lines 9 and 23)"},
+		"one apart swapped":   {swap(at(7), at(9)), "entries 7 and 9 are swapped (lines 9 and 11)"},
+		"moved back":          {move(at(3), at(13)-1), "entry 3 is missing before line 4\nline 15: entry 3 is out of place"},
+		"twice":               {slices.Insert(slices.Clone(good), at(9), good[at(7)]), "line 11: entry 7 is out of place"},
+		"header dropped":      {good[1:], "line 1: this is not an exported audit log"},
+		"header twice":        {slices.Insert(slices.Clone(good), 5, good[0]), "line 6: a second header"},
+		"nothing":             {nil, "the file is empty"},
+		"something behind":    {append(slices.Clone(good), good[1]), "something follows after the end line"},
+		"other file":          {[]string{"-----BEGIN CERTIFICATE-----\n"}, "line 1: this is not an exported audit log"},
+		"first by the header": {edit(0, `"first":1,`, `"first":2,`), "line 2: entry 1 is out of place"},
+		"base changed": {edit(0, `"before":"`+w.state.AuditBase[:1], `"before":"`+flipHex(w.state.AuditBase[:1])),
+			"line 1: the chain does not begin as that of cluster c1 must\nline 2: entry 1 was changed"},
 		"cluster changed":      {edit(0, `"cluster":"c1"`, `"cluster":"c2"`), "line 1: the chain does not begin as that of cluster c2 must"},
 		"name changed":         {edit(0, `"name":"Test"`, `"name":"Best"`), "something in the file was changed after node1 exported it"},
 		"signature elsewhere":  {move(signature, signature+1), "node2's signature under entry 5 stands after entry 6"},
@@ -301,8 +306,9 @@ func TestVerifyAuditForged(t *testing.T) {
 	// A stranger signs all of it, with an owner certificate of his own.
 	stranger := newSignedTrail(t, 23)
 	made := stranger.export(t)
-	check("another cluster's owner", made, "the file names another owner certificate", "the owner certificate does not vouch for a signer", "the end line does not hold")
-	if v := verify(t, made, nil); !v.Intact() || v.Anchored || v.Owner == fsm.CertificateHash(w.poc.Raw) {
+	check("another cluster's owner", made, "the file names another owner certificate", "the owner certificate does not vouch for a signer",
+		"the end line does not hold")
+	if v := verify(t, made, nil); !v.Intact() || v.Anchored || v.Owner == model.CertificateHash(w.poc.Raw) {
 		t.Errorf("without an owner certificate a whole file passes, with another fingerprint: %+v", v)
 	}
 	check("certificates replaced", append([]string{made[0]}, good[1:]...), "the file names another owner certificate", "does not hold")
@@ -323,7 +329,8 @@ func TestVerifyAuditTakenOverNode(t *testing.T) {
 	w.chain()
 	w.sign(t, "node1", 8)
 	v := verify(t, w.export(t), w.poc)
-	if notes := strings.Join(v.Notes, "\n"); !v.Intact() || !strings.Contains(notes, "no signature of node2") || !strings.Contains(notes, "all signatures are of node1") {
+	if notes := strings.Join(v.Notes, "\n"); !v.Intact() || !strings.Contains(notes, "no signature of node2") ||
+		!strings.Contains(notes, "all signatures are of node1") {
 		t.Errorf("verdict %+v", v)
 	}
 }
@@ -343,7 +350,8 @@ func TestVerifyAuditBytes(t *testing.T) {
 			if v.Intact() {
 				t.Fatalf("line %d, byte %d of %q: not noticed", c.line+1, i, good[c.line])
 			}
-			if c.line == entry && !strings.HasPrefix(v.Findings[0], fmt.Sprintf("line %d: entry 3 was changed", entry+1)) && !bytes.Contains(b[:20], []byte{'\n'}) && i > 20 && i < len(b)-1 {
+			if c.line == entry && !strings.HasPrefix(v.Findings[0], fmt.Sprintf("line %d: entry 3 was changed", entry+1)) &&
+				!bytes.Contains(b[:20], []byte{'\n'}) && i > 20 && i < len(b)-1 {
 				t.Errorf("byte %d: %v", i, v.Findings)
 			}
 		}
@@ -414,7 +422,8 @@ func TestVerifyAuditAPITokens(t *testing.T) {
 // words that this program does not know, is verified like any other.
 func TestVerifyAuditReasons(t *testing.T) {
 	w := newSignedTrail(t, 9)
-	for i, e := range []fsm.Entry{{Reason: "no-app", Values: "ejbca", Detail: fsm.Sentence("no-app", "ejbca")}, {Reason: "of-later", Values: "a\tb", Detail: "a is not b"}} {
+	for i, e := range []model.Entry{{Reason: "no-app", Values: "ejbca", Detail: model.Sentence("no-app", "ejbca")},
+		{Reason: "of-later", Values: "a\tb", Detail: "a is not b"}} {
 		w.state.Audit[3+i].Reason, w.state.Audit[3+i].Values, w.state.Audit[3+i].Detail = e.Reason, e.Values, e.Detail
 	}
 	w.chain()

@@ -15,7 +15,8 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/backups/strangers"
@@ -94,7 +95,7 @@ var errStopped = errs.Mark(errs.ErrUnavailable, "the node was stopped before the
 // New returns the Backups of a node, with what it has stored about earlier ones. Automatic backups begin once Watch runs.
 func New(h *acts.Host, around Around) *Backups {
 	b := &Backups{h: h, deps: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
-	known, err := store.Get[[]fsm.BackupRun](h.Store, store.Backups, store.Single)
+	known, err := store.Get[[]model.BackupRun](h.Store, store.Backups, store.Single)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		h.Log.Error("it is not known how the last backups went", "error", err)
 	}
@@ -108,7 +109,7 @@ func New(h *acts.Host, around Around) *Backups {
 	b.loadStrangers()
 	targets := b.newTargets(around.Targets, around.Added)
 	for _, t := range targets {
-		if i := slices.IndexFunc(known, func(r fsm.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
+		if i := slices.IndexFunc(known, func(r model.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
 			t.run = known[i]
 		}
 	}
@@ -117,12 +118,12 @@ func New(h *acts.Host, around Around) *Backups {
 }
 
 // Run creates a backup and stores it at each target. The error names each that failed.
-func (b *Backups) Run(ctx context.Context, caller fsm.Caller) (backup.Manifest, error) {
+func (b *Backups) Run(ctx context.Context, caller callers.Caller) (backup.Manifest, error) {
 	return b.run(ctx, caller, b.active(), false, func(*target) {})
 }
 
 // run creates a backup and stores it at some targets. It calls done for each target as soon as the attempt there has ended.
-func (b *Backups) run(ctx context.Context, caller fsm.Caller, targets []*target, automatic bool, done func(*target)) (backup.Manifest, error) {
+func (b *Backups) run(ctx context.Context, caller callers.Caller, targets []*target, automatic bool, done func(*target)) (backup.Manifest, error) {
 	var names []string
 	for _, t := range targets {
 		names = append(names, t.Name)
@@ -235,7 +236,7 @@ func (t *target) put(f *os.File, size int64, m backup.Manifest, closing <-chan s
 
 // recordResult records the result of a backup at a target.
 func (b *Backups) recordResult(t *target, stored catalog.Record, err error) {
-	b.updateRun(t, func(r *fsm.BackupRun) {
+	b.updateRun(t, func(r *model.BackupRun) {
 		r.Time = b.h.Now().UTC().Truncate(time.Second)
 		r.Error = ""
 		switch {
@@ -250,7 +251,7 @@ func (b *Backups) recordResult(t *target, stored catalog.Record, err error) {
 }
 
 // updateRun changes and stores the run of a target.
-func (b *Backups) updateRun(t *target, change func(*fsm.BackupRun)) {
+func (b *Backups) updateRun(t *target, change func(*model.BackupRun)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := t.run
@@ -262,7 +263,7 @@ func (b *Backups) updateRun(t *target, change func(*fsm.BackupRun)) {
 
 // storeRuns stores the runs of all targets. The caller holds b.mu.
 func (b *Backups) storeRuns() {
-	var runs []fsm.BackupRun
+	var runs []model.BackupRun
 	for _, t := range b.all() {
 		runs = append(runs, t.run)
 	}
@@ -273,7 +274,7 @@ func (b *Backups) storeRuns() {
 
 // Download creates a backup for a user to download. It does not count as stored, because its location is unknown. The caller
 // closes the file.
-func (b *Backups) Download(ctx context.Context, caller fsm.Caller) (backup.Manifest, *os.File, error) {
+func (b *Backups) Download(ctx context.Context, caller callers.Caller) (backup.Manifest, *os.File, error) {
 	made, err := b.create(ctx, caller, "to be downloaded", func(newBackup) error { return nil })
 	return made.Manifest, made.file, err
 }

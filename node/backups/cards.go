@@ -12,7 +12,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -29,10 +32,10 @@ type CardRequest struct {
 }
 
 // AskCard creates a request to register a card for holder.
-func (b *Backups) AskCard(actor fsm.Actor, holder string) (CardRequest, error) {
+func (b *Backups) AskCard(actor model.Actor, holder string) (CardRequest, error) {
 	s := b.h.State()
 	now := b.h.Now().UTC()
-	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
+	if err := state.Authorize(s, actor, b.h.Name(), model.MayManageBackups, ""); err != nil {
 		return CardRequest{}, err
 	}
 	holder = strings.TrimSpace(holder)
@@ -45,12 +48,12 @@ func (b *Backups) AskCard(actor fsm.Actor, holder string) (CardRequest, error) {
 }
 
 // AddCard registers the card that gave this answer, and returns its check value. A card that is known gets another holder.
-func (b *Backups) AddCard(ctx context.Context, caller fsm.Caller, answer []byte) (string, error) {
+func (b *Backups) AddCard(ctx context.Context, caller callers.Caller, answer []byte) (string, error) {
 	r, point, err := b.cardRequests.Registered(answer, caller.String(), b.h.Now())
 	if err != nil {
 		return "", b.h.Acts.RefuseCardAnswer(caller.Actor, err)
 	}
-	return fsm.CardCheck(point), b.h.Apply(ctx, &fsm.PutBackupCard{Point: point, Holder: r.Holder}, caller)
+	return model.CardCheck(point), b.h.Apply(ctx, &commands.PutBackupCard{Point: point, Holder: r.Holder}, caller)
 }
 
 // futureLock is a placeholder for the lock (the encrypted backup key) in a review, which comes before the HSM creates that key.
@@ -58,13 +61,13 @@ const futureLock = "{}"
 
 // Protect creates a backup key that smart cards open, and uses it for later backups. cards has their check values, and need is how
 // many of their holders must take part.
-func (b *Backups) Protect(ctx context.Context, caller fsm.Caller, need int, cards []string) error {
+func (b *Backups) Protect(ctx context.Context, caller callers.Caller, need int, cards []string) error {
 	s := b.h.State()
-	if err := fsm.Authorize(s, caller.Actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
+	if err := state.Authorize(s, caller.Actor, b.h.Name(), model.MayManageBackups, ""); err != nil {
 		return err
 	}
 
-	cmd := &fsm.ProtectBackups{Need: need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
+	cmd := &commands.ProtectBackups{Need: need, Replaces: s.Backup.Cards.Digest(), Lock: []byte(futureLock)}
 	var people []string // each person has one share, which any of their cards opens
 	var points [][]byte
 	var copies []hsm.Copy
@@ -87,7 +90,7 @@ func (b *Backups) Protect(ctx context.Context, caller fsm.Caller, need int, card
 		return acts.Refuse("%d of %d people cannot open the keys in backups: choose cards of up to %d people, and how many of them are needed. "+
 			"Several cards of one person count as one", need, len(people), hsm.MaxShares)
 	}
-	if err := s.Review(ctx, cmd, caller); err != nil {
+	if err := caller.Review(ctx, s, cmd); err != nil {
 		return err
 	}
 
@@ -110,8 +113,8 @@ func (b *Backups) Protect(ctx context.Context, caller fsm.Caller, need int, card
 }
 
 // FindCard finds a card by its check value, with or without blanks, or by its holder.
-func FindCard(s *fsm.State, name string) (fsm.BackupCard, error) {
-	var found []fsm.BackupCard
+func FindCard(s *state.State, name string) (model.BackupCard, error) {
+	var found []model.BackupCard
 	for _, c := range s.Backup.Cards.Known {
 		if c.Holder == name || strings.EqualFold(strings.ReplaceAll(c.Check(), " ", ""), strings.ReplaceAll(name, " ", "")) {
 			found = append(found, c)
@@ -119,11 +122,11 @@ func FindCard(s *fsm.State, name string) (fsm.BackupCard, error) {
 	}
 	switch len(found) {
 	case 0:
-		return fsm.BackupCard{}, acts.Refuse("no smart card %q is registered", name)
+		return model.BackupCard{}, acts.Refuse("no smart card %q is registered", name)
 	case 1:
 		return found[0], nil
 	}
-	return fsm.BackupCard{}, acts.Refuse("%s has several cards: name one by its check value", name)
+	return model.BackupCard{}, acts.Refuse("%s has several cards: name one by its check value", name)
 }
 
 // CardsView lists the smart cards for backups.
@@ -166,7 +169,7 @@ func (v CardsView) Holders() (names []string) {
 	return names
 }
 
-func cardsView(c fsm.BackupCards) CardsView {
+func cardsView(c model.BackupCards) CardsView {
 	v := CardsView{Need: c.Need, Set: c.Set, By: c.By, Cards: []CardView{}}
 	if lock, err := ReadLock(c.Lock); err == nil {
 		v.Check = card.Check(lock.Public)
@@ -178,10 +181,10 @@ func cardsView(c fsm.BackupCards) CardsView {
 }
 
 // HolderNames returns the card holder for each share of a lock, or "" if unknown.
-func HolderNames(lock hsm.Lock, known []fsm.BackupCard) []string {
+func HolderNames(lock hsm.Lock, known []model.BackupCard) []string {
 	names := make([]string, len(lock.Shares))
 	for i, s := range lock.Shares {
-		j := slices.IndexFunc(known, func(c fsm.BackupCard) bool {
+		j := slices.IndexFunc(known, func(c model.BackupCard) bool {
 			return slices.ContainsFunc(s.Holders, func(h hsm.Holder) bool { return bytes.Equal(h.Point, c.Point) })
 		})
 		if j >= 0 {

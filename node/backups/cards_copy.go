@@ -10,7 +10,11 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -21,7 +25,7 @@ func (b *Backups) CheckCopy(original []byte) error {
 	s := b.h.State()
 	if !s.Backup.Cards.InUse(original) {
 		return acts.Refuse("the card %s does not open new backups, or was reported lost, so it gets no spare: choose the cards again instead",
-			fsm.CardCheck(original))
+			model.CardCheck(original))
 	}
 
 	// Domains are relocked only for a lock that the node knows to be genuine.
@@ -33,7 +37,7 @@ func (b *Backups) CheckCopy(original []byte) error {
 }
 
 // checkPair returns why a card cannot become the spare of another, or nil.
-func (b *Backups) checkPair(s *fsm.State, original, spare fsm.BackupCard) error {
+func (b *Backups) checkPair(s *state.State, original, spare model.BackupCard) error {
 	switch {
 	case original.Check() == spare.Check():
 		return acts.Refuse("a card cannot be its own spare: name another card")
@@ -56,8 +60,8 @@ func (b *Backups) checkPair(s *fsm.State, original, spare fsm.BackupCard) error 
 	return b.CheckCopy(original.Point)
 }
 
-func cardsByCheck(cards []fsm.BackupCard) map[string]fsm.BackupCard {
-	byCheck := map[string]fsm.BackupCard{}
+func cardsByCheck(cards []model.BackupCard) map[string]model.BackupCard {
+	byCheck := map[string]model.BackupCard{}
 	for _, k := range cards {
 		byCheck[k.Check()] = k
 	}
@@ -65,7 +69,7 @@ func cardsByCheck(cards []fsm.BackupCard) map[string]fsm.BackupCard {
 }
 
 // checkOwnShares refuses cards whose shares do not correspond to their holders, because the cluster numbers the shares by holder.
-func checkOwnShares(cards []fsm.BackupCard) error {
+func checkOwnShares(cards []model.BackupCard) error {
 	for _, k := range cards {
 		for _, other := range cards {
 			switch {
@@ -82,9 +86,9 @@ func checkOwnShares(cards []fsm.BackupCard) error {
 
 // AskCopy creates a request to a card to copy its shares to a spare, which is registered for the same person. The request covers the
 // backup keys of the state, of this node's destinations, and of locks, which are from the manifests of further backups.
-func (b *Backups) AskCopy(ctx context.Context, caller fsm.Caller, original, spare fsm.BackupCard, locks ...[]byte) (CardRequest, error) {
+func (b *Backups) AskCopy(ctx context.Context, caller callers.Caller, original, spare model.BackupCard, locks ...[]byte) (CardRequest, error) {
 	s := b.h.State()
-	if err := fsm.Authorize(s, caller.Actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
+	if err := state.Authorize(s, caller.Actor, b.h.Name(), model.MayManageBackups, ""); err != nil {
 		return CardRequest{}, err
 	}
 	if err := b.checkPair(s, original, spare); err != nil {
@@ -95,7 +99,7 @@ func (b *Backups) AskCopy(ctx context.Context, caller fsm.Caller, original, spar
 	}
 
 	for i, lock := range locks {
-		if fsm.BackupOpens("", lock) != fsm.BackupOpens("", s.Backup.Cards.Lock) && !isEarlierLock(s, lock) {
+		if model.BackupOpens("", lock) != model.BackupOpens("", s.Backup.Cards.Lock) && !isEarlierLock(s, lock) {
 			return CardRequest{}, acts.Refuse("backup %d is not for a backup key that this cluster remembers: leave it out", i+1)
 		}
 	}
@@ -113,7 +117,7 @@ func (b *Backups) AskCopy(ctx context.Context, caller fsm.Caller, original, spar
 	}
 
 	// Holders look the number up, to verify that the request comes from a node.
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageBackups, Name: "backup.ask-cards", Object: "backup/card/" + original.Check(),
+	act := acts.Act{Caller: caller, Permission: model.MayManageBackups, Name: "backup.ask-cards", Object: "backup/card/" + original.Check(),
 		Detail: fmt.Sprintf("request number %s, to copy its shares of %s to the spare card %s", a.Number(), acts.Plural(len(originals), "backup key"), spare.Check())}
 	if err := b.h.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
 		return CardRequest{}, err
@@ -122,7 +126,7 @@ func (b *Backups) AskCopy(ctx context.Context, caller fsm.Caller, original, spar
 }
 
 // sharesToCopy returns the shares that the original has and the spare lacks, one for each backup key.
-func sharesToCopy(s *fsm.State, locks [][]byte, original, spare fsm.BackupCard) (list []hsm.Ask, err error) {
+func sharesToCopy(s *state.State, locks [][]byte, original, spare model.BackupCard) (list []hsm.Ask, err error) {
 	copied := spares.Usable(s.Backup)
 	for _, encoded := range locks {
 		lock, err := ReadLock(encoded)
@@ -148,12 +152,12 @@ func sharesToCopy(s *fsm.State, locks [][]byte, original, spare fsm.BackupCard) 
 	return list, nil
 }
 
-func isEarlierLock(s *fsm.State, lock []byte) bool {
-	return slices.ContainsFunc(s.Backup.Earlier, func(e fsm.EarlierKey) bool { return e.Need > 0 && e.Opens == fsm.BackupOpens(e.Code, lock) })
+func isEarlierLock(s *state.State, lock []byte) bool {
+	return slices.ContainsFunc(s.Backup.Earlier, func(e model.EarlierKey) bool { return e.Need > 0 && e.Opens == model.BackupOpens(e.Code, lock) })
 }
 
 // knownCardLocks returns the current lock, those of key domains, and the earlier ones that stored backups have.
-func (b *Backups) knownCardLocks(ctx context.Context, s *fsm.State) [][]byte {
+func (b *Backups) knownCardLocks(ctx context.Context, s *state.State) [][]byte {
 	locks := [][]byte{s.Backup.Cards.Lock}
 	for _, label := range s.Labels() {
 		if sealed := s.Labeled(label).Domain.Sealed; sealed.Cards {
@@ -171,7 +175,7 @@ func (b *Backups) knownCardLocks(ctx context.Context, s *fsm.State) [][]byte {
 
 // storedLocks returns the earlier locks for cards in the backups at this node's destinations. One that fails is passed over, because
 // the copy can be repeated.
-func (b *Backups) storedLocks(ctx context.Context, s *fsm.State) (locks [][]byte) {
+func (b *Backups) storedLocks(ctx context.Context, s *state.State) (locks [][]byte) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 
@@ -181,7 +185,7 @@ func (b *Backups) storedLocks(ctx context.Context, s *fsm.State) (locks [][]byte
 	}
 
 	take := func(m backup.Manifest) {
-		if opens := fsm.BackupOpens(m.Domain, m.Lock); wanted[opens] {
+		if opens := model.BackupOpens(m.Domain, m.Lock); wanted[opens] {
 			wanted[opens] = false
 			locks = append(locks, m.Lock)
 		}
@@ -210,16 +214,16 @@ func (b *Backups) storedLocks(ctx context.Context, s *fsm.State) (locks [][]byte
 }
 
 // CopyCard accepts the original's answer to AskCopy, and returns the spare. The backup key stays.
-func (b *Backups) CopyCard(ctx context.Context, caller fsm.Caller, answer []byte) (fsm.BackupCard, error) {
+func (b *Backups) CopyCard(ctx context.Context, caller callers.Caller, answer []byte) (model.BackupCard, error) {
 	t, err := b.cardRequests.Take(answer, caller.String(), b.h.Now(), card.Asked.CopiesShares)
 	if err != nil {
-		return fsm.BackupCard{}, b.h.Acts.RefuseCardAnswer(caller.Actor, err)
+		return model.BackupCard{}, b.h.Acts.RefuseCardAnswer(caller.Actor, err)
 	}
 
 	s := b.h.State()
 	known := cardsByCheck(s.Backup.Cards.Known)
-	original := known[fsm.CardCheck(t.Point)]
-	spare := known[fsm.CardCheck(t.Spare)]
+	original := known[model.CardCheck(t.Point)]
+	spare := known[model.CardCheck(t.Spare)]
 	if original.Holder != t.Holder || spare.Holder != t.Holder {
 		return spare, errCardsChanged()
 	}
@@ -245,8 +249,8 @@ func (b *Backups) CopyCard(ctx context.Context, caller fsm.Caller, answer []byte
 }
 
 // withSpare returns the command that chooses the current cards and a registered spare. It has no lock yet.
-func withSpare(s *fsm.State, original, spare fsm.BackupCard) *fsm.ProtectBackups {
-	cmd := &fsm.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest()}
+func withSpare(s *state.State, original, spare model.BackupCard) *commands.ProtectBackups {
+	cmd := &commands.ProtectBackups{Need: s.Backup.Cards.Need, Replaces: s.Backup.Cards.Digest()}
 	for share := 1; share <= hsm.MaxShares; share++ { // the cluster numbers the shares in the order of the cards
 		for _, k := range s.Backup.Cards.Known {
 			if k.Check() == spare.Check() {
@@ -263,7 +267,7 @@ func withSpare(s *fsm.State, original, spare fsm.BackupCard) *fsm.ProtectBackups
 
 // MustChooseFirst reports whether a policy has to approve a spare before it gets copies. A request for approval shows its command, so the
 // spare would otherwise have its shares even if the request is rejected.
-func (b *Backups) MustChooseFirst(actor fsm.Actor, original, spare fsm.BackupCard) bool {
+func (b *Backups) MustChooseFirst(actor model.Actor, original, spare model.BackupCard) bool {
 	if spare.Share > 0 {
 		return false
 	}
@@ -271,21 +275,21 @@ func (b *Backups) MustChooseFirst(actor fsm.Actor, original, spare fsm.BackupCar
 	s := b.h.State()
 	cmd := withSpare(s, original, spare)
 	cmd.Lock = []byte(futureLock)
-	p, _ := s.Preview(cmd, actor, []string{b.h.Name()}, nil, b.h.Now()) // the real command reports a refusal
+	p, _ := fsm.PreviewOf(s, cmd, actor, []string{b.h.Name()}, nil, b.h.Now()) // the real command reports a refusal
 	return p.Waits || p.Approved
 }
 
 // ChooseSpare adds a registered spare to the cards that open new backups. That creates a new backup key.
-func (b *Backups) ChooseSpare(ctx context.Context, caller fsm.Caller, original, spare fsm.BackupCard) error {
+func (b *Backups) ChooseSpare(ctx context.Context, caller callers.Caller, original, spare model.BackupCard) error {
 	cmd := withSpare(b.h.State(), original, spare)
 	var checks []string
 	for _, point := range cmd.Cards {
-		checks = append(checks, fsm.CardCheck(point))
+		checks = append(checks, model.CardCheck(point))
 	}
 	return b.Protect(ctx, caller, cmd.Need, checks)
 }
 
-func errChooseFirst(spare fsm.BackupCard) error {
+func errChooseFirst(spare model.BackupCard) error {
 	return acts.Refuse(`a policy requires approval of the spare card %s: first choose it together with the current cards ("keyferry backup cards use"), `+
 		"and then copy the shares", spare.Check())
 }
@@ -322,9 +326,9 @@ func lockWithCopies(current []byte, t card.Taken) ([]byte, error) {
 }
 
 // SpareFile returns the name and content of the file that is kept with a spare card.
-func (b *Backups) SpareFile(actor fsm.Actor, name string) (file string, content []byte, err error) {
+func (b *Backups) SpareFile(actor model.Actor, name string) (file string, content []byte, err error) {
 	s := b.h.State()
-	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
+	if err := state.Authorize(s, actor, b.h.Name(), model.MayManageBackups, ""); err != nil {
 		return "", nil, err
 	}
 

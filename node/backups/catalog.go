@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -89,7 +89,7 @@ func (c *localCatalog) drop(r catalog.Record) {
 }
 
 // noteDrills marks the backups that have failed a drill on any node, and reports whether it has marked one now.
-func (c *localCatalog) noteDrills(s *fsm.State) (failure bool) {
+func (c *localCatalog) noteDrills(s *state.State) (failure bool) {
 	for _, r := range c.get() {
 		if failed := r.FailedAfter(s.Backup.Drills); failed != r.Failed {
 			c.update(r, func(r *catalog.Record) { r.Failed = failed })
@@ -101,7 +101,7 @@ func (c *localCatalog) noteDrills(s *fsm.State) (failure bool) {
 
 // Learn completes the records of a backup that was opened with the recovery code. s is the state in it, and found has the
 // fingerprints of its keys, by slot.
-func (b *Backups) Learn(m backup.Manifest, s *fsm.State, found map[string][]string) {
+func (b *Backups) Learn(m backup.Manifest, s *state.State, found map[string][]string) {
 	for _, r := range b.catalog.get() {
 		if r.ID == m.ID && (r.Partial || r.Guards == "") {
 			b.catalog.update(r, func(r *catalog.Record) { *r = r.Learn(m, s, found) })

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -37,7 +38,7 @@ func (u Unsaved) String() string {
 // Unsaved returns the keys of a slot that a backup of this node would protect better than they are now.
 func (b *Backups) Unsaved(slot string) Unsaved {
 	s := b.h.State()
-	remote := slices.ContainsFunc(b.Runs(), func(r fsm.BackupRun) bool { return !r.Local })
+	remote := slices.ContainsFunc(b.Runs(), func(r model.BackupRun) bool { return !r.Local })
 	return Unsaved{append([]catalog.Key{}, b.verified().Unsaved(s, b.h.Name(), slot, remote)...), !catalog.Possible(s)}
 }
 
@@ -47,14 +48,14 @@ func (b *Backups) UnsavedOn(node, slot string) Unsaved {
 		return b.Unsaved(slot)
 	}
 	s := b.h.State()
-	remote := slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return !r.Local && r.Target != "" })
+	remote := slices.ContainsFunc(s.Backup.Runs[node], func(r model.BackupRun) bool { return !r.Local && r.Target != "" })
 	return Unsaved{catalog.Catalog{}.Unsaved(s, node, slot, remote), !catalog.Possible(s)}
 }
 
 // Save returns once no key of a slot is Unsaved. It only brings forward the automatic backup, and reveals nothing, so the
 // permission to close the slot is enough.
-func (b *Backups) Save(ctx context.Context, actor fsm.Actor, slot string) error {
-	if err := fsm.Authorize(b.h.State(), actor, b.h.Name(), fsm.MayActivate, slot); err != nil {
+func (b *Backups) Save(ctx context.Context, actor model.Actor, slot string) error {
+	if err := state.Authorize(b.h.State(), actor, b.h.Name(), model.MayActivate, slot); err != nil {
 		return acts.Refusing(err)
 	}
 
@@ -118,10 +119,10 @@ func (b *Backups) failures() string {
 }
 
 // hurryIfOpened shortens the wait for the next backup when a user has opened a slot of this node. The caller holds b.mu.
-func (b *Backups) hurryIfOpened(s *fsm.State) {
+func (b *Backups) hurryIfOpened(s *state.State) {
 	opened := map[string]time.Time{}
 	for label, slot := range s.Slots {
-		if seat := slot.Seats[b.h.Name()]; seat.State == fsm.Active && seat.Mode != fsm.Generated {
+		if seat := slot.Seats[b.h.Name()]; seat.State == model.Active && seat.Mode != model.Generated {
 			opened[label] = seat.Opened
 			if !seat.Opened.Equal(b.opened[label]) {
 				for _, t := range b.all() {

@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -19,7 +22,7 @@ const confirmTimeout = 30 * time.Minute
 // pendingCodes holds the recovery codes that were shown and not yet confirmed, by user.
 type pendingCodes struct {
 	mu    sync.Mutex
-	shown map[fsm.Actor]shownCode
+	shown map[model.Actor]shownCode
 }
 
 type shownCode struct {
@@ -28,17 +31,17 @@ type shownCode struct {
 	replaces string // the digest of the recovery code that this one is to replace
 }
 
-func (n *pendingCodes) put(actor fsm.Actor, c *backup.Code, over string) {
+func (n *pendingCodes) put(actor model.Actor, c *backup.Code, over string) {
 	n.forget(actor)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.shown == nil {
-		n.shown = map[fsm.Actor]shownCode{}
+		n.shown = map[model.Actor]shownCode{}
 	}
 	n.shown[actor] = shownCode{c, time.AfterFunc(confirmTimeout, func() { n.forget(actor) }), over}
 }
 
-func (n *pendingCodes) forget(actor fsm.Actor) {
+func (n *pendingCodes) forget(actor model.Actor) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if s, ok := n.shown[actor]; ok {
@@ -50,7 +53,7 @@ func (n *pendingCodes) forget(actor fsm.Actor) {
 
 // differs compares a typed code with the one that was shown to the actor, and returns the group that differs: see backup.Code. current
 // is the digest of the cluster's code. A shown code no longer counts if it was to replace another one than that.
-func (n *pendingCodes) differs(actor fsm.Actor, typed *backup.Code, current string) (group int, shown bool) {
+func (n *pendingCodes) differs(actor model.Actor, typed *backup.Code, current string) (group int, shown bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s, ok := n.shown[actor]
@@ -61,9 +64,9 @@ func (n *pendingCodes) differs(actor fsm.Actor, typed *backup.Code, current stri
 }
 
 // NewCode creates a recovery code for a user to write down. Nothing changes before ConfirmCode. The caller clears the result.
-func (b *Backups) NewCode(actor fsm.Actor, replace bool) ([]byte, error) {
+func (b *Backups) NewCode(actor model.Actor, replace bool) ([]byte, error) {
 	s := b.h.State()
-	if err := fsm.Authorize(s, actor, b.h.Name(), fsm.MayManageBackups, ""); err != nil {
+	if err := state.Authorize(s, actor, b.h.Name(), model.MayManageBackups, ""); err != nil {
 		return nil, err
 	}
 	if err := actor.InPerson(); err != nil {
@@ -83,7 +86,7 @@ func (b *Backups) NewCode(actor fsm.Actor, replace bool) ([]byte, error) {
 }
 
 // ReviewNewCode shows the review of replacing the recovery code, before a person writes a new one down.
-func (b *Backups) ReviewNewCode(ctx context.Context, caller fsm.Caller) error {
+func (b *Backups) ReviewNewCode(ctx context.Context, caller callers.Caller) error {
 	c := backup.NewCode()
 	defer c.Clear()
 
@@ -93,28 +96,28 @@ func (b *Backups) ReviewNewCode(ctx context.Context, caller fsm.Caller) error {
 	}
 
 	s := b.h.State()
-	cmd := &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner), Replaces: s.Backup.Code.Digest()}
+	cmd := &commands.SetRecoveryCode{Public: public, Owner: model.CertificateHash(s.Cluster.Owner), Replaces: s.Backup.Code.Digest()}
 	if s.Backup.Cards.Need == 0 {
 		cmd.Lock = []byte(futureLock)
 	}
-	return s.Review(ctx, cmd, caller)
+	return caller.Review(ctx, s, cmd)
 }
 
 // DiscardCode forgets the actor's unconfirmed recovery code.
-func (b *Backups) DiscardCode(actor fsm.Actor) { b.codes.forget(actor) }
+func (b *Backups) DiscardCode(actor model.Actor) { b.codes.forget(actor) }
 
 // ConfirmCode accepts a recovery code that a user has typed. A new code takes effect; the current code confirms the cluster's
 // current owner.
-func (b *Backups) ConfirmCode(ctx context.Context, caller fsm.Caller, typed []byte) error {
+func (b *Backups) ConfirmCode(ctx context.Context, caller callers.Caller, typed []byte) error {
 	return b.confirmCode(ctx, caller, typed, false)
 }
 
 // ConfirmCurrentCode is ConfirmCode for a user who keeps the current code, although a new one may have been shown.
-func (b *Backups) ConfirmCurrentCode(ctx context.Context, caller fsm.Caller, typed []byte) error {
+func (b *Backups) ConfirmCurrentCode(ctx context.Context, caller callers.Caller, typed []byte) error {
 	return b.confirmCode(ctx, caller, typed, true)
 }
 
-func (b *Backups) confirmCode(ctx context.Context, caller fsm.Caller, typed []byte, keeps bool) error {
+func (b *Backups) confirmCode(ctx context.Context, caller callers.Caller, typed []byte, keeps bool) error {
 	defer clear(typed)
 	if err := caller.InPerson(); err != nil {
 		return err
@@ -134,7 +137,7 @@ func (b *Backups) confirmCode(ctx context.Context, caller fsm.Caller, typed []by
 
 	s := b.h.State()
 	old := s.Backup.Code.Digest()
-	cmd := &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner)}
+	cmd := &commands.SetRecoveryCode{Public: public, Owner: model.CertificateHash(s.Cluster.Owner)}
 	group, shown := b.codes.differs(caller.Actor, c, old)
 	shown = shown && !keeps
 	if old == backup.Digest(public) && shown { // otherwise the person would believe that the code was replaced
@@ -150,7 +153,7 @@ func (b *Backups) confirmCode(ctx context.Context, caller fsm.Caller, typed []by
 
 	if s.Backup.Cards.Need == 0 && (cmd.Replaces != "" || len(s.Backup.Code.Lock) == 0 || LacksLock(b.h.Store, s)) { // a new code needs a new backup key
 		cmd.Lock = []byte(futureLock)
-		if err := s.Review(ctx, cmd, caller); err != nil {
+		if err := caller.Review(ctx, s, cmd); err != nil {
 			return err
 		}
 		if cmd.Lock, err = b.MakeLock(ctx, c); err == nil {
@@ -174,11 +177,11 @@ func (b *Backups) confirmCode(ctx context.Context, caller fsm.Caller, typed []by
 
 // checkNewCode refuses a typed code that is not the cluster's, unless it is the new one that was shown to the actor. group and shown are
 // the results of pendingCodes.differs.
-func (b *Backups) checkNewCode(s *fsm.State, actor fsm.Actor, group int, shown bool) error {
+func (b *Backups) checkNewCode(s *state.State, actor model.Actor, group int, shown bool) error {
 	switch {
 	case !shown && s.Backup.Code.Digest() == "":
 		return acts.Refuse("no new recovery code waits to be confirmed by you on node %s: create one first", b.h.Name())
-	case !shown && s.Backup.Recheck.Asks(fsm.ItemCode):
+	case !shown && s.Backup.Recheck.Asks(model.ItemCode):
 		b.recordWrongCode(actor, "wrong recovery code")
 		return acts.Refuse("that is not the recovery code of this cluster, which may have returned to an earlier one: " +
 			`keep this paper for its backups, and create a new code with "keyferry backup code --replace"`)
@@ -193,6 +196,6 @@ func (b *Backups) checkNewCode(s *fsm.State, actor fsm.Actor, group int, shown b
 }
 
 // recordWrongCode records that the actor has typed a wrong recovery code to confirm it.
-func (b *Backups) recordWrongCode(actor fsm.Actor, detail string) {
-	b.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToConfirm, Object: "node/" + b.h.Name(), Detail: detail})
+func (b *Backups) recordWrongCode(actor model.Actor, detail string) {
+	b.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: model.NoteWrongToConfirm, Object: "node/" + b.h.Name(), Detail: detail})
 }

@@ -15,7 +15,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -61,13 +63,13 @@ type newBackup struct {
 }
 
 // create creates and verifies a backup, and passes it to use, as one audited act. The caller closes the file.
-func (b *Backups) create(ctx context.Context, caller fsm.Caller, detail string, use func(newBackup) error) (m newBackup, err error) {
+func (b *Backups) create(ctx context.Context, caller callers.Caller, detail string, use func(newBackup) error) (m newBackup, err error) {
 	if b.h.State().Backup.Code.Digest() == "" {
 		return m, acts.Refuse("this cluster has no recovery code yet, and without one nobody could open a backup: " +
 			"create it on the page Backups, or with \"keyferry backup code\"")
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
+	act := acts.Act{Caller: caller, Permission: model.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
 	err = b.h.Acts.DoLocally(ctx, act, func() error {
 		b.making.Lock() // not held while storing, because a destination may hang
 		m, err = b.file(ctx)
@@ -188,7 +190,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, er
 		Node:    b.h.Name(), Created: created, Program: b.deps.Version,
 		Protocol: s.Protocol(), Index: s.Index, Audit: last, Owner: poc, Identity: pic, Level: keys.level, Lock: keys.lock, LeftOut: keys.left,
 	}
-	if s.Backup.Code.Owner == fsm.CertificateHash(poc) { // otherwise the recovery code must be entered again
+	if s.Backup.Code.Owner == model.CertificateHash(poc) { // otherwise the recovery code must be entered again
 		m.Vouch = s.Backup.Code.Vouch
 	}
 	if m, err = w.Finish(to, m, pik); err != nil {
@@ -198,7 +200,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, er
 }
 
 // writeSecrets writes the part "node". The codes are in memory only during the call.
-func (b *Backups) writeSecrets(to io.Writer, s *fsm.State) error {
+func (b *Backups) writeSecrets(to io.Writer, s *state.State) error {
 	secrets, err := b.secrets()
 	defer secrets.Clear()
 	if err != nil {

@@ -19,7 +19,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -40,7 +41,7 @@ type keysWritten struct {
 }
 
 // writeKeys writes the keys of this node to a backup.
-func (b *Backups) writeKeys(ctx context.Context, w *backup.Writer, s *fsm.State) (k keysWritten, err error) {
+func (b *Backups) writeKeys(ctx context.Context, w *backup.Writer, s *state.State) (k keysWritten, err error) {
 	by := s.Backup
 	code := s.Backup.Code
 	k.level = backup.LevelSecret
@@ -131,7 +132,7 @@ func (b *Backups) AddKeys(ctx context.Context, w *backup.Writer, lock hsm.Lock, 
 }
 
 // addKeys is AddKeys, and adds the fingerprints of the keys to written. s is the state in the backup, which has the domain keys.
-func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *fsm.State, lock hsm.Lock, to hpke.PublicKey,
+func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *state.State, lock hsm.Lock, to hpke.PublicKey,
 	written map[string][]string) ([]backup.LeftOut, error) {
 	n := 0
 	add := func(p keyPart) error {
@@ -188,10 +189,10 @@ func (b *Backups) addKeys(ctx context.Context, w *backup.Writer, s *fsm.State, l
 }
 
 // explainFailure returns why the keys of a slot are left out of a backup after err. It logs err if that reason does not say everything.
-func (b *Backups) explainFailure(slot string, seat fsm.Seat, err error) string {
+func (b *Backups) explainFailure(slot string, seat model.Seat, err error) string {
 	why := hsmCause(err)
 	switch {
-	case acts.IsRefusal(err) && seat.State == fsm.Down: // as slots with root keys usually are
+	case acts.IsRefusal(err) && seat.State == model.Down: // as slots with root keys usually are
 		why = "the slot was closed at that time"
 	case hsm.IsFull(err):
 		why = "its HSM is full, and needs room for a temporary key"
@@ -216,7 +217,7 @@ type slotBackup struct {
 	slot   string
 	lock   hsm.Lock
 	to     hpke.PublicKey
-	under  fsm.WrappingKey
+	under  model.WrappingKey
 	domain string         // the slot's key domain, if this backup's recovery code or cards open it
 	left   map[string]int // keys that are not in the backup, by the reason
 	done   int            // the number of keys that were written or left out

@@ -7,7 +7,8 @@ package backups
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
@@ -16,7 +17,7 @@ func lockRecord(lock []byte, code string, cards bool) string {
 	if cards { // a lock for cards stays valid when the recovery code is replaced
 		code = ""
 	}
-	return "lock/" + fsm.LockID(lock) + "/" + code
+	return "lock/" + model.LockID(lock) + "/" + code
 }
 
 // RememberLock records a genuine lock. code is the digest of the recovery code at that time.
@@ -25,22 +26,22 @@ func RememberLock(st *store.Store, lock []byte, code string, cards bool) error {
 }
 
 // KnowsLock reports whether this node has recorded the current lock as genuine.
-func KnowsLock(st *store.Store, b fsm.Backup) bool {
+func KnowsLock(st *store.Store, b model.Backup) bool {
 	known, _ := store.Get[bool](st, store.Domains, lockRecord(b.KeyLock(), b.Code.Digest(), b.Cards.Need > 0))
 	return known
 }
 
 // knownLocks returns the IDs of the genuine locks for a backup to list: that of the current lock if this node knows it, or else none.
-func knownLocks(st *store.Store, b fsm.Backup) []string {
+func knownLocks(st *store.Store, b model.Backup) []string {
 	if !KnowsLock(st, b) {
 		return nil
 	}
-	return []string{fsm.LockID(b.KeyLock())}
+	return []string{model.LockID(b.KeyLock())}
 }
 
 // RestoreLocks records the current lock of a restored state as genuine, if it was so for the node that created the backup.
-func (n *Secrets) RestoreLocks(st *store.Store, b fsm.Backup) error {
-	if !slices.Contains(n.Locks, fsm.LockID(b.KeyLock())) {
+func (n *Secrets) RestoreLocks(st *store.Store, b model.Backup) error {
+	if !slices.Contains(n.Locks, model.LockID(b.KeyLock())) {
 		return nil
 	}
 	return RememberLock(st, b.KeyLock(), b.Code.Digest(), b.Cards.Need > 0)
@@ -48,7 +49,7 @@ func (n *Secrets) RestoreLocks(st *store.Store, b fsm.Backup) error {
 
 // LacksLock reports whether a restored cluster has a domain to relock, and this node cannot verify the backup key for that.
 // Confirming the recovery code, or choosing the smart cards again, then creates a new one.
-func LacksLock(st *store.Store, s *fsm.State) bool {
+func LacksLock(st *store.Store, s *state.State) bool {
 	return s.Backup.After != nil && !KnowsLock(st, s.Backup) && slices.ContainsFunc(s.Labels(), func(label string) bool {
 		d := s.Labeled(label).Domain
 		return d.ID != "" && !d.Opens(s.Backup)

@@ -63,7 +63,7 @@ func (b *slotBackup) noteRefusal(fingerprint string, err error) {
 	b.refused = coverage.Latest(b.refused, s.BackupDueSince(b.slot, me, fingerprint))
 }
 
-// setRefused stores the value of fsm.BackupRun.Refused after a backup.
+// setRefused stores the value of model.BackupRun.Refused after a backup.
 func (b *Backups) setRefused(until time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

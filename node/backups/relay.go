@@ -6,13 +6,13 @@ package backups
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/rewrap"
 )
 
 // Relay returns the state of the admin token for the seat of a token whose backups need a relay, or "".
-func (b *Backups) Relay(w fsm.Wrapping) string {
+func (b *Backups) Relay(w model.Wrapping) string {
 	switch {
 	case !coverage.NeedsRelay(w):
 	case b.noRelay.Load():
@@ -24,7 +24,7 @@ func (b *Backups) Relay(w fsm.Wrapping) string {
 }
 
 // relayed records whether the admin token has refused to relay. err is the result of backing up the token of seat.
-func (b *Backups) relayed(seat fsm.Seat, err error) {
+func (b *Backups) relayed(seat model.Seat, err error) {
 	refused := errors.Is(err, rewrap.ErrNoRelay)
 	if coverage.NeedsRelay(seat.Wrapping) && (refused || err == nil) && b.noRelay.Swap(refused) != refused {
 		b.deps.Reattest(seat.Module)
@@ -35,7 +35,7 @@ func (b *Backups) relayed(seat fsm.Seat, err error) {
 func (b *Backups) disclosure() string {
 	level := 0
 	for _, slot := range b.h.State().Slots {
-		if seat := slot.Seats[b.h.Name()]; seat.State == fsm.Active && (coverage.NeedsRelay(seat.Wrapping) || seat.Sends == coverage.Untested) {
+		if seat := slot.Seats[b.h.Name()]; seat.State == model.Active && (coverage.NeedsRelay(seat.Wrapping) || seat.Sends == coverage.Untested) {
 			level = max(level, seat.Level)
 		}
 	}

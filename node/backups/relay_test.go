@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/rewrap"
@@ -16,10 +16,10 @@ func TestRefusedRelay(t *testing.T) {
 	told := 0
 	b := &Backups{deps: Around{Admin: func() (*hsm.Token, error) { return nil, closed }, Reattest: func(string) { told++ }}}
 
-	byRSA := fsm.Seat{Wrapping: fsm.Wrapping{Sends: hsm.SchemeRSA}}
-	byECDH := fsm.Seat{}
+	byRSA := model.Seat{Wrapping: model.Wrapping{Sends: hsm.SchemeRSA}}
+	byECDH := model.Seat{}
 	for i, c := range []struct {
-		seat fsm.Seat
+		seat model.Seat
 		err  error
 		want string
 	}{

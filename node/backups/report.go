@@ -8,26 +8,28 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // Runs returns the result of the last backup at each destination of this node.
-func (b *Backups) Runs() []fsm.BackupRun {
+func (b *Backups) Runs() []model.BackupRun {
 	s := b.h.State()
 	verified := b.verified()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	var runs []fsm.BackupRun
+	var runs []model.BackupRun
 	for _, t := range b.active() {
 		newest := verified.At(t.Name).Newest(s)
 		r := t.run
 		r.Opens = newest.Opens
 		r.Guards = newest.Guards
 		r.Codes = newest.Codes
-		r.Newest = fsm.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
+		r.Newest = model.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
 		r.Refused = b.refused
 		r.Address = acts.Line(t.Address())
 		runs = append(runs, r)
@@ -63,7 +65,7 @@ func (b *Backups) report(ctx context.Context) {
 
 // pendingReports returns the reports of what differs from the state s. The results of the runs come last, so that the keys in a backup
 // are already counted when a run names it.
-func (b *Backups) pendingReports(s *fsm.State) (reports []fsm.Command) {
+func (b *Backups) pendingReports(s *state.State) (reports []commands.Command) {
 	me := b.h.Name()
 	runs := b.Runs()
 	if report := b.rollbackReport(s); report != nil {
@@ -79,7 +81,7 @@ func (b *Backups) pendingReports(s *fsm.State) (reports []fsm.Command) {
 	}
 	for _, slot := range slots {
 		if files := verified.Report(s, slot); !reflect.DeepEqual(files, s.BackedUp(me, slot)) {
-			reports = append(reports, &fsm.ReportBackedUp{Slot: slot, Files: files})
+			reports = append(reports, &commands.ReportBackedUp{Slot: slot, Files: files})
 		}
 	}
 
@@ -87,7 +89,7 @@ func (b *Backups) pendingReports(s *fsm.State) (reports []fsm.Command) {
 		runs = nil // the built-in destination is not reported until there is a recovery code
 	}
 	if !slices.Equal(runs, s.Backup.Runs[me]) {
-		reports = append(reports, &fsm.ReportBackups{Runs: runs})
+		reports = append(reports, &commands.ReportBackups{Runs: runs})
 	}
 	return reports
 }

@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -32,41 +34,41 @@ type fileID struct {
 // pointCache holds the files of a destination that need not be read again. The point is zero for a file that proves nothing.
 type pointCache struct {
 	mu     sync.Mutex
-	points map[fileID]fsm.BackupPoint
+	points map[fileID]model.BackupPoint
 }
 
 // add remembers the point of a file, unless the file already has one that is not zero.
-func (c *pointCache) add(id fileID, p fsm.BackupPoint) {
+func (c *pointCache) add(id fileID, p model.BackupPoint) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.points == nil {
-		c.points = map[fileID]fsm.BackupPoint{}
+		c.points = map[fileID]model.BackupPoint{}
 	}
 	c.points[id] = cmp.Or(c.points[id], p)
 }
 
-func (c *pointCache) get(id fileID) (fsm.BackupPoint, bool) {
+func (c *pointCache) get(id fileID) (model.BackupPoint, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p, known := c.points[id]
 	return p, known
 }
 
-func (c *pointCache) all() map[fileID]fsm.BackupPoint {
+func (c *pointCache) all() map[fileID]model.BackupPoint {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.points)
 }
 
 // prune forgets the files that are no longer listed, unless they reveal a rollback.
-func (c *pointCache) prune(s *fsm.State, files []File) {
+func (c *pointCache) prune(s *state.State, files []File) {
 	listed := map[fileID]bool{}
 	for _, f := range files {
 		listed[fileID{f.Name, f.Size}] = true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.points, func(id fileID, p fsm.BackupPoint) bool { return !listed[id] && !s.Reveals(p) })
+	maps.DeleteFunc(c.points, func(id fileID, p model.BackupPoint) bool { return !listed[id] && !s.Reveals(p) })
 }
 
 // CheckRollback looks for a later backup now, and tells the cluster. The next survey could be too late: a machine that resumes from a
@@ -109,7 +111,7 @@ func (b *Backups) findLater(ctx context.Context, t *target, files []File) {
 
 // pointOf verifies a file, unless that was done before. The point is zero if the file is not an intact backup of the cluster. A file that
 // could not be read is tried again by the next call.
-func (b *Backups) pointOf(ctx context.Context, s *fsm.State, t *target, file File) (p fsm.BackupPoint, read bool) {
+func (b *Backups) pointOf(ctx context.Context, s *state.State, t *target, file File) (p model.BackupPoint, read bool) {
 	id := fileID{file.Name, file.Size}
 	if p, read = t.points.get(id); read {
 		return p, true
@@ -121,7 +123,7 @@ func (b *Backups) pointOf(ctx context.Context, s *fsm.State, t *target, file Fil
 	}
 
 	if f != nil && f.Manifest.Cluster.ID == s.Cluster.ID {
-		p = catalog.PointOf(f.Manifest, fsm.KeyHash(f.Identity))
+		p = catalog.PointOf(f.Manifest, model.KeyHash(f.Identity))
 		p.File = acts.Line(t.Name + "/" + file.Name)
 	}
 	t.points.add(id, p)
@@ -130,7 +132,7 @@ func (b *Backups) pointOf(ctx context.Context, s *fsm.State, t *target, file Fil
 
 // suspects returns the files that may reveal a rollback, the newest first. In a directory, their manifests show that. The listing of a
 // server has only names, so there the suspects are the newest backups of this node that the node does not remember.
-func (b *Backups) suspects(s *fsm.State, t *target, files []File) []File {
+func (b *Backups) suspects(s *state.State, t *target, files []File) []File {
 	files = slices.SortedFunc(slices.Values(files), newestFirst)
 	if _, near := t.directory(); near {
 		return slices.DeleteFunc(files, func(f File) bool {
@@ -146,11 +148,11 @@ func (b *Backups) suspects(s *fsm.State, t *target, files []File) []File {
 }
 
 // rollbackReport returns the report of the newest verified backup that reveals a rollback, or nil.
-func (b *Backups) rollbackReport(s *fsm.State) (report *fsm.ReportRollback) {
+func (b *Backups) rollbackReport(s *state.State) (report *commands.ReportRollback) {
 	for _, t := range b.all() {
 		for _, p := range t.points.all() {
 			if s.Reveals(p) && (report == nil || p.Created.After(report.Later.Created)) {
-				report = &fsm.ReportRollback{Later: p}
+				report = &commands.ReportRollback{Later: p}
 			}
 		}
 	}

@@ -7,17 +7,18 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
 type fixedReplica struct {
 	acts.Replica
-	s *fsm.State
+	s *state.State
 }
 
-func (r fixedReplica) State() *fsm.State { return r.s }
+func (r fixedReplica) State() *state.State { return r.s }
 
 func TestLaterBackupIsFound(t *testing.T) {
 	content, err := os.ReadFile("../../testdata/protocol5/backup.tar")
@@ -31,7 +32,7 @@ func TestLaterBackupIsFound(t *testing.T) {
 	}
 
 	h := nodetest.Host(t)
-	signer := fsm.KeyHash(f.Identity)
+	signer := model.KeyHash(f.Identity)
 	m := f.Manifest
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "packages"), 0o700); err != nil {
@@ -50,7 +51,7 @@ func TestLaterBackupIsFound(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			s := &fsm.State{Nodes: map[string]fsm.Node{m.Node: {Key: c.key, Protocol: fsm.Protocol}}}
+			s := &state.State{Nodes: map[string]model.Node{m.Node: {Key: c.key, Protocol: model.Protocol}}}
 			s.Cluster.ID = c.cluster
 			s.Cluster.Name = m.Cluster.Name
 			s.Cluster.Generation = m.Cluster.Generation

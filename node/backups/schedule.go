@@ -10,7 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -59,7 +60,7 @@ func (b *Backups) Watch(ctx context.Context) {
 }
 
 // startBackup starts one backup for the targets at which one is due, and returns when to check again.
-func (b *Backups) startBackup(ctx context.Context, s *fsm.State, tasks *sync.WaitGroup) (next time.Duration) {
+func (b *Backups) startBackup(ctx context.Context, s *state.State, tasks *sync.WaitGroup) (next time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.hurryIfOpened(s)
@@ -115,19 +116,19 @@ func (b *Backups) finish(running *bool) {
 func (b *Backups) wakeUp() { retry.Wake(b.wake) }
 
 // Due reports whether a scheduled backup is missing at some target. One that failed is tried again after a while.
-func (b *Backups) Due(s *fsm.State, now time.Time) bool {
-	return slices.ContainsFunc(b.Runs(), func(r fsm.BackupRun) bool { return b.scheduled(s, r, now) })
+func (b *Backups) Due(s *state.State, now time.Time) bool {
+	return slices.ContainsFunc(b.Runs(), func(r model.BackupRun) bool { return b.scheduled(s, r, now) })
 }
 
 // scheduled reports whether a scheduled backup is due at the destination whose last run is r.
-func (b *Backups) scheduled(s *fsm.State, r fsm.BackupRun, now time.Time) bool {
+func (b *Backups) scheduled(s *state.State, r model.BackupRun, now time.Time) bool {
 	last := Scheduled(s.Backup.Plan, b.h.Name(), now)
 	missing := func(t time.Time) bool { return t.Before(last) || t.After(now) } // the clock may have been ahead
 	return catalog.Possible(s) && missing(r.Good) && (missing(r.Time) || now.Sub(r.Time) >= retryAfter)
 }
 
 // Scheduled returns a node's last scheduled backup time before now. Each node has its own minute, so that not all write at once.
-func Scheduled(plan fsm.BackupPlan, node string, now time.Time) time.Time {
+func Scheduled(plan model.BackupPlan, node string, now time.Time) time.Time {
 	h := fnv.New32a()
 	h.Write([]byte(node))
 	first := time.Duration(plan.At)*time.Hour + time.Duration(h.Sum32()%60)*time.Minute
@@ -137,7 +138,7 @@ func Scheduled(plan fsm.BackupPlan, node string, now time.Time) time.Time {
 }
 
 // Every returns the interval between two backups.
-func Every(plan fsm.BackupPlan) time.Duration {
+func Every(plan model.BackupPlan) time.Duration {
 	return time.Duration(cmp.Or(plan.Every, 24)) * time.Hour
 }
 

@@ -4,19 +4,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestScheduled(t *testing.T) {
 	now := time.Date(2026, 12, 18, 13, 30, 0, 0, time.UTC)
 	for name, c := range map[string]struct {
-		plan fsm.BackupPlan
+		plan model.BackupPlan
 		most time.Duration
 	}{
-		"usual":    {fsm.BackupPlan{}, 24 * time.Hour},
-		"at three": {fsm.BackupPlan{Every: 24, At: 3}, 24 * time.Hour},
-		"hourly":   {fsm.BackupPlan{Every: 1}, time.Hour},
-		"weekly":   {fsm.BackupPlan{Every: 168, At: 23}, 168 * time.Hour},
+		"usual":    {model.BackupPlan{}, 24 * time.Hour},
+		"at three": {model.BackupPlan{Every: 24, At: 3}, 24 * time.Hour},
+		"hourly":   {model.BackupPlan{Every: 1}, time.Hour},
+		"weekly":   {model.BackupPlan{Every: 168, At: 23}, 168 * time.Hour},
 	} {
 		last := Scheduled(c.plan, "node1", now)
 		if last.After(now) || now.Sub(last) >= c.most || (c.plan.Every != 1 && last.Hour() != c.plan.At) {
@@ -27,7 +27,7 @@ func TestScheduled(t *testing.T) {
 		}
 	}
 
-	if Scheduled(fsm.BackupPlan{}, "node1", now).Equal(Scheduled(fsm.BackupPlan{}, "node2", now)) {
+	if Scheduled(model.BackupPlan{}, "node1", now).Equal(Scheduled(model.BackupPlan{}, "node2", now)) {
 		t.Error("all nodes write at the same time")
 	}
 }

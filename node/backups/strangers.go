@@ -12,7 +12,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups/strangers"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -90,7 +91,7 @@ func (b *Backups) findStrangers(ctx context.Context, t *target, files []File) {
 
 // unexplained returns the files of the cluster that are not known to be part of its history. In a directory, their manifests show that.
 // The listing of a server has only names.
-func (b *Backups) unexplained(s *fsm.State, t *target, files []File) []File {
+func (b *Backups) unexplained(s *state.State, t *target, files []File) []File {
 	files = slices.Clone(files)
 	if _, near := t.directory(); near {
 		return slices.DeleteFunc(files, func(f File) bool {
@@ -107,11 +108,11 @@ func (b *Backups) unexplained(s *fsm.State, t *target, files []File) []File {
 
 // mayBeForeign chooses the files that are worth reading. From a server, those are the last file of each node name, and the files that
 // have come since the previous listing. Another member that stores its backups there reads the files with its name.
-func (b *Backups) mayBeForeign(s *fsm.State, t *target, files []File) []File {
+func (b *Backups) mayBeForeign(s *state.State, t *target, files []File) []File {
 	if _, near := t.directory(); near {
 		return slices.DeleteFunc(files, func(f File) bool {
 			signer, err := x509.ParseCertificate(f.Manifest.Identity)
-			return f.Err != nil || err != nil || !strangers.Foreign(s, catalog.PointOf(f.Manifest, fsm.KeyHash(signer)))
+			return f.Err != nil || err != nil || !strangers.Foreign(s, catalog.PointOf(f.Manifest, model.KeyHash(signer)))
 		})
 	}
 
@@ -124,7 +125,7 @@ func (b *Backups) mayBeForeign(s *fsm.State, t *target, files []File) []File {
 	return slices.DeleteFunc(files, func(f File) bool {
 		node := nodeInName(s, f.Name)
 		_, member := s.Nodes[node]
-		storesHere := slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return r.Address == t.Address() })
+		storesHere := slices.ContainsFunc(s.Backup.Runs[node], func(r model.BackupRun) bool { return r.Address == t.Address() })
 		if member && storesHere && node != b.h.Name() {
 			return true
 		}
@@ -135,7 +136,7 @@ func (b *Backups) mayBeForeign(s *fsm.State, t *target, files []File) []File {
 }
 
 // nodeInName returns the node in the name of a backup of the cluster, or "" if the file has another name.
-func nodeInName(s *fsm.State, file string) string {
+func nodeInName(s *state.State, file string) string {
 	rest, ours := strings.CutPrefix(file, strings.TrimSuffix(backup.FilePrefix(s.Cluster.Name, ""), "-"))
 	end := strings.LastIndex(rest, "-")
 	if !ours || end < 0 {

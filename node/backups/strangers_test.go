@@ -7,7 +7,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -31,8 +32,8 @@ func TestStrangerIsFoundInEachKindOfDestination(t *testing.T) {
 	m := f.Manifest
 	h := nodetest.Host(t)
 	h.Node = "real"
-	s := &fsm.State{Cluster: fsm.Info{ID: m.Cluster.ID, Name: m.Cluster.Name}, Audit: []fsm.Entry{{Seq: m.Audit.Seq, Hash: "another"}},
-		Nodes: map[string]fsm.Node{"real": {Key: "another", Protocol: fsm.Protocol}}}
+	s := &state.State{Cluster: model.Info{ID: m.Cluster.ID, Name: m.Cluster.Name}, Audit: []model.Entry{{Seq: m.Audit.Seq, Hash: "another"}},
+		Nodes: map[string]model.Node{"real": {Key: "another", Protocol: model.Protocol}}}
 	fixed := *h
 	fixed.Cluster = fixedReplica{h.Cluster, s}
 

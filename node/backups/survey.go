@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -69,7 +69,7 @@ func (b *Backups) survey(ctx context.Context, t *target) bool {
 		return false
 	}
 
-	b.updateRun(t, func(r *fsm.BackupRun) {
+	b.updateRun(t, func(r *model.BackupRun) {
 		t.surveyed = time.Now()
 		if err != nil {
 			r.Unlisted = acts.Line(err.Error())
@@ -226,7 +226,7 @@ func (b *Backups) adopt(ctx context.Context, t *target, files []File, local bool
 		if err != nil { // the file may belong to another user, or be archived; that says nothing about the others
 			b.h.Log.Warn("a stored backup cannot be read, and does not count", "destination", t.Name, "error", err)
 		}
-		if f == nil || f.Manifest.FileName() != file.Name || f.Manifest.Cluster.ID != s.Cluster.ID || !s.Nodes[me].Had(fsm.KeyHash(f.Identity)) {
+		if f == nil || f.Manifest.FileName() != file.Name || f.Manifest.Cluster.ID != s.Cluster.ID || !s.Nodes[me].Had(model.KeyHash(f.Identity)) {
 			continue
 		}
 

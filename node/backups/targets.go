@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
@@ -28,7 +28,7 @@ type target struct {
 	points    pointCache
 	audit     auditCopies
 
-	run           fsm.BackupRun // guarded by Backups.mu, as is the rest
+	run           model.BackupRun // guarded by Backups.mu, as is the rest
 	pace          catalog.Pace
 	storing       bool      // Watch has started a backup to this target, which has not ended
 	surveyRunning bool      // Watch has started a survey of this target, which has not ended
@@ -64,7 +64,7 @@ func (b *Backups) newTargets(settings []Target, added []Added) (list []*target) 
 	list = b.withBuiltIn(append(list, b.addedTargets(added, settings)...), len(list) > 0)
 	for _, t := range list {
 		_, directory := t.directory()
-		t.run = fsm.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}
+		t.run = model.BackupRun{Target: t.Name, Local: directory || t.onLoopback()}
 		t.pace.Quiet = b.deps.Quiet
 		t.skipped = map[string]bool{}
 		t.audit = auditCopies{busy: make(chan struct{}, 1), read: map[string]auditCopy{}}

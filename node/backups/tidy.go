@@ -9,7 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
@@ -29,7 +30,7 @@ func (b *Backups) prune(t *target) {
 			}
 		} else if !near {
 			t.skipped[r.File] = true
-			t.points.add(fileID{r.File, r.Size}, fsm.BackupPoint{})
+			t.points.add(fileID{r.File, r.Size}, model.BackupPoint{})
 		}
 		b.catalog.drop(r)
 	}
@@ -44,7 +45,7 @@ func (d Directory) Tidy(ctx context.Context, m backup.Manifest) error {
 	}
 
 	var records []catalog.Record
-	nothing := new(fsm.State)
+	nothing := new(state.State)
 	for _, f := range files { // a renamed file is kept on purpose
 		if f.Err == nil && f.Manifest.Cluster.ID == m.Cluster.ID && f.Manifest.Node == m.Node && f.Name == f.Manifest.FileName() {
 			records = append(records, catalog.Deduce(f.Manifest, nothing))

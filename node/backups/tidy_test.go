@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -15,17 +16,17 @@ import (
 
 type restoredReplica struct {
 	acts.Replica
-	after *fsm.Restored
+	after *model.Restored
 }
 
-func (r restoredReplica) State() *fsm.State {
-	return &fsm.State{Backup: fsm.Backup{After: r.after}}
+func (r restoredReplica) State() *state.State {
+	return &state.State{Backup: model.Backup{After: r.after}}
 }
 
 func TestOldBackupsWaitForTheRestore(t *testing.T) {
 	h := nodetest.Host(t)
 	dir := t.TempDir()
-	after := &fsm.Restored{Time: time.Now(), Nodes: []string{"node1"}}
+	after := &model.Restored{Time: time.Now(), Nodes: []string{"node1"}}
 	h.Cluster = restoredReplica{h.Cluster, after}
 
 	b := New(h, Around{Dir: t.TempDir(), Targets: []Target{{Name: "nas", Directory: dir}}})

@@ -15,7 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -70,7 +71,7 @@ const (
 
 // Test tries the destination with this name, or each one if name is empty. Failures are in the results; an error means that
 // no test was run.
-func (b *Backups) Test(ctx context.Context, caller fsm.Caller, name string) ([]Trial, error) {
+func (b *Backups) Test(ctx context.Context, caller callers.Caller, name string) ([]Trial, error) {
 	targets := b.all()
 	if name != "" {
 		t, err := b.targetNamed(name)
@@ -86,7 +87,7 @@ func (b *Backups) Test(ctx context.Context, caller fsm.Caller, name string) ([]T
 	}
 
 	var trials []Trial
-	act := acts.Act{Caller: caller, Permission: fsm.MayMakeBackups, Name: testAct, Object: "node/" + b.h.Name(), Detail: strings.Join(names, ", ")}
+	act := acts.Act{Caller: caller, Permission: model.MayMakeBackups, Name: testAct, Object: "node/" + b.h.Name(), Detail: strings.Join(names, ", ")}
 	err := b.h.Acts.DoLocally(ctx, act, func() error {
 		ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 		defer cancel()

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unique"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/keycache"
 )
@@ -21,13 +21,13 @@ import (
 type keyRow struct {
 	KeyCoverage                        // the fields that KeyCoverage.add sets, and the obstacle; Holders is nil
 	holders      unique.Handle[string] // the names of the holders, with a zero byte between them
-	unidentified bool                  // some holder's copy is not fsm.Held.Identified
+	unidentified bool                  // some holder's copy is not model.Held.Identified
 }
 
 // newKeyTable returns a table that merges the copies of each key into one row, and sorts the rows by name.
 func newKeyTable() *keycache.Table[keyRow] {
 	return &keycache.Table[keyRow]{
-		Add: func(s *keyRow, node string, h fsm.Held) {
+		Add: func(s *keyRow, node string, h model.Held) {
 			// As in obstacleOf, the key has an obstacle only if every copy has one.
 			if len(s.Holders) == 0 || s.obstacle != "" {
 				s.obstacle = h.Obstacle
@@ -124,7 +124,7 @@ func (s *cachedSlot) prepare(c *comparison) {
 }
 
 // deletedKeys returns the fingerprints of the keys that may have a Deletion.
-func deletedKeys(held map[string]fsm.Inventory) map[string]bool {
+func deletedKeys(held map[string]model.Inventory) map[string]bool {
 	deleted := map[string]bool{}
 	for _, inv := range held {
 		for fp, gone := range inv.Gone {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 )
 
@@ -12,8 +12,8 @@ import (
 
 // behind finds the copies that a package could bring up to date, and the time of the last change that counts for each.
 // prints are the fingerprints of the keys to check.
-func (w *wayfinder) behind(prints []string) map[fsm.Pair]time.Time {
-	lacking := map[fsm.Pair]time.Time{}
+func (w *wayfinder) behind(prints []string) map[model.Pair]time.Time {
+	lacking := map[model.Pair]time.Time{}
 	for _, fp := range prints {
 		if !w.keys[fp].differ {
 			continue
@@ -24,7 +24,7 @@ func (w *wayfinder) behind(prints []string) map[fsm.Pair]time.Time {
 		}
 		for _, node := range w.keys[fp].nodes {
 			if w.takes(node) && w.follows(node, fp) {
-				lacking[fsm.Pair{Key: fp, Node: node}] = changed
+				lacking[model.Pair{Key: fp, Node: node}] = changed
 			}
 		}
 		w.behindInProtocol3(fp, lacking)
@@ -54,8 +54,8 @@ func (w *wayfinder) helps(from, to, fp string) bool {
 }
 
 // trip returns the transfer of a key, or of its names and certificates, to a node.
-func (w *wayfinder) trip(node, fp string) fsm.Trip {
-	since := w.certs[fsm.Pair{Key: fp, Node: node}]
+func (w *wayfinder) trip(node, fp string) model.Trip {
+	since := w.certs[model.Pair{Key: fp, Node: node}]
 	switch mine, has := w.held[node].List().Lookup(fp); {
 	case !has:
 		return w.trips.Again(node, fp, w.held[node].Released[fp])
@@ -66,7 +66,7 @@ func (w *wayfinder) trip(node, fp string) fsm.Trip {
 }
 
 // originFirst orders copies of a key: the latest change first, and the copy where it was made before those that followed.
-func originFirst(a, b fsm.Held) int {
+func originFirst(a, b model.Held) int {
 	if later := b.StoredSince.Compare(a.StoredSince); later != 0 {
 		return later
 	}

@@ -5,7 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // An HA group, a security world or a cloud cluster copies keys itself. If an administrator has declared that, Keyferry copies
@@ -18,18 +19,18 @@ func notCopied(node string) string {
 
 // hidden reports whether the copies of a slot's keys cannot be counted: the device makes them, and all nodes see one token.
 func (c *comparison) hidden() bool {
-	return c.slot.Sync.Mode == fsm.ByDevice && c.same.One(slices.Sorted(maps.Keys(c.slot.Seats)))
+	return c.slot.Sync.Mode == model.ByDevice && c.same.One(slices.Sorted(maps.Keys(c.slot.Seats)))
 }
 
 // SeemReplicated returns the sorted nodes of a slot whose HSMs seem to copy keys themselves: they see the same token, or tokens
 // with the same serial number and keys. It is empty once an administrator has declared that.
-func SeemReplicated(s *fsm.State, slot fsm.Slot) []string {
-	if slot.Sync.Mode == fsm.ByDevice {
+func SeemReplicated(s *state.State, slot model.Slot) []string {
+	if slot.Sync.Mode == model.ByDevice {
 		return nil
 	}
 
 	hardware := maps.Clone(slot.Seats)
-	maps.DeleteFunc(hardware, func(_ string, seat fsm.Seat) bool { return seat.Software })
+	maps.DeleteFunc(hardware, func(_ string, seat model.Seat) bool { return seat.Software })
 	slot.Seats = hardware
 	if groups := SameTokens(slot).Groups(); len(groups) > 0 {
 		return groups[0]
@@ -52,7 +53,7 @@ func SeemReplicated(s *fsm.State, slot fsm.Slot) []string {
 }
 
 // sameKeys reports whether two tokens have the same keys, and any at all.
-func sameKeys(a, b fsm.KeyList) bool {
+func sameKeys(a, b model.KeyList) bool {
 	for fp := range a.Fingerprints() {
 		if !b.Has(fp) {
 			return false

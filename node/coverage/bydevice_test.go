@@ -7,11 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // clustered is a slot whose tokens have these serial numbers on node1, node2 and node3. Their HSM does not take Keyferry's transport key.
-func clustered(mode string, held map[string][]string, serials ...string) *fsm.State {
+func clustered(mode string, held map[string][]string, serials ...string) *state.State {
 	s := heldBy(held)
 	slot := s.Slots["ca"]
 	slot.Sync.Mode = mode
@@ -32,21 +33,21 @@ func TestCopiedByDevice(t *testing.T) {
 	onOne := map[string][]string{"node1": {"ca 01 f1"}}
 	for _, c := range []struct {
 		name    string
-		state   *fsm.State
+		state   *state.State
 		tokens  int // that the three nodes see
 		single  bool
 		hidden  bool
 		missing int
 		seem    string
 	}{
-		{"nobody has said so", clustered(fsm.ByHand, everywhere, "7", "7", "7"), 1, true, false, 0, "node1 node2 node3"},
-		{"separate devices", clustered(fsm.ByHand, everywhere, "7", "8", "9"), 3, false, false, 0, ""},
-		{"separate transport keys", seeing(clustered(fsm.ByHand, everywhere, "7", "7", "7"), "node1", "node2", "node3"), 3, false, false, 0,
+		{"nobody has said so", clustered(model.ByHand, everywhere, "7", "7", "7"), 1, true, false, 0, "node1 node2 node3"},
+		{"separate devices", clustered(model.ByHand, everywhere, "7", "8", "9"), 3, false, false, 0, ""},
+		{"separate transport keys", seeing(clustered(model.ByHand, everywhere, "7", "7", "7"), "node1", "node2", "node3"), 3, false, false, 0,
 			"node1 node2 node3"},
-		{"one cluster", clustered(fsm.ByDevice, everywhere, "7", "7", "7"), 1, false, true, 0, ""},
-		{"an HA group", clustered(fsm.ByDevice, everywhere, "7", "8", "9"), 3, false, false, 0, ""},
-		{"an HA group that is behind", clustered(fsm.ByDevice, onOne, "7", "8", "9"), 3, true, false, 2, ""},
-		{"one serial number and other keys", clustered(fsm.ByHand, onOne, "0", "0", "0"), 1, true, false, 2, ""},
+		{"one cluster", clustered(model.ByDevice, everywhere, "7", "7", "7"), 1, false, true, 0, ""},
+		{"an HA group", clustered(model.ByDevice, everywhere, "7", "8", "9"), 3, false, false, 0, ""},
+		{"an HA group that is behind", clustered(model.ByDevice, onOne, "7", "8", "9"), 3, true, false, 2, ""},
+		{"one serial number and other keys", clustered(model.ByHand, onOne, "0", "0", "0"), 1, true, false, 2, ""},
 	} {
 		slot := c.state.Slots["ca"]
 		k := Of(c.state, allAnswer, time.Now())[0]
@@ -63,7 +64,7 @@ func TestCopiedByDevice(t *testing.T) {
 		if seem := strings.Join(SeemReplicated(c.state, slot), " "); seem != c.seem {
 			t.Errorf("%s: %q seem to be replicated", c.name, seem)
 		}
-		if slot.Sync.Mode != fsm.ByDevice || missing == 0 {
+		if slot.Sync.Mode != model.ByDevice || missing == 0 {
 			continue
 		}
 		if !strings.Contains(k.Reasons["node2"], "check the replication of the HSM") || k.Stays {

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/keycache"
@@ -39,11 +40,11 @@ type cachedSlot struct {
 
 // inputs are all that the coverage of a slot depends on, besides the time.
 type inputs struct {
-	state    *fsm.State // for its members, trust, acceptances, destructions and orders to seal
-	slot     fsm.Slot
-	held     map[string]fsm.Inventory
-	packages map[string]fsm.Package // of the slot
-	offline  map[string]time.Time   // by node: when it last answered
+	state    *state.State // for its members, trust, acceptances, destructions and orders to seal
+	slot     model.Slot
+	held     map[string]model.Inventory
+	packages map[string]model.Package // of the slot
+	offline  map[string]time.Time     // by node: when it last answered
 }
 
 // same reports whether the inputs a give the same coverage as the earlier inputs b. States share the maps that have not changed, so cow.Same
@@ -62,7 +63,7 @@ func (a inputs) same(b inputs) bool {
 
 // Of returns the coverage and its summary. Callers must change nothing in them: they are shared with other callers, and keys share
 // their maps. turn increases whenever the coverage visibly changes, and starts from a different number after each restart.
-func (c *Cache) Of(s *fsm.State, seen func(string) acts.Seen, now time.Time) (list []KeyCoverage, summary Summary, turn uint64) {
+func (c *Cache) Of(s *state.State, seen func(string) acts.Seen, now time.Time) (list []KeyCoverage, summary Summary, turn uint64) {
 	answers := map[string]acts.Seen{}
 	offline := map[string]time.Time{}
 	for name := range s.Nodes {
@@ -110,11 +111,11 @@ func (c *Cache) Of(s *fsm.State, seen func(string) acts.Seen, now time.Time) (li
 	return c.list, c.summary, c.revision
 }
 
-func packagesBySlot(s *fsm.State) map[string]map[string]fsm.Package {
-	bySlot := map[string]map[string]fsm.Package{}
+func packagesBySlot(s *state.State) map[string]map[string]model.Package {
+	bySlot := map[string]map[string]model.Package{}
 	for id, p := range s.Packages {
 		if bySlot[p.Slot] == nil {
-			bySlot[p.Slot] = map[string]fsm.Package{}
+			bySlot[p.Slot] = map[string]model.Package{}
 		}
 		bySlot[p.Slot][id] = p
 	}

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/keycache"
 )
 
@@ -15,10 +16,10 @@ import (
 // are safe for concurrent use.
 type Census struct {
 	mu      sync.Mutex
-	counted map[string]fsm.KeyList // by node: the keys that it was counted with
-	nodes   []string               // that have a token in the slot, in order
-	keys    map[string]keyHolders  // by fingerprint
-	byName  map[name][]string      // see names; nil if it must be rebuilt
+	counted map[string]model.KeyList // by node: the keys that it was counted with
+	nodes   []string                 // that have a token in the slot, in order
+	keys    map[string]keyHolders    // by fingerprint
+	byName  map[name][]string        // see names; nil if it must be rebuilt
 	same    KnownTokens
 	idle    map[string]*idleCheck // by sender
 }
@@ -35,19 +36,19 @@ type keyHolders struct {
 // A name is a CKA_ID or a CKA_LABEL. The field what holds "ID" or "label", and the field is holds the value.
 type name struct{ what, is string }
 
-func namesOf(h fsm.Held) [2]name { return [2]name{{"ID", h.ID}, {"label", h.Label}} }
+func namesOf(h model.Held) [2]name { return [2]name{{"ID", h.ID}, {"label", h.Label}} }
 
 func NewCensus() *Census {
-	return &Census{counted: map[string]fsm.KeyList{}, keys: map[string]keyHolders{}, idle: map[string]*idleCheck{}}
+	return &Census{counted: map[string]model.KeyList{}, keys: map[string]keyHolders{}, idle: map[string]*idleCheck{}}
 }
 
 // update updates the census from the inventories of the nodes with a token in a slot.
-func (c *Census) update(slot fsm.Slot, held map[string]fsm.Inventory) {
+func (c *Census) update(slot model.Slot, held map[string]model.Inventory) {
 	changed := map[string]struct{}{}
 	gained := map[string][]string{}
 	for _, node := range c.nodes {
 		if _, seated := slot.Seats[node]; !seated {
-			c.count(node, fsm.KeyList{}, changed, gained)
+			c.count(node, model.KeyList{}, changed, gained)
 		}
 	}
 
@@ -121,7 +122,7 @@ func (c *Census) recount(changed map[string]struct{}) {
 }
 
 // count stores the keys of one node. It adds the node to gained for its new copies of known keys, and other differences to changed.
-func (c *Census) count(node string, now fsm.KeyList, changed map[string]struct{}, gained map[string][]string) {
+func (c *Census) count(node string, now model.KeyList, changed map[string]struct{}, gained map[string][]string) {
 	before := c.counted[node]
 	if len(c.keys) == 0 {
 		before.AddChanges(changed, now)
@@ -149,7 +150,7 @@ type holdersBuilder struct {
 	first copyProfile
 }
 
-func (c *holdersBuilder) add(node string, h fsm.Held) {
+func (c *holdersBuilder) add(node string, h model.Held) {
 	c.nodes = append(c.nodes, node)
 	c.differ = c.differ || h.Certs != c.first.certs || h.Stored != c.first.stored
 	if len(c.names) > 0 && h.ID == c.first.id && h.Label == c.first.label {
@@ -163,7 +164,7 @@ func (c *holdersBuilder) add(node string, h fsm.Held) {
 }
 
 // takers returns the sorted nodes that get keys under a policy.
-func (c *Census) takers(s *fsm.State, slot fsm.Slot, policy fsm.SyncPolicy) []string {
+func (c *Census) takers(s *state.State, slot model.Slot, policy model.SyncPolicy) []string {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(node string) bool {
 		_, member := s.Nodes[node]
 		return !member || !policy.Takes(node) || slot.Seats[node].Waits

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // This file describes the keys that can never be copied.
@@ -16,7 +17,7 @@ func (c *comparison) confined(k *KeyCoverage) bool {
 		return false
 	}
 
-	order, ordered := fsm.SealOrderOf(c.state, c.slot.Label, fsm.Held{Fingerprint: k.Key.Fingerprint})
+	order, ordered := state.SealOrderOf(c.state, c.slot.Label, model.Held{Fingerprint: k.Key.Fingerprint})
 	return !ordered || !order.Begun
 }
 
@@ -31,7 +32,7 @@ const firstListing = 5 * time.Second
 
 // LockedByProgram reports whether a program has probably created the key as non-extractable: it appeared after its slot was created,
 // on a token that lets other keys out.
-func (k KeyCoverage) LockedByProgram(slot fsm.Slot) bool {
+func (k KeyCoverage) LockedByProgram(slot model.Slot) bool {
 	if ObstacleCode(k.obstacle) != ObstacleExtractable || k.Since.Sub(slot.Created) <= firstListing {
 		return false
 	}

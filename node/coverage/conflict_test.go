@@ -3,7 +3,7 @@ package coverage
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestCompareKeys: what two keys have in common, on whichever node, and in one order for all who ask.
@@ -16,9 +16,9 @@ func TestCompareKeys(t *testing.T) {
 		}
 		return d
 	}
-	on := func(node, label, id string) KeyCopy { return KeyCopy{node, fsm.Held{Label: label, ID: id}} }
+	on := func(node, label, id string) KeyCopy { return KeyCopy{node, model.Held{Label: label, ID: id}} }
 	pair := func(node, label, id string) KeyCopy {
-		return KeyCopy{node, fsm.Held{Class: fsm.PrivateKey, Label: label, ID: id}}
+		return KeyCopy{node, model.Held{Class: model.PrivateKey, Label: label, ID: id}}
 	}
 	for _, c := range []struct {
 		name                string

@@ -10,7 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/entries"
 )
@@ -55,9 +56,9 @@ type KeyCoverage struct {
 
 	Deletion *Deletion `json:"deletion,omitempty"` // set if a program has deleted it or its certificates on a node, and others are about to follow
 
-	Stays    bool            `json:"stays,omitempty"`    // it cannot be copied to other nodes, and that cannot be changed
-	Confined bool            `json:"confined,omitempty"` // it stays, is on one token, and was not made non-extractable by Keyferry after its copies
-	Accepted *fsm.Acceptance `json:"accepted,omitempty"` // set if a user has accepted that it stays where it is: other nodes are then no gap
+	Stays    bool              `json:"stays,omitempty"`    // it cannot be copied to other nodes, and that cannot be changed
+	Confined bool              `json:"confined,omitempty"` // it stays, is on one token, and was not made non-extractable by Keyferry after its copies
+	Accepted *model.Acceptance `json:"accepted,omitempty"` // set if a user has accepted that it stays where it is: other nodes are then no gap
 
 	Since   time.Time   `json:"since"`                         // when the first node reported it
 	Holders []string    `json:"holders"`                       // the nodes that have the key
@@ -78,11 +79,11 @@ type KeyCoverage struct {
 // A copyProfile is equal for copies with the same names and objects.
 type copyProfile struct {
 	id, label, stored string
-	certs             fsm.Certs
+	certs             model.Certs
 	extra             int
 }
 
-func profileOf(h fsm.Held) copyProfile {
+func profileOf(h model.Held) copyProfile {
 	return copyProfile{h.ID, h.Label, h.Stored, h.Certs, h.Extra}
 }
 
@@ -97,7 +98,7 @@ type KeyName struct {
 	ID          string `json:"id"`          // CKA_ID, in hexadecimal
 	Label       string `json:"label"`       // CKA_LABEL
 	Type        string `json:"type"`        // such as "EC P-384", "RSA 2048" or "AES 256"
-	Class       string `json:"class"`       // fsm.PrivateKey or fsm.SecretKey
+	Class       string `json:"class"`       // model.PrivateKey or model.SecretKey
 	Fingerprint string `json:"fingerprint"` // the same on every node that has the key
 }
 
@@ -122,7 +123,7 @@ func (k KeyCoverage) Complete() bool { return !k.Confined && !k.has(^completeSet
 
 // Of returns the coverage of all keys. It is a pure function of the state, the health of the nodes and the time, at which
 // packages expire. Its cost is linear in keys times nodes; a Cache is faster for repeated calls.
-func Of(s *fsm.State, seen func(string) acts.Seen, now time.Time) []KeyCoverage {
+func Of(s *state.State, seen func(string) acts.Seen, now time.Time) []KeyCoverage {
 	answers := map[string]acts.Seen{}
 	for name := range s.Nodes {
 		answers[name] = seen(name)
@@ -139,9 +140,9 @@ func Of(s *fsm.State, seen func(string) acts.Seen, now time.Time) []KeyCoverage 
 
 // A comparison holds the inventories of one slot, indexed for queries about each key.
 type comparison struct {
-	state   *fsm.State
-	slot    fsm.Slot
-	held    map[string]fsm.Inventory
+	state   *state.State
+	slot    model.Slot
+	held    map[string]model.Inventory
 	names   map[name][]string // fingerprints of the keys that have it on some node
 	answers map[string]acts.Seen
 	found   map[conflictQuery]string // cached results of otherKey
@@ -150,15 +151,15 @@ type comparison struct {
 	groups [][]string // same.Groups()
 
 	unusable []string            // nodes whose tokens do not count
-	alike    map[string][]string // fsm.Slot.Lookalikes
+	alike    map[string][]string // model.Slot.Lookalikes
 
-	reports *entries.Slot    // compares the names and certificates of the copies
-	ways    map[fsm.Pair]Way // where keys are copied automatically
+	reports *entries.Slot      // compares the names and certificates of the copies
+	ways    map[model.Pair]Way // where keys are copied automatically
 	now     time.Time
 }
 
 // compareSlot prepares the comparison of a slot's keys. The ways are added by findWays.
-func compareSlot(s *fsm.State, slot fsm.Slot, answers map[string]acts.Seen, names map[name][]string, now time.Time) comparison {
+func compareSlot(s *state.State, slot model.Slot, answers map[string]acts.Seen, names map[name][]string, now time.Time) comparison {
 	same := SameTokens(slot)
 	return comparison{state: s, slot: slot, held: s.Keys[slot.Label], names: names, answers: answers,
 		found: map[conflictQuery]string{}, same: same, groups: same.Groups(), unusable: s.Copies(slot.Label).Unusable(),
@@ -173,7 +174,7 @@ type conflictQuery struct {
 }
 
 // slotCoverage returns the coverage of all keys of a slot, in no particular order.
-func slotCoverage(s *fsm.State, slot fsm.Slot, answers map[string]acts.Seen, now time.Time) []KeyCoverage {
+func slotCoverage(s *state.State, slot model.Slot, answers map[string]acts.Seen, now time.Time) []KeyCoverage {
 	held := s.Keys[slot.Label]
 	keys := map[string]*KeyCoverage{}
 	for _, node := range slices.Sorted(maps.Keys(held)) {
@@ -200,7 +201,7 @@ func slotCoverage(s *fsm.State, slot fsm.Slot, answers map[string]acts.Seen, now
 }
 
 // OneKey returns the coverage of a single key that some node holds. Its cost is linear in the keys of the slot.
-func OneKey(s *fsm.State, slot fsm.Slot, fp string, seen func(string) acts.Seen, now time.Time) KeyCoverage {
+func OneKey(s *state.State, slot model.Slot, fp string, seen func(string) acts.Seen, now time.Time) KeyCoverage {
 	held := s.Keys[slot.Label]
 	answers := map[string]acts.Seen{}
 	for name := range s.Nodes {
@@ -228,14 +229,14 @@ func (c *comparison) findWays(in *Census) {
 	if !c.slot.Sync.ByItself() {
 		return
 	}
-	c.ways = map[fsm.Pair]Way{}
+	c.ways = map[model.Pair]Way{}
 	for _, w := range in.Ways(c.state, c.slot.Label, c.slot.Sync, c.now) {
-		c.ways[fsm.Pair{Key: w.Key, Node: w.Node}] = w
+		c.ways[model.Pair{Key: w.Key, Node: w.Node}] = w
 	}
 }
 
 // add counts a node that holds the key.
-func (k *KeyCoverage) add(node string, h fsm.Held) {
+func (k *KeyCoverage) add(node string, h model.Held) {
 	if k.Key.Fingerprint == "" {
 		k.Key = KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: h.Fingerprint}
 	}
@@ -286,7 +287,7 @@ func (c *comparison) fill(k *KeyCoverage) {
 
 // describe adds what follows from the slot and from the key's obstacle.
 func (c *comparison) describe(k *KeyCoverage) {
-	k.Device = c.slot.Sync.Mode == fsm.ByDevice
+	k.Device = c.slot.Sync.Mode == model.ByDevice
 	k.Same = c.groups
 	k.Stays = !k.Device && isPermanent(k.obstacle)
 	k.Confined = c.confined(k)
@@ -305,7 +306,7 @@ func (c *comparison) presenceAndWay(k *KeyCoverage, node string, faulty map[stri
 		return p, why
 	}
 
-	if w, ok := c.ways[fsm.Pair{Key: k.Key.Fingerprint, Node: node}]; ok {
+	if w, ok := c.ways[model.Pair{Key: k.Key.Fingerprint, Node: node}]; ok {
 		k.note(w)
 		if p == Missing {
 			why = w.Words(c.now)
@@ -366,7 +367,7 @@ func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 	case p == Removed || (p == Missing && removed):
 		return gone.At
 	// Another node lists the key on the same token, and this one does not: see unlisted.
-	case other != "" && (p == Missing || (p == Unknown && seat.State == fsm.Active)):
+	case other != "" && (p == Missing || (p == Unknown && seat.State == model.Active)):
 		return c.held[other].List().Get(k.Key.Fingerprint).Since
 	case ok && p == Unknown:
 		return seat.Since
@@ -378,7 +379,7 @@ func (c *comparison) since(k *KeyCoverage, node string, p Presence) time.Time {
 }
 
 // namedLike lists the keys that have the ID or the label of one key on some node.
-func namedLike(held map[string]fsm.Inventory, key KeyName) map[name][]string {
+func namedLike(held map[string]model.Inventory, key KeyName) map[name][]string {
 	names := map[name][]string{}
 	listed := map[[2]string]bool{}
 	for _, inv := range held {

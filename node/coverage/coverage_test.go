@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -23,10 +24,11 @@ func TestOneKey(t *testing.T) {
 	})
 	s.Trust["node3"] = nil
 	secret := s.Keys["ca"]["node1"].List().Get("fa")
-	secret.Class = fsm.SecretKey
+	secret.Class = model.SecretKey
 	s.Keys["ca"]["node1"] = s.Keys["ca"]["node1"].WithKey("fa", secret)
 	want := map[string]string{
-		"f1": "present present missing", "f2": "present missing missing", "f3": "present missing present", "f5": "present differs missing", "f9": "present missing missing",
+		"f1": "present present missing", "f2": "present missing missing", "f3": "present missing present", "f5": "present differs missing",
+		"f9": "present missing missing",
 		"f6": "missing present missing", "f7": "differs present missing", "fa": "present differs missing", "fb": "differs present missing",
 	}
 	others := map[string]string{"f5": "f7", "f7": "f5", "fa": "fb", "fb": "fa"}
@@ -60,36 +62,39 @@ func TestGapsByPolicy(t *testing.T) {
 	now := time.Date(2026, 5, 2, 12, 0, 0, 0, time.UTC)
 	for _, c := range []struct {
 		name   string
-		policy fsm.SyncPolicy
-		change func(*fsm.State)
+		policy model.SyncPolicy
+		change func(*state.State)
 		want   Presence
 		way    WayState
 		says   string
 	}{
-		{"by hand", fsm.SyncPolicy{}, nil, Missing, "", "create a package for node3"},
-		{"by itself", fsm.SyncPolicy{Mode: fsm.Automatic}, nil, Missing, WayDue, "node1 sends it"},
-		{"to be released", fsm.SyncPolicy{Mode: fsm.OnApproval}, nil, Missing, WayReleases, "must be released for node3"},
-		{"another kind", fsm.SyncPolicy{Mode: fsm.Automatic, Types: []string{"RSA"}}, nil, Missing, WayBlocked, "is not set to copy EC P-256 keys"},
-		{"left out", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}}, nil, LeftOut, "", "is left out"},
-		{"an HSM that wraps keys in another way", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) {
+		{"by hand", model.SyncPolicy{}, nil, Missing, "", "create a package for node3"},
+		{"by itself", model.SyncPolicy{Mode: model.Automatic}, nil, Missing, WayDue, "node1 sends it"},
+		{"to be released", model.SyncPolicy{Mode: model.OnApproval}, nil, Missing, WayReleases, "must be released for node3"},
+		{"another kind", model.SyncPolicy{Mode: model.Automatic, Types: []string{"RSA"}}, nil, Missing, WayBlocked, "is not set to copy EC P-256 keys"},
+		{"left out", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node2"}}, nil, LeftOut, "", "is left out"},
+		{"an HSM that wraps keys in another way", model.SyncPolicy{Mode: model.Automatic}, func(s *state.State) {
 			seat := s.Slots["ca"].Seats["node3"]
 			seat.Sends, seat.Opens, seat.ReceiverRSA = hsm.SchemeRSA, hsm.SchemeRSA, "jws"
 			s.Slots["ca"].Seats["node3"] = seat
-		}, Missing, WayBlocked, "the HSM of node2 wraps keys by ECDH only, and that of node3 unwraps them by RSA-OAEP with SHA-256 only. Allow the same mechanism on both, or add a node"},
-		{"under way", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) {
-			s.Packages = map[string]fsm.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true, Expires: now.Add(time.Hour)}}
+		}, Missing, WayBlocked,
+			"the HSM of node2 wraps keys by ECDH only, and that of node3 unwraps them by RSA-OAEP with SHA-256 only. Allow the same mechanism on both, or add a node"},
+		{"under way", model.SyncPolicy{Mode: model.Automatic}, func(s *state.State) {
+			s.Packages = map[string]model.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true,
+				Expires: now.Add(time.Hour)}}
 		}, Missing, WayGoing, "in package p1"},
-		{"refused once", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) {
-			s.Packages = map[string]fsm.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true, Expires: now.Add(time.Hour),
-				Refusals: map[string]fsm.Refusal{"node3": {Node: "node3", Time: now.Add(-time.Second), Reason: "the disk is full"}}}}
+		{"refused once", model.SyncPolicy{Mode: model.Automatic}, func(s *state.State) {
+			s.Packages = map[string]model.Package{"p1": {ID: "p1", Slot: "ca", Source: "node1", Receivers: []string{"node3"}, Keys: []string{"f1"}, Auto: true,
+				Expires:  now.Add(time.Hour),
+				Refusals: map[string]model.Refusal{"node3": {Node: "node3", Time: now.Add(-time.Second), Reason: "the disk is full"}}}}
 		}, Missing, WayDue, "1 package did not bring it to node3 (the disk is full); it is tried again at 12:00:04 UTC"},
-		{"at a lower level", fsm.SyncPolicy{Mode: fsm.Automatic}, levels(2, 3, 1), Missing, WayBlocked, "(security level 1): keys never go to a lower level"},
-		{"at a lower level, by hand", fsm.SyncPolicy{}, levels(2, 3, 1), Missing, "", "(security level 1): keys never go to a lower level"},
-		{"without a level", fsm.SyncPolicy{Mode: fsm.Automatic}, levels(2, 2, 0), Missing, WayBlocked, "whose token has no security level yet"},
-		{"from the one whose level is no higher", fsm.SyncPolicy{Mode: fsm.Automatic}, levels(3, 2, 2), Missing, WayDue, "node2 sends it"},
-		{"removed there", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) {
+		{"at a lower level", model.SyncPolicy{Mode: model.Automatic}, levels(2, 3, 1), Missing, WayBlocked, "(security level 1): keys never go to a lower level"},
+		{"at a lower level, by hand", model.SyncPolicy{}, levels(2, 3, 1), Missing, "", "(security level 1): keys never go to a lower level"},
+		{"without a level", model.SyncPolicy{Mode: model.Automatic}, levels(2, 2, 0), Missing, WayBlocked, "whose token has no security level yet"},
+		{"from the one whose level is no higher", model.SyncPolicy{Mode: model.Automatic}, levels(3, 2, 2), Missing, WayDue, "node2 sends it"},
+		{"removed there", model.SyncPolicy{Mode: model.Automatic}, func(s *state.State) {
 			inv := s.Keys["ca"]["node3"]
-			inv.Gone = map[string]fsm.Gone{"f1": {At: now.Add(-time.Hour)}}
+			inv.Gone = map[string]model.Gone{"f1": {At: now.Add(-time.Hour)}}
 			s.Keys["ca"]["node3"] = inv
 		}, Removed, "", "it was removed on node3 at 2026-05-02 11:00:00 UTC"},
 	} {
@@ -141,7 +146,7 @@ func TestAgeOfGaps(t *testing.T) {
 		t.Errorf("of a silent node it is unknown since %v", got)
 	}
 	seat := s.Slots["ca"].Seats["node3"]
-	seat.State, seat.Since = fsm.Down, late.Add(2*time.Hour)
+	seat.State, seat.Since = model.Down, late.Add(2*time.Hour)
 	s.Slots["ca"].Seats["node3"] = seat
 	if got := age("node3", allAnswer); !got.Equal(seat.Since) {
 		t.Errorf("of a closed slot it is unknown since %v", got)
@@ -171,7 +176,7 @@ func TestCoverageIsLinear(t *testing.T) {
 		}
 		s := heldBy(map[string][]string{"node1": one, "node2": two})
 		slot := s.Slots["ca"]
-		slot.Sync.Mode = fsm.Automatic
+		slot.Sync.Mode = model.Automatic
 		s.Slots["ca"] = slot
 		best := time.Duration(math.MaxInt64)
 		for range 3 { // the least disturbed one counts
@@ -191,7 +196,8 @@ func TestCoverageIsLinear(t *testing.T) {
 // TestFindKey: which key a name means, and what it says when that is none or several.
 func TestFindKey(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"ca 01 f1f1f1f1a", "two 02 f2f2f2f2a", "two 03 f2f2f2f2b"}, "node2": {"renamed 01 f1f1f1f1a"}})
-	for name, want := range map[string]string{"ca": "f1f1f1f1a", "renamed": "f1f1f1f1a", "01": "f1f1f1f1a", "F1F1F1F1": "f1f1f1f1a", "f2f2f2f2a": "f2f2f2f2a", "03": "f2f2f2f2b",
+	for name, want := range map[string]string{"ca": "f1f1f1f1a", "renamed": "f1f1f1f1a", "01": "f1f1f1f1a", "F1F1F1F1": "f1f1f1f1a",
+		"f2f2f2f2a": "f2f2f2f2a", "03": "f2f2f2f2b",
 		"two": "2 keys", "f2f2f2f2": "2 keys", "f1": "no node holds", "": "no node holds", "CA": "no node holds"} {
 		got, err := FindKey(s, "ca", name)
 		if got != want && (err == nil || !acts.IsRefusal(err) || !strings.Contains(err.Error(), want)) {
@@ -207,7 +213,7 @@ func TestFindKey(t *testing.T) {
 func TestCertificatesDiffer(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"ca 01 f1", "b 02 f2"}, "node2": {"ca 01 f1", "b 02 f2"}, "node3": {"ca 01 f1"}})
 	h := s.Keys["ca"]["node3"].List().Get("f1")
-	h.Certificates, h.Certs = 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
+	h.Certificates, h.Certs = 1, model.NewCerts([]string{strings.Repeat("ab", 32)})
 	s.Keys["ca"]["node3"] = s.Keys["ca"]["node3"].WithKey("f1", h)
 	for _, k := range Of(s, allAnswer, time.Now()) {
 		if k.Differ != (k.Key.Label == "ca") {
@@ -215,14 +221,15 @@ func TestCertificatesDiffer(t *testing.T) {
 		}
 	}
 	one, two := strings.Repeat("ab", 32), strings.Repeat("cd", 32)
-	d := KeyDetails{Beside: []KeyCert{{SHA256: one, Here: true}}, Copies: []KeyCopy{{"node1", h}, {"node2", h}, {"node3", fsm.Held{Certs: fsm.NewCerts([]string{two})}}}}
+	d := KeyDetails{Beside: []KeyCert{{SHA256: one, Here: true}},
+		Copies: []KeyCopy{{"node1", h}, {"node2", h}, {"node3", model.Held{Certs: model.NewCerts([]string{two})}}}}
 	d.Spread("node1")
 	if len(d.Beside) != 2 || fmt.Sprint(d.Beside[0].Nodes, d.Beside[1].Nodes) != "[node1 node2] [node3]" || !strings.HasPrefix(two, d.Beside[1].SHA256) {
 		t.Errorf("%+v", d.Beside)
 	}
 
 	paired := h // only there does the certificate have the key's ID
-	paired.Summaries = fsm.ListOf(fsm.CertificateSummary{SHA256: one, Foreign: true})
+	paired.Summaries = model.ListOf(model.CertificateSummary{SHA256: one, Foreign: true})
 	d = KeyDetails{Beside: []KeyCert{{SHA256: one, Here: true}}, Copies: []KeyCopy{{"node1", h}, {"node2", paired}}}
 	if d.Spread("node1"); !d.Beside[0].Foreign || fmt.Sprint(d.Beside[0].ForeignOn) != "[node2]" {
 		t.Errorf("no warning for node2: %+v", d.Beside)
@@ -235,8 +242,8 @@ func TestCertificatesDiffer(t *testing.T) {
 }
 
 // levels gives the tokens of node1, node2 and node3 a security level.
-func levels(of ...int) func(*fsm.State) {
-	return func(s *fsm.State) {
+func levels(of ...int) func(*state.State) {
+	return func(s *state.State) {
 		for i, level := range of {
 			name := fmt.Sprintf("node%d", i+1)
 			seat := s.Slots["ca"].Seats[name]

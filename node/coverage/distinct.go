@@ -4,15 +4,15 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // CountTokens returns the number of tokens that the nodes of a slot are known to have between them.
-func CountTokens(slot fsm.Slot, nodes []string) int {
+func CountTokens(slot model.Slot, nodes []string) int {
 	return countDistinct(SameTokens(slot), slot.Lookalikes(), nodes)
 }
 
-// countDistinct counts the nodes whose tokens are known to differ from those of all nodes before them. alike is from fsm.Slot.Lookalikes.
+// countDistinct counts the nodes whose tokens are known to differ from those of all nodes before them. alike is from model.Slot.Lookalikes.
 func countDistinct(same Tokens, alike map[string][]string, nodes []string) int {
 	if len(same) == 0 && len(alike) == 0 {
 		return len(nodes)

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // While node1 removes a key, the copy on node2 counts only if that node is known to have another token.
@@ -19,9 +20,9 @@ func TestRemovalFromALookalike(t *testing.T) {
 		{"another serial number", "8", false, true},
 		{"files on each node", "7", true, true},
 	} {
-		s := clustered(fsm.ByHand, map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}}, "7", c.serial, "9")
+		s := clustered(model.ByHand, map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}}, "7", c.serial, "9")
 		for name, node := range s.Nodes {
-			node.Protocol = fsm.Protocol
+			node.Protocol = model.Protocol
 			s.Nodes[name] = node
 			seat := s.Slots["ca"].Seats[name]
 			seat.Software = c.software
@@ -45,7 +46,7 @@ func TestLookalikeHidesNoOtherTokens(t *testing.T) {
 	nodes := []string{"node1", "node2", "node3"}
 	held := map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}
 	for _, without := range nodes {
-		s := seeing(clustered(fsm.ByHand, held, "7", "7", "7"), except(nodes, []string{without})...)
+		s := seeing(clustered(model.ByHand, held, "7", "7", "7"), except(nodes, []string{without})...)
 		k := Of(s, allAnswer, moment)[0]
 		if n := CountTokens(s.Slots["ca"], nodes); n != 2 || k.Single() {
 			t.Errorf("%s has no transport key: %d tokens, single %v", without, n, k.Single())
@@ -56,12 +57,12 @@ func TestLookalikeHidesNoOtherTokens(t *testing.T) {
 func TestLookalikesAreExplained(t *testing.T) {
 	held := map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}}
 	for name, c := range map[string]struct {
-		state     *fsm.State
+		state     *state.State
 		explained bool
 	}{
-		"one serial number":  {clustered(fsm.ByHand, held, "7", "7", "9"), true},
-		"two serial numbers": {clustered(fsm.ByHand, held, "7", "8", "9"), false},
-		"one transport key":  {seeing(clustered(fsm.ByHand, held, "7", "7", "9"), "node1 node2"), false},
+		"one serial number":  {clustered(model.ByHand, held, "7", "7", "9"), true},
+		"two serial numbers": {clustered(model.ByHand, held, "7", "8", "9"), false},
+		"one transport key":  {seeing(clustered(model.ByHand, held, "7", "7", "9"), "node1 node2"), false},
 	} {
 		words := Of(c.state, allAnswer, moment)[0].LookalikeWords()
 		if strings.Contains(words, "node1 and node2 have the same serial number") != c.explained {

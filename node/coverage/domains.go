@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // OutsideDomain says why a token neither receives nor creates keys, with the remedy.
@@ -30,7 +31,7 @@ type Protection struct {
 
 // ProtectionOf returns the protection of a key, or nil if the slot has no domain, or the key is neither extractable nor was
 // sealed with its protection.
-func ProtectionOf(s *fsm.State, label, fingerprint string) *Protection {
+func ProtectionOf(s *state.State, label, fingerprint string) *Protection {
 	slot := s.Slots[label]
 	p := Protection{Born: true}
 	copies := 0
@@ -46,7 +47,7 @@ func ProtectionOf(s *fsm.State, label, fingerprint string) *Protection {
 		}
 
 		copies++
-		p.Secret = h.Class == fsm.SecretKey
+		p.Secret = h.Class == model.SecretKey
 		switch {
 		case !h.Protected:
 			why := ObstacleCode(h.Obstacle)

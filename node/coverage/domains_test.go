@@ -4,11 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestProtectionWords(t *testing.T) {
-	open := fsm.Held{Class: fsm.PrivateKey, Sensitive: true, Extractable: true}
+	open := model.Held{Class: model.PrivateKey, Sensitive: true, Extractable: true}
 	stuck := open
 	sealed := open
 	fixed := open
@@ -19,7 +20,7 @@ func TestProtectionWords(t *testing.T) {
 	sealed.Born = true
 	fixed.Extractable = false
 	for name, c := range map[string]struct {
-		one, other fsm.Held
+		one, other model.Held
 		want       string // empty: the page has no line on the domain
 	}{
 		"exposed":               {open, open, "can take a copy"},
@@ -28,9 +29,9 @@ func TestProtectionWords(t *testing.T) {
 		"sealed":                {sealed, sealed, "Protected since its creation"},
 		"never extractable":     {fixed, fixed, ""},
 	} {
-		s := &fsm.State{Slots: map[string]fsm.Slot{"vault": {Domain: fsm.Domain{ID: "01"}}},
-			Keys: map[string]map[string]fsm.Inventory{"vault": {
-				"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": c.one}), "node2": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": c.other})}}}
+		s := &state.State{Slots: map[string]model.Slot{"vault": {Domain: model.Domain{ID: "01"}}},
+			Keys: map[string]map[string]model.Inventory{"vault": {
+				"node1": model.Inventory{}.WithKeys(map[string]model.Held{"key": c.one}), "node2": model.Inventory{}.WithKeys(map[string]model.Held{"key": c.other})}}}
 		if p := ProtectionOf(s, "vault", "key"); (p == nil) != (c.want == "") || (p != nil && !strings.Contains(p.Words(), c.want)) {
 			t.Errorf("%s: %+v, want %q", name, p, c.want)
 		}

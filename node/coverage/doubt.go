@@ -5,25 +5,25 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // DoubtOf returns the doubt that a node has reported about a key's identity. Older programs report none: they trusted the ID.
-func DoubtOf(h fsm.Held) (d hsm.Doubt, reported bool) {
+func DoubtOf(h model.Held) (d hsm.Doubt, reported bool) {
 	code, reported := h.Doubt()
 	return hsm.Doubt{Code: hsm.DoubtCode(code)}, reported
 }
 
 // Certain reports whether a node has reported a key as identified beyond doubt. Irreversible automatic actions require it.
-func Certain(h fsm.Held) bool {
+func Certain(h model.Held) bool {
 	_, reported := h.Doubt()
 	return reported && h.Identified()
 }
 
 // WhyUnidentified explains why a key is not identified, and what to do.
-func WhyUnidentified(h fsm.Held) hsm.Doubt {
+func WhyUnidentified(h model.Held) hsm.Doubt {
 	if d, reported := DoubtOf(h); reported {
 		return d
 	}
@@ -31,14 +31,14 @@ func WhyUnidentified(h fsm.Held) hsm.Doubt {
 }
 
 // Shares reports whether another node is known to have the key that a node holds as mine. The fingerprint is enough only if the
-// key is identified on both nodes, or if they see the same token. To count copies, use fsm.Copies.
-func (t Tokens) Shares(held map[string]fsm.Inventory, node string, mine fsm.Held, other string) bool {
+// key is identified on both nodes, or if they see the same token. To count copies, use state.Copies.
+func (t Tokens) Shares(held map[string]model.Inventory, node string, mine model.Held, other string) bool {
 	theirs, has := held[other].List().Lookup(mine.Fingerprint)
 	return has && other != node && (t.Same(node, other) || (mine.Identified() && theirs.Identified()))
 }
 
 // Sharers lists, in order, the other nodes that are known to have the key that a node holds as mine.
-func (t Tokens) Sharers(held map[string]fsm.Inventory, node string, mine fsm.Held) []string {
+func (t Tokens) Sharers(held map[string]model.Inventory, node string, mine model.Held) []string {
 	nodes := []string{}
 	for other := range held {
 		if t.Shares(held, node, mine, other) {
@@ -86,7 +86,7 @@ func except(nodes, others []string) []string {
 }
 
 // Offline returns the other nodes of a slot that do not answer. A removal does not rely on their copies.
-func Offline(slot fsm.Slot, self string, seen func(string) acts.Seen) []string {
+func Offline(slot model.Slot, self string, seen func(string) acts.Seen) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool { return node == self || seen(node).Answers })
 }
 

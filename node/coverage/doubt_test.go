@@ -6,12 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // withKey is a slot in which node1 and node2 report keys with the same names and fingerprint.
-func withKey(mode string, first, second fsm.Held, serials ...string) *fsm.State {
+func withKey(mode string, first, second model.Held, serials ...string) *state.State {
 	s := clustered(mode, nil, serials...)
 	s.Keys["ca"]["node1"] = s.Keys["ca"]["node1"].WithKey(first.Fingerprint, first)
 	s.Keys["ca"]["node2"] = s.Keys["ca"]["node2"].WithKey(second.Fingerprint, second)
@@ -21,21 +22,21 @@ func withKey(mode string, first, second fsm.Held, serials ...string) *fsm.State 
 // TestMatchByName checks everything that counts copies, with reports of current and of older nodes.
 func TestMatchByName(t *testing.T) {
 	// The fingerprint is the one that programs of protocol 2 report for these names.
-	named := fsm.Held{
+	named := model.Held{
 		Fingerprint: "523dbb37a1cdeeae070fbbbe6a8c3cc5575d8c8054897e5fbd5132f7b4fca36f",
-		Class:       fsm.PrivateKey,
+		Class:       model.PrivateKey,
 		Type:        "0x4A",
 		ID:          "01",
 		Label:       "pq",
 		Obstacle:    ObstacleExtractable,
 	}
-	with := func(h fsm.Held, traits string) fsm.Held { h.Traits = traits; return h }
-	proved := fsm.Held{Fingerprint: "a", Class: fsm.PrivateKey, Type: "EC P-256", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
+	with := func(h model.Held, traits string) model.Held { h.Traits = traits; return h }
+	proved := model.Held{Fingerprint: "a", Class: model.PrivateKey, Type: "EC P-256", ID: "01", Label: "pq", Obstacle: ObstacleExtractable}
 
 	aliased := proved // it has the label of its certificate
-	aliased.Fingerprint = fsm.Nameprint(fsm.PrivateKey, "EC", "01", "", 0)
+	aliased.Fingerprint = model.Nameprint(model.PrivateKey, "EC", "01", "", 0)
 	for name, c := range map[string]struct {
-		first, second fsm.Held
+		first, second model.Held
 		present, last []string
 	}{
 		"names only":              {with(named, "k6"), with(named, "k6"), nil, []string{"node1", "node2"}},
@@ -47,7 +48,7 @@ func TestMatchByName(t *testing.T) {
 		"both proved":             {with(proved, "k0"), with(proved, "k0"), []string{"node1", "node2"}, nil},
 		"sealed on an older node": {with(proved, "k0"), with(proved, "u1"), []string{"node1", "node2"}, nil},
 	} {
-		s := withKey(fsm.ByHand, c.first, c.second)
+		s := withKey(model.ByHand, c.first, c.second)
 		now := time.Now()
 		list := Of(s, allAnswer, now)
 		ready, err := Ready(s, Wanted{Slot: "ca", Label: "pq", Nodes: 2}, allAnswer, now)
@@ -69,7 +70,7 @@ func TestMatchByName(t *testing.T) {
 		}
 	}
 
-	s := withKey(fsm.ByDevice, with(named, "k6"), with(named, "k6"), "one", "one", "another")
+	s := withKey(model.ByDevice, with(named, "k6"), with(named, "k6"), "one", "one", "another")
 	k := Of(s, allAnswer, time.Now())[0]
 	if k.Nodes["node1"] != Present || k.Nodes["node2"] != Present || Lost(s, "node1").Alone != 0 {
 		t.Errorf("nodes that see the same token: %+v", k)
@@ -88,13 +89,13 @@ func TestCoverageInDoubt(t *testing.T) {
 	}{
 		"both certain": {"k0", "k0", Present}, "one in doubt": {"k0", "k3", Unknown}, "an older program": {"k0", "u1", Present},
 	} {
-		seat := fsm.Seat{State: fsm.Active}
-		inventory := func(traits string) fsm.Inventory {
-			return fsm.Inventory{Reported: time.Now()}.WithKeys(map[string]fsm.Held{"a": {Fingerprint: "a", Class: fsm.PrivateKey, Traits: traits}})
+		seat := model.Seat{State: model.Active}
+		inventory := func(traits string) model.Inventory {
+			return model.Inventory{Reported: time.Now()}.WithKeys(map[string]model.Held{"a": {Fingerprint: "a", Class: model.PrivateKey, Traits: traits}})
 		}
-		s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}},
-			Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": inventory(c.first), "node2": inventory(c.second)}}}
-		slot := fsm.Slot{Label: "ca", Seats: map[string]fsm.Seat{"node1": seat, "node2": seat}}
+		s := &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}},
+			Keys: map[string]map[string]model.Inventory{"ca": {"node1": inventory(c.first), "node2": inventory(c.second)}}}
+		slot := model.Slot{Label: "ca", Seats: map[string]model.Seat{"node1": seat, "node2": seat}}
 		k := OneKey(s, slot, "a", func(string) acts.Seen { return acts.Seen{Answers: true} }, time.Now())
 		if k.Nodes["node1"] != Present || k.Nodes["node2"] != c.want || (k.Reasons["node2"] == "") != (c.want == Present) {
 			t.Errorf("%s: %v, because %q", what, k.Nodes, k.Reasons)

@@ -7,24 +7,25 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // An EscrowCopy says whether the copy of a key in escrow can be relied on.
 type EscrowCopy struct {
-	State   fsm.EscrowVerdict `json:"state"`
-	Node    string            `json:"checked_by,omitempty"` // the node whose check decides the state
-	Time    time.Time         `json:"checked,omitzero"`
-	Problem string            `json:"problem,omitempty"`   // why it has failed
-	Needs   string            `json:"waits_for,omitempty"` // what has to happen before it can be verified
+	State   model.EscrowVerdict `json:"state"`
+	Node    string              `json:"checked_by,omitempty"` // the node whose check decides the state
+	Time    time.Time           `json:"checked,omitzero"`
+	Problem string              `json:"problem,omitempty"`   // why it has failed
+	Needs   string              `json:"waits_for,omitempty"` // what has to happen before it can be verified
 
 	Replacement *EscrowCopy `json:"replacement,omitempty"` // of a failed copy; it takes its place once another node has verified it
 }
 
 // EscrowCopyOf describes the copy of a key in escrow. It is zero where none is listed.
-func EscrowCopyOf(s *fsm.State, fingerprint string) EscrowCopy {
+func EscrowCopyOf(s *state.State, fingerprint string) EscrowCopy {
 	e, kept := s.Escrow.Keys[fingerprint]
 	if !kept {
 		return EscrowCopy{}
@@ -32,8 +33,8 @@ func EscrowCopyOf(s *fsm.State, fingerprint string) EscrowCopy {
 	c := escrowCopy(s, e, s.EscrowVerdict(e))
 	if e, waits := s.Escrow.Replacements[fingerprint]; waits {
 		state := s.EscrowVerdict(e)
-		if state == fsm.EscrowSelfVerified { // not enough for a replacement
-			state = fsm.EscrowUnverified
+		if state == model.EscrowSelfVerified { // not enough for a replacement
+			state = model.EscrowUnverified
 		}
 		c.Replacement = new(escrowCopy(s, e, state))
 	}
@@ -41,7 +42,7 @@ func EscrowCopyOf(s *fsm.State, fingerprint string) EscrowCopy {
 }
 
 // InEscrowSince returns when a key was escrowed; zero unless its copy is verified.
-func InEscrowSince(s *fsm.State, fingerprint string) time.Time {
+func InEscrowSince(s *state.State, fingerprint string) time.Time {
 	if e := s.Escrow.Keys[fingerprint]; s.EscrowVerdict(e).Good() {
 		return e.Time
 	}
@@ -49,14 +50,14 @@ func InEscrowSince(s *fsm.State, fingerprint string) time.Time {
 }
 
 // escrowCopy describes a copy that has a verdict, and names the first node whose check supports that verdict.
-func escrowCopy(s *fsm.State, e fsm.Escrowed, state fsm.EscrowVerdict) EscrowCopy {
-	if state == fsm.EscrowUnverified {
+func escrowCopy(s *state.State, e model.Escrowed, state model.EscrowVerdict) EscrowCopy {
+	if state == model.EscrowUnverified {
 		return EscrowCopy{State: state, Needs: verifierNeeded(s, e)}
 	}
 	for _, node := range slices.Sorted(maps.Keys(e.Checks)) {
 		check := e.Checks[node]
 		// The check must agree with the verdict. A verified copy needs the check of another node than the one that created it.
-		if (check.Problem == "") == state.Good() && (state != fsm.EscrowVerified || node != e.Node) {
+		if (check.Problem == "") == state.Good() && (state != model.EscrowVerified || node != e.Node) {
 			return EscrowCopy{State: state, Node: node, Time: check.Time, Problem: check.Problem}
 		}
 	}
@@ -64,12 +65,12 @@ func escrowCopy(s *fsm.State, e fsm.Escrowed, state fsm.EscrowVerdict) EscrowCop
 }
 
 // CanVerify reports whether the token with which a node opens a copy in escrow takes keys of its type.
-func CanVerify(s *fsm.State, e fsm.Escrowed, node string) bool {
+func CanVerify(s *state.State, e model.Escrowed, node string) bool {
 	return CannotReceive(s, s.Escrow.Masters[e.Master].Slot, node, e.Type) == ""
 }
 
 // verifierNeeded says what has to happen before a copy can be verified.
-func verifierNeeded(s *fsm.State, e fsm.Escrowed) string {
+func verifierNeeded(s *state.State, e model.Escrowed) string {
 	nodes := s.EscrowVerifiers(e.Master)
 	master := s.Escrow.Masters[e.Master]
 	// The node that created the copy is worth waiting for only if it is the only verifier and has not checked the copy yet.
@@ -103,7 +104,7 @@ func verifierNeeded(s *fsm.State, e fsm.Escrowed) string {
 }
 
 // Failed reports whether a node has found the copy to be useless.
-func (c EscrowCopy) Failed() bool { return c.State == fsm.EscrowFailed }
+func (c EscrowCopy) Failed() bool { return c.State == model.EscrowFailed }
 
 // Newest returns the pending replacement, or else the copy.
 func (c EscrowCopy) Newest() EscrowCopy {
@@ -117,11 +118,11 @@ func (c EscrowCopy) Newest() EscrowCopy {
 func (c EscrowCopy) Words() string {
 	var text string
 	switch c.State {
-	case fsm.EscrowVerified:
+	case model.EscrowVerified:
 		text = "was verified by " + c.Node
-	case fsm.EscrowSelfVerified:
+	case model.EscrowSelfVerified:
 		text = "was verified only by " + c.Node + ", which created it: no other node has the master escrow key"
-	case fsm.EscrowFailed:
+	case model.EscrowFailed:
 		text = "failed its check on " + c.Node + ": " + c.Problem
 	default:
 		text = "is not verified yet: " + c.Needs

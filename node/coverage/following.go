@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A Deletion is a key that a program has deleted on a node, and that others are about to destroy.
@@ -53,7 +54,7 @@ func (d Deletion) String() string {
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
 // DeletionOf returns the pending deletion of a key, or nil. Of several, the earliest counts, and that of a key before certificates.
-func DeletionOf(s *fsm.State, label, fp string) *Deletion {
+func DeletionOf(s *state.State, label, fp string) *Deletion {
 	slot := s.Slots[label]
 	if slot.Sync.Deletions == 0 { // the usual case; this is called for each key
 		return nil
@@ -105,11 +106,11 @@ func DeletionOf(s *fsm.State, label, fp string) *Deletion {
 }
 
 // orderedBy says who has ordered that a key is destroyed.
-func orderedBy(d fsm.Destruction) string {
+func orderedBy(d model.Destruction) string {
 	if d.DeletedOn == "" {
 		return fmt.Sprintf("%s ordered at %s that it is destroyed everywhere", d.By, formatTime(d.Time))
 	}
-	if d.Ender() == fsm.EndedByLoss {
+	if d.Ender() == model.EndedByLoss {
 		return fmt.Sprintf("%s confirmed its loss at %s", d.By, formatTime(d.Time))
 	}
 	return fmt.Sprintf("another program deleted it on %s at %s, and the other nodes followed at %s", d.DeletedOn, formatTime(d.DeletedAt), formatTime(d.Time))

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -78,13 +79,13 @@ type Surroundings struct {
 }
 
 // NewForecast predicts a restart of a node from the replicated state and the health reports, so any node can compute it for any other.
-func NewForecast(s *fsm.State, node string, around Surroundings) Forecast {
+func NewForecast(s *state.State, node string, around Surroundings) Forecast {
 	f := Forecast{Node: node, Slots: []SlotForecast{}, Apps: []AppForecast{}}
 	seen := around.Seen[node]
 	if !seen.Answers {
 		f.Doubt = fmt.Sprintf("%s is offline, so this is based on its last report.", node)
 	}
-	if s.Nodes[node].Protector == fsm.ByPassphrase {
+	if s.Nodes[node].Protector == model.ByPassphrase {
 		f.Waits = "somebody has to enter the passphrase of its node key on it (keyferry unseal)"
 	}
 	f.Quorum = withoutVoter(node, around)
@@ -110,32 +111,32 @@ func NewForecast(s *fsm.State, node string, around Surroundings) Forecast {
 }
 
 // staysClosed returns why a slot does not open after a restart, or "".
-func staysClosed(s *fsm.State, slot fsm.Slot, seat fsm.Seat, seen acts.Seen) string {
+func staysClosed(s *state.State, slot model.Slot, seat model.Seat, seen acts.Seen) string {
 	switch {
-	case seat.Mode == fsm.Manual && !seat.Kept:
+	case seat.Mode == model.Manual && !seat.Kept:
 		return fmt.Sprintf("somebody who knows its authentication code has to enter it on %s", seat.Node)
-	case seat.Mode == fsm.Shared:
+	case seat.Mode == model.Shared:
 		return sharedCodeReason(s, slot, seat)
 	case seat.CodeRefused:
 		return "its token refuses the stored code, because another program has changed it or the token is locked. Repair that before the restart"
 	case seen.Answers && slices.Contains(seen.Health.Modules, seat.Module):
 		return fmt.Sprintf("its module %s is not running", seat.Module)
-	case seat.State == fsm.Broken:
+	case seat.State == model.Broken:
 		return "it does not work at the moment: " + seat.Reason
 	}
 	return ""
 }
 
 // WhoOpens says who has to activate a token that is closed.
-func WhoOpens(s *fsm.State, slot fsm.Slot, seat fsm.Seat) string {
-	if seat.Mode == fsm.Shared {
+func WhoOpens(s *state.State, slot model.Slot, seat model.Seat) string {
+	if seat.Mode == model.Shared {
 		return sharedCodeReason(s, slot, seat)
 	}
 	people := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Accounts)), func(name string) bool {
-		return fsm.Authorize(s, fsm.Actor{Kind: fsm.ByAccount, Name: name}, seat.Node, fsm.MayActivate, slot.Label) != nil
+		return state.Authorize(s, model.Actor{Kind: model.ByAccount, Name: name}, seat.Node, model.MayActivate, slot.Label) != nil
 	})
 	who := "somebody has to activate it on " + seat.Node
-	if seat.Mode == fsm.Manual && !seat.Kept {
+	if seat.Mode == model.Manual && !seat.Kept {
 		who = "somebody who knows its authentication code has to enter it on " + seat.Node
 	}
 	if len(people) > 0 {
@@ -145,7 +146,7 @@ func WhoOpens(s *fsm.State, slot fsm.Slot, seat fsm.Seat) string {
 }
 
 // sharedCodeReason names the custodians who must open a slot with a shared code.
-func sharedCodeReason(s *fsm.State, slot fsm.Slot, seat fsm.Seat) string {
+func sharedCodeReason(s *state.State, slot model.Slot, seat model.Seat) string {
 	p, _ := slot.Generation(seat.Generation)
 	who := neededCustodians(s, slot.Label, p)
 	if next, changing := slot.Generation(seat.Next); changing {
@@ -155,7 +156,7 @@ func sharedCodeReason(s *fsm.State, slot fsm.Slot, seat fsm.Seat) string {
 }
 
 // neededCustodians names the custodians who are needed for one split.
-func neededCustodians(s *fsm.State, label string, p fsm.Split) string {
+func neededCustodians(s *state.State, label string, p model.Split) string {
 	threshold, holders := p.Threshold, p.Holders()
 	if threshold == 0 {
 		return "its custodians have to activate it together"
@@ -183,7 +184,7 @@ func neededCustodians(s *fsm.State, label string, p fsm.Split) string {
 }
 
 // forecastApps adds the applications that run on the node.
-func (f *Forecast) forecastApps(s *fsm.State) {
+func (f *Forecast) forecastApps(s *state.State) {
 	stops := map[string]string{} // application -> what it waits for
 	for _, name := range slices.Sorted(maps.Keys(s.Apps)) {
 		app := s.Apps[name]

@@ -4,14 +4,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Idle reports whether a node has nothing to send, because each of its keys is alike on all other nodes or in transit to them.
 // That holds for most nodes while a slot is copied, and is much cheaper to find out than all ways. If it reports false, Ways decides.
 // answered reports whether such a transit ends soon without a change of the state: the receiver has answered, but not listed the key.
 // A transit is a package that has been created for a node, and whose keys that node does not list yet.
-func (c *Census) Idle(s *fsm.State, label, sender string, now time.Time) (idle, answered bool) {
+func (c *Census) Idle(s *state.State, label, sender string, now time.Time) (idle, answered bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	slot := s.Slots[label]
@@ -89,7 +90,7 @@ func (c *Census) recheck(fp string, was, is keyHolders) {
 }
 
 // reopen makes the keys of a package pending if it has been answered, has expired or is forgotten.
-func (c *idleCheck) reopen(s *fsm.State, now time.Time) {
+func (c *idleCheck) reopen(s *state.State, now time.Time) {
 	for id, t := range c.transits {
 		p, valid := s.Packages[id]
 		valid = valid && p.Created.Equal(t.created)
@@ -107,7 +108,7 @@ func (c *idleCheck) reopen(s *fsm.State, now time.Time) {
 
 // inTransit reports whether a key is in transit to all nodes but its holders, and whether one of those has answered.
 // It remembers the unanswered packages.
-func (c *idleCheck) inTransit(s *fsm.State, trips fsm.Trips, fp string, holders []string) (going, answered bool) {
+func (c *idleCheck) inTransit(s *state.State, trips model.Trips, fp string, holders []string) (going, answered bool) {
 	for _, node := range c.nodes {
 		for len(holders) > 0 && holders[0] < node { // both lists are sorted
 			holders = holders[1:]

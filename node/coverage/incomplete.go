@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 )
 
@@ -147,7 +147,7 @@ func (c *comparison) faults(k *KeyCoverage, node string, crowded []string) (f fa
 }
 
 // mayBeAside reports, without decoding its entry, whether a copy may have a certificate that has lost its label to a later one.
-func mayBeAside(h fsm.Held) bool { return strings.Contains(h.Entry.String(), reconcile.Aside) }
+func mayBeAside(h model.Held) bool { return strings.Contains(h.Entry.String(), reconcile.Aside) }
 
 func describeObject(d reconcile.Difference) string {
 	switch d.Part {
@@ -159,7 +159,7 @@ func describeObject(d reconcile.Difference) string {
 	return fmt.Sprintf("the certificate %.8s", d.Digest)
 }
 
-func describeDifference(d reconcile.Difference, mine fsm.Held) string {
+func describeDifference(d reconcile.Difference, mine model.Held) string {
 	switch {
 	case d.Part == reconcile.PartID:
 		return "it has another ID there (" + cmp.Or(mine.ID, "none") + ")"
@@ -184,7 +184,7 @@ func (c *comparison) incomplete(k *KeyCoverage, node string, f faults) (Presence
 
 	p := Incomplete
 	next := f.remedy
-	switch w, automatic := c.ways[fsm.Pair{Key: k.Key.Fingerprint, Node: node}]; {
+	switch w, automatic := c.ways[model.Pair{Key: k.Key.Fingerprint, Node: node}]; {
 	case !c.slot.Takes(node):
 		p = LeftOut
 		next = "It does not participate in the slot, so it is not updated"

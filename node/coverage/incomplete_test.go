@@ -5,28 +5,29 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A key was renamed on node1. Coverage, waiting and the metrics agree that it is incomplete on node3, and coverage says why it stays so.
 func TestIncomplete(t *testing.T) {
 	for name, c := range map[string]struct {
-		change  func(*fsm.State, *fsm.Slot)
+		change  func(*state.State, *model.Slot)
 		offline string
 		want    Presence
 		says    string
 	}{
 		"automatic":      {want: Incomplete, says: `another label there ("old"). It is updated automatically from node1`},
 		"sender offline": {offline: "node1", want: Incomplete, says: "once node1 is online again"},
-		"manual": {change: func(_ *fsm.State, slot *fsm.Slot) { slot.Sync.Mode = fsm.ByHand },
+		"manual": {change: func(_ *state.State, slot *model.Slot) { slot.Sync.Mode = model.ByHand },
 			want: Incomplete, says: "Create a certificate package on node1, and import it on node3"},
-		"sender closed": {change: func(_ *fsm.State, slot *fsm.Slot) { slot.Seats["node1"] = fsm.Seat{State: fsm.Down} },
+		"sender closed": {change: func(_ *state.State, slot *model.Slot) { slot.Seats["node1"] = model.Seat{State: model.Down} },
 			want: Incomplete, says: "the slot is closed on node1"},
-		"no trust": {change: func(s *fsm.State, _ *fsm.Slot) { s.Trust["node3"] = nil },
+		"no trust": {change: func(s *state.State, _ *model.Slot) { s.Trust["node3"] = nil },
 			want: Incomplete, says: "node3 does not trust node1"},
-		"left out": {change: func(_ *fsm.State, slot *fsm.Slot) { slot.Sync.Nodes = []string{"node1", "node2"} },
+		"left out": {change: func(_ *state.State, slot *model.Slot) { slot.Sync.Nodes = []string{"node1", "node2"} },
 			want: LeftOut, says: "does not participate"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -36,13 +37,13 @@ func TestIncomplete(t *testing.T) {
 				h := s.Keys["ca"][node].List().Get("f1")
 				seat := slot.Seats[node]
 				h.Stored, h.Entry = h.Label, reconcile.Entry{ID: reconcile.Name{Digest: h.ID}, Label: reconcile.Name{Digest: h.Label, Version: version}}.Encode()
-				s.Nodes[node] = fsm.Node{Name: node, Protocol: fsm.Protocol}
+				s.Nodes[node] = model.Node{Name: node, Protocol: model.Protocol}
 				seat.Receiver = "statement of " + node
 				s.Keys["ca"][node] = s.Keys["ca"][node].WithKey("f1", h)
 				slot.Seats[node] = seat
 			}
 
-			slot.Sync.Mode = fsm.Automatic
+			slot.Sync.Mode = model.Automatic
 			if c.change != nil {
 				c.change(s, &slot)
 			}

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -46,7 +47,7 @@ func (d KeyDetails) TypeWords() string {
 // A KeyCopy is a key on one node, as that node has reported it.
 type KeyCopy struct {
 	Node string `json:"node"`
-	fsm.Held
+	model.Held
 }
 
 // A KeyCert is a certificate that is stored with a key.
@@ -87,7 +88,7 @@ func (d *KeyDetails) Spread(here string) {
 				d.Beside = append(d.Beside, KeyCert{SHA256: digest})
 			}
 			d.Beside[i].Nodes = append(d.Beside[i].Nodes, copy.Node)
-			if len(d.Beside[i].SHA256) == fsm.CertDigest {
+			if len(d.Beside[i].SHA256) == model.CertDigest {
 				d.Beside[i].complete(copy.Summaries.Items())
 			}
 		}
@@ -101,7 +102,7 @@ func (d *KeyDetails) Spread(here string) {
 
 // findForeign finds the nodes on which the certificate of another key has this key's ID. It may have another ID on the others.
 func (c *KeyCert) findForeign(copies []KeyCopy) {
-	foreign := func(s fsm.CertificateSummary) bool { return s.Foreign && strings.HasPrefix(s.SHA256, c.SHA256) }
+	foreign := func(s model.CertificateSummary) bool { return s.Foreign && strings.HasPrefix(s.SHA256, c.SHA256) }
 	for _, copy := range copies {
 		if slices.ContainsFunc(copy.Summaries.Items(), foreign) {
 			c.Foreign = true
@@ -112,7 +113,7 @@ func (c *KeyCert) findForeign(copies []KeyCopy) {
 }
 
 // complete fills in a certificate of which only the digest is known, if one of the summaries is of it.
-func (c *KeyCert) complete(summaries []fsm.CertificateSummary) {
+func (c *KeyCert) complete(summaries []model.CertificateSummary) {
 	for _, s := range summaries {
 		if strings.HasPrefix(s.SHA256, c.SHA256) {
 			c.SHA256 = s.SHA256
@@ -128,16 +129,16 @@ func (c *KeyCert) complete(summaries []fsm.CertificateSummary) {
 }
 
 // HeldIn returns some node's record of a key, or an error that says whether the slot or the key is unknown.
-func HeldIn(s *fsm.State, slot, fingerprint string) (fsm.Held, error) {
+func HeldIn(s *state.State, slot, fingerprint string) (model.Held, error) {
 	if _, ok := s.Slots[slot]; !ok {
-		return fsm.Held{}, refuse(fsm.NotFound, "there is no slot %q", slot)
+		return model.Held{}, refuse(model.NotFound, "there is no slot %q", slot)
 	}
 	for _, inv := range s.Keys[slot] {
 		if h, ok := inv.List().Lookup(fingerprint); ok {
 			return h, nil
 		}
 	}
-	return fsm.Held{}, refuse(fsm.NotFound, "no node holds a key with that fingerprint in slot %q", slot)
+	return model.Held{}, refuse(model.NotFound, "no node holds a key with that fingerprint in slot %q", slot)
 }
 
 // Describe parses a certificate that another program has stored with a key.
@@ -160,18 +161,18 @@ func Describe(c hsm.Certificate, key hsm.Key) KeyCert {
 }
 
 // HasName reports whether name is the label of a key, its ID, or at least 8 characters of the beginning of its fingerprint.
-func HasName(h fsm.Held, name string) bool {
+func HasName(h model.Held, name string) bool {
 	low := strings.ToLower(name)
 	return h.Label == name || h.ID == low || h.Fingerprint == low || (len(low) >= 8 && strings.HasPrefix(h.Fingerprint, low))
 }
 
 // FindKey returns the fingerprint of the one key of a slot that has a name, as HasName defines it.
-func FindKey(s *fsm.State, slot, name string) (string, error) {
+func FindKey(s *state.State, slot, name string) (string, error) {
 	if _, ok := s.Slots[slot]; !ok {
-		return "", refuse(fsm.NotFound, "there is no slot %q", slot)
+		return "", refuse(model.NotFound, "there is no slot %q", slot)
 	}
 
-	found := map[string]fsm.Held{}
+	found := map[string]model.Held{}
 	for _, inv := range s.Keys[slot] {
 		for fp, h := range inv.List().All() {
 			if HasName(h, name) {
@@ -182,11 +183,11 @@ func FindKey(s *fsm.State, slot, name string) (string, error) {
 
 	fp, err := onlyKey(slot, found)
 	if err == nil && fp == "" {
-		err = refuse(fsm.NotFound, "no node holds a key with the label, ID or fingerprint %q in slot %q", name, slot)
+		err = refuse(model.NotFound, "no node holds a key with the label, ID or fingerprint %q in slot %q", name, slot)
 	}
 	return fp, err
 }
 
-func refuse(code fsm.Code, format string, args ...any) error {
-	return acts.Refusing(&fsm.Error{Code: code, Message: fmt.Sprintf(format, args...)})
+func refuse(code model.Code, format string, args ...any) error {
+	return acts.Refusing(&model.Error{Code: code, Message: fmt.Sprintf(format, args...)})
 }

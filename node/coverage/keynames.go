@@ -4,11 +4,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // KeyNames returns the names of all keys that some node holds in a slot, by fingerprint.
-func KeyNames(held map[string]fsm.Inventory) map[string]KeyName {
+func KeyNames(held map[string]model.Inventory) map[string]KeyName {
 	names := map[string]KeyName{}
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for fp, h := range held[node].List().All() {
@@ -21,7 +21,7 @@ func KeyNames(held map[string]fsm.Inventory) map[string]KeyName {
 }
 
 // NameOf is KeyNames for one key.
-func NameOf(held map[string]fsm.Inventory, fp string) (name KeyName) {
+func NameOf(held map[string]model.Inventory, fp string) (name KeyName) {
 	from := ""
 	for node, inv := range held {
 		h, has := inv.List().Lookup(fp)

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Losses describes what the cluster would lose with a node, according to the replicated state.
@@ -33,18 +35,18 @@ type LossesSlot struct {
 	Incomplete bool `json:"listing_incomplete,omitempty"` // its HSM does not list all objects, so the token may have further keys
 }
 
-func Lost(s *fsm.State, name string) Losses {
+func Lost(s *state.State, name string) Losses {
 	_, member := s.Nodes[name]
 	l := Losses{Node: name, Member: member, Slots: []LossesSlot{}, Apps: []string{}}
 	if member {
-		l.Loss, l.Indirect = s.LossWithNode(name)
+		l.Loss, l.Indirect = fsm.LossWithNode(s, name)
 	}
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		seat, ok := s.Slots[label].Seats[name]
 		if !ok {
 			continue
 		}
-		one := LossesSlot{Slot: label, Shared: seat.Mode == fsm.Shared || seat.Next > 0, Others: []string{}}
+		one := LossesSlot{Slot: label, Shared: seat.Mode == model.Shared || seat.Next > 0, Others: []string{}}
 		one.Incomplete = s.Keys[label][name].Incomplete
 		for _, other := range slices.Sorted(maps.Keys(s.Slots[label].Seats)) {
 			if other != name {

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
@@ -22,7 +23,7 @@ func TellMLDSA(tested []hsm.Ability) string {
 }
 
 // CannotReceive says why a node is sent no key of a type; it is empty if neither the type nor a key domain is a reason.
-func CannotReceive(s *fsm.State, slot, node, typ string) string {
+func CannotReceive(s *state.State, slot, node, typ string) string {
 	switch seat := s.Slots[slot].Seats[node]; {
 	case s.Slots[slot].OutsideDomain(node):
 		return OutsideDomain(slot, node)
@@ -37,16 +38,16 @@ func CannotReceive(s *fsm.State, slot, node, typ string) string {
 // Unable reports whether a node is sent no key of a type for as long as it has its HSM.
 // It is false while the cause may be another one: the token has no key to receive with or is not tested yet. It is also false if the
 // HSMs copy keys themselves.
-func Unable(s *fsm.State, slot, node, typ string) bool {
+func Unable(s *state.State, slot, node, typ string) bool {
 	seat, seated := s.Slots[slot].Seats[node]
-	return pubkey.IsMLDSA(typ) && seated && seat.Receiver != "" && seat.Opens != Untested && s.Slots[slot].Sync.Mode != fsm.ByDevice &&
+	return pubkey.IsMLDSA(typ) && seated && seat.Receiver != "" && seat.Opens != Untested && s.Slots[slot].Sync.Mode != model.ByDevice &&
 		!slices.Contains(strings.Fields(seat.MLDSA), typ)
 }
 
 // notSent is CannotReceive with the remedy that the slot's policy offers.
-func notSent(s *fsm.State, slot, node, typ string) string {
+func notSent(s *state.State, slot, node, typ string) string {
 	why := CannotReceive(s, slot, node, typ)
-	if Unable(s, slot, node, typ) && s.Slots[slot].Sync.Moves(fsm.Held{Type: typ}) {
+	if Unable(s, slot, node, typ) && s.Slots[slot].Sync.Moves(model.Held{Type: typ}) {
 		why += ", or leave ML-DSA out of the key types in the slot's synchronization settings"
 	}
 	return why
@@ -54,6 +55,6 @@ func notSent(s *fsm.State, slot, node, typ string) string {
 
 // mayBeOne reports whether two keys with a common name may be the same ML-DSA key, because one of them is still listed as an older
 // program did. That ends when its slot is open on an upgraded node.
-func mayBeOne(a, b fsm.Held) bool {
+func mayBeOne(a, b model.Held) bool {
 	return (a.Type == hsm.NumberedMLDSA && pubkey.IsMLDSA(b.Type)) || (b.Type == hsm.NumberedMLDSA && pubkey.IsMLDSA(a.Type))
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
@@ -46,7 +46,7 @@ func TestWayOfMLDSA(t *testing.T) {
 		}
 
 		for name, n := range s.Nodes {
-			n.Protocol = fsm.Protocol
+			n.Protocol = model.Protocol
 			s.Nodes[name] = n
 		}
 
@@ -55,7 +55,7 @@ func TestWayOfMLDSA(t *testing.T) {
 		seat.Receiver = "statement"
 		seat.MLDSA = c.takes
 		slot.Seats["node2"] = seat
-		slot.Sync = fsm.SyncPolicy{Mode: fsm.Automatic, Types: c.only}
+		slot.Sync = model.SyncPolicy{Mode: model.Automatic, Types: c.only}
 		s.Slots["ca"] = slot
 		k := OneKey(s, slot, "f1", allAnswer, time.Now())
 		if k.Ways["node2"] != c.want || !strings.Contains(k.Reasons["node2"], c.says) || (k.Nodes["node2"] == Missing) != (c.want != "") {
@@ -68,11 +68,11 @@ func TestWayOfMLDSA(t *testing.T) {
 func TestVerifierOfMLDSA(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"escrow 01 f1"}, "node2": {"escrow 01 f1"}})
 	for name, n := range s.Nodes {
-		n.Protocol = fsm.Protocol
+		n.Protocol = model.Protocol
 		s.Nodes[name] = n
 	}
 
-	s.Escrow.Masters = map[string]fsm.MasterKey{"f1": {Slot: "ca", Label: "escrow"}}
+	s.Escrow.Masters = map[string]model.MasterKey{"f1": {Slot: "ca", Label: "escrow"}}
 	for _, c := range []struct{ typ, takes, says string }{
 		{"EC P-256", "", "node2 must be online"},
 		{pubkey.MLDSA65, pubkey.MLDSA65, "node2 must be online"},
@@ -81,7 +81,7 @@ func TestVerifierOfMLDSA(t *testing.T) {
 		seat := s.Slots["ca"].Seats["node2"]
 		seat.MLDSA = c.takes
 		s.Slots["ca"].Seats["node2"] = seat
-		e := fsm.Escrowed{Node: "node1", Type: c.typ, Master: "f1"}
+		e := model.Escrowed{Node: "node1", Type: c.typ, Master: "f1"}
 		if got := verifierNeeded(s, e); !strings.Contains(got, c.says) || CanVerify(s, e, "node2") != strings.HasPrefix(c.says, "node2") {
 			t.Errorf("%+v: %s", c, got)
 		}

@@ -6,12 +6,12 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
-// An obstacle keeps a key on its token. fsm.Held stores it as a code, optionally followed by a colon and a value; decisions
+// An obstacle keeps a key on its token. model.Held stores it as a code, optionally followed by a colon and a value; decisions
 // use only the code. A report from before protocol 3 has a sentence instead, so ObstacleCode reads both forms.
 const (
 	ObstacleExtractable  = "not-extractable"
@@ -25,11 +25,11 @@ const (
 	ObstacleAlways       = "always-authenticate"
 	ObstacleNoProof      = "no-signature"
 	ObstacleDestroyed    = "destroyed"
-	ObstacleType         = "type"                   // its certificates can be copied
-	ObstacleFormat       = "format"                 // its certificates cannot be copied either; value: what packages cannot express
-	ObstacleDoubt        = "doubt"                  // value: the number of the hsm.DoubtCode, and what the module says
-	ObstacleWithheld     = "withheld"               // value: the error
-	obstacleCertificates = fsm.ObstacleCertificates // value: how many it has
+	ObstacleType         = "type"                     // its certificates can be copied
+	ObstacleFormat       = "format"                   // its certificates cannot be copied either; value: what packages cannot express
+	ObstacleDoubt        = "doubt"                    // value: the number of the hsm.DoubtCode, and what the module says
+	ObstacleWithheld     = "withheld"                 // value: the error
+	obstacleCertificates = model.ObstacleCertificates // value: how many it has
 )
 
 // An obstacleText describes an obstacle to users, with the remedy if there is one.
@@ -153,7 +153,7 @@ func withValue(text, code, value string) string {
 }
 
 // InWords returns h with its obstacle as a sentence, for the console and the API.
-func InWords(h fsm.Held) fsm.Held {
+func InWords(h model.Held) model.Held {
 	h.Obstacle = ObstacleWords(h.Obstacle)
 	return h
 }

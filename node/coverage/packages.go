@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -92,7 +93,7 @@ func (f PackageFilter) matches(v PackageView) bool {
 }
 
 // Packages returns the packages that match f, from the cluster's state and the files that node me stores.
-func Packages(s *fsm.State, kept []Staged, me string, now time.Time, f PackageFilter) []PackageView {
+func Packages(s *state.State, kept []Staged, me string, now time.Time, f PackageFilter) []PackageView {
 	type one struct {
 		created time.Time
 		file    *Staged
@@ -121,7 +122,7 @@ func Packages(s *fsm.State, kept []Staged, me string, now time.Time, f PackageFi
 
 // ViewPackage returns node me's view of one package. p is the cluster's record, which is empty if it was pruned or has
 // not arrived yet. kept is the local file, or nil.
-func ViewPackage(s *fsm.State, p fsm.Package, kept *Staged, me string, now time.Time) PackageView {
+func ViewPackage(s *state.State, p model.Package, kept *Staged, me string, now time.Time) PackageView {
 	v := PackageView{ID: p.ID, Slot: p.Slot, Source: p.Source, Receivers: p.Receivers, Keys: len(p.Keys), Size: p.Size, SHA256: p.SHA256,
 		Created: p.Created, Expires: p.Expires, By: p.By, Auto: p.Auto}
 	if kept != nil {
@@ -138,7 +139,7 @@ func ViewPackage(s *fsm.State, p fsm.Package, kept *Staged, me string, now time.
 }
 
 // onReceiver returns the state of a package on a receiver.
-func onReceiver(s *fsm.State, p fsm.Package, name string, expires, now time.Time) PackageOn {
+func onReceiver(s *state.State, p model.Package, name string, expires, now time.Time) PackageOn {
 	o := PackageOn{Node: name, State: PackageWaiting}
 	r, known := p.Receipts[name]
 	refusal, refused := p.Refusals[name]

@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -13,7 +14,7 @@ import (
 // TestPackageStates: how far a package has come, in one word and one line, from what its receivers have said.
 func TestPackageStates(t *testing.T) {
 	now := time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
-	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}, "node6": {}, "node7": {}}}
+	s := &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}, "node6": {}, "node7": {}}}
 	for _, c := range []struct {
 		name, on string // on: what each receiver has said
 		past     bool   // it has expired
@@ -33,13 +34,15 @@ func TestPackageStates(t *testing.T) {
 		{"refused", "node2=refused node3", false, false, "node1", PackageRefused, "refused by node2; pending on node3"},
 		{"refused, and brought by hand", "node2=refused,ok", false, false, "node1", PackageImported, "imported"},
 		{"too late", "node2=ok node3", true, false, "node1", PackageExpired, "imported on 1 of 2; expired before node3 had it"},
-		{"the file was forgotten", "node2=ok node3", false, true, "node1", PackageGone, "imported on 1 of 2; pending on node3; the file is no longer here: create another package"},
+		{"the file was forgotten", "node2=ok node3", false, true, "node1", PackageGone,
+			"imported on 1 of 2; pending on node3; the file is no longer here: create another package"},
 		{"the file is elsewhere", "node3", false, true, "node2", PackageWaiting, "pending on node3"},
 		{"a receiver left", "node2=ok node9", false, false, "node1", PackageImported, "imported on 1 of 2; node9 left the cluster"},
 		{"all receivers left", "node8 node9", false, false, "node1", PackageWithdrawn, "node8, node9 left the cluster"},
 		{"withdrawn", "", false, true, "node1", PackageWithdrawn, "all its receivers have left the cluster"},
 	} {
-		p := fsm.Package{ID: "1", Source: c.source, Created: now.Add(-time.Hour), Expires: now.Add(time.Hour), Keys: []string{"a", "b"}, Receipts: map[string]fsm.Receipt{}, Refusals: map[string]fsm.Refusal{}}
+		p := model.Package{ID: "1", Source: c.source, Created: now.Add(-time.Hour), Expires: now.Add(time.Hour), Keys: []string{"a", "b"},
+			Receipts: map[string]model.Receipt{}, Refusals: map[string]model.Refusal{}}
 		if c.past {
 			p.Expires = now
 		}
@@ -49,13 +52,13 @@ func TestPackageStates(t *testing.T) {
 			for _, word := range strings.Split(said, ",") {
 				switch word {
 				case "ok":
-					p.Receipts[name] = fsm.Receipt{Node: name, Imported: 1, Present: 1}
+					p.Receipts[name] = model.Receipt{Node: name, Imported: 1, Present: 1}
 				case "conflict":
-					p.Receipts[name] = fsm.Receipt{Node: name, Imported: 1, Conflicts: 1}
+					p.Receipts[name] = model.Receipt{Node: name, Imported: 1, Conflicts: 1}
 				case "failed":
-					p.Receipts[name] = fsm.Receipt{Node: name, Failed: 2}
+					p.Receipts[name] = model.Receipt{Node: name, Failed: 2}
 				case "refused":
-					p.Refusals[name] = fsm.Refusal{Node: name, Reason: "damaged"}
+					p.Refusals[name] = model.Refusal{Node: name, Reason: "damaged"}
 				}
 			}
 		}
@@ -72,7 +75,7 @@ func TestPackageStates(t *testing.T) {
 		state   PackageState
 	}{{now, PackageExpired}, {now.Add(1), PackageWaiting}} {
 		kept := Staged{Header: syncpkg.Header{ID: "2", Receivers: []string{"node2"}, Expires: c.expires}}
-		if v := ViewPackage(s, fsm.Package{}, &kept, "node1", now); v.State != c.state || !strings.Contains(v.Detail, "no record") {
+		if v := ViewPackage(s, model.Package{}, &kept, "node1", now); v.State != c.state || !strings.Contains(v.Detail, "no record") {
 			t.Errorf("without a record: %+v", v)
 		}
 	}
@@ -81,15 +84,18 @@ func TestPackageStates(t *testing.T) {
 // TestPackageList merges what the cluster knows with the files that are here.
 func TestPackageList(t *testing.T) {
 	now := time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
-	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}}, Packages: map[string]fsm.Package{}}
+	s := &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}}, Packages: map[string]model.Package{}}
 	for i, id := range []string{"a", "b", "c"} {
-		s.Packages[id] = fsm.Package{ID: id, Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Created: now.Add(-time.Duration(i) * time.Hour), Expires: now.Add(time.Hour), Auto: id == "b"}
+		s.Packages[id] = model.Package{ID: id, Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Created: now.Add(-time.Duration(i) * time.Hour),
+			Expires: now.Add(time.Hour), Auto: id == "b"}
 	}
 	done := s.Packages["c"]
-	done.Receipts = map[string]fsm.Receipt{"node2": {Node: "node2", Imported: 1}}
+	done.Receipts = map[string]model.Receipt{"node2": {Node: "node2", Imported: 1}}
 	s.Packages["c"] = done
-	kept := []Staged{{SHA256: "5a", Header: syncpkg.Header{ID: "a", Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Created: now, Expires: now.Add(time.Hour)}},
-		{SHA256: "5d", Header: syncpkg.Header{ID: "d", Slot: "web", Source: "node2", Receivers: []string{"node1"}, Created: now.Add(time.Minute), Expires: now.Add(time.Hour)}}}
+	kept := []Staged{{SHA256: "5a", Header: syncpkg.Header{ID: "a", Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Created: now,
+		Expires: now.Add(time.Hour)}},
+		{SHA256: "5d", Header: syncpkg.Header{ID: "d", Slot: "web", Source: "node2", Receivers: []string{"node1"}, Created: now.Add(time.Minute),
+			Expires: now.Add(time.Hour)}}}
 	for _, c := range []struct {
 		f    PackageFilter
 		want string

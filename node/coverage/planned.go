@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -53,7 +53,7 @@ type PlannedKey struct {
 // Only restricts a plan to the named keys, unless names is empty. A key is named by its fingerprint, ID or label. A named key
 // that cannot be copied is an error, so that no user takes a package for more complete than it is. Keys that the receivers
 // already have are left out silently.
-func (p Plan) Only(held map[string]fsm.Held, names []string) (Plan, error) {
+func (p Plan) Only(held map[string]model.Held, names []string) (Plan, error) {
 	if len(names) == 0 {
 		return p, nil
 	}
@@ -97,7 +97,7 @@ func (p Plan) Only(held map[string]fsm.Held, names []string) (Plan, error) {
 }
 
 // find returns the fingerprint of the one key that name identifies.
-func find(held map[string]fsm.Held, name string) (fingerprint string, err error) {
+func find(held map[string]model.Held, name string) (fingerprint string, err error) {
 	if _, ok := held[name]; ok {
 		return name, nil
 	}

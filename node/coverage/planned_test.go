@@ -6,16 +6,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // TestChosenKeys: a package holds what was chosen, or nothing is made and the reason is told.
 func TestChosenKeys(t *testing.T) {
-	held := map[string]fsm.Held{}
+	held := map[string]model.Held{}
 	var planned []PlannedKey
 	add := func(fp, id, label, problem string, lacking ...string) {
-		held[fp] = fsm.Held{ID: id, Label: label}
+		held[fp] = model.Held{ID: id, Label: label}
 		if len(lacking) > 0 {
 			planned = append(planned, PlannedKey{KeyName{ID: id, Label: label, Fingerprint: fp}, lacking, problem})
 		}
@@ -30,7 +30,8 @@ func TestChosenKeys(t *testing.T) {
 	for i := range 6 {
 		add(fmt.Sprintf("m%d", i), "", "many", "")
 	}
-	plan := Plan{Slot: "demo", Keys: planned, Receivers: []Receiver{{Node: "node2", Lacks: 4}, {Node: "node3", Lacks: 2}, {Node: "node4", Lacks: 1, Problem: "it has no slot \"demo\"; make it there first"}}}
+	plan := Plan{Slot: "demo", Keys: planned, Receivers: []Receiver{{Node: "node2", Lacks: 4}, {Node: "node3", Lacks: 2},
+		{Node: "node4", Lacks: 1, Problem: "it has no slot \"demo\"; make it there first"}}}
 	for _, c := range []struct {
 		names string
 		want  string // fingerprints, and how many each receiver lacks of them; or what the refusal says

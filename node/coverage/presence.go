@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -27,7 +27,7 @@ func (c *comparison) unavailable(node string, has bool) (Presence, string) {
 		return SlotDown, c.noSlot(node, false)
 	case !c.answers[node].Answers:
 		return Unknown, fmt.Sprintf("%s is offline; %s", node, was)
-	case seat.State != fsm.Active:
+	case seat.State != model.Active:
 		return SlotDown, fmt.Sprintf("the slot is closed on %s: %s; %s", node, cmp.Or(seat.Reason, string(seat.State)), was)
 	case c.held[node].Reported.IsZero():
 		return Unknown, fmt.Sprintf("%s has not listed its keys yet", node)
@@ -78,14 +78,14 @@ func (c *comparison) presence(k *KeyCoverage, node string) (Presence, string) {
 		return c.unlisted(k, node, other)
 	}
 	if c.slot.Seats[node].Waits {
-		return LeftOut, fsm.Outside(c.slot.Label, node)
+		return LeftOut, model.Outside(c.slot.Label, node)
 	}
 	if !c.slot.Sync.Takes(node) {
 		return LeftOut, fmt.Sprintf("%s is left out by the synchronization settings of slot %q", node, c.slot.Label)
 	}
 
 	unable := Unable(c.state, c.slot.Label, node, k.Key.Type)
-	if unable && !c.slot.Sync.Moves(fsm.Held{Type: k.Key.Type}) {
+	if unable && !c.slot.Sync.Moves(model.Held{Type: k.Key.Type}) {
 		return LeftOut, fmt.Sprintf("the HSM of %s cannot take %s keys, and the synchronization settings of slot %q leave that type out", node, k.Key.Type,
 			c.slot.Label)
 	}
@@ -153,7 +153,7 @@ func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string
 		return ""
 	}
 
-	asked := conflictQuery{n, node, strings.Join(k.Holders, "\x00"), n.what == "label" && fsm.MayShareLabel(k.Key.Class, k.Key.ID)}
+	asked := conflictQuery{n, node, strings.Join(k.Holders, "\x00"), n.what == "label" && model.MayShareLabel(k.Key.Class, k.Key.ID)}
 	if known, ok := c.found[asked]; ok {
 		return known
 	}
@@ -179,7 +179,7 @@ func (c *comparison) otherKey(n name, k *KeyCoverage, node string) (first string
 }
 
 // obstacleOf returns why no holder can send the key, or "" if one can.
-func obstacleOf(c *KeyCoverage, held map[string]fsm.Inventory) string {
+func obstacleOf(c *KeyCoverage, held map[string]model.Inventory) string {
 	obstacle := ""
 	for _, node := range c.Holders {
 		h := held[node].List().Get(c.Key.Fingerprint)
@@ -192,7 +192,7 @@ func obstacleOf(c *KeyCoverage, held map[string]fsm.Inventory) string {
 }
 
 // nameTaken says that a node has another key with the ID or label of a key, and what helps.
-func nameTaken(slot fsm.Slot, node, id, what, other string) string {
+func nameTaken(slot model.Slot, node, id, what, other string) string {
 	remedy := "Keys are never overwritten: rename or remove one of them"
 	if hsm.FamilyOf(BackupUnder(slot, node).Name) == hsm.FamilyYubiHSM && len(id) == 4 && what == "ID" { // two bytes are its number
 		remedy = "A key keeps its number on a YubiHSM 2, even with a new ID: replace one of them"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // This file compares copies that have no entry, which is the versioned list of a key's names and objects. A copy has none if its slot has
@@ -16,7 +16,7 @@ import (
 type Removals map[string]time.Time
 
 // RemovalsOf collects the removals of a key from the inventories of a slot.
-func RemovalsOf(held map[string]fsm.Inventory, fp string) Removals {
+func RemovalsOf(held map[string]model.Inventory, fp string) Removals {
 	r := Removals{}
 	for _, inv := range held {
 		h := inv.List().Get(fp)
@@ -34,21 +34,21 @@ func RemovalsOf(held map[string]fsm.Inventory, fp string) Removals {
 }
 
 // Outdated reports whether a copy of the key has a certificate only because it has not followed the removal.
-func (r Removals) Outdated(h fsm.Held, digest string) bool {
+func (r Removals) Outdated(h model.Held, digest string) bool {
 	return r[digest].After(h.StoredSince)
 }
 
 // Offered returns a copy of the key without its outdated certificates, which must not spread to nodes that never had them.
-func (r Removals) Offered(h fsm.Held) fsm.Held {
+func (r Removals) Offered(h model.Held) model.Held {
 	if len(r) > 0 {
-		h.Certs = fsm.NewCerts(slices.DeleteFunc(h.Certs.List(), func(digest string) bool { return r.Outdated(h, digest) }))
+		h.Certs = model.NewCerts(slices.DeleteFunc(h.Certs.List(), func(digest string) bool { return r.Outdated(h, digest) }))
 	}
 	return h
 }
 
 // behindInProtocol3 adds the copies of a key that are behind, with the time of the last change that each lacks.
-func (w *wayfinder) behindInProtocol3(fp string, lacking map[fsm.Pair]time.Time) {
-	var versions map[[2]string]fsm.Held
+func (w *wayfinder) behindInProtocol3(fp string, lacking map[model.Pair]time.Time) {
+	var versions map[[2]string]model.Held
 	for _, node := range w.keys[fp].nodes {
 		h := w.held[node].List().Get(fp)
 		if !h.Entry.IsZero() || !w.takes(node) {
@@ -66,7 +66,7 @@ func (w *wayfinder) behindInProtocol3(fp string, lacking map[fsm.Pair]time.Time)
 
 		for _, o := range versions {
 			if h.Behind(o) && !w.sharedTokenHas(node, fp, o) {
-				pair := fsm.Pair{Key: fp, Node: node}
+				pair := model.Pair{Key: fp, Node: node}
 				lacking[pair] = Latest(lacking[pair], o.Touched())
 			}
 		}
@@ -74,8 +74,8 @@ func (w *wayfinder) behindInProtocol3(fp string, lacking map[fsm.Pair]time.Time)
 }
 
 // versions returns the different forms in which a key is stored. They are few, however many nodes there are.
-func (w *wayfinder) versions(fp string) map[[2]string]fsm.Held {
-	versions := map[[2]string]fsm.Held{}
+func (w *wayfinder) versions(fp string) map[[2]string]model.Held {
+	versions := map[[2]string]model.Held{}
 	for _, node := range w.keys[fp].nodes {
 		if w.held[node].Bared[fp].After(w.now) { // the others follow later
 			continue
@@ -90,7 +90,7 @@ func (w *wayfinder) versions(fp string) map[[2]string]fsm.Held {
 }
 
 // offered returns a node's copy of a key without its outdated certificates.
-func (w *wayfinder) offered(node, fp string) fsm.Held {
+func (w *wayfinder) offered(node, fp string) model.Held {
 	if w.removals[fp] == nil {
 		w.removals[fp] = RemovalsOf(w.held, fp)
 	}
@@ -98,7 +98,7 @@ func (w *wayfinder) offered(node, fp string) fsm.Held {
 }
 
 // sharedTokenHas reports whether another node with the same token has the key with the certificates of o.
-func (w *wayfinder) sharedTokenHas(node, fp string, o fsm.Held) bool {
+func (w *wayfinder) sharedTokenHas(node, fp string, o model.Held) bool {
 	return slices.ContainsFunc(w.same[node], func(other string) bool {
 		h, has := w.held[other].List().Lookup(fp)
 		return has && other != node && !h.Behind(o)

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -57,26 +58,26 @@ const (
 )
 
 // Ready returns whether a key is on enough nodes and tokens. It is a pure function of the state, the health of the nodes and the time.
-func Ready(s *fsm.State, w Wanted, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
+func Ready(s *state.State, w Wanted, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
 	return readiness(s, w, requirementOf(s.Slots[w.Slot], w.Nodes), seen, now)
 }
 
 // readiness is Ready for the requirement of w's slot and number of nodes.
-func readiness(s *fsm.State, w Wanted, required requirement, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
+func readiness(s *state.State, w Wanted, required requirement, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
 	slot, ok := s.Slots[w.Slot]
 	switch {
 	case !ok:
-		return Readiness{}, refuse(fsm.NotFound, "there is no slot %q", w.Slot)
+		return Readiness{}, refuse(model.NotFound, "there is no slot %q", w.Slot)
 	case w.Label == "" && w.ID == "":
-		return Readiness{}, refuse(fsm.Invalid, "name the key by its label, its ID or both")
+		return Readiness{}, refuse(model.Invalid, "name the key by its label, its ID or both")
 	case w.ID != strings.ToLower(w.ID) || strings.Trim(w.ID, "0123456789abcdef") != "":
-		return Readiness{}, refuse(fsm.Invalid, "the ID %q is not written in hexadecimal digits, in lower case", w.ID)
+		return Readiness{}, refuse(model.Invalid, "the ID %q is not written in hexadecimal digits, in lower case", w.ID)
 	}
 
 	part := required.participants
 	r := Readiness{Slot: w.Slot, Wanted: required.nodes, Nodes: []string{}, Missing: []Lack{}}
 	if r.Wanted < 1 || r.Wanted > len(part) {
-		return r, refuse(fsm.Invalid, "a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)
+		return r, refuse(model.Invalid, "a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)
 	}
 
 	fp, err := named(s.Keys[w.Slot], w)
@@ -114,10 +115,10 @@ func WantedKeys(slot string, labels, ids []string, nodes int) ([]Wanted, error) 
 	n := max(len(labels), len(ids), 1)
 	switch {
 	case len(labels) > 0 && len(ids) > 0 && len(labels) != len(ids):
-		return nil, refuse(fsm.Invalid, "%s and %s do not form pairs: name all keys by label, all by ID, or each by both",
+		return nil, refuse(model.Invalid, "%s and %s do not form pairs: name all keys by label, all by ID, or each by both",
 			acts.Plural(len(labels), "label"), acts.Plural(len(ids), "ID"))
 	case n > MaxWanted:
-		return nil, refuse(fsm.Invalid, "%d keys are named, and at most %d are allowed: wait for them in parts", n, MaxWanted)
+		return nil, refuse(model.Invalid, "%d keys are named, and at most %d are allowed: wait for them in parts", n, MaxWanted)
 	}
 
 	keys := slices.Repeat([]Wanted{{Slot: slot, Nodes: nodes}}, n)
@@ -132,7 +133,7 @@ func WantedKeys(slot string, labels, ids []string, nodes int) ([]Wanted, error) 
 }
 
 // AllReady is Ready for the keys of WantedKeys, in one state. Only nodes that have all of them count: an application needs them together.
-func AllReady(s *fsm.State, keys []Wanted, seen func(string) acts.Seen, now time.Time) (Readinesses, error) {
+func AllReady(s *state.State, keys []Wanted, seen func(string) acts.Seen, now time.Time) (Readinesses, error) {
 	var all Readinesses
 	var required requirement
 	for i, w := range keys {
@@ -158,13 +159,13 @@ func AllReady(s *fsm.State, keys []Wanted, seen func(string) acts.Seen, now time
 }
 
 // TakesPart lists the nodes on which the keys of a slot are meant to be, in order.
-func TakesPart(slot fsm.Slot) []string {
+func TakesPart(slot model.Slot) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool { return !slot.Takes(node) })
 }
 
 // named returns the fingerprint of the one key that matches w, or "" if no node has reported one.
-func named(held map[string]fsm.Inventory, w Wanted) (string, error) {
-	found := map[string]fsm.Held{}
+func named(held map[string]model.Inventory, w Wanted) (string, error) {
+	found := map[string]model.Held{}
 	for _, inv := range held {
 		for fp, h := range inv.List().All() {
 			if (w.Label == "" || h.Label == w.Label) && (w.ID == "" || h.ID == w.ID) {
@@ -176,7 +177,7 @@ func named(held map[string]fsm.Inventory, w Wanted) (string, error) {
 }
 
 // onlyKey returns the fingerprint of the only key in found, or "" if there is none.
-func onlyKey(slot string, found map[string]fsm.Held) (string, error) {
+func onlyKey(slot string, found map[string]model.Held) (string, error) {
 	fps := slices.Sorted(maps.Keys(found))
 	switch len(fps) {
 	case 0:
@@ -194,6 +195,6 @@ func onlyKey(slot string, found map[string]fsm.Held) (string, error) {
 	if len(fps) > limit {
 		list = append(list, fmt.Sprintf("%d more", len(fps)-limit))
 	}
-	return "", refuse(fsm.Conflict, "%d keys of slot %q have this name: %s. Use the ID or the fingerprint of the one you mean",
+	return "", refuse(model.Conflict, "%d keys of slot %q have this name: %s. Use the ID or the fingerprint of the one you mean",
 		len(fps), slot, strings.Join(list, ", "))
 }

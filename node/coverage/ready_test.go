@@ -6,27 +6,29 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // heldBy is a slot of three nodes, which hold these keys: "label id fingerprint".
-func heldBy(nodes map[string][]string) *fsm.State {
+func heldBy(nodes map[string][]string) *state.State {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
-	s := &fsm.State{Nodes: map[string]fsm.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{}}},
-		Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
+	s := &state.State{Nodes: map[string]model.Node{}, Trust: map[string][]model.Edge{},
+		Slots: map[string]model.Slot{"ca": {Label: "ca", Seats: map[string]model.Seat{}}},
+		Keys:  map[string]map[string]model.Inventory{"ca": {}}}
 	for _, name := range []string{"node1", "node2", "node3"} {
-		s.Nodes[name] = fsm.Node{Name: name, Joined: now}
+		s.Nodes[name] = model.Node{Name: name, Joined: now}
 		for _, other := range []string{"node1", "node2", "node3"} {
 			if other != name {
-				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: now})
+				s.Trust[name] = append(s.Trust[name], model.Edge{Node: other, Since: now})
 			}
 		}
-		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Since: now}
-		inv := fsm.Inventory{Reported: now}
+		s.Slots["ca"].Seats[name] = model.Seat{Node: name, State: model.Active, Since: now}
+		inv := model.Inventory{Reported: now}
 		for _, k := range nodes[name] {
 			f := strings.Fields(k)
-			inv = inv.WithKey(f[2], fsm.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: fsm.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)})
+			inv = inv.WithKey(f[2], model.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: model.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)})
 		}
 		s.Keys["ca"][name] = inv
 	}
@@ -90,10 +92,11 @@ func TestReadiness(t *testing.T) {
 func TestReadyNodes(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}})
 	seat := s.Slots["ca"].Seats["node2"]
-	seat.State, seat.Reason = fsm.Down, "waits for its code"
+	seat.State, seat.Reason = model.Down, "waits for its code"
 	s.Slots["ca"].Seats["node2"] = seat
 	r, err := Ready(s, Wanted{Slot: "ca", Label: "ca", Nodes: 2}, func(n string) acts.Seen { return acts.Seen{Answers: n != "node3"} }, time.Now())
-	if err != nil || r.Ready || fmt.Sprint(r.Nodes) != "[node1]" || len(r.Missing) != 2 || !strings.Contains(r.Missing[0].Reason, "waits for its code") || !strings.Contains(r.Missing[1].Reason, "is offline") {
+	if err != nil || r.Ready || fmt.Sprint(r.Nodes) != "[node1]" || len(r.Missing) != 2 || !strings.Contains(r.Missing[0].Reason, "waits for its code") ||
+		!strings.Contains(r.Missing[1].Reason, "is offline") {
 		t.Errorf("%+v, %v", r, err)
 	}
 	if r.Missing[0].Since.IsZero() {
@@ -105,19 +108,20 @@ func TestReadyNodes(t *testing.T) {
 func TestReadyByPolicy(t *testing.T) {
 	s := heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {}})
 	for _, c := range []struct {
-		policy fsm.SyncPolicy
+		policy model.SyncPolicy
 		nodes  int
 		ready  bool
 		part   int
 	}{
-		{fsm.SyncPolicy{}, 0, false, 3}, {fsm.SyncPolicy{Ready: 2}, 0, true, 3}, {fsm.SyncPolicy{Ready: 2}, 3, false, 3},
-		{fsm.SyncPolicy{Nodes: []string{"node1", "node2"}}, 0, true, 2}, {fsm.SyncPolicy{Nodes: []string{"node1", "node3"}, Ready: 1}, 0, true, 2},
-		{fsm.SyncPolicy{Ready: 7}, 0, false, 3}, // of nodes that have left since
+		{model.SyncPolicy{}, 0, false, 3}, {model.SyncPolicy{Ready: 2}, 0, true, 3}, {model.SyncPolicy{Ready: 2}, 3, false, 3},
+		{model.SyncPolicy{Nodes: []string{"node1", "node2"}}, 0, true, 2}, {model.SyncPolicy{Nodes: []string{"node1", "node3"}, Ready: 1}, 0, true, 2},
+		{model.SyncPolicy{Ready: 7}, 0, false, 3}, // of nodes that have left since
 	} {
 		slot := s.Slots["ca"]
 		slot.Sync = c.policy
 		s.Slots["ca"] = slot
-		if r, err := Ready(s, Wanted{Slot: "ca", Label: "ca", Nodes: c.nodes}, allAnswer, time.Now()); err != nil || r.Ready != c.ready || len(r.Nodes)+len(r.Missing) != c.part {
+		if r, err := Ready(s, Wanted{Slot: "ca", Label: "ca", Nodes: c.nodes}, allAnswer, time.Now()); err != nil || r.Ready != c.ready ||
+			len(r.Nodes)+len(r.Missing) != c.part {
 			t.Errorf("%+v, %d nodes: %+v, %v", c.policy, c.nodes, r, err)
 		}
 	}

@@ -5,29 +5,29 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // TestUnableNode: a node whose HSM cannot take a key is a gap, until the policy leaves the type out.
 func TestUnableNode(t *testing.T) {
 	for _, c := range []struct {
-		policy fsm.SyncPolicy
+		policy model.SyncPolicy
 		takes  string
 		want   Presence
 		says   string
 	}{
-		{fsm.SyncPolicy{Mode: fsm.Automatic}, "", Missing, "leave ML-DSA out of the key types"},
-		{fsm.SyncPolicy{Mode: fsm.ByHand}, "", Missing, "leave ML-DSA out of the key types"},
-		{fsm.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, "", LeftOut, "cannot take ML-DSA-65 keys"},
-		{fsm.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, pubkey.MLDSA65, Missing, "create a package"},
+		{model.SyncPolicy{Mode: model.Automatic}, "", Missing, "leave ML-DSA out of the key types"},
+		{model.SyncPolicy{Mode: model.ByHand}, "", Missing, "leave ML-DSA out of the key types"},
+		{model.SyncPolicy{Mode: model.Automatic, Types: []string{"EC"}}, "", LeftOut, "cannot take ML-DSA-65 keys"},
+		{model.SyncPolicy{Mode: model.Automatic, Types: []string{"EC"}}, pubkey.MLDSA65, Missing, "create a package"},
 	} {
 		s := heldBy(map[string][]string{"node1": {"ca 01 f1"}})
 		h := s.Keys["ca"]["node1"].List().Get("f1")
 		h.Type = pubkey.MLDSA65
 		s.Keys["ca"]["node1"] = s.Keys["ca"]["node1"].WithKey("f1", h)
 		for name, n := range s.Nodes {
-			n.Protocol = fsm.Protocol
+			n.Protocol = model.Protocol
 			s.Nodes[name] = n
 		}
 

@@ -3,7 +3,7 @@ package coverage
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A requirement says where a key of a slot must be to count as ready: on a number of nodes, so that it can be used there, and on as many
@@ -13,12 +13,12 @@ type requirement struct {
 	nodes        int
 	tokens       int
 	same         Tokens
-	alike        map[string][]string // fsm.Slot.Lookalikes
+	alike        map[string][]string // model.Slot.Lookalikes
 	counted      map[string]int      // the results of countTokens, by the joined names of the nodes
 }
 
 // requirementOf returns the requirement for a number of nodes. 0 stands for the number in the slot's policy, or else for all participants.
-func requirementOf(slot fsm.Slot, nodes int) requirement {
+func requirementOf(slot model.Slot, nodes int) requirement {
 	r := requirement{participants: TakesPart(slot), nodes: nodes, same: SameTokens(slot), alike: slot.Lookalikes(), counted: map[string]int{}}
 	if r.nodes == 0 {
 		r.nodes = readyOn(slot, r.participants)
@@ -50,7 +50,7 @@ func (r requirement) countTokens(nodes []string) int {
 }
 
 // readyOn returns how many nodes must have a key of a slot: the number in its policy, or all participants.
-func readyOn(slot fsm.Slot, part []string) int {
+func readyOn(slot model.Slot, part []string) int {
 	if k := min(slot.Sync.Ready, len(part)); k > 0 { // nodes may have left since that was decided
 		return k
 	}

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // keyOn returns the argument of heldBy for one key on some nodes.
@@ -18,9 +19,9 @@ func keyOn(nodes string) map[string][]string {
 
 // Nodes that see one token have one copy of a key, both for those who wait and in the metrics.
 func TestReadyCountsTokens(t *testing.T) {
-	shared := func(holders string) *fsm.State { return seeing(heldBy(keyOn(holders)), "node1 node2", "node3") }
+	shared := func(holders string) *state.State { return seeing(heldBy(keyOn(holders)), "node1 node2", "node3") }
 	for name, c := range map[string]struct {
-		state *fsm.State
+		state *state.State
 		nodes int
 		ready bool
 	}{
@@ -29,9 +30,9 @@ func TestReadyCountsTokens(t *testing.T) {
 		"one node is enough":                {shared("node1 node2"), 1, true},
 		"three nodes with all tokens":       {shared("node1 node2 node3"), 3, true},
 		"all tokens, but too few nodes":     {shared("node1 node3"), 3, false},
-		"two nodes with one serial number":  {clustered(fsm.ByHand, keyOn("node1 node2"), "7", "7", "9"), 2, false},
+		"two nodes with one serial number":  {clustered(model.ByHand, keyOn("node1 node2"), "7", "7", "9"), 2, false},
 		"a slot with only one token":        {seeing(heldBy(keyOn("node1 node2")), "node1 node2 node3"), 2, true},
-		"one token that its HSM replicates": {clustered(fsm.ByDevice, keyOn("node1 node2"), "7", "7", "7"), 2, true},
+		"one token that its HSM replicates": {clustered(model.ByDevice, keyOn("node1 node2"), "7", "7", "7"), 2, true},
 	} {
 		wanted := Wanted{Slot: "ca", Label: "ca", Nodes: c.nodes}
 		one, err := Ready(c.state, wanted, allAnswer, moment)

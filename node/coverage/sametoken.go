@@ -6,7 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/text"
 )
@@ -19,17 +20,17 @@ import (
 type Tokens map[string][]string
 
 // SameTokens groups the nodes by their statements in the replicated state.
-func SameTokens(slot fsm.Slot) Tokens { return slot.SameTokens() }
+func SameTokens(slot model.Slot) Tokens { return slot.SameTokens() }
 
 // KnownTokens caches SameTokens from state to state. The seats of a State are immutable, so the same map gives the same result.
 type KnownTokens struct {
-	seats map[string]fsm.Seat
+	seats map[string]model.Seat
 	mode  string
 	same  Tokens
 }
 
 // Of returns SameTokens(slot), which it computes again only if the seats or the mode of synchronization have changed.
-func (k *KnownTokens) Of(slot fsm.Slot) Tokens {
+func (k *KnownTokens) Of(slot model.Slot) Tokens {
 	if !cow.Same(k.seats, slot.Seats) || k.mode != slot.Sync.Mode {
 		k.same = SameTokens(slot)
 		k.seats = slot.Seats
@@ -76,7 +77,7 @@ func (t Tokens) Groups() [][]string {
 }
 
 // Holder returns another node that sees a node's token and has reported a key on it, or "".
-func (t Tokens) Holder(held map[string]fsm.Inventory, node, fp string) string {
+func (t Tokens) Holder(held map[string]model.Inventory, node, fp string) string {
 	for _, other := range t[node] {
 		if held[other].List().Has(fp) && other != node {
 			return other
@@ -95,7 +96,7 @@ func (t Tokens) OnlyOn(node string) string {
 
 // A removal describes a key that was removed from a token. node is the one on which users decide about it.
 type removal struct {
-	fsm.Gone
+	model.Gone
 	node     string
 	seen     []string // nodes that see the token; none where it is the node's own
 	released bool     // it may be copied back through that node
@@ -103,7 +104,7 @@ type removal struct {
 
 // removed reports whether a key was removed from a node's token. All nodes that see the token report it; the first report
 // counts, so that users decide only once. On the node for which it was released, it no longer counts as removed.
-func (t Tokens) removed(held map[string]fsm.Inventory, node, fp string) (first removal, is bool) {
+func (t Tokens) removed(held map[string]model.Inventory, node, fp string) (first removal, is bool) {
 	if gone, here := held[node].Gone[fp]; here {
 		first = removal{Gone: gone, node: node, seen: t[node]}
 		is = true
@@ -144,8 +145,8 @@ func (r removal) elsewhere() string {
 
 // Destructions returns the orders to destroy keys everywhere, the newest first. A destruction that one node reports also counts
 // for those that see the same token, unless they list the key with their slot open.
-func Destructions(s *fsm.State) []fsm.Destruction {
-	list := slices.SortedFunc(maps.Values(s.Destroyed), func(a, b fsm.Destruction) int {
+func Destructions(s *state.State) []model.Destruction {
+	list := slices.SortedFunc(maps.Values(s.Destroyed), func(a, b model.Destruction) int {
 		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key.Fingerprint, b.Key.Fingerprint))
 	})
 
@@ -161,7 +162,7 @@ func Destructions(s *fsm.State) []fsm.Destruction {
 		list[i].Nodes = maps.Clone(d.Nodes)
 		for node, n := range d.Nodes {
 			shown := held[node].List().Has(d.Key.Fingerprint)
-			if !n.Time.IsZero() || (shown && slot.Seats[node].State == fsm.Active) {
+			if !n.Time.IsZero() || (shown && slot.Seats[node].State == model.Active) {
 				continue
 			}
 			for _, other := range same[node] {
@@ -176,7 +177,7 @@ func Destructions(s *fsm.State) []fsm.Destruction {
 }
 
 // SameToken lists the other nodes that see the token which a node has in a slot, in order.
-func SameToken(slot fsm.Slot, node string) []string { return SameTokens(slot).Others(node) }
+func SameToken(slot model.Slot, node string) []string { return SameTokens(slot).Others(node) }
 
 // SameTokenWords explains what it means that some nodes see the same token.
 func SameTokenWords(nodes []string) string {

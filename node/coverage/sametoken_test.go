@@ -7,11 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // seeing has nodes of the slot ca state the transport key of one token each, and some of them the same.
-func seeing(s *fsm.State, tokens ...string) *fsm.State {
+func seeing(s *state.State, tokens ...string) *state.State {
 	for _, nodes := range tokens {
 		for _, node := range strings.Fields(nodes) {
 			seat := s.Slots["ca"].Seats[node]
@@ -45,9 +46,9 @@ func TestSameTokens(t *testing.T) {
 
 // TestCoverageOfOneToken: node1 and node2 see one token.
 func TestCoverageOfOneToken(t *testing.T) {
-	gone := func(s *fsm.State, node string, at time.Time) {
+	gone := func(s *state.State, node string, at time.Time) {
 		inv := s.Keys["ca"][node]
-		inv.Gone = map[string]fsm.Gone{"f1": {At: at}}
+		inv.Gone = map[string]model.Gone{"f1": {At: at}}
 		s.Keys["ca"][node] = inv
 	}
 
@@ -55,7 +56,7 @@ func TestCoverageOfOneToken(t *testing.T) {
 		name  string
 		held  string // nodes
 		now   time.Time
-		do    func(*fsm.State)
+		do    func(*state.State)
 		want  string // on node1, node2 and node3
 		alone bool
 		ways  string // where something becomes of it
@@ -67,17 +68,17 @@ func TestCoverageOfOneToken(t *testing.T) {
 		{name: "not listed by one yet", held: "node1", want: "present unknown missing", alone: true, ways: "node3 due", says: "has not listed it yet"},
 		{name: "never listed by one", held: "node1", now: moment.Add(time.Hour), want: "present missing missing", alone: true, ways: "node3 due",
 			says: "delete the keys whose ID begins with keyferry:transport from the copy"},
-		{name: "removed by one", held: "node3", do: func(s *fsm.State) {
+		{name: "removed by one", held: "node3", do: func(s *state.State) {
 			gone(s, "node1", moment.Add(-time.Second))
 			gone(s, "node2", moment.Add(-2*time.Second))
 		}, want: "missing removed present", alone: true, ways: "node1 cannot go as it is, node2 removed here",
 			says: "it was removed from the token that node1 and node2 see, at 2026-05-01 13:00:58 UTC"},
-		{name: "erased", held: "node3", do: func(s *fsm.State) {
+		{name: "erased", held: "node3", do: func(s *state.State) {
 			gone(s, "node2", moment)
-			s.Keys["ca"]["node2"].Gone["f1"] = fsm.Gone{At: moment, Wiped: true}
+			s.Keys["ca"]["node2"].Gone["f1"] = model.Gone{At: moment, Wiped: true}
 		}, want: "missing removed present", alone: true, ways: "node1 cannot go as it is, node2 removed here",
 			says: "the token of node2 was found erased at 2026-05-01 13:01:00 UTC"},
-		{name: "restored on one", held: "node3", do: func(s *fsm.State) {
+		{name: "restored on one", held: "node3", do: func(s *state.State) {
 			gone(s, "node2", moment.Add(-time.Minute))
 			inv := s.Keys["ca"]["node1"]
 			inv.Released = map[string]time.Time{"f1": moment}
@@ -91,7 +92,7 @@ func TestCoverageOfOneToken(t *testing.T) {
 
 		s := seeing(heldBy(held), "node1 node2", "node3")
 		slot := s.Slots["ca"]
-		slot.Sync.Mode = fsm.Automatic
+		slot.Sync.Mode = model.Automatic
 		s.Slots["ca"] = slot
 		if c.do != nil {
 			c.do(s)
@@ -125,10 +126,10 @@ func TestCertificatesOfOneToken(t *testing.T) {
 	s := seeing(heldBy(map[string][]string{"node1": {"ca 01 f1"}, "node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}), "node1 node2")
 	h := s.Keys["ca"]["node1"].List().Get("f1")
 	h.Certificates = 1
-	h.Certs = fsm.NewCerts([]string{strings.Repeat("ab", 32)})
+	h.Certs = model.NewCerts([]string{strings.Repeat("ab", 32)})
 	h.CertsSince = moment
 	s.Keys["ca"]["node1"] = s.Keys["ca"]["node1"].WithKey("f1", h)
-	list := Ways(s, "ca", fsm.SyncPolicy{Mode: fsm.Automatic}, moment)
+	list := Ways(s, "ca", model.SyncPolicy{Mode: model.Automatic}, moment)
 	if len(list) != 1 || list[0].Node != "node3" || !list[0].Certs || fmt.Sprint(list[0].Senders) != "[node1]" {
 		t.Errorf("%+v", list)
 	}
@@ -137,14 +138,14 @@ func TestCertificatesOfOneToken(t *testing.T) {
 // TestDestroyedOnOneToken: what node1 has destroyed is gone for node2, whose slot is closed, and not for node3.
 func TestDestroyedOnOneToken(t *testing.T) {
 	s := seeing(heldBy(map[string][]string{"node2": {"ca 01 f1"}, "node3": {"ca 01 f1"}}), "node1 node2", "node3")
-	d := fsm.Destruction{Slot: "ca", Key: fsm.Held{Fingerprint: "f1"},
-		Nodes: map[string]fsm.Destroyed{"node1": {Time: moment}, "node2": {}, "node3": {}}}
-	s.Destroyed = map[string]fsm.Destruction{d.Name(): d}
+	d := model.Destruction{Slot: "ca", Key: model.Held{Fingerprint: "f1"},
+		Nodes: map[string]model.Destroyed{"node1": {Time: moment}, "node2": {}, "node3": {}}}
+	s.Destroyed = map[string]model.Destruction{d.Name(): d}
 	if open := Destructions(s)[0].Open(); open != 2 {
 		t.Errorf("%d nodes have it, and node2 shows it", open)
 	}
 	seat := s.Slots["ca"].Seats["node2"]
-	seat.State = fsm.Down
+	seat.State = model.Down
 	s.Slots["ca"].Seats["node2"] = seat
 	if got := Destructions(s)[0]; got.Open() != 1 || !got.Nodes["node3"].Time.IsZero() || d.Open() != 2 {
 		t.Errorf("%+v", got.Nodes)

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage/selftests"
 )
@@ -39,7 +40,7 @@ func splitSchemes(schemes string) []string {
 }
 
 // Scheme returns the scheme for keys from one node of a slot to another, or "" if there is none.
-func Scheme(slot fsm.Slot, from, to string) string {
+func Scheme(slot model.Slot, from, to string) string {
 	sends := splitSchemes(slot.Seats[from].Sends)
 	opens := splitSchemes(slot.Seats[to].Opens)
 	if slot.HasWrappingKey(from) && slot.HasWrappingKey(to) && !mayShareScheme(slot, from, to) {
@@ -55,7 +56,7 @@ func Scheme(slot fsm.Slot, from, to string) string {
 func byRSA(scheme string) bool { return hsm.TransportScheme(scheme) == hsm.SchemeRSA }
 
 // mixedSchemes reports whether the scheme must be determined for each pair of nodes.
-func mixedSchemes(slot fsm.Slot) bool {
+func mixedSchemes(slot model.Slot) bool {
 	for _, seat := range slot.Seats {
 		if seat.Sends != "" || seat.Opens != "" {
 			return true
@@ -65,7 +66,7 @@ func mixedSchemes(slot fsm.Slot) bool {
 }
 
 // NeedsRSA reports whether some node of a slot can send keys to another by RSA only.
-func NeedsRSA(slot fsm.Slot, to string) bool {
+func NeedsRSA(slot model.Slot, to string) bool {
 	opens := splitSchemes(slot.Seats[to].Opens)
 	for node, seat := range slot.Seats {
 		if node != to && byRSA(hsm.CommonScheme(splitSchemes(seat.Sends), opens)) {
@@ -76,7 +77,7 @@ func NeedsRSA(slot fsm.Slot, to string) bool {
 }
 
 // MayLackECDH reports whether another node of a slot copies keys only by RSA, or is not tested yet.
-func MayLackECDH(slot fsm.Slot, except string) bool {
+func MayLackECDH(slot model.Slot, except string) bool {
 	lacks := func(schemes string) bool {
 		return schemes != "" && schemes != noScheme && !slices.Contains(splitSchemes(schemes), hsm.Scheme)
 	}
@@ -100,10 +101,10 @@ func Schemes(ofSeat string) []string {
 }
 
 // ForBackups reports whether the token of a seat can wrap keys for backups and escrow. One that is not tested yet may try.
-func ForBackups(seat fsm.Seat) bool { return seat.Sends != noScheme }
+func ForBackups(seat model.Seat) bool { return seat.Sends != noScheme }
 
 // BacksUp reports whether a node can put the keys of a slot into its backups.
-func BacksUp(s *fsm.State, slot, node string) bool {
+func BacksUp(s *state.State, slot, node string) bool {
 	seat := s.Slots[slot].Seats[node]
 	return BackupUnder(s.Slots[slot], node).ID != "" || ForBackups(seat)
 }
@@ -112,7 +113,7 @@ func BacksUp(s *fsm.State, slot, node string) bool {
 var schemeNames = map[string]string{hsm.Scheme: "ECDH", hsm.SchemeRSA: "RSA-OAEP with SHA-256", hsm.SchemeWhole: "CKM_RSA_AES_KEY_WRAP"}
 
 // NoScheme returns why keys cannot be sent from one node of a slot to another, with the remedy, or "" if they can.
-func NoScheme(slot fsm.Slot, from, to string) string {
+func NoScheme(slot model.Slot, from, to string) string {
 	if Scheme(slot, from, to) != "" {
 		return ""
 	}
@@ -141,12 +142,12 @@ func NoScheme(slot fsm.Slot, from, to string) string {
 
 // Settling reports whether it will be known within seconds how keys get from one node of a slot to another: an HSM is being
 // tested, or creates the key to receive them with.
-func Settling(slot fsm.Slot, from, to string) bool {
+func Settling(slot model.Slot, from, to string) bool {
 	return Scheme(slot, from, to) == "" && mayShareScheme(slot, from, to)
 }
 
 // mayShareScheme reports whether two tokens have one of hsm.Schemes in common, or are still being tested.
-func mayShareScheme(slot fsm.Slot, from, to string) bool {
+func mayShareScheme(slot model.Slot, from, to string) bool {
 	sends := slot.Seats[from].Sends
 	opens := slot.Seats[to].Opens
 	return sends == Untested || opens == Untested || hsm.CommonScheme(splitSchemes(sends), splitSchemes(opens)) != ""
@@ -159,13 +160,13 @@ type Gap struct {
 }
 
 // Gaps returns the gaps between HSMs that wrap keys in different ways. It ignores HSMs that support no scheme.
-func Gaps(slot fsm.Slot) (gaps []Gap) {
+func Gaps(slot model.Slot) (gaps []Gap) {
 	if !mixedSchemes(slot) {
 		return nil
 	}
 
 	// Group the nodes by what decides their scheme, and clear the other fields. One node then stands for its group.
-	alike := map[fsm.Wrapping][]string{} // nodes whose HSMs do the same
+	alike := map[model.Wrapping][]string{} // nodes whose HSMs do the same
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		w := slot.Seats[node].Wrapping
 		w.MLDSA = ""
@@ -212,17 +213,17 @@ const (
 )
 
 // NeedsRelay reports whether a token wraps keys only by RSA.
-func NeedsRelay(w fsm.Wrapping) bool {
+func NeedsRelay(w model.Wrapping) bool {
 	sends := Schemes(w.Sends)
 	return len(sends) > 0 && !slices.Contains(sends, hsm.Scheme)
 }
 
 // FailsTrial reports whether a token that wraps keys only by RSA unwraps none, so that no key passes its test for a backup.
-func FailsTrial(w fsm.Wrapping) bool { return NeedsRelay(w) && w.Opens == noScheme }
+func FailsTrial(w model.Wrapping) bool { return NeedsRelay(w) && w.Opens == noScheme }
 
 // ThroughSoftware returns the nodes whose backups pass the package keys of a token with level 2 or 3 through software.
-func ThroughSoftware(slot fsm.Slot) []string {
+func ThroughSoftware(slot model.Slot) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
-		return slot.Seats[node].Level <= fsm.LevelSoftware || slot.Seats[node].Relay != RelaySoftware
+		return slot.Seats[node].Level <= model.LevelSoftware || slot.Seats[node].Relay != RelaySoftware
 	})
 }

@@ -4,14 +4,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 )
 
 // TestSchemes: how keys go between nodes whose HSMs wrap them in different ways, and what is said where they cannot.
 func TestSchemes(t *testing.T) {
-	seat := func(sends, opens []string, statement string) fsm.Seat {
-		return fsm.Seat{Wrapping: fsm.Wrapping{Sends: TellSchemes(sends), Opens: TellSchemes(opens), ReceiverRSA: statement}}
+	seat := func(sends, opens []string, statement string) model.Seat {
+		return model.Seat{Wrapping: model.Wrapping{Sends: TellSchemes(sends), Opens: TellSchemes(opens), ReceiverRSA: statement}}
 	}
 
 	ecdh := []string{hsm.Scheme}
@@ -21,7 +22,7 @@ func TestSchemes(t *testing.T) {
 	testing := seat(both, both, "")
 	testing.Sends = Untested
 	testing.Opens = Untested
-	slot := fsm.Slot{Seats: map[string]fsm.Seat{
+	slot := model.Slot{Seats: map[string]model.Seat{
 		"soft": seat(ecdh, ecdh, ""), "older": {}, "both": seat(both, both, "jws"), "young": seat(both, both, ""),
 		"cloud": seat(rsa, rsa, "jws"), "card": seat(nil, nil, ""), "keeps": seat(nil, both, "jws"), "testing": testing,
 		"small": seat(whole, []string{hsm.SchemeRSA, hsm.SchemeWhole}, "jws"), "smaller": seat(whole, []string{hsm.SchemeRSA, hsm.SchemeWhole}, ""),
@@ -56,7 +57,7 @@ func TestSchemes(t *testing.T) {
 		}
 	}
 
-	s := &fsm.State{Slots: map[string]fsm.Slot{"pki": slot}}
+	s := &state.State{Slots: map[string]model.Slot{"pki": slot}}
 	for node, want := range map[string]bool{"soft": true, "older": true, "both": true, "cloud": true, "small": true, "card": false, "testing": true} {
 		if got := BacksUp(s, "pki", node); got != want {
 			t.Errorf("%s backs up keys: %v", node, got)
@@ -72,23 +73,23 @@ func TestSchemes(t *testing.T) {
 
 // TestGaps: nodes whose HSMs have no way in common are named, unless keys get there through another.
 func TestGaps(t *testing.T) {
-	soft := fsm.Wrapping{}
-	cloud := fsm.Wrapping{Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA, ReceiverRSA: "jws"}
-	both := fsm.Wrapping{Sends: TellSchemes(hsm.Schemes()), Opens: TellSchemes(hsm.Schemes()), ReceiverRSA: "jws"}
-	none := fsm.Wrapping{Sends: noScheme, Opens: noScheme}
+	soft := model.Wrapping{}
+	cloud := model.Wrapping{Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA, ReceiverRSA: "jws"}
+	both := model.Wrapping{Sends: TellSchemes(hsm.Schemes()), Opens: TellSchemes(hsm.Schemes()), ReceiverRSA: "jws"}
+	none := model.Wrapping{Sends: noScheme, Opens: noScheme}
 	for name, c := range map[string]struct {
-		seats []fsm.Wrapping
+		seats []model.Wrapping
 		gaps  string
 	}{
-		"alike":          {[]fsm.Wrapping{soft, soft}, ""},
-		"two ways":       {[]fsm.Wrapping{soft, soft, cloud}, "a b to c; c to a b"},
-		"a third HSM":    {[]fsm.Wrapping{soft, cloud, both}, ""},
-		"no RSA key yet": {[]fsm.Wrapping{cloud, {Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA}}, ""},
-		"one does none":  {[]fsm.Wrapping{soft, none}, ""},
+		"alike":          {[]model.Wrapping{soft, soft}, ""},
+		"two ways":       {[]model.Wrapping{soft, soft, cloud}, "a b to c; c to a b"},
+		"a third HSM":    {[]model.Wrapping{soft, cloud, both}, ""},
+		"no RSA key yet": {[]model.Wrapping{cloud, {Sends: hsm.SchemeRSA, Opens: hsm.SchemeRSA}}, ""},
+		"one does none":  {[]model.Wrapping{soft, none}, ""},
 	} {
-		slot := fsm.Slot{Seats: map[string]fsm.Seat{}}
+		slot := model.Slot{Seats: map[string]model.Seat{}}
 		for i, w := range c.seats {
-			slot.Seats[string(rune('a'+i))] = fsm.Seat{Wrapping: w}
+			slot.Seats[string(rune('a'+i))] = model.Seat{Wrapping: w}
 		}
 
 		var got []string

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // TrustEdge is the trust of one node in another, as it is, or as it was until it was removed.
@@ -51,15 +52,15 @@ type SeveredPackage struct {
 }
 
 // Sever returns the effects if node trusting no longer trusted node trusted.
-func Sever(s *fsm.State, trusting, trusted string, now time.Time) (Severed, error) {
+func Sever(s *state.State, trusting, trusted string, now time.Time) (Severed, error) {
 	for _, name := range []string{trusting, trusted} {
 		if _, ok := s.Nodes[name]; !ok {
-			return Severed{}, refuse(fsm.NotFound, "there is no node %q in this cluster", name)
+			return Severed{}, refuse(model.NotFound, "there is no node %q in this cluster", name)
 		}
 	}
 	e, ok := s.Edge(trusting, trusted)
 	if !ok || !e.Holds() {
-		return Severed{}, refuse(fsm.NotFound, "node %q does not trust node %q, so there is no trust to remove", trusting, trusted)
+		return Severed{}, refuse(model.NotFound, "node %q does not trust node %q, so there is no trust to remove", trusting, trusted)
 	}
 	v := Severed{Trusting: trusting, Trusted: trusted, Edge: TrustEdge{trusting, trusted, e.Since, e.Removed, e.By}, Mutual: s.Trusts(trusted, trusting),
 		Slots: []SeveredSlot{}, Packages: []SeveredPackage{}}
@@ -90,7 +91,7 @@ func Sever(s *fsm.State, trusting, trusted string, now time.Time) (Severed, erro
 	return v, nil
 }
 
-func severedSlot(s *fsm.State, label, trusting, trusted string) SeveredSlot {
+func severedSlot(s *state.State, label, trusting, trusted string) SeveredSlot {
 	one := SeveredSlot{Slot: label, Ways: []string{}}
 	for _, other := range s.TrustedBy(trusting) {
 		if _, seated := s.Slots[label].Seats[other]; seated && other != trusted {

@@ -6,51 +6,52 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // TestSevered counts what would not come any more, by a made-up state.
 func TestSevered(t *testing.T) {
 	now := time.Now()
-	inventory := func(prints ...string) fsm.Inventory {
-		keys := map[string]fsm.Held{}
+	inventory := func(prints ...string) model.Inventory {
+		keys := map[string]model.Held{}
 		for _, fp := range prints {
-			keys[fp] = fsm.Held{Fingerprint: fp}
+			keys[fp] = model.Held{Fingerprint: fp}
 		}
-		return fsm.Inventory{}.WithKeys(keys)
+		return model.Inventory{}.WithKeys(keys)
 	}
 
-	seats := func(names ...string) map[string]fsm.Seat {
-		m := map[string]fsm.Seat{}
+	seats := func(names ...string) map[string]model.Seat {
+		m := map[string]model.Seat{}
 		for _, n := range names {
-			m[n] = fsm.Seat{Node: n}
+			m[n] = model.Seat{Node: n}
 		}
 		return m
 	}
 
 	since := now.Add(-time.Hour)
-	pack := func(slot, source string, made time.Time, receipts map[string]fsm.Receipt) fsm.Package {
-		return fsm.Package{ID: "p" + slot + source + made.Format(time.RFC3339Nano), Slot: slot, Source: source, Receivers: []string{"b"},
+	pack := func(slot, source string, made time.Time, receipts map[string]model.Receipt) model.Package {
+		return model.Package{ID: "p" + slot + source + made.Format(time.RFC3339Nano), Slot: slot, Source: source, Receivers: []string{"b"},
 			Keys: []string{"k"}, Created: made, Expires: made.Add(2 * time.Hour), Receipts: receipts}
 	}
 
-	s := &fsm.State{
-		Nodes: map[string]fsm.Node{"a": {Name: "a"}, "b": {Name: "b"}, "c": {Name: "c"}, "d": {Name: "d"}},
-		Trust: map[string][]fsm.Edge{
+	s := &state.State{
+		Nodes: map[string]model.Node{"a": {Name: "a"}, "b": {Name: "b"}, "c": {Name: "c"}, "d": {Name: "d"}},
+		Trust: map[string][]model.Edge{
 			"b": {{Node: "a", Since: since, By: "account/anna"}, {Node: "c", Since: since}, {Node: "d", Since: since, Removed: now}},
 			"a": {{Node: "b", Since: since}},
 		},
-		Slots: map[string]fsm.Slot{"one": {Seats: seats("a", "b", "c", "d")}, "two": {Seats: seats("a", "b")}, "three": {Seats: seats("a", "c")}},
-		Keys: map[string]map[string]fsm.Inventory{
+		Slots: map[string]model.Slot{"one": {Seats: seats("a", "b", "c", "d")}, "two": {Seats: seats("a", "b")}, "three": {Seats: seats("a", "c")}},
+		Keys: map[string]map[string]model.Inventory{
 			"one": {"a": inventory("1", "2", "3", "4"), "b": inventory("1"), "c": inventory("2"), "d": inventory("3")},
 			"two": {"a": inventory("5")}, "three": {"a": inventory("6")},
 		},
-		Packages: map[string]fsm.Package{},
+		Packages: map[string]model.Package{},
 	}
 
-	for _, p := range []fsm.Package{
-		pack("one", "a", now, nil), pack("one", "a", now.Add(-time.Minute), map[string]fsm.Receipt{"b": {Imported: 7}}),
+	for _, p := range []model.Package{
+		pack("one", "a", now, nil), pack("one", "a", now.Add(-time.Minute), map[string]model.Receipt{"b": {Imported: 7}}),
 		pack("one", "a", now.Add(-3*time.Hour), nil),   // expired
 		pack("one", "a", since.Add(-time.Second), nil), // before the edge, refused already
 		pack("one", "c", now, nil),
@@ -70,7 +71,7 @@ func TestSevered(t *testing.T) {
 	}
 
 	for _, pair := range [][2]string{{"b", "d"}, {"c", "a"}, {"b", "x"}, {"x", "a"}} {
-		if _, err := Sever(s, pair[0], pair[1], now); !acts.IsRefusal(err) || !errors.Is(err, fsm.NotFound) {
+		if _, err := Sever(s, pair[0], pair[1], now); !acts.IsRefusal(err) || !errors.Is(err, model.NotFound) {
 			t.Errorf("%v: %v", pair, err)
 		}
 	}

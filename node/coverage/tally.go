@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A SlotTally counts the keys of a slot, for monitoring.
@@ -24,7 +25,7 @@ type SlotTally struct {
 }
 
 // Tally counts a coverage, slot by slot. Its cost is linear in keys times nodes.
-func Tally(s *fsm.State, coverage []KeyCoverage, now time.Time) []SlotTally {
+func Tally(s *state.State, coverage []KeyCoverage, now time.Time) []SlotTally {
 	tallies, required := map[string]*SlotTally{}, map[string]requirement{}
 	for label, slot := range s.Slots {
 		required[label] = requirementOf(slot, 0)
@@ -89,7 +90,7 @@ func (t *SlotTally) add(k KeyCoverage, required requirement, now time.Time) {
 }
 
 // Custodians returns the threshold and the custodians of a seat's shared code.
-func Custodians(slot fsm.Slot, seat fsm.Seat) (threshold int, holders []string) {
+func Custodians(slot model.Slot, seat model.Seat) (threshold int, holders []string) {
 	p, _ := slot.Generation(seat.Generation)
 	return p.Threshold, p.Holders()
 }

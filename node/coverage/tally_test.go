@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestTally: what counts as ready goes by the policy of the slot; gaps have an age by their kind.
@@ -14,22 +14,22 @@ func TestTally(t *testing.T) {
 	held := map[string][]string{"node1": {"a 01 f1", "b 02 f2", "c 03 f3"}, "node2": {"a 01 f1", "b 02 f2", "x 03 f4"}, "node3": {"a 01 f1"}}
 	for _, c := range []struct {
 		name                 string
-		policy               fsm.SyncPolicy
+		policy               model.SyncPolicy
 		wanted, ready, waits int
 		third                map[Presence]int // on node3
 	}{
-		{"on all nodes", fsm.SyncPolicy{}, 3, 1, 3, map[Presence]int{Present: 1, Missing: 3}},
-		{"on two", fsm.SyncPolicy{Ready: 2}, 2, 2, 2, map[Presence]int{Present: 1, Missing: 3}},
-		{"on more than there are", fsm.SyncPolicy{Ready: 9}, 3, 1, 3, map[Presence]int{Present: 1, Missing: 3}},
-		{"without node3", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}}, 2, 2, 2, map[Presence]int{Present: 1, LeftOut: 3}},
+		{"on all nodes", model.SyncPolicy{}, 3, 1, 3, map[Presence]int{Present: 1, Missing: 3}},
+		{"on two", model.SyncPolicy{Ready: 2}, 2, 2, 2, map[Presence]int{Present: 1, Missing: 3}},
+		{"on more than there are", model.SyncPolicy{Ready: 9}, 3, 1, 3, map[Presence]int{Present: 1, Missing: 3}},
+		{"without node3", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node2"}}, 2, 2, 2, map[Presence]int{Present: 1, LeftOut: 3}},
 	} {
 		s := heldBy(held)
 		slot := s.Slots["ca"]
 		slot.Sync = c.policy
 		s.Slots["ca"] = slot
-		s.Packages = map[string]fsm.Package{
-			"p1": {ID: "p1", Slot: "ca", Receivers: []string{"node2", "node3"}, Expires: now.Add(time.Hour), Receipts: map[string]fsm.Receipt{"node2": {}}},
-			"p2": {ID: "p2", Slot: "ca", Receivers: []string{"node2"}, Expires: now.Add(time.Hour), Receipts: map[string]fsm.Receipt{"node2": {}}},
+		s.Packages = map[string]model.Package{
+			"p1": {ID: "p1", Slot: "ca", Receivers: []string{"node2", "node3"}, Expires: now.Add(time.Hour), Receipts: map[string]model.Receipt{"node2": {}}},
+			"p2": {ID: "p2", Slot: "ca", Receivers: []string{"node2"}, Expires: now.Add(time.Hour), Receipts: map[string]model.Receipt{"node2": {}}},
 			"p3": {ID: "p3", Slot: "ca", Receivers: []string{"node3"}, Expires: now},
 		}
 		got := Tally(s, Of(s, allAnswer, now), now)
@@ -37,7 +37,8 @@ func TestTally(t *testing.T) {
 			t.Errorf("%s: %+v", c.name, got)
 			continue
 		}
-		if g := got[0]; g.Underway != 1 || !maps.Equal(g.Alone, map[string]int{"node1": 1, "node2": 1}) || g.Oldest[Differs] != 23*time.Hour || g.Oldest[Removed] != 0 {
+		if g := got[0]; g.Underway != 1 || !maps.Equal(g.Alone, map[string]int{"node1": 1, "node2": 1}) ||
+			g.Oldest[Differs] != 23*time.Hour || g.Oldest[Removed] != 0 {
 			t.Errorf("%s: %+v", c.name, g)
 		}
 	}

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A Theft lists what is compromised if a node is stolen or taken over, and what declaring it stolen withdraws.
@@ -25,24 +26,24 @@ type Theft struct {
 
 // TheftKey is a key that a stolen node holds.
 type TheftKey struct {
-	Slot   string    `json:"slot"`
-	Mode   string    `json:"mode"` // who had the code of its token
-	Key    fsm.Held  `json:"key"`
-	Others []string  `json:"others"`         // nodes that hold it, too
-	Apps   []string  `json:"applications"`   // the applications that use the slot
-	Name   string    `json:"name"`           // identifies the key when it is marked as resolved; see SettleStolen
-	Dealt  time.Time `json:"dealt,omitzero"` // when it was marked as resolved
-	By     string    `json:"by,omitempty"`
+	Slot   string     `json:"slot"`
+	Mode   string     `json:"mode"` // who had the code of its token
+	Key    model.Held `json:"key"`
+	Others []string   `json:"others"`         // nodes that hold it, too
+	Apps   []string   `json:"applications"`   // the applications that use the slot
+	Name   string     `json:"name"`           // identifies the key when it is marked as resolved; see SettleStolen
+	Dealt  time.Time  `json:"dealt,omitzero"` // when it was marked as resolved
+	By     string     `json:"by,omitempty"`
 
 	Escrow bool `json:"escrow,omitempty"` // the node had the master escrow key that opens it, and not the key itself
 	Former bool `json:"former,omitempty"` // it may be on a token of the node that had left the slot
 }
 
 // TheftOf returns what would be compromised with a member.
-func TheftOf(s *fsm.State, l Losses, now time.Time) Theft {
+func TheftOf(s *state.State, l Losses, now time.Time) Theft {
 	name := l.Node
 	v := Theft{Losses: l, Protector: s.Nodes[name].Protector, Held: []TheftKey{}}
-	copies := map[string]fsm.Copies{}
+	copies := map[string]state.Copies{}
 	for _, k := range s.Exposed(name) {
 		if _, known := copies[k.Slot]; !known {
 			copies[k.Slot] = s.Copies(k.Slot)
@@ -68,7 +69,7 @@ func TheftOf(s *fsm.State, l Losses, now time.Time) Theft {
 }
 
 // Thefts returns the nodes that were declared stolen, the latest first.
-func Thefts(s *fsm.State) []Theft {
+func Thefts(s *state.State) []Theft {
 	list := []Theft{}
 	for record, r := range s.Stolen {
 		v := Theft{Losses: Losses{Node: r.Node, Keys: r.Held, Slots: []LossesSlot{}, Apps: []string{}}, Protector: r.Protector, Held: []TheftKey{},
@@ -83,7 +84,7 @@ func Thefts(s *fsm.State) []Theft {
 	return list
 }
 
-func theftKey(s *fsm.State, k fsm.StolenKey, others []string) TheftKey {
+func theftKey(s *state.State, k model.StolenKey, others []string) TheftKey {
 	v := TheftKey{Slot: k.Slot, Mode: k.Mode, Key: InWords(k.Key), Others: others,
 		Apps: []string{}, Name: k.Name(), Dealt: k.Dealt, By: k.By, Escrow: k.Escrow, Former: k.Former}
 	for _, app := range slices.Sorted(maps.Keys(s.Apps)) {

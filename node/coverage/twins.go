@@ -12,14 +12,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 )
 
 // This file encodes and compares the attributes of a key's copies. They are compared with the package at import, and from then on between the
 // nodes that hold the key, since other programs can change them.
 
-// Traits encodes the attributes for which fsm.Held has no field: a letter for each, and its value. The replicated state
+// Traits encodes the attributes for which model.Held has no field: a letter for each, and its value. The replicated state
 // has them for each key on each node, so they are short, such as "u1 p4 b~ e~ k0". Usages are the bits of hsm.Usage, dates
 // have eight digits, long values are replaced by a digest, and unset ones are omitted. A ~ marks an attribute that the
 // module is known not to preserve.
@@ -55,40 +56,40 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 	}
 
 	add("m", shortDigest(mechanisms), false)
-	add(fsm.DoubtTrait, strconv.Itoa(int(k.Doubt.Code)), false)
+	add(model.DoubtTrait, strconv.Itoa(int(k.Doubt.Code)), false)
 	return strings.Join(parts, " ")
 }
 
 // Undestroyable reports whether a copy of a key has CKA_DESTROYABLE set to false.
-func Undestroyable(h fsm.Held) bool { return hsm.Rules(traitBits(h, "r"))&hsm.NotDestroyable != 0 }
+func Undestroyable(h model.Held) bool { return hsm.Rules(traitBits(h, "r"))&hsm.NotDestroyable != 0 }
 
 // UsagesOf returns the usages of a copy of a key.
-func UsagesOf(h fsm.Held) hsm.Usage { return hsm.Usage(traitBits(h, "u")) }
+func UsagesOf(h model.Held) hsm.Usage { return hsm.Usage(traitBits(h, "u")) }
 
 // RevokedUsages returns the usages that clients have taken from a key in a slot. No node may serve them, whatever its token allows.
-func RevokedUsages(s *fsm.State, slot, fingerprint string) hsm.Usage {
+func RevokedUsages(s *state.State, slot, fingerprint string) hsm.Usage {
 	return hsm.Usage(s.ChangedAttributes(slot, fingerprint).Revoke)
 }
 
 // ProtectsKeys reports whether a secret key may wrap, unwrap or derive keys on any node of a slot. No client may apply it to data then.
-func ProtectsKeys(s *fsm.State, slot, fingerprint string) bool {
-	return usages(s, slot, fingerprint, fsm.SecretKey, "")&hsm.ProtectsKeys != 0
+func ProtectsKeys(s *state.State, slot, fingerprint string) bool {
+	return usages(s, slot, fingerprint, model.SecretKey, "")&hsm.ProtectsKeys != 0
 }
 
 // OnlyWraps reports whether an AES key wraps or unwraps, and has no usage on any node that would open what it has wrapped.
-func OnlyWraps(s *fsm.State, slot, fingerprint string) bool {
-	return onlyWraps(usages(s, slot, fingerprint, fsm.SecretKey, hsm.AES))
+func OnlyWraps(s *state.State, slot, fingerprint string) bool {
+	return onlyWraps(usages(s, slot, fingerprint, model.SecretKey, hsm.AES))
 }
 
 func onlyWraps(u hsm.Usage) bool { return u&hsm.ProtectsKeys != 0 && u&hsm.OpensWrapped == 0 }
 
 // Derives reports whether an EC key may derive on any node of a slot.
-func Derives(s *fsm.State, slot, fingerprint string) bool {
-	return usages(s, slot, fingerprint, fsm.PrivateKey, "EC")&hsm.UseDerive != 0
+func Derives(s *state.State, slot, fingerprint string) bool {
+	return usages(s, slot, fingerprint, model.PrivateKey, "EC")&hsm.UseDerive != 0
 }
 
 // usages returns the usages of all copies of a key, if it has the class and its type begins with family.
-func usages(s *fsm.State, slot, fingerprint, class, family string) (u hsm.Usage) {
+func usages(s *state.State, slot, fingerprint, class, family string) (u hsm.Usage) {
 	for _, inv := range s.Keys[slot] {
 		if h := inv.List().Get(fingerprint); h.Class == class && strings.HasPrefix(h.Type, family) {
 			u |= UsagesOf(h)
@@ -98,7 +99,7 @@ func usages(s *fsm.State, slot, fingerprint, class, family string) (u hsm.Usage)
 }
 
 // traitBits returns the value of an attribute that Traits has encoded as bits.
-func traitBits(h fsm.Held, letter string) uint64 {
+func traitBits(h model.Held, letter string) uint64 {
 	for trait := range strings.FieldsSeq(h.Traits) {
 		if value, found := strings.CutPrefix(trait, letter); found {
 			bits, _ := strconv.ParseUint(strings.TrimSuffix(value, "~"), 16, 16)
@@ -134,7 +135,7 @@ type attribute struct {
 }
 
 // Attributes returns the attributes of a key on a node, the same ones in the same order for each key.
-func Attributes(h fsm.Held) []attribute {
+func Attributes(h model.Held) []attribute {
 	traits := map[byte]string{}
 	for _, part := range strings.Fields(h.Traits) {
 		traits[part[0]] = part[1:]
@@ -214,7 +215,7 @@ func Differences(copies []KeyCopy) []Unlike {
 		}
 	}
 
-	for _, a := range Attributes(fsm.Held{}) {
+	for _, a := range Attributes(model.Held{}) {
 		if all := slices.Sorted(maps.Values(values[a.Name])); len(slices.Compact(all)) > 1 {
 			list = append(list, Unlike{a.Name, values[a.Name]})
 		}
@@ -224,7 +225,7 @@ func Differences(copies []KeyCopy) []Unlike {
 
 // Unkept returns the attributes of an imported key that differ from the package: those that the token has lost, and those
 // that its module is known not to preserve.
-func Unkept(promised, found fsm.Held) (lost, never []string) {
+func Unkept(promised, found model.Held) (lost, never []string) {
 	if promised.Label == "" { // it has that of a certificate, and there may be several
 		promised.Label = found.Label
 	}

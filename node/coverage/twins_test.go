@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -19,7 +19,7 @@ func TestUnkept(t *testing.T) {
 	promised := hsm.Key{Class: hsm.PrivateKey, Type: "EC", ID: []byte{1}, Label: "ca", Public: []byte{1}, Usage: hsm.UseSign,
 		Sensitive: true, Extractable: true, Start: date, Subject: []byte{0x30, 0}, Mechanisms: []uint32{0x1041},
 		PublicObject: true, PublicUsage: hsm.UseVerify, PublicStored: hsm.Stored{ID: []byte{1}, Label: "ca"}}
-	held := func(k hsm.Key, u hsm.Unkept) fsm.Held {
+	held := func(k hsm.Key, u hsm.Unkept) model.Held {
 		return keyforms.Held(hsm.Objects{Keys: []hsm.Key{k}, Unkept: u})[keyforms.Fingerprint(k)]
 	}
 
@@ -75,7 +75,7 @@ func TestUnkept(t *testing.T) {
 		}
 	}
 
-	silent := coverage.KeyCopy{Node: "node2", Held: fsm.Held{ID: "01", Label: "ca", Sensitive: true, Extractable: true}}
+	silent := coverage.KeyCopy{Node: "node2", Held: model.Held{ID: "01", Label: "ca", Sensitive: true, Extractable: true}}
 	if got := coverage.Differences([]coverage.KeyCopy{first, silent}); len(got) != 0 {
 		t.Errorf("of a node that has told nothing: %+v", got)
 	}

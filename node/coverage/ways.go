@@ -7,13 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/entries"
 )
 
 // This file decides, for each key that a node lacks, whether the key is copied now, who sends it, or what prevents that. The result is a Way.
-// A trip (fsm.Trip) is the history of the packages for one key and node. A release is a person's permission to copy a key to a node.
+// A trip (model.Trip) is the history of the packages for one key and node. A release is a person's permission to copy a key to a node.
 // Throughout, fp is a fingerprint, and prints is a list of them.
 
 // A Way is the state of copying a key, or its certificates, to a node that lacks it.
@@ -62,12 +63,12 @@ func RetryPause(tries int) time.Duration {
 
 // Ways returns the ways of all keys of a slot to the nodes that lack them, under a policy. It is a pure function
 // of the replicated state, so that all nodes agree. Its cost is linear in keys times nodes.
-func Ways(s *fsm.State, label string, policy fsm.SyncPolicy, now time.Time) []Way {
+func Ways(s *state.State, label string, policy model.SyncPolicy, now time.Time) []Way {
 	return NewCensus().Ways(s, label, policy, now)
 }
 
 // Ways is like the function Ways. Once the census is built, its cost is linear in the keys of the slot plus the ways.
-func (c *Census) Ways(s *fsm.State, label string, policy fsm.SyncPolicy, now time.Time) []Way {
+func (c *Census) Ways(s *state.State, label string, policy model.SyncPolicy, now time.Time) []Way {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	slot := s.Slots[label]
@@ -98,7 +99,7 @@ func (c *Census) Ways(s *fsm.State, label string, policy fsm.SyncPolicy, now tim
 	w.waiting = w.trips.Waiting(w.lacks)
 	w.unable = map[string]bool{}
 	for _, node := range c.nodes {
-		if !w.takes(node) || slot.Seats[node].State != fsm.Active {
+		if !w.takes(node) || slot.Seats[node].State != model.Active {
 			w.unable[node] = true
 		}
 	}
@@ -114,21 +115,21 @@ func (c *Census) Ways(s *fsm.State, label string, policy fsm.SyncPolicy, now tim
 
 // A wayfinder holds the inputs and caches of Census.Ways.
 type wayfinder struct {
-	s       *fsm.State
-	slot    fsm.Slot
-	held    map[string]fsm.Inventory
-	policy  fsm.SyncPolicy
-	trips   fsm.Trips
+	s       *state.State
+	slot    model.Slot
+	held    map[string]model.Inventory
+	policy  model.SyncPolicy
+	trips   model.Trips
 	reports *entries.Slot
 	compare comparison
-	keys    map[string]keyHolders  // by fingerprint
-	same    Tokens                 // the nodes that see the same token
-	mixed   bool                   // see mixedSchemes
-	certs   map[fsm.Pair]time.Time // see behind
-	waiting map[string]int         // by node: packages that are on their way there
-	able    map[string][]string    // by fingerprint: see ableSenders
-	unable  map[string]bool        // nodes that send nothing
-	ordered []string               // the last result of unhindered
+	keys    map[string]keyHolders    // by fingerprint
+	same    Tokens                   // the nodes that see the same token
+	mixed   bool                     // see mixedSchemes
+	certs   map[model.Pair]time.Time // see behind
+	waiting map[string]int           // by node: packages that are on their way there
+	able    map[string][]string      // by fingerprint: see ableSenders
+	unable  map[string]bool          // nodes that send nothing
+	ordered []string                 // the last result of unhindered
 
 	sameCerts Tokens // the nodes that see the same certificates
 
@@ -150,7 +151,7 @@ func (w *wayfinder) takes(node string) bool {
 func (w *wayfinder) lacks(node, fp string) bool {
 	has := w.held[node].List().Has(fp)
 	if has && len(w.certs) > 0 {
-		_, lacks := w.certs[fsm.Pair{Key: fp, Node: node}]
+		_, lacks := w.certs[model.Pair{Key: fp, Node: node}]
 		return lacks
 	}
 	return !has && w.same.Holder(w.held, node, fp) == "" // otherwise the node has just not listed it yet
@@ -187,7 +188,7 @@ func (w *wayfinder) to(node string, prints []string) []Way {
 }
 
 // way returns the way of one key to one node that lacks it.
-func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
+func (w *wayfinder) way(fp, node string, inv model.Inventory) Way {
 	mine, has := inv.List().Lookup(fp)
 	way := Way{Key: fp, Node: node, Certs: has}
 	say := func(s WayState, reason string) Way {
@@ -209,7 +210,7 @@ func (w *wayfinder) way(fp, node string, inv fsm.Inventory) Way {
 		return way
 	}
 
-	if w.policy.Mode == fsm.ByDevice {
+	if w.policy.Mode == model.ByDevice {
 		return say(WayByDevice, notCopied(node))
 	}
 
@@ -268,7 +269,7 @@ func (w *wayfinder) unwanted(fp, node string) (WayState, string) {
 
 // due completes the way of the key h, which nothing holds back. After failed tries, it heeds the self-tests, and sets the time and the
 // sender of the next one.
-func (w *wayfinder) due(way Way, trip fsm.Trip, h fsm.Held) Way {
+func (w *wayfinder) due(way Way, trip model.Trip, h model.Held) Way {
 	way.State = WayDue
 	way.Reason = trip.Reason
 	if trip.Tries > 0 {
@@ -284,7 +285,7 @@ func (w *wayfinder) due(way Way, trip fsm.Trip, h fsm.Held) Way {
 }
 
 // blocker returns why a key that others could send is not due: its receiver is not ready, or a user has to act.
-func (w *wayfinder) blocker(fp, node string, h fsm.Held) (WayState, string) {
+func (w *wayfinder) blocker(fp, node string, h model.Held) (WayState, string) {
 	inv := w.held[node]
 	seat := w.slot.Seats[node]
 	has := inv.List().Has(fp)
@@ -293,7 +294,7 @@ func (w *wayfinder) blocker(fp, node string, h fsm.Held) (WayState, string) {
 		return WayWaits, fmt.Sprintf("the HSM of %s receives no packages", node)
 	case seat.Receiver == "":
 		return WayWaits, fmt.Sprintf("the slot has never been active on %s, so it has no key to receive packages with: activate it there", node)
-	case seat.State != fsm.Active:
+	case seat.State != model.Active:
 		return WayWaits, fmt.Sprintf("the slot is closed on %s: %s", node, cmp.Or(seat.Reason, string(seat.State)))
 	case seat.Reason != "":
 		return WayWaits, fmt.Sprintf("%s: %s", node, seat.Reason)
@@ -307,7 +308,7 @@ func (w *wayfinder) blocker(fp, node string, h fsm.Held) (WayState, string) {
 		return WayByHand, fmt.Sprintf("create a package for %s", node)
 	case !w.policy.Moves(h):
 		return WayBlocked, fmt.Sprintf("the slot is not set to copy %s keys automatically: create a package", h.Type)
-	case w.policy.Mode == fsm.OnApproval && !released && !has:
+	case w.policy.Mode == model.OnApproval && !released && !has:
 		return WayReleases, fmt.Sprintf("it must be released for %s", node)
 	case !released && !has && w.s.WeakensKey(w.slot.Label, node, fp):
 		return WayReleases, fmt.Sprintf("before the restore, it was only on tokens that are better protected than that of %s: release it to accept that", node)
@@ -330,7 +331,7 @@ func (w *wayfinder) pendingDeletion(fp, node string) *Deletion {
 
 // senders returns the nodes that could send a key to another: those that hold it, that the receiver trusts, and that no rule excludes. The one
 // that had it first comes first. mine is the receiver's copy, and zero if it lacks the key. If there is no sender, why gives the reason.
-func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why string) {
+func (w *wayfinder) senders(fp, to string, mine model.Held) (list []string, why string) {
 	// In the usual case, nothing depends on the receiver: it lacks the whole key, trusts all nodes, and all HSMs use one scheme.
 	if able := w.ableSenders(fp); mine.Fingerprint == "" && len(able) > 0 && w.trustsAll(to) && !w.mixed {
 		return able, ""
@@ -363,7 +364,7 @@ func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why st
 			trusted = true
 		case mine.Fingerprint == "" && w.slot.Lowers(node, to):
 			high = node
-		case w.slot.Seats[node].State != fsm.Active:
+		case w.slot.Seats[node].State != model.Active:
 			trusted = true
 			closed = append(closed, node)
 		case w.mixed && mine.Fingerprint == "" && Scheme(w.slot, node, to) == "":
@@ -383,7 +384,7 @@ func (w *wayfinder) senders(fp, to string, mine fsm.Held) (list []string, why st
 	case apart != "":
 		return nil, NoScheme(w.slot, apart, to)
 	case waits != "":
-		return nil, fsm.Outside(w.slot.Label, waits)
+		return nil, model.Outside(w.slot.Label, waits)
 	case high != "":
 		return nil, w.slot.TooLow(high, to)
 	case trusted:

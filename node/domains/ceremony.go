@@ -7,7 +7,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -19,9 +22,9 @@ import (
 // A ceremony holds what the steps need.
 type ceremony struct {
 	*Domains
-	caller  fsm.Caller
-	slot    fsm.Slot          // as it was when the ceremony began
-	backup  fsm.Backup        // also as it was then, so that the lock that was verified is the one that is used
+	caller  callers.Caller
+	slot    model.Slot        // as it was when the ceremony began
+	backup  model.Backup      // also as it was then, so that the lock that was verified is the one that is used
 	officer []byte            // the SO PIN
 	mark    bool              // no SO PIN is used: a person marks the key as trusted afterwards, with the HSM's tool
 	opening *hsm.Opening      // the backup key; nil where none was opened
@@ -35,16 +38,16 @@ func (c ceremony) clear() { clear(c.officer); clear(c.spare) }
 
 // opened returns the seal that a relocking opens: that of the spare code if one was entered, and otherwise the ordinary one. The function
 // returns the copy of a stored SO PIN that is wrapped for the same lock.
-func (c ceremony) opened() (fsm.SealedDomain, func(fsm.Officer) fsm.Officer) {
+func (c ceremony) opened() (model.SealedDomain, func(model.Officer) model.Officer) {
 	sealed := c.slot.Domain.Sealed
 	if len(c.spare) > 0 {
-		return fsm.SealedDomain{Lock: sealed.Spare.Lock, Key: sealed.Spare.Key}, fsm.Officer.ForSpare
+		return model.SealedDomain{Lock: sealed.Spare.Lock, Key: sealed.Spare.Key}, model.Officer.ForSpare
 	}
-	return sealed, func(o fsm.Officer) fsm.Officer { return o }
+	return sealed, func(o model.Officer) model.Officer { return o }
 }
 
 // currentLock returns the lock of the backup key, for which a new domain is wrapped.
-func currentLock(b fsm.Backup) (hsm.Lock, error) {
+func currentLock(b model.Backup) (hsm.Lock, error) {
 	if len(b.KeyLock()) == 0 {
 		return hsm.Lock{}, acts.Refuse("a key domain opens only with the recovery code, and the cluster has none yet: create it first (\"keyferry backup code\")")
 	}
@@ -52,8 +55,8 @@ func currentLock(b fsm.Backup) (hsm.Lock, error) {
 }
 
 // sealedFor begins a seal for the current backup key. It does not have the wrapped domain key yet.
-func sealedFor(b fsm.Backup) fsm.SealedDomain {
-	return fsm.SealedDomain{Lock: b.KeyLock(), Cards: b.Cards.Need > 0, Code: b.Code.Digest()}
+func sealedFor(b model.Backup) model.SealedDomain {
+	return model.SealedDomain{Lock: b.KeyLock(), Cards: b.Cards.Need > 0, Code: b.Code.Digest()}
 }
 
 // begin tests the token, and logs its security officer in if it has the SO PIN.
@@ -97,7 +100,7 @@ func (c ceremony) create(ctx context.Context) error {
 		return fmt.Errorf("generating the domain key of slot %q: %w", c.slot.Label, err)
 	}
 
-	set := &fsm.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.caller.Actor, Sealed: sealedFor(c.backup)}
+	set := &commands.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.caller.Actor, Sealed: sealedFor(c.backup)}
 	if set.ID, err = key.Domain(ctx); err != nil {
 		return fmt.Errorf("computing the check value of the domain key of slot %q: %w", c.slot.Label, err)
 	}
@@ -129,7 +132,7 @@ func (c ceremony) create(ctx context.Context) error {
 	if kept = c.voucher == nil; kept { // before other nodes can learn of the domain
 		c.offer(c.slot.Label, set.ID, session, key)
 	}
-	if _, err := c.h.Cluster.Apply(ctx, set, c.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
+	if _, err := c.h.Cluster.Apply(ctx, set, c.h.Self()); err != nil && !errors.Is(err, model.Behind) {
 		c.withdraw(c.slot.Label)
 		return fmt.Errorf("recording the domain of slot %q: %w", c.slot.Label, err)
 	}
@@ -188,7 +191,7 @@ func (c ceremony) stored(ctx context.Context, token *hsm.Token, domain string) e
 	if err := c.joined(token.Serial, domain); err != nil { // now, because any later test of the token can find the mark
 		return fmt.Errorf("storing that token %s has joined the domain: %w", token.Serial, err)
 	}
-	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *fsm.State) bool { return s.Slots[label].Domain.ID == domain })
+	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *state.State) bool { return s.Slots[label].Domain.ID == domain })
 	c.around.Slots.AttestNow(ctx, label)
 	return c.around.Keys.Look(ctx, label)
 }
@@ -210,13 +213,13 @@ func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) e
 		err = errors.Join(c.joined(token.Serial, domain), token.ProveDomain(ctx))
 	}
 
-	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *fsm.State) bool { return s.Slots[label].Domain.ID == domain })
+	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *state.State) bool { return s.Slots[label].Domain.ID == domain })
 	c.around.Slots.Reattest(mod.Name())
 	if err != nil {
 		return fmt.Errorf("testing the domain key of slot %q: %w", label, err)
 	}
 
-	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *fsm.State) bool { return !s.Slots[label].OutsideDomain(c.h.Name()) })
+	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *state.State) bool { return !s.Slots[label].OutsideDomain(c.h.Name()) })
 	c.protect(ctx, label)
 	return nil
 }
@@ -235,7 +238,7 @@ func (c ceremony) relock(ctx context.Context) error {
 		return err
 	}
 
-	set := &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.caller.Actor, Officers: map[string]fsm.Officer{},
+	set := &commands.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.caller.Actor, Officers: map[string]model.Officer{},
 		Sealed: sealedFor(c.backup)}
 	if set.Sealed.Key, err = domainkey.Pass(ctx, c.opening, domainkey.For(d.ID, from.Public), sealed.Key, to.Public); err != nil {
 		return fmt.Errorf("wrapping the domain key of slot %q for the current backup key: %w", c.slot.Label, err)
@@ -250,13 +253,13 @@ func (c ceremony) relock(ctx context.Context) error {
 	}
 
 	for node, o := range c.slot.Officers {
-		if formOf(o).Lock != fsm.LockID(sealed.Lock) {
+		if formOf(o).Lock != model.LockID(sealed.Lock) {
 			continue
 		}
 		if o.Key, err = c.passOfficer(ctx, node, formOf(o), from, to); err != nil {
 			return err
 		}
-		o.Lock = fsm.LockID(set.Sealed.Lock)
+		o.Lock = model.LockID(set.Sealed.Lock)
 		set.Officers[node] = o
 	}
 
@@ -264,7 +267,7 @@ func (c ceremony) relock(ctx context.Context) error {
 }
 
 // passOfficer takes the key from which a node's SO PIN is derived, and wraps it for the lock to. The lock from must be the open one.
-func (c ceremony) passOfficer(ctx context.Context, node string, o fsm.Officer, from, to hsm.Lock) (string, error) {
+func (c ceremony) passOfficer(ctx context.Context, node string, o model.Officer, from, to hsm.Lock) (string, error) {
 	wrapped, err := domainkey.Pass(ctx, c.opening, domainkey.OfficerFor(node, from.Public), o.Wrapped(), to.Public)
 	if err != nil {
 		return "", fmt.Errorf("the SO PIN of the token on %s: %w", node, err)
@@ -274,7 +277,7 @@ func (c ceremony) passOfficer(ctx context.Context, node string, o fsm.Officer, f
 
 // NewOfficer creates the SO PIN for a new token of a slot, with the form of it that the backup key opens. limit is the most
 // characters that the token takes. The caller clears the PIN.
-func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code []byte, o fsm.Officer, err error) {
+func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code []byte, o model.Officer, err error) {
 	s := d.h.State()
 	text := s.Backup.KeyLock()
 	lock, err := currentLock(s.Backup)
@@ -302,7 +305,7 @@ func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code
 		return nil, o, err
 	}
 
-	o = fsm.Officer{Lock: fsm.LockID(text), Key: hex.EncodeToString(wrapped)}
+	o = model.Officer{Lock: model.LockID(text), Key: hex.EncodeToString(wrapped)}
 	if err := d.spareOfficer(ctx, label, s.Labeled(label).Domain, key, &o); err != nil {
 		return nil, o, fmt.Errorf("wrapping the SO PIN for the spare code of slot %q: %w", label, err)
 	}
@@ -326,7 +329,7 @@ func (c ceremony) keptOfficer(ctx context.Context, lock hsm.Lock) ([]byte, error
 
 // Enter is the end of the act that has created a token for a domain, while its SO PIN is known. The token creates the domain, or joins
 // one that was just created. Otherwise it stays outside, which the slot shows.
-func (d *Domains) Enter(ctx context.Context, caller fsm.Caller, label string, officer []byte) error {
+func (d *Domains) Enter(ctx context.Context, caller callers.Caller, label string, officer []byte) error {
 	d.running.Lock()
 	defer d.running.Unlock()
 	c := ceremony{Domains: d, caller: caller, slot: d.h.State().Slots[label], backup: d.h.State().Backup, officer: officer}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 )
@@ -28,7 +28,7 @@ func startSoftHSM(t *testing.T) *hsm.Module { return hsmtest.Start(t, hsmtest.So
 
 func (n *node) useToken(token *hsm.Token) {
 	n.token = token
-	n.world.editSeat(n.name, func(s *fsm.Seat) { s.Serial = token.Serial })
+	n.world.editSeat(n.name, func(s *model.Seat) { s.Serial = token.Serial })
 }
 
 func soPIN() []byte { return []byte(hsmtest.OfficerCode) }
@@ -117,7 +117,7 @@ func TestTokenNeverReturnsToAReplacedDomain(t *testing.T) {
 		t.Errorf("the replaced domain: got %v, want that its key is gone", err)
 	}
 
-	w.editSlot(func(s *fsm.Slot) { s.Domain = replaced })
+	w.editSlot(func(s *model.Slot) { s.Domain = replaced })
 	checkRefusal(t, n.try(Request{Step: Join, Officer: soPIN(), Code: []byte(firstCode)}), "the token has left this domain")
 }
 
@@ -174,7 +174,7 @@ func (n *node) createTokenForDomain() {
 
 	sealed.Serial = must(n.module.InitToken(t.Context(), "for a domain", pin, []byte(hsmtest.Code))).Serial
 	n.useToken(n.module.Token(sealed.Serial))
-	n.world.editSlot(func(s *fsm.Slot) { s.Officers = map[string]fsm.Officer{n.name: sealed} })
+	n.world.editSlot(func(s *model.Slot) { s.Officers = map[string]model.Officer{n.name: sealed} })
 	if err := n.token.Login(t.Context(), []byte(hsmtest.Code), false); err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,8 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -75,7 +76,7 @@ type View struct {
 	Spare  *Spare `json:"spare,omitempty"` // missing if the domain has no spare code
 	Risk   string `json:"risk,omitempty"`  // what one lost paper or card would cost, in words
 
-	Domain fsm.Domain       `json:"domain,omitzero"`
+	Domain model.Domain     `json:"domain,omitzero"`
 	Needs  map[string]Needs `json:"needs,omitempty"` // by the steps that are possible on this node
 	Offer  string           `json:"offer,omitempty"` // until when tokens can join without the recovery code, as a sentence
 	Cards  *restore.Opened  `json:"cards,omitempty"` // the ceremony waits for smart cards: give their answers to this opened backup
@@ -123,20 +124,20 @@ func (n Needs) Marking(step string) Needs {
 }
 
 // ViewOf describes the domain of a slot, without Needs.
-func ViewOf(s *fsm.State, label string) View {
+func ViewOf(s *state.State, label string) View {
 	slot := s.Labeled(label)
 	v := View{
 		Slot:   label,
-		Check:  fsm.CheckValue(slot.Domain.ID),
+		Check:  model.CheckValue(slot.Domain.ID),
 		Domain: slot.Domain,
 		Opens:  slot.Domain.ID != "" && slot.Domain.Opens(s.Backup),
 		Tokens: []Seat{},
 	}
-	v.Domain.Sealed = fsm.SealedDomain{}
+	v.Domain.Sealed = model.SealedDomain{}
 	v.Spare, v.Risk = spareOf(s, slot)
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		seat := slot.Seats[node]
-		one := Seat{Node: node, Joined: slot.Domain.ID != "" && !slot.OutsideDomain(node), Check: fsm.CheckValue(seat.Domain), Software: seat.Software}
+		one := Seat{Node: node, Joined: slot.Domain.ID != "" && !slot.OutsideDomain(node), Check: model.CheckValue(seat.Domain), Software: seat.Software}
 		switch {
 		case !slot.OutsideDomain(node):
 		case seat.Domain != "":
@@ -148,7 +149,7 @@ func ViewOf(s *fsm.State, label string) View {
 		}
 
 		for h := range s.Keys[label][node].List().Values() {
-			if h.Class == fsm.PrivateKey && !h.Protected && (h.Extractable || !h.Sensitive) {
+			if h.Class == model.PrivateKey && !h.Protected && (h.Extractable || !h.Sensitive) {
 				one.Exposed++
 			}
 		}
@@ -159,10 +160,10 @@ func ViewOf(s *fsm.State, label string) View {
 }
 
 // View describes the domain of a slot, with what a ceremony on this node needs.
-func (d *Domains) View(s *fsm.State, label string) (View, error) {
+func (d *Domains) View(s *state.State, label string) (View, error) {
 	slot := s.Labeled(label)
 	if slot.Label == "" {
-		return View{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(label))})
+		return View{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no slot %q", acts.Clipped(label))})
 	}
 
 	v := ViewOf(s, label)

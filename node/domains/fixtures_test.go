@@ -13,7 +13,11 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/backups"
@@ -37,7 +41,7 @@ const (
 
 var (
 	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
-	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
+	console = model.Actor{Kind: model.ByConsole, Name: "root"}
 
 	domainA = strings.Repeat("a", 32)
 	domainB = strings.Repeat("b", 32)
@@ -61,10 +65,10 @@ type world struct {
 	admin *hsm.Token // of all nodes; nil unless the test needs tokens
 
 	mu       sync.Mutex
-	state    *fsm.State
+	state    *state.State
 	changed  chan struct{}
-	commands []fsm.Command // that were applied
-	ahead    time.Duration // of the nodes' clocks
+	commands []commands.Command // that were applied
+	ahead    time.Duration      // of the nodes' clocks
 }
 
 // A node has a token in the slot.
@@ -113,16 +117,16 @@ func (w *world) pass(d time.Duration) {
 	w.ahead += d
 }
 
-func (w *world) current() *fsm.State {
+func (w *world) current() *state.State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.state
 }
 
-func (w *world) domain() fsm.Domain { return w.current().Slots[slot].Domain }
+func (w *world) domain() model.Domain { return w.current().Slots[slot].Domain }
 
 // edit changes the state without a command. change must replace the maps that it changes.
-func (w *world) edit(change func(*fsm.State)) {
+func (w *world) edit(change func(*state.State)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	next := *w.state
@@ -131,22 +135,22 @@ func (w *world) edit(change func(*fsm.State)) {
 }
 
 // publish makes a state the current one. The caller holds w.mu.
-func (w *world) publish(s *fsm.State) {
+func (w *world) publish(s *state.State) {
 	w.state = s
 	close(w.changed)
 	w.changed = make(chan struct{})
 }
 
-func (w *world) editSlot(change func(*fsm.Slot)) {
-	w.edit(func(s *fsm.State) {
+func (w *world) editSlot(change func(*model.Slot)) {
+	w.edit(func(s *state.State) {
 		next := s.Slots[slot]
 		change(&next)
 		s.Slots = statetest.Set(s.Slots, slot, next)
 	})
 }
 
-func (w *world) editSeat(node string, change func(*fsm.Seat)) {
-	w.editSlot(func(s *fsm.Slot) {
+func (w *world) editSeat(node string, change func(*model.Seat)) {
+	w.editSlot(func(s *model.Slot) {
 		seat := s.Seats[node]
 		change(&seat)
 		s.Seats = statetest.Set(s.Seats, node, seat)
@@ -160,8 +164,8 @@ func (w *world) setCode(code string) {
 		lock = must(w.makeLock(w.t.Context(), parsed(code)))
 	}
 
-	w.edit(func(s *fsm.State) {
-		s.Backup.Code = fsm.RecoveryCode{Public: must(parsed(code).Public()), Lock: lock}
+	w.edit(func(s *state.State) {
+		s.Backup.Code = model.RecoveryCode{Public: must(parsed(code).Public()), Lock: lock}
 	})
 	if err := backups.RememberLock(w.nodes["node1"].h.Store, lock, digestOf([]byte(code)), false); err != nil {
 		w.t.Fatal(err)
@@ -178,32 +182,32 @@ func (w *world) makeLock(ctx context.Context, code *backup.Code) ([]byte, error)
 
 // recordDomain records a domain of node1 for the current backup key, without a ceremony. vouchedBy is the code that confirms it, if any.
 func (w *world) recordDomain(id, vouchedBy string) {
-	d := fsm.Domain{ID: id, Node: "node1", Created: w.now(), Sealed: sealedFor(w.current().Backup)}
+	d := model.Domain{ID: id, Node: "node1", Created: w.now(), Sealed: sealedFor(w.current().Backup)}
 	d.Sealed.Key = []byte("wrapped key")
 	if vouchedBy != "" {
 		d.Sealed.Vouch = voucherOf(vouchedBy).Vouch(id, d.Sealed.Lock, d.Sealed.Key)
 	}
 
-	w.editSlot(func(s *fsm.Slot) { s.Domain = d })
-	w.editSeat("node1", func(s *fsm.Seat) { s.Domain = id })
+	w.editSlot(func(s *model.Slot) { s.Domain = d })
+	w.editSeat("node1", func(s *model.Seat) { s.Domain = id })
 }
 
 // recordSpare records spareCode for the domain, without a ceremony. linkedBy is the recovery code that confirms it.
 func (w *world) recordSpare(linkedBy string) {
-	p := fsm.SpareSeal{Code: digestOf([]byte(spareCode)), Lock: []byte("spare lock"), Key: []byte("wrapped for the spare lock")}
+	p := model.SpareSeal{Code: digestOf([]byte(spareCode)), Lock: []byte("spare lock"), Key: []byte("wrapped for the spare lock")}
 	p.Vouch = voucherOf(spareCode).Vouch(w.domain().ID, p.Lock, p.Key)
 	p.Link = must(voucherOf(linkedBy).Link(voucherOf(spareCode), p.Code))
-	w.editSlot(func(s *fsm.Slot) { s.Domain.Sealed.Spare = p })
+	w.editSlot(func(s *model.Slot) { s.Domain.Sealed.Spare = p })
 }
 
 // ceremony returns a ceremony of the console that has not begun.
 func (n *node) ceremony() ceremony {
 	s := n.world.current()
-	return ceremony{Domains: n.Domains, caller: console.Unreviewed(), slot: s.Slots[slot], backup: s.Backup}
+	return ceremony{Domains: n.Domains, caller: callers.Unreviewed(console), slot: s.Slots[slot], backup: s.Backup}
 }
 
 func (n *node) try(q Request) error {
-	_, err := n.Run(n.world.t.Context(), console.Unreviewed(), slot, q)
+	_, err := n.Run(n.world.t.Context(), callers.Unreviewed(console), slot, q)
 	return err
 }
 
@@ -214,21 +218,21 @@ type replica struct {
 	node  string
 }
 
-func (r replica) State() *fsm.State      { return r.world.current() }
+func (r replica) State() *state.State    { return r.world.current() }
 func (r replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
 
-func (r replica) Watch() (*fsm.State, <-chan struct{}) {
+func (r replica) Watch() (*state.State, <-chan struct{}) {
 	r.world.mu.Lock()
 	defer r.world.mu.Unlock()
 	return r.world.state, r.world.changed
 }
 
-func (r replica) Ask(_ context.Context, cmd fsm.Command, caller fsm.Caller) error {
+func (r replica) Ask(_ context.Context, cmd commands.Command, caller callers.Caller) error {
 	_, err := r.result(r.State(), cmd, caller.Actor)
 	return err
 }
 
-func (r replica) Apply(_ context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
+func (r replica) Apply(_ context.Context, cmd commands.Command, caller callers.Caller) (uint64, error) {
 	w := r.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -243,10 +247,10 @@ func (r replica) Apply(_ context.Context, cmd fsm.Command, caller fsm.Caller) (u
 	return next.Index, nil
 }
 
-func (r replica) result(s *fsm.State, cmd fsm.Command, actor fsm.Actor) (*fsm.State, error) {
-	p, err := s.Preview(cmd, actor, []string{r.node}, nil, time.Now())
+func (r replica) result(s *state.State, cmd commands.Command, actor model.Actor) (*state.State, error) {
+	p, err := fsm.PreviewOf(s, cmd, actor, []string{r.node}, nil, time.Now())
 	if err == nil && p.Waits {
-		err = &fsm.Error{Code: fsm.NeedsApproval, Message: "this needs approval"}
+		err = &model.Error{Code: model.NeedsApproval, Message: "this needs approval"}
 	}
 	return p.After, err
 }
@@ -274,7 +278,7 @@ func (s slotsOf) AttestNow(context.Context, string) { s.Reattest("") }
 func (s slotsOf) Reattest(string) {
 	w := s.node.world
 	if id := w.domain().ID; s.node.token.In(id).ProveDomain(w.t.Context()) == nil {
-		w.editSeat(s.node.name, func(seat *fsm.Seat) { seat.Domain = id })
+		w.editSeat(s.node.name, func(seat *model.Seat) { seat.Domain = id })
 	}
 }
 

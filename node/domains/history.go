@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -31,12 +31,12 @@ func (d *Domains) joined(serial, id string) error {
 }
 
 // trustLock records the lock of a sealed key that this node has created, or from which its token has got the right key.
-func (d *Domains) trustLock(sealed fsm.SealedDomain) error {
+func (d *Domains) trustLock(sealed model.SealedDomain) error {
 	return backups.RememberLock(d.h.Store, sealed.Lock, sealed.Code, sealed.Cards)
 }
 
 // checkNext refuses a domain that a token has left, and a further one that no recovery code confirms.
-func (d *Domains) checkNext(serial string, next fsm.Domain) error {
+func (d *Domains) checkNext(serial string, next model.Domain) error {
 	const remedy = "Find out who has recorded it. To continue, replace the domain"
 	switch ids, err := d.history(serial); {
 	case err != nil || len(ids) == 0 || ids[len(ids)-1] == next.ID:

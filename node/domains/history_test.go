@@ -3,7 +3,7 @@ package domains
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Root on another node can record any domain for the slot.
@@ -28,7 +28,7 @@ func TestWhichDomainATokenJoins(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			next := fsm.Domain{ID: domainA}
+			next := model.Domain{ID: domainA}
 			if c.vouched {
 				next.Sealed.Vouch = []byte{1}
 			}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/domainkey"
@@ -19,7 +19,7 @@ import (
 // it as a session object for that, until each of them has taken it once, or for OfferLife.
 
 // OfferLife bounds the time for which a new domain key can be taken.
-const OfferLife = fsm.DomainOffer
+const OfferLife = model.DomainOffer
 
 // Path is the route at which a node takes a new domain key.
 const Path = "/node/v1/domain"
@@ -35,7 +35,7 @@ type offer struct {
 }
 
 // mayTake reports whether a domain may still be on offer for this node.
-func (d *Domains) mayTake(domain fsm.Domain) bool {
+func (d *Domains) mayTake(domain model.Domain) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return domain.Node != d.h.Name() && !d.missed[domain.ID] && d.h.Now().Before(domain.OfferedUntil())
@@ -92,7 +92,7 @@ type TakeResponse struct {
 var errNoOffer = errors.New("try again with the recovery code")
 
 // take asks the node that has created a domain for its key.
-func (d *Domains) take(ctx context.Context, slot fsm.Slot, transport []byte) ([]byte, error) {
+func (d *Domains) take(ctx context.Context, slot model.Slot, transport []byte) ([]byte, error) {
 	d.mu.Lock()
 	d.missed[slot.Domain.ID] = true // it is given once
 	d.mu.Unlock()

@@ -5,14 +5,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 // beginCeremony records that the cluster has authorized a ceremony on a node.
 func (w *world) beginCeremony(node string) {
-	act := fsm.Act{ID: node, Node: node, Act: "domain.join", Object: "slot/" + slot, Domain: true}
-	w.edit(func(s *fsm.State) { s.Acts = statetest.Set(s.Acts, act.ID, act) })
+	act := model.Act{ID: node, Node: node, Act: "domain.join", Object: "slot/" + slot, Domain: true}
+	w.edit(func(s *state.State) { s.Acts = statetest.Set(s.Acts, act.ID, act) })
 }
 
 func TestWhoIsRefusedTheKeyOfANewDomain(t *testing.T) {
@@ -23,9 +24,9 @@ func TestWhoIsRefusedTheKeyOfANewDomain(t *testing.T) {
 		prepare func(*world)
 		want    string
 	}{
-		{"it holds no ceremony", "node2", func(w *world) { w.edit(func(s *fsm.State) { s.Acts = nil }) }, unauthorized},
-		{"its token waits for admission", "node2", func(w *world) { w.editSeat("node2", func(s *fsm.Seat) { s.Waits = true }) }, unauthorized},
-		{"it has no token", "node2", func(w *world) { w.editSlot(func(s *fsm.Slot) { s.Seats = statetest.Without(s.Seats, "node2") }) }, unauthorized},
+		{"it holds no ceremony", "node2", func(w *world) { w.edit(func(s *state.State) { s.Acts = nil }) }, unauthorized},
+		{"its token waits for admission", "node2", func(w *world) { w.editSeat("node2", func(s *model.Seat) { s.Waits = true }) }, unauthorized},
+		{"it has no token", "node2", func(w *world) { w.editSlot(func(s *model.Slot) { s.Seats = statetest.Without(s.Seats, "node2") }) }, unauthorized},
 		{"it was no member when the domain was created", "node3", func(*world) {}, gone},
 		{"the slot has another domain by now", "node2", func(w *world) { w.recordDomain(domainB, firstCode) }, gone},
 	} {

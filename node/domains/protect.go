@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -132,7 +132,7 @@ func (d *Domains) protectExposed(ctx context.Context, label string) error {
 		return err
 	}
 
-	act := acts.Act{Caller: d.h.Self(), Permission: fsm.MaySynchronize, Name: "key.protect", Object: "slot/" + label,
+	act := acts.Act{Caller: d.h.Self(), Permission: model.MaySynchronize, Name: "key.protect", Object: "slot/" + label,
 		Detail: "by the key domain of the slot: " + acts.ListKeys(prints)}
 	results, err := d.around.Keys.Change(ctx, label, act, prints, (*hsm.Token).Protect)
 	for _, one := range results {

@@ -7,7 +7,10 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -44,7 +47,7 @@ type Request struct {
 
 // Run holds a ceremony for the open token of a slot, and clears the secrets of the request. If it needs smart cards, it returns with
 // Cards set, and continues with the last answer.
-func (d *Domains) Run(ctx context.Context, caller fsm.Caller, label string, q Request) (View, error) {
+func (d *Domains) Run(ctx context.Context, caller callers.Caller, label string, q Request) (View, error) {
 	defer func() { clear(q.Officer); clear(q.Code); clear(q.Previous); clear(q.Spare) }()
 	s := d.h.State()
 	c := ceremony{Domains: d, caller: caller, slot: s.Labeled(label), backup: s.Backup, officer: bytes.Clone(q.Officer), spare: bytes.Clone(q.Spare), mark: q.Mark}
@@ -69,8 +72,8 @@ func (d *Domains) Run(ctx context.Context, caller fsm.Caller, label string, q Re
 }
 
 // authorize returns the step of a request and its act, if the cluster would allow that. It is asked before anyone fetches a card.
-func (c ceremony) authorize(ctx context.Context, s *fsm.State, label string, q Request) (step, *fsm.BeginAct, error) {
-	if err := fsm.Authorize(s, c.caller.Actor, c.h.Name(), fsm.MayManageSlots, label); err != nil {
+func (c ceremony) authorize(ctx context.Context, s *state.State, label string, q Request) (step, *commands.BeginAct, error) {
+	if err := state.Authorize(s, c.caller.Actor, c.h.Name(), model.MayManageSlots, label); err != nil {
 		return step{}, nil, err
 	}
 
@@ -95,7 +98,7 @@ func (c ceremony) authorize(ctx context.Context, s *fsm.State, label string, q R
 	act := actOf(q.Step)
 	act.Detail = c.detail(q.Step, token)
 	act.Caller = c.caller
-	act.Permission = fsm.MayManageSlots
+	act.Permission = model.MayManageSlots
 	act.Object = "slot/" + label
 	begin := act.Begin("")
 	begin.Domain = true
@@ -128,7 +131,7 @@ func (c ceremony) detail(step string, token *hsm.Token) string {
 		risk = ", to be marked with the HSM's tool" + risk
 	}
 
-	switch spare := fsm.CheckValue(c.slot.Domain.Sealed.Spare.Code); {
+	switch spare := model.CheckValue(c.slot.Domain.Sealed.Spare.Code); {
 	case step == AddSpare:
 		risk = "; a new spare code opens it without the recovery code or smart cards" + risk
 	case step == Relock && len(c.spare) > 0:
@@ -154,7 +157,7 @@ type step struct {
 }
 
 // choose returns the step of a request, or why it is not possible.
-func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q Request) (step, error) {
+func (c ceremony) choose(ctx context.Context, s *state.State, token *hsm.Token, q Request) (step, error) {
 	label := c.slot.Label
 	d := c.slot.Domain
 	switch {
@@ -188,9 +191,9 @@ func (c ceremony) choose(ctx context.Context, s *fsm.State, token *hsm.Token, q 
 		spare := ""
 		switch {
 		case d.HasSpare() && d.Sealed.Code != s.Backup.Code.Digest():
-			spare = ". The spare code " + fsm.CheckValue(d.Sealed.Spare.Code) + " would be removed: to keep it, relock the domain first"
+			spare = ". The spare code " + model.CheckValue(d.Sealed.Spare.Code) + " would be removed: to keep it, relock the domain first"
 		case d.HasSpare():
-			spare = ". The spare code " + fsm.CheckValue(d.Sealed.Spare.Code) + " opens it too if the recovery code confirms that, and is removed otherwise"
+			spare = ". The spare code " + model.CheckValue(d.Sealed.Spare.Code) + " opens it too if the recovery code confirms that, and is removed otherwise"
 		}
 		return step{do: ceremony.create, officer: true, vouches: true}, c.confirm(q, local.Final,
 			"The other tokens of slot "+label+" would get no keys until each has joined the new domain, with the recovery code"+spare)
@@ -225,7 +228,7 @@ func mustRelock(label string) error {
 }
 
 // run gathers the secrets for a step, and runs it as an act.
-func (c ceremony) run(ctx context.Context, s *fsm.State, q Request, begin *fsm.BeginAct, step step) (*restore.Opened, error) {
+func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *commands.BeginAct, step step) (*restore.Opened, error) {
 	// by is the seal whose lock has to be opened: that of the current backup key, except when relocking.
 	by := sealedFor(s.Backup)
 	if q.Step == Relock {
@@ -286,7 +289,7 @@ func (c ceremony) run(ctx context.Context, s *fsm.State, q Request, begin *fsm.B
 
 	unlocking := restore.Unlocking{Caller: c.caller, Slot: c.slot.Label, Lock: lock, Code: code, Cards: by.Cards, Use: act}
 	if by.Cards { // the act runs in a later request, with the last card
-		c.caller = c.caller.Unreviewed()
+		c.caller = callers.Unreviewed(c.caller.Actor)
 	}
 	return c.around.Restores.Unlock(ctx, unlocking)
 }
@@ -300,7 +303,7 @@ func (c ceremony) noOfficer() error {
 }
 
 // codeOf verifies the recovery codes of a request, and sets the vouchers. It returns the code that opens the domain.
-func (c *ceremony) codeOf(s *fsm.State, q Request) (*backup.Code, error) {
+func (c *ceremony) codeOf(s *state.State, q Request) (*backup.Code, error) {
 	code, digest, err := c.parse(q.Code, "recovery code")
 	if err != nil {
 		return nil, err
@@ -331,9 +334,9 @@ func (c *ceremony) codeOf(s *fsm.State, q Request) (*backup.Code, error) {
 		err = c.unknownLock(s)
 	case q.Step == Replace, q.Step == Relock && len(c.spare) > 0:
 	case digest != sealed.Code:
-		why := "the previous recovery code is needed too: the one with the check value " + fsm.CheckValue(sealed.Code)
+		why := "the previous recovery code is needed too: the one with the check value " + model.CheckValue(sealed.Code)
 		if len(q.Previous) > 0 {
-			why = "this is not the previous recovery code, which has the check value " + fsm.CheckValue(sealed.Code)
+			why = "this is not the previous recovery code, which has the check value " + model.CheckValue(sealed.Code)
 		}
 		if c.slot.Domain.HasSpare() {
 			why += ". If it is lost, relock the domain with its spare code"
@@ -350,7 +353,7 @@ func (c *ceremony) codeOf(s *fsm.State, q Request) (*backup.Code, error) {
 }
 
 // unknownLock returns the refusal for a backup key that this node cannot verify, with the remedy.
-func (c ceremony) unknownLock(s *fsm.State) error {
+func (c ceremony) unknownLock(s *state.State) error {
 	remedy := "Do this on the node on which the recovery code was created or the smart cards were chosen, or first do that again here"
 	if s.Backup.Cards.Need == 0 && backups.LacksLock(c.h.Store, s) {
 		remedy = `First confirm the recovery code here ("keyferry backup code --again"), which creates a new backup key`

@@ -6,7 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups/restore"
 )
 
@@ -31,9 +34,9 @@ func thenNewCode(prepare func(*world)) func(*world) {
 // The nodes have no HSMs, so these refusals come before a token is touched.
 func TestRequestsThatAreRefused(t *testing.T) {
 	wrappingKey := func(w *world) {
-		w.editSlot(func(s *fsm.Slot) { s.WrappingKeys = []fsm.WrappingKey{{ID: "1"}} })
+		w.editSlot(func(s *model.Slot) { s.WrappingKeys = []model.WrappingKey{{ID: "1"}} })
 	}
-	noCode := func(w *world) { w.edit(func(s *fsm.State) { s.Backup = fsm.Backup{} }) }
+	noCode := func(w *world) { w.edit(func(s *state.State) { s.Backup = model.Backup{} }) }
 
 	for _, c := range []struct {
 		prepare func(*world)
@@ -73,19 +76,19 @@ func TestRequestsThatAreRefused(t *testing.T) {
 func TestCeremonyNeedsTheRoleAndApprovals(t *testing.T) {
 	w := newWorld(t, 1)
 	n := w.nodes["node1"]
-	w.edit(func(s *fsm.State) {
-		s.Accounts = map[string]fsm.Account{"sam": {Name: "sam", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
-		s.Policies = map[string]fsm.Policy{"slot.create": {Act: "slot.create", Needs: 1, Role: fsm.SecurityOfficer}}
+	w.edit(func(s *state.State) {
+		s.Accounts = map[string]model.Account{"sam": {Name: "sam", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}}}
+		s.Policies = map[string]model.Policy{"slot.create": {Act: "slot.create", Needs: 1, Role: model.SecurityOfficer}}
 	})
 
-	for actor, want := range map[fsm.Actor]error{{Kind: fsm.ByAccount, Name: "sam"}: fsm.Denied, console: fsm.NeedsApproval} {
-		if _, err := n.Run(t.Context(), actor.Unreviewed(), slot, Request{Step: Create, Officer: soPIN(), Confirm: true}); !errors.Is(err, want) {
+	for actor, want := range map[model.Actor]error{{Kind: model.ByAccount, Name: "sam"}: model.Denied, console: model.NeedsApproval} {
+		if _, err := n.Run(t.Context(), callers.Unreviewed(actor), slot, Request{Step: Create, Officer: soPIN(), Confirm: true}); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", actor.Name, err, want)
 		}
 	}
 
 	confirmedDomain(w)
-	if code, err := n.NewSpare(t.Context(), console.Unreviewed(), slot); code != nil || !errors.Is(err, fsm.NeedsApproval) {
+	if code, err := n.NewSpare(t.Context(), callers.Unreviewed(console), slot); code != nil || !errors.Is(err, model.NeedsApproval) {
 		t.Errorf("a new spare code: got %v, want that it is approved before it is shown", err)
 	}
 }
@@ -104,7 +107,7 @@ func TestWhichRecoveryCodesOpenADomain(t *testing.T) {
 	forgedDomain := func(w *world) { w.recordDomain(domainA, spareCode) }
 	swappedKey := func(w *world) {
 		confirmedDomain(w)
-		w.editSlot(func(s *fsm.Slot) { s.Domain.Sealed.Key = []byte("a known key") })
+		w.editSlot(func(s *model.Slot) { s.Domain.Sealed.Key = []byte("a known key") })
 	}
 
 	for _, c := range []struct {
@@ -150,7 +153,7 @@ func TestWrongRecoveryCodeIsAudited(t *testing.T) {
 		t.Fatalf("got %v and the commands %v, want a wrong code and one note", err, w.commands)
 	}
 
-	if note, _ := w.commands[0].(*fsm.RecordNote); note == nil || note.Act != fsm.NoteWrongToOpen || note.Actor != console {
+	if note, _ := w.commands[0].(*commands.RecordNote); note == nil || note.Act != model.NoteWrongToOpen || note.Actor != console {
 		t.Errorf("the audit log got %+v", w.commands[0])
 	}
 }

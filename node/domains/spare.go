@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
@@ -32,7 +35,7 @@ type Spare struct {
 }
 
 // spareOf describes the spare code of a slot's domain, if it has one. risk says what the loss of one code or card would cost.
-func spareOf(s *fsm.State, slot fsm.Slot) (spare *Spare, risk string) {
+func spareOf(s *state.State, slot model.Slot) (spare *Spare, risk string) {
 	if slot.Domain.ID == "" {
 		return nil, ""
 	}
@@ -46,7 +49,7 @@ func spareOf(s *fsm.State, slot fsm.Slot) (spare *Spare, risk string) {
 	}
 
 	p := slot.Domain.Sealed.Spare
-	spare = &Spare{Check: fsm.CheckValue(p.Code), Created: p.Set}
+	spare = &Spare{Check: model.CheckValue(p.Code), Created: p.Set}
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		if o, kept := slot.OfficerOf(node, slot.Domain.Sealed.Lock); kept && !p.Opens(o) {
 			spare.Lacks = append(spare.Lacks, node)
@@ -66,13 +69,13 @@ func (w WrongSpare) Unwrap() error { return w.error }
 
 // shownTo says who was shown a new spare code, and for which slot.
 type shownTo struct {
-	actor fsm.Actor
+	actor model.Actor
 	slot  string
 }
 
 // NewSpare creates a spare code for a person to write down, once that is approved. The node keeps only its digest, and nothing
 // changes before the step AddSpare. The caller clears the result.
-func (d *Domains) NewSpare(ctx context.Context, caller fsm.Caller, label string) ([]byte, error) {
+func (d *Domains) NewSpare(ctx context.Context, caller callers.Caller, label string) ([]byte, error) {
 	if err := caller.InPerson(); err != nil {
 		return nil, err
 	}
@@ -94,7 +97,7 @@ func (d *Domains) NewSpare(ctx context.Context, caller fsm.Caller, label string)
 
 // chooseSpare is choose for AddSpare and RemoveSpare. Removing opens the backup key too, to prove that the domain can still be opened without
 // the spare code.
-func (c ceremony) chooseSpare(ctx context.Context, s *fsm.State, token *hsm.Token, q Request) (step, error) {
+func (c ceremony) chooseSpare(ctx context.Context, s *state.State, token *hsm.Token, q Request) (step, error) {
 	label := c.slot.Label
 	d := c.slot.Domain
 	serial := c.slot.Seats[c.h.Name()].Serial
@@ -125,7 +128,7 @@ func (c ceremony) chooseSpare(ctx context.Context, s *fsm.State, token *hsm.Toke
 func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
 	d := c.slot.Domain
 	p := c.slot.Domain.Sealed.Spare
-	why := "this is not the spare code of this domain, which has the check value " + fsm.CheckValue(p.Code)
+	why := "this is not the spare code of this domain, which has the check value " + model.CheckValue(p.Code)
 	want := p.Code
 	if step == AddSpare {
 		c.mu.Lock()
@@ -158,7 +161,7 @@ func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
 
 // confirmedSpare returns the voucher of a domain's spare code, or nil unless that code is genuine. It is genuine if the voucher of one of the
 // recovery codes opens its link, and the spare code's own HMAC over the seal is right.
-func confirmedSpare(d fsm.Domain, codes ...domainkey.Voucher) domainkey.Voucher {
+func confirmedSpare(d model.Domain, codes ...domainkey.Voucher) domainkey.Voucher {
 	p := d.Sealed.Spare
 	for _, code := range codes {
 		if v, err := code.Linked(p.Link, p.Code); err == nil && v.Check(d.ID, p.Lock, p.Key, p.Vouch) == nil {
@@ -169,7 +172,7 @@ func confirmedSpare(d fsm.Domain, codes ...domainkey.Voucher) domainkey.Voucher 
 }
 
 // sealSpare wraps a domain key for the lock of the ceremony's spare code, and lets both codes confirm the result.
-func (c ceremony) sealSpare(ctx context.Context, p fsm.SpareSeal, domain string, key *hsm.Export) (fsm.SpareSeal, error) {
+func (c ceremony) sealSpare(ctx context.Context, p model.SpareSeal, domain string, key *hsm.Export) (model.SpareSeal, error) {
 	lock, err := backups.ReadLock(p.Lock)
 	if err == nil {
 		p.Key, err = domainkey.Wrap(ctx, key, domainkey.For(domain, lock.Public))
@@ -184,11 +187,11 @@ func (c ceremony) sealSpare(ctx context.Context, p fsm.SpareSeal, domain string,
 
 // withoutSpare returns the command that records the domain without a spare code. Its seal is confirmed by the recovery code, which ends the
 // offer of the domain key to other nodes.
-func (c ceremony) withoutSpare() *fsm.SetDomain {
+func (c ceremony) withoutSpare() *commands.SetDomain {
 	d := c.slot.Domain
-	d.Sealed.Carried, d.Sealed.Spare = nil, fsm.SpareSeal{Set: d.Sealed.Spare.Set}
+	d.Sealed.Carried, d.Sealed.Spare = nil, model.SpareSeal{Set: d.Sealed.Spare.Set}
 	d.Sealed.Vouch = c.voucher.Vouch(d.ID, d.Sealed.Lock, d.Sealed.Key)
-	return &fsm.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.caller.Actor, Sealed: d.Sealed, Officers: map[string]fsm.Officer{}}
+	return &commands.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.caller.Actor, Sealed: d.Sealed, Officers: map[string]model.Officer{}}
 }
 
 func (c ceremony) removeSpare(ctx context.Context) error {
@@ -204,7 +207,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 	defer code.Clear()
 
 	set := c.withoutSpare()
-	p := fsm.SpareSeal{Code: digestOf(c.spare), Set: set.Sealed.Spare.Set}
+	p := model.SpareSeal{Code: digestOf(c.spare), Set: set.Sealed.Spare.Set}
 	if p.Lock, err = c.around.MakeLock(ctx, code); err != nil {
 		return err
 	}
@@ -226,10 +229,10 @@ func (c ceremony) addSpare(ctx context.Context) error {
 	}
 
 	for node, o := range c.slot.Officers {
-		if o.Lock != fsm.LockID(set.Sealed.Lock) {
+		if o.Lock != model.LockID(set.Sealed.Lock) {
 			continue
 		}
-		o.SpareLock = fsm.LockID(p.Lock)
+		o.SpareLock = model.LockID(p.Lock)
 		if o.SpareKey, err = c.passOfficer(ctx, node, o, from, to); err != nil {
 			return err
 		}
@@ -264,7 +267,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 func unconfirmedRecord(label string) string { return "spare/" + label }
 
 // spareOfficer wraps the key of a new SO PIN for the spare code of a domain, if it has one.
-func (d *Domains) spareOfficer(ctx context.Context, label string, domain fsm.Domain, key *hsm.Export, o *fsm.Officer) error {
+func (d *Domains) spareOfficer(ctx context.Context, label string, domain model.Domain, key *hsm.Export, o *model.Officer) error {
 	if !domain.HasSpare() {
 		return d.h.Store.Drop(store.Domains, unconfirmedRecord(label))
 	}
@@ -279,14 +282,14 @@ func (d *Domains) spareOfficer(ctx context.Context, label string, domain fsm.Dom
 		return err
 	}
 
-	o.SpareLock = fsm.LockID(domain.Sealed.Spare.Lock)
+	o.SpareLock = model.LockID(domain.Sealed.Spare.Lock)
 	o.SpareKey = hex.EncodeToString(wrapped)
 	return d.h.Store.Put(store.Domains, unconfirmedRecord(label), domain)
 }
 
 // confirmOfficer refuses a token whose SO PIN was wrapped for a spare code that the ceremony cannot confirm.
 func (c ceremony) confirmOfficer() error {
-	then, err := store.Get[fsm.Domain](c.h.Store, store.Domains, unconfirmedRecord(c.slot.Label))
+	then, err := store.Get[model.Domain](c.h.Store, store.Domains, unconfirmedRecord(c.slot.Label))
 	current := c.spareVoucher != nil && slices.Equal(then.Sealed.Spare.Lock, c.slot.Domain.Sealed.Spare.Lock)
 	switch {
 	case errors.Is(err, store.ErrAbsent):
@@ -295,7 +298,7 @@ func (c ceremony) confirmOfficer() error {
 		return err
 	case !current && confirmedSpare(then, c.voucher) == nil:
 		return acts.Refuse("the SO PIN of this token opens with a spare code (check value %s) that the recovery code does not confirm. "+
-			"Find out who has recorded that, and replace or remove it. Then delete this token, and create it again", fsm.CheckValue(then.Sealed.Spare.Code))
+			"Find out who has recorded that, and replace or remove it. Then delete this token, and create it again", model.CheckValue(then.Sealed.Spare.Code))
 	}
 	return c.h.Store.Drop(store.Domains, unconfirmedRecord(c.slot.Label))
 }

@@ -4,7 +4,8 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
@@ -15,14 +16,14 @@ func unlinkedSpare(w *world) {
 
 func spareForAnotherKey(w *world) {
 	domainWithSpare(w)
-	w.editSlot(func(s *fsm.Slot) { s.Domain.Sealed.Spare.Key = []byte("a known key") })
+	w.editSlot(func(s *model.Slot) { s.Domain.Sealed.Spare.Key = []byte("a known key") })
 }
 
 // showSpare returns a new spare code, as the console gets it.
 func (n *node) showSpare() []byte {
 	t := n.world.t
 	t.Helper()
-	code, err := n.NewSpare(t.Context(), console.Unreviewed(), slot)
+	code, err := n.NewSpare(t.Context(), callers.Unreviewed(console), slot)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,18 +39,18 @@ func TestNewSpareCodeMustBeTypedBackByWhoSawIt(t *testing.T) {
 
 	for _, c := range []struct {
 		name  string
-		actor fsm.Actor
+		actor model.Actor
 		typed []byte
 		want  string
 	}{
 		{"the last one", console, last, ""},
 		{"in another spelling", console, bytes.ToLower(last), ""},
 		{"an earlier one", console, earlier, "not the spare code that was shown last"},
-		{"by another person", fsm.Actor{Kind: fsm.ByConsole, Name: "ann"}, last, "no new spare code waits to be confirmed by you"},
+		{"by another person", model.Actor{Kind: model.ByConsole, Name: "ann"}, last, "no new spare code waits to be confirmed by you"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ceremony := n.ceremony()
-			ceremony.caller = c.actor.Unreviewed()
+			ceremony.caller = callers.Unreviewed(c.actor)
 			ceremony.spare = c.typed
 
 			_, err := ceremony.typedSpare(AddSpare)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
@@ -14,8 +14,8 @@ import (
 func thenSealedPIN(prepare func(*world)) func(*world) {
 	return func(w *world) {
 		prepare(w)
-		sealed := fsm.Officer{Serial: "node2", Lock: fsm.LockID(w.current().Backup.KeyLock())}
-		w.editSlot(func(s *fsm.Slot) { s.Officers = map[string]fsm.Officer{"node2": sealed} })
+		sealed := model.Officer{Serial: "node2", Lock: model.LockID(w.current().Backup.KeyLock())}
+		w.editSlot(func(s *model.Slot) { s.Officers = map[string]model.Officer{"node2": sealed} })
 	}
 }
 
@@ -64,8 +64,8 @@ func TestWhichSecretsEachStepNeeds(t *testing.T) {
 func TestViewSaysWhyATokenIsNotSafe(t *testing.T) {
 	w := newWorld(t, 4)
 	confirmedDomain(w)
-	w.editSeat("node2", func(s *fsm.Seat) { s.Domain = domainB })
-	w.editSeat("node3", func(s *fsm.Seat) { s.NoDomain = "its HSM lets keys out" })
+	w.editSeat("node2", func(s *model.Seat) { s.Domain = domainB })
+	w.editSeat("node3", func(s *model.Seat) { s.NoDomain = "its HSM lets keys out" })
 	protected := statetest.Key(slot, 0, longAgo)
 	protected.Protected = true
 	s := statetest.WithKey(w.current(), slot, "node1", protected)
@@ -89,9 +89,9 @@ func TestViewNamesSOPINsThatTheSpareCodeDoesNotOpen(t *testing.T) {
 		t.Errorf("got the risk %q", got)
 	}
 
-	w.editSlot(func(s *fsm.Slot) {
+	w.editSlot(func(s *model.Slot) {
 		sealed := s.Officers["node2"]
-		sealed.SpareLock = fsm.LockID(s.Domain.Sealed.Spare.Lock)
+		sealed.SpareLock = model.LockID(s.Domain.Sealed.Spare.Lock)
 		s.Officers = statetest.Set(s.Officers, "node2", sealed)
 	})
 	if got := ViewOf(w.current(), slot).Risk; got != "" {

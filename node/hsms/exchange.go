@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 )
@@ -68,7 +68,7 @@ func (o *HSMs) List(ctx context.Context, now bool) Overview {
 }
 
 // ListFor is List without the slots that an actor does not see.
-func (o *HSMs) ListFor(ctx context.Context, actor fsm.Actor, now bool) Overview {
+func (o *HSMs) ListFor(ctx context.Context, actor model.Actor, now bool) Overview {
 	if now {
 		o.fetch(ctx, func(string) bool { return true }, Path+"?now")
 	}
@@ -141,7 +141,7 @@ func (o *HSMs) Watch(ctx context.Context) {
 }
 
 // seatChanged reports whether a node has a new token in a slot, or one whose state has changed.
-func seatChanged(before, now map[string]fsm.Slot, node string) bool {
+func seatChanged(before, now map[string]model.Slot, node string) bool {
 	for label, slot := range now {
 		if !reflect.DeepEqual(slot.Seats[node], before[label].Seats[node]) {
 			return true

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -125,7 +126,7 @@ type Report struct {
 }
 
 // list combines the reports of the nodes with the cluster's records of their slots.
-func list(s *fsm.State, reports map[string]Report, answers func(node string) bool) Overview {
+func list(s *state.State, reports map[string]Report, answers func(node string) bool) Overview {
 	o := Overview{HSMs: []HSM{}}
 	asked := map[Task]bool{} // the certificate of a key is one task, on however many nodes the key is
 	for _, node := range slices.Sorted(maps.Keys(s.Nodes)) {
@@ -143,7 +144,7 @@ func list(s *fsm.State, reports map[string]Report, answers func(node string) boo
 			}
 
 			// A working token may be missing from the report: it is newer, or the node has not reported yet.
-			unreported := !told.After(seat.Since) && seat.State != fsm.Broken
+			unreported := !told.After(seat.Since) && seat.State != model.Broken
 			i := slices.IndexFunc(hsms, func(h HSM) bool { return h.Module == seat.Module })
 			if i < 0 {
 				i = len(hsms)
@@ -160,7 +161,7 @@ func list(s *fsm.State, reports map[string]Report, answers func(node string) boo
 			t := &h.Tokens[j]
 			t.Slot = label
 			t.Connected = (t.Connected || unreported) && h.Up && online
-			t.Open = t.Connected && seat.State == fsm.Active
+			t.Open = t.Connected && seat.State == model.Active
 			t.Next = nextStep(seat, *t, h.Up && online)
 			if t.Task != nil && t.Next == nil && !asked[*t.Task] {
 				asked[*t.Task] = true
@@ -220,13 +221,13 @@ func (h *HSM) complete(node string, told time.Time, online bool) {
 }
 
 // inSlot reports whether a token is still the one of its slot.
-func inSlot(s *fsm.State, node, module string, t Token) bool {
+func inSlot(s *state.State, node, module string, t Token) bool {
 	seat, has := s.Slots[t.Slot].Seats[node]
 	return has && seat.Module == module && seat.Serial == t.Serial
 }
 
 // nextStep returns the next step for a slot on a node, or nil if there is none or its HSM is down.
-func nextStep(seat fsm.Seat, t Token, up bool) *Next {
+func nextStep(seat model.Seat, t Token, up bool) *Next {
 	switch {
 	case !up:
 		return nil
@@ -234,11 +235,11 @@ func nextStep(seat fsm.Seat, t Token, up bool) *Next {
 		return next(Insert)
 	case seat.CodeRefused:
 		return next(MendCode)
-	case seat.State == fsm.Down && seat.Mode == fsm.Shared:
+	case seat.State == model.Down && seat.Mode == model.Shared:
 		return next(Custodians)
-	case seat.State == fsm.Down && seat.Mode == fsm.Manual:
+	case seat.State == model.Down && seat.Mode == model.Manual:
 		return next(EnterCode)
-	case seat.State == fsm.Broken:
+	case seat.State == model.Broken:
 		return next(Mend)
 	case seat.Waits:
 		return next(Admit)

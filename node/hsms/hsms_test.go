@@ -4,26 +4,27 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // TestList puts together the HSMs of four nodes: one that tells all, one with a token that was pulled out, one that is offline, and
 // one whose program is older and tells nothing.
 func TestList(t *testing.T) {
-	seat := func(node, serial, mode string, state fsm.SeatState) fsm.Seat {
-		return fsm.Seat{Node: node, Module: "hsm", Serial: serial, Mode: mode, State: state}
+	seat := func(node, serial, mode string, state model.SeatState) model.Seat {
+		return model.Seat{Node: node, Module: "hsm", Serial: serial, Mode: mode, State: state}
 	}
 
-	ca := map[string]fsm.Seat{"n1": seat("n1", "11", fsm.Generated, fsm.Active), "n2": seat("n2", "21", fsm.Generated, fsm.Broken),
-		"n3": seat("n3", "31", fsm.Generated, fsm.Active), "n4": seat("n4", "41", fsm.Generated, fsm.Active)}
-	tls := map[string]fsm.Seat{
-		"n1": seat("n1", "12", fsm.Manual, fsm.Down),
-		"n2": seat("n2", "22", fsm.Shared, fsm.Down),
-		"n5": seat("n5", "51", fsm.Generated, fsm.Active),
+	ca := map[string]model.Seat{"n1": seat("n1", "11", model.Generated, model.Active), "n2": seat("n2", "21", model.Generated, model.Broken),
+		"n3": seat("n3", "31", model.Generated, model.Active), "n4": seat("n4", "41", model.Generated, model.Active)}
+	tls := map[string]model.Seat{
+		"n1": seat("n1", "12", model.Manual, model.Down),
+		"n2": seat("n2", "22", model.Shared, model.Down),
+		"n5": seat("n5", "51", model.Generated, model.Active),
 	}
-	s := &fsm.State{
-		Nodes: map[string]fsm.Node{"n1": {}, "n2": {}, "n3": {}, "n4": {}, "n5": {}},
-		Slots: map[string]fsm.Slot{"ca": {Seats: ca}, "tls": {Seats: tls}},
+	s := &state.State{
+		Nodes: map[string]model.Node{"n1": {}, "n2": {}, "n3": {}, "n4": {}, "n5": {}},
+		Slots: map[string]model.Slot{"ca": {Seats: ca}, "tls": {Seats: tls}},
 	}
 	task := &Task{Label: "root", Key: "ab"}
 	used := func(serial, slot string) Token {
@@ -101,8 +102,8 @@ func TestSlotNewerThanReport(t *testing.T) {
 	told := time.Now()
 	reports := map[string]Report{"n1": {Node: "n1", Time: told, HSMs: []HSM{{Module: "hsm", Up: true}}}}
 	for after, want := range map[time.Duration]int{time.Second: 1, -time.Second: 0} {
-		seat := fsm.Seat{Node: "n1", Module: "hsm", Serial: "11", State: fsm.Active, Since: told.Add(after)}
-		s := &fsm.State{Nodes: map[string]fsm.Node{"n1": {}}, Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"n1": seat}}}}
+		seat := model.Seat{Node: "n1", Module: "hsm", Serial: "11", State: model.Active, Since: told.Add(after)}
+		s := &state.State{Nodes: map[string]model.Node{"n1": {}}, Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{"n1": seat}}}}
 		if o := list(s, reports, func(string) bool { return true }); o.Connected != want || o.Open != want {
 			t.Errorf("opened %v after the report: %d connected, %d open, want %d", after, o.Connected, o.Open, want)
 		}

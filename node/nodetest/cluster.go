@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -23,7 +23,7 @@ const NoBackupFollows = 1000 * time.Hour
 // A Replica is a node with its copy of the replicated state.
 type Replica interface {
 	Name() string
-	State() *fsm.State
+	State() *state.State
 }
 
 // CatchUp waits until the others know what one node knows now. A test that writes on one node and reads on another needs it:

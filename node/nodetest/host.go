@@ -17,19 +17,21 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // Console is root at the console of the node.
-var Console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
+var Console = callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"})
 
 // Host returns node1, the only node of a real cluster. Its acts are recorded as on any node.
 func Host(t testing.TB) *acts.Host {
 	t.Helper()
-	return HostAt(t, fsm.Protocol)
+	return HostAt(t, model.Protocol)
 }
 
 // HostAt is Host for a cluster that speaks a protocol, as during an upgrade.
@@ -63,9 +65,9 @@ func HostAt(t testing.TB, protocol int) *acts.Host {
 	})
 
 	cert := certificate(t)
-	node := fsm.Node{Name: "node1", Serial: "1", PeerAddress: "node1:7443", WebURL: "https://node1:8443",
-		Protocol: protocol, Identity: cert.Raw, Key: fsm.KeyHash(cert)}
-	_, err = c.Apply(t.Context(), &fsm.CreateCluster{ID: fsm.NewID(), Name: "Test", Owner: cert.Raw, Node: node}, h.Self())
+	node := model.Node{Name: "node1", Serial: "1", PeerAddress: "node1:7443", WebURL: "https://node1:8443",
+		Protocol: protocol, Identity: cert.Raw, Key: model.KeyHash(cert)}
+	_, err = c.Apply(t.Context(), &commands.CreateCluster{ID: model.NewID(), Name: "Test", Owner: cert.Raw, Node: node}, h.Self())
 	must(err)
 	return h
 }

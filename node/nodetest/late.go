@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -13,12 +16,12 @@ func Late(r acts.Replica) acts.Replica { return late{r, r.State()} }
 
 type late struct {
 	acts.Replica
-	state *fsm.State
+	state *state.State
 }
 
-func (l late) State() *fsm.State { return l.state }
+func (l late) State() *state.State { return l.state }
 
-func (l late) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
+func (l late) Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) (uint64, error) {
 	index, err := l.Replica.Apply(ctx, cmd, caller)
-	return index, cmp.Or[error](err, &fsm.Error{Code: fsm.Behind, Message: "done, and not seen here yet"})
+	return index, cmp.Or[error](err, &model.Error{Code: model.Behind, Message: "done, and not seen here yet"})
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 type attempt struct {
 	recipient string
 	senders   []string
-	notices   []fsm.Notice
+	notices   []model.Notice
 	messages  []OutgoingMessage // one for each notice
 }
 
@@ -70,7 +70,7 @@ func (b *tracker) plan(s NodeState) (list []attempt) {
 }
 
 // senders returns the nodes to try: first the one that succeeded last, then this one. The selection rotates after a failure.
-func senders(r fsm.NoticeRecipient, self string, answering []string) []string {
+func senders(r model.NoticeRecipient, self string, answering []string) []string {
 	var nodes []string
 	for _, node := range slices.Concat([]string{r.By, self}, r.Nodes) {
 		if slices.Contains(r.Nodes, node) && !slices.Contains(nodes, node) && (node == self || slices.Contains(answering, node)) {
@@ -85,7 +85,7 @@ func senders(r fsm.NoticeRecipient, self string, answering []string) []string {
 
 // newOutgoingMessage builds the message for a notice, with the text from the last check or, if that did not find it, the text
 // for its kind.
-func (b *tracker) newOutgoingMessage(n fsm.Notice, clusterName string) OutgoingMessage {
+func (b *tracker) newOutgoingMessage(n model.Notice, clusterName string) OutgoingMessage {
 	f, found := b.found[n.ID]
 	if !found || !n.Ended.IsZero() {
 		f = Problem{Wording: b.r.host.Describe(n)}
@@ -149,7 +149,7 @@ type messageKey struct {
 	ended         bool
 }
 
-func messageKeyOf(n fsm.Notice) messageKey {
+func messageKeyOf(n model.Notice) messageKey {
 	return messageKey{n.Key(), n.Severity, !n.Ended.IsZero()}
 }
 
@@ -192,11 +192,11 @@ func (r *retry) paused(at time.Time) bool {
 }
 
 // changed reports whether an attempt with these notices would differ from the last one.
-func (r *retry) changed(due []fsm.Notice) bool {
-	return r.renewedBy != "" || slices.ContainsFunc(due, func(n fsm.Notice) bool { return !r.tried[messageKeyOf(n)] })
+func (r *retry) changed(due []model.Notice) bool {
+	return r.renewedBy != "" || slices.ContainsFunc(due, func(n model.Notice) bool { return !r.tried[messageKeyOf(n)] })
 }
 
-func (r *retry) begin(due []fsm.Notice) {
+func (r *retry) begin(due []model.Notice) {
 	r.tried = map[messageKey]bool{}
 	r.renewedBy = ""
 	for _, n := range due {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A pause holds for all nodes, whatever else would cause an attempt, and what was accepted before it is not sent again.
@@ -113,9 +113,9 @@ func TestUnevenDeliveryStaysWithItsNode(t *testing.T) {
 // A restored ledger has ends, but no recipients, until a node reports one.
 func TestEndsOfRestoredLedgerAreSent(t *testing.T) {
 	play(t, 1, func(w *world) {
-		n := fsm.Notice{ID: "old", Kind: "old", Node: "lost", Witness: "lost", Severity: "bad", Began: now().Add(-time.Hour), Raised: true,
+		n := model.Notice{ID: "old", Kind: "old", Node: "lost", Witness: "lost", Severity: "bad", Began: now().Add(-time.Hour), Raised: true,
 			Told: []string{"ops"}, Ended: now(), Owed: []string{"ops"}}
-		w.set(func() { w.shared = fsm.Notices{Version: 7, List: map[string]fsm.Notice{n.Key(): n}} })
+		w.set(func() { w.shared = model.Notices{Version: 7, List: map[string]model.Notice{n.Key(): n}} })
 		w.after(long, "ops")
 		w.add(ops)
 		w.after(long, "ops", "-old")

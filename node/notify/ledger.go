@@ -7,7 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A ledger records the problems, and which recipient was told of which. Its record of one occurrence of a problem is a notice, which
@@ -22,27 +23,27 @@ import (
 //
 // The functions in this file read no clock and do no I/O.
 
-// A ledger is a copy of fsm.Notices that may be changed. The slices in its entries are shared with the original.
-type ledger fsm.Notices
+// A ledger is a copy of model.Notices that may be changed. The slices in its entries are shared with the original.
+type ledger model.Notices
 
-func newLedger(n fsm.Notices) *ledger {
-	l := &ledger{Version: n.Version, Recipients: slices.Clone(n.Recipients), List: map[string]fsm.Notice{}}
+func newLedger(n model.Notices) *ledger {
+	l := &ledger{Version: n.Version, Recipients: slices.Clone(n.Recipients), List: map[string]model.Notice{}}
 	maps.Copy(l.List, n.List)
 	return l
 }
 
 // changes returns the commands that turn before into l. Removals come first, to make room.
-func (l *ledger) changes(before fsm.Notices) (list []*fsm.RecordNotices) {
-	var last *fsm.RecordNotices
-	command := func() *fsm.RecordNotices {
-		if last == nil || len(last.Put)+len(last.Drop) == fsm.MaxNoticeChanges {
-			last = &fsm.RecordNotices{Version: before.Version + uint64(len(list)), Recipients: l.Recipients}
+func (l *ledger) changes(before model.Notices) (list []*commands.RecordNotices) {
+	var last *commands.RecordNotices
+	command := func() *commands.RecordNotices {
+		if last == nil || len(last.Put)+len(last.Drop) == model.MaxNoticeChanges {
+			last = &commands.RecordNotices{Version: before.Version + uint64(len(list)), Recipients: l.Recipients}
 			list = append(list, last)
 		}
 		return last
 	}
 
-	if !slices.EqualFunc(l.Recipients, before.Recipients, func(a, b fsm.NoticeRecipient) bool { return reflect.DeepEqual(a, b) }) {
+	if !slices.EqualFunc(l.Recipients, before.Recipients, func(a, b model.NoticeRecipient) bool { return reflect.DeepEqual(a, b) }) {
 		command()
 	}
 
@@ -63,8 +64,8 @@ func (l *ledger) changes(before fsm.Notices) (list []*fsm.RecordNotices) {
 }
 
 // open returns the notices that have not ended, by ID.
-func (l *ledger) open() map[string]fsm.Notice {
-	open := map[string]fsm.Notice{}
+func (l *ledger) open() map[string]model.Notice {
+	open := map[string]model.Notice{}
 	for _, n := range l.List {
 		if n.Ended.IsZero() {
 			open[n.ID] = n
@@ -73,8 +74,8 @@ func (l *ledger) open() map[string]fsm.Notice {
 	return open
 }
 
-func (l *ledger) recipient(name string) *fsm.NoticeRecipient {
-	if i := slices.IndexFunc(l.Recipients, func(r fsm.NoticeRecipient) bool { return r.Name == name }); i >= 0 {
+func (l *ledger) recipient(name string) *model.NoticeRecipient {
+	if i := slices.IndexFunc(l.Recipients, func(r model.NoticeRecipient) bool { return r.Name == name }); i >= 0 {
 		return &l.Recipients[i]
 	}
 	return nil
@@ -87,19 +88,19 @@ func rank(severity string) int { return slices.Index(severities, severity) }
 
 // wants reports whether a recipient gets a notice. A recipient always gets the notice that it is failing itself: there is then always
 // something to retry, and only a successful delivery ends that problem.
-func wants(r fsm.NoticeRecipient, n fsm.Notice) bool {
+func wants(r model.NoticeRecipient, n model.Notice) bool {
 	if n.Kind == KindApproval {
 		return r.Approvals
 	}
 	return rank(n.Severity) >= rank(r.Severity) || aboutItself(r, n)
 }
 
-func aboutItself(r fsm.NoticeRecipient, n fsm.Notice) bool {
+func aboutItself(r model.NoticeRecipient, n model.Notice) bool {
 	return n.Kind == KindRecipient && n.Subject == r.Name
 }
 
 // Failing reports whether a recipient has failed so often that this is a problem.
-func Failing(r fsm.NoticeRecipient) bool { return r.Failures >= 4 }
+func Failing(r model.NoticeRecipient) bool { return r.Failures >= 4 }
 
 // A clusterReport combines the reports of the nodes in one round.
 type clusterReport struct {
@@ -114,7 +115,7 @@ type clusterReport struct {
 // updateRecipients updates the recipients. A node that has not answered keeps its recipients, because their messages are still due.
 // If the configurations of two nodes differ, a recipient gets the messages that either selects.
 func (l *ledger) updateRecipients(o clusterReport) {
-	met := map[string]fsm.NoticeRecipient{} // the new recipients, by name
+	met := map[string]model.NoticeRecipient{} // the new recipients, by name
 	for _, r := range l.Recipients {
 		r.Nodes = slices.DeleteFunc(slices.Clone(r.Nodes), func(node string) bool {
 			_, answered := o.outlets[node]
@@ -156,7 +157,7 @@ func (l *ledger) updateRecipients(o clusterReport) {
 
 	l.Recipients = nil
 	for _, name := range slices.Sorted(maps.Keys(met)) {
-		if r := met[name]; len(r.Nodes) > 0 && len(l.Recipients) < fsm.MaxRecipients {
+		if r := met[name]; len(r.Nodes) > 0 && len(l.Recipients) < model.MaxRecipients {
 			slices.Sort(r.Nodes)
 			l.Recipients = append(l.Recipients, r)
 		}
@@ -180,7 +181,7 @@ func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.
 			left++
 			continue
 		case !known:
-			n = fsm.Notice{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject, Severity: f.Severity, Began: o.now}
+			n = model.Notice{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject, Severity: f.Severity, Began: o.now}
 		case rank(f.Severity) > rank(n.Severity):
 			n.Severity = f.Severity
 			n.Told = nil // all recipients are told again, with the higher severity
@@ -218,7 +219,7 @@ func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.
 }
 
 // openLimit returns the limit of open notices for a new one of this severity. It leaves room for more urgent notices, and for ends.
-func openLimit(severity string) int { return fsm.MaxNotices * (2 + rank(severity)) / 5 }
+func openLimit(severity string) int { return model.MaxNotices * (2 + rank(severity)) / 5 }
 
 // reportDelay returns how long a problem must last to be reported.
 func (t Timing) reportDelay(f Problem) time.Duration {
@@ -232,7 +233,7 @@ func (t Timing) reportDelay(f Problem) time.Duration {
 }
 
 // end queues the end for all recipients that got the notice or should have: a delivery may have succeeded without being recorded.
-func (l *ledger) end(n fsm.Notice, at time.Time) {
+func (l *ledger) end(n model.Notice, at time.Time) {
 	n.Ended = at
 	if at.Before(n.Began) {
 		n.Ended = n.Began
@@ -248,7 +249,7 @@ func (l *ledger) end(n fsm.Notice, at time.Time) {
 // prune drops notices that no recipient is waiting for, and the oldest ends if there is no room. It returns the number of lost ends.
 func (l *ledger) prune(now time.Time, t Timing) (lost int) {
 	unknown := func(name string) bool { return l.recipient(name) == nil }
-	var ended []fsm.Notice
+	var ended []model.Notice
 	for key, n := range l.List {
 		n.Told = without(n.Told, unknown)
 		n.Owed = without(n.Owed, unknown)
@@ -261,9 +262,9 @@ func (l *ledger) prune(now time.Time, t Timing) (lost int) {
 		}
 	}
 
-	slices.SortFunc(ended, func(a, b fsm.Notice) int { return a.Ended.Compare(b.Ended) })
+	slices.SortFunc(ended, func(a, b model.Notice) int { return a.Ended.Compare(b.Ended) })
 	for _, n := range ended {
-		if len(l.List) > fsm.MaxNotices || now.Sub(n.Ended) > t.Expire {
+		if len(l.List) > model.MaxNotices || now.Sub(n.Ended) > t.Expire {
 			delete(l.List, n.Key())
 			lost++
 		}
@@ -284,7 +285,7 @@ func without(names []string, drop func(string) bool) []string {
 
 // due returns the notices to send to a recipient, oldest first: the ends that it is owed, and the raised notices that it wants and has
 // not been told. With repeat, it includes open notices that were already sent.
-func (l *ledger) due(r fsm.NoticeRecipient, repeat bool) (list []fsm.Notice) {
+func (l *ledger) due(r model.NoticeRecipient, repeat bool) (list []model.Notice) {
 	for _, n := range l.List {
 		again := repeat || (Failing(r) && aboutItself(r, n))
 		if slices.Contains(n.Owed, r.Name) || (n.Raised && n.Ended.IsZero() && wants(r, n) && (again || !slices.Contains(n.Told, r.Name))) {
@@ -295,15 +296,15 @@ func (l *ledger) due(r fsm.NoticeRecipient, repeat bool) (list []fsm.Notice) {
 	return list
 }
 
-func oldestFirst(a, b fsm.Notice) int {
+func oldestFirst(a, b model.Notice) int {
 	return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.ID, b.ID))
 }
 
 // A result is the outcome of one delivery attempt.
 type result struct {
 	recipient string
-	accepted  []fsm.Notice // as they were when they were sent
-	by        string       // the node that sent the last accepted message
+	accepted  []model.Notice // as they were when they were sent
+	by        string         // the node that sent the last accepted message
 	failed    bool
 	at        time.Time
 

@@ -5,7 +5,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A Message says that a problem has begun or ended, or that a request waits for approval or no longer does.
@@ -73,22 +74,22 @@ type Host interface {
 
 	// Look returns the problems that only this node knows of or, if all is set, those of its status page. It also returns
 	// the open notices that are verified to be resolved.
-	Look(all bool, open []fsm.Notice) Observation
+	Look(all bool, open []model.Notice) Observation
 
 	// Describe returns the text for a notice whose problem this node has not seen.
-	Describe(fsm.Notice) Wording
+	Describe(model.Notice) Wording
 
 	// Ask and Deliver call Answer and Send on another node.
 	Ask(ctx context.Context, node string, q Query) (Report, error)
 	Deliver(ctx context.Context, node string, p Batch) error
 
 	// Shared returns the replicated ledger, and Share changes it.
-	Shared() fsm.Notices
-	Share(context.Context, *fsm.RecordNotices) error
+	Shared() model.Notices
+	Share(context.Context, *commands.RecordNotices) error
 
 	// Kept returns the node's own ledger, which Keep stores.
-	Kept() (fsm.Notices, error)
-	Keep(fsm.Notices) error
+	Kept() (model.Notices, error)
+	Keep(model.Notices) error
 }
 
 // NodeState is a snapshot of a node's role and of the members of its cluster.
@@ -144,8 +145,8 @@ type Observation struct {
 
 // A Query asks a node for its recipients and, optionally, for its problems.
 type Query struct {
-	Look bool         `json:"look"`
-	Open []fsm.Notice `json:"open,omitempty"` // the notices of which the node is the witness
+	Look bool           `json:"look"`
+	Open []model.Notice `json:"open,omitempty"` // the notices of which the node is the witness
 }
 
 // A Report answers a Query.

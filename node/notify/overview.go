@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // An Overview is the state of notifications, for WebConf and the API.
@@ -110,7 +110,7 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 		l := newLedger(notices)
 		waiting := views.addLedger(l, s, reports)
 		for _, n := range slices.SortedFunc(maps.Values(l.List), oldestFirst) {
-			wanted := len(n.Told) > 0 || slices.ContainsFunc(l.Recipients, func(to fsm.NoticeRecipient) bool { return wants(to, n) })
+			wanted := len(n.Told) > 0 || slices.ContainsFunc(l.Recipients, func(to model.NoticeRecipient) bool { return wants(to, n) })
 			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended,
 				wanted && !n.Raised, wanted && absent[n.Key()], n.Told, waiting[n.Key()]})
 		}
@@ -200,7 +200,7 @@ type TestResult struct {
 
 // Test sends a test message to each of the recipients: from this node if it has the recipient, otherwise from one that has.
 // There is no second try, which would hide the failure.
-func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by fsm.Actor, url string) []TestResult {
+func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by model.Actor, url string) []TestResult {
 	m := Message{ID: "test-" + strings.ToLower(rand.Text()[:12]), Kind: "test", Severity: "info", Cluster: r.host.Standing().Cluster,
 		Began: now(), URL: url, Test: true,
 		Text: by.Name + " has asked for this test message.", Remedy: "There is nothing to do."}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A Reporter handles notifications on one node: it answers the leader, sends on its behalf, and reports as its Role requires.
@@ -23,7 +23,7 @@ type Reporter struct {
 	fixed, added      []Recipient              // from the configuration file, and added for the whole cluster
 	recipients        []Recipient              // of both kinds
 	outlets           []Outlet                 // in the same order
-	own               fsm.Notices              // the node's own ledger
+	own               model.Notices            // the node's own ledger
 	muted             bool                     // see Mute
 	replicationFailed bool                     // the last change of the replicated ledger has failed
 	absent            map[ledgerStore][]string // see Report.Absent
@@ -108,11 +108,11 @@ func (r *Reporter) Outlets() []Outlet {
 }
 
 // Ledgers returns the replicated ledger and the node's own.
-func (r *Reporter) Ledgers() []fsm.Notices {
-	return []fsm.Notices{r.host.Shared(), r.ownLedger()}
+func (r *Reporter) Ledgers() []model.Notices {
+	return []model.Notices{r.host.Shared(), r.ownLedger()}
 }
 
-func (r *Reporter) ownLedger() fsm.Notices {
+func (r *Reporter) ownLedger() model.Notices {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.own

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -191,7 +191,7 @@ func TestRetryAtOnce(t *testing.T) {
 	for name, reason := range map[string]func(*world, *process){
 		"reload": func(_ *world, p *process) { p.reporter.SetRecipients(p.recipients) },
 		"test": func(w *world, p *process) {
-			p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, fsm.Actor{}, "")
+			p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, model.Actor{}, "")
 		},
 		"news": func(w *world, _ *process) {
 			w.set(func() { clear(w.broken) })
@@ -321,7 +321,7 @@ func TestFirstDeliveryIsRecorded(t *testing.T) {
 		if r := p.Shared().Recipients[0]; !r.Delivered.IsZero() {
 			t.Errorf("before the test: %+v", r)
 		}
-		p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, fsm.Actor{}, "")
+		p.reporter.Test(w.t.Context(), p.reporter.Overview(w.t.Context()).Recipients, model.Actor{}, "")
 		time.Sleep(minute)
 		if r := p.Shared().Recipients[0]; r.Delivered.IsZero() || r.By != "node3" {
 			t.Errorf("after the test: %+v", r)
@@ -444,7 +444,7 @@ func TestFullDisk(t *testing.T) {
 
 // A flood of lesser problems leaves room for an urgent one, and a recipient that fails for good does not fill the ledger.
 func TestLedgerIsBounded(t *testing.T) {
-	l := newLedger(fsm.Notices{Recipients: []fsm.NoticeRecipient{{Name: "ops", Severity: "info"}}})
+	l := newLedger(model.Notices{Recipients: []model.NoticeRecipient{{Name: "ops", Severity: "info"}}})
 	at := time.Now()
 	timing := Timing{Expire: time.Hour}
 	for round := range 4 {
@@ -454,14 +454,14 @@ func TestLedgerIsBounded(t *testing.T) {
 		}
 
 		l.updateNotices(o, timing, nil)
-		for i := range fsm.MaxNotices {
+		for i := range model.MaxNotices {
 			o.found = append(o.found, Problem{ID: fmt.Sprint(round, "-", i), Severity: "warn"})
 		}
 
 		o.found = append(o.found, Problem{ID: fmt.Sprint("urgent-", round), Severity: "bad"})
 		_, left := l.updateNotices(o, timing, nil)
 		l.prune(at, timing)
-		if _, there := l.open()[fmt.Sprint("urgent-", round)]; !there || left == 0 || len(l.List) > fsm.MaxNotices {
+		if _, there := l.open()[fmt.Sprint("urgent-", round)]; !there || left == 0 || len(l.List) > model.MaxNotices {
 			t.Fatalf("round %d: urgent %v, %d left out, %d notices", round, there, left, len(l.List))
 		}
 		at = at.Add(time.Second)

@@ -5,19 +5,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A ledgerStore stores a ledger, and decides which notices belong in it.
 type ledgerStore interface {
-	read() fsm.Notices
-	write(ctx context.Context, changes []*fsm.RecordNotices) error
+	read() model.Notices
+	write(ctx context.Context, changes []*commands.RecordNotices) error
 
 	// duty returns this node's current responsibility for the ledger.
 	duty(s NodeState) duty
 
 	// elsewhere returns, by ID, the open notices of another ledger, which this one need not duplicate.
-	elsewhere() map[string]fsm.Notice
+	elsewhere() map[string]model.Notice
 }
 
 // A duty is a node's level of responsibility for a ledger. Each level includes those before it.
@@ -33,8 +34,8 @@ const (
 // replicatedStore stores the replicated ledger.
 type replicatedStore struct{ r *Reporter }
 
-func (k replicatedStore) read() fsm.Notices                { return k.r.host.Shared() }
-func (k replicatedStore) elsewhere() map[string]fsm.Notice { return nil }
+func (k replicatedStore) read() model.Notices                { return k.r.host.Shared() }
+func (k replicatedStore) elsewhere() map[string]model.Notice { return nil }
 
 func (k replicatedStore) duty(s NodeState) duty {
 	if s.Role == Leader {
@@ -47,7 +48,7 @@ func (k replicatedStore) duty(s NodeState) duty {
 // replicateTimeout bounds one change of the replicated ledger.
 const replicateTimeout = 10 * time.Second
 
-func (k replicatedStore) write(ctx context.Context, changes []*fsm.RecordNotices) (err error) {
+func (k replicatedStore) write(ctx context.Context, changes []*commands.RecordNotices) (err error) {
 	for i := 0; i < len(changes) && err == nil; i++ {
 		ctx, cancel := context.WithTimeout(ctx, replicateTimeout)
 		err = k.r.host.Share(ctx, changes[i])
@@ -66,9 +67,9 @@ func (k replicatedStore) setUnshared(failed bool) {
 // localStore stores the node's own ledger, which is used while the replicated one cannot be written.
 type localStore struct{ r *Reporter }
 
-func (k localStore) read() fsm.Notices { return k.r.ownLedger() }
+func (k localStore) read() model.Notices { return k.r.ownLedger() }
 
-func (k localStore) elsewhere() map[string]fsm.Notice { return newLedger(k.r.host.Shared()).open() }
+func (k localStore) elsewhere() map[string]model.Notice { return newLedger(k.r.host.Shared()).open() }
 
 func (k localStore) duty(s NodeState) duty {
 	k.r.mu.Lock()
@@ -85,14 +86,14 @@ func (k localStore) duty(s NodeState) duty {
 }
 
 // write continues in memory if the disk fails, because that may be the problem to report.
-func (k localStore) write(_ context.Context, changes []*fsm.RecordNotices) (err error) {
+func (k localStore) write(_ context.Context, changes []*commands.RecordNotices) (err error) {
 	if len(changes) == 0 {
 		return nil
 	}
 
 	l := k.read()
 	for _, c := range changes {
-		if l, err = l.With(c); err != nil {
+		if l, err = commands.NoticesAfter(l, c); err != nil {
 			return err
 		}
 	}
@@ -108,7 +109,7 @@ func (k localStore) write(_ context.Context, changes []*fsm.RecordNotices) (err 
 }
 
 // dropDuplicates drops the notices that another ledger has sent to the same recipients. That ledger also sends their end.
-func (l *ledger) dropDuplicates(elsewhere map[string]fsm.Notice) {
+func (l *ledger) dropDuplicates(elsewhere map[string]model.Notice) {
 	for id, n := range l.open() {
 		other := elsewhere[id]
 		if len(other.Told) > 0 && len(without(n.Told, func(name string) bool { return slices.Contains(other.Told, name) })) == 0 {

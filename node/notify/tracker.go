@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A tracker maintains one ledger: it polls the nodes, records problems that begin and end, sends the messages, and records the
@@ -119,7 +119,7 @@ func (b *tracker) round(ctx context.Context) []attempt {
 }
 
 // change edits the ledger, and reports whether that was written.
-func (b *tracker) change(ctx context.Context, before fsm.Notices, edits func(*ledger)) bool {
+func (b *tracker) change(ctx context.Context, before model.Notices, edits func(*ledger)) bool {
 	l := newLedger(before)
 	edits(l)
 	lost := l.prune(now(), b.r.timing)
@@ -196,14 +196,14 @@ func (b *tracker) setAbsent(quiet map[string]time.Time) {
 }
 
 // observe polls this node and the others. Only the witness of a notice can report that it is resolved.
-func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[string]fsm.Notice) clusterReport {
-	witnessed := map[string][]fsm.Notice{}
+func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[string]model.Notice) clusterReport {
+	witnessed := map[string][]model.Notice{}
 	for _, n := range open {
 		node := n.Witness
 		if node == "" {
 			node = b.r.node
 		}
-		witnessed[node] = append(witnessed[node], fsm.Notice{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject})
+		witnessed[node] = append(witnessed[node], model.Notice{ID: n.ID, Kind: n.Kind, Node: n.Node, Subject: n.Subject})
 	}
 
 	questions := map[string]Query{}
@@ -244,5 +244,5 @@ func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[str
 
 // hasRecipientOn reports whether the ledger has a recipient that is configured on node.
 func (b *tracker) hasRecipientOn(node string) bool {
-	return slices.ContainsFunc(b.store.read().Recipients, func(r fsm.NoticeRecipient) bool { return slices.Contains(r.Nodes, node) })
+	return slices.ContainsFunc(b.store.read().Recipients, func(r model.NoticeRecipient) bool { return slices.Contains(r.Nodes, node) })
 }

@@ -14,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -27,8 +28,8 @@ type world struct {
 	mu       sync.Mutex
 	nodes    map[string]*machine
 	leader   string
-	full     bool        // no disk takes a write
-	shared   fsm.Notices // as committed
+	full     bool          // no disk takes a write
+	shared   model.Notices // as committed
 	writes   int
 	looks    int
 	problems map[string]Problem       // that exist, by ID
@@ -62,7 +63,7 @@ type machine struct {
 	sealed     bool
 	removed    bool
 	recipients []Recipient
-	replica    fsm.Notices
+	replica    model.Notices
 	disk       []byte
 	process    *process // nil while it is down
 }
@@ -317,7 +318,7 @@ func (p *process) Standing() NodeState {
 }
 
 // Look calls everything over that it does not find, so it is up to the reporter to ask the right node.
-func (p *process) Look(all bool, open []fsm.Notice) (s Observation) {
+func (p *process) Look(all bool, open []model.Notice) (s Observation) {
 	time.Sleep(time.Duration(p.stall.Swap(0)) * time.Second)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -360,7 +361,7 @@ func (p *process) Look(all bool, open []fsm.Notice) (s Observation) {
 	return s
 }
 
-func (p *process) Describe(n fsm.Notice) Wording { return Wording{Text: n.Kind} }
+func (p *process) Describe(n model.Notice) Wording { return Wording{Text: n.Kind} }
 
 func (p *process) peer(name string) (*Reporter, error) {
 	p.mu.Lock()
@@ -388,34 +389,34 @@ func (p *process) Deliver(ctx context.Context, name string, batch Batch) error {
 	return errors.Join(err, lost)
 }
 
-func (p *process) Shared() fsm.Notices {
+func (p *process) Shared() model.Notices {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.replica
 }
 
-func (p *process) Share(_ context.Context, c *fsm.RecordNotices) (err error) {
+func (p *process) Share(_ context.Context, c *commands.RecordNotices) (err error) {
 	p.set(func() {
-		if len(c.Put)+len(c.Drop) > fsm.MaxNoticeChanges {
+		if len(c.Put)+len(c.Drop) > model.MaxNoticeChanges {
 			p.t.Errorf("the cluster does not take this command: %+v", c)
 		}
 		err = errors.New("not written")
 		if p.alive() && p.majority(p.machine) && !p.full {
-			p.shared, err = p.shared.With(c)
+			p.shared, err = commands.NoticesAfter(p.shared, c)
 			p.writes++
 		}
 	})
 	return err
 }
 
-func (p *process) Kept() (l fsm.Notices, err error) {
+func (p *process) Kept() (l model.Notices, err error) {
 	if p.disk != nil {
 		err = json.Unmarshal(p.disk, &l)
 	}
 	return l, err
 }
 
-func (p *process) Keep(l fsm.Notices) (err error) {
+func (p *process) Keep(l model.Notices) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.alive() || p.full {

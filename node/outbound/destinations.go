@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"golang.org/x/crypto/ssh"
 )
@@ -32,7 +34,7 @@ type DestinationSettings struct {
 }
 
 // SetDestination adds a destination for all nodes, or replaces the one with this name.
-func (m *Manager) SetDestination(ctx context.Context, caller fsm.Caller, name string, q DestinationSettings) (fsm.Destination, error) {
+func (m *Manager) SetDestination(ctx context.Context, caller callers.Caller, name string, q DestinationSettings) (model.Destination, error) {
 	old := m.h.State().Destinations[name]
 	d, s, err := q.destination(name)
 	if err != nil {
@@ -67,7 +69,7 @@ func (m *Manager) SetDestination(ctx context.Context, caller fsm.Caller, name st
 		return d, invalid("address", "%v", err)
 	}
 
-	cmd := &fsm.SetDestination{Destination: d, Replaces: q.Version}
+	cmd := &commands.SetDestination{Destination: d, Replaces: q.Version}
 	if err := m.save(ctx, caller, cmd, s, &cmd.Destination.Secret); err != nil {
 		return d, err
 	}
@@ -75,8 +77,8 @@ func (m *Manager) SetDestination(ctx context.Context, caller fsm.Caller, name st
 }
 
 // destination checks each field, and separates the secrets.
-func (q DestinationSettings) destination(name string) (d fsm.Destination, s secrets, err error) {
-	d = fsm.Destination{Name: name, Address: strings.TrimSpace(q.Address), Region: strings.TrimSpace(q.Region)}
+func (q DestinationSettings) destination(name string) (d model.Destination, s secrets, err error) {
+	d = model.Destination{Name: name, Address: strings.TrimSpace(q.Address), Region: strings.TrimSpace(q.Region)}
 	s = secrets{AccessKeyID: strings.TrimSpace(q.AccessKeyID), AccessKey: strings.TrimSpace(q.SecretAccessKey)}
 	kind := KindOf(d.Address)
 	switch {
@@ -102,7 +104,7 @@ func (q DestinationSettings) destination(name string) (d fsm.Destination, s secr
 }
 
 // checkFixed refuses a destination that this node would ignore.
-func (m *Manager) checkFixed(d fsm.Destination) error {
+func (m *Manager) checkFixed(d model.Destination) error {
 	fixed := m.Fixed()
 	if i := slices.IndexFunc(fixed, func(f Fixed) bool { return f.Name == d.Name || f.Address == d.Address }); i >= 0 {
 		return invalid("name", "the destination %s in the configuration file of %s has this name or address", fixed[i].Name, m.node)
@@ -152,6 +154,6 @@ func newSSHKey(name string) (private, public string, err error) {
 }
 
 // RemoveDestination removes a destination from all nodes. The backups in it stay.
-func (m *Manager) RemoveDestination(ctx context.Context, caller fsm.Caller, name string) error {
-	return m.apply(ctx, caller, &fsm.RemoveDestination{Name: name})
+func (m *Manager) RemoveDestination(ctx context.Context, caller callers.Caller, name string) error {
+	return m.apply(ctx, caller, &commands.RemoveDestination{Name: name})
 }

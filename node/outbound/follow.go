@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -80,7 +80,7 @@ func (m *Manager) Follow(ctx context.Context) {
 	}
 }
 
-func settingsOf(s *fsm.State) settings {
+func settingsOf(s *state.State) settings {
 	next := settings{Secrets: s.OutboundSecrets(), History: s.Cluster.ID + "/" + s.Cluster.Generation, Index: s.Index}
 	for _, name := range slices.Sorted(maps.Keys(s.Destinations)) {
 		next.Destinations = append(next.Destinations, s.Destinations[name])
@@ -148,7 +148,7 @@ func (m *Manager) update(ctx context.Context, again bool) {
 }
 
 // fetch asks other nodes for secrets that this one lacks, first the node where they were entered. It reports whether it got them.
-func (m *Manager) fetch(ctx context.Context, s *fsm.State, id, origin string) bool {
+func (m *Manager) fetch(ctx context.Context, s *state.State, id, origin string) bool {
 	if m.vault.content(id) != nil {
 		return false
 	}

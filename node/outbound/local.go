@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/notify/send"
@@ -30,9 +30,9 @@ type Local struct {
 
 // settings are what a node has taken from the replicated state.
 type settings struct {
-	Destinations []fsm.Destination `json:"destinations"`
-	Recipients   []fsm.Recipient   `json:"recipients"`
-	Secrets      []string          `json:"secrets"` // IDs, also of requests that wait for approval
+	Destinations []model.Destination `json:"destinations"`
+	Recipients   []model.Recipient   `json:"recipients"`
+	Secrets      []string            `json:"secrets"` // IDs, also of requests that wait for approval
 
 	// History (the cluster and its generation) and Index say from which state the settings were taken. A node that starts or catches up
 	// passes through earlier states, which it must ignore: following them would delete secrets.
@@ -133,7 +133,7 @@ func KindOf(address string) string {
 	return ""
 }
 
-func backupTarget(d fsm.Destination, s secrets, w *fileWriter) backups.Target {
+func backupTarget(d model.Destination, s secrets, w *fileWriter) backups.Target {
 	t := backups.Target{Name: d.Name}
 	switch KindOf(d.Address) {
 	case S3:
@@ -155,7 +155,7 @@ func backupTarget(d fsm.Destination, s secrets, w *fileWriter) backups.Target {
 
 const mail = "mail"
 
-func sendTarget(r fsm.Recipient, s secrets, w *fileWriter) send.Target {
+func sendTarget(r model.Recipient, s secrets, w *fileWriter) send.Target {
 	t := send.Target{Name: r.Name, User: r.User, PasswordFile: w.file(r.Secret, "password", s.Password), TLS: r.TLS, CAFile: w.issuers(r.Issuers),
 		Severity: r.Severity, Approvals: &r.Approvals, KeyLabels: r.KeyLabels}
 	if r.Kind == mail {

@@ -1,15 +1,15 @@
 package outbound
 
-import "github.com/keyferry/keyferry/cluster/fsm"
+import "github.com/keyferry/keyferry/cluster/model"
 
 // DestinationOf returns the destination that the cluster would record for some settings, without its secrets and its SSH key.
-func DestinationOf(name string, q DestinationSettings) (fsm.Destination, error) {
+func DestinationOf(name string, q DestinationSettings) (model.Destination, error) {
 	d, _, err := q.destination(name)
 	return d, err
 }
 
 // RecipientOf returns the recipient that the cluster would record for some settings, without its secrets.
-func RecipientOf(name string, q RecipientSettings) (fsm.Recipient, error) {
+func RecipientOf(name string, q RecipientSettings) (model.Recipient, error) {
 	r, _, err := q.recipient(name)
 	return r, err
 }

@@ -10,11 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
-var root = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
+var root = callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"})
 
 const testHostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl"
 
@@ -31,8 +32,8 @@ func TestWrongSettings(t *testing.T) {
 	m := newManager(t)
 	wantField := func(err error, field, text string) {
 		t.Helper()
-		if err == nil || fsm.FieldOf(err) != field || !strings.Contains(err.Error(), text) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("want %q about %s, got %v about %q", text, field, err, fsm.FieldOf(err))
+		if err == nil || model.FieldOf(err) != field || !strings.Contains(err.Error(), text) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("want %q about %s, got %v about %q", text, field, err, model.FieldOf(err))
 		}
 	}
 
@@ -91,7 +92,7 @@ func TestSecrets(t *testing.T) {
 	q := RecipientSettings{Kind: "mail", To: []string{`"Doe, Jo" <jo@example.com>; b@example.com,`}, From: "k@example.com", SMTP: "a.example",
 		User: "u", Password: "hunter2"}
 	first, err := m.SetRecipient(t.Context(), root, "pki", q)
-	if err != nil || first.Address != "a.example:587" || first.To != fsm.ListOf("jo@example.com", "b@example.com") {
+	if err != nil || first.Address != "a.example:587" || first.To != model.ListOf("jo@example.com", "b@example.com") {
 		t.Fatalf("got %+v, %v", first, err)
 	}
 
@@ -108,7 +109,7 @@ func TestSecrets(t *testing.T) {
 	}
 
 	q.SMTP = "b.example"
-	if _, err := m.SetRecipient(t.Context(), root, "pki", q); fsm.FieldOf(err) != "password" {
+	if _, err := m.SetRecipient(t.Context(), root, "pki", q); model.FieldOf(err) != "password" {
 		t.Errorf("the password may go to another server: %v", err)
 	}
 

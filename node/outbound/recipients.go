@@ -9,7 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/notify/send"
 )
 
@@ -40,7 +42,7 @@ type RecipientSettings struct {
 }
 
 // SetRecipient adds a recipient for all nodes, or replaces the one with this name.
-func (m *Manager) SetRecipient(ctx context.Context, caller fsm.Caller, name string, q RecipientSettings) (fsm.Recipient, error) {
+func (m *Manager) SetRecipient(ctx context.Context, caller callers.Caller, name string, q RecipientSettings) (model.Recipient, error) {
 	old := m.h.State().Recipients[name]
 	r, s, err := q.recipient(name)
 	if err = cmp.Or(err, checkNew("recipient", name, q.Version, old.Saved)); err != nil {
@@ -88,7 +90,7 @@ func (m *Manager) SetRecipient(ctx context.Context, caller fsm.Caller, name stri
 		return r, err
 	}
 
-	cmd := &fsm.SetRecipient{Recipient: r, Replaces: q.Version}
+	cmd := &commands.SetRecipient{Recipient: r, Replaces: q.Version}
 	if err := m.save(ctx, caller, cmd, s, &cmd.Recipient.Secret); err != nil {
 		return r, err
 	}
@@ -97,7 +99,7 @@ func (m *Manager) SetRecipient(ctx context.Context, caller fsm.Caller, name stri
 
 // checkEncrypted refuses an http URL that was not allowed explicitly, and a password that would travel unencrypted. Package send checks
 // the same, but its errors name settings of the configuration file, which a form does not have.
-func checkEncrypted(r fsm.Recipient, s secrets) error {
+func checkEncrypted(r model.Recipient, s secrets) error {
 	host, _, _ := net.SplitHostPort(r.Address)
 	u, err := url.Parse(r.Address)
 	if r.Kind != mail && err == nil {
@@ -116,7 +118,7 @@ func checkEncrypted(r fsm.Recipient, s secrets) error {
 }
 
 // StoredSecrets names the secrets of a recipient that this node has.
-func (m *Manager) StoredSecrets(r fsm.Recipient) (names []string) {
+func (m *Manager) StoredSecrets(r model.Recipient) (names []string) {
 	s, _ := m.vault.get(r.Secret)
 	for _, secret := range [][2]string{{"URL", s.URL}, {"password", s.Password}, {"bearer secret", s.Bearer}, {"signing secret", s.Signing}} {
 		if secret[1] != "" {
@@ -130,8 +132,8 @@ func (m *Manager) StoredSecrets(r fsm.Recipient) (names []string) {
 func RecipientKinds() []string { return []string{mail, "slack", "teams", "alertmanager", "json"} }
 
 // recipient checks each field, and separates the secrets.
-func (q RecipientSettings) recipient(name string) (r fsm.Recipient, s secrets, err error) {
-	r = fsm.Recipient{Name: name, Kind: q.Kind, User: strings.TrimSpace(q.User), TLS: q.TLS, Severity: cmp.Or(q.Severity, "warn"),
+func (q RecipientSettings) recipient(name string) (r model.Recipient, s secrets, err error) {
+	r = model.Recipient{Name: name, Kind: q.Kind, User: strings.TrimSpace(q.User), TLS: q.TLS, Severity: cmp.Or(q.Severity, "warn"),
 		Approvals: q.Approvals == nil || *q.Approvals, KeyLabels: q.KeyLabels}
 	s = secrets{URL: strings.TrimSpace(q.URL), Password: q.Password, Bearer: strings.TrimSpace(q.BearerSecret), Signing: strings.TrimSpace(q.SigningSecret)}
 	switch {
@@ -164,7 +166,7 @@ func webhookServer(address string) (string, error) {
 }
 
 // readMail accepts addresses as mail programs list them: separated by commas, semicolons or lines.
-func (q RecipientSettings) readMail(r *fsm.Recipient) error {
+func (q RecipientSettings) readMail(r *model.Recipient) error {
 	lines := strings.FieldsFunc(strings.Join(q.To, "\n"), func(c rune) bool { return c == '\n' || c == '\r' || c == ';' })
 	var to []string
 	for _, line := range lines {
@@ -184,7 +186,7 @@ func (q RecipientSettings) readMail(r *fsm.Recipient) error {
 		return invalid("to", "enter at least one mail address")
 	}
 
-	r.To = fsm.ListOf(to...)
+	r.To = model.ListOf(to...)
 	r.From = strings.TrimSpace(q.From)
 	r.Address = strings.TrimSpace(q.SMTP)
 	if _, err := netmail.ParseAddress(r.From); err != nil {
@@ -200,6 +202,6 @@ func (q RecipientSettings) readMail(r *fsm.Recipient) error {
 }
 
 // RemoveRecipient removes a recipient from all nodes.
-func (m *Manager) RemoveRecipient(ctx context.Context, caller fsm.Caller, name string) error {
-	return m.apply(ctx, caller, &fsm.RemoveRecipient{Name: name})
+func (m *Manager) RemoveRecipient(ctx context.Context, caller callers.Caller, name string) error {
+	return m.apply(ctx, caller, &commands.RemoveRecipient{Name: name})
 }

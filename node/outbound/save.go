@@ -8,20 +8,23 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // save applies cmd. id points to the field of cmd that names its secrets. If that field is empty, save first stores s, and sets the
 // field to their ID.
-func (m *Manager) save(ctx context.Context, caller fsm.Caller, cmd fsm.Command, s secrets, id *string) error {
+func (m *Manager) save(ctx context.Context, caller callers.Caller, cmd commands.Command, s secrets, id *string) error {
 	if err := m.h.RefuseInRehearsal("uses no destinations and no recipients"); err != nil {
 		return err
 	}
 	if content := s.encode(); content != nil && *id == "" {
 		*id = idOf(content)
-		if err := m.h.State().Review(ctx, cmd, caller); err != nil { // before anything is stored
+		if err := caller.Review(ctx, m.h.State(), cmd); err != nil { // before anything is stored
 			return err
 		}
 		if err := m.vault.put(content); err != nil {
@@ -32,32 +35,32 @@ func (m *Manager) save(ctx context.Context, caller fsm.Caller, cmd fsm.Command, 
 }
 
 // apply returns once this node uses the new settings, so that the user can test them at once.
-func (m *Manager) apply(ctx context.Context, caller fsm.Caller, cmd fsm.Command) error {
+func (m *Manager) apply(ctx context.Context, caller callers.Caller, cmd commands.Command) error {
 	index, err := m.h.Cluster.Apply(ctx, cmd, caller)
 	if err != nil {
 		return err
 	}
-	acts.AwaitState(ctx, m.h.Cluster, 5*time.Second, func(s *fsm.State) bool { return s.Index >= index })
+	acts.AwaitState(ctx, m.h.Cluster, 5*time.Second, func(s *state.State) bool { return s.Index >= index })
 	m.update(ctx, false)
 	return nil
 }
 
 // invalid returns a refusal that is about one field.
 func invalid(field, format string, args ...any) error {
-	return fsm.About(field, acts.Refusing(&fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf(format, args...)}))
+	return model.About(field, acts.Refusing(&model.Error{Code: model.Invalid, Message: fmt.Sprintf(format, args...)}))
 }
 
 func clip(text string) string { return acts.Clip(text, 60) }
 
 func checkName(name string) error {
-	if fsm.CheckNodeName(name) != nil {
+	if model.CheckNodeName(name) != nil {
 		return invalid("name", "the name must have 1 to 63 lowercase letters, digits and hyphens, with no hyphen at either end")
 	}
 	return nil
 }
 
 // checkNew refuses a name that exists, if a new one was asked for.
-func checkNew(noun, name string, version *uint64, old fsm.Saved) error {
+func checkNew(noun, name string, version *uint64, old model.Saved) error {
 	if version != nil && *version == 0 && old.Version != 0 {
 		return invalid("name", "the %s %s exists already: choose another name, or change it (on the command line, with --replace)", noun, name)
 	}

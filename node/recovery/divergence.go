@@ -10,7 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -47,15 +48,15 @@ type Split struct {
 	Common uint64    `json:"common"`         // the last audit entry that both sides have; 0 if they keep none in common
 	Since  time.Time `json:"since,omitzero"` // the time of that entry
 
-	Changes []fsm.Entry `json:"changes"`        // the later audit entries that people and programs have caused, oldest first
-	More    int         `json:"more,omitempty"` // the number of such entries that are left out
-	Keys    []LostKey   `json:"keys"`           // the keys that the other side does not know
+	Changes []model.Entry `json:"changes"`        // the later audit entries that people and programs have caused, oldest first
+	More    int           `json:"more,omitempty"` // the number of such entries that are left out
+	Keys    []LostKey     `json:"keys"`           // the keys that the other side does not know
 }
 
 // Split compares this node with one whose history differs. It returns nil if it knows of none.
-func (d *Divergence) Split(ctx context.Context, actor fsm.Actor) (*Split, error) {
+func (d *Divergence) Split(ctx context.Context, actor model.Actor) (*Split, error) {
 	s := d.h.StateFor(actor)
-	v := &Split{Node: d.h.Name(), Changes: []fsm.Entry{}}
+	v := &Split{Node: d.h.Name(), Changes: []model.Entry{}}
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		if seen := d.peers.Seen(name); seen.Obstacle == acts.Diverged {
 			v.Others = append(v.Others, name)
@@ -86,13 +87,13 @@ func (d *Divergence) Split(ctx context.Context, actor fsm.Actor) (*Split, error)
 }
 
 // addChanges lists the entries after the common one that somebody may have to repeat.
-func (v *Split) addChanges(audit []fsm.Entry) {
+func (v *Split) addChanges(audit []model.Entry) {
 	begun := map[string]string{} // an action names its subject when it starts
 	for _, e := range audit {
 		switch {
-		case e.Result == fsm.Started:
+		case e.Result == model.Started:
 			begun[e.ActID] = e.Detail
-		case e.Seq <= v.Common, e.Result != fsm.Done, e.Actor.Kind == fsm.ByNode, e.Act == fsm.NoteLogin, e.Act == fsm.NoteLogout:
+		case e.Seq <= v.Common, e.Result != model.Done, e.Actor.Kind == model.ByNode, e.Act == model.NoteLogin, e.Act == model.NoteLogout:
 		case len(v.Changes) == maxChanges:
 			v.More++
 		default:
@@ -105,7 +106,7 @@ func (v *Split) addChanges(audit []fsm.Entry) {
 }
 
 // keysBeside returns the keys in s that the other side lacks. known has the other side's fingerprints, by slot.
-func keysBeside(s *fsm.State, known map[string][]string) []LostKey {
+func keysBeside(s *state.State, known map[string][]string) []LostKey {
 	list := []LostKey{}
 	for _, label := range slices.Sorted(maps.Keys(s.Keys)) {
 		theirs := slices.Sorted(slices.Values(known[label]))

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -38,7 +40,7 @@ func New(h *acts.Host, around Around) *Recovery {
 
 // An agreement is a user's consent, given on this node.
 type agreement struct {
-	vote     fsm.Vote
+	vote     model.Vote
 	sentence string // to which the person agreed
 }
 
@@ -84,14 +86,14 @@ type RemainsNode struct {
 
 // LostKey is a key that would be on no node of the cluster any more. It stays in its HSM.
 type LostKey struct {
-	Nodes []string `json:"nodes"` // the nodes that have it
-	Slot  string   `json:"slot"`
-	Mode  string   `json:"mode"` // who has the code of the token, on the first of them
-	Key   fsm.Held `json:"key"`
+	Nodes []string   `json:"nodes"` // the nodes that have it
+	Slot  string     `json:"slot"`
+	Mode  string     `json:"mode"` // who has the code of the token, on the first of them
+	Key   model.Held `json:"key"`
 }
 
 // addLostKey adds a key that is on a node, and on none that stays.
-func (v *Remains) addLostKey(node string, k fsm.StolenKey, listed map[string]int) {
+func (v *Remains) addLostKey(node string, k model.StolenKey, listed map[string]int) {
 	i, ok := listed[k.Name()]
 	if !ok {
 		i = len(v.Lost)
@@ -102,7 +104,7 @@ func (v *Remains) addLostKey(node string, k fsm.StolenKey, listed map[string]int
 }
 
 // Remains previews a forced recovery on this node.
-func (r *Recovery) Remains(actor fsm.Actor) (Remains, error) {
+func (r *Recovery) Remains(actor model.Actor) (Remains, error) {
 	reach, err := r.h.Cluster.Reach()
 	if err != nil {
 		return Remains{}, err
@@ -137,7 +139,7 @@ func (r *Recovery) Remains(actor fsm.Actor) (Remains, error) {
 }
 
 // remains describes what would be lost if the node here continued alone, and whether it may. reach says how far its own log goes.
-func remains(s *fsm.State, status cluster.Status, here string, reach cluster.Reach, seen map[string]acts.Seen) Remains {
+func remains(s *state.State, status cluster.Status, here string, reach cluster.Reach, seen map[string]acts.Seen) Remains {
 	v := Remains{Node: here, Majority: status.Quorum, Lost: []LostKey{}, Nodes: []RemainsNode{}}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Nodes)), func(n string) bool { return n == here })
 	lost := s.HeldOnlyBy(others)
@@ -207,7 +209,7 @@ func remains(s *fsm.State, status cluster.Status, here string, reach cluster.Rea
 }
 
 // countPending adds the acts, approvals and packages that were in progress.
-func (v *Remains) countPending(s *fsm.State) {
+func (v *Remains) countPending(s *state.State) {
 	now := time.Now()
 	if n := len(s.Audit); n > 0 {
 		v.Changed = s.Audit[n-1].Time
@@ -220,7 +222,7 @@ func (v *Remains) countPending(s *fsm.State) {
 	}
 
 	for _, a := range s.Approvals {
-		if a.StateAt(now) == fsm.ApprovalWaiting {
+		if a.StateAt(now) == model.ApprovalWaiting {
 			v.Approvals++
 		}
 	}
@@ -234,10 +236,10 @@ func (v *Remains) countPending(s *fsm.State) {
 }
 
 // votes returns the unexpired agreements to a sentence, by account.
-func (r *Recovery) votes(sentence string) []fsm.Vote {
+func (r *Recovery) votes(sentence string) []model.Vote {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var list []fsm.Vote
+	var list []model.Vote
 	for _, name := range slices.Sorted(maps.Keys(r.agreed)) {
 		if a := r.agreed[name]; a.sentence == sentence && time.Since(a.vote.Time) < agreementLife {
 			list = append(list, a.vote)
@@ -247,7 +249,7 @@ func (r *Recovery) votes(sentence string) []fsm.Vote {
 }
 
 // Agree records the consent of a user who is logged in on this node.
-func (r *Recovery) Agree(actor fsm.Actor) error {
+func (r *Recovery) Agree(actor model.Actor) error {
 	v, err := r.Remains(actor)
 	if err != nil {
 		return err
@@ -257,11 +259,11 @@ func (r *Recovery) Agree(actor fsm.Actor) error {
 	switch {
 	case v.Obstacle != "":
 		return acts.Refuse("%s", v.Obstacle)
-	case actor.Kind != fsm.ByAccount || actor.Token != "" || !ok:
+	case actor.Kind != model.ByAccount || actor.Token != "" || !ok:
 		return acts.Refuse("only people who are logged in to this node can agree")
 	case v.Role == "":
 		return acts.Refuse("no policy requires the consent of others")
-	case !slices.ContainsFunc(account.Roles, func(g fsm.RoleGrant) bool { return g.Role == v.Role && len(g.Slots) == 0 }):
+	case !slices.ContainsFunc(account.Roles, func(g model.RoleGrant) bool { return g.Role == v.Role && len(g.Slots) == 0 }):
 		return acts.Refuse("only people with the role %s can agree, and %s does not have it", v.Role, actor.Name)
 	}
 
@@ -271,7 +273,7 @@ func (r *Recovery) Agree(actor fsm.Actor) error {
 		r.agreed = map[string]agreement{}
 	}
 
-	r.agreed[actor.Name] = agreement{fsm.Vote{Account: actor.Name, Since: account.Created, Node: r.h.Name(), Time: time.Now().UTC()}, v.Sentence}
+	r.agreed[actor.Name] = agreement{model.Vote{Account: actor.Name, Since: account.Created, Node: r.h.Name(), Time: time.Now().UTC()}, v.Sentence}
 	r.h.Log.Warn("somebody agrees that this node continues without the others", "account", actor.Name)
 	return nil
 }
@@ -297,8 +299,8 @@ func (v Remains) checkForce(sentence string, behind bool) error {
 }
 
 // Force makes this node continue without the others. behind allows that even if a reachable node has a longer log.
-func (r *Recovery) Force(actor fsm.Actor, sentence string, behind bool) (fsm.Forced, error) {
-	none := fsm.Forced{}
+func (r *Recovery) Force(actor model.Actor, sentence string, behind bool) (model.Forced, error) {
+	none := model.Forced{}
 	if err := r.h.Member(); err != nil {
 		return none, err
 	}
@@ -312,7 +314,7 @@ func (r *Recovery) Force(actor fsm.Actor, sentence string, behind bool) (fsm.For
 	}
 
 	r.h.Log.Warn("this node continues without the others", "by", actor, "agreed", v.Agreed, "without", v.Sentence)
-	if err := r.h.Cluster.Force(&fsm.ForceRule{Generation: fsm.NewID(), Agreed: r.votes(v.Sentence)}, actor); err != nil {
+	if err := r.h.Cluster.Force(&commands.ForceRule{Generation: model.NewID(), Agreed: r.votes(v.Sentence)}, actor); err != nil {
 		return none, err
 	}
 

@@ -5,23 +5,24 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // TestRemains checks which node may be forced to continue alone, and what the preview says.
 func TestRemains(t *testing.T) {
-	held := func(keys ...string) fsm.Inventory {
-		i := fsm.Inventory{}
+	held := func(keys ...string) model.Inventory {
+		i := model.Inventory{}
 		for _, k := range keys {
-			i = i.WithKey(k, fsm.Held{Fingerprint: k})
+			i = i.WithKey(k, model.Held{Fingerprint: k})
 		}
 		return i
 	}
 
-	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}},
-		Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{"node1": {}, "node2": {}, "node3": {}}}},
-		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": held("a"), "node2": held("a", "b"), "node3": held("b", "c")}}}
+	s := &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}, "node3": {}, "node4": {}, "node5": {}},
+		Slots: map[string]model.Slot{"ca": {Label: "ca", Seats: map[string]model.Seat{"node1": {}, "node2": {}, "node3": {}}}},
+		Keys:  map[string]map[string]model.Inventory{"ca": {"node1": held("a"), "node2": held("a", "b"), "node3": held("b", "c")}}}
 	voters := []string{"node1", "node2", "node3", "node4", "node5"}
 	at := func(term, index uint64, answers bool) acts.Seen {
 		return acts.Seen{Answers: answers, Health: acts.Health{Reach: cluster.Reach{Term: term, Index: index}}}
@@ -69,7 +70,7 @@ func TestRemains(t *testing.T) {
 
 // The last member of a cluster can be forced if Raft still needs the vote of a node that was removed.
 func TestRemainsOfRemovedVoter(t *testing.T) {
-	s := &fsm.State{Nodes: map[string]fsm.Node{"node2": {Name: "node2"}}}
+	s := &state.State{Nodes: map[string]model.Node{"node2": {Name: "node2"}}}
 	v := remains(s, cluster.Status{Voters: []string{"node1", "node2"}}, "node2", cluster.Reach{}, nil)
 	if v.Obstacle != "" || v.Sentence != "FORCE NODE2 TO RULE WITHOUT NODE1" {
 		t.Errorf("got %q, %q", v.Obstacle, v.Sentence)

@@ -12,7 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -21,12 +23,12 @@ import (
 )
 
 // Activate opens a slot of this node with a code that a user has just entered. It works without a quorum.
-func (s *opener) Activate(ctx context.Context, caller fsm.Caller, label string, code []byte) error {
+func (s *opener) Activate(ctx context.Context, caller callers.Caller, label string, code []byte) error {
 	return s.ActivateSince(ctx, caller, label, code, tokens.JustNow())
 }
 
 // ActivateSince is Activate for a code that was entered earlier, possibly for many slots.
-func (s *opener) ActivateSince(ctx context.Context, caller fsm.Caller, label string, code []byte, entered time.Time) error {
+func (s *opener) ActivateSince(ctx context.Context, caller callers.Caller, label string, code []byte, entered time.Time) error {
 	defer clear(code)
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
@@ -39,14 +41,14 @@ func (s *opener) ActivateSince(ctx context.Context, caller fsm.Caller, label str
 	state := t.state
 	s.mu.Unlock()
 
-	if state == fsm.Active {
+	if state == model.Active {
 		return acts.Refuse("slot %q is already active on node %s", label, s.h.Name())
 	}
 
 	switch {
-	case rec.Mode == fsm.Generated && !(rec.WentBack && rec.Refused):
+	case rec.Mode == model.Generated && !(rec.WentBack && rec.Refused):
 		return acts.Refuse("slot %q has a generated code, which only the node knows: it is activated automatically", label)
-	case rec.Mode == fsm.Shared && !rec.Leaving:
+	case rec.Mode == model.Shared && !rec.Leaving:
 		return acts.Refuse("the authentication code of slot %q is split among custodians: they activate the slot together", label)
 	}
 
@@ -54,7 +56,7 @@ func (s *opener) ActivateSince(ctx context.Context, caller fsm.Caller, label str
 		return acts.Refuse("enter the authentication code of slot %q", label)
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: model.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		if err := s.login(ctx, t, code, caller.String(), entered); err != nil {
 			return err
@@ -71,13 +73,13 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 		return s.keepCode(t, code)
 	}
 
-	if rec.Mode != fsm.Manual || rec.Next > 0 {
-		if err := s.update(t, func() { t.rec.set(fsm.Manual, nil); t.rec.Told = false }); err != nil {
+	if rec.Mode != model.Manual || rec.Next > 0 {
+		if err := s.update(t, func() { t.rec.set(model.Manual, nil); t.rec.Told = false }); err != nil {
 			return err
 		}
 	}
 
-	if rec.Mode != fsm.Generated && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
+	if rec.Mode != model.Generated && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
 		s.mu.Lock()
 		t.prepare(code, time.Now())
 		s.mu.Unlock()
@@ -95,7 +97,7 @@ func (s *opener) confirmEnteredCode(t *seat, code []byte) error {
 }
 
 // Deactivate closes a manual slot until its code is entered again. Applications keep their own sessions.
-func (s *opener) Deactivate(ctx context.Context, caller fsm.Caller, label string) error {
+func (s *opener) Deactivate(ctx context.Context, caller callers.Caller, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -116,7 +118,7 @@ func (s *opener) Deactivate(ctx context.Context, caller fsm.Caller, label string
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		err := mod.Token(rec.Serial).Logout(ctx)
 		s.updateOrLog(t, func() { t.rec.ClosedBy = caller.String() })
-		s.set(t, fsm.Down, waitingReason(rec), nil, "")
+		s.set(t, model.Down, waitingReason(rec), nil, "")
 		if s.h.Cluster.Status().Quorum {
 			s.report(ctx, t) // now, because the next backup must tell a restore to close the slot again
 		}
@@ -125,7 +127,7 @@ func (s *opener) Deactivate(ctx context.Context, caller fsm.Caller, label string
 }
 
 // CheckDeactivate returns what would stop Deactivate, for a caller that takes other steps first.
-func (s *opener) CheckDeactivate(ctx context.Context, caller fsm.Caller, label string) error {
+func (s *opener) CheckDeactivate(ctx context.Context, caller callers.Caller, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -135,22 +137,22 @@ func (s *opener) CheckDeactivate(ctx context.Context, caller fsm.Caller, label s
 	if err != nil {
 		return err
 	}
-	return s.h.State().Review(ctx, act.Begin(""), caller)
+	return caller.Review(ctx, s.h.State(), act.Begin(""))
 }
 
 // deactivation returns the act that closes a slot. It refuses if the node stores the code, and so would open the slot again.
-func (s *opener) deactivation(caller fsm.Caller, rec seatRecord) (act acts.Act, err error) {
+func (s *opener) deactivation(caller callers.Caller, rec seatRecord) (act acts.Act, err error) {
 	label := rec.Slot
-	if rec.Mode == fsm.Generated {
+	if rec.Mode == model.Generated {
 		return act, acts.Refuse("slot %q has a generated code, so the node would activate it again at once: switch it to manual mode first", label)
 	}
 	if rec.isKept() {
 		return act, acts.Refuse("the node stores the authentication code of slot %q, so it would activate it again at once: switch it to manual mode first", label)
 	}
 
-	act = acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
-	if caller.Kind == fsm.ByNode { // a node may not activate slots, but closes one at the end of a restore
-		act.Permission = fsm.MayTendCodes
+	act = acts.Act{Caller: caller, Permission: model.MayActivate, Name: "slot.deactivate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	if caller.Kind == model.ByNode { // a node may not activate slots, but closes one at the end of a restore
+		act.Permission = model.MayTendCodes
 		act.Detail += ", as before the restore"
 	}
 	return act, nil
@@ -172,7 +174,7 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 		if rec.ChangedOn != "" && errors.Is(err, hsm.WrongCode) { // the other node's change of the code is still the cause
 			reason = waitingReason(rec)
 		}
-		s.set(t, fsm.Down, reason, err, "")
+		s.set(t, model.Down, reason, err, "")
 		return err
 	}
 
@@ -195,13 +197,13 @@ func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, ent
 	}
 
 	reason := s.receiveProblem(rec.Slot, err)
-	s.set(t, fsm.Active, reason, nil, by)
+	s.set(t, model.Active, reason, nil, by)
 	return nil
 }
 
 // set changes the state of a seat and has it reported.
-func (s *table) set(t *seat, state fsm.SeatState, reason string, cause error, by string) {
-	open := state == fsm.Active
+func (s *table) set(t *seat, state model.SeatState, reason string, cause error, by string) {
+	open := state == model.Active
 	s.mu.Lock()
 	still := !open && !t.open && t.state == state && t.reason == reason
 	if t.state != state {
@@ -253,11 +255,11 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 				refused = append(refused, t.rec)
 			}
 		case e.Serial != "" && e.Up: // the token's device is back
-			t.state = fsm.Active
+			t.state = model.Active
 			t.reason = ""
 			t.open = true
 		case e.Serial != "": // the token did not open again
-			t.state = fsm.Down
+			t.state = model.Down
 			t.reason = closedReason(t.rec.Slot, e.Err)
 			t.open = false
 			if t.refuse(e.Err) {
@@ -267,20 +269,20 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 				t.reason = initializedReason
 			}
 		case !e.Up:
-			t.state = fsm.Broken
+			t.state = model.Broken
 			t.reason = acts.Line(fmt.Sprintf("module %s is not running: %v", module, e.Err))
 		case t.open && t.rec.Refused: // the token was open before the restart, but its refused code is not tried again
-			t.state = fsm.Down
+			t.state = model.Down
 			t.reason = refusedReason
 			t.open = false
 		case t.open:
-			t.state = fsm.Active
+			t.state = model.Active
 			t.reason = ""
 		case t.emptied:
-			t.state = fsm.Down
+			t.state = model.Down
 			t.reason = initializedReason
 		default:
-			t.state = fsm.Down
+			t.state = model.Down
 			t.reason = waitingReason(t.rec)
 		}
 
@@ -394,7 +396,7 @@ func (s *Slots) findCreatedToken(ctx context.Context, rec *seatRecord) (done boo
 			rec.Label = t.Label
 			s.registerToken(*rec)
 			s.mu.Lock()
-			s.seats[rec.Slot] = &seat{rec: *rec, state: fsm.Down, reason: waitingReason(*rec), since: time.Now()}
+			s.seats[rec.Slot] = &seat{rec: *rec, state: model.Down, reason: waitingReason(*rec), since: time.Now()}
 			s.mu.Unlock()
 			return true, s.save(*rec)
 		}
@@ -434,8 +436,8 @@ func (s *reporter) report(ctx context.Context, t *seat) {
 		err = s.putSeat(ctx, t)
 	case known.State != state || known.Reason != reason || known.Next != rec.Next || (rec.Receiver != "" && known.Receiver != rec.Receiver),
 		known.CodeFacts != facts || known.Wrapping != wrapping, software && !known.Software, noDestroy && !known.NoDestroy, noSeal && !known.NoSeal:
-		report := &fsm.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,
-			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy, NoSeal: noSeal, Manual: rec.Mode == fsm.Manual}
+		report := &commands.ReportSeat{Slot: rec.Slot, State: state, Reason: reason, Receiver: rec.Receiver, Next: rec.Next,
+			CodeFacts: facts, Wrapping: wrapping, Software: software, NoDestroy: noDestroy, NoSeal: noSeal, Manual: rec.Mode == model.Manual}
 		_, err = s.h.Cluster.Apply(ctx, report, s.h.Self())
 	}
 
@@ -484,7 +486,7 @@ func (s *opener) closeRemoved(ctx context.Context, t *seat) error {
 		return err
 	}
 
-	s.set(t, fsm.Down, "this node was removed from its cluster", nil, "")
+	s.set(t, model.Down, "this node was removed from its cluster", nil, "")
 	s.h.Log.Warn("a slot was closed, because this node was removed from its cluster", "slot", rec.Slot)
 	return nil
 }

@@ -1,7 +1,7 @@
 // This file keeps a token usable when stored data goes back in time and the token does not. That can happen to the replicated state,
 // as when a node joins a cluster again, and to the node's own records, as with a snapshot of its virtual machine. So both have what
 // opens a token: the custodians' shares, the encrypted domain key and the encrypted SO PIN. Each is repaired from the other. See
-// fsm.CarrySeat.
+// commands.CarrySeat.
 
 package slots
 
@@ -14,15 +14,19 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
-// carrier is the actor that sends fsm.CarrySeat. It stands for root on this node, who has brought the node back. Approval policies
+// carrier is the actor that sends commands.CarrySeat. It stands for root on this node, who has brought the node back. Approval policies
 // apply to it, which they would not to the node itself.
-var carrier = fsm.Actor{Kind: fsm.ByConsole, Name: "returning node"}
+var carrier = model.Actor{Kind: model.ByConsole, Name: "returning node"}
 
 // Pack copies what opens each token from the replicated state into the token's record, before the node gives up that state. forked is
-// as in fsm.CarrySeat.
+// as in commands.CarrySeat.
 func (s *table) Pack(ctx context.Context, forked time.Time) error {
 	for _, r := range s.records() {
 		t, unlock, err := s.lock(ctx, r.Slot)
@@ -72,7 +76,7 @@ func (s *table) packLeft(forked time.Time) error {
 }
 
 // purposesIn returns the purposes of the keys that a node's token in a slot has or had. A token does not store them.
-func purposesIn(s *fsm.State, label, node string) map[string]string {
+func purposesIn(s *state.State, label, node string) map[string]string {
 	uses := map[string]string{}
 	for fp, k := range s.Labeled(label).Former.Keys {
 		uses[fp] = k.Use
@@ -91,7 +95,7 @@ func (s *Slots) CarriedPurpose(label, fingerprint string) string {
 }
 
 // carriedBy returns what the state s has to open the token. If s lacks the token or its shares, it returns the record's own copy.
-func (r *seatRecord) carriedBy(s *fsm.State, node string) *fsm.CarrySeat {
+func (r *seatRecord) carriedBy(s *state.State, node string) *commands.CarrySeat {
 	if slot := s.Slots[r.Slot]; slot.Seats[node].Serial != r.Serial || r.lacksSplit(slot) {
 		return r.Carried
 	}
@@ -100,7 +104,7 @@ func (r *seatRecord) carriedBy(s *fsm.State, node string) *fsm.CarrySeat {
 
 // announce records the generation of the shared code that the token is about to get. It copies the shares into the record at once,
 // because the node may be removed before carry does that.
-func (r *seatRecord) announce(generation int, s *fsm.State, node string) {
+func (r *seatRecord) announce(generation int, s *state.State, node string) {
 	r.Next = generation
 	if !r.Returns {
 		r.Carried = r.carriedBy(s, node)
@@ -108,22 +112,22 @@ func (r *seatRecord) announce(generation int, s *fsm.State, node string) {
 }
 
 // lacksSplit reports whether the token has a shared code whose shares the slot does not have.
-func (r *seatRecord) lacksSplit(slot fsm.Slot) bool {
+func (r *seatRecord) lacksSplit(slot model.Slot) bool {
 	_, there := r.split(slot, r.Generation)
-	return r.Mode == fsm.Shared && !there
+	return r.Mode == model.Shared && !there
 }
 
-// carriedSplits returns the record's copy of the splits, wrapped in an otherwise empty slot so that the methods of fsm.Slot apply.
-func (r *seatRecord) carriedSplits() fsm.Slot {
+// carriedSplits returns the record's copy of the splits, wrapped in an otherwise empty slot so that the methods of model.Slot apply.
+func (r *seatRecord) carriedSplits() model.Slot {
 	if r.Carried == nil {
-		return fsm.Slot{}
+		return model.Slot{}
 	}
-	return fsm.Slot{Custody: r.Carried.Splits}
+	return model.Slot{Custody: r.Carried.Splits}
 }
 
 // split returns the slot's split for the shared code that the record knows by the number generation. A returning record has its
 // numbers from an old state, so its split is found by the secret, and may have another number in the slot.
-func (r *seatRecord) split(slot fsm.Slot, generation int) (fsm.Split, bool) {
+func (r *seatRecord) split(slot model.Slot, generation int) (model.Split, bool) {
 	own, stored := r.carriedSplits().Generation(generation)
 	if !stored || !r.Returns {
 		return slot.Generation(generation)
@@ -131,11 +135,11 @@ func (r *seatRecord) split(slot fsm.Slot, generation int) (fsm.Split, bool) {
 	if i := slices.IndexFunc(slot.Custody, own.SameSecret); i >= 0 {
 		return slot.Custody[i], true
 	}
-	return fsm.Split{}, false
+	return model.Split{}, false
 }
 
 // ahead reports whether the record of a returning token may have changes that known, the seat in the replicated state, lacks.
-func (r *seatRecord) ahead(known fsm.Seat) bool {
+func (r *seatRecord) ahead(known model.Seat) bool {
 	sameCode := known.Mode == r.Mode && known.Kept == r.isKept() && known.Generation == r.Generation && known.Next == r.Next
 	if r.Returns && r.Restrictions != nil && sameCode && !known.Waits { // the record's restrictions may be newer than the slot's
 		return true
@@ -188,16 +192,16 @@ func (s *reporter) carryStep(ctx context.Context, t *seat) func() error {
 	switch {
 	case !rec.Told || known.Serial != rec.Serial || rec.ahead(known):
 		return nil
-	case known.Mode != rec.Mode && rec.Mode != fsm.Shared && (open || !rec.WentBack):
+	case known.Mode != rec.Mode && rec.Mode != model.Shared && (open || !rec.WentBack):
 		return change(func() { t.goBack(known) })
 	case shared && !open && rec.Next == 0 && known.Generation != rec.Generation && !own.SameSecret(theirs):
 		return change(func() { t.expect(known.Generation) }) // the record is older than the replicated state
-	case rec.Mode == fsm.Shared && known.Mode != fsm.Shared:
+	case rec.Mode == model.Shared && known.Mode != model.Shared:
 		return change(func() { t.rec.Told = false })
 	case rec.Carried != nil && (rec.Returns || rec.lacksSplit(slot)):
 		c := *rec.Carried
 		c.Forked = rec.Forked
-		if !state.Lacks(&c, me) {
+		if !fsm.LacksSeat(state, &c, me) {
 			break
 		}
 		if time.Now().Before(after) {
@@ -233,11 +237,11 @@ const wentBackReason = "the mode of this slot has changed since the snapshot to 
 // goBack handles a record that is older than the cluster's seat, and has another mode. If the token is open, it has accepted the old
 // code, so it has gone back too, and the cluster must learn that. Otherwise the token may have a generated code that only a backup
 // has. The caller holds table.mu.
-func (t *seat) goBack(known fsm.Seat) {
+func (t *seat) goBack(known model.Seat) {
 	t.rec.WentBack = true
 	t.rec.Told = !t.open
-	t.rec.Refused = t.rec.Refused || (!t.open && t.rec.Code == nil && known.Mode == fsm.Generated)
-	if t.state == fsm.Down && t.rec.Refused {
+	t.rec.Refused = t.rec.Refused || (!t.open && t.rec.Code == nil && known.Mode == model.Generated)
+	if t.state == model.Down && t.rec.Refused {
 		t.reason = waitingReason(t.rec)
 	}
 }
@@ -252,16 +256,16 @@ func (s *Slots) InRecordedMode(label string) bool {
 // expect records that the token may have a shared code which the node has forgotten. The caller holds table.mu.
 func (t *seat) expect(generation int) {
 	t.rec.Next = generation
-	if t.state == fsm.Down {
+	if t.state == model.Down {
 		t.reason = waitingReason(t.rec)
 	}
 }
 
 // sendCarried sends the cluster what it lacks to open the token. Each refusal adds an entry to the audit log, so the next attempt
 // after a refusal waits for an hour.
-func (s *reporter) sendCarried(ctx context.Context, t *seat, c *fsm.CarrySeat) error {
-	index, err := s.h.Cluster.Apply(ctx, c, carrier.Unreviewed())
-	if err != nil && index > 0 && !errors.Is(err, fsm.Behind) {
+func (s *reporter) sendCarried(ctx context.Context, t *seat, c *commands.CarrySeat) error {
+	index, err := s.h.Cluster.Apply(ctx, c, callers.Unreviewed(carrier))
+	if err != nil && index > 0 && !errors.Is(err, model.Behind) {
 		s.mu.Lock()
 		t.carryAfter = time.Now().Add(time.Hour)
 		s.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -22,7 +22,7 @@ import (
 func TestChangeWithoutAnswer(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(fsm.Generated, "auto")
+	m.create(model.Generated, "auto")
 	for name, arrived := range map[string]bool{"the change never arrived": false, "the token has the new code": true} {
 		old := m.stored("auto")
 		code := []byte("a code that is pending, " + name)
@@ -59,7 +59,7 @@ func TestChangeWithoutAnswer(t *testing.T) {
 		nodetest.Eventually(t, "the change is settled", func() bool {
 			rec, err := m.record("auto")
 			v, verr := m.One("auto")
-			return err == nil && verr == nil && rec.Pending == nil && v.State == fsm.Active
+			return err == nil && verr == nil && rec.Pending == nil && v.State == model.Active
 		})
 
 		want := map[bool][]byte{false: old, true: code}[arrived]
@@ -76,8 +76,8 @@ func TestChangeWithoutAnswer(t *testing.T) {
 func TestSchedule(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(fsm.Generated, "auto")
-	m.create(fsm.Manual, "hand")
+	m.create(model.Generated, "auto")
+	m.create(model.Manual, "hand")
 	if err := m.SetRotation(t.Context(), nodetest.Console, "auto", 30); err != nil {
 		t.Fatal(err)
 	}
@@ -135,8 +135,8 @@ func TestRotationDue(t *testing.T) {
 		earliest time.Duration
 	}{{1, day - day/10}, {5, 5*day - day/2}, {90, 89 * day}, {3650, 3649 * day}} {
 		for i := range 20 {
-			seat := fsm.Seat{Node: fmt.Sprintf("node%d", i), Mode: fsm.Generated, CodeFacts: fsm.CodeFacts{CodeSince: since}}
-			slot := fsm.Slot{Label: "slot", RotateEvery: c.days, RotateSince: since.Add(-time.Hour)}
+			seat := model.Seat{Node: fmt.Sprintf("node%d", i), Mode: model.Generated, CodeFacts: model.CodeFacts{CodeSince: since}}
+			slot := model.Slot{Label: "slot", RotateEvery: c.days, RotateSince: since.Add(-time.Hour)}
 			got := RotationDue(slot, seat)
 			if got.Before(since.Add(c.earliest)) || got.After(since.Add(time.Duration(c.days)*day)) || got != RotationDue(slot, seat) {
 				t.Errorf("every %d days, changed %v, due %v", c.days, since, got)
@@ -155,9 +155,9 @@ func TestRotationDue(t *testing.T) {
 		t.Errorf("80 nodes have only %d times between them, of 160", len(due))
 	}
 
-	for _, seat := range []fsm.Seat{{Mode: fsm.Manual}, {Mode: fsm.Generated}} {
-		days := map[string]int{fsm.Manual: 30, fsm.Generated: 0}[seat.Mode]
-		if got := RotationDue(fsm.Slot{RotateEvery: days}, seat); !got.IsZero() {
+	for _, seat := range []model.Seat{{Mode: model.Manual}, {Mode: model.Generated}} {
+		days := map[string]int{model.Manual: 30, model.Generated: 0}[seat.Mode]
+		if got := RotationDue(model.Slot{RotateEvery: days}, seat); !got.IsZero() {
 			t.Errorf("%s, every %d days: due %v", seat.Mode, days, got)
 		}
 	}
@@ -168,7 +168,7 @@ func TestRotationDue(t *testing.T) {
 func TestTwoChangeOneCode(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(fsm.Manual, "hand")
+	m.create(model.Manual, "hand")
 	var won, refused []string
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -222,12 +222,12 @@ func TestTwoChangeOneCode(t *testing.T) {
 func TestDeactivationIsKnownAtOnce(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(fsm.Manual, "root")
+	m.create(model.Manual, "root")
 	if err := m.Deactivate(t.Context(), nodetest.Console, "root"); err != nil {
 		t.Fatal(err)
 	}
 
-	if seat := m.h.State().Slots["root"].Seats[m.h.Name()]; seat.ClosedBy == "" || seat.State == fsm.Active {
+	if seat := m.h.State().Slots["root"].Seats[m.h.Name()]; seat.ClosedBy == "" || seat.State == model.Active {
 		t.Errorf("the cluster has %+v", seat)
 	}
 }
@@ -236,7 +236,7 @@ func TestDeactivationIsKnownAtOnce(t *testing.T) {
 func TestRemovalCutOff(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(fsm.Generated, "cut-off")
+	m.create(model.Generated, "cut-off")
 	nodetest.Eventually(t, "the cluster knows the slot", func() bool { return len(m.h.State().Slots) == 1 })
 	rec, err := m.record("cut-off")
 	if err != nil {

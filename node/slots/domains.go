@@ -10,7 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -18,13 +21,13 @@ import (
 
 // Domains are the ceremonies that belong to the creation of a token in a key domain: see package domains.
 type Domains interface {
-	NewOfficer(ctx context.Context, slot string, limit int) ([]byte, fsm.Officer, error)
-	Enter(ctx context.Context, caller fsm.Caller, slot string, officer []byte) error
+	NewOfficer(ctx context.Context, slot string, limit int) ([]byte, model.Officer, error)
+	Enter(ctx context.Context, caller callers.Caller, slot string, officer []byte) error
 }
 
 // planDomain marks the act create if its new token is to be in a key domain, and refuses a domain that the token cannot have. back
 // says that the token is a removed one whose code only the node knows.
-func (s *Slots) planDomain(ctx context.Context, create *fsm.BeginAct, mod *hsm.Module, n NewSlot, back bool) error {
+func (s *Slots) planDomain(ctx context.Context, create *commands.BeginAct, mod *hsm.Module, n NewSlot, back bool) error {
 	state := s.h.State()
 	has := state.Labeled(n.Label).Domain.ID != ""
 	var obstacle string
@@ -61,7 +64,7 @@ func (e outsideDomain) Error() string {
 
 // undoWithoutDomain removes a new slot from this node if its module cannot keep a key domain. The test for that needs an open token, so
 // planDomain cannot refuse the first one of a module. In all other cases, it returns failure.
-func (s *Slots) undoWithoutDomain(ctx context.Context, caller fsm.Caller, mod *hsm.Module, label string, failure error) error {
+func (s *Slots) undoWithoutDomain(ctx context.Context, caller callers.Caller, mod *hsm.Module, label string, failure error) error {
 	if s.around.NoDomain == nil || s.h.State().Labeled(label).Domain.ID != "" {
 		return failure
 	}
@@ -115,7 +118,7 @@ func (s *opener) proveDomain(ctx context.Context, label string, token *hsm.Token
 }
 
 // InDomain returns a message that says whether a node's new token is in the key domain of its slot, or "" if the slot has none.
-func InDomain(s *fsm.State, label, node string, now time.Time) string {
+func InDomain(s *state.State, label, node string, now time.Time) string {
 	switch slot := s.Slots[label]; {
 	case slot.Domain.ID == "":
 		return ""

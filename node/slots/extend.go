@@ -7,7 +7,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -17,7 +18,7 @@ import (
 
 // lacksTakenToken reports whether another node has taken over the token that n names, and this node's HSM does not show it. The module must
 // have the same name there, so that a software token never stands in for an HSM.
-func (s *Slots) lacksTakenToken(ctx context.Context, mod *hsm.Module, caller fsm.Caller, n NewSlot) (bool, error) {
+func (s *Slots) lacksTakenToken(ctx context.Context, mod *hsm.Module, caller callers.Caller, n NewSlot) (bool, error) {
 	if len(takenOverOn(s.h.State().Slots[n.Label], mod.Name(), n.Serial)) == 0 {
 		return false, nil
 	}
@@ -30,14 +31,14 @@ func (s *Slots) lacksTakenToken(ctx context.Context, mod *hsm.Module, caller fsm
 }
 
 // takenOverOn lists the nodes that have a token of a module in a slot.
-func takenOverOn(slot fsm.Slot, module, serial string) []string {
+func takenOverOn(slot model.Slot, module, serial string) []string {
 	return slices.DeleteFunc(withToken(slot, serial), func(node string) bool { return slot.Seats[node].Module != module })
 }
 
 // checkTakenCode refuses to extend a takeover unless a node with that token confirms the code. No token of this node can check it, and a
 // short or mistyped one would protect the keys that the new token gets. It must be called within the act that creates the token.
 func (s *Slots) checkTakenCode(ctx context.Context, module string, n NewSlot) error {
-	if n.extends == "" || n.Mode == fsm.Generated {
+	if n.extends == "" || n.Mode == model.Generated {
 		return nil
 	}
 
@@ -66,7 +67,7 @@ func (s *table) IsOpenWith(label string, code []byte) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if rec.Mode != fsm.Manual {
+	if rec.Mode != model.Manual {
 		return false, acts.Refuse("slot %q is in %s mode on %s, so nobody has its code", label, rec.Mode, s.h.Name())
 	}
 
@@ -83,9 +84,9 @@ func (s *table) IsOpenWith(label string, code []byte) (bool, error) {
 }
 
 // showExtension tells the review of a takeover what the other selected nodes get. The cluster cannot, because it knows no key of the token yet.
-func (s *Slots) showExtension(caller fsm.Caller, n NewSlot) {
+func (s *Slots) showExtension(caller callers.Caller, n NewSlot) {
 	_, exists := s.h.State().Slots[n.Label]
-	if !n.OrNew || exists || n.Mode == fsm.Manual {
+	if !n.OrNew || exists || n.Mode == model.Manual {
 		return
 	}
 
@@ -94,7 +95,7 @@ func (s *Slots) showExtension(caller fsm.Caller, n NewSlot) {
 }
 
 // HasStoredToken reports whether some node has a token of the slot in kept mode.
-func HasStoredToken(slot fsm.Slot) bool {
+func HasStoredToken(slot model.Slot) bool {
 	for _, seat := range slot.Seats {
 		if seat.Kept {
 			return true
@@ -115,7 +116,7 @@ func CheckNewCode(mode string, code []byte) error {
 // see checkTakenCode.
 func (n NewSlot) checkNewCode(minCode, maxCode int) error {
 	switch {
-	case n.Mode == fsm.Generated:
+	case n.Mode == model.Generated:
 		return nil
 	case n.extends != "":
 		return tokens.CheckGivenCode(n.Code, minCode, maxCode)

@@ -8,18 +8,21 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // Admit lets a node's token participate in a slot that is guarded on other nodes, so that keys are copied to and from it.
-func (s *Slots) Admit(ctx context.Context, caller fsm.Caller, label, node string) (fsm.Seat, error) {
-	c := &fsm.AdmitSeat{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial}
+func (s *Slots) Admit(ctx context.Context, caller callers.Caller, label, node string) (model.Seat, error) {
+	c := &commands.AdmitSeat{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial}
 	if c.Serial == "" {
-		return fsm.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
+		return model.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
 	}
 	if _, err := s.h.Cluster.Apply(ctx, c, caller); err != nil {
-		return fsm.Seat{}, err
+		return model.Seat{}, err
 	}
 	return s.h.State().Slots[label].Seats[node], nil
 }
@@ -32,13 +35,13 @@ type Guest struct {
 	By     string   `json:"by"`     // who created the token
 	Guards []string `json:"guards"` // nodes on which users have the code
 
-	Lost       fsm.Vacancy `json:"lost,omitzero"`        // the lost token that it replaces after a restore
-	Level      int         `json:"level,omitempty"`      // its own security level
-	Custodians bool        `json:"custodians,omitempty"` // it takes part once custodians have given it their code
+	Lost       model.Vacancy `json:"lost,omitzero"`        // the lost token that it replaces after a restore
+	Level      int           `json:"level,omitempty"`      // its own security level
+	Custodians bool          `json:"custodians,omitempty"` // it takes part once custodians have given it their code
 }
 
 // Guests lists the nodes that wait to be admitted to a slot, by name.
-func Guests(s *fsm.State, label string) (list []Guest) {
+func Guests(s *state.State, label string) (list []Guest) {
 	slot := s.Slots[label]
 	for _, name := range slices.Sorted(maps.Keys(slot.Seats)) {
 		if seat := slot.Seats[name]; seat.Waits {
@@ -51,21 +54,21 @@ func Guests(s *fsm.State, label string) (list []Guest) {
 }
 
 // SetPartition sets the display name, the uses and the accounts of a slot.
-func (s *Slots) SetPartition(ctx context.Context, caller fsm.Caller, c *fsm.SetPartition) (fsm.Partition, error) {
+func (s *Slots) SetPartition(ctx context.Context, caller callers.Caller, c *commands.SetPartition) (model.Partition, error) {
 	if _, err := s.h.Cluster.Apply(ctx, c, caller); err != nil {
-		return fsm.Partition{}, err
+		return model.Partition{}, err
 	}
 	return s.h.State().Slots[c.Slot].Partition, nil
 }
 
 // SetLevel sets the security level of a node's token in a slot: 1 to 3, or 0 to unset it.
-func (s *Slots) SetLevel(ctx context.Context, caller fsm.Caller, label, node string, level int) (fsm.Seat, error) {
-	c := &fsm.SetLevel{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial, Level: level}
+func (s *Slots) SetLevel(ctx context.Context, caller callers.Caller, label, node string, level int) (model.Seat, error) {
+	c := &commands.SetLevel{Slot: label, Node: node, Serial: s.h.State().Slots[label].Seats[node].Serial, Level: level}
 	if c.Serial == "" {
-		return fsm.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
+		return model.Seat{}, acts.Refuse("node %q has no token in slot %q", acts.Line(node), acts.Line(label))
 	}
 	if _, err := s.h.Cluster.Apply(ctx, c, caller); err != nil {
-		return fsm.Seat{}, err
+		return model.Seat{}, err
 	}
 	return s.h.State().Slots[label].Seats[node], nil
 }

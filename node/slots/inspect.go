@@ -12,7 +12,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -48,13 +51,13 @@ type inspectionKey struct{ token, actor string }
 const maxNamed = 5
 
 // Inspect logs in to an existing token once, counts its keys, and logs out again.
-func (s *Slots) Inspect(ctx context.Context, caller fsm.Caller, t ExistingToken) (Inspection, error) {
+func (s *Slots) Inspect(ctx context.Context, caller callers.Caller, t ExistingToken) (Inspection, error) {
 	defer clear(t.Code)
 	n := NewSlot{Label: strings.TrimSpace(t.Label), Module: t.Module, Serial: t.Serial, Code: t.Code}
 	if n.Serial == "" {
 		return Inspection{}, acts.Refuse("name the token by its serial number")
 	}
-	if err := fsm.CheckLabel(n.Label); err != nil {
+	if err := model.CheckLabel(n.Label); err != nil {
 		return Inspection{}, acts.Refusing(err)
 	}
 	if err := s.checkLabelFree(n.Label); err != nil {
@@ -83,7 +86,7 @@ func (s *Slots) Inspect(ctx context.Context, caller fsm.Caller, t ExistingToken)
 
 	var found Inspection
 	var from []string
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "slot.try-code", Object: "slot/" + n.Label,
+	act := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "slot.try-code", Object: "slot/" + n.Label,
 		Detail: fmt.Sprintf("token %s on node %s, to count its keys before a takeover", rec.Serial, s.h.Name())}
 	err = s.h.Acts.Do(ctx, act, func() (err error) {
 		found, from, err = s.countKeys(ctx, mod, rec, n.Code)
@@ -137,25 +140,25 @@ func (s *Slots) countKeys(ctx context.Context, mod *hsm.Module, rec seatRecord, 
 
 // checkOriginAccess refuses the count if the cluster would refuse the takeover, because the keys come from a slot in which the actor may
 // not work. The cluster cannot do that here, because only the login shows the origins.
-func checkOriginAccess(s *fsm.State, node string, rec seatRecord, from []string) error {
+func checkOriginAccess(s *state.State, node string, rec seatRecord, from []string) error {
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		origin := s.Slots[label]
 		if label == rec.Slot || !slices.Contains(from, origin.ID()) {
 			continue
 		}
-		if fsm.Authorize(s, rec.By, node, fsm.MayManageSlots, label) == nil && origin.Refuses(rec.By) == nil {
+		if state.Authorize(s, rec.By, node, model.MayManageSlots, label) == nil && origin.Refuses(rec.By) == nil {
 			continue
 		}
 
-		refusal := &fsm.Error{Code: fsm.Denied, Reason: "origin-of-others", Values: rec.By.Name + "\t" + label}
-		refusal.Message = fsm.Sentence(refusal.Reason, refusal.Values)
-		return s.ConcealRefusal(refusal, rec.By)
+		refusal := &model.Error{Code: model.Denied, Reason: "origin-of-others", Values: rec.By.Name + "\t" + label}
+		refusal.Message = model.Sentence(refusal.Reason, refusal.Values)
+		return views.ConcealRefusal(s, refusal, rec.By)
 	}
 	return nil
 }
 
 // showInspection adds to the review of a takeover how many keys can be copied, if its author has had them counted.
-func (s *Slots) showInspection(caller fsm.Caller, rec seatRecord) {
+func (s *Slots) showInspection(caller callers.Caller, rec seatRecord) {
 	s.mu.Lock()
 	found := s.inspections[inspectionKey{rec.token(), rec.By.String()}]
 	s.mu.Unlock()

@@ -7,7 +7,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/presets"
@@ -18,7 +19,7 @@ import (
 const Kept = presets.KeptMode
 
 // ModeOf returns the mode of a slot on a node as users see it.
-func ModeOf(mode string, f fsm.CodeFacts) string {
+func ModeOf(mode string, f model.CodeFacts) string {
 	if f.Kept {
 		return Kept
 	}
@@ -37,22 +38,22 @@ func ModeName(mode string) string {
 // clusterMode is the reverse of ModeOf.
 func clusterMode(mode string) (_ string, kept bool) {
 	if mode == Kept {
-		return fsm.Manual, true
+		return model.Manual, true
 	}
 	return mode, false
 }
 
 // isKept reports whether the seat is in kept mode.
-func (r *seatRecord) isKept() bool { return r.Mode == fsm.Manual && r.Code != nil }
+func (r *seatRecord) isKept() bool { return r.Mode == model.Manual && r.Code != nil }
 
 // opensAutomatically reports whether the node opens the slot after a restart.
-func (r *seatRecord) opensAutomatically() bool { return r.Mode == fsm.Generated || r.isKept() }
+func (r *seatRecord) opensAutomatically() bool { return r.Mode == model.Generated || r.isKept() }
 
 // setKept switches to kept mode. The token checks the code once.
-func (s *changer) setKept(ctx context.Context, caller fsm.Caller, t *seat, code []byte) error {
+func (s *changer) setKept(ctx context.Context, caller callers.Caller, t *seat, code []byte) error {
 	rec := s.recordOf(t)
 	switch {
-	case rec.Mode != fsm.Manual:
+	case rec.Mode != model.Manual:
 		return acts.Refuse("slot %q is in %s mode, so nobody else has its authentication code: switch it to manual mode first", rec.Slot, rec.Mode)
 	case len(code) == 0:
 		return acts.Refuse("enter the current authentication code of slot %q", rec.Slot)
@@ -114,7 +115,7 @@ func (s *opener) setStored(t *seat, sealed []byte) error {
 	defer s.Nudge()
 	return s.update(t, func() {
 		since := t.rec.CodeSince
-		t.rec.set(fsm.Manual, sealed)
+		t.rec.set(model.Manual, sealed)
 		t.rec.CodeSince = since
 		if !t.open {
 			t.reason = waitingReason(t.rec)

@@ -12,7 +12,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -194,8 +196,8 @@ func (s *reporter) reportRemovals(ctx context.Context) {
 			return
 		}
 
-		_, err := s.h.Cluster.Apply(ctx, &fsm.LeaveSlot{Slot: r.Slot, Serial: r.Serial}, s.h.Self())
-		if err == nil || errors.Is(err, fsm.Behind) || errors.Is(err, fsm.NotFound) { // the cluster may never have known the seat
+		_, err := s.h.Cluster.Apply(ctx, &commands.LeaveSlot{Slot: r.Slot, Serial: r.Serial}, s.h.Self())
+		if err == nil || errors.Is(err, model.Behind) || errors.Is(err, model.NotFound) { // the cluster may never have known the seat
 			r.Told = true
 			err = nil
 			if r.hasOnlyCode() {
@@ -212,7 +214,7 @@ func (s *reporter) reportRemovals(ctx context.Context) {
 
 // noticeDeleted restarts a module that still shows a token with the label of a new slot, although the HSM's own tool has deleted that
 // token.
-func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, caller fsm.Caller, label string) error {
+func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, caller callers.Caller, label string) error {
 	shows := func(info hsm.Info) bool {
 		return slices.ContainsFunc(info.Tokens, func(t hsm.TokenInfo) bool { return t.Initialized && t.Label == label })
 	}
@@ -223,7 +225,7 @@ func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, caller fsm.C
 	if now, err := mod.Fresh(ctx); err != nil || shows(now) {
 		return err
 	}
-	reload := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "slot/" + label,
+	reload := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.reload", Object: "slot/" + label,
 		Detail: "module " + mod.Name() + ", to notice that the token was deleted"}
 	return s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) })
 }
@@ -257,7 +259,7 @@ func (s *Slots) keptToken(ctx context.Context, mod *hsm.Module, n NewSlot) (kept
 func (s *Slots) checkTakeBack(kept seatRecord, n NewSlot) error {
 	me := s.h.Name()
 	switch {
-	case n.Mode == fsm.Generated:
+	case n.Mode == model.Generated:
 		return nil
 	case n.Serial != "":
 		return acts.Refuse("only node %s knows the authentication code of token %s, from its earlier slot: "+
@@ -268,7 +270,7 @@ func (s *Slots) checkTakeBack(kept seatRecord, n NewSlot) error {
 }
 
 // showRefusedCode adds to the review that taking a token back tries a code which it has refused.
-func showRefusedCode(caller fsm.Caller, kept seatRecord) {
+func showRefusedCode(caller callers.Caller, kept seatRecord) {
 	if !kept.Refused {
 		return
 	}
@@ -297,7 +299,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	defer clear(code)
 
 	rec.Label = kept.Label
-	rec.Mode = fsm.Generated
+	rec.Mode = model.Generated
 	rec.Code = sealed
 	rec.CodeSince = kept.CodeSince
 	rec.Officer = kept.Officer // if the cluster has refused the seat, only this record has the SO PIN
@@ -314,7 +316,7 @@ func (s *Slots) takeBack(ctx context.Context, mod *hsm.Module, kept, rec seatRec
 	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
-	if n.Mode == fsm.Generated {
+	if n.Mode == model.Generated {
 		return s.begin(ctx, rec, code, nil)
 	}
 	return s.begin(ctx, rec, code, func(t *seat) error { return s.toManual(ctx, t, nil, n.Code) })

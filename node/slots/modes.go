@@ -9,13 +9,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
 )
 
 // ChangeCode replaces the code of a manual slot. The token checks the old one, once.
-func (s *changer) ChangeCode(ctx context.Context, caller fsm.Caller, label string, old, code []byte) error {
+func (s *changer) ChangeCode(ctx context.Context, caller callers.Caller, label string, old, code []byte) error {
 	defer clear(old)
 	defer clear(code)
 	t, unlock, err := s.lockCode(ctx, label)
@@ -29,7 +30,7 @@ func (s *changer) ChangeCode(ctx context.Context, caller fsm.Caller, label strin
 		return acts.Refuse("node %s stores the authentication code of slot %q and does not change it: "+
 			"change it with the HSM's own tool and enter the new one here in stored mode, or switch the slot to manual mode first", s.h.Name(), label)
 	}
-	if rec.Mode != fsm.Manual {
+	if rec.Mode != model.Manual {
 		return acts.Refuse("the authentication code of slot %q is generated: to choose one, switch the slot to manual mode", label)
 	}
 	if err := tokens.CheckCode(code, rec.MinCode, rec.MaxCode); err != nil {
@@ -42,7 +43,7 @@ func (s *changer) ChangeCode(ctx context.Context, caller fsm.Caller, label strin
 	if err := s.checkSlotCanChangeCode(rec); err != nil {
 		return err
 	}
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "slot.change-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "slot.change-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error { return s.changeManual(ctx, t, old, code) })
 }
 
@@ -61,7 +62,7 @@ func (s *changer) changeManual(ctx context.Context, t *seat, old, code []byte) e
 	}
 
 	s.h.Fault("code: set on the token")
-	if err := s.update(t, func() { t.rec.set(fsm.Manual, nil) }); err != nil {
+	if err := s.update(t, func() { t.rec.set(model.Manual, nil) }); err != nil {
 		return err
 	}
 
@@ -79,7 +80,7 @@ type SameModeError struct {
 
 func (e SameModeError) Error() string {
 	text := fmt.Sprintf("slot %q is already in %s mode", e.Slot, ModeName(e.Mode))
-	if e.Mode == fsm.Generated {
+	if e.Mode == model.Generated {
 		text += `; if another program has changed its code, run "keyferry slots check-code" first`
 	}
 	return text
@@ -90,11 +91,11 @@ func (e SameModeError) Error() string {
 // For generated mode, code is ignored. A slot that is already in that mode gets a new code if its stored one was refused.
 // For manual mode, code is the new code, and old is needed only if the stored code is no longer the token's.
 // A shared slot can be switched with old, too: if another program has changed the code, the custodians cannot open the token.
-func (s *changer) SetMode(ctx context.Context, caller fsm.Caller, label, mode string, old, code []byte) error {
+func (s *changer) SetMode(ctx context.Context, caller callers.Caller, label, mode string, old, code []byte) error {
 	defer clear(old)
 	defer clear(code)
-	if mode != fsm.Generated && mode != fsm.Manual && mode != Kept {
-		return acts.Refuse("a slot's mode is %q, %q or %q, not %q", fsm.Generated, fsm.Manual, Kept, acts.Clipped(mode))
+	if mode != model.Generated && mode != model.Manual && mode != Kept {
+		return acts.Refuse("a slot's mode is %q, %q or %q, not %q", model.Generated, model.Manual, Kept, acts.Clipped(mode))
 	}
 
 	t, unlock, err := s.lockCode(ctx, label)
@@ -107,7 +108,7 @@ func (s *changer) SetMode(ctx context.Context, caller fsm.Caller, label, mode st
 	switch {
 	case mode == Kept:
 		return s.setKept(ctx, caller, t, old)
-	case mode == fsm.Manual && rec.isKept() && len(code) == 0: // users already know the code
+	case mode == model.Manual && rec.isKept() && len(code) == 0: // users already know the code
 		return s.switchMode(ctx, caller, label, mode, "", func() error {
 			err := s.setStored(t, nil)
 			if err == nil {
@@ -117,25 +118,25 @@ func (s *changer) SetMode(ctx context.Context, caller fsm.Caller, label, mode st
 		})
 	}
 
-	if rec.Mode == fsm.Shared && len(old) == 0 {
+	if rec.Mode == model.Shared && len(old) == 0 {
 		return acts.Refuse("slot %q is shared: its custodians have to agree to another mode. "+
 			"If another program has changed the authentication code of the token, enter its current code", label)
 	}
-	if rec.Mode == mode && !rec.isKept() && !(mode == fsm.Generated && rec.Refused) {
+	if rec.Mode == mode && !rec.isKept() && !(mode == model.Generated && rec.Refused) {
 		return acts.Refusing(SameModeError{Slot: label, Mode: mode, Settled: rec.Pending == nil})
 	}
 
-	if mode == fsm.Manual {
+	if mode == model.Manual {
 		if err := tokens.CheckCode(code, rec.MinCode, rec.MaxCode); err != nil {
 			return err
 		}
 	}
 
-	if len(old) == 0 && (mode == fsm.Generated || rec.Refused) {
+	if len(old) == 0 && (mode == model.Generated || rec.Refused) {
 		return acts.Refuse("enter the current authentication code of slot %q", label)
 	}
 
-	if mode == fsm.Generated {
+	if mode == model.Generated {
 		if err := s.checkCanGenerate(rec.Slot); err != nil {
 			return err
 		}
@@ -146,7 +147,7 @@ func (s *changer) SetMode(ctx context.Context, caller fsm.Caller, label, mode st
 	}
 
 	return s.switchMode(ctx, caller, label, mode, "", func() error {
-		if mode == fsm.Generated {
+		if mode == model.Generated {
 			return s.toGenerated(ctx, t, old)
 		}
 		return s.toManual(ctx, t, old, code)
@@ -154,8 +155,8 @@ func (s *changer) SetMode(ctx context.Context, caller fsm.Caller, label, mode st
 }
 
 // switchMode runs f as the audited act that changes the mode of a slot. more is appended to the act's detail.
-func (s *changer) switchMode(ctx context.Context, caller fsm.Caller, label, mode, more string, f func() error) error {
-	begin := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label,
+func (s *changer) switchMode(ctx context.Context, caller callers.Caller, label, mode, more string, f func() error) error {
+	begin := acts.Act{Caller: caller, Permission: model.MayManageCodes, Name: "slot.set-mode", Object: "slot/" + label,
 		Detail: "to " + mode + ", node " + s.h.Name() + more}.Begin("")
 	begin.Mode, begin.Kept = clusterMode(mode)
 	return s.h.Acts.DoAs(ctx, caller, begin, f)
@@ -195,7 +196,7 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 	}
 
 	s.h.Fault("code: set on the token")
-	if err := s.update(t, func() { t.rec.set(fsm.Generated, sealed) }); err != nil {
+	if err := s.update(t, func() { t.rec.set(model.Generated, sealed) }); err != nil {
 		return err
 	}
 
@@ -203,7 +204,7 @@ func (s *changer) toGenerated(ctx context.Context, t *seat, old []byte) error {
 	if err := s.useCode(ctx, t, code); err != nil {
 		return err
 	}
-	if rec.Mode == fsm.Generated && !rec.WentBack {
+	if rec.Mode == model.Generated && !rec.WentBack {
 		s.Nudge() // report the age of the new code
 		return nil
 	}
@@ -240,7 +241,7 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 
 	s.h.Fault("code: set on the token")
 	if err := s.update(t, func() {
-		t.rec.set(fsm.Manual, nil)
+		t.rec.set(model.Manual, nil)
 		t.reason = waitingReason(t.rec) // only a closed slot has a reason
 		if t.open {
 			t.reason = ""

@@ -11,7 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/progress"
@@ -26,7 +29,7 @@ import (
 type NewSlot struct {
 	Label  string `json:"label"`            // the label of the slot, up to 32 bytes; required
 	Module string `json:"module,omitempty"` // the PKCS#11 module; by default that of the token that comes back or was lost in a restore, or the first one
-	// Mode is required. It says who has the code: only the node (fsm.Generated), only users (fsm.Manual), or both ("kept", for
+	// Mode is required. It says who has the code: only the node (model.Generated), only users (model.Manual), or both ("kept", for
 	// an existing token, or for a new one in a slot that has such a token).
 	Mode   string `json:"mode"`
 	Code   []byte `json:"code,omitempty"`   // the code of a new token in manual or stored mode, or the current code of an existing token
@@ -34,8 +37,8 @@ type NewSlot struct {
 	// OrNew creates a token with the same code if another node has taken over the token that Serial names, and this node's HSM does not
 	// show it. So one request takes over a token on its node, and extends the slot on all others.
 	OrNew bool `json:"or_new,omitempty"`
-	// Sync selects how keys are copied if this creates the slot: fsm.Automatic, fsm.OnApproval or fsm.ByHand; see UsualSync.
-	// In the API, the default is fsm.Automatic, unless a policy requires approval for that or the token already has keys. A token
+	// Sync selects how keys are copied if this creates the slot: model.Automatic, model.OnApproval or model.ByHand; see UsualSync.
+	// In the API, the default is model.Automatic, unless a policy requires approval for that or the token already has keys. A token
 	// that comes back keeps the setting of its earlier slot.
 	Sync string `json:"sync,omitempty"`
 
@@ -64,31 +67,31 @@ const (
 
 // UsualMode returns the default mode of a new seat, given the seats of other nodes: if people have the code there, they have it here
 // too, and this node stores it only if all those nodes do. taken says that the seat takes an existing token, which keeps its code.
-func UsualMode(seats map[string]fsm.Seat, taken bool) string {
+func UsualMode(seats map[string]model.Seat, taken bool) string {
 	modes := map[string]bool{}
 	for _, seat := range seats {
 		modes[ModeOf(seat.Mode, seat.CodeFacts)] = true
 	}
 
 	switch {
-	case modes[fsm.Shared] && !taken:
-		return fsm.Shared
-	case modes[fsm.Shared], modes[fsm.Manual]:
-		return fsm.Manual
+	case modes[model.Shared] && !taken:
+		return model.Shared
+	case modes[model.Shared], modes[model.Manual]:
+		return model.Manual
 	case modes[Kept]:
 		return Kept
 	case taken:
-		return fsm.Manual
+		return model.Manual
 	}
-	return fsm.Generated
+	return model.Generated
 }
 
 // checkMode refuses a mode in which a slot cannot get a token.
-func checkMode(slot fsm.Slot, n NewSlot) error {
+func checkMode(slot model.Slot, n NewSlot) error {
 	label := n.Label
 	mode := n.Mode
 	switch mode {
-	case fsm.Generated, fsm.Manual:
+	case model.Generated, model.Manual:
 		return nil
 	case Kept:
 		if n.Serial != "" || HasStoredToken(slot) {
@@ -96,19 +99,19 @@ func checkMode(slot fsm.Slot, n NewSlot) error {
 		}
 		return acts.Refuse("stored mode is for tokens that exist and have an authentication code, and for further tokens of their slots: " +
 			"name one by its serial number, or choose generated mode")
-	case fsm.Shared:
+	case model.Shared:
 		return acts.Refuse("slot %q is shared by custodians, who cannot activate a new token yet: "+
 			"create it in manual mode, with an authentication code that you choose. "+
 			"Then set the custodians of the slot again, so that they can activate this token, too", acts.Clipped(label))
 	}
 
-	return acts.Refuse("a slot's mode is %q, %q or %q, not %q", fsm.Generated, fsm.Manual, Kept, acts.Clipped(mode))
+	return acts.Refuse("a slot's mode is %q, %q or %q, not %q", model.Generated, model.Manual, Kept, acts.Clipped(mode))
 }
 
 // Create gives this node a token in a slot: a new one, or an existing one by its serial number. The SO PIN of a new token is random
 // and discarded, so that nobody can use it to reset the user PIN. In a key domain, the SO PIN is kept instead, encrypted for the
 // backup key.
-func (s *Slots) Create(ctx context.Context, caller fsm.Caller, n NewSlot) error {
+func (s *Slots) Create(ctx context.Context, caller callers.Caller, n NewSlot) error {
 	defer clear(n.Code)
 	n.Label = strings.TrimSpace(n.Label)
 	return s.h.Jobs.Run(ctx, "create", "slot/"+n.Label, caller.Actor, func(ctx context.Context) error {
@@ -128,7 +131,7 @@ func (s *Slots) asJob(ctx context.Context, mod *hsm.Module, stage string) contex
 }
 
 // create is Create without the allowed purposes.
-func (s *Slots) create(ctx context.Context, caller fsm.Caller, n NewSlot) error {
+func (s *Slots) create(ctx context.Context, caller callers.Caller, n NewSlot) error {
 	mod, err := s.moduleFor(ctx, n)
 	if err != nil {
 		return err
@@ -146,7 +149,7 @@ func (s *Slots) create(ctx context.Context, caller fsm.Caller, n NewSlot) error 
 	}
 
 	rec := seatRecord{Slot: n.Label, Module: mod.Name(), Serial: n.Serial, Mode: n.Mode, By: caller.Actor, Sync: n.Sync}
-	if err := fsm.CheckLabel(n.Label); err != nil {
+	if err := model.CheckLabel(n.Label); err != nil {
 		return acts.Refusing(err)
 	}
 	if err := s.noticeDeleted(ctx, mod, caller, n.Label); err != nil {
@@ -229,14 +232,14 @@ func (s *Slots) moduleFor(ctx context.Context, n NewSlot) (*hsm.Module, error) {
 
 // Reclaim is Create for a token of a lost node, with the generated code from that node's backup. The token keeps the code, so that the
 // backup still opens it.
-func (s *Slots) Reclaim(ctx context.Context, caller fsm.Caller, n NewSlot) error {
-	n.Mode = fsm.Generated
+func (s *Slots) Reclaim(ctx context.Context, caller callers.Caller, n NewSlot) error {
+	n.Mode = model.Generated
 	n.reclaimed = true
 	return s.Create(ctx, caller, n)
 }
 
 // createAct returns the act that creates a seat. back says that only the node knows the code of its token.
-func createAct(rec seatRecord, back bool) *fsm.BeginAct {
+func createAct(rec seatRecord, back bool) *commands.BeginAct {
 	detail := "mode " + rec.Mode + ", module " + rec.Module
 	if rec.Serial != "" {
 		detail += ", token " + rec.Serial
@@ -244,7 +247,7 @@ func createAct(rec seatRecord, back bool) *fsm.BeginAct {
 	if back {
 		detail += ", whose authentication code only the node has stored"
 	}
-	create := acts.Act{Permission: fsm.MayManageSlots, Name: "slot.create", Object: "slot/" + rec.Slot, Detail: detail}.Begin("")
+	create := acts.Act{Permission: model.MayManageSlots, Name: "slot.create", Object: "slot/" + rec.Slot, Detail: detail}.Begin("")
 	create.Mode, create.Kept = clusterMode(rec.Mode)
 	create.Module = rec.Module
 	create.Token = rec.Serial
@@ -253,7 +256,7 @@ func createAct(rec seatRecord, back bool) *fsm.BeginAct {
 }
 
 // checkGuards refuses an authentication or synchronization mode that a new seat cannot have, or that lacks a confirmation.
-func (s *Slots) checkGuards(ctx context.Context, caller fsm.Caller, mod *hsm.Module, rec seatRecord, n NewSlot, back bool) error {
+func (s *Slots) checkGuards(ctx context.Context, caller callers.Caller, mod *hsm.Module, rec seatRecord, n NewSlot, back bool) error {
 	r := returnOf(s.h.State(), s.h.Name(), NewSlot{Label: rec.Slot, Module: rec.Module, Serial: rec.Serial}, back)
 	if err := s.checkSync(n, r.Sync); err != nil {
 		return err
@@ -261,7 +264,7 @@ func (s *Slots) checkGuards(ctx context.Context, caller fsm.Caller, mod *hsm.Mod
 	if err := s.checkCustody(caller, n, back || n.reclaimed || (n.Mode == Kept && wasKept(s.h.State(), rec))); err != nil {
 		return err
 	}
-	if n.Serial == "" || n.Mode != fsm.Generated {
+	if n.Serial == "" || n.Mode != model.Generated {
 		return nil
 	}
 	if err := checkCanChangeCode(ctx, mod); err != nil {
@@ -272,7 +275,7 @@ func (s *Slots) checkGuards(ctx context.Context, caller fsm.Caller, mod *hsm.Mod
 }
 
 // showNoSeal tells the review that a new token will not follow the settings of its slot. The cluster learns that only with the seat.
-func (s *Slots) showNoSeal(caller fsm.Caller, mod *hsm.Module, rec seatRecord) {
+func (s *Slots) showNoSeal(caller callers.Caller, mod *hsm.Module, rec seatRecord) {
 	if s.h.State().Labeled(rec.Slot).Sync.Seal && mod.Token(rec.Serial).Profile().NoSeal {
 		local.Show(caller, local.Consequence{Kind: local.Keys, Subject: "The token of " + s.h.Name(),
 			Text: "Its keys stay extractable despite the settings of the slot, because its HSM does not enforce CKA_EXTRACTABLE."})
@@ -280,7 +283,7 @@ func (s *Slots) showNoSeal(caller fsm.Caller, mod *hsm.Module, rec seatRecord) {
 }
 
 // wasKept reports whether the token of a new seat was last in that slot, in kept mode.
-func wasKept(s *fsm.State, rec seatRecord) bool {
+func wasKept(s *state.State, rec seatRecord) bool {
 	slot, token, _ := lastSlotOf(s, "", NewSlot{Label: rec.Slot, Module: rec.Module, Serial: rec.Serial})
 	return slot.Label == rec.Slot && token.Kept
 }
@@ -296,7 +299,7 @@ func (s *Slots) checkLabelFree(label string) error {
 	case looking:
 		return acts.Refuse("creating slot %q was interrupted, and node %s is checking whether its token exists: try again in a moment", label, s.h.Name())
 	case taken:
-		return acts.Refusing(&fsm.Error{Code: fsm.Conflict, Message: fmt.Sprintf("node %s already has a slot %q", s.h.Name(), label)})
+		return acts.Refusing(&model.Error{Code: model.Conflict, Message: fmt.Sprintf("node %s already has a slot %q", s.h.Name(), label)})
 	case slices.ContainsFunc(s.leftIn(label), func(r seatRecord) bool { return !r.Told }):
 		s.Nudge()
 		return acts.Refuse("slot %q was removed from node %s, and the cluster does not know that yet: try again in a moment", label, s.h.Name())
@@ -308,8 +311,8 @@ func (s *Slots) checkLabelFree(label string) error {
 // checkCustody requires a confirmation before this node stores a code that users have, or opens a slot alone that people must open on
 // other nodes. If an approval policy covers that, it refuses: the user has to create the slot in manual mode, and then request the
 // switch. same says that the token returns with its earlier mode and code, so there is no switch to approve.
-func (s *Slots) checkCustody(caller fsm.Caller, n NewSlot, same bool) error {
-	if n.Mode == fsm.Manual {
+func (s *Slots) checkCustody(caller callers.Caller, n NewSlot, same bool) error {
+	if n.Mode == model.Manual {
 		return nil
 	}
 
@@ -320,13 +323,13 @@ func (s *Slots) checkCustody(caller fsm.Caller, n NewSlot, same bool) error {
 	if n.Serial == "" && len(guards) == 0 && !v.Guarded() {
 		return nil
 	}
-	if !same && (state.Covers(n.Label, "slot.set-mode") || (n.Serial != "" && n.Mode == fsm.Generated && state.Covers(n.Label, "slot.change-code"))) {
+	if !same && (state.Covers(n.Label, "slot.set-mode") || (n.Serial != "" && n.Mode == model.Generated && state.Covers(n.Label, "slot.change-code"))) {
 		return acts.Refuse("a policy requires approval for who has the authentication code of a slot: "+
 			"create slot %q in manual mode, then request %s mode", n.Label, ModeName(n.Mode))
 	}
 
 	var list []local.Consequence
-	if n.Serial != "" && n.Mode == fsm.Generated && !n.reclaimed {
+	if n.Serial != "" && n.Mode == model.Generated && !n.reclaimed {
 		who := "Keyferry knows of no application that uses it: find out whether there is one"
 		if apps := AppsOf(state, n.Label, me); len(apps) > 0 {
 			who = "Applications that use the slot here: " + strings.Join(apps, ", ")
@@ -356,9 +359,9 @@ func (s *Slots) checkCustody(caller fsm.Caller, n NewSlot, same bool) error {
 }
 
 // guardedOn lists the other nodes on which the slot is not in generated mode, by name.
-func guardedOn(s *fsm.State, label, me string) (nodes []string) {
+func guardedOn(s *state.State, label, me string) (nodes []string) {
 	for name, seat := range s.Slots[label].Seats {
-		if name != me && seat.Mode != fsm.Generated {
+		if name != me && seat.Mode != model.Generated {
 			nodes = append(nodes, name)
 		}
 	}
@@ -372,10 +375,10 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	defer s.adopting.Unlock()
 
 	mode := rec.Mode
-	rec.Mode = fsm.Manual // a user knows the token's code until it is changed
-	if n.reclaimed {      // the code from the backup is stored unchanged
+	rec.Mode = model.Manual // a user knows the token's code until it is changed
+	if n.reclaimed {        // the code from the backup is stored unchanged
 		mode = Kept
-		rec.Mode = fsm.Generated
+		rec.Mode = model.Generated
 	}
 
 	token := mod.Token(rec.Serial)
@@ -384,7 +387,7 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	}
 
 	switch mode {
-	case fsm.Generated:
+	case model.Generated:
 		if err := s.checkCanAdopt(ctx, token, rec.Slot); err != nil {
 			return errors.Join(err, token.Logout(ctx))
 		}
@@ -398,7 +401,7 @@ func (s *Slots) adopt(ctx context.Context, mod *hsm.Module, rec seatRecord, n Ne
 	if err := s.inspectKeys(ctx, token, &rec, n); err != nil {
 		return err
 	}
-	if mode != fsm.Generated {
+	if mode != model.Generated {
 		return s.begin(ctx, rec, n.Code, nil)
 	}
 	return s.begin(ctx, rec, n.Code, func(t *seat) error { return s.toGenerated(ctx, t, n.Code) })
@@ -441,7 +444,7 @@ func (s *Slots) Shown(ctx context.Context, module, serial string) int {
 
 // showImmediateCopy adds to the review that the keys of an existing token would be copied immediately, and reports whether it has. The
 // review cannot list them, because only the act logs in to the token.
-func (s *Slots) showImmediateCopy(caller fsm.Caller, rec seatRecord) bool {
+func (s *Slots) showImmediateCopy(caller callers.Caller, rec seatRecord) bool {
 	to := GoAtOnce(s.h.State(), rec.Slot, s.h.Name(), rec.Serial)
 	if rec.Serial == "" || len(to) == 0 {
 		return false
@@ -476,14 +479,14 @@ func (s *Slots) checkImmediateCopy(rec seatRecord, n NewSlot, prints []string, s
 	}
 	return local.Refusal(local.Consequence{Field: "send_keys", Confirmed: n.SendKeys, Text: fmt.Sprintf("Keys of slot %s are synchronized automatically: "+
 		"%s of this token would be copied to %s at once. To release them one by one, set the synchronization mode to %q first",
-		rec.Slot, which, coverage.ListOf(to), fsm.OnApproval)})
+		rec.Slot, which, coverage.ListOf(to), model.OnApproval)})
 }
 
 // GoAtOnce returns the nodes to which keys would be copied at once, without anybody releasing them. from is the node that has the
 // keys, and serial its token. Nodes that see the same token are omitted.
-func GoAtOnce(s *fsm.State, label, from, serial string) (nodes []string) {
+func GoAtOnce(s *state.State, label, from, serial string) (nodes []string) {
 	slot := s.Slots[label]
-	if slot.Sync.Mode != fsm.Automatic || !slot.Takes(from) {
+	if slot.Sync.Mode != model.Automatic || !slot.Takes(from) {
 		return nil
 	}
 	same := withToken(slot, serial)
@@ -491,7 +494,7 @@ func GoAtOnce(s *fsm.State, label, from, serial string) (nodes []string) {
 }
 
 // withToken lists the nodes whose token in a slot has a serial number, by name.
-func withToken(slot fsm.Slot, serial string) (nodes []string) {
+func withToken(slot model.Slot, serial string) (nodes []string) {
 	for name, seat := range slot.Seats {
 		if seat.Serial == serial {
 			nodes = append(nodes, name)
@@ -503,39 +506,39 @@ func withToken(slot fsm.Slot, serial string) (nodes []string) {
 
 // UsualSync returns the default synchronization mode of a new slot: automatic, unless a policy requires approval for that. It
 // returns "" for an existing or removed slot.
-func UsualSync(s *fsm.State, label string) string {
+func UsualSync(s *state.State, label string) string {
 	if s.Labeled(strings.TrimSpace(label)).Label != "" {
 		return ""
 	}
 	if s.GuardsTravel() {
-		return fsm.ByHand
+		return model.ByHand
 	}
-	return fsm.Automatic
+	return model.Automatic
 }
 
 // checkSync refuses a synchronization mode that the new seat cannot set. remembered is the policy of a removed slot that returns.
-func (s *Slots) checkSync(n NewSlot, remembered *fsm.SyncPolicy) error {
+func (s *Slots) checkSync(n NewSlot, remembered *model.SyncPolicy) error {
 	switch n.Sync {
 	case "":
 		return nil
-	case fsm.Automatic, fsm.OnApproval, fsm.ByHand:
+	case model.Automatic, model.OnApproval, model.ByHand:
 	default:
-		return acts.Refuse("the synchronization mode is %q, %q or %q, not %q", fsm.Automatic, fsm.OnApproval, fsm.ByHand, acts.Clipped(n.Sync))
+		return acts.Refuse("the synchronization mode is %q, %q or %q, not %q", model.Automatic, model.OnApproval, model.ByHand, acts.Clipped(n.Sync))
 	}
 
 	state := s.h.State()
 	slot, there := state.Slots[n.Label]
-	switch is := cmp.Or(slot.Sync.Mode, fsm.ByHand); {
+	switch is := cmp.Or(slot.Sync.Mode, model.ByHand); {
 	case there && is != n.Sync:
 		return acts.Refuse("slot %q already exists on other nodes, with the synchronization mode %q: "+
 			"create it here without choosing one, then change that for all nodes", n.Label, is)
 	case there || (!state.GuardsTravel() && len(state.Labeled(n.Label).Policies) == 0):
 	case remembered != nil:
-		if was := cmp.Or(remembered.Mode, fsm.ByHand); was != n.Sync {
+		if was := cmp.Or(remembered.Mode, model.ByHand); was != n.Sync {
 			return acts.Refuse("slot %q comes back with the synchronization mode %q, and changing that requires approval: "+
 				"create it without choosing one, then request another one", n.Label, was)
 		}
-	case n.Sync != fsm.ByHand:
+	case n.Sync != model.ByHand:
 		return acts.Refuse("a policy requires approval for automatic synchronization: " +
 			"create the slot with synchronization by package file, then request the change")
 	}

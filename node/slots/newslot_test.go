@@ -3,29 +3,29 @@ package slots
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestUsualMode(t *testing.T) {
-	seats := func(modes ...string) map[string]fsm.Seat {
-		m := map[string]fsm.Seat{}
+	seats := func(modes ...string) map[string]model.Seat {
+		m := map[string]model.Seat{}
 		for i, mode := range modes {
 			recorded, kept := clusterMode(mode)
-			m[string(rune('a'+i))] = fsm.Seat{Mode: recorded, CodeFacts: fsm.CodeFacts{Kept: kept}}
+			m[string(rune('a'+i))] = model.Seat{Mode: recorded, CodeFacts: model.CodeFacts{Kept: kept}}
 		}
 		return m
 	}
 
 	for _, c := range []struct {
-		seats map[string]fsm.Seat
+		seats map[string]model.Seat
 		taken bool
 		want  string
 	}{
-		{nil, false, fsm.Generated}, {nil, true, fsm.Manual},
-		{seats(fsm.Generated), false, fsm.Generated}, {seats(fsm.Generated), true, fsm.Manual},
-		{seats(fsm.Generated, fsm.Manual), false, fsm.Manual}, {seats(fsm.Manual, fsm.Shared, fsm.Generated), false, fsm.Shared},
-		{seats(fsm.Shared), true, fsm.Manual},
-		{seats(Kept), false, Kept}, {seats(Kept, fsm.Generated), true, Kept}, {seats(Kept, fsm.Manual), false, fsm.Manual},
+		{nil, false, model.Generated}, {nil, true, model.Manual},
+		{seats(model.Generated), false, model.Generated}, {seats(model.Generated), true, model.Manual},
+		{seats(model.Generated, model.Manual), false, model.Manual}, {seats(model.Manual, model.Shared, model.Generated), false, model.Shared},
+		{seats(model.Shared), true, model.Manual},
+		{seats(Kept), false, Kept}, {seats(Kept, model.Generated), true, Kept}, {seats(Kept, model.Manual), false, model.Manual},
 	} {
 		if got := UsualMode(c.seats, c.taken); got != c.want {
 			t.Errorf("%v, taken %v: %s, not %s", c.seats, c.taken, got, c.want)

@@ -9,16 +9,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // UsesObstacle returns why an actor cannot set the allowed purposes while creating a slot, or "".
-func (s *Slots) UsesObstacle(actor fsm.Actor) string {
-	switch state, set := s.h.State(), new(fsm.SetPartition); {
-	case fsm.Authorize(state, actor, s.h.Name(), fsm.MayManageCodes, "") != nil:
+func (s *Slots) UsesObstacle(actor model.Actor) string {
+	switch current, set := s.h.State(), new(commands.SetPartition); {
+	case state.Authorize(current, actor, s.h.Name(), model.MayManageCodes, "") != nil:
 		return "that needs a security officer"
-	case state.Covers("", set.Kind()):
+	case current.Covers("", set.Kind()):
 		return "a policy requires approval for that"
 	}
 	return ""
@@ -26,14 +29,14 @@ func (s *Slots) UsesObstacle(actor fsm.Actor) string {
 
 // createWithUses creates a slot, and sets its allowed purposes. It checks the purposes first, because the creation of a token cannot
 // be undone.
-func (s *Slots) createWithUses(ctx context.Context, caller fsm.Caller, n NewSlot) error {
+func (s *Slots) createWithUses(ctx context.Context, caller callers.Caller, n NewSlot) error {
 	if why := s.UsesObstacle(caller.Actor); why != "" {
 		return acts.Refuse("create the slot without allowed purposes, and have them set afterwards: %s", why)
 	}
 
 	for _, use := range n.Uses {
-		if !slices.Contains(fsm.Uses(), use) {
-			return acts.Refuse("there is no purpose %q: choose from %s", acts.Clipped(use), strings.Join(fsm.Uses(), ", "))
+		if !slices.Contains(model.Uses(), use) {
+			return acts.Refuse("there is no purpose %q: choose from %s", acts.Clipped(use), strings.Join(model.Uses(), ", "))
 		}
 	}
 
@@ -47,12 +50,12 @@ func (s *Slots) createWithUses(ctx context.Context, caller fsm.Caller, n NewSlot
 }
 
 // setFirstUses sets the allowed purposes of a new slot. Another node that creates the slot at the same time may set the same ones first.
-func (s *Slots) setFirstUses(ctx context.Context, caller fsm.Caller, label string, uses []string) error {
+func (s *Slots) setFirstUses(ctx context.Context, caller callers.Caller, label string, uses []string) error {
 	uses = slices.Compact(slices.Sorted(slices.Values(uses)))
-	_, err := s.SetPartition(ctx, caller, &fsm.SetPartition{Slot: label, Uses: uses, Accounts: fsm.AllAccounts, Replaces: new(uint64)})
+	_, err := s.SetPartition(ctx, caller, &commands.SetPartition{Slot: label, Uses: uses, Accounts: model.AllAccounts, Replaces: new(uint64)})
 
 	current := slices.Sorted(slices.Values(s.h.State().Slots[label].Partition.Uses))
-	if err == nil || (errors.Is(err, fsm.Changed) && slices.Equal(current, uses)) {
+	if err == nil || (errors.Is(err, model.Changed) && slices.Equal(current, uses)) {
 		return nil
 	}
 	return fmt.Errorf("the slot was created, but its allowed purposes are not set: %w", err)

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -12,16 +12,16 @@ import (
 func TestPurposesThatAnotherNodeHasJustSet(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.create(fsm.Generated, "web")
+	m.create(model.Generated, "web")
 
 	for range 2 {
-		if err := m.setFirstUses(t.Context(), nodetest.Console, "web", []string{fsm.UseOther, fsm.UseNewOther}); err != nil {
+		if err := m.setFirstUses(t.Context(), nodetest.Console, "web", []string{model.UseOther, model.UseNewOther}); err != nil {
 			t.Fatalf("the same purposes: %v", err)
 		}
 	}
 
-	err := m.setFirstUses(t.Context(), nodetest.Console, "web", []string{fsm.UseCA})
-	if !errors.Is(err, fsm.Changed) {
+	err := m.setFirstUses(t.Context(), nodetest.Console, "web", []string{model.UseCA})
+	if !errors.Is(err, model.Changed) {
 		t.Errorf("other purposes: %v", err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/members/nodekey"
@@ -46,7 +46,7 @@ func newMachine(t testing.TB) *machine {
 	}
 
 	m.around = Around{Module: func(string) (*hsm.Module, error) { return mod, nil }, Sealer: key, Identity: newSigner(t), Changed: func() {},
-		Wrapping: func(context.Context, string, string) fsm.Wrapping { return fsm.Wrapping{} }, CodeChanged: func(context.Context, string) {}}
+		Wrapping: func(context.Context, string, string) model.Wrapping { return model.Wrapping{} }, CodeChanged: func(context.Context, string) {}}
 	m.Slots = New(h, m.around)
 	running.Store(m.Slots)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -76,7 +76,7 @@ func (m *machine) opened(label string) View {
 	m.t.Helper()
 	nodetest.Eventually(m.t, label+" is open", func() bool {
 		v, err := m.One(label)
-		return err == nil && v.State == fsm.Active
+		return err == nil && v.State == model.Active
 	})
 	v, err := m.One(label)
 	if err != nil {

@@ -10,7 +10,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -22,7 +25,8 @@ var errOrigins = acts.Refuse("the token has keys of other slots, so the action h
 const maxAttempts = 5
 
 // runAdoption runs the act that puts an existing token into a slot. f gets the record of the seat, with the origins that were authorized.
-func (s *Slots) runAdoption(ctx context.Context, caller fsm.Caller, create *fsm.BeginAct, rec seatRecord, n NewSlot, f func(seatRecord) error) (err error) {
+func (s *Slots) runAdoption(ctx context.Context, caller callers.Caller, create *commands.BeginAct, rec seatRecord, n NewSlot,
+	f func(seatRecord) error) (err error) {
 	var prints []string
 	requested := s.requested(rec)
 	// Start with the keys that the earlier attempt found, so that the act is the one that was approved. Check the confirmation before
@@ -37,7 +41,7 @@ func (s *Slots) runAdoption(ctx context.Context, caller fsm.Caller, create *fsm.
 
 	for attempt := range maxAttempts {
 		rec.From = origins(s.h.State(), rec, prints)
-		create.From = fsm.ListOf(rec.From...)
+		create.From = model.ListOf(rec.From...)
 		if err = s.h.Acts.DoAs(ctx, caller, create, func() error { return f(rec) }); !errors.Is(err, errOrigins) {
 			if attempt > 0 {
 				return s.explainRetry(err, requested)
@@ -53,8 +57,8 @@ func (s *Slots) runAdoption(ctx context.Context, caller fsm.Caller, create *fsm.
 // explainRetry adds an explanation to an error that asks for approval: the keys that the login revealed have made the approval
 // necessary. second says that there was an earlier request. Other errors are returned unchanged.
 func (s *Slots) explainRetry(err error, second bool) error {
-	e, ok := errors.AsType[*fsm.Error](err)
-	if !ok || e.Code != fsm.NeedsApproval {
+	e, ok := errors.AsType[*model.Error](err)
+	if !ok || e.Code != model.NeedsApproval {
 		return err
 	}
 
@@ -76,7 +80,7 @@ func (s *Slots) requested(rec seatRecord) bool {
 	state := s.h.State()
 	me := s.h.Name()
 	for _, a := range state.Approvals {
-		if a.Act == "slot.create" && a.Slot == rec.Slot && a.Node == me && a.StateAt(s.h.Now()) == fsm.ApprovalWaiting && state.AskedBy(a, rec.By, me) {
+		if a.Act == "slot.create" && a.Slot == rec.Slot && a.Node == me && a.StateAt(s.h.Now()) == model.ApprovalWaiting && state.AskedBy(a, rec.By, me) {
 			return true
 		}
 	}
@@ -85,7 +89,7 @@ func (s *Slots) requested(rec seatRecord) bool {
 
 // origins returns the sorted IDs of the slots that the token of a seat comes from, and that the keys with the fingerprints in prints
 // come from.
-func origins(s *fsm.State, rec seatRecord, prints []string) []string {
+func origins(s *state.State, rec seatRecord, prints []string) []string {
 	ids := s.Origins(rec.Slot, prints)
 	for _, slot := range slotsWithHistory(s) {
 		if _, left := formerToken(slot, rec.Module, rec.Serial); left && slot.Label == rec.Slot {
@@ -104,7 +108,7 @@ func (s *Slots) checkOrigins(rec seatRecord, prints []string) error {
 }
 
 // cacheKeys caches the fingerprints of a token's keys, and returns them.
-func (s *table) cacheKeys(rec seatRecord, keys map[string]fsm.Held) []string {
+func (s *table) cacheKeys(rec seatRecord, keys map[string]model.Held) []string {
 	prints := slices.Collect(maps.Keys(keys))
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,7 +126,7 @@ func (s *table) cachedKeys(rec seatRecord) (prints []string, seen bool) {
 
 // checkUnrelated refuses to put the keys of an unrelated token under the label of a removed slot that makes keys non-extractable,
 // because that change cannot be undone.
-func checkUnrelated(s *fsm.State, rec seatRecord, prints []string) error {
+func checkUnrelated(s *state.State, rec seatRecord, prints []string) error {
 	slot := s.Labeled(rec.Slot)
 	if _, removed := s.Removed[slot.ID()]; !removed || !slot.Sync.Seal || len(prints) == 0 || slices.Contains(rec.From, slot.ID()) {
 		return nil

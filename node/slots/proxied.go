@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/local"
 )
 
 // showChosenHSM adds to the review which HSM gets a new token, if the module is a proxy for several kinds. The first one with an empty
 // PKCS#11 slot is often a SoftHSM that happens to be installed.
-func showChosenHSM(caller fsm.Caller, mod *hsm.Module, free hsm.TokenInfo) {
+func showChosenHSM(caller callers.Caller, mod *hsm.Module, free hsm.TokenInfo) {
 	if !mod.Mixed() {
 		return
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -20,7 +20,7 @@ func TestReviewNamesTheHSMBehindAProxy(t *testing.T) {
 
 		mod := hsmtest.Start(t, hsmtest.P11KitProxy(t, t.TempDir(), behind...))
 		caller, review := nodetest.Consenting(nodetest.Console)
-		if err := new(Slots).resolveToken(t.Context(), caller, mod, &seatRecord{}, NewSlot{Label: "ca", Mode: fsm.Generated}); err != nil {
+		if err := new(Slots).resolveToken(t.Context(), caller, mod, &seatRecord{}, NewSlot{Label: "ca", Mode: model.Generated}); err != nil {
 			t.Fatal(err)
 		}
 

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/progress"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -237,7 +237,7 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 		t.attested = time.Time{}
 	}
 
-	due := s.around.Identity.Open() && t.state == fsm.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
+	due := s.around.Identity.Open() && t.state == model.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
 	rec := t.rec
 	if due {
 		t.attested = now
@@ -261,7 +261,7 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if t.state == fsm.Active {
+	if t.state == model.Active {
 		t.reason = reason
 	}
 }

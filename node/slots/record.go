@@ -8,7 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -20,8 +21,8 @@ type seatRecord struct {
 	Serial string // hsm.TokenInfo.Serial; empty while the token is being created
 	Label  string // the label of the token; empty in older records, where the token has the label of the slot
 
-	// Mode says who has the code: only the node (fsm.Generated), users (fsm.Manual), or custodians together (fsm.Shared).
-	// Kept mode has no value of its own here: it is fsm.Manual with a Code. See isKept.
+	// Mode says who has the code: only the node (model.Generated), users (model.Manual), or custodians together (model.Shared).
+	// Kept mode has no value of its own here: it is model.Manual with a Code. See isKept.
 	Mode string
 	// Code is the sealed code. The node stores one only in generated and in kept mode.
 	Code []byte
@@ -50,7 +51,7 @@ type seatRecord struct {
 	Heard time.Time
 
 	// By is who created the seat. The node reports the seat to the cluster in that actor's name.
-	By fsm.Actor
+	By model.Actor
 	// From has the IDs of the slots that the token and its keys came from: see origins.go.
 	From []string `json:",omitempty"`
 	// Told is true once the replicated state has the seat with its current mode. In the record of a removed token, it is true
@@ -61,13 +62,13 @@ type seatRecord struct {
 	// Receiver is the node's signed statement of the public keys for which other nodes encrypt packages: see receiving.go.
 	Receiver string
 	// Officer is the encrypted SO PIN of a token that was created for a key domain. It is cleared when Told is set.
-	Officer fsm.Officer `json:",omitzero"`
+	Officer model.Officer `json:",omitzero"`
 
-	fsm.Wrapping     // how the token wraps and unwraps keys
-	MinCode      int // the shortest code that the token accepts
-	MaxCode      int // the longest code that the token accepts
+	model.Wrapping     // how the token wraps and unwraps keys
+	MinCode        int // the shortest code that the token accepts
+	MaxCode        int // the longest code that the token accepts
 
-	// Generation is the number of the shared code that the token has: see fsm.Split.
+	// Generation is the number of the shared code that the token has: see model.Split.
 	Generation int
 	// Next is the generation of a new shared code that the token may already have. Like Pending, it is stored before the change.
 	// Only the custodians can rebuild that code, and so find out whether the token has it.
@@ -85,22 +86,22 @@ type seatRecord struct {
 	// state that it gets instead may lack what the old one knew of the token. The remaining fields preserve that: see carry.go.
 
 	// Carried is a copy of what the replicated state has to open the token: shares, domain key and SO PIN, all encrypted.
-	Carried *fsm.CarrySeat `json:",omitempty"`
+	Carried *commands.CarrySeat `json:",omitempty"`
 	// Returns is set while Carried comes from the old state or from a backup, and is not yet merged into the current state.
 	Returns bool `json:",omitempty"`
 	// Forked is when the old state diverged from the current one, or zero if that is not known.
 	Forked time.Time `json:",omitzero"`
 	// Restrictions are those of the slot in the old state. They are cleared when Told is set.
-	Restrictions *fsm.Restrictions `json:",omitempty"`
-	// Purposes has the purposes (fsm.Held.Use) of the token's keys in the old state, by fingerprint.
+	Restrictions *model.Restrictions `json:",omitempty"`
+	// Purposes has the purposes (model.Held.Use) of the token's keys in the old state, by fingerprint.
 	Purposes map[string]string `json:",omitempty"`
 }
 
 // facts returns what the cluster is told about the code. The caller holds table.mu.
-func (t *seat) facts() fsm.CodeFacts {
+func (t *seat) facts() model.CodeFacts {
 	r := &t.rec
-	return fsm.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.isKept(),
-		NoToken: (t.noToken || t.missing) && t.state == fsm.Down}
+	return model.CodeFacts{CodeSince: r.CodeSince, CodeRefused: r.Refused, Opened: r.Opened, OpenedBy: r.OpenedBy, ClosedBy: r.ClosedBy, Kept: r.isKept(),
+		NoToken: (t.noToken || t.missing) && t.state == model.Down}
 }
 
 // set records that the token has a new code, and ends any change in progress. sealed is the code, or nil if the node stores none.
@@ -127,7 +128,7 @@ func (r *seatRecord) set(mode string, sealed []byte) {
 
 // share records that the token has the shared code of a generation.
 func (r *seatRecord) share(generation int) {
-	r.set(fsm.Shared, nil)
+	r.set(model.Shared, nil)
 	r.Generation = generation
 	r.Told = false
 }

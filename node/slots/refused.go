@@ -7,18 +7,18 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
 // isFinal reports whether the cluster has certainly not applied a command, and would refuse it again.
 func isFinal(err error) bool {
-	e, ok := errors.AsType[*fsm.Error](err)
+	e, ok := errors.AsType[*model.Error](err)
 	if !ok {
 		return false
 	}
 	switch e.Code {
-	case fsm.Invalid, fsm.Denied, fsm.NotFound, fsm.Conflict, fsm.Upgrade, fsm.Full:
+	case model.Invalid, model.Denied, model.NotFound, model.Conflict, model.Upgrade, model.Full:
 		return true
 	}
 	return false

@@ -12,7 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -73,13 +77,13 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 			continue
 		}
 		l := s.leavingOf(state, name, seatRecord{Slot: label, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Next: seat.Next}, nodes[:i]...)
-		l.Refused = seat.Mode == fsm.Generated && seat.CodeRefused
-		l.Keeps = seat.Mode == fsm.Generated
+		l.Refused = seat.Mode == model.Generated && seat.CodeRefused
+		l.Keeps = seat.Mode == model.Generated
 		list = append(list, l)
 	}
 
 	if len(list) > 0 {
-		for i, id := range state.LossesInTurn(list[0].act(), nodes) {
+		for i, id := range fsm.LossesInTurn(state, list[0].act(), nodes) {
 			list[i].Loss = id
 		}
 	}
@@ -93,7 +97,7 @@ func (s *Slots) Preview(ctx context.Context, label string, nodes []string) []Lea
 	list := s.Leavings(label, slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return seats[node].Mode == "" }))
 	for i, l := range list {
 		// An active node lists its keys before the removal, and asks for confirmation if it finds any.
-		list[i].Listed = l.Listed || seats[l.Node].State == fsm.Active
+		list[i].Listed = l.Listed || seats[l.Node].State == model.Active
 	}
 	return list
 }
@@ -111,7 +115,7 @@ func (s *Slots) listKeys(ctx context.Context, label string) {
 }
 
 // leavingOf previews the removal for the node me, after the nodes in gone have left the slot.
-func (s *Slots) leavingOf(state *fsm.State, me string, rec seatRecord, gone ...string) Leaving {
+func (s *Slots) leavingOf(state *state.State, me string, rec seatRecord, gone ...string) Leaving {
 	slot := state.Slots[rec.Slot]
 	held := state.Keys[rec.Slot]
 	slot.Seats = maps.Clone(slot.Seats)
@@ -122,7 +126,7 @@ func (s *Slots) leavingOf(state *fsm.State, me string, rec seatRecord, gone ...s
 	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode,
 		Keys: held[me].List().Len(), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
-		Keeps: rec.hasOnlyCode(), Refused: rec.Refused && rec.hasOnlyCode(), Lost: rec.Mode == fsm.Shared || rec.Next > 0}
+		Keeps: rec.hasOnlyCode(), Refused: rec.Refused && rec.hasOnlyCode(), Lost: rec.Mode == model.Shared || rec.Next > 0}
 	if s.around.Seen != nil {
 		l.Offline = coverage.Offline(slot, me, s.around.Seen)
 	}
@@ -159,7 +163,7 @@ func (s *Slots) leavingOf(state *fsm.State, me string, rec seatRecord, gone ...s
 	return l
 }
 
-func nameOf(h fsm.Held) coverage.KeyName {
+func nameOf(h model.Held) coverage.KeyName {
 	return coverage.KeyName{ID: h.ID, Label: h.Label, Type: h.Type, Class: h.Class, Fingerprint: h.Fingerprint}
 }
 
@@ -168,7 +172,7 @@ func byLabel(a, b coverage.KeyName) int {
 }
 
 // AppsOf lists the applications that use a slot on a node, by name.
-func AppsOf(s *fsm.State, label, node string) []string {
+func AppsOf(s *state.State, label, node string) []string {
 	names := []string{}
 	for _, name := range slices.Sorted(maps.Keys(s.Apps)) {
 		if a := s.Apps[name]; a.On(node) && slices.Contains(a.Slots, label) {
@@ -254,7 +258,7 @@ func Unconfirmed(removals ...Leaving) error {
 	var u acts.Unconfirmed
 	u.Unless(false, "confirm", fmt.Sprintf("Slot %s is not removed from %s until you confirm what is lost with it. %s",
 		label, strings.Join(nodes, ", "), strings.Join(losses, ". ")))
-	return fsm.WithLossID(u.Refusal(), cmp.Or(fsm.JoinLosses(ids...), fsm.NoLoss))
+	return model.WithLossID(u.Refusal(), cmp.Or(model.JoinLosses(ids...), model.NoLoss))
 }
 
 // WayBack explains how to use the token in a slot again, and how to delete it.
@@ -306,16 +310,16 @@ func someKeys(keys []coverage.KeyName) string {
 
 // Remove removes a slot from this node. The token keeps its keys. If there are Losses, ctx must have their ID.
 // confirmed accepts them whatever they are.
-func (s *Slots) Remove(ctx context.Context, caller fsm.Caller, label string, confirmed bool) (Leaving, error) {
+func (s *Slots) Remove(ctx context.Context, caller callers.Caller, label string, confirmed bool) (Leaving, error) {
 	l, err := s.remove(ctx, caller, label, confirmed)
-	if fsm.LossID(err) != "" && errors.Is(err, fsm.Conflict) { // another node has just removed its copies, so preview the losses again
+	if model.LossID(err) != "" && errors.Is(err, model.Conflict) { // another node has just removed its copies, so preview the losses again
 		return s.remove(ctx, caller, label, confirmed)
 	}
 	return l, err
 }
 
 // remove makes one attempt at Remove.
-func (s *Slots) remove(ctx context.Context, caller fsm.Caller, label string, confirmed bool) (Leaving, error) {
+func (s *Slots) remove(ctx context.Context, caller callers.Caller, label string, confirmed bool) (Leaving, error) {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return Leaving{}, err
@@ -341,12 +345,12 @@ func (s *Slots) remove(ctx context.Context, caller fsm.Caller, label string, con
 }
 
 // act returns the first record of the removal.
-func (l Leaving) act() *fsm.BeginAct {
+func (l Leaving) act() *commands.BeginAct {
 	stays := fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))
 	detail := strings.Join(append([]string{stays}, l.Losses()...), ". ")
-	remove := acts.Act{Permission: fsm.MayManageSlots, Name: "seat.remove", Object: "slot/" + l.Slot, Detail: detail}.Begin("")
-	remove.Keys = fsm.ListOf(l.lost()...)
-	remove.Offline = fsm.ListOf(l.Offline...)
+	remove := acts.Act{Permission: model.MayManageSlots, Name: "seat.remove", Object: "slot/" + l.Slot, Detail: detail}.Begin("")
+	remove.Keys = model.ListOf(l.lost()...)
+	remove.Offline = model.ListOf(l.Offline...)
 	return remove
 }
 
@@ -365,7 +369,7 @@ func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
 	s.h.Fault("slot: left")
 	s.mu.Lock()
 	t.forgetPrepared()
-	t.state = fsm.Down
+	t.state = model.Down
 	t.open = false
 	delete(s.seats, rec.Slot)
 	s.mu.Unlock()
@@ -395,9 +399,9 @@ func (s *Slots) closeLeft(ctx context.Context, rec seatRecord) {
 }
 
 // lost returns the keys that the removal loses, but at most as many as an act can name. The detail of the act has their full number.
-func (l Leaving) lost() (list []fsm.ActKey) {
+func (l Leaving) lost() (list []model.ActKey) {
 	for _, k := range append(slices.Clone(l.Alone), l.Doomed...) {
-		list = append(list, fsm.ActKey{Fingerprint: k.Fingerprint, Label: k.Label})
+		list = append(list, model.ActKey{Fingerprint: k.Fingerprint, Label: k.Label})
 	}
-	return list[:min(len(list), fsm.MaxActKeys)]
+	return list[:min(len(list), model.MaxActKeys)]
 }

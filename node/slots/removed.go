@@ -1,5 +1,5 @@
 // This file shows what the cluster remembers of removed slots and tokens, and which protections ("guards") apply again if a token or
-// its keys come back: see fsm.Former.
+// its keys come back: see model.Former.
 
 package slots
 
@@ -12,7 +12,10 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -24,8 +27,8 @@ type Removed struct {
 	Slot      string             `json:"slot"`
 	Current   bool               `json:"current"` // the slot still exists
 	Keys      int                `json:"keys"`    // the number of keys that only its removed tokens have
-	Partition fsm.Partition      `json:"partition"`
-	Sync      fsm.SyncPolicy     `json:"sync"`
+	Partition model.Partition    `json:"partition"`
+	Sync      model.SyncPolicy   `json:"sync"`
 	Tokens    []RemovedToken     `json:"tokens"`
 	Copies    []string           `json:"copies,omitempty"` // of its keys, which stay when it is forgotten; only in the list for one label
 	Alone     []coverage.KeyName `json:"alone,omitempty"`  // the keys that only its removed tokens have; only in the list for one label
@@ -36,12 +39,12 @@ type Removed struct {
 }
 
 // ownRulesOf returns a Removed with the fields that OwnRules reads.
-func ownRulesOf(slot fsm.Slot) Removed {
+func ownRulesOf(slot model.Slot) Removed {
 	return Removed{Isolated: slot.Isolated, Policies: slices.Sorted(maps.Keys(slot.Policies)), Domain: slot.Domain.Check()}
 }
 
 // allGuards names what protects a slot, apart from its tokens.
-func allGuards(slot fsm.Slot) []string {
+func allGuards(slot model.Slot) []string {
 	return append(SlotGuards(slot.Partition, slot.Sync), ownRulesOf(slot).OwnRules()...)
 }
 
@@ -54,7 +57,7 @@ func (r Removed) OwnRules() (rules []string) {
 		rules = append(rules, "isolated")
 	}
 	if len(r.Policies) == 1 {
-		rules = append(rules, "own policy on “"+fsm.PlainAct(r.Policies[0])+"”")
+		rules = append(rules, "own policy on “"+model.PlainAct(r.Policies[0])+"”")
 	} else if len(r.Policies) > 1 {
 		rules = append(rules, fmt.Sprintf("own policies on %d actions", len(r.Policies)))
 	}
@@ -63,33 +66,33 @@ func (r Removed) OwnRules() (rules []string) {
 
 // A RemovedToken is a token that has left its slot.
 type RemovedToken struct {
-	fsm.FormerToken
+	model.FormerToken
 	KeepsCode bool   `json:"keeps_code,omitempty"`                 // only this node knows its code
 	NowIn     string `json:"now_in,omitempty" isolation:"message"` // the slot that has it now
 }
 
 // slotsWithHistory returns the slots that remember tokens or keys, by label and age.
-func slotsWithHistory(s *fsm.State) []fsm.Slot {
+func slotsWithHistory(s *state.State) []model.Slot {
 	list := slices.Collect(maps.Values(s.Removed))
 	for _, slot := range s.Slots {
 		if !slot.Former.IsZero() {
 			list = append(list, slot)
 		}
 	}
-	slices.SortFunc(list, func(a, b fsm.Slot) int {
+	slices.SortFunc(list, func(a, b model.Slot) int {
 		return cmp.Or(cmp.Compare(a.Label, b.Label), a.Created.Compare(b.Created))
 	})
 	return list
 }
 
 // formerToken finds a token among those that have left a slot.
-func formerToken(slot fsm.Slot, module, serial string) (fsm.FormerToken, bool) {
+func formerToken(slot model.Slot, module, serial string) (model.FormerToken, bool) {
 	for _, t := range slices.Backward(slot.Former.Tokens) {
 		if serial != "" && t.Serial == serial && t.Module == module {
 			return t, true
 		}
 	}
-	return fsm.FormerToken{}, false
+	return model.FormerToken{}, false
 }
 
 // Removed lists the removed tokens and slots with a label, or all if it is empty.
@@ -133,10 +136,10 @@ func (s *Slots) Removed(label string) []Removed {
 }
 
 // Forget drops and returns the memory of removed tokens and slots with a label. It requires confirmed.
-func (s *Slots) Forget(ctx context.Context, caller fsm.Caller, label string, confirmed bool) ([]Removed, error) {
+func (s *Slots) Forget(ctx context.Context, caller callers.Caller, label string, confirmed bool) ([]Removed, error) {
 	list := s.Removed(label)
-	forget := &fsm.ForgetSlot{Slot: label}
-	if err := s.h.State().Review(ctx, forget, caller); err != nil {
+	forget := &commands.ForgetSlot{Slot: label}
+	if err := caller.Review(ctx, s.h.State(), forget); err != nil {
 		return nil, err
 	}
 
@@ -176,25 +179,25 @@ func Copies(list []Removed) (sentences []string) {
 }
 
 // TokenGuards names the mode of a token, and its security level if that is set.
-func TokenGuards(t fsm.FormerToken) []string {
-	guards := []string{ModeName(ModeOf(t.Mode, fsm.CodeFacts{Kept: t.Kept})) + " mode"}
-	if t.Level > fsm.LevelSoftware {
+func TokenGuards(t model.FormerToken) []string {
+	guards := []string{ModeName(ModeOf(t.Mode, model.CodeFacts{Kept: t.Kept})) + " mode"}
+	if t.Level > model.LevelSoftware {
 		guards = append(guards, fmt.Sprintf("security level %d", t.Level))
 	}
 	return guards
 }
 
 // SlotGuards names the uses and accounts of a slot if they are set, and its synchronization mode.
-func SlotGuards(p fsm.Partition, sync fsm.SyncPolicy) (guards []string) {
+func SlotGuards(p model.Partition, sync model.SyncPolicy) (guards []string) {
 	if p.Version > 0 {
 		guards = append(guards, "purposes ("+cmp.Or(strings.Join(p.Uses, ", "), "none")+")")
 	}
-	if p.Accounts == fsm.SelectedAccounts || p.Accounts == fsm.NoAccounts {
+	if p.Accounts == model.SelectedAccounts || p.Accounts == model.NoAccounts {
 		guards = append(guards, "accounts ("+cmp.Or(strings.Join(p.Selected, ", "), "none")+")")
 	}
 
 	mode := sync.Mode
-	if mode == "" || mode == fsm.ByHand {
+	if mode == "" || mode == model.ByHand {
 		mode = "by package file"
 	}
 	if sync.Seal {
@@ -205,12 +208,12 @@ func SlotGuards(p fsm.Partition, sync fsm.SyncPolicy) (guards []string) {
 
 // A Return holds the remembered settings for a slot that is about to be created on this node.
 type Return struct {
-	Serial    string          `json:"serial,omitempty"` // the serial number of the token that comes back; empty if none does
-	Module    string          `json:"module,omitempty"`
-	Mode      string          `json:"mode,omitempty"`       // the mode in which it comes back by default
-	KeepsCode bool            `json:"keeps_code,omitempty"` // only this node knows its code
-	Sync      *fsm.SyncPolicy `json:"sync,omitempty"`       // the policy of the removed slot that comes back with it
-	Note      string          `json:"note,omitempty"`       // the same as text; also set if only keys could come back
+	Serial    string            `json:"serial,omitempty"` // the serial number of the token that comes back; empty if none does
+	Module    string            `json:"module,omitempty"`
+	Mode      string            `json:"mode,omitempty"`       // the mode in which it comes back by default
+	KeepsCode bool              `json:"keeps_code,omitempty"` // only this node knows its code
+	Sync      *model.SyncPolicy `json:"sync,omitempty"`       // the policy of the removed slot that comes back with it
+	Note      string            `json:"note,omitempty"`       // the same as text; also set if only keys could come back
 
 	Proposal *presets.Proposal `json:"proposal,omitempty"` // the settings to create it with, if the request says what the slot is for
 
@@ -258,9 +261,9 @@ func (s *Slots) unopenable(n NewSlot) string {
 	return unopenable(s.h.State(), s.h.Name(), n, s.deleteCommand(seatRecord{Module: n.Module, Serial: n.Serial}))
 }
 
-func unopenable(s *fsm.State, me string, n NewSlot, deletion string) string {
+func unopenable(s *state.State, me string, n NewSlot, deletion string) string {
 	slot, token, _ := lastSlotOf(s, me, n)
-	if token.Mode != fsm.Shared || s.NowIn(slot, token) != "" || len(withToken(s.Slots[slot.Label], n.Serial)) > 0 {
+	if token.Mode != model.Shared || s.NowIn(slot, token) != "" || len(withToken(s.Slots[slot.Label], n.Serial)) > 0 {
 		return ""
 	}
 	how := "the HSM's own tool"
@@ -272,20 +275,20 @@ func unopenable(s *fsm.State, me string, n NewSlot, deletion string) string {
 }
 
 // returnOf is Return for a token that is known by module and serial number. back says that only the node knows its code.
-func returnOf(s *fsm.State, me string, n NewSlot, back bool) Return {
+func returnOf(s *state.State, me string, n NewSlot, back bool) Return {
 	slot, token, known := lastSlotOf(s, me, n)
 	if !known && !back {
 		return returnWithoutToken(s, n.Label)
 	}
 
-	r := Return{Serial: n.Serial, Module: n.Module, Mode: ModeOf(token.Mode, fsm.CodeFacts{Kept: token.Kept}), KeepsCode: back, from: slot.Label}
+	r := Return{Serial: n.Serial, Module: n.Module, Mode: ModeOf(token.Mode, model.CodeFacts{Kept: token.Kept}), KeepsCode: back, from: slot.Label}
 	switch {
 	case back:
-		r.Mode = fsm.Generated
-		token.Mode = fsm.Generated
+		r.Mode = model.Generated
+		token.Mode = model.Generated
 		token.Kept = false
-	case r.Mode == fsm.Shared: // the token's custodians are gone
-		r.Mode = fsm.Manual
+	case r.Mode == model.Shared: // the token's custodians are gone
+		r.Mode = model.Manual
 	}
 
 	guards := TokenGuards(token)
@@ -311,7 +314,7 @@ func returnOf(s *fsm.State, me string, n NewSlot, back bool) Return {
 }
 
 // lastSlotOf finds the last slot that a token left. Serial numbers are not unique, so the label or the node must match too.
-func lastSlotOf(s *fsm.State, me string, n NewSlot) (last fsm.Slot, token fsm.FormerToken, known bool) {
+func lastSlotOf(s *state.State, me string, n NewSlot) (last model.Slot, token model.FormerToken, known bool) {
 	for _, slot := range slotsWithHistory(s) {
 		t, left := formerToken(slot, n.Module, n.Serial)
 		if left && (slot.Label == n.Label || t.Node == me) && !t.Time.Before(token.Time) {
@@ -324,9 +327,9 @@ func lastSlotOf(s *fsm.State, me string, n NewSlot) (last fsm.Slot, token fsm.Fo
 }
 
 // returnWithoutToken returns the settings that a new token inherits from a removed slot with the same label, if there is one.
-func returnWithoutToken(s *fsm.State, label string) Return {
+func returnWithoutToken(s *state.State, label string) Return {
 	_, there := s.Slots[label]
-	if there || !slices.ContainsFunc(slotsWithHistory(s), func(slot fsm.Slot) bool { return slot.Label == label }) {
+	if there || !slices.ContainsFunc(slotsWithHistory(s), func(slot model.Slot) bool { return slot.Label == label }) {
 		return Return{}
 	}
 	if slot := s.Labeled(label); slot.Label != "" {
@@ -339,17 +342,17 @@ func returnWithoutToken(s *fsm.State, label string) Return {
 
 // rememberedOf names the protections that the cluster remembers when a node leaves a slot. A slot without keys and without protections
 // is not remembered when its last token leaves.
-func rememberedOf(s *fsm.State, me string, slot fsm.Slot) []string {
+func rememberedOf(s *state.State, me string, slot model.Slot) []string {
 	seat, seated := slot.Seats[me]
 	if !seated {
 		return nil
 	}
-	guards := TokenGuards(fsm.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level})
+	guards := TokenGuards(model.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level})
 	switch {
 	case len(slot.Seats) > 1:
 		return guards
 	case s.Keys[slot.Label][me].List().Len()+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 && len(ownRulesOf(slot).OwnRules()) == 0 &&
-		seat.Mode == fsm.Generated && seat.Level <= fsm.LevelSoftware:
+		seat.Mode == model.Generated && seat.Level <= model.LevelSoftware:
 		return nil
 	}
 	return append(guards, allGuards(slot)...)
@@ -364,12 +367,12 @@ func (l Leaving) Memory() string {
 }
 
 // Resumed describes the current guards of a slot if a node's token or its keys were in a slot before, or returns "".
-func Resumed(s *fsm.State, label, node string) string {
+func Resumed(s *state.State, label, node string) string {
 	slot := s.Slots[label]
 	seat := slot.Seats[node]
 	if len(seat.From.Items()) == 0 {
 		return ""
 	}
-	guards := append(TokenGuards(fsm.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), allGuards(slot)...)
+	guards := append(TokenGuards(model.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), allGuards(slot)...)
 	return "The token or its keys were in a slot before. Its protections are now " + coverage.ListOf(guards) + "."
 }

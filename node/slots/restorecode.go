@@ -11,7 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -20,12 +22,12 @@ import (
 // RestoreCode takes what opens a token from a verified backup of this node. from is the backup's record of the token, and then is the
 // replicated state in the backup. The stored code is replaced only by one that the token accepts. For a shared code, the slot
 // afterwards waits for its custodians.
-func (s *changer) RestoreCode(ctx context.Context, caller fsm.Caller, backup string, from Secret, then *fsm.State) error {
+func (s *changer) RestoreCode(ctx context.Context, caller callers.Caller, backup string, from Secret, then *state.State) error {
 	if err := s.h.Member(); err != nil { // the slots of a removed node stay closed
 		return err
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
+	act := acts.Act{Caller: caller, Permission: model.MayManageCodes, Name: "slot.try-code", Object: "slot/" + from.Slot,
 		Detail: "node " + s.h.Name() + "; from the backup " + backup}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		recalled := s.recallFrom(ctx, caller.Actor, from.Slot, then)
@@ -44,15 +46,15 @@ func (s *changer) RestoreCode(ctx context.Context, caller fsm.Caller, backup str
 			return acts.Refuse("slot %q is already active on node %s", from.Slot, s.h.Name())
 		case from.Code != nil || from.Pending != nil:
 			err = s.takeCode(ctx, t, caller.Actor, from, since)
-		case recalled && from.Mode == fsm.Shared: // the rebuilt record has the shares
+		case recalled && from.Mode == model.Shared: // the rebuilt record has the shares
 			err = s.save(rec)
-		case from.Mode == fsm.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
+		case from.Mode == model.Shared && from.Generation != rec.Generation && since.After(rec.CodeSince):
 			err = s.update(t, func() {
 				t.rec.Carried = then.Carried(from.Slot, s.h.Name(), from.Generation)
 				t.rec.Returns = true
 				t.expect(from.Generation)
 			})
-		case from.Mode == fsm.Manual:
+		case from.Mode == model.Manual:
 			return acts.Refuse("people had the authentication code of slot %q when this backup was created, so it is not in it: enter it instead", from.Slot)
 		default:
 			return acts.Refuse("this backup has no other authentication code for slot %q: %s", from.Slot, whichBackup)
@@ -91,7 +93,7 @@ func (s *reporter) recall(ctx context.Context) bool {
 
 // recallFrom rebuilds the record of a token that only the state in a backup lists, because the data of all nodes went back in time.
 // The record is marked as returning, like those of a node that joins again. recallFrom reports whether it has added a seat.
-func (s *reporter) recallFrom(ctx context.Context, actor fsm.Actor, label string, then *fsm.State) bool {
+func (s *reporter) recallFrom(ctx context.Context, actor model.Actor, label string, then *state.State) bool {
 	rec, found, _ := s.forgottenRecord(ctx, then.Slots[label]) // the caller reports that the node has no such slot
 	if !found || then.Cluster.ID != s.h.State().Cluster.ID {
 		return false
@@ -106,9 +108,9 @@ func (s *reporter) recallFrom(ctx context.Context, actor fsm.Actor, label string
 }
 
 // forgottenRecord returns a record for this node's token in a slot, if the HSM has that token and the node has no record of it.
-func (s *reporter) forgottenRecord(ctx context.Context, slot fsm.Slot) (rec seatRecord, found bool, err error) {
+func (s *reporter) forgottenRecord(ctx context.Context, slot model.Slot) (rec seatRecord, found bool, err error) {
 	known, listed := slot.Seats[s.h.Name()]
-	if has, _ := s.Opened(slot.Label); !listed || has || known.Mode == fsm.Manual ||
+	if has, _ := s.Opened(slot.Label); !listed || has || known.Mode == model.Manual ||
 		slices.ContainsFunc(s.recordsOf(known.Module), func(r seatRecord) bool { return r.Serial == known.Serial }) {
 		return rec, false, nil
 	}
@@ -126,26 +128,26 @@ func (s *reporter) forgottenRecord(ctx context.Context, slot fsm.Slot) (rec seat
 
 	return seatRecord{Slot: slot.Label, Module: known.Module, Serial: known.Serial, Label: info.Tokens[i].Label, Mode: known.Mode, Told: true,
 		By: s.h.Self().Actor, MinCode: known.MinCode, MaxCode: known.MaxCode, Generation: known.Generation, Next: known.Next,
-		CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == fsm.Generated}, true, nil
+		CodeSince: known.CodeSince, Wrapping: known.Wrapping, Refused: known.Mode == model.Generated}, true, nil
 }
 
 // addRecalled adds a closed seat for a rebuilt record, unless the slot has a seat by now.
 func (s *reporter) addRecalled(rec seatRecord) {
 	s.registerToken(rec)
 	s.mu.Lock()
-	s.seats[rec.Slot] = cmp.Or(s.seats[rec.Slot], &seat{rec: rec, state: fsm.Down, reason: waitingReason(rec), since: time.Now()})
+	s.seats[rec.Slot] = cmp.Or(s.seats[rec.Slot], &seat{rec: rec, state: model.Down, reason: waitingReason(rec), since: time.Now()})
 	s.mu.Unlock()
 	s.Nudge()
 }
 
 // takeCode tries each code of a backup that the token has not refused before. The caller holds t.changing.
-func (s *changer) takeCode(ctx context.Context, t *seat, actor fsm.Actor, from Secret, since time.Time) error {
+func (s *changer) takeCode(ctx context.Context, t *seat, actor model.Actor, from Secret, since time.Time) error {
 	rec := s.recordOf(t)
 	refusal := acts.Refuse("the token of slot %q has already refused the code in this backup, so it was not tried again: %s", rec.Slot, whichBackup)
 	for _, c := range []struct {
 		code []byte
 		mode string
-	}{{from.Pending, fsm.Generated}, {from.Code, from.Mode}} {
+	}{{from.Pending, model.Generated}, {from.Code, from.Mode}} {
 		if c.code == nil || s.wasRefused(rec, c.code) {
 			continue
 		}

@@ -8,7 +8,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -16,7 +17,7 @@ import (
 
 // RetryCode is like TryCode, but also tries a refused code: a locked token refuses the right code, and in generated mode nobody
 // could enter it. If the token accepts the code, the slot opens. If not, that may have used up an attempt.
-func (s *changer) RetryCode(ctx context.Context, caller fsm.Caller, label string) error {
+func (s *changer) RetryCode(ctx context.Context, caller callers.Caller, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -36,14 +37,14 @@ func (s *changer) RetryCode(ctx context.Context, caller fsm.Caller, label string
 		return err
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "slot.try-code", Object: "slot/" + label,
+	act := acts.Act{Caller: caller, Permission: model.MayManageCodes, Name: "slot.try-code", Object: "slot/" + label,
 		Detail: "node " + s.h.Name() + "; once more, although the token has refused it"}
 	return s.h.Acts.DoLocally(ctx, act, func() error { return s.retry(ctx, t, caller.Actor) })
 }
 
 // retry tries the stored code, or both stored codes after an interrupted change. The record stays marked as refused until the token
 // accepts one, so a crash causes no further attempt. The caller holds t.changing.
-func (s *changer) retry(ctx context.Context, t *seat, actor fsm.Actor) (err error) {
+func (s *changer) retry(ctx context.Context, t *seat, actor model.Actor) (err error) {
 	rec := s.recordOf(t)
 	for _, sealed := range [][]byte{rec.Pending, rec.Code} {
 		if sealed == nil {
@@ -66,7 +67,7 @@ func (s *changer) retry(ctx context.Context, t *seat, actor fsm.Actor) (err erro
 }
 
 // reopen logs in with a stored code. A slot that is still open stays open if the token refuses the code.
-func (s *changer) reopen(ctx context.Context, t *seat, sealed []byte, actor fsm.Actor) error {
+func (s *changer) reopen(ctx context.Context, t *seat, sealed []byte, actor model.Actor) error {
 	s.mu.Lock()
 	rec := t.rec
 	open := t.open

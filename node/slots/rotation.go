@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -26,7 +28,7 @@ const (
 
 // Rotate replaces the generated code of a slot, and notifies the applications that get it from the node. Open sessions of other
 // programs survive with most modules, but not with all.
-func (s *changer) Rotate(ctx context.Context, caller fsm.Caller, label string) error {
+func (s *changer) Rotate(ctx context.Context, caller callers.Caller, label string) error {
 	t, unlock, err := s.lockCode(ctx, label)
 	if err != nil {
 		return err
@@ -35,7 +37,7 @@ func (s *changer) Rotate(ctx context.Context, caller fsm.Caller, label string) e
 	if err := s.checkCanRotate(t); err != nil {
 		return err
 	}
-	act := acts.Act{Caller: caller, Permission: fsm.MayTendCodes, Name: "slot.rotate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: model.MayTendCodes, Name: "slot.rotate", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error { return s.rotate(ctx, t) })
 }
 
@@ -47,11 +49,11 @@ func (s *changer) checkCanRotate(t *seat) error {
 	s.mu.Unlock()
 
 	switch {
-	case rec.Mode != fsm.Generated:
+	case rec.Mode != model.Generated:
 		return acts.Refuse("people have the authentication code of slot %q: only they can change it", rec.Slot)
 	case rec.Refused:
 		return acts.Refuse("slot %q: %s", rec.Slot, refusedReason)
-	case state != fsm.Active:
+	case state != model.Active:
 		return acts.Refuse("slot %q is closed on node %s, so its authentication code cannot be changed now", rec.Slot, s.h.Name())
 	}
 
@@ -80,7 +82,7 @@ func (s *changer) rotate(ctx context.Context, t *seat) error {
 }
 
 // TryCode tries the stored code of a slot once, to detect a change by another program before a restart leaves the slot closed.
-func (s *changer) TryCode(ctx context.Context, caller fsm.Caller, label string) error {
+func (s *changer) TryCode(ctx context.Context, caller callers.Caller, label string) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -95,7 +97,7 @@ func (s *changer) TryCode(ctx context.Context, caller fsm.Caller, label string) 
 		return acts.Refuse("slot %q: %s", label, refusedReason)
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayTendCodes, Name: "slot.try-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: model.MayTendCodes, Name: "slot.try-code", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.DoLocally(ctx, act, func() error { return s.tryStored(ctx, t) })
 }
 
@@ -124,13 +126,13 @@ func (s *changer) tryStored(ctx context.Context, t *seat) error {
 }
 
 // SetRotation sets the days after which nodes replace the generated codes of a slot; 0 means never.
-func (s *changer) SetRotation(ctx context.Context, caller fsm.Caller, label string, days int) error {
+func (s *changer) SetRotation(ctx context.Context, caller callers.Caller, label string, days int) error {
 	slot := s.h.State().Slots[label]
 	if same := coverage.SameTokens(slot); days > 0 && len(same) > 0 && len(same) == len(slot.Seats) {
 		first := same.Groups()[0]
 		return OwnCode(label, first[0], first[1:])
 	}
-	return s.h.Apply(ctx, &fsm.SetRotation{Slot: label, Days: days}, caller)
+	return s.h.Apply(ctx, &commands.SetRotation{Slot: label, Days: days}, caller)
 }
 
 // Tend tries stored codes daily, rotates generated codes that are due, and wipes expired codes that were kept for custodians.
@@ -153,11 +155,11 @@ func (s *changer) tendOnce(ctx context.Context, now time.Time) {
 	for _, v := range s.Here() {
 		var due time.Time
 		if len(v.Same.Items()) == 0 { // the rotation of a token that other nodes see would be refused
-			due = RotationDue(s.h.State().Slots[v.Label], fsm.Seat{Node: v.Node, Mode: v.Mode, CodeFacts: v.CodeFacts})
+			due = RotationDue(s.h.State().Slots[v.Label], model.Seat{Node: v.Node, Mode: v.Mode, CodeFacts: v.CodeFacts})
 		}
 
 		switch {
-		case (v.Mode != fsm.Generated && !v.Kept) || v.CodeRefused || v.State != fsm.Active:
+		case (v.Mode != model.Generated && !v.Kept) || v.CodeRefused || v.State != model.Active:
 		case !due.IsZero() && !now.Before(due) && !s.h.State().Unfinished(): // a restore can be repeated only while the code in its backup works
 			s.rotateBySchedule(ctx, v.Label, now)
 		case now.Sub(v.Tried) >= tryEvery:
@@ -193,9 +195,9 @@ func (s *changer) rotateBySchedule(ctx context.Context, label string, now time.T
 // RotationDue returns when a node rotates its generated code in a slot, or zero for never. Each node is early by a jitter derived
 // from its name and the label, so that no code exceeds its age and the nodes do not all restart their applications at once. The
 // jitter also staggers codes that are already too old when the schedule is set.
-func RotationDue(slot fsm.Slot, seat fsm.Seat) time.Time {
+func RotationDue(slot model.Slot, seat model.Seat) time.Time {
 	every := time.Duration(slot.RotateEvery) * 24 * time.Hour
-	if every <= 0 || seat.Mode != fsm.Generated {
+	if every <= 0 || seat.Mode != model.Generated {
 		return time.Time{}
 	}
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -20,7 +20,7 @@ import (
 )
 
 // sameTokenNodesLocked lists the other nodes that see the token of this node in a slot. The caller holds mu.
-func (s *table) sameTokenNodesLocked(slot fsm.Slot) []string {
+func (s *table) sameTokenNodesLocked(slot model.Slot) []string {
 	if s.same == nil {
 		s.same = map[string]coverage.KnownTokens{}
 	}
@@ -31,7 +31,7 @@ func (s *table) sameTokenNodesLocked(slot fsm.Slot) []string {
 }
 
 // sameTokenNodes is sameTokenNodesLocked for callers that do not hold mu.
-func (s *table) sameTokenNodes(slot fsm.Slot) []string {
+func (s *table) sameTokenNodes(slot model.Slot) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sameTokenNodesLocked(slot)
@@ -62,7 +62,7 @@ func (s *Slots) checkCanAdopt(ctx context.Context, token *hsm.Token, label strin
 	slot := s.h.State().Slots[label]
 	me := s.h.Name()
 	seats := maps.Clone(slot.Seats)
-	maps.DeleteFunc(seats, func(node string, seat fsm.Seat) bool {
+	maps.DeleteFunc(seats, func(node string, seat model.Seat) bool {
 		return node == me || syncpkg.StatedTransport(seat.Receiver) != keys[0].Stated()
 	})
 	return OwnCode(label, me, slices.Sorted(maps.Keys(seats)))
@@ -70,7 +70,7 @@ func (s *Slots) checkCanAdopt(ctx context.Context, token *hsm.Token, label strin
 
 // changedOn returns which of the nodes in others last changed the token's code, and when. node is empty unless that change is later
 // than this seat's last activation, its own last change, and the last change that it has heard of.
-func changedOn(slot fsm.Slot, others []string, rec seatRecord) (node string, at time.Time) {
+func changedOn(slot model.Slot, others []string, rec seatRecord) (node string, at time.Time) {
 	at = coverage.Latest(rec.Opened, rec.CodeSince, rec.Heard)
 	for _, other := range others {
 		if since := slot.Seats[other].CodeSince; since.After(at) {
@@ -102,7 +102,7 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 
 	s.updateOrLog(t, func() {
 		since := t.rec.CodeSince
-		t.rec.set(fsm.Manual, nil) // the stored code is obsolete
+		t.rec.set(model.Manual, nil) // the stored code is obsolete
 		t.rec.CodeSince = since
 		t.rec.Heard = at
 		t.rec.ChangedOn = node
@@ -116,7 +116,7 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 	if err != nil {
 		s.h.Log.Warn("a slot whose code was changed on another node is not closed yet", "slot", rec.Slot, "error", err)
 	}
-	s.set(t, fsm.Down, waitingReason(rec), nil, "")
+	s.set(t, model.Down, waitingReason(rec), nil, "")
 }
 
 func changedReason(node string) string {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
@@ -68,7 +68,7 @@ func (s *table) records() []seatRecord {
 // Record returns the stored form of the token, with its codes sealed by key.
 func (s Secret) Record(node string, key Sealer) (json.RawMessage, error) {
 	seat := seatRecord{Slot: s.Slot, Module: s.Module, Serial: s.Serial, Label: s.Label, Mode: s.Mode, MinCode: s.MinCode, MaxCode: s.MaxCode,
-		Generation: s.Generation, CodeSince: s.CodeSince, Told: true, By: fsm.Actor{Kind: fsm.ByNode, Name: node}}
+		Generation: s.Generation, CodeSince: s.CodeSince, Told: true, By: model.Actor{Kind: model.ByNode, Name: node}}
 	var err error
 	for _, c := range []struct {
 		plain []byte

@@ -1,5 +1,5 @@
 // This file gives tokens the codes of shared mode, and opens tokens with them. Such a code is derived from a secret that is split
-// among custodians, of whom m of n must take part. Each new secret has the next generation number: see fsm.Split.
+// among custodians, of whom m of n must take part. Each new secret has the next generation number: see model.Split.
 
 package slots
 
@@ -10,7 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -27,7 +29,7 @@ func (c SharedCode) of(rec seatRecord) ([]byte, error) { return c.Derive(rec.Min
 
 // OpenShared opens a slot with a code that custodians have rebuilt. entered is the time of the last passphrase. After a crash during
 // a change, codes has two entries, the newer first; each is tried once.
-func (s *sharer) OpenShared(ctx context.Context, caller fsm.Caller, label string, custodians int, codes []SharedCode, entered time.Time) error {
+func (s *sharer) OpenShared(ctx context.Context, caller callers.Caller, label string, custodians int, codes []SharedCode, entered time.Time) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -44,7 +46,7 @@ func (s *sharer) OpenShared(ctx context.Context, caller fsm.Caller, label string
 	}
 
 	detail := fmt.Sprintf("node %s, by %d custodians", s.h.Name(), custodians)
-	act := acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}
+	act := acts.Act{Caller: caller, Permission: model.MayActivate, Name: "slot.activate", Object: "slot/" + label, Detail: detail}
 	return s.h.Acts.DoLocally(ctx, act, func() error {
 		for i, c := range codes {
 			code, err := c.of(rec)
@@ -57,7 +59,7 @@ func (s *sharer) OpenShared(ctx context.Context, caller fsm.Caller, label string
 			if err == nil {
 				return s.confirmSharedCode(t, c.Generation)
 			}
-			if errors.Is(err, hsm.WrongCode) && rec.Next > 0 && (rec.Mode != fsm.Shared || rec.lacksSplit(s.h.State().Slots[label])) {
+			if errors.Is(err, hsm.WrongCode) && rec.Next > 0 && (rec.Mode != model.Shared || rec.lacksSplit(s.h.State().Slots[label])) {
 				// Forget the new code, or each later activation by the custodians would try it again.
 				s.updateOrLog(t, func() { t.rec.Told = false; t.expect(0) })
 				return fmt.Errorf("%w. The token has its earlier code: activate it as before", err)
@@ -74,7 +76,7 @@ func (s *sharer) OpenShared(ctx context.Context, caller fsm.Caller, label string
 // confirmSharedCode records which shared code was right.
 func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 	s.mu.Lock()
-	clean := t.rec.Mode == fsm.Shared && t.rec.Generation == generation && t.rec.Next == 0 && !t.rec.Leaving
+	clean := t.rec.Mode == model.Shared && t.rec.Generation == generation && t.rec.Next == 0 && !t.rec.Leaving
 	s.mu.Unlock()
 
 	if clean {
@@ -83,7 +85,7 @@ func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 
 	return s.update(t, func() {
 		since := t.rec.CodeSince
-		had := t.rec.Mode == fsm.Shared && t.rec.Generation == generation
+		had := t.rec.Mode == model.Shared && t.rec.Generation == generation
 		t.rec.share(generation)
 		if had { // an interrupted change did not take effect
 			t.rec.CodeSince = since
@@ -94,7 +96,7 @@ func (s *sharer) confirmSharedCode(t *seat, generation int) error {
 
 // SwitchShared sets the code of the newest split, p, on the token. The current code is the stored one, one entered with Prepare, or
 // that of an older generation. codes holds the new code, followed by the older one in the last case.
-func (s *sharer) SwitchShared(ctx context.Context, caller fsm.Caller, label string, p fsm.Split, codes []SharedCode) error {
+func (s *sharer) SwitchShared(ctx context.Context, caller callers.Caller, label string, p model.Split, codes []SharedCode) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -108,13 +110,13 @@ func (s *sharer) SwitchShared(ctx context.Context, caller fsm.Caller, label stri
 
 	var old []byte
 	switch rec.Mode {
-	case fsm.Generated:
+	case model.Generated:
 		old, err = s.unsealCode(&rec, rec.Code)
-	case fsm.Manual:
+	case model.Manual:
 		s.mu.Lock()
 		old = t.takePrepared(time.Now())
 		s.mu.Unlock()
-	case fsm.Shared:
+	case model.Shared:
 		old, err = codes[1].of(rec)
 	}
 	if err != nil {
@@ -134,16 +136,16 @@ func (s *sharer) SwitchShared(ctx context.Context, caller fsm.Caller, label stri
 
 	detail := fmt.Sprintf("to shared, generation %d, node %s, by %d custodians", p.Generation, s.h.Name(), p.Threshold)
 	// The security officer decided on the mode when publishing the split; custodians carry it out.
-	return s.h.Acts.Do(ctx, acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.share", Object: "slot/" + label, Detail: detail}, func() error {
+	return s.h.Acts.Do(ctx, acts.Act{Caller: caller, Permission: model.MayActivate, Name: "slot.share", Object: "slot/" + label, Detail: detail}, func() error {
 		return s.toShared(ctx, t, p, old, code)
 	})
 }
 
 // toShared sets a shared code on the token. Before that, it reports the new generation, so that the cluster keeps its split. It also
 // stores the generation, so that the node knows after a crash which code the token may have. The caller holds t.changing.
-func (s *sharer) toShared(ctx context.Context, t *seat, p fsm.Split, old, code []byte) error {
+func (s *sharer) toShared(ctx context.Context, t *seat, p model.Split, old, code []byte) error {
 	s.mu.Lock()
-	report := &fsm.ReportSeat{Slot: t.rec.Slot, State: t.state, Reason: t.reason, Next: p.Generation, CodeFacts: t.facts()}
+	report := &commands.ReportSeat{Slot: t.rec.Slot, State: t.state, Reason: t.reason, Next: p.Generation, CodeFacts: t.facts()}
 	s.mu.Unlock()
 
 	if _, err := s.h.Cluster.Apply(ctx, report, s.h.Self()); err != nil {
@@ -174,7 +176,7 @@ func (s *sharer) toShared(ctx context.Context, t *seat, p fsm.Split, old, code [
 }
 
 // LeaveShared switches a shared token to a generated or manual code. now is the current code, which custodians have rebuilt.
-func (s *sharer) LeaveShared(ctx context.Context, caller fsm.Caller, label string, custodians int, now SharedCode, mode string, code []byte) error {
+func (s *sharer) LeaveShared(ctx context.Context, caller callers.Caller, label string, custodians int, now SharedCode, mode string, code []byte) error {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
 		return err
@@ -182,7 +184,7 @@ func (s *sharer) LeaveShared(ctx context.Context, caller fsm.Caller, label strin
 	defer unlock()
 
 	rec := s.recordOf(t)
-	if rec.Mode != fsm.Shared || rec.Generation != now.Generation {
+	if rec.Mode != model.Shared || rec.Generation != now.Generation {
 		return acts.Refuse("slot %q has changed in the meantime: reload the page", label)
 	}
 
@@ -193,7 +195,7 @@ func (s *sharer) LeaveShared(ctx context.Context, caller fsm.Caller, label strin
 	defer clear(old)
 
 	return s.switchMode(ctx, caller, label, mode, fmt.Sprintf(", by %d custodians", custodians), func() error {
-		if mode == fsm.Generated {
+		if mode == model.Generated {
 			return s.toGenerated(ctx, t, old)
 		}
 		return s.toManual(ctx, t, old, code)
@@ -206,17 +208,17 @@ func (s *sharer) MayLeaveShared(label, mode string, code []byte) (generation int
 	if err != nil {
 		return 0, err
 	}
-	if rec.Mode != fsm.Shared {
+	if rec.Mode != model.Shared {
 		return 0, acts.Refuse("slot %q is not shared on node %s", label, s.h.Name())
 	}
 
 	switch mode {
-	case fsm.Generated:
+	case model.Generated:
 		_, err = tokens.CodeSize(rec.MinCode, rec.MaxCode)
-	case fsm.Manual:
+	case model.Manual:
 		err = tokens.CheckCode(code, rec.MinCode, rec.MaxCode)
 	default:
-		err = acts.Refuse("a slot's mode is %q or %q, not %q", fsm.Generated, fsm.Manual, mode)
+		err = acts.Refuse("a slot's mode is %q or %q, not %q", model.Generated, model.Manual, mode)
 	}
 
 	return rec.Generation, err
@@ -234,7 +236,7 @@ func (s *sharer) AwaitShares() (list []acts.ShareNeed) {
 }
 
 // needs lists the shares that a seat needs. The caller holds table.mu.
-func (t *seat) needs(slot fsm.Slot, label, node string) []acts.ShareNeed {
+func (t *seat) needs(slot model.Slot, label, node string) []acts.ShareNeed {
 	var list []acts.ShareNeed
 	add := func(purpose string, generations ...int) {
 		n := acts.ShareNeed{Slot: label, Purpose: purpose}
@@ -249,27 +251,27 @@ func (t *seat) needs(slot fsm.Slot, label, node string) []acts.ShareNeed {
 	}
 
 	r := t.rec
-	if t.state == fsm.Down && !t.open {
+	if t.state == model.Down && !t.open {
 		switch {
-		case r.Next > 0 && (r.Mode == fsm.Manual || r.Refused || r.lacksSplit(slot)):
+		case r.Next > 0 && (r.Mode == model.Manual || r.Refused || r.lacksSplit(slot)):
 			add(acts.ForOpening, r.Next)
-		case r.Mode == fsm.Shared && r.Next > 0:
+		case r.Mode == model.Shared && r.Next > 0:
 			add(acts.ForOpening, r.Next, r.Generation)
-		case r.Mode == fsm.Shared && slot.Seats[node].Waits && slot.Due(node): // replaced custodians only help to set the new code
-		case r.Mode == fsm.Shared:
+		case r.Mode == model.Shared && slot.Seats[node].Waits && slot.Due(node): // replaced custodians only help to set the new code
+		case r.Mode == model.Shared:
 			add(acts.ForOpening, r.Generation)
 		}
 	}
 
 	newest, ok := slot.Newest()
-	if !ok || !slices.Contains(newest.Nodes, node) || (r.Mode == fsm.Shared && r.Generation == newest.Generation) || r.Next > 0 || t.state == fsm.Broken {
+	if !ok || !slices.Contains(newest.Nodes, node) || (r.Mode == model.Shared && r.Generation == newest.Generation) || r.Next > 0 || t.state == model.Broken {
 		return list
 	}
 
 	switch {
-	case r.Mode == fsm.Shared:
+	case r.Mode == model.Shared:
 		add(acts.ForSwitching, newest.Generation, r.Generation)
-	case r.Mode == fsm.Generated && t.open, r.Mode == fsm.Manual && t.prepared(time.Now()):
+	case r.Mode == model.Generated && t.open, r.Mode == model.Manual && t.prepared(time.Now()):
 		add(acts.ForSwitching, newest.Generation)
 	}
 	return list
@@ -290,7 +292,7 @@ func (s *table) wipeExpiredCodes(now time.Time) {
 const preparedLife = time.Hour
 
 // Prepare verifies the current code of a manual slot and keeps it in memory for up to an hour, so that custodians can replace it.
-func (s *sharer) Prepare(ctx context.Context, caller fsm.Caller, label string, code []byte) error {
+func (s *sharer) Prepare(ctx context.Context, caller callers.Caller, label string, code []byte) error {
 	defer clear(code)
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
@@ -299,7 +301,7 @@ func (s *sharer) Prepare(ctx context.Context, caller fsm.Caller, label string, c
 	defer unlock()
 
 	rec := s.recordOf(t)
-	if rec.Mode != fsm.Manual {
+	if rec.Mode != model.Manual {
 		return acts.Refuse("slot %q on node %s is in %s mode: the current authentication code is not needed", label, s.h.Name(), rec.Mode)
 	}
 	if !s.h.State().Slots[label].Due(s.h.Name()) {
@@ -314,7 +316,7 @@ func (s *sharer) Prepare(ctx context.Context, caller fsm.Caller, label string, c
 		return err
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}
+	act := acts.Act{Caller: caller, Permission: model.MayActivate, Name: "slot.prepare", Object: "slot/" + label, Detail: "node " + s.h.Name()}
 	return s.h.Acts.Do(ctx, act, func() error {
 		if held, same := mod.Token(rec.Serial).Holds(code); held && !same {
 			return acts.Refuse("that is not the authentication code with which slot %q was activated; it was not tried on the token", label)

@@ -5,19 +5,19 @@ package slots
 import (
 	"cmp"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots/apps"
 )
 
 // Withheld returns why an application does not get the code of a slot now, or "" if it does.
-func (s *table) Withheld(app fsm.App, label string) string {
+func (s *table) Withheld(app model.App, label string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.seats[label]
 	switch {
 	case t == nil:
 		return "this node has no token in the slot"
-	case t.rec.Mode != fsm.Generated && !app.Delivery.Manual:
+	case t.rec.Mode != model.Generated && !app.Delivery.Manual:
 		return "people have the authentication code of this slot, and the application gets such codes only with the option --manual-codes"
 	case !t.open:
 		return "the slot is closed"

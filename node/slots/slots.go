@@ -17,7 +17,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/internal/progress"
@@ -83,7 +85,7 @@ type seat struct {
 
 	// Guarded by table.mu.
 	rec         seatRecord
-	state       fsm.SeatState
+	state       model.SeatState
 	reason      string
 	open        bool              // logged in; the module keeps the token open across its restarts
 	stale       bool              // during a change of the code: the token has refused the old code
@@ -98,7 +100,7 @@ type seat struct {
 	tested      string            // the domain and wrapping key of the slot when the token was last tested
 	attested    time.Time         // when the receiver keys were last checked, by Config.Now
 	rotateAfter time.Time         // earliest retry of a failed scheduled change
-	carryAfter  time.Time         // earliest retry of a refused fsm.CarrySeat
+	carryAfter  time.Time         // earliest retry of a refused commands.CarrySeat
 
 	preparedCode  []byte    // the code of a manual slot, kept for its custodians to replace it
 	preparedUntil time.Time // when that code is wiped
@@ -135,7 +137,7 @@ func New(h *acts.Host, around Around) *Slots {
 			continue
 		}
 		s.registerToken(r)
-		s.seats[r.Slot] = &seat{rec: r, state: fsm.Down, reason: waitingReason(r), since: time.Now()}
+		s.seats[r.Slot] = &seat{rec: r, state: model.Down, reason: waitingReason(r), since: time.Now()}
 	}
 
 	return s
@@ -144,7 +146,7 @@ func New(h *acts.Host, around Around) *Slots {
 // waitingReason tells users what a closed slot waits for.
 func waitingReason(r seatRecord) string {
 	switch {
-	case r.Mode == fsm.Shared, r.Refused && r.Next > 0:
+	case r.Mode == model.Shared, r.Refused && r.Next > 0:
 		return "waits for its custodians"
 	case r.ChangedOn != "":
 		return changedReason(r.ChangedOn)
@@ -152,7 +154,7 @@ func waitingReason(r seatRecord) string {
 		return "waits for its authentication code. The node stopped while it was being changed: try the new code first, then the old one"
 	case r.WentBack && r.Refused:
 		return wentBackReason
-	case r.Mode == fsm.Manual && !r.isKept():
+	case r.Mode == model.Manual && !r.isKept():
 		return "waits for its authentication code"
 	case r.Refused && r.Code == nil:
 		return forgottenReason
@@ -178,7 +180,7 @@ func (s *table) Here() []View {
 		inv := state.Keys[label][s.h.Name()]
 		since := t.since
 		by := t.by
-		if t.state == fsm.Active && !t.rec.Opened.IsZero() {
+		if t.state == model.Active && !t.rec.Opened.IsZero() {
 			since = t.rec.Opened
 			by = t.rec.OpenedBy
 		}
@@ -189,7 +191,7 @@ func (s *table) Here() []View {
 			Fixed: s.lacks(t.rec.Module, "C_SetPIN"), FixedKeys: s.lacks(t.rec.Module, "C_SetAttributeValue"), Named: s.Named(t.rec.Module),
 			Unnoticed: s.unnoticed(t), Tried: t.rec.Tried, Waits: state.Slots[label].Seats[s.h.Name()].Waits, CodeFacts: t.facts(),
 			Unsupported: s.unsupported(t), OwnKeys: s.hidesOwnKeys(t), SharedCode: t.rec.Refused && t.rec.Next > 0,
-			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: fsm.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
+			Custodians: awaitsCustodians(state.Slots[label], s.h.Name()), Same: model.ListOf(s.sameTokenNodesLocked(state.Slots[label])...),
 		})
 	}
 
@@ -298,7 +300,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	s.mu.Lock()
 	t := s.seats[label]
 	var rec seatRecord
-	var state fsm.SeatState
+	var state model.SeatState
 	var open bool
 	if t != nil {
 		rec = t.rec
@@ -310,14 +312,14 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 	if t == nil {
 		return nil, s.noSlotError(label)
 	}
-	if state == fsm.Down && s.Comes(label) {
+	if state == model.Down && s.Comes(label) {
 		return nil, acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s, which activates it automatically: "+
 			"try again in a moment", label, s.h.Name()))
 	}
 
-	if state != fsm.Active {
+	if state != model.Active {
 		err := acts.Because(acts.SlotClosed, acts.Refuse("slot %q is closed on node %s: activate it first", label, s.h.Name()))
-		if state == fsm.Down && !open && (!rec.opensAutomatically() || rec.Refused) {
+		if state == model.Down && !open && (!rec.opensAutomatically() || rec.Refused) {
 			err = acts.Lasting{Err: err}
 		}
 		return nil, err
@@ -331,7 +333,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 }
 
 // resolveToken finds the token for a new seat, stores its code lengths in rec, and checks the given code.
-func (s *Slots) resolveToken(ctx context.Context, caller fsm.Caller, mod *hsm.Module, rec *seatRecord, n NewSlot) error {
+func (s *Slots) resolveToken(ctx context.Context, caller callers.Caller, mod *hsm.Module, rec *seatRecord, n NewSlot) error {
 	info, err := mod.Info(ctx)
 	if err != nil {
 		return err
@@ -407,12 +409,12 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 	defer func() { clear(code) }()
 
 	var err error
-	if rec.Mode == fsm.Generated {
+	if rec.Mode == model.Generated {
 		if code, err = tokens.NewCode(rec.MinCode, rec.MaxCode); err != nil {
 			return err
 		}
 	}
-	if rec.Mode != fsm.Manual {
+	if rec.Mode != model.Manual {
 		rec.Mode, _ = clusterMode(rec.Mode) // a record in kept mode is a manual one with a code
 		if rec.Code, err = s.sealCode(&rec, code); err != nil {
 			return err
@@ -450,7 +452,7 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 		return err
 	}
 	progress.Stage(ctx, "Joining the key domain, and testing its protection")
-	if err := s.around.Domains.Enter(ctx, rec.By.Unreviewed(), rec.Slot, officer); err != nil {
+	if err := s.around.Domains.Enter(ctx, callers.Unreviewed(rec.By), rec.Slot, officer); err != nil {
 		return outsideDomain{err}
 	}
 	return nil
@@ -463,7 +465,7 @@ func (s *Slots) begin(ctx context.Context, rec seatRecord, code []byte, switchMo
 		return err
 	}
 
-	t := &seat{rec: rec, state: fsm.Down, reason: waitingReason(rec), since: time.Now()}
+	t := &seat{rec: rec, state: model.Down, reason: waitingReason(rec), since: time.Now()}
 	s.mu.Lock()
 	s.seats[rec.Slot] = t
 	delete(s.keyCache, rec.token())
@@ -508,8 +510,8 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		rec.From = origins(s.h.State(), rec, nil)
 	}
 
-	put := &fsm.PutSeat{Slot: rec.Slot, Sync: rec.Sync, WentBack: rec.WentBack, Seat: fsm.Seat{
-		From:   fsm.ListOf(rec.From...),
+	put := &commands.PutSeat{Slot: rec.Slot, Sync: rec.Sync, WentBack: rec.WentBack, Seat: model.Seat{
+		From:   model.ListOf(rec.From...),
 		Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode, State: state, Reason: reason,
 		Receiver: rec.Receiver, MinCode: rec.MinCode, MaxCode: rec.MaxCode, Generation: rec.Generation, Next: rec.Next,
 		CodeFacts: facts, Wrapping: rec.Wrapping, Software: s.software(rec.Module, rec.Serial), NoDestroy: s.noDestroy(rec.Module, rec.Serial),
@@ -524,8 +526,8 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		put.Officer.Serial = rec.Serial
 	}
 
-	_, err := s.h.Cluster.Apply(ctx, put, rec.By.Unreviewed())
-	if errors.Is(err, fsm.Denied) {
+	_, err := s.h.Cluster.Apply(ctx, put, callers.Unreviewed(rec.By))
+	if errors.Is(err, model.Denied) {
 		_, err = s.h.Cluster.Apply(ctx, put, s.h.Self())
 	}
 	if err != nil {
@@ -537,7 +539,7 @@ func (s *reporter) putSeat(ctx context.Context, t *seat) error {
 		t.rec.WentBack = false
 		t.rec.Sync = ""
 		t.rec.From = nil
-		t.rec.Officer = fsm.Officer{}
+		t.rec.Officer = model.Officer{}
 		t.rec.Restrictions = nil
 	})
 }
@@ -563,7 +565,7 @@ func (s *table) IsOpen(label string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.seats[label]
-	return t != nil && t.state == fsm.Active
+	return t != nil && t.state == model.Active
 }
 
 // Active returns the labels of this node's open slots.
@@ -572,7 +574,7 @@ func (s *table) Active() []string {
 	defer s.mu.Unlock()
 	var labels []string
 	for label, t := range s.seats {
-		if t.state == fsm.Active {
+		if t.state == model.Active {
 			labels = append(labels, label)
 		}
 	}
@@ -586,11 +588,11 @@ type Around struct {
 	Sealer      Sealer
 	Identity    Identity
 	Keys        Keys
-	Wrapping    func(ctx context.Context, module, serial string) fsm.Wrapping // how a token wraps and unwraps keys
-	Changed     func()                                                        // a slot was opened or closed
-	CodeChanged func(ctx context.Context, slot string)                        // notifies the applications that get the code
-	CatchUp     func(context.Context) bool                                    // reports whether the state is current
-	Seen        func(node string) acts.Seen                                   // if nil, all nodes count as online
+	Wrapping    func(ctx context.Context, module, serial string) model.Wrapping // how a token wraps and unwraps keys
+	Changed     func()                                                          // a slot was opened or closed
+	CodeChanged func(ctx context.Context, slot string)                          // notifies the applications that get the code
+	CatchUp     func(context.Context) bool                                      // reports whether the state is current
+	Seen        func(node string) acts.Seen                                     // if nil, all nodes count as online
 
 	NoDomain func(context.Context, *hsm.Module) string // why a module's self-test rules out a key domain, or ""; may be nil
 

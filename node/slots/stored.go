@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -31,7 +31,7 @@ func (t *seat) refuse(err error) bool {
 	}
 	t.rec.Refused = true
 	if !t.open {
-		t.state, t.reason = fsm.Down, refusedReason
+		t.state, t.reason = model.Down, refusedReason
 	}
 	return true
 }
@@ -140,9 +140,9 @@ func (s *opener) confirmCode(t *seat, right []byte) {
 		return
 	}
 	s.updateOrLog(t, func() {
-		since, mode := t.rec.CodeSince, fsm.Generated
+		since, mode := t.rec.CodeSince, model.Generated
 		if t.rec.isKept() && !changed {
-			mode = fsm.Manual
+			mode = model.Manual
 		}
 		t.rec.set(mode, right)
 		if !changed {
@@ -157,26 +157,26 @@ func (s *opener) confirmCode(t *seat, right []byte) {
 func (s *opener) recordNoCodeWorks(t *seat) {
 	s.updateOrLog(t, func() {
 		switch {
-		case t.rec.Mode == fsm.Shared: // the node stopped before a generated code was set
+		case t.rec.Mode == model.Shared: // the node stopped before a generated code was set
 			t.rec.Pending = nil
-		case t.rec.Next > 0 && t.rec.Mode == fsm.Generated: // the token has taken the shared code
+		case t.rec.Next > 0 && t.rec.Mode == model.Generated: // the token has taken the shared code
 			t.rec.share(t.rec.Next)
-			t.state, t.reason = fsm.Down, waitingReason(t.rec)
+			t.state, t.reason = model.Down, waitingReason(t.rec)
 		case t.rec.isKept() && !t.rec.Leaving && t.rec.Pending == nil:
 			t.rec.Refused = true
-			t.state, t.reason = fsm.Down, refusedReason
-		case t.rec.Leaving || t.rec.Mode == fsm.Manual:
+			t.state, t.reason = model.Down, refusedReason
+		case t.rec.Leaving || t.rec.Mode == model.Manual:
 			// The node stopped during a switch to manual mode, or before a generated code was set.
 			since := t.rec.CodeSince
 			if t.rec.Leaving {
 				since = time.Now().UTC().Round(0)
 			}
-			t.rec.set(fsm.Manual, nil)
+			t.rec.set(model.Manual, nil)
 			t.rec.CodeSince, t.rec.Told = since, false
-			t.state, t.reason = fsm.Down, waitingReason(t.rec)
+			t.state, t.reason = model.Down, waitingReason(t.rec)
 		default:
 			t.rec.Pending, t.rec.Refused = nil, true
-			t.state, t.reason = fsm.Down, refusedReason
+			t.state, t.reason = model.Down, refusedReason
 		}
 		t.stale = false
 	})

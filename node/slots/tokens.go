@@ -8,7 +8,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -19,7 +20,7 @@ var errNoSuchToken = errors.New("no token with the serial number")
 // findExistingToken finds the existing token for a slot. The token's label need not be the slot's, since some HSMs give all tokens one
 // label; among tokens with one serial number, the label decides. The module is restarted once before a token counts as missing,
 // because only a restart makes it show tokens that other programs have created.
-func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, caller fsm.Caller, n NewSlot) (hsm.TokenInfo, error) {
+func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, caller callers.Caller, n NewSlot) (hsm.TokenInfo, error) {
 	for restarted := false; ; restarted = true {
 		info, err := mod.Info(ctx)
 		if err != nil {
@@ -44,7 +45,7 @@ func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, caller f
 			return t, acts.Refuse("module %s has %w %s; \"keyferry hsm\" lists its tokens", mod.Name(), errNoSuchToken, n.Serial)
 		}
 
-		reload := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,
+		reload := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,
 			Detail: "module " + mod.Name() + ", to find token " + n.Serial}
 		err = s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) })
 

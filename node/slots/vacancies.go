@@ -1,25 +1,25 @@
 // This file lets a new token take the place of one that was lost in a restore, with the lost token's mode, module and custodians: see
-// fsm.Vacancy.
+// model.Vacancy.
 
 package slots
 
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // ProposedMode returns the default mode of a node's new token: that of the lost token that it replaces, or else UsualMode. A token
 // for custodians begins in manual mode.
-func ProposedMode(slot fsm.Slot, node string, taken bool) string {
+func ProposedMode(slot model.Slot, node string, taken bool) string {
 	switch v, vacant := slot.Vacancy(node); {
 	case !vacant:
 	case v.Kept && taken:
 		return Kept
-	case v.Mode != fsm.Generated:
-		return fsm.Manual
+	case v.Mode != model.Generated:
+		return model.Manual
 	case v.Node == node && !taken:
-		return fsm.Generated
+		return model.Generated
 	}
 	return UsualMode(slot.Seats, taken)
 }
@@ -40,7 +40,7 @@ func (s *Slots) formerModule(n NewSlot) string {
 
 // keepForCustodians keeps the first code of a new token in memory if the custodians of a lost token are to replace it.
 func (s *Slots) keepForCustodians(t *seat, code []byte) {
-	if rec := s.recordOf(t); rec.Mode == fsm.Manual && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
+	if rec := s.recordOf(t); rec.Mode == model.Manual && s.h.State().Slots[rec.Slot].Due(s.h.Name()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		t.prepare(code, time.Now())
@@ -48,7 +48,7 @@ func (s *Slots) keepForCustodians(t *seat, code []byte) {
 }
 
 // awaitsCustodians reports whether a node's token waits for the custodians of a lost token to set their code.
-func awaitsCustodians(slot fsm.Slot, node string) bool {
+func awaitsCustodians(slot model.Slot, node string) bool {
 	v, _ := slot.Vacancy(node)
-	return v.Mode == fsm.Shared && slot.Due(node)
+	return v.Mode == model.Shared && slot.Due(node)
 }

@@ -11,7 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -89,9 +92,9 @@ func (s *Slots) findWrappingKeys(ctx context.Context, label string) (*hsm.Token,
 
 // UseWrappingKey makes a wrapping key on this node's token the wrapping key of the slot. It first checks that a test key can be
 // exported and imported again under that key.
-func (s *Slots) UseWrappingKey(ctx context.Context, caller fsm.Caller, label, name, holders string) error {
+func (s *Slots) UseWrappingKey(ctx context.Context, caller callers.Caller, label, name, holders string) error {
 	state := s.h.State()
-	c := &fsm.SetWrappingKey{Slot: label, Name: strings.ToLower(name), Holders: strings.TrimSpace(holders)}
+	c := &commands.SetWrappingKey{Slot: label, Name: strings.ToLower(name), Holders: strings.TrimSpace(holders)}
 	if c.Holders == "" {
 		return acts.Refuse(`say who holds the shares of the wrapping key, such as "2 of Ann, Bob and Eve": a restore needs them`)
 	}
@@ -110,7 +113,7 @@ func (s *Slots) UseWrappingKey(ctx context.Context, caller fsm.Caller, label, na
 		return acts.Refuse("the token of %s has no wrapping key with that name: it has %s", s.h.Name(), coverage.ListOf(names))
 	}
 
-	known := slices.DeleteFunc(slices.Clone(state.Slots[label].WrappingKeys), func(k fsm.WrappingKey) bool { return k.Name != c.Name })
+	known := slices.DeleteFunc(slices.Clone(state.Slots[label].WrappingKeys), func(k model.WrappingKey) bool { return k.Name != c.Name })
 
 	// The command is validated and reviewed before the test key exists, so it gets placeholders, or the last known test key.
 	c.Public = make([]byte, 16)
@@ -119,7 +122,7 @@ func (s *Slots) UseWrappingKey(ctx context.Context, caller fsm.Caller, label, na
 		c.Public = known[n-1].Public
 		c.Blob = known[n-1].Blob
 	}
-	if err := state.Refuses(c, caller.Actor, s.h.Name()); errors.Is(err, fsm.Invalid) { // the cluster records other refusals
+	if err := fsm.Refuses(state, c, caller.Actor, s.h.Name()); errors.Is(err, model.Invalid) { // the cluster records other refusals
 		return err
 	}
 
@@ -127,11 +130,11 @@ func (s *Slots) UseWrappingKey(ctx context.Context, caller fsm.Caller, label, na
 	if current.Name == c.Name && state.Slots[label].Seats[s.h.Name()].NoWrappingKey != "" {
 		return s.refuseNamesake(label)
 	}
-	if err := state.Review(ctx, c, caller); err != nil {
+	if err := caller.Review(ctx, state, c); err != nil {
 		return err
 	}
 
-	test := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "slot.test", Object: "slot/" + label, Detail: "wrapping key " + c.Name}
+	test := acts.Act{Caller: caller, Permission: model.MayManageCodes, Name: "slot.test", Object: "slot/" + label, Detail: "wrapping key " + c.Name}
 	if err := s.h.Acts.Do(ctx, test, func() error {
 		k, err := testKeyFor(ctx, token, c.Name, known)
 		if err == nil && current.Name == c.Name && !bytes.Equal(k.Public, current.Public) {
@@ -160,7 +163,7 @@ func (s *Slots) refuseNamesake(label string) error {
 
 // testKeyFor tests the wrapping key with a name, and returns it with its test key. It prefers a test key from known, so that the
 // backups under that wrapping key keep counting.
-func testKeyFor(ctx context.Context, token *hsm.Token, name string, known []fsm.WrappingKey) (hsm.WrappingKey, error) {
+func testKeyFor(ctx context.Context, token *hsm.Token, name string, known []model.WrappingKey) (hsm.WrappingKey, error) {
 	for _, old := range slices.Backward(known) {
 		if k, err := token.TestWrappingKey(ctx, coverage.TestKey(old)); !errors.Is(err, hsm.NoWrappingKey) {
 			return k, err

@@ -13,13 +13,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 // A Cluster is Member.Cluster or Host.Cluster of a node.
 type Cluster interface {
-	Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error)
+	Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) (uint64, error)
 }
 
 // A Client is a machine with a certificate and a PIN.
@@ -40,7 +42,7 @@ func NewClient(t testing.TB) *Client {
 
 // Enroll adds a PKCS#11 client and enrolls it on the node with the handlers. Only terms.Slot is required. By default the client is called
 // "program", only signs, may use keys of all purposes, lasts a year and has the highest rate limit.
-func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms fsm.SigningClient) *Client {
+func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms model.SigningClient) *Client {
 	t.Helper()
 	secret := []byte(rand.Text())
 	sum := sha256.Sum256(secret)
@@ -50,9 +52,10 @@ func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms fsm.SigningClient)
 	terms.PerMinute = cmp.Or(terms.PerMinute, 1_000_000)
 	terms.Until = cmp.Or(terms.Until, time.Now().UTC().AddDate(1, 0, 0))
 	if terms.Uses == nil {
-		terms.Uses = fsm.KeyKinds()
+		terms.Uses = model.KeyKinds()
 	}
-	if _, err := on.Apply(t.Context(), &fsm.AddSigningClient{Client: terms}, fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()); err != nil {
+	if _, err := on.Apply(t.Context(), &commands.AddSigningClient{Client: terms},
+		callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"})); err != nil {
 		t.Fatal(err)
 	}
 

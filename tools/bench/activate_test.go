@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/slots"
@@ -41,7 +41,7 @@ func BenchmarkActivate(b *testing.B) {
 	var labels []string
 	for i := range activateSlots {
 		labels = append(labels, fmt.Sprintf("slot %02d", i))
-		if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: labels[i], Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+		if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: labels[i], Mode: model.Manual, Code: []byte(code)}); err != nil {
 			b.Fatal(err)
 		}
 	}

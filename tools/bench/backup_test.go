@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/slots"
@@ -24,7 +24,7 @@ func BenchmarkBackup(b *testing.B) {
 	const keys = 5000
 	c := newCluster(b, 1)
 	m := c.nodes[0]
-	if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: "backup", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+	if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: "backup", Mode: model.Manual, Code: []byte(code)}); err != nil {
 		b.Fatal(err)
 	}
 
@@ -106,7 +106,7 @@ func firstBackup(b *testing.B, m *node.Member, recovery []byte) {
 	if err := m.Backups.ConfirmCode(b.Context(), console, bytes.Clone(recovery)); err != nil {
 		b.Fatal(err)
 	}
-	stored := func(r fsm.BackupRun) bool { return !r.Good.IsZero() }
+	stored := func(r model.BackupRun) bool { return !r.Good.IsZero() }
 	if !await.Within(2*time.Minute, func() bool { return slices.ContainsFunc(m.Backups.Runs(), stored) }) {
 		b.Fatalf("no backup is stored: %+v", m.Backups.Runs())
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/miekg/pkcs11"
@@ -81,7 +81,7 @@ func newKeys(b *testing.B, sides [2]*side, objects int, rest time.Duration) (too
 	for i, s := range sides {
 		makers[i] = s.take(b, 0, full)
 		users[i] = s.take(b, 1, full)
-		s.ask(b, 0, http.MethodPut, "/slots/"+full.label+"/sync", api.SetSyncPolicyRequest{Mode: new(fsm.Automatic)}, nil)
+		s.ask(b, 0, http.MethodPut, "/slots/"+full.label+"/sync", api.SetSyncPolicyRequest{Mode: new(model.Automatic)}, nil)
 		travel(b, makers[i], users[i], []byte("first")) // it arrives once both nodes have read their tokens
 	}
 

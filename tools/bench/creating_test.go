@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	requests "github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/slots"
@@ -20,7 +20,7 @@ func BenchmarkSigningWhileCreating(b *testing.B) {
 	c := newCluster(b, 1)
 	m := c.nodes[0]
 	for _, label := range []string{"code", "other"} {
-		if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+		if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: label, Mode: model.Manual, Code: []byte(code)}); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -28,7 +28,7 @@ func BenchmarkSigningWhileCreating(b *testing.B) {
 	created := 0
 	create := func(b *testing.B, slot, kind string) string {
 		created++
-		made, err := m.Issuing.Create(b.Context(), console, slot, issuing.NewKey{Label: fmt.Sprint("key-", created), Type: kind, Kind: fsm.UseOther})
+		made, err := m.Issuing.Create(b.Context(), console, slot, issuing.NewKey{Label: fmt.Sprint("key-", created), Type: kind, Kind: model.UseOther})
 		if err != nil {
 			b.Fatal(err)
 		}

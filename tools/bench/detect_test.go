@@ -12,7 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node"
@@ -30,7 +31,7 @@ func detection(b *testing.B, t *table, keys int, certified bool) {
 		full = newStock(b, largeSlot, keys)
 	}
 	d := newDetector(b, full)
-	d.await(b, func(held fsm.KeyList) bool { return held.Len() >= keys })
+	d.await(b, func(held model.KeyList) bool { return held.Len() >= keys })
 	time.Sleep(12*time.Second + time.Duration(objects)*time.Millisecond) // after a change a node looks more often
 	idle := 100 * d.idle(b, 15*time.Second)
 	t.add(fmt.Sprintf("%d objects: idle single node with worker, part of one core", objects), fmt.Sprintf("%.1f %%", idle), "aim 2 %", fmt.Sprintf("%.2f", idle/2))
@@ -91,9 +92,9 @@ func newDetector(b *testing.B, full stock) *detector {
 func filler(n int) []byte { return fmt.Appendf(nil, "key %04d", n) }
 
 // await waits until the cluster knows something of the token, and tells how long that took.
-func (d *detector) await(b *testing.B, f func(fsm.KeyList) bool) time.Duration {
+func (d *detector) await(b *testing.B, f func(model.KeyList) bool) time.Duration {
 	began := time.Now()
-	for seen := (*fsm.State)(nil); ; {
+	for seen := (*state.State)(nil); ; {
 		s := d.m.State()
 		if s != seen && f(s.Keys[d.slot][d.m.Name()].List()) {
 			return time.Since(began)
@@ -107,21 +108,21 @@ func (d *detector) await(b *testing.B, f func(fsm.KeyList) bool) time.Duration {
 }
 
 // key returns what the cluster knows of the key with an ID, if it can be copied.
-func key(held fsm.KeyList, id []byte) fsm.Held {
+func key(held model.KeyList, id []byte) model.Held {
 	want := hex.EncodeToString(id)
 	for h := range held.Values() {
 		if h.ID == want && h.Obstacle == "" {
 			return h
 		}
 	}
-	return fsm.Held{}
+	return model.Held{}
 }
 
-func (d *detector) awaitKey(b *testing.B, id []byte, f func(fsm.Held) bool) time.Duration {
-	return d.await(b, func(held fsm.KeyList) bool { return f(key(held, id)) })
+func (d *detector) awaitKey(b *testing.B, id []byte, f func(model.Held) bool) time.Duration {
+	return d.await(b, func(held model.KeyList) bool { return f(key(held, id)) })
 }
 
-func listed(h fsm.Held) bool { return h.Fingerprint != "" }
+func listed(h model.Held) bool { return h.Fingerprint != "" }
 
 func (d *detector) create(b *testing.B, n int) time.Duration {
 	id := fmt.Appendf(nil, "new %d", n)
@@ -137,7 +138,7 @@ func (d *detector) change(b *testing.B, step, keys int) time.Duration {
 	switch step % 4 {
 	case 0:
 		d.other.Relabel(id, "renamed")
-		return d.awaitKey(b, id, func(h fsm.Held) bool { return h.Label == "renamed" })
+		return d.awaitKey(b, id, func(h model.Held) bool { return h.Label == "renamed" })
 	case 1:
 		to := fmt.Appendf(nil, "renamed %d", step)
 		d.other.SetID(id, to)
@@ -145,10 +146,10 @@ func (d *detector) change(b *testing.B, step, keys int) time.Duration {
 	case 2:
 		before := key(d.m.State().Keys[d.slot][d.m.Name()].List(), id).Certificates
 		d.other.Certify(id, []byte{0x30, 0})
-		return d.awaitKey(b, id, func(h fsm.Held) bool { return h.Certificates > before })
+		return d.awaitKey(b, id, func(h model.Held) bool { return h.Certificates > before })
 	}
 	d.other.Delete(id)
-	return d.awaitKey(b, id, func(h fsm.Held) bool { return !listed(h) })
+	return d.awaitKey(b, id, func(h model.Held) bool { return !listed(h) })
 }
 
 // idle is the part of one core that this process and its worker take for a while.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -31,7 +31,7 @@ func BenchmarkDomain(b *testing.B) {
 	for _, label := range labels {
 		for _, m := range c.nodes {
 			nodetest.CatchUp(b, c.nodes[0], m)
-			slot := slots.NewSlot{Label: label, Mode: fsm.Manual, Code: []byte(code), Sync: fsm.Automatic, Domain: label == "domain"}
+			slot := slots.NewSlot{Label: label, Mode: model.Manual, Code: []byte(code), Sync: model.Automatic, Domain: label == "domain"}
 			if err := m.Slots.Create(b.Context(), console, slot); err != nil {
 				b.Fatal(err)
 			}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -82,7 +82,7 @@ func BenchmarkNetworkDistant(b *testing.B) {
 	run := func(b *testing.B, f *fleet, name string) {
 		r := &networkRun{side: &side{fleet: f}, table: t, name: name, old: name != "", distant: true}
 		r.connect(b, full, full, newStock(b, largeSlot, 0))
-		check(b, r.adopt(b, 0, full, fsm.Automatic))
+		check(b, r.adopt(b, 0, full, model.Automatic))
 		r.prepareReceiver(b, full)
 		r.ask(b, 0, http.MethodPost, "/slots/"+largeSlot+"/test", nil, nil) // or its first self-test may still run beside the new keys
 		for _, n := range r.networks {
@@ -138,7 +138,7 @@ func (r *networkRun) measure(b *testing.B, build clientBuild, full stock, keys i
 	empty := newStock(b, largeSlot, 0)
 	r.connect(b, full, full, empty)
 	began := time.Now()
-	if err := r.adopt(b, 0, full, fsm.Automatic); err != nil {
+	if err := r.adopt(b, 0, full, model.Automatic); err != nil {
 		r.add("taking the token", "fails after "+ms(time.Since(began)), "", "")
 		b.Log(err)
 		return
@@ -186,7 +186,7 @@ func (r *networkRun) prepareReceiver(b *testing.B, full stock) {
 // bothKindsOfKeys measures new keys that Keyferry creates, and then those of another program. It returns the library of that program.
 func (r *networkRun) bothKindsOfKeys(b *testing.B, ownAim, otherAim time.Duration) *library {
 	create := func(label string) {
-		r.ask(b, 0, http.MethodPost, "/slots/"+largeSlot+"/keys", issuing.NewKey{Type: "ec-p256", Label: label, Kind: fsm.UseOther}, nil)
+		r.ask(b, 0, http.MethodPost, "/slots/"+largeSlot+"/keys", issuing.NewKey{Type: "ec-p256", Label: label, Kind: model.UseOther}, nil)
 	}
 
 	r.newKeys(b, "through Keyferry", "own", ownAim, create)

@@ -21,7 +21,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -112,7 +113,7 @@ func largePages(b *testing.B, t *table) {
 			b.Fatal(err)
 		}
 
-		awaitState(b, m, func(s *fsm.State) bool {
+		awaitState(b, m, func(s *state.State) bool {
 			return s.Keys[largeSlot][m.Name()].List().Get(k.Key.Fingerprint).Label != k.Key.Label
 		})
 
@@ -141,7 +142,7 @@ func newLargeCluster(b *testing.B, nodes, keys int) *benchCluster {
 	tokens, serial := certifiedToken(b, keys)
 	c := newClusterWith(b, nodes, tokens)
 	create := func(m *node.Member) error {
-		return m.Slots.Create(b.Context(), console, slots.NewSlot{Label: largeSlot, Mode: fsm.Manual, Code: []byte(code), Serial: serial})
+		return m.Slots.Create(b.Context(), console, slots.NewSlot{Label: largeSlot, Mode: model.Manual, Code: []byte(code), Serial: serial})
 	}
 
 	if err := create(c.nodes[0]); err != nil {
@@ -160,7 +161,7 @@ func newLargeCluster(b *testing.B, nodes, keys int) *benchCluster {
 	}
 
 	m := c.nodes[0]
-	awaitState(b, m, func(s *fsm.State) bool {
+	awaitState(b, m, func(s *state.State) bool {
 		return !slices.ContainsFunc(c.nodes, func(m *node.Member) bool {
 			held := s.Keys[largeSlot][m.Name()]
 			return held.List().Len() < keys || held.Reported.IsZero()
@@ -212,7 +213,7 @@ func certifiedToken(b *testing.B, keys int) (tokens, serial string) {
 	return filepath.Join(dir, "tokens"), info.Serial
 }
 
-func awaitState(b *testing.B, m *node.Member, reached func(*fsm.State) bool) {
+func awaitState(b *testing.B, m *node.Member, reached func(*state.State) bool) {
 	b.Helper()
 	for late := time.After(10 * time.Minute); ; {
 		s, changed := m.Cluster.Watch()

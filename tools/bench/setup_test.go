@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -107,7 +107,7 @@ func (r setupRun) slot(b *testing.B) {
 		return func() error { return d.ask(b.Context(), http.MethodPost, path, in, nil) }
 	}
 	create := func(label string, domain bool) func() error {
-		return post("/slots", slots.NewSlot{Label: label, Module: "network", Mode: fsm.Generated, Domain: domain})
+		return post("/slots", slots.NewSlot{Label: label, Module: "network", Mode: model.Generated, Domain: domain})
 	}
 
 	if !r.measure(b, "`slots create`", create("first", false)) ||
@@ -176,7 +176,7 @@ func awaitSelfTest(b *testing.B, d *daemon, label string) (err error) {
 		var list api.ListSlotsResponse
 		check(b, d.ask(b.Context(), http.MethodGet, "/slots", nil, &list))
 		err = missedDeadline(d)
-		return err != nil || slices.ContainsFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == label && s.Seats[d.name].Sends != coverage.Untested })
+		return err != nil || slices.ContainsFunc(list.Slots, func(s model.Slot) bool { return s.Label == label && s.Seats[d.name].Sends != coverage.Untested })
 	})
 	return err
 }

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	requests "github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/slots"
@@ -32,7 +32,7 @@ import (
 func BenchmarkSigning(b *testing.B) {
 	c := newCluster(b, 1)
 	m := c.nodes[0]
-	if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: "code", Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+	if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: "code", Mode: model.Manual, Code: []byte(code)}); err != nil {
 		b.Fatal(err)
 	}
 

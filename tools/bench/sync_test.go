@@ -11,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -21,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
 
-var console = fsm.Actor{Kind: fsm.ByConsole, Name: "bench"}.Unreviewed()
+var console = callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "bench"})
 
 const code = "benchmark code"
 
@@ -127,7 +128,7 @@ type filled struct {
 func (c *benchCluster) fill(b *testing.B, label, kind string, n int) filled {
 	for _, m := range c.nodes {
 		for _, l := range []string{label, label + " bare"} {
-			if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: l, Mode: fsm.Manual, Code: []byte(code)}); err != nil {
+			if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: l, Mode: model.Manual, Code: []byte(code)}); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -39,7 +39,7 @@ func newStock(b *testing.B, label string, keys int) stock {
 
 // slot returns the request for a slot with a copy of the token, whose keys stay where they are.
 func (s stock) slot() slots.NewSlot {
-	return slots.NewSlot{Label: s.label, Mode: fsm.Manual, Code: []byte(code), Serial: s.serial, Sync: fsm.ByHand}
+	return slots.NewSlot{Label: s.label, Mode: model.Manual, Code: []byte(code), Serial: s.serial, Sync: model.ByHand}
 }
 
 // copyTo puts the token among those in a directory.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/miekg/pkcs11"
 )
@@ -25,7 +25,7 @@ func BenchmarkTravel(b *testing.B) {
 	const keys = 100 // made at most 0.7 s apart
 	c := newCluster(b, 3)
 	for _, m := range c.nodes {
-		if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: "travel", Mode: fsm.Manual, Code: []byte(code), Sync: fsm.Automatic}); err != nil {
+		if err := m.Slots.Create(b.Context(), console, slots.NewSlot{Label: "travel", Mode: model.Manual, Code: []byte(code), Sync: model.Automatic}); err != nil {
 			b.Fatal(err)
 		}
 	}

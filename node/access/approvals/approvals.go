@@ -10,7 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/explain"
@@ -29,30 +34,30 @@ func New(h *acts.Host, passkeys *people.Passkeys) *Approvals {
 // A View is a request for approval, as one caller sees it. Unless Repeats is true, the last approval performs the action.
 // Otherwise the state stays "waiting" until the requester repeats the action, which is possible once Approved is true.
 type View struct {
-	ID      string            `json:"id"`
-	Hash    string            `json:"hash"`              // identifies the exact action that is approved
-	Act     string            `json:"act"`               // the kind of action, such as "node.remove"
-	Object  string            `json:"object"`            // what it is about, such as "node/node2"
-	Detail  string            `json:"detail,omitempty"`  // the action, for display
-	Exactly string            `json:"exactly,omitempty"` // the command as indented JSON, without password hashes
-	Keys    []Key             `json:"keys,omitempty"`    // the keys that the action names
-	Reaches []Key             `json:"reaches,omitempty"` // if it names no keys, those that it would affect now; not in lists
-	Notes   []string          `json:"notes,omitempty"`   // what to know before approving it; not in lists
-	Node    string            `json:"node"`              // the node on which it was requested
-	Asker   fsm.Actor         `json:"asker"`             // who requested it
-	Created time.Time         `json:"created"`
-	Expires time.Time         `json:"expires"` // when it expires, unless it has ended before
-	State   fsm.ApprovalState `json:"state"`
-	Has     int               `json:"has"`              // the number of approvals that count now
-	Needs   int               `json:"needs"`            // the number of approvals required; 0 if the action needs none now, or is no longer possible
-	Votes   []fsm.Vote        `json:"votes"`            // the approvals that were given
-	Void    []string          `json:"void,omitempty"`   // accounts whose approval no longer counts
-	Ended   time.Time         `json:"ended,omitzero"`   // when it was used, rejected or withdrawn, or has failed
-	Result  string            `json:"result,omitempty"` // how it ended, for display
+	ID      string              `json:"id"`
+	Hash    string              `json:"hash"`              // identifies the exact action that is approved
+	Act     string              `json:"act"`               // the kind of action, such as "node.remove"
+	Object  string              `json:"object"`            // what it is about, such as "node/node2"
+	Detail  string              `json:"detail,omitempty"`  // the action, for display
+	Exactly string              `json:"exactly,omitempty"` // the command as indented JSON, without password hashes
+	Keys    []Key               `json:"keys,omitempty"`    // the keys that the action names
+	Reaches []Key               `json:"reaches,omitempty"` // if it names no keys, those that it would affect now; not in lists
+	Notes   []string            `json:"notes,omitempty"`   // what to know before approving it; not in lists
+	Node    string              `json:"node"`              // the node on which it was requested
+	Asker   model.Actor         `json:"asker"`             // who requested it
+	Created time.Time           `json:"created"`
+	Expires time.Time           `json:"expires"` // when it expires, unless it has ended before
+	State   model.ApprovalState `json:"state"`
+	Has     int                 `json:"has"`              // the number of approvals that count now
+	Needs   int                 `json:"needs"`            // the number of approvals required; 0 if the action needs none now, or is no longer possible
+	Votes   []model.Vote        `json:"votes"`            // the approvals that were given
+	Void    []string            `json:"void,omitempty"`   // accounts whose approval no longer counts
+	Ended   time.Time           `json:"ended,omitzero"`   // when it was used, rejected or withdrawn, or has failed
+	Result  string              `json:"result,omitempty"` // how it ended, for display
 
-	From     []string          `json:"from,omitempty"`     // the slots that its keys come from
-	Requires []fsm.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
-	Access   *explain.Outlook  `json:"access,omitempty"`   // who would gain access; only while it waits
+	From     []string            `json:"from,omitempty"`     // the slots that its keys come from
+	Requires []model.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
+	Access   *explain.Outlook    `json:"access,omitempty"`   // who would gain access; only while it waits
 
 	Outdated bool   `json:"outdated,omitempty"` // it would now give other access than when it was made, so it cannot be approved or used
 	Stalled  string `json:"stalled,omitempty"`  // set if waiting cannot succeed: the reason, and what the requester can do
@@ -69,14 +74,14 @@ type View struct {
 
 // Ready reports whether an act on an HSM waits only for its requester to repeat it.
 func (v View) Ready() bool {
-	return v.State == fsm.ApprovalWaiting && v.Repeats && !v.Outdated && v.Needs > 0 && v.Has >= v.Needs
+	return v.State == model.ApprovalWaiting && v.Repeats && !v.Outdated && v.Needs > 0 && v.Has >= v.Needs
 }
 
 // IsVoid reports whether the approval of an account does not count any more.
 func (v View) IsVoid(account string) bool { return slices.Contains(v.Void, account) }
 
 // List returns the stored requests that the actor may see, the newest first.
-func (a *Approvals) List(actor fsm.Actor) []View {
+func (a *Approvals) List(actor model.Actor) []View {
 	view := a.h.StateFor(actor)
 	now := time.Now()
 	list := []View{}
@@ -90,7 +95,7 @@ func (a *Approvals) List(actor fsm.Actor) []View {
 }
 
 // Get returns one request.
-func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
+func (a *Approvals) Get(actor model.Actor, id string) (View, error) {
 	s := a.h.StateFor(actor)
 	hidden := s.Hidden()
 	approval, ok := s.Whole().Approvals[id]
@@ -98,27 +103,27 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 		s, ok = stateFor(s, approval, actor, time.Now())
 	}
 	if !ok {
-		return View{}, &fsm.Error{Code: fsm.NotFound, Message: "there is no request for approval \"" + acts.Line(id) + "\""}
+		return View{}, &model.Error{Code: model.NotFound, Message: "there is no request for approval \"" + acts.Line(id) + "\""}
 	}
 
 	v := detailedView(s, approval, actor, a.h.Name(), time.Now())
-	if act, ok := approval.Asks().(*fsm.BeginAct); ok {
+	if act, ok := commands.Requested(approval).(*commands.BeginAct); ok {
 		v.Detail = cmp.Or(act.Whole, v.Detail)
 	}
 
 	v.Notes = append(approverNotes(s, approval), privilegeNotes(approval)...)
-	if v.State == fsm.ApprovalWaiting {
+	if v.State == model.ApprovalWaiting {
 		v.Notes = append(v.Notes, brokenSetNotes(s, approval, hidden, time.Now())...)
 		v.Notes = append(v.Notes, consequences(s, approval)...)
-		reset, resets := approval.Asks().(*fsm.ResetPassword)
+		reset, resets := commands.Requested(approval).(*commands.ResetPassword)
 		v.Futile = resets && s.LastApprover(reset.Name)
-		if remove, _ := approval.Asks().(*fsm.RemoveNode); remove != nil && remove.Node == a.h.Name() {
+		if remove, _ := commands.Requested(approval).(*commands.RemoveNode); remove != nil && remove.Node == a.h.Name() {
 			v.Notes = append(v.Notes, "You are on the node that this removes. After the last approval it refuses you, so check the result on another node.")
 		}
 	}
 
 	switch g, grants := clientGrant(s, approval); {
-	case grants && v.State == fsm.ApprovalWaiting && !v.Outdated:
+	case grants && v.State == model.ApprovalWaiting && !v.Outdated:
 		v.Notes = append(v.Notes, clientNotes(s, g)...)
 		if len(g.KeyNames) > 0 {
 			v.Keys = grantedKeys(s, g)
@@ -134,12 +139,12 @@ func (a *Approvals) Get(actor fsm.Actor, id string) (View, error) {
 
 // detailedView returns the view of a request with its keys. It adds the reasons and consequences only while the request waits: later they
 // would be computed from another state than the approvers saw.
-func detailedView(s *fsm.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
+func detailedView(s *state.State, a model.Approval, actor model.Actor, node string, now time.Time) View {
 	v := viewApproval(s.Whole(), a, actor, node, now)
 	v.Approved = v.Ready()
 	v.Keys = requestedKeys(s, a)
 	v.From = a.From.Items()
-	if v.State == fsm.ApprovalWaiting {
+	if v.State == model.ApprovalWaiting {
 		v.Requires = requirements(s, a)
 		v.Access = new(explain.Request(s, a))
 		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))
@@ -150,30 +155,30 @@ func detailedView(s *fsm.State, a fsm.Approval, actor fsm.Actor, node string, no
 	return v
 }
 
-func viewApproval(s *fsm.State, a fsm.Approval, actor fsm.Actor, node string, now time.Time) View {
+func viewApproval(s *state.State, a model.Approval, actor model.Actor, node string, now time.Time) View {
 	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: commandJSON(a), Node: a.Node, Asker: a.Asker,
-		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: s.ResultFor(a, actor),
+		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: views.ResultFor(s, a, actor),
 		Repeats: a.Repeats(), Owned: s.AskedBy(a, actor, node)}
 	v.Mine = v.Owned && a.Asker.Token == actor.Token
 	if v.Repeats { // its detail and keys describe it
 		v.Exactly = ""
 	}
 	if v.Votes == nil {
-		v.Votes = []fsm.Vote{}
+		v.Votes = []model.Vote{}
 	}
 
 	for _, vote := range a.Votes {
-		if v.State == fsm.ApprovalWaiting && !s.Counts(a, vote) {
+		if v.State == model.ApprovalWaiting && !fsm.VoteCounts(s, a, vote) {
 			v.Void = append(v.Void, vote.Account)
 		}
 	}
 
-	v.Voted = actor.Kind == fsm.ByAccount && !v.IsVoid(actor.Name) &&
-		slices.ContainsFunc(a.Votes, func(vote fsm.Vote) bool { return vote.Account == actor.Name })
-	v.Has, v.Needs = s.Votes(a)
-	if v.State == fsm.ApprovalWaiting {
-		v.Outdated = v.Needs > 0 && s.Outdated(a)
-		v.MayReject = s.MayDecide(a, actor) == nil
+	v.Voted = actor.Kind == model.ByAccount && !v.IsVoid(actor.Name) &&
+		slices.ContainsFunc(a.Votes, func(vote model.Vote) bool { return vote.Account == actor.Name })
+	v.Has, v.Needs = fsm.Votes(s, a)
+	if v.State == model.ApprovalWaiting {
+		v.Outdated = v.Needs > 0 && fsm.RequestOutdated(s, a)
+		v.MayReject = fsm.MayDecide(s, a, actor) == nil
 		v.Stalled = v.stalled()
 		v.MayDecide = v.MayReject && !v.Outdated
 	}
@@ -181,10 +186,10 @@ func viewApproval(s *fsm.State, a fsm.Approval, actor fsm.Actor, node string, no
 }
 
 // WaitFor counts the requests that wait for the actor to decide them, or to repeat the approved action.
-func WaitFor(s *fsm.State, actor fsm.Actor, now time.Time) int {
+func WaitFor(s *state.State, actor model.Actor, now time.Time) int {
 	n := 0
 	for id, a := range s.Whole().Approvals {
-		if a.StateAt(now) != fsm.ApprovalWaiting { // every page calls this, and evaluating a request compares States
+		if a.StateAt(now) != model.ApprovalWaiting { // every page calls this, and evaluating a request compares States
 			continue
 		}
 		_, shown := s.Approvals[id]
@@ -196,7 +201,7 @@ func WaitFor(s *fsm.State, actor fsm.Actor, now time.Time) int {
 }
 
 // commandJSON returns the command as JSON for approvers, without the hashes of passwords and API tokens.
-func commandJSON(a fsm.Approval) string {
+func commandJSON(a model.Approval) string {
 	if len(a.Data) == 0 {
 		return ""
 	}
@@ -208,9 +213,9 @@ func commandJSON(a fsm.Approval) string {
 
 	if hash := fields["hash"]; bytes.HasPrefix(hash, []byte(`"$argon2`)) {
 		fields["hash"] = json.RawMessage(`"of a password, not shown"`)
-	} else if _, token := a.Asks().(*fsm.CreateAPIToken); token {
+	} else if _, token := commands.Requested(a).(*commands.CreateAPIToken); token {
 		fields["hash"] = json.RawMessage(`"of the secret, not shown"`)
-	} else if _, carried := a.Asks().(*fsm.CarrySeat); carried {
+	} else if _, carried := commands.Requested(a).(*commands.CarrySeat); carried {
 		return "" // passphrases could be guessed from its custodian keys
 	}
 
@@ -222,23 +227,23 @@ func commandJSON(a fsm.Approval) string {
 }
 
 // Approve approves exactly the act with the hash that the person saw.
-func (a *Approvals) Approve(ctx context.Context, caller fsm.Caller, id, hash string) error {
-	return a.h.Apply(ctx, &fsm.Approve{ID: id, Hash: hash}, caller)
+func (a *Approvals) Approve(ctx context.Context, caller callers.Caller, id, hash string) error {
+	return a.h.Apply(ctx, &commands.Approve{ID: id, Hash: hash}, caller)
 }
 
 // Reject ends a request.
-func (a *Approvals) Reject(ctx context.Context, caller fsm.Caller, id, reason string) error {
-	return a.h.Apply(ctx, &fsm.Reject{ID: id, Reason: strings.TrimSpace(reason)}, caller)
+func (a *Approvals) Reject(ctx context.Context, caller callers.Caller, id, reason string) error {
+	return a.h.Apply(ctx, &commands.Reject{ID: id, Reason: strings.TrimSpace(reason)}, caller)
 }
 
 // Withdraw ends a request of the actor's own.
-func (a *Approvals) Withdraw(ctx context.Context, caller fsm.Caller, id string) error {
-	return a.h.Apply(ctx, &fsm.Withdraw{ID: id}, caller)
+func (a *Approvals) Withdraw(ctx context.Context, caller callers.Caller, id string) error {
+	return a.h.Apply(ctx, &commands.Withdraw{ID: id}, caller)
 }
 
 // A PolicyView is a policy: how many people must approve a kind of action, and how many could.
 type PolicyView struct {
-	fsm.Policy
+	model.Policy
 	Could int `json:"could_approve"` // how many people could approve, if one of those with the role is the requester
 }
 
@@ -251,7 +256,7 @@ func (a *Approvals) Policies() []PolicyView {
 }
 
 // AllPolicies lists the policies of the cluster, and then those of the slots.
-func AllPolicies(s *fsm.State) []PolicyView {
+func AllPolicies(s *state.State) []PolicyView {
 	list := []PolicyView{}
 	for _, p := range s.AllPolicies() {
 		list = append(list, PolicyView{p, s.CouldApprove(p)})
@@ -260,17 +265,17 @@ func AllPolicies(s *fsm.State) []PolicyView {
 }
 
 // SetPolicy creates or changes a policy. replaces is the version that the actor saw, 0 for a new policy, or nil to skip
-// the check. It returns fsm.Changed if the version differs.
-func (a *Approvals) SetPolicy(ctx context.Context, caller fsm.Caller, act string, needs int, role string, replaces *uint64) error {
-	return a.PutPolicy(ctx, caller, &fsm.SetPolicy{Act: act, Needs: needs, Role: role, Replaces: replaces, Signed: a.h.State().Policies[act].Signed})
+// the check. It returns model.Changed if the version differs.
+func (a *Approvals) SetPolicy(ctx context.Context, caller callers.Caller, act string, needs int, role string, replaces *uint64) error {
+	return a.PutPolicy(ctx, caller, &commands.SetPolicy{Act: act, Needs: needs, Role: role, Replaces: replaces, Signed: a.h.State().Policies[act].Signed})
 }
 
 // PutPolicy is SetPolicy that also sets whether approvals must be signed with passkeys.
-func (a *Approvals) PutPolicy(ctx context.Context, caller fsm.Caller, policy *fsm.SetPolicy) error {
+func (a *Approvals) PutPolicy(ctx context.Context, caller callers.Caller, policy *commands.SetPolicy) error {
 	return a.h.Apply(ctx, policy, caller)
 }
 
 // RemovePolicy removes a policy. replaces is as for SetPolicy.
-func (a *Approvals) RemovePolicy(ctx context.Context, caller fsm.Caller, act string, replaces *uint64) error {
-	return a.h.Apply(ctx, &fsm.RemovePolicy{Act: act, Replaces: replaces}, caller)
+func (a *Approvals) RemovePolicy(ctx context.Context, caller callers.Caller, act string, replaces *uint64) error {
+	return a.h.Apply(ctx, &commands.RemovePolicy{Act: act, Replaces: replaces}, caller)
 }

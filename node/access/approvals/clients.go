@@ -8,16 +8,18 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/access"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // aboutClient reports whether a request is about a signing client.
-func aboutClient(a fsm.Approval) bool { return strings.HasPrefix(a.Object, "signing-client/") }
+func aboutClient(a model.Approval) bool { return strings.HasPrefix(a.Object, "signing-client/") }
 
 // clientGrant returns what the signing client of such a request would get.
-func clientGrant(s *fsm.State, a fsm.Approval) (access.Grant, bool) {
+func clientGrant(s *state.State, a model.Approval) (access.Grant, bool) {
 	if aboutClient(a) {
-		for _, c := range s.AccessChanges(a) {
+		for _, c := range fsm.AccessChanges(s, a) {
 			if c.Way == access.Client {
 				return c.Grant, true
 			}
@@ -27,7 +29,7 @@ func clientGrant(s *fsm.State, a fsm.Approval) (access.Grant, bool) {
 }
 
 // grantedKeys returns the keys that a signing client would reach.
-func grantedKeys(s *fsm.State, g access.Grant) (list []Key) {
+func grantedKeys(s *state.State, g access.Grant) (list []Key) {
 	known := coverage.KeyNames(s.Keys[g.Slot])
 	for _, fp := range g.Keys {
 		list = append(list, Key{g.Slot, known[fp].Label, known[fp].Type, fp, false})
@@ -36,12 +38,12 @@ func grantedKeys(s *fsm.State, g access.Grant) (list []Key) {
 }
 
 // clientNotes says which keys a signing client would get later without another approval.
-func clientNotes(s *fsm.State, g access.Grant) (notes []string) {
+func clientNotes(s *state.State, g access.Grant) (notes []string) {
 	if g.Replicas {
 		notes = append(notes, "The client is for replicas: everyone who can read its secret gets this access, on any number of machines.")
 	}
 	if g.OnNodes {
-		notes = append(notes, "The client runs on each node of the slot, also on later ones, where "+fsm.PINReaders(g.Owner)+" can read its PIN.")
+		notes = append(notes, "The client runs on each node of the slot, also on later ones, where "+model.PINReaders(g.Owner)+" can read its PIN.")
 	}
 	if s.SigningClients[g.Name].Record && !g.Record {
 		notes = append(notes, "This switches off the record of each use by the client.")

@@ -8,7 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -30,8 +33,8 @@ func (k Key) Where() string {
 }
 
 // requestedKeys returns the keys that a request names, which its hash covers. Labels that it lacks come from the cluster's records.
-func requestedKeys(s *fsm.State, a fsm.Approval) (list []Key) {
-	if act, begins := a.Asks().(*fsm.BeginAct); begins {
+func requestedKeys(s *state.State, a model.Approval) (list []Key) {
+	if act, begins := commands.Requested(a).(*commands.BeginAct); begins {
 		for _, k := range act.Keys.Items() {
 			list = append(list, Key{a.Slot, k.Label, s.LastKnown(a.Slot, a.Node, k.Fingerprint).Type, k.Fingerprint,
 				a.Act == "escrow.recover" || a.Act == "backup.restore"})
@@ -39,7 +42,7 @@ func requestedKeys(s *fsm.State, a fsm.Approval) (list []Key) {
 		return list
 	}
 
-	for _, fp := range a.Keys() {
+	for _, fp := range rules.KeysOfRequest(a) {
 		kept := s.Escrow.Keys[fp]
 		slot := cmp.Or(a.Slot, kept.Slot, s.Escrow.Masters[fp].Slot)
 		last := s.LastKnown(slot, a.Node, fp)
@@ -49,16 +52,16 @@ func requestedKeys(s *fsm.State, a fsm.Approval) (list []Key) {
 }
 
 // affectedKeys returns the keys of the slots that a request affects or, for a node, the keys that only it has.
-func affectedKeys(s *fsm.State, a fsm.Approval) []Key {
+func affectedKeys(s *state.State, a model.Approval) []Key {
 	slots := []string{a.Slot}
-	switch c := a.Asks().(type) {
-	case *fsm.PutApp:
+	switch c := commands.Requested(a).(type) {
+	case *commands.PutApp:
 		if c.App.Delivery.Delivers() { // the code gives access to all of them
 			slots = c.App.Slots
 		}
-	case *fsm.ForgetDestroyed: // it concerns no key that a node has
+	case *commands.ForgetDestroyed: // it concerns no key that a node has
 		return nil
-	case *fsm.RemoveNode:
+	case *commands.RemoveNode:
 		var list []Key
 		for _, k := range s.HeldOnlyBy([]string{c.Node})[c.Node] {
 			list = append(list, Key{k.Slot, k.Key.Label, k.Key.Type, k.Key.Fingerprint, false})
@@ -83,10 +86,10 @@ func sortedKeys(list []Key) []Key {
 }
 
 // approverNotes returns warnings about who else can log in to the accounts that a request makes approvers.
-func approverNotes(s *fsm.State, a fsm.Approval) []string {
+func approverNotes(s *state.State, a model.Approval) []string {
 	var notes []string
-	switch c := a.Asks().(type) {
-	case *fsm.PutAccount:
+	switch c := commands.Requested(a).(type) {
+	case *commands.PutAccount:
 		if c.New {
 			return []string{fmt.Sprintf("%s knows the first password of %s. "+
 				"Anyone who logs in with it first can approve as %s: ask %s in person whether they did.",
@@ -95,12 +98,12 @@ func approverNotes(s *fsm.State, a fsm.Approval) []string {
 		if len(c.Roles) > 0 && !c.Disabled {
 			notes = loginNotes(s.Accounts[c.Name])
 		}
-	case *fsm.AdoptPolicySet:
-		ready, waiting := fsm.SetApprovers(s, c.Slot)
+	case *commands.AdoptPolicySet:
+		ready, waiting := state.SetApprovers(s, c.Slot)
 		for _, name := range slices.Concat(ready, waiting) {
 			notes = append(notes, loginNotes(s.Accounts[name])...)
 		}
-	case *fsm.SetPolicy:
+	case *commands.SetPolicy:
 		for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 			if account := s.Accounts[name]; account.Has(c.Role) {
 				notes = append(notes, loginNotes(account)...)
@@ -112,7 +115,7 @@ func approverNotes(s *fsm.State, a fsm.Approval) []string {
 }
 
 // loginNotes returns warnings about ways in which others may log in to an account.
-func loginNotes(a fsm.Account) []string {
+func loginNotes(a model.Account) []string {
 	var notes []string
 	if g := a.Given; g.By != "" {
 		state := "and it has not been changed since"
@@ -126,7 +129,7 @@ func loginNotes(a fsm.Account) []string {
 		switch {
 		case c.By == "":
 			notes = append(notes, fmt.Sprintf("The certificate %q logs in as %s. Who added it was not recorded %s.", c.Name, a.Name, onDay(c.Created)))
-		case strings.TrimPrefix(c.By, fsm.ByAccount+"/") != a.Name:
+		case strings.TrimPrefix(c.By, model.ByAccount+"/") != a.Name:
 			notes = append(notes, fmt.Sprintf("%s has added the certificate %q, which logs in as %s. It is removed if %s begins to approve.",
 				c.By, c.Name, a.Name, a.Name))
 		}

@@ -5,7 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -14,13 +17,13 @@ import (
 const maxLostNames = 50
 
 // lossNotes tell approvers what could restore each key that a request would lose now. The keys that nothing restores come first.
-func lossNotes(s *fsm.State, a fsm.Approval, now time.Time) (notes []string) {
-	switch c := a.Asks().(type) { // the rule on losses leaves out keys that are meant to be destroyed
-	case *fsm.DestroyKey:
+func lossNotes(s *state.State, a model.Approval, now time.Time) (notes []string) {
+	switch c := commands.Requested(a).(type) { // the rule on losses leaves out keys that are meant to be destroyed
+	case *commands.DestroyKey:
 		return fallbackNotes(s, c.Slot, c.Key)
-	case *fsm.ConfirmDeletions:
+	case *commands.ConfirmDeletions:
 		return fallbackNotes(s, c.Slot, c.Keys...)
-	case *fsm.ConfirmLoss:
+	case *commands.ConfirmLoss:
 		return fallbackNotes(s, c.Slot, c.Keys...)
 	}
 
@@ -53,7 +56,7 @@ func lossNotes(s *fsm.State, a fsm.Approval, now time.Time) (notes []string) {
 	return notes
 }
 
-func fallbackNotes(s *fsm.State, slot string, fingerprints ...string) (notes []string) {
+func fallbackNotes(s *state.State, slot string, fingerprints ...string) (notes []string) {
 	if s.Hidden().Slot(slot) {
 		return nil
 	}

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // The detail of a request is hashed into the audit log, so it cannot be extended. These notes have the other settings that decide who
 // gets backups and notifications.
 
-func destinationNotes(old, d fsm.Destination) []string {
+func destinationNotes(old, d model.Destination) []string {
 	if old.Name == "" {
 		return unless(d.HostKey == "", "The server's host key is "+sshFingerprint(d.HostKey)+". Compare it with that on the server.")
 	}
@@ -23,7 +23,7 @@ func destinationNotes(old, d fsm.Destination) []string {
 		unless(old.Issuers == d.Issuers, otherIssuers), unless(old.Secret == d.Secret, "The nodes log in with another key."))
 }
 
-func recipientNotes(old, r fsm.Recipient) []string {
+func recipientNotes(old, r model.Recipient) []string {
 	if old.Name == "" {
 		return nil
 	}

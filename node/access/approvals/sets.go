@@ -4,7 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A SetView compares a set of policies with the policies that the cluster, or one slot, has now.
@@ -26,7 +29,7 @@ type SetView struct {
 // CompareSets compares each set with the policies of a slot, or with those of the cluster if the label is empty. It leaves out what
 // depends on the accounts.
 func CompareSets(policies []PolicyView, label string) (list []SetView) {
-	for _, set := range fsm.PolicySets() {
+	for _, set := range model.PolicySets() {
 		v := SetView{Name: set.Name, Title: set.Title, Slot: label, Actions: set.Acts(label), Lacks: set.Acts(label)}
 		for _, p := range policies {
 			if p.Slot != label {
@@ -36,7 +39,7 @@ func CompareSets(policies []PolicyView, label string) (list []SetView) {
 			v.Lacks = slices.DeleteFunc(v.Lacks, func(act string) bool { return act == p.Act })
 			if !slices.Contains(v.Actions, p.Act) {
 				v.Further = append(v.Further, p.Act)
-			} else if !fsm.AsInSets(p.Policy) {
+			} else if !model.AsInSets(p.Policy) {
 				v.Differs = append(v.Differs, p.Act)
 			}
 		}
@@ -48,17 +51,17 @@ func CompareSets(policies []PolicyView, label string) (list []SetView) {
 }
 
 // Sets is CompareSets for a state, with the approvers.
-func Sets(s *fsm.State, label string) []SetView {
+func Sets(s *state.State, label string) []SetView {
 	list := CompareSets(AllPolicies(s), label)
-	approvers, _ := fsm.SetApprovers(s, label)
-	problem := fsm.CheckPolicySet(s, label)
-	gap := fsm.SetGap(s, label)
+	approvers, _ := state.SetApprovers(s, label)
+	problem := state.CheckPolicySet(s, label)
+	gap := state.SetGap(s, label)
 	for i := range list {
 		list[i].Approvers = approvers
 		if problem != nil {
-			list[i].Problem = fsm.AsError(problem).Message
+			list[i].Problem = model.AsError(problem).Message
 		} else if list[i].InForce && gap != nil {
-			list[i].Problem = fsm.AsError(gap).Message
+			list[i].Problem = model.AsError(gap).Message
 		}
 	}
 	return list
@@ -76,36 +79,36 @@ func Nearest(sets []SetView) SetView {
 
 // Explains reports whether the set is in force, and a policy is exactly what it asks for.
 func (v SetView) Explains(p PolicyView) bool {
-	return v.InForce && p.Slot == v.Slot && slices.Contains(v.Actions, p.Act) && fsm.AsInSets(p.Policy)
+	return v.InForce && p.Slot == v.Slot && slices.Contains(v.Actions, p.Act) && model.AsInSets(p.Policy)
 }
 
 // Partial reports whether the set is not in force, although most of its actions have a policy.
 func (v SetView) Partial() bool { return !v.InForce && 2*len(v.Lacks) < len(v.Actions) }
 
 // AdoptSet puts a set in force for a slot, or for the cluster if the label is empty. If it is in force already, nobody is asked to approve.
-func (a *Approvals) AdoptSet(ctx context.Context, caller fsm.Caller, label, name string) error {
-	set, err := fsm.PolicySetNamed(name)
+func (a *Approvals) AdoptSet(ctx context.Context, caller callers.Caller, label, name string) error {
+	set, err := model.PolicySetNamed(name)
 	if err != nil {
 		return err
 	}
 
 	s := a.h.StateFor(caller.Actor)
-	if len(set.Lacks(s, label)) == 0 && fsm.GuardsNodes(s) {
+	if len(state.MissingPolicies(set, s, label)) == 0 && state.GuardsNodes(s) {
 		return nil
 	}
-	return a.h.Apply(ctx, set.Adopt(label), caller)
+	return a.h.Apply(ctx, commands.AdoptSet(set, label), caller)
 }
 
-// LeaveSet removes the policies of a set, as fsm.PolicySet.Leave describes.
-func (a *Approvals) LeaveSet(ctx context.Context, caller fsm.Caller, label, name string) error {
-	set, err := fsm.PolicySetNamed(name)
+// LeaveSet removes the policies of a set, as state.LeaveSet describes.
+func (a *Approvals) LeaveSet(ctx context.Context, caller callers.Caller, label, name string) error {
+	set, err := model.PolicySetNamed(name)
 	if err != nil {
 		return err
 	}
 
-	leave := set.Leave(a.h.StateFor(caller.Actor), label)
+	leave := state.LeaveSet(set, a.h.StateFor(caller.Actor), label)
 	if len(leave.Acts) == 0 {
-		return fsm.Errorf(fsm.NotFound, "there is no policy that switching off the set %s would remove: remove any others one by one", name)
+		return model.Errorf(model.NotFound, "there is no policy that switching off the set %s would remove: remove any others one by one", name)
 	}
 	return a.h.Apply(ctx, leave, caller)
 }

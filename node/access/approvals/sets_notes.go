@@ -5,21 +5,24 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
 
 // brokenSetNotes tell approvers of the slots whose own set depends on a policy that a request removes. The officers of those slots
 // are not asked, and the requester's review may be older than their sets.
-func brokenSetNotes(s *fsm.State, a fsm.Approval, hidden access.Hidden, now time.Time) (notes []string) {
-	cmd := a.Asks()
-	_, leavesSet := cmd.(*fsm.LeavePolicySet)
-	_, removesPolicy := cmd.(*fsm.RemovePolicy)
+func brokenSetNotes(s *state.State, a model.Approval, hidden access.Hidden, now time.Time) (notes []string) {
+	cmd := commands.Requested(a)
+	_, leavesSet := cmd.(*commands.LeavePolicySet)
+	_, removesPolicy := cmd.(*commands.RemovePolicy)
 	if !leavesSet && !removesPolicy {
 		return nil
 	}
 
-	preview, err := s.Whole().Preview(cmd, a.Asker, []string{a.Node}, nil, now)
+	preview, err := fsm.PreviewOf(s.Whole(), cmd, a.Asker, []string{a.Node}, nil, now)
 	if err != nil { // the request would fail, and remove nothing
 		return nil
 	}

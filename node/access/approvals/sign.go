@@ -7,17 +7,20 @@ import (
 
 	"github.com/go-webauthn/webauthn/protocol"
 
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // SignOptions returns PublicKeyCredentialRequestOptionsJSON for the browser, or "" if the actor's approval needs no signature.
 // The challenge is derived from the request, so a passkey signs exactly what was requested, and every node can verify that.
-func (a *Approvals) SignOptions(actor fsm.Actor, id string) (string, error) {
+func (a *Approvals) SignOptions(actor model.Actor, id string) (string, error) {
 	s := a.h.State()
 	approval, ok := s.Approvals[id]
-	if !ok || actor.Kind != fsm.ByAccount || !s.NeedsSignature(approval) {
+	if !ok || actor.Kind != model.ByAccount || !fsm.NeedsSignature(s, approval) {
 		return "", nil
 	}
 	if err := a.passkeys.Offered(); err != nil {
@@ -47,12 +50,12 @@ func (a *Approvals) SignOptions(actor fsm.Actor, id string) (string, error) {
 }
 
 // ApproveSigned approves with the authenticator's response to SignOptions.
-func (a *Approvals) ApproveSigned(ctx context.Context, caller fsm.Caller, id, hash string, answer []byte) error {
+func (a *Approvals) ApproveSigned(ctx context.Context, caller callers.Caller, id, hash string, answer []byte) error {
 	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {
 		return acts.Refuse("the browser sent an invalid answer: try again")
 	}
 	raw := parsed.Raw.AssertionResponse
-	signature := &fsm.Signature{Passkey: parsed.RawID, Client: raw.ClientDataJSON, Authenticator: raw.AuthenticatorData, Signature: raw.Signature}
-	return a.h.Apply(ctx, &fsm.Approve{ID: id, Hash: hash, Signature: signature}, caller)
+	signature := &model.Signature{Passkey: parsed.RawID, Client: raw.ClientDataJSON, Authenticator: raw.AuthenticatorData, Signature: raw.Signature}
+	return a.h.Apply(ctx, &commands.Approve{ID: id, Hash: hash, Signature: signature}, caller)
 }

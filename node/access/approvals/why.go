@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
@@ -48,31 +50,31 @@ func (v View) stalled() string {
 }
 
 // consequences returns notes on the side effects that a request would have now.
-func consequences(s *fsm.State, a fsm.Approval) (notes []string) {
-	switch c := a.Asks().(type) {
-	case *fsm.PutApp:
+func consequences(s *state.State, a model.Approval) (notes []string) {
+	switch c := commands.Requested(a).(type) {
+	case *commands.PutApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.App.Name], c.App))
-	case *fsm.SetDestination:
+	case *commands.SetDestination:
 		notes = destinationNotes(s.Destinations[c.Destination.Name], c.Destination)
-	case *fsm.SetRecipient:
+	case *commands.SetRecipient:
 		notes = recipientNotes(s.Recipients[c.Recipient.Name], c.Recipient)
-	case *fsm.AdoptPolicySet:
+	case *commands.AdoptPolicySet:
 		added := slices.DeleteFunc(slices.Clone(c.Acts), func(act string) bool { return hasPolicy(s, c.Slot, act) })
 		notes = append(notes, "These actions get a policy that needs one approval: "+explain.Acts(added)+".")
-		if c.Slot != "" && !fsm.GuardsNodes(s) {
+		if c.Slot != "" && !state.GuardsNodes(s) {
 			notes = append(notes, "The cluster also gets a policy on removing nodes, because a node leaves with its token of the slot.")
 		}
-	case *fsm.LeavePolicySet:
+	case *commands.LeavePolicySet:
 		notes = append(notes, "These actions lose their policy: "+explain.Acts(c.Acts)+".")
-	case *fsm.ResetPassword:
+	case *commands.ResetPassword:
 		notes = append(notes, lastApproverNote(s, c.Name))
-	case *fsm.RemoveApp:
-		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], fsm.App{}))
-	case *fsm.BeginAct:
+	case *commands.RemoveApp:
+		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], model.App{}))
+	case *commands.BeginAct:
 		if slot, there := s.Slots[a.Slot]; there { // a new slot loses nobody
 			notes = append(notes, explain.TakesOver(slot, s.Inherited(a)))
 		}
-	case *fsm.ForgetSlot:
+	case *commands.ForgetSlot:
 		for _, slot := range append(slices.Collect(maps.Values(s.Removed)), s.Slots[c.Slot]) {
 			if slot.Label == c.Slot && !slot.Former.IsZero() {
 				notes = append(notes, catalog.Remaining(s, slot)...)
@@ -86,7 +88,7 @@ func consequences(s *fsm.State, a fsm.Approval) (notes []string) {
 }
 
 // lastApproverNote says why the password of an account cannot be reset and what helps, or returns "" if it can.
-func lastApproverNote(s *fsm.State, name string) string {
+func lastApproverNote(s *state.State, name string) string {
 	if !s.LastApprover(name) {
 		return ""
 	}
@@ -96,15 +98,15 @@ func lastApproverNote(s *fsm.State, name string) string {
 		`Otherwise see "If an approver cannot log in" in docs/reference/roles-and-policies.md.`, name)
 }
 
-func hasPolicy(s *fsm.State, label, act string) bool {
+func hasPolicy(s *state.State, label, act string) bool {
 	_, set := s.Policy(label, act)
 	return set
 }
 
 // privilegeNotes returns notes on powers that a request grants and that the list of key users does not show.
-func privilegeNotes(a fsm.Approval) []string {
+func privilegeNotes(a model.Approval) []string {
 	act := a.Act
-	if begin, _ := a.Asks().(*fsm.BeginAct); begin != nil && begin.Revokes.Entry.Serial != "" {
+	if begin, _ := commands.Requested(a).(*commands.BeginAct); begin != nil && begin.Revokes.Entry.Serial != "" {
 		act = "certificate.revoke"
 	}
 
@@ -122,7 +124,7 @@ func privilegeNotes(a fsm.Approval) []string {
 		return []string{"A revocation cannot be undone. The key that is named here is that of the CA, and stays usable."}
 	case "crl.confirm":
 		return []string{"If the key has signed a later CRL, the next one lacks its revocations."}
-	case fsm.ActImportCRL:
+	case model.ActImportCRL:
 		return []string{"Its revocations cannot be undone. Certificates on hold become valid again if it no longer has them."}
 	case "account.reset":
 		return []string{"The requester knows the temporary password, and could log in with all rights of the account."}

@@ -11,7 +11,9 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/internal/weak"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -92,7 +94,7 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 	if err := CheckPassword(password); err != nil { // before a try is counted
 		return err
 	}
-	if err := fsm.CheckAccountName(name); err != nil {
+	if err := model.CheckAccountName(name); err != nil {
 		return acts.Refusing(err)
 	}
 	if err := a.around.CheckCode(code); err != nil {
@@ -102,20 +104,20 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 	if err != nil {
 		return err
 	}
-	caller := fsm.Actor{Kind: fsm.ByConsole, Name: FirstStart}.Unreviewed()
-	if _, err := a.h.Cluster.Apply(ctx, &fsm.PutAccount{Name: name, Hash: hash, Roles: firstRoles(), New: true}, caller); err != nil {
+	caller := callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: FirstStart})
+	if _, err := a.h.Cluster.Apply(ctx, &commands.PutAccount{Name: name, Hash: hash, Roles: firstRoles(), New: true}, caller); err != nil {
 		return err
 	}
 	return a.h.Store.Drop(store.Start, store.Single)
 }
 
 // firstRoles returns the roles of the first account, which may do everything until it assigns roles to others.
-func firstRoles() []fsm.RoleGrant {
-	return []fsm.RoleGrant{{Role: fsm.SecurityOfficer}, {Role: fsm.CryptoOfficer}}
+func firstRoles() []model.RoleGrant {
+	return []model.RoleGrant{{Role: model.SecurityOfficer}, {Role: model.CryptoOfficer}}
 }
 
 // ChangePassword sets a new password for the account that is logged in.
-func (a *Accounts) ChangePassword(ctx context.Context, caller fsm.Caller, old, password string) error {
+func (a *Accounts) ChangePassword(ctx context.Context, caller callers.Caller, old, password string) error {
 	account, err := a.confirm(ctx, caller.Actor, old)
 	if err != nil {
 		return err
@@ -134,7 +136,7 @@ func (a *Accounts) ChangePassword(ctx context.Context, caller fsm.Caller, old, p
 	if err != nil {
 		return err
 	}
-	return a.h.Apply(ctx, &fsm.SetPassword{Hash: hash, TOTP: totp}, caller)
+	return a.h.Apply(ctx, &commands.SetPassword{Hash: hash, TOTP: totp}, caller)
 }
 
 // CheckPassword refuses a new password that is too short, too long or easy to guess.
@@ -226,7 +228,7 @@ func (a *Accounts) NewFirstCode() (string, error) {
 }
 
 // Knows reports whether password is that of a. It takes as long for the zero Account, and counts no attempts.
-func Knows(ctx context.Context, a fsm.Account, password string) (bool, error) {
+func Knows(ctx context.Context, a model.Account, password string) (bool, error) {
 	check := New(nil, Around{})
 	hash := a.Hash
 	if hash == "" {

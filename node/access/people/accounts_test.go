@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -42,6 +42,6 @@ func TestTemporaryPasswordOnSlowNode(t *testing.T) {
 			t.Errorf("error %v; the password works: %t", err, right)
 		}
 	}
-	works(late().Add(t.Context(), nodetest.Console, NewPerson{Name: "bob", Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}))
+	works(late().Add(t.Context(), nodetest.Console, NewPerson{Name: "bob", Roles: []model.RoleGrant{{Role: model.Auditor}}}))
 	works(late().ResetPassword(t.Context(), nodetest.Console, "bob"))
 }

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -60,7 +62,7 @@ func checkUsableForLogin(cert *x509.Certificate, now time.Time) error {
 
 // AddCertificate registers a certificate for the actor's account or, with the right to manage accounts, for another. name is for
 // display, and defaults to the subject.
-func (a *Accounts) AddCertificate(ctx context.Context, caller fsm.Caller, account, name string, cert *x509.Certificate) error {
+func (a *Accounts) AddCertificate(ctx context.Context, caller callers.Caller, account, name string, cert *x509.Certificate) error {
 	if err := checkUsableForLogin(cert, time.Now()); err != nil {
 		return err
 	}
@@ -68,9 +70,9 @@ func (a *Accounts) AddCertificate(ctx context.Context, caller fsm.Caller, accoun
 	if name == "" {
 		name = clipName(subject)
 	}
-	c := fsm.ClientCertificate{Fingerprint: fsm.CertificateHash(cert.Raw), Subject: subject, Issuer: cert.RawIssuer,
+	c := model.ClientCertificate{Fingerprint: model.CertificateHash(cert.Raw), Subject: subject, Issuer: cert.RawIssuer,
 		NotAfter: cert.NotAfter.UTC(), Name: name}
-	return a.h.Apply(ctx, &fsm.AddCertificate{Name: account, Certificate: c}, caller)
+	return a.h.Apply(ctx, &commands.AddCertificate{Name: account, Certificate: c}, caller)
 }
 
 // clipName shortens a text to the length of a factor's name.
@@ -84,18 +86,18 @@ func clipName(s string) string {
 
 // CertificateAccount returns the account for which a certificate is registered, or "". Only LoginByCertificate decides on a login.
 func (a *Accounts) CertificateAccount(cert *x509.Certificate) string {
-	return a.h.State().CertificateOwner(fsm.CertificateHash(cert.Raw))
+	return a.h.State().CertificateOwner(model.CertificateHash(cert.Raw))
 }
 
 // LoginByCertificate logs in the holder of a certificate. It must come from a TLS handshake, which proves the private key.
 func (a *Accounts) LoginByCertificate(ctx context.Context, cert *x509.Certificate, from string) (*Login, error) {
 	s := a.h.State()
-	account, ok := s.Accounts[s.CertificateOwner(fsm.CertificateHash(cert.Raw))]
+	account, ok := s.Accounts[s.CertificateOwner(model.CertificateHash(cert.Raw))]
 	if !ok || account.Disabled {
 		return nil, acts.Refuse("this certificate is not registered for an account that can log in")
 	}
 	if err := checkUsableForLogin(cert, time.Now()); err != nil {
-		a.h.Acts.Note(ctx, a.h.Self().Actor, fsm.NoteLoginRefused, "account/"+account.Name, fsm.Refused, err.Error()+", from "+from)
+		a.h.Acts.Note(ctx, a.h.Self().Actor, model.NoteLoginRefused, "account/"+account.Name, model.Refused, err.Error()+", from "+from)
 		return nil, err
 	}
 	l := newLogin(account, "certificate", from)

@@ -6,7 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 )
 
@@ -133,13 +135,13 @@ func (a *Accounts) lockedUntil(limit *guess.Limit[guessed], key guessed) time.Ti
 }
 
 // lock finds this node's lock of an account in the replicated state.
-func (a *Accounts) lock(name string) (fsm.Lock, bool) {
+func (a *Accounts) lock(name string) (model.Lock, bool) {
 	for _, l := range a.h.State().Accounts[name].Locks {
 		if l.Node == a.h.Name() {
 			return l, true
 		}
 	}
-	return fsm.Lock{}, false
+	return model.Lock{}, false
 }
 
 // resetFailures resets the count after a successful attempt.
@@ -165,7 +167,7 @@ func (a *Accounts) recordFailure(name, from string) {
 		a.h.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 			defer cancel()
-			a.h.Acts.Note(ctx, a.h.Self().Actor, fsm.NoteLoginRefused, "account/"+name, fsm.Refused, "wrong password or authenticator code from "+from)
+			a.h.Acts.Note(ctx, a.h.Self().Actor, model.NoteLoginRefused, "account/"+name, model.Refused, "wrong password or authenticator code from "+from)
 		})
 	case f.Count >= lockAfter:
 		a.h.Go(func() { a.reportLock(name, f, from) })
@@ -177,8 +179,8 @@ func (a *Accounts) reportLock(name string, f guess.Record, from string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	a.h.Log.Warn("an account is locked after wrong passwords", "tries", f.Count, "from", from)
-	if _, err := a.h.Cluster.Apply(ctx, &fsm.ReportLock{Name: name, Tries: f.Count, Until: f.Until}, a.h.Self()); err != nil {
-		a.h.Acts.Note(ctx, a.h.Self().Actor, fsm.NoteLocked, "account/"+name, fsm.Done,
+	if _, err := a.h.Cluster.Apply(ctx, &commands.ReportLock{Name: name, Tries: f.Count, Until: f.Until}, a.h.Self()); err != nil {
+		a.h.Acts.Note(ctx, a.h.Self().Actor, model.NoteLocked, "account/"+name, model.Done,
 			fmt.Sprintf("%d wrong passwords in a row; this node refuses passwords until %s", f.Count, f.Until.UTC().Format(time.RFC3339)))
 		return
 	}
@@ -186,6 +188,6 @@ func (a *Accounts) reportLock(name string, f guess.Record, from string) {
 }
 
 // Unlock lets an account try passwords again, on every node.
-func (a *Accounts) Unlock(ctx context.Context, caller fsm.Caller, name string) error {
-	return a.h.Apply(ctx, &fsm.UnlockAccount{Name: name}, caller)
+func (a *Accounts) Unlock(ctx context.Context, caller callers.Caller, name string) error {
+	return a.h.Apply(ctx, &commands.UnlockAccount{Name: name}, caller)
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -34,11 +34,11 @@ func (l *Login) NeedsCode() bool {
 }
 
 // Actor returns the actor of a completed login.
-func (l *Login) Actor() fsm.Actor {
-	return fsm.Actor{Kind: fsm.ByAccount, Name: l.Account}
+func (l *Login) Actor() model.Actor {
+	return model.Actor{Kind: model.ByAccount, Name: l.Account}
 }
 
-func newLogin(account fsm.Account, method, from string) *Login {
+func newLogin(account model.Account, method, from string) *Login {
 	return &Login{Account: account.Name, Method: method, Hash: account.Hash, Epoch: account.SessionEpoch, from: from}
 }
 
@@ -82,7 +82,7 @@ func (a *Accounts) WebLogin(ctx context.Context, name, password, from string) (*
 
 	if a.h.State().Settings.RequirePasskey && hasKey(account, time.Now()) {
 		detail := "right password, but a passkey or certificate is required; from " + from
-		a.h.Acts.Note(ctx, a.h.Self().Actor, fsm.NoteLoginRefused, "account/"+name, fsm.Refused, detail)
+		a.h.Acts.Note(ctx, a.h.Self().Actor, model.NoteLoginRefused, "account/"+name, model.Refused, detail)
 		return nil, acts.Refuse("this cluster requires your passkey or certificate. If you have lost it, a security officer can remove it from your account. " +
 			`If nobody can log in, run "keyferry cluster settings require_passkey no" on a node`)
 	}
@@ -90,25 +90,25 @@ func (a *Accounts) WebLogin(ctx context.Context, name, password, from string) (*
 }
 
 // hasKey reports whether an account has a passkey, or a certificate that has not expired.
-func hasKey(a fsm.Account, now time.Time) bool {
-	return len(a.Passkeys) > 0 || slices.ContainsFunc(a.Certificates, func(c fsm.ClientCertificate) bool { return now.Before(c.NotAfter) })
+func hasKey(a model.Account, now time.Time) bool {
+	return len(a.Passkeys) > 0 || slices.ContainsFunc(a.Certificates, func(c model.ClientCertificate) bool { return now.Before(c.NotAfter) })
 }
 
 // HasKey reports whether an account has a passkey or a valid certificate to log in with.
 func (a *Accounts) HasKey(name string) bool { return hasKey(a.h.State().Accounts[name], time.Now()) }
 
 // checkInTurn is checkPassword for strangers, who wait in a queue.
-func (a *Accounts) checkInTurn(ctx context.Context, name, password, from string) (fsm.Account, error) {
+func (a *Accounts) checkInTurn(ctx context.Context, name, password, from string) (model.Account, error) {
 	leave, err := a.queue.enter(ctx, from)
 	if err != nil {
-		return fsm.Account{}, err
+		return model.Account{}, err
 	}
 	defer leave()
 	return a.checkPassword(ctx, name, password, from)
 }
 
 // admit continues a login after the right password.
-func (a *Accounts) admit(ctx context.Context, account fsm.Account, password, from string) (l *Login, err error) {
+func (a *Accounts) admit(ctx context.Context, account model.Account, password, from string) (l *Login, err error) {
 	l = newLogin(account, "password", from)
 	l.ByPassword = true
 	if len(account.TOTP.Sealed) == 0 {
@@ -124,8 +124,8 @@ func (a *Accounts) admit(ctx context.Context, account fsm.Account, password, fro
 }
 
 // checkPassword checks a password, and counts a wrong one. A disabled account is treated as unknown.
-func (a *Accounts) checkPassword(ctx context.Context, name, password, from string) (fsm.Account, error) {
-	none := fsm.Account{}
+func (a *Accounts) checkPassword(ctx context.Context, name, password, from string) (model.Account, error) {
+	none := model.Account{}
 	if len(name) > 64 || len(password) > maxPassword {
 		return none, ErrLogin
 	}
@@ -186,23 +186,23 @@ func (a *Accounts) Code(ctx context.Context, l *Login, code string) error {
 // recordLogin records a complete login.
 func (a *Accounts) recordLogin(ctx context.Context, l *Login) error {
 	a.queue.remember(l.from)
-	return a.h.Acts.Note(ctx, l.Actor(), fsm.NoteLogin, "account/"+l.Account, fsm.Done, "by "+l.Method+" from "+l.from)
+	return a.h.Acts.Note(ctx, l.Actor(), model.NoteLogin, "account/"+l.Account, model.Done, "by "+l.Method+" from "+l.from)
 }
 
 // Left records a logout.
-func (a *Accounts) Left(ctx context.Context, actor fsm.Actor, from string) error {
-	return a.h.Acts.Note(ctx, actor, fsm.NoteLogout, "account/"+actor.Name, fsm.Done, "from "+from)
+func (a *Accounts) Left(ctx context.Context, actor model.Actor, from string) error {
+	return a.h.Acts.Note(ctx, actor, model.NoteLogout, "account/"+actor.Name, model.Done, "from "+from)
 }
 
 // Confirm checks the actor's password again, before an action that would give lasting access from an unattended session.
-func (a *Accounts) Confirm(ctx context.Context, actor fsm.Actor, password string) error {
+func (a *Accounts) Confirm(ctx context.Context, actor model.Actor, password string) error {
 	_, err := a.confirm(ctx, actor, password)
 	return err
 }
 
-func (a *Accounts) confirm(ctx context.Context, actor fsm.Actor, password string) (fsm.Account, error) {
+func (a *Accounts) confirm(ctx context.Context, actor model.Actor, password string) (model.Account, error) {
 	if err := actor.InPerson(); err != nil {
-		return fsm.Account{}, err
+		return model.Account{}, err
 	}
 	account, err := a.checkPassword(ctx, actor.Name, password, "a session")
 	if errors.Is(err, ErrLogin) {
@@ -227,16 +227,16 @@ func (a *Accounts) Prove(ctx context.Context, name, password, from string) error
 }
 
 // factorKinds lists an account's kinds of login factor.
-func factorKinds(f fsm.Factors) []string {
+func factorKinds(f model.Factors) []string {
 	kinds := []string{}
 	if len(f.TOTP.Sealed) > 0 {
-		kinds = append(kinds, fsm.FactorTOTP)
+		kinds = append(kinds, model.FactorTOTP)
 	}
 	if len(f.Passkeys) > 0 {
-		kinds = append(kinds, fsm.FactorPasskey)
+		kinds = append(kinds, model.FactorPasskey)
 	}
 	if len(f.Certificates) > 0 {
-		kinds = append(kinds, fsm.FactorCertificate)
+		kinds = append(kinds, model.FactorCertificate)
 	}
 	return kinds
 }

@@ -13,7 +13,9 @@ import (
 
 	"github.com/go-webauthn/webauthn/protocol"
 	"github.com/go-webauthn/webauthn/webauthn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -90,7 +92,7 @@ type Ceremony struct {
 
 // webauthnUser adapts an account to webauthn.User.
 type webauthnUser struct {
-	account fsm.Account
+	account model.Account
 	cluster string
 }
 
@@ -156,8 +158,8 @@ func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, 
 	}
 	if err != nil {
 		p.h.Log.Warn("a passkey was refused", "account", account.Name, "error", detailOf(err))
-		p.h.Acts.Note(ctx, p.h.Self().Actor, fsm.NoteLoginRefused, "account/"+account.Name, fsm.Refused, "passkey from "+from+": "+err.Error())
-		if errors.Is(err, fsm.Denied) {
+		p.h.Acts.Note(ctx, p.h.Self().Actor, model.NoteLoginRefused, "account/"+account.Name, model.Refused, "passkey from "+from+": "+err.Error())
+		if errors.Is(err, model.Denied) {
 			return nil, acts.Refusing(err)
 		}
 		return nil, errPasskey
@@ -167,7 +169,7 @@ func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, 
 }
 
 // useCount replicates the signature counter, and refuses one that has decreased.
-func (p *Passkeys) useCount(ctx context.Context, account fsm.Account, id []byte, count uint32) error {
+func (p *Passkeys) useCount(ctx context.Context, account model.Account, id []byte, count uint32) error {
 	for _, k := range account.Passkeys {
 		if string(k.ID) != string(id) {
 			continue
@@ -179,8 +181,8 @@ func (p *Passkeys) useCount(ctx context.Context, account fsm.Account, id []byte,
 	if !p.h.Cluster.Status().Quorum {
 		return nil
 	}
-	_, err := p.h.Cluster.Apply(ctx, &fsm.ReportFactor{Name: account.Name, Factor: fsm.FactorPasskey, ID: id, Counter: uint64(count)}, p.h.Self())
-	if errors.Is(err, fsm.NoLeader) || errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Behind) {
+	_, err := p.h.Cluster.Apply(ctx, &commands.ReportFactor{Name: account.Name, Factor: model.FactorPasskey, ID: id, Counter: uint64(count)}, p.h.Self())
+	if errors.Is(err, model.NoLeader) || errors.Is(err, model.Uncertain) || errors.Is(err, model.Behind) {
 		return nil // as without a quorum
 	}
 	return err
@@ -195,11 +197,11 @@ func detailOf(err error) string {
 }
 
 // BeginRegister creates a challenge for a new passkey of the actor. It requires the password, because a passkey outlives the session.
-func (p *Passkeys) BeginRegister(ctx context.Context, actor fsm.Actor, password, name string) (*Ceremony, error) {
+func (p *Passkeys) BeginRegister(ctx context.Context, actor model.Actor, password, name string) (*Ceremony, error) {
 	if p.unavailable != nil {
 		return nil, p.unavailable
 	}
-	if err := fsm.CheckFactorName(name); err != nil {
+	if err := model.CheckFactorName(name); err != nil {
 		return nil, acts.Refusing(err)
 	}
 	account, err := p.accounts.confirm(ctx, actor, password)
@@ -216,7 +218,7 @@ func (p *Passkeys) BeginRegister(ctx context.Context, actor fsm.Actor, password,
 }
 
 // FinishRegister adds the new passkey to the actor's account.
-func (p *Passkeys) FinishRegister(ctx context.Context, caller fsm.Caller, c *Ceremony, answer []byte) error {
+func (p *Passkeys) FinishRegister(ctx context.Context, caller callers.Caller, c *Ceremony, answer []byte) error {
 	if p.unavailable != nil {
 		return p.unavailable
 	}
@@ -232,6 +234,6 @@ func (p *Passkeys) FinishRegister(ctx context.Context, caller fsm.Caller, c *Cer
 		p.h.Log.Warn("a new passkey was refused", "account", caller.Name, "error", detailOf(err))
 		return acts.Refuse("the passkey was refused: it is not for this address, or your device did not ask for your fingerprint or PIN")
 	}
-	key := fsm.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
-	return p.h.Apply(ctx, &fsm.AddPasskey{Name: caller.Name, Passkey: key}, caller)
+	key := model.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
+	return p.h.Apply(ctx, &commands.AddPasskey{Name: caller.Name, Passkey: key}, caller)
 }

@@ -12,7 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -76,14 +78,15 @@ func TestPasskeys(t *testing.T) {
 	m := newNode(t)
 	m.Passkeys = NewPasskeys(m.Host, m.Accounts, "localhost", console)
 	withAlice(t, m)
-	alice := fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}.Unreviewed()
+	alice := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: aliceName})
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	good := authenticator{key: key, id: []byte("a passkey"), handle: m.Passkeys.person(aliceName).WebAuthnID(), count: 5, domain: "localhost", origin: console, flags: 1 | 4}
-	passkey := fsm.Passkey{ID: good.id, Key: good.cose(t), Count: 4, Name: "blue key"}
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.AddPasskey{Name: aliceName, Passkey: passkey}, alice); err != nil {
+	good := authenticator{key: key, id: []byte("a passkey"), handle: m.Passkeys.person(aliceName).WebAuthnID(), count: 5, domain: "localhost",
+		origin: console, flags: 1 | 4}
+	passkey := model.Passkey{ID: good.id, Key: good.cose(t), Count: 4, Name: "blue key"}
+	if _, err := m.Cluster.Apply(t.Context(), &commands.AddPasskey{Name: aliceName, Passkey: passkey}, alice); err != nil {
 		t.Fatal(err)
 	}
 	try := func(change func(*authenticator)) error {
@@ -142,7 +145,8 @@ func TestPasskeys(t *testing.T) {
 	if got := m.State().Accounts[aliceName].Passkeys[0].Count; got != 6 {
 		t.Errorf("the counter is %d", got)
 	}
-	if _, err := m.Cluster.Apply(t.Context(), &fsm.RemoveFactor{Name: aliceName, Factor: fsm.FactorPasskey, ID: "612070617373" + "6b6579"}, alice); err != nil {
+	if _, err := m.Cluster.Apply(t.Context(), &commands.RemoveFactor{Name: aliceName, Factor: model.FactorPasskey,
+		ID: "612070617373" + "6b6579"}, alice); err != nil {
 		t.Fatal(err)
 	}
 	if err := try(func(a *authenticator) { a.count = 7 }); !errors.Is(err, errPasskey) {
@@ -159,19 +163,19 @@ func TestLostPasskey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	alice, root := fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}, fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
-	add := func(id string) fsm.Command {
-		return &fsm.AddPasskey{Name: aliceName, Passkey: fsm.Passkey{ID: []byte(id), Key: (&authenticator{key: key}).cose(t), Name: id}}
+	alice, root := model.Actor{Kind: model.ByAccount, Name: aliceName}, model.Actor{Kind: model.ByConsole, Name: "root"}
+	add := func(id string) commands.Command {
+		return &commands.AddPasskey{Name: aliceName, Passkey: model.Passkey{ID: []byte(id), Key: (&authenticator{key: key}).cose(t), Name: id}}
 	}
 	for _, step := range []struct {
-		do fsm.Command
-		by fsm.Actor
-	}{{add("lost"), alice}, {&fsm.RemoveFactor{Name: aliceName, Factor: fsm.FactorPasskey, ID: "6c6f7374"}, root}, {add("new"), alice}} {
-		if _, err := m.Cluster.Apply(t.Context(), step.do, step.by.Unreviewed()); err != nil {
+		do commands.Command
+		by model.Actor
+	}{{add("lost"), alice}, {&commands.RemoveFactor{Name: aliceName, Factor: model.FactorPasskey, ID: "6c6f7374"}, root}, {add("new"), alice}} {
+		if _, err := m.Cluster.Apply(t.Context(), step.do, callers.Unreviewed(step.by)); err != nil {
 			t.Fatalf("%s: %v", step.do.Kind(), err)
 		}
 	}
-	if s := m.State(); len(s.Accounts) != 1 || !s.Accounts[aliceName].Has(fsm.SecurityOfficer) || s.Accounts[aliceName].Passkeys[0].Name != "new" {
+	if s := m.State(); len(s.Accounts) != 1 || !s.Accounts[aliceName].Has(model.SecurityOfficer) || s.Accounts[aliceName].Passkeys[0].Name != "new" {
 		t.Errorf("the accounts are %+v", s.Accounts)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 const composed, decomposed = "gr\u00fcne M\u00f6we am Dach", "gru\u0308ne Mo\u0308we am Dach"
@@ -21,7 +21,7 @@ func TestStoredFormsOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		account := fsm.Account{Name: "anna"}
+		account := model.Account{Name: "anna"}
 		account.TOTP.Salt = salt
 		account.TOTP.Sealed = aead.Seal(nil, nil, []byte("seed"), sealLabel("anna"))
 		for typed, want := range map[string]bool{composed: true, decomposed: true, "grune Mowe am Dach": false} {

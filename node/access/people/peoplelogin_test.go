@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -128,8 +130,8 @@ func TestLockout(t *testing.T) {
 		return len(m.State().Accounts[aliceName].Locks) == 1 && reported
 	})
 	audit := m.State().Audit
-	locked := slices.IndexFunc(audit, func(e fsm.Entry) bool { return e.Act == fsm.NoteLocked })
-	if locked < 0 || audit[locked].Alert != fsm.AlertLockout || audit[locked].Object != "account/"+aliceName {
+	locked := slices.IndexFunc(audit, func(e model.Entry) bool { return e.Act == model.NoteLocked })
+	if locked < 0 || audit[locked].Alert != model.AlertLockout || audit[locked].Object != "account/"+aliceName {
 		t.Error("the lock is not in the audit trail, as an alert")
 	}
 	for _, e := range audit {
@@ -160,7 +162,7 @@ func TestNewPasswordIsNotLocked(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		until := time.Now().Add(lockTime)
 		if told {
-			if _, err := m.Cluster.Apply(t.Context(), &fsm.ReportLock{Name: aliceName, Tries: lockAfter, Until: until}, m.Self()); err != nil {
+			if _, err := m.Cluster.Apply(t.Context(), &commands.ReportLock{Name: aliceName, Tries: lockAfter, Until: until}, m.Self()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -202,7 +204,7 @@ func TestFirstWrongPasswordIsRecorded(t *testing.T) {
 		return n
 	}
 	nodetest.Eventually(t, "one refusal and one login are recorded", func() bool {
-		return entries(fsm.NoteLoginRefused) == 1 && entries(fsm.NoteLogin) == 1
+		return entries(model.NoteLoginRefused) == 1 && entries(model.NoteLogin) == 1
 	})
 }
 
@@ -224,7 +226,8 @@ func TestFindStep(t *testing.T) {
 		}
 	}
 	right := code(now)
-	for typed, want := range map[string]bool{right[:3] + " " + right[3:]: true, " " + right + "\n": true, "": false, right[:5]: false, right + "0": false, "abcdef": false,
+	for typed, want := range map[string]bool{right[:3] + " " + right[3:]: true, " " + right + "\n": true, "": false, right[:5]: false,
+		right + "0": false, "abcdef": false,
 		"١٢٣٤٥٦": false, "\xff\xff\xff\xff\xff\xff": false, strings.Repeat(right, 1000): false, "-" + right[1:]: false} {
 		if _, ok := findStep(secret, typed, now); ok != want {
 			t.Errorf("%.20q: %v", typed, ok)
@@ -243,7 +246,7 @@ func TestSealedSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	account := fsm.Account{Name: aliceName, Factors: fsm.Factors{TOTP: fsm.TOTP{Salt: salt, Sealed: sealed}}}
+	account := model.Account{Name: aliceName, Factors: model.Factors{TOTP: model.TOTP{Salt: salt, Sealed: sealed}}}
 	if got, err := a.unseal(t.Context(), account, alicePassword); err != nil || string(got) != "the secret of alice" {
 		t.Errorf("%q, %v", got, err)
 	}
@@ -265,14 +268,14 @@ func TestStepsAreUsedOnce(t *testing.T) {
 	one := newNode(t)
 	members := []*testNode{one, {Host: one.Host, Accounts: testAccounts(one.Host)}}
 	withAlice(t, members[0])
-	e, err := members[0].Accounts.BeginTOTP(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}, alicePassword)
+	e, err := members[0].Accounts.BeginTOTP(t.Context(), model.Actor{Kind: model.ByAccount, Name: aliceName}, alicePassword)
 	if err != nil {
 		t.Fatal(err)
 	}
 	now := time.Now()
 	text := base32.StdEncoding.EncodeToString(e.secret)
 	first, _ := totp.GenerateCode(text, now)
-	if err := members[0].Accounts.FinishTOTP(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: aliceName}.Unreviewed(), e, first); err != nil {
+	if err := members[0].Accounts.FinishTOTP(t.Context(), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: aliceName}), e, first); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node2 knows", func() bool { return len(members[1].State().Accounts[aliceName].TOTP.Sealed) > 0 })
@@ -296,8 +299,10 @@ func TestPasskeyDomain(t *testing.T) {
 		domain, url string
 		ok          bool
 	}{
-		{"example.org", "https://node1.example.org:8444", true}, {"node1.example.org", "https://node1.example.org", true}, {"localhost", "https://localhost:1234", true},
-		{"example.org", "https://node1.badexample.org", false}, {"127.0.0.1", "https://127.0.0.1:1", false}, {"::1", "https://[::1]:1", false}, {"other.org", "https://node1.example.org", false},
+		{"example.org", "https://node1.example.org:8444", true}, {"node1.example.org", "https://node1.example.org", true},
+		{"localhost", "https://localhost:1234", true},
+		{"example.org", "https://node1.badexample.org", false}, {"127.0.0.1", "https://127.0.0.1:1", false}, {"::1", "https://[::1]:1", false},
+		{"other.org", "https://node1.example.org", false},
 	} {
 		if err := CheckPasskeyDomain(c.domain, c.url); (err == nil) != c.ok {
 			t.Errorf("%s at %s: %v", c.domain, c.url, err)
@@ -318,7 +323,7 @@ func TestOnlyALockIsCalledOne(t *testing.T) {
 func TestUnknownAccountIsNamed(t *testing.T) {
 	t.Parallel()
 	_, err := newNode(t).Accounts.Account("alic")
-	if !errors.Is(err, fsm.NotFound) || !strings.Contains(err.Error(), `"alic"`) {
+	if !errors.Is(err, model.NotFound) || !strings.Contains(err.Error(), `"alic"`) {
 		t.Error(err)
 	}
 }

@@ -8,7 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -113,10 +115,10 @@ func (a *Accounts) Sessions(ctx context.Context, account string) (list []Session
 }
 
 // EndSession ends a session on any node: the actor's own or, with the right to manage accounts, another's.
-func (a *Accounts) EndSession(ctx context.Context, caller fsm.Caller, account, node, id string) error {
-	permission := fsm.MayManageAccounts
-	if caller.Kind == fsm.ByAccount && caller.Name == account {
-		permission = fsm.MayKeepAccount
+func (a *Accounts) EndSession(ctx context.Context, caller callers.Caller, account, node, id string) error {
+	permission := model.MayManageAccounts
+	if caller.Kind == model.ByAccount && caller.Name == account {
+		permission = model.MayKeepAccount
 	}
 	if _, ok := a.h.State().Nodes[node]; !ok {
 		return acts.Refuse("there is no node %q in this cluster", node)
@@ -138,6 +140,6 @@ func (a *Accounts) EndSession(ctx context.Context, caller fsm.Caller, account, n
 }
 
 // EndAllSessions ends the sessions of an account on all nodes, including offline ones when they return.
-func (a *Accounts) EndAllSessions(ctx context.Context, caller fsm.Caller, account string) error {
-	return a.h.Apply(ctx, &fsm.EndSessions{Name: account}, caller)
+func (a *Accounts) EndAllSessions(ctx context.Context, caller callers.Caller, account string) error {
+	return a.h.Apply(ctx, &commands.EndSessions{Name: account}, caller)
 }

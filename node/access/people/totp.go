@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/boombuler/barcode/qr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/pquerna/otp"
@@ -44,7 +46,7 @@ func (a *Accounts) seal(ctx context.Context, account, password string, secret []
 	return salt, aead.Seal(nil, nil, secret, sealLabel(account)), nil
 }
 
-func (a *Accounts) unseal(ctx context.Context, account fsm.Account, password string) ([]byte, error) {
+func (a *Accounts) unseal(ctx context.Context, account model.Account, password string) ([]byte, error) {
 	secret, err := a.open(ctx, password, account.TOTP.Salt, a.cost, account.TOTP.Sealed, sealLabel(account.Name))
 	if errors.Is(err, ErrSealedUnder) {
 		return nil, errors.New("the secret of the authenticator codes cannot be decrypted with the account's password")
@@ -53,7 +55,7 @@ func (a *Accounts) unseal(ctx context.Context, account fsm.Account, password str
 }
 
 // reseal seals the secret of an account under its next password; nil when it has none.
-func (a *Accounts) reseal(ctx context.Context, account fsm.Account, old, next string) (*fsm.ResealedTOTP, error) {
+func (a *Accounts) reseal(ctx context.Context, account model.Account, old, next string) (*model.ResealedTOTP, error) {
 	if len(account.TOTP.Sealed) == 0 {
 		return nil, nil
 	}
@@ -62,7 +64,7 @@ func (a *Accounts) reseal(ctx context.Context, account fsm.Account, old, next st
 		return nil, err
 	}
 	defer clear(secret)
-	r := &fsm.ResealedTOTP{Before: account.TOTP.Salt}
+	r := &model.ResealedTOTP{Before: account.TOTP.Salt}
 	r.Salt, r.Sealed, err = a.seal(ctx, account.Name, next, secret)
 	return r, err
 }
@@ -97,11 +99,11 @@ func (a *Accounts) useStep(ctx context.Context, account string, step uint64) err
 	if !a.h.Cluster.Status().Quorum {
 		return nil
 	}
-	_, err := a.h.Cluster.Apply(ctx, &fsm.ReportFactor{Name: account, Factor: fsm.FactorTOTP, Counter: step}, a.h.Self())
+	_, err := a.h.Cluster.Apply(ctx, &commands.ReportFactor{Name: account, Factor: model.FactorTOTP, Counter: step}, a.h.Self())
 	switch {
-	case errors.Is(err, fsm.Denied), errors.Is(err, fsm.NotFound):
+	case errors.Is(err, model.Denied), errors.Is(err, model.NotFound):
 		return ErrCode
-	case errors.Is(err, fsm.NoLeader), errors.Is(err, fsm.Uncertain), errors.Is(err, fsm.Behind):
+	case errors.Is(err, model.NoLeader), errors.Is(err, model.Uncertain), errors.Is(err, model.Behind):
 		return nil // as without a quorum
 	}
 	return err
@@ -131,7 +133,7 @@ func (e *Enrolment) ExtendedLike(later *Enrolment) *Enrolment {
 }
 
 // BeginTOTP creates a TOTP secret for the actor. It needs the password to encrypt the secret.
-func (a *Accounts) BeginTOTP(ctx context.Context, actor fsm.Actor, password string) (*Enrolment, error) {
+func (a *Accounts) BeginTOTP(ctx context.Context, actor model.Actor, password string) (*Enrolment, error) {
 	account, err := a.confirm(ctx, actor, password)
 	if err != nil {
 		return nil, err
@@ -155,7 +157,7 @@ func (a *Accounts) BeginTOTP(ctx context.Context, actor fsm.Actor, password stri
 }
 
 // FinishTOTP activates an Enrolment if code is correct.
-func (a *Accounts) FinishTOTP(ctx context.Context, caller fsm.Caller, e *Enrolment, code string) error {
+func (a *Accounts) FinishTOTP(ctx context.Context, caller callers.Caller, e *Enrolment, code string) error {
 	if e == nil || e.account != caller.Name || time.Now().After(e.until) || a.h.State().Accounts[caller.Name].Hash != e.hash {
 		return acts.Refuse("setting up authenticator codes took too long: start again")
 	}
@@ -163,7 +165,7 @@ func (a *Accounts) FinishTOTP(ctx context.Context, caller fsm.Caller, e *Enrolme
 	if !right {
 		return acts.Refuse("the authenticator code is wrong: check the clock of your device, and enter the code that it shows now")
 	}
-	_, err := a.h.Cluster.Apply(ctx, &fsm.SetTOTP{Name: caller.Name, Salt: e.salt, Sealed: e.sealed, Step: step}, caller)
+	_, err := a.h.Cluster.Apply(ctx, &commands.SetTOTP{Name: caller.Name, Salt: e.salt, Sealed: e.sealed, Step: step}, caller)
 	if err == nil {
 		clear(e.secret)
 	}
@@ -171,8 +173,8 @@ func (a *Accounts) FinishTOTP(ctx context.Context, caller fsm.Caller, e *Enrolme
 }
 
 // RemoveFactor removes a factor from the actor's account or, with the right to manage accounts, from another.
-func (a *Accounts) RemoveFactor(ctx context.Context, caller fsm.Caller, account, factor, id string) error {
-	return a.h.Apply(ctx, &fsm.RemoveFactor{Name: account, Factor: factor, ID: id}, caller)
+func (a *Accounts) RemoveFactor(ctx context.Context, caller callers.Caller, account, factor, id string) error {
+	return a.h.Apply(ctx, &commands.RemoveFactor{Name: account, Factor: factor, ID: id}, caller)
 }
 
 // qrMatrix encodes a text as a QR code.

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
@@ -16,9 +18,9 @@ var checkValue = regexp.MustCompile(`recovery code \(check value [^)]*\)`)
 // compareAccess lists who gains access to existing keys by the action, and warns where that extends to keys in escrow.
 func (c *comparison) compareAccess() {
 	changes := slices.DeleteFunc(c.Access, c.harmless)
-	act, _ := c.Command.(*fsm.BeginAct)
+	act, _ := c.Command.(*commands.BeginAct)
 	for i, change := range slices.Clone(changes) {
-		if change.Way == access.Node && act != nil && act.Mode == fsm.Generated { // the comparison omits what all tokens have in common
+		if change.Way == access.Node && act != nil && act.Mode == model.Generated { // the comparison omits what all tokens have in common
 			changes[i].Way = access.Unattended
 		}
 
@@ -48,7 +50,7 @@ func (c *comparison) compareAccess() {
 			section.Title = "The new key"
 		}
 		for _, line := range section.Lines {
-			if _, newCode := c.Command.(*fsm.SetRecoveryCode); newCode { // it is reviewed before it exists, so its check value is not known
+			if _, newCode := c.Command.(*commands.SetRecoveryCode); newCode { // it is reviewed before it exists, so its check value is not known
 				line.Who = checkValue.ReplaceAllString(line.Who, "new recovery code")
 			}
 			c.add(Access, line.Who, "%s: %s", section.Title, line.How)
@@ -71,7 +73,7 @@ func (c *comparison) harmless(change access.Change) bool {
 		}
 	case access.App:
 		seats := slices.Collect(maps.Values(c.After.Slots[change.Slot].Seats))
-		if !slices.ContainsFunc(seats, func(s fsm.Seat) bool { return s.Mode == fsm.Generated }) {
+		if !slices.ContainsFunc(seats, func(s model.Seat) bool { return s.Mode == model.Generated }) {
 			return true
 		}
 	}
@@ -84,7 +86,7 @@ func (c *comparison) harmless(change access.Change) bool {
 	}
 
 	for _, seat := range c.Before.Slots[change.Slot].Seats {
-		if seat.State != fsm.Active { // it may have keys that it has not listed
+		if seat.State != model.Active { // it may have keys that it has not listed
 			return false
 		}
 	}
@@ -93,7 +95,7 @@ func (c *comparison) harmless(change access.Change) bool {
 
 // awaitsKeys reports whether a slot has keys that are on none of its tokens now, and that a restore can bring back: those of a lost
 // cluster, and those that have vanished.
-func awaitsKeys(s *fsm.State, label string) bool {
+func awaitsKeys(s *state.State, label string) bool {
 	if s.Backup.After != nil {
 		for fp, k := range s.Backup.After.Slots[label].Keys {
 			if !s.KeyRestored(label, fp) && (s.Unfinished() || k.Dismissed) { // a dismissed key may still turn up in a backup
@@ -101,7 +103,7 @@ func awaitsKeys(s *fsm.State, label string) bool {
 			}
 		}
 	}
-	return slices.ContainsFunc(s.VanishedKeys(), func(v fsm.Vanished) bool { return v.Slot == label })
+	return slices.ContainsFunc(s.VanishedKeys(), func(v model.Vanished) bool { return v.Slot == label })
 }
 
 // compareWithEscrow warns if a slot gets a stricter mode, which the copies of its keys in escrow do not have.
@@ -126,7 +128,7 @@ func (c *comparison) peopleAfter(label string) int {
 		switch seat, _ := c.seatAfter(label, node); {
 		case unattended(seat):
 			return 0
-		case seat.Mode == fsm.Shared:
+		case seat.Mode == model.Shared:
 			grants = append(grants, access.Grant{Way: access.Custodians, Together: split.Threshold})
 		default:
 			grants = append(grants, access.Grant{Way: access.Code})
@@ -135,7 +137,7 @@ func (c *comparison) peopleAfter(label string) int {
 	return fewestPeople(grants)
 }
 
-func unattended(s fsm.Seat) bool { return s.Mode == fsm.Generated || s.Kept }
+func unattended(s model.Seat) bool { return s.Mode == model.Generated || s.Kept }
 
 // warnOfWeakerEscrow warns if fewer people open the copy in escrow than the key in its slot.
 func (c *comparison) warnOfWeakerEscrow(cause, slot, master string) {
@@ -172,7 +174,7 @@ func fewestPeople(grants []access.Grant) int {
 }
 
 // escrowedWith counts the keys in escrow whose master escrow key is in a slot.
-func escrowedWith(s *fsm.State, slot string) (n int) {
+func escrowedWith(s *state.State, slot string) (n int) {
 	for _, e := range s.Escrow.Keys {
 		if s.Escrow.Masters[e.Master].Slot == slot {
 			n++

@@ -4,38 +4,40 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 // withPolicy lets an action need the approvals of security officers, and adds three of those.
-func withPolicy(s *fsm.State, act string, needs int) *fsm.State {
+func withPolicy(s *state.State, act string, needs int) *state.State {
 	for _, name := range []string{"ann", "ben", "cleo"} {
-		s = withAccount(s, name, fsm.SecurityOfficer)
+		s = withAccount(s, name, model.SecurityOfficer)
 	}
-	policy := fsm.Policy{Act: act, Needs: needs, Role: fsm.SecurityOfficer}
-	return changed(s, func(s *fsm.State) { s.Policies = statetest.Set(s.Policies, act, policy) })
+	policy := model.Policy{Act: act, Needs: needs, Role: model.SecurityOfficer}
+	return changed(s, func(s *state.State) { s.Policies = statetest.Set(s.Policies, act, policy) })
 }
 
 func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 	empty := statetest.New(1, 1, 0, longAgo)
-	closed := withSlot(empty, func(slot *fsm.Slot) {
+	closed := withSlot(empty, func(slot *model.Slot) {
 		seat := slot.Seats["node1"]
-		seat.State = fsm.Down
+		seat.State = model.Down
 		slot.Seats = statetest.Set(slot.Seats, "node1", seat)
 	})
 
-	restoring := changed(empty, func(s *fsm.State) {
-		lost := fsm.LostSlot{Label: slot, Keys: map[string]fsm.LostKey{firstKey.Fingerprint: {Label: firstKey.Label}}}
-		s.Backup.After = &fsm.Restored{Time: longAgo, Nodes: []string{"node1"}, Slots: map[string]fsm.LostSlot{slot: lost}}
+	restoring := changed(empty, func(s *state.State) {
+		lost := model.LostSlot{Label: slot, Keys: map[string]model.LostKey{firstKey.Fingerprint: {Label: firstKey.Label}}}
+		s.Backup.After = &model.Restored{Time: longAgo, Nodes: []string{"node1"}, Slots: map[string]model.LostSlot{slot: lost}}
 	})
-	vanished := changed(empty, func(s *fsm.State) {
-		s.Vanished = map[string]fsm.Vanished{firstKey.Fingerprint + " " + slot: {Slot: slot, Key: firstKey}}
+	vanished := changed(empty, func(s *state.State) {
+		s.Vanished = map[string]model.Vanished{firstKey.Fingerprint + " " + slot: {Slot: slot, Key: firstKey}}
 	})
 
 	for _, c := range []struct {
 		name   string
-		state  *fsm.State
+		state  *state.State
 		listed bool
 	}{
 		{"the slot has keys", healthy(1), true},
@@ -45,8 +47,8 @@ func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 		{"its key has vanished, and may be restored", vanished, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := withAccount(withAccount(c.state, "ann", fsm.SecurityOfficer), "dan", fsm.Auditor)
-			r := dryRun(t, s, &fsm.PutAccount{Name: "dan", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}})
+			s := withAccount(withAccount(c.state, "ann", model.SecurityOfficer), "dan", model.Auditor)
+			r := dryRun(t, s, &commands.PutAccount{Name: "dan", Roles: []model.RoleGrant{{Role: model.CryptoOfficer}}})
 			if r.Asks() != c.listed || slices.Contains(r.Slots, slot) != c.listed {
 				t.Errorf("got %+v, want the slot listed: %t", r, c.listed)
 			}
@@ -55,12 +57,12 @@ func TestAccessIsListedOnlyWhereThereMayBeKeys(t *testing.T) {
 }
 
 func TestPeopleWithTheCodeCanTakeKeys(t *testing.T) {
-	r := dryRun(t, healthy(1), setMode(fsm.Manual))
+	r := dryRun(t, healthy(1), setMode(model.Manual))
 	checkSays(t, r, Access, "Anyone who knows the authentication code on node1", "Can also take a copy of each extractable key.")
 }
 
 func TestWeakerModeIsAGainInAccess(t *testing.T) {
-	r := dryRun(t, withMode(healthy(1), fsm.Manual), setMode(fsm.Generated))
+	r := dryRun(t, withMode(healthy(1), model.Manual), setMode(model.Generated))
 	if !r.Has(Access) || !slices.Equal(r.Slots, []string{slot}) {
 		t.Errorf("root can now use the keys alone, and the review is %+v", r)
 	}
@@ -69,20 +71,20 @@ func TestWeakerModeIsAGainInAccess(t *testing.T) {
 func TestWeakerPoliciesAreListed(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		was, is fsm.Policy
+		was, is model.Policy
 		want    string
 	}{
-		{"fewer approvals", fsm.Policy{Needs: 2}, fsm.Policy{Needs: 1}, "needs 1 approval instead of 2"},
-		{"none", fsm.Policy{Needs: 1}, fsm.Policy{}, "needs 0 approvals instead of 1"},
-		{"no passkeys", fsm.Policy{Needs: 1, Signed: true}, fsm.Policy{Needs: 1}, "no longer need a passkey"},
-		{"more approvals", fsm.Policy{Needs: 1}, fsm.Policy{Needs: 2}, ""},
-		{"unchanged", fsm.Policy{Needs: 1, Signed: true}, fsm.Policy{Needs: 1, Signed: true}, ""},
+		{"fewer approvals", model.Policy{Needs: 2}, model.Policy{Needs: 1}, "needs 1 approval instead of 2"},
+		{"none", model.Policy{Needs: 1}, model.Policy{}, "needs 0 approvals instead of 1"},
+		{"no passkeys", model.Policy{Needs: 1, Signed: true}, model.Policy{Needs: 1}, "no longer need a passkey"},
+		{"more approvals", model.Policy{Needs: 1}, model.Policy{Needs: 2}, ""},
+		{"unchanged", model.Policy{Needs: 1, Signed: true}, model.Policy{Needs: 1, Signed: true}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			with := func(p fsm.Policy) *fsm.State {
-				policies := map[string]fsm.Policy{"key.destroy": p}
-				s := withSlot(healthy(1), func(slot *fsm.Slot) { slot.Policies = policies })
-				return changed(s, func(s *fsm.State) { s.Policies = policies })
+			with := func(p model.Policy) *state.State {
+				policies := map[string]model.Policy{"key.destroy": p}
+				s := withSlot(healthy(1), func(slot *model.Slot) { slot.Policies = policies })
+				return changed(s, func(s *state.State) { s.Policies = policies })
 			}
 
 			r := compare(with(c.was), with(c.is))
@@ -100,7 +102,7 @@ func TestRemovingThePolicyOnEscrowEndsRecovery(t *testing.T) {
 
 func TestActionThatWaitsForApprovalIsReviewedFirst(t *testing.T) {
 	s := withPolicy(healthy(3), "node.remove", 1)
-	r, _ := Of(s.Review(t.Context(), riskyCommand, gateOf(s).Guard(console)))
+	r, _ := Of(gateOf(s).Guard(console).Review(t.Context(), s, riskyCommand))
 	checkSays(t, r, Final, "Node node3", "Leaves the cluster")
 	checkSays(t, r, Next, "Approval", "waits until other people have approved it")
 }
@@ -108,8 +110,8 @@ func TestActionThatWaitsForApprovalIsReviewedFirst(t *testing.T) {
 // A stricter mode protects nothing while fewer people can open the copy of the key in escrow.
 func TestEscrowThatIsWeakerThanTheSlot(t *testing.T) {
 	for mode, want := range map[string]string{
-		fsm.Generated: "Escrow undoes the protection of slot Slot01: root on a node can open the copy at any time",
-		fsm.Manual:    "",
+		model.Generated: "Escrow undoes the protection of slot Slot01: root on a node can open the copy at any time",
+		model.Manual:    "",
 	} {
 		t.Run("the escrow slot is "+mode, func(t *testing.T) {
 			const escrowSlot = "Slot02"
@@ -120,10 +122,10 @@ func TestEscrowThatIsWeakerThanTheSlot(t *testing.T) {
 			s.Slots[escrowSlot].Seats["node1"] = seat
 
 			master := statetest.Key(escrowSlot, 0, longAgo).Fingerprint
-			s.Escrow.Masters = map[string]fsm.MasterKey{master: {Slot: escrowSlot, Active: true}}
-			s.Escrow.Keys = map[string]fsm.Escrowed{firstKey.Fingerprint: {Slot: slot, Label: firstKey.Label, Master: master}}
+			s.Escrow.Masters = map[string]model.MasterKey{master: {Slot: escrowSlot, Active: true}}
+			s.Escrow.Keys = map[string]model.Escrowed{firstKey.Fingerprint: {Slot: slot, Label: firstKey.Label, Master: master}}
 
-			checkWarns(t, dryRun(t, s, setMode(fsm.Manual)), want)
+			checkWarns(t, dryRun(t, s, setMode(model.Manual)), want)
 		})
 	}
 }

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/explain"
@@ -31,26 +32,26 @@ func (c *comparison) describeAction() {
 	}
 
 	switch cmd := c.Command.(type) {
-	case *fsm.DestroyKey:
+	case *commands.DestroyKey:
 		c.describeDestruction(cmd)
-	case *fsm.ConfirmLoss:
+	case *commands.ConfirmLoss:
 		c.describeGivingUp(cmd)
-	case *fsm.ForgetDestroyed:
+	case *commands.ForgetDestroyed:
 		c.add(Final, "The orders to destroy are forgotten", "Keys that were destroyed before %s can come back.", cmd.Before.UTC().Format(time.DateOnly))
-	case *fsm.IssueClientCode:
+	case *commands.IssueClientCode:
 		c.describeEnrollment(c.Before.SigningClients[cmd.Name])
-	case *fsm.AdoptPolicySet:
+	case *commands.AdoptPolicySet:
 		c.describeSet(cmd)
-	case *fsm.OpenExport:
+	case *commands.OpenExport:
 		c.describeOpenExport(cmd)
-	case *fsm.BeginAct:
-		if cmd.Act == fsm.ActExport {
+	case *commands.BeginAct:
+		if cmd.Act == model.ActExport {
 			c.describeExport(cmd)
 		}
 	}
 }
 
-func (c *comparison) describeDestruction(cmd *fsm.DestroyKey) {
+func (c *comparison) describeDestruction(cmd *commands.DestroyKey) {
 	subject := "Key " + cmp.Or(cmd.Label, cmd.Key)
 	c.add(Final, subject, "It is destroyed on every node, with the certificates that only it has. "+
 		"A copy that appears later is destroyed too, and it is no longer imported from packages.")
@@ -72,7 +73,7 @@ func (c *comparison) describeDestruction(cmd *fsm.DestroyKey) {
 }
 
 // describeGivingUp names the vanished keys whose loss a person confirms.
-func (c *comparison) describeGivingUp(cmd *fsm.ConfirmLoss) {
+func (c *comparison) describeGivingUp(cmd *commands.ConfirmLoss) {
 	if cmd.Certificates {
 		return
 	}
@@ -92,7 +93,7 @@ func (c *comparison) describeGivingUp(cmd *fsm.ConfirmLoss) {
 }
 
 // describeEnrollment says what a new enrollment code does to a client.
-func (c *comparison) describeEnrollment(client fsm.SigningClient) {
+func (c *comparison) describeEnrollment(client model.SigningClient) {
 	subject := "Client " + client.Name
 	switch {
 	case client.InDoubt() && client.OpenUntil.IsZero():

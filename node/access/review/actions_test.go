@@ -4,25 +4,27 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 func TestIsolationNamesWhoIsExcluded(t *testing.T) {
-	open := withAccount(healthy(1), "otto", fsm.CryptoOfficer)
-	r := dryRun(t, open, &fsm.SetIsolation{Slot: slot, Isolated: true})
+	open := withAccount(healthy(1), "otto", model.CryptoOfficer)
+	r := dryRun(t, open, &commands.SetIsolation{Slot: slot, Isolated: true})
 	checkSays(t, r, Programs, "Slot "+slot, "can no longer work with it: otto.")
 	checkSays(t, r, Programs, "Slot "+slot, "No role names it yet")
 
-	isolated := withSlot(open, func(s *fsm.Slot) { s.Isolated = true })
+	isolated := withSlot(open, func(s *model.Slot) { s.Isolated = true })
 	checkSays(t, compare(isolated, open), Access, "Everybody with a role", "past audit entries")
 	checkSays(t, compare(open, open), Access, "Everybody with a role", "")
 }
 
 func TestHiddenSlotsAreComparedWithoutNames(t *testing.T) {
-	whole := withAccount(healthy(3), "otto", fsm.CryptoOfficer)
-	whole = withSlot(whole, func(s *fsm.Slot) { s.Isolated = true })
-	seen := new(fsm.Views).For(whole, fsm.Actor{Kind: fsm.ByAccount, Name: "otto"})
+	whole := withAccount(healthy(3), "otto", model.CryptoOfficer)
+	whole = withSlot(whole, func(s *model.Slot) { s.Isolated = true })
+	seen := new(views.Cache).For(whole, model.Actor{Kind: model.ByAccount, Name: "otto"})
 
 	r := compare(seen, withoutKey(whole, "node3", firstKey))
 	checkSays(t, r, Keys, "Slots that you do not see", "lose copies")
@@ -33,8 +35,8 @@ func TestHiddenSlotsAreComparedWithoutNames(t *testing.T) {
 }
 
 func TestNewCodeClosesTheSlotWhereTheTokenIsShared(t *testing.T) {
-	apart := withMode(healthy(2), fsm.Manual)
-	shared := withSlot(apart, func(s *fsm.Slot) {
+	apart := withMode(healthy(2), model.Manual)
+	shared := withSlot(apart, func(s *model.Slot) {
 		for node, seat := range s.Seats {
 			seat.KeyRing = "one"
 			s.Seats = statetest.Set(s.Seats, node, seat)
@@ -48,8 +50,8 @@ func TestNewCodeClosesTheSlotWhereTheTokenIsShared(t *testing.T) {
 func TestEachCustodianIsNeeded(t *testing.T) {
 	before := healthy(1)
 	for threshold, want := range map[int]string{2: "", 3: "Every custodian is needed"} {
-		split := fsm.Split{Generation: 1, Threshold: threshold, Shares: []fsm.Share{{Account: "anna"}, {Account: "bert"}, {Account: "carl"}}}
-		after := withSlot(before, func(s *fsm.Slot) { s.Custody = []fsm.Split{split} })
+		split := model.Split{Generation: 1, Threshold: threshold, Shares: []model.Share{{Account: "anna"}, {Account: "bert"}, {Account: "carl"}}}
+		after := withSlot(before, func(s *model.Slot) { s.Custody = []model.Split{split} })
 		checkSays(t, compare(before, after), Keys, "Slot "+slot, want)
 	}
 }

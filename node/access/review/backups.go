@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // This file lists the keys that new backups would lack, and those for which the stored backups would no longer count.
@@ -94,21 +95,21 @@ func (c *comparison) listFormerKeys(label string) {
 }
 
 // givenUp reports whether a person has ordered the destruction of a key, or has confirmed its loss.
-func givenUp(s *fsm.State, label, fp string) bool {
+func givenUp(s *state.State, label, fp string) bool {
 	d, ordered := s.Destruction(label, fp)
 	return ordered && d.Ender().Confirmed()
 }
 
-func backupFiles(s *fsm.State, label string) (files []fsm.StoredBackup) {
+func backupFiles(s *state.State, label string) (files []model.StoredBackup) {
 	for _, b := range s.CurrentBackups(label) {
 		files = append(files, b.Files...)
 	}
 	return files
 }
 
-func inAny(files []fsm.StoredBackup, fp string) bool {
-	id := fsm.MarkID(fp)
-	return slices.ContainsFunc(files, func(f fsm.StoredBackup) bool {
+func inAny(files []model.StoredBackup, fp string) bool {
+	id := model.MarkID(fp)
+	return slices.ContainsFunc(files, func(f model.StoredBackup) bool {
 		_, has := id.Find(f.Keys)
 		return has
 	})

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// newCallers lists the files that make an fsm.Caller instead of passing one on, each with its number of places. Such a caller has no
+// newCallers lists the files that make an callers.Caller instead of passing one on, each with its number of places. Such a caller has no
 // Reviewer, so its commands run even in a dry run. Add a place only if no request can reach it before its first command.
 var newCallers = map[string]int{
 	// The conversion itself, and the start of a request.
@@ -96,7 +96,7 @@ func inProduct(dir string) bool {
 	return !hidden && !slices.Contains([]string{"bin", "tools", "testdata", "nodetest", "p11clienttest"}, name)
 }
 
-// countNewCallers counts the calls of Actor.Unreviewed in a file, and its literals of the type fsm.Caller.
+// countNewCallers counts the calls of callers.Unreviewed in a file, and its literals of the type callers.Caller.
 func countNewCallers(tree fs.FS, name string) (int, error) {
 	source, err := fs.ReadFile(tree, name)
 	if err != nil {

@@ -3,14 +3,14 @@ package review
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // compareCarried lists the carried backups that stop counting. That needs no confirmation if other backups away from the nodes restore
 // everything, as when a newer file takes the place of an older one.
 func (c *comparison) compareCarried() {
-	if len(fsm.CarriedFiles(c.Before)) == 0 {
+	if len(state.CarriedFiles(c.Before)) == 0 {
 		return
 	}
 

@@ -3,7 +3,7 @@ package review
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
@@ -13,7 +13,7 @@ func TestCarriedBackupStopsCounting(t *testing.T) {
 	only := statetest.WithCarried(local, "safe")
 	checkSays(t, compare(only, local), Keys, subject, "do not restore everything")
 	checkSays(t, compare(only, only), Keys, subject, "")
-	checkSays(t, compare(only, changed(only, func(s *fsm.State) { s.Backup.Code.Public = []byte{2} })), Keys, subject, "It stops counting")
+	checkSays(t, compare(only, changed(only, func(s *state.State) { s.Backup.Code.Public = []byte{2} })), Keys, subject, "It stops counting")
 
 	spare := compare(statetest.WithCarried(healthy(1), "safe"), healthy(1))
 	checkSays(t, spare, Keys, subject, "")

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
@@ -31,7 +33,8 @@ func TestDigestIsTheSameForEachNewRecoveryCode(t *testing.T) {
 	replace := func(first byte) Review {
 		public := slices.Clone(s.Backup.Code.Public)
 		public[len(public)-1] ^= first
-		return dryRun(t, s, &fsm.SetRecoveryCode{Public: public, Owner: fsm.CertificateHash(s.Cluster.Owner), Replaces: s.Backup.Code.Digest(), Lock: []byte("{}")})
+		return dryRun(t, s, &commands.SetRecoveryCode{Public: public, Owner: model.CertificateHash(s.Cluster.Owner),
+			Replaces: s.Backup.Code.Digest(), Lock: []byte("{}")})
 	}
 
 	if one, other := replace(1), replace(2); !one.Has(Access) || one.Digest != other.Digest {
@@ -61,12 +64,12 @@ func TestDigestChangesWithWhatNeedsAConfirmation(t *testing.T) {
 
 	for _, c := range []struct {
 		name  string
-		state *fsm.State
+		state *state.State
 		same  bool
 	}{
 		{"the node has got another key", withKeyOnAll(s, statetest.Key(slot, 2, longAgo)), true},
 		{"the removal now waits for approval", withPolicy(s, "node.remove", 1), true},
-		{"an application now uses the node", withApp(s, fsm.Delivery{Kind: fsm.DeliverFile}), false},
+		{"an application now uses the node", withApp(s, model.Delivery{Kind: model.DeliverFile}), false},
 	} {
 		if got := dryRun(t, c.state, riskyCommand).Digest; (got == seen) != c.same {
 			t.Errorf("%s: want the same digest: %t", c.name, c.same)
@@ -75,7 +78,7 @@ func TestDigestChangesWithWhatNeedsAConfirmation(t *testing.T) {
 }
 
 // withKeyOnAll gives a key to all nodes.
-func withKeyOnAll(s *fsm.State, key fsm.Held) *fsm.State {
+func withKeyOnAll(s *state.State, key model.Held) *state.State {
 	for node := range s.Nodes {
 		s = statetest.WithKey(s, slot, node, key)
 	}

@@ -3,12 +3,13 @@ package review
 import (
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
 // describeRevokingAct names an act that revokes a certificate and signs a CRL after the revocation, which is its final part.
-func (c *comparison) describeRevokingAct(r fsm.ActRevocation) {
+func (c *comparison) describeRevokingAct(r model.ActRevocation) {
 	c.review.Action = "certificate.revoke"
 	if r.Days != 0 {
 		c.add(Next, "CRLs are switched on for this key", "A key must have only one source of CRLs. If a CA program signs them, revoke the certificate there.")
@@ -20,11 +21,11 @@ func (c *comparison) describeRevokingAct(r fsm.ActRevocation) {
 
 // compareCRLs says what it means that the CRLs of a key are switched off, or on as part of a revocation.
 func (c *comparison) compareCRLs() {
-	if act, _ := c.Command.(*fsm.BeginAct); act != nil && act.Revokes.Entry.Serial != "" {
+	if act, _ := c.Command.(*commands.BeginAct); act != nil && act.Revokes.Entry.Serial != "" {
 		c.describeRevokingAct(act.Revokes)
 	}
 
-	set, _ := c.Command.(*fsm.SetCRL)
+	set, _ := c.Command.(*commands.SetCRL)
 	if set == nil || set.Settings.On {
 		return
 	}

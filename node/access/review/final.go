@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -35,7 +35,7 @@ func (c *comparison) compareCluster() {
 		c.add(Next, "Sign and publish a new CRL", "Programs accept the certificate until they have it.")
 	}
 
-	if act, _ := c.Command.(*fsm.BeginAct); act != nil && act.Revokes.Entry.Serial != "" {
+	if act, _ := c.Command.(*commands.BeginAct); act != nil && act.Revokes.Entry.Serial != "" {
 		r := act.Revokes.Entry
 		c.add(Final, "The certificate is revoked", "This cannot be undone: serial number %s, subject %s.", r.Serial, cmp.Or(r.Subject, "not known"))
 		c.add(Next, "Publish the new CRL", "Programs accept the certificate until they have it.")
@@ -46,7 +46,7 @@ func (c *comparison) compareCluster() {
 			continue
 		}
 
-		if remove, _ := c.Command.(*fsm.RemoveNode); remove != nil && remove.Stolen {
+		if remove, _ := c.Command.(*commands.RemoveNode); remove != nil && remove.Stolen {
 			c.add(Final, "Node "+node, "Its HSM can never join again. All API tokens, client secrets and enrollment codes end at once.")
 		} else {
 			c.add(Final, "Node "+node, "Leaves the cluster, and needs a new invitation to come back. Its HSM keeps its keys.")
@@ -72,7 +72,7 @@ func (c *comparison) compareCluster() {
 		}
 	}
 
-	if choice, _ := c.Command.(*fsm.ProtectBackups); choice != nil {
+	if choice, _ := c.Command.(*commands.ProtectBackups); choice != nil {
 		holders := slices.Compact(slices.Sorted(slices.Values(choice.Holders)))
 		c.add(Keys, "New backups", "Their keys open only with the recovery code and the cards of %d of these people: %s.", choice.Need, text.And(holders))
 	}

@@ -3,7 +3,9 @@ package review
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestDestructionIsFinal(t *testing.T) {
@@ -14,8 +16,8 @@ func TestDestructionIsFinal(t *testing.T) {
 
 func TestStolenNodeCannotComeBack(t *testing.T) {
 	s := healthy(3)
-	checkSays(t, dryRun(t, s, &fsm.RemoveNode{Node: "node3"}), Final, "Node node3", "needs a new invitation")
-	checkSays(t, dryRun(t, s, &fsm.RemoveNode{Node: "node3", Stolen: true}), Final, "Node node3", "can never join again")
+	checkSays(t, dryRun(t, s, &commands.RemoveNode{Node: "node3"}), Final, "Node node3", "needs a new invitation")
+	checkSays(t, dryRun(t, s, &commands.RemoveNode{Node: "node3", Stolen: true}), Final, "Node node3", "can never join again")
 }
 
 func TestOwnerKeyLeavesWithANode(t *testing.T) {
@@ -32,7 +34,7 @@ func TestOwnerKeyLeavesWithANode(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			g := gateOf(healthy(3))
 			g.Peers = c.peers
-			checkSays(t, dryRunAt(t, g, &fsm.RemoveNode{Node: "node3"}, console), Final, "Owner key", c.want)
+			checkSays(t, dryRunAt(t, g, &commands.RemoveNode{Node: "node3"}, console), Final, "Owner key", c.want)
 		})
 	}
 }
@@ -52,7 +54,7 @@ func TestRemovalThatEndangersTheMajority(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			g := gateOf(healthy(c.nodes))
 			g.Peers = fakePeers{offline: c.offline}
-			checkWarns(t, dryRunAt(t, g, &fsm.RemoveNode{Node: "node3"}, console), c.want)
+			checkWarns(t, dryRunAt(t, g, &commands.RemoveNode{Node: "node3"}, console), c.want)
 		})
 	}
 }
@@ -61,14 +63,14 @@ func TestRemovalThatEndangersTheMajority(t *testing.T) {
 func TestSettingsThatAreListed(t *testing.T) {
 	off := withClient(healthy(1), nil)
 	for _, c := range []struct {
-		on            *fsm.State
+		on            *state.State
 		kind          Kind
 		subject, want string
 	}{
-		{withSlot(off, func(s *fsm.Slot) { s.Sync.Deletions = 60 }), Keys, "Slot Slot01", "will be destroyed on all"},
-		{withSlot(off, func(s *fsm.Slot) { s.Isolated = true }), Programs, "Slot Slot01", "only with a role that names it"},
-		{withMode(off, fsm.Manual), Next, "Slot Slot01", "Stays closed after each restart of node1"},
-		{changed(off, func(s *fsm.State) { s.Backup.Cards.Need = 2 }), Final, "Backups need smart cards", "The recovery code alone never again"},
+		{withSlot(off, func(s *model.Slot) { s.Sync.Deletions = 60 }), Keys, "Slot Slot01", "will be destroyed on all"},
+		{withSlot(off, func(s *model.Slot) { s.Isolated = true }), Programs, "Slot Slot01", "only with a role that names it"},
+		{withMode(off, model.Manual), Next, "Slot Slot01", "Stays closed after each restart of node1"},
+		{changed(off, func(s *state.State) { s.Backup.Cards.Need = 2 }), Final, "Backups need smart cards", "The recovery code alone never again"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			checkSays(t, compare(off, c.on), c.kind, c.subject, c.want)
@@ -92,7 +94,7 @@ func TestNodesThatARequestLeavesOut(t *testing.T) {
 			g := gateOf(healthy(3))
 			g.Others = c.others
 			g.Peers = fakePeers{offline: c.offline}
-			checkSays(t, dryRunAt(t, g, setMode(fsm.Manual), console), Next, "Other nodes", c.want)
+			checkSays(t, dryRunAt(t, g, setMode(model.Manual), console), Next, "Other nodes", c.want)
 		})
 	}
 }

@@ -7,7 +7,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
 )
@@ -36,13 +41,13 @@ type Peers interface {
 // Log has the replicated state.
 type Log interface {
 	CatchUp(context.Context) bool
-	State() *fsm.State
+	State() *state.State
 }
 
 const catchUpTimeout = 5 * time.Second
 
 // Guard returns a caller whose first command is reviewed. If that command passes, so do all later ones, because an action must not stop halfway.
-func (g Gate) Guard(caller fsm.Caller) fsm.Caller {
+func (g Gate) Guard(caller callers.Caller) callers.Caller {
 	caller.Reviewer = &guard{gate: g}
 	return caller
 }
@@ -55,9 +60,9 @@ type guard struct {
 	verdict error
 }
 
-// Review implements fsm.Reviewer.
-func (g *guard) Review(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor) error {
-	if act, _ := cmd.(*fsm.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
+// Review implements callers.Reviewer.
+func (g *guard) Review(ctx context.Context, s *state.State, cmd commands.Command, actor model.Actor) error {
+	if act, _ := cmd.(*commands.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token
 		if g.gate.DryRun {
 			return stopped{Review{Action: act.Act, Consequences: []Consequence{},
 				Warning: "The consequences are not known: the module must first be reloaded to see the current tokens."}}
@@ -70,7 +75,7 @@ func (g *guard) Review(ctx context.Context, s *fsm.State, cmd fsm.Command, actor
 }
 
 // check returns nil if the command may go to the cluster. If the person must first see its consequences, the error has the review.
-func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fsm.Actor, list *local.List) error {
+func (g Gate) check(ctx context.Context, s *state.State, cmd commands.Command, actor model.Actor, list *local.List) error {
 	known, steps := list.Take()
 
 	// An action counts its local consequences as confirmed if its command passes, so the shortcuts below may skip only those that the
@@ -85,7 +90,7 @@ func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fs
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
 		if !g.Log.CatchUp(ctx) {
-			return &fsm.Error{Code: fsm.NoLeader, Message: "this node cannot reach the leader, and its own state does not allow this: " + err.Error()}
+			return &model.Error{Code: model.NoLeader, Message: "this node cannot reach the leader, and its own state does not allow this: " + err.Error()}
 		}
 		c, err = g.try(g.Log.State().Whole(), cmd, actor)
 	}
@@ -108,17 +113,17 @@ func (g Gate) check(ctx context.Context, s *fsm.State, cmd fsm.Command, actor fs
 }
 
 // try previews the command on a state, without applying it to the cluster.
-func (g Gate) try(s *fsm.State, cmd fsm.Command, actor fsm.Actor) (c comparison, err error) {
+func (g Gate) try(s *state.State, cmd commands.Command, actor model.Actor) (c comparison, err error) {
 	others := slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || !slices.Contains(g.Others, node) })
 	c = comparison{now: time.Now(), peers: g.Peers}
 	c.offline = slices.DeleteFunc(sorted(s.Nodes), func(node string) bool { return node == g.Node || g.Peers.Answers(node) })
-	c.Preview, err = s.Preview(cmd, actor, append([]string{g.Node}, others...), c.offline, c.now)
-	return c, s.ConcealRefusal(err, actor)
+	c.Preview, err = fsm.PreviewOf(s, cmd, actor, append([]string{g.Node}, others...), c.offline, c.now)
+	return c, views.ConcealRefusal(s, err, actor)
 }
 
 // trySteps previews commands, each on the result of the one before. It leaves out those that the cluster would refuse, such as a repetition
 // of the first command. before is the state before the request, and s the one after its first command.
-func (g Gate) trySteps(before, s *fsm.State, steps []fsm.Command, actor fsm.Actor) (list []comparison) {
+func (g Gate) trySteps(before, s *state.State, steps []commands.Command, actor model.Actor) (list []comparison) {
 	for _, cmd := range steps {
 		c, err := g.try(s, cmd, actor)
 		if err != nil {

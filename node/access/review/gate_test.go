@@ -6,25 +6,26 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/local"
 )
 
 var (
-	harmlessCommand = &fsm.SetRotation{Slot: slot, Days: 30}
-	riskyCommand    = &fsm.RemoveNode{Node: "node3"} // its consequences are of the kinds Keys and Final
-	refusedCommand  = &fsm.RemoveNode{Node: "node9"}
+	harmlessCommand = &commands.SetRotation{Slot: slot, Days: 30}
+	riskyCommand    = &commands.RemoveNode{Node: "node3"} // its consequences are of the kinds Keys and Final
+	refusedCommand  = &commands.RemoveNode{Node: "node9"}
 )
 
 func TestGateStopsUntilConsequencesAreConfirmed(t *testing.T) {
 	s := healthy(3)
 	shown := dryRun(t, s, riskyCommand).Digest
-	another := dryRun(t, s, &fsm.RemoveNode{Node: "node2"}).Digest
+	another := dryRun(t, s, &commands.RemoveNode{Node: "node2"}).Digest
 	final := []local.Consequence{{Kind: local.Final, Subject: "Token 1", Text: "It is erased", Field: "erase"}}
 
 	for _, c := range []struct {
 		name    string
-		cmd     fsm.Command
+		cmd     commands.Command
 		seen    string
 		further bool
 		known   []local.Consequence
@@ -54,7 +55,7 @@ func TestGateStopsUntilConsequencesAreConfirmed(t *testing.T) {
 				t.Fatalf("a request with a review needs no field: %v", err)
 			}
 
-			err := s.Review(t.Context(), c.cmd, caller)
+			err := caller.Review(t.Context(), s, c.cmd)
 			if _, stopped := Of(err); stopped != c.stops || (!stopped && err != nil) {
 				t.Errorf("got %v, want a review: %t", err, c.stops)
 			}
@@ -69,7 +70,7 @@ func TestAnnouncedCommandsAreReviewed(t *testing.T) {
 	caller := g.Guard(console)
 	local.Announce(caller, destroy(firstKey), destroy(secondKey))
 
-	r, _ := Of(s.Review(t.Context(), destroy(firstKey), caller))
+	r, _ := Of(caller.Review(t.Context(), s, destroy(firstKey)))
 	checkSays(t, r, Final, "Key key-0002", "destroyed on every node")
 	if n := strings.Count(r.Paragraph(), "Key key-0001: It is destroyed"); n != 1 {
 		t.Errorf("the first key is listed %d times", n)
@@ -88,7 +89,7 @@ func TestLocalConsequenceWithoutAReview(t *testing.T) {
 	}
 
 	late := gateOf(s).Guard(console)
-	if err := s.Review(t.Context(), harmlessCommand, late); err != nil {
+	if err := late.Review(t.Context(), s, harmlessCommand); err != nil {
 		t.Fatal(err)
 	}
 	if err := local.Confirm(late, erased); err == nil {
@@ -97,7 +98,7 @@ func TestLocalConsequenceWithoutAReview(t *testing.T) {
 
 	refused := gateOf(s).Guard(console)
 	local.Show(refused, erased)
-	if err := s.Review(t.Context(), refusedCommand, refused); err == nil {
+	if err := refused.Review(t.Context(), s, refusedCommand); err == nil {
 		t.Error("a command that could not be previewed goes on, although nobody has seen its local consequence")
 	}
 
@@ -105,7 +106,7 @@ func TestLocalConsequenceWithoutAReview(t *testing.T) {
 	g.DryRun = true
 	dry := g.Guard(console)
 	local.Show(dry, erased)
-	r, _ := Of(s.Review(t.Context(), harmlessCommand, dry))
+	r, _ := Of(dry.Review(t.Context(), s, harmlessCommand))
 	checkSays(t, r, Final, "Token 1", "It is erased.")
 	if !slices.Equal(r.Confirm, []string{"erase"}) {
 		t.Errorf("the dry run names the fields %q", r.Confirm)
@@ -117,7 +118,7 @@ func TestFirstCommandDecidesForTheRequest(t *testing.T) {
 	s := healthy(3)
 	for _, c := range []struct {
 		name          string
-		first, second fsm.Command
+		first, second commands.Command
 		stops         bool
 	}{
 		{"the first passes", harmlessCommand, riskyCommand, false},
@@ -126,9 +127,9 @@ func TestFirstCommandDecidesForTheRequest(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			caller := gateOf(s).Guard(console)
-			_ = s.Review(t.Context(), c.first, caller)
+			_ = caller.Review(t.Context(), s, c.first)
 
-			err := s.Review(t.Context(), c.second, caller)
+			err := caller.Review(t.Context(), s, c.second)
 			if _, stopped := Of(err); stopped != c.stops {
 				t.Errorf("the second command: got %v, want a review: %t", err, c.stops)
 			}
@@ -144,12 +145,12 @@ func TestDryRunDoesNotReloadAModule(t *testing.T) {
 func TestRefusalIsLeftToTheCluster(t *testing.T) {
 	s := healthy(3)
 	g := gateOf(s)
-	if err := s.Review(t.Context(), refusedCommand, g.Guard(console)); err != nil {
+	if err := g.Guard(console).Review(t.Context(), s, refusedCommand); err != nil {
 		t.Errorf("a request: got %v, want it to pass", err)
 	}
 
 	g.DryRun = true
-	if err := s.Review(t.Context(), refusedCommand, g.Guard(console)); !errors.Is(err, fsm.NotFound) {
+	if err := g.Guard(console).Review(t.Context(), s, refusedCommand); !errors.Is(err, model.NotFound) {
 		t.Errorf("a dry run: got %v, want the refusal", err)
 	}
 }
@@ -159,12 +160,12 @@ func TestStaleStateLetsNothingPassUnreviewed(t *testing.T) {
 	stale := healthy(2) // node3 has not joined yet
 
 	g := gateOf(healthy(3))
-	err := stale.Review(t.Context(), riskyCommand, g.Guard(console))
+	err := g.Guard(console).Review(t.Context(), stale, riskyCommand)
 	r, _ := Of(err)
 	checkSays(t, r, Final, "Node node3", "Leaves the cluster")
 
 	g.Log = fakeLog{}
-	if err := stale.Review(t.Context(), riskyCommand, g.Guard(console)); !errors.Is(err, fsm.NoLeader) {
+	if err := g.Guard(console).Review(t.Context(), stale, riskyCommand); !errors.Is(err, model.NoLeader) {
 		t.Errorf("without a leader: got %v, want a refusal", err)
 	}
 }
@@ -172,7 +173,7 @@ func TestStaleStateLetsNothingPassUnreviewed(t *testing.T) {
 func TestReviewLeavesTheStateUnchanged(t *testing.T) {
 	s := healthy(3)
 	before := s.Hash()
-	for _, cmd := range []fsm.Command{riskyCommand, destroy(firstKey), setMode(fsm.Manual), act("seat.remove")} {
+	for _, cmd := range []commands.Command{riskyCommand, destroy(firstKey), setMode(model.Manual), act("seat.remove")} {
 		r := dryRun(t, s, cmd)
 		if s.Hash() != before {
 			t.Fatalf("the review of %s has changed the state", r.Action)

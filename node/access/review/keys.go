@@ -7,13 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
 // keysOn yields the fingerprint and name of each key that a node has, and is not about to remove.
-func keysOn(s *fsm.State, label, node string) iter.Seq2[string, string] {
+func keysOn(s *state.State, label, node string) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		inv := s.Keys[label][node]
 		for fp, h := range inv.List().All() {
@@ -124,7 +125,7 @@ func (c *comparison) listUncopied() {
 	single := map[string]string{}
 	for _, node := range c.Nodes {
 		for fp, name := range keysOn(c.Before, c.Slot, node) {
-			if h := c.Before.Keys[c.Slot][node].List().Get(fp); h.Extractable && slot.Seats[node].State == fsm.Active && len(copies.Others(node, h)) == 0 {
+			if h := c.Before.Keys[c.Slot][node].List().Get(fp); h.Extractable && slot.Seats[node].State == model.Active && len(copies.Others(node, h)) == 0 {
 				single[fp] = name
 			}
 		}

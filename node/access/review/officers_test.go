@@ -3,25 +3,26 @@ package review
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestSlotWithoutSpareOfficer(t *testing.T) {
 	const subject = "Policy on “Destroy key on every node” in slot " + slot
-	staffed := func(needs int, officers ...string) *fsm.State {
+	staffed := func(needs int, officers ...string) *state.State {
 		s := healthy(1)
 		for _, name := range officers {
-			s = withAccount(s, name, fsm.CryptoOfficer, slot)
+			s = withAccount(s, name, model.CryptoOfficer, slot)
 		}
 		if needs == 0 {
 			return s
 		}
-		policy := fsm.Policy{Act: "key.destroy", Needs: needs, Role: fsm.CryptoOfficer, Slot: slot}
-		return withSlot(s, func(s *fsm.Slot) { s.Policies = map[string]fsm.Policy{policy.Act: policy} })
+		policy := model.Policy{Act: "key.destroy", Needs: needs, Role: model.CryptoOfficer, Slot: slot}
+		return withSlot(s, func(s *model.Slot) { s.Policies = map[string]model.Policy{policy.Act: policy} })
 	}
 
 	for name, c := range map[string]struct {
-		before, after *fsm.State
+		before, after *state.State
 		want          string
 	}{
 		"a policy with one officer": {staffed(0, "ann"), staffed(1, "ann"), "no spare officer"},

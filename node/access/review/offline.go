@@ -4,7 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -27,8 +28,8 @@ func (c *comparison) compareOffline() {
 }
 
 func (c *comparison) checkCeremony() {
-	e, ahead := fsm.EntryAhead(c.Before, c.now)
-	if ahead && slices.Contains([]string{"slot.activate", "certificate.issue", fsm.ActSignCRL}, c.Act) {
+	e, ahead := state.EntryAhead(c.Before, c.now)
+	if ahead && slices.Contains([]string{"slot.activate", "certificate.issue", model.ActSignCRL}, c.Act) {
 		c.warn("The clock is before an audit entry of " + e.Time.UTC().Format(time.DateOnly) + ". If it is wrong, so are the dates of what you sign.")
 	}
 

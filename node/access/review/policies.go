@@ -5,19 +5,21 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
 
 // policySubject names a policy. where names its slot.
 func policySubject(act, where string) string {
-	return "Policy on “" + fsm.PlainAct(act) + "”" + where
+	return "Policy on “" + model.PlainAct(act) + "”" + where
 }
 
 // comparePolicies lists those that need fewer approvals. where names their slot.
-func (c *comparison) comparePolicies(where string, was, is map[string]fsm.Policy) {
-	_, leavesSet := c.Command.(*fsm.LeavePolicySet)
+func (c *comparison) comparePolicies(where string, was, is map[string]model.Policy) {
+	_, leavesSet := c.Command.(*commands.LeavePolicySet)
 	var ended []string
 	for _, act := range sorted(was) {
 		switch subject, needs := policySubject(act, where), is[act].Needs; {
@@ -51,7 +53,7 @@ func (c *comparison) warnOfGapsInSets() {
 
 // noteNodePolicy says that the cluster keeps the policy that it got with a slot's set.
 func (c *comparison) noteNodePolicy() {
-	cmd, leavesSet := c.Command.(*fsm.LeavePolicySet)
+	cmd, leavesSet := c.Command.(*commands.LeavePolicySet)
 	if !leavesSet || cmd.Slot == "" {
 		return
 	}
@@ -62,13 +64,13 @@ func (c *comparison) noteNodePolicy() {
 }
 
 // describeSet says what a set of policies requires from now on, and what it cannot prevent.
-func (c *comparison) describeSet(cmd *fsm.AdoptPolicySet) {
-	set, err := fsm.PolicySetNamed(cmd.Set)
+func (c *comparison) describeSet(cmd *commands.AdoptPolicySet) {
+	set, err := model.PolicySetNamed(cmd.Set)
 	if err != nil {
 		return // the cluster refuses the command
 	}
 
-	approvers, _ := fsm.SetApprovers(c.Before, cmd.Slot)
+	approvers, _ := state.SetApprovers(c.Before, cmd.Slot)
 	who := "the security officers"
 	labels := sorted(c.Before.Slots)
 	if cmd.Slot != "" {
@@ -76,7 +78,7 @@ func (c *comparison) describeSet(cmd *fsm.AdoptPolicySet) {
 		labels = []string{cmd.Slot}
 	}
 
-	added := set.Lacks(c.Before, cmd.Slot)
+	added := state.MissingPolicies(set, c.Before, cmd.Slot)
 	c.add(Final, set.Title, "You cannot switch this off alone. The approvers are %s: %s. "+
 		"Nobody approves their own request, and one from a node's command line needs two approvals.", who, text.And(approvers))
 	if len(approvers) == 2 && cmd.Slot == "" { // for a slot, a security officer can ask in the place of one of them
@@ -84,7 +86,7 @@ func (c *comparison) describeSet(cmd *fsm.AdoptPolicySet) {
 			"a new officer or switching this off. It is safer to appoint a third officer first.", approvers[0], approvers[1])
 	}
 
-	if cmd.Slot != "" && !fsm.GuardsNodes(c.Before) {
+	if cmd.Slot != "" && !state.GuardsNodes(c.Before) {
 		c.add(Final, policySubject("node.remove", ""), "The cluster gets this policy too, because a node leaves with its token of the slot. "+
 			"A second security officer approves.")
 	}
@@ -95,7 +97,7 @@ func (c *comparison) describeSet(cmd *fsm.AdoptPolicySet) {
 
 	kept := slices.DeleteFunc(set.Acts(cmd.Slot), func(act string) bool {
 		p, exists := c.Before.Policy(cmd.Slot, act)
-		return !exists || fsm.AsInSets(p)
+		return !exists || model.AsInSets(p)
 	})
 	if len(kept) > 0 {
 		c.add(Next, "Policies that stay as they are", "%s.", explain.Acts(kept))
@@ -131,7 +133,7 @@ func (c *comparison) listUnfinishedSetup() {
 
 // listAutomaticSlots names the slots whose nodes continue to copy keys, because what nodes do automatically needs no approval.
 func (c *comparison) listAutomaticSlots(labels []string) {
-	automatic := slices.DeleteFunc(slices.Clone(labels), func(label string) bool { return c.Before.Slots[label].Sync.Mode != fsm.Automatic })
+	automatic := slices.DeleteFunc(slices.Clone(labels), func(label string) bool { return c.Before.Slots[label].Sync.Mode != model.Automatic })
 	if len(automatic) > 0 {
 		c.add(Next, "Automatic synchronization continues", "New keys in %s still reach the nodes that have the slot now.", text.Some(automatic, maxNames))
 	}
@@ -141,7 +143,7 @@ func (c *comparison) listAutomaticSlots(labels []string) {
 func (c *comparison) listDeletingClients(labels []string) {
 	for _, name := range sorted(c.Before.SigningClients) {
 		client := c.Before.SigningClients[name]
-		deletes := slices.Contains(client.Rights, fsm.RightDelete) && !client.Ended() && !c.Before.GuardsDestructionIn(client.Slot)
+		deletes := slices.Contains(client.Rights, model.RightDelete) && !client.Ended() && !c.Before.GuardsDestructionIn(client.Slot)
 		if deletes && slices.Contains(labels, client.Slot) {
 			c.add(Programs, "Client "+name, "It can no longer delete keys, because a program cannot wait for approval.")
 		}
@@ -152,7 +154,7 @@ func (c *comparison) listDeletingClients(labels []string) {
 func (c *comparison) listBeyondPolicies(labels []string) {
 	known := slices.DeleteFunc(slices.Clone(labels), func(label string) bool {
 		seats := slices.Collect(maps.Values(c.Before.Slots[label].Seats))
-		return !slices.ContainsFunc(seats, func(s fsm.Seat) bool { return s.Mode == fsm.Manual })
+		return !slices.ContainsFunc(seats, func(s model.Seat) bool { return s.Mode == model.Manual })
 	})
 
 	sentences := []string{"Root on a node, and programs that have a slot's authentication code, reach the HSM without Keyferry."}
@@ -169,7 +171,7 @@ func (c *comparison) listBeyondPolicies(labels []string) {
 func (c *comparison) warnOfSharedLogins() {
 	shared := slices.DeleteFunc(sorted(c.After.Accounts), func(name string) bool {
 		a := c.After.Accounts[name]
-		isOfficer := a.Has(fsm.SecurityOfficer) || a.Has(fsm.CryptoOfficer)
+		isOfficer := a.Has(model.SecurityOfficer) || a.Has(model.CryptoOfficer)
 		return a.Disabled || !isOfficer || (!a.MustChange && len(a.Foreign()) == 0)
 	})
 

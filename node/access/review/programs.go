@@ -5,7 +5,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/explain"
@@ -57,7 +58,7 @@ func (c *comparison) compareKnownCodes() {
 func (c *comparison) listNewCodes(label string) {
 	changed := slices.DeleteFunc(sorted(c.Before.Slots[label].Seats), func(node string) bool {
 		_, newCode := c.seatAfter(label, node)
-		return !newCode || c.Before.Slots[label].Seats[node].Mode != fsm.Manual
+		return !newCode || c.Before.Slots[label].Seats[node].Mode != model.Manual
 	})
 	if len(changed) > 0 {
 		c.add(Next, "Authentication code of slot "+label, "It is replaced on %s. Programs can no longer log in with the current one.", text.Some(changed, maxNames))
@@ -107,21 +108,21 @@ func (c *comparison) compareApplicationKeys(label string) {
 	}
 }
 
-func uses(app fsm.App, label, node string) bool {
+func uses(app model.App, label, node string) bool {
 	return slices.Contains(app.Slots, label) && app.On(node)
 }
 
-func getsCode(app fsm.App, seat fsm.Seat) bool {
-	return app.Delivery.Delivers() && (seat.Mode == fsm.Generated || app.Delivery.Manual)
+func getsCode(app model.App, seat model.Seat) bool {
+	return app.Delivery.Delivers() && (seat.Mode == model.Generated || app.Delivery.Manual)
 }
 
 // effectOn returns how the action affects an application's access to the authentication code of a slot on one node. The zero appEffect means
 // that it has no effect.
-func (c *comparison) effectOn(app fsm.App, label, node string) appEffect {
+func (c *comparison) effectOn(app model.App, label, node string) appEffect {
 	was := c.Before.Slots[label].Seats[node]
 	then := c.After.Apps[app.Name]
 	is, newCode := c.seatAfter(label, node)
-	ends := is.Mode == "" || !uses(then, label, node) || !then.Delivery.Delivers() || (was.State == fsm.Active && is.State != fsm.Active)
+	ends := is.Mode == "" || !uses(then, label, node) || !then.Delivery.Delivers() || (was.State == model.Active && is.State != model.Active)
 	switch {
 	case getsCode(app, was) && ends:
 		return codeRemoved
@@ -131,9 +132,9 @@ func (c *comparison) effectOn(app fsm.App, label, node string) appEffect {
 		return appEffect{}
 	case getsCode(then, is):
 		return codeDelivered
-	case was.Mode != fsm.Manual: // it has no code now
+	case was.Mode != model.Manual: // it has no code now
 		return appEffect{}
-	case is.Mode == fsm.Manual:
+	case is.Mode == model.Manual:
 		return codeOutdated
 	}
 
@@ -142,13 +143,13 @@ func (c *comparison) effectOn(app fsm.App, label, node string) appEffect {
 
 // seatAfter returns the record of a node's token as it will be after the action, and whether the token gets another authentication code. If
 // the action begins to share the code among custodians, the result is the state after they have taken part.
-func (c *comparison) seatAfter(label, node string) (seat fsm.Seat, newCode bool) {
+func (c *comparison) seatAfter(label, node string) (seat model.Seat, newCode bool) {
 	before := c.Before.Slots[label]
 	after := c.After.Slots[label]
 	seat, seated := after.Seats[node]
 	was, _ := before.Newest()
 	if is, _ := after.Newest(); seated && is.Generation > was.Generation && slices.Contains(is.Nodes, node) {
-		seat.Mode = fsm.Shared
+		seat.Mode = model.Shared
 		seat.Kept = false
 		return seat, true
 	}
@@ -195,10 +196,10 @@ func (c *comparison) compareClients(label string) {
 }
 
 // activeKeys returns the names of the keys that online nodes serve in a slot, by fingerprint.
-func (c *comparison) activeKeys(s *fsm.State, label string) map[string]string {
+func (c *comparison) activeKeys(s *state.State, label string) map[string]string {
 	keys := map[string]string{}
 	for node, seat := range s.Slots[label].Seats {
-		if seat.State == fsm.Active && !slices.Contains(c.offline, node) {
+		if seat.State == model.Active && !slices.Contains(c.offline, node) {
 			maps.Insert(keys, keysOn(s, label, node))
 		}
 	}
@@ -209,7 +210,7 @@ func (c *comparison) compareAPITokens() {
 	for _, name := range sorted(c.Before.Accounts) {
 		was := c.Before.Accounts[name]
 		is := c.After.Accounts[name]
-		valid := slices.ContainsFunc(was.APITokens, func(t fsm.APIToken) bool { return c.now.Before(t.Expires) })
+		valid := slices.ContainsFunc(was.APITokens, func(t model.APIToken) bool { return c.now.Before(t.Expires) })
 		if valid && !was.Disabled && (is.Name == "" || is.Disabled) {
 			c.add(Programs, "API tokens of "+name, "Scripts can no longer use them.")
 		}

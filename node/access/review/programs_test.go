@@ -4,48 +4,50 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 // withApp adds the application "ca", which uses the slot on some nodes, or else on all.
-func withApp(s *fsm.State, delivery fsm.Delivery, nodes ...string) *fsm.State {
-	app := fsm.App{Name: "ca", Slots: []string{slot}, Nodes: nodes, Delivery: delivery}
-	return changed(s, func(s *fsm.State) { s.Apps = map[string]fsm.App{app.Name: app} })
+func withApp(s *state.State, delivery model.Delivery, nodes ...string) *state.State {
+	app := model.App{Name: "ca", Slots: []string{slot}, Nodes: nodes, Delivery: delivery}
+	return changed(s, func(s *state.State) { s.Apps = map[string]model.App{app.Name: app} })
 }
 
 // withClient adds the client "web", which may sign with all keys of the slot unless change limits it.
-func withClient(s *fsm.State, change func(*fsm.SigningClient)) *fsm.State {
-	client := fsm.SigningClient{Name: "web", Slot: slot, Uses: []string{fsm.UseOther}, Until: time.Now().AddDate(1, 0, 0)}
+func withClient(s *state.State, change func(*model.SigningClient)) *state.State {
+	client := model.SigningClient{Name: "web", Slot: slot, Uses: []string{model.UseOther}, Until: time.Now().AddDate(1, 0, 0)}
 	if change != nil {
 		change(&client)
 	}
-	return changed(s, func(s *fsm.State) { s.SigningClients = map[string]fsm.SigningClient{client.Name: client} })
+	return changed(s, func(s *state.State) { s.SigningClients = map[string]model.SigningClient{client.Name: client} })
 }
 
 func TestApplicationsThatLoseTheirCode(t *testing.T) {
 	var (
-		none      = fsm.Delivery{}
-		generated = fsm.Delivery{Kind: fsm.DeliverFile}
-		entered   = fsm.Delivery{Kind: fsm.DeliverFile, Manual: true}
+		none      = model.Delivery{}
+		generated = model.Delivery{Kind: model.DeliverFile}
+		entered   = model.Delivery{Kind: model.DeliverFile, Manual: true}
 	)
 
 	for _, c := range []struct {
 		name     string
 		mode     string
-		delivery fsm.Delivery
-		cmd      fsm.Command
+		delivery model.Delivery
+		cmd      commands.Command
 		stops    string
 		follows  string
 	}{
-		{"it gets only generated codes", fsm.Generated, generated, setMode(fsm.Manual), "Loses the authentication code of slot Slot01 on node1,", ""},
-		{"it also gets entered codes", fsm.Generated, entered, setMode(fsm.Manual), "", "Gets the new authentication code"},
-		{"its code is rotated", fsm.Generated, generated, act("slot.rotate"), "", "Gets the new authentication code"},
-		{"it has its own copy of the code", fsm.Manual, none, act("slot.change-code"), "its attempts could lock the token", ""},
-		{"its copy is replaced by a generated code", fsm.Manual, none, setMode(fsm.Generated), "nobody will know the new one", ""},
-		{"it never had the code", fsm.Generated, none, setMode(fsm.Manual), "", ""},
-		{"the slot is closed", fsm.Manual, entered, act("slot.deactivate"), "No longer gets the authentication code", ""},
-		{"the token leaves", fsm.Generated, generated, act("seat.remove"), "No longer gets the authentication code of slot Slot01 on node1,", ""},
+		{"it gets only generated codes", model.Generated, generated, setMode(model.Manual), "Loses the authentication code of slot Slot01 on node1,", ""},
+		{"it also gets entered codes", model.Generated, entered, setMode(model.Manual), "", "Gets the new authentication code"},
+		{"its code is rotated", model.Generated, generated, act("slot.rotate"), "", "Gets the new authentication code"},
+		{"it has its own copy of the code", model.Manual, none, act("slot.change-code"), "its attempts could lock the token", ""},
+		{"its copy is replaced by a generated code", model.Manual, none, setMode(model.Generated), "nobody will know the new one", ""},
+		{"it never had the code", model.Generated, none, setMode(model.Manual), "", ""},
+		{"the slot is closed", model.Manual, entered, act("slot.deactivate"), "No longer gets the authentication code", ""},
+		{"the token leaves", model.Generated, generated, act("seat.remove"), "No longer gets the authentication code of slot Slot01 on node1,", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := dryRun(t, withApp(withMode(healthy(2), c.mode), c.delivery), c.cmd)
@@ -56,18 +58,18 @@ func TestApplicationsThatLoseTheirCode(t *testing.T) {
 }
 
 func TestApplicationOnAnotherNodeIsNotListed(t *testing.T) {
-	s := withApp(healthy(2), fsm.Delivery{Kind: fsm.DeliverFile}, "node2")
-	checkSays(t, dryRun(t, s, setMode(fsm.Manual)), Programs, "Application ca", "")
+	s := withApp(healthy(2), model.Delivery{Kind: model.DeliverFile}, "node2")
+	checkSays(t, dryRun(t, s, setMode(model.Manual)), Programs, "Application ca", "")
 }
 
 func TestApplicationsThatMayNotFindAKey(t *testing.T) {
-	s := withApp(healthy(2), fsm.Delivery{}, "node1")
+	s := withApp(healthy(2), model.Delivery{}, "node1")
 	otherID := firstKey
 	otherID.ID = "01"
 
 	for _, c := range []struct {
 		name  string
-		after *fsm.State
+		after *state.State
 		want  string
 	}{
 		{"removed", withoutKey(s, "node1", firstKey), "may no longer find 1 key (key-0001)"},
@@ -83,13 +85,13 @@ func TestApplicationsThatMayNotFindAKey(t *testing.T) {
 func TestClientsThatLoseAKey(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		client func(*fsm.SigningClient)
+		client func(*model.SigningClient)
 		want   string
 	}{
 		{"it has all keys", nil, "Can no longer use 1 key (key-0001)."},
-		{"it has another key", func(c *fsm.SigningClient) { c.Keys = []string{secondKey.Label} }, ""},
-		{"it has expired", func(c *fsm.SigningClient) { c.Until = longAgo }, ""},
-		{"it is suspended", func(c *fsm.SigningClient) { c.Suspended = true }, ""},
+		{"it has another key", func(c *model.SigningClient) { c.Keys = []string{secondKey.Label} }, ""},
+		{"it has expired", func(c *model.SigningClient) { c.Until = longAgo }, ""},
+		{"it is suspended", func(c *model.SigningClient) { c.Suspended = true }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := dryRun(t, withClient(healthy(2), c.client), destroy(firstKey))
@@ -100,7 +102,7 @@ func TestClientsThatLoseAKey(t *testing.T) {
 
 // A request for several nodes is reviewed once for all of them, or only the last one would notice that a client stops.
 func TestClientStopsWithTheLastActiveToken(t *testing.T) {
-	s := withClient(withMode(healthy(2), fsm.Manual), nil)
+	s := withClient(withMode(healthy(2), model.Manual), nil)
 	for _, c := range []struct {
 		name            string
 		others, offline []string
@@ -120,14 +122,14 @@ func TestClientStopsWithTheLastActiveToken(t *testing.T) {
 }
 
 func TestRevokedClientStopsForGood(t *testing.T) {
-	r := dryRun(t, withClient(healthy(1), nil), &fsm.RevokeSigningClient{Name: "web", Slot: slot})
+	r := dryRun(t, withClient(healthy(1), nil), &commands.RevokeSigningClient{Name: "web", Slot: slot})
 	checkSays(t, r, Programs, "Client web", "Can no longer use 2 keys")
 	checkSays(t, r, Final, "Client web", "Its credential ends")
 }
 
 func TestClientThatLosesARight(t *testing.T) {
 	signs := withClient(healthy(1), nil)
-	decrypts := withClient(signs, func(c *fsm.SigningClient) { c.Rights = []string{fsm.RightSign, fsm.RightDecrypt} })
+	decrypts := withClient(signs, func(c *model.SigningClient) { c.Rights = []string{model.RightSign, model.RightDecrypt} })
 	checkSays(t, compare(decrypts, signs), Programs, "Client web", "Loses these rights: decrypt.")
 	checkSays(t, compare(signs, decrypts), Programs, "Client web", "")
 }
@@ -142,13 +144,13 @@ func TestOnlyValidAPITokensAreListed(t *testing.T) {
 		{"expired", longAgo, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			account := fsm.Account{Name: "ci", APITokens: []fsm.APIToken{{Expires: c.expires}}}
-			before := &fsm.State{Accounts: map[string]fsm.Account{"ci": account}}
+			account := model.Account{Name: "ci", APITokens: []model.APIToken{{Expires: c.expires}}}
+			before := &state.State{Accounts: map[string]model.Account{"ci": account}}
 			account.Disabled = true
-			disabled := &fsm.State{Accounts: map[string]fsm.Account{"ci": account}}
+			disabled := &state.State{Accounts: map[string]model.Account{"ci": account}}
 
 			checkSays(t, compare(before, disabled), Programs, "API tokens of ci", c.want)
-			checkSays(t, compare(before, new(fsm.State)), Programs, "API tokens of ci", c.want)
+			checkSays(t, compare(before, new(state.State)), Programs, "API tokens of ci", c.want)
 			checkSays(t, compare(before, before), Programs, "API tokens of ci", "")
 		})
 	}

@@ -4,7 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -29,7 +30,7 @@ func (c *comparison) compareRecords() {
 		case is.Record && !was.Record:
 			c.add(Next, subject, "Each use of a key is recorded. A node refuses it after %d uses a day, and while it cannot store the record. "+
 				"The audit log gets the SHA-256 of each signature, which matters if the program derives secrets from its signatures.",
-				fsm.MaxClientRecords)
+				model.MaxClientRecords)
 			if existed && len(c.offline) > 0 { // as a warning, because nobody is shown a review that has only next steps
 				c.warn("A node that is cut off keeps serving the client without a record until it has caught up. Offline now: " +
 					text.Some(c.offline, maxNames) + ".")
@@ -41,7 +42,7 @@ func (c *comparison) compareRecords() {
 // listUndelivered names the offline nodes that leave the cluster, and may take records of uses with them.
 func (c *comparison) listUndelivered() {
 	clients := slices.Collect(maps.Values(c.Before.Whole().SigningClients))
-	if !slices.ContainsFunc(clients, func(client fsm.SigningClient) bool { return client.Record }) {
+	if !slices.ContainsFunc(clients, func(client model.SigningClient) bool { return client.Record }) {
 		return
 	}
 
@@ -53,13 +54,13 @@ func (c *comparison) listUndelivered() {
 }
 
 // hadRecord reports whether the last client with a name had a record, as far as the audit log in the state shows.
-func hadRecord(s *fsm.State, name string) bool {
+func hadRecord(s *state.State, name string) bool {
 	object := "signing-client/" + name
 	for _, e := range slices.Backward(s.Audit) {
 		if e.Object != object {
 			continue
 		}
-		if records, sets := fsm.ClientRecords(e); sets {
+		if records, sets := model.ClientRecords(e); sets {
 			return records
 		}
 	}

@@ -5,25 +5,27 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 )
 
 func TestRecordThatEndsIsNamed(t *testing.T) {
 	none := healthy(2)
 	counted := withClient(none, nil)
-	recorded := withClient(none, func(c *fsm.SigningClient) { c.Record = true })
-	restored := withClient(none, func(c *fsm.SigningClient) { c.Suspended = true })
-	closed := withClient(none, func(c *fsm.SigningClient) {
+	recorded := withClient(none, func(c *model.SigningClient) { c.Record = true })
+	restored := withClient(none, func(c *model.SigningClient) { c.Suspended = true })
+	closed := withClient(none, func(c *model.SigningClient) {
 		c.Suspended = true
-		c.SuspendedBy = fsm.OnPurpose
+		c.SuspendedBy = model.OnPurpose
 	})
-	revoked := changed(none, func(s *fsm.State) {
-		s.Audit = []fsm.Entry{{Act: "signing.add", Object: "signing-client/web", Result: fsm.Done, Detail: "signs, with a record of each use"}}
+	revoked := changed(none, func(s *state.State) {
+		s.Audit = []model.Entry{{Act: "signing.add", Object: "signing-client/web", Result: model.Done, Detail: "signs, with a record of each use"}}
 	})
 
 	for _, c := range []struct {
 		name          string
-		before, after *fsm.State
+		before, after *state.State
 		gains, next   string
 	}{
 		{"switched off", recorded, counted, "no longer recorded", ""},
@@ -46,14 +48,14 @@ func TestRecordThatEndsIsNamed(t *testing.T) {
 
 func TestRecordsOfOfflineNodes(t *testing.T) {
 	counted := withClient(healthy(3), nil)
-	recorded := withClient(counted, func(c *fsm.SigningClient) { c.Record = true })
-	records := func(before, after *fsm.State, offline ...string) Review {
-		c := comparison{Preview: fsm.Preview{Before: before, After: after}, now: time.Now(), offline: offline}
+	recorded := withClient(counted, func(c *model.SigningClient) { c.Record = true })
+	records := func(before, after *state.State, offline ...string) Review {
+		c := comparison{Preview: state.Preview{Before: before, After: after}, now: time.Now(), offline: offline}
 		c.compareRecords()
 		return c.review
 	}
-	withoutNode3 := func(s *fsm.State) *fsm.State {
-		return changed(s, func(s *fsm.State) {
+	withoutNode3 := func(s *state.State) *state.State {
+		return changed(s, func(s *state.State) {
 			s.Nodes = maps.Clone(s.Nodes)
 			delete(s.Nodes, "node3")
 		})
@@ -68,9 +70,9 @@ func TestRecordsOfOfflineNodes(t *testing.T) {
 }
 
 func TestRecordOfHiddenClientIsNotNamed(t *testing.T) {
-	whole := withSlot(healthy(2), func(slot *fsm.Slot) { slot.Isolated = true })
-	whole = withAccount(whole, "outsider", fsm.CryptoOfficer)
-	whole = withClient(whole, func(c *fsm.SigningClient) { c.Record = true })
-	seen := new(fsm.Views).For(whole, fsm.Actor{Kind: fsm.ByAccount, Name: "outsider"})
+	whole := withSlot(healthy(2), func(slot *model.Slot) { slot.Isolated = true })
+	whole = withAccount(whole, "outsider", model.CryptoOfficer)
+	whole = withClient(whole, func(c *model.SigningClient) { c.Record = true })
+	seen := new(views.Cache).For(whole, model.Actor{Kind: model.ByAccount, Name: "outsider"})
 	checkSays(t, compare(seen, whole), Next, "Client web", "")
 }

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -19,17 +20,17 @@ func (c *comparison) listRemovals() {
 	}
 
 	switch cmd := c.Command.(type) {
-	case *fsm.RemoveNode:
+	case *commands.RemoveNode:
 		c.listRemovedNode(cmd)
-	case *fsm.ForgetSlot:
+	case *commands.ForgetSlot:
 		c.listForgotten(cmd.Slot)
-	case *fsm.RemoveCustodianCard:
+	case *commands.RemoveCustodianCard:
 		c.listRemovedCard(cmd)
-	case *fsm.BeginAct:
+	case *commands.BeginAct:
 		switch cmd.Act {
 		case "key.remove-here":
 			c.listRemovedKey(cmd)
-		case fsm.ActRejoin, fsm.ActLeave:
+		case model.ActRejoin, model.ActLeave:
 			c.listGivenUp(cmd)
 		}
 	}
@@ -47,7 +48,7 @@ func (c *comparison) listLeavingTokens(label string) {
 	}
 
 	copies := c.Before.Whole().Copies(label, c.offline...)
-	last := map[string]fsm.Held{}
+	last := map[string]model.Held{}
 	for _, node := range leaving {
 		alone := copies.OnlyOn(node, leaving...)
 		for _, k := range alone {
@@ -67,10 +68,10 @@ func (c *comparison) listLeavingToken(label, node string, hasLastCopies bool) {
 	seat := c.Before.Slots[label].Seats[node]
 	held := c.Before.Keys[label][node]
 	subject := "Token of slot " + label + " on " + node
-	remove, withNode := c.Command.(*fsm.RemoveNode)
+	remove, withNode := c.Command.(*commands.RemoveNode)
 
 	const shared = "Only its custodians can activate it, with data that the cluster now deletes"
-	switch isShared := seat.Mode == fsm.Shared || seat.Next > 0; {
+	switch isShared := seat.Mode == model.Shared || seat.Next > 0; {
 	case isShared && withNode && remove.Stolen:
 		c.add(Final, subject, shared+".")
 	case isShared && withNode:
@@ -78,7 +79,7 @@ func (c *comparison) listLeavingToken(label, node string, hasLastCopies bool) {
 			"To keep the token usable, let the slot leave shared mode first.")
 	case isShared:
 		c.add(Final, subject, shared+", so the keys on it are lost for good. To keep the token usable, let the slot leave shared mode first.")
-	case seat.Mode == fsm.Generated && seat.CodeRefused && hasLastCopies && !withNode:
+	case seat.Mode == model.Generated && seat.CodeRefused && hasLastCopies && !withNode:
 		c.add(Next, subject, "The node keeps the stored code, which the token has refused. "+
 			"If the token was only locked, unlock it and create the slot again: that tries the code once.")
 	}
@@ -92,7 +93,7 @@ func (c *comparison) listLeavingToken(label, node string, hasLastCopies bool) {
 	}
 
 	// An active token is listed just before it is removed.
-	if held.Reported.IsZero() && (withNode || seat.State != fsm.Active) {
+	if held.Reported.IsZero() && (withNode || seat.State != model.Active) {
 		c.add(Keys, subject, "It is not known which keys are on it.")
 	}
 
@@ -114,17 +115,17 @@ func (c *comparison) listLeavingToken(label, node string, hasLastCopies bool) {
 }
 
 // listLastCopies says what can restore the keys whose last copies leave some nodes.
-func (c *comparison) listLastCopies(label string, keys map[string]fsm.Held, nodes []string) {
+func (c *comparison) listLastCopies(label string, keys map[string]model.Held, nodes []string) {
 	if len(keys) == 0 {
 		return
 	}
 
 	machine := ""
-	if remove, _ := c.Command.(*fsm.RemoveNode); remove != nil {
+	if remove, _ := c.Command.(*commands.RemoveNode); remove != nil {
 		machine = remove.Node
 	}
 
-	byLabel := slices.SortedFunc(maps.Values(keys), func(a, b fsm.Held) int {
+	byLabel := slices.SortedFunc(maps.Values(keys), func(a, b model.Held) int {
 		return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
 	subject := "Last copies in slot " + label
@@ -132,7 +133,7 @@ func (c *comparison) listLastCopies(label string, keys map[string]fsm.Held, node
 	c.add(Keys, subject, "%s.", fleeting(strings.Join(ways, ". "))) // listLosses binds the answer to these keys
 
 	offline := slices.DeleteFunc(slices.Clone(c.offline), func(node string) bool {
-		has := func(k fsm.Held) bool { return c.Before.Keys[label][node].List().Get(k.Fingerprint).Fingerprint != "" }
+		has := func(k model.Held) bool { return c.Before.Keys[label][node].List().Get(k.Fingerprint).Fingerprint != "" }
 		return slices.Contains(nodes, node) || !slices.ContainsFunc(byLabel, has)
 	})
 	if len(offline) > 0 {
@@ -141,7 +142,7 @@ func (c *comparison) listLastCopies(label string, keys map[string]fsm.Held, node
 }
 
 // listRemovedKey covers the removal of a key from one token, and a new key that overwrites a PIV slot.
-func (c *comparison) listRemovedKey(act *fsm.BeginAct) {
+func (c *comparison) listRemovedKey(act *commands.BeginAct) {
 	here := c.Nodes[0]
 	seeing := c.Before.Slots[act.Slot].SameTokens()[here]
 	if others := slices.DeleteFunc(slices.Clone(seeing), func(node string) bool { return node == here }); len(others) > 0 {
@@ -160,16 +161,16 @@ func (c *comparison) listRemovedKey(act *fsm.BeginAct) {
 		c.add(Final, "Deleted with its certificates", "%s.", detail)
 	}
 
-	last := map[string]fsm.Held{}
+	last := map[string]model.Held{}
 	for _, k := range c.Before.Whole().Copies(act.Slot, c.offline...).OnlyOn(here, seeing...) {
-		if slices.ContainsFunc(act.Keys.Items(), func(named fsm.ActKey) bool { return named.Fingerprint == k.Fingerprint }) {
+		if slices.ContainsFunc(act.Keys.Items(), func(named model.ActKey) bool { return named.Fingerprint == k.Fingerprint }) {
 			last[k.Fingerprint] = k
 		}
 	}
 	c.listLastCopies(act.Slot, last, append([]string{here}, seeing...))
 }
 
-func (c *comparison) listRemovedNode(remove *fsm.RemoveNode) {
+func (c *comparison) listRemovedNode(remove *commands.RemoveNode) {
 	subject := "Node " + remove.Node
 	_, member := c.Before.Nodes[remove.Node]
 	if member {
@@ -209,13 +210,13 @@ func (c *comparison) listRemovedNode(remove *fsm.RemoveNode) {
 
 // declaresTheft reports whether the command shuts out a stolen node. Its confirmation must hold whatever that node reports meanwhile.
 func (c *comparison) declaresTheft() bool {
-	remove, _ := c.Command.(*fsm.RemoveNode)
+	remove, _ := c.Command.(*commands.RemoveNode)
 	return remove != nil && remove.Stolen
 }
 
 // listForgotten names the keys whose protections are forgotten, and the copies that can bring them back.
 func (c *comparison) listForgotten(label string) {
-	remembered := []fsm.Slot{c.Before.Slots[label]}
+	remembered := []model.Slot{c.Before.Slots[label]}
 	for _, id := range sorted(c.Before.Removed) {
 		remembered = append(remembered, c.Before.Removed[id])
 	}
@@ -248,8 +249,8 @@ func (c *comparison) listForgotten(label string) {
 	}
 }
 
-func (c *comparison) listRemovedCard(remove *fsm.RemoveCustodianCard) {
-	card := "Card " + fsm.CardCheck(remove.Point)
+func (c *comparison) listRemovedCard(remove *commands.RemoveCustodianCard) {
+	card := "Card " + model.CardCheck(remove.Point)
 	c.add(Final, card, "No longer gives the shares of %s, unless it is found and registered again.", remove.Account)
 
 	var slots, locked []string
@@ -267,20 +268,21 @@ func (c *comparison) listRemovedCard(remove *fsm.RemoveCustodianCard) {
 	if len(slots) > 0 {
 		c.add(Next, "New authentication codes", "A security officer has to give %s a new code, which makes the card useless.", text.And(slices.Compact(slots)))
 	}
-	if slices.ContainsFunc(c.Before.Backup.Cards.Known, func(k fsm.BackupCard) bool { return slices.Equal(k.Point, remove.Point) }) {
+	if slices.ContainsFunc(c.Before.Backup.Cards.Known, func(k model.BackupCard) bool { return slices.Equal(k.Point, remove.Point) }) {
 		c.add(Next, card, "Also opens the keys in backups until a security officer replaces it there.")
 	}
 }
 
 // listGivenUp covers the acts in which a node gives up its replicated state. listLosses names the copies in escrow that go with it.
-func (c *comparison) listGivenUp(act *fsm.BeginAct) {
+func (c *comparison) listGivenUp(act *commands.BeginAct) {
 	here := "Node " + c.Nodes[0]
 	switch {
-	case act.Act == fsm.ActRejoin:
+	case act.Act == model.ActRejoin:
 		c.add(Final, here, "Gives up the changes that only its side has, and takes the data of the other nodes at its next start. Its tokens stay as they are.")
 		c.add(Next, "Repeat the changes that are still needed", "The node saves its audit log in a signed file.")
 	case len(c.Before.Nodes) == 1:
-		c.add(Final, "Cluster "+c.Before.Cluster.Name, "Ends, with its accounts, settings and recovery code. Its data and audit log are set aside in the data directory.")
+		c.add(Final, "Cluster "+c.Before.Cluster.Name,
+			"Ends, with its accounts, settings and recovery code. Its data and audit log are set aside in the data directory.")
 		c.add(Next, here, "Starts as a new node, which can restore, join or create a cluster. No token is deleted, and it uses its admin token again.")
 		if len(c.Before.Slots) > 0 {
 			c.add(Next, "The empty slots are removed", "Their tokens stay in the HSM. "+

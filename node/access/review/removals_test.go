@@ -7,14 +7,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
-func withSeat(s *fsm.State, node string, change func(*fsm.Seat)) *fsm.State {
-	return withSlot(s, func(slot *fsm.Slot) {
+func withSeat(s *state.State, node string, change func(*model.Seat)) *state.State {
+	return withSlot(s, func(slot *model.Slot) {
 		seat := slot.Seats[node]
 		change(&seat)
 		slot.Seats = statetest.Set(slot.Seats, node, seat)
@@ -26,14 +29,14 @@ func TestRemovingAToken(t *testing.T) {
 	const last = "Last copies in slot " + slot
 	alone := withoutKey(healthy(2), "node2", firstKey)
 	for name, c := range map[string]struct {
-		state         *fsm.State
+		state         *state.State
 		offline       []string
 		kind          Kind
 		subject, want string
 	}{
-		"shared":           {withMode(healthy(2), fsm.Shared), nil, Final, token, "lost for good"},
+		"shared":           {withMode(healthy(2), model.Shared), nil, Final, token, "lost for good"},
 		"not shared":       {healthy(2), nil, Final, token, ""},
-		"refused code":     {withSeat(alone, "node1", func(s *fsm.Seat) { s.CodeRefused = true }), nil, Next, token, "keeps the stored code"},
+		"refused code":     {withSeat(alone, "node1", func(s *model.Seat) { s.CodeRefused = true }), nil, Next, token, "keeps the stored code"},
 		"other copies":     {healthy(2), nil, Keys, last, ""},
 		"in a backup":      {alone, nil, Keys, last, "The key key-0001 can be restored"},
 		"in no backup":     {withoutBackups(alone), nil, Keys, last, "The key key-0001 cannot be restored"},
@@ -50,8 +53,8 @@ func TestRemovingAToken(t *testing.T) {
 }
 
 func TestRemovingAKeyFromATokenThatLooksLikeAnother(t *testing.T) {
-	withSerial := func(s *fsm.State, node, serial string) *fsm.State {
-		return withSeat(s, node, func(seat *fsm.Seat) { *seat = fsm.Seat{Node: node, State: fsm.Active, Serial: serial} })
+	withSerial := func(s *state.State, node, serial string) *state.State {
+		return withSeat(s, node, func(seat *model.Seat) { *seat = model.Seat{Node: node, State: model.Active, Serial: serial} })
 	}
 
 	for serial, want := range map[string]string{"1": "same serial number", "2": ""} {
@@ -61,7 +64,7 @@ func TestRemovingAKeyFromATokenThatLooksLikeAnother(t *testing.T) {
 }
 
 func TestAStolenNodeCannotDelayItsRemoval(t *testing.T) {
-	declare := &fsm.RemoveNode{Node: "node3", Stolen: true}
+	declare := &commands.RemoveNode{Node: "node3", Stolen: true}
 	seen := dryRun(t, healthy(3), declare)
 	now := dryRun(t, statetest.WithKey(healthy(3), slot, "node3", statetest.Key(slot, 7, longAgo)), declare)
 	if now.Digest != seen.Digest || now.Loss != "" {
@@ -81,7 +84,7 @@ func TestPreviewsNameTheSameKeys(t *testing.T) {
 
 		broken := statetest.Node(1 + r.IntN(nodes)) // never node1; the last is no member
 		if _, member := s.Nodes[broken]; member {
-			s = withSeat(s, broken, func(seat *fsm.Seat) { seat.State = fsm.Broken })
+			s = withSeat(s, broken, func(seat *model.Seat) { seat.State = model.Broken })
 		}
 
 		var want []string
@@ -98,7 +101,7 @@ func TestPreviewsNameTheSameKeys(t *testing.T) {
 			}
 
 			if slices.Contains(holders, "node1") && r.IntN(4) == 0 {
-				p, err := s.Preview(destroy(key), console.Actor, []string{"node1"}, nil, longAgo)
+				p, err := fsm.PreviewOf(s, destroy(key), console.Actor, []string{"node1"}, nil, longAgo)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -113,14 +116,14 @@ func TestPreviewsNameTheSameKeys(t *testing.T) {
 				t.Fatalf("seed %d: %s names %q, want %q", seed, name, got, want)
 			}
 		}
-		if l := coverage.Lost(s, "node1"); l.Alone != len(want) || (l.Loss == fsm.NoLoss) != (len(want) == 0) {
+		if l := coverage.Lost(s, "node1"); l.Alone != len(want) || (l.Loss == model.NoLoss) != (len(want) == 0) {
 			t.Fatalf("seed %d: the losses are %+v, want %q", seed, l, want)
 		}
 	}
 }
 
 // previewsOf returns the labels of the keys that each preview says only node1 has.
-func previewsOf(t *testing.T, s *fsm.State, keys int) map[string][]string {
+func previewsOf(t *testing.T, s *state.State, keys int) map[string][]string {
 	named := map[string][]string{"the approval": nil, "the fallbacks": nil}
 	for _, k := range s.HeldOnlyBy([]string{"node1"})["node1"] {
 		named["the approval"] = append(named["the approval"], k.Key.Label)
@@ -129,8 +132,8 @@ func previewsOf(t *testing.T, s *fsm.State, keys int) map[string][]string {
 		named["the fallbacks"] = append(named["the fallbacks"], f.Label)
 	}
 
-	for from, cmd := range map[string]fsm.Command{"node1": act("seat.remove"), "node2": &fsm.RemoveNode{Node: "node1"}} {
-		p, err := s.Preview(cmd, console.Actor, []string{from}, nil, longAgo)
+	for from, cmd := range map[string]commands.Command{"node1": act("seat.remove"), "node2": &commands.RemoveNode{Node: "node1"}} {
+		p, err := fsm.PreviewOf(s, cmd, console.Actor, []string{from}, nil, longAgo)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
@@ -86,7 +86,7 @@ func (r Review) Sections() (list []explain.Section) {
 
 // A comparison derives a Review from a preview. It names only what Before has, since the actor may not see the rest.
 type comparison struct {
-	fsm.Preview
+	state.Preview
 	now     time.Time
 	peers   Peers
 	offline []string

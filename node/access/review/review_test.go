@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 type offlinePeers struct{ Peers }
@@ -14,9 +15,9 @@ func (offlinePeers) HoldsOwner(string) (holds, known bool) { return true, true }
 // An answer to the warning of a loss does not cover a risk to the majority that has come since.
 func TestDigestCoversEachWarning(t *testing.T) {
 	removal := func(loss string, offline ...string) Review {
-		before := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}}}
-		after := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}}}
-		c := comparison{Preview: fsm.Preview{Before: before, After: after, Loss: &fsm.Error{Message: loss}}, peers: offlinePeers{}, offline: offline}
+		before := &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}, "node3": {}}}
+		after := &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}}}
+		c := comparison{Preview: state.Preview{Before: before, After: after, Loss: &model.Error{Message: loss}}, peers: offlinePeers{}, offline: offline}
 		return c.run()
 	}
 	seen := removal("1 key is lost")
@@ -30,13 +31,13 @@ func TestDigestCoversEachWarning(t *testing.T) {
 
 // A token whose listing is incomplete may have keys that the state does not name.
 func TestIncompleteListingIsNamed(t *testing.T) {
-	before := &fsm.State{
-		Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{"node1": {}, "node2": {}}}},
-		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": {Incomplete: true}, "node2": {Reported: longAgo}}},
+	before := &state.State{
+		Slots: map[string]model.Slot{"ca": {Label: "ca", Seats: map[string]model.Seat{"node1": {}, "node2": {}}}},
+		Keys:  map[string]map[string]model.Inventory{"ca": {"node1": {Incomplete: true}, "node2": {Reported: longAgo}}},
 	}
 	leaving := func(stays string) Review {
-		after := &fsm.State{Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{stays: {}}}}}
-		c := comparison{Preview: fsm.Preview{Before: before, After: after}, peers: offlinePeers{}}
+		after := &state.State{Slots: map[string]model.Slot{"ca": {Label: "ca", Seats: map[string]model.Seat{stays: {}}}}}
+		c := comparison{Preview: state.Preview{Before: before, After: after}, peers: offlinePeers{}}
 		return c.run()
 	}
 

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -156,14 +158,14 @@ func (c *comparison) listWithdrawnSeals(label string, ended map[string]sealing.O
 
 // listWithdrawnPromises names the keys that the action keeps extractable against their programs' request, apart from those in ended.
 func (c *comparison) listWithdrawnPromises(label string, ended map[string]sealing.Order) {
-	set, _ := c.Command.(*fsm.SetSync)
+	set, _ := c.Command.(*commands.SetSync)
 	if set == nil || set.Slot != label {
 		return
 	}
 
 	names := map[string]string{}
 	for _, fp := range set.KeepExtractable.Items() {
-		if _, listed := ended[fp]; !listed && fsm.Promised(c.Before.Whole(), label, fp) {
+		if _, listed := ended[fp]; !listed && state.Promised(c.Before.Whole(), label, fp) {
 			h := c.After.LastKnown(label, "", fp)
 			names[fp] = cmp.Or(h.Label, h.ID, fp)
 		}
@@ -198,7 +200,7 @@ func (c *comparison) listFutureSeals(label string) {
 	if is.Seal && !born && label == c.Slot && (c.Act == "key.create" || c.Act == "key.import") {
 		c.listNewKeySeal(label)
 	}
-	if act, _ := c.Command.(*fsm.BeginAct); is.Seal && label == c.Slot && c.Act == "slot.create" && act != nil && act.Token != "" {
+	if act, _ := c.Command.(*commands.BeginAct); is.Seal && label == c.Slot && c.Act == "slot.create" && act != nil && act.Token != "" {
 		c.add(Final, "Keys on the token", "The settings of slot %s make them non-extractable if their HSM can do that. "+noWayBack, label)
 	}
 }
@@ -218,7 +220,7 @@ func (c *comparison) listNewKeySeal(label string) {
 
 // listBroughtSeals names the keys that the action puts on a token, and that then get an order.
 func (c *comparison) listBroughtSeals(label string) {
-	act, _ := c.Command.(*fsm.BeginAct)
+	act, _ := c.Command.(*commands.BeginAct)
 	if act == nil || label != c.Slot || !slices.Contains(bringsKeys, act.Act) {
 		return
 	}
@@ -228,7 +230,7 @@ func (c *comparison) listBroughtSeals(label string) {
 		if o, _ := sealing.OrderOf(c.After, label, k.Fingerprint); len(o.Nodes) > 0 { // compareSealing lists it
 			continue
 		}
-		if act.Act == "key.import" && fsm.OnlySealed(c.After, label, k.Fingerprint) {
+		if act.Act == "key.import" && state.OnlySealed(c.After, label, k.Fingerprint) {
 			c.listOriginal(label, k)
 			continue
 		}
@@ -236,9 +238,9 @@ func (c *comparison) listBroughtSeals(label string) {
 		key := c.After.LastKnown(label, "", k.Fingerprint)
 		key.Fingerprint = k.Fingerprint
 		key.Extractable = true
-		_, ordered := fsm.SealOrderOf(c.After, label, key)
+		_, ordered := state.SealOrderOf(c.After, label, key)
 		unknown := key.Type == "" && c.After.Slots[label].Sync.Seal && act.Act != "key.import" // the settings may cover its type; see listNewKeySeal
-		restored := act.Act != "key.import" && fsm.WasSealed(c.After, label, k.Fingerprint)    // no token has it, so its file is a new start
+		restored := act.Act != "key.import" && state.WasSealed(c.After, label, k.Fingerprint)  // no token has it, so its file is a new start
 		if ordered || unknown || restored {
 			names = append(names, cmp.Or(k.Label, key.Label, k.ID, k.Fingerprint))
 		}
@@ -251,7 +253,7 @@ func (c *comparison) listBroughtSeals(label string) {
 }
 
 // listOriginal says how a non-extractable key stays protected when its file is imported.
-func (c *comparison) listOriginal(label string, key fsm.ActKey) {
+func (c *comparison) listOriginal(label string, key model.ActKey) {
 	name := cmp.Or(key.Label, key.Fingerprint)
 	if !sealing.OriginalGetsOrder(c.After, label, key.Fingerprint) {
 		c.add(Keys, "Key "+name, "%s", sealing.ForOriginal(c.After, label, key.Fingerprint))
@@ -259,26 +261,26 @@ func (c *comparison) listOriginal(label string, key fsm.ActKey) {
 	}
 
 	c.listSeals(label, []string{name}, "its copies on the other nodes and a backup on another machine")
-	if fsm.CodeKnown(c.After, label) {
+	if state.CodeKnown(c.After, label) {
 		c.add(Access, "Anyone who can log in to a token of slot "+label, "Can take the new copies of %s for as long as they are extractable.", name)
 	}
 }
 
 // broughtKeys returns the keys that an act puts on a token. Only some acts name them; the others have them in their package or audit scope.
-func (c *comparison) broughtKeys(act *fsm.BeginAct) []fsm.ActKey {
+func (c *comparison) broughtKeys(act *commands.BeginAct) []model.ActKey {
 	keys := act.Keys.Items()
 	if len(keys) > 0 {
 		return keys
 	}
 
 	prints := act.Scope.Keys.Items()
-	id, _ := strings.CutPrefix(act.Scope.Related, fsm.RelatedPackage)
+	id, _ := strings.CutPrefix(act.Scope.Related, model.RelatedPackage)
 	if p, known := c.Before.Packages[id]; known {
 		prints = p.Keys
 	}
 
 	for _, fp := range prints {
-		keys = append(keys, fsm.ActKey{Fingerprint: fp})
+		keys = append(keys, model.ActKey{Fingerprint: fp})
 	}
 	return keys
 }
@@ -286,7 +288,7 @@ func (c *comparison) broughtKeys(act *fsm.BeginAct) []fsm.ActKey {
 // A sealingStep is what an action does toward the conditions of the orders in a slot. Much of that is not in the state after it, because
 // nodes report it later.
 type sealingStep struct {
-	was, is map[fsm.Pair]coverage.WayState // of the copies that nodes lack
+	was, is map[model.Pair]coverage.WayState // of the copies that nodes lack
 
 	meets []sealing.Need // the kinds of conditions that the action is meant to meet
 	helps []sealing.Need // those that it works toward
@@ -324,18 +326,18 @@ func (c *comparison) sealingStep(label string) sealingStep {
 }
 
 // tasksLeft counts what the checklist of a restore still asks for.
-func tasksLeft(s *fsm.State) (n int) {
+func tasksLeft(s *state.State) (n int) {
 	for _, item := range checklist.Of(s, nil).Items {
 		n += len(item.Left)
 	}
 	return n
 }
 
-func (c *comparison) wayStates(s *fsm.State, label string) map[fsm.Pair]coverage.WayState {
-	states := map[fsm.Pair]coverage.WayState{}
+func (c *comparison) wayStates(s *state.State, label string) map[model.Pair]coverage.WayState {
+	states := map[model.Pair]coverage.WayState{}
 	for _, w := range coverage.Ways(s, label, s.Slots[label].Sync, c.now) {
 		if !w.Certs {
-			states[fsm.Pair{Key: w.Key, Node: w.Node}] = w.State
+			states[model.Pair{Key: w.Key, Node: w.Node}] = w.State
 		}
 	}
 	return states
@@ -350,7 +352,7 @@ func (s sealingStep) remaining(o sealing.Order) []sealing.Condition {
 func (s sealingStep) advances(was, is sealing.Order) bool {
 	left := s.remaining(is)
 	met := func(w sealing.Condition) bool {
-		pair := fsm.Pair{Key: is.Key, Node: w.Node}
+		pair := model.Pair{Key: is.Key, Node: w.Node}
 		sent := w.Need == sealing.Copy && !underWay(s.was[pair]) && underWay(s.is[pair])
 		return sent || !slices.Contains(left, w) || slices.Contains(s.helps, w.Need)
 	}
@@ -367,7 +369,7 @@ func underWay(state coverage.WayState) bool {
 // needsPerson reports whether one of the conditions is met only by a later action, whose review then names the key.
 func (s sealingStep) needsPerson(key string, left []sealing.Condition) bool {
 	return slices.ContainsFunc(left, func(w sealing.Condition) bool {
-		unreleased := w.Need == sealing.Copy && s.is[fsm.Pair{Key: key, Node: w.Node}] == coverage.WayReleases && !slices.Contains(s.helps, w.Need)
+		unreleased := w.Need == sealing.Copy && s.is[model.Pair{Key: key, Node: w.Node}] == coverage.WayReleases && !slices.Contains(s.helps, w.Need)
 		return unreleased || w.NeedsPerson()
 	})
 }

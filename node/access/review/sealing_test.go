@@ -3,36 +3,38 @@ package review
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
-func withSync(s *fsm.State, p fsm.SyncPolicy) *fsm.State {
-	return withSlot(s, func(slot *fsm.Slot) { slot.Sync = p })
+func withSync(s *state.State, p model.SyncPolicy) *state.State {
+	return withSlot(s, func(slot *model.Slot) { slot.Sync = p })
 }
 
 // withClientOrder gives the first key the order of a client that no longer exists.
-func withClientOrder(s *fsm.State) *fsm.State {
-	order := fsm.SealOrder{Slot: slot, Key: firstKey.Fingerprint, Cause: fsm.SealForClient, By: "client/web", Time: longAgo, Tokens: 2, Backup: true}
-	return changed(s, func(s *fsm.State) { s.Seals = map[string]fsm.SealOrder{firstKey.Fingerprint + " " + slot: order} })
+func withClientOrder(s *state.State) *state.State {
+	order := model.SealOrder{Slot: slot, Key: firstKey.Fingerprint, Cause: model.SealForClient, By: "client/web", Time: longAgo, Tokens: 2, Backup: true}
+	return changed(s, func(s *state.State) { s.Seals = map[string]model.SealOrder{firstKey.Fingerprint + " " + slot: order} })
 }
 
-func setSync(p fsm.SyncPolicy, keep ...string) *fsm.SetSync {
-	return &fsm.SetSync{Slot: slot, Sync: p, KeepExtractable: fsm.ListOf(keep...)}
+func setSync(p model.SyncPolicy, keep ...string) *commands.SetSync {
+	return &commands.SetSync{Slot: slot, Sync: p, KeepExtractable: model.ListOf(keep...)}
 }
 
 func TestActionsThatLetAnOrderRun(t *testing.T) {
 	lacking := withoutKey(withClientOrder(healthy(3)), "node3", firstKey)
-	unreleased := withSync(lacking, fsm.SyncPolicy{Mode: fsm.OnApproval})
+	unreleased := withSync(lacking, model.SyncPolicy{Mode: model.OnApproval})
 	unsaved := withoutBackups(withClientOrder(healthy(3)))
-	nowhere := changed(unsaved, func(s *fsm.State) { s.Backup.Runs = nil })
+	nowhere := changed(unsaved, func(s *state.State) { s.Backup.Runs = nil })
 
 	onNode3 := gateOf(lacking)
 	onNode3.Node = "node3"
 	backup := act("backup.create")
 	backup.Slot = ""
-	release := &fsm.ReleaseKeys{Slot: slot, Keys: []string{firstKey.Fingerprint}, Nodes: []string{"node3"}}
-	destination := &fsm.SetDestination{Destination: fsm.Destination{Name: "nas", Address: "/mnt/nas"}}
+	release := &commands.ReleaseKeys{Slot: slot, Keys: []string{firstKey.Fingerprint}, Nodes: []string{"node3"}}
+	destination := &commands.SetDestination{Destination: model.Destination{Name: "nas", Address: "/mnt/nas"}}
 
 	const (
 		now         = "1 key (key-0001) will become non-extractable. "
@@ -42,17 +44,17 @@ func TestActionsThatLetAnOrderRun(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		gate Gate
-		cmd  fsm.Command
+		cmd  commands.Command
 		want string
 	}{
-		{"the node that lacks the key is removed", gateOf(lacking), &fsm.RemoveNode{Node: "node3"}, now},
-		{"another node is removed", gateOf(lacking), &fsm.RemoveNode{Node: "node2"}, ""},
+		{"the node that lacks the key is removed", gateOf(lacking), &commands.RemoveNode{Node: "node3"}, now},
+		{"another node is removed", gateOf(lacking), &commands.RemoveNode{Node: "node2"}, ""},
 		{"the slot is removed there", onNode3, act("seat.remove"), now},
-		{"the settings leave it out", gateOf(lacking), setSync(fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node2"}}), now},
-		{"another setting changes", gateOf(lacking), setSync(fsm.SyncPolicy{Mode: fsm.Automatic, Most: 9}), ""},
+		{"the settings leave it out", gateOf(lacking), setSync(model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node2"}}), now},
+		{"another setting changes", gateOf(lacking), setSync(model.SyncPolicy{Mode: model.Automatic, Most: 9}), ""},
 		{"the slot is activated there", onNode3, act("slot.activate"), afterCopy},
 		{"the key is released", gateOf(unreleased), release, afterCopy},
-		{"it needs no release any more", gateOf(unreleased), setSync(fsm.SyncPolicy{Mode: fsm.Automatic}), afterCopy},
+		{"it needs no release any more", gateOf(unreleased), setSync(model.SyncPolicy{Mode: model.Automatic}), afterCopy},
 		{"a backup is created", gateOf(unsaved), backup, afterBackup},
 		{"the key has its backup", gateOf(lacking), backup, ""},
 		{"that backup stays on the node", gateOf(nowhere), backup, ""},
@@ -65,7 +67,7 @@ func TestActionsThatLetAnOrderRun(t *testing.T) {
 }
 
 func TestActionsThatGiveOrders(t *testing.T) {
-	sealing := fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}
+	sealing := model.SyncPolicy{Mode: model.Automatic, Seal: true}
 	r := dryRun(t, withoutBackups(withoutKey(healthy(2), "node2", secondKey)), setSync(sealing))
 	checkSays(t, r, Final, "Slot "+slot, "1 key (key-0001) will become non-extractable. ")
 	checkSays(t, r, Final, "Slot "+slot, "1 key (key-0002) will become non-extractable after a verified copy on node2.")
@@ -80,28 +82,28 @@ func TestRestoringASealedKey(t *testing.T) {
 	sealed := firstKey
 	sealed.Extractable = false
 	s := withoutKey(withoutKey(healthy(1), "node1", firstKey), "node1", secondKey)
-	s.Vanished = map[string]fsm.Vanished{
+	s.Vanished = map[string]model.Vanished{
 		firstKey.Fingerprint + " " + slot:  {Slot: slot, Key: sealed},
 		secondKey.Fingerprint + " " + slot: {Slot: slot, Key: secondKey},
 	}
 
 	restore := act("backup.restore")
-	restore.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: firstKey.Fingerprint}, fsm.ActKey{Fingerprint: secondKey.Fingerprint})
+	restore.Keys = model.ListOf(model.ActKey{Fingerprint: firstKey.Fingerprint}, model.ActKey{Fingerprint: secondKey.Fingerprint})
 	checkSays(t, dryRun(t, s, restore), Final, "Slot "+slot, "1 key (key-0001) will become non-extractable")
 }
 
 func TestWithdrawnOrdersAreNamed(t *testing.T) {
 	s := withoutBackups(withClientOrder(healthy(2)))
-	p := fsm.SyncPolicy{Mode: fsm.Automatic}
+	p := model.SyncPolicy{Mode: model.Automatic}
 	const subject = "Anyone who can log in to a token of slot " + slot
 	checkSays(t, dryRun(t, s, setSync(p, firstKey.Fingerprint)), Access, subject, "1 key (key-0001), which will stay extractable")
 	checkSays(t, dryRun(t, s, setSync(p)), Access, subject, "")
 }
 
 func TestWithdrawnPromisesAreNamed(t *testing.T) {
-	promise := fsm.Unmet{Slot: slot, Key: firstKey.Fingerprint, Client: "web", Attributes: []string{fsm.NotExtractable}, Sealable: true, Promised: true}
-	s := changed(healthy(2), func(s *fsm.State) { s.Unmet = map[string]fsm.Unmet{firstKey.Fingerprint + " " + slot: promise} })
-	p := fsm.SyncPolicy{Mode: fsm.Automatic}
+	promise := model.Unmet{Slot: slot, Key: firstKey.Fingerprint, Client: "web", Attributes: []string{model.NotExtractable}, Sealable: true, Promised: true}
+	s := changed(healthy(2), func(s *state.State) { s.Unmet = map[string]model.Unmet{firstKey.Fingerprint + " " + slot: promise} })
+	p := model.SyncPolicy{Mode: model.Automatic}
 
 	const subject = "Anyone who later gets an authentication code of slot " + slot
 	checkSays(t, dryRun(t, s, setSync(p, firstKey.Fingerprint)), Access, subject, "1 key (key-0001), created as non-extractable")
@@ -109,8 +111,8 @@ func TestWithdrawnPromisesAreNamed(t *testing.T) {
 }
 
 // withNoSeal puts the token of a node in a module that does not enforce CKA_EXTRACTABLE.
-func withNoSeal(s *fsm.State, node string) *fsm.State {
-	return withSlot(s, func(slot *fsm.Slot) {
+func withNoSeal(s *state.State, node string) *state.State {
+	return withSlot(s, func(slot *model.Slot) {
 		seat := slot.Seats[node]
 		seat.NoSeal = true
 		slot.Seats = statetest.Set(slot.Seats, node, seat)
@@ -121,15 +123,15 @@ func TestNoPromiseForATokenThatCannotSeal(t *testing.T) {
 	sealed := firstKey
 	sealed.Extractable = false
 	alone := withoutKey(withNoSeal(healthy(1), "node1"), "node1", firstKey)
-	alone.Vanished = map[string]fsm.Vanished{firstKey.Fingerprint + " " + slot: {Slot: slot, Key: sealed}}
+	alone.Vanished = map[string]model.Vanished{firstKey.Fingerprint + " " + slot: {Slot: slot, Key: sealed}}
 	restore := act("backup.restore")
-	restore.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: firstKey.Fingerprint})
+	restore.Keys = model.ListOf(model.ActKey{Fingerprint: firstKey.Fingerprint})
 	r := dryRun(t, alone, restore)
 	checkSays(t, r, Final, "Slot "+slot, "")
 	checkSays(t, r, Keys, "Slot "+slot, "Keys stay extractable on node1")
 
 	mixed := withNoSeal(healthy(3), "node3")
-	all := fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}
+	all := model.SyncPolicy{Mode: model.Automatic, Seal: true}
 	some := all
 	some.Nodes = []string{"node1", "node2"}
 	checkSays(t, dryRun(t, mixed, setSync(all)), Final, "Slot "+slot, "applies only where the HSM can do it")
@@ -141,19 +143,19 @@ func TestImportingTheFileOfANonExtractableKey(t *testing.T) {
 	sealed := firstKey
 	sealed.Extractable = false
 	secret := withoutKey(healthy(2), "node1", firstKey)
-	secret = changed(secret, func(s *fsm.State) {
+	secret = changed(secret, func(s *state.State) {
 		inv := s.Keys[slot]["node2"]
 		inv = inv.WithKey(sealed.Fingerprint, sealed)
 		s.Keys = statetest.Set(s.Keys, slot, statetest.Set(s.Keys[slot], "node2", inv))
 	})
-	known := withSlot(secret, func(slot *fsm.Slot) {
+	known := withSlot(secret, func(slot *model.Slot) {
 		seat := slot.Seats["node2"]
-		seat.Mode = fsm.Manual
+		seat.Mode = model.Manual
 		slot.Seats = statetest.Set(slot.Seats, "node2", seat)
 	})
 
 	imports := act("key.import")
-	imports.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: firstKey.Fingerprint, Label: firstKey.Label})
+	imports.Keys = model.ListOf(model.ActKey{Fingerprint: firstKey.Fingerprint, Label: firstKey.Label})
 
 	r := dryRun(t, known, imports)
 	checkSays(t, r, Final, "Slot "+slot, "1 key (key-0001) will become non-extractable after its copies")

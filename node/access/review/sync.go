@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -28,17 +30,17 @@ type MissingCopy struct {
 
 // CompareSync returns the keys of a slot that nodes lack after a change of its settings, starting with those whose state changes. It
 // also counts those that they lack before it, by state. Its cost is linear in keys times nodes.
-func CompareSync(before, after *fsm.State, label string, now time.Time) (copies []MissingCopy, current map[coverage.WayState]int) {
+func CompareSync(before, after *state.State, label string, now time.Time) (copies []MissingCopy, current map[coverage.WayState]int) {
 	current = map[coverage.WayState]int{}
-	was := map[fsm.Pair]coverage.WayState{}
+	was := map[model.Pair]coverage.WayState{}
 	for _, w := range allWays(before, label, now) {
-		was[fsm.Pair{Key: w.Key, Node: w.Node}] = w.State
+		was[model.Pair{Key: w.Key, Node: w.Node}] = w.State
 		current[w.State]++
 	}
 
 	names := coverage.KeyNames(after.Keys[label])
 	for _, w := range allWays(after, label, now) {
-		copies = append(copies, MissingCopy{Way: w, Name: names[w.Key], Was: was[fsm.Pair{Key: w.Key, Node: w.Node}]})
+		copies = append(copies, MissingCopy{Way: w, Name: names[w.Key], Was: was[model.Pair{Key: w.Key, Node: w.Node}]})
 	}
 
 	slices.SortFunc(copies, func(a, b MissingCopy) int {
@@ -61,7 +63,7 @@ func (m MissingCopy) rank() int {
 }
 
 // allWays is coverage.Ways, plus the keys that nodes lack which the settings leave out.
-func allWays(s *fsm.State, label string, now time.Time) []coverage.Way {
+func allWays(s *state.State, label string, now time.Time) []coverage.Way {
 	p := s.Slots[label].Sync
 	list := coverage.Ways(s, label, p, now)
 	if len(p.Nodes) == 0 {
@@ -81,7 +83,7 @@ func allWays(s *fsm.State, label string, now time.Time) []coverage.Way {
 
 // compareSync lists the effects of a change of a slot's synchronization settings.
 func (c *comparison) compareSync(label string) {
-	if _, sets := c.Command.(*fsm.SetSync); !sets || label != c.Slot {
+	if _, sets := c.Command.(*commands.SetSync); !sets || label != c.Slot {
 		return
 	}
 

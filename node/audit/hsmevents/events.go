@@ -13,7 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -34,7 +36,7 @@ const (
 type record struct {
 	Tokens  map[string]tokenRecord // by Token.name
 	Failing map[string]int         // by module: how often it has failed in the event that has begun
-	Waiting []fsm.RecordNote       // the oldest first
+	Waiting []commands.RecordNote  // the oldest first
 }
 
 // A Watcher observes the tokens and modules of one node.
@@ -101,7 +103,7 @@ func (w *Watcher) round(ctx context.Context, now time.Time) {
 func (w *Watcher) note(now time.Time, act, object, result, detail string) {
 	w.h.Log.Warn("HSM event", "act", act, "object", object, "detail", detail)
 	detail = acts.Line("at " + now.UTC().Format(time.RFC3339) + ", " + detail)
-	w.rec.Waiting = append(w.rec.Waiting, fsm.RecordNote{Actor: w.h.Self().Actor, Act: act, Object: object, Result: result, Detail: detail})
+	w.rec.Waiting = append(w.rec.Waiting, commands.RecordNote{Actor: w.h.Self().Actor, Act: act, Object: object, Result: result, Detail: detail})
 	w.unsaved = true
 }
 
@@ -124,7 +126,7 @@ func (w *Watcher) send(ctx context.Context) {
 		note.Actor = w.h.Self().Actor // the node may have joined again under another name
 		err := w.h.Apply(ctx, &note, w.h.Self())
 		switch {
-		case errors.Is(err, fsm.Invalid):
+		case errors.Is(err, model.Invalid):
 			w.h.Log.Error("the cluster refuses an HSM event, which is given up", "act", note.Act, "object", note.Object, "error", err)
 		case err != nil:
 			w.h.Log.Debug("HSM events wait for the cluster", "error", err)
@@ -136,12 +138,12 @@ func (w *Watcher) send(ctx context.Context) {
 }
 
 // Covered counts the alerts in the audit log since a time whose cause is reported as a problem of its own for as long as it lasts.
-func Covered(s *fsm.State, since time.Time) (n int) {
+func Covered(s *state.State, since time.Time) (n int) {
 	for _, e := range slices.Backward(s.Audit) {
 		if !e.Time.After(since) {
 			break
 		}
-		if e.Alert == fsm.AlertHSM && e.Act != fsm.NoteTokenError && e.Act != fsm.NoteTokenFinalTry {
+		if e.Alert == model.AlertHSM && e.Act != model.NoteTokenError && e.Act != model.NoteTokenFinalTry {
 			n++
 		}
 	}

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -59,10 +61,10 @@ func (u *unreliable) Status() cluster.Status {
 	return s
 }
 
-func (u *unreliable) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
+func (u *unreliable) Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) (uint64, error) {
 	index, err := u.Replica.Apply(ctx, cmd, caller)
 	if u.silent {
-		return 0, fsm.Uncertain
+		return 0, model.Uncertain
 	}
 	return index, err
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -60,11 +60,11 @@ func (w *Watcher) checkModules(now time.Time) {
 			w.lastFailed[name] = now
 			w.rec.Failing[name] = before + f.count // only the first is stored at once, so that a loop does not wear out the disk
 			if !begun {
-				w.note(now, fsm.NoteModuleFailed, "module/"+name, fsm.Failed, fmt.Sprintf("the module of node/%s has failed: %v", w.h.Name(), f.first))
+				w.note(now, model.NoteModuleFailed, "module/"+name, model.Failed, fmt.Sprintf("the module of node/%s has failed: %v", w.h.Name(), f.first))
 			}
 		case begun && mod.PID() != 0 && now.Sub(w.lastFailed[name]) >= stableAfter && now.Sub(w.started) >= stableAfter:
 			delete(w.rec.Failing, name)
-			w.note(now, fsm.NoteModuleWorks, "module/"+name, fsm.Done,
+			w.note(now, model.NoteModuleWorks, "module/"+name, model.Done,
 				fmt.Sprintf("the module of node/%s has run for a minute, after at least %s", w.h.Name(), acts.Plural(before, "failure")))
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -48,12 +48,12 @@ type condition string
 
 const (
 	sound    condition = ""
-	gone     condition = fsm.NoteTokenGone
-	erased   condition = fsm.NoteTokenErased
-	failed   condition = fsm.NoteTokenError
-	locked   condition = fsm.NoteTokenLocked
-	refuses  condition = fsm.NoteTokenRefuses
-	finalTry condition = fsm.NoteTokenFinalTry
+	gone     condition = model.NoteTokenGone
+	erased   condition = model.NoteTokenErased
+	failed   condition = model.NoteTokenError
+	locked   condition = model.NoteTokenLocked
+	refuses  condition = model.NoteTokenRefuses
+	finalTry condition = model.NoteTokenFinalTry
 )
 
 // conditionWords complete a sentence whose subject is the token.
@@ -275,8 +275,8 @@ func (w *Watcher) noteToken(t Token, c condition, now time.Time) {
 
 	detail := fmt.Sprintf("%s %s of node/%s, in module %s, %s", noun, t.Serial, w.h.Name(), t.Module, conditionWords[c])
 	if c == sound {
-		w.note(now, fsm.NoteTokenWorks, object, fsm.Done, detail)
+		w.note(now, model.NoteTokenWorks, object, model.Done, detail)
 		return
 	}
-	w.note(now, string(c), object, fsm.Failed, detail)
+	w.note(now, string(c), object, model.Failed, detail)
 }

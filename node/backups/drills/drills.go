@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -18,10 +20,10 @@ import (
 )
 
 // Recorded are keys that a node had, by slot and fingerprint.
-type Recorded map[string]map[string]fsm.Held
+type Recorded map[string]map[string]model.Held
 
 // RecordedBy returns a node's keys in the given slots, or in all if none is named.
-func RecordedBy(s *fsm.State, node string, slots []string) Recorded {
+func RecordedBy(s *state.State, node string, slots []string) Recorded {
 	r := Recorded{}
 	for slot, nodes := range s.Keys {
 		if keys := nodes[node].List(); keys.Len() > 0 && (len(slots) == 0 || slices.Contains(slots, slot)) {
@@ -100,7 +102,7 @@ func TokenWords(t syncpkg.DrillToken) string {
 }
 
 // Counts says how many keys had each result.
-func Counts(d fsm.Drill) string {
+func Counts(d model.Drill) string {
 	text := fmt.Sprintf("%d verified", d.Proved-d.OpenedOnly)
 	if d.OpenedOnly > 0 {
 		text += fmt.Sprintf(", %d opened only", d.OpenedOnly)
@@ -122,7 +124,7 @@ func (l *List) missing() (list []syncpkg.DrilledKey) {
 }
 
 // missingReason returns the reason that a key is not in the backup. The manifest counts such keys, and names none.
-func (l *List) missingReason(slot string, h fsm.Held) string {
+func (l *List) missingReason(slot string, h model.Held) string {
 	if h.Obstacle != "" {
 		return coverage.ObstacleWords(h.Obstacle)
 	}
@@ -156,7 +158,7 @@ func (l *List) Result(clusterID, node string, now time.Time) syncpkg.Drill {
 
 // Explain adds to each missing key which backup has it instead, by the current state. It returns how many need none, because a
 // person has accepted that or has ordered them to be destroyed.
-func Explain(d syncpkg.Drill, s *fsm.State) (excused int) {
+func Explain(d syncpkg.Drill, s *state.State) (excused int) {
 	others := map[[2]string]catalog.Key{}
 	for _, k := range catalog.OfKeys(s) {
 		others[[2]string{k.Slot, k.Fingerprint}] = k
@@ -181,8 +183,8 @@ func Explain(d syncpkg.Drill, s *fsm.State) (excused int) {
 }
 
 // Summary returns the cluster's record of a drill.
-func Summary(id string, by fsm.Actor, d syncpkg.Drill) fsm.Drill {
-	s := fsm.Drill{ID: id, By: by.String(), Backup: d.Backup.ID, From: d.Backup.Node, Made: d.Backup.Created}
+func Summary(id string, by model.Actor, d syncpkg.Drill) model.Drill {
+	s := model.Drill{ID: id, By: by.String(), Backup: d.Backup.ID, From: d.Backup.Node, Made: d.Backup.Created}
 	for _, k := range d.Keys {
 		switch k.Result {
 		case syncpkg.Proved, syncpkg.Unknown:
@@ -202,39 +204,39 @@ func Summary(id string, by fsm.Actor, d syncpkg.Drill) fsm.Drill {
 
 // Reports returns the commands that record the result of each key. opens identifies the recovery code and cards that have opened the backup. A
 // drill counts only if they are the current ones.
-func Reports(d syncpkg.Drill, s *fsm.State, opens string) []fsm.Command {
+func Reports(d syncpkg.Drill, s *state.State, opens string) []commands.Command {
 	return reportsAt(d, s, opens, s.Index)
 }
 
 // Reports is like the function Reports, but also says which backup was tested.
-func (l *List) Reports(d syncpkg.Drill, s *fsm.State) []fsm.Command {
+func (l *List) Reports(d syncpkg.Drill, s *state.State) []commands.Command {
 	return reportsAt(d, s, catalog.OpensOf(l.backup), min(l.backup.Index, s.Index)) // a restore of the cluster sets its index back
 }
 
 // reportsAt groups the results by slot and outcome. opens identifies the recovery code and cards that open the backup, and index is the log
 // index at which the backup was created.
-func reportsAt(d syncpkg.Drill, s *fsm.State, opens string, index uint64) (reports []fsm.Command) {
+func reportsAt(d syncpkg.Drill, s *state.State, opens string, index uint64) (reports []commands.Command) {
 	if opens != catalog.Opens(s) {
 		return nil
 	}
 
 	type group struct{ slot, result string }
-	open := map[group]*fsm.ReportTested{}
+	open := map[group]*commands.ReportTested{}
 	for _, k := range d.Keys {
-		g := group{k.Slot, fsm.TestFailed}
+		g := group{k.Slot, model.TestFailed}
 		switch k.Result {
 		case syncpkg.Proved, syncpkg.Unknown:
-			g.result = fsm.TestVerified
+			g.result = model.TestVerified
 		case syncpkg.Missing:
-			g.result = fsm.TestMissing
+			g.result = model.TestMissing
 		}
 
 		if d.OpenedOnly(k) {
-			g.result = fsm.TestOpened
+			g.result = model.TestOpened
 		}
 
-		if r := open[g]; r == nil || len(r.Keys) == fsm.MaxTestedKeys {
-			open[g] = &fsm.ReportTested{Slot: g.slot, Opens: opens, Result: g.result, From: d.Backup.Node, Index: index}
+		if r := open[g]; r == nil || len(r.Keys) == model.MaxTestedKeys {
+			open[g] = &commands.ReportTested{Slot: g.slot, Opens: opens, Result: g.result, From: d.Backup.Node, Index: index}
 			reports = append(reports, open[g])
 		}
 		open[g].Keys = append(open[g].Keys, k.Fingerprint)

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -14,14 +15,14 @@ import (
 // TestList: each key is named once, with the reason where it could not be restored.
 func TestList(t *testing.T) {
 	print := func(c string) string { return strings.Repeat(c, 64) }
-	held := func(label, obstacle string) fsm.Held { return fsm.Held{Label: label, Obstacle: obstacle} }
-	s := &fsm.State{Keys: map[string]map[string]fsm.Inventory{
+	held := func(label, obstacle string) model.Held { return model.Held{Label: label, Obstacle: obstacle} }
+	s := &state.State{Keys: map[string]map[string]model.Inventory{
 		"ca": {
-			"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+			"node1": model.Inventory{}.WithKeys(map[string]model.Held{
 				print("1"): held("good", ""), print("2"): held("bad", ""), print("3"): held("fixed", coverage.ObstacleExtractable)}),
 		},
-		"vault": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{print("4"): held("closed", "")}),
-			"node2": fsm.Inventory{}.WithKeys(map[string]fsm.Held{print("5"): held("elsewhere", "")})},
+		"vault": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{print("4"): held("closed", "")}),
+			"node2": model.Inventory{}.WithKeys(map[string]model.Held{print("5"): held("elsewhere", "")})},
 	}}
 	m := backup.Manifest{
 		ID:      strings.Repeat("ab", 16),
@@ -52,7 +53,7 @@ func TestList(t *testing.T) {
 		}
 	}
 
-	if c := Summary("drill-1", fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}, d); c.Proved != 2 || c.Failed != 1 ||
+	if c := Summary("drill-1", model.Actor{Kind: model.ByAccount, Name: "anna"}, d); c.Proved != 2 || c.Failed != 1 ||
 		c.Absent != 2 || c.Good() || c.By != "account/anna" {
 		t.Errorf("the cluster is told %+v", c)
 	}

@@ -13,7 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -45,7 +46,7 @@ type Imports interface {
 	KeepFile(file []byte, auto bool) (coverage.Staged, error)
 	Discard(s coverage.Staged) error
 	Here(ctx context.Context, slot string) (hsm.Objects, error)
-	Import(ctx context.Context, caller fsm.Caller, digest string) (*acts.Job, error)
+	Import(ctx context.Context, caller callers.Caller, digest string) (*acts.Job, error)
 }
 
 // Peers are the other nodes.
@@ -101,7 +102,7 @@ type Key struct {
 }
 
 // Look returns the state of escrow according to s.
-func Look(s *fsm.State) View {
+func Look(s *state.State) View {
 	v := View{Default: s.Escrow.Default, Masters: masters(s), Keys: []Key{}}
 	for fp, k := range s.Escrow.Keys {
 		nodes := []string{}
@@ -119,7 +120,7 @@ func Look(s *fsm.State) View {
 	return v
 }
 
-func masters(s *fsm.State) []Master {
+func masters(s *state.State) []Master {
 	list := []Master{}
 	for fp, m := range s.Escrow.Masters {
 		list = append(list, Master{fp, m.Label, m.Slot, m.Active, len(s.Escrow.Needing(fp)), Holders(s, m.Slot, fp), m.Created, m.By})
@@ -131,7 +132,7 @@ func masters(s *fsm.State) []Master {
 }
 
 // Holders returns the nodes that have a key in a slot. A match by name does not count.
-func Holders(s *fsm.State, slot, fingerprint string) []string {
+func Holders(s *state.State, slot, fingerprint string) []string {
 	nodes := []string{}
 	for node, inventory := range s.Keys[slot] {
 		if inventory.List().Get(fingerprint).Identified() {
@@ -143,7 +144,7 @@ func Holders(s *fsm.State, slot, fingerprint string) []string {
 }
 
 // Lost returns the master escrow keys that keys in escrow need and that no node has any more.
-func Lost(s *fsm.State) (list []Master) {
+func Lost(s *state.State) (list []Master) {
 	for _, m := range masters(s) {
 		if m.Keys > 0 && len(m.Nodes) == 0 {
 			list = append(list, m)

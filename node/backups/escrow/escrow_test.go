@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -26,7 +27,7 @@ func (oneToken) Look(context.Context, string) error { return nil }
 func TestSecretWithoutMAC(t *testing.T) {
 	t.Parallel()
 	key := hsm.Key{Class: hsm.SecretKey, Type: hsm.AES, Label: "data", Extractable: true}
-	err := new(Escrow).Keep(t.Context(), acts.Act{}, "web", nil, key, fsm.UseOther)
+	err := new(Escrow).Keep(t.Context(), acts.Act{}, "web", nil, key, model.UseOther)
 	if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "no MAC") {
 		t.Errorf("a key without a check value: %v", err)
 	}
@@ -44,9 +45,9 @@ func TestMasterOnWeakDevice(t *testing.T) {
 	}
 
 	h := nodetest.Host(t)
-	for _, cmd := range []fsm.Command{
-		&fsm.PutSeat{Slot: "vault", Seat: fsm.Seat{Module: "weak", Serial: info.Serial, Mode: fsm.Manual, State: fsm.Active, MinCode: 4, MaxCode: 64}},
-		&fsm.SetPartition{Slot: "vault", Uses: []string{fsm.UseEscrow}, Accounts: fsm.AllAccounts},
+	for _, cmd := range []commands.Command{
+		&commands.PutSeat{Slot: "vault", Seat: model.Seat{Module: "weak", Serial: info.Serial, Mode: model.Manual, State: model.Active, MinCode: 4, MaxCode: 64}},
+		&commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts},
 	} {
 		if _, err := h.Cluster.Apply(t.Context(), cmd, nodetest.Console); err != nil {
 			t.Fatal(err)

@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -39,7 +42,7 @@ func (w wrapped) address(clusterID string, master []byte) rewrap.Address {
 }
 
 // read decodes and validates a stored copy.
-func read(e fsm.Escrowed) (w wrapped, err error) {
+func read(e model.Escrowed) (w wrapped, err error) {
 	if err = json.Unmarshal(e.Wrapped, &w); err == nil {
 		err = w.Key.Validate()
 	}
@@ -107,8 +110,8 @@ func (e *Escrow) Keep(ctx context.Context, act acts.Act, slot string, token *hsm
 		kind = purposeOf(w.Key)
 	}
 
-	put := &fsm.PutEscrowed{Key: keyforms.Fingerprint(key),
-		Escrowed: fsm.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}
+	put := &commands.PutEscrowed{Key: keyforms.Fingerprint(key),
+		Escrowed: model.Escrowed{Slot: slot, Label: label(key), Type: key.Kind(), Use: kind, Master: master, SHA256: acts.DigestHex(text), Wrapped: text}}
 	put.Once = act.Name == actTake && act.Caller.Once // a key that is imported again may well have an old copy
 	if _, err := e.h.Cluster.Apply(ctx, put, act.Caller); err != nil {
 		return err
@@ -167,23 +170,23 @@ func withoutRelay(slot string, err error) error {
 }
 
 // Drop ends the escrow of a key. The key itself stays where it is.
-func (e *Escrow) Drop(ctx context.Context, caller fsm.Caller, name string) error {
+func (e *Escrow) Drop(ctx context.Context, caller callers.Caller, name string) error {
 	fp, kept, err := find(e.h.State(), name)
 	if err != nil {
 		return err
 	}
-	return e.h.Apply(ctx, &fsm.DropEscrowed{Key: fp, Label: kept.Label}, caller)
+	return e.h.Apply(ctx, &commands.DropEscrowed{Key: fp, Label: kept.Label}, caller)
 }
 
 // Take escrows a key that is already on this node's token. If it is in escrow, the new copy has the current certificates and
 // master escrow key.
-func (e *Escrow) Take(ctx context.Context, caller fsm.Caller, slot, fingerprint string) error {
+func (e *Escrow) Take(ctx context.Context, caller callers.Caller, slot, fingerprint string) error {
 	if err := e.h.State().CheckReplaceEscrowed(fingerprint); err != nil {
-		return acts.Refusing(e.h.State().ConcealRefusal(err, caller.Actor))
+		return acts.Refusing(views.ConcealRefusal(e.h.State(), err, caller.Actor))
 	}
 
 	kind := e.h.State().KeyKind(slot, fingerprint)
-	if kind == fsm.UseEscrow {
+	if kind == model.UseEscrow {
 		return acts.Refuse("a master escrow key cannot be in escrow: make sure that it is on several nodes and in your backups")
 	}
 
@@ -205,9 +208,9 @@ func (e *Escrow) Take(ctx context.Context, caller fsm.Caller, slot, fingerprint 
 			return acts.Refuse("the key %s cannot be in escrow: %s", k.Name(), coverage.ObstacleWords(why))
 		}
 
-		act := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: actTake, Object: "slot/" + slot,
+		act := acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: actTake, Object: "slot/" + slot,
 			Detail: fmt.Sprintf("key %q (fingerprint %s) on node/%s", label(k), acts.Short(fingerprint), e.h.Name())}
-		act.Key = fsm.ActKey{Fingerprint: fingerprint, Label: label(k)}
+		act.Key = model.ActKey{Fingerprint: fingerprint, Label: label(k)}
 		if err := e.Prepare(slot, &act); err != nil {
 			return err
 		}

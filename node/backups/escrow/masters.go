@@ -9,7 +9,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -28,9 +30,9 @@ type NewMaster struct {
 }
 
 // CreateMaster creates a master escrow key on this node's token. It is synchronized and backed up like any key of its slot.
-func (e *Escrow) CreateMaster(ctx context.Context, caller fsm.Caller, n NewMaster) (issuing.Created, error) {
+func (e *Escrow) CreateMaster(ctx context.Context, caller callers.Caller, n NewMaster) (issuing.Created, error) {
 	if s, there := e.h.State().Slots[n.Slot]; there {
-		if err := s.Refuses(caller.Actor, fsm.UseEscrow); err != nil {
+		if err := s.Refuses(caller.Actor, model.UseEscrow); err != nil {
 			return issuing.Created{}, acts.Refusing(err)
 		}
 	}
@@ -40,11 +42,11 @@ func (e *Escrow) CreateMaster(ctx context.Context, caller fsm.Caller, n NewMaste
 		return issuing.Created{}, err
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageEscrow, Name: "escrow.create",
+	act := acts.Act{Caller: caller, Permission: model.MayManageEscrow, Name: "escrow.create",
 		Detail:  fmt.Sprintf("master escrow key %q on node/%s", n.Label, e.h.Name()),
 		Outcome: fmt.Sprintf("ID %x", spec.ID)} // random, so an approval cannot cover it
 	return e.deps.Issuing.Generate(ctx, n.Slot, act, spec, func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
-		add := &fsm.AddMaster{Key: keyforms.Fingerprint(key), Slot: n.Slot, Label: n.Label, Active: n.Active}
+		add := &commands.AddMaster{Key: keyforms.Fingerprint(key), Slot: n.Slot, Label: n.Label, Active: n.Active}
 		h := masterKey{token: token, key: key, public: key.Public}
 		if key.Type == pubkey.RSA {
 			add.RSA = key.Public
@@ -144,31 +146,31 @@ func (h masterKey) selfTest(ctx context.Context) error {
 }
 
 // Activate makes a master escrow key the only active one of its slot.
-func (e *Escrow) Activate(ctx context.Context, caller fsm.Caller, name string) error {
+func (e *Escrow) Activate(ctx context.Context, caller callers.Caller, name string) error {
 	fp, err := e.master(name)
 	if err != nil {
 		return err
 	}
-	return e.h.Apply(ctx, &fsm.ActivateMaster{Key: fp}, caller)
+	return e.h.Apply(ctx, &commands.ActivateMaster{Key: fp}, caller)
 }
 
 // RemoveMaster takes a key off the list of master escrow keys. It stays on its tokens as an ordinary key.
-func (e *Escrow) RemoveMaster(ctx context.Context, caller fsm.Caller, name string) error {
+func (e *Escrow) RemoveMaster(ctx context.Context, caller callers.Caller, name string) error {
 	fp, err := e.master(name)
 	if err != nil {
 		return err
 	}
-	return e.h.Apply(ctx, &fsm.RemoveMaster{Key: fp}, caller)
+	return e.h.Apply(ctx, &commands.RemoveMaster{Key: fp}, caller)
 }
 
 // master finds a master escrow key by its fingerprint or label.
 func (e *Escrow) master(name string) (fp string, err error) {
-	fp, several := named(e.h.State().Escrow.Masters, func(m fsm.MasterKey) string { return m.Label }, name)
+	fp, several := named(e.h.State().Escrow.Masters, func(m model.MasterKey) string { return m.Label }, name)
 	switch {
 	case several:
 		return "", acts.Refuse("several master escrow keys have the label %q: use the fingerprint", acts.Clipped(name))
 	case fp == "":
-		return "", acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no master escrow key %q", acts.Clipped(name))})
+		return "", acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no master escrow key %q", acts.Clipped(name))})
 	}
 	return fp, nil
 }
@@ -190,6 +192,6 @@ func named[K any](keys map[string]K, label func(K) string, name string) (fp stri
 }
 
 // UseSlot selects the slot whose active master escrow key is used for new keys.
-func (e *Escrow) UseSlot(ctx context.Context, caller fsm.Caller, slot string) error {
-	return e.h.Apply(ctx, &fsm.SetEscrowSlot{Slot: slot}, caller)
+func (e *Escrow) UseSlot(ctx context.Context, caller callers.Caller, slot string) error {
+	return e.h.Apply(ctx, &commands.SetEscrowSlot{Slot: slot}, caller)
 }

@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -41,11 +42,11 @@ type peerResponse struct {
 }
 
 // openers returns the nodes that can open keys in escrow now, this one first.
-func (e *Escrow) openers(s *fsm.State, master string) (open []string) {
+func (e *Escrow) openers(s *state.State, master string) (open []string) {
 	slot := s.Escrow.Masters[master].Slot
 	for _, node := range Holders(s, slot, master) {
 		switch {
-		case s.Slots[slot].Seats[node].State != fsm.Active:
+		case s.Slots[slot].Seats[node].State != model.Active:
 		case node == e.h.Name():
 			open = slices.Insert(open, 0, node)
 		case e.deps.Peers.Answers(node):
@@ -56,14 +57,14 @@ func (e *Escrow) openers(s *fsm.State, master string) (open []string) {
 }
 
 // opener returns the first of the openers, or why there is none.
-func (e *Escrow) opener(s *fsm.State, master string) (string, error) {
+func (e *Escrow) opener(s *state.State, master string) (string, error) {
 	if open := e.openers(s, master); len(open) > 0 {
 		return open[0], nil
 	}
 	return "", unavailableError(s, master)
 }
 
-func unavailableError(s *fsm.State, master string) error {
+func unavailableError(s *state.State, master string) error {
 	m := s.Escrow.Masters[master]
 	nodes := Holders(s, m.Slot, master)
 	if len(nodes) == 0 {
@@ -164,8 +165,8 @@ func (e *Escrow) handle(ctx context.Context, to string, q peerRequest) (a peerRe
 }
 
 // awaitAct waits briefly for an act that another node has just begun.
-func (e *Escrow) awaitAct(ctx context.Context, id string) (*fsm.State, fsm.Act) {
-	s := acts.AwaitState(ctx, e.h.Cluster, 3*time.Second, func(s *fsm.State) bool {
+func (e *Escrow) awaitAct(ctx context.Context, id string) (*state.State, model.Act) {
+	s := acts.AwaitState(ctx, e.h.Cluster, 3*time.Second, func(s *state.State) bool {
 		_, there := s.Acts[id]
 		return there
 	})
@@ -180,7 +181,7 @@ type masterKey struct {
 	cluster string // its id
 }
 
-func (e *Escrow) findMasterKey(ctx context.Context, s *fsm.State, master string) (masterKey, error) {
+func (e *Escrow) findMasterKey(ctx context.Context, s *state.State, master string) (masterKey, error) {
 	m, there := s.Escrow.Masters[master]
 	if !there {
 		return masterKey{}, errors.New("there is no such master escrow key")

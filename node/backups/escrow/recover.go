@@ -7,7 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -25,7 +28,7 @@ type Recovery struct {
 
 // Recover puts a key from escrow on this node's token. The first time it asks others to approve exactly this; once they have, it is
 // repeated. The key then comes in a package of this node for itself, so the rest is an ordinary import.
-func (e *Escrow) Recover(ctx context.Context, caller fsm.Caller, r Recovery) (*acts.Job, error) {
+func (e *Escrow) Recover(ctx context.Context, caller callers.Caller, r Recovery) (*acts.Job, error) {
 	s := e.h.State()
 	fp, kept, err := find(s, r.Key)
 	if err != nil {
@@ -49,12 +52,12 @@ func (e *Escrow) Recover(ctx context.Context, caller fsm.Caller, r Recovery) (*a
 		return nil, err
 	}
 
-	begin := acts.Act{Caller: caller, Permission: fsm.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
+	begin := acts.Act{Caller: caller, Permission: model.MayRecover, Name: "escrow.recover", Object: "slot/" + r.Slot,
 		Detail: fmt.Sprintf("key %q (fingerprint %s) of slot %q from escrow, to slot %q on node/%s",
-			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin(fsm.NewID())
-	begin.Keys = fsm.ListOf(fsm.ActKey{Fingerprint: fp, Label: kept.Label})
-	begin.Nodes = fsm.ListOf(e.h.Name())
-	if err := s.Review(ctx, begin, caller); err != nil { // before the token gets a transport key
+			kept.Label, acts.Short(fp), kept.Slot, r.Slot, e.h.Name())}.Begin(model.NewID())
+	begin.Keys = model.ListOf(model.ActKey{Fingerprint: fp, Label: kept.Label})
+	begin.Nodes = model.ListOf(e.h.Name())
+	if err := caller.Review(ctx, s, begin); err != nil { // before the token gets a transport key
 		return nil, err
 	}
 
@@ -82,13 +85,13 @@ func (e *Escrow) Recover(ctx context.Context, caller fsm.Caller, r Recovery) (*a
 	return job, nil
 }
 
-func find(s *fsm.State, name string) (fp string, kept fsm.Escrowed, err error) {
-	fp, several := named(s.Escrow.Keys, func(k fsm.Escrowed) string { return k.Label }, name)
+func find(s *state.State, name string) (fp string, kept model.Escrowed, err error) {
+	fp, several := named(s.Escrow.Keys, func(k model.Escrowed) string { return k.Label }, name)
 	switch {
 	case several:
 		return "", kept, acts.Refuse("several keys in escrow have the label %q: use the fingerprint", acts.Clipped(name))
 	case fp == "":
-		return "", kept, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("the key %q is not in escrow", acts.Clipped(name))})
+		return "", kept, acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("the key %q is not in escrow", acts.Clipped(name))})
 	}
 	return fp, s.Escrow.Keys[fp], nil
 }
@@ -114,7 +117,7 @@ func (e *Escrow) checkTarget(ctx context.Context, slot string, k syncpkg.Key) er
 }
 
 // transportKey returns the transport key by which the token of a slot takes a key from escrow.
-func (e *Escrow) transportKey(ctx context.Context, slot string, kept fsm.Escrowed) ([]byte, error) {
+func (e *Escrow) transportKey(ctx context.Context, slot string, kept model.Escrowed) ([]byte, error) {
 	token, err := e.deps.Slots.Token(slot)
 	if err != nil {
 		return nil, err
@@ -129,13 +132,13 @@ func (e *Escrow) transportKey(ctx context.Context, slot string, kept fsm.Escrowe
 }
 
 // schemeOf returns the scheme of the master escrow key that opens a copy.
-func (e *Escrow) schemeOf(kept fsm.Escrowed) string {
+func (e *Escrow) schemeOf(kept model.Escrowed) string {
 	return rewrap.SchemeOf(e.h.State().Escrow.Masters[kept.Master].Transport())
 }
 
 // fetch asks a node with the master escrow key to rewrap the package key of a copy for the token at the address to. If that token and the
 // master escrow key use different schemes, the package key passes through this node's admin token, the relay.
-func (e *Escrow) fetch(ctx context.Context, act string, kept fsm.Escrowed, to rewrap.Address) (rewrap.Bundle, error) {
+func (e *Escrow) fetch(ctx context.Context, act string, kept model.Escrowed, to rewrap.Address) (rewrap.Bundle, error) {
 	ask := func(to rewrap.Address) (rewrap.Bundle, error) {
 		a, err := e.send(ctx, peerRequest{Master: kept.Master, Act: act, Package: to.Header.ID, Transport: to.Transport})
 		return rewrap.Bundle{Ephemeral: a.Ephemeral, PackageKey: a.PackageKey}, err
@@ -166,7 +169,7 @@ func (e *Escrow) fetch(ctx context.Context, act string, kept fsm.Escrowed, to re
 }
 
 // pack has the key rewrapped for a token of this node, and stores the result as a package.
-func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, kept fsm.Escrowed, w wrapped) (digest string, err error) {
+func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, kept model.Escrowed, w wrapped) (digest string, err error) {
 	me := e.h.Name()
 	now := e.h.Now().UTC()
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: e.h.State().Cluster.ID, Source: me, Slot: slot, Created: now, Expires: now.Add(e.deps.Life())}
@@ -198,10 +201,10 @@ func (e *Escrow) pack(ctx context.Context, act, slot string, transport []byte, k
 		return "", err
 	}
 
-	_, err = e.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: fsm.Package{ID: h.ID, Slot: slot, Receivers: []string{me},
+	_, err = e.h.Cluster.Apply(ctx, &commands.RecordPackage{Package: model.Package{ID: h.ID, Slot: slot, Receivers: []string{me},
 		Keys:   []string{w.Key.Fingerprint()},
 		SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires,
-		Backup: &fsm.FromBackup{ID: act, Node: kept.Node, Made: kept.Time, Escrow: true}}}, e.h.Self())
+		Backup: &model.FromBackup{ID: act, Node: kept.Node, Made: kept.Time, Escrow: true}}}, e.h.Self())
 	if err != nil {
 		return "", errors.Join(fmt.Errorf("recording the package: %w", err), e.deps.Imports.Discard(staged))
 	}

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -27,7 +29,7 @@ const (
 // A listedCopy is a copy in escrow as the cluster has recorded it, with the fingerprint of its key.
 type listedCopy struct {
 	fingerprint string
-	fsm.Escrowed
+	model.Escrowed
 }
 
 // Verify checks the copies that this node can open and that no other node has verified, and reports the results.
@@ -65,11 +67,11 @@ func (e *Escrow) Verify(ctx context.Context) {
 }
 
 // due returns as many copies as one report takes. The order is random, so that nodes share a long list.
-func (e *Escrow) due(s *fsm.State, tried map[string]time.Time) (due []listedCopy) {
+func (e *Escrow) due(s *state.State, tried map[string]time.Time) (due []listedCopy) {
 	me := e.h.Name()
 	open := map[string]bool{}
 	for fp, m := range s.Escrow.Masters {
-		if s.Slots[m.Slot].Seats[me].State == fsm.Active && slices.Contains(s.EscrowVerifiers(fp), me) {
+		if s.Slots[m.Slot].Seats[me].State == model.Active && slices.Contains(s.EscrowVerifiers(fp), me) {
 			if _, err := e.deps.Slots.Token(m.Slot); err == nil { // after a restart, the state may be out of date
 				open[fp] = true
 			}
@@ -86,7 +88,7 @@ func (e *Escrow) due(s *fsm.State, tried map[string]time.Time) (due []listedCopy
 		}
 	}
 
-	for _, copies := range []map[string]fsm.Escrowed{s.Escrow.Keys, s.Escrow.Replacements} {
+	for _, copies := range []map[string]model.Escrowed{s.Escrow.Keys, s.Escrow.Replacements} {
 		for fp, c := range copies {
 			said, checked := c.Checks[me]
 			// Skip a copy that this node cannot test, that a second node has verified, that has already passed here, or that did not pass here
@@ -94,7 +96,7 @@ func (e *Escrow) due(s *fsm.State, tried map[string]time.Time) (due []listedCopy
 			if !open[c.Master] || !coverage.CanVerify(s, c, me) || c.Confirmed() || (checked && said.Problem == "") || !tried[c.Digest()].IsZero() {
 				continue
 			}
-			if due = append(due, listedCopy{fp, c}); len(due) == fsm.MaxEscrowResults {
+			if due = append(due, listedCopy{fp, c}); len(due) == model.MaxEscrowResults {
 				return due
 			}
 		}
@@ -104,8 +106,8 @@ func (e *Escrow) due(s *fsm.State, tried map[string]time.Time) (due []listedCopy
 }
 
 // report checks some copies, and reports new results to the cluster. The error is about those that this node cannot decide now.
-func (e *Escrow) report(ctx context.Context, s *fsm.State, due []listedCopy, tried map[string]time.Time) (undecided error) {
-	var results []fsm.EscrowResult
+func (e *Escrow) report(ctx context.Context, s *state.State, due []listedCopy, tried map[string]time.Time) (undecided error) {
+	var results []model.EscrowResult
 	// by master escrow key
 	held := map[string]masterKey{}
 	broken := map[string]bool{}
@@ -135,14 +137,14 @@ func (e *Escrow) report(ctx context.Context, s *fsm.State, due []listedCopy, tri
 		case said && problem != "": // this node has already reported a result, and only a success may replace it
 			tried[c.Digest()] = time.Now()
 		default:
-			results = append(results, fsm.EscrowResult{Key: c.fingerprint, Copy: c.Digest(), Problem: problem})
+			results = append(results, model.EscrowResult{Key: c.fingerprint, Copy: c.Digest(), Problem: problem})
 		}
 	}
 
 	if len(results) == 0 {
 		return undecided
 	}
-	if _, err := e.h.Cluster.Apply(ctx, &fsm.ReportEscrowed{Results: results}, e.h.Self()); err != nil {
+	if _, err := e.h.Cluster.Apply(ctx, &commands.ReportEscrowed{Results: results}, e.h.Self()); err != nil {
 		return err
 	}
 
@@ -171,7 +173,7 @@ func (h masterKey) judge(ctx context.Context, c listedCopy) (problem string, err
 }
 
 // verify checks all that is listed about a recorded copy.
-func (h masterKey) verify(ctx context.Context, fingerprint string, c fsm.Escrowed) error {
+func (h masterKey) verify(ctx context.Context, fingerprint string, c model.Escrowed) error {
 	w, err := h.prove(ctx, fingerprint, c)
 	switch {
 	case err != nil:
@@ -185,7 +187,7 @@ func (h masterKey) verify(ctx context.Context, fingerprint string, c fsm.Escrowe
 }
 
 // prove checks that a recorded copy is the key with a fingerprint, and has the listed origin.
-func (h masterKey) prove(ctx context.Context, fingerprint string, c fsm.Escrowed) (wrapped, error) {
+func (h masterKey) prove(ctx context.Context, fingerprint string, c model.Escrowed) (wrapped, error) {
 	w, err := read(c)
 	switch {
 	case err != nil:
@@ -221,17 +223,17 @@ func purposeOf(k syncpkg.Key) string {
 // fitsPurpose reports whether a purpose fits a key. It may be stricter than the certificates say: the key may have another one on another node.
 func fitsPurpose(use string, k syncpkg.Key) bool {
 	purpose := purposeOf(k)
-	return purpose == "" || use == purpose || use == fsm.UseCA
+	return purpose == "" || use == purpose || use == model.UseCA
 }
 
 // awaitVerdict waits a moment for the verdict on the newest copy of a key, as long as a node that can give it is within reach.
 func (e *Escrow) awaitVerdict(ctx context.Context, fingerprint string) {
-	acts.AwaitState(ctx, e.h.Cluster, verdictWait, func(s *fsm.State) bool {
+	acts.AwaitState(ctx, e.h.Cluster, verdictWait, func(s *state.State) bool {
 		c, replaces := s.Escrow.Replacements[fingerprint]
 		if !replaces {
 			c = s.Escrow.Keys[fingerprint]
 		}
-		if s.EscrowVerdict(c) != fsm.EscrowUnverified {
+		if s.EscrowVerdict(c) != model.EscrowUnverified {
 			return true
 		}
 		return !slices.ContainsFunc(e.openers(s, c.Master), func(node string) bool {

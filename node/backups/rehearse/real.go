@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -20,7 +20,7 @@ type Real struct {
 }
 
 // RealOf returns the tokens and addresses in the state of a backup.
-func RealOf(s *fsm.State) *Real {
+func RealOf(s *state.State) *Real {
 	tokens := map[string]bool{}
 	addresses := map[string]bool{}
 	for _, n := range s.Nodes {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -44,7 +44,7 @@ type Token struct {
 }
 
 // TokensOn returns the tokens that a node of a rehearsal has or had in slots.
-func (r *Real) TokensOn(s *fsm.State, node string) (tokens []Token) {
+func (r *Real) TokensOn(s *state.State, node string) (tokens []Token) {
 	for _, label := range s.Labels() {
 		slot := s.Labeled(label)
 		seat, seated := slot.Seats[node]

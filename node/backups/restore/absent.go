@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -19,11 +19,11 @@ import (
 
 // An AbsentKey is a key that has vanished, is destroyed, or was removed from its last token, with the way to get it back.
 type AbsentKey struct {
-	Slot        string           `json:"slot"`
-	Key         coverage.KeyName `json:"key"`
-	Why         string           `json:"why"`                   // what has happened to it, for people
-	Vanished    *fsm.Vanished    `json:"vanished,omitempty"`    // set if nobody has decided that it ends
-	Destruction *fsm.Destruction `json:"destruction,omitempty"` // set if somebody has; restoring it then needs a confirmation
+	Slot        string             `json:"slot"`
+	Key         coverage.KeyName   `json:"key"`
+	Why         string             `json:"why"`                   // what has happened to it, for people
+	Vanished    *model.Vanished    `json:"vanished,omitempty"`    // set if nobody has decided that it ends
+	Destruction *model.Destruction `json:"destruction,omitempty"` // set if somebody has; restoring it then needs a confirmation
 
 	Backup    catalog.File `json:"backup,omitzero"`      // the best stored backup that has it
 	Outdated  bool         `json:"outdated,omitempty"`   // that has earlier names or certificates
@@ -40,7 +40,7 @@ type AbsentKey struct {
 func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 	s := rs.h.State()
 	found := s.AbsentKeys(slot)
-	maps.DeleteFunc(found, func(_ string, h fsm.Held) bool { return !coverage.HasName(h, name) })
+	maps.DeleteFunc(found, func(_ string, h model.Held) bool { return !coverage.HasName(h, name) })
 
 	prints := slices.Sorted(maps.Keys(found))
 	switch {
@@ -60,11 +60,11 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 	} else if !s.Labeled(slot).Former.IsZero() {
 		message += `. For a key of a removed token, take that token back, or use "keyferry backup restore FILE --slot"`
 	}
-	return AbsentKey{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
+	return AbsentKey{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: message})
 }
 
 // Describe describes a key that State.AbsentKey has returned, as this node can restore it.
-func (rs *Restores) Describe(slot string, h fsm.Held) AbsentKey {
+func (rs *Restores) Describe(slot string, h model.Held) AbsentKey {
 	s := rs.h.State()
 	node := rs.h.Name()
 	_, closed := rs.around.Slots.Token(slot)
@@ -120,15 +120,15 @@ func (rs *Restores) Describe(slot string, h fsm.Held) AbsentKey {
 func (k AbsentKey) Name() string { return cmp.Or(k.Key.Label, k.Key.ID) }
 
 // destroyedWords says who or what has destroyed a key or confirmed its loss, and when.
-func destroyedWords(d fsm.Destruction) string {
+func destroyedWords(d model.Destruction) string {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	by := d.By[strings.Index(d.By, "/")+1:] // without the kind of actor
 	switch d.Ender() {
-	case fsm.EndedByLoss:
+	case model.EndedByLoss:
 		return fmt.Sprintf("confirmed as lost by %s at %s", by, at(d.Time))
-	case fsm.EndedByDeletion:
+	case model.EndedByDeletion:
 		return fmt.Sprintf("deleted on node %s at %s by another program, and then on every node", d.DeletedOn, at(d.DeletedAt))
-	case fsm.EndedByClient:
+	case model.EndedByClient:
 		return fmt.Sprintf("deleted on every node by the PKCS#11 client %s at %s", by, at(d.Time))
 	}
 	return fmt.Sprintf("destroyed on every node by order of %s at %s", by, at(d.Time))

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
@@ -46,9 +46,9 @@ func TestNameOfAnAbsentKeyMustBeUnambiguous(t *testing.T) {
 	const slot = "Slot01"
 	m := newMachine(t)
 	m.state = statetest.New(1, 1, 1, longAgo)
-	m.state.Destroyed = map[string]fsm.Destruction{}
+	m.state.Destroyed = map[string]model.Destruction{}
 	for i := range 2 {
-		order := fsm.Destruction{Slot: slot, Key: statetest.Named(statetest.Key(slot, 1+i, longAgo), "twin", 0)}
+		order := model.Destruction{Slot: slot, Key: statetest.Named(statetest.Key(slot, 1+i, longAgo), "twin", 0)}
 		m.state.Destroyed[order.Name()] = order
 	}
 
@@ -58,7 +58,7 @@ func TestNameOfAnAbsentKeyMustBeUnambiguous(t *testing.T) {
 	_, err = m.Absent(slot, statetest.Key(slot, 1, longAgo).Fingerprint[:8])
 	checkRefusal(t, err, "")
 
-	if _, err = m.Absent(slot, "key-0001"); !errors.Is(err, fsm.NotFound) {
+	if _, err = m.Absent(slot, "key-0001"); !errors.Is(err, model.NotFound) {
 		t.Errorf("a key that a node still has: got %v", err)
 	}
 }

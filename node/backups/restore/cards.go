@@ -15,7 +15,9 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/spares"
@@ -72,7 +74,7 @@ type cardRound struct {
 }
 
 // askCards starts to open the key of a backup with smart cards.
-func (rs *Restores) askCards(ctx context.Context, caller fsm.Caller, b backupKeys, code *backup.Code, until time.Time,
+func (rs *Restores) askCards(ctx context.Context, caller callers.Caller, b backupKeys, code *backup.Code, until time.Time,
 	packages []*syncpkg.Package, drill bool) (*cardRound, error) {
 	m := b.file.Manifest
 	names := holderNames(b.lock, rs.h.State().Backup)
@@ -86,9 +88,9 @@ func (rs *Restores) askCards(ctx context.Context, caller fsm.Caller, b backupKey
 		}
 	}
 
-	by := cardAsker{caller, fsm.MayDrill, "backup/" + m.ID, "for a drill; backup " + m.ID}
+	by := cardAsker{caller, model.MayDrill, "backup/" + m.ID, "for a drill; backup " + m.ID}
 	if !drill { // the first slot stands for all: Open has audited each slot, and Restore authorizes each again
-		by.permission = fsm.MaySynchronize
+		by.permission = model.MaySynchronize
 		by.object = "slot/" + packages[0].Head.Header.Slot
 		by.purpose = "to restore keys; backup " + m.ID
 	}
@@ -98,7 +100,7 @@ func (rs *Restores) askCards(ctx context.Context, caller fsm.Caller, b backupKey
 }
 
 // holderNames returns the holder of each share of a lock, or "". A spare names the holder after its original was removed.
-func holderNames(lock hsm.Lock, b fsm.Backup) []string {
+func holderNames(lock hsm.Lock, b model.Backup) []string {
 	return backups.HolderNames(spares.Extend(lock, spares.Usable(b)), b.Cards.Known)
 }
 
@@ -128,8 +130,8 @@ func (rs *Restores) withSpares(lock hsm.Lock, files []spares.File) (hsm.Lock, er
 
 // A cardAsker says how a request for cards and each answer are authorized and recorded.
 type cardAsker struct {
-	caller          fsm.Caller
-	permission      fsm.Permission
+	caller          callers.Caller
+	permission      model.Permission
 	object, purpose string
 }
 
@@ -170,7 +172,7 @@ func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, fi
 }
 
 // backupState reads the state in a backup.
-func backupState(f *backup.File, code *backup.Code) (*fsm.State, error) {
+func backupState(f *backup.File, code *backup.Code) (*state.State, error) {
 	p, err := f.Manifest.Part(backup.KindState)
 	if err != nil {
 		return nil, err
@@ -183,7 +185,7 @@ func backupState(f *backup.File, code *backup.Code) (*fsm.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	return fsm.ReadBackup(z)
+	return state.ReadBackup(z)
 }
 
 func (r *cardRound) close() {
@@ -218,7 +220,7 @@ func (r *cardRound) view() *Cards {
 	v.Number = r.round.Number()
 	for i, s := range r.lock.Shares {
 		again := r.unused != nil && r.unused.Share == i
-		v.Cards = append(v.Cards, Card{Holder: r.names[i], Check: fsm.CardCheck(s.Holders[0].Point), Read: r.round.Given(i) && !again,
+		v.Cards = append(v.Cards, Card{Holder: r.names[i], Check: model.CardCheck(s.Holders[0].Point), Read: r.round.Given(i) && !again,
 			Spares: strings.Join(spares.Checks(s), " or ")})
 	}
 	return v
@@ -226,7 +228,7 @@ func (r *cardRound) view() *Cards {
 
 // GiveCard accepts a card's answer to the request of Open or Unlock. The last required card opens the backup key, and finishes the
 // work of that call.
-func (rs *Restores) GiveCard(ctx context.Context, caller fsm.Caller, id string, answer []byte) (Opened, error) {
+func (rs *Restores) GiveCard(ctx context.Context, caller callers.Caller, id string, answer []byte) (Opened, error) {
 	open, err := rs.waiting.find(id, caller.Actor, rs.h.Now())
 	if err != nil {
 		return Opened{}, err
@@ -251,7 +253,7 @@ func (rs *Restores) GiveCard(ctx context.Context, caller fsm.Caller, id string, 
 }
 
 // takeCard accepts a card's answer as an audited act. After the last required card it calls opened, which must end the round.
-func (rs *Restores) takeCard(ctx context.Context, caller fsm.Caller, r *cardRound, text []byte, opened func(*cardRound, *hsm.Opening) error) error {
+func (rs *Restores) takeCard(ctx context.Context, caller callers.Caller, r *cardRound, text []byte, opened func(*cardRound, *hsm.Opening) error) error {
 	if r == nil {
 		return acts.Refuse("this backup needs no smart cards")
 	}
@@ -264,14 +266,14 @@ func (rs *Restores) takeCard(ctx context.Context, caller fsm.Caller, r *cardRoun
 
 	answer, err := card.ParseAnswer(text)
 	if err != nil {
-		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: caller.Actor, Act: fsm.NoteWrongCard, Object: r.read.Object,
+		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: caller.Actor, Act: model.NoteWrongCard, Object: r.read.Object,
 			Detail: "malformed answer; " + r.read.Detail})
 		return acts.Refusing(err)
 	}
 
 	act := r.read
 	act.Caller = caller
-	which := "card " + fsm.CardCheck(answer.Point)
+	which := "card " + model.CardCheck(answer.Point)
 	if slices.Contains(r.round.SharesOf(answer.Point), answer.Share) && r.names[answer.Share] != "" {
 		which += " of " + r.names[answer.Share]
 	}

@@ -12,7 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/entries"
@@ -24,7 +25,7 @@ import (
 // deletedChain returns the certificates that a backup has for a key, its own first, if the token of the node here has none for that key.
 // It returns nil if other nodes have only other certificates for it, because the one in the backup would then spread as the latest.
 // A placeholder is no obstacle to a real certificate.
-func deletedChain(inventories map[string]fsm.Inventory, here string, k syncpkg.Key, o hsm.Objects) [][]byte {
+func deletedChain(inventories map[string]model.Inventory, here string, k syncpkg.Key, o hsm.Objects) [][]byte {
 	own := latestCertificate(k)
 	if own == nil {
 		return nil
@@ -82,9 +83,9 @@ func isPlaceholder(der []byte) bool {
 	return err == nil && c.IsPlaceholder()
 }
 
-func hasOnlyPlaceholders(h fsm.Held) bool {
+func hasOnlyPlaceholders(h model.Held) bool {
 	list := h.Summaries.Items()
-	return len(list) > 0 && !slices.ContainsFunc(list, func(c fsm.CertificateSummary) bool { return !c.Placeholder })
+	return len(list) > 0 && !slices.ContainsFunc(list, func(c model.CertificateSummary) bool { return !c.Placeholder })
 }
 
 func isCertificateOf(k syncpkg.Key, der []byte) bool {
@@ -107,7 +108,7 @@ func takeCertificates(wanted map[slotKey]Key) (keys []slotKey) {
 
 // restoreCertificates imports the certificates of some keys. Like importParts, it returns the jobs of earlier attempts too, and a key that
 // has to wait does not stop the others.
-func (rs *Restores) restoreCertificates(ctx context.Context, caller fsm.Caller, open openBackup, keys []slotKey) (jobs []*acts.Job, held slotErrors) {
+func (rs *Restores) restoreCertificates(ctx context.Context, caller callers.Caller, open openBackup, keys []slotKey) (jobs []*acts.Job, held slotErrors) {
 	open.progress.turn.Lock()
 	defer open.progress.turn.Unlock()
 	for _, k := range keys {
@@ -130,10 +131,10 @@ func (rs *Restores) restoreCertificates(ctx context.Context, caller fsm.Caller, 
 
 // restoreCertificate imports within the request, which carries the review and the approval. Its job only reports the result, where clients
 // expect that of each restored key.
-func (rs *Restores) restoreCertificate(ctx context.Context, caller fsm.Caller, open openBackup, k slotKey) (step, error) {
+func (rs *Restores) restoreCertificate(ctx context.Context, caller callers.Caller, open openBackup, k slotKey) (step, error) {
 	s := step{slot: k.slot, keys: []string{k.fingerprint}}
 	if err := rs.around.RestoreCertificate(ctx, caller, k.slot, k.fingerprint, open.chains[k], open.view.Foreign); err != nil {
-		if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.NeedsApproval {
+		if e, ok := errors.AsType[*model.Error](err); ok && e.Code == model.NeedsApproval {
 			s.approval = e.Approval
 		}
 		return s, err

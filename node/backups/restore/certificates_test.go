@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage/entries"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -46,15 +46,15 @@ func TestPlaceholderIsNoObstacleToARestore(t *testing.T) {
 	k, signed, placeholder := certifiedKey()
 	another := must(certs.NewPlaceholder(must(certs.Parse(signed)).Subject, k.Public, big.NewInt(3), time.Now())).Raw
 	listing := func(der []byte) hsm.Objects { return hsm.Objects{Certificates: []hsm.Certificate{{DER: der}}} }
-	onNode2 := func(isPlaceholder bool) map[string]fsm.Inventory {
-		held := fsm.Held{Certs: fsm.NewCerts([]string{entries.Digest(another)}), Summaries: fsm.ListOf(fsm.CertificateSummary{Placeholder: isPlaceholder})}
-		return map[string]fsm.Inventory{"node2": fsm.Inventory{}.WithKeys(map[string]fsm.Held{k.Fingerprint(): held})}
+	onNode2 := func(isPlaceholder bool) map[string]model.Inventory {
+		held := model.Held{Certs: model.NewCerts([]string{entries.Digest(another)}), Summaries: model.ListOf(model.CertificateSummary{Placeholder: isPlaceholder})}
+		return map[string]model.Inventory{"node2": model.Inventory{}.WithKeys(map[string]model.Held{k.Fingerprint(): held})}
 	}
 
 	for name, c := range map[string]struct {
 		backup   []byte
 		token    hsm.Objects
-		others   map[string]fsm.Inventory
+		others   map[string]model.Inventory
 		restored bool
 	}{
 		"a placeholder here":                  {signed, listing(placeholder), nil, true},

@@ -6,7 +6,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
@@ -16,18 +18,18 @@ import (
 func (rs *Restores) Checklist() (checklist.List, error) { return rs.ChecklistFor(rs.h.Self().Actor) }
 
 // ChecklistFor is Checklist without the slots that an actor does not see.
-func (rs *Restores) ChecklistFor(actor fsm.Actor) (checklist.List, error) {
+func (rs *Restores) ChecklistFor(actor model.Actor) (checklist.List, error) {
 	l := checklist.Current(rs.h.StateFor(actor), rs.around.Modules())
 	if len(l.Items) == 0 {
 		const message = "there is no checklist: it begins when a cluster is restored from a backup, forced to continue or rolled back"
-		return checklist.List{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
+		return checklist.List{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: message})
 	}
 	l.Uploaded = rs.HasUploaded()
 	return l, nil
 }
 
 // Dismiss ends an item of the checklist, or some of its keys, without doing it.
-func (rs *Restores) Dismiss(ctx context.Context, caller fsm.Caller, d checklist.Dismissal) error {
+func (rs *Restores) Dismiss(ctx context.Context, caller callers.Caller, d checklist.Dismissal) error {
 	l, err := rs.Checklist()
 	if err != nil {
 		return err
@@ -55,7 +57,7 @@ func (rs *Restores) Finish(ctx context.Context) {
 	for {
 		s, changed := rs.h.Cluster.Watch()
 		switch {
-		case s.Nodes[rs.h.Name()].Status != fsm.Connected: // a node that joins has not seen everything yet
+		case s.Nodes[rs.h.Name()].Status != model.Connected: // a node that joins has not seen everything yet
 		case !s.Unfinished():
 			err := removeUploaded(rs.around.Dir)
 			if err == nil {
@@ -63,7 +65,7 @@ func (rs *Restores) Finish(ctx context.Context) {
 			}
 			rs.h.Log.Error("the uploaded backup cannot be deleted", "error", err)
 		case !s.IsRehearsal() && checklist.Of(s, rs.around.Modules()).Open == 0: // a rehearsal ends when it is erased
-			if _, err := rs.h.Cluster.Apply(ctx, &fsm.FinishRestore{}, rs.h.Self()); err != nil {
+			if _, err := rs.h.Cluster.Apply(ctx, &commands.FinishRestore{}, rs.h.Self()); err != nil {
 				rs.h.Log.Info("the cluster does not know yet that the restore is finished", "error", err)
 				changed = nil // wait the whole pause: a refusal changes the state too, and would end the wait at once
 			}

@@ -6,12 +6,13 @@ import (
 	"context"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
 )
 
 // closeSlots deactivates each such slot on this node, after its keys are sealed again. If that fails, the checklist still asks for it.
-func (rs *Restores) closeSlots(ctx context.Context, s *fsm.State) {
+func (rs *Restores) closeSlots(ctx context.Context, s *state.State) {
 	me := rs.h.Name()
 	for label := range s.Backup.After.Slots {
 		due := slices.Contains(s.Reopened(label), me) && checklist.MayClose(s, label)
@@ -30,12 +31,12 @@ func (rs *Restores) closeSlots(ctx context.Context, s *fsm.State) {
 
 // hasClosed reports whether a node has already tried to close a slot since the restore. It does so only once, so that a person can activate
 // the slot afterwards.
-func hasClosed(s *fsm.State, label, node string) bool {
+func hasClosed(s *state.State, label, node string) bool {
 	for _, e := range slices.Backward(s.Audit) {
 		if e.Seq <= s.Backup.After.Seq {
 			break
 		}
-		if e.Act == "slot.deactivate" && e.Object == "slot/"+label && e.Node == node && e.Actor.Kind == fsm.ByNode {
+		if e.Act == "slot.deactivate" && e.Object == "slot/"+label && e.Node == node && e.Actor.Kind == model.ByNode {
 			return true
 		}
 	}

@@ -8,18 +8,20 @@ import (
 	"io"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // RestoreCode gives this node the authentication code of its token in a slot, from one of its own backups. It clears the recovery code.
-func (rs *Restores) RestoreCode(ctx context.Context, caller fsm.Caller, from io.ReaderAt, size int64, typed []byte, slot string) error {
+func (rs *Restores) RestoreCode(ctx context.Context, caller callers.Caller, from io.ReaderAt, size int64, typed []byte, slot string) error {
 	defer clear(typed)
-	if err := fsm.Authorize(rs.h.State(), caller.Actor, rs.h.Name(), fsm.MayManageCodes, slot); err != nil {
+	if err := state.Authorize(rs.h.State(), caller.Actor, rs.h.Name(), model.MayManageCodes, slot); err != nil {
 		return err
 	}
 
-	code, err := rs.parseCode(caller.Actor, fsm.NoteWrongToOpen, typed)
+	code, err := rs.parseCode(caller.Actor, model.NoteWrongToOpen, typed)
 	if err != nil {
 		return err
 	}
@@ -36,7 +38,7 @@ func (rs *Restores) RestoreCode(ctx context.Context, caller fsm.Caller, from io.
 	c, err := unlock(file, typed)
 	defer c.clear()
 	if errors.Is(err, backup.ErrCode) {
-		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: caller.Actor, Act: fsm.NoteWrongToOpen, Object: "node/" + rs.h.Name(),
+		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: caller.Actor, Act: model.NoteWrongToOpen, Object: "node/" + rs.h.Name(),
 			Detail: "wrong recovery code"})
 		return acts.Refusing(WrongCode{err})
 	}

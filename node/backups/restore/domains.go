@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -21,7 +21,7 @@ import (
 func inDomain(k syncpkg.Key) bool { return k.Domain != "" }
 
 // domainsIn returns the domains that the keys of a backup are wrapped for, by slot.
-func domainsIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package) (map[string]fsm.Domain, error) {
+func domainsIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package) (map[string]model.Domain, error) {
 	if !slices.ContainsFunc(packages, func(p *syncpkg.Package) bool { return slices.ContainsFunc(p.Content.Keys, inDomain) }) {
 		return nil, nil
 	}
@@ -31,7 +31,7 @@ func domainsIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package
 		return nil, err
 	}
 
-	domains := map[string]fsm.Domain{}
+	domains := map[string]model.Domain{}
 	for _, p := range packages {
 		slot := p.Head.Header.Slot
 		domains[slot] = then.Slots[slot].Domain

@@ -17,7 +17,11 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups/drills"
 	"github.com/keyferry/keyferry/node/backups/spares"
@@ -32,14 +36,14 @@ const maxStoredDrills = 10
 
 // Drill opens a backup with the recovery code, which it clears, and verifies each key, or only those of slots. The job's object
 // names the result, for Drilled. If smart cards protect the keys, it returns an Opened for GiveDrillCard instead.
-func (rs *Restores) Drill(ctx context.Context, caller fsm.Caller, from io.ReaderAt, size int64, typed []byte,
+func (rs *Restores) Drill(ctx context.Context, caller callers.Caller, from io.ReaderAt, size int64, typed []byte,
 	spareCards []spares.File, slots ...string) (*acts.Job, *Opened, error) {
 	defer clear(typed)
-	if err := fsm.Authorize(rs.h.State(), caller.Actor, rs.h.Name(), fsm.MayDrill, ""); err != nil {
+	if err := state.Authorize(rs.h.State(), caller.Actor, rs.h.Name(), model.MayDrill, ""); err != nil {
 		return nil, nil, err
 	}
 
-	code, err := rs.parseCode(caller.Actor, fsm.NoteWrongToDrill, typed)
+	code, err := rs.parseCode(caller.Actor, model.NoteWrongToDrill, typed)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -51,13 +55,13 @@ func (rs *Restores) Drill(ctx context.Context, caller fsm.Caller, from io.Reader
 		}
 	}()
 
-	b, err := rs.openKeys(caller.Actor, fsm.NoteWrongToDrill, from, size, code, slots)
+	b, err := rs.openKeys(caller.Actor, model.NoteWrongToDrill, from, size, code, slots)
 	if err != nil {
 		return nil, nil, err
 	}
 	b.spareCards = spareCards
 
-	plan, err := rs.planDrillTokens(caller, b, sync.OnceValues(func() (*fsm.State, error) { return backupState(b.file, code) }))
+	plan, err := rs.planDrillTokens(caller, b, sync.OnceValues(func() (*state.State, error) { return backupState(b.file, code) }))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -94,7 +98,7 @@ func (rs *Restores) Drill(ctx context.Context, caller fsm.Caller, from io.Reader
 }
 
 // prepareDrill describes the drill of some slots of a backup, or of all. file has its bytes, and then is the state in it.
-func (rs *Restores) prepareDrill(actor fsm.Actor, b backupKeys, file io.Reader, then *fsm.State, slots []string) (preparedDrill, error) {
+func (rs *Restores) prepareDrill(actor model.Actor, b backupKeys, file io.Reader, then *state.State, slots []string) (preparedDrill, error) {
 	total := 0
 	for _, p := range b.packages {
 		total += len(p.Content.Keys)
@@ -109,13 +113,13 @@ func (rs *Restores) prepareDrill(actor fsm.Actor, b backupKeys, file io.Reader, 
 		return preparedDrill{}, fmt.Errorf("computing the digest of the backup: %w", err)
 	}
 
-	id := rs.h.Now().UTC().Format("20060102T150405Z") + "-" + fsm.NewID()[:8]
+	id := rs.h.Now().UTC().Format("20060102T150405Z") + "-" + model.NewID()[:8]
 	m := b.file.Manifest
-	act := acts.Act{Caller: actor.Unreviewed(), Permission: fsm.MayDrill, Name: "backup.drill", Object: "backup/" + m.ID,
+	act := acts.Act{Caller: callers.Unreviewed(actor), Permission: model.MayDrill, Name: "backup.drill", Object: "backup/" + m.ID,
 		Detail: fmt.Sprintf("%s in the backup that node %s created at %s", acts.Plural(total, "key"), m.Node, m.Created.UTC().Format(time.RFC3339))}
 	act.Detail += rs.disclosure(b, b.packages...)
 	d := preparedDrill{id: id, actor: actor, act: act, backup: b, total: total,
-		recorded: drills.RecordedBy(then, m.Node, slots), keysOnly: len(then.RestoreObstacles()) > 0}
+		recorded: drills.RecordedBy(then, m.Node, slots), keysOnly: len(fsm.RestoreObstacles(then)) > 0}
 	d.sha256 = hex.EncodeToString(digest.Sum(nil))
 	d.proof = catalog.NewProof(m, d.sha256, then)
 
@@ -128,7 +132,7 @@ func (rs *Restores) prepareDrill(actor fsm.Actor, b backupKeys, file io.Reader, 
 // A preparedDrill holds all inputs of a drill except the backup key.
 type preparedDrill struct {
 	id       string
-	actor    fsm.Actor
+	actor    model.Actor
 	act      acts.Act
 	backup   backupKeys
 	plan     map[string]slotPlan
@@ -136,8 +140,8 @@ type preparedDrill struct {
 	sha256   string // of the file
 	proof    catalog.Proof
 	total    int
-	partial  bool // see fsm.Drill
-	keysOnly bool // see fsm.Drill
+	partial  bool // see model.Drill
+	keysOnly bool // see model.Drill
 }
 
 // startDrill starts a drill. open returns the open backup key, and done closes it.
@@ -155,7 +159,7 @@ func (rs *Restores) startDrill(d preparedDrill, open func(context.Context) (*hsm
 }
 
 // openState opens the other parts of the backup, which a restore needs as well, and returns the state in it.
-func (rs *Restores) openState(b backupKeys, code *backup.Code) (*fsm.State, error) {
+func (rs *Restores) openState(b backupKeys, code *backup.Code) (*state.State, error) {
 	text := code.Text()
 	defer clear(text)
 	c, err := unlock(b.file, text)
@@ -180,7 +184,7 @@ func (rs *Restores) openState(b backupKeys, code *backup.Code) (*fsm.State, erro
 }
 
 // sign signs and stores the result, and records it in the cluster.
-func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
+func (r *drillRun) sign(ctx context.Context, id string, actor model.Actor) error {
 	h := r.rs.h
 	pik, err := r.rs.around.Identity.Signer()
 	if err != nil {
@@ -208,7 +212,7 @@ func (r *drillRun) sign(ctx context.Context, id string, actor fsm.Actor) error {
 	told.Partial = r.partial
 	told.KeysOnly = r.keysOnly
 	told.SHA256 = r.sha256
-	record := &fsm.RecordDrill{Drill: told}
+	record := &commands.RecordDrill{Drill: told}
 
 	reports := r.list.Reports(result, s)
 	if told.Good() && result.Backup.Cluster == s.Cluster.ID {
@@ -236,7 +240,7 @@ func verifiedKeys(d syncpkg.Drill) map[string][]string {
 }
 
 // announce writes the result into the log of the job. It returns an error if a key has failed.
-func (r *drillRun) announce(result syncpkg.Drill, told fsm.Drill) error {
+func (r *drillRun) announce(result syncpkg.Drill, told model.Drill) error {
 	for _, t := range result.Tokens {
 		r.pr.Say("slot %s: %s", t.Slot, drills.TokenWords(t))
 	}
@@ -275,9 +279,9 @@ func (r *drillRun) announce(result syncpkg.Drill, told fsm.Drill) error {
 // Drilled fetches the result of a drill from the node that ran it, and verifies it against this node's state.
 func (rs *Restores) Drilled(ctx context.Context, id string) (d syncpkg.Drill, jws string, err error) {
 	known := rs.h.State().Backup.Drills
-	i := slices.IndexFunc(known, func(d fsm.Drill) bool { return d.ID == id })
+	i := slices.IndexFunc(known, func(d model.Drill) bool { return d.ID == id })
 	if i < 0 {
-		return d, "", acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: "there is no such drill, or it is too old"})
+		return d, "", acts.Refusing(&model.Error{Code: model.NotFound, Message: "there is no such drill, or it is too old"})
 	}
 
 	if node := known[i].Node; node != rs.h.Name() {
@@ -287,7 +291,7 @@ func (rs *Restores) Drilled(ctx context.Context, id string) (d syncpkg.Drill, jw
 			return err
 		})
 	} else if jws, err = store.Get[string](rs.h.Store, store.Drills, id); errors.Is(err, store.ErrAbsent) {
-		err = acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: "this node keeps only its newest results, and this one is older"})
+		err = acts.Refusing(&model.Error{Code: model.NotFound, Message: "this node keeps only its newest results, and this one is older"})
 	}
 	if err != nil {
 		return d, "", err

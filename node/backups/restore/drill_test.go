@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -18,7 +20,8 @@ func TestGuardsEnough(t *testing.T) {
 	t.Parallel()
 	rs := New(nodetest.Host(t), Around{AdminModule: func() string { return "softhsm" }})
 	for level, says := range map[int]string{1: "", 3: "security level"} { // of the token that the keys were on
-		_, err := rs.planDrillTokens(nodetest.Console, backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, levels: map[string]int{"demo": level}}, nil)
+		_, err := rs.planDrillTokens(nodetest.Console,
+			backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, levels: map[string]int{"demo": level}}, nil)
 		if (err == nil) != (says == "") || !strings.Contains(fmt.Sprint(err), says) {
 			t.Errorf("keys of level %d in SoftHSM: %v", level, err)
 		}
@@ -29,20 +32,20 @@ func TestGuardsEnough(t *testing.T) {
 func TestDrillInAnotherToken(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
-	state := func(id string, seat fsm.Seat) *fsm.State {
-		s := &fsm.State{Slots: map[string]fsm.Slot{"pki": {Seats: map[string]fsm.Seat{h.Name(): seat}}}}
+	current := func(id string, seat model.Seat) *state.State {
+		s := &state.State{Slots: map[string]model.Slot{"pki": {Seats: map[string]model.Seat{h.Name(): seat}}}}
 		s.Cluster.ID = id
 		return s
 	}
 
-	seat := fsm.Seat{Module: "hsm", Serial: "1"}
-	waiting := fsm.Seat{Module: "hsm", Serial: "1", Waits: true}
-	for name, c := range map[string]struct{ now, then *fsm.State }{
-		"another token":   {state("a", seat), state("a", fsm.Seat{Module: "hsm", Serial: "2"})},
-		"another cluster": {state("a", seat), state("b", seat)},
-		"no token then":   {state("a", seat), state("a", fsm.Seat{})},
-		"it waited":       {state("a", seat), state("a", waiting)},
-		"it waits":        {state("a", waiting), state("a", seat)},
+	seat := model.Seat{Module: "hsm", Serial: "1"}
+	waiting := model.Seat{Module: "hsm", Serial: "1", Waits: true}
+	for name, c := range map[string]struct{ now, then *state.State }{
+		"another token":   {current("a", seat), current("a", model.Seat{Module: "hsm", Serial: "2"})},
+		"another cluster": {current("a", seat), current("b", seat)},
+		"no token then":   {current("a", seat), current("a", model.Seat{})},
+		"it waited":       {current("a", seat), current("a", waiting)},
+		"it waits":        {current("a", waiting), current("a", seat)},
 	} {
 		if sameToken("pki", h.Name(), c.now, c.then) {
 			t.Errorf("%s counts as the same", name)
@@ -55,11 +58,11 @@ func TestDrillOfMLDSA(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
 	for slot, module := range map[string]string{"pki": "nss", "soft": "softhsm"} {
-		seat := fsm.Seat{Module: module, Serial: slot, Mode: fsm.Manual, State: fsm.Active, MinCode: 4, MaxCode: 64}
+		seat := model.Seat{Module: module, Serial: slot, Mode: model.Manual, State: model.Active, MinCode: 4, MaxCode: 64}
 		if module == "nss" {
 			seat.MLDSA = "ML-DSA-65"
 		}
-		if _, err := h.Cluster.Apply(t.Context(), &fsm.PutSeat{Slot: slot, Seat: seat}, nodetest.Console); err != nil {
+		if _, err := h.Cluster.Apply(t.Context(), &commands.PutSeat{Slot: slot, Seat: seat}, nodetest.Console); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -75,7 +78,9 @@ func TestDrillOfMLDSA(t *testing.T) {
 	} {
 		p := &syncpkg.Package{Head: &syncpkg.Head{Header: syncpkg.Header{Slot: c.slot}}, Content: syncpkg.Content{Keys: []syncpkg.Key{{Type: c.typ}}}}
 		b := backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, packages: []*syncpkg.Package{p}, levels: map[string]int{c.slot: 0}}
-		_, err := New(h, Around{AdminModule: func() string { return c.admin }}).planDrillTokens(nodetest.Console, b, func() (*fsm.State, error) { return new(fsm.State), nil })
+		_, err := New(h, Around{AdminModule: func() string { return c.admin }}).planDrillTokens(nodetest.Console, b, func() (*state.State, error) {
+			return new(state.State), nil
+		})
 		if (err == nil) != (c.says == "") || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // drill runs a drill of one slot of the recording, and returns what the cluster has recorded.
-func (m *machine) drill(slot string) fsm.Drill {
+func (m *machine) drill(slot string) model.Drill {
 	t := m.t
 	t.Helper()
 	file := bytes.NewReader(recorded().file)
@@ -17,7 +18,7 @@ func (m *machine) drill(slot string) fsm.Drill {
 		_, err = m.h.Jobs.Wait(t.Context(), job)
 	}
 
-	records := sent[*fsm.RecordDrill](m)
+	records := sent[*commands.RecordDrill](m)
 	if err != nil || len(records) != 1 {
 		t.Fatalf("got %v and %d results", err, len(records))
 	}
@@ -28,7 +29,7 @@ func (m *machine) drill(slot string) fsm.Drill {
 func TestWhichTokenADrillUses(t *testing.T) {
 	t.Parallel()
 	needsApproval := func(m *machine) {
-		m.state.Policies = map[string]fsm.Policy{"backup.restore": {Act: "backup.restore", Needs: 1, Role: fsm.SecurityOfficer}}
+		m.state.Policies = map[string]model.Policy{"backup.restore": {Act: "backup.restore", Needs: 1, Role: model.SecurityOfficer}}
 	}
 
 	for _, c := range []struct {
@@ -41,7 +42,7 @@ func TestWhichTokenADrillUses(t *testing.T) {
 		{"the token has the key already", func(m *machine) {
 			needsApproval(m)
 			key := recordedKey("automatic")
-			m.state.Keys[autoSlot] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{key.Fingerprint: key})}
+			m.state.Keys[autoSlot] = map[string]model.Inventory{"node1": model.Inventory{}.WithKeys(map[string]model.Held{key.Fingerprint: key})}
 		}, true},
 		{"the backup is of another cluster", func(m *machine) { m.state.Cluster.ID = "another" }, false},
 		{"the slot is closed", func(m *machine) { delete(m.tokens, autoSlot) }, false},

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -23,7 +24,7 @@ type cardDrill struct {
 
 type cardDrills struct {
 	mu   sync.Mutex
-	list map[fsm.Actor]cardDrill // one for each person
+	list map[model.Actor]cardDrill // one for each person
 }
 
 // put stores a drill until it expires, replacing the actor's previous one.
@@ -31,7 +32,7 @@ func (l *cardDrills) put(d cardDrill) {
 	l.mu.Lock()
 	before := l.list[d.actor]
 	if l.list == nil {
-		l.list = map[fsm.Actor]cardDrill{}
+		l.list = map[model.Actor]cardDrill{}
 	}
 	l.list[d.actor] = d
 	l.mu.Unlock()
@@ -48,7 +49,7 @@ func (l *cardDrills) drop(d cardDrill) {
 	d.cards.close()
 }
 
-func (l *cardDrills) find(id string, actor fsm.Actor) (cardDrill, error) {
+func (l *cardDrills) find(id string, actor model.Actor) (cardDrill, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if d, waits := l.list[actor]; waits && d.id == id {
@@ -58,7 +59,7 @@ func (l *cardDrills) find(id string, actor fsm.Actor) (cardDrill, error) {
 }
 
 // askDrillCards asks the cards to open the backup key.
-func (rs *Restores) askDrillCards(ctx context.Context, caller fsm.Caller, p preparedDrill, code *backup.Code) (*Opened, error) {
+func (rs *Restores) askDrillCards(ctx context.Context, caller callers.Caller, p preparedDrill, code *backup.Code) (*Opened, error) {
 	m := p.backup.file.Manifest
 	now := rs.h.Now().UTC()
 	d := cardDrill{preparedDrill: p, view: Opened{ID: p.id, Until: now.Add(openBackupLife),
@@ -74,7 +75,7 @@ func (rs *Restores) askDrillCards(ctx context.Context, caller fsm.Caller, p prep
 }
 
 // WaitingDrill returns the actor's drill that waits for cards.
-func (rs *Restores) WaitingDrill(actor fsm.Actor, id string) (Opened, error) {
+func (rs *Restores) WaitingDrill(actor model.Actor, id string) (Opened, error) {
 	d, err := rs.cardDrills.find(id, actor)
 	v := d.view
 	v.Cards = d.cards.view()
@@ -82,7 +83,7 @@ func (rs *Restores) WaitingDrill(actor fsm.Actor, id string) (Opened, error) {
 }
 
 // GiveDrillCard accepts a card's answer. The last required one starts the drill, whose job is Drill in the result.
-func (rs *Restores) GiveDrillCard(ctx context.Context, caller fsm.Caller, id string, answer []byte) (Opened, error) {
+func (rs *Restores) GiveDrillCard(ctx context.Context, caller callers.Caller, id string, answer []byte) (Opened, error) {
 	d, err := rs.cardDrills.find(id, caller.Actor)
 	if err != nil {
 		return Opened{}, err

@@ -5,7 +5,11 @@ package restore
 import (
 	"slices"
 
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pki/pubkey"
@@ -20,7 +24,7 @@ type slotPlan struct {
 // planDrillTokens returns the plan of each slot. It refuses keys that this node would protect less than their original token did, even
 // briefly. It also refuses key types that no HSM here is known to support, because their failure would discredit a good backup. The
 // function then returns the state in the backup.
-func (rs *Restores) planDrillTokens(caller fsm.Caller, b backupKeys, then func() (*fsm.State, error)) (map[string]slotPlan, error) {
+func (rs *Restores) planDrillTokens(caller callers.Caller, b backupKeys, then func() (*state.State, error)) (map[string]slotPlan, error) {
 	module := rs.around.AdminModule()
 	from := b.file.Manifest.Node
 	s := rs.h.State()
@@ -43,7 +47,7 @@ func (rs *Restores) planDrillTokens(caller fsm.Caller, b backupKeys, then func()
 		}
 
 		plan := slotPlan{obstacle: me + " has no token in the slot: run the drill on a node that has one"}
-		if plan.guarded = seat.Level > fsm.LevelSoftware && seat.Module != module; plan.guarded {
+		if plan.guarded = seat.Level > model.LevelSoftware && seat.Module != module; plan.guarded {
 			lacks = "has no security level"
 		}
 
@@ -87,7 +91,7 @@ func (b backupKeys) types(slot string) (list []string) {
 
 // adminSupports reports whether the admin token can be expected to open keys of a type. For ML-DSA, a slot on the admin token's module
 // must have passed the self-test.
-func (rs *Restores) adminSupports(s *fsm.State, typ string) bool {
+func (rs *Restores) adminSupports(s *state.State, typ string) bool {
 	if typ == pubkey.Ed25519 {
 		admin, err := rs.around.Admin()
 		return err != nil || !admin.Profile().NoEdwards // a closed admin token is reported later, when it is needed
@@ -102,14 +106,14 @@ func (rs *Restores) adminSupports(s *fsm.State, typ string) bool {
 }
 
 // sameToken reports whether a node's token took part in a slot when a backup was created, and still does.
-func sameToken(slot, node string, now, then *fsm.State) bool {
+func sameToken(slot, node string, now, then *state.State) bool {
 	seat := now.Slots[slot].Seats[node]
 	was, had := then.Slots[slot].Seats[node]
 	return had && now.Cluster.ID == then.Cluster.ID && was.Module == seat.Module && was.Serial == seat.Serial && !was.Waits && !seat.Waits
 }
 
 // mayBring reports whether each key of a slot is on its token already, or the actor could restore it there without approval.
-func (rs *Restores) mayBring(caller fsm.Caller, b backupKeys, slot string, uses purposes) bool {
+func (rs *Restores) mayBring(caller callers.Caller, b backupKeys, slot string, uses purposes) bool {
 	s := uses.now
 	me := rs.h.Name()
 	if b.file.Manifest.Cluster.ID != s.Cluster.ID || s.Slots[slot].Seats[me].Waits {
@@ -135,7 +139,7 @@ func (rs *Restores) mayBring(caller fsm.Caller, b backupKeys, slot string, uses 
 }
 
 // restoresAlone reports whether the actor could restore these keys to their slot without anybody's approval.
-func (rs *Restores) restoresAlone(caller fsm.Caller, slot Slot) bool {
+func (rs *Restores) restoresAlone(caller callers.Caller, slot Slot) bool {
 	var prints []string
 	wanted := map[slotKey]Key{}
 	for _, k := range slot.Keys {
@@ -144,9 +148,9 @@ func (rs *Restores) restoresAlone(caller fsm.Caller, slot Slot) bool {
 	}
 	s := rs.h.State()
 	act := rs.restoreAct(caller, Opened{}, slot.Slot, prints, wanted)
-	act.ID = fsm.NewID()
-	return rs.mayRestore(caller.Actor, []string{slot.Slot}) == nil && s.CheckUses(act, caller.Actor) == nil &&
-		!s.NeedsApproval(act, caller.Actor, rs.h.Name(), rs.h.Now())
+	act.ID = model.NewID()
+	return rs.mayRestore(caller.Actor, []string{slot.Slot}) == nil && rules.CheckUses(s, act, caller.Actor) == nil &&
+		!fsm.NeedsApproval(s, act, caller.Actor, rs.h.Name(), rs.h.Now())
 }
 
 const notAlone = "its token does not have these keys, and restoring them there needs an approval, a confirmation or another role: " +

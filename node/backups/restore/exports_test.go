@@ -6,15 +6,17 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestWhichBackupsBringRecordsOfExports(t *testing.T) {
-	s := &fsm.State{Cluster: fsm.Info{ID: "ours"}, Audit: []fsm.Entry{{Seq: 1, Hash: "first"}}}
-	then := func() (*fsm.State, error) {
-		return &fsm.State{
-			Exported: map[string]fsm.Exported{"root kms": {Key: "root", Fingerprint: "kms", Result: fsm.Done}},
-			Exports:  map[string]fsm.Export{"kms ca": {Slot: "ca", Keys: []string{"web"}, Fingerprint: "kms"}},
+	s := &state.State{Cluster: model.Info{ID: "ours"}, Audit: []model.Entry{{Seq: 1, Hash: "first"}}}
+	then := func() (*state.State, error) {
+		return &state.State{
+			Exported: map[string]model.Exported{"root kms": {Key: "root", Fingerprint: "kms", Result: model.Done}},
+			Exports:  map[string]model.Export{"kms ca": {Slot: "ca", Keys: []string{"web"}, Fingerprint: "kms"}},
 		}, nil
 	}
 
@@ -38,16 +40,16 @@ func TestRestoredKeyBringsItsRecipients(t *testing.T) {
 
 	fp := recordedKey("automatic").Fingerprint
 	open := must(m.waiting.find(id, console.Actor, m.h.Now()))
-	open.exported[fp] = []fsm.Exported{{Key: fp, Label: "theirs", Slot: "isolated", Recipient: "kms", By: "account/sam", Result: fsm.Done}}
-	open.exported["other"] = []fsm.Exported{{Key: "other", Slot: autoSlot, Recipient: "kms", Result: fsm.Done}}
+	open.exported[fp] = []model.Exported{{Key: fp, Label: "theirs", Slot: "isolated", Recipient: "kms", By: "account/sam", Result: model.Done}}
+	open.exported["other"] = []model.Exported{{Key: "other", Slot: autoSlot, Recipient: "kms", Result: model.Done}}
 	_, err := m.Restore(t.Context(), console, Choice{ID: id, Foreign: true})
 	checkRefusal(t, err, "")
 
-	var got []fsm.Exported
-	for _, c := range sent[*fsm.AdoptExported](m) {
+	var got []model.Exported
+	for _, c := range sent[*commands.AdoptExported](m) {
 		got = append(got, c.Exported...)
 	}
-	if want := []fsm.Exported{{Key: fp, Slot: autoSlot, Recipient: "kms", Result: fsm.Done}}; !slices.Equal(got, want) {
+	if want := []model.Exported{{Key: fp, Slot: autoSlot, Recipient: "kms", Result: model.Done}}; !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -62,20 +64,20 @@ func TestManyRecordsOfExportsPrecedeThePackage(t *testing.T) {
 	fp := recordedKey("automatic").Fingerprint
 	open := must(m.waiting.find(id, console.Actor, m.h.Now()))
 	for i := range records {
-		open.exported[fp] = append(open.exported[fp], fsm.Exported{Key: fp, Slot: autoSlot, Fingerprint: fmt.Sprintf("%064x", i), Result: fsm.Done})
+		open.exported[fp] = append(open.exported[fp], model.Exported{Key: fp, Slot: autoSlot, Fingerprint: fmt.Sprintf("%064x", i), Result: model.Done})
 	}
 	_, err := m.Restore(t.Context(), console, Choice{ID: id, Foreign: true})
 	checkRefusal(t, err, "")
 
 	adopted := 0
-	for _, cmd := range sent[fsm.Command](m) {
-		if _, err := fsm.EncodeLogEntry(cmd, fsm.Meta{}); err != nil {
+	for _, cmd := range sent[commands.Command](m) {
+		if _, err := commands.EncodeLogEntry(cmd, model.Meta{}); err != nil {
 			t.Error(err)
 		}
 		switch cmd := cmd.(type) {
-		case *fsm.AdoptExported:
+		case *commands.AdoptExported:
 			adopted += len(cmd.Exported)
-		case *fsm.RecordPackage:
+		case *commands.RecordPackage:
 			if adopted != records {
 				t.Errorf("the package is recorded after %d of %d records", adopted, records)
 			}

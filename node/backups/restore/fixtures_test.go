@@ -20,7 +20,10 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -35,7 +38,7 @@ const wrongCode = "ZYXW-VTSR-QPNM-KJHG-FEDC-BA98-7654-3210"
 
 var (
 	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
-	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}.Unreviewed()
+	console = callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"})
 )
 
 // must returns a value whose creation can fail only if the test itself is wrong.
@@ -72,10 +75,10 @@ const (
 	domainSlot = "guarded"   // in a key domain
 )
 
-func recordedKey(label string) fsm.Held {
+func recordedKey(label string) model.Held {
 	for _, k := range recorded().Keys {
 		if k.Label == label {
-			return fsm.Held{Fingerprint: k.Fingerprint, Label: k.Label, ID: k.ID}
+			return model.Held{Fingerprint: k.Fingerprint, Label: k.Label, ID: k.ID}
 		}
 	}
 	panic("the recording has no key " + label)
@@ -86,12 +89,12 @@ func recordedKey(label string) fsm.Held {
 type machine struct {
 	*Restores
 	t      *testing.T
-	state  *fsm.State
+	state  *state.State
 	admin  *hsm.Token
 	tokens map[string]*hsm.Token // of the open slots
 
 	mu       sync.Mutex
-	commands []fsm.Command
+	commands []commands.Command
 	waits    string   // a slot in which restoring needs an approval
 	imports  []string // the digests of the packages that were imported
 }
@@ -105,8 +108,8 @@ func newMachine(t *testing.T, slots ...string) *machine {
 		m.admin = hsmtest.NewToken(t, module, "admin")
 		for _, label := range slots {
 			m.tokens[label] = hsmtest.NewToken(t, module, label)
-			seat := fsm.Seat{Node: "node1", Module: "softhsm", Serial: m.tokens[label].Serial, Mode: fsm.Generated, State: fsm.Active}
-			m.state.Slots[label] = fsm.Slot{Label: label, Seats: map[string]fsm.Seat{"node1": seat}}
+			seat := model.Seat{Node: "node1", Module: "softhsm", Serial: m.tokens[label].Serial, Mode: model.Generated, State: model.Active}
+			m.state.Slots[label] = model.Slot{Label: label, Seats: map[string]model.Seat{"node1": seat}}
 		}
 	}
 
@@ -147,7 +150,7 @@ func (m *machine) KeepFile(file []byte, _ bool) (coverage.Staged, error) {
 
 func (m *machine) Discard(coverage.Staged) error { return errors.New("no package was to be discarded") }
 
-func (m *machine) Import(_ context.Context, caller fsm.Caller, digest string) (*acts.Job, error) {
+func (m *machine) Import(_ context.Context, caller callers.Caller, digest string) (*acts.Job, error) {
 	m.imports = append(m.imports, digest)
 	return m.h.Jobs.Start("import", digest, caller.Actor, func(context.Context, *acts.Progress) error { return nil }), nil
 }
@@ -162,13 +165,13 @@ func (m *machine) open(slots ...string) Opened {
 	return opened
 }
 
-func (m *machine) openAs(caller fsm.Caller, code []byte, slots ...string) (Opened, error) {
+func (m *machine) openAs(caller callers.Caller, code []byte, slots ...string) (Opened, error) {
 	file := bytes.NewReader(recorded().file)
 	return m.Open(m.t.Context(), caller, file, file.Size(), code, nil, slots...)
 }
 
 // sent returns the commands of a type that the cluster has accepted.
-func sent[C fsm.Command](m *machine) (list []C) {
+func sent[C commands.Command](m *machine) (list []C) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, cmd := range m.commands {
@@ -185,15 +188,15 @@ type replica struct {
 	machine *machine
 }
 
-func (r replica) State() *fsm.State      { return r.machine.state }
+func (r replica) State() *state.State    { return r.machine.state }
 func (r replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
 
-func (r replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Caller) (uint64, error) {
+func (r replica) Apply(_ context.Context, cmd commands.Command, _ callers.Caller) (uint64, error) {
 	m := r.machine
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if act, _ := cmd.(*fsm.BeginAct); act != nil && act.Act == "backup.restore" && act.Slot == m.waits {
-		return 0, &fsm.Error{Code: fsm.NeedsApproval, Approval: "request-1"}
+	if act, _ := cmd.(*commands.BeginAct); act != nil && act.Act == "backup.restore" && act.Slot == m.waits {
+		return 0, &model.Error{Code: model.NeedsApproval, Approval: "request-1"}
 	}
 	m.commands = append(m.commands, cmd)
 	return 0, nil

@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -24,11 +24,11 @@ func Inspect(from *backup.File, code *backup.Code) (*Contents, error) {
 }
 
 // KeysIn verifies a backup, and lists its keys. With an error, it returns those that it has read.
-func KeysIn(from *backup.File, code *backup.Code) (keys []fsm.FoundKey, err error) {
+func KeysIn(from *backup.File, code *backup.Code) (keys []model.FoundKey, err error) {
 	b, err := keysOf(from, code, nil)
 	for _, p := range b.packages {
 		for _, k := range p.Content.Keys {
-			keys = append(keys, fsm.FoundKey{Slot: p.Head.Header.Slot, Fingerprint: k.Fingerprint(), Label: hsm.Shown(keyforms.Label(k)), Uploaded: true})
+			keys = append(keys, model.FoundKey{Slot: p.Head.Header.Slot, Fingerprint: k.Fingerprint(), Label: hsm.Shown(keyforms.Label(k)), Uploaded: true})
 		}
 	}
 	return keys, err

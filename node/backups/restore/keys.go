@@ -16,7 +16,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -55,7 +58,7 @@ type Key struct {
 	Key    coverage.KeyName `json:"key"`
 	Action string           `json:"action"`        // keysync.ActionImport, keysync.ActionSkip, keysync.ActionConflict or keysync.ActionRefuse
 	Why    string           `json:"why,omitempty"` // the cause of a conflict or a refusal
-	Use    string           `json:"use"`           // what it is for: fsm.UseCA, fsm.UseOCSP, fsm.UseOther or fsm.UseEscrow
+	Use    string           `json:"use"`           // what it is for: model.UseCA, model.UseOCSP, model.UseOther or model.UseEscrow
 	// Deleted says when the key was deleted on this node, by another program or a user. It is restored only if it is selected.
 	Deleted string `json:"deleted,omitempty"`
 	// Destroyed says when and by whom it was destroyed on every node. It is restored only with a confirmation.
@@ -81,13 +84,13 @@ func (k Key) Chosen() bool {
 // An openBackup is an opened backup that waits for the user's choice.
 type openBackup struct {
 	view  Opened
-	actor fsm.Actor
+	actor model.Actor
 	parts []part
 	cards *cardRound // nil: the recovery code was enough
 
 	chains map[slotKey][][]byte // see Key.Certificate
 
-	exported map[string][]fsm.Exported // by fingerprint
+	exported map[string][]model.Exported // by fingerprint
 
 	progress *progress
 }
@@ -122,7 +125,7 @@ func (r *waitingRestores) add(one openBackup, now time.Time) {
 	r.drop(oldest)
 }
 
-func (r *waitingRestores) find(id string, actor fsm.Actor, now time.Time) (openBackup, error) {
+func (r *waitingRestores) find(id string, actor model.Actor, now time.Time) (openBackup, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, one := range r.list {
@@ -186,7 +189,7 @@ type Choice struct {
 // Restore imports keys from an opened backup, and returns the imports. If some slots cannot be restored now, it returns the other
 // imports and an error that names these slots. The backup then stays open, and repeating the choice continues. If no keys are named,
 // slots with a Problem and refused keys are skipped without an error.
-func (rs *Restores) Restore(ctx context.Context, caller fsm.Caller, r Choice) ([]*acts.Job, error) {
+func (rs *Restores) Restore(ctx context.Context, caller callers.Caller, r Choice) ([]*acts.Job, error) {
 	open, err := rs.waiting.find(r.ID, caller.Actor, rs.h.Now())
 	if err != nil {
 		return nil, err
@@ -220,7 +223,7 @@ func (rs *Restores) Restore(ctx context.Context, caller fsm.Caller, r Choice) ([
 
 // Preview returns an opened backup with the keys selected that Restore would import, or the error with which it would refuse the
 // choice. It asks for no cards and no approval, and changes no token.
-func (rs *Restores) Preview(caller fsm.Caller, r Choice) (Opened, error) {
+func (rs *Restores) Preview(caller callers.Caller, r Choice) (Opened, error) {
 	open, err := rs.waiting.find(r.ID, caller.Actor, rs.h.Now())
 	if err != nil {
 		return Opened{}, err
@@ -235,7 +238,7 @@ func (rs *Restores) Preview(caller fsm.Caller, r Choice) (Opened, error) {
 	}
 
 	for _, act := range rs.restoreActs(caller, open.view, wanted) {
-		if err := rs.h.State().CheckUses(act, caller.Actor); err != nil {
+		if err := rules.CheckUses(rs.h.State(), act, caller.Actor); err != nil {
 			blocked = append(blocked, notRestored(act.Slot, err))
 		}
 	}
@@ -248,7 +251,7 @@ func (rs *Restores) Preview(caller fsm.Caller, r Choice) (Opened, error) {
 }
 
 // restoreActs returns an act for each slot with wanted keys, to check or review a restore before it begins.
-func (rs *Restores) restoreActs(caller fsm.Caller, from Opened, wanted map[slotKey]Key) (list []*fsm.BeginAct) {
+func (rs *Restores) restoreActs(caller callers.Caller, from Opened, wanted map[slotKey]Key) (list []*commands.BeginAct) {
 	bySlot := map[string][]string{}
 	for k := range wanted {
 		bySlot[k.slot] = append(bySlot[k.slot], k.fingerprint)
@@ -256,7 +259,7 @@ func (rs *Restores) restoreActs(caller fsm.Caller, from Opened, wanted map[slotK
 
 	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
 		act := rs.restoreAct(caller, from, slot, bySlot[slot], wanted)
-		act.ID = fsm.NewID()
+		act.ID = model.NewID()
 		list = append(list, act)
 	}
 	return list
@@ -291,7 +294,7 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 
 			named := false
 			for _, n := range names {
-				if n != "" && coverage.HasName(fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: strings.ToLower(k.Key.ID)}, n) {
+				if n != "" && coverage.HasName(model.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: strings.ToLower(k.Key.ID)}, n) {
 					used[n] = true
 					named = true
 					concerned = true
@@ -349,29 +352,29 @@ func destroyed(wanted map[slotKey]Key) (list []string) {
 }
 
 // restoreAct returns the command that begins the audited restore of some keys of a slot.
-func (rs *Restores) restoreAct(caller fsm.Caller, from Opened, slot string, prints []string, wanted map[slotKey]Key) *fsm.BeginAct {
-	var names []fsm.ActKey
+func (rs *Restores) restoreAct(caller callers.Caller, from Opened, slot string, prints []string, wanted map[slotKey]Key) *commands.BeginAct {
+	var names []model.ActKey
 	for _, fp := range slices.Sorted(slices.Values(prints)) {
 		key := wanted[slotKey{slot, fp}].Key
-		names = append(names, fsm.ActKey{Fingerprint: fp, Label: hsm.Shown(key.Label), ID: key.ID})
+		names = append(names, model.ActKey{Fingerprint: fp, Label: hsm.Shown(key.Label), ID: key.ID})
 	}
 
 	detail := fmt.Sprintf("%s from the backup %s, which node %s created at %s",
 		acts.Plural(len(prints), "key"), from.Backup, from.Node, from.Created.UTC().Format(time.RFC3339))
 	kinds, _ := usesOf(slot, prints, wanted)
-	begin := acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "backup.restore", Object: "slot/" + slot, Detail: detail, Kinds: kinds}.Begin("")
-	begin.Keys = fsm.ListOf(names...)
-	begin.Nodes = fsm.ListOf(rs.h.Name())
+	begin := acts.Act{Caller: caller, Permission: model.MaySynchronize, Name: "backup.restore", Object: "slot/" + slot, Detail: detail, Kinds: kinds}.Begin("")
+	begin.Keys = model.ListOf(names...)
+	begin.Nodes = model.ListOf(rs.h.Name())
 	begin.Brings = from.Foreign
 	return begin
 }
 
 // packRestored encrypts, signs, stores and records the package for a slot, and returns the digest of its file.
-func (rs *Restores) packRestored(ctx context.Context, caller fsm.Caller, open openBackup, part part, wanted map[slotKey]Key) (digest string, err error) {
+func (rs *Restores) packRestored(ctx context.Context, caller callers.Caller, open openBackup, part part, wanted map[slotKey]Key) (digest string, err error) {
 	from := open.view
 	content := rewrap.Join(rs.h.Name(), part.bundles)
 	h := part.header
-	b := &fsm.FromBackup{ID: from.Backup, Node: from.Node, Made: from.Created, Level: part.level}
+	b := &model.FromBackup{ID: from.Backup, Node: from.Node, Made: from.Created, Level: part.level}
 	var prints []string
 	for _, k := range content.Keys {
 		fp := k.Fingerprint()
@@ -410,7 +413,7 @@ func (rs *Restores) packRestored(ctx context.Context, caller fsm.Caller, open op
 		}
 
 		rs.h.Fault("restore: kept")
-		_, err = rs.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: fsm.Package{ID: h.ID, Slot: h.Slot, Receivers: []string{rs.h.Name()}, Keys: prints,
+		_, err = rs.h.Cluster.Apply(ctx, &commands.RecordPackage{Package: model.Package{ID: h.ID, Slot: h.Slot, Receivers: []string{rs.h.Name()}, Keys: prints,
 			SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Backup: b}}, caller)
 		if err != nil {
 			return errors.Join(fmt.Errorf("recording the package: %w", err), rs.around.Sync.Discard(staged))

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 )
@@ -79,20 +80,20 @@ func TestBackupOfAnotherClusterNeedsAConfirmation(t *testing.T) {
 
 	_, err = m.Restore(t.Context(), console, Choice{ID: id, Foreign: true})
 	checkRefusal(t, err, "")
-	if !slices.ContainsFunc(sent[*fsm.BeginAct](m), func(act *fsm.BeginAct) bool { return act.Brings }) {
+	if !slices.ContainsFunc(sent[*commands.BeginAct](m), func(act *commands.BeginAct) bool { return act.Brings }) {
 		t.Error("the policies do not learn that the keys are from another cluster")
 	}
 }
 
 func TestWhoCanUseAnOpenBackupAndForHowLong(t *testing.T) {
-	person := func(i int) fsm.Actor {
-		return fsm.Actor{Kind: fsm.ByAccount, Name: fmt.Sprint("person", i)}
+	person := func(i int) model.Actor {
+		return model.Actor{Kind: model.ByAccount, Name: fmt.Sprint("person", i)}
 	}
 	var waiting waitingRestores
-	add := func(id string, by fsm.Actor) {
+	add := func(id string, by model.Actor) {
 		waiting.add(openBackup{actor: by, view: Opened{ID: id, Until: longAgo.Add(openBackupLife)}}, longAgo)
 	}
-	check := func(what, id string, by fsm.Actor, after time.Duration, want bool) {
+	check := func(what, id string, by model.Actor, after time.Duration, want bool) {
 		t.Helper()
 		if _, err := waiting.find(id, by, longAgo.Add(after)); (err == nil) != want {
 			t.Errorf("%s: got %v, want it open: %t", what, err, want)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/backups/rehearse"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -22,7 +24,7 @@ import (
 var errFromRehearsal = acts.Refuse("this backup is from a rehearsal, so no cluster is restored from it: use the backups of the real cluster")
 
 // obstacle returns why a cluster cannot be restored on this node, regardless of who restores it.
-func (u *Upload) obstacle(ctx context.Context, s *fsm.State, rehearsal bool) (err error) {
+func (u *Upload) obstacle(ctx context.Context, s *state.State, rehearsal bool) (err error) {
 	switch {
 	case s.IsRehearsal():
 		err = errFromRehearsal
@@ -35,7 +37,7 @@ func (u *Upload) obstacle(ctx context.Context, s *fsm.State, rehearsal bool) (er
 		return err
 	}
 
-	if !slices.ContainsFunc(s.Restorers(nil).Needed, func(name string) bool { return s.Accounts[name].Has(fsm.SecurityOfficer) }) {
+	if !slices.ContainsFunc(fsm.Restorers(s, nil).Needed, func(name string) bool { return s.Accounts[name].Has(model.SecurityOfficer) }) {
 		return acts.Refuse("a restore needs the password of a security officer, and none had chosen one when this backup was created. " +
 			`Use a later backup, or create a new cluster with the same slots, and restore the keys with "keyferry backup restore --other-cluster"`)
 	}
@@ -48,13 +50,13 @@ const probeTimeout = 5 * time.Second
 const orRehearse = `To practice beside the running cluster, choose a rehearsal ("keyferry cluster restore --rehearsal")`
 
 // checkClusterLost refuses to restore a cluster while one of its nodes answers, sealed or not: there would be two clusters.
-func checkClusterLost(ctx context.Context, s *fsm.State, here string) error {
+func checkClusterLost(ctx context.Context, s *state.State, here string) error {
 	asking, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var open, sealed []string
 
-	found := func(list *[]string, n fsm.Node) {
+	found := func(list *[]string, n model.Node) {
 		mu.Lock()
 		defer mu.Unlock()
 		*list = append(*list, n.Name+" ("+n.PeerAddress+")")
@@ -94,7 +96,7 @@ func checkClusterLost(ctx context.Context, s *fsm.State, here string) error {
 
 // checkPasskeyDomain refuses to restore a cluster whose approvals need passkeys, unless this node's passkey domain covers the WebConf
 // address of a lost node.
-func checkPasskeyDomain(s *fsm.State, domain string) error {
+func checkPasskeyDomain(s *state.State, domain string) error {
 	for _, act := range slices.Sorted(maps.Keys(s.Policies)) {
 		if !s.Policies[act].Signed {
 			continue

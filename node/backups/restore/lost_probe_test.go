@@ -6,7 +6,8 @@ import (
 	"net"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/members/sealedprobe"
 )
 
@@ -22,8 +23,8 @@ func TestClusterIsNotLostWhileASealedNodeAnswers(t *testing.T) {
 	t.Parallel()
 	sealed := startSealedNode(t, "lost")
 	stranger := startSealedNode(t, "else")
-	withNodeAt := func(address string) *fsm.State {
-		return &fsm.State{Cluster: fsm.Info{ID: "lost"}, Nodes: map[string]fsm.Node{"node2": {Name: "node2", PeerAddress: address}}}
+	withNodeAt := func(address string) *state.State {
+		return &state.State{Cluster: model.Info{ID: "lost"}, Nodes: map[string]model.Node{"node2": {Name: "node2", PeerAddress: address}}}
 	}
 
 	for _, c := range []struct{ name, address, here, want string }{

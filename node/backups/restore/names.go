@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -16,7 +16,7 @@ import (
 
 // giveLastNames renames the keys of a package that a restore of the cluster waits for. It leaves the names in a backup that may be later
 // than all that the cluster knows.
-func giveLastNames(s *fsm.State, m backup.Manifest, p *syncpkg.Package) {
+func giveLastNames(s *state.State, m backup.Manifest, p *syncpkg.Package) {
 	after := s.Backup.After
 	if after == nil || m.Cluster.ID != s.Cluster.ID || m.Cluster.Generation == s.Cluster.Generation {
 		return

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -31,7 +32,7 @@ func (k AbsentKey) NamesakeWarnings() []string {
 }
 
 // namesakeWarnings returns a warning for each namesake of an absent key. here is the node that would restore it.
-func namesakeWarnings(s *fsm.State, slot, here string, absent fsm.Held) []string {
+func namesakeWarnings(s *state.State, slot, here string, absent model.Held) []string {
 	found := namesakesOf(s, slot, absent)
 
 	var warnings []string
@@ -45,7 +46,7 @@ func namesakeWarnings(s *fsm.State, slot, here string, absent fsm.Held) []string
 }
 
 // namesakesOf returns the namesakes of an absent key by their fingerprints, except those that are being destroyed.
-func namesakesOf(s *fsm.State, slot string, absent fsm.Held) map[string]namesake {
+func namesakesOf(s *state.State, slot string, absent model.Held) map[string]namesake {
 	found := map[string]namesake{}
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
 		for fp, h := range s.Keys[slot][node].List().All() {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
@@ -18,20 +18,20 @@ func TestWarningNamesTheKeyThatHasTakenAName(t *testing.T) {
 
 	for _, c := range []struct {
 		name, here string
-		absent     fsm.Held
+		absent     model.Held
 		want       []string
 	}{
-		{"the ID", "node1", fsm.Held{Class: fsm.PrivateKey, Label: "lost", ID: other.ID},
+		{"the ID", "node1", model.Held{Class: model.PrivateKey, Label: "lost", ID: other.ID},
 			[]string{`"key-0001", has the same ID on node1, node2`, fingerprint, "and --id."}},
-		{"the label of a secret key", "node1", fsm.Held{Class: fsm.SecretKey, Label: other.Label, ID: "01"},
+		{"the label of a secret key", "node1", model.Held{Class: model.SecretKey, Label: other.Label, ID: "01"},
 			[]string{"has the same label on", "and --label."}},
-		{"both", "node1", fsm.Held{Class: fsm.SecretKey, Label: other.Label, ID: other.ID},
+		{"both", "node1", model.Held{Class: model.SecretKey, Label: other.Label, ID: other.ID},
 			[]string{"has the same label and ID on", "--label and --id."}},
-		{"only on other nodes", "node3", fsm.Held{Class: fsm.PrivateKey, ID: other.ID},
+		{"only on other nodes", "node3", model.Held{Class: model.PrivateKey, ID: other.ID},
 			[]string{"on node1, node2", "does not prevent a restore on node3"}},
-		{"a label that key pairs may share", "node1", fsm.Held{Class: fsm.PrivateKey, Label: other.Label, ID: "01"},
+		{"a label that key pairs may share", "node1", model.Held{Class: model.PrivateKey, Label: other.Label, ID: "01"},
 			[]string{fingerprint, "does not prevent a restore, but Java"}},
-		{"other names", "node1", fsm.Held{Class: fsm.PrivateKey, Label: "lost", ID: "01"}, nil},
+		{"other names", "node1", model.Held{Class: model.PrivateKey, Label: "lost", ID: "01"}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			warnings := namesakeWarnings(statetest.New(2, 1, 1, longAgo), slot, c.here, c.absent)
@@ -52,11 +52,11 @@ func TestKeyThatIsBeingDestroyedTakesNoName(t *testing.T) {
 	t.Parallel()
 	const slot = "Slot01"
 	other := statetest.Key(slot, 0, longAgo)
-	order := fsm.Destruction{Slot: slot, Key: other}
+	order := model.Destruction{Slot: slot, Key: other}
 	s := statetest.New(2, 1, 1, longAgo)
-	s.Destroyed = map[string]fsm.Destruction{order.Name(): order}
+	s.Destroyed = map[string]model.Destruction{order.Name(): order}
 
-	if warnings := namesakeWarnings(s, slot, "node1", fsm.Held{Class: fsm.PrivateKey, ID: other.ID}); len(warnings) > 0 {
+	if warnings := namesakeWarnings(s, slot, "node1", model.Held{Class: model.PrivateKey, ID: other.ID}); len(warnings) > 0 {
 		t.Errorf("got the warnings %q", warnings)
 	}
 }

@@ -15,7 +15,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/spares"
@@ -30,20 +32,20 @@ import (
 // Open opens the keys in a backup with the recovery code, which it clears. It previews a restore of the named slots, or of all by
 // default. It verifies the backup before the HSM sees any of it, and imports no key. spareCards has the files that let newer spare cards
 // open the backup.
-func (rs *Restores) Open(ctx context.Context, caller fsm.Caller, from io.ReaderAt, size int64, typed []byte,
+func (rs *Restores) Open(ctx context.Context, caller callers.Caller, from io.ReaderAt, size int64, typed []byte,
 	spareCards []spares.File, slots ...string) (Opened, error) {
 	defer clear(typed)
 	if err := rs.mayRestore(caller.Actor, slots); err != nil {
 		return Opened{}, err
 	}
 
-	code, err := rs.parseCode(caller.Actor, fsm.NoteWrongToOpen, typed)
+	code, err := rs.parseCode(caller.Actor, model.NoteWrongToOpen, typed)
 	if err != nil {
 		return Opened{}, err
 	}
 	defer code.Clear()
 
-	b, err := rs.openKeys(caller.Actor, fsm.NoteWrongToOpen, from, size, code, slots)
+	b, err := rs.openKeys(caller.Actor, model.NoteWrongToOpen, from, size, code, slots)
 	if err != nil {
 		return Opened{}, err
 	}
@@ -51,7 +53,7 @@ func (rs *Restores) Open(ctx context.Context, caller fsm.Caller, from io.ReaderA
 
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
-	r := openBackup{actor: caller.Actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: fsm.NewID(), Until: now.Add(openBackupLife),
+	r := openBackup{actor: caller.Actor, progress: &progress{steps: map[string]step{}}, view: Opened{ID: model.NewID(), Until: now.Add(openBackupLife),
 		Backup: m.ID, Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created,
 		Foreign: m.Cluster.ID != rs.h.State().Cluster.ID, Slots: []Slot{}, LeftOut: m.LeftOut, Warning: laterState(rs.h.State(), m)}}
 
@@ -93,7 +95,7 @@ func (rs *Restores) Open(ctx context.Context, caller fsm.Caller, from io.ReaderA
 }
 
 // slotProblem returns why an actor cannot restore the keys of a package now, or "". known is a problem that was found earlier.
-func (rs *Restores) slotProblem(ctx context.Context, actor fsm.Actor, b backupKeys, p *syncpkg.Package, known string) string {
+func (rs *Restores) slotProblem(ctx context.Context, actor model.Actor, b backupKeys, p *syncpkg.Package, known string) string {
 	label := p.Head.Header.Slot
 	if err := rs.mayRestore(actor, []string{label}); err != nil { // the actor opens only the slots that they may restore
 		return err.Error()
@@ -115,7 +117,8 @@ func (rs *Restores) slotProblem(ctx context.Context, actor fsm.Actor, b backupKe
 }
 
 // rewrapOrAsk rewraps some packages for the tokens of their slots, or asks for the smart cards that this needs.
-func (rs *Restores) rewrapOrAsk(ctx context.Context, caller fsm.Caller, r *openBackup, b backupKeys, code *backup.Code, ready []*syncpkg.Package) (err error) {
+func (rs *Restores) rewrapOrAsk(ctx context.Context, caller callers.Caller, r *openBackup, b backupKeys, code *backup.Code,
+	ready []*syncpkg.Package) (err error) {
 	if len(ready) == 0 {
 		return nil
 	}
@@ -139,13 +142,13 @@ func (rs *Restores) rewrapOrAsk(ctx context.Context, caller fsm.Caller, r *openB
 }
 
 // recordOpening runs f as an act on each slot whose keys it opens, so that the audit log also records previews.
-func (rs *Restores) recordOpening(ctx context.Context, caller fsm.Caller, b backupKeys, packages []*syncpkg.Package, f func() error) error {
+func (rs *Restores) recordOpening(ctx context.Context, caller callers.Caller, b backupKeys, packages []*syncpkg.Package, f func() error) error {
 	if len(packages) == 0 {
 		return f()
 	}
 	m := b.file.Manifest
 	p := packages[0]
-	act := acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "backup.open", Object: "slot/" + p.Head.Header.Slot,
+	act := acts.Act{Caller: caller, Permission: model.MaySynchronize, Name: "backup.open", Object: "slot/" + p.Head.Header.Slot,
 		Detail: fmt.Sprintf("%s in the backup %s, which node %s created at %s",
 			acts.Plural(len(p.Content.Keys), "key"), m.ID, m.Node, m.Created.UTC().Format(time.RFC3339))}
 	act.Detail += rs.disclosure(b, p)
@@ -170,7 +173,7 @@ type WrongCode struct{ error }
 func (w WrongCode) Unwrap() error { return w.error }
 
 // parseCode reads a recovery code that was entered for an act, and records one that is malformed.
-func (rs *Restores) parseCode(actor fsm.Actor, act string, typed []byte) (*backup.Code, error) {
+func (rs *Restores) parseCode(actor model.Actor, act string, typed []byte) (*backup.Code, error) {
 	code, err := backup.ParseCode(typed)
 	if err != nil {
 		rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: act, Object: "node/" + rs.h.Name(), Detail: "malformed recovery code"})
@@ -180,7 +183,7 @@ func (rs *Restores) parseCode(actor fsm.Actor, act string, typed []byte) (*backu
 }
 
 // openKeys is readKeys for an act. It records a recovery code that does not open the backup.
-func (rs *Restores) openKeys(actor fsm.Actor, act string, from io.ReaderAt, size int64, code *backup.Code, slots []string) (backupKeys, error) {
+func (rs *Restores) openKeys(actor model.Actor, act string, from io.ReaderAt, size int64, code *backup.Code, slots []string) (backupKeys, error) {
 	b, err := readKeys(from, size, code, slots)
 	if errors.Is(err, backup.ErrCode) {
 		err = WrongCode{err}
@@ -201,7 +204,7 @@ func (b backupKeys) backupID() string {
 }
 
 // Opened returns the current state of a backup that the actor has opened.
-func (rs *Restores) Opened(actor fsm.Actor, id string) (Opened, error) {
+func (rs *Restores) Opened(actor model.Actor, id string) (Opened, error) {
 	r, err := rs.waiting.find(id, actor, rs.h.Now())
 	if err != nil {
 		return Opened{}, err
@@ -211,12 +214,12 @@ func (rs *Restores) Opened(actor fsm.Actor, id string) (Opened, error) {
 }
 
 // mayRestore checks the permission to restore keys to the slots, or to any slot if none is named. Restore checks it again.
-func (rs *Restores) mayRestore(actor fsm.Actor, slots []string) error {
+func (rs *Restores) mayRestore(actor model.Actor, slots []string) error {
 	if len(slots) == 0 {
-		slots = []string{fsm.AnySlot}
+		slots = []string{model.AnySlot}
 	}
 	for _, slot := range slots {
-		if err := fsm.Authorize(rs.h.State(), actor, rs.h.Name(), fsm.MaySynchronize, slot); err != nil {
+		if err := state.Authorize(rs.h.State(), actor, rs.h.Name(), model.MaySynchronize, slot); err != nil {
 			return err
 		}
 	}
@@ -231,9 +234,9 @@ type backupKeys struct {
 	file     *backup.File
 	lock     hsm.Lock
 	packages []*syncpkg.Package
-	levels   map[string]int             // by slot: security level of the token that the keys were on
-	domains  map[string]fsm.Domain      // by slot
-	under    map[string]fsm.WrappingKey // by slot
+	levels   map[string]int               // by slot: security level of the token that the keys were on
+	domains  map[string]model.Domain      // by slot
+	under    map[string]model.WrappingKey // by slot
 
 	spareCards []spares.File // that came with the request
 }

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -18,16 +20,16 @@ func (m *machine) userKeys(slot string) int {
 	return len(slices.DeleteFunc(keys, func(k hsm.Key) bool { return identity.IsOwn(k.ID) }))
 }
 
-func (m *machine) orderDestruction(slot string, key fsm.Held) {
-	order := fsm.Destruction{Slot: slot, Key: key, By: "account/sam", Time: longAgo}
-	m.state.Destroyed = map[string]fsm.Destruction{order.Name(): order}
+func (m *machine) orderDestruction(slot string, key model.Held) {
+	order := model.Destruction{Slot: slot, Key: key, By: "account/sam", Time: longAgo}
+	m.state.Destroyed = map[string]model.Destruction{order.Name(): order}
 }
 
 func TestOpeningComparesTheKeysAndImportsNone(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, caSlot)
 	m.orderDestruction(caSlot, recordedKey("program"))
-	m.state.Keys[caSlot] = map[string]fsm.Inventory{"node1": {Gone: map[string]fsm.Gone{recordedKey("secret").Fingerprint: {At: longAgo}}}}
+	m.state.Keys[caSlot] = map[string]model.Inventory{"node1": {Gone: map[string]model.Gone{recordedKey("secret").Fingerprint: {At: longAgo}}}}
 	must(m.tokens[caSlot].Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte{2}, Label: "newcomer", Usage: hsm.UseSign}))
 
 	got := map[string]Key{}
@@ -38,14 +40,14 @@ func TestOpeningComparesTheKeysAndImportsNone(t *testing.T) {
 		}
 	}
 
-	checkText(t, "the purpose of the CA key", got["root"].Use, fsm.UseCA)
+	checkText(t, "the purpose of the CA key", got["root"].Use, model.UseCA)
 	checkText(t, "the destroyed key", got["program"].Destroyed, "destroyed on every node by order of sam")
 	checkText(t, "the deleted key", got["secret"].Deleted, "deleted on this node")
 	checkText(t, "the key whose ID is taken", got["web-renamed"].Action, keysync.ActionConflict)
 	if n := m.userKeys(caSlot); n != 1 || len(m.imports) > 0 {
 		t.Errorf("the token has %d keys after %d imports, want only the one that it had", n, len(m.imports))
 	}
-	if audited := sent[*fsm.BeginAct](m); len(audited) != 1 || audited[0].Act != "backup.open" {
+	if audited := sent[*commands.BeginAct](m); len(audited) != 1 || audited[0].Act != "backup.open" {
 		t.Errorf("the audit log got %+v, want that the backup was opened", audited)
 	}
 }
@@ -71,11 +73,11 @@ func TestSlotsToWhichNothingIsRestored(t *testing.T) {
 func TestOfficerOpensOnlyTheirOwnSlots(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, autoSlot, caSlot)
-	m.state.Slots["team"] = fsm.Slot{Label: "team", Isolated: true}
-	m.state.Accounts = map[string]fsm.Account{"cleo": {Name: "cleo", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{autoSlot}}}}}
-	cleo := fsm.Actor{Kind: fsm.ByAccount, Name: "cleo"}.Unreviewed()
+	m.state.Slots["team"] = model.Slot{Label: "team", Isolated: true}
+	m.state.Accounts = map[string]model.Account{"cleo": {Name: "cleo", Roles: []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{autoSlot}}}}}
+	cleo := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "cleo"})
 
-	if _, err := m.openAs(cleo, []byte(recorded().Recovery), caSlot); !errors.Is(err, fsm.Denied) {
+	if _, err := m.openAs(cleo, []byte(recorded().Recovery), caSlot); !errors.Is(err, model.Denied) {
 		t.Errorf("naming another slot: got %v, want it denied", err)
 	}
 
@@ -99,7 +101,7 @@ func TestWrongRecoveryCodeIsAuditedAndCleared(t *testing.T) {
 		if _, wrong := errors.AsType[WrongCode](err); !wrong || !isCleared(code) {
 			t.Errorf("%s: got %v, and the code is now %q", typed, err, code)
 		}
-		if notes := sent[*fsm.RecordNote](m); len(notes) != 1 || notes[0].Act != fsm.NoteWrongToOpen {
+		if notes := sent[*commands.RecordNote](m); len(notes) != 1 || notes[0].Act != model.NoteWrongToOpen {
 			t.Errorf("%s: the audit log got %+v", typed, notes)
 		}
 	}

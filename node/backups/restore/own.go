@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -21,7 +21,7 @@ func (u *Upload) UseOwn(path string) {
 }
 
 // Fits reports whether the node that created a backup has the same identity, tokens and codes in a later state.
-func (c *Contents) Fits(later *fsm.State) bool {
+func (c *Contents) Fits(later *state.State) bool {
 	node := c.Secrets.Node
 	then := c.State
 	changed := func(label string) bool {

@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 )
 
 // followPlan marks the keys of a slot that the restore plan does not take from this backup. then returns the state in the backup.
-func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error), slot Slot) error {
+func followPlan(s *state.State, m backup.Manifest, then func() (*state.State, error), slot Slot) error {
 	if s.Backup.After == nil || m.Cluster.ID != s.Cluster.ID {
 		return nil
 	}
@@ -47,7 +48,7 @@ func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error)
 		_, vanished := s.VanishedKey(slot.Slot, fp)
 		switch {
 		case !ofLostCluster:
-		case vanished && taken.Other(fsm.Held{Class: k.Key.Class, Label: k.Key.Label, ID: k.Key.ID}):
+		case vanished && taken.Other(model.Held{Class: k.Key.Class, Label: k.Key.Label, ID: k.Key.ID}):
 			k.Deleted = "it had vanished before the cluster was lost, and another key has its ID, or a label that they may not share"
 		case !expected && !vanished && m.ID != after.Backup:
 			k.Deleted = "the cluster no longer had it at " + after.Made.UTC().Format(time.RFC3339)
@@ -66,7 +67,7 @@ func followPlan(s *fsm.State, m backup.Manifest, then func() (*fsm.State, error)
 }
 
 // markWeakened marks the keys for which the token of a node is not guarded well enough.
-func markWeakened(s *fsm.State, node string, slot Slot) {
+func markWeakened(s *state.State, node string, slot Slot) {
 	for i, k := range slot.Keys {
 		if fp := k.Key.Fingerprint; k.Action == keysync.ActionImport && s.WeakensKey(slot.Slot, node, fp) {
 			mode := s.Backup.After.Slots[slot.Slot].Keys[fp].Guard
@@ -76,12 +77,12 @@ func markWeakened(s *fsm.State, node string, slot Slot) {
 }
 
 // includes reports whether the history of a state has passed through a backup of its cluster.
-func includes(s *fsm.State, m backup.Manifest) bool {
+func includes(s *state.State, m backup.Manifest) bool {
 	return s.Includes(m.Cluster.Generation, m.Audit.Seq, m.Audit.Hash)
 }
 
 // whereLatest completes a sentence with the backup that has the current names and certificates of a key, if that is known.
-func whereLatest(k fsm.LostKey) string {
+func whereLatest(k model.LostKey) string {
 	_, file, _ := strings.Cut(k.Stored, "/")
 	switch {
 	case k.Uploaded && !k.Latest.Outdated:
@@ -95,7 +96,7 @@ func whereLatest(k fsm.LostKey) string {
 }
 
 // laterState returns a warning if a backup of the lost cluster has accounts or settings that the restored one lacks, or "".
-func laterState(s *fsm.State, m backup.Manifest) string {
+func laterState(s *state.State, m backup.Manifest) string {
 	after := s.Backup.After
 	if !s.Unfinished() || m.Cluster.ID != s.Cluster.ID || m.Cluster.Generation == s.Cluster.Generation || includes(s, m) {
 		return ""

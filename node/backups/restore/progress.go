@@ -11,7 +11,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/rewrap"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -84,7 +85,7 @@ func (p *progress) show(slots []Slot) []Slot {
 
 // importParts starts an import for each part with wanted keys. It returns the jobs, including those of earlier attempts. A part that
 // cannot be imported now does not stop the others.
-func (rs *Restores) importParts(ctx context.Context, caller fsm.Caller, open openBackup, wanted map[slotKey]Key) (jobs []*acts.Job, held slotErrors) {
+func (rs *Restores) importParts(ctx context.Context, caller callers.Caller, open openBackup, wanted map[slotKey]Key) (jobs []*acts.Job, held slotErrors) {
 	open.progress.turn.Lock()
 	defer open.progress.turn.Unlock()
 	last := map[string]*acts.Job{} // by slot
@@ -113,7 +114,7 @@ func (rs *Restores) importParts(ctx context.Context, caller fsm.Caller, open ope
 }
 
 // advance takes one part as far as it can go now: it creates the package if there is none yet, and then starts its import.
-func (rs *Restores) advance(ctx context.Context, caller fsm.Caller, open openBackup, part part, wanted map[slotKey]Key) (s step, err error) {
+func (rs *Restores) advance(ctx context.Context, caller callers.Caller, open openBackup, part part, wanted map[slotKey]Key) (s step, err error) {
 	var keys []string
 	for _, p := range part.bundles {
 		for _, k := range p.Keys {
@@ -128,7 +129,7 @@ func (rs *Restores) advance(ctx context.Context, caller fsm.Caller, open openBac
 			return s, err
 		}
 		if s.digest, err = rs.packRestored(ctx, caller, open, part, wanted); err != nil {
-			if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.NeedsApproval {
+			if e, ok := errors.AsType[*model.Error](err); ok && e.Code == model.NeedsApproval {
 				s.approval = e.Approval
 			}
 			return s, err
@@ -151,7 +152,7 @@ func (rs *Restores) advance(ctx context.Context, caller fsm.Caller, open openBac
 type slotErrors []error
 
 func notRestored(slot string, why error) error {
-	if errors.Is(why, fsm.NeedsApproval) {
+	if errors.Is(why, model.NeedsApproval) {
 		return fmt.Errorf("keys of slot %q are waiting: %w", slot, why)
 	}
 	return fmt.Errorf("keys of slot %q were not restored: %w", slot, why)

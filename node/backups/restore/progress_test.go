@@ -5,7 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestDestroyedKeyComesBackOnlyWithAConfirmation(t *testing.T) {
@@ -22,13 +23,13 @@ func TestDestroyedKeyComesBackOnlyWithAConfirmation(t *testing.T) {
 	if _, err := m.Restore(t.Context(), console, choice); err != nil {
 		t.Fatal(err)
 	}
-	packages := sent[*fsm.RecordPackage](m)
+	packages := sent[*commands.RecordPackage](m)
 	if len(packages) != 1 {
 		t.Fatalf("got %d packages, want 1", len(packages))
 	}
 
 	p := packages[0].Package
-	if !slices.Equal(p.Keys, []string{root}) || !slices.Equal(p.Backup.Destroyed, p.Keys) || p.Backup.Uses[root] != fsm.UseCA {
+	if !slices.Equal(p.Keys, []string{root}) || !slices.Equal(p.Backup.Destroyed, p.Keys) || p.Backup.Uses[root] != model.UseCA {
 		t.Errorf("got a package with %q and %+v, want only the root key, as a destroyed CA key", p.Keys, p.Backup)
 	}
 }
@@ -40,7 +41,7 @@ func TestRepeatedChoiceImportsEachPartOnce(t *testing.T) {
 
 	m.waits = autoSlot
 	jobs, err := m.Restore(t.Context(), console, choice)
-	if !errors.Is(err, fsm.NeedsApproval) || len(jobs) != 1 {
+	if !errors.Is(err, model.NeedsApproval) || len(jobs) != 1 {
 		t.Fatalf("got %d imports and %v, want that the slot which waits does not stop the other", len(jobs), err)
 	}
 	opened, err := m.Opened(console.Actor, choice.ID)
@@ -64,7 +65,7 @@ func TestImportedPartTakesNoFurtherKeys(t *testing.T) {
 	m := newMachine(t, autoSlot, caSlot)
 	id := m.open(autoSlot, caSlot).ID
 	m.waits = autoSlot // keeps the backup open
-	if _, err := m.Restore(t.Context(), console, Choice{ID: id, Keys: []string{"automatic", "root"}}); !errors.Is(err, fsm.NeedsApproval) {
+	if _, err := m.Restore(t.Context(), console, Choice{ID: id, Keys: []string{"automatic", "root"}}); !errors.Is(err, model.NeedsApproval) {
 		t.Fatal(err)
 	}
 

@@ -7,7 +7,8 @@ import (
 	"sync"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -16,14 +17,14 @@ import (
 // purposes finds the purposes of the keys in a backup. No attribute stores a purpose, and the cluster forgets it with the last token
 // that had the key, but the state in the backup has it.
 type purposes struct {
-	now  *fsm.State
-	then func() (*fsm.State, error) // read only where it is needed
+	now  *state.State
+	then func() (*state.State, error) // read only where it is needed
 }
 
-func newPurposes(now *fsm.State, from *backup.File, code *backup.Code) purposes {
-	return purposes{now, sync.OnceValues(func() (*fsm.State, error) {
+func newPurposes(now *state.State, from *backup.File, code *backup.Code) purposes {
+	return purposes{now, sync.OnceValues(func() (*state.State, error) {
 		if !slices.ContainsFunc(from.Manifest.Parts, func(p backup.Part) bool { return p.Kind == backup.KindState }) {
-			return new(fsm.State), nil // the format allows a backup of keys alone
+			return new(state.State), nil // the format allows a backup of keys alone
 		}
 		return readState(from, code)
 	})}
@@ -38,17 +39,17 @@ func (p purposes) add(slot Slot, pkg *syncpkg.Package) error {
 
 	for i, k := range slot.Keys {
 		kind := kinds[k.Key.Fingerprint]
-		if kind == fsm.UseOther && k.Action != keysync.ActionSkip {
+		if kind == model.UseOther && k.Action != keysync.ActionSkip {
 			then, err := p.then()
 			if err != nil {
 				return err
 			}
-			if was := then.KeyKind(slot.Slot, k.Key.Fingerprint); was != fsm.UseEscrow { // only this cluster says which keys open its escrow
+			if was := then.KeyKind(slot.Slot, k.Key.Fingerprint); was != model.UseEscrow { // only this cluster says which keys open its escrow
 				kind = was
 			}
 		}
 
-		if kind != fsm.UseEscrow && k.Action != keysync.ActionSkip { // the key may have become a CA key since, in a slot that was removed
+		if kind != model.UseEscrow && k.Action != keysync.ActionSkip { // the key may have become a CA key since, in a slot that was removed
 			kind = keyforms.StrictestKind(p.now, k.Key.Fingerprint, kind)
 		}
 		slot.Keys[i].Use = kind
@@ -64,12 +65,12 @@ func usesOf(slot string, prints []string, wanted map[slotKey]Key) (kinds []strin
 	for _, fp := range prints {
 		use := wanted[slotKey{slot, fp}].Use
 		found[use] = true
-		if use == fsm.UseCA || use == fsm.UseOCSP {
+		if use == model.UseCA || use == model.UseOCSP {
 			uses[fp] = use
 		}
 	}
 	if len(uses) == 0 {
 		uses = nil
 	}
-	return slices.DeleteFunc(fsm.HeldKinds(), func(kind string) bool { return !found[kind] }), uses
+	return slices.DeleteFunc(model.HeldKinds(), func(kind string) bool { return !found[kind] }), uses
 }

@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -42,14 +43,14 @@ type Around struct {
 	Dir     string          // the node's data directory
 	Modules func() []string // the PKCS#11 modules that respond
 
-	Learn func(backup.Manifest, *fsm.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
+	Learn func(backup.Manifest, *state.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
 
-	TakeCode func(ctx context.Context, caller fsm.Caller, backup string, from slots.Secret, then *fsm.State) error
+	TakeCode func(ctx context.Context, caller callers.Caller, backup string, from slots.Secret, then *state.State) error
 
-	RestoreCertificate func(ctx context.Context, caller fsm.Caller, slot, fingerprint string, chain [][]byte, foreign bool) error
+	RestoreCertificate func(ctx context.Context, caller callers.Caller, slot, fingerprint string, chain [][]byte, foreign bool) error
 
-	Deactivate    func(ctx context.Context, caller fsm.Caller, slot string) error
-	HasKeysToSeal func(s *fsm.State, slot string) bool
+	Deactivate    func(ctx context.Context, caller callers.Caller, slot string) error
+	HasKeysToSeal func(s *state.State, slot string) bool
 }
 
 // Slots are the slots of this node.
@@ -62,7 +63,7 @@ type Sync interface {
 	Here(ctx context.Context, slot string) (hsm.Objects, error)
 	KeepFile(file []byte, auto bool) (coverage.Staged, error)
 	Discard(coverage.Staged) error
-	Import(ctx context.Context, caller fsm.Caller, digest string) (*acts.Job, error)
+	Import(ctx context.Context, caller callers.Caller, digest string) (*acts.Job, error)
 }
 
 // Peers are the other nodes.

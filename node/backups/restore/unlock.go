@@ -8,14 +8,15 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // An Unlocking is a use of a backup key for the domain of a slot.
 type Unlocking struct {
-	Caller fsm.Caller
+	Caller callers.Caller
 	Slot   string
 	Lock   hsm.Lock
 	Code   *backup.Code // needed only during Unlock
@@ -41,8 +42,9 @@ func (rs *Restores) Unlock(ctx context.Context, u Unlocking) (*Opened, error) {
 }
 
 // WrongCode records a recovery code that is wrong for the domain of a slot, and returns the refusal.
-func (rs *Restores) WrongCode(actor fsm.Actor, slot, why string) error {
-	rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToOpen, Object: "slot/" + slot, Detail: "wrong recovery code for its key domain"})
+func (rs *Restores) WrongCode(actor model.Actor, slot, why string) error {
+	rs.h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: model.NoteWrongToOpen, Object: "slot/" + slot,
+		Detail: "wrong recovery code for its key domain"})
 	return RefuseCode(why)
 }
 
@@ -53,9 +55,9 @@ func (rs *Restores) unlockWithCards(ctx context.Context, u Unlocking) (*Opened, 
 	s := rs.h.State()
 	now := rs.h.Now().UTC()
 	r := openBackup{actor: u.Caller.Actor, progress: &progress{steps: map[string]step{}},
-		view: Opened{ID: fsm.NewID(), Until: now.Add(openBackupLife), Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now, Slots: []Slot{}}}
+		view: Opened{ID: model.NewID(), Until: now.Add(openBackupLife), Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now, Slots: []Slot{}}}
 	request := card.Request{Until: r.view.Until, Domain: u.Slot, Backup: &card.Backup{Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now}}
-	by := cardAsker{u.Caller, fsm.MayManageSlots, "slot/" + u.Slot, "for the key domain of slot " + u.Slot}
+	by := cardAsker{u.Caller, model.MayManageSlots, "slot/" + u.Slot, "for the key domain of slot " + u.Slot}
 	var err error
 	if r.cards, err = rs.collect(ctx, by, u.Lock, nil, request, holderNames(u.Lock, s.Backup)); err != nil {
 		return nil, err

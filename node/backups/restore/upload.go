@@ -17,6 +17,8 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/backups"
@@ -73,8 +75,8 @@ type ClusterView struct {
 	Obstacle string    `json:"obstacle,omitempty"` // why it cannot be restored here
 	Approval *Approval `json:"approval,omitempty"` // the approval that the policy on accounts requires
 
-	Restorers fsm.Restorers `json:"restorers,omitzero"`        // who has to take part, under all policies
-	Clients   []string      `json:"signing_clients,omitempty"` // they come back suspended
+	Restorers model.Restorers `json:"restorers,omitzero"`        // who has to take part, under all policies
+	Clients   []string        `json:"signing_clients,omitempty"` // they come back suspended
 
 	Rehearsal bool `json:"rehearsal,omitempty"` // the view is for a rehearsal, which has other obstacles
 }
@@ -293,11 +295,11 @@ func (u *Upload) Current() (ClusterView, bool) {
 // Contents holds the parts of a backup that the recovery code has verified.
 type Contents struct {
 	From    *backup.File
-	State   *fsm.State
+	State   *state.State
 	Secrets backups.Secrets // of the node that created Own
 	Own     *backup.File    // From, unless UseOwn has named another; its parts cannot be read
 	Code    *backup.Code
-	Keys    []fsm.FoundKey // which backups have the keys
+	Keys    []model.FoundKey // which backups have the keys
 
 	Decided func() // discards the upload once the node is committed to it
 }
@@ -337,13 +339,13 @@ func unlock(from *backup.File, typed []byte) (*Contents, error) {
 }
 
 // readState reads the state of the cluster in a backup.
-func readState(from *backup.File, code *backup.Code) (s *fsm.State, err error) {
+func readState(from *backup.File, code *backup.Code) (s *state.State, err error) {
 	err = readPart(from, backup.KindState, code, func(r io.Reader) error {
 		z, err := gzip.NewReader(r)
 		if err != nil {
 			return err
 		}
-		if s, err = fsm.ReadBackup(z); err != nil {
+		if s, err = state.ReadBackup(z); err != nil {
 			return err
 		}
 		return z.Close()
@@ -418,7 +420,7 @@ func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (Clus
 		v.Approval = &Approval{p.Needs, p.Role}
 	}
 
-	v.Restorers = c.State.Restorers(nil)
+	v.Restorers = fsm.Restorers(c.State, nil)
 	v.Clients = slices.Sorted(maps.Keys(c.State.SigningClients))
 	v.Rehearsal = rehearsal
 	if !rehearsal && !c.State.IsRehearsal() {
@@ -436,7 +438,7 @@ func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (Clus
 }
 
 // checkRestorers checks the restorers' passwords against the backup, and that they can finish the restore.
-func checkRestorers(ctx context.Context, s *fsm.State, restorers []Credentials) ([]string, error) {
+func checkRestorers(ctx context.Context, s *state.State, restorers []Credentials) ([]string, error) {
 	open := []string{}
 	for _, p := range restorers {
 		a, known := s.Accounts[p.Name]
@@ -455,7 +457,7 @@ func checkRestorers(ctx context.Context, s *fsm.State, restorers []Credentials) 
 		}
 	}
 
-	if why := s.CheckRestorers(open); why != nil {
+	if why := fsm.CheckRestorers(s, open); why != nil {
 		return nil, acts.Refuse("%v", why) // invalid input, not a denial of access to the page
 	}
 	return open, nil

@@ -20,7 +20,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/backups"
@@ -36,25 +37,25 @@ const (
 )
 
 // lostCluster returns a cluster of node1, with the security officer sam and others. The node has no address, so it is not probed.
-func lostCluster() *fsm.State {
+func lostCluster() *state.State {
 	const memory = 64 // KiB
 	salt := make([]byte, 16)
 	encode := base64.RawStdEncoding.EncodeToString
 	hash := fmt.Sprintf("$argon2id$v=19$m=%d,t=1,p=1$%s$%s", memory, encode(salt), encode(argon2.IDKey([]byte(password), salt, 1, memory, 1, 32)))
-	officer := []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}
+	officer := []model.RoleGrant{{Role: model.SecurityOfficer}}
 
 	s := statetest.New(1, 1, 0, longAgo)
-	s.Accounts = map[string]fsm.Account{
+	s.Accounts = map[string]model.Account{
 		"sam":      {Name: "sam", Hash: hash, Roles: officer},
 		"newcomer": {Name: "newcomer", Hash: hash, Roles: officer, MustChange: true},
 		"retired":  {Name: "retired", Hash: hash, Roles: officer, Disabled: true},
-		"auditor":  {Name: "auditor", Hash: hash, Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}},
+		"auditor":  {Name: "auditor", Hash: hash, Roles: []model.RoleGrant{{Role: model.Auditor}}},
 	}
 	return s
 }
 
 // backupOf returns a backup of node1 without keys.
-func backupOf(t *testing.T, s *fsm.State) []byte {
+func backupOf(t *testing.T, s *state.State) []byte {
 	t.Helper()
 	code := must(backup.ParseCode([]byte(recoveryCode)))
 	key := must(ecdsa.GenerateKey(elliptic.P521(), rand.Reader))
@@ -113,12 +114,12 @@ func as(names ...string) (who []Credentials) {
 func TestWhoCanRestoreACluster(t *testing.T) {
 	t.Parallel()
 	twoPeople := lostCluster()
-	twoPeople.Accounts["ann"] = fsm.Account{Name: "ann", Hash: twoPeople.Accounts["sam"].Hash, Roles: twoPeople.Accounts["sam"].Roles}
-	twoPeople.Policies = map[string]fsm.Policy{"account.put": {Act: "account.put", Needs: 1, Role: fsm.SecurityOfficer}}
+	twoPeople.Accounts["ann"] = model.Account{Name: "ann", Hash: twoPeople.Accounts["sam"].Hash, Roles: twoPeople.Accounts["sam"].Roles}
+	twoPeople.Policies = map[string]model.Policy{"account.put": {Act: "account.put", Needs: 1, Role: model.SecurityOfficer}}
 
 	for _, c := range []struct {
 		name  string
-		state *fsm.State
+		state *state.State
 		who   []Credentials
 		want  string
 	}{
@@ -170,7 +171,7 @@ func TestRefusedRestoreCommitsAndKeepsNothing(t *testing.T) {
 	t.Parallel()
 	usual := backupOf(t, lostCluster())
 	running := lostCluster()
-	running.Nodes["node2"] = fsm.Node{Name: "node2", PeerAddress: startSealedNode(t, running.Cluster.ID)}
+	running.Nodes["node2"] = model.Node{Name: "node2", PeerAddress: startSealedNode(t, running.Cluster.ID)}
 
 	for _, c := range []struct {
 		name   string

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,7 +20,7 @@ import (
 func underWrappingKey(p *syncpkg.Package) bool { return p.Content.Scheme == syncpkg.SchemeOwner }
 
 // wrappingKeysIn returns the wrapping keys that the keys of a backup need, by slot.
-func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package) (map[string]fsm.WrappingKey, error) {
+func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Package) (map[string]model.WrappingKey, error) {
 	if !slices.ContainsFunc(packages, underWrappingKey) {
 		return nil, nil
 	}
@@ -30,7 +30,7 @@ func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Pa
 		return nil, err
 	}
 
-	keys := map[string]fsm.WrappingKey{}
+	keys := map[string]model.WrappingKey{}
 	for _, p := range packages {
 		slot := p.Head.Header.Slot
 		if underWrappingKey(p) {
@@ -44,12 +44,12 @@ func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Pa
 }
 
 // checkWrappingKey refuses a token that does not open the test key in a backup.
-func (rs *Restores) checkWrappingKey(ctx context.Context, slot string, k fsm.WrappingKey) error {
+func (rs *Restores) checkWrappingKey(ctx context.Context, slot string, k model.WrappingKey) error {
 	token, err := rs.around.Slots.Token(slot)
 	if err == nil {
 		_, err = token.TestWrappingKey(ctx, coverage.TestKey(k))
 	}
-	named := func(known fsm.WrappingKey) bool { return known.Name == k.Name }
+	named := func(known model.WrappingKey) bool { return known.Name == k.Name }
 	// The slot must name the wrapping key, so that its holders are listed with the keys.
 	if err == nil && !slices.ContainsFunc(rs.h.State().Slots[slot].WrappingKeys, named) {
 		err = errors.New(`choose it for the slot first ("keyferry slots wrapping-key")`)

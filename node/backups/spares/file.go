@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // This file has the small file that is kept with a spare card.
@@ -32,13 +33,13 @@ type File struct {
 }
 
 // FileOf returns the file of a card. There is none if no share was copied to it.
-func FileOf(s *fsm.State, k fsm.BackupCard) (File, bool) {
+func FileOf(s *state.State, k model.BackupCard) (File, bool) {
 	shares := Of(Usable(s.Backup), k.Point)
 	return File{Format: format, About: about, Cluster: s.Cluster.Name, Holder: k.Holder, Shares: shares}, len(shares) > 0
 }
 
 // Card returns the check value of the spare.
-func (f File) Card() string { return fsm.CardCheck(f.Shares[0].Point) }
+func (f File) Card() string { return model.CardCheck(f.Shares[0].Point) }
 
 // Name returns the name under which the file is downloaded.
 func (f File) Name() string {
@@ -52,7 +53,7 @@ func (f File) Encode() ([]byte, error) {
 }
 
 // Check refuses the file of a card that the cluster has removed.
-func (f File) Check(b fsm.Backup) error {
+func (f File) Check(b model.Backup) error {
 	if Removed(b, f.Shares[0].Point) {
 		return fmt.Errorf("the spare card %s was removed or reported lost, so its file is not used: continue without the file. "+
 			"If the card is needed, a security officer first chooses it for backups again", f.Card())

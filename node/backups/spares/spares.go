@@ -7,7 +7,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -129,7 +129,7 @@ func Held(lock hsm.Lock, point []byte) (number int, held bool) {
 // Checks returns the check values of the cards that open a share, after the first.
 func Checks(s hsm.Share) (checks []string) {
 	for _, h := range s.Holders[1:] {
-		if check := fsm.CardCheck(h.Point); !slices.Contains(checks, check) {
+		if check := model.CardCheck(h.Point); !slices.Contains(checks, check) {
 			checks = append(checks, check)
 		}
 	}
@@ -137,15 +137,15 @@ func Checks(s hsm.Share) (checks []string) {
 }
 
 // Removed reports whether a card was reported lost, or has opened new backups and no longer does.
-func Removed(b fsm.Backup, point []byte) bool {
-	is := func(k fsm.BackupCard) bool { return bytes.Equal(k.Point, point) }
-	lost := slices.ContainsFunc(b.Cards.Known, func(k fsm.BackupCard) bool { return is(k) && k.Lost })
-	chosen := slices.ContainsFunc(b.Earlier, func(e fsm.EarlierKey) bool { return slices.ContainsFunc(e.Cards, is) })
+func Removed(b model.Backup, point []byte) bool {
+	is := func(k model.BackupCard) bool { return bytes.Equal(k.Point, point) }
+	lost := slices.ContainsFunc(b.Cards.Known, func(k model.BackupCard) bool { return is(k) && k.Lost })
+	chosen := slices.ContainsFunc(b.Earlier, func(e model.EarlierKey) bool { return slices.ContainsFunc(e.Cards, is) })
 	return lost || (chosen && !b.Cards.InUse(point))
 }
 
 // Usable returns the shares in the state and then the others, without those of removed cards.
-func Usable(b fsm.Backup, others ...[]Share) []Share {
+func Usable(b model.Backup, others ...[]Share) []Share {
 	all := append(In(b.Cards.Lock), slices.Concat(others...)...)
 	return slices.DeleteFunc(all, func(s Share) bool { return Removed(b, s.Point) })
 }

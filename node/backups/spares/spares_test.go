@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -101,24 +101,24 @@ func TestEncodedLockStaysReadable(t *testing.T) {
 
 func TestRemovedSpareIsNotUsed(t *testing.T) {
 	share := NewShare(point(), 0, holder(point()))
-	registered := fsm.BackupCard{Point: share.Point}
-	chosen := fsm.BackupCard{Point: share.Point, Share: 1}
-	lost := fsm.BackupCard{Point: share.Point, Share: 1, Lost: true}
-	before := []fsm.EarlierKey{{Cards: []fsm.BackupCard{chosen}}}
+	registered := model.BackupCard{Point: share.Point}
+	chosen := model.BackupCard{Point: share.Point, Share: 1}
+	lost := model.BackupCard{Point: share.Point, Share: 1, Lost: true}
+	before := []model.EarlierKey{{Cards: []model.BackupCard{chosen}}}
 	for _, c := range []struct {
 		name    string
-		known   []fsm.BackupCard
-		earlier []fsm.EarlierKey
+		known   []model.BackupCard
+		earlier []model.EarlierKey
 		usable  bool
 	}{
 		{"the state is older than the spare", nil, nil, true},
-		{"the state is older than the copy", []fsm.BackupCard{registered}, nil, true},
-		{"in use", []fsm.BackupCard{chosen}, before, true},
-		{"lost", []fsm.BackupCard{lost}, nil, false},
-		{"no longer chosen", []fsm.BackupCard{registered}, before, false},
+		{"the state is older than the copy", []model.BackupCard{registered}, nil, true},
+		{"in use", []model.BackupCard{chosen}, before, true},
+		{"lost", []model.BackupCard{lost}, nil, false},
+		{"no longer chosen", []model.BackupCard{registered}, before, false},
 		{"removed", nil, before, false},
 	} {
-		b := fsm.Backup{Cards: fsm.BackupCards{Known: c.known}, Earlier: c.earlier}
+		b := model.Backup{Cards: model.BackupCards{Known: c.known}, Earlier: c.earlier}
 		refused := File{Shares: []Share{share}}.Check(b)
 		if usable := len(Usable(b, []Share{share})) == 1; usable != c.usable || (refused == nil) != c.usable {
 			t.Errorf("%s: usable is %t, and its file: %v", c.name, usable, refused)

@@ -10,7 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Lasts is how long a file counts after it was found. A destination may not allow deleting it, and a cluster that still runs adds more.
@@ -18,16 +19,16 @@ const Lasts = 30 * 24 * time.Hour
 
 // A Backup is a verified backup of another cluster with the same ID.
 type Backup struct {
-	Name  string          `json:"name"` // of the file
-	Point fsm.BackupPoint `json:"point"`
-	Found time.Time       `json:"found"`
+	Name  string            `json:"name"` // of the file
+	Point model.BackupPoint `json:"point"`
+	Found time.Time         `json:"found"`
 }
 
 // A Record is what a node remembers about one destination.
 type Record struct {
 	Address string `json:"address"`
 	Cluster string `json:"cluster"` // the ID
-	Era     string `json:"era"`     // see fsm.State.Era
+	Era     string `json:"era"`     // see state.State.Era
 
 	// The state from which the record was begun.
 	Generation string `json:"generation"`
@@ -38,7 +39,7 @@ type Record struct {
 }
 
 // Foreign reports whether a backup with the cluster's ID is neither signed by a member, nor part of the history of s.
-func Foreign(s *fsm.State, p fsm.BackupPoint) bool {
+func Foreign(s *state.State, p model.BackupPoint) bool {
 	for _, n := range s.Nodes {
 		if n.Had(p.Key) {
 			return false
@@ -48,13 +49,13 @@ func Foreign(s *fsm.State, p fsm.BackupPoint) bool {
 }
 
 // Ahead reports whether the record is from a later state than s, as on a node that has not read its log yet.
-func (r Record) Ahead(s *fsm.State) bool {
+func (r Record) Ahead(s *state.State) bool {
 	return s.Cluster.ID == "" || (r.Cluster == s.Cluster.ID && r.Generation == s.Cluster.Generation && r.Index > s.Index)
 }
 
 // For returns the record for a listing of the destination. That is a new one if the destination, the cluster or its era has changed.
 // unexplained names the listed files that are not known to be part of the history.
-func (r Record) For(s *fsm.State, address string, unexplained []string) Record {
+func (r Record) For(s *state.State, address string, unexplained []string) Record {
 	if r.Address == address && r.Cluster == s.Cluster.ID && r.Era == s.Era() {
 		return r
 	}
@@ -74,13 +75,13 @@ func (r Record) Knows(name string) bool {
 
 // Current returns the backups that count now, the furthest in their history first. Without a majority, s may only be behind, and lack
 // both a new member and its entries.
-func (r Record) Current(s *fsm.State, majority bool, now time.Time) []Backup {
+func (r Record) Current(s *state.State, majority bool, now time.Time) []Backup {
 	if r.Cluster != s.Cluster.ID || s.IsRehearsal() {
 		return nil
 	}
 
 	list := slices.DeleteFunc(slices.Clone(r.Found), func(b Backup) bool {
-		behind := !majority && b.Point.Generation == s.Cluster.Generation && b.Point.Seq > fsm.LastAuditSeq(s)
+		behind := !majority && b.Point.Generation == s.Cluster.Generation && b.Point.Seq > state.LastAuditSeq(s)
 		return behind || now.Sub(b.Found) > Lasts || !Foreign(s, b.Point)
 	})
 	slices.SortFunc(list, func(a, b Backup) int {

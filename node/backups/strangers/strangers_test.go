@@ -4,20 +4,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
-func cluster() *fsm.State {
-	return &fsm.State{Index: 9, Cluster: fsm.Info{ID: "id"}, Audit: []fsm.Entry{{Seq: 1, Hash: "one"}, {Seq: 2, Hash: "two"}},
-		Nodes: map[string]fsm.Node{"node1": {Key: "new", Past: []fsm.PastIdentity{{Key: "old"}}}}}
+func cluster() *state.State {
+	return &state.State{Index: 9, Cluster: model.Info{ID: "id"}, Audit: []model.Entry{{Seq: 1, Hash: "one"}, {Seq: 2, Hash: "two"}},
+		Nodes: map[string]model.Node{"node1": {Key: "new", Past: []model.PastIdentity{{Key: "old"}}}}}
 }
 
 func TestWhichBackupsCount(t *testing.T) {
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
-	copied := fsm.BackupPoint{Key: "other", Generation: "copy", Seq: 2, Hash: "forked"}
+	copied := model.BackupPoint{Key: "other", Generation: "copy", Seq: 2, Hash: "forked"}
 	for _, c := range []struct {
 		name     string
-		point    fsm.BackupPoint
+		point    model.BackupPoint
 		age      time.Duration
 		majority bool
 		counts   bool
@@ -25,10 +26,10 @@ func TestWhichBackupsCount(t *testing.T) {
 		{"a restored copy", copied, 0, true, true},
 		{"a restored copy, without a majority", copied, 0, false, true},
 		{"found long ago", copied, 2 * Lasts, true, false},
-		{"a member's earlier key", fsm.BackupPoint{Key: "old", Seq: 3}, 0, true, false},
-		{"a removed node", fsm.BackupPoint{Key: "other", Seq: 1, Hash: "one"}, 0, true, false},
-		{"a new node of cloned machines", fsm.BackupPoint{Key: "other", Seq: 3}, 0, true, true},
-		{"a new node that this one may have missed", fsm.BackupPoint{Key: "other", Seq: 3}, 0, false, false},
+		{"a member's earlier key", model.BackupPoint{Key: "old", Seq: 3}, 0, true, false},
+		{"a removed node", model.BackupPoint{Key: "other", Seq: 1, Hash: "one"}, 0, true, false},
+		{"a new node of cloned machines", model.BackupPoint{Key: "other", Seq: 3}, 0, true, true},
+		{"a new node that this one may have missed", model.BackupPoint{Key: "other", Seq: 3}, 0, false, false},
 	} {
 		r := Record{Cluster: "id", Found: []Backup{{Point: c.point, Found: now.Add(-c.age)}}}
 		if got := r.Current(cluster(), c.majority, now); (len(got) == 1) != c.counts {
@@ -37,7 +38,7 @@ func TestWhichBackupsCount(t *testing.T) {
 	}
 
 	s := cluster()
-	s.Backup.After = &fsm.Restored{Rehearsal: true}
+	s.Backup.After = &model.Restored{Rehearsal: true}
 	if got := (Record{Cluster: "id", Found: []Backup{{Point: copied, Found: now}}}).Current(s, true, now); len(got) > 0 {
 		t.Errorf("a rehearsal: %v", got)
 	}

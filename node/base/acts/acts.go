@@ -12,7 +12,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -21,7 +26,7 @@ type Recorder struct {
 	h *Host
 
 	mu  sync.Mutex
-	own map[string]*fsm.EndAct // acts of this process whose end the cluster may not know; nil while running
+	own map[string]*commands.EndAct // acts of this process whose end the cluster may not know; nil while running
 
 	reported map[string]bool // by object: the slots whose tokens the cluster knows; see names.go
 
@@ -29,35 +34,35 @@ type Recorder struct {
 }
 
 func newRecorder(h *Host) *Recorder {
-	return &Recorder{h: h, own: map[string]*fsm.EndAct{}, reported: map[string]bool{}}
+	return &Recorder{h: h, own: map[string]*commands.EndAct{}, reported: map[string]bool{}}
 }
 
 // An Act is an audited action. The audit log shows its name and object.
 type Act struct {
-	Caller     fsm.Caller
-	Permission fsm.Permission
+	Caller     callers.Caller
+	Permission model.Permission
 	Name       string // "slot.activate"
 	Object     string // "slot/payments"
 	Detail     string
 
-	Kinds  []string   // the kinds of its keys, which the slot's purpose must allow
-	Key    fsm.ActKey // the key that gets a certificate, or goes into escrow
-	Signer string     // the slot of the signing CA key, unless the key signs itself
-	Escrow string     // fingerprint of the master escrow key for which it wraps a key
+	Kinds  []string     // the kinds of its keys, which the slot's purpose must allow
+	Key    model.ActKey // the key that gets a certificate, or goes into escrow
+	Signer string       // the slot of the signing CA key, unless the key signs itself
+	Escrow string       // fingerprint of the master escrow key for which it wraps a key
 
-	Renamed fsm.KeyNames // the new names of a key
-	Last    bool         // see fsm.BeginAct
-	Package string       // likewise
-	Offline []string     // likewise
+	Renamed model.KeyNames // the new names of a key
+	Last    bool           // see commands.BeginAct
+	Package string         // likewise
+	Offline []string       // likewise
 
 	Unabridged bool   // approvers must be able to read all of Detail, and the audit log gets more than one line of it
 	Outcome    string // the detail of the success record; unlike Detail, approvals do not cover it
 
-	Claims    []string      // see fsm.BeginAct
+	Claims    []string      // see commands.BeginAct
 	Reserves  []string      // likewise
 	OutcomeOf func() string // replaces an Outcome that is known only after the success
 
-	Scope   fsm.Scope     // further slots and keys for the audit log
+	Scope   model.Scope   // further slots and keys for the audit log
 	Creates func() string // returns the fingerprint of its new key, after the success
 }
 
@@ -104,18 +109,18 @@ func Refusing(err error) error { return refusal{err} }
 
 // AskFor requests approval, if a policy requires it, for an act that a job is about to begin, so that the requester learns of
 // it at once. begin must equal the later record, except for its ID.
-func (a *Recorder) AskFor(ctx context.Context, caller fsm.Caller, begin *fsm.BeginAct) error {
-	begin.ID = fsm.NewID()
+func (a *Recorder) AskFor(ctx context.Context, caller callers.Caller, begin *commands.BeginAct) error {
+	begin.ID = model.NewID()
 	return a.h.Cluster.Ask(ctx, begin, caller)
 }
 
 // Begin returns the first record of an act.
-func (a Act) Begin(id string) *fsm.BeginAct {
-	begin := &fsm.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
-		Kinds: fsm.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package,
-		Claims: fsm.ListOf(a.Claims...), Reserves: fsm.ListOf(a.Reserves...), Scope: a.Scope, Offline: fsm.ListOf(a.Offline...)}
+func (a Act) Begin(id string) *commands.BeginAct {
+	begin := &commands.BeginAct{ID: id, Act: a.Name, Object: a.Object, Detail: Line(a.Detail), Permission: a.Permission, Slot: a.slot(),
+		Kinds: model.ListOf(a.Kinds...), Signer: a.Signer, Escrow: a.Escrow, Renamed: a.Renamed, Last: a.Last, Package: a.Package,
+		Claims: model.ListOf(a.Claims...), Reserves: model.ListOf(a.Reserves...), Scope: a.Scope, Offline: model.ListOf(a.Offline...)}
 	if a.Key.Fingerprint != "" {
-		begin.Keys = fsm.ListOf(a.Key)
+		begin.Keys = model.ListOf(a.Key)
 	}
 	if begin.Detail != a.Detail {
 		begin.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(a.Detail)))
@@ -138,21 +143,21 @@ func (a *Recorder) Do(ctx context.Context, act Act, f func() error) error {
 
 // needsApproval reports whether an act needs approval, under its own policy or because of its effects.
 func (a *Recorder) needsApproval(act Act) bool {
-	return a.h.State().NeedsApproval(act.Begin(""), act.Caller.Actor, a.h.Name(), time.Now())
+	return fsm.NeedsApproval(a.h.State(), act.Begin(""), act.Caller.Actor, a.h.Name(), time.Now())
 }
 
 // DoAs is Do for an act with a prepared first record. Fields that a member's program does not know are omitted.
-func (a *Recorder) DoAs(ctx context.Context, caller fsm.Caller, begin *fsm.BeginAct, f func() error) error {
+func (a *Recorder) DoAs(ctx context.Context, caller callers.Caller, begin *commands.BeginAct, f func() error) error {
 	return a.DoWithOutcome(ctx, caller, begin, func() string { return "" }, f)
 }
 
 // DoWithOutcome is DoAs for an act whose success record has a detail. outcome is called once f has succeeded.
-func (a *Recorder) DoWithOutcome(ctx context.Context, caller fsm.Caller, begin *fsm.BeginAct, outcome func() string, f func() error) error {
+func (a *Recorder) DoWithOutcome(ctx context.Context, caller callers.Caller, begin *commands.BeginAct, outcome func() string, f func() error) error {
 	return a.Run(ctx, caller, begin, Act{OutcomeOf: outcome}.outcome, f)
 }
 
 // Run is DoWithOutcome for an act that may create a key.
-func (a *Recorder) Run(ctx context.Context, caller fsm.Caller, begin *fsm.BeginAct, outcome func() Outcome, f func() error) error {
+func (a *Recorder) Run(ctx context.Context, caller callers.Caller, begin *commands.BeginAct, outcome func() Outcome, f func() error) error {
 	if err := a.h.Member(); err != nil {
 		return err
 	}
@@ -160,12 +165,12 @@ func (a *Recorder) Run(ctx context.Context, caller fsm.Caller, begin *fsm.BeginA
 	id := a.begin()
 	begin.ID = id
 
-	// After fsm.Behind the act is recorded, and this node sees that a moment later.
-	if _, err := a.h.Cluster.Apply(ctx, begin, caller); err != nil && !errors.Is(err, fsm.Behind) {
-		if errors.Is(err, fsm.Uncertain) { // only the record is uncertain
-			err = &fsm.Error{Code: fsm.NoLeader, Message: "the cluster lost its leader while the action was being recorded: try again"}
+	// After model.Behind the act is recorded, and this node sees that a moment later.
+	if _, err := a.h.Cluster.Apply(ctx, begin, caller); err != nil && !errors.Is(err, model.Behind) {
+		if errors.Is(err, model.Uncertain) { // only the record is uncertain
+			err = &model.Error{Code: model.NoLeader, Message: "the cluster lost its leader while the action was being recorded: try again"}
 		}
-		if !errors.Is(err, fsm.NeedsApproval) { // that error says it already
+		if !errors.Is(err, model.NeedsApproval) { // that error says it already
 			err = fmt.Errorf("nothing was done: %w", err)
 		}
 		a.ended(id, Outcome{}, Refusing(err)) // the first record may be in the log anyway, and a refusal returns its approval
@@ -186,16 +191,16 @@ func (a *Recorder) Run(ctx context.Context, caller fsm.Caller, begin *fsm.BeginA
 
 // checkCurrent refuses an act that claims or reserves names if this node's state does not show the act yet. The node is then behind, and may
 // not know what the previous act with the same claims has changed.
-func (a *Recorder) checkCurrent(begin *fsm.BeginAct) error {
+func (a *Recorder) checkCurrent(begin *commands.BeginAct) error {
 	if _, seen := a.h.State().Acts[begin.ID]; seen || len(begin.Claims.Items())+len(begin.Reserves.Items()) == 0 {
 		return nil
 	}
-	return Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was done, because " + a.h.Name() + " is behind the other nodes: try again"})
+	return Refusing(&model.Error{Code: model.Changed, Message: "nothing was done, because " + a.h.Name() + " is behind the other nodes: try again"})
 }
 
 // begin registers a running act and returns its ID.
 func (a *Recorder) begin() (id string) {
-	id = fsm.NewID()
+	id = model.NewID()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.own[id] = nil
@@ -203,8 +208,8 @@ func (a *Recorder) begin() (id string) {
 }
 
 // ended remembers the result of an act until the cluster has it.
-func (a *Recorder) ended(id string, outcome Outcome, err error) *fsm.EndAct {
-	end := &fsm.EndAct{ID: id, Result: resultOf(err), Detail: Line(outcome.Detail), Key: outcome.Key}
+func (a *Recorder) ended(id string, outcome Outcome, err error) *commands.EndAct {
+	end := &commands.EndAct{ID: id, Result: resultOf(err), Detail: Line(outcome.Detail), Key: outcome.Key}
 	if err != nil {
 		end.Detail = Line(err.Error())
 	}
@@ -215,17 +220,17 @@ func (a *Recorder) ended(id string, outcome Outcome, err error) *fsm.EndAct {
 }
 
 // end records how an act ended. A record that cannot be made now waits in the outbox.
-func (a *Recorder) end(id string, actor fsm.Actor, outcome Outcome, err error) {
+func (a *Recorder) end(id string, actor model.Actor, outcome Outcome, err error) {
 	w := outboxRecord{End: a.ended(id, outcome, err), Actor: actor}
 	s := a.h.State()
-	if w.End.Result != fsm.Refused && s.ReservesNames(s.Acts[id]) && a.lacksReport(s.Acts[id].Object) {
+	if w.End.Result != model.Refused && s.ReservesNames(s.Acts[id]) && a.lacksReport(s.Acts[id].Object) {
 		a.enqueue(w)
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, fsm.NotFound) {
+	if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, model.NotFound) {
 		a.awaitReport(a.h.State().Acts[id])
 		a.enqueue(w)
 	}
@@ -234,11 +239,11 @@ func (a *Recorder) end(id string, actor fsm.Actor, outcome Outcome, err error) {
 func resultOf(err error) string {
 	switch {
 	case err == nil:
-		return fsm.Done
+		return model.Done
 	case IsRefusal(err):
-		return fsm.Refused
+		return model.Refused
 	}
-	return fsm.Failed
+	return model.Failed
 }
 
 // DoLocally is Do for acts that must work without a quorum, such as opening a slot. Without one, the act is authorized
@@ -256,7 +261,7 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 		ran = true
 		return f()
 	})
-	if ran || !errors.Is(err, fsm.NoLeader) || ctx.Err() != nil || a.h.Cluster.Status().Quorum {
+	if ran || !errors.Is(err, model.NoLeader) || ctx.Err() != nil || a.h.Cluster.Status().Quorum {
 		return err
 	}
 
@@ -272,23 +277,23 @@ func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
 	if err := a.h.State().CheckAPIToken(act.Caller.Actor, a.h.Now()); err != nil {
 		return err
 	}
-	if err := fsm.Authorize(a.h.State(), act.Caller.Actor, a.h.Name(), act.Permission, act.slot()); err != nil {
+	if err := state.Authorize(a.h.State(), act.Caller.Actor, a.h.Name(), act.Permission, act.slot()); err != nil {
 		return err
 	}
 
-	if err := a.h.State().CheckUses(act.Begin(""), act.Caller.Actor); err != nil {
+	if err := rules.CheckUses(a.h.State(), act.Begin(""), act.Caller.Actor); err != nil {
 		return err
 	}
 	if a.needsApproval(act) {
 		return Refuse("this needs approval, which is not possible while the cluster has no majority: wait until it has")
 	}
-	if err := a.h.State().Review(ctx, act.Begin(""), act.Caller); err != nil {
+	if err := act.Caller.Review(ctx, a.h.State(), act.Begin("")); err != nil {
 		return err
 	}
 
 	began := time.Now().UTC().Format(time.RFC3339)
 	id := a.begin()
-	begin := &fsm.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: fsm.ListOf(act.Kinds...),
+	begin := &commands.BeginAct{ID: id, Act: act.Name, Object: act.Object, Permission: act.Permission, Slot: act.slot(), Kinds: model.ListOf(act.Kinds...),
 		Detail: Line("begun at " + began + " without a quorum; " + act.Detail), Scope: act.Scope}
 
 	if err := a.enqueue(outboxRecord{Begin: begin, Actor: act.Caller.Actor}); err != nil {
@@ -305,16 +310,16 @@ func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
 // Note records an event that changes no replicated state, such as a login or the arrival of a share. act is one of
 // cluster.Note...; object and detail must hold no secret. If the cluster cannot accept the note now, it waits in the outbox,
 // with its time. An error means that the note is invalid or cannot be stored.
-func (a *Recorder) Note(ctx context.Context, actor fsm.Actor, act, object, result, detail string) error {
-	n := &fsm.RecordNote{Actor: actor, Act: act, Object: Line(object), Result: result, Detail: Line(detail)}
+func (a *Recorder) Note(ctx context.Context, actor model.Actor, act, object, result, detail string) error {
+	n := &commands.RecordNote{Actor: actor, Act: act, Object: Line(object), Result: result, Detail: Line(detail)}
 	at := time.Now().UTC()
-	var err error = fsm.NoLeader
+	var err error = model.NoLeader
 	if a.h.Cluster.Status().Quorum && a.h.Removed().IsZero() { // a removed node briefly still sees the leader
-		if _, err = a.h.Cluster.Apply(ctx, n, a.h.Self()); err == nil || errors.Is(err, fsm.Behind) {
+		if _, err = a.h.Cluster.Apply(ctx, n, a.h.Self()); err == nil || errors.Is(err, model.Behind) {
 			return nil
 		}
 	}
-	if errors.Is(err, fsm.Invalid) || errors.Is(err, fsm.Denied) {
+	if errors.Is(err, model.Invalid) || errors.Is(err, model.Denied) {
 		return err
 	}
 	n.Detail = Line("at " + at.Format(time.RFC3339) + " without a quorum; " + detail)
@@ -328,10 +333,10 @@ func IsRefusal(err error) bool {
 }
 
 // KeysOf lists a node's keys for an act. The order is fixed, because an approval covers exactly this list.
-func KeysOf(held fsm.Inventory, prints []string) []fsm.ActKey {
-	list := make([]fsm.ActKey, 0, len(prints))
+func KeysOf(held model.Inventory, prints []string) []model.ActKey {
+	list := make([]model.ActKey, 0, len(prints))
 	for _, fp := range slices.Sorted(slices.Values(prints)) {
-		list = append(list, fsm.ActKey{Fingerprint: fp, Label: held.List().Get(fp).Label})
+		list = append(list, model.ActKey{Fingerprint: fp, Label: held.List().Get(fp).Label})
 	}
 	return list
 }

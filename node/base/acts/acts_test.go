@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -15,7 +17,7 @@ import (
 func newUsers(t *testing.T, h *acts.Host, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		put := &fsm.PutAccount{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
+		put := &commands.PutAccount{Name: name, Roles: []model.RoleGrant{{Role: model.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}
 		if _, err := h.Cluster.Apply(t.Context(), put, nodetest.Console); err != nil {
 			t.Fatal(err)
@@ -31,16 +33,18 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 	nodetest.Run(t, h.Acts.Flush)
 	newUsers(t, h, "carl")
 	put := func(disabled bool) error {
-		_, err := h.Cluster.Apply(t.Context(), &fsm.PutAccount{Name: "carl", Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}, Disabled: disabled}, nodetest.Console)
+		_, err := h.Cluster.Apply(t.Context(), &commands.PutAccount{Name: "carl", Roles: []model.RoleGrant{{Role: model.CryptoUser}},
+			Disabled: disabled}, nodetest.Console)
 		return err
 	}
 
-	carl := acts.Act{Caller: fsm.Actor{Kind: fsm.ByAccount, Name: "carl"}.Unreviewed(), Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
-	recorded := func(id, alert string, began, ended fsm.Entry) {
+	carl := acts.Act{Caller: callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}), Permission: model.MayActivate,
+		Name: "slot.activate", Object: "slot/demo"}
+	recorded := func(id, alert string, began, ended model.Entry) {
 		t.Helper()
 		if began.ActID == "" || began.ActID != ended.ActID || (id != "" && began.ActID != id) || began.Actor != carl.Caller.Actor ||
 			ended.Actor != carl.Caller.Actor ||
-			began.Result != fsm.Started || ended.Result != fsm.Done || began.Alert != alert || ended.Alert != "" {
+			began.Result != model.Started || ended.Result != model.Done || began.Alert != alert || ended.Alert != "" {
 			t.Errorf("recorded as\n%+v\n%+v", began, ended)
 		}
 		if len(h.State().Acts) != 0 || len(h.State().Approvals) != 0 {
@@ -50,16 +54,16 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 
 	offline := func(a acts.Act, id string) {
 		t.Helper()
-		if err := h.Acts.Offline(a, &fsm.EndAct{ID: id, Result: fsm.Done}); err != nil {
+		if err := h.Acts.Offline(a, &commands.EndAct{ID: id, Result: model.Done}); err != nil {
 			t.Fatal(err)
 		}
 		nodetest.Eventually(t, "act "+id+" is in the trail", func() bool {
 			last := h.State().Audit[len(h.State().Audit)-1]
-			return last.ActID == id && last.Result != fsm.Started
+			return last.ActID == id && last.Result != model.Started
 		})
 	}
 
-	last := func() (began, ended fsm.Entry) {
+	last := func() (began, ended model.Entry) {
 		trail := h.State().Audit
 		return trail[len(trail)-2], trail[len(trail)-1]
 	}
@@ -74,8 +78,8 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 	// He was disabled by the majority while this node was alone.
 	offline(carl, "act-alone")
 	began, ended := last()
-	recorded("act-alone", fsm.AlertDenied, began, ended)
-	if err := h.Acts.Do(t.Context(), carl, func() error { return nil }); !errors.Is(err, fsm.Denied) {
+	recorded("act-alone", model.AlertDenied, began, ended)
+	if err := h.Acts.Do(t.Context(), carl, func() error { return nil }); !errors.Is(err, model.Denied) {
 		t.Errorf("and now: %v", err)
 	}
 
@@ -84,7 +88,7 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 		t.Fatal(err)
 	}
 	newUsers(t, h, "dora")
-	if _, err := h.Cluster.Apply(t.Context(), &fsm.SetPolicy{Act: "slot.rotate", Needs: 1, Role: fsm.CryptoUser}, nodetest.Console); err != nil {
+	if _, err := h.Cluster.Apply(t.Context(), &commands.SetPolicy{Act: "slot.rotate", Needs: 1, Role: model.CryptoUser}, nodetest.Console); err != nil {
 		t.Fatal(err)
 	}
 	carl.Name = "slot.rotate"
@@ -98,7 +102,7 @@ func TestActsAreRecordedAsTheyWere(t *testing.T) {
 	}
 	nodetest.Eventually(t, "act-killed has ended", func() bool {
 		_, ended = last()
-		return ended.ActID == "act-killed" && ended.Result == fsm.Failed && strings.Contains(ended.Detail, "the node stopped")
+		return ended.ActID == "act-killed" && ended.Result == model.Failed && strings.Contains(ended.Detail, "the node stopped")
 	})
 }
 
@@ -108,7 +112,7 @@ func TestInterruptedActs(t *testing.T) {
 	h := nodetest.Host(t)
 	begin := func(id string) {
 		t.Helper()
-		open := acts.Act{Caller: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/" + id}
+		open := acts.Act{Caller: nodetest.Console, Permission: model.MayActivate, Name: "slot.activate", Object: "slot/" + id}
 		if _, err := h.Cluster.Apply(t.Context(), open.Begin(id), nodetest.Console); err != nil {
 			t.Fatal(err)
 		}
@@ -118,9 +122,9 @@ func TestInterruptedActs(t *testing.T) {
 	begin("done")
 	again := acts.NewHost(*h).Acts
 	var ran string
-	if err := again.Do(t.Context(), acts.Act{Caller: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/now"}, func() error {
+	if err := again.Do(t.Context(), acts.Act{Caller: nodetest.Console, Permission: model.MayActivate, Name: "slot.activate", Object: "slot/now"}, func() error {
 		// Its end waits since the cluster was away, and the clock of the leader is behind that of this node.
-		if err := h.Acts.LateEnd(nodetest.Console.Actor, &fsm.EndAct{ID: "done", Result: fsm.Done}); err != nil {
+		if err := h.Acts.LateEnd(nodetest.Console.Actor, &commands.EndAct{ID: "done", Result: model.Done}); err != nil {
 			return err
 		}
 		err := again.FlushOnce(t.Context())
@@ -141,7 +145,7 @@ func TestInterruptedActs(t *testing.T) {
 		results[e.Object] = e.Result
 	}
 
-	if results["slot/cut-off"] != fsm.Failed || results["slot/done"] != fsm.Done || results["slot/now"] != fsm.Done {
+	if results["slot/cut-off"] != model.Failed || results["slot/done"] != model.Done || results["slot/now"] != model.Done {
 		t.Errorf("the trail says: %v", results)
 	}
 }
@@ -155,11 +159,11 @@ func TestClaimsOnSlowNode(t *testing.T) {
 	claims := keyforms.NameClaims("web", nil)
 	for _, act := range []acts.Act{{Claims: claims}, {Reserves: claims}} {
 		act.Caller = nodetest.Console
-		act.Permission = fsm.MayManageKeys
+		act.Permission = model.MayManageKeys
 		act.Name = "key.create"
 		act.Object = "slot/demo"
 		err := acts.NewHost(slow).Acts.Do(t.Context(), act, func() error { return errors.New("it has run") })
-		if !errors.Is(err, fsm.Changed) || !acts.IsRefusal(err) || len(h.State().Acts) != 0 {
+		if !errors.Is(err, model.Changed) || !acts.IsRefusal(err) || len(h.State().Acts) != 0 {
 			t.Errorf("error %v; still open: %v", err, h.State().Acts)
 		}
 	}
@@ -172,7 +176,7 @@ func TestActOnSlowNode(t *testing.T) {
 	slow := *h
 	slow.Cluster = nodetest.Late(h.Cluster)
 	done := false
-	err := acts.NewHost(slow).Acts.Do(t.Context(), acts.Act{Caller: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"},
+	err := acts.NewHost(slow).Acts.Do(t.Context(), acts.Act{Caller: nodetest.Console, Permission: model.MayActivate, Name: "slot.activate", Object: "slot/demo"},
 		func() error { done = true; return nil })
 	if err != nil || !done || len(h.State().Acts) != 0 {
 		t.Errorf("done: %v, %v; still open: %v", done, err, h.State().Acts)
@@ -196,16 +200,16 @@ func TestLongActsDiffer(t *testing.T) {
 
 type leaderless struct{ acts.Replica }
 
-func (leaderless) Apply(context.Context, fsm.Command, fsm.Caller) (uint64, error) {
-	return 0, &fsm.Error{Code: fsm.NoLeader, Message: "no leader answers"}
+func (leaderless) Apply(context.Context, commands.Command, callers.Caller) (uint64, error) {
+	return 0, &model.Error{Code: model.NoLeader, Message: "no leader answers"}
 }
 
 func TestNothingDoneIsSaidOnce(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
 	h.Cluster = leaderless{h.Cluster}
-	err := h.Acts.Do(t.Context(), acts.Act{Caller: nodetest.Console, Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}, nil)
-	if !errors.Is(err, fsm.NoLeader) || err.Error() != "nothing was done: no leader answers" {
+	err := h.Acts.Do(t.Context(), acts.Act{Caller: nodetest.Console, Permission: model.MayActivate, Name: "slot.activate", Object: "slot/demo"}, nil)
+	if !errors.Is(err, model.NoLeader) || err.Error() != "nothing was done: no leader answers" {
 		t.Error(err)
 	}
 }

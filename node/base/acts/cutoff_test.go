@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -15,38 +17,38 @@ import (
 // A cutReplica is cut off from its leader, and learns that only from a command that fails.
 type cutReplica struct {
 	acts.Replica
-	answer  fsm.Code
+	answer  model.Code
 	arrives bool // the command is applied, and only the answer is lost
 	noticed bool
 }
 
 func (r *cutReplica) Status() cluster.Status { return cluster.Status{Quorum: !r.noticed} }
 
-func (r *cutReplica) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
+func (r *cutReplica) Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) (uint64, error) {
 	r.noticed = true
 	if r.arrives {
 		if _, err := r.Replica.Apply(ctx, cmd, caller); err != nil {
 			return 0, err
 		}
 	}
-	return 0, fsm.Errorf(r.answer, "cut off")
+	return 0, model.Errorf(r.answer, "cut off")
 }
 
 func TestActOnNodeThatWasJustCutOff(t *testing.T) {
 	t.Parallel()
-	stranger := fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}
+	stranger := model.Actor{Kind: model.ByAccount, Name: "nobody"}
 	for name, c := range map[string]struct {
 		replica cutReplica
-		actor   fsm.Actor
+		actor   model.Actor
 		runs    int
 		results []string // in the audit log
 	}{
-		"no leader":    {cutReplica{answer: fsm.NoLeader}, nodetest.Console.Actor, 1, []string{fsm.Started, fsm.Done}},
-		"lost request": {cutReplica{answer: fsm.Uncertain}, nodetest.Console.Actor, 1, []string{fsm.Started, fsm.Done}},
-		"lost answer": {cutReplica{answer: fsm.Uncertain, arrives: true}, nodetest.Console.Actor, 1,
-			[]string{fsm.Started, fsm.Started, fsm.Done, fsm.Refused}},
-		"refused by leader": {cutReplica{answer: fsm.Denied}, nodetest.Console.Actor, 0, nil},
-		"not authorized":    {cutReplica{answer: fsm.Uncertain}, stranger, 0, nil},
+		"no leader":    {cutReplica{answer: model.NoLeader}, nodetest.Console.Actor, 1, []string{model.Started, model.Done}},
+		"lost request": {cutReplica{answer: model.Uncertain}, nodetest.Console.Actor, 1, []string{model.Started, model.Done}},
+		"lost answer": {cutReplica{answer: model.Uncertain, arrives: true}, nodetest.Console.Actor, 1,
+			[]string{model.Started, model.Started, model.Done, model.Refused}},
+		"refused by leader": {cutReplica{answer: model.Denied}, nodetest.Console.Actor, 0, nil},
+		"not authorized":    {cutReplica{answer: model.Uncertain}, stranger, 0, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := nodetest.Host(t)
@@ -54,12 +56,12 @@ func TestActOnNodeThatWasJustCutOff(t *testing.T) {
 			h.Cluster = &c.replica
 
 			runs := 0
-			act := acts.Act{Caller: c.actor.Unreviewed(), Permission: fsm.MayActivate, Name: "slot.activate", Object: "slot/demo"}
+			act := acts.Act{Caller: callers.Unreviewed(c.actor), Permission: model.MayActivate, Name: "slot.activate", Object: "slot/demo"}
 			err := h.Acts.DoLocally(t.Context(), act, func() error {
 				runs++
 				return nil
 			})
-			if runs != c.runs || (runs == 1 && err != nil) || (runs == 0 && !errors.Is(err, fsm.Denied)) {
+			if runs != c.runs || (runs == 1 && err != nil) || (runs == 0 && !errors.Is(err, model.Denied)) {
 				t.Fatalf("it ran %d times: %v", runs, err)
 			}
 

@@ -3,11 +3,12 @@ package acts
 import (
 	"context"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Offline leaves in the outbox what DoLocally leaves of an act that has ended.
-func (a *Recorder) Offline(act Act, end *fsm.EndAct) error {
+func (a *Recorder) Offline(act Act, end *commands.EndAct) error {
 	a.mu.Lock()
 	a.own[end.ID] = end
 	a.mu.Unlock()
@@ -23,7 +24,7 @@ func (a *Recorder) CutOff(act Act, id string) error {
 }
 
 // LateEnd leaves the end of an act in the outbox.
-func (a *Recorder) LateEnd(actor fsm.Actor, end *fsm.EndAct) error {
+func (a *Recorder) LateEnd(actor model.Actor, end *commands.EndAct) error {
 	return a.enqueue(outboxRecord{End: end, Actor: actor})
 }
 

@@ -9,7 +9,11 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/internal/pending"
 	"github.com/keyferry/keyferry/node/base/store"
 )
@@ -35,12 +39,12 @@ type Host struct {
 	Overdue *OverdueList
 	Work    *pending.Work
 
-	views *fsm.Views
+	views *views.Cache
 }
 
 // NewHost completes h.
 func NewHost(h Host) *Host {
-	h.Acts, h.Jobs, h.Overdue, h.views = newRecorder(&h), newJobs(&h), &OverdueList{}, new(fsm.Views)
+	h.Acts, h.Jobs, h.Overdue, h.views = newRecorder(&h), newJobs(&h), &OverdueList{}, new(views.Cache)
 	h.Work = new(pending.Work)
 	return &h
 }
@@ -49,41 +53,43 @@ func NewHost(h Host) *Host {
 func (h *Host) Name() string { return h.Node }
 
 // State returns this node's copy of the replicated state.
-func (h *Host) State() *fsm.State { return h.Cluster.State() }
+func (h *Host) State() *state.State { return h.Cluster.State() }
 
 // StateFor returns the state as an actor may see it: without the isolated slots of others.
-func (h *Host) StateFor(actor fsm.Actor) *fsm.State { return h.views.For(h.State(), actor) }
+func (h *Host) StateFor(actor model.Actor) *state.State { return h.views.For(h.State(), actor) }
 
 // Apply is Cluster.Apply for callers that do not need the log index.
-func (h *Host) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) error {
+func (h *Host) Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) error {
 	_, err := h.Cluster.Apply(ctx, cmd, caller)
 	return err
 }
 
 // Self returns the actor for the node's automatic actions.
-func (h *Host) Self() fsm.Caller { return fsm.Actor{Kind: fsm.ByNode, Name: h.Node}.Unreviewed() }
+func (h *Host) Self() callers.Caller {
+	return callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: h.Node})
+}
 
 // NoSlot returns the error for a slot in which this node has no token.
 func (h *Host) NoSlot(label string) error {
-	return Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q on node %s", label, h.Node)})
+	return Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no slot %q on node %s", label, h.Node)})
 }
 
 // A Replica gives access to the replicated state. It is a *cluster.Cluster; simulated nodes in one process share one.
 type Replica interface {
-	State() *fsm.State
-	Watch() (*fsm.State, <-chan struct{})
+	State() *state.State
+	Watch() (*state.State, <-chan struct{})
 	Status() cluster.Status
-	Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error)
-	Ask(ctx context.Context, cmd fsm.Command, caller fsm.Caller) error
+	Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) (uint64, error)
+	Ask(ctx context.Context, cmd commands.Command, caller callers.Caller) error
 	HandOver(to string) error
 	Reach() (cluster.Reach, error)
 	Forged() []cluster.Forged
-	Force(cmd *fsm.ForceRule, actor fsm.Actor) error
+	Force(cmd *commands.ForceRule, actor model.Actor) error
 	Close() error
 }
 
 // AwaitState returns the first state for which done reports true. After limit, or when ctx ends, it returns the current state.
-func AwaitState(ctx context.Context, r Replica, limit time.Duration, done func(*fsm.State) bool) *fsm.State {
+func AwaitState(ctx context.Context, r Replica, limit time.Duration, done func(*state.State) bool) *state.State {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
@@ -29,8 +29,8 @@ type Job struct {
 	ID     string        `json:"id"`
 	Kind   string        `json:"kind"`         // "build" (of a package), "import", "activate", "restart", "drill", "create" (a slot) or "test" (its HSM)
 	Object string        `json:"object"`       // what it works on, such as "slot/payments"
-	Actor  fsm.Actor     `json:"actor"`        // who started it
-	For    fsm.Actor     `json:"for,omitzero"` // the person for whom a node has started it
+	Actor  model.Actor   `json:"actor"`        // who started it
+	For    model.Actor   `json:"for,omitzero"` // the person for whom a node has started it
 	State  string        `json:"state"`        // JobRunning, JobDone or JobFailed; it also fails if only some keys or slots do
 	Began  time.Time     `json:"began"`
 	Ended  time.Time     `json:"ended,omitzero"`   // zero while it is running
@@ -81,7 +81,7 @@ const (
 )
 
 // Starter returns who has asked for the job.
-func (j Job) Starter() fsm.Actor { return cmp.Or(j.For, j.Actor) }
+func (j Job) Starter() model.Actor { return cmp.Or(j.For, j.Actor) }
 
 func newJobs(h *Host) *Jobs {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -121,18 +121,18 @@ func (j *Jobs) background(task func()) {
 }
 
 // Start runs f as a job. Its context ends with the node, not with the request that began it.
-func (j *Jobs) Start(kind, object string, actor fsm.Actor, f func(context.Context, *Progress) error) *Job {
+func (j *Jobs) Start(kind, object string, actor model.Actor, f func(context.Context, *Progress) error) *Job {
 	return j.start(&Job{Kind: kind, Object: object, Actor: actor}, f)
 }
 
 // StartImport is Start for the import of the package with an ID.
-func (j *Jobs) StartImport(slot, id string, actor fsm.Actor, f func(context.Context, *Progress) error) *Job {
+func (j *Jobs) StartImport(slot, id string, actor model.Actor, f func(context.Context, *Progress) error) *Job {
 	job := &Job{Kind: "import", Object: "slot/" + slot, Actor: actor}
 	if b := j.h.State().Packages[id].Backup; b != nil && b.Escrow {
 		job.From = "escrow"
 		// The node imports the key for the person whose recovery was approved.
 		log := j.h.State().Audit
-		if i := slices.IndexFunc(log, func(e fsm.Entry) bool { return e.ActID == b.ID }); i >= 0 && actor.Kind == fsm.ByNode {
+		if i := slices.IndexFunc(log, func(e model.Entry) bool { return e.ActID == b.ID }); i >= 0 && actor.Kind == model.ByNode {
 			job.For = log[i].Actor
 		}
 	} else if b != nil {
@@ -149,7 +149,7 @@ func (j *Jobs) start(job *Job, f func(context.Context, *Progress) error) *Job {
 
 // begin lists a job as running, and returns the function that ends it with its error.
 func (j *Jobs) begin(job *Job) (end func(error)) {
-	job.ID = fsm.NewID()
+	job.ID = model.NewID()
 	job.State = JobRunning
 	job.Began = time.Now().UTC()
 	job.done = make(chan struct{})
@@ -284,7 +284,7 @@ func (j *Jobs) Get(id string) (Job, error) {
 			return job, nil
 		}
 	}
-	return Job{}, Refusing(&fsm.Error{Code: fsm.NotFound, Message: "this job does not exist; the list keeps only the newest"})
+	return Job{}, Refusing(&model.Error{Code: model.NotFound, Message: "this job does not exist; the list keeps only the newest"})
 }
 
 // Wait waits until the job or ctx ends, and returns the job's state and error.

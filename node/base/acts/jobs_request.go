@@ -7,7 +7,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/progress"
 )
 
@@ -26,7 +26,7 @@ type (
 )
 
 // Run calls f, which is listed as a job from the moment that it calls Become. kind is "create" or "test".
-func (j *Jobs) Run(ctx context.Context, kind, object string, actor fsm.Actor, f func(context.Context) error) error {
+func (j *Jobs) Run(ctx context.Context, kind, object string, actor model.Actor, f func(context.Context) error) error {
 	p := &possibleJob{jobs: j, job: &Job{Kind: kind, Object: object, Actor: actor, inRequest: true}}
 	p.detaches, _ = ctx.Value(detachKey{}).(chan string)
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/progress"
 	"github.com/keyferry/keyferry/node/base/store"
 )
@@ -26,7 +26,7 @@ func emptyJobs(t *testing.T) *Jobs {
 func TestRefusalLeavesNoJob(t *testing.T) {
 	jobs := emptyJobs(t)
 	id, err := jobs.Detach(t.Context(), 0, func(ctx context.Context) error {
-		return jobs.Run(ctx, "create", "slot/CA", fsm.Actor{}, func(context.Context) error { return Refuse("no") })
+		return jobs.Run(ctx, "create", "slot/CA", model.Actor{}, func(context.Context) error { return Refuse("no") })
 	})
 
 	if list, _ := jobs.List(); id != "" || !IsRefusal(err) || len(list) > 0 {
@@ -47,7 +47,7 @@ func TestDetachedJobOutlivesItsRequest(t *testing.T) {
 	}
 
 	request, answer := context.WithCancel(t.Context())
-	id, err := jobs.Detach(request, time.Millisecond, func(ctx context.Context) error { return jobs.Run(ctx, "test", "slot/CA", fsm.Actor{}, work) })
+	id, err := jobs.Detach(request, time.Millisecond, func(ctx context.Context) error { return jobs.Run(ctx, "test", "slot/CA", model.Actor{}, work) })
 	answer()
 	<-reported
 

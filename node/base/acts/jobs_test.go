@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
@@ -21,7 +21,7 @@ func TestJobIsThereAtItsEnd(t *testing.T) {
 	t.Cleanup(jobs.Close)
 	for i := range 50 {
 		end := make(chan struct{})
-		job := jobs.Start("build", "slot/CA", fsm.Actor{}, func(context.Context, *Progress) error {
+		job := jobs.Start("build", "slot/CA", model.Actor{}, func(context.Context, *Progress) error {
 			<-end
 			return errors.New("it failed")
 		})
@@ -52,7 +52,7 @@ func TestJobStartsDuringClose(t *testing.T) {
 		jobs := newJobs(&Host{Store: db, Log: slog.New(slog.DiscardHandler)})
 		started := make(chan *Job, 2)
 		start := func() {
-			started <- jobs.Start("build", "slot/CA", fsm.Actor{}, func(ctx context.Context, _ *Progress) error {
+			started <- jobs.Start("build", "slot/CA", model.Actor{}, func(ctx context.Context, _ *Progress) error {
 				<-ctx.Done()
 				return ctx.Err()
 			})

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // An act that names a key reserves that name until it ends. If the node stops, loses the majority or cannot list its token meanwhile, the
@@ -46,7 +46,7 @@ func (a *Recorder) awaitingReport() func(id string) bool {
 }
 
 // awaitReport keeps an act open until the next report, if it reserves names.
-func (a *Recorder) awaitReport(act fsm.Act) {
+func (a *Recorder) awaitReport(act model.Act) {
 	if a.h.State().ReservesNames(act) {
 		a.setReported(act.Object, false)
 	}

@@ -3,7 +3,8 @@ package acts_test
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -12,9 +13,9 @@ import (
 func TestNameStaysReservedAfterCrash(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
-	create := acts.Act{Permission: fsm.MayManageKeys, Name: "key.create", Object: "slot/CA", Kinds: []string{fsm.UseCA}, Reserves: []string{"name"}}
-	seat := &fsm.PutSeat{Slot: "CA", Seat: fsm.Seat{Node: "node1", Module: "softhsm", Serial: "1", Mode: fsm.Manual, State: fsm.Active}}
-	for _, cmd := range []fsm.Command{seat, create.Begin("crashed")} {
+	create := acts.Act{Permission: model.MayManageKeys, Name: "key.create", Object: "slot/CA", Kinds: []string{model.UseCA}, Reserves: []string{"name"}}
+	seat := &commands.PutSeat{Slot: "CA", Seat: model.Seat{Node: "node1", Module: "softhsm", Serial: "1", Mode: model.Manual, State: model.Active}}
+	for _, cmd := range []commands.Command{seat, create.Begin("crashed")} {
 		if _, err := h.Cluster.Apply(t.Context(), cmd, nodetest.Console); err != nil {
 			t.Fatal(err)
 		}
@@ -39,13 +40,13 @@ func TestNameStaysReservedAfterCrash(t *testing.T) {
 func TestNameStaysReservedAfterFailedReport(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
-	seat := &fsm.PutSeat{Slot: "CA", Seat: fsm.Seat{Node: "node1", Module: "softhsm", Serial: "1", Mode: fsm.Manual, State: fsm.Active}}
+	seat := &commands.PutSeat{Slot: "CA", Seat: model.Seat{Node: "node1", Module: "softhsm", Serial: "1", Mode: model.Manual, State: model.Active}}
 	if _, err := h.Cluster.Apply(t.Context(), seat, nodetest.Console); err != nil {
 		t.Fatal(err)
 	}
 
 	h.Acts.Reported("CA")
-	create := acts.Act{Caller: nodetest.Console, Permission: fsm.MayManageKeys, Name: "key.create", Object: "slot/CA", Kinds: []string{fsm.UseCA},
+	create := acts.Act{Caller: nodetest.Console, Permission: model.MayManageKeys, Name: "key.create", Object: "slot/CA", Kinds: []string{model.UseCA},
 		Reserves: []string{"name"}}
 	err := h.Acts.Do(t.Context(), create, func() error {
 		h.Acts.ReportFailed("CA")

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/store"
 	"go.etcd.io/bbolt"
@@ -17,19 +18,19 @@ import (
 
 // An outboxRecord is a record that waits for a quorum. One of Begin, End and Note is set.
 type outboxRecord struct {
-	Begin *fsm.BeginAct   `json:",omitempty"`
-	End   *fsm.EndAct     `json:",omitempty"`
-	Note  *fsm.RecordNote `json:",omitempty"`
-	Actor fsm.Actor       // of the act
+	Begin *commands.BeginAct   `json:",omitempty"`
+	End   *commands.EndAct     `json:",omitempty"`
+	Note  *commands.RecordNote `json:",omitempty"`
+	Actor model.Actor          // of the act
 }
 
 // command returns a command of the node, never of the actor: a past event must not be refused because the actor's
 // account was removed or a policy was added since.
-func (w outboxRecord) command() fsm.Command {
+func (w outboxRecord) command() commands.Command {
 	if w.Note != nil {
 		return w.Note
 	}
-	return &fsm.RecordAct{Actor: w.Actor, Begin: w.Begin, End: w.End}
+	return &commands.RecordAct{Actor: w.Actor, Begin: w.Begin, End: w.End}
 }
 
 // maxWaitingNotes limits the notes in the outbox, so that password guessing without a quorum cannot fill the disk.
@@ -98,7 +99,7 @@ func (a *Recorder) flushOnce(ctx context.Context) error {
 		if end.Detail != stoppedDetail { // the act has just ended, and this overtakes its own record
 			w.Actor = act.Actor
 		}
-		if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, fsm.NotFound) {
+		if _, err := a.h.Cluster.Apply(ctx, w.command(), a.h.Self()); err != nil && !errors.Is(err, model.NotFound) {
 			return err
 		}
 	}
@@ -126,12 +127,12 @@ func (a *Recorder) endedIDs() (ids []string) {
 const stoppedDetail = "the node stopped before this ended; see the entries after it for the result"
 
 // endRecord returns the end record for an act of this node that is open in the audit log, unless it is still running.
-func (a *Recorder) endRecord(id string) (end *fsm.EndAct, runs bool) {
+func (a *Recorder) endRecord(id string) (end *commands.EndAct, runs bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	end, known := a.own[id]
 	if !known {
-		end = &fsm.EndAct{ID: id, Result: fsm.Failed, Detail: stoppedDetail}
+		end = &commands.EndAct{ID: id, Result: model.Failed, Detail: stoppedDetail}
 	}
 	return end, end == nil
 }
@@ -160,9 +161,9 @@ func (a *Recorder) flushOutbox(ctx context.Context, waits func(id string) bool) 
 
 		_, err = a.h.Cluster.Apply(ctx, w.command(), a.h.Self())
 		switch {
-		case err == nil, errors.Is(err, fsm.Conflict), errors.Is(err, fsm.NotFound):
+		case err == nil, errors.Is(err, model.Conflict), errors.Is(err, model.NotFound):
 			// recorded now, or before
-		case errors.Is(err, fsm.Invalid), errors.Is(err, fsm.Denied):
+		case errors.Is(err, model.Invalid), errors.Is(err, model.Denied):
 			a.h.Log.Error("a record in the outbox cannot be taken and is given up", "record", w.command().Kind(), "error", err)
 		default:
 			return err

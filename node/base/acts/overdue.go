@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Overdue describes a check or a report to the cluster that keeps failing on a node. Meanwhile all nodes use the last known state.
@@ -71,13 +71,13 @@ func (o *OverdueList) Tried(what, name string, err error) {
 }
 
 func causeOf(what string, err error) string {
-	e, ok := errors.AsType[*fsm.Error](err)
+	e, ok := errors.AsType[*model.Error](err)
 	switch {
 	case !ok && (what == DueKeys || what == DueMark):
 		return CauseHSM
 	case !ok:
 		return CauseNode
-	case e.Code == fsm.NoLeader || e.Code == fsm.Uncertain || e.Code == fsm.Behind:
+	case e.Code == model.NoLeader || e.Code == model.Uncertain || e.Code == model.Behind:
 		return CauseMajority
 	}
 	return CauseCluster

@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 )
 
@@ -22,14 +23,14 @@ const (
 
 // A WrongSecret is an attempt with a secret that was not accepted. It must not contain the secret.
 type WrongSecret struct {
-	Actor  fsm.Actor // the node itself if a stranger has sent it
-	Act    string    // one of cluster.NoteWrong…
+	Actor  model.Actor // the node itself if a stranger has sent it
+	Act    string      // one of cluster.NoteWrong…
 	Object string
 	Detail string
 }
 
 type guesser struct {
-	actor fsm.Actor
+	actor model.Actor
 	act   string
 }
 
@@ -118,14 +119,14 @@ func (a *Recorder) keepWrongSecrets() {
 	a.wrong.reportAll(func(last WrongSecret, count int) {
 		w := last.summary(count)
 		detail := "at " + time.Now().UTC().Format(time.RFC3339) + ", when the node stopped; " + w.Detail
-		note := &fsm.RecordNote{Actor: w.Actor, Act: w.Act, Object: Line(w.Object), Result: fsm.Refused, Detail: Line(detail)}
+		note := &commands.RecordNote{Actor: w.Actor, Act: w.Act, Object: Line(w.Object), Result: model.Refused, Detail: Line(detail)}
 		_ = a.enqueue(outboxRecord{Note: note, Actor: a.h.Self().Actor}) // it logs a failure
 	})
 }
 
 // RefuseCardAnswer records why the answer of a smart card was not accepted, and returns that as a refusal.
-func (a *Recorder) RefuseCardAnswer(actor fsm.Actor, why error) error {
-	a.RecordWrongSecret(WrongSecret{Actor: actor, Act: fsm.NoteWrongCard, Object: "node/" + a.h.Name(), Detail: why.Error()})
+func (a *Recorder) RefuseCardAnswer(actor model.Actor, why error) error {
+	a.RecordWrongSecret(WrongSecret{Actor: actor, Act: model.NoteWrongCard, Object: "node/" + a.h.Name(), Detail: why.Error()})
 	return Refusing(why)
 }
 
@@ -133,7 +134,7 @@ func (a *Recorder) RefuseCardAnswer(actor fsm.Actor, why error) error {
 func (a *Recorder) noteWrongSecret(w WrongSecret) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	if err := a.Note(ctx, w.Actor, w.Act, w.Object, fsm.Refused, w.Detail); err != nil {
+	if err := a.Note(ctx, w.Actor, w.Act, w.Object, model.Refused, w.Detail); err != nil {
 		a.h.Log.Error("a wrong secret was not recorded", "act", w.Act, "object", w.Object, "error", err)
 	}
 }

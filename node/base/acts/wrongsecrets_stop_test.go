@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -14,7 +14,7 @@ func TestCountOfWrongSecretsSurvivesAStop(t *testing.T) {
 	t.Parallel()
 	h := nodetest.Host(t)
 	for range 12 {
-		h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: nodetest.Console.Actor, Act: fsm.NoteWrongToOpen, Object: "node/node1", Detail: "wrong recovery code"})
+		h.Acts.RecordWrongSecret(acts.WrongSecret{Actor: nodetest.Console.Actor, Act: model.NoteWrongToOpen, Object: "node/node1", Detail: "wrong recovery code"})
 	}
 
 	stopped, stop := context.WithCancel(t.Context())

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -15,12 +15,12 @@ func TestWrongSecretsAreLimited(t *testing.T) {
 		entries := 0
 		summarize := func(_ WrongSecret, count int) { summaries <- count }
 		for range 1000 {
-			if limit.admit(WrongSecret{Act: fsm.NoteWrongEnrollment}, summarize) {
+			if limit.admit(WrongSecret{Act: model.NoteWrongEnrollment}, summarize) {
 				entries++
 			}
 		}
 
-		if !limit.admit(WrongSecret{Act: fsm.NoteWrongToOpen}, summarize) {
+		if !limit.admit(WrongSecret{Act: model.NoteWrongToOpen}, summarize) {
 			t.Error("wrong enrollment codes hide a wrong recovery code")
 		}
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 	"go.etcd.io/bbolt"
 )
@@ -21,7 +21,7 @@ type Head struct {
 	File    string // SHA-256 of the package file, which the node keeps
 	Slot    string
 	Serial  string // of the token
-	Actor   fsm.Actor
+	Actor   model.Actor
 	Began   time.Time
 }
 

@@ -5,7 +5,8 @@ package local
 import (
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -31,18 +32,18 @@ type Consequence struct {
 	Confirmed bool   // the request has set that field
 }
 
-// A List collects the consequences of one request, until its review takes them. The fsm.Reviewer of the request embeds it.
+// A List collects the consequences of one request, until its review takes them. The callers.Reviewer of the request embeds it.
 type List struct {
 	mu    sync.Mutex
 	items []Consequence
-	steps []fsm.Command
+	steps []commands.Command
 	taken bool
 }
 
 func (l *List) list() *List { return l }
 
 // listOf returns the List of a caller's review, or nil.
-func listOf(caller fsm.Caller) *List {
+func listOf(caller callers.Caller) *List {
 	if r, collects := caller.Reviewer.(interface{ list() *List }); collects {
 		return r.list()
 	}
@@ -50,7 +51,7 @@ func listOf(caller fsm.Caller) *List {
 }
 
 // Take returns the consequences and the announced commands. The List accepts none after that.
-func (l *List) Take() ([]Consequence, []fsm.Command) {
+func (l *List) Take() ([]Consequence, []commands.Command) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
@@ -60,7 +61,7 @@ func (l *List) Take() ([]Consequence, []fsm.Command) {
 
 // Show adds consequences to the review of a request. If it returns true, the next command of the request runs only after a person has
 // confirmed them. It returns false if the request has no review, or is past it.
-func Show(caller fsm.Caller, list ...Consequence) bool {
+func Show(caller callers.Caller, list ...Consequence) bool {
 	l := listOf(caller)
 	if l == nil {
 		return false
@@ -76,7 +77,7 @@ func Show(caller fsm.Caller, list ...Consequence) bool {
 }
 
 // Announce names the commands of a request that has several. Its review, at the first one, then covers them all.
-func Announce(caller fsm.Caller, steps ...fsm.Command) {
+func Announce(caller callers.Caller, steps ...commands.Command) {
 	l := listOf(caller)
 	if l == nil {
 		return
@@ -89,7 +90,7 @@ func Announce(caller fsm.Caller, steps ...fsm.Command) {
 }
 
 // Confirm is Show for consequences that nobody may cause unknowingly. A request without a review is refused unless it has set their fields.
-func Confirm(caller fsm.Caller, list ...Consequence) error {
+func Confirm(caller callers.Caller, list ...Consequence) error {
 	if Show(caller, list...) {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -15,7 +15,7 @@ type node struct {
 	disk    map[string]Record
 	damaged error
 	ahead   time.Duration
-	client  fsm.SigningClient
+	client  model.SigningClient
 }
 
 func (n *node) Period(client string) (Record, error) { return n.disk[client], n.damaged }
@@ -30,7 +30,7 @@ func (n *node) now() time.Time { return time.Now().Add(n.ahead).UTC() }
 // run lets time pass while the daemon runs.
 func (n *node) run(d time.Duration) {
 	for end := time.Now().Add(d); ; time.Sleep(time.Second) {
-		n.Save([]fsm.SigningClient{n.client}, n.now())
+		n.Save([]model.SigningClient{n.client}, n.now())
 		if !time.Now().Before(end) {
 			return
 		}
@@ -76,7 +76,7 @@ func TestEndOfPeriod(t *testing.T) {
 		}, 0, false},
 		"the next period": {func(n *node) {
 			n.run(time.Hour)
-			n.client.Switched = fsm.ClientSwitch{Index: 2, Time: n.now()}
+			n.client.Switched = model.ClientSwitch{Index: 2, Time: n.now()}
 			n.client.OpenUntil = n.now().Add(30 * minute)
 		}, 30 * minute, true},
 	} {
@@ -84,7 +84,7 @@ func TestEndOfPeriod(t *testing.T) {
 			testenv.Bubble(t, func(t *testing.T) {
 				n := &node{disk: map[string]Record{}}
 				n.restart(0, 0)
-				n.client = fsm.SigningClient{Name: "ci", Switched: fsm.ClientSwitch{Index: 1, Time: n.now()}, OpenUntil: n.now().Add(30 * minute)}
+				n.client = model.SigningClient{Name: "ci", Switched: model.ClientSwitch{Index: 1, Time: n.now()}, OpenUntil: n.now().Add(30 * minute)}
 				c.history(n)
 
 				began := time.Now()

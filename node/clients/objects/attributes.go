@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -60,11 +61,11 @@ func (c *change) planAttributes(r p11client.SetAttributes) (plan, error) {
 		return unchanged(objectsOf(k.Key, k.fingerprint)...), nil
 	case k.Class == hsm.SecretKey && len(r.Values[p11client.Subject]) > 0:
 		return plan{}, p11client.Errorf(p11client.Invalid, "a secret key has no subject")
-	case len(r.Values) > 0 && !c.client.May(fsm.RightRename):
+	case len(r.Values) > 0 && !c.client.May(model.RightRename):
 		return plan{}, c.missingRight(p11client.RightRename)
 	case k.Rules&hsm.NotModifiable != 0 || c.freezePending(c.node, k.fingerprint):
 		return plan{}, p11client.Errorf(p11client.KeyUnusable, "the key %s cannot be changed, because CKA_MODIFIABLE is false", k.Name())
-	case c.state.Protocol() < fsm.ProtocolAttributes:
+	case c.state.Protocol() < model.ProtocolAttributes:
 		return plan{}, p11client.Errorf(p11client.Unsupported, "changing these attributes needs the current version of Keyferry on all nodes")
 	}
 
@@ -117,7 +118,7 @@ func checkPeriod(k *key, r p11client.SetAttributes) error {
 	return nil
 }
 
-func attributeOrderOf(r p11client.SetAttributes) fsm.AttributeOrder {
+func attributeOrderOf(r p11client.SetAttributes) model.AttributeOrder {
 	var revoke hsm.Usage
 	for theirs, ours := range usages {
 		if r.Revoke&ours != 0 {
@@ -129,9 +130,9 @@ func attributeOrderOf(r p11client.SetAttributes) fsm.AttributeOrder {
 	}
 
 	if r.Class == p11client.PublicKey {
-		return fsm.AttributeOrder{Public: r.Values}
+		return model.AttributeOrder{Public: r.Values}
 	}
-	return fsm.AttributeOrder{Key: r.Values, Revoke: uint16(revoke)}
+	return model.AttributeOrder{Key: r.Values, Revoke: uint16(revoke)}
 }
 
 // checkRevocation refuses to revoke a usage because of which nodes limit what clients do with the key. Its loss would lift that limit.
@@ -151,7 +152,7 @@ func (c *change) checkRevocation(k *key, usage, revoked hsm.Usage) error {
 	}
 
 	// An RSA key that only signs will sign data of any length, by which a client can decrypt.
-	if usage&hsm.UseDecrypt == 0 || !c.client.May(fsm.RightDecrypt) || !c.isUnused(k.fingerprint) {
+	if usage&hsm.UseDecrypt == 0 || !c.client.May(model.RightDecrypt) || !c.isUnused(k.fingerprint) {
 		return p11client.Errorf(p11client.KeyUnusable, "clients that sign with the key %s could then decrypt earlier messages. An RSA key that "+
 			"goes on signing can stop decrypting only in its first %.0f minutes, and only for a client that may decrypt with it",
 			k.Name(), unusedWithin.Minutes())
@@ -170,7 +171,7 @@ func (c *change) isUnused(fingerprint string) bool {
 }
 
 // orderAttributes returns once enough tokens have the change. The other nodes follow when they can.
-func (c *change) orderAttributes(ctx context.Context, act string, k *key, order fsm.AttributeOrder) ([]p11client.Object, error) {
+func (c *change) orderAttributes(ctx context.Context, act string, k *key, order model.AttributeOrder) ([]p11client.Object, error) {
 	// This node goes first, so that a change that its HSM refuses is not ordered.
 	changed, err := c.o.setOnToken(ctx, c.client.Slot, c.token, []hsm.AttributeChange{attributeChangeOf(k.Key, order)})
 	if err == nil && changed[0].Err != nil {
@@ -181,7 +182,7 @@ func (c *change) orderAttributes(ctx context.Context, act string, k *key, order 
 	}
 
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
-	command := &fsm.OrderAttributes{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint, Order: order}
+	command := &commands.OrderAttributes{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint, Order: order}
 	if _, err := c.o.h.Cluster.Apply(ctx, command, c.o.h.Self()); err != nil {
 		return nil, fmt.Errorf("the key %s was changed on %s, but the other nodes were not told: %w. Repeat the call", k.Name(), c.node, err)
 	}
@@ -202,7 +203,7 @@ func (c *change) orderAttributes(ctx context.Context, act string, k *key, order 
 
 // awaitAttributes waits until nodes have carried out an order. A revoked usage must be gone on each node that can use the key now,
 // including one that has not got the order.
-func (c *change) awaitAttributes(ctx context.Context, k *key, ordered []string, order fsm.AttributeOrder) error {
+func (c *change) awaitAttributes(ctx context.Context, k *key, ordered []string, order model.AttributeOrder) error {
 	waits := func(v *clientView, node string) bool {
 		return !slices.Contains(ordered, node) || v.attributesPending(node, k.fingerprint)
 	}
@@ -229,7 +230,7 @@ func (v *clientView) attributesPending(node, fingerprint string) bool {
 	return v.inventories()[node].Attributes[fingerprint].Index != 0
 }
 
-func attributeChangeOf(k hsm.Key, order fsm.AttributeOrder) hsm.AttributeChange {
+func attributeChangeOf(k hsm.Key, order model.AttributeOrder) hsm.AttributeChange {
 	return hsm.AttributeChange{Key: k, Values: order.Key, Public: order.Public, Revoke: hsm.Usage(order.Revoke)}
 }
 

@@ -10,7 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -18,13 +19,13 @@ import (
 
 // An attributeOrder has all that clients have changed about a key, and the index of the order to make those changes on this node.
 type attributeOrder struct {
-	fsm.AttributeOrder
+	model.AttributeOrder
 	index uint64
 }
 
 // dueAttributes returns the orders that this node can carry out now, by key.
-func (o *Objects) dueAttributes(s *fsm.State, slot string) map[string]attributeOrder {
-	v := o.newClientView(s, fsm.SigningClient{Slot: slot}, nil)
+func (o *Objects) dueAttributes(s *state.State, slot string) map[string]attributeOrder {
+	v := o.newClientView(s, model.SigningClient{Slot: slot}, nil)
 
 	due := map[string]attributeOrder{}
 	for fingerprint, pending := range s.Keys[slot][o.h.Name()].Attributes {
@@ -45,9 +46,9 @@ func (o *Objects) applyAttributes(ctx context.Context, slot string, token *hsm.T
 	}
 
 	fingerprints := slices.Sorted(maps.Keys(orders))
-	act := acts.Act{Caller: o.h.Self(), Permission: fsm.MaySynchronize, Name: "key.change-here", Object: "slot/" + slot,
+	act := acts.Act{Caller: o.h.Self(), Permission: model.MaySynchronize, Name: "key.change-here", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: %s", acts.Plural(len(fingerprints), "key"), strings.Join(fingerprints, " ")),
-		Scope:  fsm.NewScope(nil, fingerprints...)}
+		Scope:  model.NewScope(nil, fingerprints...)}
 
 	return o.h.Acts.Do(ctx, act, func() error {
 		objects, err := token.Objects(ctx, 0, false)

@@ -7,7 +7,7 @@ package objects
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -39,7 +39,7 @@ func (o *Objects) refusals() refusedOrders {
 }
 
 // waitingRefusals returns the refused orders that the state still has.
-func (o *Objects) waitingRefusals(s *fsm.State) refusedOrders {
+func (o *Objects) waitingRefusals(s *state.State) refusedOrders {
 	waiting := refusedOrders{}
 	for index, r := range o.refusals() {
 		if s.Keys[r.slot][o.h.Name()].Attributes[r.key].Index == index {

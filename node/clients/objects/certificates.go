@@ -12,7 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -66,7 +67,7 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 
 	to := k.names()
 	to.public = cmp.Or(n.label, to.public)
-	p, err := c.planNames(k, to, acts.Act{Name: "certificate.change", Scope: fsm.NewScope(nil, k.fingerprint),
+	p, err := c.planNames(k, to, acts.Act{Name: "certificate.change", Scope: model.NewScope(nil, k.fingerprint),
 		Detail: fmt.Sprintf("the public key of %s is stored as %q", k, hsm.Shown(to.public))})
 	run := p.run
 	p.run = func(ctx context.Context, act string) ([]p11client.Object, error) {
@@ -79,8 +80,8 @@ func (c *change) planStorePublic(der []byte, n names) (plan, error) {
 // planStoreCertificate plans to store a certificate under the names n. A slot keeps each certificate once, so storing it again can only
 // change its names.
 func (c *change) planStoreCertificate(der []byte, n names) (plan, error) {
-	if len(der) > fsm.MaxOrdered {
-		return plan{}, p11client.Errorf(p11client.Invalid, "the certificate has %d bytes; at most %d are allowed", len(der), fsm.MaxOrdered)
+	if len(der) > model.MaxOrdered {
+		return plan{}, p11client.Errorf(p11client.Invalid, "the certificate has %d bytes; at most %d are allowed", len(der), model.MaxOrdered)
 	}
 	if _, err := pubkey.CertificateNames(der); err != nil {
 		return plan{}, p11client.Errorf(p11client.Invalid, "this is not an X.509 certificate in DER")
@@ -117,8 +118,8 @@ func (c *change) planRenameCertificate(ref string, n names) (plan, error) {
 		return plan{}, c.noCertificate(ref)
 	case have.Label == n.label && bytes.Equal(have.ID, n.id):
 		return unchanged(have.object()), nil
-	case len(have.DER) > fsm.MaxOrdered:
-		return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be renamed", fsm.MaxOrdered)
+	case len(have.DER) > model.MaxOrdered:
+		return plan{}, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be renamed", model.MaxOrdered)
 	}
 	to := *have
 	to.Label = n.label
@@ -139,7 +140,7 @@ func (c *certificate) String() string {
 func (v *clientView) neededElsewhere(ref string) bool {
 	for _, inv := range v.inventories() {
 		for fingerprint, h := range inv.List().All() {
-			if !strings.Contains(string(h.Certs), ref[:fsm.CertDigest]) || v.destroyed(fingerprint) || v.mayUse(h) {
+			if !strings.Contains(string(h.Certs), ref[:model.CertDigest]) || v.destroyed(fingerprint) || v.mayUse(h) {
 				continue
 			}
 			if k := v.keys[fingerprint]; k == nil || !slices.ContainsFunc(k.certs, func(c *certificate) bool { return c.ref == ref }) {
@@ -160,7 +161,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 		return plan{}, p11client.Errorf(p11client.KeyDenied, "this would change the certificates of a key that the client %s may not use", c.client.Name)
 	}
 
-	var order fsm.CertificateOrder
+	var order model.CertificateOrder
 	var own *key // the key that cert certifies, or else an affected key with the ID of cert
 	if _, known := c.reportedKey(cert.certifies); known && !c.destroyed(cert.certifies) {
 		var err error
@@ -171,10 +172,10 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 
 	n := names{cert.Label, cert.ID}
 	if store {
-		order = fsm.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.anyNodeHasCertificate(cert.ref)}
+		order = model.CertificateOrder{DER: cert.DER, ID: cert.ID, Label: []byte(cert.Label), Adds: !c.anyNodeHasCertificate(cert.ref)}
 	}
 
-	after := c.reindex(withOrders(c.objects, map[string]fsm.CertificateOrder{cert.ref: order}))
+	after := c.reindex(withOrders(c.objects, map[string]model.CertificateOrder{cert.ref: order}))
 	effects, err := c.checkEffects(after)
 	if err != nil {
 		return plan{}, err
@@ -187,7 +188,7 @@ func (c *change) planCertificate(cert *certificate, store bool, act acts.Act) (p
 	}
 
 	want := n.record("")
-	was := fsm.Held{}
+	was := model.Held{}
 	if own != nil {
 		was = own.record()
 		order.Key = own.fingerprint
@@ -234,16 +235,16 @@ func (c *change) affectedKeyWithID(effects []effect, id []byte) (*key, error) {
 
 // historyRecord returns the record for the history of the key own, if cert is taken from that key by a removal or by another ID.
 // Otherwise it returns nil.
-func (c *change) historyRecord(cert *certificate, own *key, store bool) (*fsm.RemovedCertificate, error) {
+func (c *change) historyRecord(cert *certificate, own *key, store bool) (*model.RemovedCertificate, error) {
 	have := c.certs[cert.ref]
 	taken := own != nil && own.fingerprint == cert.certifies && (!store || c.detaches(have, cert))
 	if !taken {
 		return nil, nil
 	}
 
-	if len(have.DER) > fsm.MaxKeptSize {
+	if len(have.DER) > model.MaxKeptSize {
 		return nil, p11client.Errorf(p11client.Invalid, "a certificate of more than %d bytes cannot be kept in the key's history, "+
-			"so only the tools of the HSM can remove it", fsm.MaxKeptSize)
+			"so only the tools of the HSM can remove it", model.MaxKeptSize)
 	}
 	return c.o.deps.History.Removed(c.objects, have.Certificate), nil
 }
@@ -276,9 +277,9 @@ func (c *change) actsForCertificate(k *key, cert *certificate, act acts.Act) (ac
 
 // orderCertificate makes the nodes carry out a certificate order. The order is replicated, so nothing is lost if some nodes can only do so
 // later. keep is the certificate that the order takes from its key, or nil. It is recorded in the key's history first.
-func (c *change) orderCertificate(ctx context.Context, act, ref string, order fsm.CertificateOrder, keep *fsm.RemovedCertificate) error {
+func (c *change) orderCertificate(ctx context.Context, act, ref string, order model.CertificateOrder, keep *model.RemovedCertificate) error {
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
-	command := &fsm.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order, Keep: keep}
+	command := &commands.OrderCertificate{Act: act, Slot: c.client.Slot, Nodes: nodes, SHA256: ref, Order: order, Keep: keep}
 	index, err := c.o.h.Cluster.Apply(ctx, command, c.o.h.Self())
 	if err != nil {
 		return refusalUnlessApplied(err)
@@ -311,7 +312,7 @@ func (c *change) orderCertificate(ctx context.Context, act, ref string, order fs
 
 // refusalUnlessApplied marks the error of a command as a refusal, unless the command may have been applied.
 func refusalUnlessApplied(err error) error {
-	if errors.Is(err, fsm.Uncertain) || errors.Is(err, fsm.Behind) {
+	if errors.Is(err, model.Uncertain) || errors.Is(err, model.Behind) {
 		return err
 	}
 	return acts.Refusing(err)

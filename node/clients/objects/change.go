@@ -10,7 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -49,7 +51,7 @@ func unchanged(objects ...p11client.Object) plan {
 }
 
 // change plans, records and runs a change. It continues if the client disconnects.
-func (o *Objects) change(ctx context.Context, client fsm.SigningClient, id p11client.RequestID,
+func (o *Objects) change(ctx context.Context, client model.SigningClient, id p11client.RequestID,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	return o.requests.once(client.Name, id, func() (p11client.Changed, error) {
 		if !o.catchUp(ctx, majorityTimeout) {
@@ -67,7 +69,7 @@ func (o *Objects) change(ctx context.Context, client fsm.SigningClient, id p11cl
 			return p11client.Changed{}, toClientError(err)
 		}
 
-		acts.AwaitState(ctx, o.h.Cluster, claimTimeout, func(s *fsm.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
+		acts.AwaitState(ctx, o.h.Cluster, claimTimeout, func(s *state.State) bool { return !s.Claimed(client.Slot, p.claims, o.h.Now()) })
 		var objects []p11client.Object
 		ran := false
 		err = o.runAudited(ctx, client, p.acts, p.claims, func() acts.Outcome { return outcomeOf(p.acts, objects) }, func(act string) error {
@@ -111,20 +113,20 @@ func (c *change) replan(ctx context.Context, p plan, planner func(*change) (plan
 }
 
 // runAudited runs f within the listed acts of a client. The last act holds the claims, and has the outcome.
-func (o *Objects) runAudited(ctx context.Context, client fsm.SigningClient, list actList, claims []string, outcome func() acts.Outcome,
+func (o *Objects) runAudited(ctx context.Context, client model.SigningClient, list actList, claims []string, outcome func() acts.Outcome,
 	f func(act string) error) error {
 	if len(list) == 0 {
 		return f("")
 	}
 	act := list[0]
-	act.Permission = fsm.MayManageKeys
+	act.Permission = model.MayManageKeys
 	act.Object = "slot/" + client.Slot
 	begin := act.Begin("")
 	if len(list) > 1 {
-		return o.h.Acts.DoAs(ctx, client.Actor().Unreviewed(), begin, func() error { return o.runAudited(ctx, client, list[1:], claims, outcome, f) })
+		return o.h.Acts.DoAs(ctx, callers.Unreviewed(client.Actor()), begin, func() error { return o.runAudited(ctx, client, list[1:], claims, outcome, f) })
 	}
-	begin.Claims = fsm.ListOf(claims...)
-	return o.h.Acts.Run(ctx, client.Actor().Unreviewed(), begin, outcome, func() error { return f(begin.ID) })
+	begin.Claims = model.ListOf(claims...)
+	return o.h.Acts.Run(ctx, callers.Unreviewed(client.Actor()), begin, outcome, func() error { return f(begin.ID) })
 }
 
 // outcomeOf returns the success record of a change that has returned objects.
@@ -137,7 +139,7 @@ func outcomeOf(list actList, objects []p11client.Object) acts.Outcome {
 
 // beginChange returns a change to plan with. It lists the token again, because references to objects are stale after a restart of the
 // PKCS#11 module. It also searches the token for the wanted names, because another program may have renamed an object since the last scan.
-func (o *Objects) beginChange(ctx context.Context, client fsm.SigningClient, wanted names) (*change, error) {
+func (o *Objects) beginChange(ctx context.Context, client model.SigningClient, wanted names) (*change, error) {
 	state := o.h.State()
 	token, last, err := o.openToken(client.Slot)
 	if err != nil {

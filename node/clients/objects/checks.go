@@ -11,7 +11,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
@@ -45,8 +45,8 @@ func (n names) check() error {
 }
 
 // record returns the record that the cluster would have for a private key with these names.
-func (n names) record(fingerprint string) fsm.Held {
-	return fsm.Held{Fingerprint: fingerprint, Class: fsm.PrivateKey, Label: hsm.Shown(n.label), ID: hex.EncodeToString(n.id)}
+func (n names) record(fingerprint string) model.Held {
+	return model.Held{Fingerprint: fingerprint, Class: model.PrivateKey, Label: hsm.Shown(n.label), ID: hex.EncodeToString(n.id)}
 }
 
 // claims returns the claims that an act needs to use the names, and to change the keys or certificates in refs.
@@ -60,12 +60,12 @@ func (n names) claims(refs ...string) (claims []string) {
 }
 
 // hasName reports whether name is the label, ID or fingerprint of a key. Lists of keys do not distinguish these.
-func hasName(h fsm.Held, name string) bool {
+func hasName(h model.Held, name string) bool {
 	return name != "" && (name == h.Label || name == h.ID || name == h.Fingerprint)
 }
 
 // listsKey reports whether a client's key list includes a key. An empty list includes all.
-func listsKey(c fsm.SigningClient, h fsm.Held) bool {
+func listsKey(c model.SigningClient, h model.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
 }
 
@@ -81,7 +81,7 @@ func (v *clientView) inAnyKeyList(name string) bool {
 
 // nameConflict returns a label or ID in want that conflicts with the key other, and the words for the error message. was has the object's
 // present names, which are not checked again.
-func (v *clientView) nameConflict(want, was, other fsm.Held) (name, why string) {
+func (v *clientView) nameConflict(want, was, other model.Held) (name, why string) {
 	label := want.Label
 	id := want.ID
 	if label == was.Label {
@@ -114,15 +114,15 @@ func (v *clientView) nameConflict(want, was, other fsm.Held) (name, why string) 
 
 // mayShareWith reports whether the client may give another key the label of the key pair other. The client must not be limited to named
 // keys, and must be allowed to use other. Otherwise it could confuse the programs that look for other by its label.
-func (v *clientView) mayShareWith(other fsm.Held) bool {
+func (v *clientView) mayShareWith(other model.Held) bool {
 	h, reported := v.reportedKey(other.Fingerprint)
 	return len(v.client.Keys) == 0 && (!reported || v.mayUse(h))
 }
 
 // checkNamesFree refuses the names in want if they conflict with a key of the slot on any node. IDs are unique. Key pairs may share a label,
 // unless a client's key list has that label. was is the key that has the object's present names, or zero for a new object.
-func (v *clientView) checkNamesFree(want, was fsm.Held) error {
-	conflict := func(other fsm.Held) (name string, err error) {
+func (v *clientView) checkNamesFree(want, was model.Held) error {
+	conflict := func(other model.Held) (name string, err error) {
 		name, why := v.nameConflict(want, was, other)
 		if name == "" || other.Fingerprint == was.Fingerprint || v.destroyed(other.Fingerprint) {
 			return "", nil
@@ -159,7 +159,7 @@ func (v *clientView) checkNamesFree(want, was fsm.Held) error {
 }
 
 // checkNotListedByOthers refuses names for a new key that only other clients list. Clients that list the same name may each create its key.
-func (v *clientView) checkNotListedByOthers(h fsm.Held) error {
+func (v *clientView) checkNotListedByOthers(h model.Held) error {
 	for _, name := range []string{h.Label, h.ID} {
 		if name != "" && v.inAnyKeyList(name) && !slices.Contains(v.client.Keys, name) {
 			return errGivesKey
@@ -169,7 +169,7 @@ func (v *clientView) checkNotListedByOthers(h fsm.Held) error {
 }
 
 // newKey returns the names of a key that does not exist yet.
-func (n names) newKey(class string) fsm.Held {
+func (n names) newKey(class string) model.Held {
 	h := n.record("")
 	h.Class = class
 	if h.ID == "" {
@@ -185,7 +185,7 @@ const randomID = "\x00"
 func (v *clientView) claimsOfNew(n names, class string) []string {
 	label := hsm.Shown(n.label)
 	for other := range v.keysOnToken {
-		if class == fsm.PrivateKey && other.Label == label && other.MayShareLabel() && !v.destroyed(other.Fingerprint) {
+		if class == model.PrivateKey && other.Label == label && other.MayShareLabel() && !v.destroyed(other.Fingerprint) {
 			return names{id: n.id}.claims()
 		}
 	}
@@ -201,7 +201,7 @@ func (v *clientView) withoutRepeatedID(n pairNames, publicID []byte) pairNames {
 	}
 
 	want := n.record("")
-	repeats := func(other fsm.Held) bool { return other.ID == want.ID && other.Label == want.Label }
+	repeats := func(other model.Held) bool { return other.ID == want.ID && other.Label == want.Label }
 	for other := range v.keysOnToken {
 		if repeats(other) {
 			n.id = nil
@@ -229,7 +229,7 @@ func (v *clientView) renamedElsewhere(node, fingerprint string) bool {
 type effect struct {
 	key           *key   // after the change
 	was, purpose  string // the key's purpose before and after the change
-	before, after fsm.Held
+	before, after model.Held
 }
 
 // checkEffects returns the keys whose names or certificates differ after a change, or an error if the client may not cause that.
@@ -295,7 +295,7 @@ func (v *clientView) checkPurpose(e effect) error {
 	switch {
 	case e.purpose == e.was:
 		return nil
-	case keyforms.Stricter(e.purpose, e.was) == e.was && e.was != fsm.UseOther:
+	case keyforms.Stricter(e.purpose, e.was) == e.was && e.was != model.UseOther:
 		return p11client.Errorf(p11client.UseDenied, "the purpose of the key %s would change from %q to %q: "+
 			"only a crypto officer can do that, by importing a certificate", e.key.Name(), e.was, e.purpose)
 	case !slices.Contains(v.client.Uses, e.purpose):
@@ -310,8 +310,8 @@ func certificateImportAct(k *key, purpose, detail string) acts.Act {
 	return acts.Act{Name: "certificate.import", Kinds: []string{purpose}, Key: k.actKey(), Detail: detail}
 }
 
-func (k *key) actKey() fsm.ActKey {
-	return fsm.ActKey{Fingerprint: k.fingerprint, Label: k.record().Label}
+func (k *key) actKey() model.ActKey {
+	return model.ActKey{Fingerprint: k.fingerprint, Label: k.record().Label}
 }
 
 func (k *key) String() string {

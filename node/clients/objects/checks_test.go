@@ -5,21 +5,22 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
 
 // namedKeys returns a token with the pairs key-0 to key-3 and the secret key "seal". key-2 is a CA key, and key-3 has no ID.
-func namedKeys(t *testing.T) (hsm.Objects, *fsm.State) {
+func namedKeys(t *testing.T) (hsm.Objects, *state.State) {
 	o := token(t, 4)
 	o.Certificates, o.Keys[3].ID = nil, nil
 	o.Keys = append(o.Keys, hsm.Key{Ref: hsm.Ref{Handle: 9}, Class: hsm.SecretKey, Type: "AES", Bits: 256, Label: "seal", ID: []byte("seal")})
 	s := agreed(o)
 	ca := s.Keys["s"]["node1"].List().Get(keyforms.Fingerprint(o.Keys[2]))
-	ca.Use = fsm.UseCA
+	ca.Use = model.UseCA
 	s.Keys["s"]["node1"] = s.Keys["s"]["node1"].WithKey(ca.Fingerprint, ca)
-	s.SigningClients = map[string]fsm.SigningClient{
+	s.SigningClients = map[string]model.SigningClient{
 		"other":     {Name: "other", Slot: "s", Keys: []string{"key-1", "next"}},
 		"elsewhere": {Name: "elsewhere", Slot: "t", Keys: []string{"key-0"}},
 	}
@@ -29,36 +30,36 @@ func namedKeys(t *testing.T) (hsm.Objects, *fsm.State) {
 func TestNamesOfNewKeys(t *testing.T) {
 	o, s := namedKeys(t)
 	inHex := func(id string) string { return hex.EncodeToString([]byte(id)) }
-	limited := func(keys ...string) fsm.SigningClient {
-		return fsm.SigningClient{Name: "limited", Slot: "s", Uses: fsm.KeyKinds(), Keys: keys}
+	limited := func(keys ...string) model.SigningClient {
+		return model.SigningClient{Name: "limited", Slot: "s", Uses: model.KeyKinds(), Keys: keys}
 	}
 
-	tls := fsm.SigningClient{Name: "tls", Slot: "s", Uses: []string{fsm.UseOther}}
+	tls := model.SigningClient{Name: "tls", Slot: "s", Uses: []string{model.UseOther}}
 	for _, c := range []struct {
 		name             string
-		client           fsm.SigningClient
+		client           model.SigningClient
 		class, label, id string
 		refusal          string
 	}{
-		{"the label of a pair", program, fsm.PrivateKey, "key-0", "new", ""},
-		{"the same with a random ID", program, fsm.PrivateKey, "key-0", "", ""},
-		{"a label that reads like an ID", program, fsm.PrivateKey, inHex("key-0"), "new", ""},
-		{"the ID of a pair", program, fsm.PrivateKey, "new", "key-0", "has the ID"},
-		{"a fingerprint", program, fsm.PrivateKey, keyforms.Fingerprint(o.Keys[0]), "new", "has the fingerprint"},
-		{"the label of a pair without an ID", program, fsm.PrivateKey, "key-3", "new", "has the label"},
-		{"the label of a secret key", program, fsm.PrivateKey, "seal", "new", "has the label"},
-		{"a secret key like a pair", program, fsm.SecretKey, "key-0", "new", "has the label"},
-		{"a secret key like another", program, fsm.SecretKey, "seal", "new", "has the label"},
-		{"the ID of a secret key", program, fsm.SecretKey, "new", "seal", "has the ID"},
-		{"a label in another client's list", program, fsm.PrivateKey, "key-1", "new", "is listed for a client"},
-		{"the same before its key exists", program, fsm.PrivateKey, "next", "new", "another client"},
-		{"the label of a key for another purpose", tls, fsm.PrivateKey, "key-2", "new", "has the label"},
-		{"the label of a key for its purpose", tls, fsm.PrivateKey, "key-0", "new", ""},
-		{"its own listed label again", limited("key-0"), fsm.PrivateKey, "key-0", "new", "has the label"},
-		{"its listed ID with another key's label", limited(inHex("new")), fsm.PrivateKey, "key-0", "new", "has the label"},
-		{"its listed ID with another client's label", limited(inHex("new")), fsm.PrivateKey, "next", "new", "another client"},
-		{"its listed ID as a label", limited(inHex("key-0")), fsm.PrivateKey, inHex("key-0"), "new", "is listed for a client"},
-		{"a name that both list", limited("next"), fsm.PrivateKey, "next", "new", ""},
+		{"the label of a pair", program, model.PrivateKey, "key-0", "new", ""},
+		{"the same with a random ID", program, model.PrivateKey, "key-0", "", ""},
+		{"a label that reads like an ID", program, model.PrivateKey, inHex("key-0"), "new", ""},
+		{"the ID of a pair", program, model.PrivateKey, "new", "key-0", "has the ID"},
+		{"a fingerprint", program, model.PrivateKey, keyforms.Fingerprint(o.Keys[0]), "new", "has the fingerprint"},
+		{"the label of a pair without an ID", program, model.PrivateKey, "key-3", "new", "has the label"},
+		{"the label of a secret key", program, model.PrivateKey, "seal", "new", "has the label"},
+		{"a secret key like a pair", program, model.SecretKey, "key-0", "new", "has the label"},
+		{"a secret key like another", program, model.SecretKey, "seal", "new", "has the label"},
+		{"the ID of a secret key", program, model.SecretKey, "new", "seal", "has the ID"},
+		{"a label in another client's list", program, model.PrivateKey, "key-1", "new", "is listed for a client"},
+		{"the same before its key exists", program, model.PrivateKey, "next", "new", "another client"},
+		{"the label of a key for another purpose", tls, model.PrivateKey, "key-2", "new", "has the label"},
+		{"the label of a key for its purpose", tls, model.PrivateKey, "key-0", "new", ""},
+		{"its own listed label again", limited("key-0"), model.PrivateKey, "key-0", "new", "has the label"},
+		{"its listed ID with another key's label", limited(inHex("new")), model.PrivateKey, "key-0", "new", "has the label"},
+		{"its listed ID with another client's label", limited(inHex("new")), model.PrivateKey, "next", "new", "another client"},
+		{"its listed ID as a label", limited(inHex("key-0")), model.PrivateKey, inHex("key-0"), "new", "is listed for a client"},
+		{"a name that both list", limited("next"), model.PrivateKey, "next", "new", ""},
 	} {
 		s.SigningClients["limited"] = c.client
 		err := node1.newClientView(s, c.client, newObjectIndex(o)).checkNewNames(names{c.label, []byte(c.id)}, c.class)
@@ -82,7 +83,7 @@ func TestRenameToSharedLabel(t *testing.T) {
 func TestLabelOfUnreportedSecretKey(t *testing.T) {
 	o, _ := namedKeys(t)
 	v := node1.newClientView(agreed(hsm.Objects{}), program, newObjectIndex(o))
-	if v.checkNewNames(names{"seal", nil}, fsm.PrivateKey) == nil {
+	if v.checkNewNames(names{"seal", nil}, model.PrivateKey) == nil {
 		t.Error("a pair gets its label")
 	}
 }
@@ -91,7 +92,7 @@ func TestClaimsOfNewKeys(t *testing.T) {
 	o, s := namedKeys(t)
 	v := node1.newClientView(s, program, newObjectIndex(o))
 	for label, want := range map[string]int{"key-0": 1, "new": 2} {
-		if got := v.claimsOfNew(names{label, []byte("id")}, fsm.PrivateKey); len(got) != want {
+		if got := v.claimsOfNew(names{label, []byte("id")}, model.PrivateKey); len(got) != want {
 			t.Errorf("a pair %q has %d claims, want %d", label, len(got), want)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // findShadowedKeys returns the fingerprints of the keys that are not listed, because they conflict with an older key of the client. The
@@ -17,19 +17,19 @@ import (
 func (v *clientView) findShadowedKeys() map[string]bool {
 	type name struct{ id, label string }
 	keys, holders := v.keysByAge()
-	listed := map[name][]fsm.Held{}
+	listed := map[name][]model.Held{}
 	hidden := map[string]bool{}
 	for _, h := range keys {
 		id, label := name{id: h.ID}, name{label: h.Label}
 		_, accepted := v.state.Acceptance(v.client.Slot, h.Fingerprint)
-		hides := func(older fsm.Held) bool { return shadows(older, h, holders) }
+		hides := func(older model.Held) bool { return shadows(older, h, holders) }
 		if !accepted && (slices.ContainsFunc(listed[id], hides) || slices.ContainsFunc(listed[label], hides)) {
 			hidden[h.Fingerprint] = true
 			continue
 		}
 
 		// Thousands of keys may have one label. Those of one kind on the same nodes hide the same keys, so only the first is remembered.
-		alike := func(older fsm.Held) bool {
+		alike := func(older model.Held) bool {
 			return older.Class == h.Class && older.MayShareLabel() == h.MayShareLabel() && slices.Equal(holders[older.Fingerprint], holders[h.Fingerprint])
 		}
 		for _, n := range []name{id, label} {
@@ -47,14 +47,14 @@ func (v *clientView) findShadowedKeys() map[string]bool {
 //
 // There is one exception. A secret key that cannot be copied must not take the label of a secret key that more nodes have, because data
 // that is encrypted under that label would depend on fewer HSMs.
-func shadows(older, newer fsm.Held, holders map[string][]string) bool {
+func shadows(older, newer model.Held, holders map[string][]string) bool {
 	sameID := newer.ID != "" && newer.ID == older.ID
 	if !sameID && !newer.LabelClashes(older) {
 		return false
 	}
 
 	olderOn, newerOn := holders[older.Fingerprint], holders[newer.Fingerprint]
-	secret := older.Class == fsm.SecretKey && newer.Class == fsm.SecretKey
+	secret := older.Class == model.SecretKey && newer.Class == model.SecretKey
 	if secret && newer.LabelClashes(older) && newer.Obstacle != "" && len(newerOn) < len(olderOn) {
 		return true
 	}
@@ -64,7 +64,7 @@ func shadows(older, newer fsm.Held, holders map[string][]string) bool {
 
 // keysByAge returns the client's keys that may be in a conflict, the oldest first, and the sorted nodes that have each. A key whose
 // names differ between nodes is returned once for each pair of names.
-func (v *clientView) keysByAge() (keys []fsm.Held, holders map[string][]string) {
+func (v *clientView) keysByAge() (keys []model.Held, holders map[string][]string) {
 	copies := map[string]int{}
 	secret := map[string]bool{}
 	reporting := 0 // the number of nodes that have any key
@@ -72,7 +72,7 @@ func (v *clientView) keysByAge() (keys []fsm.Held, holders map[string][]string) 
 		reporting += min(1, inv.List().Len())
 		for fp, h := range inv.List().All() {
 			copies[fp]++
-			if h.Class == fsm.SecretKey {
+			if h.Class == model.SecretKey {
 				secret[fp] = true
 			}
 		}
@@ -82,7 +82,7 @@ func (v *clientView) keysByAge() (keys []fsm.Held, holders map[string][]string) 
 	maps.DeleteFunc(copies, func(fp string, n int) bool { return n == reporting && !secret[fp] })
 
 	type namedKey struct{ fingerprint, id, label string }
-	first := map[namedKey]fsm.Held{}
+	first := map[namedKey]model.Held{}
 	holders = map[string][]string{}
 	for _, node := range slices.Sorted(maps.Keys(v.inventories())) {
 		list := v.inventories()[node].List()
@@ -101,7 +101,7 @@ func (v *clientView) keysByAge() (keys []fsm.Held, holders map[string][]string) 
 		}
 	}
 
-	keys = slices.SortedFunc(maps.Values(first), func(a, b fsm.Held) int {
+	keys = slices.SortedFunc(maps.Values(first), func(a, b model.Held) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Fingerprint, b.Fingerprint), cmp.Compare(a.ID, b.ID), cmp.Compare(a.Label, b.Label))
 	})
 	return keys, holders

@@ -7,19 +7,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
 // Clients see the same conflicts as synchronization, whatever the classes of the keys are.
 func TestShadowedKeysOfAnyClass(t *testing.T) {
-	known := map[string]fsm.Held{
-		"pair":         {Class: fsm.PrivateKey, Type: "EC P-256", ID: "01", Label: "app"},
-		"pair2":        {Class: fsm.PrivateKey, Type: "EC P-256", ID: "02", Label: "app"},
-		"pairNoID":     {Class: fsm.PrivateKey, Type: "EC P-256", Label: "app"},
-		"secret":       {Class: fsm.SecretKey, Type: "AES 256", ID: "03", Label: "app"},
-		"secretSameID": {Class: fsm.SecretKey, Type: "AES 256", ID: "01", Label: "data"},
-		"secretStays":  {Class: fsm.SecretKey, Type: "AES 256", ID: "04", Label: "app", Obstacle: "not extractable"},
+	known := map[string]model.Held{
+		"pair":         {Class: model.PrivateKey, Type: "EC P-256", ID: "01", Label: "app"},
+		"pair2":        {Class: model.PrivateKey, Type: "EC P-256", ID: "02", Label: "app"},
+		"pairNoID":     {Class: model.PrivateKey, Type: "EC P-256", Label: "app"},
+		"secret":       {Class: model.SecretKey, Type: "AES 256", ID: "03", Label: "app"},
+		"secretSameID": {Class: model.SecretKey, Type: "AES 256", ID: "01", Label: "data"},
+		"secretStays":  {Class: model.SecretKey, Type: "AES 256", ID: "04", Label: "app", Obstacle: "not extractable"},
 	}
 	client := program
 	client.Rights = []string{"aes"}
@@ -39,7 +39,7 @@ func TestShadowedKeysOfAnyClass(t *testing.T) {
 		"only one of two pairs is on its token": {"pair@1 pair2@2 secret@1", "secret"},
 		"two secret keys beside a pair":         {"pair@1 pair@2 secret@1 secret@3 secretStays@1", "secretStays"},
 	} {
-		held := map[string]fsm.Inventory{}
+		held := map[string]model.Inventory{}
 		for i, one := range strings.Fields(c.copies) {
 			fp, node, _ := strings.Cut(one, "@")
 			h := known[fp]

@@ -12,7 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -49,7 +50,7 @@ func (c *change) unavailableReason(node string) string {
 	case node == c.node:
 	case !c.o.deps.Answers(node):
 		return node + " is offline"
-	case c.slot.Seats[node].State != fsm.Active:
+	case c.slot.Seats[node].State != model.Active:
 		return "the slot is closed on " + node
 	}
 	return ""
@@ -57,7 +58,7 @@ func (c *change) unavailableReason(node string) string {
 
 // copiesForNewKey returns the number of tokens that a new key must reach, or refuses to create it. It simulates the
 // synchronization of such a key.
-func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
+func (c *change) copiesForNewKey(key model.Held) (int, error) {
 	key.Fingerprint = "new"
 	if !key.Extractable { // because of the HSM, whatever the program has asked for
 		return 1, c.checkSingleCopy(key, []string{fmt.Sprintf("the HSM of %s cannot wrap %s keys", c.node, key.Type)})
@@ -65,19 +66,19 @@ func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 
 	// Build a state in which the new key, on this node, is the only one.
 	trial := *c.state
-	held := map[string]fsm.Inventory{}
+	held := map[string]model.Inventory{}
 	for node, inv := range c.inventories() {
-		held[node] = fsm.Inventory{Reported: inv.Reported}
+		held[node] = model.Inventory{Reported: inv.Reported}
 	}
-	held[c.node] = fsm.Inventory{Reported: held[c.node].Reported}.WithKeys(map[string]fsm.Held{key.Fingerprint: key})
-	trial.Keys = map[string]map[string]fsm.Inventory{c.client.Slot: held}
+	held[c.node] = model.Inventory{Reported: held[c.node].Reported}.WithKeys(map[string]model.Held{key.Fingerprint: key})
+	trial.Keys = map[string]map[string]model.Inventory{c.client.Slot: held}
 
 	now := []string{c.node}  // the nodes that would get the key at once
 	ever := []string{c.node} // those, and the ones that would get it later
 	var waits []string       // why those would get it only later
 	var lasting []string     // why the others would never get it
 	for _, w := range coverage.Ways(&trial, c.client.Slot, c.slot.Sync, c.o.h.Now()) {
-		automatic := c.slot.Sync.Mode == fsm.Automatic && c.slot.Sync.Moves(key) && c.slot.Seats[w.Node].Receiver != ""
+		automatic := c.slot.Sync.Mode == model.Automatic && c.slot.Sync.Moves(key) && c.slot.Seats[w.Node].Receiver != ""
 		switch why := cmp.Or(c.unavailableReason(w.Node), w.Reason); {
 		case w.State == coverage.WayDue && why == "":
 			now = append(now, w.Node)
@@ -108,17 +109,17 @@ func (c *change) copiesForNewKey(key fsm.Held) (int, error) {
 
 // checkSingleCopy refuses a change that would reach fewer tokens than the slot requires, unless the client has the right for that. reasons
 // say why the other nodes would not get the change.
-func (c *change) checkSingleCopy(key fsm.Held, reasons []string) error {
+func (c *change) checkSingleCopy(key model.Held, reasons []string) error {
 	// Unsupported lets the agent try another node, whose HSM may be able to send the key. A cause that holds for the whole slot is final.
 	code := p11client.Unsupported
 	why := strings.Join(slices.Compact(reasons), "; ")
 	switch sync := c.slot.Sync; {
-	case c.client.May(fsm.RightSingleCopies):
+	case c.client.May(model.RightSingleCopies):
 		return nil
 	case c.countTokens(coverage.TakesPart(c.slot)) < 2:
 		code = p11client.RightDenied
 		why = "the slot has only one HSM"
-	case sync.Mode != fsm.Automatic || !sync.Moves(key):
+	case sync.Mode != model.Automatic || !sync.Moves(key):
 		code = p11client.RightDenied
 		why = "the slot does not copy such keys automatically"
 	}
@@ -162,7 +163,7 @@ func (c *change) copiesForRename(k *key) (int, error) {
 
 // await waits until done is true for this node and for need tokens in total, and returns the last view of the state.
 func (c *change) await(ctx context.Context, need int, limit time.Duration, done func(v *clientView, node string) bool) (last *clientView, ok bool) {
-	acts.AwaitState(ctx, c.o.h.Cluster, limit, func(s *fsm.State) bool {
+	acts.AwaitState(ctx, c.o.h.Cluster, limit, func(s *state.State) bool {
 		last = c.o.newClientView(s, c.client, c.objectIndex)
 		nodes := last.participants(func(node string) bool { return done(last, node) })
 		ok = slices.Contains(nodes, c.node) && last.countTokens(nodes) >= need

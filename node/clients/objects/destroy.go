@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
@@ -39,7 +40,7 @@ func (o *Objects) destroy(ctx context.Context, caller p11client.Caller, r p11cli
 	right := p11client.RightCertificates
 	// A client that may destroy keys goes on to destroy their other objects, which must not fail. A client that may remove only
 	// certificates is admitted here even for a key: its refusal then comes within changeOrUndo, which protects the key's certificates.
-	if client.May(fsm.RightDelete) || (r.Class.Hidden() && !client.May(fsm.RightCertificates)) {
+	if client.May(model.RightDelete) || (r.Class.Hidden() && !client.May(model.RightCertificates)) {
 		right = p11client.RightDelete
 	}
 	if client, err = o.deps.Clients.Admit(caller, right); err != nil {
@@ -86,7 +87,7 @@ func (c *change) planRemoveCertificate(ref string) (plan, error) {
 		return plan{}, c.noCertificate(ref)
 	case cert == nil || !c.seesCertificate(cert):
 		return unchanged(), nil
-	case !c.client.May(fsm.RightCertificates):
+	case !c.client.May(model.RightCertificates):
 		return plan{}, p11client.Errorf(p11client.RightDenied, "the client %s does not have the right %q: "+
 			"destroy the private key, which takes its certificates with it", c.client.Name, p11client.RightCertificates)
 	}
@@ -96,7 +97,7 @@ func (c *change) planRemoveCertificate(ref string) (plan, error) {
 // removedWithKey reports whether a certificate belonged to a key that the slot has destroyed.
 func (v *clientView) removedWithKey(ref string) bool {
 	for _, d := range v.state.Destroyed {
-		if d.Slot == v.client.Slot && len(ref) >= fsm.CertDigest && strings.Contains(string(d.Key.Certs), ref[:fsm.CertDigest]) {
+		if d.Slot == v.client.Slot && len(ref) >= model.CertDigest && strings.Contains(string(d.Key.Certs), ref[:model.CertDigest]) {
 			return true
 		}
 	}
@@ -106,7 +107,7 @@ func (v *clientView) removedWithKey(ref string) bool {
 // destroyKey orders the destruction in the same way as a user does. An offline node carries it out when it is back.
 func (c *change) destroyKey(ctx context.Context, k *key) error {
 	h, _ := c.reportedKey(k.fingerprint)
-	if err := c.o.deps.Keys.Destroy(ctx, c.client.Actor().Unreviewed(), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
+	if err := c.o.deps.Keys.Destroy(ctx, callers.Unreviewed(c.client.Actor()), c.client.Slot, k.fingerprint, h.Label, ""); err != nil {
 		return refusalUnlessApplied(err)
 	}
 

@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -59,7 +61,7 @@ func (c *change) orderFreeze(ctx context.Context, act string, k *key) ([]p11clie
 	}
 
 	nodes := c.participants(func(node string) bool { return c.acceptsChanges(node, c.node) })
-	if _, err := c.o.h.Cluster.Apply(ctx, &fsm.FreezeKey{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint}, c.o.h.Self()); err != nil {
+	if _, err := c.o.h.Cluster.Apply(ctx, &commands.FreezeKey{Act: act, Slot: c.client.Slot, Nodes: nodes, Key: k.fingerprint}, c.o.h.Self()); err != nil {
 		return nil, fmt.Errorf("the key %s has CKA_MODIFIABLE=false on %s, but the other nodes were not told: %w", k.Name(), c.node, err)
 	}
 
@@ -107,9 +109,9 @@ func (v *clientView) freezePending(node, fingerprint string) bool {
 // dueFreezes returns the keys whose freeze order this node can carry out now. A key must have its current names and attributes first,
 // because they cannot change afterwards, and a node with the same token may have to go first. A key that no node has any more is due as
 // well, so that its order ends.
-func (o *Objects) dueFreezes(s *fsm.State, slot string) []string {
+func (o *Objects) dueFreezes(s *state.State, slot string) []string {
 	me := o.h.Name()
-	v := o.newClientView(s, fsm.SigningClient{Slot: slot}, nil)
+	v := o.newClientView(s, model.SigningClient{Slot: slot}, nil)
 	due := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[slot][me].Freezing)), func(fp string) bool {
 		_, exists := v.reportedKey(fp)
 		behind := (exists && !v.isUpToDate(me, fp)) || v.attributesPending(me, fp)
@@ -125,9 +127,9 @@ func (o *Objects) applyFreezes(ctx context.Context, slot string, token *hsm.Toke
 	}
 
 	orders := o.h.State().Keys[slot][o.h.Name()].Freezing
-	act := acts.Act{Caller: o.h.Self(), Permission: fsm.MaySynchronize, Name: "key.freeze-here", Object: "slot/" + slot,
+	act := acts.Act{Caller: o.h.Self(), Permission: model.MaySynchronize, Name: "key.freeze-here", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: %s", acts.Plural(len(fingerprints), "key"), strings.Join(fingerprints, " ")),
-		Scope:  fsm.NewScope(nil, fingerprints...)}
+		Scope:  model.NewScope(nil, fingerprints...)}
 
 	return o.h.Acts.Do(ctx, act, func() error {
 		failed := o.freezeOnToken(ctx, slot, token, fingerprints)

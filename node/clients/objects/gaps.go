@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -126,7 +126,7 @@ func (v *clientView) outdated(node string) map[string][]string {
 }
 
 // sameEverywhere reports whether all copies of a key have the same names and certificates.
-func (v *clientView) sameEverywhere(h fsm.Held) bool {
+func (v *clientView) sameEverywhere(h model.Held) bool {
 	for _, inv := range v.inventories() {
 		if other, has := inv.List().Lookup(h.Fingerprint); has && (other.Stored != h.Stored || other.Certs != h.Certs || other.Entry != h.Entry) {
 			return false

@@ -12,7 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -138,7 +139,7 @@ func (c *change) keySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec
 
 		// Many programs ask for CKA_DERIVE without need, and another node's HSM may refuse a key that both signs and derives. So a signing
 		// key gets it only if the client has the right to derive.
-		if r.Usage&p11client.UseDerive != 0 && spec.Type == pubkey.EC && (r.Usage&p11client.UseSign == 0 || c.client.May(fsm.RightDerive)) {
+		if r.Usage&p11client.UseDerive != 0 && spec.Type == pubkey.EC && (r.Usage&p11client.UseSign == 0 || c.client.May(model.RightDerive)) {
 			spec.Usage = hsm.UseDerive
 		}
 		if r.Usage&p11client.UseSign != 0 || spec.Usage == 0 {
@@ -157,7 +158,7 @@ func (c *change) keySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec
 
 // secretKeySpec is keySpec for a secret key. One that wraps or unwraps does nothing else, or a client could read what it has wrapped.
 func (c *change) secretKeySpec(ctx context.Context, r p11client.Generate) (hsm.KeySpec, error) {
-	if right := fsm.SecretRight(r.Type); !c.client.May(right) {
+	if right := model.SecretRight(r.Type); !c.client.May(right) {
 		return hsm.KeySpec{}, p11client.Errorf(p11client.RightDenied,
 			"the client %s could not use this secret key without the right %q: a crypto officer can grant it", c.client.Name, right)
 	}
@@ -173,7 +174,7 @@ func (c *change) secretKeySpec(ctx context.Context, r p11client.Generate) (hsm.K
 		if spec.Type != r.Type || spec.Bits != r.Bits {
 			continue
 		}
-		if r.Type == hsm.AES && r.Usage&p11client.UseWrapping != 0 && !r.Temporary && c.client.May(fsm.RightWrap) {
+		if r.Type == hsm.AES && r.Usage&p11client.UseWrapping != 0 && !r.Temporary && c.client.May(model.RightWrap) {
 			spec.Usage = hsm.UseWrap | hsm.UseUnwrap
 		}
 
@@ -185,7 +186,7 @@ func (c *change) secretKeySpec(ctx context.Context, r p11client.Generate) (hsm.K
 
 		if spec.Usage == 0 && r.Usage&p11client.UseWrapping != 0 {
 			return spec, p11client.Errorf(p11client.RightDenied,
-				"a key that only wraps needs CKA_TOKEN=true, and the client %s needs the right %q: a crypto officer can grant it", c.client.Name, fsm.RightWrap)
+				"a key that only wraps needs CKA_TOKEN=true, and the client %s needs the right %q: a crypto officer can grant it", c.client.Name, model.RightWrap)
 		}
 		return spec, nil
 	}
@@ -197,11 +198,11 @@ func (c *change) secretKeySpec(ctx context.Context, r p11client.Generate) (hsm.K
 // purposeOfNew returns the purpose of the client's next key.
 func (v *clientView) purposeOfNew(spec hsm.KeySpec) (string, error) {
 	if spec.Secret() {
-		if !slices.Contains(v.client.Uses, fsm.UseOther) || !v.slot.AllowsNew([]string{fsm.UseOther}) {
+		if !slices.Contains(v.client.Uses, model.UseOther) || !v.slot.AllowsNew([]string{model.UseOther}) {
 			return "", p11client.Errorf(p11client.UseDenied, "secret keys have the purpose %q, which both the client %s and slot %q must allow",
-				fsm.UseOther, v.client.Name, v.client.Slot)
+				model.UseOther, v.client.Name, v.client.Slot)
 		}
-		return fsm.UseOther, nil
+		return model.UseOther, nil
 	}
 	if kind, allowed := v.state.NewKeyPurpose(v.client); allowed {
 		return kind, nil
@@ -216,7 +217,7 @@ func (v *clientView) checkNewNames(n names, class string) error {
 		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, so it could not use a key %s: "+
 			"create it with a label or ID from that list", v.client.Name, n)
 	}
-	if err := cmp.Or(v.checkNamesFree(n.newKey(class), fsm.Held{}), v.checkNotListedByOthers(n.record(""))); err != nil {
+	if err := cmp.Or(v.checkNamesFree(n.newKey(class), model.Held{}), v.checkNotListedByOthers(n.record(""))); err != nil {
 		return err
 	}
 	for _, c := range v.certs {
@@ -236,9 +237,9 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 		return plan{}, err
 	}
 
-	like := fsm.Held{Class: fsm.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
+	like := model.Held{Class: model.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
 	if spec.Secret() {
-		like.Class = fsm.SecretKey
+		like.Class = model.SecretKey
 	} else if err := newkeys.Check(c.state, c.client.Slot, c.node); err != nil {
 		return plan{}, err
 	}
@@ -294,7 +295,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 func (c *change) abandon(ctx context.Context, act, fingerprint string, n names, why error) error {
 	ctx, cancel := context.WithTimeout(ctx, abandonTimeout)
 	defer cancel()
-	if _, err := c.o.h.Cluster.Apply(ctx, &fsm.AbandonKey{Act: act, Slot: c.client.Slot, Key: fingerprint}, c.o.h.Self()); err != nil {
+	if _, err := c.o.h.Cluster.Apply(ctx, &commands.AbandonKey{Act: act, Slot: c.client.Slot, Key: fingerprint}, c.o.h.Self()); err != nil {
 		return fmt.Errorf("the key %s is on %s, but %v. It could not be destroyed again (%v), "+
 			"so it stays and is copied as soon as possible: use it then, or delete it", n, c.node, why, err)
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/keyferry/keyferry/identity"
@@ -98,7 +98,7 @@ func (s *objectIndex) owner(c *certificate) *key {
 }
 
 // record returns the names of a key as the cluster lists them. A key without a label has the label of its certificate.
-func (k *key) record() fsm.Held {
+func (k *key) record() model.Held {
 	label := k.Label
 	// Among several certificates of the key, the lowest label wins.
 	for _, c := range k.certs {
@@ -106,11 +106,11 @@ func (k *key) record() fsm.Held {
 			label = c.Label
 		}
 	}
-	return fsm.Held{Fingerprint: k.fingerprint, Class: string(k.Class), Type: k.Kind(), ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
+	return model.Held{Fingerprint: k.fingerprint, Class: string(k.Class), Type: k.Kind(), ID: hex.EncodeToString(k.ID), Label: hsm.Shown(label)}
 }
 
 // keysOnToken yields the names of the private and secret keys, also of those that the node has not reported yet.
-func (s *objectIndex) keysOnToken(yield func(fsm.Held) bool) {
+func (s *objectIndex) keysOnToken(yield func(model.Held) bool) {
 	for _, k := range s.keys {
 		if !yield(k.record()) {
 			return
@@ -166,7 +166,7 @@ func (c *certificate) object() p11client.Object {
 }
 
 // withOrders returns the listing as it will be after the orders are carried out.
-func withOrders(o hsm.Objects, orders map[string]fsm.CertificateOrder) hsm.Objects {
+func withOrders(o hsm.Objects, orders map[string]model.CertificateOrder) hsm.Objects {
 	o.Certificates = slices.DeleteFunc(slices.Clone(o.Certificates), func(c hsm.Certificate) bool {
 		_, changes := orders[keyforms.Digest(c.DER)]
 		return changes
@@ -179,7 +179,7 @@ func withOrders(o hsm.Objects, orders map[string]fsm.CertificateOrder) hsm.Objec
 	return o
 }
 
-func certificateOf(o fsm.CertificateOrder) hsm.Certificate {
+func certificateOf(o model.CertificateOrder) hsm.Certificate {
 	return hsm.Certificate{ID: o.ID, Label: string(o.Label), DER: o.DER}
 }
 

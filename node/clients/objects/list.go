@@ -12,7 +12,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
@@ -57,7 +58,7 @@ func (o *Objects) catchUp(ctx context.Context, limit time.Duration) bool {
 }
 
 // latestClient returns the client as it is in the later state s. A client that was revoked meanwhile may use no key.
-func latestClient(s *fsm.State, client fsm.SigningClient) fsm.SigningClient {
+func latestClient(s *state.State, client model.SigningClient) model.SigningClient {
 	if now, found := s.SigningClients[client.Name]; found && now.Created.Equal(client.Created) && now.Slot == client.Slot {
 		return now
 	}
@@ -66,7 +67,7 @@ func latestClient(s *fsm.State, client fsm.SigningClient) fsm.SigningClient {
 }
 
 // listing returns the client's listing of a token, from the cache if that is still valid.
-func (o *Objects) listing(s *fsm.State, client fsm.SigningClient, token *tokenListing) p11client.Listing {
+func (o *Objects) listing(s *state.State, client model.SigningClient, token *tokenListing) p11client.Listing {
 	token.mu.Lock()
 	defer token.mu.Unlock()
 	l, known := token.cache[client.Name]

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -131,13 +131,13 @@ func toClientError(err error) *p11client.Error {
 
 	code := p11client.Unavailable
 	switch {
-	case errors.Is(err, fsm.NeedsApproval), errors.Is(err, fsm.Denied), errors.Is(err, fsm.Conflict):
+	case errors.Is(err, model.NeedsApproval), errors.Is(err, model.Denied), errors.Is(err, model.Conflict):
 		code = p11client.UseDenied
-	case errors.Is(err, fsm.Invalid), errors.Is(err, hsm.BadInput):
+	case errors.Is(err, model.Invalid), errors.Is(err, hsm.BadInput):
 		code = p11client.Invalid
-	case errors.Is(err, fsm.Upgrade), errors.Is(err, hsm.Unsupported):
+	case errors.Is(err, model.Upgrade), errors.Is(err, hsm.Unsupported):
 		code = p11client.Unsupported
-	case errors.Is(err, fsm.Changed), errors.Is(err, hsm.Stale), errors.Is(err, hsm.NoKey):
+	case errors.Is(err, model.Changed), errors.Is(err, hsm.Stale), errors.Is(err, hsm.NoKey):
 		return busy("%s", err)
 	case errors.Is(err, hsm.NotLoggedIn):
 		code = p11client.SlotClosed

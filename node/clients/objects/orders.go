@@ -14,8 +14,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -64,7 +66,7 @@ func (o *Objects) Follow(ctx context.Context) {
 }
 
 // lastOrder returns the index of the latest order that waits for a node, or 0.
-func lastOrder(inv fsm.Inventory) (index uint64) {
+func lastOrder(inv model.Inventory) (index uint64) {
 	for _, o := range inv.Orders {
 		index = max(index, o.Index)
 	}
@@ -79,7 +81,7 @@ func lastOrder(inv fsm.Inventory) (index uint64) {
 
 // followSlot carries out the orders of a slot until none are left.
 func (o *Objects) followSlot(ctx context.Context, slot string) {
-	last := func(s *fsm.State) uint64 { return lastOrder(s.Keys[slot][o.h.Name()]) }
+	last := func(s *state.State) uint64 { return lastOrder(s.Keys[slot][o.h.Name()]) }
 	backoff := retry.Backoff{First: followPause, Most: maxFollowPause}
 	defer o.failures.Delete(slot)
 
@@ -95,7 +97,7 @@ func (o *Objects) followSlot(ctx context.Context, slot string) {
 		freezes := o.dueFreezes(s, slot)
 		if err != nil || len(due)+len(attributes)+len(freezes) == 0 || !o.h.Cluster.Status().Quorum {
 			o.failures.Delete(slot) // it waits for something else
-			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *fsm.State) bool { return now != s })
+			acts.AwaitState(ctx, o.h.Cluster, followPause, func(now *state.State) bool { return now != s })
 			continue
 		}
 
@@ -109,7 +111,7 @@ func (o *Objects) followSlot(ctx context.Context, slot string) {
 		failed = err != nil
 		if failed && ctx.Err() == nil {
 			o.h.Log.Warn("objects were not changed as ordered", "slot", slot, "error", err)
-			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *fsm.State) bool { return last(now) > s.Index })
+			acts.AwaitState(ctx, o.h.Cluster, backoff.Next(), func(now *state.State) bool { return last(now) > s.Index })
 		}
 	}
 }
@@ -130,28 +132,28 @@ func (o *Objects) Failures() map[string]string {
 
 // dueOrders returns the orders to carry out now. It omits those that a node with the same token carries out first, and those for a key
 // that is in transit to this node, because its package has older certificates.
-func (o *Objects) dueOrders(s *fsm.State, slot string) map[string]fsm.CertificateOrder {
+func (o *Objects) dueOrders(s *state.State, slot string) map[string]model.CertificateOrder {
 	due := maps.Clone(s.Keys[slot][o.h.Name()].Orders)
-	maps.DeleteFunc(due, func(_ string, order fsm.CertificateOrder) bool {
+	maps.DeleteFunc(due, func(_ string, order model.CertificateOrder) bool {
 		has := s.Keys[slot][o.h.Name()].List().Has(order.Key)
 		return order.Key != "" && !has && s.Trips(slot, []string{order.Key}, o.h.Now()).To(o.h.Name(), order.Key, time.Time{}).Package != ""
 	})
 	for _, other := range o.nodesThatGoFirst(s, slot) {
-		maps.DeleteFunc(due, func(ref string, _ fsm.CertificateOrder) bool { return s.Keys[slot][other].Orders[ref].Index != 0 })
+		maps.DeleteFunc(due, func(ref string, _ model.CertificateOrder) bool { return s.Keys[slot][other].Orders[ref].Index != 0 })
 	}
 	return due
 }
 
 // nodesThatGoFirst returns the nodes that share this node's token, and carry out an order before this node does. The nodes take turns in the
 // order of their names. Nobody waits for a node that is offline or whose slot is closed.
-func (o *Objects) nodesThatGoFirst(s *fsm.State, slot string) []string {
+func (o *Objects) nodesThatGoFirst(s *state.State, slot string) []string {
 	return slices.DeleteFunc(slices.Clone(coverage.Tokens(s.Slots[slot].SameCertificates()).Others(o.h.Name())), func(other string) bool {
-		return other > o.h.Name() || !o.deps.Answers(other) || s.Slots[slot].Seats[other].State != fsm.Active
+		return other > o.h.Name() || !o.deps.Answers(other) || s.Slots[slot].Seats[other].State != model.Active
 	})
 }
 
 // applyOrders changes the token, and reports the orders that a new listing shows to be done.
-func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token, orders map[string]fsm.CertificateOrder) error {
+func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token, orders map[string]model.CertificateOrder) error {
 	if err := o.refuseOrders(ctx, slot, orders); err != nil || len(orders) == 0 {
 		return err
 	}
@@ -159,7 +161,7 @@ func (o *Objects) applyOrders(ctx context.Context, slot string, token *hsm.Token
 	refs := slices.Sorted(maps.Keys(orders))
 	// Removals come last, so that no key is without a certificate.
 	slices.SortStableFunc(refs, func(a, b string) int { return len(orders[b].DER) - len(orders[a].DER) })
-	act := acts.Act{Caller: o.h.Self(), Permission: fsm.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
+	act := acts.Act{Caller: o.h.Self(), Permission: model.MaySynchronize, Name: "certs.obey", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("%s, as ordered for all nodes: SHA-256 %s", acts.Plural(len(refs), "certificate"), strings.Join(refs, " "))}
 
 	return o.h.Acts.Do(ctx, act, func() error {
@@ -194,15 +196,15 @@ func (o *Objects) reportDone(ctx context.Context, slot string, failed error, che
 		failed = fmt.Errorf("the token does not show the change of the %s", left)
 	}
 	if len(done) > 0 {
-		_, err = o.h.Cluster.Apply(ctx, &fsm.ReportOrders{Slot: slot, Done: done}, o.h.Self())
+		_, err = o.h.Cluster.Apply(ctx, &commands.ReportOrders{Slot: slot, Done: done}, o.h.Self())
 	}
 	return errors.Join(failed, err)
 }
 
 // refuseOrders reports the orders that this node must not carry out, and removes them from the map.
-func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[string]fsm.CertificateOrder) error {
+func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[string]model.CertificateOrder) error {
 	// Only the orders of clients need a check, and only those that another node has taken.
-	if !slices.ContainsFunc(slices.Collect(maps.Values(orders)), func(c fsm.CertificateOrder) bool { return c.Client != "" && c.Node != o.h.Name() }) {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(orders)), func(c model.CertificateOrder) bool { return c.Client != "" && c.Node != o.h.Name() }) {
 		return nil
 	}
 	if err := o.deps.Keys.Look(ctx, slot); err != nil { // the slot may just have been opened
@@ -214,10 +216,10 @@ func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[stri
 		return err
 	}
 
-	report := &fsm.ReportOrders{Slot: slot}
+	report := &commands.ReportOrders{Slot: slot}
 	for ref, order := range orders {
 		if key := o.deniedKey(o.h.State(), slot, listed, ref, order); key != "" {
-			report.Refused = append(report.Refused, fsm.RefusedOrder{Index: order.Index, Key: key})
+			report.Refused = append(report.Refused, model.RefusedOrder{Index: order.Index, Key: key})
 			delete(orders, ref)
 		}
 	}
@@ -230,7 +232,7 @@ func (o *Objects) refuseOrders(ctx context.Context, slot string, orders map[stri
 
 // writeCertificates carries out orders on the token. It pauses the scans of the token, which would otherwise report a certificate as deleted
 // while it is being renamed.
-func (o *Objects) writeCertificates(ctx context.Context, slot string, token *hsm.Token, refs []string, orders map[string]fsm.CertificateOrder) error {
+func (o *Objects) writeCertificates(ctx context.Context, slot string, token *hsm.Token, refs []string, orders map[string]model.CertificateOrder) error {
 	defer o.deps.Keys.Pause(slot)()
 	objects, err := token.Objects(ctx, 0, false)
 	if err != nil {
@@ -254,7 +256,7 @@ func (o *Objects) writeCertificates(ctx context.Context, slot string, token *hsm
 }
 
 // remainingSteps returns what is left to do for an order: whether to store its certificate, and which objects to remove.
-func (o *Objects) remainingSteps(slot string, objects hsm.Objects, ref string, order fsm.CertificateOrder) (add bool, remove []hsm.Certificate) {
+func (o *Objects) remainingSteps(slot string, objects hsm.Objects, ref string, order model.CertificateOrder) (add bool, remove []hsm.Certificate) {
 	add = len(order.DER) > 0
 	if order.Key != "" {
 		has := keyforms.ByFingerprint(objects, []string{order.Key})[order.Key].Class != ""
@@ -296,12 +298,12 @@ func (o *Objects) replaced(slot, key string, c hsm.Certificate) bool {
 // superseded reports whether a later change has made an order pointless, as can happen while a node is offline. An order to store a
 // certificate is superseded if the key was destroyed or the certificate was replaced since. An order to remove one is superseded if the
 // certificate was added again.
-func (o *Objects) superseded(slot, ref string, order fsm.CertificateOrder) bool {
+func (o *Objects) superseded(slot, ref string, order model.CertificateOrder) bool {
 	s := o.h.State()
 	if _, destroyed := s.Destruction(slot, order.Key); destroyed {
 		return len(order.DER) > 0
 	}
-	latest := entries.In(s, s.Slots[slot], o.h.Now()).Goal(o.h.Name(), order.Key).Object(ref[:fsm.CertDigest])
+	latest := entries.In(s, s.Slots[slot], o.h.Now()).Goal(o.h.Name(), order.Key).Object(ref[:model.CertDigest])
 	if len(order.DER) > 0 {
 		return latest.Replaced && latest.Removed > reconcile.Version(order.Index)
 	}

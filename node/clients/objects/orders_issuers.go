@@ -7,7 +7,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -15,7 +15,7 @@ import (
 )
 
 // removesFalseIssuer reports whether an order comes from an import, and removes a certificate that belongs to no key.
-func (o *Objects) removesFalseIssuer(order fsm.CertificateOrder) bool {
+func (o *Objects) removesFalseIssuer(order model.CertificateOrder) bool {
 	byPerson := order.Client == ""
 	return byPerson && len(order.DER) == 0 && order.Key == ""
 }

@@ -8,7 +8,7 @@ import (
 	"math/big"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
@@ -22,27 +22,27 @@ func TestNodeJudgesOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	order := fsm.CertificateOrder{DER: der, ID: []byte("partner"), Client: program.Name, Node: "node2", Adds: true}
+	order := model.CertificateOrder{DER: der, ID: []byte("partner"), Client: program.Name, Node: "node2", Adds: true}
 	ref := keyforms.Digest(der)
 	here := token(t, 1)
-	planted := withOrders(here, map[string]fsm.CertificateOrder{ref: order})
+	planted := withOrders(here, map[string]model.CertificateOrder{ref: order})
 
 	limited := program
 	limited.Keys = []string{"web"}
 	for name, c := range map[string]struct {
-		client      fsm.SigningClient
+		client      model.SigningClient
 		here, there hsm.Objects
 		denied      bool
 	}{
 		"a key of others":                      {limited, here, hsm.Objects{}, true},
 		"the certificate was copied meanwhile": {limited, planted, hsm.Objects{}, true},
-		"a client that was revoked":            {fsm.SigningClient{}, here, hsm.Objects{}, true},
+		"a client that was revoked":            {model.SigningClient{}, here, hsm.Objects{}, true},
 		"a key of the client":                  {program, here, hsm.Objects{}, false},
-		"a key that node2 has judged":          {fsm.SigningClient{}, here, planted, false},
+		"a key that node2 has judged":          {model.SigningClient{}, here, planted, false},
 	} {
 		s := agreed(c.here)
-		s.Keys["s"]["node2"] = fsm.Inventory{}.WithKeys(keyforms.Held(c.there))
-		s.SigningClients = map[string]fsm.SigningClient{c.client.Name: c.client}
+		s.Keys["s"]["node2"] = model.Inventory{}.WithKeys(keyforms.Held(c.there))
+		s.SigningClients = map[string]model.SigningClient{c.client.Name: c.client}
 		listed := &tokenListing{objects: c.here, index: func() *objectIndex { return newObjectIndex(c.here) }}
 		if key := node1.deniedKey(s, "s", listed, ref, order); (key != "") != c.denied {
 			t.Errorf("%s: the denied key is %q", name, key)

@@ -9,7 +9,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -54,7 +54,7 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 
 	// A client with only the right for certificates may give a key the ID of its new certificate. planJoinCertificate limits it to that.
 	right := p11client.RightRename
-	if r.Class == p11client.PrivateKey && !client.May(fsm.RightRename) && client.May(fsm.RightCertificates) {
+	if r.Class == p11client.PrivateKey && !client.May(model.RightRename) && client.May(model.RightCertificates) {
 		right = p11client.RightCertificates
 	}
 
@@ -86,7 +86,7 @@ func (o *Objects) rename(ctx context.Context, caller p11client.Caller, r p11clie
 			detail += fmt.Sprintf(", with the public key %q", hsm.Shown(n.public))
 		}
 		renamed := n.record("")
-		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.actKey(), Renamed: fsm.KeyNames{Label: renamed.Label, ID: renamed.ID}, Detail: detail})
+		return c.planNames(k, n, acts.Act{Name: "key.rename", Key: k.actKey(), Renamed: model.KeyNames{Label: renamed.Label, ID: renamed.ID}, Detail: detail})
 	})
 }
 

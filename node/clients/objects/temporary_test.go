@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
@@ -13,7 +14,7 @@ import (
 func TestTemporaryKeysEnd(t *testing.T) {
 	ts := newTemporaries("node1")
 	start := time.Now()
-	s := &fsm.State{SigningClients: map[string]fsm.SigningClient{program.Name: program}}
+	s := &state.State{SigningClients: map[string]model.SigningClient{program.Name: program}}
 
 	o := token(t, maxPerClient)
 	var first temporaryKey
@@ -54,7 +55,7 @@ func TestTemporaryKeysEnd(t *testing.T) {
 func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	ts := newTemporaries("node1")
 	now := time.Now()
-	create := func(c fsm.SigningClient) *temporaryKey {
+	create := func(c model.SigningClient) *temporaryKey {
 		t.Helper()
 		id, err := ts.reserve(c, pairNames{})
 		if err != nil {
@@ -69,7 +70,7 @@ func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	}
 
 	exists := func(key *temporaryKey) bool { return ts.byID[key.ref] != nil }
-	modest := create(fsm.SigningClient{Name: "modest"})
+	modest := create(model.SigningClient{Name: "modest"})
 	inUse := create(program)
 	kept := create(program)
 	idle := create(program)
@@ -87,7 +88,7 @@ func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	}
 
 	for i := range 2 * maxPerNode {
-		create(fsm.SigningClient{Name: fmt.Sprint(i % 20)})
+		create(model.SigningClient{Name: fmt.Sprint(i % 20)})
 	}
 
 	if !exists(modest) || len(ts.byID) != maxPerNode {

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -36,14 +36,14 @@ const (
 )
 
 // changeOrUndo runs a change that may be one step of a replacement, and undoes the earlier steps if the change is refused.
-func (o *Objects) changeOrUndo(ctx context.Context, client fsm.SigningClient, id p11client.RequestID, target step,
+func (o *Objects) changeOrUndo(ctx context.Context, client model.SigningClient, id p11client.RequestID, target step,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	changed, err := o.change(ctx, client, id, planner)
 
 	// Only a final refusal is undone. After a local failure, the agent may still succeed on another node. After Incomplete, the step may
 	// have taken effect. A client without the right for certificates cannot remove one, and none may be stored in its name.
 	code := p11client.CodeOf(err)
-	if err == nil || code.Local() || code == p11client.Incomplete || !client.May(fsm.RightCertificates) {
+	if err == nil || code.Local() || code == p11client.Incomplete || !client.May(model.RightCertificates) {
 		return changed, err
 	}
 
@@ -55,7 +55,7 @@ func (o *Objects) changeOrUndo(ctx context.Context, client fsm.SigningClient, id
 }
 
 // undoReplacement puts back the chain whose replacement a refused request was part of, if there is one.
-func (o *Objects) undoReplacement(ctx context.Context, client fsm.SigningClient, target step) error {
+func (o *Objects) undoReplacement(ctx context.Context, client model.SigningClient, target step) error {
 	removed := o.recentlyRemoved(client)
 	if len(removed) == 0 {
 		return nil
@@ -66,7 +66,7 @@ func (o *Objects) undoReplacement(ctx context.Context, client fsm.SigningClient,
 		return err
 	}
 
-	i := slices.IndexFunc(removed, func(r fsm.CertificateRecord) bool { return c.continuesRemoval(target, r) })
+	i := slices.IndexFunc(removed, func(r model.CertificateRecord) bool { return c.continuesRemoval(target, r) })
 	if i < 0 {
 		return nil
 	}
@@ -87,9 +87,9 @@ func (o *Objects) undoReplacement(ctx context.Context, client fsm.SigningClient,
 }
 
 // recentlyRemoved returns the certificates that a client has taken from their keys within stepWindow, the latest first.
-func (o *Objects) recentlyRemoved(client fsm.SigningClient) (removed fsm.CertificateRecords) {
+func (o *Objects) recentlyRemoved(client model.SigningClient) (removed model.CertificateRecords) {
 	for _, r := range slices.Backward(o.h.State().Certificates) {
-		if r.As == fsm.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < stepWindow {
+		if r.As == model.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < stepWindow {
 			removed = append(removed, r)
 		}
 	}
@@ -102,14 +102,14 @@ func (o *Objects) recentlyRemoved(client fsm.SigningClient) (removed fsm.Certifi
 func (c *change) keepsID(k *key, id []byte) bool {
 	// A request is part of such a replacement if it asks for the label as the ID, and the client has just removed the key's certificate.
 	if k == nil || len(id) == 0 || string(id) != k.Label ||
-		!slices.ContainsFunc(c.o.recentlyRemoved(c.client), func(r fsm.CertificateRecord) bool { return r.Key == k.fingerprint }) {
+		!slices.ContainsFunc(c.o.recentlyRemoved(c.client), func(r model.CertificateRecord) bool { return r.Key == k.fingerprint }) {
 		return false
 	}
 	return issuing.HadID(c.state, c.client.Slot, hex.EncodeToString(id), k.fingerprint)
 }
 
 // retryWhileBusy repeats a change while the node is busy, as an agent does.
-func (o *Objects) retryWhileBusy(ctx context.Context, client fsm.SigningClient, planner func(*change) (plan, error)) error {
+func (o *Objects) retryWhileBusy(ctx context.Context, client model.SigningClient, planner func(*change) (plan, error)) error {
 	for start := time.Now(); ; time.Sleep(busyRetryAfter) {
 		if _, err := o.change(ctx, client, p11client.RequestID{}, planner); p11client.CodeOf(err) != p11client.Busy || time.Since(start) > o.CopyLimit {
 			return err
@@ -120,7 +120,7 @@ func (o *Objects) retryWhileBusy(ctx context.Context, client fsm.SigningClient, 
 // continuesRemoval reports whether a refused step belongs to the task that began with the removal r, and the key of r is still without a
 // certificate. PKCS#11 has no transactions, so the step must name that key or its chain, and be one that Java or NSS takes next. r.DER is the
 // removed chain, with the key's own certificate first.
-func (v *clientView) continuesRemoval(s step, r fsm.CertificateRecord) bool {
+func (v *clientView) continuesRemoval(s step, r model.CertificateRecord) bool {
 	k := v.keys[r.Key]
 	target := s.object
 	switch {
@@ -137,8 +137,8 @@ func (v *clientView) continuesRemoval(s step, r fsm.CertificateRecord) bool {
 	// The request stores a certificate. It counts if that certificate is for the key, has the key's ID, or would be an issuer of the key's
 	// new certificate once the key has that certificate's ID.
 	ref := keyforms.Digest(target.Value)
-	order := fsm.CertificateOrder{DER: target.Value}
-	with := withOrders(v.objects, map[string]fsm.CertificateOrder{ref: order})
+	order := model.CertificateOrder{DER: target.Value}
+	with := withOrders(v.objects, map[string]model.CertificateOrder{ref: order})
 	return keyforms.Certified(certificateOf(order)) == r.Key || (len(k.ID) > 0 && bytes.Equal(target.ID, k.ID)) ||
 		slices.ContainsFunc(v.certificatesOf(r.Key), func(leaf *certificate) bool {
 			chain := v.reindex(withRename(with, k.Key, names{k.Label, leaf.ID})).keys[r.Key].certs
@@ -148,7 +148,7 @@ func (v *clientView) continuesRemoval(s step, r fsm.CertificateRecord) bool {
 
 // planPutBack plans to store a certificate of a removed chain again. A key's own certificate gets its earlier label and the key's present
 // ID. Any other certificate is stored as an issuer.
-func (c *change) planPutBack(der []byte, removed fsm.CertificateRecords) (plan, error) {
+func (c *change) planPutBack(der []byte, removed model.CertificateRecords) (plan, error) {
 	for _, r := range removed {
 		if k := c.keys[r.Key]; k != nil && bytes.Equal(r.DER[0], der) {
 			if c.hasCertificate(k) { // the key has got a certificate in the meantime

@@ -9,20 +9,22 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/sealing"
 	"github.com/keyferry/keyferry/pkcs11/cryptoki"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 // checkProtectable refuses to create a key that its program wants non-extractable, if people or programs could always take it.
-func (c *change) checkProtectable(key fsm.Held, asked []p11client.Asked) error {
-	if !key.Extractable || !cryptoki.AsksNonExtractable(asked) || c.state.Protocol() < fsm.ProtocolPromises {
+func (c *change) checkProtectable(key model.Held, asked []p11client.Asked) error {
+	if !key.Extractable || !cryptoki.AsksNonExtractable(asked) || c.state.Protocol() < model.ProtocolPromises {
 		return nil
 	}
 
-	inDomain := key.Class == fsm.PrivateKey && c.slot.Domain.ID != ""
-	if inDomain || !fsm.CodeKnown(c.state, c.client.Slot) {
+	inDomain := key.Class == model.PrivateKey && c.slot.Domain.ID != ""
+	if inDomain || !state.CodeKnown(c.state, c.client.Slot) {
 		return nil
 	}
 
@@ -40,11 +42,11 @@ func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p1
 	if len(unmet) == 0 {
 		return nil
 	}
-	if len(unmet) > fsm.MaxUnmet {
-		unmet = append(unmet[:fsm.MaxUnmet-1], "others")
+	if len(unmet) > model.MaxUnmet {
+		unmet = append(unmet[:model.MaxUnmet-1], "others")
 	}
 	profile := c.token.Profile()
-	report := &fsm.ReportUnmet{Act: act, Slot: c.client.Slot, Key: k.fingerprint, Attributes: unmet, NoSeal: profile.NoSeal || profile.Family != ""}
+	report := &commands.ReportUnmet{Act: act, Slot: c.client.Slot, Key: k.fingerprint, Attributes: unmet, NoSeal: profile.NoSeal || profile.Family != ""}
 	if _, err := c.o.h.Cluster.Apply(ctx, report, c.o.h.Self()); err != nil {
 		return fmt.Errorf("the attributes that it lacks were not recorded: %w", err)
 	}
@@ -61,7 +63,7 @@ func (c *change) reportUnmet(ctx context.Context, act string, k *key, asked []p1
 
 // withUnmet returns objects as their program is to see them. Those of a key get the attributes that it still lacks. A key that was created
 // as non-extractable reads so from the start, because no client can extract it.
-func withUnmet(s *fsm.State, slot string, objects []p11client.Object) []p11client.Object {
+func withUnmet(s *state.State, slot string, objects []p11client.Object) []p11client.Object {
 	objects = slices.Clone(objects)
 	for i, o := range objects {
 		unmet := s.UnmetOf(slot, o.Ref)

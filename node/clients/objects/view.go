@@ -9,8 +9,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -23,15 +24,15 @@ import (
 type clientView struct {
 	*objectIndex
 	node         string
-	client       fsm.SigningClient
-	state        *fsm.State
-	slot         fsm.Slot
+	client       model.SigningClient
+	state        *state.State
+	slot         model.Slot
 	reports      *entries.Slot          // compares the names and certificates that the nodes report for each key
 	shadowedKeys func() map[string]bool // the result of findShadowedKeys, computed once
 	refused      refusedOrders
 }
 
-func (o *Objects) newClientView(s *fsm.State, client fsm.SigningClient, st *objectIndex) *clientView {
+func (o *Objects) newClientView(s *state.State, client model.SigningClient, st *objectIndex) *clientView {
 	slot := s.Slots[client.Slot]
 	v := &clientView{objectIndex: st, node: o.h.Name(), client: client, state: s, slot: slot, reports: entries.In(s, slot, o.h.Now())}
 	v.refused = o.refusals()
@@ -40,7 +41,7 @@ func (o *Objects) newClientView(s *fsm.State, client fsm.SigningClient, st *obje
 }
 
 // unchangedIn reports whether the view would be the same in another state. That is cheap, because states share the maps that did not change.
-func (v *clientView) unchangedIn(s *fsm.State, c fsm.SigningClient) bool {
+func (v *clientView) unchangedIn(s *state.State, c model.SigningClient) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
 		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) && cow.Same(s.Unmet, was.Unmet) &&
@@ -49,10 +50,10 @@ func (v *clientView) unchangedIn(s *fsm.State, c fsm.SigningClient) bool {
 }
 
 // inventories returns the reports of all nodes on the slot.
-func (v *clientView) inventories() map[string]fsm.Inventory { return v.state.Keys[v.client.Slot] }
+func (v *clientView) inventories() map[string]model.Inventory { return v.state.Keys[v.client.Slot] }
 
 // reportedKey returns a key as this node has reported it, or else as the first other node has.
-func (v *clientView) reportedKey(fingerprint string) (h fsm.Held, found bool) {
+func (v *clientView) reportedKey(fingerprint string) (h model.Held, found bool) {
 	if h, found = v.inventories()[v.node].List().Lookup(fingerprint); found {
 		return h, true
 	}
@@ -74,7 +75,7 @@ func (v *clientView) destroyed(fingerprint string) bool {
 }
 
 // mayUse reports whether the client may use a key that a node has reported.
-func (v *clientView) mayUse(h fsm.Held) bool {
+func (v *clientView) mayUse(h model.Held) bool {
 	return !v.destroyed(h.Fingerprint) && signing.MayUse(v.state, v.client, h) == nil
 }
 

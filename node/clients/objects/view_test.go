@@ -12,7 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -20,7 +21,7 @@ import (
 )
 
 var (
-	program = fsm.SigningClient{Name: "program", Slot: "s", Uses: fsm.KeyKinds()}
+	program = model.SigningClient{Name: "program", Slot: "s", Uses: model.KeyKinds()}
 	node1   = New(&acts.Host{Node: "node1", Now: time.Now}, Dependencies{})
 )
 
@@ -54,14 +55,14 @@ func token(t testing.TB, keys int) (o hsm.Objects) {
 }
 
 // agreed returns a state in which two nodes have reported the same listing.
-func agreed(o hsm.Objects) *fsm.State {
-	inv := fsm.Inventory{Reported: time.Now()}.WithKeys(keyforms.Held(o))
-	seat := fsm.Seat{State: fsm.Active, Receiver: "statement"}
-	return &fsm.State{
-		Nodes: map[string]fsm.Node{"node1": {}, "node2": {}},
-		Trust: map[string][]fsm.Edge{"node1": {{Node: "node2", Since: inv.Reported}}, "node2": {{Node: "node1", Since: inv.Reported}}},
-		Slots: map[string]fsm.Slot{"s": {Label: "s", Seats: map[string]fsm.Seat{"node1": seat, "node2": seat}}},
-		Keys:  map[string]map[string]fsm.Inventory{"s": {"node1": inv, "node2": inv}},
+func agreed(o hsm.Objects) *state.State {
+	inv := model.Inventory{Reported: time.Now()}.WithKeys(keyforms.Held(o))
+	seat := model.Seat{State: model.Active, Receiver: "statement"}
+	return &state.State{
+		Nodes: map[string]model.Node{"node1": {}, "node2": {}},
+		Trust: map[string][]model.Edge{"node1": {{Node: "node2", Since: inv.Reported}}, "node2": {{Node: "node1", Since: inv.Reported}}},
+		Slots: map[string]model.Slot{"s": {Label: "s", Seats: map[string]model.Seat{"node1": seat, "node2": seat}}},
+		Keys:  map[string]map[string]model.Inventory{"s": {"node1": inv, "node2": inv}},
 	}
 }
 
@@ -69,40 +70,40 @@ func TestComplete(t *testing.T) {
 	both := token(t, 2)
 	first := keyforms.Fingerprint(both.Keys[0])
 	one := hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
-	report := func(s *fsm.State, node string, change func(*fsm.Inventory)) {
+	report := func(s *state.State, node string, change func(*model.Inventory)) {
 		inv := s.Keys["s"][node]
 		change(&inv)
 		s.Keys["s"][node] = inv
 	}
 
-	lacks := func(s *fsm.State, o *hsm.Objects) {
+	lacks := func(s *state.State, o *hsm.Objects) {
 		*o = one
-		report(s, "node1", func(inv *fsm.Inventory) { *inv = inv.WithoutKey(first) })
+		report(s, "node1", func(inv *model.Inventory) { *inv = inv.WithoutKey(first) })
 	}
 
 	for name, c := range map[string]struct {
-		change func(*fsm.State, *hsm.Objects)
+		change func(*state.State, *hsm.Objects)
 		keys   []string
 		want   bool
 	}{
-		"the same on both":                {func(*fsm.State, *hsm.Objects) {}, nil, true},
+		"the same on both":                {func(*state.State, *hsm.Objects) {}, nil, true},
 		"it lacks a key":                  {lacks, nil, false},
 		"it lacks a key of other clients": {lacks, []string{"key-1"}, true},
-		"its module hides a key":          {func(_ *fsm.State, o *hsm.Objects) { *o = one }, nil, false},
-		"its module cannot read objects":  {func(_ *fsm.State, o *hsm.Objects) { o.Unread = 1 }, nil, false},
-		"it does not trust the other":     {func(s *fsm.State, _ *hsm.Objects) { delete(s.Trust, "node1") }, nil, false},
-		"it has not reported": {func(s *fsm.State, _ *hsm.Objects) {
-			report(s, "node1", func(inv *fsm.Inventory) { inv.Reported = time.Time{} })
+		"its module hides a key":          {func(_ *state.State, o *hsm.Objects) { *o = one }, nil, false},
+		"its module cannot read objects":  {func(_ *state.State, o *hsm.Objects) { o.Unread = 1 }, nil, false},
+		"it does not trust the other":     {func(s *state.State, _ *hsm.Objects) { delete(s.Trust, "node1") }, nil, false},
+		"it has not reported": {func(s *state.State, _ *hsm.Objects) {
+			report(s, "node1", func(inv *model.Inventory) { inv.Reported = time.Time{} })
 		}, nil, false},
-		"it has an order": {func(s *fsm.State, _ *hsm.Objects) {
-			report(s, "node1", func(inv *fsm.Inventory) { inv.Orders = map[string]fsm.CertificateOrder{"a": {}} })
+		"it has an order": {func(s *state.State, _ *hsm.Objects) {
+			report(s, "node1", func(inv *model.Inventory) { inv.Orders = map[string]model.CertificateOrder{"a": {}} })
 		}, nil, false},
-		"it lacks a certificate": {func(s *fsm.State, o *hsm.Objects) {
+		"it lacks a certificate": {func(s *state.State, o *hsm.Objects) {
 			o.Certificates = one.Certificates
-			report(s, "node1", func(inv *fsm.Inventory) { *inv = inv.WithKeys(keyforms.Held(*o)) })
+			report(s, "node1", func(inv *model.Inventory) { *inv = inv.WithKeys(keyforms.Held(*o)) })
 		}, nil, false},
-		"it lacks a certificate without a key": {func(s *fsm.State, _ *hsm.Objects) {
-			report(s, "node2", func(inv *fsm.Inventory) { inv.Keyless.Held = map[string]fsm.Datum{"a": {}} })
+		"it lacks a certificate without a key": {func(s *state.State, _ *hsm.Objects) {
+			report(s, "node2", func(inv *model.Inventory) { inv.Keyless.Held = map[string]model.Datum{"a": {}} })
 		}, nil, false},
 	} {
 		s := agreed(both)
@@ -164,8 +165,8 @@ func TestCertificateOfKeyElsewhere(t *testing.T) {
 	both := token(t, 2)
 	s := agreed(both)
 	here := hsm.Objects{Keys: both.Keys[1:], Certificates: both.Certificates[1:]}
-	s.Keys["s"]["node1"] = fsm.Inventory{}.WithKeys(keyforms.Held(here))
-	ref := fsm.CertificateHash(both.Certificates[0].DER)
+	s.Keys["s"]["node1"] = model.Inventory{}.WithKeys(keyforms.Held(here))
+	ref := model.CertificateHash(both.Certificates[0].DER)
 	limited := program
 	limited.Keys = []string{"key-1"}
 	if !node1.newClientView(s, limited, newObjectIndex(here)).neededElsewhere(ref) {
@@ -179,13 +180,13 @@ func TestCertificateOfKeyElsewhere(t *testing.T) {
 func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 	o := token(t, 1)
 	s := agreed(o)
-	listed := fsm.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
-	s.SigningClients = map[string]fsm.SigningClient{listed.Name: listed}
+	listed := model.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
+	s.SigningClients = map[string]model.SigningClient{listed.Name: listed}
 	next := names{"next", []byte("id")}
-	if err := node1.newClientView(s, program, newObjectIndex(o)).checkNewNames(next, fsm.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
+	if err := node1.newClientView(s, program, newObjectIndex(o)).checkNewNames(next, model.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
 		t.Errorf("a client of all keys gets %v", err)
 	}
-	if err := node1.newClientView(s, listed, newObjectIndex(o)).checkNewNames(next, fsm.PrivateKey); err != nil {
+	if err := node1.newClientView(s, listed, newObjectIndex(o)).checkNewNames(next, model.PrivateKey); err != nil {
 		t.Errorf("the client with that name gets %v", err)
 	}
 }
@@ -222,7 +223,7 @@ func TestOnlyOlderKeyOfANameIsListed(t *testing.T) {
 }
 
 func TestSingleCopyDoesNotTakeASecretLabel(t *testing.T) {
-	older := fsm.Held{Fingerprint: "b", Class: fsm.SecretKey, Type: "AES 256", Label: "mkek"}
+	older := model.Held{Fingerprint: "b", Class: model.SecretKey, Type: "AES 256", Label: "mkek"}
 	s := agreed(hsm.Objects{})
 	client := program
 	newer := older
@@ -231,8 +232,8 @@ func TestSingleCopyDoesNotTakeASecretLabel(t *testing.T) {
 	newer.Since = time.Now()
 	for _, obstacle := range []string{"", "not extractable"} {
 		newer.Obstacle = obstacle
-		s.Keys["s"] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"a": newer, "b": older}),
-			"node2": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"b": older})}
+		s.Keys["s"] = map[string]model.Inventory{"node1": model.Inventory{}.WithKeys(map[string]model.Held{"a": newer, "b": older}),
+			"node2": model.Inventory{}.WithKeys(map[string]model.Held{"b": older})}
 		if hidden := node1.newClientView(s, client, nil).shadowedKeys(); hidden["b"] || hidden["a"] != (newer.Obstacle != "") {
 			t.Errorf("with the obstacle %q, hidden are %v", newer.Obstacle, hidden)
 		}

@@ -15,7 +15,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/pkcs11/agent"
@@ -133,7 +134,7 @@ const fetchTimeout = 2 * time.Second
 var errNoPIN = errors.New(`no node that answers has its PIN: start one that has, or run "keyferry clients new-code"`)
 
 // credentialFor returns this node's credential for a client. If it has none, it asks the other nodes for the PIN.
-func (c *Clients) credentialFor(ctx context.Context, s *fsm.State, client fsm.SigningClient) (agent.NodeCredential, error) {
+func (c *Clients) credentialFor(ctx context.Context, s *state.State, client model.SigningClient) (agent.NodeCredential, error) {
 	stored, err := c.stored()
 	if credential, found := stored[client.Code.Hash]; found || err != nil {
 		return credential.NodeCredential, err
@@ -176,8 +177,8 @@ func (c *Clients) fetch(ctx context.Context, node, hash string) (string, error) 
 // Serve sends a PIN to another node, if its client runs there.
 func (c *Clients) Serve(w http.ResponseWriter, r *http.Request) {
 	hash := r.PathValue("hash")
-	runsThere := func(s *fsm.State) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(s.SigningClients)), func(client fsm.SigningClient) bool {
+	runsThere := func(s *state.State) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(s.SigningClients)), func(client model.SigningClient) bool {
 			return client.Code.Hash == hash && s.RunsOn(client, cluster.PeerOf(r))
 		})
 	}

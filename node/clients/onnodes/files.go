@@ -12,7 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/slots/codefiles"
 	"github.com/keyferry/keyferry/pkcs11/agent"
@@ -29,7 +30,7 @@ func (c *Clients) dir() agent.NodeDir { return Dir(c.deps.CodesDir) }
 const pinSuffix = ".pin"
 
 // serve writes the files of a client, and makes sure that its agent runs. A program that has the PIN needs no PIN file, so that comes last.
-func (c *Clients) serve(ctx context.Context, s *fsm.State, client fsm.SigningClient, credential agent.NodeCredential) error {
+func (c *Clients) serve(ctx context.Context, s *state.State, client model.SigningClient, credential agent.NodeCredential) error {
 	// The version stands for the log index, which would change the file with each command.
 	welcome := p11client.Welcome{Client: client.Name, Cluster: s.Cluster.Name, Slot: client.Slot, Token: client.TokenLabel, Until: client.Until,
 		Nodes: c.deps.Nodes(s, client.Slot), Index: client.Version}
@@ -64,7 +65,7 @@ func (c *Clients) serve(ctx context.Context, s *fsm.State, client fsm.SigningCli
 }
 
 func (c *Clients) put(name string, content []byte, owner string) error {
-	readers := fsm.Delivery{Owner: owner, Mode: fsm.ModeOwner}
+	readers := model.Delivery{Owner: owner, Mode: model.ModeOwner}
 	return c.codes.Put(codefiles.ClientsDir, name, content, readers, func(write func() error) error { return write() })
 }
 

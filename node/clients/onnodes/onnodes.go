@@ -11,7 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/codefiles"
@@ -28,7 +30,7 @@ type Dependencies struct {
 	// StartAgent starts the process with the agents. It is nil if something else does that, such as systemd.
 	StartAgent func() error
 
-	Nodes   func(s *fsm.State, slot string) []p11client.Node // that an agent can connect to
+	Nodes   func(s *state.State, slot string) []p11client.Node // that an agent can connect to
 	Get     func(ctx context.Context, node, path string, read func(io.Reader) error) error
 	Answers func(node string) bool
 	CatchUp func(context.Context) bool
@@ -71,11 +73,11 @@ func (c *Clients) Follow(ctx context.Context) {
 }
 
 // sameInputs reports whether two states need the same work.
-func sameInputs(a, b *fsm.State) bool {
+func sameInputs(a, b *state.State) bool {
 	return cow.Same(a.SigningClients, b.SigningClients) && cow.Same(a.Slots, b.Slots) && cow.Same(a.Nodes, b.Nodes)
 }
 
-func (c *Clients) awaitChange(ctx context.Context, handled *fsm.State, tick <-chan time.Time) {
+func (c *Clients) awaitChange(ctx context.Context, handled *state.State, tick <-chan time.Time) {
 	for {
 		s, changed := c.h.Cluster.Watch()
 		if !sameInputs(handled, s) {
@@ -92,9 +94,9 @@ func (c *Clients) awaitChange(ctx context.Context, handled *fsm.State, tick <-ch
 	}
 }
 
-func (c *Clients) update(ctx context.Context, s *fsm.State) {
+func (c *Clients) update(ctx context.Context, s *state.State) {
 	for _, client := range c.here(s) {
-		if err := c.connect(ctx, s, client); err != nil && !errors.Is(err, fsm.Behind) {
+		if err := c.connect(ctx, s, client); err != nil && !errors.Is(err, model.Behind) {
 			c.h.Log.Debug("the state of a client on this node was not reported yet", "client", client.Name, "error", err)
 		}
 	}
@@ -105,7 +107,7 @@ func (c *Clients) update(ctx context.Context, s *fsm.State) {
 }
 
 // here returns the clients that run on this node, by name.
-func (c *Clients) here(s *fsm.State) (clients []fsm.SigningClient) {
+func (c *Clients) here(s *state.State) (clients []model.SigningClient) {
 	if c.h.IsRehearsal() || c.h.Member() != nil {
 		return nil
 	}
@@ -119,10 +121,10 @@ func (c *Clients) here(s *fsm.State) (clients []fsm.SigningClient) {
 }
 
 // connect takes the steps that a client still needs on this node, and reports the result.
-func (c *Clients) connect(ctx context.Context, s *fsm.State, client fsm.SigningClient) error {
+func (c *Clients) connect(ctx context.Context, s *state.State, client model.SigningClient) error {
 	credential, err := c.credentialFor(ctx, s, client)
 	if err != nil {
-		return c.report(ctx, client, fsm.NodeAgent{}, err)
+		return c.report(ctx, client, model.NodeAgent{}, err)
 	}
 
 	// The enrollment comes first: it is the audit entry for the files, and the nodes would refuse the agent without it.
@@ -136,16 +138,16 @@ func (c *Clients) connect(ctx context.Context, s *fsm.State, client fsm.SigningC
 	return c.report(ctx, client, own, err)
 }
 
-func enrollmentOf(credential agent.NodeCredential) fsm.NodeAgent {
-	return fsm.NodeAgent{Certificate: fsm.CertificateHash(credential.Leaf()), PIN: credential.Proof().Hash()}
+func enrollmentOf(credential agent.NodeCredential) model.NodeAgent {
+	return model.NodeAgent{Certificate: model.CertificateHash(credential.Leaf()), PIN: credential.Proof().Hash()}
 }
 
 // enroll enrolls this node with a new credential. The stored one may have ended when the node left the slot, and a copy of its file must
 // not work again.
-func (c *Clients) enroll(ctx context.Context, client fsm.SigningClient, stored agent.NodeCredential) error {
+func (c *Clients) enroll(ctx context.Context, client model.SigningClient, stored agent.NodeCredential) error {
 	// A starting node replays states from before its enrollment, and must not replace a credential that programs use.
 	if !c.deps.CatchUp(ctx) {
-		return fsm.Behind
+		return model.Behind
 	}
 	if c.h.State().SigningClients[client.Name].Agents[c.h.Name()].Certificate == enrollmentOf(stored).Certificate {
 		return nil
@@ -153,7 +155,7 @@ func (c *Clients) enroll(ctx context.Context, client fsm.SigningClient, stored a
 
 	credential, err := c.keep(stored.PIN)
 	if err != nil {
-		return c.report(ctx, client, fsm.NodeAgent{}, err)
+		return c.report(ctx, client, model.NodeAgent{}, err)
 	}
 	return c.report(ctx, client, enrollmentOf(credential), nil)
 }
@@ -172,13 +174,13 @@ func (c *Clients) lasts(client string, problem error) bool {
 }
 
 // report sends this node's enrollment and its problem, unless the cluster has both.
-func (c *Clients) report(ctx context.Context, client fsm.SigningClient, own fsm.NodeAgent, problem error) error {
+func (c *Clients) report(ctx context.Context, client model.SigningClient, own model.NodeAgent, problem error) error {
 	if lasts := c.lasts(client.Name, problem); problem != nil && !lasts {
 		return nil
 	}
 
 	if problem != nil {
-		own.Problem = acts.Clip(acts.Line(problem.Error()), fsm.MaxAgentProblem-len("..."))
+		own.Problem = acts.Clip(acts.Line(problem.Error()), model.MaxAgentProblem-len("..."))
 	}
 	if own == client.Agents[c.h.Name()] || ctx.Err() != nil {
 		return nil
@@ -187,7 +189,7 @@ func (c *Clients) report(ctx context.Context, client fsm.SigningClient, own fsm.
 	if problem != nil {
 		c.h.Log.Error("programs on this node cannot use a client", "client", client.Name, "error", problem)
 	}
-	return c.h.Apply(ctx, &fsm.ReportAgent{Client: client.Name, Code: client.Code.Hash, Agent: own}, c.h.Self())
+	return c.h.Apply(ctx, &commands.ReportAgent{Client: client.Name, Code: client.Code.Hash, Agent: own}, c.h.Self())
 }
 
 // readyLimit bounds the wait for the nodes after a client was added, or got a new PIN.
@@ -195,7 +197,7 @@ const readyLimit = 20 * time.Second
 
 // Await waits until each node of a client that answers serves it, or has reported why it cannot.
 func (c *Clients) Await(ctx context.Context, name string) {
-	acts.AwaitState(ctx, c.h.Cluster, readyLimit, func(s *fsm.State) bool {
+	acts.AwaitState(ctx, c.h.Cluster, readyLimit, func(s *state.State) bool {
 		client := s.SigningClients[name]
 		for node := range s.Nodes {
 			own := client.Agents[node]

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 	"github.com/keyferry/keyferry/pki/pubkey"
@@ -22,7 +22,7 @@ type knownMechanisms struct {
 }
 
 // abilities returns what the token of a slot can do, or nil if it does not say so in time.
-func (s *Signing) abilities(ctx context.Context, state *fsm.State, slot string) *p11client.Abilities {
+func (s *Signing) abilities(ctx context.Context, state *state.State, slot string) *p11client.Abilities {
 	token, err := s.slots.Token(slot)
 	if err != nil {
 		return nil

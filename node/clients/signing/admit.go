@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -28,7 +28,7 @@ func (c Credential) hash() string {
 	case c.Token != "":
 		return tokenHash(c.Token)
 	case len(c.Certificate) > 0:
-		return fsm.CertificateHash(c.Certificate)
+		return model.CertificateHash(c.Certificate)
 	}
 	return ""
 }
@@ -45,20 +45,20 @@ func (s *Signing) checkServing() error {
 
 // admit authenticates an HTTPS client and applies its rate limit; authorization comes later. It never returns a PKCS#11 client,
 // which would bypass its PIN here.
-func (s *Signing) admit(c Credential) (fsm.SigningClient, error) {
+func (s *Signing) admit(c Credential) (model.SigningClient, error) {
 	if err := s.checkServing(); err != nil {
-		return fsm.SigningClient{}, fail(503, "not_member", "%s", err)
+		return model.SigningClient{}, fail(503, "not_member", "%s", err)
 	}
 
 	hash := c.hash()
 	now := s.h.Now()
 	if hash == "" {
-		return fsm.SigningClient{}, fail(401, "no_credential", "send a client secret (Authorization: Bearer …), or use a registered client certificate")
+		return model.SigningClient{}, fail(401, "no_credential", "send a client secret (Authorization: Bearer …), or use a registered client certificate")
 	}
 
 	k := s.registry.of(s.h.State(), now).https[hash]
 	if k == nil {
-		return fsm.SigningClient{}, fail(401, "unknown_client", "no client has this client secret or certificate: it is wrong, or was revoked")
+		return model.SigningClient{}, fail(401, "unknown_client", "no client has this client secret or certificate: it is wrong, or was revoked")
 	}
 
 	err := s.checkActive(k, now)
@@ -105,7 +105,7 @@ func (s *Signing) checkOpen(k *clientEntry, now time.Time) error {
 }
 
 // checkStillOpen refuses a request that was admitted, if its client has been closed or revoked since.
-func (s *Signing) checkStillOpen(c *fsm.SigningClient) error {
+func (s *Signing) checkStillOpen(c *model.SigningClient) error {
 	now := s.h.Now()
 	k := s.registry.of(s.h.State(), now).byName[c.Name]
 	if k == nil || !k.Created.Equal(c.Created) {
@@ -115,7 +115,7 @@ func (s *Signing) checkStillOpen(c *fsm.SigningClient) error {
 }
 
 // inTurn is takeTurn for the use of a key. A request that waits for its turn or for the HSM gets no result once its client is closed.
-func (s *Signing) inTurn(ctx context.Context, c fsm.SigningClient, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
+func (s *Signing) inTurn(ctx context.Context, c model.SigningClient, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
 	return s.takeTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) {
 		if err := s.checkStillOpen(&c); err != nil {
 			return nil, err
@@ -150,14 +150,14 @@ func (k *clientEntry) validAt(der []byte, now time.Time, node string) (err error
 func (k *clientEntry) use(now time.Time) error {
 	err := k.take(k.uses, now)
 	if err == nil {
-		k.contact.add(fsm.Contact{Seen: now, Used: now})
+		k.contact.add(model.Contact{Seen: now, Used: now})
 	}
 	return err
 }
 
 // query counts any other request.
 func (k *clientEntry) query(now time.Time) error {
-	k.contact.add(fsm.Contact{Seen: now})
+	k.contact.add(model.Contact{Seen: now})
 	return k.take(k.queries, now)
 }
 
@@ -184,7 +184,7 @@ func (s *Signing) admitLarge(c p11client.Caller) error {
 		err = s.checkOpen(k, now)
 	}
 	if err == nil {
-		err = requireRight(k.SigningClient, fsm.RightSign)
+		err = requireRight(k.SigningClient, model.RightSign)
 	}
 	if err == nil {
 		err = k.query(now)
@@ -198,7 +198,7 @@ func (s *Signing) authenticate(c p11client.Caller, now time.Time) (*clientEntry,
 		return new(clientEntry), fail(503, "not_member", "%s", err)
 	}
 
-	hash := fsm.CertificateHash(c.Certificate)
+	hash := model.CertificateHash(c.Certificate)
 	k := s.registry.of(s.h.State(), now).pkcs11[hash]
 	if k == nil {
 		return new(clientEntry), fail(401, "unknown_client", "no PKCS#11 client has this certificate: "+
@@ -231,7 +231,7 @@ func (s *Signing) authenticateWithPIN(c p11client.Caller, now time.Time) (*clien
 		return k, nil
 	}
 
-	k.contact.add(fsm.Contact{Seen: now, WrongPINs: 1, LastWrongPIN: now})
+	k.contact.add(model.Contact{Seen: now, WrongPINs: 1, LastWrongPIN: now})
 	return k, fail(401, string(p11client.WrongPIN), "this is not the PIN of the client %s", k.Name)
 }
 
@@ -250,7 +250,7 @@ func (s *Signing) login(_ context.Context, c p11client.Caller, _ p11client.None)
 
 // Identify authenticates a PKCS#11 client for operations that need no PIN. They do not count against its requests per minute, and work
 // while it is closed on purpose, so that its programs can start.
-func (s *Signing) Identify(c p11client.Caller) (fsm.SigningClient, error) {
+func (s *Signing) Identify(c p11client.Caller) (model.SigningClient, error) {
 	now := s.h.Now()
 	k, err := s.authenticate(c, now)
 	if err == nil {
@@ -260,7 +260,7 @@ func (s *Signing) Identify(c p11client.Caller) (fsm.SigningClient, error) {
 }
 
 // Admit returns the PKCS#11 client of a request, if the caller has its PIN, and the client is open and has a right.
-func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (fsm.SigningClient, error) {
+func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (model.SigningClient, error) {
 	now := s.h.Now()
 	k, err := s.authenticateWithPIN(c, now)
 	if err == nil {
@@ -276,7 +276,7 @@ func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (fsm.SigningC
 }
 
 // requireRight refuses a client that lacks a right.
-func requireRight(c fsm.SigningClient, right string) error {
+func requireRight(c model.SigningClient, right string) error {
 	if c.May(right) {
 		return nil
 	}

@@ -11,7 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -57,7 +59,7 @@ const defaultDays = 365
 
 // Added is a program that was registered.
 type Added struct {
-	fsm.SigningClient
+	model.SigningClient
 	Token string `json:"access_token,omitempty"` // its client secret, unless it has a certificate; shown only once
 
 	EnrollmentCode string `json:"enrollment_code,omitempty"` // with which the machine of a PKCS#11 client enrolls; shown only once
@@ -65,7 +67,7 @@ type Added struct {
 }
 
 // Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
-func (s *Signing) Add(ctx context.Context, caller fsm.Caller, n NewClient) (Added, error) {
+func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (Added, error) {
 	if n.OnNodes {
 		n = withNodeDefaults(n, s.h.State().Slots[n.Slot])
 	}
@@ -80,7 +82,7 @@ func (s *Signing) Add(ctx context.Context, caller fsm.Caller, n NewClient) (Adde
 	}
 
 	n.PKCS11 = n.PKCS11 || n.Replicas || n.OnNodes
-	c := fsm.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
+	c := model.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
 		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys, Replicas: n.Replicas, Record: n.Record, OnNodes: n.OnNodes, Owner: n.Owner}
 	if len(c.Uses) == 0 && n.UsesOfKeys {
 		if c.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
@@ -89,13 +91,13 @@ func (s *Signing) Add(ctx context.Context, caller fsm.Caller, n NewClient) (Adde
 	}
 
 	if len(c.Uses) == 0 {
-		c.Uses = []string{fsm.UseOther}
+		c.Uses = []string{model.UseOther}
 	}
 
 	var added Added
 	switch {
 	case n.PKCS11 && len(n.Certificate) > 0:
-		err = fsm.About("certificate", acts.Refuse("a PKCS#11 client creates its own certificate: leave this one out"))
+		err = model.About("certificate", acts.Refuse("a PKCS#11 client creates its own certificate: leave this one out"))
 	case n.OnNodes:
 		c.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
 		added.PIN, c.Code.Hash, err = s.newPIN()
@@ -103,7 +105,7 @@ func (s *Signing) Add(ctx context.Context, caller fsm.Caller, n NewClient) (Adde
 		c.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
 		added.EnrollmentCode, c.Code.Hash, err = s.newCode()
 	case len(n.Certificate) > 0:
-		err = fsm.About("certificate", s.certify(&c, n.Certificate))
+		err = model.About("certificate", s.certify(&c, n.Certificate))
 	default:
 		added.Token = "kfs_" + rand.Text() // 130 random bits, so a plain hash keeps them secret
 		c.Token = tokenHash(added.Token)
@@ -112,10 +114,10 @@ func (s *Signing) Add(ctx context.Context, caller fsm.Caller, n NewClient) (Adde
 		return Added{}, err
 	}
 
-	_, err = s.h.Cluster.Apply(ctx, &fsm.AddSigningClient{Client: c, Closed: n.Closed}, caller)
+	_, err = s.h.Cluster.Apply(ctx, &commands.AddSigningClient{Client: c, Closed: n.Closed}, caller)
 	if n.Closed { // also in the answer to a request that waits for approval
 		c.Suspended = true
-		c.SuspendedBy = fsm.OnPurpose
+		c.SuspendedBy = model.OnPurpose
 	}
 	if c.OnNodes && err == nil {
 		s.OnNodes.Await(ctx, c.Name)
@@ -129,7 +131,7 @@ func (s *Signing) Add(ctx context.Context, caller fsm.Caller, n NewClient) (Adde
 }
 
 // current returns a client as it is after a command, or c if that was not carried out.
-func (s *Signing) current(c fsm.SigningClient, result error) fsm.SigningClient {
+func (s *Signing) current(c model.SigningClient, result error) model.SigningClient {
 	if now, err := s.Client(c.Name); err == nil && result == nil {
 		return now
 	}
@@ -137,7 +139,7 @@ func (s *Signing) current(c fsm.SigningClient, result error) fsm.SigningClient {
 }
 
 // certify gives an HTTPS client the certificate in a file.
-func (s *Signing) certify(c *fsm.SigningClient, file []byte) error {
+func (s *Signing) certify(c *model.SigningClient, file []byte) error {
 	cert, err := people.ReadCertificate(file)
 	if err != nil {
 		return err
@@ -145,7 +147,7 @@ func (s *Signing) certify(c *fsm.SigningClient, file []byte) error {
 	if !s.h.Now().Before(cert.NotAfter) {
 		return acts.Refuse("the certificate expired on %s", formatMinute(cert.NotAfter))
 	}
-	c.Certificate = fsm.CertificateHash(cert.Raw)
+	c.Certificate = model.CertificateHash(cert.Raw)
 	c.Issuer = cert.RawIssuer
 	if c.Until.After(cert.NotAfter) {
 		c.Until = cert.NotAfter.UTC()
@@ -156,15 +158,15 @@ func (s *Signing) certify(c *fsm.SigningClient, file []byte) error {
 // normalizeRights normalizes rights for the cluster. The right to sign alone becomes nil, as the state has always stored it.
 func normalizeRights(rights []string) []string {
 	rights = slices.Clone(rights)
-	if slices.Contains(rights, fsm.RightSingleCopies) {
-		rights = append(rights, fsm.RightCreate)
+	if slices.Contains(rights, model.RightSingleCopies) {
+		rights = append(rights, model.RightCreate)
 	}
-	if slices.Contains(rights, fsm.RightWrap) {
-		rights = append(rights, fsm.RightAES)
+	if slices.Contains(rights, model.RightWrap) {
+		rights = append(rights, model.RightAES)
 	}
-	all := fsm.ClientRights()
+	all := model.ClientRights()
 	slices.SortStableFunc(rights, func(a, b string) int { return slices.Index(all, a) - slices.Index(all, b) })
-	if rights = slices.Compact(rights); slices.Equal(rights, []string{fsm.RightSign}) {
+	if rights = slices.Compact(rights); slices.Equal(rights, []string{model.RightSign}) {
 		return nil
 	}
 	return rights
@@ -173,7 +175,7 @@ func normalizeRights(rights []string) []string {
 // expiryAfter returns the expiry of a client that is valid for days from now.
 func (s *Signing) expiryAfter(days int) (time.Time, error) {
 	if days < 1 || days > maxDays {
-		return time.Time{}, fsm.About("days", &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("a client is valid for 1 to %d days", maxDays)})
+		return time.Time{}, model.About("days", &model.Error{Code: model.Invalid, Message: fmt.Sprintf("a client is valid for 1 to %d days", maxDays)})
 	}
 	return s.h.Now().UTC().Truncate(time.Second).AddDate(0, 0, days), nil
 }
@@ -200,7 +202,7 @@ func (s *Signing) checkKeys(slot string, keys []string) error {
 	state := s.h.State()
 	for _, name := range keys {
 		if _, there := state.Slots[slot]; there && len(s.names.find(state, slot, name)) == 0 {
-			return fsm.About("keys", acts.Refuse("slot %q has no private key %q: use the label, ID or fingerprint of an existing key", slot, acts.Clipped(name)))
+			return model.About("keys", acts.Refuse("slot %q has no private key %q: use the label, ID or fingerprint of an existing key", slot, acts.Clipped(name)))
 		}
 	}
 	return nil
@@ -209,10 +211,10 @@ func (s *Signing) checkKeys(slot string, keys []string) error {
 // purposes returns the purposes that the named keys are known to have.
 func (s *Signing) purposes(slot string, names []string) (uses []string, err error) {
 	if len(names) == 0 {
-		return nil, fsm.About("keys", acts.Refuse("a client of all keys cannot take their purposes: name keys, or name the purposes"))
+		return nil, model.About("keys", acts.Refuse("a client of all keys cannot take their purposes: name keys, or name the purposes"))
 	}
 	for _, k := range s.Keys(slot) {
-		if slices.ContainsFunc(names, k.HasName) && slices.Contains(fsm.KeyKinds(), k.Purpose) && !slices.Contains(uses, k.Purpose) {
+		if slices.ContainsFunc(names, k.HasName) && slices.Contains(model.KeyKinds(), k.Purpose) && !slices.Contains(uses, k.Purpose) {
 			uses = append(uses, k.Purpose)
 		}
 	}
@@ -239,13 +241,13 @@ type ClientChange struct {
 }
 
 // Change changes what a program may sign. Its secret or certificate stays.
-func (s *Signing) Change(ctx context.Context, caller fsm.Caller, name string, change ClientChange) error {
+func (s *Signing) Change(ctx context.Context, caller callers.Caller, name string, change ClientChange) error {
 	old, err := s.Client(name)
 	if err != nil {
 		return err
 	}
 
-	c := &fsm.ChangeSigningClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until, Rights: old.Rights,
+	c := &commands.ChangeSigningClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until, Rights: old.Rights,
 		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version), NewKeys: *cmp.Or(change.NewKeys, &old.NewKeys)}
 	c.Record = *cmp.Or(change.Record, &old.Record)
 	c.Owner = *cmp.Or(change.Owner, &old.Owner)
@@ -265,13 +267,13 @@ func (s *Signing) Change(ctx context.Context, caller fsm.Caller, name string, ch
 
 	if change.Rights != nil {
 		if len(change.Rights) == 0 {
-			return fsm.About("rights", &fsm.Error{Code: fsm.Invalid, Message: "choose at least one right, or revoke the client"})
+			return model.About("rights", &model.Error{Code: model.Invalid, Message: "choose at least one right, or revoke the client"})
 		}
 		c.Rights = normalizeRights(slices.Concat(change.Rights, retiredRights(old)))
 	}
 
 	// Unless the user has chosen it now, drop the purpose for new keys if the client no longer has that purpose or the right to create keys.
-	if change.NewKeys == nil && (!slices.Contains(c.Uses, c.NewKeys) || !slices.Contains(c.Rights, fsm.RightCreate)) {
+	if change.NewKeys == nil && (!slices.Contains(c.Uses, c.NewKeys) || !slices.Contains(c.Rights, model.RightCreate)) {
 		c.NewKeys = ""
 	}
 
@@ -291,26 +293,26 @@ func (s *Signing) Change(ctx context.Context, caller fsm.Caller, name string, ch
 
 // retiredRights returns the rights of a client that nobody can choose any more. A change keeps them, because taking the right
 // "non-extractable" withdraws the client's orders. The cluster drops that right without harm once all nodes are upgraded.
-func retiredRights(c fsm.SigningClient) []string {
-	return slices.DeleteFunc(slices.Clone(c.Rights), func(right string) bool { return slices.Contains(fsm.ClientRights(), right) })
+func retiredRights(c model.SigningClient) []string {
+	return slices.DeleteFunc(slices.Clone(c.Rights), func(right string) bool { return slices.Contains(model.ClientRights(), right) })
 }
 
 // attributeError attributes a refusal of the cluster to a field of the client.
 func attributeError(err error) error {
-	if e, ok := errors.AsType[*fsm.Error](err); ok {
+	if e, ok := errors.AsType[*model.Error](err); ok {
 		switch e.Reason {
 		case "signing-name":
-			return fsm.About("name", err)
+			return model.About("name", err)
 		case "signing-credential":
-			return fsm.About("certificate", err)
+			return model.About("certificate", err)
 		case "client-right-kind", "client-right-create":
-			return fsm.About("rights", err)
+			return model.About("rights", err)
 		case "client-new-keys":
-			return fsm.About("new_keys", err)
+			return model.About("new_keys", err)
 		case "client-no-pin-file":
-			return fsm.About("owner", err)
+			return model.About("owner", err)
 		case "signing-extended":
-			return fsm.About("days", err)
+			return model.About("days", err)
 		}
 	}
 
@@ -321,39 +323,39 @@ func attributeError(err error) error {
 const maxDays = 5 * 365
 
 // redact removes the fields that only the node needs.
-func redact(c fsm.SigningClient) fsm.SigningClient {
+func redact(c model.SigningClient) model.SigningClient {
 	c.Token, c.Issuer, c.Code.Hash, c.Machine.PIN = "", nil, "", ""
 	c.Agents = redactAgents(c.Agents)
 	return c
 }
 
 // Revoke revokes a client on all nodes.
-func (s *Signing) Revoke(ctx context.Context, caller fsm.Caller, name string) error {
+func (s *Signing) Revoke(ctx context.Context, caller callers.Caller, name string) error {
 	c, err := s.Client(name)
 	if err == nil {
-		_, err = s.h.Cluster.Apply(ctx, &fsm.RevokeSigningClient{Name: name, Slot: c.Slot}, caller)
+		_, err = s.h.Cluster.Apply(ctx, &commands.RevokeSigningClient{Name: name, Slot: c.Slot}, caller)
 	}
 	return err
 }
 
 // Resume is Open without an end.
-func (s *Signing) Resume(ctx context.Context, caller fsm.Caller, name string) error {
+func (s *Signing) Resume(ctx context.Context, caller callers.Caller, name string) error {
 	return s.Open(ctx, caller, name, 0, "")
 }
 
 // Client returns the program with a name.
-func (s *Signing) Client(name string) (fsm.SigningClient, error) {
+func (s *Signing) Client(name string) (model.SigningClient, error) {
 	c, ok := s.h.State().SigningClients[name]
 	if !ok {
-		return c, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no client %q: it may have been revoked already", acts.Clipped(name))}
+		return c, &model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no client %q: it may have been revoked already", acts.Clipped(name))}
 	}
 	return redact(c), nil
 }
 
 // Clients lists the programs, by name.
-func (s *Signing) Clients() []fsm.SigningClient {
+func (s *Signing) Clients() []model.SigningClient {
 	clients := s.h.State().SigningClients
-	all := make([]fsm.SigningClient, 0, len(clients))
+	all := make([]model.SigningClient, 0, len(clients))
 	for _, name := range slices.Sorted(maps.Keys(clients)) {
 		all = append(all, redact(clients[name]))
 	}

@@ -6,34 +6,36 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // This file opens and closes clients, and ends their periods. admit.go refuses the requests of a closed client.
 
 // Open lets a client use its keys for some seconds, or with 0 until it is closed. If that needs approval, the time begins with the last one.
-func (s *Signing) Open(ctx context.Context, caller fsm.Caller, name string, seconds int, reason string) error {
+func (s *Signing) Open(ctx context.Context, caller callers.Caller, name string, seconds int, reason string) error {
 	c, err := s.Client(name)
 	if err != nil {
 		return err
 	}
-	return s.h.Apply(ctx, &fsm.OpenSigningClient{Name: name, Slot: c.Slot, Seconds: seconds, Reason: reason, Replaces: c.Version}, caller)
+	return s.h.Apply(ctx, &commands.OpenSigningClient{Name: name, Slot: c.Slot, Seconds: seconds, Reason: reason, Replaces: c.Version}, caller)
 }
 
 // Close stops a client from using keys, and returns the log index from which a node refuses it. If the cluster cannot do that now, the error
 // says how else to stop the client.
-func (s *Signing) Close(ctx context.Context, caller fsm.Caller, name, reason string) (index uint64, err error) {
+func (s *Signing) Close(ctx context.Context, caller callers.Caller, name, reason string) (index uint64, err error) {
 	c, err := s.Client(name)
 	if err != nil {
 		return 0, err
 	}
 
-	index, err = s.h.Cluster.Apply(ctx, &fsm.CloseSigningClient{Name: name, Slot: c.Slot, Reason: reason}, caller)
+	index, err = s.h.Cluster.Apply(ctx, &commands.CloseSigningClient{Name: name, Slot: c.Slot, Reason: reason}, caller)
 	const stop = "stop Keyferry on each node that runs, or deactivate the client's slot there if that is in manual mode"
 	switch {
-	case errors.Is(err, fsm.NoLeader):
+	case errors.Is(err, model.NoLeader):
 		err = fmt.Errorf("the client %s was not closed: %w. To stop it without a majority, %s", name, err, stop)
-	case errors.Is(err, fsm.Uncertain):
+	case errors.Is(err, model.Uncertain):
 		err = fmt.Errorf("the client %s may still be open: %w. Close it again, or else %s", name, err, stop)
 	}
 	return index, err
@@ -61,7 +63,7 @@ func (s *Signing) WatchPeriods(ctx context.Context) {
 // endPeriods closes the clients whose period is over. Only the leader does so by its clock, so that one node whose clock is ahead does not
 // end the period on all others.
 func (s *Signing) endPeriods(ctx context.Context) {
-	var clients []fsm.SigningClient
+	var clients []model.SigningClient
 	for _, c := range s.h.State().SigningClients {
 		if c.InPeriod() {
 			clients = append(clients, c)
@@ -79,7 +81,7 @@ func (s *Signing) endPeriods(ctx context.Context) {
 		if !s.periods.Elapsed(c, now) && (!s.periods.Over(c, now) || s.h.Cluster.Status().Leader != s.h.Name()) {
 			continue
 		}
-		if err := s.h.Apply(ctx, &fsm.EndPeriod{Client: c.Name, Period: c.Switched.Index}, s.h.Self()); err != nil {
+		if err := s.h.Apply(ctx, &commands.EndPeriod{Client: c.Name, Period: c.Switched.Index}, s.h.Self()); err != nil {
 			s.h.Log.Debug("the end of a period was not reported yet", "client", c.Name, "error", err)
 		}
 	}

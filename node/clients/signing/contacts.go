@@ -6,7 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // The console shows when each client was last heard from. A node reports that for all its clients in one command.
@@ -23,19 +24,19 @@ const (
 // A contact holds a client's activity that this node has not reported yet.
 type contact struct {
 	mu      sync.Mutex
-	pending fsm.Contact
+	pending model.Contact
 
 	seen, used, wrong time.Time // when each was reported last
 }
 
-func (c *contact) add(news fsm.Contact) {
+func (c *contact) add(news model.Contact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pending = c.pending.Add(news)
 }
 
 // due removes and returns the activity to report now. With all, it ignores the intervals.
-func (c *contact) due(now time.Time, all bool) (report fsm.Contact, due bool) {
+func (c *contact) due(now time.Time, all bool) (report model.Contact, due bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	after := func(event, reported time.Time, every time.Duration) bool {
@@ -48,7 +49,7 @@ func (c *contact) due(now time.Time, all bool) (report fsm.Contact, due bool) {
 	}
 
 	report = c.pending
-	c.pending = fsm.Contact{}
+	c.pending = model.Contact{}
 	c.seen = now
 	if !report.Used.IsZero() {
 		c.used = now
@@ -67,7 +68,7 @@ func (c *contact) due(now time.Time, all bool) (report fsm.Contact, due bool) {
 }
 
 // requeue restores a report that could not be sent.
-func (c *contact) requeue(report fsm.Contact) {
+func (c *contact) requeue(report model.Contact) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pending = c.pending.Add(report)
@@ -84,7 +85,7 @@ func stamp(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 func (s *Signing) reportContacts(ctx context.Context, all bool) {
 	state := s.h.State()
 	now := s.h.Now()
-	var report fsm.ReportContacts
+	var report commands.ReportContacts
 
 	clients := s.registry.of(state, now).byName
 	for name, k := range clients {
@@ -92,7 +93,7 @@ func (s *Signing) reportContacts(ctx context.Context, all bool) {
 			c.Seen = stamp(c.Seen)
 			c.Used = stamp(c.Used)
 			c.LastWrongPIN = stamp(c.LastWrongPIN)
-			report.Clients = append(report.Clients, fsm.ClientContact{Client: name, Since: k.Since(), Contact: c})
+			report.Clients = append(report.Clients, model.ClientContact{Client: name, Since: k.Since(), Contact: c})
 		}
 	}
 
@@ -100,7 +101,7 @@ func (s *Signing) reportContacts(ctx context.Context, all bool) {
 		return
 	}
 
-	if _, err := s.h.Cluster.Apply(ctx, &report, s.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
+	if _, err := s.h.Cluster.Apply(ctx, &report, s.h.Self()); err != nil && !errors.Is(err, model.Behind) {
 		s.h.Log.Debug("contacts with clients were not reported yet", "error", err)
 		for _, r := range report.Clients {
 			clients[r.Client].contact.requeue(r.Contact)

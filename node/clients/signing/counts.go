@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // The audit log summarizes the use of keys: one entry for each program, key, node and hour. A use that has a record is not
@@ -36,7 +37,7 @@ type counts struct {
 type tallyKey struct {
 	client    string
 	decrypted bool   // it counts decryptions; with neither this nor operation, it counts signatures
-	operation string // see fsm.ReportSigned
+	operation string // see commands.ReportSigned
 }
 
 // A tally counts the operations of one client.
@@ -44,7 +45,7 @@ type tally struct {
 	total    int // since the daemon started
 	reported time.Time
 	since    time.Time // of the first signature that is not reported
-	keys     map[string]fsm.SignedKey
+	keys     map[string]model.SignedKey
 }
 
 // Refused identifies a counter of refusals. Client is empty if the caller is unknown.
@@ -62,9 +63,9 @@ func (c *counts) tally(what tallyKey) *tally {
 }
 
 // add counts the uses of a key since some time.
-func (t *tally) add(k fsm.SignedKey, since time.Time) {
+func (t *tally) add(k model.SignedKey, since time.Time) {
 	if t.keys == nil {
-		t.keys = map[string]fsm.SignedKey{}
+		t.keys = map[string]model.SignedKey{}
 		t.since = since
 	}
 	if since.Before(t.since) {
@@ -72,19 +73,19 @@ func (t *tally) add(k fsm.SignedKey, since time.Time) {
 	}
 
 	if len(t.keys) >= maxCountedKeys && t.keys[k.Key].Count == 0 {
-		k = fsm.SignedKey{Count: k.Count}
+		k = model.SignedKey{Count: k.Count}
 	}
 	k.Count += t.keys[k.Key].Count
 	t.keys[k.Key] = k
 }
 
 // used counts a use without a record, and reports whether it is the first of this daemon.
-func (c *counts) used(what tallyKey, key fsm.Held, now time.Time) (first bool) {
+func (c *counts) used(what tallyKey, key model.Held, now time.Time) (first bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.tally(what)
 	t.total++
-	t.add(fsm.SignedKey{Key: key.Fingerprint, Label: key.Label, Count: 1}, now)
+	t.add(model.SignedKey{Key: key.Fingerprint, Label: key.Label, Count: 1}, now)
 
 	first = !c.open
 	c.open = true
@@ -122,7 +123,7 @@ func (s *Signing) Counts() (signed map[string]int, refused map[Refused]int) {
 }
 
 // due removes and returns the reports to send now. It ignores reportEvery for the clients that urgent selects.
-func (c *counts) due(now time.Time, urgent func(client string) bool) (reports []*fsm.ReportSigned) {
+func (c *counts) due(now time.Time, urgent func(client string) bool) (reports []*commands.ReportSigned) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for what, t := range c.clients {
@@ -137,8 +138,8 @@ func (c *counts) due(now time.Time, urgent func(client string) bool) (reports []
 }
 
 // report returns the report of a tally that has keys.
-func (t *tally) report(what tallyKey, now time.Time) *fsm.ReportSigned {
-	r := &fsm.ReportSigned{Client: what.client, Decrypted: what.decrypted, Operation: what.operation, Since: stamp(t.since), Keys: summary(t.keys)}
+func (t *tally) report(what tallyKey, now time.Time) *commands.ReportSigned {
+	r := &commands.ReportSigned{Client: what.client, Decrypted: what.decrypted, Operation: what.operation, Since: stamp(t.since), Keys: summary(t.keys)}
 	if t.since.After(now) || t.since.Year() < 2000 { // the clock was wrong, and the cluster may refuse that time
 		r.Since = stamp(now)
 	}
@@ -146,10 +147,10 @@ func (t *tally) report(what tallyKey, now time.Time) *fsm.ReportSigned {
 }
 
 // summary lists the keys that have signed most, and the others together.
-func summary(keys map[string]fsm.SignedKey) (list []fsm.SignedKey) {
-	var rest fsm.SignedKey
-	for _, k := range slices.SortedFunc(maps.Values(keys), func(a, b fsm.SignedKey) int { return cmp.Or(b.Count-a.Count, cmp.Compare(a.Key, b.Key)) }) {
-		if k.Key == "" || (len(keys) > fsm.MaxSignedKeys && len(list) == fsm.MaxSignedKeys-1) {
+func summary(keys map[string]model.SignedKey) (list []model.SignedKey) {
+	var rest model.SignedKey
+	for _, k := range slices.SortedFunc(maps.Values(keys), func(a, b model.SignedKey) int { return cmp.Or(b.Count-a.Count, cmp.Compare(a.Key, b.Key)) }) {
+		if k.Key == "" || (len(keys) > model.MaxSignedKeys && len(list) == model.MaxSignedKeys-1) {
 			rest.Count += k.Count
 			continue
 		}
@@ -164,7 +165,7 @@ func summary(keys map[string]fsm.SignedKey) (list []fsm.SignedKey) {
 }
 
 // requeue restores reports that are not in the outbox, and makes them due.
-func (c *counts) requeue(reports []*fsm.ReportSigned) {
+func (c *counts) requeue(reports []*commands.ReportSigned) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.changed = true
@@ -198,7 +199,7 @@ func (c *counts) snapshot(now time.Time) storedCounts {
 	}
 	c.mu.Unlock()
 
-	stored.ID = fsm.NewID()
+	stored.ID = model.NewID()
 	for what, t := range copies { // sorting does not hold up signatures
 		stored.Reports = append(stored.Reports, t.report(what, now))
 	}
@@ -248,7 +249,7 @@ func (s *Signing) report(ctx context.Context, all bool) {
 			stopped := !exists || c.Suspended // people now ask what it has done
 			return all || stopped || c.Record // with a record, they must learn that these uses have none
 		}
-		if err := s.storeCounts(func() []*fsm.ReportSigned { return s.counts.due(s.h.Now(), urgent) }); err != nil {
+		if err := s.storeCounts(func() []*commands.ReportSigned { return s.counts.due(s.h.Now(), urgent) }); err != nil {
 			s.h.Log.Debug("signatures were not reported yet", "error", err)
 		}
 	}

@@ -5,7 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"go.etcd.io/bbolt"
 )
 
@@ -20,10 +21,10 @@ const (
 
 // storedCounts is the copy on the disk.
 type storedCounts struct {
-	ID      string              `json:"id"` // differs with each write
-	Time    time.Time           `json:"time"`
-	Open    bool                `json:"open,omitempty"` // the daemon has counted, and has not stopped in order, so it may have counted more
-	Reports []*fsm.ReportSigned `json:"reports,omitempty"`
+	ID      string                   `json:"id"` // differs with each write
+	Time    time.Time                `json:"time"`
+	Open    bool                     `json:"open,omitempty"` // the daemon has counted, and has not stopped in order, so it may have counted more
+	Reports []*commands.ReportSigned `json:"reports,omitempty"`
 }
 
 // A countsFile serializes the writes of storedCounts.
@@ -35,24 +36,24 @@ type countsFile struct {
 
 // storeCounts moves the reports that due returns to the outbox, and stores the other counts in the same transaction. So each use is in
 // exactly one of the two places. It does not write if nothing has changed. due may be nil.
-func (s *Signing) storeCounts(due func() []*fsm.ReportSigned) error {
+func (s *Signing) storeCounts(due func() []*commands.ReportSigned) error {
 	s.stored.mu.Lock()
 	defer s.stored.mu.Unlock()
 	if err := s.loadCounts(); err != nil {
 		return err
 	}
 
-	var items []fsm.UseItem
+	var items []commands.UseItem
 	if !s.stored.gap.IsZero() {
-		items = append(items, fsm.UseItem{Gap: s.stored.gap})
+		items = append(items, commands.UseItem{Gap: s.stored.gap})
 	}
 
-	var reports []*fsm.ReportSigned
+	var reports []*commands.ReportSigned
 	if due != nil {
 		reports = due()
 	}
 	for _, r := range reports {
-		items = append(items, fsm.UseItem{Counts: r})
+		items = append(items, commands.UseItem{Counts: r})
 	}
 
 	if !s.counts.takeChanged() && len(items) == 0 {
@@ -123,7 +124,7 @@ func (s *Signing) keepStoring(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-			s.h.Overdue.Tried(fsm.ActCounts, "", s.storeCounts(nil))
+			s.h.Overdue.Tried(model.ActCounts, "", s.storeCounts(nil))
 			s.retryRecords()
 		case <-ctx.Done():
 			return

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -24,7 +25,7 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 		return p11client.Data{}, err
 	}
 
-	o := operation{tally: tallyKey{operation: fsm.Agreements}, scheme: p11client.ECDH, input: r.Point}
+	o := operation{tally: tallyKey{operation: model.Agreements}, scheme: p11client.ECDH, input: r.Point}
 	return s.useForData(ctx, c, r.Key, hsm.UseDerive, o, func(token *hsm.Token, objects []*key) ([]byte, error) {
 		k, err := firstThat(objects, (*key).checkDerive)
 		if err != nil {
@@ -41,17 +42,17 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 const curvesToDerive = "clients derive only on curves of 256 or 384 bits, so create a key on P-256 or P-384"
 
 // deriveWarning says why a client that is meant to derive with a key cannot, if that is so.
-func deriveWarning(s *fsm.State, c fsm.SigningClient, h fsm.Held, name string) string {
+func deriveWarning(s *state.State, c model.SigningClient, h model.Held, name string) string {
 	derives := coverage.Derives(s, c.Slot, h.Fingerprint)
-	may := c.May(fsm.RightDerive)
+	may := c.May(model.RightDerive)
 	// A key that cannot derive needs no warning if the client can use it in another way, unless it is the only key that the client names.
-	otherUse := h.Class == fsm.SecretKey || c.May(fsm.RightSign) || (c.May(fsm.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA))
+	otherUse := h.Class == model.SecretKey || c.May(model.RightSign) || (c.May(model.RightDecrypt) && strings.HasPrefix(h.Type, pubkey.RSA))
 	switch {
-	case !may && !c.May(fsm.RightDecrypt): // the client is not meant to derive
+	case !may && !c.May(model.RightDecrypt): // the client is not meant to derive
 	case derives && !p11client.DerivesOn(h.Type):
 		return fmt.Sprintf("the key %q has the type %s: %s", name, h.Type, curvesToDerive)
 	case derives && !may:
-		return fmt.Sprintf("the EC key %q decrypts by ECDH: that needs a PKCS#11 client with the right %q", name, fsm.RightDerive)
+		return fmt.Sprintf("the EC key %q decrypts by ECDH: that needs a PKCS#11 client with the right %q", name, model.RightDerive)
 	case !derives && may && (!otherUse || len(c.Keys) == 1):
 		return fmt.Sprintf("the key %q cannot derive: create an EC key that is also for decryption", name)
 	}
@@ -87,7 +88,7 @@ func (s *Signing) wrapForAgent(ctx context.Context, caller p11client.Caller, r p
 		return s.refuse(c, denied)
 	}
 
-	return s.useWrapping(ctx, c, r.Under, hsm.UseWrap, operation{tally: tallyKey{operation: fsm.Wrappings}, scheme: r.Scheme},
+	return s.useWrapping(ctx, c, r.Under, hsm.UseWrap, operation{tally: tallyKey{operation: model.Wrappings}, scheme: r.Scheme},
 		func(ctx context.Context, token *hsm.Token, wrapping hsm.Key) ([]byte, error) {
 			key, released := s.Release(c, r.Key)
 			if !released {
@@ -106,7 +107,7 @@ func (s *Signing) unwrapForAgent(ctx context.Context, caller p11client.Caller, r
 		return s.refuse(c, err)
 	}
 
-	o := operation{tally: tallyKey{operation: fsm.Unwrappings}, scheme: r.Key.Scheme, input: r.Key.Bytes}
+	o := operation{tally: tallyKey{operation: model.Unwrappings}, scheme: r.Key.Scheme, input: r.Key.Bytes}
 	var op hsm.SecretOp
 	if r.Use != nil {
 		o.then = r.Use.Scheme
@@ -130,7 +131,7 @@ func (s *Signing) unwrapForAgent(ctx context.Context, caller p11client.Caller, r
 }
 
 // useWrapping calls f with a wrapping key.
-func (s *Signing) useWrapping(ctx context.Context, c fsm.SigningClient, fingerprint string, use hsm.Usage, o operation,
+func (s *Signing) useWrapping(ctx context.Context, c model.SigningClient, fingerprint string, use hsm.Usage, o operation,
 	f func(context.Context, *hsm.Token, hsm.Key) ([]byte, error)) (p11client.Data, error) {
 	if o.scheme != p11client.AESKW && o.scheme != p11client.AESKWP {
 		return s.refuse(c, invalid("keys are wrapped by RFC 3394 or RFC 5649, not with %.20q", o.scheme))
@@ -158,7 +159,7 @@ func (s *Signing) useWrapping(ctx context.Context, c fsm.SigningClient, fingerpr
 const createWrapping = "create a key of the type aes-256-wrap"
 
 // useForData authorizes a key, calls f with its objects if the token has passed the test of the mechanism, and counts the result.
-func (s *Signing) useForData(ctx context.Context, c fsm.SigningClient, fingerprint string, use hsm.Usage, o operation,
+func (s *Signing) useForData(ctx context.Context, c model.SigningClient, fingerprint string, use hsm.Usage, o operation,
 	f func(*hsm.Token, []*key) ([]byte, error)) (result p11client.Data, err error) {
 	t, err := s.byFingerprint(c, fingerprint)
 	if err != nil {
@@ -178,7 +179,7 @@ func (s *Signing) useForData(ctx context.Context, c fsm.SigningClient, fingerpri
 		result.Bytes, err = f(token, objects)
 		return err
 	})
-	if o.tally.operation == fsm.Wrappings { // the other results are secret
+	if o.tally.operation == model.Wrappings { // the other results are secret
 		o.result = result.Bytes
 	}
 	err = s.conclude(c, o, t.Held, began, err)

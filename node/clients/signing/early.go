@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/retry"
@@ -19,7 +19,7 @@ import (
 // useEarly calls use with the objects of a key pair while the token is not listed yet, and reports whether that has decided the request.
 // The search finds all objects of an RSA key, and the sealing key. Keyferry's other keys are on P-521, and only a listing would show
 // that such a key is a copy of one.
-func (f *keyCache) useEarly(ctx context.Context, token *hsm.Token, held fsm.Held, use func(*hsm.Token, []*key) error) (bool, error) {
+func (f *keyCache) useEarly(ctx context.Context, token *hsm.Token, held model.Held, use func(*hsm.Token, []*key) error) (bool, error) {
 	id, err := hex.DecodeString(held.ID)
 	if err != nil || len(id) == 0 || held.Class != string(hsm.PrivateKey) {
 		return false, nil

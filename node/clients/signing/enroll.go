@@ -12,7 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
@@ -40,14 +42,14 @@ func (s *Signing) newCode() (text, hash string, err error) {
 
 // NewCode gives a PKCS#11 client a new enrollment code, or a client on the nodes a new PIN. If that needs approval, the error says so, and
 // the code works once approved.
-func (s *Signing) NewCode(ctx context.Context, caller fsm.Caller, name string) (Added, error) {
+func (s *Signing) NewCode(ctx context.Context, caller callers.Caller, name string) (Added, error) {
 	c, err := s.Client(name)
 	if err != nil {
 		return Added{}, err
 	}
 
 	var added Added
-	issue := &fsm.IssueClientCode{Name: name, Slot: c.Slot, Replaces: c.Version, PIN: c.OnNodes}
+	issue := &commands.IssueClientCode{Name: name, Slot: c.Slot, Replaces: c.Version, PIN: c.OnNodes}
 	if c.OnNodes {
 		added.PIN, issue.Code, err = s.newPIN()
 	} else {
@@ -78,7 +80,7 @@ func (s *Signing) withCode(secret []byte, now time.Time) *clientEntry {
 }
 
 func (s *Signing) enroll(ctx context.Context, c p11client.Caller, r p11client.Enroll) (p11client.Welcome, error) {
-	return s.enrollIf(ctx, c, r, func(k fsm.SigningClient) error {
+	return s.enrollIf(ctx, c, r, func(k model.SigningClient) error {
 		if k.Replicas {
 			return invalid(`the client %s is for replicas: use the code with "keyferry-client credential create" or "keyferry-client credential replace"`, k.Name)
 		}
@@ -87,7 +89,7 @@ func (s *Signing) enroll(ctx context.Context, c p11client.Caller, r p11client.En
 }
 
 // enrollIf enrolls the client of a code, unless fits refuses that client. The code then stays unused.
-func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(fsm.SigningClient) error) (p11client.Welcome, error) {
+func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(model.SigningClient) error) (p11client.Welcome, error) {
 	if err := s.useCode(ctx, c, r, fits); err != nil {
 		return p11client.Welcome{}, s.refusal("", err)
 	}
@@ -96,7 +98,7 @@ func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.
 
 // useCode checks an enrollment code and registers the machine. It proposes a command only if that can succeed, so that guesses cannot flood
 // the audit log.
-func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(fsm.SigningClient) error) error {
+func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(model.SigningClient) error) error {
 	if err := s.checkServing(); err != nil {
 		return fail(503, "not_member", "%s", err)
 	}
@@ -104,7 +106,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 	now := s.h.Now()
 	k := s.withCode(r.Secret, now)
 	// The same machine repeats an enrollment that has succeeded, because the reply was lost.
-	if k != nil && k.Code.Used && k.Machine.Certificate.Hash == fsm.CertificateHash(c.Certificate) && k.hasPIN(c.Proof) {
+	if k != nil && k.Code.Used && k.Machine.Certificate.Hash == model.CertificateHash(c.Certificate) && k.hasPIN(c.Proof) {
 		return nil // the reply was lost
 	}
 	if err := codeProblem(k, now); err != nil {
@@ -125,14 +127,14 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 	}
 
 	host, _, _ := net.SplitHostPort(c.Address)
-	return s.register(ctx, &fsm.EnrollClient{Name: k.Name, Code: k.Code.Hash, PIN: c.Proof.Hash(), Certificate: cert,
-		Machine: sanitize(r.Machine, fsm.MaxMachineName), Address: sanitize(host, 64)})
+	return s.register(ctx, &commands.EnrollClient{Name: k.Name, Code: k.Code.Hash, PIN: c.Proof.Hash(), Certificate: cert,
+		Machine: sanitize(r.Machine, model.MaxMachineName), Address: sanitize(host, 64)})
 }
 
 // recordWrongCode records an enrollment code that does not work. The client is nil if nobody has the code.
 func (s *Signing) recordWrongCode(k *clientEntry, c p11client.Caller, why error) {
 	host, _, _ := net.SplitHostPort(c.Address)
-	w := acts.WrongSecret{Actor: s.h.Self().Actor, Act: fsm.NoteWrongEnrollment, Object: "node/" + s.h.Name(),
+	w := acts.WrongSecret{Actor: s.h.Self().Actor, Act: model.NoteWrongEnrollment, Object: "node/" + s.h.Name(),
 		Detail: "unknown enrollment code from " + sanitize(host, 64)}
 	if k != nil {
 		w.Object = "signing-client/" + k.Name
@@ -170,13 +172,13 @@ func codeProblem(k *clientEntry, now time.Time) error {
 }
 
 // checkCertificate accepts a current, self-signed certificate that no other client has.
-func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (none fsm.MachineCertificate, err error) {
+func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (none model.MachineCertificate, err error) {
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
 		return none, invalid("the certificate cannot be read")
 	}
 
-	hash := fsm.CertificateHash(der)
+	hash := model.CertificateHash(der)
 	clients := s.registry.of(s.h.State(), now)
 	switch other := cmp.Or(clients.pkcs11[hash], clients.https[hash]); {
 	case other != nil && other.Name != client:
@@ -190,13 +192,13 @@ func (s *Signing) checkCertificate(der []byte, client string, now time.Time) (no
 			formatMinute(cert.NotBefore), formatMinute(cert.NotAfter), formatMinute(now), s.h.Name())
 	}
 
-	return fsm.MachineCertificate{Hash: hash, Until: cert.NotAfter.UTC()}, nil
+	return model.MachineCertificate{Hash: hash, Until: cert.NotAfter.UTC()}, nil
 }
 
 // register proposes an enrollment or a renewal. Both can be repeated, so an uncertain result needs no code of its own.
-func (s *Signing) register(ctx context.Context, cmd fsm.Command) error {
+func (s *Signing) register(ctx context.Context, cmd commands.Command) error {
 	_, err := s.h.Cluster.Apply(ctx, cmd, s.h.Self())
-	if e, refused := errors.AsType[*fsm.Error](err); refused && e.Reason != "" {
+	if e, refused := errors.AsType[*model.Error](err); refused && e.Reason != "" {
 		return invalid("%s", e)
 	}
 	return err
@@ -215,7 +217,7 @@ func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Ren
 			invalid(`the client %s is for replicas, which cannot renew their credential: run "keyferry-client credential replace" with a new code`, client.Name))
 	}
 
-	if client.Machine.Certificate.Hash != fsm.CertificateHash(r.Certificate) { // otherwise the reply was lost
+	if client.Machine.Certificate.Hash != model.CertificateHash(r.Certificate) { // otherwise the reply was lost
 		if err := s.renewTo(ctx, client, c.Certificate, r.Certificate, ""); err != nil {
 			return p11client.Welcome{}, s.refusal(client.Name, err)
 		}
@@ -224,7 +226,7 @@ func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Ren
 }
 
 // renewTo registers the next certificate. code is the hash of the enrollment code that a client for replicas needs.
-func (s *Signing) renewTo(ctx context.Context, client fsm.SigningClient, from, to []byte, code string) error {
+func (s *Signing) renewTo(ctx context.Context, client model.SigningClient, from, to []byte, code string) error {
 	now := s.h.Now()
 	if next := client.Machine.NextRenewal(); now.Before(next) {
 		e := fail(429, "throttled", "the client %s has renewed its certificate too often: it can do so again on %s", client.Name, formatMinute(next))
@@ -235,5 +237,5 @@ func (s *Signing) renewTo(ctx context.Context, client fsm.SigningClient, from, t
 	if err != nil {
 		return err
 	}
-	return s.register(ctx, &fsm.RenewClient{Name: client.Name, From: fsm.CertificateHash(from), Certificate: cert, Code: code})
+	return s.register(ctx, &commands.RenewClient{Name: client.Name, From: model.CertificateHash(from), Certificate: cert, Code: code})
 }

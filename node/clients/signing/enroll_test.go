@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 	"github.com/keyferry/keyferry/pkcs11/p11clienttest"
@@ -49,7 +49,7 @@ func (d *desk) later(t *testing.T, by time.Duration) {
 	t.Cleanup(func() { d.now = d.now.Add(-by) })
 }
 
-func (d *desk) entries(act, client string) (list []fsm.Entry) {
+func (d *desk) entries(act, client string) (list []model.Entry) {
 	for _, e := range d.h.State().Audit {
 		if e.Act == act && e.Object == "signing-client/"+client {
 			list = append(list, e)
@@ -83,7 +83,7 @@ func TestPKCS11Clients(t *testing.T) {
 	d := &desk{site: newSite(t)}
 	d.Handle(&d.mux)
 	client := func(t *testing.T, name string, perMinute int) *p11clienttest.Client {
-		return p11clienttest.Enroll(t, d.h.Cluster, &d.mux, fsm.SigningClient{Name: name, Slot: "code", PerMinute: perMinute})
+		return p11clienttest.Enroll(t, d.h.Cluster, &d.mux, model.SigningClient{Name: name, Slot: "code", PerMinute: perMinute})
 	}
 	signs := func(c *p11clienttest.Client) error { _, err := d.Admit(c.Caller(), p11client.RightSign); return err }
 	hello := func(t *testing.T, c *p11clienttest.Client) (p11client.Welcome, error) {
@@ -108,7 +108,7 @@ func TestPKCS11Clients(t *testing.T) {
 		answered(t, "a long certificate", err, p11client.Invalid, "more than 90 days")
 		_, err = d.enroll(t, lasting(t, d.now.Add(time.Hour), d.now.Add(2*time.Hour)), added.EnrollmentCode)
 		answered(t, "a clock that is ahead", err, p11client.Invalid, "clocks")
-		if s := d.h.State(); s.Index != before+1 || s.Audit[len(s.Audit)-1].Act != "signing.enroll" || s.Audit[len(s.Audit)-1].Result != fsm.Refused {
+		if s := d.h.State(); s.Index != before+1 || s.Audit[len(s.Audit)-1].Act != "signing.enroll" || s.Audit[len(s.Audit)-1].Result != model.Refused {
 			t.Errorf("the log has %d new entries instead of one for the wrong code; the last is %+v", s.Index-before, s.Audit[len(s.Audit)-1])
 		}
 
@@ -137,7 +137,7 @@ func TestPKCS11Clients(t *testing.T) {
 
 	t.Run("a code expires", func(t *testing.T) {
 		added := d.add(t, NewClient{Name: "late"})
-		d.later(t, fsm.CodeLife+time.Hour)
+		d.later(t, model.CodeLife+time.Hour)
 		_, err := d.enroll(t, p11clienttest.NewClient(t), added.EnrollmentCode)
 		answered(t, "late", err, p11client.Expired, "expired on")
 	})
@@ -259,8 +259,8 @@ func TestPKCS11Clients(t *testing.T) {
 		want := []p11client.Right{p11client.RightSign, p11client.RightDecrypt, p11client.RightDerive, p11client.RightAES, p11client.RightWrap,
 			p11client.RightHMAC, p11client.RightCreate,
 			p11client.RightSingleCopies, p11client.RightCertificates, p11client.RightRename, p11client.RightDelete}
-		if !slices.EqualFunc(fsm.ClientRights(), want, func(a string, b p11client.Right) bool { return a == string(b) }) {
-			t.Error(fsm.ClientRights())
+		if !slices.EqualFunc(model.ClientRights(), want, func(a string, b p11client.Right) bool { return a == string(b) }) {
+			t.Error(model.ClientRights())
 		}
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -33,9 +33,9 @@ type peerRequest struct {
 
 func (q peerRequest) right() string {
 	if q.Decrypt != nil {
-		return fsm.RightDecrypt
+		return model.RightDecrypt
 	}
-	return fsm.RightSign
+	return model.RightSign
 }
 
 type peerResponse struct {
@@ -119,7 +119,7 @@ func (s *Signing) forward(ctx context.Context, slot, key string, q peerRequest, 
 func (s *Signing) holders(slot, key string) (nodes []string) {
 	state := s.h.State()
 	for node, seat := range state.Slots[slot].Seats { // map order is random
-		if state.Keys[slot][node].List().Has(key) && node != s.h.Name() && seat.State == fsm.Active && s.peers.Answers(node) {
+		if state.Keys[slot][node].List().Has(key) && node != s.h.Name() && seat.State == model.Active && s.peers.Answers(node) {
 			nodes = append(nodes, node)
 		}
 	}
@@ -136,7 +136,7 @@ func (s *Signing) unusable(slot, key string, problems map[string]string) error {
 		case !has:
 		case node != s.h.Name() && !s.peers.Answers(node):
 			offline = append(offline, node)
-		case state.Slots[slot].Seats[node].State != fsm.Active:
+		case state.Slots[slot].Seats[node].State != model.Active:
 			closed = append(closed, node)
 		default:
 			other = append(other, node+": "+problems[node])

@@ -9,7 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -23,24 +24,24 @@ type keyIndex struct {
 }
 
 type slotIndex struct {
-	from map[string]fsm.Inventory // states share unchanged maps, so the same map means the same keys
-	keys map[string][]fsm.Held
+	from map[string]model.Inventory // states share unchanged maps, so the same map means the same keys
+	keys map[string][]model.Held
 }
 
 const maxCachedSlots = 1000 // bounds the caches; more than can exist
 
-func (n *keyIndex) find(s *fsm.State, slot, name string) []fsm.Held {
+func (n *keyIndex) find(s *state.State, slot, name string) []model.Held {
 	return n.of(s, slot)[name]
 }
 
 // of returns the keys of a slot by each of their names. The map is shared.
-func (n *keyIndex) of(s *fsm.State, slot string) map[string][]fsm.Held {
+func (n *keyIndex) of(s *state.State, slot string) map[string][]model.Held {
 	from := s.Keys[slot]
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	have := n.slots[slot]
 	if have.keys == nil || !cow.Same(from, have.from) {
-		have = slotIndex{from, map[string][]fsm.Held{}}
+		have = slotIndex{from, map[string][]model.Held{}}
 		have.fill()
 		if n.slots == nil || len(n.slots) >= maxCachedSlots {
 			n.slots = map[string]slotIndex{}
@@ -55,7 +56,7 @@ func (n slotIndex) fill() {
 	seen := map[string]bool{}
 	for _, node := range slices.Sorted(maps.Keys(n.from)) {
 		for fp, h := range n.from[node].List().All() {
-			if seen[fp] || (h.Class == fsm.SecretKey && fsm.SecretRight(h.Type) == "") {
+			if seen[fp] || (h.Class == model.SecretKey && model.SecretRight(h.Type) == "") {
 				continue
 			}
 			seen[fp] = true
@@ -67,7 +68,7 @@ func (n slotIndex) fill() {
 }
 
 // namesOf returns the distinct names by which a client can request a key.
-func namesOf(h fsm.Held) []string {
+func namesOf(h model.Held) []string {
 	all := []string{h.Fingerprint}
 	for _, name := range []string{h.ID, h.Label} {
 		if name != "" && !slices.Contains(all, name) {
@@ -78,30 +79,30 @@ func namesOf(h fsm.Held) []string {
 }
 
 // resolveKey resolves the key that a client names, and checks that the client may use it.
-func (s *Signing) resolveKey(c fsm.SigningClient, slot, name string) (fsm.Held, error) {
+func (s *Signing) resolveKey(c model.SigningClient, slot, name string) (model.Held, error) {
 	if slot != "" && slot != c.Slot {
-		return fsm.Held{}, fail(403, "slot_denied", "the client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
+		return model.Held{}, fail(403, "slot_denied", "the client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
 	}
 	if name == "" {
-		return fsm.Held{}, invalid("the \"key\" is missing: send its label, ID or fingerprint")
+		return model.Held{}, invalid("the \"key\" is missing: send its label, ID or fingerprint")
 	}
 
 	state := s.h.State()
 	keys := s.names.find(state, c.Slot, name)
 	if slices.ContainsFunc(keys, c.SeesType) { // a secret key does not make the name of a private key ambiguous for others
-		keys = slices.DeleteFunc(slices.Clone(keys), func(h fsm.Held) bool { return !c.SeesType(h) })
+		keys = slices.DeleteFunc(slices.Clone(keys), func(h model.Held) bool { return !c.SeesType(h) })
 	}
 
 	switch {
 	case len(keys) == 0:
-		return fsm.Held{}, fail(404, "no_key", "slot %q has no private key %q", c.Slot, acts.Clipped(name))
+		return model.Held{}, fail(404, "no_key", "slot %q has no private key %q", c.Slot, acts.Clipped(name))
 	case len(keys) > 1:
 		var which []string
 		for _, k := range keys[:min(len(keys), 10)] {
 			which = append(which, k.Fingerprint)
 		}
 		slices.Sort(which)
-		return fsm.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send the ID or the fingerprint instead (%s)",
+		return model.Held{}, fail(409, "ambiguous_key", "%d keys of slot %q are called %q: send the ID or the fingerprint instead (%s)",
 			len(keys), c.Slot, acts.Clipped(name), strings.Join(which, ", "))
 	}
 
@@ -109,18 +110,18 @@ func (s *Signing) resolveKey(c fsm.SigningClient, slot, name string) (fsm.Held, 
 }
 
 // MayUse refuses a key of the client's slot that the client may neither use nor see. Rights count only for secret keys.
-func MayUse(state *fsm.State, c fsm.SigningClient, key fsm.Held) error {
+func MayUse(state *state.State, c model.SigningClient, key model.Held) error {
 	return mayUse(state, c, key, key.Fingerprint)
 }
 
 // mayUse is MayUse for a key that the client has called by some name.
-func mayUse(state *fsm.State, c fsm.SigningClient, key fsm.Held, name string) error {
+func mayUse(state *state.State, c model.SigningClient, key model.Held, name string) error {
 	if !hasKey(c, key) {
 		return fail(403, "key_denied", "the client %s may not use the key %q", c.Name, acts.Clipped(name))
 	}
 	if !c.SeesType(key) {
 		return fail(403, "key_denied", "the client %s may not use the secret key %q: that needs a PKCS#11 client with the right %q",
-			c.Name, cmp.Or(key.Label, acts.Clipped(name)), cmp.Or(fsm.SecretRight(key.Type), "for its type"))
+			c.Name, cmp.Or(key.Label, acts.Clipped(name)), cmp.Or(model.SecretRight(key.Type), "for its type"))
 	}
 	if d, ordered := state.Destruction(c.Slot, key.Fingerprint); ordered && d.DeletedOn == "" { // a token may be unable to destroy it
 		return fail(404, "no_key", "the key %q is being destroyed", acts.Clipped(name))
@@ -131,7 +132,7 @@ func mayUse(state *fsm.State, c fsm.SigningClient, key fsm.Held, name string) er
 		return fail(403, "use_denied", "the client %s may not use the key %q: its purpose is %q, and the client may use keys for %s",
 			c.Name, cmp.Or(key.Label, acts.Clipped(name)), kind, strings.Join(c.Uses, ", "))
 	}
-	if err := state.Slots[c.Slot].Refuses(fsm.Actor{}, fsm.UsesOfKey(kind)...); err != nil {
+	if err := state.Slots[c.Slot].Refuses(model.Actor{}, model.UsesOfKey(kind)...); err != nil {
 		return fail(403, "use_denied", "%s", err)
 	}
 	return nil
@@ -139,12 +140,12 @@ func mayUse(state *fsm.State, c fsm.SigningClient, key fsm.Held, name string) er
 
 // A target is the key of a request, which its client may use.
 type target struct {
-	fsm.Held
+	model.Held
 	temporary *hsm.Key // set if only this node has it, and the replicated state does not
 }
 
 // byFingerprint resolves and authorizes the key of a PKCS#11 client. Labels and IDs do not count, because programs choose them.
-func (s *Signing) byFingerprint(c fsm.SigningClient, fingerprint string) (target, error) {
+func (s *Signing) byFingerprint(c model.SigningClient, fingerprint string) (target, error) {
 	state := s.h.State()
 	if own, has := state.Keys[c.Slot][s.h.Name()].List().Lookup(fingerprint); has { // an offline node may have outdated names
 		return target{Held: own}, MayUse(state, c, own)
@@ -158,7 +159,7 @@ func (s *Signing) byFingerprint(c fsm.SigningClient, fingerprint string) (target
 
 	if s.Temporary != nil {
 		if k, ok := s.Temporary(c, fingerprint); ok {
-			return target{fsm.Held{Fingerprint: fingerprint, Label: "of a session"}, &k}, nil
+			return target{model.Held{Fingerprint: fingerprint, Label: "of a session"}, &k}, nil
 		}
 	}
 	return target{}, fail(404, "no_key", "slot %q has no key %q on %s", c.Slot, acts.Clipped(fingerprint), s.h.Name())
@@ -166,8 +167,8 @@ func (s *Signing) byFingerprint(c fsm.SigningClient, fingerprint string) (target
 
 // A Key is a key of a slot.
 type Key struct {
-	fsm.Held
-	Purpose string // one of fsm.KeyKinds, or fsm.UseEscrow
+	model.Held
+	Purpose string // one of model.KeyKinds, or model.UseEscrow
 }
 
 // HasName reports whether a client can name the key in this way.
@@ -191,10 +192,10 @@ func (s *Signing) Keys(slot string) (list []Key) {
 
 // Warnings returns a sentence for each key that a client names and cannot use. For a client of all keys, it has one if the slot has
 // keys and the client can use none.
-func (s *Signing) Warnings(c fsm.SigningClient) (list []string) {
+func (s *Signing) Warnings(c model.SigningClient) (list []string) {
 	for _, name := range c.Keys {
 		state := s.h.State()
-		named := slices.DeleteFunc(slices.Clone(s.names.find(state, c.Slot, name)), func(h fsm.Held) bool { return MayUse(state, c, h) != nil })
+		named := slices.DeleteFunc(slices.Clone(s.names.find(state, c.Slot, name)), func(h model.Held) bool { return MayUse(state, c, h) != nil })
 		switch h, err := s.resolveKey(c, "", name); {
 		case c.PKCS11 && len(named) > 1:
 			list = append(list, fmt.Sprintf("%d keys of slot %q are called %q, and the client can use all of them: "+
@@ -206,7 +207,7 @@ func (s *Signing) Warnings(c fsm.SigningClient) (list []string) {
 				list = append(list, warning)
 			}
 		case coverage.OnlyWraps(state, c.Slot, h.Fingerprint):
-			list = append(list, fmt.Sprintf("the key %q only wraps other keys: that needs the right %q", name, fsm.RightWrap))
+			list = append(list, fmt.Sprintf("the key %q only wraps other keys: that needs the right %q", name, model.RightWrap))
 		default:
 			list = append(list, fmt.Sprintf("no client can use the key %q, because it may wrap, unwrap or derive keys: create another one in Keyferry", name))
 		}
@@ -227,12 +228,12 @@ func (s *Signing) Warnings(c fsm.SigningClient) (list []string) {
 
 // refusesSecret reports whether a secret key is of no use to a client because it protects other keys. The exception is a key that only wraps,
 // for a client with the right to wrap.
-func refusesSecret(s *fsm.State, c fsm.SigningClient, h fsm.Held) bool {
-	return coverage.ProtectsKeys(s, c.Slot, h.Fingerprint) && !(c.May(fsm.RightWrap) && coverage.OnlyWraps(s, c.Slot, h.Fingerprint))
+func refusesSecret(s *state.State, c model.SigningClient, h model.Held) bool {
+	return coverage.ProtectsKeys(s, c.Slot, h.Fingerprint) && !(c.May(model.RightWrap) && coverage.OnlyWraps(s, c.Slot, h.Fingerprint))
 }
 
 // ClientsOf returns the names of the clients that may use a key while they are open, in order.
-func ClientsOf(s *fsm.State, slot, fingerprint string, now time.Time) (names []string) {
+func ClientsOf(s *state.State, slot, fingerprint string, now time.Time) (names []string) {
 	h, err := coverage.HeldIn(s, slot, fingerprint)
 	if err != nil {
 		return nil
@@ -248,17 +249,17 @@ func ClientsOf(s *fsm.State, slot, fingerprint string, now time.Time) (names []s
 }
 
 // ClientsLosing returns the clients that may use a key, but not with another purpose.
-func ClientsLosing(s *fsm.State, slot, fingerprint, purpose string, now time.Time) []string {
+func ClientsLosing(s *state.State, slot, fingerprint, purpose string, now time.Time) []string {
 	return slices.DeleteFunc(ClientsOf(s, slot, fingerprint, now), func(name string) bool { return slices.Contains(s.SigningClients[name].Uses, purpose) })
 }
 
 // hasKey reports whether the client's list of keys is empty or names h.
-func hasKey(c fsm.SigningClient, h fsm.Held) bool {
+func hasKey(c model.SigningClient, h model.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })
 }
 
 // WithRights returns the names of clients, each with its rights unless it may only sign, and whether it is closed.
-func WithRights(s *fsm.State, names []string) (list []string) {
+func WithRights(s *state.State, names []string) (list []string) {
 	for _, name := range names {
 		notes := slices.Clone(s.SigningClients[name].Rights)
 		if s.SigningClients[name].Suspended {

@@ -8,7 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -27,10 +28,10 @@ func (s *Signing) newPIN() (pin, hash string, err error) {
 }
 
 // withNodeDefaults fills in what the request for a client on the nodes leaves open.
-func withNodeDefaults(n NewClient, slot fsm.Slot) NewClient {
+func withNodeDefaults(n NewClient, slot model.Slot) NewClient {
 	if len(n.Uses) == 0 && !n.UsesOfKeys {
-		n.Uses = slices.DeleteFunc(fsm.KeyKinds(), func(kind string) bool {
-			return !slices.ContainsFunc(fsm.UsesOfKey(kind), slot.Partition.Allows)
+		n.Uses = slices.DeleteFunc(model.KeyKinds(), func(kind string) bool {
+			return !slices.ContainsFunc(model.UsesOfKey(kind), slot.Partition.Allows)
 		})
 	}
 	if n.Days == 0 {
@@ -40,28 +41,28 @@ func withNodeDefaults(n NewClient, slot fsm.Slot) NewClient {
 		return n
 	}
 
-	n.Rights = []string{fsm.RightSign, fsm.RightDecrypt}
+	n.Rights = []string{model.RightSign, model.RightDecrypt}
 	if len(n.Keys) > 0 { // it was given keys, so it does not manage its own
 		return n
 	}
 
-	n.Rights = append(n.Rights, fsm.RightCertificates, fsm.RightRename)
+	n.Rights = append(n.Rights, model.RightCertificates, model.RightRename)
 	if slot.AllowsNew(n.Uses) {
-		n.Rights = append(n.Rights, fsm.RightCreate)
+		n.Rights = append(n.Rights, model.RightCreate)
 	}
 	if !copiesAutomatically(slot) && slot.AllowsNew(n.Uses) {
-		n.Rights = append(n.Rights, fsm.RightSingleCopies)
+		n.Rights = append(n.Rights, model.RightSingleCopies)
 	}
 	return n
 }
 
 // copiesAutomatically reports whether a new key of a slot reaches a second HSM without a person.
-func copiesAutomatically(slot fsm.Slot) bool {
-	return slot.Sync.Mode == fsm.Automatic && coverage.CountTokens(slot, coverage.TakesPart(slot)) >= 2
+func copiesAutomatically(slot model.Slot) bool {
+	return slot.Sync.Mode == model.Automatic && coverage.CountTokens(slot, coverage.TakesPart(slot)) >= 2
 }
 
 // NodeWarnings returns a sentence for each node on which programs cannot use a client on the nodes.
-func NodeWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
+func NodeWarnings(s *state.State, c model.SigningClient) (list []string) {
 	_, added := s.SigningClients[c.Name] // otherwise it waits for approval
 	if !added || c.InDoubt() {
 		return nil
@@ -80,19 +81,19 @@ func NodeWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
 }
 
 // singleCopyWarnings says if the new keys of a client on the nodes stay in one HSM, since it gets the right for that by default.
-func singleCopyWarnings(s *fsm.State, c fsm.SigningClient) []string {
+func singleCopyWarnings(s *state.State, c model.SigningClient) []string {
 	slot := s.Slots[c.Slot]
 	switch {
-	case !c.OnNodes || !c.May(fsm.RightSingleCopies) || copiesAutomatically(slot):
+	case !c.OnNodes || !c.May(model.RightSingleCopies) || copiesAutomatically(slot):
 		return nil
-	case slot.Sync.Mode == fsm.Automatic:
+	case slot.Sync.Mode == model.Automatic:
 		return []string{fmt.Sprintf("each key that the client %s creates is in one HSM until slot %q has a second one", c.Name, c.Slot)}
 	}
 	return []string{fmt.Sprintf("each key that the client %s creates stays in one HSM at first, because slot %q does not copy keys automatically", c.Name, c.Slot)}
 }
 
 // redactAgents returns the enrollments of nodes without the hashes of their proofs.
-func redactAgents(agents map[string]fsm.NodeAgent) map[string]fsm.NodeAgent {
+func redactAgents(agents map[string]model.NodeAgent) map[string]model.NodeAgent {
 	agents = maps.Clone(agents)
 	for node, own := range agents {
 		own.PIN = ""

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"go.etcd.io/bbolt"
 )
@@ -17,7 +18,7 @@ import (
 
 // The keys of the store's bucket of uses.
 var (
-	outboxKey    = []byte("outbox")    // a bucket: sequence number -> fsm.UseItem
+	outboxKey    = []byte("outbox")    // a bucket: sequence number -> commands.UseItem
 	countsKey    = []byte("counts")    // storedCounts
 	allowanceKey = []byte("allowance") // allowance
 	probeKey     = []byte("probe")     // a bucket: see probeRoom
@@ -50,15 +51,15 @@ func load[T any](s *Signing, key []byte) (v T, err error) {
 }
 
 // enqueue appends items to the outbox. It refuses one that the cluster would refuse, because that would block all later ones.
-func (s *Signing) enqueue(uses *bbolt.Bucket, items []fsm.UseItem) error {
+func (s *Signing) enqueue(uses *bbolt.Bucket, items []commands.UseItem) error {
 	outbox, err := uses.CreateBucketIfNotExists(outboxKey)
 	if err != nil {
 		return err
 	}
 
 	for _, item := range items {
-		item.ID = fsm.NewID()
-		if err := fsm.Validate(&fsm.ReportUses{Items: []fsm.UseItem{item}}, s.h.Self().Actor); err != nil {
+		item.ID = model.NewID()
+		if err := commands.Validate(&commands.ReportUses{Items: []commands.UseItem{item}}, s.h.Self().Actor); err != nil {
 			return err
 		}
 
@@ -98,7 +99,7 @@ func (s *Signing) Undelivered() (n int) {
 }
 
 // oldest returns the first items of the outbox, at most as many as one command takes, and their keys.
-func (s *Signing) oldest() (items []fsm.UseItem, keys [][]byte, err error) {
+func (s *Signing) oldest() (items []commands.UseItem, keys [][]byte, err error) {
 	err = s.h.Store.ViewUses(func(uses *bbolt.Bucket) error {
 		outbox := uses.Bucket(outboxKey)
 		if outbox == nil {
@@ -106,8 +107,8 @@ func (s *Signing) oldest() (items []fsm.UseItem, keys [][]byte, err error) {
 		}
 
 		c := outbox.Cursor()
-		for key, data := c.First(); key != nil && len(items) < fsm.MaxUseItems; key, data = c.Next() {
-			var item fsm.UseItem
+		for key, data := c.First(); key != nil && len(items) < model.MaxUseItems; key, data = c.Next() {
+			var item commands.UseItem
 			if err := json.Unmarshal(data, &item); err != nil {
 				return fmt.Errorf("reading the stored uses of keys: %w", err)
 			}
@@ -159,11 +160,11 @@ func (s *Signing) deliverNext(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 
-	if i := slices.IndexFunc(items, func(item fsm.UseItem) bool { return item.ID == last }); i >= 0 {
+	if i := slices.IndexFunc(items, func(item commands.UseItem) bool { return item.ID == last }); i >= 0 {
 		return true, s.dequeue(keys[:i+1])
 	}
 
-	if err := s.h.Apply(ctx, &fsm.ReportUses{After: last, Items: items}, s.h.Self()); err != nil {
+	if err := s.h.Apply(ctx, &commands.ReportUses{After: last, Items: items}, s.h.Self()); err != nil {
 		return false, err
 	}
 	return true, s.dequeue(keys)

@@ -13,7 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -35,17 +36,17 @@ type operation struct {
 }
 
 // record returns the record of the operation.
-func (o operation) record(c fsm.SigningClient, key fsm.Held, now time.Time) *fsm.KeyUse {
-	u := &fsm.KeyUse{Time: stamp(now), Client: c.Name, Slot: c.Slot, Key: key.Fingerprint, Label: auditLabel(key.Label),
-		Operation: cmp.Or(o.tally.operation, fsm.Signatures), Mechanism: string(o.scheme)}
+func (o operation) record(c model.SigningClient, key model.Held, now time.Time) *model.KeyUse {
+	u := &model.KeyUse{Time: stamp(now), Client: c.Name, Slot: c.Slot, Key: key.Fingerprint, Label: auditLabel(key.Label),
+		Operation: cmp.Or(o.tally.operation, model.Signatures), Mechanism: string(o.scheme)}
 	if o.tally.decrypted {
-		u.Operation = fsm.Decryptions
+		u.Operation = model.Decryptions
 	}
 	if o.then != "" {
 		u.Mechanism += " for " + string(o.then)
 	}
 
-	if u.Operation == fsm.Signatures {
+	if u.Operation == model.Signatures {
 		u.Digest = hex.EncodeToString(signedDigest(o.scheme, o.input, o.result))
 	}
 	if u.Digest == "" && len(o.input) > 0 {
@@ -85,7 +86,7 @@ func signedDigest(scheme p11client.Scheme, data, signature []byte) []byte {
 }
 
 // maxWaiting is the length of the outbox at which a node stops recording: ten days at its limit, in about 25 MB.
-const maxWaiting = 10 * fsm.MaxNodeRecords
+const maxWaiting = 10 * model.MaxNodeRecords
 
 var errOutboxFull = fmt.Errorf("%d records wait for a majority of the nodes already", maxWaiting)
 
@@ -109,18 +110,18 @@ func (a allowance) on(now time.Time) allowance {
 }
 
 // plus returns the allowance after one more record, and the limits that this reaches.
-func (a allowance) plus(client string, now time.Time) (next allowance, reached []fsm.UseItem) {
+func (a allowance) plus(client string, now time.Time) (next allowance, reached []commands.UseItem) {
 	next = allowance{Until: a.Until, Last: now, All: a.All + 1, Clients: map[string]int{}, Reached: map[string]time.Time{}}
 	maps.Copy(next.Clients, a.Clients)
 	maps.Copy(next.Reached, a.Reached)
 	next.Clients[client]++
 
-	if next.Clients[client] == fsm.MaxClientRecords {
+	if next.Clients[client] == model.MaxClientRecords {
 		next.Reached[client] = now
-		reached = append(reached, fsm.UseItem{Limit: &fsm.UseLimit{Client: client, Until: a.Until}})
+		reached = append(reached, commands.UseItem{Limit: &model.UseLimit{Client: client, Until: a.Until}})
 	}
-	if next.All == fsm.MaxNodeRecords {
-		reached = append(reached, fsm.UseItem{Limit: &fsm.UseLimit{Until: a.Until}})
+	if next.All == model.MaxNodeRecords {
+		reached = append(reached, commands.UseItem{Limit: &model.UseLimit{Until: a.Until}})
 	}
 	return next, reached
 }
@@ -128,11 +129,11 @@ func (a allowance) plus(client string, now time.Time) (next allowance, reached [
 // exhausted says which limit keeps a client from further uses, or returns "".
 func (a allowance) exhausted(client string) string {
 	switch {
-	case a.All >= fsm.MaxNodeRecords:
-		return fmt.Sprintf("its clients have reached the limit of %d recorded uses a day, which starts again at %s", fsm.MaxNodeRecords, formatMinute(a.Until))
-	case a.Clients[client] >= fsm.MaxClientRecords:
+	case a.All >= model.MaxNodeRecords:
+		return fmt.Sprintf("its clients have reached the limit of %d recorded uses a day, which starts again at %s", model.MaxNodeRecords, formatMinute(a.Until))
+	case a.Clients[client] >= model.MaxClientRecords:
 		return fmt.Sprintf("the client %s has reached the limit of %d recorded uses a day, which starts again at %s",
-			client, fsm.MaxClientRecords, formatMinute(a.Until))
+			client, model.MaxClientRecords, formatMinute(a.Until))
 	}
 	return ""
 }
@@ -183,7 +184,7 @@ func (s *Signing) storeError(client string, err error) error {
 
 // mayRecord refuses a use before it reaches the HSM, if its record is known to be impossible. Otherwise a client could still learn, without
 // a record, whether a ciphertext decrypts.
-func (s *Signing) mayRecord(c fsm.SigningClient) error {
+func (s *Signing) mayRecord(c model.SigningClient) error {
 	if !c.Record {
 		return nil
 	}
@@ -199,7 +200,7 @@ func (s *Signing) mayRecord(c fsm.SigningClient) error {
 }
 
 // record stores a use durably, or returns the error that the client gets instead of the result.
-func (s *Signing) record(u *fsm.KeyUse) error {
+func (s *Signing) record(u *model.KeyUse) error {
 	err := s.h.Store.UpdateUses(func(b *bbolt.Bucket) error {
 		a, err := getJSON[allowance](b, allowanceKey)
 		if err != nil {
@@ -213,7 +214,7 @@ func (s *Signing) record(u *fsm.KeyUse) error {
 		}
 
 		a, reached := a.plus(u.Client, now)
-		if err := s.enqueue(b, append([]fsm.UseItem{{Use: u}}, reached...)); err != nil {
+		if err := s.enqueue(b, append([]commands.UseItem{{Use: u}}, reached...)); err != nil {
 			return err
 		}
 		return putJSON(b, allowanceKey, a)
@@ -284,19 +285,19 @@ func (s *Signing) Unrecordable() (list []acts.Overdue) {
 	}
 
 	if since, err := s.records.lastFailure(); err != nil {
-		return []acts.Overdue{{What: fsm.ActUse, Since: since.UTC(), Why: acts.Line(err.Error()), Cause: acts.CauseNode}}
+		return []acts.Overdue{{What: model.ActUse, Since: since.UTC(), Why: acts.Line(err.Error()), Cause: acts.CauseNode}}
 	}
 
 	a, _ := load[allowance](s, allowanceKey) // the next use reports an error
 	a = a.on(s.h.Now())
 	if why := a.exhausted(""); why != "" {
-		return []acts.Overdue{{What: fsm.ActUseLimit, Since: a.Last.UTC(), Why: why, Cause: acts.CauseNode}}
+		return []acts.Overdue{{What: model.ActUseLimit, Since: a.Last.UTC(), Why: why, Cause: acts.CauseNode}}
 	}
 
 	slices.Sort(recorded)
 	for _, name := range recorded {
 		if why := a.exhausted(name); why != "" {
-			list = append(list, acts.Overdue{What: fsm.ActUseLimit, Name: name, Since: a.Reached[name].UTC(), Why: why, Cause: acts.CauseNode})
+			list = append(list, acts.Overdue{What: model.ActUseLimit, Name: name, Since: a.Reached[name].UTC(), Why: why, Cause: acts.CauseNode})
 		}
 	}
 	return list

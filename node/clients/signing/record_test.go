@@ -19,7 +19,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -46,10 +48,10 @@ func (s *fragileSite) Status() cluster.Status {
 	return status
 }
 
-func (s *fragileSite) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
+func (s *fragileSite) Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) (uint64, error) {
 	index, err := s.Replica.Apply(ctx, cmd, caller)
 	if s.losesAnswers {
-		return 0, fsm.Uncertain
+		return 0, model.Uncertain
 	}
 	return index, err
 }
@@ -112,8 +114,8 @@ func (s *fragileSite) signCounted(t *testing.T, c Credential, n int) {
 	}
 }
 
-func (s *site) entriesOf(act string) []fsm.Entry {
-	return slices.DeleteFunc(slices.Clone(s.h.State().Audit), func(e fsm.Entry) bool { return e.Act != act })
+func (s *site) entriesOf(act string) []model.Entry {
+	return slices.DeleteFunc(slices.Clone(s.h.State().Audit), func(e model.Entry) bool { return e.Act != act })
 }
 
 func TestCountsSurviveCrash(t *testing.T) {
@@ -123,8 +125,8 @@ func TestCountsSurviveCrash(t *testing.T) {
 	expect := func(when string, signatures, gaps int) {
 		t.Helper()
 		s.report(t.Context(), true)
-		if total := s.h.State().SigningClients["web"].Total(); total.Count != signatures || len(s.entriesOf(fsm.ActCountGap)) != gaps {
-			t.Fatalf("%s: %d signatures, and the gaps %+v", when, total.Count, s.entriesOf(fsm.ActCountGap))
+		if total := s.h.State().SigningClients["web"].Total(); total.Count != signatures || len(s.entriesOf(model.ActCountGap)) != gaps {
+			t.Fatalf("%s: %d signatures, and the gaps %+v", when, total.Count, s.entriesOf(model.ActCountGap))
 		}
 	}
 
@@ -212,8 +214,8 @@ func TestFailingWritesOfUses(t *testing.T) {
 
 		rounds++
 		clients := s.h.State().SigningClients
-		if clients["web"].Total().Count != 2*rounds || len(s.entriesOf(fsm.ActUse)) != rounds || s.Undelivered() != 0 {
-			t.Fatalf("after the faults %05b: %+v, %d records, %d waiting", choices, clients["web"].Total(), len(s.entriesOf(fsm.ActUse)), s.Undelivered())
+		if clients["web"].Total().Count != 2*rounds || len(s.entriesOf(model.ActUse)) != rounds || s.Undelivered() != 0 {
+			t.Fatalf("after the faults %05b: %+v, %d records, %d waiting", choices, clients["web"].Total(), len(s.entriesOf(model.ActUse)), s.Undelivered())
 		}
 	}
 }
@@ -229,7 +231,7 @@ func TestNoResultWithoutRecord(t *testing.T) {
 		}
 		s.retryRecords()
 	}
-	if alerts := s.Unrecordable(); len(alerts) != 1 || alerts[0].What != fsm.ActUse {
+	if alerts := s.Unrecordable(); len(alerts) != 1 || alerts[0].What != model.ActUse {
 		t.Errorf("the alerts are %+v", alerts)
 	}
 
@@ -248,7 +250,7 @@ func TestNoResultWithoutRecord(t *testing.T) {
 	s.crash()
 	s.alone = false
 	s.report(t.Context(), true)
-	if len(s.entriesOf(fsm.ActUse)) != 1 || len(s.entriesOf(fsm.ActCounts))+len(s.entriesOf(fsm.ActCountGap)) > 0 {
+	if len(s.entriesOf(model.ActUse)) != 1 || len(s.entriesOf(model.ActCounts))+len(s.entriesOf(model.ActCountGap)) > 0 {
 		t.Errorf("the audit log has %+v", s.h.State().Audit)
 	}
 }
@@ -291,7 +293,7 @@ func TestPaddingHidesNoDigest(t *testing.T) {
 		"a zero before it, on P-384": {slices.Concat([]byte{0}, digest[:]), 48},
 	} {
 		o := operation{scheme: p11client.ECDSA, input: c.data, result: make([]byte, 2*c.curveSize)}
-		if u := o.record(fsm.SigningClient{}, fsm.Held{}, time.Now()); !strings.HasSuffix(u.Digest, hex.EncodeToString(digest[:])) {
+		if u := o.record(model.SigningClient{}, model.Held{}, time.Now()); !strings.HasSuffix(u.Digest, hex.EncodeToString(digest[:])) {
 			t.Errorf("%s: %+v", name, u)
 		}
 	}
@@ -303,8 +305,8 @@ func TestLimitOfRecords(t *testing.T) {
 	build := s.client(t, NewClient{Name: "build", Record: true})
 	other := s.client(t, NewClient{Name: "other", Record: true})
 	used := allowance{}.on(s.now)
-	used.All = fsm.MaxNodeRecords - 2
-	used.Clients = map[string]int{"build": fsm.MaxClientRecords - 1}
+	used.All = model.MaxNodeRecords - 2
+	used.Clients = map[string]int{"build": model.MaxClientRecords - 1}
 	if err := s.h.Store.UpdateUses(func(b *bbolt.Bucket) error { return putJSON(b, allowanceKey, used) }); err != nil {
 		t.Fatal(err)
 	}
@@ -333,7 +335,7 @@ func TestLimitOfRecords(t *testing.T) {
 	}
 
 	s.report(t.Context(), true)
-	if limits := s.entriesOf(fsm.ActUseLimit); len(limits) != 2 || limits[0].Alert == "" || len(s.entriesOf(fsm.ActUse)) != 3 {
+	if limits := s.entriesOf(model.ActUseLimit); len(limits) != 2 || limits[0].Alert == "" || len(s.entriesOf(model.ActUse)) != 3 {
 		t.Errorf("the audit log has %+v", s.h.State().Audit)
 	}
 }
@@ -379,14 +381,14 @@ func TestRecordsOfAllOperations(t *testing.T) {
 		ref[k.Label] = keyforms.Fingerprint(k)
 	}
 
-	s.Temporary = func(_ fsm.SigningClient, fingerprint string) (hsm.Key, bool) {
+	s.Temporary = func(_ model.SigningClient, fingerprint string) (hsm.Key, bool) {
 		return keys["data"], fingerprint == "session"
 	}
 	s.Release = s.Temporary
 	mux := new(p11client.Mux)
 	s.Handle(mux)
-	c := p11clienttest.Enroll(t, s.h.Cluster, mux, fsm.SigningClient{Name: "app", Slot: "code",
-		Rights: []string{fsm.RightSign, fsm.RightDecrypt, fsm.RightDerive, fsm.RightAES, fsm.RightWrap, fsm.RightHMAC}})
+	c := p11clienttest.Enroll(t, s.h.Cluster, mux, model.SigningClient{Name: "app", Slot: "code",
+		Rights: []string{model.RightSign, model.RightDecrypt, model.RightDerive, model.RightAES, model.RightWrap, model.RightHMAC}})
 	if err := s.Change(t.Context(), nodetest.Console, "app", ClientChange{Record: new(true)}); err != nil {
 		t.Fatal(err)
 	}
@@ -451,8 +453,8 @@ func useAll(t *testing.T, s *site, a agent, keys map[string]hsm.Key, ref map[str
 
 	s.report(t.Context(), true)
 	var got []string
-	for _, e := range s.entriesOf(fsm.ActUse) {
-		if (e.Result == fsm.Failed) != strings.HasSuffix(e.Detail, "does not decrypt") {
+	for _, e := range s.entriesOf(model.ActUse) {
+		if (e.Result == model.Failed) != strings.HasSuffix(e.Detail, "does not decrypt") {
 			t.Errorf("%s: %s", e.Result, e.Detail)
 		}
 		got = append(got, strings.Replace(e.Detail, fmt.Sprintf("at %s with key ", stamp(s.now).Format(time.RFC3339)), "", 1))

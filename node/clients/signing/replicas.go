@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
@@ -13,7 +14,7 @@ import (
 // those who can read the credential cannot keep their access, or take it from the others.
 
 func (s *Signing) createCredential(ctx context.Context, c p11client.Caller, r p11client.CreateCredential) (p11client.Welcome, error) {
-	return s.enrollIf(ctx, c, r.Enroll, func(k fsm.SigningClient) error {
+	return s.enrollIf(ctx, c, r.Enroll, func(k model.SigningClient) error {
 		switch {
 		case !k.Replicas:
 			return notForReplicas(k)
@@ -25,7 +26,7 @@ func (s *Signing) createCredential(ctx context.Context, c p11client.Caller, r p1
 	})
 }
 
-func notForReplicas(k fsm.SigningClient) error {
+func notForReplicas(k model.SigningClient) error {
 	return invalid(`the client %s is for one machine: run "keyferry-client enroll" there, or have a crypto officer add a client for replicas`, k.Name)
 }
 
@@ -34,7 +35,7 @@ func (s *Signing) replaceCredential(ctx context.Context, c p11client.Caller, r p
 	if err != nil {
 		return p11client.Welcome{}, err
 	}
-	if client.Machine.Certificate.Hash != fsm.CertificateHash(r.Certificate) { // otherwise the reply was lost
+	if client.Machine.Certificate.Hash != model.CertificateHash(r.Certificate) { // otherwise the reply was lost
 		if err := s.replaceWithCode(ctx, client, c, r); err != nil {
 			return p11client.Welcome{}, s.refusal(client.Name, err)
 		}
@@ -42,7 +43,7 @@ func (s *Signing) replaceCredential(ctx context.Context, c p11client.Caller, r p
 	return s.welcome(ctx, client), nil
 }
 
-func (s *Signing) replaceWithCode(ctx context.Context, client fsm.SigningClient, c p11client.Caller, r p11client.ReplaceCredential) error {
+func (s *Signing) replaceWithCode(ctx context.Context, client model.SigningClient, c p11client.Caller, r p11client.ReplaceCredential) error {
 	if !client.Replicas {
 		return notForReplicas(client)
 	}
@@ -57,7 +58,7 @@ func (s *Signing) replaceWithCode(ctx context.Context, client fsm.SigningClient,
 		return invalid("the code is for the client %s, and the credential is that of %s: use the file and the code of one client", k.Name, client.Name)
 	}
 
-	from := fsm.CertificateHash(c.Certificate)
+	from := model.CertificateHash(c.Certificate)
 	for _, running := range client.CopiesInContact(now) {
 		if _, works := client.Machine.With(running.Certificate); works && running.Certificate != from && !r.EndOther {
 			return invalid("the copy %s uses the %s credential, which this would end. Put the newest file into the secret, and replace that one "+
@@ -68,7 +69,7 @@ func (s *Signing) replaceWithCode(ctx context.Context, client fsm.SigningClient,
 }
 
 // CredentialCommand returns the command that takes the next enrollment code of a client for replicas.
-func CredentialCommand(c fsm.SigningClient, now time.Time) string {
+func CredentialCommand(c model.SigningClient, now time.Time) string {
 	if !c.InDoubt() && now.Before(c.Machine.Certificate.Until) {
 		return "keyferry-client credential replace credential.json"
 	}
@@ -76,7 +77,7 @@ func CredentialCommand(c fsm.SigningClient, now time.Time) string {
 }
 
 // CredentialAdvice says why copies of a client for replicas will soon fail or already do, and what to do. It is empty if all is well.
-func CredentialAdvice(s *fsm.State, c fsm.SigningClient, now time.Time) string {
+func CredentialAdvice(s *state.State, c model.SigningClient, now time.Time) string {
 	if !c.Replicas || !c.Enrolled() || c.InDoubt() || !now.Before(c.Until) {
 		return ""
 	}

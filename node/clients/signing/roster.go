@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"golang.org/x/time/rate"
 )
@@ -21,7 +22,7 @@ type clientRegistry struct {
 
 // An index is valid for one map of clients. States share unchanged maps, so the map is the same until a client changes.
 type index struct {
-	from   map[string]fsm.SigningClient
+	from   map[string]model.SigningClient
 	at     uint64 // log index of the state from which it was built
 	byName map[string]*clientEntry
 	https  map[string]*clientEntry // by the hash of the token or certificate
@@ -30,7 +31,7 @@ type index struct {
 
 // A clientEntry joins the replicated record of a client with this node's own state of it.
 type clientEntry struct {
-	fsm.SigningClient
+	model.SigningClient
 	*clientState
 	pin string // the hash of the proof that goes with the certificate by which the entry was found
 }
@@ -49,12 +50,12 @@ type clientState struct {
 // minQueryLimit is the lowest limit for queries, per minute. Each search of a program is one.
 const minQueryLimit = 60_000
 
-func (i *index) fits(s *fsm.State) bool {
+func (i *index) fits(s *state.State) bool {
 	return i != nil && cow.Same(i.from, s.SigningClients)
 }
 
 // of returns the index of a state, or of a later one.
-func (r *clientRegistry) of(s *fsm.State, now time.Time) *index {
+func (r *clientRegistry) of(s *state.State, now time.Time) *index {
 	if i := r.index.Load(); i.fits(s) {
 		return i
 	}
@@ -92,7 +93,7 @@ func (r *clientRegistry) of(s *fsm.State, now time.Time) *index {
 }
 
 // stateFor returns the existing state of a client with its limits updated, or a new one.
-func (i *index) stateFor(c fsm.SigningClient, now time.Time) *clientState {
+func (i *index) stateFor(c model.SigningClient, now time.Time) *clientState {
 	queries := max(c.PerMinute, minQueryLimit)
 	if i != nil {
 		if k := i.byName[c.Name]; k != nil && k.Since().Equal(c.Since()) {

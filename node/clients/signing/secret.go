@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -66,11 +66,11 @@ func (s *Signing) secretForAgent(ctx context.Context, caller p11client.Caller, r
 func secretOperation(r p11client.Secret, result []byte) operation {
 	switch {
 	case r.Scheme == p11client.HMAC:
-		return operation{tally: tallyKey{operation: fsm.MACs}, scheme: r.Scheme}
+		return operation{tally: tallyKey{operation: model.MACs}, scheme: r.Scheme}
 	case r.Decrypt:
 		return operation{tally: tallyKey{decrypted: true}, scheme: r.Scheme, input: r.Data}
 	}
-	return operation{tally: tallyKey{operation: fsm.Encryptions}, scheme: r.Scheme, result: result}
+	return operation{tally: tallyKey{operation: model.Encryptions}, scheme: r.Scheme, result: result}
 }
 
 func secretOp(r p11client.Secret) hsm.SecretOp {
@@ -80,7 +80,7 @@ func secretOp(r p11client.Secret) hsm.SecretOp {
 // checkSecret refuses an operation that does not fit the key. right is the one that the operation needs.
 func (k *key) checkSecret(op hsm.SecretOp, right string) error {
 	switch {
-	case k.Class != hsm.SecretKey || fsm.SecretRight(k.Type) != right:
+	case k.Class != hsm.SecretKey || model.SecretRight(k.Type) != right:
 		return invalid("the key %s has the type %s, which does not fit %s", k.Name(), k.Kind(), op.Mechanism)
 	case len(k.Check) == 0:
 		return unusable("the HSM computes no check value for the key %s, so Keyferry cannot tell it from others: use another key", k.Name())

@@ -14,7 +14,7 @@ import (
 
 	"github.com/miekg/pkcs11"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -72,13 +72,13 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 	mux := new(p11client.Mux)
 	s.Handle(mux)
 	enroll := func(name string, rights ...string) agent {
-		c := p11clienttest.Enroll(t, s.h.Cluster, mux, fsm.SigningClient{Name: name, Slot: "code", Rights: rights})
+		c := p11clienttest.Enroll(t, s.h.Cluster, mux, model.SigningClient{Name: name, Slot: "code", Rights: rights})
 		return agent{c, c.Conn(t, mux)}
 	}
 
-	both := enroll("both", fsm.RightAES, fsm.RightHMAC)
-	macs := enroll("macs", fsm.RightHMAC)
-	earlier := enroll("earlier", fsm.RightSign, fsm.RightDecrypt)
+	both := enroll("both", model.RightAES, model.RightHMAC)
+	macs := enroll("macs", model.RightHMAC)
+	earlier := enroll("earlier", model.RightSign, model.RightDecrypt)
 	iv := []byte("sixteen bytes iv")
 	text := bytes.Repeat([]byte("a data key, 16 B"), 3)
 	gcm := func(key string) p11client.Secret {

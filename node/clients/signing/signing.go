@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/period"
@@ -17,9 +17,9 @@ import (
 // Signing answers the requests of programs.
 type Signing struct {
 	// Temporary returns a key that exists only in a session on this node, if it is that of the client. Set it before the first request.
-	Temporary func(c fsm.SigningClient, fingerprint string) (hsm.Key, bool)
+	Temporary func(c model.SigningClient, fingerprint string) (hsm.Key, bool)
 	// Release is Temporary for a key that is about to be wrapped, which must never become permanent. Set it with Temporary.
-	Release func(c fsm.SigningClient, fingerprint string) (hsm.Key, bool)
+	Release func(c model.SigningClient, fingerprint string) (hsm.Key, bool)
 	// OnNodes must be set before a client on the nodes is added.
 	OnNodes OnNodes
 
@@ -140,12 +140,12 @@ func (s *Signing) handle(ctx context.Context, q peerRequest, first bool) (a peer
 	return a
 }
 
-func (s *Signing) serve(ctx context.Context, client fsm.SigningClient, q peerRequest, first bool) (a peerResponse, err error) {
+func (s *Signing) serve(ctx context.Context, client model.SigningClient, q peerRequest, first bool) (a peerResponse, err error) {
 	if err := requireRight(client, q.right()); err != nil {
 		return a, err
 	}
 
-	var key fsm.Held
+	var key model.Held
 	switch {
 	case q.Decrypt != nil:
 		key, a.Plaintext, err = s.decryptRequest(ctx, client, *q.Decrypt)
@@ -172,7 +172,7 @@ func (s *Signing) serve(ctx context.Context, client fsm.SigningClient, q peerReq
 	return a, err
 }
 
-func (s *Signing) signRequest(ctx context.Context, c fsm.SigningClient, r Request) (key fsm.Held, made Signature, err error) {
+func (s *Signing) signRequest(ctx context.Context, c model.SigningClient, r Request) (key model.Held, made Signature, err error) {
 	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err
@@ -191,7 +191,7 @@ func (s *Signing) signRequest(ctx context.Context, c fsm.SigningClient, r Reques
 	return key, Signature{signature, key.Fingerprint, s.h.Name()}, nil
 }
 
-func (s *Signing) decryptRequest(ctx context.Context, c fsm.SigningClient, r DecryptRequest) (key fsm.Held, made Plaintext, err error) {
+func (s *Signing) decryptRequest(ctx context.Context, c model.SigningClient, r DecryptRequest) (key model.Held, made Plaintext, err error) {
 	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err

@@ -25,7 +25,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -74,8 +77,8 @@ func newSiteOn(t *testing.T, module hsm.Config, keys ...string) *site {
 	h := nodetest.Host(t)
 	h.Now = func() time.Time { return s.now }
 	s.Signing = New(h, s, s, nobody{})
-	seat := fsm.Seat{Module: "softhsm2", Serial: s.token.Serial, Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}
-	s.apply(t, nodetest.Console, &fsm.PutSeat{Slot: "code", Seat: seat})
+	seat := model.Seat{Module: "softhsm2", Serial: s.token.Serial, Mode: model.Generated, State: model.Active, Receiver: "x"}
+	s.apply(t, nodetest.Console, &commands.PutSeat{Slot: "code", Seat: seat})
 
 	specs := map[string]hsm.KeySpec{
 		"rsa":  {Type: "RSA", Bits: 2048},
@@ -97,7 +100,7 @@ func newSiteOn(t *testing.T, module hsm.Config, keys ...string) *site {
 	return s
 }
 
-func (s *site) apply(t *testing.T, caller fsm.Caller, cmd fsm.Command) {
+func (s *site) apply(t *testing.T, caller callers.Caller, cmd commands.Command) {
 	t.Helper()
 	if _, err := s.h.Cluster.Apply(t.Context(), cmd, caller); err != nil {
 		t.Fatal(err)
@@ -112,7 +115,7 @@ func (s *site) list(t *testing.T) {
 		t.Fatal(err)
 	}
 	held := slices.Collect(maps.Values(keyforms.Held(o)))
-	s.apply(t, s.h.Self(), &fsm.ReportKeys{Slot: "code", Put: held, Complete: true})
+	s.apply(t, s.h.Self(), &commands.ReportKeys{Slot: "code", Put: held, Complete: true})
 	s.Saw("code", o)
 }
 
@@ -232,7 +235,7 @@ func TestRefused(t *testing.T) {
 	s.list(t)
 	all := s.client(t, NewClient{Name: "all"})
 	one := s.client(t, NewClient{Name: "one", Keys: []string{"rsa", "twin"}})
-	cas := s.client(t, NewClient{Name: "cas", Uses: []string{fsm.UseCA}})
+	cas := s.client(t, NewClient{Name: "cas", Uses: []string{model.UseCA}})
 
 	good := digestOf("x", "p256", ECDSA, "sha256")
 	change := func(f func(*Request)) Request { q := good; f(&q); return q }
@@ -274,7 +277,7 @@ func TestRefused(t *testing.T) {
 		t.Errorf("a key that is allowed: %v", err)
 	}
 
-	s.apply(t, nodetest.Console, &fsm.SetPartition{Slot: "code", Uses: []string{fsm.UseCA}, Accounts: fsm.AllAccounts})
+	s.apply(t, nodetest.Console, &commands.SetPartition{Slot: "code", Uses: []string{model.UseCA}, Accounts: model.AllAccounts})
 	_, err := s.Sign(t.Context(), all, good)
 	wants(t, "a slot for other keys", err, 403, "use_denied", `slot "code"`)
 	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "late", Slot: "code"}); err == nil {
@@ -319,7 +322,7 @@ func TestEnds(t *testing.T) {
 
 	_, err = s.Sign(t.Context(), c, good)
 	wants(t, "after it was revoked", err, 401, "unknown_client", "was revoked")
-	if err := s.Revoke(t.Context(), nodetest.Console, "build"); !errors.Is(err, fsm.NotFound) {
+	if err := s.Revoke(t.Context(), nodetest.Console, "build"); !errors.Is(err, model.NotFound) {
 		t.Errorf("revoked twice: %v", err)
 	}
 }
@@ -329,26 +332,27 @@ func TestApproved(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	for _, name := range []string{"anna", "vera"} {
-		s.apply(t, nodetest.Console, &fsm.PutAccount{
+		s.apply(t, nodetest.Console, &commands.PutAccount{
 			Name:  name,
 			Hash:  "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA",
 			New:   true,
-			Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}, {Role: fsm.Auditor}},
+			Roles: []model.RoleGrant{{Role: model.CryptoOfficer}, {Role: model.Auditor}},
 		})
 	}
 
-	s.apply(t, nodetest.Console, &fsm.SetPolicy{Act: "signing.add", Needs: 1, Role: fsm.Auditor})
-	anna := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}.Unreviewed()
+	s.apply(t, nodetest.Console, &commands.SetPolicy{Act: "signing.add", Needs: 1, Role: model.Auditor})
+	anna := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "anna"})
 	good := digestOf("x", "p256", ECDSA, "sha256")
 	made, err := s.Add(t.Context(), anna, NewClient{Name: "build", Slot: "code"})
-	asked, _ := errors.AsType[*fsm.Error](err)
-	if !errors.Is(err, fsm.NeedsApproval) || made.Token == "" || asked.Approval == "" {
+	asked, _ := errors.AsType[*model.Error](err)
+	if !errors.Is(err, model.NeedsApproval) || made.Token == "" || asked.Approval == "" {
 		t.Fatalf("%+v, %v", made, err)
 	}
 
 	_, err = s.Sign(t.Context(), Credential{Token: made.Token}, good)
 	wants(t, "before it is approved", err, 401, "unknown_client", "")
-	s.apply(t, fsm.Actor{Kind: fsm.ByAccount, Name: "vera"}.Unreviewed(), &fsm.Approve{ID: asked.Approval, Hash: s.h.State().Approvals[asked.Approval].Hash})
+	s.apply(t, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "vera"}),
+		&commands.Approve{ID: asked.Approval, Hash: s.h.State().Approvals[asked.Approval].Hash})
 	if _, err := s.Sign(t.Context(), Credential{Token: made.Token}, good); err != nil {
 		t.Errorf("after it was approved: %v", err)
 	}
@@ -379,18 +383,18 @@ func TestChange(t *testing.T) {
 	}
 
 	wants(t, "the former key", sign("p256"), 403, "key_denied", "")
-	if warnings := change(ClientChange{Uses: []string{fsm.UseCA}}); len(warnings) != 1 || !strings.Contains(warnings[0], `key "p384": its purpose is "other"`) {
+	if warnings := change(ClientChange{Uses: []string{model.UseCA}}); len(warnings) != 1 || !strings.Contains(warnings[0], `key "p384": its purpose is "other"`) {
 		t.Errorf("a key of another purpose: %q", warnings)
 	}
 	if warnings := change(ClientChange{Keys: &[]string{}}); len(warnings) != 1 || !strings.Contains(warnings[0], "can use no key") {
 		t.Errorf("all keys, of another purpose: %q", warnings)
 	}
-	if warnings := change(ClientChange{Uses: []string{fsm.UseOther}, PerMinute: 1}); len(warnings) > 0 || sign("p256") != nil {
+	if warnings := change(ClientChange{Uses: []string{model.UseOther}, PerMinute: 1}); len(warnings) > 0 || sign("p256") != nil {
 		t.Errorf("all keys cannot be used: %q", warnings)
 	}
 
 	wants(t, "above the new limit", sign("p256"), 429, "throttled", "")
-	if err := s.Change(t.Context(), nodetest.Console, "build", ClientChange{Keys: &[]string{"none"}}); fsm.FieldOf(err) != "keys" {
+	if err := s.Change(t.Context(), nodetest.Console, "build", ClientChange{Keys: &[]string{"none"}}); model.FieldOf(err) != "keys" {
 		t.Errorf("a key that the slot does not have: %v", err)
 	}
 }
@@ -399,8 +403,8 @@ func TestUsesOfKeys(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "p384")
 	ca := s.Keys("code")[1].Held
-	ca.Use = fsm.UseCA
-	s.apply(t, s.h.Self(), &fsm.ReportKeys{Slot: "code", Put: []fsm.Held{ca}})
+	ca.Use = model.UseCA
+	s.apply(t, s.h.Self(), &commands.ReportKeys{Slot: "code", Put: []model.Held{ca}})
 	uses := func(name string) string {
 		c, _ := s.Client(name)
 		return strings.Join(c.Uses, " ")
@@ -410,7 +414,7 @@ func TestUsesOfKeys(t *testing.T) {
 		"other":    {Name: "default", Keys: []string{"p384"}},
 		"ca":       {Name: "derived", Keys: []string{"p384"}, UsesOfKeys: true},
 		"other ca": {Name: "both", Keys: []string{"p384", "p256"}, UsesOfKeys: true},
-		"ocsp":     {Name: "chosen", Keys: []string{"p384"}, Uses: []string{fsm.UseOCSP}, UsesOfKeys: true},
+		"ocsp":     {Name: "chosen", Keys: []string{"p384"}, Uses: []string{model.UseOCSP}, UsesOfKeys: true},
 	} {
 		s.client(t, n)
 		if uses(n.Name) != want {
@@ -418,10 +422,10 @@ func TestUsesOfKeys(t *testing.T) {
 		}
 	}
 
-	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "all", Slot: "code", UsesOfKeys: true}); fsm.FieldOf(err) != "keys" {
+	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "all", Slot: "code", UsesOfKeys: true}); model.FieldOf(err) != "keys" {
 		t.Errorf("a new client of all keys: %v", err)
 	}
-	if err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{}, UsesOfKeys: true}); fsm.FieldOf(err) != "keys" {
+	if err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{}, UsesOfKeys: true}); model.FieldOf(err) != "keys" {
 		t.Errorf("a change to all keys: %v", err)
 	}
 
@@ -471,16 +475,16 @@ func TestManyAtOnce(t *testing.T) {
 // two is how a cluster of two nodes looks, which both hold the keys. Only node2 has opened the slot.
 type two struct{ acts.Replica }
 
-func (c two) State() *fsm.State {
+func (c two) State() *state.State {
 	s := *c.Replica.State()
 	slot := s.Slots["code"]
 	held := s.Keys["code"]["node1"]
 	there := slot.Seats["node1"]
 	here := there
-	here.State = fsm.Down
-	slot.Seats = map[string]fsm.Seat{"node1": here, "node2": there}
-	s.Slots = map[string]fsm.Slot{"code": slot}
-	s.Keys = map[string]map[string]fsm.Inventory{"code": {"node1": held, "node2": held}}
+	here.State = model.Down
+	slot.Seats = map[string]model.Seat{"node1": here, "node2": there}
+	s.Slots = map[string]model.Slot{"code": slot}
+	s.Keys = map[string]map[string]model.Inventory{"code": {"node1": held, "node2": held}}
 	return &s
 }
 

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A ClientState says whether a client can work. It does not say whether its slot is active.
@@ -31,7 +32,7 @@ const (
 
 // A Standing is a client with its state, derived from the reports of the nodes.
 type Standing struct {
-	fsm.SigningClient
+	model.SigningClient
 	State   ClientState   `json:"state"`
 	LastUse time.Time     `json:"last_use,omitzero"` // its last request to use or change a key; nodes report it within about a minute
 	Nodes   []NodeContact `json:"nodes"`             // all members of the cluster, by name
@@ -42,13 +43,13 @@ type Standing struct {
 // A NodeContact holds one node's last contacts with a client.
 type NodeContact struct {
 	Node string `json:"node"`
-	fsm.Contact
+	model.Contact
 	HasSlot bool `json:"has_slot"`
 	Recent  bool `json:"recent"` // it has reported a request from the last 20 minutes
 }
 
 // StandingOf returns the state of a client.
-func StandingOf(s *fsm.State, c fsm.SigningClient, now time.Time) Standing {
+func StandingOf(s *state.State, c model.SigningClient, now time.Time) Standing {
 	c = c.At(now)
 	v := Standing{SigningClient: c, LastUse: c.Contact().Used, CredentialAdvice: CredentialAdvice(s, c, now)}
 	v.Copies = c.CopiesInContact(now)
@@ -129,20 +130,20 @@ func (s *Signing) Standings() []Standing {
 }
 
 // AllWarnings returns the Warnings, the RightWarnings and the NodeWarnings of a client.
-func (s *Signing) AllWarnings(c fsm.SigningClient) []string {
+func (s *Signing) AllWarnings(c model.SigningClient) []string {
 	state := s.h.State()
 	return slices.Concat(s.Warnings(c), RightWarnings(state, c), NodeWarnings(state, c), singleCopyWarnings(state, c))
 }
 
 // RightWarnings returns a sentence for each right of a client that a policy or its slot keeps it from using.
-func RightWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
+func RightWarnings(s *state.State, c model.SigningClient) (list []string) {
 	slot := s.Slots[c.Slot]
 	switch {
-	case !c.May(fsm.RightCreate):
+	case !c.May(model.RightCreate):
 	case !slot.AllowsNew(c.Uses):
 		list = append(list, fmt.Sprintf("the client %s cannot create keys: slot %q allows no new keys for its purposes", c.Name, c.Slot))
-	case c.May(fsm.RightSingleCopies):
-	case slot.Sync.Mode == fsm.Automatic && !copiesAutomatically(slot):
+	case c.May(model.RightSingleCopies):
+	case slot.Sync.Mode == model.Automatic && !copiesAutomatically(slot):
 		list = append(list, fmt.Sprintf("the client %s cannot create permanent keys, because slot %q has no second HSM to copy them to: "+
 			"add one, or grant the right to create single copies", c.Name, c.Slot))
 	case !copiesAutomatically(slot):
@@ -150,19 +151,19 @@ func RightWarnings(s *fsm.State, c fsm.SigningClient) (list []string) {
 			"change that, or grant the right to create single copies", c.Name, c.Slot))
 	}
 
-	if (c.May(fsm.RightAES) || c.May(fsm.RightHMAC)) && !slices.Contains(c.Uses, fsm.UseOther) {
-		list = append(list, fmt.Sprintf("the client %s cannot use secret keys: they have the purpose %q, which it lacks", c.Name, fsm.UseOther))
+	if (c.May(model.RightAES) || c.May(model.RightHMAC)) && !slices.Contains(c.Uses, model.UseOther) {
+		list = append(list, fmt.Sprintf("the client %s cannot use secret keys: they have the purpose %q, which it lacks", c.Name, model.UseOther))
 	}
-	if c.May(fsm.RightDelete) && s.GuardsDestructionIn(c.Slot) {
+	if c.May(model.RightDelete) && s.GuardsDestructionIn(c.Slot) {
 		list = append(list, fmt.Sprintf("the client %s cannot destroy keys: a policy requires approval for that, which a program cannot request", c.Name))
 	}
 	return list
 }
 
 // Suspension says why a closed client cannot use keys, and what to do. It begins with "because".
-func Suspension(c fsm.SigningClient) string {
+func Suspension(c model.SigningClient) string {
 	switch c.SuspendedAt() {
-	case fsm.OnPurpose:
+	case model.OnPurpose:
 		if c.Switched.By == "" {
 			return "because its period ended on " + formatMinute(c.OpenUntil) + ": a crypto officer can open it"
 		}
@@ -170,9 +171,9 @@ func Suspension(c fsm.SigningClient) string {
 			return "because it has not been opened since it was created on " + formatMinute(c.Created) + ": a crypto officer can open it"
 		}
 		return "because a person closed it on " + formatMinute(c.OpenUntil) + ": a crypto officer can open it"
-	case fsm.NodeStolen:
+	case model.NodeStolen:
 		return "because its client secret has ended, since a stolen node may have seen it: a crypto officer has to revoke the client and add it again"
-	case fsm.ForcedRecovery:
+	case model.ForcedRecovery:
 		return "because a node continued alone, and may have missed its revocation: a crypto officer can open or revoke it"
 	}
 	return "because the cluster was restored from a backup, and it may have been revoked since: a crypto officer can open or revoke it"

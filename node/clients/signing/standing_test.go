@@ -5,58 +5,60 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestStanding(t *testing.T) {
 	now := time.Now()
-	s := &fsm.State{Nodes: map[string]fsm.Node{"one": {}, "two": {}, "spare": {}},
-		Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"one": {}, "two": {}}}}}
+	s := &state.State{Nodes: map[string]model.Node{"one": {}, "two": {}, "spare": {}},
+		Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{"one": {}, "two": {}}}}}
 	for what, c := range map[string]struct {
-		change func(*fsm.SigningClient)
+		change func(*model.SigningClient)
 		want   ClientState
 	}{
-		"both nodes with the slot": {func(*fsm.SigningClient) {}, InContact},
-		"one is silent":            {func(c *fsm.SigningClient) { c.Contacts["two"] = fsm.Contact{Seen: now.Add(-time.Hour)} }, PartContact},
-		"only a removed node":      {func(c *fsm.SigningClient) { c.Contacts = map[string]fsm.Contact{"gone": {Seen: now}} }, NoContact},
-		"not renewed":              {func(c *fsm.SigningClient) { c.Machine.Certificate.Until = now }, CertificateExpired},
-		"not renewed, new code": {func(c *fsm.SigningClient) {
+		"both nodes with the slot": {func(*model.SigningClient) {}, InContact},
+		"one is silent":            {func(c *model.SigningClient) { c.Contacts["two"] = model.Contact{Seen: now.Add(-time.Hour)} }, PartContact},
+		"only a removed node":      {func(c *model.SigningClient) { c.Contacts = map[string]model.Contact{"gone": {Seen: now}} }, NoContact},
+		"not renewed":              {func(c *model.SigningClient) { c.Machine.Certificate.Until = now }, CertificateExpired},
+		"not renewed, new code": {func(c *model.SigningClient) {
 			c.Machine.Certificate.Until = now
 			c.Code.Used = false
 		}, AwaitsEnrollment},
-		"working, with a new code": {func(c *fsm.SigningClient) { c.Code.Used = false }, InContact},
-		"new": {func(c *fsm.SigningClient) {
-			c.Machine = fsm.Machine{}
+		"working, with a new code": {func(c *model.SigningClient) { c.Code.Used = false }, InContact},
+		"new": {func(c *model.SigningClient) {
+			c.Machine = model.Machine{}
 			c.Code.Used = false
 		}, AwaitsEnrollment},
-		"never enrolled": {func(c *fsm.SigningClient) {
-			c.Machine = fsm.Machine{}
-			c.Code = fsm.EnrollmentCode{Until: now}
+		"never enrolled": {func(c *model.SigningClient) {
+			c.Machine = model.Machine{}
+			c.Code = model.EnrollmentCode{Until: now}
 		}, CodeExpired},
-		"suspended": {func(c *fsm.SigningClient) { c.Suspended = true }, ClientSuspended},
-		"expired":   {func(c *fsm.SigningClient) { c.Until = now }, ClientExpired},
-		"HTTPS":     {func(c *fsm.SigningClient) { c.PKCS11 = false }, ClientValid},
+		"suspended": {func(c *model.SigningClient) { c.Suspended = true }, ClientSuspended},
+		"expired":   {func(c *model.SigningClient) { c.Until = now }, ClientExpired},
+		"HTTPS":     {func(c *model.SigningClient) { c.PKCS11 = false }, ClientValid},
 	} {
 		soon := now.Add(time.Hour)
-		client := fsm.SigningClient{Slot: "ca", Until: soon, PKCS11: true, Code: fsm.EnrollmentCode{Until: soon, Used: true},
-			Machine: fsm.Machine{Certificate: fsm.MachineCertificate{Hash: "01", Until: soon}}, Contacts: map[string]fsm.Contact{"one": {Seen: now}, "two": {Seen: now}}}
+		client := model.SigningClient{Slot: "ca", Until: soon, PKCS11: true, Code: model.EnrollmentCode{Until: soon, Used: true},
+			Machine:  model.Machine{Certificate: model.MachineCertificate{Hash: "01", Until: soon}},
+			Contacts: map[string]model.Contact{"one": {Seen: now}, "two": {Seen: now}}}
 		c.change(&client)
 		if got := StandingOf(s, client, now).State; got != c.want {
 			t.Errorf("%s: %s", what, got)
 		}
 	}
 
-	c := fsm.SigningClient{Slot: "ca", Uses: fsm.KeyKinds(), Rights: []string{fsm.RightCreate, fsm.RightDelete}}
-	s.Policies = map[string]fsm.Policy{"key.destroy": {}}
+	c := model.SigningClient{Slot: "ca", Uses: model.KeyKinds(), Rights: []string{model.RightCreate, model.RightDelete}}
+	s.Policies = map[string]model.Policy{"key.destroy": {}}
 	if got := RightWarnings(s, c); len(got) != 2 || !strings.Contains(got[0], "single copies") || !strings.Contains(got[1], "requires approval") {
 		t.Errorf("%q", got)
 	}
 }
 
 func TestNodesOfAClient(t *testing.T) {
-	s := &fsm.State{Nodes: map[string]fsm.Node{
-		"a": {WebURL: "https://[2001:db8::1]", Key: "new", Changing: true, Past: []fsm.PastIdentity{{Key: "first"}, {Key: "old"}}},
-		"b": {WebURL: "https://proxy.example", ClientAddress: "b.example:8443", Key: "b", Past: []fsm.PastIdentity{{Key: "retired"}}},
+	s := &state.State{Nodes: map[string]model.Node{
+		"a": {WebURL: "https://[2001:db8::1]", Key: "new", Changing: true, Past: []model.PastIdentity{{Key: "first"}, {Key: "old"}}},
+		"b": {WebURL: "https://proxy.example", ClientAddress: "b.example:8443", Key: "b", Past: []model.PastIdentity{{Key: "retired"}}},
 		"c": {},
 	}}
 	var got []string
@@ -70,12 +72,12 @@ func TestNodesOfAClient(t *testing.T) {
 
 func TestSuspensionSaysWhyAClientIsClosed(t *testing.T) {
 	created := time.Now()
-	for want, by := range map[string]fsm.ClientSwitch{
+	for want, by := range map[string]model.ClientSwitch{
 		"has not been opened since it was created": {Time: created, By: "account/anna"},
 		"a person closed it":                       {Time: created.Add(time.Second), By: "account/anna"},
 		"its period ended":                         {Time: created.Add(time.Hour)},
 	} {
-		c := fsm.SigningClient{Created: created, Suspended: true, SuspendedBy: fsm.OnPurpose, OpenUntil: by.Time, Switched: by}
+		c := model.SigningClient{Created: created, Suspended: true, SuspendedBy: model.OnPurpose, OpenUntil: by.Time, Switched: by}
 		if got := Suspension(c); !strings.Contains(got, want) {
 			t.Errorf("%q lacks %q", got, want)
 		}

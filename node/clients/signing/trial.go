@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
@@ -65,8 +65,8 @@ func (t *trial) run(ctx context.Context, r *trialRun, token *hsm.Token) {
 
 // withTested replaces the mechanisms for data keys that a token lists by those that have passed their test, for a client
 // that may use some.
-func (s *Signing) withTested(ctx context.Context, c fsm.SigningClient, listed *p11client.Abilities) *p11client.Abilities {
-	if listed == nil || (!c.May(fsm.RightDerive) && !c.May(fsm.RightWrap)) {
+func (s *Signing) withTested(ctx context.Context, c model.SigningClient, listed *p11client.Abilities) *p11client.Abilities {
+	if listed == nil || (!c.May(model.RightDerive) && !c.May(model.RightWrap)) {
 		return listed
 	}
 

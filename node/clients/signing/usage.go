@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Each node counts the requests of each client by the hour, in memory only. It also keeps a copy of the counts of the other nodes, so
@@ -68,7 +69,7 @@ type usageLog struct {
 func hourOf(t time.Time) int64     { return t.Unix() / 3600 }
 func startOf(hour int64) time.Time { return time.Unix(hour*3600, 0).UTC() }
 
-func (l *usageLog) add(c fsm.SigningClient, u Usage, now time.Time) {
+func (l *usageLog) add(c model.SigningClient, u Usage, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	hour := hourOf(now)
@@ -85,7 +86,7 @@ func (l *usageLog) add(c fsm.SigningClient, u Usage, now time.Time) {
 }
 
 // prune drops the hours before the last day, and this node's counts of revoked clients.
-func (l *usageLog) prune(s *fsm.State, now time.Time) {
+func (l *usageLog) prune(s *state.State, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	old := func(hour int64) bool { return hour <= hourOf(now)-UsageHours }
@@ -97,7 +98,7 @@ func (l *usageLog) prune(s *fsm.State, now time.Time) {
 }
 
 // day sums up the clients for each hour. self is this node.
-func (l *usageLog) day(s *fsm.State, self string, clients []fsm.SigningClient, now time.Time) []HourOfUse {
+func (l *usageLog) day(s *state.State, self string, clients []model.SigningClient, now time.Time) []HourOfUse {
 	first := now // no request is older than the oldest client
 	for _, c := range clients {
 		if c.Created.Before(first) {
@@ -139,7 +140,7 @@ func (l *usageLog) day(s *fsm.State, self string, clients []fsm.SigningClient, n
 	return day
 }
 
-func (r usageRecord) sum(clients []fsm.SigningClient) (sum Usage) {
+func (r usageRecord) sum(clients []model.SigningClient) (sum Usage) {
 	for _, c := range clients {
 		if u := r.Clients[c.Name]; u.Created.Equal(c.Created) {
 			sum = sum.Add(u.Usage)
@@ -149,12 +150,12 @@ func (r usageRecord) sum(clients []fsm.SigningClient) (sum Usage) {
 }
 
 // LastDay returns the usage of some clients in each of the last UsageHours, oldest first. It asks no other node.
-func (s *Signing) LastDay(clients ...fsm.SigningClient) []HourOfUse {
+func (s *Signing) LastDay(clients ...model.SigningClient) []HourOfUse {
 	return s.usage.day(s.h.State(), s.h.Name(), clients, s.h.Now())
 }
 
 // conclude records or counts an operation that has ended with err, and returns the error for the client.
-func (s *Signing) conclude(c fsm.SigningClient, o operation, key fsm.Held, began time.Time, err error) error {
+func (s *Signing) conclude(c model.SigningClient, o operation, key model.Held, began time.Time, err error) error {
 	if err == nil {
 		return s.succeeded(c, o, key, began)
 	}
@@ -169,13 +170,13 @@ func (s *Signing) conclude(c fsm.SigningClient, o operation, key fsm.Held, began
 }
 
 // hasRecord also reports a record that was switched on while the request waited.
-func (s *Signing) hasRecord(c fsm.SigningClient) bool {
+func (s *Signing) hasRecord(c model.SigningClient) bool {
 	return c.Record || s.h.State().SigningClients[c.Name].Record
 }
 
 // succeeded records or counts an operation with a key, for the audit log, the metrics and the charts. After an error, the client must not
 // get the result.
-func (s *Signing) succeeded(c fsm.SigningClient, o operation, key fsm.Held, began time.Time) error {
+func (s *Signing) succeeded(c model.SigningClient, o operation, key model.Held, began time.Time) error {
 	now := s.h.Now()
 	what := o.tally
 	what.client = c.Name

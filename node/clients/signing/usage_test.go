@@ -5,16 +5,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // TestUsageOfTwoNodes follows node1's view through an outage and a restart of node2.
 func TestUsageOfTwoNodes(t *testing.T) {
 	at := func(hour, minute int) time.Time { return time.Date(2026, 3, 1, hour, minute, 0, 0, time.UTC) }
-	build := fsm.SigningClient{Name: "build", Created: at(8, 10)}
-	other := fsm.SigningClient{Name: "other", Created: at(8, 10)}
-	s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}},
-		SigningClients: map[string]fsm.SigningClient{"build": build, "other": other}}
+	build := model.SigningClient{Name: "build", Created: at(8, 10)}
+	other := model.SigningClient{Name: "other", Created: at(8, 10)}
+	s := &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}},
+		SigningClients: map[string]model.SigningClient{"build": build, "other": other}}
 	one := &usageLog{began: at(8, 0)}
 
 	two := &usageLog{began: at(8, 0)}
@@ -28,7 +29,7 @@ func TestUsageOfTwoNodes(t *testing.T) {
 
 	check := func(what string, now time.Time, hour, signatures int, missing ...string) {
 		t.Helper()
-		h := one.day(s, "node1", []fsm.SigningClient{build}, now)[UsageHours-1-now.Hour()+hour]
+		h := one.day(s, "node1", []model.SigningClient{build}, now)[UsageHours-1-now.Hour()+hour]
 		if !h.Start.Equal(at(hour, 0)) || h.Signatures != signatures || !slices.Equal(h.Missing, missing) {
 			t.Errorf("%s: %+v, want %d signatures without %v", what, h, signatures, missing)
 		}
@@ -68,7 +69,7 @@ func TestUsageOfTwoNodes(t *testing.T) {
 	check("before the restarts", at(11, 5), 9, 4)
 	check("the hour of the restarts", at(11, 5), 10, 11, "node2")
 	check("after the restarts", at(11, 5), 11, 0)
-	s.Nodes["node3"] = fsm.Node{Joined: at(11, 1)}
+	s.Nodes["node3"] = model.Node{Joined: at(11, 1)}
 	check("before a node joined", at(11, 5), 9, 4)
 	check("a node that never answered", at(11, 5), 11, 0, "node3")
 

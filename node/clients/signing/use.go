@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -82,7 +82,7 @@ func SlotClosed(err error) *p11client.Error {
 }
 
 // refuse counts a request that has failed, and returns the error as the agent gets it.
-func (s *Signing) refuse(c fsm.SigningClient, err error) (p11client.Data, error) {
+func (s *Signing) refuse(c model.SigningClient, err error) (p11client.Data, error) {
 	closed, isClosed := errors.AsType[slotClosedError](err)
 	switch {
 	case isClosed:

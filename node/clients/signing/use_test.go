@@ -12,7 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
@@ -91,15 +92,15 @@ func TestAgents(t *testing.T) {
 
 	mux := new(p11client.Mux)
 	s.Handle(mux)
-	enroll := func(terms fsm.SigningClient) agent {
+	enroll := func(terms model.SigningClient) agent {
 		terms.Slot = "code"
 		c := p11clienttest.Enroll(t, s.h.Cluster, mux, terms)
 		return agent{c, c.Conn(t, mux)}
 	}
 
-	signs := enroll(fsm.SigningClient{Name: "signs"})
-	both := enroll(fsm.SigningClient{Name: "both", Rights: []string{fsm.RightSign, fsm.RightDecrypt}})
-	decrypts := enroll(fsm.SigningClient{Name: "decrypts", Rights: []string{fsm.RightDecrypt}, Keys: []string{"mail"}})
+	signs := enroll(model.SigningClient{Name: "signs"})
+	both := enroll(model.SigningClient{Name: "both", Rights: []string{model.RightSign, model.RightDecrypt}})
+	decrypts := enroll(model.SigningClient{Name: "decrypts", Rights: []string{model.RightDecrypt}, Keys: []string{"mail"}})
 	data := func(n int) []byte { return bytes.Repeat([]byte{7}, n) }
 	good := p11client.Sign{Key: ref["p256"], Scheme: p11client.ECDSA, Data: data(32)}
 	plain := []byte("a content key")
@@ -202,7 +203,7 @@ func TestAgents(t *testing.T) {
 		refusedWith(t, p11client.KeyDenied, "may not use")(decrypts.decrypt(r))
 
 		s.report(t.Context(), true)
-		if !slices.ContainsFunc(s.h.State().Audit, func(e fsm.Entry) bool {
+		if !slices.ContainsFunc(s.h.State().Audit, func(e model.Entry) bool {
 			return e.Object == "signing-client/decrypts" && strings.HasPrefix(e.Detail, "1 decryption with key mail")
 		}) {
 			t.Error("the audit log does not have the decryption")
@@ -230,7 +231,7 @@ func TestAgents(t *testing.T) {
 	t.Run("HTTPS", func(t *testing.T) {
 		q := DecryptRequest{Key: "mail", Mechanism: RSAOAEP, Hash: "sha1", Ciphertext: base(ciphertext)}
 		old := s.client(t, NewClient{Name: "old"})
-		reads := s.client(t, NewClient{Name: "reads", Rights: []string{fsm.RightDecrypt}})
+		reads := s.client(t, NewClient{Name: "reads", Rights: []string{model.RightDecrypt}})
 		if got, err := s.Decrypt(t.Context(), reads, q); err != nil || !bytes.Equal(got.Plaintext, plain) || got.Key != ref["mail"] {
 			t.Errorf("%+v, %v", got, err)
 		}
@@ -263,7 +264,7 @@ func TestAgents(t *testing.T) {
 			refusedWith(t, p11client.NoKey, "has no key")(signs.sign(with(name)))
 		}
 
-		s.Temporary = func(c fsm.SigningClient, fingerprint string) (hsm.Key, bool) {
+		s.Temporary = func(c model.SigningClient, fingerprint string) (hsm.Key, bool) {
 			key := keys["p256"]
 			if fingerprint == "replaced" {
 				key.Ref = keys["brainpool"].Ref
@@ -283,7 +284,7 @@ func TestAgents(t *testing.T) {
 		client := state.SigningClients["signs"]
 		master := state.Keys["code"]["node1"].List().Get(ref["master"])
 		before := MayUse(&state, client, master)
-		state.Escrow.Masters = map[string]fsm.MasterKey{ref["master"]: {Slot: "code"}}
+		state.Escrow.Masters = map[string]model.MasterKey{ref["master"]: {Slot: "code"}}
 		if after := MayUse(&state, client, master); before != nil || p11client.CodeOf(ForAgent(after)) != p11client.UseDenied {
 			t.Errorf("a key that becomes a master escrow key: %v, then %v", before, after)
 		}
@@ -342,13 +343,13 @@ func TestNoDecryptionBesideEscrow(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	c := s.client(t, NewClient{Name: "reads", Rights: []string{fsm.RightDecrypt}})
+	c := s.client(t, NewClient{Name: "reads", Rights: []string{model.RightDecrypt}})
 	q := DecryptRequest{Key: "master", Mechanism: RSAOAEP, Hash: "sha1", Ciphertext: base(ciphertext)}
 	if _, err := s.Decrypt(t.Context(), c, q); err != nil {
 		t.Fatal(err)
 	}
 
-	s.apply(t, nodetest.Console, &fsm.SetPartition{Slot: "code", Uses: []string{fsm.UseOther, fsm.UseEscrow}, Accounts: fsm.AllAccounts})
+	s.apply(t, nodetest.Console, &commands.SetPartition{Slot: "code", Uses: []string{model.UseOther, model.UseEscrow}, Accounts: model.AllAccounts})
 	_, err = s.Decrypt(t.Context(), c, q)
 	wants(t, "in a slot for escrow", err, 400, "invalid", "slot for key escrow")
 }
@@ -408,7 +409,7 @@ func TestDestroyedKeyDoesNotSign(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.apply(t, nodetest.Console, &fsm.DestroyKey{Slot: "code", Key: made.Key, Label: "p256"})
+	s.apply(t, nodetest.Console, &commands.DestroyKey{Slot: "code", Key: made.Key, Label: "p256"})
 	_, err = s.Sign(t.Context(), c, request)
 	wants(t, "after the order", err, 404, "no_key", "being destroyed")
 }

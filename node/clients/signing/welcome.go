@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
@@ -26,7 +27,7 @@ func (s *Signing) hello(ctx context.Context, c p11client.Caller, _ p11client.Non
 }
 
 // welcome tells an agent its rights, the nodes that it can connect to, and what this node's token can do or why it cannot be used.
-func (s *Signing) welcome(ctx context.Context, c fsm.SigningClient) p11client.Welcome {
+func (s *Signing) welcome(ctx context.Context, c model.SigningClient) p11client.Welcome {
 	state := s.h.State()
 	w := p11client.Welcome{Client: c.Name, Cluster: state.Cluster.Name, Slot: c.Slot, Token: c.TokenLabel, Until: c.Until, Nodes: NodesFor(state, c.Slot),
 		Index: state.Index, Current: inContact(s.h.Cluster.Status()), Node: s.h.Name()}
@@ -76,7 +77,7 @@ func inContact(s cluster.Status) bool {
 }
 
 // NodesFor lists the members that a client can connect to, by name.
-func NodesFor(s *fsm.State, slot string) (nodes []p11client.Node) {
+func NodesFor(s *state.State, slot string) (nodes []p11client.Node) {
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := s.Nodes[name]
 		_, seated := s.Slots[slot].Seats[name]
@@ -92,7 +93,7 @@ func NodesFor(s *fsm.State, slot string) (nodes []p11client.Node) {
 }
 
 // addressOf returns where clients reach a node. It is empty for a node without a console.
-func addressOf(n fsm.Node) string {
+func addressOf(n model.Node) string {
 	if n.ClientAddress != "" {
 		return n.ClientAddress
 	}

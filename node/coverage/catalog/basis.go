@@ -10,36 +10,37 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Whether a backup is up to date is decided by comparing three digests with those of the cluster: Opens, of the secrets that open it; Guards,
 // of the settings that control access to keys; and Codes, of the authentication codes of its node.
 
 // Opens returns the digest of the recovery code and the backup key that new backups need.
-func Opens(s *fsm.State) string { return s.Backup.Opens() }
+func Opens(s *state.State) string { return s.Backup.Opens() }
 
 // OpensOf is Opens for one backup. It is empty if nothing opens it, because the recovery code had not confirmed its owner.
 func OpensOf(m backup.Manifest) string {
 	if len(m.Vouch) == 0 {
 		return ""
 	}
-	return fsm.BackupOpens(m.Domain, m.Lock)
+	return model.BackupOpens(m.Domain, m.Lock)
 }
 
 // Possible reports whether a backup that is created now can be restored.
-func Possible(s *fsm.State) bool {
-	return s.Backup.Code.Digest() != "" && s.Backup.Code.Owner == fsm.CertificateHash(s.Cluster.Owner)
+func Possible(s *state.State) bool {
+	return s.Backup.Code.Digest() != "" && s.Backup.Code.Owner == model.CertificateHash(s.Cluster.Owner)
 }
 
 // Guards returns the digest of the settings that a restore must not roll back: permissions and the protection of slots.
-func Guards(s *fsm.State) string {
+func Guards(s *state.State) string {
 	_, all := guardDigests(s)
 	return all
 }
 
 // guardDigests returns Guards, and the same without the destroyed and accepted keys, which change often.
-func guardDigests(s *fsm.State) (access, all string) {
+func guardDigests(s *state.State) (access, all string) {
 	s = s.Whole()
 	d := newDigest()
 	d.line("owner %s %x, settings %d", s.Cluster.ID, s.Cluster.Owner, s.Settings.Version)
@@ -83,7 +84,7 @@ func guardDigests(s *fsm.State) (access, all string) {
 }
 
 // addSlot adds the settings that protect a slot.
-func (d digest) addSlot(label string, slot fsm.Slot) {
+func (d digest) addSlot(label string, slot model.Slot) {
 	d.line("slot %q %d %d %d", label, slot.Partition.Version, slot.Sync.Version, slot.RotateEvery)
 	if slot.Domain.ID != "" {
 		d.line("domain %s %x", slot.Domain.ID, slot.Domain.Sealed.Key)
@@ -114,7 +115,7 @@ func (d digest) addSlot(label string, slot fsm.Slot) {
 }
 
 // addPeople adds the accounts and the custodians, with their credentials.
-func (d digest) addPeople(s *fsm.State) {
+func (d digest) addPeople(s *state.State) {
 	for name, a := range sortedEntries(s.Accounts) {
 		d.line("account %q %d %q %t %x", name, a.Version, a.Hash, a.Disabled, a.TOTP.Sealed)
 		for _, p := range a.Passkeys {
@@ -134,7 +135,7 @@ func (d digest) addPeople(s *fsm.State) {
 }
 
 // addPrograms adds the applications and the PKCS#11 clients.
-func (d digest) addPrograms(s *fsm.State) {
+func (d digest) addPrograms(s *state.State) {
 	for name, a := range sortedEntries(s.Apps) {
 		d.line("application %q %d", name, a.Version)
 	}
@@ -155,7 +156,7 @@ func (d digest) addPrograms(s *fsm.State) {
 
 // Codes returns the digest of which tokens a node has, and since when each has its code. A node stores a code before it reports that,
 // so a backup never has an older one than the state in it says.
-func Codes(s *fsm.State, node string) string {
+func Codes(s *state.State, node string) string {
 	s = s.Whole()
 	d := newDigest()
 	d.line("admin %q %q", s.Nodes[node].Serial, s.Nodes[node].Key)
@@ -171,7 +172,7 @@ func Codes(s *fsm.State, node string) string {
 }
 
 // RefusedCodes returns the slots whose tokens refuse the code that a node stores. Its new backups have no code for them.
-func RefusedCodes(s *fsm.State, node string) (labels []string) {
+func RefusedCodes(s *state.State, node string) (labels []string) {
 	for label, slot := range s.Whole().Slots {
 		if slot.Seats[node].CodeRefused {
 			labels = append(labels, label)

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/coverage/keycache"
 )
@@ -16,16 +17,16 @@ import (
 // not safe for concurrent use, but its results are.
 type Cache struct {
 	tables map[string]*keycache.Table[keySummary] // by slot
-	state  *fsm.State
+	state  *state.State
 	keys   []Key
 
-	access    string                // the first digest of guardDigests, for the state that Of saw last
-	obstacles []string              // why a restore would fail; valid while access stays the same
-	restorers func() *fsm.Restorers // who has to take part in a restore; valid for as long
+	access    string                  // the first digest of guardDigests, for the state that Of saw last
+	obstacles []string                // why a restore would fail; valid while access stays the same
+	restorers func() *model.Restorers // who has to take part in a restore; valid for as long
 }
 
 // OfKeys evaluates all keys. Callers must not change the result.
-func (c *Cache) OfKeys(s *fsm.State) []Key {
+func (c *Cache) OfKeys(s *state.State) []Key {
 	old := c.state
 	c.state = s
 	if old != nil && sameInputs(s, old) {
@@ -54,7 +55,7 @@ func (c *Cache) OfKeys(s *fsm.State) []Key {
 }
 
 // sameInputs reports whether two states share all that the verdicts on keys depend on.
-func sameInputs(a, b *fsm.State) bool {
+func sameInputs(a, b *state.State) bool {
 	return a == b || (cow.Same(a.Keys, b.Keys) && cow.Same(a.Backup.Keys, b.Backup.Keys) && cow.Same(a.Nodes, b.Nodes) &&
 		cow.Same(a.Slots, b.Slots) && cow.Same(a.Accepted, b.Accepted) && cow.Same(a.Destroyed, b.Destroyed) &&
 		cow.Same(a.Backup.Runs, b.Backup.Runs) && cow.Same(a.Backup.Files, b.Backup.Files) && cow.Same(a.Backup.Proved, b.Backup.Proved) &&
@@ -77,7 +78,7 @@ type keySummary struct {
 // A storedForm holds the stored attributes of a key on one or more nodes.
 type storedForm struct {
 	stored, use string
-	certs       fsm.Certs
+	certs       model.Certs
 	since       time.Time
 }
 
@@ -88,7 +89,7 @@ func newTable() *keycache.Table[keySummary] {
 }
 
 // summarize summarizes the copies of one key, or its last copy if no node has it.
-func summarize(state *fsm.State, slot, fp string) *keySummary {
+func summarize(state *state.State, slot, fp string) *keySummary {
 	s := &keySummary{fingerprint: fp}
 	for node, inv := range sortedEntries(state.Keys[slot]) {
 		if h, has := inv.List().Lookup(fp); has {
@@ -102,10 +103,10 @@ func summarize(state *fsm.State, slot, fp string) *keySummary {
 	return s
 }
 
-func (s *keySummary) add(_ string, h fsm.Held) {
+func (s *keySummary) add(_ string, h model.Held) {
 	if len(s.forms) == 0 || h.Since.Before(s.listed) {
 		s.listed = h.Since
-		s.secret = h.Class == fsm.SecretKey
+		s.secret = h.Class == model.SecretKey
 	}
 
 	f := storedForm{h.Stored, h.Use, h.Certs, h.StoredSince}
@@ -127,10 +128,10 @@ func (s *keySummary) finish() {
 		if f.stored != s.latest.stored && !f.since.Equal(s.latest.since) {
 			continue
 		}
-		if e := editionOf(fsm.Held{Fingerprint: s.fingerprint, Stored: f.stored, Certs: f.certs, Use: f.use}); !slices.Contains(s.current, e) {
+		if e := editionOf(model.Held{Fingerprint: s.fingerprint, Stored: f.stored, Certs: f.certs, Use: f.use}); !slices.Contains(s.current, e) {
 			s.current = append(s.current, e)
 		}
 	}
-	s.mark = fsm.MarkID(s.fingerprint)
+	s.mark = model.MarkID(s.fingerprint)
 	s.forms = nil
 }

@@ -7,22 +7,24 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
-// This file adds the backups that people carry to the verdict. See fsm.DrilledFile.
+// This file adds the backups that people carry to the verdict. See model.DrilledFile.
 
 // A Carried is a backup file that has passed a drill, and that people keep away from the nodes.
 type Carried struct {
-	File    string       `json:"file"`
-	SHA256  string       `json:"sha256"`
-	Node    string       `json:"node"` // the node that created it
-	Created time.Time    `json:"created"`
-	Drilled time.Time    `json:"drilled"` // when a drill last verified keys in it
-	Places  []fsm.KeptAt `json:"places"`  // where it is kept, and on whose word
-	Keys    int          `json:"keys"`    // the number of keys that drills have verified in it
-	Counts  bool         `json:"counts"`
+	File    string         `json:"file"`
+	SHA256  string         `json:"sha256"`
+	Node    string         `json:"node"` // the node that created it
+	Created time.Time      `json:"created"`
+	Drilled time.Time      `json:"drilled"` // when a drill last verified keys in it
+	Places  []model.KeptAt `json:"places"`  // where it is kept, and on whose word
+	Keys    int            `json:"keys"`    // the number of keys that drills have verified in it
+	Counts  bool           `json:"counts"`
 
 	// Why it does not count: "secrets-changed", "drill-failed", "history-changed", "too-few-cards" or "unproved".
 	Lapsed string `json:"lapsed,omitempty"`
@@ -34,11 +36,11 @@ type Carried struct {
 const secretsChanged = "secrets-changed"
 
 var lapses = map[string]string{
-	secretsChanged:   "The recovery code or the smart cards have changed since. Replace it with a new backup.",
-	fsm.VoidFailed:   "It has failed in a drill. It counts again after it has passed one.",
-	fsm.VoidHistory:  "The cluster was restored or rolled back since. It counts again after it has passed a drill.",
-	string(NoCards):  "Too few smart cards are left to open it.",
-	string(Unproved): "The recovery code or the smart cards must be checked first. See the checklist.",
+	secretsChanged:    "The recovery code or the smart cards have changed since. Replace it with a new backup.",
+	model.VoidFailed:  "It has failed in a drill. It counts again after it has passed one.",
+	model.VoidHistory: "The cluster was restored or rolled back since. It counts again after it has passed a drill.",
+	string(NoCards):   "Too few smart cards are left to open it.",
+	string(Unproved):  "The recovery code or the smart cards must be checked first. See the checklist.",
 }
 
 // Why says in sentences why the backup does not count, or returns "".
@@ -47,7 +49,7 @@ func (c Carried) Why() string { return lapses[c.Lapsed] }
 // Kept says where the backup is kept, and on whose word.
 func (c Carried) Kept() string { return keptWords(c.Places) }
 
-func keptWords(places []fsm.KeptAt) string {
+func keptWords(places []model.KeptAt) string {
 	var list []string
 	for _, k := range places {
 		renamed := ""
@@ -60,9 +62,9 @@ func keptWords(places []fsm.KeptAt) string {
 }
 
 // CarriedOf returns the carried backups of a cluster, the newest first.
-func CarriedOf(s *fsm.State) []Carried {
+func CarriedOf(s *state.State) []Carried {
 	list := []Carried{}
-	files := fsm.CarriedFiles(s)
+	files := state.CarriedFiles(s)
 	if len(files) == 0 {
 		return list
 	}
@@ -83,7 +85,7 @@ func CarriedOf(s *fsm.State) []Carried {
 	return list
 }
 
-func lapseOf(s *fsm.State, f fsm.DrilledFile) string {
+func lapseOf(s *state.State, f model.DrilledFile) string {
 	switch needs := s.BackupNeeds(""); {
 	case f.Opens != needs.Current:
 		return secretsChanged
@@ -99,7 +101,7 @@ func lapseOf(s *fsm.State, f fsm.DrilledFile) string {
 
 // Signed returns a digest of the certificates and CRLs that CA keys have signed. Stored backups get these by schedule, but a carried one is
 // replaced only if Keyferry asks for that. CRLs that nodes renew are left out, or no carried backup would stay current.
-func Signed(s *fsm.State) string {
+func Signed(s *state.State) string {
 	s = s.Whole()
 	d := newDigest()
 	for fp, l := range sortedEntries(s.CRLs) {
@@ -117,16 +119,16 @@ func Signed(s *fsm.State) string {
 
 // A Proof prepares the reports on a file that is being drilled.
 type Proof struct {
-	file   fsm.DrilledFile
+	file   model.DrilledFile
 	under  map[string]string
-	listed map[string]map[string]fsm.Held // by slot: the keys of the backup's node when it created the backup
+	listed map[string]map[string]model.Held // by slot: the keys of the backup's node when it created the backup
 }
 
 // NewProof begins the proof of a file. then is the state in it.
-func NewProof(m backup.Manifest, sha256 string, then *fsm.State) Proof {
+func NewProof(m backup.Manifest, sha256 string, then *state.State) Proof {
 	r := recordOf(m)
-	p := Proof{under: r.Under, listed: map[string]map[string]fsm.Held{}}
-	p.file = fsm.DrilledFile{SHA256: sha256, Name: r.File, ID: m.ID, Node: m.Node, Created: m.Created, Index: m.Index, Opens: r.Opens,
+	p := Proof{under: r.Under, listed: map[string]map[string]model.Held{}}
+	p.file = model.DrilledFile{SHA256: sha256, Name: r.File, ID: m.ID, Node: m.Node, Created: m.Created, Index: m.Index, Opens: r.Opens,
 		Guards: Guards(then), Signed: Signed(then)}
 	for slot, nodes := range then.Keys {
 		p.listed[slot] = nodes[m.Node].List().Map()
@@ -136,21 +138,21 @@ func NewProof(m backup.Manifest, sha256 string, then *fsm.State) Proof {
 
 // Reports returns the commands that record the verified keys, which are given by slot. A file that needs other secrets than the current
 // ones gets none.
-func (p Proof) Reports(s *fsm.State, verified map[string][]string) (reports []fsm.Command) {
+func (p Proof) Reports(s *state.State, verified map[string][]string) (reports []commands.Command) {
 	if p.file.Opens != Opens(s) {
 		return nil
 	}
 
 	p.file.Index = min(p.file.Index, s.Index) // a restore of the cluster sets its index back
 	for slot, fingerprints := range sortedEntries(verified) {
-		keys := fsm.ProvedKeys{Slot: slot, Keys: KeysOf(fingerprints, p.listed[slot]), Under: p.under[slot]}
-		reports = append(reports, &fsm.ReportProved{File: p.file, Keys: keys})
+		keys := model.ProvedKeys{Slot: slot, Keys: KeysOf(fingerprints, p.listed[slot]), Under: p.under[slot]}
+		reports = append(reports, &commands.ReportProved{File: p.file, Keys: keys})
 	}
 	return reports
 }
 
 // WithoutCarried returns a state in which only stored backups count. Use it for decisions that must not rest on a person's word.
-func WithoutCarried(s *fsm.State) *fsm.State {
+func WithoutCarried(s *state.State) *state.State {
 	if len(s.Backup.Files) == 0 {
 		return s
 	}
@@ -161,7 +163,7 @@ func WithoutCarried(s *fsm.State) *fsm.State {
 	return &stored
 }
 
-func carriedFile(f fsm.DrilledFile) File {
+func carriedFile(f model.DrilledFile) File {
 	return File{Node: f.Node, File: f.Name, ID: f.ID, Created: f.Created, SHA256: f.SHA256, Kept: keptWords(f.Places)}
 }
 
@@ -170,35 +172,35 @@ func (f File) Carried() bool { return f.Kept != "" }
 
 // A carriedBackup is a carried backup with its keys of one slot.
 type carriedBackup struct {
-	fsm.CarriedBackup
+	model.CarriedBackup
 	file File
 }
 
-func carriedBackups(s *fsm.State, slot string) (list []carriedBackup) {
-	for _, b := range fsm.CarriedBackups(s, slot) {
+func carriedBackups(s *state.State, slot string) (list []carriedBackup) {
+	for _, b := range state.CarriedBackups(s, slot) {
 		list = append(list, carriedBackup{b, carriedFile(b.DrilledFile)})
 	}
 	return list
 }
 
 // withCarried returns a key with a carried backup, if that is better than its stored ones.
-func (j evaluator) withCarried(k Key, s *keySummary, tested fsm.Tested) Key {
+func (j evaluator) withCarried(k Key, s *keySummary, tested model.Tested) Key {
 	for _, b := range j.carried {
 		e, found := Keys(b.Keys).find(s.mark)
-		if !found || (!j.lastResort && !tested.Counts(j.s, b.Node, b.Index)) {
+		if !found || (!j.lastResort && !state.BackupCounts(tested, j.s, b.Node, b.Index)) {
 			continue
 		}
 
 		k.InCarried = true
 		if status := rank(slices.Contains(s.current, e), false); better(k.Status, status) != k.Status {
-			k = j.restoredBy(k, status, b.file, fsm.StoredBackup{Opens: b.Opens, Under: b.Under})
+			k = j.restoredBy(k, status, b.file, model.StoredBackup{Opens: b.Opens, Under: b.Under})
 		}
 	}
 	return k
 }
 
 // addCarried lists the carried backups, and restores the cluster from one of them if that is better than from a stored one.
-func (c *Coverage) addCarried(s *fsm.State) {
+func (c *Coverage) addCarried(s *state.State) {
 	c.Carried = CarriedOf(s)
 	for _, b := range c.Carried {
 		status := rank(b.HasSettings && b.HasSigned, false)

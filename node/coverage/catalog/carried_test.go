@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
@@ -15,28 +16,28 @@ func TestCarriedBackupCounts(t *testing.T) {
 	slot := statetest.Slot(0)
 	first := statetest.Key(slot, 0, time.Time{})
 	for name, c := range map[string]struct {
-		change func(*fsm.State) *fsm.State // of a copy
-		status catalog.Status              // of the first key
+		change func(*state.State) *state.State // of a copy
+		status catalog.Status                  // of the first key
 		newer  string
 		lapsed string
 	}{
-		"as it was": {func(s *fsm.State) *fsm.State { return s }, catalog.Good, "", ""},
-		"new key": {func(s *fsm.State) *fsm.State {
+		"as it was": {func(s *state.State) *state.State { return s }, catalog.Good, "", ""},
+		"new key": {func(s *state.State) *state.State {
 			return statetest.WithKey(s, slot, "node1", statetest.Key(slot, 5, time.Time{}))
 		}, catalog.Good, "the key key-0006", ""},
-		"renamed": {func(s *fsm.State) *fsm.State {
+		"renamed": {func(s *state.State) *state.State {
 			return statetest.WithKey(s, slot, "node1", statetest.Named(first, "other", 1))
 		}, catalog.Outdated, "the key other", ""},
-		"certificate signed": {func(s *fsm.State) *fsm.State {
-			s.Issued = []fsm.IssuedCertificate{{Serial: "1f"}}
+		"certificate signed": {func(s *state.State) *state.State {
+			s.Issued = []model.IssuedCertificate{{Serial: "1f"}}
 			return s
 		}, catalog.Good, "the latest signed certificates or CRLs", ""},
-		"new policy": {func(s *fsm.State) *fsm.State {
-			s.Policies = map[string]fsm.Policy{"key.destroy": {}}
+		"new policy": {func(s *state.State) *state.State {
+			s.Policies = map[string]model.Policy{"key.destroy": {}}
 			return s
 		}, catalog.Good, "the latest changes to accounts, policies, slots or revocations", ""},
-		"new cards": {func(s *fsm.State) *fsm.State {
-			s.Backup.Earlier = []fsm.EarlierKey{{Opens: s.Backup.Opens(), Code: s.Backup.Code.Digest()}}
+		"new cards": {func(s *state.State) *state.State {
+			s.Backup.Earlier = []model.EarlierKey{{Opens: s.Backup.Opens(), Code: s.Backup.Code.Digest()}}
 			s.Backup.Code.Lock = []byte("other")
 			return s
 		}, catalog.Local, "", "secrets-changed"},
@@ -86,7 +87,7 @@ func TestCarriedBackupSufficesToCloseWithoutADestination(t *testing.T) {
 func TestOnlyRenewedCRLsLeaveACarriedBackupCurrent(t *testing.T) {
 	for _, automatic := range []bool{false, true} {
 		signed := func(number string) string {
-			return catalog.Signed(&fsm.State{CRLs: map[string]fsm.CRL{"fp": {Number: number, Settings: fsm.CRLSettings{Automatic: automatic}}}})
+			return catalog.Signed(&state.State{CRLs: map[string]model.CRL{"fp": {Number: number, Settings: model.CRLSettings{Automatic: automatic}}}})
 		}
 		if same := signed("1") == signed("2"); same != automatic {
 			t.Errorf("automatic: %t; the digest stays: %t", automatic, same)

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -39,12 +40,12 @@ type Record struct {
 }
 
 // NewRecord describes a backup of s. written has the fingerprints of the keys in it, by slot.
-func NewRecord(m backup.Manifest, s *fsm.State, written map[string][]string) Record {
+func NewRecord(m backup.Manifest, s *state.State, written map[string][]string) Record {
 	return recordOf(m).Learn(m, s, written)
 }
 
 // Learn returns the record with the keys of some slots, which a drill has found in the backup. s is the state in the backup.
-func (r Record) Learn(m backup.Manifest, s *fsm.State, found map[string][]string) Record {
+func (r Record) Learn(m backup.Manifest, s *state.State, found map[string][]string) Record {
 	keys := map[string]Keys{}
 	maps.Copy(keys, r.Keys)
 	for slot, fingerprints := range found {
@@ -89,7 +90,7 @@ func (r Record) count() (keys int) {
 }
 
 // FailedAfter returns the value of Failed after drills, which are ordered oldest first. Only a drill of all keys in their slots clears a failure.
-func (r Record) FailedAfter(drills []fsm.Drill) bool {
+func (r Record) FailedAfter(drills []model.Drill) bool {
 	failed := r.Failed
 	for _, d := range drills {
 		if d.Backup == r.ID {
@@ -103,7 +104,9 @@ func (r Record) FailedAfter(drills []fsm.Drill) bool {
 func (r Record) usable(opens string) bool { return r.Opens == opens && !r.Absent && !r.Failed }
 
 // counts reports whether the backup is usable with a recovery code and cards that are in use.
-func (r Record) counts(needs fsm.BackupNeeds) bool { return r.usable(r.Opens) && needs.InUse(r.Opens) }
+func (r Record) counts(needs model.BackupNeeds) bool {
+	return r.usable(r.Opens) && needs.InUse(r.Opens)
+}
 
 // A Catalog holds the records of a node, the newest first.
 type Catalog []Record
@@ -133,12 +136,12 @@ func (c Catalog) Where(is func(Record) bool) Catalog {
 }
 
 // forSlot leaves out the records whose keys of a slot need a wrapping key that it no longer uses.
-func (c Catalog) forSlot(slot fsm.Slot) Catalog {
+func (c Catalog) forSlot(slot model.Slot) Catalog {
 	return c.Where(func(r Record) bool { return slot.Unwraps(r.Under[slot.Label]) })
 }
 
 // Newest returns the newest backup that can be restored, or the zero Record.
-func (c Catalog) Newest(s *fsm.State) Record {
+func (c Catalog) Newest(s *state.State) Record {
 	opens := Opens(s)
 	if i := slices.IndexFunc(c, func(r Record) bool { return r.usable(opens) }); i >= 0 {
 		return c[i]
@@ -148,11 +151,11 @@ func (c Catalog) Newest(s *fsm.State) Record {
 
 // Report returns the node's report on a slot: for each of its current and former keys, the newest backup on this machine, and the
 // newest on another one. If a key has failed in a drill, it adds the older backup that a drill has verified since, because that may be
-// the only one that counts for the key (fsm.Tested.Counts).
+// the only one that counts for the key (state.BackupCounts).
 //
 // The report also covers backups from before the smart cards were last chosen, if the current ones still open them. The functions that
 // decide about new backups accept only the current recovery code and cards, so that such a backup is replaced.
-func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
+func (c Catalog) Report(s *state.State, slot string) (files []model.StoredBackup) {
 	if _, exists := s.Slots[slot]; !exists || len(c) == 0 {
 		return nil
 	}
@@ -165,7 +168,7 @@ func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 
 	// marks collects the keys to report, by the position of their record in c. room is how many more fit into the report.
 	needs := s.BackupNeeds(slot)
-	room := fsm.MaxKeyMarks
+	room := model.MaxKeyMarks
 	marks := map[int][]keyMark{}
 
 	verified := map[keyID][]uint64{} // log indexes
@@ -179,13 +182,13 @@ func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 	for _, keys := range []map[string]bool{first, rest} {
 		open := map[need]bool{} // the keys for which no local, or no remote, backup has been found yet
 		for fp := range keys {
-			id := fsm.MarkID(fp)
+			id := model.MarkID(fp)
 			open[need{id, true}], open[need{id, false}] = true, true
 		}
 
 		for i, r := range c {
 			// Skip a record if nothing is left to find, if it cannot be restored, or if the report has no room for another file.
-			if len(open)+len(verified) == 0 || !r.counts(needs) || (marks[i] == nil && len(marks) == fsm.MaxStoredFiles) {
+			if len(open)+len(verified) == 0 || !r.counts(needs) || (marks[i] == nil && len(marks) == model.MaxStoredFiles) {
 				continue
 			}
 			for m := range r.Keys[slot].all() {
@@ -205,7 +208,7 @@ func (c Catalog) Report(s *fsm.State, slot string) (files []fsm.StoredBackup) {
 }
 
 // FilesInUse returns the names of the files that the coverage depends on.
-func (c Catalog) FilesInUse(s *fsm.State) map[string]bool {
+func (c Catalog) FilesInUse(s *state.State) map[string]bool {
 	names := map[string]bool{c.Newest(s).File: true}
 	for slot := range s.Slots {
 		for _, f := range c.Report(s, slot) {
@@ -216,11 +219,11 @@ func (c Catalog) FilesInUse(s *fsm.State) map[string]bool {
 }
 
 // reportedKeys returns the keys of a slot whose backups nodes report: those that must not be left out for lack of room, and the others.
-func reportedKeys(s *fsm.State, slot string) (first, rest map[string]bool) {
+func reportedKeys(s *state.State, slot string) (first, rest map[string]bool) {
 	first = map[string]bool{}
 	rest = map[string]bool{}
 	for fp, h := range s.AbsentKeys(slot) {
-		if _, vanished := s.VanishedKey(slot, fp); vanished || h.Use == fsm.UseCA {
+		if _, vanished := s.VanishedKey(slot, fp); vanished || h.Use == model.UseCA {
 			first[fp] = true
 		} else {
 			rest[fp] = true
@@ -238,7 +241,7 @@ func reportedKeys(s *fsm.State, slot string) (first, rest map[string]bool) {
 
 // Lacks returns a digest of what a backup of a node would add now to the records of one destination, or "" if it would add nothing.
 // By the digest, Pace tells a new change from something that the last backup has already failed to add.
-func (c Catalog) Lacks(s *fsm.State, node string) string {
+func (c Catalog) Lacks(s *state.State, node string) string {
 	if !Possible(s) {
 		return ""
 	}
@@ -258,7 +261,7 @@ func (c Catalog) Lacks(s *fsm.State, node string) string {
 
 	usable := c.Where(func(r Record) bool { return r.usable(opens) })
 	for label, slot := range sortedEntries(s.Slots) {
-		if seat := slot.Seats[node]; seat.State != fsm.Active || !coverage.BacksUp(s, label, node) {
+		if seat := slot.Seats[node]; seat.State != model.Active || !coverage.BacksUp(s, label, node) {
 			continue
 		}
 
@@ -287,7 +290,7 @@ func (c Catalog) Lacks(s *fsm.State, node string) string {
 }
 
 // Deactivated returns the slots that were deactivated on a node and not activated since, in order.
-func Deactivated(s *fsm.State, node string) (labels []string) {
+func Deactivated(s *state.State, node string) (labels []string) {
 	for label, slot := range sortedEntries(s.Slots) {
 		if slot.Seats[node].ClosedBy != "" {
 			labels = append(labels, label)
@@ -298,7 +301,7 @@ func Deactivated(s *fsm.State, node string) (labels []string) {
 
 // edition returns the edition of a key in the newest record that has it.
 func (c Catalog) edition(slot, fingerprint string) edition {
-	id := fsm.MarkID(fingerprint)
+	id := model.MarkID(fingerprint)
 	for _, r := range c {
 		if e, found := r.Keys[slot].find(id); found {
 			return e
@@ -312,7 +315,7 @@ func (c Catalog) edition(slot, fingerprint string) edition {
 
 // Unsaved returns the keys of a slot that a backup of a node would protect better than they are now. c is the catalog of that node,
 // which the cluster does not know without a majority. remote says that the node has a destination on another machine.
-func (c Catalog) Unsaved(s *fsm.State, node, slot string, remote bool) []Key {
+func (c Catalog) Unsaved(s *state.State, node, slot string, remote bool) []Key {
 	if !coverage.BacksUp(s, slot, node) {
 		return nil
 	}
@@ -328,11 +331,11 @@ func (c Catalog) Unsaved(s *fsm.State, node, slot string, remote bool) []Key {
 }
 
 // Sealable returns the keys among fingerprints whose backup is good enough for closing their slot. Sealing needs SavedElsewhere.
-func Sealable(s *fsm.State, slot string, fingerprints []string) []string {
+func Sealable(s *state.State, slot string, fingerprints []string) []string {
 	remote := false
 	for node := range s.Slots[slot].Seats {
 		remote = remote || (s.Slots[slot].Takes(node) && coverage.BacksUp(s, slot, node) &&
-			slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return !r.Local && r.Target != "" }))
+			slices.ContainsFunc(s.Backup.Runs[node], func(r model.BackupRun) bool { return !r.Local && r.Target != "" }))
 	}
 	j := newEvaluator(WithoutCarried(s), slot)
 	return slices.DeleteFunc(slices.Clone(fingerprints), func(fp string) bool { return !j.key(fp).sufficient(remote) })

@@ -3,7 +3,8 @@ package catalog
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func withBackedUpKey() *world {
@@ -17,7 +18,7 @@ func withBackedUpKey() *world {
 func TestAcceptanceEndsWithItsBackup(t *testing.T) {
 	w := withBackedUpKey()
 	accept := func() {
-		w.s.Accepted = map[string]fsm.Acceptance{"key root": {Backup: OfKey(w.s, "root", "key").BackupState()}}
+		w.s.Accepted = map[string]model.Acceptance{"key root": {Backup: OfKey(w.s, "root", "key").BackupState()}}
 	}
 
 	for _, c := range []struct {
@@ -46,7 +47,7 @@ func TestUnprovedBackupsOnlyRestore(t *testing.T) {
 		t.Fatalf("before: %+v", c)
 	}
 	s := new(*w.s)
-	s.Backup.Recheck.Open = []string{fsm.ItemCode}
+	s.Backup.Recheck.Open = []string{model.ItemCode}
 	if c := cache.Of(s); c.Complete() || c.Keys[0].Cause != Unproved || len(Sealable(s, "root", []string{"key"})) > 0 {
 		t.Errorf("the backup counts: %+v", c)
 	}
@@ -56,7 +57,7 @@ func TestUnprovedBackupsOnlyRestore(t *testing.T) {
 }
 
 func TestLaterBackupsAreKept(t *testing.T) {
-	s := new(fsm.State)
+	s := new(state.State)
 	s.Backup.Rollback.Later.ID = "named"
 	if spare := (Catalog{{ID: "new"}, {ID: "named"}, {ID: "found", Later: true}, {ID: "old"}}).Spare(s); len(spare) != 1 || spare[0].ID != "old" {
 		t.Errorf("spare are %+v", spare)

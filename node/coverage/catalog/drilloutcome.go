@@ -1,6 +1,6 @@
 package catalog
 
-import "github.com/keyferry/keyferry/cluster/fsm"
+import "github.com/keyferry/keyferry/cluster/model"
 
 // A DrillOutcome is the verdict on one drill.
 type DrillOutcome int
@@ -16,7 +16,7 @@ const (
 )
 
 // OutcomeOf returns the verdict on a drill.
-func OutcomeOf(d fsm.Drill) DrillOutcome {
+func OutcomeOf(d model.Drill) DrillOutcome {
 	switch {
 	case !d.Good():
 		return DrillFailed

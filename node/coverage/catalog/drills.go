@@ -5,7 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // DrillInterval is how long a drill counts.
@@ -23,14 +24,14 @@ type Drilled struct {
 }
 
 // DrilledKeys returns what drills have shown of keys. since is when the recovery code or the cards were set.
-func DrilledKeys(s *fsm.State, keys []Key, since, now time.Time) (d Drilled) {
+func DrilledKeys(s *state.State, keys []Key, since, now time.Time) (d Drilled) {
 	opens := Opens(s)
 	d.Known = len(s.Backup.Tested) > 0
 	old := func(t time.Time) bool { return now.Sub(t).Abs() >= DrillInterval }
 	for _, k := range keys {
 		t := s.Tested(k.Slot, k.Fingerprint)
 		if t.Opens != opens {
-			t = fsm.Tested{}
+			t = model.Tested{}
 		}
 
 		switch {
@@ -38,14 +39,14 @@ func DrilledKeys(s *fsm.State, keys []Key, since, now time.Time) (d Drilled) {
 			continue
 		case k.DrillFailed:
 			d.Failed = append(d.Failed, k)
-		case t.Result == fsm.TestVerified && !old(t.Time):
+		case t.Result == model.TestVerified && !old(t.Time):
 			d.Verified++
 			continue
-		case t.Result == fsm.TestMissing:
+		case t.Result == model.TestMissing:
 			d.Missed = append(d.Missed, k)
 		// A key with a current backup is overdue if its last verification is too old, or if it has gone without one for as long as a drill
 		// counts.
-		case k.Backup.File != "" && !k.Earlier && (t.Result == fsm.TestVerified || (old(since) && old(k.listed))):
+		case k.Backup.File != "" && !k.Earlier && (t.Result == model.TestVerified || (old(since) && old(k.listed))):
 			d.Overdue = append(d.Overdue, k)
 		}
 
@@ -63,8 +64,8 @@ type markedKey struct {
 
 // unrepaired yields each key that has failed in a drill, once for each node whose backups of it no drill has verified since. With the key
 // comes what drills have shown of that node's backups. Removed nodes count only while the key's last result is a failure.
-func unrepaired(s *fsm.State) iter.Seq2[markedKey, fsm.DrilledBackups] {
-	return func(yield func(markedKey, fsm.DrilledBackups) bool) {
+func unrepaired(s *state.State) iter.Seq2[markedKey, model.DrilledBackups] {
+	return func(yield func(markedKey, model.DrilledBackups) bool) {
 		for name, t := range s.Backup.Tested {
 			if t.Failure == nil {
 				continue
@@ -72,7 +73,7 @@ func unrepaired(s *fsm.State) iter.Seq2[markedKey, fsm.DrilledBackups] {
 			fp, slot, _ := strings.Cut(name, " ")
 			for node, b := range t.Failure.Nodes {
 				_, member := s.Nodes[node]
-				if !b.Repaired() && (member || t.Result == fsm.TestFailed) && !yield(markedKey{slot, fsm.MarkID(fp)}, b) {
+				if !b.Repaired() && (member || t.Result == model.TestFailed) && !yield(markedKey{slot, model.MarkID(fp)}, b) {
 					return
 				}
 			}
@@ -81,7 +82,7 @@ func unrepaired(s *fsm.State) iter.Seq2[markedKey, fsm.DrilledBackups] {
 }
 
 // countsSince returns the log index from which a node's backups count again for a key that has failed, or 0.
-func countsSince(s *fsm.State, slot, fingerprint, node string) uint64 {
+func countsSince(s *state.State, slot, fingerprint, node string) uint64 {
 	if f := s.Tested(slot, fingerprint).Failure; f != nil && f.Nodes[node].Repaired() {
 		return f.Nodes[node].Verified
 	}

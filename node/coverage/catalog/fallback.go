@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -19,19 +20,19 @@ type Fallback struct {
 }
 
 // FallbackOf returns the fallback of one key.
-func FallbackOf(s *fsm.State, slot, fingerprint string) Fallback {
+func FallbackOf(s *state.State, slot, fingerprint string) Fallback {
 	return Fallbacks(s, slot, []string{fingerprint}, "")[0]
 }
 
 // Fallbacks returns the fallbacks of some keys of a slot. leaving is a node that is being removed, or empty.
-func Fallbacks(s *fsm.State, slot string, fingerprints []string, leaving string) (list []Fallback) {
+func Fallbacks(s *state.State, slot string, fingerprints []string, leaving string) (list []Fallback) {
 	all := newEvaluator(s, slot)
 	rest := all
 	rest.files = slices.DeleteFunc(slices.Clone(all.files), func(f reportedBackup) bool { return f.Local && f.node == leaving })
 	for _, fp := range fingerprints {
 		f := Fallback{Key: rest.key(fp), Escrow: recoverable(s, fp, leaving)}
 		if e, kept := s.Escrow.Keys[fp]; kept {
-			f.Unverified = s.EscrowVerdict(e) == fsm.EscrowUnverified
+			f.Unverified = s.EscrowVerdict(e) == model.EscrowUnverified
 		}
 		if f.Backup.File == "" && leaving != "" {
 			f.Key = all.key(fp)
@@ -44,7 +45,7 @@ func Fallbacks(s *fsm.State, slot string, fingerprints []string, leaving string)
 }
 
 // OnlyOn returns the fallbacks of the keys that are lost with a node.
-func OnlyOn(s *fsm.State, node string) (list []Fallback) {
+func OnlyOn(s *state.State, node string) (list []Fallback) {
 	for label := range sortedEntries(s.Slots) {
 		list = append(list, FallbacksOf(s, label, s.Copies(label).OnlyOn(node), node)...)
 	}
@@ -52,7 +53,7 @@ func OnlyOn(s *fsm.State, node string) (list []Fallback) {
 }
 
 // FallbacksOf is Fallbacks for the records of keys.
-func FallbacksOf(s *fsm.State, slot string, keys []fsm.Held, leaving string) []Fallback {
+func FallbacksOf(s *state.State, slot string, keys []model.Held, leaving string) []Fallback {
 	var fingerprints []string
 	for _, k := range keys {
 		fingerprints = append(fingerprints, k.Fingerprint)
@@ -61,7 +62,7 @@ func FallbacksOf(s *fsm.State, slot string, keys []fsm.Held, leaving string) []F
 }
 
 // recoverable reports whether a key has a verified copy in escrow, and a node other than leaving has the master key that opens it.
-func recoverable(s *fsm.State, fingerprint, leaving string) bool {
+func recoverable(s *state.State, fingerprint, leaving string) bool {
 	e, kept := s.Escrow.Keys[fingerprint]
 	if !kept || !s.EscrowVerdict(e).Good() {
 		return false
@@ -97,7 +98,7 @@ func (f Fallback) Words() string {
 	if f.Escrow {
 		text = "can be recovered from escrow, or restored"
 	}
-	if f.BackupState() != fsm.BackupCurrent {
+	if f.BackupState() != model.BackupCurrent {
 		text += " with earlier names or certificates"
 	}
 
@@ -165,7 +166,7 @@ func Named(keys []Key) string {
 
 // Remaining describes the copies of a slot's former keys that remain when its removed tokens are forgotten. It cannot name the
 // backups, since nodes report only those of current keys.
-func Remaining(s *fsm.State, slot fsm.Slot) (sentences []string) {
+func Remaining(s *state.State, slot model.Slot) (sentences []string) {
 	var escrowed []Key
 	for fp, k := range sortedEntries(slot.Former.Keys) {
 		if e, kept := s.Escrow.Keys[fp]; kept {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -98,25 +98,25 @@ func (h *history) step() {
 		{"new key", 6, open, func() { h.put(slot, n.name, fresh, "") }},
 		{"accepted key that cannot leave", 1, open, func() {
 			h.put(slot, n.name, fresh, coverage.ObstacleExtractable)
-			h.s.Accepted[fresh+" "+slot] = fsm.Acceptance{}
+			h.s.Accepted[fresh+" "+slot] = model.Acceptance{}
 		}},
 		{"new certificate", 3, open && fp != "", func() { h.put(slot, n.name, fp, "") }},
 		{"destroyed", 1, fp != "", func() { h.remove(slotKey{slot, fp}, true) }},
 		{"deleted by a program", 1, fp != "", func() { h.remove(slotKey{slot, fp}, false) }},
-		{"closed", 3, true, func() { h.seat(slot, n.name, func(s *fsm.Seat) { s.State = fsm.Down }) }},
-		{"opened", 4, true, func() { h.seat(slot, n.name, func(s *fsm.Seat) { s.State = fsm.Active }) }},
+		{"closed", 3, true, func() { h.seat(slot, n.name, func(s *model.Seat) { s.State = model.Down }) }},
+		{"opened", 4, true, func() { h.seat(slot, n.name, func(s *model.Seat) { s.State = model.Active }) }},
 		{"new code", 2, open, func() {
 			h.codes[n.name]++
-			h.seat(slot, n.name, func(s *fsm.Seat) { s.CodeSince = h.now })
+			h.seat(slot, n.name, func(s *model.Seat) { s.CodeSince = h.now })
 		}},
-		{"policy", 2, true, func() { h.guards++; h.s.Policies["key.destroy"] = fsm.Policy{Version: h.s.Index} }},
-		{"level", 1, true, func() { h.guards++; h.seat(slot, n.name, func(s *fsm.Seat) { s.Level++ }) }},
+		{"policy", 2, true, func() { h.guards++; h.s.Policies["key.destroy"] = model.Policy{Version: h.s.Index} }},
+		{"level", 1, true, func() { h.guards++; h.seat(slot, n.name, func(s *model.Seat) { s.Level++ }) }},
 		{"new owner", 1, true, func() { h.guards++; h.s.Cluster.Owner = []byte(fresh) }},
 		{"recovery code again", 4, true, h.confirmOwner},
 		{"new recovery code", 1, true, h.newRecoveryCode},
 		{"new cards", 1, true, func() {
 			h.secrets++
-			h.s.Backup.Cards = fsm.BackupCards{Need: 2, Lock: []byte(strconv.Quote(fresh)), Known: []fsm.BackupCard{{Share: 1}, {Share: 2}}}
+			h.s.Backup.Cards = model.BackupCards{Need: 2, Lock: []byte(strconv.Quote(fresh)), Known: []model.BackupCard{{Share: 1}, {Share: 2}}}
 		}},
 		{"clock jumps", 2, true, func() { n.skew = time.Duration(h.rand.IntN(3)-1) * 400 * 24 * time.Hour }},
 		{"a month of nightly backups", 1, true, func() {
@@ -152,7 +152,7 @@ func (h *history) step() {
 
 func (h *history) failDrill(k slotKey) {
 	h.spoiled[k] = math.MaxUint64
-	h.drilled(k, fsm.TestFailed, fsm.DrilledBackups{Failed: h.s.Index})
+	h.drilled(k, model.TestFailed, model.DrilledBackups{Failed: h.s.Index})
 }
 
 func (h *history) passDrills() {
@@ -160,7 +160,7 @@ func (h *history) passDrills() {
 	for k, until := range h.spoiled {
 		if until == math.MaxUint64 {
 			h.spoiled[k] = h.s.Index
-			h.drilled(k, fsm.TestVerified, fsm.DrilledBackups{Failed: h.s.Index - 1, Verified: h.s.Index})
+			h.drilled(k, model.TestVerified, model.DrilledBackups{Failed: h.s.Index - 1, Verified: h.s.Index})
 		}
 	}
 }
@@ -174,7 +174,7 @@ func (h *history) heal() {
 			p.broken = false
 		}
 		for _, slot := range slotNames {
-			h.seat(slot, name, func(s *fsm.Seat) { s.State = fsm.Active })
+			h.seat(slot, name, func(s *model.Seat) { s.State = model.Active })
 		}
 	}
 

@@ -8,16 +8,16 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A keyID is a short hash of a key's fingerprint, by which the records of backups list the key. It is not its CKA_ID.
-type keyID = fsm.KeyMarkID
+type keyID = model.KeyMarkID
 
 // An edition is a checksum of a key's names, certificates and purpose. The zero edition is not known, and matches none.
-type edition [fsm.KeyMarkSize - len(keyID{})]byte
+type edition [model.KeyMarkSize - len(keyID{})]byte
 
-func editionOf(h fsm.Held) edition {
+func editionOf(h model.Held) edition {
 	if h.Fingerprint == "" {
 		return edition{}
 	}
@@ -34,14 +34,14 @@ type keyMark struct {
 	edition edition
 }
 
-// Keys are the keys of one slot in a backup: marks in the order of their IDs, as fsm.StoredBackup has them.
+// Keys are the keys of one slot in a backup: marks in the order of their IDs, as model.StoredBackup has them.
 type Keys []byte
 
 // KeysOf lists keys that were written to a backup. listed is the node's inventory in the state that the backup contains.
-func KeysOf(fingerprints []string, listed map[string]fsm.Held) Keys {
+func KeysOf(fingerprints []string, listed map[string]model.Held) Keys {
 	marks := make([]keyMark, len(fingerprints))
 	for i, fp := range fingerprints {
-		marks[i] = keyMark{fsm.MarkID(fp), editionOf(listed[fp])}
+		marks[i] = keyMark{model.MarkID(fp), editionOf(listed[fp])}
 	}
 	return sortedKeys(marks)
 }
@@ -58,10 +58,10 @@ func sortedKeys(marks []keyMark) Keys {
 func (k Keys) add(m keyMark) Keys { return append(append(k, m.id[:]...), m.edition[:]...) }
 
 // Len counts the keys.
-func (k Keys) Len() int { return len(k) / fsm.KeyMarkSize }
+func (k Keys) Len() int { return len(k) / model.KeyMarkSize }
 
 func (k Keys) at(i int) keyMark {
-	b := k[i*fsm.KeyMarkSize:]
+	b := k[i*model.KeyMarkSize:]
 	return keyMark{keyID(b), edition(b[len(keyID{}):])}
 }
 

@@ -1,6 +1,6 @@
 package catalog
 
-import "github.com/keyferry/keyferry/cluster/fsm"
+import "github.com/keyferry/keyferry/cluster/state"
 
 // A Listing is the list of keys that a node has of its token in a slot.
 type Listing struct {
@@ -10,7 +10,7 @@ type Listing struct {
 
 // IncompleteListings returns the tokens whose modules do not list all objects. Nothing shows that backups have all their keys. That
 // remains so while the slot is closed.
-func IncompleteListings(s *fsm.State) (list []Listing) {
+func IncompleteListings(s *state.State) (list []Listing) {
 	for slot, nodes := range sortedEntries(s.Keys) {
 		for node, inventory := range sortedEntries(nodes) {
 			if inventory.Incomplete {

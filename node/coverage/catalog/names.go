@@ -6,7 +6,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // The state has the last label and ID of each key, so a restore can give them to a key from an earlier backup. It has only digests of
@@ -23,13 +24,13 @@ func areExact(label, id string) bool {
 
 // Renames reports whether a restore gives the last names to a key from a backup. A device that exports keys under its owner's wrapping key
 // wraps their names too.
-func Renames(l fsm.LatestCopy, m backup.Manifest, slot string) bool {
+func Renames(l model.LatestCopy, m backup.Manifest, slot string) bool {
 	return l.Label != "" && !slices.ContainsFunc(m.Parts, func(p backup.Part) bool { return p.Slot == slot && p.Under != "" })
 }
 
 // RestoresLatest reports whether a key comes back from a backup as its lost cluster had it last: the backup has it like that, or only under
 // earlier names. then is the state in the backup.
-func RestoresLatest(l fsm.LatestCopy, m backup.Manifest, then *fsm.State, slot, fingerprint string) bool {
+func RestoresLatest(l model.LatestCopy, m backup.Manifest, then *state.State, slot, fingerprint string) bool {
 	if IsLatest(l, m, then, slot, fingerprint) {
 		return true
 	}

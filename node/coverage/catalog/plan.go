@@ -7,7 +7,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -69,7 +70,7 @@ type Device struct {
 }
 
 // neededDevices expects keys in the order of their slots.
-func neededDevices(s *fsm.State, keys []Key) (list []Device) {
+func neededDevices(s *state.State, keys []Key) (list []Device) {
 	for _, k := range keys {
 		if k.WrappingKey != "" && (list == nil || list[len(list)-1].Slot != k.Slot) {
 			list = append(list, Device{k.Slot, coverage.DeviceWith(s.Labeled(k.Slot).WrappingKey())})
@@ -80,7 +81,7 @@ func neededDevices(s *fsm.State, keys []Key) (list []Device) {
 
 // bestState returns the backup from which the cluster should be restored, and how well it has the guards. Of equally good ones
 // it is the latest, so that its state lists the keys of all other files.
-func bestState(s *fsm.State, guards string) (best File, status Status) {
+func bestState(s *state.State, guards string) (best File, status Status) {
 	opens := Opens(s)
 	index := uint64(0)
 	status = Missing
@@ -89,7 +90,7 @@ func bestState(s *fsm.State, guards string) (best File, status Status) {
 			if r.Opens != opens {
 				continue
 			}
-			newest := cmp.Or(r.Newest, fsm.NewestBackup{File: r.File, Created: r.Good}) // while a node is older
+			newest := cmp.Or(r.Newest, model.NewestBackup{File: r.File, Created: r.Good}) // while a node is older
 			is := rank(r.Guards == guards, r.Local)
 			later := cmp.Or(cmp.Compare(newest.Index, index), newest.Created.Compare(best.Created)) > 0
 			if better(status, is) != status || (is == status && later) {
@@ -104,7 +105,7 @@ func bestState(s *fsm.State, guards string) (best File, status Status) {
 }
 
 // cardObstacle returns why the remaining smart cards do not open the keys in backups, or "".
-func cardObstacle(c fsm.BackupCards) string {
+func cardObstacle(c model.BackupCards) string {
 	n := c.Lacking()
 	if n == 0 {
 		return ""
@@ -113,7 +114,7 @@ func cardObstacle(c fsm.BackupCards) string {
 }
 
 // domainObstacles names the slots whose keys are in a backup that counts, while the cards in use do not open their domain.
-func domainObstacles(s *fsm.State, keys []Key) (list []string) {
+func domainObstacles(s *state.State, keys []Key) (list []string) {
 	for label := range sortedEntries(s.Slots) {
 		if !s.BackupNeeds(label).ReachesDomain() && slices.ContainsFunc(keys, func(k Key) bool { return k.Slot == label && k.Earlier }) {
 			list = append(list, "the key domain of slot "+label+" needs cards that were replaced, until it is relocked")
@@ -123,9 +124,9 @@ func domainObstacles(s *fsm.State, keys []Key) (list []string) {
 }
 
 // Latest describes a key that a cluster has or expects, for the time when that cluster is lost. from is the node whose backup has s.
-func Latest(s *fsm.State, k Key, from string) fsm.LatestCopy {
+func Latest(s *state.State, k Key, from string) model.LatestCopy {
 	summary := summarize(s, k.Slot, k.Fingerprint)
-	l := fsm.LatestCopy{ID: summary.id, Secret: summary.secret}
+	l := model.LatestCopy{ID: summary.id, Secret: summary.secret}
 	if areExact(summary.label, summary.id) {
 		l.Label = summary.label
 		l.Certs = summary.latest.certs
@@ -158,7 +159,7 @@ func Latest(s *fsm.State, k Key, from string) fsm.LatestCopy {
 
 // IsLatest reports whether a backup has a key with the names and certificates that its lost cluster had last. then is the state in
 // the backup. What is not known counts as the latest.
-func IsLatest(l fsm.LatestCopy, m backup.Manifest, then *fsm.State, slot, fingerprint string) bool {
+func IsLatest(l model.LatestCopy, m backup.Manifest, then *state.State, slot, fingerprint string) bool {
 	e := editionOf(then.Keys[slot][m.Node].List().Get(fingerprint))
 	editions, _ := hex.DecodeString(l.Editions)
 	for current := range slices.Chunk(editions, len(e)) {
@@ -171,9 +172,9 @@ func IsLatest(l fsm.LatestCopy, m backup.Manifest, then *fsm.State, slot, finger
 
 // SourceOf returns the best backup of one key, and whether a node can read it: it has stored the file itself, or has a destination
 // with the same name on another machine. If failed drills have left the key none, it returns one to try, with DrillFailed set.
-func SourceOf(s *fsm.State, slot, fingerprint, node string) (k Key, readable bool) {
+func SourceOf(s *state.State, slot, fingerprint, node string) (k Key, readable bool) {
 	shared := func(target string, local bool) bool {
-		return !local && slices.ContainsFunc(s.Backup.Runs[node], func(r fsm.BackupRun) bool { return r.Target == target && !r.Local })
+		return !local && slices.ContainsFunc(s.Backup.Runs[node], func(r model.BackupRun) bool { return r.Target == target && !r.Local })
 	}
 
 	all := newEvaluator(s, slot)
@@ -205,7 +206,7 @@ func SourceOf(s *fsm.State, slot, fingerprint, node string) (k Key, readable boo
 }
 
 // LastKnown returns a file that once had a key and no longer counts, or the zero File.
-func LastKnown(s *fsm.State, k Key) File {
+func LastKnown(s *state.State, k Key) File {
 	v, _ := s.VanishedKey(k.Slot, k.Fingerprint)
 	return cmp.Or(k.Unchecked, File{Node: v.Backup.Node, Target: v.Backup.Target, File: v.Backup.File, Local: v.Backup.Local})
 }
@@ -213,7 +214,7 @@ func LastKnown(s *fsm.State, k Key) File {
 // Gone returns the slots in which an earlier backup may have keys that the node no longer has. counts has the number of keys in the backup, by
 // slot. The backup does not show which keys they are, so its count is compared with the number of keys that the node can still back up and
 // that existed when the backup began.
-func Gone(s *fsm.State, node string, m backup.Manifest, counts map[string]int) (slots []string) {
+func Gone(s *state.State, node string, m backup.Manifest, counts map[string]int) (slots []string) {
 	began, known := timeOf(m.Audit, s)
 	if !known {
 		began = m.Created
@@ -241,7 +242,7 @@ type Names struct {
 }
 
 // NamesIn returns the names of the keys that nodes have in a slot, except those that are being destroyed.
-func NamesIn(s *fsm.State, slot string) Names {
+func NamesIn(s *state.State, slot string) Names {
 	n := Names{map[string]bool{}, map[string]bool{}}
 	for _, inv := range s.Keys[slot] {
 		for fp, h := range inv.List().All() {
@@ -254,29 +255,29 @@ func NamesIn(s *fsm.State, slot string) Names {
 }
 
 // NamesInLost returns the names of the keys that a slot had on its tokens when its cluster was lost.
-func NamesInLost(s *fsm.State, lost fsm.LostSlot) Names {
+func NamesInLost(s *state.State, lost model.LostSlot) Names {
 	n := Names{map[string]bool{}, map[string]bool{}}
 	for fp, k := range lost.Keys {
 		if _, vanished := s.VanishedKey(lost.Label, fp); vanished || k.Dismissed {
 			continue
 		}
-		h := fsm.Held{Class: fsm.PrivateKey, Label: k.Label, ID: k.Latest.ID}
+		h := model.Held{Class: model.PrivateKey, Label: k.Label, ID: k.Latest.ID}
 		if k.Latest.Secret {
-			h.Class = fsm.SecretKey
+			h.Class = model.SecretKey
 		}
 		n.add(h)
 	}
 	return n
 }
 
-func (n Names) add(h fsm.Held) {
+func (n Names) add(h model.Held) {
 	shareable, used := n.labels[h.Label]
 	n.labels[h.Label] = h.MayShareLabel() && (shareable || !used)
 	n.ids[h.ID] = true
 }
 
 // Other reports whether another key has the ID of an absent one, or a label that they may not share, so that a restore would refuse it.
-func (n Names) Other(h fsm.Held) bool {
+func (n Names) Other(h model.Held) bool {
 	shareable, used := n.labels[h.Label]
 	return (h.Label != "" && used && !(shareable && h.MayShareLabel())) || (h.ID != "" && n.ids[h.ID])
 }

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -27,32 +28,32 @@ func (w *world) settle() {
 func (w *world) rotate() {
 	for range keepAutomatic + 2 {
 		w.put("issuing", "node1", "key at "+w.now.String(), "")
-		w.s.Audit = []fsm.Entry{{Time: w.now}}
+		w.s.Audit = []model.Entry{{Time: w.now}}
 		w.settle()
 	}
 }
 
 func TestOnlyPeopleFreeTheLastBackup(t *testing.T) {
 	for _, c := range []struct {
-		ender   fsm.Ender
+		ender   model.Ender
 		age     time.Duration
 		pending bool
 		kept    bool
 	}{
-		{ender: fsm.EndedByPerson, age: KeepDestroyed - time.Hour, kept: true},
-		{ender: fsm.EndedByPerson, age: KeepDestroyed},
-		{ender: fsm.EndedByPerson, age: KeepDestroyed, pending: true, kept: true},
-		{ender: fsm.EndedByLoss, age: KeepDestroyed},
-		{ender: fsm.EndedByClient, age: KeepDeleted - time.Hour, kept: true},
-		{ender: fsm.EndedByClient, age: KeepDeleted},
-		{ender: fsm.EndedByAPIToken, kept: true},
-		{ender: fsm.EndedByDeletion, kept: true},
-		{ender: fsm.EndedByFailure, kept: true},
+		{ender: model.EndedByPerson, age: KeepDestroyed - time.Hour, kept: true},
+		{ender: model.EndedByPerson, age: KeepDestroyed},
+		{ender: model.EndedByPerson, age: KeepDestroyed, pending: true, kept: true},
+		{ender: model.EndedByLoss, age: KeepDestroyed},
+		{ender: model.EndedByClient, age: KeepDeleted - time.Hour, kept: true},
+		{ender: model.EndedByClient, age: KeepDeleted},
+		{ender: model.EndedByAPIToken, kept: true},
+		{ender: model.EndedByDeletion, kept: true},
+		{ender: model.EndedByFailure, kept: true},
 	} {
 		w := withRoot()
-		d := fsm.Destruction{Slot: "root", Key: w.s.Keys["root"]["node1"].List().Get("ca"), Time: w.now.Add(-c.age), EndedBy: c.ender}
+		d := model.Destruction{Slot: "root", Key: w.s.Keys["root"]["node1"].List().Get("ca"), Time: w.now.Add(-c.age), EndedBy: c.ender}
 		if c.pending {
-			d.Nodes = map[string]fsm.Destroyed{"node1": {}}
+			d.Nodes = map[string]model.Destroyed{"node1": {}}
 		}
 		w.s.Destroyed[d.Name()] = d
 		w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithoutKey("ca")
@@ -65,23 +66,23 @@ func TestOnlyPeopleFreeTheLastBackup(t *testing.T) {
 }
 
 func TestNamesOfAbsentKeys(t *testing.T) {
-	pair := func(label, id string) fsm.Held {
-		return fsm.Held{Class: fsm.PrivateKey, Label: label, ID: id}
+	pair := func(label, id string) model.Held {
+		return model.Held{Class: model.PrivateKey, Label: label, ID: id}
 	}
 
-	secret := func(label, id string) fsm.Held {
-		return fsm.Held{Class: fsm.SecretKey, Label: label, ID: id}
+	secret := func(label, id string) model.Held {
+		return model.Held{Class: model.SecretKey, Label: label, ID: id}
 	}
 
-	s := &fsm.State{Keys: map[string]map[string]fsm.Inventory{"s": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
+	s := &state.State{Keys: map[string]map[string]model.Inventory{"s": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{
 		"a": pair("Krill", "01"), "b": secret("seal", "02"), "c": pair("seal", "03")})}}}
-	lost := fsm.LostSlot{Label: "s", Keys: map[string]fsm.LostKey{}}
+	lost := model.LostSlot{Label: "s", Keys: map[string]model.LostKey{}}
 	for fp, h := range s.Keys["s"]["node1"].List().All() {
-		lost.Keys[fp] = fsm.LostKey{Label: h.Label, Latest: Latest(s, Key{Slot: "s", Fingerprint: fp}, "node1")}
+		lost.Keys[fp] = model.LostKey{Label: h.Label, Latest: Latest(s, Key{Slot: "s", Fingerprint: fp}, "node1")}
 	}
 
 	for _, names := range []Names{NamesIn(s, "s"), NamesInLost(s, lost)} {
-		for h, taken := range map[fsm.Held]bool{
+		for h, taken := range map[model.Held]bool{
 			pair("Krill", "09"): false, pair("Krill", ""): true, pair("other", "01"): true, pair("seal", "09"): true,
 			secret("Krill", "09"): true, secret("other", "09"): false,
 		} {
@@ -94,7 +95,7 @@ func TestNamesOfAbsentKeys(t *testing.T) {
 
 func TestVanishedKeyStaysInThePlan(t *testing.T) {
 	w := withRoot()
-	w.s.Vanished = map[string]fsm.Vanished{"ca root": {Slot: "root", Key: w.s.Keys["root"]["node1"].List().Get("ca")}}
+	w.s.Vanished = map[string]model.Vanished{"ca root": {Slot: "root", Key: w.s.Keys["root"]["node1"].List().Get("ca")}}
 	w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithoutKey("ca")
 	w.rotate()
 	c := Of(w.s)
@@ -102,7 +103,7 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 		t.Fatalf("the plan: %+v", files)
 	}
 
-	w.s.Keys["root"]["node2"] = w.s.Keys["root"]["node2"].WithKey("new", fsm.Held{Fingerprint: "new", Label: "ca"})
+	w.s.Keys["root"]["node2"] = w.s.Keys["root"]["node2"].WithKey("new", model.Held{Fingerprint: "new", Label: "ca"})
 	if !slices.ContainsFunc(OfKeys(w.s), func(k Key) bool { return k.Cause == NameTaken && k.Wanting() }) {
 		t.Error("it counts as restorable although another key has its label")
 	}
@@ -125,10 +126,10 @@ func TestVanishedKeyStaysInThePlan(t *testing.T) {
 func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
 	w := withRoot()
 	reported := w.s.Backup.Keys["node1 root"]
-	reported.Files = slices.DeleteFunc(reported.Files, func(f fsm.StoredBackup) bool { return f.Local })
+	reported.Files = slices.DeleteFunc(reported.Files, func(f model.StoredBackup) bool { return f.Local })
 	reported.Node = "removed/old"
 	reported.Files[0].File = "old.tar"
-	w.s.Backup.Keys = map[string]fsm.BackedUp{"removed/old root": reported}
+	w.s.Backup.Keys = map[string]model.BackedUp{"removed/old root": reported}
 	c := Of(w.s)
 	if !slices.ContainsFunc(c.Needed(), func(n Needed) bool { return n.Unchecked && n.Node == "old" && n.Keys == 1 }) || c.Complete() {
 		t.Errorf("the plan: %+v; complete: %t", c.Needed(), c.Complete())
@@ -147,7 +148,7 @@ func TestPlanNamesTheBackupOfARemovedNode(t *testing.T) {
 func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
 	w := withRoot()
 	w.put("root", "node1", "fixed", coverage.ObstacleExtractable)
-	w.s.Accepted["fixed root"] = fsm.Acceptance{}
+	w.s.Accepted["fixed root"] = model.Acceptance{}
 	if c := Of(w.s); c.Complete() {
 		t.Errorf("backups are complete before one knows the key: %+v", c)
 	}
@@ -159,7 +160,7 @@ func TestAcceptedKeyNeedsABackupThatNamesIt(t *testing.T) {
 
 func TestPlanNamesTheStateFirst(t *testing.T) {
 	w := withRoot()
-	w.seat("root", "node1", func(s *fsm.Seat) { s.State = fsm.Down })
+	w.seat("root", "node1", func(s *model.Seat) { s.State = model.Down })
 	w.s.Settings.Version++
 	w.settle()
 	files := Of(w.s).Needed()
@@ -169,24 +170,24 @@ func TestPlanNamesTheStateFirst(t *testing.T) {
 }
 
 func TestPlanNeedsPeopleAndCards(t *testing.T) {
-	cards := func(lost bool) func(*fsm.State) {
-		return func(s *fsm.State) {
-			s.Backup.Cards = fsm.BackupCards{Need: 2, Lock: []byte("{}"), Known: []fsm.BackupCard{{Share: 1}, {Share: 2, Lost: lost}, {Share: 1}}}
+	cards := func(lost bool) func(*state.State) {
+		return func(s *state.State) {
+			s.Backup.Cards = model.BackupCards{Need: 2, Lock: []byte("{}"), Known: []model.BackupCard{{Share: 1}, {Share: 2, Lost: lost}, {Share: 1}}}
 		}
 	}
 
 	for name, c := range map[string]struct {
-		change func(*fsm.State)
+		change func(*state.State)
 		good   bool
 	}{
 		"enough cards": {cards(false), true},
 		"a lost card":  {cards(true), false},
-		"no officer":   {func(s *fsm.State) { s.Accounts = nil }, false},
-		"another policy": {func(s *fsm.State) {
-			s.Policies["app.remove"] = fsm.Policy{Act: "app.remove", Needs: 2, Role: fsm.Auditor}
+		"no officer":   {func(s *state.State) { s.Accounts = nil }, false},
+		"another policy": {func(s *state.State) {
+			s.Policies["app.remove"] = model.Policy{Act: "app.remove", Needs: 2, Role: model.Auditor}
 		}, true},
-		"too few approvers": {func(s *fsm.State) {
-			s.Policies["backup.restore"] = fsm.Policy{Act: "backup.restore", Needs: 2, Role: fsm.Auditor}
+		"too few approvers": {func(s *state.State) {
+			s.Policies["backup.restore"] = model.Policy{Act: "backup.restore", Needs: 2, Role: model.Auditor}
 		}, false},
 	} {
 		w := withRoot()
@@ -228,7 +229,7 @@ func TestDrillsCountByKey(t *testing.T) {
 	w := withRoot()
 	w.put("issuing", "node1", "web", "")
 	w.settle()
-	w.s.Backup.Tested = map[string]fsm.Tested{"web issuing": {Time: w.now, Opens: Opens(w.s), Result: fsm.TestVerified}}
+	w.s.Backup.Tested = map[string]model.Tested{"web issuing": {Time: w.now, Opens: Opens(w.s), Result: model.TestVerified}}
 	at := func(later time.Duration) Drilled { return DrilledKeys(w.s, OfKeys(w.s), w.now, w.now.Add(later)) }
 	if d := at(0); d.Verified != 1 || d.Untested != 1 || d.Overdue != nil {
 		t.Errorf("after a drill of one slot: %+v", d)
@@ -246,7 +247,7 @@ func TestDrillsCountByKey(t *testing.T) {
 func TestRefusedCode(t *testing.T) {
 	w := withRoot()
 	for _, refused := range []bool{true, false} {
-		w.seat("root", "node1", func(seat *fsm.Seat) { seat.CodeRefused = refused })
+		w.seat("root", "node1", func(seat *model.Seat) { seat.CodeRefused = refused })
 		w.settle()
 		if Of(w.s).Complete() == refused {
 			t.Errorf("refused %t: nodes without codes %v", refused, Of(w.s).Codes)

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // How many backups of a node are kept at a destination, besides those that a key needs.
@@ -25,7 +26,7 @@ const KeepDestroyed = keepDays * 24 * time.Hour
 
 // Spare returns the records of one destination whose backups are no longer needed and may be deleted. Each kind of backup has its own limit,
 // so that a burst of automatic backups does not push out the scheduled ones.
-func (c Catalog) Spare(s *fsm.State) (spare Catalog) {
+func (c Catalog) Spare(s *state.State) (spare Catalog) {
 	needed := c.needed(s)
 	var regular retention
 	var automatic, useless, absent int
@@ -64,13 +65,13 @@ func (r Record) mayHaveCode(slots []string) bool {
 // needed reports for each record whether it is the last backup of a key that may still be wanted. Up to three backups are the last of a key:
 // the newest that has the key, the newest that has also failed no drill, and the newest that also opens with the current secrets. After a
 // failed drill, each backup up to the failed one is needed too, because any of them may be the last that works.
-func (c Catalog) needed(s *fsm.State) []bool {
+func (c Catalog) needed(s *state.State) []bool {
 	destroyed := map[markedKey]bool{}
 	now := c.now(s)
 	for _, d := range s.Destroyed {
 		// A program may have deleted the key by mistake, and an order that no node has carried out can be withdrawn.
 		age := now.Sub(d.Time)
-		destroyed[markedKey{d.Slot, fsm.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && ((d.Ender().Confirmed() && age > KeepDestroyed) || age > KeepDeleted)
+		destroyed[markedKey{d.Slot, model.MarkID(d.Key.Fingerprint)}] = !d.Untouched() && ((d.Ender().Confirmed() && age > KeepDestroyed) || age > KeepDeleted)
 	}
 
 	needed := make([]bool, len(c))
@@ -116,7 +117,7 @@ func (c Catalog) needed(s *fsm.State) []bool {
 }
 
 // now returns a time that has passed by the clocks of both the node and the leader.
-func (c Catalog) now(s *fsm.State) time.Time {
+func (c Catalog) now(s *state.State) time.Time {
 	if len(c) == 0 || len(s.Audit) == 0 {
 		return time.Time{}
 	}

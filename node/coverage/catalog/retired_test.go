@@ -3,7 +3,7 @@ package catalog
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestLastBackupOfASealedKeyIsNamedAfterANewCode(t *testing.T) {
@@ -15,7 +15,7 @@ func TestLastBackupOfASealedKeyIsNamedAfterANewCode(t *testing.T) {
 	sealed.Obstacle = "not-extractable"
 	w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithKey("ca", sealed)
 	old := w.s.Backup.Code.Digest()
-	w.s.Backup.Earlier = []fsm.EarlierKey{{Opens: Opens(w.s), Code: old}}
+	w.s.Backup.Earlier = []model.EarlierKey{{Opens: Opens(w.s), Code: old}}
 	w.tick()
 	w.newRecoveryCode()
 	w.settle()

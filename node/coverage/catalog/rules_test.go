@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -65,7 +65,7 @@ func TestRefusedKey(t *testing.T) {
 	w.report()
 	due := w.s.BackupDueSince("root", "node1", "ca")
 	for refused, want := range map[time.Time]Cause{due: Refused, due.Add(-time.Second): Pending} {
-		w.s.Backup.Runs = map[string][]fsm.BackupRun{"node1": {{Refused: refused}}}
+		w.s.Backup.Runs = map[string][]model.BackupRun{"node1": {{Refused: refused}}}
 		if k := OfKey(w.s, "root", "ca"); k.Cause != want {
 			t.Errorf("refused until %v: %+v", refused, k)
 		}
@@ -89,7 +89,7 @@ func TestCauses(t *testing.T) {
 			w.put("root", "node1", "ca", "")
 		}, Outdated, Pending},
 		"closed": {func(w *world) {
-			w.seat("root", "node1", func(s *fsm.Seat) { s.State = fsm.Down })
+			w.seat("root", "node1", func(s *model.Seat) { s.State = model.Down })
 			w.react()
 		}, Missing, Closed},
 		"new recovery code": {func(w *world) {
@@ -106,7 +106,7 @@ func TestCauses(t *testing.T) {
 			w.react()
 		}, Missing, Stays},
 		"no unwrapping": {func(w *world) {
-			w.seat("root", "node1", func(s *fsm.Seat) {
+			w.seat("root", "node1", func(s *model.Seat) {
 				s.Sends = hsm.SchemeRSA
 				s.Opens = coverage.TellSchemes(nil)
 			})
@@ -115,19 +115,19 @@ func TestCauses(t *testing.T) {
 			h := w.s.Keys["root"]["node1"].List().Get("ca")
 			h.Type = "EC P-384"
 			w.s.Keys["root"]["node1"] = w.s.Keys["root"]["node1"].WithKey("ca", h)
-			w.seat("root", "node1", func(s *fsm.Seat) { s.NotBackedUp = "EC" })
+			w.seat("root", "node1", func(s *model.Seat) { s.NotBackedUp = "EC" })
 		}, Missing, Refused},
 		"another kind has failed": {func(w *world) {
-			w.seat("root", "node1", func(s *fsm.Seat) { s.NotBackedUp = "Ed25519" })
+			w.seat("root", "node1", func(s *model.Seat) { s.NotBackedUp = "Ed25519" })
 		}, Missing, Pending},
 		"no relay": {func(w *world) {
-			w.seat("root", "node1", func(s *fsm.Seat) {
+			w.seat("root", "node1", func(s *model.Seat) {
 				s.Sends = hsm.SchemeRSA
 				s.Relay = coverage.RelayRefused
 			})
 		}, Missing, NoRelay},
 		"a relay in software": {func(w *world) {
-			w.seat("root", "node1", func(s *fsm.Seat) {
+			w.seat("root", "node1", func(s *model.Seat) {
 				s.Sends = hsm.SchemeRSA
 				s.Relay = coverage.RelaySoftware
 			})
@@ -161,7 +161,7 @@ func TestDeduce(t *testing.T) {
 		w := newWorld()
 		w.put("root", "node1", "first", "")
 		w.put("root", "node1", "second", "")
-		w.s.Audit = []fsm.Entry{{Seq: 7, Hash: "seven", Time: w.now}}
+		w.s.Audit = []model.Entry{{Seq: 7, Hash: "seven", Time: w.now}}
 		m := backup.Manifest{Node: "node1", Created: w.now.AddDate(1, 0, 0), Audit: backup.Audit{Seq: 7, Hash: "seven"}, Domain: w.s.Backup.Code.Digest(),
 			Lock: append([]byte("\n  "), w.s.Backup.Code.Lock...), Vouch: []byte{1}, Parts: []backup.Part{{Slot: "root", Keys: 2}}}
 		c.change(w, &m)
@@ -187,13 +187,13 @@ func TestFailedDrill(t *testing.T) {
 	w.store(n, n.places[0], true)
 	r := n.catalog[0]
 	before := n.catalog[1]
-	drills := []fsm.Drill{{Backup: r.ID, Proved: 1, Failed: 1}, {Backup: r.ID, Proved: 1}, {Backup: r.ID, Proved: 2}}
+	drills := []model.Drill{{Backup: r.ID, Proved: 1, Failed: 1}, {Backup: r.ID, Proved: 1}, {Backup: r.ID, Proved: 2}}
 	if !r.FailedAfter(drills[:2]) || r.FailedAfter(drills) || before.FailedAfter(drills[:1]) {
 		t.Errorf("after a part: %t; after all keys: %t", r.FailedAfter(drills[:2]), r.FailedAfter(drills))
 	}
 
 	n.catalog[0].Failed = true
-	w.seat("root", n.name, func(s *fsm.Seat) { s.State = fsm.Down })
+	w.seat("root", n.name, func(s *model.Seat) { s.State = model.Down })
 	w.newRecoveryCode()
 	for range 2 * keepAutomatic {
 		w.store(n, n.places[0], true)
@@ -219,7 +219,7 @@ func TestKeyThatFailed(t *testing.T) {
 	before := *w.s
 	failed := n.catalog[0]
 	first := n.catalog[keepAutomatic-1]
-	w.drilled(key, fsm.TestFailed, fsm.DrilledBackups{Failed: failed.Index})
+	w.drilled(key, model.TestFailed, model.DrilledBackups{Failed: failed.Index})
 	if !cache.OfKeys(&before)[0].Restorable() || cache.OfKeys(w.s)[0].Restorable() {
 		t.Error("the cache does not notice the drill")
 	}
@@ -236,7 +236,7 @@ func TestKeyThatFailed(t *testing.T) {
 		t.Errorf("a restore cannot be tried, or has no warning: %+v", k)
 	}
 
-	w.drilled(key, fsm.TestVerified, fsm.DrilledBackups{Failed: failed.Index, Verified: first.Index})
+	w.drilled(key, model.TestVerified, model.DrilledBackups{Failed: failed.Index, Verified: first.Index})
 	w.store(n, n.places[0], true)
 	w.report()
 	if k := OfKey(w.s, key.slot, key.fp); !k.Restorable() || k.Backup.File != first.File {
@@ -302,9 +302,9 @@ func TestSize(t *testing.T) {
 	for i := range 5000 {
 		fp := fmt.Sprintf("%064x", i)
 		for node := range w.nodes {
-			w.s.Keys["root"][node] = w.s.Keys["root"][node].WithKey(fp, fsm.Held{
+			w.s.Keys["root"][node] = w.s.Keys["root"][node].WithKey(fp, model.Held{
 				Fingerprint: fp,
-				Class:       fsm.PrivateKey,
+				Class:       model.PrivateKey,
 				Type:        "EC P-256",
 				ID:          fp[44:],
 				Label:       fp[54:],

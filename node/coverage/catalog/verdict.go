@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/selftests"
 )
@@ -99,16 +101,16 @@ func (k Key) Restorable() bool { return k.Status == Good || k.Status == Local }
 func (k Key) Wanting() bool { return k.Status == Outdated || k.Status == Missing }
 
 // BackupState returns what a person accepts by accepting the key now.
-func (k Key) BackupState() fsm.BackupState {
+func (k Key) BackupState() model.BackupState {
 	switch {
 	case k.Backup.File == "":
-		return fsm.BackupNone
+		return model.BackupNone
 	case k.Restorable() || k.Cause == Unproved:
-		return fsm.BackupCurrent
+		return model.BackupCurrent
 	case k.Backup.Local:
-		return fsm.BackupOutdatedLocal
+		return model.BackupOutdatedLocal
 	}
-	return fsm.BackupOutdated
+	return model.BackupOutdated
 }
 
 // Coverage is the backup status of a cluster.
@@ -159,10 +161,10 @@ func (c Coverage) With(statuses ...Status) (keys []Key) {
 }
 
 // Of returns the coverage of a cluster.
-func Of(s *fsm.State) Coverage { return new(Cache).Of(s) }
+func Of(s *state.State) Coverage { return new(Cache).Of(s) }
 
 // Of returns the coverage of a cluster.
-func (c *Cache) Of(s *fsm.State) Coverage {
+func (c *Cache) Of(s *state.State) Coverage {
 	v := Coverage{Known: true, Codes: []string{}, Keys: c.OfKeys(s), Unproved: s.Backup.Unproved()}
 	opens := Opens(s)
 	access, guards := guardDigests(s)
@@ -189,13 +191,13 @@ func (c *Cache) Of(s *fsm.State) Coverage {
 
 	if c.access != access { // both simulate restores
 		c.access = access
-		c.obstacles = s.RestoreObstacles()
+		c.obstacles = fsm.RestoreObstacles(s)
 		guarded := *s
 		// so that the cache does not keep them in memory
 		guarded.Keys = nil
 		guarded.Audit = nil
 		guarded.Packages = nil
-		c.restorers = sync.OnceValue(func() *fsm.Restorers { return new(guarded.Restorers(nil)) })
+		c.restorers = sync.OnceValue(func() *model.Restorers { return new(fsm.Restorers(&guarded, nil)) })
 	}
 
 	v.Obstacles = c.obstacles
@@ -208,27 +210,27 @@ func (c *Cache) Of(s *fsm.State) Coverage {
 
 // Restorers returns a function that finds who has to take part in a restore of the state that Of saw last. It is nil if there are no
 // backups yet. The function is slow, but safe for concurrent use.
-func (c *Cache) Restorers() func() *fsm.Restorers { return c.restorers }
+func (c *Cache) Restorers() func() *model.Restorers { return c.restorers }
 
 // OfKeys returns the status of all keys.
-func OfKeys(s *fsm.State) []Key { return new(Cache).OfKeys(s) }
+func OfKeys(s *state.State) []Key { return new(Cache).OfKeys(s) }
 
 // OfSlot returns the status of the keys of a slot.
-func OfSlot(s *fsm.State, slot string) []Key {
+func OfSlot(s *state.State, slot string) []Key {
 	return newEvaluator(s, slot).appendKeys(nil, newTable().Rows(s.Keys[slot]), s.VanishedKeys())
 }
 
 // OfKey returns the status of one key.
-func OfKey(s *fsm.State, slot, fingerprint string) Key {
+func OfKey(s *state.State, slot, fingerprint string) Key {
 	return newEvaluator(s, slot).key(fingerprint)
 }
 
 // An evaluator computes the status of the keys of one slot.
 type evaluator struct {
-	s          *fsm.State
+	s          *state.State
 	slot       string
 	possible   bool // see Possible
-	needs      fsm.BackupNeeds
+	needs      model.BackupNeeds
 	lastResort bool             // backups count despite failed drills
 	holders    []string         // the nodes that have reported keys of the slot, in order
 	files      []reportedBackup // that open with the current secrets, the newest first
@@ -238,10 +240,10 @@ type evaluator struct {
 
 type reportedBackup struct {
 	node string
-	fsm.StoredBackup
+	model.StoredBackup
 }
 
-func newEvaluator(s *fsm.State, slot string) evaluator {
+func newEvaluator(s *state.State, slot string) evaluator {
 	j := evaluator{s: s, slot: slot, possible: Possible(s), holders: slices.Sorted(maps.Keys(s.Keys[slot]))}
 	j.needs = s.BackupNeeds(slot)
 	j.files = newestFirst(s.CurrentBackups(slot))
@@ -250,7 +252,7 @@ func newEvaluator(s *fsm.State, slot string) evaluator {
 	return j
 }
 
-func newestFirst(reports []fsm.BackedUp) (files []reportedBackup) {
+func newestFirst(reports []model.BackedUp) (files []reportedBackup) {
 	for _, b := range reports {
 		for _, f := range b.Files {
 			files = append(files, reportedBackup{b.Node, f})
@@ -265,7 +267,7 @@ func (f reportedBackup) file() File {
 }
 
 // appendKeys appends the status of the keys on the slot's tokens, except those being destroyed, and then of its vanished keys.
-func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []fsm.Vanished) []Key {
+func (j evaluator) appendKeys(keys []Key, subjects []*keySummary, vanished []model.Vanished) []Key {
 	for _, s := range subjects {
 		if _, destroyed := j.s.Destruction(j.slot, s.fingerprint); !destroyed {
 			keys = append(keys, j.evaluate(s))
@@ -295,7 +297,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 	fp := s.fingerprint
 	k := Key{Slot: j.slot, Fingerprint: fp, Label: s.label, ID: s.id, Status: Missing, listed: s.listed}
 	tested := j.s.Tested(j.slot, fp)
-	failed := tested.Result == fsm.TestFailed
+	failed := tested.Result == model.TestFailed
 	for i := range j.files {
 		f := &j.files[i]
 		if f.Local && k.Status == Local { // it cannot be better
@@ -304,7 +306,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 
 		e, found := Keys(f.Keys).find(s.mark)
 		// After a failed drill, a backup counts for the key only once another drill has cleared it.
-		if found && !j.lastResort && !tested.Counts(j.s, f.node, f.Index) {
+		if found && !j.lastResort && !state.BackupCounts(tested, j.s, f.node, f.Index) {
 			failed = failed || slices.Contains(s.current, e)
 			continue
 		}
@@ -347,7 +349,7 @@ func (j evaluator) evaluate(s *keySummary) Key {
 }
 
 // restoredBy returns a key with its best backup so far. needs says what opens that.
-func (j evaluator) restoredBy(k Key, status Status, f File, needs fsm.StoredBackup) Key {
+func (j evaluator) restoredBy(k Key, status Status, f File, needs model.StoredBackup) Key {
 	k.Status = status
 	k.Backup = f
 	k.Earlier = slices.Contains(j.needs.Earlier, needs.Opens)
@@ -383,7 +385,7 @@ func (j evaluator) cause(fp string) (Cause, time.Time) {
 			return NoDomain, time.Time{}
 		case !j.possible:
 			return NoCode, time.Time{}
-		case seat.State == fsm.Active:
+		case seat.State == model.Active:
 			return Pending, coverage.Latest(h.Since, h.Touched(), seat.Since, j.s.Backup.Code.Set, j.s.Backup.Cards.Set)
 		default:
 			cause = Closed

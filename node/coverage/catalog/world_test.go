@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // A world stands in for nodes and their destinations. It knows what each file really contains, apart from what the catalogs say.
 type world struct {
-	s     *fsm.State
+	s     *state.State
 	now   time.Time // of the cluster
 	nodes map[string]*machine
 	truth
@@ -54,22 +55,22 @@ var slotNames = []string{"root", "issuing"}
 // newWorld has two nodes. Both store backups on their own disks, and the first on a server, too.
 func newWorld() *world {
 	w := &world{now: time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC), nodes: map[string]*machine{}, truth: truth{codes: map[string]int{}}}
-	w.s = &fsm.State{Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{},
-		Policies: map[string]fsm.Policy{}, Destroyed: map[string]fsm.Destruction{}, Accepted: map[string]fsm.Acceptance{}}
+	w.s = &state.State{Nodes: map[string]model.Node{}, Slots: map[string]model.Slot{}, Keys: map[string]map[string]model.Inventory{},
+		Policies: map[string]model.Policy{}, Destroyed: map[string]model.Destruction{}, Accepted: map[string]model.Acceptance{}}
 	w.s.Cluster.ID = "c1"
-	w.s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
-	w.s.Backup = fsm.Backup{Runs: map[string][]fsm.BackupRun{}, Keys: map[string]fsm.BackedUp{}, Tested: map[string]fsm.Tested{}}
+	w.s.Accounts = map[string]model.Account{"anna": {Name: "anna", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}}}
+	w.s.Backup = model.Backup{Runs: map[string][]model.BackupRun{}, Keys: map[string]model.BackedUp{}, Tested: map[string]model.Tested{}}
 	for _, slot := range slotNames {
-		w.s.Slots[slot] = fsm.Slot{Label: slot, Seats: map[string]fsm.Seat{}}
-		w.s.Keys[slot] = map[string]fsm.Inventory{}
+		w.s.Slots[slot] = model.Slot{Label: slot, Seats: map[string]model.Seat{}}
+		w.s.Keys[slot] = map[string]model.Inventory{}
 	}
 
 	for _, name := range []string{"node1", "node2"} {
-		w.s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.Protocol}
+		w.s.Nodes[name] = model.Node{Name: name, Protocol: model.Protocol}
 		w.nodes[name] = &machine{name: name, places: []*place{{name: "local", local: true, files: map[string]content{}}}}
 		for _, slot := range slotNames {
-			w.s.Slots[slot].Seats[name] = fsm.Seat{Node: name, Mode: fsm.Generated, State: fsm.Active}
-			w.s.Keys[slot][name] = fsm.Inventory{}
+			w.s.Slots[slot].Seats[name] = model.Seat{Node: name, Mode: model.Generated, State: model.Active}
+			w.s.Keys[slot][name] = model.Inventory{}
 		}
 	}
 
@@ -90,13 +91,13 @@ func (w *world) newRecoveryCode() {
 	w.confirmOwner()
 }
 
-func (w *world) confirmOwner() { w.s.Backup.Code.Owner = fsm.CertificateHash(w.s.Cluster.Owner) }
+func (w *world) confirmOwner() { w.s.Backup.Code.Owner = model.CertificateHash(w.s.Cluster.Owner) }
 
 func (w *world) open(slot, node string) bool {
-	return !w.nodes[node].offline && w.s.Slots[slot].Seats[node].State == fsm.Active
+	return !w.nodes[node].offline && w.s.Slots[slot].Seats[node].State == model.Active
 }
 
-func (w *world) seat(slot, node string, change func(*fsm.Seat)) {
+func (w *world) seat(slot, node string, change func(*model.Seat)) {
 	seat := w.s.Slots[slot].Seats[node]
 	change(&seat)
 	w.s.Slots[slot].Seats[node] = seat
@@ -109,7 +110,7 @@ func (w *world) put(slot, node, fp, obstacle string) {
 	if old {
 		h.StoredSince = w.now
 	} else {
-		h = fsm.Held{Fingerprint: fp, Label: fp, Obstacle: obstacle, Since: w.now}
+		h = model.Held{Fingerprint: fp, Label: fp, Obstacle: obstacle, Since: w.now}
 	}
 	h.Stored = fmt.Sprint(w.s.Index)
 	w.s.Keys[slot][node] = w.s.Keys[slot][node].WithKey(fp, h)
@@ -117,7 +118,7 @@ func (w *world) put(slot, node, fp, obstacle string) {
 
 // remove deletes a key everywhere: by a person's order, or because a program has deleted it.
 func (w *world) remove(k slotKey, ordered bool) {
-	d := fsm.Destruction{Slot: k.slot, Key: fsm.Held{Fingerprint: k.fp}}
+	d := model.Destruction{Slot: k.slot, Key: model.Held{Fingerprint: k.fp}}
 	if !ordered {
 		d.DeletedOn = "node1"
 	}
@@ -129,15 +130,15 @@ func (w *world) remove(k slotKey, ordered bool) {
 }
 
 // drilled records what drills have shown of a key in the backups of both nodes.
-func (w *world) drilled(k slotKey, result string, b fsm.DrilledBackups) {
+func (w *world) drilled(k slotKey, result string, b model.DrilledBackups) {
 	w.s.Backup.Tested = maps.Clone(w.s.Backup.Tested)
-	w.s.Backup.Tested[k.fp+" "+k.slot] = fsm.Tested{Time: w.now, Opens: Opens(w.s), Result: result,
-		Failure: &fsm.DrillFailure{Nodes: map[string]fsm.DrilledBackups{"node1": b, "node2": b}}}
+	w.s.Backup.Tested[k.fp+" "+k.slot] = model.Tested{Time: w.now, Opens: Opens(w.s), Result: result,
+		Failure: &model.DrillFailure{Nodes: map[string]model.DrilledBackups{"node1": b, "node2": b}}}
 }
 
 // latest returns each key as it was changed last.
-func (w *world) latest() map[slotKey]fsm.Held {
-	keys := map[slotKey]fsm.Held{}
+func (w *world) latest() map[slotKey]model.Held {
+	keys := map[slotKey]model.Held{}
 	for slot, nodes := range w.s.Keys {
 		for _, inventory := range nodes {
 			for fp, h := range inventory.List().All() {
@@ -182,7 +183,7 @@ func (w *world) store(n *machine, p *place, automatic bool) {
 	}
 
 	c := content{
-		opens:   w.s.Backup.Code.Owner == fsm.CertificateHash(w.s.Cluster.Owner),
+		opens:   w.s.Backup.Code.Owner == model.CertificateHash(w.s.Cluster.Owner),
 		secrets: w.secrets,
 		guards:  w.guards,
 		codes:   w.codes[n.name],
@@ -246,17 +247,17 @@ func (w *world) report() {
 			continue
 		}
 
-		var runs []fsm.BackupRun
+		var runs []model.BackupRun
 		var verified Catalog
 		for _, p := range n.places {
-			run := fsm.BackupRun{Target: p.name, Local: p.local}
+			run := model.BackupRun{Target: p.name, Local: p.local}
 			w.survey(n, p)
 			if !p.broken {
 				newest := n.catalog.At(p.name).Newest(w.s)
 				run.Opens = newest.Opens
 				run.Guards = newest.Guards
 				run.Codes = newest.Codes
-				run.Newest = fsm.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
+				run.Newest = model.NewestBackup{File: newest.File, ID: newest.ID, Created: newest.Created, Index: newest.Index}
 				verified = append(verified, n.catalog.At(p.name)...)
 			}
 			runs = append(runs, run)
@@ -264,7 +265,7 @@ func (w *world) report() {
 
 		w.s.Backup.Runs[name] = runs
 		for _, slot := range slotNames {
-			w.s.Backup.Keys[name+" "+slot] = fsm.BackedUp{Node: name, Slot: slot, Files: NewCatalog(verified).Report(w.s, slot)}
+			w.s.Backup.Keys[name+" "+slot] = model.BackedUp{Node: name, Slot: slot, Files: NewCatalog(verified).Report(w.s, slot)}
 		}
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // State is the progress of an item.
@@ -42,12 +43,12 @@ type List struct {
 type Item struct {
 	// Name is "protection", "modules", "slots", "keys", "crls", "accounts", "clients", "nodes", "owner", "destinations", "recipients",
 	// "access", "backup", "closed", "changes", "code", "cards" or "people".
-	Name       string          `json:"name"`
-	Title      string          `json:"title"`
-	State      State           `json:"state"`
-	Summary    string          `json:"summary"`
-	Left       []Task          `json:"left"` // what remains to be done, while it is open
-	Dismissals []fsm.Dismissal `json:"dismissals,omitempty"`
+	Name       string            `json:"name"`
+	Title      string            `json:"title"`
+	State      State             `json:"state"`
+	Summary    string            `json:"summary"`
+	Left       []Task            `json:"left"` // what remains to be done, while it is open
+	Dismissals []model.Dismissal `json:"dismissals,omitempty"`
 }
 
 // A Task is one remaining action of an item.
@@ -105,27 +106,27 @@ type rule struct {
 }
 
 var rules = []rule{
-	{fsm.ItemProtection, "Protection of stored codes", "No node is less protected than before.", inputs.protection},
-	{fsm.ItemModules, "Modules", "No slot waits for a PKCS#11 module.", inputs.modules},
-	{fsm.ItemSlots, "Slots", "Every slot has a token.", inputs.slots},
-	{fsm.ItemKeys, "Keys", "No key of the lost cluster is missing.", inputs.keys},
-	{fsm.ItemCRLs, "CRLs", "No CRL waits for a confirmation.", inputs.crls},
-	{fsm.ItemAccounts, "Accounts", "No account is disabled because of the restore.", inputs.accounts},
-	{fsm.ItemClients, "Clients", "No client waits to be opened.", inputs.clients},
-	{fsm.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", inputs.nodes},
-	{fsm.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", inputs.owner},
-	{fsm.ItemDestinations, "Destinations", "Each destination has a new backup, or was removed.", inputs.destinations},
-	{fsm.ItemRecipients, "Recipients", "Each recipient is set up again, or was removed.", inputs.recipients},
-	{fsm.ItemAccess, "Access", "Nobody has more access to keys than in the lost cluster.", inputs.access},
-	{fsm.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", inputs.backup},
-	{fsm.ItemClosed, "Closed slots", "No slot that was closed in the lost cluster is active.", inputs.closed},
+	{model.ItemProtection, "Protection of stored codes", "No node is less protected than before.", inputs.protection},
+	{model.ItemModules, "Modules", "No slot waits for a PKCS#11 module.", inputs.modules},
+	{model.ItemSlots, "Slots", "Every slot has a token.", inputs.slots},
+	{model.ItemKeys, "Keys", "No key of the lost cluster is missing.", inputs.keys},
+	{model.ItemCRLs, "CRLs", "No CRL waits for a confirmation.", inputs.crls},
+	{model.ItemAccounts, "Accounts", "No account is disabled because of the restore.", inputs.accounts},
+	{model.ItemClients, "Clients", "No client waits to be opened.", inputs.clients},
+	{model.ItemNodes, "Other nodes", "The cluster has as many nodes as before.", inputs.nodes},
+	{model.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", inputs.owner},
+	{model.ItemDestinations, "Destinations", "Each destination has a new backup, or was removed.", inputs.destinations},
+	{model.ItemRecipients, "Recipients", "Each recipient is set up again, or was removed.", inputs.recipients},
+	{model.ItemAccess, "Access", "Nobody has more access to keys than in the lost cluster.", inputs.access},
+	{model.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", inputs.backup},
+	{model.ItemClosed, "Closed slots", "No slot that was closed in the lost cluster is active.", inputs.closed},
 }
 
 // Exists reports whether a cluster has a checklist, finished or not.
-func Exists(s *fsm.State) bool { return s.Backup.After != nil && len(s.Backup.After.Nodes) > 0 }
+func Exists(s *state.State) bool { return s.Backup.After != nil && len(s.Backup.After.Nodes) > 0 }
 
 // Of returns the checklist of a cluster for which Exists is true. running names the PKCS#11 modules that respond on this node.
-func Of(s *fsm.State, running []string) List {
+func Of(s *state.State, running []string) List {
 	f := inputs{s: s, after: s.Backup.After, running: running}
 	l := List{Restored: f.after.Time, By: f.after.By, Backup: f.after.Backup, From: f.after.From, Made: f.after.Made, Finished: f.after.Finished}
 	l.Rehearsal = s.IsRehearsal()
@@ -148,10 +149,10 @@ func Of(s *fsm.State, running []string) List {
 			item.Left = tasks
 			l.Open++
 		case len(item.Dismissals) == 0:
-		case r.name == fsm.ItemKeys:
+		case r.name == model.ItemKeys:
 			item.State = Dismissed
 			item.Summary = "Each key of the lost cluster is restored or dismissed."
-		case r.name == fsm.ItemAccess:
+		case r.name == model.ItemAccess:
 			item.State = Dismissed
 			item.Summary = "A person has accepted the access that is wider than in the lost cluster."
 		case len(tasks) > 0 || !s.Unfinished():
@@ -183,11 +184,11 @@ func (i Item) Needs(n Need) bool {
 
 // inputs holds the inputs from which the items are derived.
 type inputs struct {
-	s       *fsm.State
-	after   *fsm.Restored // what the restore has recorded about the lost cluster
-	running []string      // the PKCS#11 modules that respond on this node
+	s       *state.State
+	after   *model.Restored // what the restore has recorded about the lost cluster
+	running []string        // the PKCS#11 modules that respond on this node
 }
 
-func dismissalsOf(all []fsm.Dismissal, item string) []fsm.Dismissal {
-	return slices.DeleteFunc(slices.Clone(all), func(d fsm.Dismissal) bool { return d.Item != item })
+func dismissalsOf(all []model.Dismissal, item string) []model.Dismissal {
+	return slices.DeleteFunc(slices.Clone(all), func(d model.Dismissal) bool { return d.Item != item })
 }

@@ -3,7 +3,8 @@ package checklist
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -31,20 +32,20 @@ func (f inputs) closed() (tasks []Task, summary string) {
 }
 
 // MayClose reports whether a slot was closed in the lost cluster, and the unfinished restore no longer needs it to be active.
-func MayClose(s *fsm.State, label string) bool {
+func MayClose(s *state.State, label string) bool {
 	if !s.Unfinished() || !s.Backup.After.Slots[label].WasClosed() {
 		return false
 	}
 
 	f := inputs{s: s, after: s.Backup.After}
-	for _, r := range []rule{{name: fsm.ItemSlots, left: inputs.slots}, {name: fsm.ItemKeys, left: inputs.keys},
-		{name: fsm.ItemNodes, left: inputs.nodes}, {name: fsm.ItemDestinations, left: inputs.destinations}} {
+	for _, r := range []rule{{name: model.ItemSlots, left: inputs.slots}, {name: model.ItemKeys, left: inputs.keys},
+		{name: model.ItemNodes, left: inputs.nodes}, {name: model.ItemDestinations, left: inputs.destinations}} {
 		tasks, _ := r.left(f)
 		if f.waitsFor(r.name) && slices.ContainsFunc(tasks, func(t Task) bool { return t.Slot == "" || t.Slot == label }) {
 			return false
 		}
 	}
-	return f.isCopied(label) && (!f.waitsFor(fsm.ItemBackup) || f.isBackedUp(label))
+	return f.isCopied(label) && (!f.waitsFor(model.ItemBackup) || f.isBackedUp(label))
 }
 
 // waitsFor reports whether the checklist has an item, and nobody has dismissed it.
@@ -75,7 +76,7 @@ func (f inputs) isBackedUp(label string) bool {
 }
 
 // Lacking counts the keys of other nodes that a node is still to get: those that can be copied, and those that are not extractable.
-func Lacking(s *fsm.State, slot fsm.Slot, node string) (copyable, fixed int) {
+func Lacking(s *state.State, slot model.Slot, node string) (copyable, fixed int) {
 	extractable := map[string]bool{}
 	own := s.Keys[slot.Label][node]
 	for _, other := range s.Keys[slot.Label] {

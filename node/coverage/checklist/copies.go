@@ -4,14 +4,15 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
 // A key is restored once one node has it. The cluster is as it was only when the other tokens have their copies too.
 
 // Uncopied returns the keys of the lost cluster that a node lacks, is meant to get, and can get from another node, in order.
-func Uncopied(s *fsm.State, slot fsm.Slot, node string) (prints []string) {
+func Uncopied(s *state.State, slot model.Slot, node string) (prints []string) {
 	own := s.Keys[slot.Label][node]
 	if own.Reported.IsZero() || !slot.Takes(node) {
 		return nil
@@ -28,7 +29,7 @@ func Uncopied(s *fsm.State, slot fsm.Slot, node string) (prints []string) {
 	return prints
 }
 
-func isCopyable(s *fsm.State, slot fsm.Slot, fp string) bool {
+func isCopyable(s *state.State, slot model.Slot, fp string) bool {
 	for _, inv := range s.Keys[slot.Label] {
 		if h := inv.List().Get(fp); h.Extractable && slot.Sync.Moves(h) {
 			return true
@@ -49,7 +50,7 @@ func (f inputs) copies() (tasks []Task) {
 
 			t := Task{Name: node, Node: node, Slot: slot.Label, Need: CopyKeys, Command: command("keys list", slot.Label) + " --why"}
 			t.Text = "Its token lacks " + text.Plural(n, "key") + " of the lost cluster, which other nodes have."
-			if slot.Sync.Mode != fsm.Automatic {
+			if slot.Sync.Mode != model.Automatic {
 				t.Text += " This slot is not synchronized automatically."
 			}
 			tasks = append(tasks, t)

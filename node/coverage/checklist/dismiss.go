@@ -5,14 +5,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A Dismissal is a request to close an item without completing it.
 type Dismissal struct {
 	Item   string `json:"item"`           // the name of an open item, except "code"; required
-	Keys   []Key  `json:"keys,omitempty"` // the keys to dismiss; required for the item fsm.ItemKeys, and refused for others
+	Keys   []Key  `json:"keys,omitempty"` // the keys to dismiss; required for the item model.ItemKeys, and refused for others
 	Reason string `json:"reason"`         // why, for the audit log; required
 }
 
@@ -26,7 +27,7 @@ type Key struct {
 const maxKeysPerCommand = 2000
 
 // Commands returns the commands that dismiss an open item. They name each key by its fingerprint.
-func (l List) Commands(d Dismissal) (commands []*fsm.DismissItem, err error) {
+func (l List) Commands(d Dismissal) (cmds []*commands.DismissItem, err error) {
 	item := l.Item(d.Item)
 	switch {
 	case item.Name == "":
@@ -37,10 +38,10 @@ func (l List) Commands(d Dismissal) (commands []*fsm.DismissItem, err error) {
 		return nil, acts.Refuse("the checklist has no item %q: choose one of %s", acts.Clipped(d.Item), strings.Join(names, ", "))
 	case item.State != Open:
 		return nil, acts.Refuse("the item %q is %s already", item.Name, item.State)
-	case item.Name != fsm.ItemKeys && len(d.Keys) > 0:
+	case item.Name != model.ItemKeys && len(d.Keys) > 0:
 		return nil, acts.Refuse("the item %q is dismissed as a whole: name no slot and no keys", item.Name)
-	case item.Name != fsm.ItemKeys:
-		return []*fsm.DismissItem{{Item: item.Name, Reason: d.Reason}}, nil
+	case item.Name != model.ItemKeys:
+		return []*commands.DismissItem{{Item: item.Name, Reason: d.Reason}}, nil
 	case len(d.Keys) == 0:
 		return nil, acts.Refuse("name the keys to dismiss, or their slot")
 	}
@@ -59,10 +60,10 @@ func (l List) Commands(d Dismissal) (commands []*fsm.DismissItem, err error) {
 	for _, slot := range slices.Sorted(maps.Keys(bySlot)) {
 		slices.Sort(bySlot[slot])
 		for keys := range slices.Chunk(slices.Compact(bySlot[slot]), maxKeysPerCommand) {
-			commands = append(commands, &fsm.DismissItem{Item: item.Name, Slot: slot, Keys: keys, Reason: d.Reason})
+			cmds = append(cmds, &commands.DismissItem{Item: item.Name, Slot: slot, Keys: keys, Reason: d.Reason})
 		}
 	}
-	return commands, nil
+	return cmds, nil
 }
 
 // selectFrom returns the keys that k selects. A name must match exactly one key.

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -17,7 +18,7 @@ import (
 // restored.
 
 // lostSlots returns the slots of the lost cluster that have not been removed since, by label.
-func (f inputs) lostSlots() (list []fsm.LostSlot) {
+func (f inputs) lostSlots() (list []model.LostSlot) {
 	for _, label := range slices.Sorted(maps.Keys(f.after.Slots)) {
 		if _, exists := f.s.Slots[label]; exists {
 			list = append(list, f.after.Slots[label])
@@ -37,7 +38,7 @@ func (f inputs) listed(slot string) bool {
 }
 
 func (f inputs) modules() (tasks []Task, summary string) {
-	if f.after.ItemDismissed(fsm.ItemSlots) {
+	if f.after.ItemDismissed(model.ItemSlots) {
 		return nil, ""
 	}
 
@@ -56,10 +57,10 @@ func (f inputs) modules() (tasks []Task, summary string) {
 }
 
 // formerMode says in which mode a slot was. The record of a lost slot counts stored mode as manual, so only its vacancies can tell.
-func formerMode(slot fsm.Slot, mode string) string {
-	stored := slices.ContainsFunc(slot.Vacant, func(v fsm.Vacancy) bool { return v.Kept })
-	manual := slices.ContainsFunc(slot.Vacant, func(v fsm.Vacancy) bool { return v.Mode == fsm.Manual && !v.Kept })
-	if mode == fsm.Manual && stored && !manual {
+func formerMode(slot model.Slot, mode string) string {
+	stored := slices.ContainsFunc(slot.Vacant, func(v model.Vacancy) bool { return v.Kept })
+	manual := slices.ContainsFunc(slot.Vacant, func(v model.Vacancy) bool { return v.Mode == model.Manual && !v.Kept })
+	if mode == model.Manual && stored && !manual {
 		return "It was in stored mode, and comes back in manual mode."
 	}
 	return fmt.Sprintf("It was in %s mode.", mode)
@@ -79,7 +80,7 @@ func (f inputs) slots() (tasks []Task, summary string) {
 		case !f.listed(lost.Label):
 			t.Need = OpenSlot
 			t.Text = "Its token has not been read since the restore. Activate the slot if it is closed."
-		case lost.Mode == fsm.Shared && !slices.ContainsFunc(seats, func(s fsm.Seat) bool { return s.Mode == fsm.Shared }):
+		case lost.Mode == model.Shared && !slices.ContainsFunc(seats, func(s model.Seat) bool { return s.Mode == model.Shared }):
 			t.Need = ShareCode
 			t.Text = "Custodians shared its authentication code. Give them the code of the new token."
 		default:
@@ -93,12 +94,12 @@ func (f inputs) slots() (tasks []Task, summary string) {
 }
 
 // unreadyTokens returns a task for each token of a slot that cannot get keys. mode is that of the lost token.
-func unreadyTokens(slot fsm.Slot, mode string) (tasks []Task) {
+func unreadyTokens(slot model.Slot, mode string) (tasks []Task) {
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		t := Task{Name: slot.Label, Slot: slot.Label, Node: node, Need: AdmitToken}
 		var until string
 		switch waits := slot.Seats[node].Waits; {
-		case waits && mode == fsm.Shared && slot.Due(node):
+		case waits && mode == model.Shared && slot.Due(node):
 			until = `its custodians have taken part under "Slots"`
 		case waits:
 			until = "a security officer lets it take part"
@@ -154,7 +155,7 @@ func (f inputs) keys() (tasks []Task, summary string) {
 }
 
 // restoreMethod returns how a missing key can be brought back, and the advice for the user.
-func (f inputs) restoreMethod(slot, fp string, k fsm.LostKey) (Need, string) {
+func (f inputs) restoreMethod(slot, fp string, k model.LostKey) (Need, string) {
 	for _, inv := range f.s.Keys[slot] {
 		if inv.List().Has(fp) {
 			return OpenSlot, "It was on the token when the backup was created. Activate the slot, so that the node can check that."
@@ -227,7 +228,7 @@ func (f inputs) clients() (tasks []Task, summary string) {
 
 // nodes counts members, because new machines may have other names. A slot is to have as many tokens as before.
 func (f inputs) nodes() (tasks []Task, summary string) {
-	members := slices.DeleteFunc(slices.Sorted(maps.Keys(f.s.Nodes)), func(name string) bool { return f.s.Nodes[name].Status != fsm.Connected })
+	members := slices.DeleteFunc(slices.Sorted(maps.Keys(f.s.Nodes)), func(name string) bool { return f.s.Nodes[name].Status != model.Connected })
 	if n := len(f.after.Nodes) - len(members); n > 0 {
 		summary = fmt.Sprintf("The cluster has %d of its %s.", len(members), acts.Plural(len(f.after.Nodes), "node"))
 		tasks = append(tasks, Task{Name: acts.Plural(n, "more node"), Need: Join,
@@ -288,7 +289,7 @@ func some(names []string) string { return text.Some(names, 5) }
 // backup waits until the keys are restored: coverage counts only the cluster's keys, so it is complete while all are missing.
 func (f inputs) backup() (tasks []Task, summary string) {
 	slots, _ := f.slots()
-	if keys, _ := f.keys(); len(keys) > 0 || (len(slots) > 0 && !f.after.ItemDismissed(fsm.ItemSlots)) {
+	if keys, _ := f.keys(); len(keys) > 0 || (len(slots) > 0 && !f.after.ItemDismissed(model.ItemSlots)) {
 		return []Task{{Name: "Slots and keys", Need: Wait, Text: "Finish these items first. A backup has only the keys that are on the tokens."}},
 			"No backup has the restored keys yet."
 	}
@@ -334,9 +335,9 @@ func (f inputs) backup() (tasks []Task, summary string) {
 }
 
 // Locate adds the restore plan of the lost cluster to the keys in the backup that was uploaded. from is the node that created it.
-func Locate(lost *fsm.State, from string, uploaded []fsm.FoundKey) []fsm.FoundKey {
+func Locate(lost *state.State, from string, uploaded []model.FoundKey) []model.FoundKey {
 	lost = new(*lost)
-	lost.Backup.Recheck = fsm.Recheck{} // the recovery code has just opened a backup
+	lost.Backup.Recheck = model.Recheck{} // the recovery code has just opened a backup
 	at := map[[2]string]int{}
 	for i, k := range uploaded {
 		at[[2]string{k.Slot, k.Fingerprint}] = i
@@ -346,7 +347,7 @@ func Locate(lost *fsm.State, from string, uploaded []fsm.FoundKey) []fsm.FoundKe
 		i, has := at[[2]string{k.Slot, k.Fingerprint}]
 		if !has {
 			i = len(uploaded)
-			uploaded = append(uploaded, fsm.FoundKey{Slot: k.Slot, Fingerprint: k.Fingerprint, Label: k.Label})
+			uploaded = append(uploaded, model.FoundKey{Slot: k.Slot, Fingerprint: k.Fingerprint, Label: k.Label})
 		}
 
 		f := &uploaded[i]

@@ -4,21 +4,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestFormerMode(t *testing.T) {
-	stored := fsm.Vacancy{Mode: fsm.Manual, Kept: true}
-	manual := fsm.Vacancy{Mode: fsm.Manual}
+	stored := model.Vacancy{Mode: model.Manual, Kept: true}
+	manual := model.Vacancy{Mode: model.Manual}
 	for _, c := range []struct {
-		vacant []fsm.Vacancy
+		vacant []model.Vacancy
 		want   string
 	}{
-		{[]fsm.Vacancy{stored, stored}, "It was in stored mode"},
-		{[]fsm.Vacancy{stored, manual}, "It was in manual mode"},
+		{[]model.Vacancy{stored, stored}, "It was in stored mode"},
+		{[]model.Vacancy{stored, manual}, "It was in manual mode"},
 		{nil, "It was in manual mode"},
 	} {
-		if got := formerMode(fsm.Slot{Vacant: c.vacant}, fsm.Manual); !strings.HasPrefix(got, c.want) {
+		if got := formerMode(model.Slot{Vacant: c.vacant}, model.Manual); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%+v: %s", c.vacant, got)
 		}
 	}

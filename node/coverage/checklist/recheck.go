@@ -6,21 +6,22 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
 // recheckRules has the items after a forced recovery or a rollback. The state says which of them are open.
 var recheckRules = []rule{
-	{fsm.ItemChanges, "Lost changes", "A person has dealt with the lost changes.", inputs.changes},
-	{fsm.ItemCode, "Recovery code", "The recovery code was entered.", inputs.code},
-	{fsm.ItemCards, "Smart cards", "The smart cards for backups were checked.", inputs.cards},
-	{fsm.ItemPeople, "Accounts and roles", "The accounts were checked.", inputs.people},
+	{model.ItemChanges, "Lost changes", "A person has dealt with the lost changes.", inputs.changes},
+	{model.ItemCode, "Recovery code", "The recovery code was entered.", inputs.code},
+	{model.ItemCards, "Smart cards", "The smart cards for backups were checked.", inputs.cards},
+	{model.ItemPeople, "Accounts and roles", "The accounts were checked.", inputs.people},
 }
 
 // Current returns the checklist of the last restore, after the items of a forced recovery or rollback that is later or not finished.
 // It has no items if none of them has happened.
-func Current(s *fsm.State, running []string) (l List) {
+func Current(s *state.State, running []string) (l List) {
 	r := s.Backup.Recheck
 	if Exists(s) {
 		l = Of(s, running)
@@ -36,7 +37,7 @@ func Current(s *fsm.State, running []string) (l List) {
 }
 
 // Rechecks returns the items of the last forced recovery or rollback.
-func Rechecks(s *fsm.State) (items []Item) {
+func Rechecks(s *state.State) (items []Item) {
 	recheck := s.Backup.Recheck
 	for _, r := range recheckRules {
 		if !slices.Contains(recheck.Items, r.name) {
@@ -57,7 +58,7 @@ func Rechecks(s *fsm.State) (items []Item) {
 
 // Confirmable reports whether dismissing is the normal end of the item, because Keyferry cannot check it.
 func (i Item) Confirmable() bool {
-	return slices.Contains([]string{fsm.ItemOwner, fsm.ItemChanges, fsm.ItemCards, fsm.ItemPeople}, i.Name)
+	return slices.Contains([]string{model.ItemOwner, model.ItemChanges, model.ItemCards, model.ItemPeople}, i.Name)
 }
 
 func (f inputs) changes() (tasks []Task, summary string) {
@@ -76,7 +77,7 @@ func (f inputs) changes() (tasks []Task, summary string) {
 
 func (f inputs) code() (tasks []Task, summary string) {
 	c := f.s.Backup.Code
-	task := Task{Name: "Check value " + fsm.CheckValue(c.Digest()), Need: EnterCode,
+	task := Task{Name: "Check value " + model.CheckValue(c.Digest()), Need: EnterCode,
 		Text: fmt.Sprintf("Backups need the code of %s. Enter it, or replace it if it was replaced since then.", c.Set.UTC().Format(time.DateOnly))}
 	return []Task{task}, "The recovery code may be an earlier one, so backups do not count until it is entered."
 }

@@ -5,15 +5,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestLostChangesAdviseARestoreOnlyUntilOneWasChosen(t *testing.T) {
 	found := time.Now()
-	open := []string{fsm.ItemChanges}
+	open := []string{model.ItemChanges}
 	for restored, advised := range map[time.Duration]bool{-time.Hour: true, time.Hour: false} {
-		s := &fsm.State{Backup: fsm.Backup{After: &fsm.Restored{Time: found.Add(restored)}, Rollback: fsm.Rollback{Time: found},
-			Recheck: fsm.Recheck{Items: open, Open: open}}}
+		s := &state.State{Backup: model.Backup{After: &model.Restored{Time: found.Add(restored)}, Rollback: model.Rollback{Time: found},
+			Recheck: model.Recheck{Items: open, Open: open}}}
 		if text := Rechecks(s)[0].Left[0].Text; strings.Contains(text, "Restore the cluster") != advised {
 			t.Errorf("restored %v after the rollback: %s", restored, text)
 		}

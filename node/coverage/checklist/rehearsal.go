@@ -1,6 +1,6 @@
 package checklist
 
-import "github.com/keyferry/keyferry/cluster/fsm"
+import "github.com/keyferry/keyferry/cluster/model"
 
 // isOnlyForReal reports whether a rehearsal leaves an item out, because it must not or need not do it.
 func (f inputs) isOnlyForReal(item string) bool {
@@ -9,9 +9,9 @@ func (f inputs) isOnlyForReal(item string) bool {
 	}
 
 	switch item {
-	case fsm.ItemCRLs, fsm.ItemClients, fsm.ItemOwner, fsm.ItemDestinations, fsm.ItemRecipients, fsm.ItemBackup, fsm.ItemAccounts:
+	case model.ItemCRLs, model.ItemClients, model.ItemOwner, model.ItemDestinations, model.ItemRecipients, model.ItemBackup, model.ItemAccounts:
 		return true
-	case fsm.ItemNodes: // one machine is enough to rehearse
+	case model.ItemNodes: // one machine is enough to rehearse
 		return len(f.s.Nodes) == 1
 	}
 	return false

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -15,18 +16,18 @@ import (
 // applies reports whether the checklist has an item. Those of this file are left out unless the lost cluster had such a thing.
 func (f inputs) applies(item string) bool {
 	switch item {
-	case fsm.ItemProtection:
+	case model.ItemProtection:
 		return len(f.after.Setup.Protectors) > 0
-	case fsm.ItemDestinations:
+	case model.ItemDestinations:
 		return len(f.after.Setup.Destinations) > 0
-	case fsm.ItemRecipients:
+	case model.ItemRecipients:
 		return len(f.after.Setup.Recipients) > 0
-	case fsm.ItemCRLs:
+	case model.ItemCRLs:
 		return len(f.s.ActiveCRLs()) > 0
-	case fsm.ItemAccess:
-		return slices.ContainsFunc(f.lostSlots(), func(l fsm.LostSlot) bool { return len(l.Access.Tokens) > 0 })
-	case fsm.ItemClosed:
-		return slices.ContainsFunc(f.lostSlots(), fsm.LostSlot.WasClosed)
+	case model.ItemAccess:
+		return slices.ContainsFunc(f.lostSlots(), func(l model.LostSlot) bool { return len(l.Access.Tokens) > 0 })
+	case model.ItemClosed:
+		return slices.ContainsFunc(f.lostSlots(), model.LostSlot.WasClosed)
 	}
 	return true
 }
@@ -36,9 +37,9 @@ var protectors = map[string]struct {
 	strength        int
 	words, argument string
 }{
-	fsm.ByCredential: {1, "a passphrase from a file", "passphrase"},
-	fsm.ByTPM:        {1, "a TPM", "tpm"},
-	fsm.ByPassphrase: {2, "a passphrase", "passphrase"},
+	model.ByCredential: {1, "a passphrase from a file", "passphrase"},
+	model.ByTPM:        {1, "a TPM", "tpm"},
+	model.ByPassphrase: {2, "a passphrase", "passphrase"},
 }
 
 // protection compares each node with the lost one of its name. Nodes with new names are paired with the rest, the best protected first.
@@ -110,7 +111,7 @@ func (f inputs) used(name, address string) (known, stored bool) {
 	return known, stored
 }
 
-func onlyConfigured(lost fsm.LostOutbound) string {
+func onlyConfigured(lost model.LostOutbound) string {
 	return fmt.Sprintf("The configuration file of the lost %s had %s. Add it again with this name.", lost.Node, cmp.Or(lost.Address, "it"))
 }
 
@@ -122,7 +123,7 @@ func (f inputs) recipients() (tasks []Task, summary string) {
 		case lost.Secret != "" && now.Secret == lost.Secret:
 			t.Need = ChangeRecipient
 			t.Text = "Its password or URL is in no backup. Enter it again."
-		case lost.Node != "" && !added && !slices.ContainsFunc(f.s.Notices.Recipients, func(r fsm.NoticeRecipient) bool { return r.Name == name }):
+		case lost.Node != "" && !added && !slices.ContainsFunc(f.s.Notices.Recipients, func(r model.NoticeRecipient) bool { return r.Name == name }):
 			t.Need = AddRecipient
 			t.Text = onlyConfigured(lost)
 		default:
@@ -149,7 +150,7 @@ func (f inputs) crls() (tasks []Task, summary string) {
 // held returns what nodes leave undone until the checklist is finished, because it could not be taken back.
 func (f inputs) held() []string {
 	list := []string{"deleting old backups and audit files"}
-	add := func(what string, applies func(fsm.Slot) bool) {
+	add := func(what string, applies func(model.Slot) bool) {
 		labels := slices.DeleteFunc(slices.Sorted(maps.Keys(f.s.Slots)), func(label string) bool { return !applies(f.s.Slots[label]) })
 		if len(labels) > 0 {
 			list = append(list, what+" in "+some(labels))
@@ -163,24 +164,24 @@ func (f inputs) held() []string {
 		}
 	}
 
-	add("making keys non-extractable", func(s fsm.Slot) bool {
+	add("making keys non-extractable", func(s model.Slot) bool {
 		return s.Sync.Seal || f.awaitsSealing(s.Label)
 	})
-	add("replacing authentication codes by schedule", func(s fsm.Slot) bool { return s.RotateEvery > 0 })
-	add("following deletions", func(s fsm.Slot) bool { return s.Sync.Deletions > 0 })
-	add("destroying keys by earlier orders", func(s fsm.Slot) bool { return ordered[s.Label] })
+	add("replacing authentication codes by schedule", func(s model.Slot) bool { return s.RotateEvery > 0 })
+	add("following deletions", func(s model.Slot) bool { return s.Sync.Deletions > 0 })
+	add("destroying keys by earlier orders", func(s model.Slot) bool { return ordered[s.Label] })
 	return list
 }
 
 // awaitsSealing reports whether an extractable key of a slot has an order to become non-extractable.
 func (f inputs) awaitsSealing(label string) bool {
-	if !fsm.MayHaveSealOrders(f.s, label) {
+	if !state.MayHaveSealOrders(f.s, label) {
 		return false
 	}
 
 	for _, inv := range f.s.Keys[label] {
 		for h := range inv.List().Values() {
-			if _, ordered := fsm.SealOrderOf(f.s, label, h); ordered && h.Extractable {
+			if _, ordered := state.SealOrderOf(f.s, label, h); ordered && h.Extractable {
 				return true
 			}
 		}

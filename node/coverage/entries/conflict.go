@@ -3,12 +3,12 @@ package entries
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 )
 
 // namesOf returns the two names of a key, each as a pair of its kind and its value.
-func namesOf(h fsm.Held) [2][2]string { return [2][2]string{{"ID", h.ID}, {"label", h.Label}} }
+func namesOf(h model.Held) [2][2]string { return [2][2]string{{"ID", h.ID}, {"label", h.Label}} }
 
 // Conflict checks the names that the key fp would get on the node to from the node from. It returns another key on to that has one of them
 // already, and whether that name is the "ID" or the "label". There is no conflict if the two keys may share a label, if they share the name on
@@ -34,7 +34,7 @@ func (s *Slot) Conflict(from, to, fp string) (other, what string) {
 }
 
 // NamedLater reports whether one copy of a key has a newer "ID" or "label" than another.
-func NamedLater(one, other fsm.Held, what string) bool {
+func NamedLater(one, other model.Held, what string) bool {
 	a := one.Entry.Decode()
 	b := other.Entry.Decode()
 	if what == "ID" {

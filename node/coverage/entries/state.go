@@ -6,8 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // This file answers questions about the copies of a key from the replicated state. An entry describes one node's copy, and the goal is what
@@ -15,9 +16,9 @@ import (
 
 // A Slot holds the nodes' reports on one slot, at one time. It is not safe for concurrent use.
 type Slot struct {
-	state    *fsm.State
-	slot     fsm.Slot
-	held     map[string]fsm.Inventory // by node: its report. The maps below are caches.
+	state    *state.State
+	slot     model.Slot
+	held     map[string]model.Inventory // by node: its report. The maps below are caches.
 	now      time.Time
 	decoded  map[reconcile.Encoded]reconcile.Entry
 	shared   map[string]reconcile.Goal                // by fingerprint: see all
@@ -37,7 +38,7 @@ type comparisonKey struct {
 }
 
 // In returns the reports on a slot. The policy of slot says which nodes participate.
-func In(s *fsm.State, slot fsm.Slot, now time.Time) *Slot {
+func In(s *state.State, slot model.Slot, now time.Time) *Slot {
 	return &Slot{state: s, slot: slot, held: s.Keys[slot.Label], now: now,
 		decoded: map[reconcile.Encoded]reconcile.Entry{}, shared: map[string]reconcile.Goal{}, trusts: map[string]bool{},
 		compared: map[comparisonKey][]reconcile.Difference{}, helps: map[comparisonKey]bool{}, removed: map[string]map[string]bool{}}
@@ -168,7 +169,7 @@ func (s *Slot) owned(node, id, digest string) bool {
 func (s *Slot) Helps(from, to, fp string) bool {
 	asked := comparisonKey{fp, s.held[to].List().Get(fp).Entry, s.held[from].List().Get(fp).Entry, strings.Join(s.excludedIssuers(to, fp, s.all(fp)), " ")}
 	// A node that has yet to remove certificates from the key by order sends nothing until it has done so.
-	if asked.mine.IsZero() || asked.offered.IsZero() || from == to || len(s.held[from].Loses(fp)) > 0 { // see fsm.Inventory.Loses
+	if asked.mine.IsZero() || asked.offered.IsZero() || from == to || len(s.held[from].Loses(fp)) > 0 { // see model.Inventory.Loses
 		return false
 	}
 

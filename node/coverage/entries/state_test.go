@@ -5,8 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/entries"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
@@ -31,8 +32,8 @@ func TestOrderedRemovalIsNoGoal(t *testing.T) {
 		t.Fatalf("without an order: %v, sent %t", differences, sent)
 	}
 
-	s = statetest.WithInventory(s, slot, closed, func(i *fsm.Inventory) {
-		i.Orders = map[string]fsm.CertificateOrder{string(key.Certs) + strings.Repeat("0", 64-fsm.CertDigest): {Key: key.Fingerprint}}
+	s = statetest.WithInventory(s, slot, closed, func(i *model.Inventory) {
+		i.Orders = map[string]model.CertificateOrder{string(key.Certs) + strings.Repeat("0", 64-model.CertDigest): {Key: key.Fingerprint}}
 	})
 
 	if differences, sent := wanted(); len(differences) > 0 || sent {
@@ -46,7 +47,7 @@ func TestFirstCopyLacksWithdrawnCertificates(t *testing.T) {
 	source := statetest.Node(0)
 	key := statetest.Key(slot, 0, now)
 	digest := string(key.Certs)
-	withdrawn := func(s *fsm.State) bool {
+	withdrawn := func(s *state.State) bool {
 		return entries.In(s, s.Slots[slot], now).Withdrawn(source, key.Fingerprint, digest)
 	}
 
@@ -54,8 +55,8 @@ func TestFirstCopyLacksWithdrawnCertificates(t *testing.T) {
 	bare.Certs = ""
 	bare.Entry = reconcile.Entry{ID: reconcile.Name{Digest: "id"}, Objects: []reconcile.Object{{Digest: digest, Removed: 9}}}.Encode()
 	alone := statetest.New(1, 1, 1, now)
-	ordered := statetest.WithInventory(alone, slot, source, func(i *fsm.Inventory) {
-		i.Orders = map[string]fsm.CertificateOrder{digest + strings.Repeat("0", 64-fsm.CertDigest): {Key: key.Fingerprint}}
+	ordered := statetest.WithInventory(alone, slot, source, func(i *model.Inventory) {
+		i.Orders = map[string]model.CertificateOrder{digest + strings.Repeat("0", 64-model.CertDigest): {Key: key.Fingerprint}}
 	})
 
 	if withdrawn(alone) || withdrawn(statetest.WithKey(statetest.New(2, 1, 1, now), slot, source, bare)) {

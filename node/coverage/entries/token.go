@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -58,10 +58,10 @@ func own(k hsm.Key, c hsm.Certificate) bool {
 	return err == nil && bytes.Equal(public.DER(), k.Public)
 }
 
-// Digest returns the digest by which entries and fsm.Certs name a certificate.
+// Digest returns the digest by which entries and model.Certs name a certificate.
 func Digest(der []byte) string {
 	sum := sha256.Sum256(der)
-	return hex.EncodeToString(sum[:fsm.CertDigest/2])
+	return hex.EncodeToString(sum[:model.CertDigest/2])
 }
 
 // aside is appended to the label of a certificate that a later one has taken; see reconcile.Aside.

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -32,7 +33,7 @@ func (a Answer) OnRemovedTokens() bool {
 
 // A Snapshot is the state from which a node answers.
 type Snapshot struct {
-	State   *fsm.State
+	State   *state.State
 	Now     time.Time
 	Offline []string // nodes that do not answer
 }
@@ -117,10 +118,10 @@ func (m Snapshot) holds(label, fp string) bool {
 // clientRightsFor reduces the grants of signing clients to the rights that apply to a key's class and type.
 func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) (left []access.Grant) {
 	// others are the rights that do not apply to this kind of key.
-	others := []string{fsm.RightAES, fsm.RightHMAC}
+	others := []string{model.RightAES, model.RightHMAC}
 	if key.secret {
 		others = append(slices.DeleteFunc(others, func(r string) bool { return r == key.right }),
-			fsm.RightSign, fsm.RightDecrypt, fsm.RightDerive, fsm.RightCertificates)
+			model.RightSign, model.RightDecrypt, model.RightDerive, model.RightCertificates)
 	}
 
 	for _, g := range grants {
@@ -138,7 +139,7 @@ func (m Snapshot) clientRightsFor(key copies, fp string, grants []access.Grant) 
 			g.Rights = slices.DeleteFunc(g.Rights, func(r string) bool { return r == key.right })
 		}
 		if !coverage.OnlyWraps(m.State, g.Slot, fp) {
-			g.Rights = slices.DeleteFunc(g.Rights, func(r string) bool { return r == fsm.RightWrap })
+			g.Rights = slices.DeleteFunc(g.Rights, func(r string) bool { return r == model.RightWrap })
 		}
 		if had == 0 || len(g.Rights) > 0 {
 			left = append(left, g)
@@ -286,7 +287,7 @@ func (m Snapshot) tokenNote(g access.Grant) string {
 		return ""
 	case slices.Contains(m.Offline, g.Node):
 		return " Offline now, which does not limit root."
-	case m.State.Slots[g.Slot].Seats[g.Node].State != fsm.Active:
+	case m.State.Slots[g.Slot].Seats[g.Node].State != model.Active:
 		return " The slot is closed there now."
 	}
 	return ""

@@ -8,7 +8,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -22,9 +25,9 @@ type Outlook struct {
 }
 
 // Request returns the outlook of a pending request.
-func Request(s *fsm.State, a fsm.Approval) Outlook {
-	changes := s.AccessChanges(a)
-	sh := describeChanges(s, a, a.Asks(), slices.Concat(changes, s.BarredChanges(a)))
+func Request(s *state.State, a model.Approval) Outlook {
+	changes := fsm.AccessChanges(s, a)
+	sh := describeChanges(s, a, commands.Requested(a), slices.Concat(changes, fsm.BarredChanges(s, a)))
 	addForgottenGuards(&sh, s, a)
 	o := Outlook{Sections: sh.build(nil), Changes: append([]access.Change{}, changes...)}
 	o.Summary = o.summary()
@@ -32,14 +35,14 @@ func Request(s *fsm.State, a fsm.Approval) Outlook {
 }
 
 // Changes describes the access that a command adds.
-func Changes(s *fsm.State, cmd fsm.Command, changes []access.Change) []Section {
-	sh := describeChanges(s, fsm.Approval{}, cmd, changes)
+func Changes(s *state.State, cmd commands.Command, changes []access.Change) []Section {
+	sh := describeChanges(s, model.Approval{}, cmd, changes)
 	return sh.build(nil)
 }
 
 // describeChanges turns changes of access into lines, with one section for each set of keys. a is the request for approval of cmd, or the zero
 // Approval if there is none.
-func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []access.Change) (sh sectionBuilder) {
+func describeChanges(s *state.State, a model.Approval, cmd commands.Command, changes []access.Change) (sh sectionBuilder) {
 	label := keyLabels(s, cmd)
 	// A change of an account is one for each slot, so the slots are collected first.
 	type gain struct {
@@ -54,7 +57,7 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 	slots := map[gain][]string{}
 	changes = slices.Concat(changes, admitted(s, changes))
 	for _, c := range distinct(changes, func(c access.Change) access.Grant { return c.Grant }) {
-		open, opens := cmd.(*fsm.OpenSigningClient)
+		open, opens := cmd.(*commands.OpenSigningClient)
 		if opens {
 			c.OpenUntil = time.Time{} // it depends on when the command is carried out
 		}
@@ -64,8 +67,8 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 		if opens {
 			p.how += describeOpening(s, open)
 		}
-		if export, exports := cmd.(*fsm.OpenExport); exports {
-			p.how += " The export is open for " + fsm.PeriodWords(export.Period()) + "."
+		if export, exports := cmd.(*commands.OpenExport); exports {
+			p.how += " The export is open for " + model.PeriodWords(export.Period()) + "."
 		}
 		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From, named: len(c.KeyNames) > 0}
 		if c.Key != "" {
@@ -91,7 +94,7 @@ func describeChanges(s *fsm.State, a fsm.Approval, cmd fsm.Command, changes []ac
 }
 
 // admitted returns the accounts and API tokens that gain access because a slot no longer has a list of accounts. That change itself names nobody.
-func admitted(s *fsm.State, changes []access.Change) (gains []access.Change) {
+func admitted(s *state.State, changes []access.Change) (gains []access.Change) {
 	for _, c := range changes {
 		if c.Way != access.Accounts || c.From != "" || !slices.Contains(c.Members, access.All) {
 			continue
@@ -105,10 +108,10 @@ func admitted(s *fsm.State, changes []access.Change) (gains []access.Change) {
 }
 
 // describeOpening returns additional sentences for a client that is opened.
-func describeOpening(s *fsm.State, open *fsm.OpenSigningClient) string {
+func describeOpening(s *state.State, open *commands.OpenSigningClient) string {
 	sentences := " It is open until it is closed."
 	if open.Seconds > 0 {
-		sentences = " It is open for " + fsm.PeriodWords(open.Period()) + "."
+		sentences = " It is open for " + model.PeriodWords(open.Period()) + "."
 	}
 	if s.SigningClients[open.Name].InDoubt() {
 		sentences += " A restore or a forced recovery has closed it, and may have lost its revocation."
@@ -117,7 +120,7 @@ func describeOpening(s *fsm.State, open *fsm.OpenSigningClient) string {
 }
 
 // alsoTakes returns an additional sentence for those who get the code of a token, because a program that logs in can wrap keys.
-func alsoTakes(s *fsm.State, c access.Change) string {
+func alsoTakes(s *state.State, c access.Change) string {
 	switch getsCode := slices.Contains([]access.Way{access.Code, access.Custodians, access.App, access.AppManual}, c.Way); {
 	case !getsCode || c.ViaEscrow:
 		return ""
@@ -128,7 +131,7 @@ func alsoTakes(s *fsm.State, c access.Change) string {
 }
 
 // sendsKeys reports whether a request is for putting keys on tokens that a slot already has.
-func sendsKeys(a fsm.Approval) bool {
+func sendsKeys(a model.Approval) bool {
 	return slices.Contains([]string{"sync.build", "sync.release", "keys.restore", "backup.restore", "escrow.recover"}, a.Act)
 }
 
@@ -181,7 +184,7 @@ func describeChange(c access.Change) (phrase, []string) {
 }
 
 // whichKeys says which keys a change is about. The label "" stands for the slots that are created later.
-func whichKeys(s *fsm.State, slots []string, key, from string, several bool) string {
+func whichKeys(s *state.State, slots []string, key, from string, several bool) string {
 	later := slices.Contains(slots, "")
 	slots = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slots))), func(label string) bool { return label == "" })
 	all := later
@@ -219,9 +222,9 @@ func whichKeys(s *fsm.State, slots []string, key, from string, several bool) str
 }
 
 // keyLabels returns a function that names the key of a change.
-func keyLabels(s *fsm.State, cmd fsm.Command) func(access.Change) string {
-	var named []fsm.ActKey
-	if act, ok := cmd.(*fsm.BeginAct); ok {
+func keyLabels(s *state.State, cmd commands.Command) func(access.Change) string {
+	var named []model.ActKey
+	if act, ok := cmd.(*commands.BeginAct); ok {
 		named = act.Keys.Items()
 	}
 	return func(c access.Change) string {
@@ -229,7 +232,7 @@ func keyLabels(s *fsm.State, cmd fsm.Command) func(access.Change) string {
 		if c.Way == access.Export {
 			label = s.LastKnown(c.Slot, "", c.Key).Label
 		}
-		if i := slices.IndexFunc(named, func(k fsm.ActKey) bool { return k.Fingerprint == c.Key }); i >= 0 {
+		if i := slices.IndexFunc(named, func(k model.ActKey) bool { return k.Fingerprint == c.Key }); i >= 0 {
 			label = cmp.Or(named[i].Label, label)
 		}
 		return cmp.Or(label, fmt.Sprintf("%.16s", c.Key))

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -18,33 +20,34 @@ var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 const root = "aa11aa11aa11aa11"
 
 // world has the key root in slot ca, generated and open on so many nodes, with a security officer and a crypto officer.
-func world(nodes int) *fsm.State {
-	s := &fsm.State{Cluster: fsm.Info{ID: "cluster"}, Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{},
-		Accounts: map[string]fsm.Account{}, Policies: map[string]fsm.Policy{}}
+func world(nodes int) *state.State {
+	s := &state.State{Cluster: model.Info{ID: "cluster"}, Nodes: map[string]model.Node{}, Slots: map[string]model.Slot{},
+		Keys:     map[string]map[string]model.Inventory{},
+		Accounts: map[string]model.Account{}, Policies: map[string]model.Policy{}}
 	var names []string
 	for i := range nodes {
 		name := fmt.Sprint("node", i+1)
 		names = append(names, name)
-		s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.Protocol}
+		s.Nodes[name] = model.Node{Name: name, Protocol: model.Protocol}
 	}
 	addSlot(s, "ca", root, names...)
-	addAccount(s, "sofie", fsm.SecurityOfficer)
-	addAccount(s, "carl", fsm.CryptoOfficer)
+	addAccount(s, "sofie", model.SecurityOfficer)
+	addAccount(s, "carl", model.CryptoOfficer)
 	return s
 }
 
-func addSlot(s *fsm.State, label, key string, nodes ...string) {
-	s.Slots[label] = fsm.Slot{Label: label, Created: now.Add(-time.Hour), Seats: map[string]fsm.Seat{}}
-	s.Keys[label] = map[string]fsm.Inventory{}
+func addSlot(s *state.State, label, key string, nodes ...string) {
+	s.Slots[label] = model.Slot{Label: label, Created: now.Add(-time.Hour), Seats: map[string]model.Seat{}}
+	s.Keys[label] = map[string]model.Inventory{}
 	for _, node := range nodes {
-		s.Slots[label].Seats[node] = fsm.Seat{Node: node, Serial: label + "-" + node, Mode: fsm.Generated, State: fsm.Active}
-		s.Keys[label][node] = fsm.Inventory{}.WithKeys(map[string]fsm.Held{
-			key: {Fingerprint: key, Label: "root", Class: fsm.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}})
+		s.Slots[label].Seats[node] = model.Seat{Node: node, Serial: label + "-" + node, Mode: model.Generated, State: model.Active}
+		s.Keys[label][node] = model.Inventory{}.WithKeys(map[string]model.Held{
+			key: {Fingerprint: key, Label: "root", Class: model.PrivateKey, Type: "EC P-384", Extractable: true, Sensitive: true}})
 	}
 }
 
-func addAccount(s *fsm.State, name, role string, slots ...string) {
-	s.Accounts[name] = fsm.Account{Name: name, Roles: []fsm.RoleGrant{{Role: role, Slots: slots}}}
+func addAccount(s *state.State, name, role string, slots ...string) {
+	s.Accounts[name] = model.Account{Name: name, Roles: []model.RoleGrant{{Role: role, Slots: slots}}}
 }
 
 func edit[V any](m map[string]V, name string, change func(*V)) {
@@ -53,7 +56,7 @@ func edit[V any](m map[string]V, name string, change func(*V)) {
 	m[name] = v
 }
 
-func editKey(s *fsm.State, change func(*fsm.Held)) {
+func editKey(s *state.State, change func(*model.Held)) {
 	for node, inv := range s.Keys["ca"] {
 		if h, has := inv.List().Lookup(root); has {
 			change(&h)
@@ -62,25 +65,25 @@ func editKey(s *fsm.State, change func(*fsm.Held)) {
 	}
 }
 
-func addPromise(s *fsm.State) {
-	promise := fsm.Unmet{Slot: "ca", Key: root, Client: "web", Attributes: []string{fsm.NotExtractable}, Sealable: true, Promised: true}
-	s.Unmet = map[string]fsm.Unmet{root + " ca": promise}
+func addPromise(s *state.State) {
+	promise := model.Unmet{Slot: "ca", Key: root, Client: "web", Attributes: []string{model.NotExtractable}, Sealable: true, Promised: true}
+	s.Unmet = map[string]model.Unmet{root + " ca": promise}
 }
 
-func addClients(s *fsm.State) {
-	s.SigningClients = map[string]fsm.SigningClient{}
+func addClients(s *state.State) {
+	s.SigningClients = map[string]model.SigningClient{}
 	for _, name := range []string{"ci", "suspended", "expired", "tls-only"} {
-		s.SigningClients[name] = fsm.SigningClient{Name: name, Slot: "ca", Uses: fsm.KeyKinds(), Until: now.AddDate(1, 0, 0), Suspended: name == "suspended"}
+		s.SigningClients[name] = model.SigningClient{Name: name, Slot: "ca", Uses: model.KeyKinds(), Until: now.AddDate(1, 0, 0), Suspended: name == "suspended"}
 	}
-	edit(s.SigningClients, "expired", func(c *fsm.SigningClient) { c.Until = now })
-	edit(s.SigningClients, "tls-only", func(c *fsm.SigningClient) { c.Keys = []string{"tls"} })
+	edit(s.SigningClients, "expired", func(c *model.SigningClient) { c.Until = now })
+	edit(s.SigningClients, "tls-only", func(c *model.SigningClient) { c.Keys = []string{"tls"} })
 }
 
-func addEscrow(s *fsm.State) {
+func addEscrow(s *state.State) {
 	addSlot(s, "vault", "bb22", "node2")
-	s.Escrow = fsm.Escrow{
-		Masters: map[string]fsm.MasterKey{"bb22": {Slot: "vault", Label: "master"}},
-		Keys:    map[string]fsm.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}},
+	s.Escrow = model.Escrow{
+		Masters: map[string]model.MasterKey{"bb22": {Slot: "vault", Label: "master"}},
+		Keys:    map[string]model.Escrowed{root: {Slot: "ca", Label: "root", Master: "bb22", Time: now}},
 	}
 }
 
@@ -110,11 +113,11 @@ func says(t *testing.T, text string, parts ...string) {
 func TestKey(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		change  func(s *fsm.State)
+		change  func(s *state.State)
 		offline []string
 		want    []string
 	}{
-		{name: "plain", change: func(*fsm.State) {}, want: []string{
+		{name: "plain", change: func(*state.State) {}, want: []string{
 			"People | As crypto officer: carl | Can work with the key through Keyferry. Signing a certificate needs no approval.", "People | As security officer: sofie",
 			"Nodes | Root on node1, node2 and node3 | Can use the key at any time",
 			"Root on any node of the cluster",
@@ -124,27 +127,27 @@ func TestKey(t *testing.T) {
 			"!Who was told"}},
 		{name: "a request that is met", change: addPromise, want: []string{
 			"created as non-extractable, and no person or program can take it", "root on node1, node2 and node3 can take it", "!The key is extractable"}},
-		{name: "a request that waits", change: func(s *fsm.State) {
+		{name: "a request that waits", change: func(s *state.State) {
 			addPromise(s)
-			edit(s.Slots["ca"].Seats, "node1", func(seat *fsm.Seat) { seat.Mode = fsm.Manual })
+			edit(s.Slots["ca"].Seats, "node1", func(seat *model.Seat) { seat.Mode = model.Manual })
 		}, want: []string{"has an order to become so. Until then it is extractable on node1, node2 and node3"}},
-		{name: "accounts", change: func(s *fsm.State) {
-			addAccount(s, "barred", fsm.CryptoOfficer)
-			addAccount(s, "elsewhere", fsm.CryptoOfficer, "test")
-			addAccount(s, "disabled", fsm.SecurityOfficer)
-			edit(s.Accounts, "disabled", func(a *fsm.Account) { a.Disabled = true })
-			edit(s.Slots, "ca", func(slot *fsm.Slot) {
-				slot.Partition = fsm.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
+		{name: "accounts", change: func(s *state.State) {
+			addAccount(s, "barred", model.CryptoOfficer)
+			addAccount(s, "elsewhere", model.CryptoOfficer, "test")
+			addAccount(s, "disabled", model.SecurityOfficer)
+			edit(s.Accounts, "disabled", func(a *model.Account) { a.Disabled = true })
+			edit(s.Slots, "ca", func(slot *model.Slot) {
+				slot.Partition = model.Partition{Version: 1, Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: []string{"carl"}}
 			})
-			s.Policies["certificate.issue"] = fsm.Policy{Needs: 2}
+			s.Policies["certificate.issue"] = model.Policy{Needs: 2}
 		}, want: []string{"Signing a certificate needs 2 approvals", "Accounts: carl |", "Allowed purposes: new CA keys |", "!barred", "!elsewhere", "!disabled"}},
-		{name: "closed and offline", offline: []string{"node3"}, change: func(s *fsm.State) {
-			edit(s.Slots["ca"].Seats, "node1", func(seat *fsm.Seat) {
-				seat.Mode = fsm.Manual
-				seat.State = fsm.Down
+		{name: "closed and offline", offline: []string{"node3"}, change: func(s *state.State) {
+			edit(s.Slots["ca"].Seats, "node1", func(seat *model.Seat) {
+				seat.Mode = model.Manual
+				seat.State = model.Down
 			})
-			edit(s.Slots["ca"].Seats, "node2", func(seat *fsm.Seat) {
-				seat.Mode = fsm.Manual
+			edit(s.Slots["ca"].Seats, "node2", func(seat *model.Seat) {
+				seat.Mode = model.Manual
 				seat.Kept = true
 			})
 		}, want: []string{"Anyone who knows the authentication code on node1 and node2 |",
@@ -152,56 +155,56 @@ func TestKey(t *testing.T) {
 			"Root on node2 | Can use the key at any time, because the node stores the authentication code. |",
 			"Root on node3 | Can use the key at any time, because the node stores the authentication code. Offline now",
 			"Who was told an authentication code", "tokens of node1 and node3 since"}},
-		{name: "brought token", change: func(s *fsm.State) {
-			edit(s.Slots["ca"].Seats, "node1", func(seat *fsm.Seat) { seat.Adopted = true })
+		{name: "brought token", change: func(s *state.State) {
+			edit(s.Slots["ca"].Seats, "node1", func(seat *model.Seat) { seat.Adopted = true })
 		},
 			want: []string{"Holders of authentication codes | The people who brought the token on node1 |", "!Anyone who knows the authentication code"}},
-		{name: "custodians", change: func(s *fsm.State) {
-			edit(s.Slots, "ca", func(slot *fsm.Slot) {
-				slot.Custody = []fsm.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}, Shares: []fsm.Share{{Account: "a"}, {Account: "b"}, {Account: "c"}}},
-					{Generation: 2, Threshold: 2, Shares: []fsm.Share{{Account: "d"}, {Account: "e"}}}}
+		{name: "custodians", change: func(s *state.State) {
+			edit(s.Slots, "ca", func(slot *model.Slot) {
+				slot.Custody = []model.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}, Shares: []model.Share{{Account: "a"}, {Account: "b"}, {Account: "c"}}},
+					{Generation: 2, Threshold: 2, Shares: []model.Share{{Account: "d"}, {Account: "e"}}}}
 			})
-			edit(s.Slots["ca"].Seats, "node1", func(seat *fsm.Seat) {
-				seat.Mode = fsm.Shared
+			edit(s.Slots["ca"].Seats, "node1", func(seat *model.Seat) {
+				seat.Mode = model.Shared
 				seat.Generation = 1
 			})
 		}, want: []string{"Holders of authentication codes | Any 2 of a, b and c |", "It activates the slot on node1.", "All of d and e",
 			"No token has this authentication code now."}},
-		{name: "programs", change: func(s *fsm.State) {
+		{name: "programs", change: func(s *state.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *fsm.SigningClient) { c.Rights = []string{fsm.RightDecrypt, fsm.RightRename} })
-			s.Apps = map[string]fsm.App{
-				"ejbca":   {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Manual: true}},
+			edit(s.SigningClients, "ci", func(c *model.SigningClient) { c.Rights = []string{model.RightDecrypt, model.RightRename} })
+			s.Apps = map[string]model.App{
+				"ejbca":   {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: model.Delivery{Kind: model.DeliverFile, Manual: true}},
 				"no-code": {Slots: []string{"ca"}},
 			}
 		}, want: []string{"As client: ci (until 2031-01-01) | Can have anything decrypted and rename keys,", "As application: ejbca | Gets the authentication " +
 			"code on node1, even one that people enter", "!if it is a generated one", "!suspended", "!expired", "!tls-only", "!no-code"}},
-		{name: "deriving", change: func(s *fsm.State) {
+		{name: "deriving", change: func(s *state.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *fsm.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
+			edit(s.SigningClients, "ci", func(c *model.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
 		}, want: []string{"| Can have any shared secret derived,", "!wrap data keys"}},
-		{name: "wrapping", change: func(s *fsm.State) {
+		{name: "wrapping", change: func(s *state.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *fsm.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
-			editKey(s, func(h *fsm.Held) {
-				h.Class = fsm.SecretKey
+			edit(s.SigningClients, "ci", func(c *model.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
+			editKey(s, func(h *model.Held) {
+				h.Class = model.SecretKey
 				h.Type = "AES 256"
 				h.Traits = "u60"
 			})
 		}, want: []string{"| Can wrap data keys and use wrapped ones,", "!with AES", "!shared secret"}},
-		{name: "secret", change: func(s *fsm.State) {
+		{name: "secret", change: func(s *state.State) {
 			addClients(s)
-			editKey(s, func(h *fsm.Held) {
-				h.Class = fsm.SecretKey
+			editKey(s, func(h *model.Held) {
+				h.Class = model.SecretKey
 				h.Sensitive = false
 			})
 		}, want: []string{"in plaintext", "!client", "!Signing a certificate"}},
 		{
 			name: "sealed",
-			change: func(s *fsm.State) {
-				editKey(s, func(h *fsm.Held) { h.Extractable = false })
+			change: func(s *state.State) {
+				editKey(s, func(h *model.Held) { h.Extractable = false })
 				s.Keys["ca"]["node3"] = s.Keys["ca"]["node3"].WithoutKey(root)
-				s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
+				s.Backup.Code = model.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
 			},
 			want: []string{
 				"is not extractable",
@@ -214,15 +217,15 @@ func TestKey(t *testing.T) {
 				"Earlier recovery codes",
 			},
 		},
-		{name: "cards", change: func(s *fsm.State) {
+		{name: "cards", change: func(s *state.State) {
 			s.Backup.Code.Public = []byte{1}
-			s.Backup.Cards = fsm.BackupCards{Need: 2, Known: []fsm.BackupCard{{Holder: "ann", Share: 1}, {Holder: "ben", Share: 2}, {Holder: "spare"}}}
+			s.Backup.Cards = model.BackupCards{Need: 2, Known: []model.BackupCard{{Holder: "ann", Share: 1}, {Holder: "ben", Share: 2}, {Holder: "spare"}}}
 		}, want: []string{"Any 2 of the smart cards of ann and ben", "Can read the authentication codes that nodes store", "!backup alone", "!spare"}},
 		{
 			name: "other slot",
-			change: func(s *fsm.State) {
+			change: func(s *state.State) {
 				addSlot(s, "test", root, "node1")
-				addAccount(s, "tess", fsm.CryptoOfficer, "test")
+				addAccount(s, "tess", model.CryptoOfficer, "test")
 			},
 			want: []string{
 				"Through slot test | As crypto officer: tess |",
@@ -231,9 +234,9 @@ func TestKey(t *testing.T) {
 				"!test | As security",
 			},
 		},
-		{name: "removed", change: func(s *fsm.State) {
-			s.Removed = map[string]fsm.Slot{"old@1": {Label: "old", Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {}},
-				Tokens: []fsm.FormerToken{{Node: "node8", Serial: "08", Mode: fsm.Manual}, {Node: "node9", Serial: "09", Mode: fsm.Generated}}}}}
+		{name: "removed", change: func(s *state.State) {
+			s.Removed = map[string]model.Slot{"old@1": {Label: "old", Former: model.Former{Keys: map[string]model.FormerKey{root: {}},
+				Tokens: []model.FormerToken{{Node: "node8", Serial: "08", Mode: model.Manual}, {Node: "node9", Serial: "09", Mode: model.Generated}}}}}
 		}, want: []string{"Removed tokens | Anyone who knows the authentication code on node8 (token 08)", "!Root on node8",
 			"Root on node9 (token 09) | Can use the key if it is still on the token. The node may still store the authentication code."}},
 		{
@@ -241,23 +244,23 @@ func TestKey(t *testing.T) {
 			change: addEscrow,
 			want:   []string{"Nobody can request a recovery yet", "Escrow | Root on node2 | Can open the copy in escrow at any time"},
 		},
-		{name: "escrow", change: func(s *fsm.State) {
+		{name: "escrow", change: func(s *state.State) {
 			addEscrow(s)
-			s.Policies["escrow.recover"] = fsm.Policy{Needs: 1, Role: fsm.SecurityOfficer}
+			s.Policies["escrow.recover"] = model.Policy{Needs: 1, Role: model.SecurityOfficer}
 		}, want: []string{"Escrow | An officer, approved by 1 of sofie |", `master escrow key "master"`}},
-		{name: "earlier codes", change: func(s *fsm.State) {
+		{name: "earlier codes", change: func(s *state.State) {
 			for i, node := range []string{"node3", "node2", "node1"} {
-				edit(s.Slots["ca"].Seats, node, func(seat *fsm.Seat) { seat.CodeSince = now.AddDate(0, i-3, 0) })
+				edit(s.Slots["ca"].Seats, node, func(seat *model.Seat) { seat.CodeSince = now.AddDate(0, i-3, 0) })
 			}
 		}, want: []string{"had an authentication code earlier | Keep it until it is replaced",
 			"The code of slot ca on node3 was last set on 2029-10-01 00:00 UTC, and the others since then."}},
 		{
 			name: "forgotten",
-			change: func(s *fsm.State) {
+			change: func(s *state.State) {
 				addEscrow(s)
 				delete(s.Slots, "ca")
 				delete(s.Keys, "ca")
-				s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
+				s.Backup.Code = model.RecoveryCode{Public: []byte{1}, Lock: []byte{2}}
 			},
 			want: []string{
 				"People | As security officer: sofie",
@@ -266,13 +269,13 @@ func TestKey(t *testing.T) {
 				"also the master escrow key",
 			},
 		},
-		{name: "restored", change: func(s *fsm.State) {
-			edit(s.Slots, "ca", func(slot *fsm.Slot) { slot.Vacant = []fsm.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
-			s.Backup.After = &fsm.Restored{Time: now, Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{root: {}}}}}
+		{name: "restored", change: func(s *state.State) {
+			edit(s.Slots, "ca", func(slot *model.Slot) { slot.Vacant = []model.Vacancy{{Node: "node7", Mode: model.Manual}} })
+			s.Backup.After = &model.Restored{Time: now, Slots: map[string]model.LostSlot{"ca": {Keys: map[string]model.LostKey{root: {}}}}}
 		}, want: []string{"Tokens from before the restore | Anyone who knows the authentication code on node7 (lost token)", "before the restore on 2030-01-01"}},
-		{name: "created after a restore", change: func(s *fsm.State) {
-			edit(s.Slots, "ca", func(slot *fsm.Slot) { slot.Vacant = []fsm.Vacancy{{Node: "node7", Mode: fsm.Manual}} })
-			s.Backup.After = &fsm.Restored{Time: now, Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{"other": {}}}}}
+		{name: "created after a restore", change: func(s *state.State) {
+			edit(s.Slots, "ca", func(slot *model.Slot) { slot.Vacant = []model.Vacancy{{Node: "node7", Mode: model.Manual}} })
+			s.Backup.After = &model.Restored{Time: now, Slots: map[string]model.LostSlot{"ca": {Keys: map[string]model.LostKey{"other": {}}}}}
 		}, want: []string{"!node7"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -300,7 +303,7 @@ func TestSlot(t *testing.T) {
 func TestPlannedSize(t *testing.T) {
 	s := world(100)
 	for i := range 199 {
-		addAccount(s, fmt.Sprint("officer", i), fsm.CryptoOfficer)
+		addAccount(s, fmt.Sprint("officer", i), model.CryptoOfficer)
 	}
 	a := Snapshot{State: s, Now: now}.Key("ca", root)
 	small := Snapshot{State: world(2), Now: now}.Key("ca", root)
@@ -325,40 +328,44 @@ func TestEveryWay(t *testing.T) {
 }
 
 func TestRequest(t *testing.T) {
-	file := fsm.Delivery{Kind: fsm.DeliverFile, Owner: "ejbca"}
+	file := model.Delivery{Kind: model.DeliverFile, Owner: "ejbca"}
 	for _, c := range []struct {
 		name string
-		cmd  fsm.Command
+		cmd  commands.Command
 		want []string
 	}{
-		{"nothing", &fsm.RemoveApp{Name: "ejbca"}, []string{"Nobody is added", "!|"}},
-		{"account", &fsm.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
+		{"nothing", &commands.RemoveApp{Name: "ejbca"}, []string{"Nobody is added", "!|"}},
+		{"account", &commands.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []model.RoleGrant{{Role: model.CryptoOfficer}}},
 			[]string{"Keys in all slots | As crypto officer: nina |", "!Keys in slot", "!more"}},
-		{"account for one slot", &fsm.PutAccount{Name: "nina", New: true, Hash: "x", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer, Slots: []string{"vault"}}}},
+		{"account for one slot", &commands.PutAccount{Name: "nina", New: true, Hash: "x",
+			Roles: []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"vault"}}}},
 			[]string{"Keys in slot vault | As crypto officer: nina |", "!all slots"}},
-		{"policy", &fsm.RemovePolicy{Act: "certificate.issue"},
+		{"policy", &commands.RemovePolicy{Act: "certificate.issue"},
 			[]string{"needs no approval. | Can work with the keys through Keyferry. Signing a certificate needs 1 approval."}},
-		{"another owner of a file", &fsm.PutApp{App: fsm.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Owner: "carl"}}},
+		{"another owner of a file", &commands.PutApp{App: model.App{Name: "ejbca", Slots: []string{"ca"},
+			Delivery: model.Delivery{Kind: model.DeliverFile, Owner: "carl"}}},
 			[]string{"Keys in slot ca | As application: ejbca | Gets the authentication code on every node", "other settings"}},
-		{"mode", &fsm.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: fsm.Manual},
+		{"mode", &commands.BeginAct{Act: "slot.set-mode", Slot: "ca", Mode: model.Manual},
 			[]string{"Keys in slot ca | Anyone who knows the authentication code on node1 |"}},
-		{"release", &fsm.ReleaseKeys{Slot: "ca", Keys: []string{root}, Nodes: []string{"node2"}},
+		{"release", &commands.ReleaseKeys{Slot: "ca", Keys: []string{root}, Nodes: []string{"node2"}},
 			[]string{"Keys of this request, in slot ca | Root on node2 | Can use the keys at any time", "!node1"}},
-		{"rename", &fsm.BeginAct{Act: "key.rename", Slot: "ca", Keys: fsm.ListOf(fsm.ActKey{Fingerprint: root, Label: "root"}), Renamed: fsm.KeyNames{Label: "tls"}},
+		{"rename", &commands.BeginAct{Act: "key.rename", Slot: "ca", Keys: model.ListOf(model.ActKey{Fingerprint: root, Label: "root"}),
+			Renamed: model.KeyNames{Label: "tls"}},
 			[]string{"Key root in slot ca | As client: tls-only (until 2031-01-01) |"}},
-		{"card", &fsm.PutBackupCard{Point: []byte{2}, Holder: "carl"},
+		{"card", &commands.PutBackupCard{Point: []byte{2}, Holder: "carl"},
 			[]string{"Keys in all slots | Any 2 of the smart cards of ann and carl |", "| Any 2 of the smart cards of ann and ben."}},
-		{"recovery", &fsm.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: fsm.ListOf(fsm.ActKey{Fingerprint: root, Label: "root"})},
+		{"recovery", &commands.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: model.ListOf(model.ActKey{Fingerprint: root, Label: "root"})},
 			[]string{"Keys from slot ca, in slot vault | As crypto officer: vera |", "!carl"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := world(2)
 			addEscrow(s)
 			addClients(s)
-			s.Backup.Cards = fsm.BackupCards{Need: 2, Known: []fsm.BackupCard{{Point: []byte{1}, Holder: "ann", Share: 1}, {Point: []byte{2}, Holder: "ben", Share: 2}}}
-			addAccount(s, "vera", fsm.CryptoOfficer, "vault")
-			s.Apps = map[string]fsm.App{"ejbca": {Name: "ejbca", Slots: []string{"ca"}, Delivery: file}}
-			s.Policies["certificate.issue"] = fsm.Policy{Act: "certificate.issue", Needs: 1, Role: fsm.SecurityOfficer}
+			s.Backup.Cards = model.BackupCards{Need: 2,
+				Known: []model.BackupCard{{Point: []byte{1}, Holder: "ann", Share: 1}, {Point: []byte{2}, Holder: "ben", Share: 2}}}
+			addAccount(s, "vera", model.CryptoOfficer, "vault")
+			s.Apps = map[string]model.App{"ejbca": {Name: "ejbca", Slots: []string{"ca"}, Delivery: file}}
+			s.Policies["certificate.issue"] = model.Policy{Act: "certificate.issue", Needs: 1, Role: model.SecurityOfficer}
 			a := request(t, "ca", c.cmd)
 			o := Request(s, a)
 			says(t, render(o.Sections, o.Summary), c.want...)
@@ -366,29 +373,29 @@ func TestRequest(t *testing.T) {
 	}
 }
 
-func request(t *testing.T, slot string, cmd fsm.Command) fsm.Approval {
+func request(t *testing.T, slot string, cmd commands.Command) model.Approval {
 	t.Helper()
 	data, err := json.Marshal(cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fsm.Approval{
+	return model.Approval{
 		Kind:    cmd.Kind(),
 		Act:     cmd.Kind(),
 		Slot:    slot,
 		Data:    data,
 		Node:    "node1",
-		Asker:   fsm.Actor{Kind: fsm.ByAccount, Name: "sofie"},
+		Asker:   model.Actor{Kind: model.ByAccount, Name: "sofie"},
 		Created: now,
 	}
 }
 
 func TestRemovedSlot(t *testing.T) {
 	s := world(1)
-	s.Removed = map[string]fsm.Slot{
-		"old@1": {Label: "old", Partition: fsm.Partition{Version: 1, Uses: []string{fsm.UseNewCA}, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}},
-			Former: fsm.Former{Keys: map[string]fsm.FormerKey{root: {Label: "root", Use: fsm.UseCA}},
-				Tokens: []fsm.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: fsm.Manual}, {Node: "node9", Serial: "09", Mode: fsm.Manual, Level: 3}}}},
+	s.Removed = map[string]model.Slot{
+		"old@1": {Label: "old", Partition: model.Partition{Version: 1, Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: []string{"carl"}},
+			Former: model.Former{Keys: map[string]model.FormerKey{root: {Label: "root", Use: model.UseCA}},
+				Tokens: []model.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: model.Manual}, {Node: "node9", Serial: "09", Mode: model.Manual, Level: 3}}}},
 	}
 	m := Snapshot{State: s, Now: now}
 	says(t, m.Slot("old").text(), "This slot was removed", "The token on node1 (ca-node1) | Is now in slot ca",
@@ -396,7 +403,7 @@ func TestRemovedSlot(t *testing.T) {
 	says(t, m.Key("old", root).text(), "Is now in slot ca")
 	says(t, m.Key("ca", root).text(), "node9 (token 09)", "!ca-node1")
 
-	o := Request(s, request(t, "", &fsm.ForgetSlot{Slot: "old"}))
+	o := Request(s, request(t, "", &commands.ForgetSlot{Slot: "old"}))
 	says(t, render(o.Sections, o.Summary), "Purposes: new CA keys. Accounts: carl.", "node9 | It was in manual mode, with security level 3.",
 		"the purpose of root | The purpose was CA.", "!Nobody is added")
 }
@@ -405,37 +412,38 @@ func TestRemovedSlot(t *testing.T) {
 func TestRecoveryUnderOtherLimits(t *testing.T) {
 	s := world(2)
 	addEscrow(s)
-	addAccount(s, "vera", fsm.CryptoOfficer, "vault")
+	addAccount(s, "vera", model.CryptoOfficer, "vault")
 	limit := func(label string, uses ...string) {
-		edit(s.Slots, label, func(slot *fsm.Slot) {
-			slot.Partition = fsm.Partition{Version: 1, Uses: uses, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
+		edit(s.Slots, label, func(slot *model.Slot) {
+			slot.Partition = model.Partition{Version: 1, Uses: uses, Accounts: model.SelectedAccounts, Selected: []string{"carl"}}
 		})
 	}
 
-	limit("ca", fsm.UseNewCA)
-	a := request(t, "vault", &fsm.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: fsm.ListOf(fsm.ActKey{Fingerprint: root})})
+	limit("ca", model.UseNewCA)
+	a := request(t, "vault", &commands.BeginAct{Act: "escrow.recover", Slot: "vault", Keys: model.ListOf(model.ActKey{Fingerprint: root})})
 	says(t, TakesOver(s.Slots["vault"], s.Inherited(a)), "!takes over") // it has a key of its own
 	keys := s.Keys["vault"]
 	delete(s.Keys, "vault")
 	says(t, TakesOver(s.Slots["vault"], s.Inherited(a)), "Slot vault takes over", "Accounts: carl. Other crypto officers can no longer")
 
 	s.Keys["vault"] = keys
-	limit("vault", fsm.UseNewCA, fsm.UseNewOther)
+	limit("vault", model.UseNewCA, model.UseNewOther)
 	says(t, render(Request(s, a).Sections), "once the slot admits them: vera |", "Additional purposes: other new keys |", "!refuses other purposes")
 }
 
 func TestKeepsCodes(t *testing.T) {
-	app := fsm.App{Name: "ejbca", Slots: []string{"ca", "tls"}, Nodes: []string{"node1", "node2"}, Delivery: fsm.Delivery{Kind: fsm.DeliverFile, Manual: true}}
+	app := model.App{Name: "ejbca", Slots: []string{"ca", "tls"}, Nodes: []string{"node1", "node2"},
+		Delivery: model.Delivery{Kind: model.DeliverFile, Manual: true}}
 	for _, c := range []struct {
-		change func(*fsm.App)
+		change func(*model.App)
 		want   string
 	}{
-		{func(a *fsm.App) { *a = fsm.App{} }, "for slots ca and tls,"},
-		{func(a *fsm.App) { a.Slots = []string{"tls"} }, "keyferry slots rotate-code ca"},
-		{func(a *fsm.App) { a.Nodes = []string{"node1"} }, "for slots ca and tls,"},
-		{func(a *fsm.App) { a.Delivery.Kind = fsm.DeliverNone }, "for slots ca and tls,"},
-		{func(a *fsm.App) { a.Delivery.Manual = false }, "for slots ca and tls,"},
-		{func(a *fsm.App) {
+		{func(a *model.App) { *a = model.App{} }, "for slots ca and tls,"},
+		{func(a *model.App) { a.Slots = []string{"tls"} }, "keyferry slots rotate-code ca"},
+		{func(a *model.App) { a.Nodes = []string{"node1"} }, "for slots ca and tls,"},
+		{func(a *model.App) { a.Delivery.Kind = model.DeliverNone }, "for slots ca and tls,"},
+		{func(a *model.App) { a.Delivery.Manual = false }, "for slots ca and tls,"},
+		{func(a *model.App) {
 			a.Nodes = nil
 			a.Slots = []string{"ca", "tls", "more"}
 		}, "!keeps"},
@@ -449,14 +457,14 @@ func TestKeepsCodes(t *testing.T) {
 // Only those API tokens are named that reach the key now.
 func TestAPITokens(t *testing.T) {
 	s := world(1)
-	token := func(name string, days int, roles ...fsm.RoleGrant) fsm.APIToken {
-		return fsm.APIToken{ID: name + ".00000000", Hash: "hash-of-secret", Roles: roles, Expires: now.AddDate(0, 0, days)}
+	token := func(name string, days int, roles ...model.RoleGrant) model.APIToken {
+		return model.APIToken{ID: name + ".00000000", Hash: "hash-of-secret", Roles: roles, Expires: now.AddDate(0, 0, days)}
 	}
 
-	edit(s.Accounts, "sofie", func(a *fsm.Account) { a.APITokens = []fsm.APIToken{token("admin", 1)} })
-	edit(s.Accounts, "carl", func(a *fsm.Account) {
-		a.APITokens = []fsm.APIToken{token("deploy", 1), token("expired", 0), token("lost-role", 1, fsm.RoleGrant{Role: fsm.SecurityOfficer}),
-			token("elsewhere", 1, fsm.RoleGrant{Role: fsm.CryptoOfficer, Slots: []string{"tls"}})}
+	edit(s.Accounts, "sofie", func(a *model.Account) { a.APITokens = []model.APIToken{token("admin", 1)} })
+	edit(s.Accounts, "carl", func(a *model.Account) {
+		a.APITokens = []model.APIToken{token("deploy", 1), token("expired", 0), token("lost-role", 1, model.RoleGrant{Role: model.SecurityOfficer}),
+			token("elsewhere", 1, model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"tls"}})}
 	})
 
 	answer := func() string {
@@ -478,7 +486,7 @@ func TestAPITokens(t *testing.T) {
 		}
 	}
 
-	edit(s.Slots, "ca", func(slot *fsm.Slot) { slot.Partition.Accounts = fsm.NoAccounts })
+	edit(s.Slots, "ca", func(slot *model.Slot) { slot.Partition.Accounts = model.NoAccounts })
 	if got := answer(); strings.Contains(got, "deploy.") {
 		t.Errorf("the slot does not admit carl, but his token is named:\n%s", got)
 	}
@@ -486,13 +494,13 @@ func TestAPITokens(t *testing.T) {
 
 func TestEndOfAListNamesTheAccounts(t *testing.T) {
 	s := world(1)
-	addAccount(s, "barred", fsm.CryptoOfficer)
-	addAccount(s, "elsewhere", fsm.CryptoOfficer, "test")
-	edit(s.Accounts, "barred", func(a *fsm.Account) {
-		a.APITokens = []fsm.APIToken{{ID: "deploy.00000000", Expires: now.AddDate(0, 0, 1)}}
+	addAccount(s, "barred", model.CryptoOfficer)
+	addAccount(s, "elsewhere", model.CryptoOfficer, "test")
+	edit(s.Accounts, "barred", func(a *model.Account) {
+		a.APITokens = []model.APIToken{{ID: "deploy.00000000", Expires: now.AddDate(0, 0, 1)}}
 	})
-	edit(s.Slots, "ca", func(slot *fsm.Slot) {
-		slot.Partition = fsm.Partition{Version: 1, Accounts: fsm.SelectedAccounts, Selected: []string{"carl"}}
+	edit(s.Slots, "ca", func(slot *model.Slot) {
+		slot.Partition = model.Partition{Version: 1, Accounts: model.SelectedAccounts, Selected: []string{"carl"}}
 	})
 
 	all := access.Change{Grant: access.Grant{Way: access.Accounts, Slot: "ca", Members: []string{access.All}}}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -58,7 +58,7 @@ func exportSummary(grants []access.Grant) string {
 }
 
 // unknownExports returns what Keyferry cannot know about exports.
-func unknownExports(s *fsm.State, grants []access.Grant) (list []string) {
+func unknownExports(s *state.State, grants []access.Grant) (list []string) {
 	if has(grants, access.Export) || has(grants, access.Exported) {
 		list = append(list, "Who has the private key of a recipient, and whom it has given an exported key. A security officer has entered its name.")
 	}

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -14,8 +16,8 @@ import (
 
 // addForgottenGuards adds the guards that are lost if a slot is forgotten. No one gains access at once, but a token that returns later is
 // compared with nothing.
-func addForgottenGuards(sh *sectionBuilder, s *fsm.State, a fsm.Approval) {
-	c, forgets := a.Asks().(*fsm.ForgetSlot)
+func addForgottenGuards(sh *sectionBuilder, s *state.State, a model.Approval) {
+	c, forgets := commands.Requested(a).(*commands.ForgetSlot)
 	if !forgets {
 		return
 	}
@@ -40,7 +42,7 @@ func addForgottenGuards(sh *sectionBuilder, s *fsm.State, a fsm.Approval) {
 			if t.Kept {
 				how = "It was in stored mode"
 			}
-			if t.Level > fsm.LevelSoftware {
+			if t.Level > model.LevelSoftware {
 				how += fmt.Sprintf(", with security level %d", t.Level)
 			}
 			sh.add(h, phrase{who: "Given up: the protections of the token on %s", noun: "node", how: how + "."}, t.Node)
@@ -56,7 +58,7 @@ func addForgottenGuards(sh *sectionBuilder, s *fsm.State, a fsm.Approval) {
 }
 
 // slotsWithLabel returns the removed slots with a label, and then the current one, which may be empty.
-func slotsWithLabel(s *fsm.State, label string) (list []fsm.Slot) {
+func slotsWithLabel(s *state.State, label string) (list []model.Slot) {
 	for _, id := range slices.Sorted(maps.Keys(s.Removed)) {
 		if s.Removed[id].Label == label {
 			list = append(list, s.Removed[id])
@@ -65,25 +67,25 @@ func slotsWithLabel(s *fsm.State, label string) (list []fsm.Slot) {
 	return append(list, s.Slots[label])
 }
 
-func describePartition(p fsm.Partition) string {
+func describePartition(p model.Partition) string {
 	var uses []string
 	for _, use := range p.Uses {
 		uses = append(uses, cmp.Or(useWords[use], use))
 	}
 	accounts := "all"
-	if p.Accounts == fsm.SelectedAccounts || p.Accounts == fsm.NoAccounts {
+	if p.Accounts == model.SelectedAccounts || p.Accounts == model.NoAccounts {
 		accounts = cmp.Or(text.And(p.Selected), "none")
 	}
 	return "Purposes: " + cmp.Or(text.And(uses), "none") + ". Accounts: " + accounts + "."
 }
 
 // TakesOver returns a sentence if a slot inherits the uses and accounts of the slot that keys come from, and otherwise "".
-func TakesOver(before, after fsm.Slot) string {
+func TakesOver(before, after model.Slot) string {
 	if before.Partition.Version > 0 || after.Partition.Version == 0 {
 		return ""
 	}
 	text := "Slot " + after.Label + " takes over the purposes and accounts of the slot that the keys come from. " + describePartition(after.Partition)
-	if a := after.Partition.Accounts; a == fsm.SelectedAccounts || a == fsm.NoAccounts {
+	if a := after.Partition.Accounts; a == model.SelectedAccounts || a == model.NoAccounts {
 		text += " Other crypto officers can no longer work in it, unless a security officer changes that."
 	}
 	return text
@@ -91,7 +93,7 @@ func TakesOver(before, after fsm.Slot) string {
 
 // KeepsCodes says which codes an application still knows after a change has taken them from it; empty if it loses none. after is
 // empty for an application that is removed.
-func KeepsCodes(before, after fsm.App) string {
+func KeepsCodes(before, after model.App) string {
 	fewerNodes := len(after.Nodes) > 0 && (len(before.Nodes) == 0 || slices.ContainsFunc(before.Nodes, func(node string) bool { return !after.On(node) }))
 	fewerCodes := before.Delivery.Delivers() && (!after.Delivery.Delivers() || (before.Delivery.Manual && !after.Delivery.Manual))
 	slots := slices.DeleteFunc(slices.Clone(before.Slots), func(label string) bool { return !fewerNodes && !fewerCodes && slices.Contains(after.Slots, label) })

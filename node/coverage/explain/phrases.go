@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -164,7 +164,7 @@ func describeClient(g access.Grant) (phrase, []string) {
 	if g.OnNodes {
 		p.who = "As client on each node of the slot: %s"
 		p.how = "Each user there who knows its PIN can " + rights + ", without approval, on nodes where the slot is active. " +
-			"The file with the PIN is for " + fsm.PINReaders(g.Owner) + "."
+			"The file with the PIN is for " + model.PINReaders(g.Owner) + "."
 	}
 
 	switch {
@@ -178,7 +178,7 @@ func describeClient(g access.Grant) (phrase, []string) {
 
 func clientRights(rights []string) string {
 	var can []string
-	for _, right := range (fsm.SigningClient{Rights: rights}).Granted() {
+	for _, right := range (model.SigningClient{Rights: rights}).Granted() {
 		if words := rightWords[right]; words != "" {
 			can = append(can, words)
 		}
@@ -187,10 +187,10 @@ func clientRights(rights []string) string {
 }
 
 var rightWords = map[string]string{
-	fsm.RightSign: "have anything signed", fsm.RightDecrypt: "have anything decrypted", fsm.RightCreate: "create keys",
-	fsm.RightAES: "encrypt and decrypt with AES", fsm.RightHMAC: "have any HMAC computed",
-	fsm.RightDerive: "have any shared secret derived", fsm.RightWrap: "wrap data keys and use wrapped ones",
-	fsm.RightCertificates: "replace certificates", fsm.RightRename: "rename keys", fsm.RightDelete: "destroy keys (unless a policy covers that)",
+	model.RightSign: "have anything signed", model.RightDecrypt: "have anything decrypted", model.RightCreate: "create keys",
+	model.RightAES: "encrypt and decrypt with AES", model.RightHMAC: "have any HMAC computed",
+	model.RightDerive: "have any shared secret derived", model.RightWrap: "wrap data keys and use wrapped ones",
+	model.RightCertificates: "replace certificates", model.RightRename: "rename keys", model.RightDelete: "destroy keys (unless a policy covers that)",
 }
 
 // apiToken describes an API token like an account with its role.
@@ -274,10 +274,10 @@ func (w keyTraits) describeRemovedToken(g access.Grant, use string) (phrase, []s
 
 var (
 	useWords = map[string]string{
-		fsm.UseNewCA: "new CA keys", fsm.UseNewOCSP: "new OCSP responder keys", fsm.UseNewOther: "other new keys",
-		fsm.UseCA: "existing CA keys", fsm.UseOCSP: "existing OCSP responder keys", fsm.UseOther: "other existing keys", fsm.UseEscrow: "key escrow",
+		model.UseNewCA: "new CA keys", model.UseNewOCSP: "new OCSP responder keys", model.UseNewOther: "other new keys",
+		model.UseCA: "existing CA keys", model.UseOCSP: "existing OCSP responder keys", model.UseOther: "other existing keys", model.UseEscrow: "key escrow",
 	}
-	purposeWords = map[string]string{fsm.UseCA: "CA", fsm.UseOCSP: "OCSP responder", fsm.UseOther: "other purposes"}
+	purposeWords = map[string]string{model.UseCA: "CA", model.UseOCSP: "OCSP responder", model.UseOther: "other purposes"}
 )
 
 // describeLimit describes a limit on all access. A way without a sentence is shown by its name, never omitted.

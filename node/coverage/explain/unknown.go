@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // unknown returns what Keyferry cannot know about keys with these grants.
@@ -44,7 +45,7 @@ func (m Snapshot) unknown(grants []access.Grant) []string {
 
 	stale := map[string]bool{}
 	for _, g := range grants {
-		if g.Way == access.Node && !g.Removed && (slices.Contains(m.Offline, g.Node) || m.State.Slots[g.Slot].Seats[g.Node].State != fsm.Active) {
+		if g.Way == access.Node && !g.Removed && (slices.Contains(m.Offline, g.Node) || m.State.Slots[g.Slot].Seats[g.Node].State != model.Active) {
 			stale[g.Node] = true
 		}
 	}
@@ -74,7 +75,7 @@ type copies struct {
 	unguarded bool // no promise keeps the code of its token secret
 }
 
-func copiesOf(s *fsm.State, fp string) (c copies) {
+func copiesOf(s *state.State, fp string) (c copies) {
 	for label, slot := range s.Keys {
 		for node, inv := range slot {
 			h, has := inv.List().Lookup(fp)
@@ -82,8 +83,8 @@ func copiesOf(s *fsm.State, fp string) (c copies) {
 				continue
 			}
 
-			c.right = fsm.SecretRight(h.Type)
-			c.secret = h.Class == fsm.SecretKey
+			c.right = model.SecretRight(h.Type)
+			c.secret = h.Class == model.SecretKey
 			c.holders = append(c.holders, node)
 			if h.Extractable {
 				c.extractable = append(c.extractable, node)
@@ -112,12 +113,12 @@ func copiesOf(s *fsm.State, fp string) (c copies) {
 }
 
 // addPromise notes what follows for an extractable copy if the key was created as non-extractable.
-func (c *copies) addPromise(s *fsm.State, label, fp string) {
+func (c *copies) addPromise(s *state.State, label, fp string) {
 	u := s.UnmetOf(label, fp)
 	if u.Promised && !u.MetWithoutSealing() {
 		c.ordered = true
 	}
-	if !u.MetWithoutSealing() || fsm.CodeKnown(s, label) {
+	if !u.MetWithoutSealing() || state.CodeKnown(s, label) {
 		c.unguarded = true
 	}
 }
@@ -151,7 +152,7 @@ func (c copies) summary() string {
 
 // FindAbsent returns the fingerprints of the keys that a slot with the label had, and that are in escrow, exported, or remembered of removed
 // or lost tokens. name is the label of a key, or at least 8 characters of its fingerprint.
-func FindAbsent(s *fsm.State, slot, name string) []string {
+func FindAbsent(s *state.State, slot, name string) []string {
 	found := map[string]bool{}
 	match := func(fp, label string) {
 		if label == name || (len(name) >= 8 && strings.HasPrefix(fp, strings.ToLower(name))) {
@@ -186,7 +187,7 @@ func FindAbsent(s *fsm.State, slot, name string) []string {
 }
 
 // taking returns c for an extractable key in a slot with a key domain, and otherwise nil.
-func (c copies) taking(slot fsm.Slot) *copies {
+func (c copies) taking(slot model.Slot) *copies {
 	if slot.Domain.ID == "" || len(c.extractable) == 0 {
 		return nil
 	}

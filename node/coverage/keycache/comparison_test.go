@@ -6,29 +6,30 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A scan compares the keys that have changed on either side, until the two agree, and no others.
 func TestComparison(t *testing.T) {
-	token := map[string]fsm.Held{}
+	token := map[string]model.Held{}
 	for i := range 1000 {
-		token[strconv.Itoa(i)] = fsm.Held{Fingerprint: strconv.Itoa(i)}
+		token[strconv.Itoa(i)] = model.Held{Fingerprint: strconv.Itoa(i)}
 	}
 
 	var c Comparison
 	var pinned []string
-	inv := fsm.Inventory{}.WithKeys(token)
+	inv := model.Inventory{}.WithKeys(token)
 	scan := func(when string, want ...string) {
 		t.Helper()
 		found, listed := c.Open(token, inv, pinned)
-		report := &fsm.ReportKeys{}
+		report := &commands.ReportKeys{}
 		for fp, h := range found {
 			if h != listed[fp] {
 				report.Put = append(report.Put, h)
 			}
 		}
-		c.Settle(found, listed, []*fsm.ReportKeys{report})
+		c.Settle(found, listed, []*commands.ReportKeys{report})
 
 		both := maps.Clone(found)
 		maps.Copy(both, listed)
@@ -41,8 +42,8 @@ func TestComparison(t *testing.T) {
 	scan("without a change")
 
 	delete(token, "1")
-	token["2"] = fsm.Held{Fingerprint: "2", Label: "renamed"}
-	token["new"] = fsm.Held{Fingerprint: "new"}
+	token["2"] = model.Held{Fingerprint: "2", Label: "renamed"}
+	token["new"] = model.Held{Fingerprint: "new"}
 	c.Touch("1", "2", "new")
 	scan("after changes on the token", "1", "2", "new")
 	scan("if the report was lost", "1", "2", "new")

@@ -7,22 +7,22 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // A Table has one row for each key of a slot. It is not safe for concurrent use.
 type Table[Row any] struct {
-	Add     func(row *Row, node string, h fsm.Held) // is called for each copy of a key, by node, beginning with a zero row
-	Finish  func(row *Row)                          // is called after the last copy
-	Compare func(a, b *Row) int                     // orders the rows
+	Add     func(row *Row, node string, h model.Held) // is called for each copy of a key, by node, beginning with a zero row
+	Finish  func(row *Row)                            // is called after the last copy
+	Compare func(a, b *Row) int                       // orders the rows
 
-	held   map[string]fsm.Inventory // that the rows were derived from
-	rows   map[string]*Row          // by fingerprint
+	held   map[string]model.Inventory // that the rows were derived from
+	rows   map[string]*Row            // by fingerprint
 	sorted []*Row
 }
 
 // Rows returns the rows for the inventories of a slot, in order. The slice is valid until the next call.
-func (t *Table[Row]) Rows(held map[string]fsm.Inventory) []*Row {
+func (t *Table[Row]) Rows(held map[string]model.Inventory) []*Row {
 	changed := changes(t.held, held)
 	t.held = held
 	if len(changed) == 0 {
@@ -63,8 +63,8 @@ func (t *Table[Row]) Rows(held map[string]fsm.Inventory) []*Row {
 
 // Among returns those keys of one node that are wanted. In a large cluster, going node by node is several times as fast as going key
 // by key, because the keys of one node fit into the processor's cache.
-func Among(keys fsm.KeyList, wanted map[string]struct{}) iter.Seq2[string, fsm.Held] {
-	return func(yield func(string, fsm.Held) bool) {
+func Among(keys model.KeyList, wanted map[string]struct{}) iter.Seq2[string, model.Held] {
+	return func(yield func(string, model.Held) bool) {
 		if len(wanted) > keys.Len()/2 {
 			for fp, h := range keys.All() {
 				if _, ok := wanted[fp]; ok && !yield(fp, h) {
@@ -82,14 +82,14 @@ func Among(keys fsm.KeyList, wanted map[string]struct{}) iter.Seq2[string, fsm.H
 }
 
 // changes returns the fingerprints of the keys that were added, changed or removed on some node.
-func changes(before, after map[string]fsm.Inventory) map[string]struct{} {
+func changes(before, after map[string]model.Inventory) map[string]struct{} {
 	changed := map[string]struct{}{}
 	for node, inv := range after {
 		before[node].List().AddChanges(changed, inv.List())
 	}
 	for node, inv := range before {
 		if _, stays := after[node]; !stays {
-			inv.List().AddChanges(changed, fsm.KeyList{})
+			inv.List().AddChanges(changed, model.KeyList{})
 		}
 	}
 	return changed

@@ -1,23 +1,24 @@
 package sealing
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // This file foresees what protects a non-extractable key after the import of its file, whose copies are extractable at first.
 
 // OriginalGetsOrder reports whether the new copies of such a key are to be sealed. s is a state in which the import has begun.
-func OriginalGetsOrder(s *fsm.State, label, fingerprint string) bool {
+func OriginalGetsOrder(s *state.State, label, fingerprint string) bool {
 	key := s.LastKnown(label, "", fingerprint)
 	key.Extractable = true
-	key.Protected = key.Class == fsm.PrivateKey && arrivesInDomain(s, label, fingerprint)
+	key.Protected = key.Class == model.PrivateKey && arrivesInDomain(s, label, fingerprint)
 
-	_, ordered := fsm.SealOrderOf(s, label, key)
+	_, ordered := state.SealOrderOf(s, label, key)
 	return ordered
 }
 
 // arrivesInDomain reports whether each token that lacks a key is in the key domain of its slot.
-func arrivesInDomain(s *fsm.State, label, fingerprint string) bool {
+func arrivesInDomain(s *state.State, label, fingerprint string) bool {
 	slot := s.Slots[label]
 	for node := range slot.Seats {
 		if slot.OutsideDomain(node) && !s.Keys[label][node].List().Has(fingerprint) {
@@ -28,7 +29,7 @@ func arrivesInDomain(s *fsm.State, label, fingerprint string) bool {
 }
 
 // ForOriginal says how such a key stays protected.
-func ForOriginal(s *fsm.State, label, fingerprint string) string {
+func ForOriginal(s *state.State, label, fingerprint string) string {
 	if !OriginalGetsOrder(s, label, fingerprint) {
 		return "No person or program can take the new copies from a token, because " + Safeguard(s, label) + "."
 	}
@@ -41,8 +42,8 @@ func ForOriginal(s *fsm.State, label, fingerprint string) string {
 }
 
 // Safeguard says what protects the keys of a slot whose promises hold without an order.
-func Safeguard(s *fsm.State, label string) string {
-	if s.Slots[label].Domain.ID != "" && fsm.CodeKnown(s, label) {
+func Safeguard(s *state.State, label string) string {
+	if s.Slots[label].Domain.ID != "" && state.CodeKnown(s, label) {
 		return "the slot's key domain protects the key"
 	}
 	return "only the nodes know the slot's authentication codes"

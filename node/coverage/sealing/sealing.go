@@ -7,7 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
@@ -40,7 +41,7 @@ func (c Condition) NeedsPerson() bool {
 
 // An Order is an order to seal a key that still has an extractable copy.
 type Order struct {
-	fsm.SealOrder
+	model.SealOrder
 	Name  string      // the label of the key, or else its ID or fingerprint
 	Nodes []string    // those that are to seal their copies; empty if no copy can be sealed
 	Stays []string    // those that have or will get an extractable copy, on a token that cannot seal it
@@ -62,12 +63,12 @@ func (o Order) WaitsOnlyForBackup() bool {
 }
 
 // Orders returns the orders in a slot that have not finished, by the names of their keys.
-func Orders(s *fsm.State, label string) []Order {
-	if !fsm.MayHaveSealOrders(s, label) {
+func Orders(s *state.State, label string) []Order {
+	if !state.MayHaveSealOrders(s, label) {
 		return nil
 	}
 
-	keys := map[string]fsm.Held{}
+	keys := map[string]model.Held{}
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[label])) {
 		for fp, h := range s.Keys[label][node].List().All() {
 			if h.Extractable {
@@ -75,19 +76,19 @@ func Orders(s *fsm.State, label string) []Order {
 			}
 		}
 	}
-	return evaluate(s, label, fsm.KeyListOf(keys))
+	return evaluate(s, label, model.KeyListOf(keys))
 }
 
 // OrderOf returns the order for a key, unless it has none or that has finished.
-func OrderOf(s *fsm.State, label, fingerprint string) (Order, bool) {
-	keys := map[string]fsm.Held{}
+func OrderOf(s *state.State, label, fingerprint string) (Order, bool) {
+	keys := map[string]model.Held{}
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[label])) {
 		if h := s.Keys[label][node].List().Get(fingerprint); h.Extractable {
 			keys[fingerprint] = h
 		}
 	}
 
-	orders := evaluate(s, label, fsm.KeyListOf(keys))
+	orders := evaluate(s, label, model.KeyListOf(keys))
 	if len(orders) == 0 {
 		return Order{}, false
 	}
@@ -95,8 +96,8 @@ func OrderOf(s *fsm.State, label, fingerprint string) (Order, bool) {
 }
 
 // Due returns the keys that a node is to seal as soon as their slot is active, in order.
-func Due(s *fsm.State, label, node string) (prints []string) {
-	if !fsm.MayHaveSealOrders(s, label) {
+func Due(s *state.State, label, node string) (prints []string) {
+	if !state.MayHaveSealOrders(s, label) {
 		return nil
 	}
 
@@ -111,7 +112,7 @@ func Due(s *fsm.State, label, node string) (prints []string) {
 }
 
 // StayExtractable returns the nodes whose tokens cannot carry out some orders of a slot, or those that its settings will give.
-func StayExtractable(slot fsm.Slot, orders []Order) (nodes []string) {
+func StayExtractable(slot model.Slot, orders []Order) (nodes []string) {
 	if slot.Sync.Seal {
 		nodes = slot.UnableToSeal()
 	}
@@ -125,8 +126,8 @@ func StayExtractable(slot fsm.Slot, orders []Order) (nodes []string) {
 
 // slotFacts is what the orders of a slot have in common.
 type slotFacts struct {
-	s            *fsm.State
-	slot         fsm.Slot
+	s            *state.State
+	slot         model.Slot
 	holders      []string // the nodes that have listed keys
 	participants []string // includes those that the settings name, and that have no token yet
 	tokens       int      // of the participants; nodes that see one token count once
@@ -134,7 +135,7 @@ type slotFacts struct {
 	backup       []Condition // of a key that lacks its backup
 }
 
-func factsOf(s *fsm.State, slot fsm.Slot) slotFacts {
+func factsOf(s *state.State, slot model.Slot) slotFacts {
 	f := slotFacts{s: s, slot: slot, holders: slices.Sorted(maps.Keys(s.Keys[slot.Label]))}
 	remote := false
 	for _, node := range slices.Sorted(maps.Keys(s.Nodes)) {
@@ -143,7 +144,7 @@ func factsOf(s *fsm.State, slot fsm.Slot) slotFacts {
 			f.participants = append(f.participants, node)
 		}
 
-		elsewhere := func(r fsm.BackupRun) bool { return !r.Local && r.Target != "" }
+		elsewhere := func(r model.BackupRun) bool { return !r.Local && r.Target != "" }
 		remote = remote || (seated && slices.ContainsFunc(s.Backup.Runs[node], elsewhere))
 	}
 
@@ -161,7 +162,7 @@ func factsOf(s *fsm.State, slot fsm.Slot) slotFacts {
 }
 
 // evaluate returns the orders for the extractable ones among some keys, which are given by fingerprint.
-func evaluate(s *fsm.State, label string, keys fsm.KeyList) (orders []Order) {
+func evaluate(s *state.State, label string, keys model.KeyList) (orders []Order) {
 	slot, exists := s.Slots[label]
 	if !exists {
 		return nil
@@ -172,7 +173,7 @@ func evaluate(s *fsm.State, label string, keys fsm.KeyList) (orders []Order) {
 			continue
 		}
 
-		order, ordered := fsm.SealOrderOf(s, label, h)
+		order, ordered := state.SealOrderOf(s, label, h)
 		if _, destroyed := s.Destruction(label, fp); ordered && !destroyed {
 			orders = append(orders, Order{SealOrder: order, Name: cmp.Or(h.Label, h.ID, fp)})
 		}
@@ -198,16 +199,16 @@ func evaluate(s *fsm.State, label string, keys fsm.KeyList) (orders []Order) {
 }
 
 // sealers returns the nodes that are to seal their copies of a key.
-func (f slotFacts) sealers(o fsm.SealOrder) []string {
+func (f slotFacts) sealers(o model.SealOrder) []string {
 	return slices.DeleteFunc(slices.Clone(f.holders), func(node string) bool {
 		h := f.s.Keys[o.Slot][node].List().Get(o.Key)
-		concerned := o.Cause == fsm.SealForRestore || (h.Obstacle == "" && slices.Contains(f.participants, node))
+		concerned := o.Cause == model.SealForRestore || (h.Obstacle == "" && slices.Contains(f.participants, node))
 		return !h.Extractable || !concerned || f.slot.Seats[node].CannotSeal()
 	})
 }
 
 // unable returns the nodes on which a key stays extractable, because their tokens cannot seal it.
-func (f slotFacts) unable(o fsm.SealOrder) (nodes []string) {
+func (f slotFacts) unable(o model.SealOrder) (nodes []string) {
 	for node, seat := range f.slot.Seats {
 		if !seat.CannotSeal() {
 			continue
@@ -224,8 +225,8 @@ func (f slotFacts) unable(o fsm.SealOrder) (nodes []string) {
 }
 
 // awaitedCopies returns the unmet conditions that ensure that each token which is to get a key has it.
-func (f slotFacts) awaitedCopies(o fsm.SealOrder, key fsm.Held) (waits []Condition) {
-	restored := o.Cause == fsm.SealForRestore
+func (f slotFacts) awaitedCopies(o model.SealOrder, key model.Held) (waits []Condition) {
+	restored := o.Cause == model.SealForRestore
 	if !restored && !(f.slot.Sync.ByItself() && f.slot.Sync.Moves(key)) {
 		waits = append(waits, Condition{Need: Mode})
 	}

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
@@ -17,9 +18,9 @@ var (
 	key     = statetest.Key(slot, 0, longAgo)
 )
 
-type change func(*fsm.State)
+type change func(*state.State)
 
-func stateWith(nodes int, changes ...change) *fsm.State {
+func stateWith(nodes int, changes ...change) *state.State {
 	s := statetest.New(nodes, 1, 1, longAgo)
 	for _, change := range changes {
 		change(s)
@@ -27,8 +28,8 @@ func stateWith(nodes int, changes ...change) *fsm.State {
 	return s
 }
 
-func settings(p fsm.SyncPolicy) change {
-	return func(s *fsm.State) {
+func settings(p model.SyncPolicy) change {
+	return func(s *state.State) {
 		changed := s.Slots[slot]
 		changed.Sync = p
 		s.Slots[slot] = changed
@@ -36,25 +37,25 @@ func settings(p fsm.SyncPolicy) change {
 }
 
 func ordered(cause string, tokens int) change {
-	return func(s *fsm.State) {
-		s.Seals = map[string]fsm.SealOrder{key.Fingerprint + " " + slot: {Slot: slot, Key: key.Fingerprint, Cause: cause, Tokens: tokens, Backup: true}}
+	return func(s *state.State) {
+		s.Seals = map[string]model.SealOrder{key.Fingerprint + " " + slot: {Slot: slot, Key: key.Fingerprint, Cause: cause, Tokens: tokens, Backup: true}}
 	}
 }
 
-func onNode2(edit func(*fsm.Held)) change {
-	return func(s *fsm.State) {
+func onNode2(edit func(*model.Held)) change {
+	return func(s *state.State) {
 		h := key
 		edit(&h)
 		s.Keys[slot]["node2"] = s.Keys[slot]["node2"].WithKey(key.Fingerprint, h)
 	}
 }
 
-func missingOnNode2(s *fsm.State) {
+func missingOnNode2(s *state.State) {
 	s.Keys[slot]["node2"] = s.Keys[slot]["node2"].WithoutKey(key.Fingerprint)
 }
 
 // onlyLocal turns each destination into one on its node's own disk.
-func onlyLocal(s *fsm.State) {
+func onlyLocal(s *state.State) {
 	for _, runs := range s.Backup.Runs {
 		runs[0].Local = true
 	}
@@ -64,7 +65,7 @@ func onlyLocal(s *fsm.State) {
 }
 
 // lookingAlike gives all tokens one serial number, and no transport key.
-func lookingAlike(s *fsm.State) {
+func lookingAlike(s *state.State) {
 	for node, seat := range s.Slots[slot].Seats {
 		seat.Serial = "7"
 		seat.Receiver = ""
@@ -73,31 +74,31 @@ func lookingAlike(s *fsm.State) {
 	}
 }
 
-func upgrading(s *fsm.State) {
+func upgrading(s *state.State) {
 	n := s.Nodes["node2"]
 	n.Protocol = 7
 	s.Nodes["node2"] = n
 }
 
 func TestConditions(t *testing.T) {
-	atOnce := settings(fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true})
-	backupFirst := settings(fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true, BackupFirst: true})
-	byHand := settings(fsm.SyncPolicy{})
-	client := ordered(fsm.SealForClient, 2)
-	restore := ordered(fsm.SealForRestore, 1)
-	traits := func(traits string) change { return onNode2(func(h *fsm.Held) { h.Traits = traits }) }
+	atOnce := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true})
+	backupFirst := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true, BackupFirst: true})
+	byHand := settings(model.SyncPolicy{})
+	client := ordered(model.SealForClient, 2)
+	restore := ordered(model.SealForRestore, 1)
+	traits := func(traits string) change { return onNode2(func(h *model.Held) { h.Traits = traits }) }
 
 	const ready = "as soon as the slot is active"
 	for _, c := range []struct {
 		name  string
-		state *fsm.State
+		state *state.State
 		want  string
 	}{
 		{"all conditions are met", stateWith(2, backupFirst), ready},
 		{"a node lacks the key", stateWith(2, atOnce, missingOnNode2), "waits for a verified copy on node2"},
 		{"a node is in doubt", stateWith(2, atOnce, traits("u1 k3")), "a verified copy on node2"},
 		{"its program knows no doubt", stateWith(2, atOnce, traits("u1")), "a verified copy on node2"},
-		{"another node has sealed it", stateWith(2, atOnce, onNode2(func(h *fsm.Held) { h.Extractable = false })), "on node1 " + ready},
+		{"another node has sealed it", stateWith(2, atOnce, onNode2(func(h *model.Held) { h.Extractable = false })), "on node1 " + ready},
 		{"one token", stateWith(1, backupFirst), "waits for a second token"},
 		{"tokens that look alike", stateWith(2, backupFirst, lookingAlike), "the tokens of node1, node2 count as one"},
 		{"the setting needs no backup", stateWith(2, atOnce, onlyLocal), ready},
@@ -122,8 +123,8 @@ func TestConditions(t *testing.T) {
 }
 
 func TestNoSealWithoutAnOrder(t *testing.T) {
-	otherType := settings(fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true, Types: []string{"RSA"}})
-	for _, s := range []*fsm.State{stateWith(2), stateWith(2, otherType)} {
+	otherType := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true, Types: []string{"RSA"}})
+	for _, s := range []*state.State{stateWith(2), stateWith(2, otherType)} {
 		if len(Orders(s, slot)) > 0 || len(Due(s, slot, "node1")) > 0 {
 			t.Errorf("with the settings %+v, the key has an order", s.Slots[slot].Sync)
 		}
@@ -132,7 +133,7 @@ func TestNoSealWithoutAnOrder(t *testing.T) {
 
 // inNSS puts the tokens of some nodes in a module that does not enforce CKA_EXTRACTABLE.
 func inNSS(nodes ...string) change {
-	return func(s *fsm.State) {
+	return func(s *state.State) {
 		for _, node := range nodes {
 			seat := s.Slots[slot].Seats[node]
 			seat.NoSeal = true
@@ -142,10 +143,10 @@ func inNSS(nodes ...string) change {
 }
 
 func TestTokenThatCannotSeal(t *testing.T) {
-	atOnce := settings(fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true})
-	withoutNode2 := settings(fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1"}})
-	restore := ordered(fsm.SealForRestore, 1)
-	sealedOnNode1 := func(s *fsm.State) {
+	atOnce := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true})
+	withoutNode2 := settings(model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1"}})
+	restore := ordered(model.SealForRestore, 1)
+	sealedOnNode1 := func(s *state.State) {
 		h := key
 		h.Extractable = false
 		s.Keys[slot]["node1"] = s.Keys[slot]["node1"].WithKey(key.Fingerprint, h)
@@ -157,11 +158,11 @@ func TestTokenThatCannotSeal(t *testing.T) {
 	)
 	for _, c := range []struct {
 		name  string
-		state *fsm.State
+		state *state.State
 		want  string
 	}{
 		{"the setting", stateWith(2, inNSS("node2"), atOnce), ready},
-		{"a client", stateWith(2, inNSS("node2"), ordered(fsm.SealForClient, 2)), ready},
+		{"a client", stateWith(2, inNSS("node2"), ordered(model.SealForClient, 2)), ready},
 		{"a restore", stateWith(2, inNSS("node2"), restore), ready},
 		{"it does not participate", stateWith(2, inNSS("node2"), restore, withoutNode2), ready},
 		{"it has no copy yet", stateWith(2, inNSS("node2"), atOnce, missingOnNode2), "it waits for a verified copy on node2. Even then, " + stays},
@@ -187,7 +188,7 @@ func TestTokenThatCannotSeal(t *testing.T) {
 
 func TestUnable(t *testing.T) {
 	mixed := stateWith(3, inNSS("node2")).Slots[slot]
-	p := fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}
+	p := model.SyncPolicy{Mode: model.Automatic, Seal: true}
 	for _, want := range []string{"the HSM of node2 does not enforce CKA_EXTRACTABLE", "Move the slot to another HSM on node2"} {
 		if got := Unable(mixed, p); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)

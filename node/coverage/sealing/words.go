@@ -6,7 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 )
@@ -52,7 +53,7 @@ func Awaited(waits []Condition) string {
 }
 
 // Progress says why the key of an order is still extractable.
-func (o Order) Progress(s *fsm.State) string {
+func (o Order) Progress(s *state.State) string {
 	slot := s.Slots[o.Slot]
 	stays := ""
 	if len(o.Stays) > 0 {
@@ -74,7 +75,7 @@ func (o Order) Progress(s *fsm.State) string {
 }
 
 // lookalikeNote explains why the order waits for a second token although the slot seems to have several. It is empty otherwise.
-func (o Order) lookalikeNote(slot fsm.Slot) string {
+func (o Order) lookalikeNote(slot model.Slot) string {
 	if !o.WaitsFor(SecondToken) {
 		return ""
 	}
@@ -87,7 +88,7 @@ func (o Order) lookalikeNote(slot fsm.Slot) string {
 }
 
 // Unable returns why a token that participates under some settings cannot seal keys, and what to do instead. It is empty if all can.
-func Unable(slot fsm.Slot, p fsm.SyncPolicy) string {
+func Unable(slot model.Slot, p model.SyncPolicy) string {
 	slot.Sync = p
 	nodes := slot.UnableToSeal()
 	if len(nodes) == 0 {
@@ -102,7 +103,7 @@ func Unable(slot fsm.Slot, p fsm.SyncPolicy) string {
 }
 
 // Inability says why a participating token of a slot cannot seal keys. It is empty if all can.
-func Inability(slot fsm.Slot) string {
+func Inability(slot model.Slot) string {
 	nodes := slot.UnableToSeal()
 	if len(nodes) == 0 {
 		return ""
@@ -111,7 +112,7 @@ func Inability(slot fsm.Slot) string {
 }
 
 // inability says why the token of a node cannot seal keys.
-func inability(slot fsm.Slot, node string) string {
+func inability(slot model.Slot, node string) string {
 	if family := slot.Seats[node].Family; family != "" {
 		return fmt.Sprintf("the %s of %s cannot change that for an existing key", hsm.DevicesOf(family), node)
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
@@ -17,7 +17,7 @@ import (
 const separator = ","
 
 // Report sets the fields of a seat that follow from the tests of single kinds, and of certificates.
-func Report(w *fsm.Wrapping, tested []hsm.Ability) {
+func Report(w *model.Wrapping, tested []hsm.Ability) {
 	w.NotSent = failed(tested, func(a hsm.Ability) bool { return !a.Works(hsm.OnlySend) })
 	w.NotReceived = failed(tested, func(a hsm.Ability) bool { return !a.Works(hsm.OnlyReceive) })
 	w.NotBackedUp = failed(tested, func(a hsm.Ability) bool { return a.BackupNote != "" })
@@ -25,7 +25,7 @@ func Report(w *fsm.Wrapping, tested []hsm.Ability) {
 }
 
 // Expect is Report for a module whose results are known before its test has ended.
-func Expect(w *fsm.Wrapping, profile hsm.Profile) {
+func Expect(w *model.Wrapping, profile hsm.Profile) {
 	if profile.NoEdwards {
 		w.NotSent = pubkey.Ed25519
 		w.NotReceived = pubkey.Ed25519
@@ -66,17 +66,17 @@ func Among(list, kind string) bool {
 
 // mayNotSend reports whether the self-test says that keys of a kind do not leave the token of a node. It says nothing about copies
 // under a wrapping key.
-func mayNotSend(slot fsm.Slot, node, kind string) bool {
+func mayNotSend(slot model.Slot, node, kind string) bool {
 	return Among(slot.Seats[node].NotSent, kind) && !slot.HasWrappingKey(node)
 }
 
 // mayNotReceive is mayNotSend for keys that come.
-func mayNotReceive(slot fsm.Slot, node, kind string) bool {
+func mayNotReceive(slot model.Slot, node, kind string) bool {
 	return Among(slot.Seats[node].NotReceived, kind) && !slot.HasWrappingKey(node)
 }
 
 // Doubt says why the self-tests expect no key of a kind to get to a node from any of the holders. It is empty if they expect one to.
-func Doubt(slot fsm.Slot, kind string, holders []string, to string) string {
+func Doubt(slot model.Slot, kind string, holders []string, to string) string {
 	switch {
 	case mayNotReceive(slot, to, kind):
 		return "the HSM of " + to + " has failed its self-test for importing " + kind + " keys"
@@ -87,7 +87,7 @@ func Doubt(slot fsm.Slot, kind string, holders []string, to string) string {
 }
 
 // Senders returns those of the holders whose self-test does not speak against sending a kind.
-func Senders(slot fsm.Slot, kind string, holders []string) []string {
+func Senders(slot model.Slot, kind string, holders []string) []string {
 	return slices.DeleteFunc(slices.Clone(holders), func(node string) bool { return mayNotSend(slot, node, kind) })
 }
 

@@ -3,13 +3,13 @@ package selftests
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
 func TestReport(t *testing.T) {
 	const line = "export and import "
-	var w fsm.Wrapping
+	var w model.Wrapping
 	Report(&w, []hsm.Ability{
 		{Name: hsm.WrapForRSA},
 		{Name: line + "EC P-256", Only: hsm.OnlyReceive},
@@ -18,7 +18,7 @@ func TestReport(t *testing.T) {
 		{Name: line + "AES 256", OK: true},
 		{Name: hsm.HoldCertificates},
 	})
-	if want := (fsm.Wrapping{NotSent: "EC", NotReceived: "EC P-521,RSA", NotBackedUp: "EC P-521", NoCertificates: true}); w != want {
+	if want := (model.Wrapping{NotSent: "EC", NotReceived: "EC P-521,RSA", NotBackedUp: "EC P-521", NoCertificates: true}); w != want {
 		t.Fatalf("%+v", w)
 	}
 
@@ -30,9 +30,9 @@ func TestReport(t *testing.T) {
 }
 
 func TestDoubt(t *testing.T) {
-	slot := fsm.Slot{Seats: map[string]fsm.Seat{
-		"keeps":   {Wrapping: fsm.Wrapping{NotSent: "Ed25519"}},
-		"refuses": {Wrapping: fsm.Wrapping{NotReceived: "Ed25519"}},
+	slot := model.Slot{Seats: map[string]model.Seat{
+		"keeps":   {Wrapping: model.Wrapping{NotSent: "Ed25519"}},
+		"refuses": {Wrapping: model.Wrapping{NotReceived: "Ed25519"}},
 	}}
 
 	for _, c := range []struct {

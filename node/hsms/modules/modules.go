@@ -6,7 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots"
@@ -71,11 +72,11 @@ type Health struct {
 
 // Reload restarts a module once no call is running in it, which reveals the tokens that other programs have created (PKCS#11 fixes
 // the list of slots at C_Initialize). Open slots are reopened.
-func (m *Modules) Reload(ctx context.Context, caller fsm.Caller, module string) error {
+func (m *Modules) Reload(ctx context.Context, caller callers.Caller, module string) error {
 	mod, err := m.around.Module(module)
 	if err != nil {
-		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: err.Error()})
+		return acts.Refusing(&model.Error{Code: model.NotFound, Message: err.Error()})
 	}
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.reload", Object: "module/" + module, Detail: "node " + m.h.Name()}
+	act := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.reload", Object: "module/" + module, Detail: "node " + m.h.Name()}
 	return m.h.Acts.DoLocally(ctx, act, func() error { return mod.Restart(ctx) })
 }

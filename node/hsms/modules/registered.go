@@ -13,7 +13,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -207,7 +208,7 @@ func (m *Modules) slotsOf(module string) []string {
 }
 
 // Register loads a library that root has installed, and keeps it as a module if it works.
-func (m *Modules) Register(ctx context.Context, caller fsm.Caller, q NewEntry) (Entry, error) {
+func (m *Modules) Register(ctx context.Context, caller callers.Caller, q NewEntry) (Entry, error) {
 	m.registering.Lock()
 	defer m.registering.Unlock()
 	q.Nickname = strings.TrimSpace(q.Nickname)
@@ -234,7 +235,7 @@ func (m *Modules) Register(ctx context.Context, caller fsm.Caller, q NewEntry) (
 		return Entry{}, err
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.register", Object: "module/" + r.Name,
+	act := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.register", Object: "module/" + r.Name,
 		Detail: "node " + m.h.Name() + ", library " + lib.Path}
 	err = m.h.Acts.Do(ctx, act, func() error {
 		if err := m.tryModule(ctx, r); err != nil {
@@ -306,13 +307,13 @@ func (m *Modules) checkRegistration(r registration) error {
 	if err := checkNickname(r.Nickname); err != nil {
 		return err
 	}
-	if err := fsm.CheckNodeName(r.Name); err != nil {
+	if err := model.CheckNodeName(r.Name); err != nil {
 		return acts.Refuse("the name of the module: %w", err)
 	}
 
 	entries := m.Entries()
 	if slices.ContainsFunc(entries, func(e Entry) bool { return e.Name == r.Name }) {
-		return acts.Refusing(&fsm.Error{Code: fsm.Conflict, Message: fmt.Sprintf("there is a module %q on node %s: choose another name", r.Name, m.h.Name())})
+		return acts.Refusing(&model.Error{Code: model.Conflict, Message: fmt.Sprintf("there is a module %q on node %s: choose another name", r.Name, m.h.Name())})
 	}
 	if len(entries)-len(m.around.Configured) >= maxRegistered {
 		return acts.Refuse("%d modules are registered on node %s, which is the most: remove one first", maxRegistered, m.h.Name())
@@ -349,7 +350,7 @@ func (m *Modules) entry(name string) (Entry, error) {
 	if i := slices.IndexFunc(list, func(e Entry) bool { return e.Name == name }); i >= 0 {
 		return list[i], nil
 	}
-	return Entry{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no PKCS#11 module %q on node %s", name, m.h.Name())})
+	return Entry{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no PKCS#11 module %q on node %s", name, m.h.Name())})
 }
 
 // registered returns the record of a registered module. It refuses one from the configuration.
@@ -376,7 +377,7 @@ type Changes struct {
 var ErrDisabled = errors.New("an administrator has disabled it")
 
 // Change gives a registered module another nickname or budget of calls, disables it, or enables it again.
-func (m *Modules) Change(ctx context.Context, caller fsm.Caller, name string, q Changes) (Entry, error) {
+func (m *Modules) Change(ctx context.Context, caller callers.Caller, name string, q Changes) (Entry, error) {
 	m.registering.Lock()
 	defer m.registering.Unlock()
 	r, err := m.registered(name)
@@ -407,7 +408,7 @@ func (m *Modules) Change(ctx context.Context, caller fsm.Caller, name string, q 
 		detail = append(detail, describeCallBudget(r.CallBudget))
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.change", Object: "module/" + name, Detail: strings.Join(detail, ", ")}
+	act := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.change", Object: "module/" + name, Detail: strings.Join(detail, ", ")}
 	err = m.h.Acts.Do(ctx, act, func() error {
 		if !r.Disabled && !m.around.Registry.Runs(name) {
 			if err := m.tryModule(ctx, r); err != nil {
@@ -452,14 +453,14 @@ func (m *Modules) markSlotsDown(module string, why error) {
 }
 
 // Remove forgets a registered module that no slot uses.
-func (m *Modules) Remove(ctx context.Context, caller fsm.Caller, name string) error {
+func (m *Modules) Remove(ctx context.Context, caller callers.Caller, name string) error {
 	m.registering.Lock()
 	defer m.registering.Unlock()
 	if _, err := m.registered(name); err != nil {
 		return err
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "module.remove", Object: "module/" + name, Detail: "node " + m.h.Name()}
+	act := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.remove", Object: "module/" + name, Detail: "node " + m.h.Name()}
 	return m.h.Acts.Do(ctx, act, func() error {
 		if used := m.slotsOf(name); len(used) > 0 {
 			return acts.Refuse("slots on node %s use module %s: %s. Remove them from this node first, or disable the module", m.h.Name(), name, strings.Join(used, ", "))

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/progress"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -232,7 +234,7 @@ func (m *Modules) KeyLimits() []KeyLimit {
 func (m *Modules) Unfinished() map[string]string {
 	causes := map[string]string{}
 	for _, s := range m.around.Slots.Here() {
-		if t, _ := m.testOf(s.Module, s.Serial); t.Failure != "" && s.State == fsm.Active {
+		if t, _ := m.testOf(s.Module, s.Serial); t.Failure != "" && s.State == model.Active {
 			causes[s.Label] = t.Failure
 		}
 	}
@@ -335,12 +337,12 @@ func (m *Modules) Tested(label string) []hsm.Ability {
 
 // TestSlot tests the token of a slot now, for example after a policy of the HSM has changed. It restarts the module first: some
 // notice a new policy only then, and keys that the old one blocked are tried again.
-func (m *Modules) TestSlot(ctx context.Context, caller fsm.Caller, label string) (SlotTest, error) {
+func (m *Modules) TestSlot(ctx context.Context, caller callers.Caller, label string) (SlotTest, error) {
 	here, err := m.around.Slots.One(label)
 	if err != nil {
 		return SlotTest{}, err
 	}
-	if here.State != fsm.Active {
+	if here.State != model.Active {
 		return SlotTest{}, acts.Refuse("slot %q is closed, and only an active token can be tested: activate the slot first", label)
 	}
 
@@ -349,7 +351,7 @@ func (m *Modules) TestSlot(ctx context.Context, caller fsm.Caller, label string)
 		return SlotTest{}, err
 	}
 
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageSlots, Name: "slot.test", Object: "slot/" + label, Detail: "node " + m.h.Name()}
+	act := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "slot.test", Object: "slot/" + label, Detail: "node " + m.h.Name()}
 	err = m.h.Jobs.Run(ctx, "test", act.Object, caller.Actor, func(ctx context.Context) error {
 		return m.h.Acts.DoLocally(ctx, act, func() error {
 			if err := m.awaitEarlierTest(ctx, act.Object); err != nil {
@@ -364,7 +366,7 @@ func (m *Modules) TestSlot(ctx context.Context, caller fsm.Caller, label string)
 
 	if k := m.h.State().Slots[label].WrappingKey(); k.ID != "" { // the result comes from the seat, which must not be from before the test
 		_, err := mod.Token(here.Serial).TestWrappingKey(ctx, coverage.TestKey(k))
-		acts.AwaitState(ctx, m.h.Cluster, 30*time.Second, func(s *fsm.State) bool { return s.Slots[label].HasWrappingKey(m.h.Name()) == (err == nil) })
+		acts.AwaitState(ctx, m.h.Cluster, 30*time.Second, func(s *state.State) bool { return s.Slots[label].HasWrappingKey(m.h.Name()) == (err == nil) })
 	}
 	return m.SlotTest(label)
 }

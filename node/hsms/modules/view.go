@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -33,7 +33,7 @@ type TokenView struct {
 	Slot    string `json:"slot,omitempty"`
 	Problem string `json:"problem,omitempty"`
 
-	Same fsm.List[string] `json:"same_token,omitzero"` // other nodes that see it, too
+	Same model.List[string] `json:"same_token,omitzero"` // other nodes that see it, too
 }
 
 // Conceal is for access.Filter. It removes the tokens of hidden slots, and those that have left one and still have its label.
@@ -125,7 +125,7 @@ func (m *Modules) tokenView(module string, t hsm.TokenInfo, here []slots.View) T
 		v.Use = UseSlot
 		v.Slot = here[i].Label
 		v.Same = here[i].Same
-		if here[i].State != fsm.Active {
+		if here[i].State != model.Active {
 			v.Problem = here[i].Reason
 		}
 	case !t.Initialized:

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -15,7 +15,7 @@ import (
 )
 
 // Wrapping returns the schemes with which a token wraps and unwraps keys, from its self-test. They are reported with its seat.
-func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w fsm.Wrapping) {
+func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w model.Wrapping) {
 	tested, err := m.testOf(module, serial)
 	soft, needed := m.softOAEP(module, serial)
 	switch {
@@ -87,7 +87,7 @@ func (m *Modules) Equip(ctx context.Context) {
 				m.around.Slots.Reattest(here.Module)
 			}
 			// Create the key only on an open token that lacks it and needs it, and not right after a failure.
-			if time.Now().Before(next[here.Label]) || here.State != fsm.Active ||
+			if time.Now().Before(next[here.Label]) || here.State != model.Active ||
 				slot.Seats[m.h.Name()].ReceiverRSA != "" || !coverage.NeedsRSA(slot, m.h.Name()) {
 				continue
 			}

@@ -8,7 +8,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -31,13 +34,13 @@ func New(h *acts.Host, slots Slots) *Exports { return &Exports{h: h, slots: slot
 
 // An Overview lists what may leave the cluster, and what has left it.
 type Overview struct {
-	Open     []fsm.Export   `json:"open"`
-	Exported []fsm.Exported `json:"exported"` // oldest first
+	Open     []model.Export   `json:"open"`
+	Exported []model.Exported `json:"exported"` // oldest first
 }
 
 // List returns the exports in the view of an actor.
-func (x *Exports) List(view *fsm.State) Overview {
-	return Overview{Open: fsm.OpenExports(view, x.h.Now()), Exported: fsm.ExportedKeys(view, "")}
+func (x *Exports) List(view *state.State) Overview {
+	return Overview{Open: state.OpenExports(view, x.h.Now()), Exported: state.ExportedKeys(view, "")}
 }
 
 // An Opening is the request to open an export.
@@ -51,44 +54,44 @@ type Opening struct {
 }
 
 // Open opens an export, or asks for its approval.
-func (x *Exports) Open(ctx context.Context, caller fsm.Caller, o Opening) (fsm.Export, error) {
+func (x *Exports) Open(ctx context.Context, caller callers.Caller, o Opening) (model.Export, error) {
 	recipient, err := ReadRecipient(o.PublicKey)
 	if err != nil {
-		return fsm.Export{}, fsm.About("public_key", fsm.Errorf(fsm.Invalid, "%v", err))
+		return model.Export{}, model.About("public_key", model.Errorf(model.Invalid, "%v", err))
 	}
 
-	cmd := &fsm.OpenExport{Slot: o.Slot, Recipient: o.Recipient, Public: recipient.DER, Seconds: o.Seconds, Reason: o.Reason}
+	cmd := &commands.OpenExport{Slot: o.Slot, Recipient: o.Recipient, Public: recipient.DER, Seconds: o.Seconds, Reason: o.Reason}
 	for _, name := range o.Keys {
 		fp, err := x.findKey(ctx, caller.Actor, o.Slot, name)
 		if err == nil {
 			err = Check(x.h.State(), o.Slot, fp)
 		}
 		if err != nil {
-			return fsm.Export{}, fsm.About("keys", err)
+			return model.Export{}, model.About("keys", err)
 		}
 		cmd.Keys = append(cmd.Keys, fp)
 	}
 	cmd.Keys = slices.Compact(slices.Sorted(slices.Values(cmd.Keys)))
 
 	if err := x.h.Apply(ctx, cmd, caller); err != nil {
-		return fsm.Export{}, err
+		return model.Export{}, err
 	}
 	for _, e := range x.h.State().Exports {
 		if e.Slot == o.Slot && e.Fingerprint == recipient.Fingerprint {
 			return e, nil
 		}
 	}
-	return fsm.Export{}, fsm.Errorf(fsm.Changed, "the export was opened, but has already ended: open it again")
+	return model.Export{}, model.Errorf(model.Changed, "the export was opened, but has already ended: open it again")
 }
 
 // Close closes the exports of a slot for a recipient, or for all if its name is empty.
-func (x *Exports) Close(ctx context.Context, caller fsm.Caller, slot, recipient string) error {
-	return x.h.Apply(ctx, &fsm.CloseExport{Slot: slot, Recipient: recipient}, caller)
+func (x *Exports) Close(ctx context.Context, caller callers.Caller, slot, recipient string) error {
+	return x.h.Apply(ctx, &commands.CloseExport{Slot: slot, Recipient: recipient}, caller)
 }
 
 // Check returns why a key of a slot cannot be exported, or nil. Beyond the cluster's rules, some token must be able to wrap it.
-func Check(s *fsm.State, slot, fp string) error {
-	if err := fsm.CheckExportable(s, slot, fp); err != nil {
+func Check(s *state.State, slot, fp string) error {
+	if err := state.CheckExportable(s, slot, fp); err != nil {
 		return acts.Refusing(err)
 	}
 
@@ -107,10 +110,10 @@ func Check(s *fsm.State, slot, fp string) error {
 }
 
 // findKey returns the fingerprint of a key. The cluster does not list Keyferry's own keys, so the token is asked before one is called unknown.
-func (x *Exports) findKey(ctx context.Context, actor fsm.Actor, slot, name string) (string, error) {
+func (x *Exports) findKey(ctx context.Context, actor model.Actor, slot, name string) (string, error) {
 	view := x.h.StateFor(actor)
 	fp, err := coverage.FindKey(view, slot, name)
-	if _, visible := view.Slots[slot]; visible && errors.Is(err, fsm.NotFound) && x.isOwn(ctx, slot, name) {
+	if _, visible := view.Slots[slot]; visible && errors.Is(err, model.NotFound) && x.isOwn(ctx, slot, name) {
 		return "", acts.Refuse("the key %q cannot be exported: it is Keyferry's own, and protects other keys", name)
 	}
 	return fp, err

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Each form of one key has the fingerprint that approvers see, and each other file is refused with its cause.
@@ -39,7 +39,7 @@ func TestReadRecipient(t *testing.T) {
 		"Azure":   fmt.Sprintf(`{"key": {"kty": "RSA-HSM", "d": null, "n": %q, "e": "AQAB"}}`, base64.StdEncoding.EncodeToString(key.N.Bytes())),
 		"OpenBao": fmt.Sprintf(`{"data": {"public_key": %q}}`, inPEM),
 	} {
-		if r, err := ReadRecipient([]byte(file)); err != nil || r.Fingerprint != fsm.RecipientFingerprint(der) {
+		if r, err := ReadRecipient([]byte(file)); err != nil || r.Fingerprint != model.RecipientFingerprint(der) {
 			t.Errorf("%s: fingerprint %q, %v", name, r.Fingerprint, err)
 		}
 	}

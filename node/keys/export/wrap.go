@@ -10,7 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -50,16 +53,16 @@ func SuitsAzure(name string) bool {
 }
 
 // OpenFor returns the exports of a slot's key that are open at a time.
-func OpenFor(s *fsm.State, slot, fp string, now time.Time) []fsm.Export {
-	return slices.DeleteFunc(fsm.OpenExports(s, now), func(e fsm.Export) bool { return e.Slot != slot || !slices.Contains(e.Keys, fp) })
+func OpenFor(s *state.State, slot, fp string, now time.Time) []model.Export {
+	return slices.DeleteFunc(state.OpenExports(s, now), func(e model.Export) bool { return e.Slot != slot || !slices.Contains(e.Keys, fp) })
 }
 
 // Export wraps a key of this node's token for the recipient of an open export. Whatever can be foreseen is refused before the act begins,
 // because the recipient stays on record from then on.
-func (x *Exports) Export(ctx context.Context, caller fsm.Caller, r Request) (Wrapped, error) {
+func (x *Exports) Export(ctx context.Context, caller callers.Caller, r Request) (Wrapped, error) {
 	hash, err := keywrap.ParseHash(cmp.Or(r.Hash, keywrap.HashName(crypto.SHA256)))
 	if err != nil {
-		return Wrapped{}, fsm.About("hash", fsm.Errorf(fsm.Invalid, "%v", err))
+		return Wrapped{}, model.About("hash", model.Errorf(model.Invalid, "%v", err))
 	}
 	fp, err := x.findKey(ctx, caller.Actor, r.Slot, r.Key)
 	if err != nil {
@@ -83,7 +86,7 @@ func (x *Exports) Export(ctx context.Context, caller fsm.Caller, r Request) (Wra
 		return Wrapped{}, err
 	}
 
-	w.Fingerprint = fsm.RecipientFingerprint(e.Public)
+	w.Fingerprint = model.RecipientFingerprint(e.Public)
 	w.Type = key.Kind()
 	w.Public = key.Public
 	err = x.h.Acts.DoAs(ctx, caller, x.begin(caller, w), func() error {
@@ -102,9 +105,9 @@ func (x *Exports) Export(ctx context.Context, caller fsm.Caller, r Request) (Wra
 }
 
 // begin returns the first record of the act that produces w.
-func (x *Exports) begin(caller fsm.Caller, w Wrapped) *fsm.BeginAct {
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "key.export", Object: "slot/" + w.Slot,
-		Key: fsm.ActKey{Fingerprint: w.Key, Label: w.Label}, Kinds: []string{x.h.State().KeyKind(w.Slot, w.Key)},
+func (x *Exports) begin(caller callers.Caller, w Wrapped) *commands.BeginAct {
+	act := acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: "key.export", Object: "slot/" + w.Slot,
+		Key: model.ActKey{Fingerprint: w.Key, Label: w.Label}, Kinds: []string{x.h.State().KeyKind(w.Slot, w.Key)},
 		Detail: fmt.Sprintf("to the recipient %q (SHA-256 %s), with %s: key %q (fingerprint %s) on node/%s",
 			w.Recipient, w.Fingerprint, w.Hash, acts.Clipped(w.Label), acts.Short(w.Key), x.h.Name())}
 	begin := act.Begin("")
@@ -114,10 +117,10 @@ func (x *Exports) begin(caller fsm.Caller, w Wrapped) *fsm.BeginAct {
 
 // choose returns the export that a request means, or the zero value if none of the key is open.
 // The cluster decides again when the act begins, by the leader's clock.
-func (x *Exports) choose(r Request, fp string) (fsm.Export, error) {
+func (x *Exports) choose(r Request, fp string) (model.Export, error) {
 	s := x.h.State()
 	if err := Check(s, r.Slot, fp); err != nil {
-		return fsm.Export{}, err
+		return model.Export{}, err
 	}
 
 	open := OpenFor(s, r.Slot, fp, x.h.Now())
@@ -130,9 +133,9 @@ func (x *Exports) choose(r Request, fp string) (fsm.Export, error) {
 	}
 
 	if len(open) == 0 {
-		return fsm.Export{}, nil
+		return model.Export{}, nil
 	}
-	return fsm.Export{}, fsm.About("recipient", acts.Refuse("name the recipient for which an export of the key is open: %s", strings.Join(names, " or ")))
+	return model.Export{}, model.About("recipient", acts.Refuse("name the recipient for which an export of the key is open: %s", strings.Join(names, " or ")))
 }
 
 // onToken returns this node's copy of a key, as the token describes it now.
@@ -187,6 +190,6 @@ func (x *Exports) checkHash(ctx context.Context, token *hsm.Token, hash crypto.H
 	if err != nil || slices.Contains(names, keywrap.HashName(hash)) {
 		return err
 	}
-	return fsm.About("hash", acts.Refuse("the HSM of %s has no RSA-OAEP with %s: choose the hash %s, here and in the other system",
+	return model.About("hash", acts.Refuse("the HSM of %s has no RSA-OAEP with %s: choose the hash %s, here and in the other system",
 		x.h.Name(), keywrap.HashName(hash), strings.Join(names, " or ")))
 }

@@ -11,7 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -29,7 +31,7 @@ type gaps struct {
 }
 
 // note records a new listing. before and now are the keys of the previous listing and of this one.
-func (g *gaps) note(objects hsm.Objects, before, now map[string]fsm.Held) {
+func (g *gaps) note(objects hsm.Objects, before, now map[string]model.Held) {
 	worker := objects.Generation >> 32
 	if worker != g.worker {
 		*g = gaps{worker: worker}
@@ -51,7 +53,7 @@ func (g *gaps) note(objects hsm.Objects, before, now map[string]fsm.Held) {
 }
 
 // addHandled notes that the worker has listed these keys and their certificates, and so knows their handles.
-func (g *gaps) addHandled(keys map[string]fsm.Held) {
+func (g *gaps) addHandled(keys map[string]model.Held) {
 	for fp, h := range keys {
 		g.handled[fp] = true
 		for _, digest := range h.Certs.List() {
@@ -67,13 +69,13 @@ func (g *gaps) proves(fingerprintOrDigest string) bool {
 }
 
 // mayHideCertificates reports whether a key may still have certificates that it had, and that the listing lacks.
-func (g *gaps) mayHideCertificates(was, now fsm.Held) bool {
+func (g *gaps) mayHideCertificates(was, now model.Held) bool {
 	return g.incomplete && slices.ContainsFunc(lostCertificates(was, now), func(digest string) bool { return !g.proves(digest) })
 }
 
 // withoutRemovals drops the removals from a report of data objects or keyless certificates, if the listing is incomplete. It returns
 // nil if nothing is left to report.
-func (g *gaps) withoutRemovals(r *fsm.ReportData, known fsm.Objects) *fsm.ReportData {
+func (g *gaps) withoutRemovals(r *commands.ReportData, known model.Objects) *commands.ReportData {
 	if r == nil || !g.incomplete {
 		return r
 	}
@@ -85,7 +87,7 @@ func (g *gaps) withoutRemovals(r *fsm.ReportData, known fsm.Objects) *fsm.Report
 }
 
 // lostCertificates returns the digests of the certificates that a key had in was, and lacks in now.
-func lostCertificates(was, now fsm.Held) []string {
+func lostCertificates(was, now model.Held) []string {
 	if was.Certs == now.Certs {
 		return nil
 	}
@@ -112,7 +114,7 @@ func (k *Keys) proveAbsence(ctx context.Context, label string, s *slotScan, toke
 // finds. An incomplete listing may lack any part of a key, so all keys are searched for once. The caller holds s.scanMu.
 func (k *Keys) seekMissing(ctx context.Context, label string, s *slotScan, token *hsm.Token) error {
 	all := s.gaps.incomplete && !s.gaps.soughtAll
-	var missing []fsm.Held
+	var missing []model.Held
 	_, known := k.unsettled(k.h.State(), label, s)
 	for fp, was := range known {
 		now, listed := s.held[fp]
@@ -146,7 +148,7 @@ func (k *Keys) Seek(ctx context.Context, label string, prints []string) error {
 
 	state := k.h.State()
 	mine := state.Keys[label][k.h.Name()]
-	var keys []fsm.Held
+	var keys []model.Held
 	for _, fp := range prints {
 		order, _ := state.Destruction(label, fp)
 		keys = append(keys, mine.List().Get(fp), mine.Gone[fp].Key, order.Key)
@@ -156,7 +158,7 @@ func (k *Keys) Seek(ctx context.Context, label string, prints []string) error {
 }
 
 // namesOfHeld returns the IDs and labels of keys. A search for a name that the cluster has shortened or escaped finds nothing.
-func namesOfHeld(keys []fsm.Held) hsm.Names {
+func namesOfHeld(keys []model.Held) hsm.Names {
 	var names hsm.Names
 	for _, h := range keys {
 		id, err := hex.DecodeString(h.ID)
@@ -172,7 +174,7 @@ func namesOfHeld(keys []fsm.Held) hsm.Names {
 
 // report adds to the reports of a scan whether the listing is incomplete, and adds a report if only that has changed. It returns when
 // to report again.
-func (g *gaps) report(state *fsm.State, slot, node string, reports []*fsm.ReportKeys, now time.Time) (_ []*fsm.ReportKeys, again time.Time) {
+func (g *gaps) report(state *state.State, slot, node string, reports []*commands.ReportKeys, now time.Time) (_ []*commands.ReportKeys, again time.Time) {
 	known := state.Keys[slot][node]
 	incomplete := g.incomplete
 	if due := g.since.Add(incompleteAfter); incomplete && !known.Incomplete && now.Before(due) {
@@ -181,7 +183,7 @@ func (g *gaps) report(state *fsm.State, slot, node string, reports []*fsm.Report
 	}
 
 	if len(reports) == 0 && incomplete != known.Incomplete {
-		reports = append(reports, &fsm.ReportKeys{Slot: slot, Complete: true, Loose: known.Loose})
+		reports = append(reports, &commands.ReportKeys{Slot: slot, Complete: true, Loose: known.Loose})
 	}
 	for _, r := range reports {
 		r.ListingIncomplete = incomplete

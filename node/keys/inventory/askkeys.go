@@ -12,7 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -193,7 +196,7 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 	defer k.waiters.Add(-1)
 
 	// A program may have created the keys a moment ago. If the slot is open here, scan its token now instead of waiting for the next round.
-	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == fsm.Active {
+	if k.h.State().Slots[w.Slot].Seats[k.h.Name()].State == model.Active {
 		if err := k.lookAfter(ctx, w.Slot, func(t *hsm.Token) (hsm.Objects, error) { return t.Named(ctx, namesOf(keys)) }); err != nil {
 			k.h.Log.Warn("the keys of a slot cannot be listed", "slot", w.Slot, "error", err)
 		}
@@ -228,8 +231,8 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 // rest waits between two checks of AllReady, until pause fires or ctx ends. r is the result of the last check, which used the state before. If
 // a key had too few copies then, rest also returns as soon as all keys have enough: in a slot with many keys, the pause is longer than a copy
 // takes.
-func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *fsm.State, r coverage.Readinesses) {
-	lacking := func(s *fsm.State) bool {
+func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *state.State, r coverage.Readinesses) {
+	lacking := func(s *state.State) bool {
 		return slices.ContainsFunc(r.Keys, func(key coverage.Readiness) bool {
 			copies := 0
 			for _, inv := range s.Keys[r.Slot] {
@@ -257,28 +260,28 @@ func (k *Keys) rest(ctx context.Context, pause <-chan time.Time, before *fsm.Sta
 }
 
 // Accept records that a key which cannot be copied stays where it is on purpose.
-func (k *Keys) Accept(ctx context.Context, caller fsm.Caller, slot, fingerprint, reason string) error {
+func (k *Keys) Accept(ctx context.Context, caller callers.Caller, slot, fingerprint, reason string) error {
 	h, err := coverage.HeldIn(k.h.State(), slot, fingerprint)
 	if err != nil {
 		return err
 	}
 	s := k.h.State()
 	backup := catalog.OfKey(s, slot, fingerprint).BackupState()
-	accept := &fsm.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
-		NoBackup: backup == fsm.BackupNone, Backup: backup}
+	accept := &commands.AcceptKey{Slot: slot, Key: fingerprint, Label: h.Label, Reason: strings.TrimSpace(reason),
+		NoBackup: backup == model.BackupNone, Backup: backup}
 	return k.h.Apply(ctx, accept, caller)
 }
 
-// SetPurpose changes what a key is for. kind is one of fsm.KeyKinds.
-func (k *Keys) SetPurpose(ctx context.Context, caller fsm.Caller, slot, fingerprint, kind string) error {
+// SetPurpose changes what a key is for. kind is one of model.KeyKinds.
+func (k *Keys) SetPurpose(ctx context.Context, caller callers.Caller, slot, fingerprint, kind string) error {
 	h, err := coverage.HeldIn(k.h.State(), slot, fingerprint)
 	if err == nil {
-		_, err = k.h.Cluster.Apply(ctx, &fsm.SetPurpose{Slot: slot, Key: fingerprint, Label: h.Label, Use: kind}, caller)
+		_, err = k.h.Cluster.Apply(ctx, &commands.SetPurpose{Slot: slot, Key: fingerprint, Label: h.Label, Use: kind}, caller)
 	}
 	return err
 }
 
 // ReportAgain reverts an Accept.
-func (k *Keys) ReportAgain(ctx context.Context, caller fsm.Caller, slot, fingerprint string) error {
-	return k.h.Apply(ctx, &fsm.ReportKeyAgain{Slot: slot, Key: fingerprint}, caller)
+func (k *Keys) ReportAgain(ctx context.Context, caller callers.Caller, slot, fingerprint string) error {
+	return k.h.Apply(ctx, &commands.ReportKeyAgain{Slot: slot, Key: fingerprint}, caller)
 }

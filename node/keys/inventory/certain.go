@@ -10,7 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -20,7 +21,7 @@ import (
 
 // checkDestroyable refuses an order to destroy a key that no node has identified. An order is permanent, and would also destroy
 // each later key with the same names.
-func checkDestroyable(s *fsm.State, slot, fp string) error {
+func checkDestroyable(s *state.State, slot, fp string) error {
 	var doubt error
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
 		h, has := s.Keys[slot][node].List().Lookup(fp)
@@ -37,7 +38,7 @@ func checkDestroyable(s *fsm.State, slot, fp string) error {
 
 // checkUnprotected refuses an order to destroy a key with CKA_DESTROYABLE=false. A person may still give the order if some copies lack
 // that protection, since the key may have leaked.
-func checkUnprotected(s *fsm.State, actor fsm.Actor, slot, fp string) error {
+func checkUnprotected(s *state.State, actor model.Actor, slot, fp string) error {
 	var protected []string
 	others := false
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
@@ -48,16 +49,16 @@ func checkUnprotected(s *fsm.State, actor fsm.Actor, slot, fp string) error {
 		}
 	}
 
-	if len(protected) == 0 || (others && actor.Kind != fsm.ByClient) {
+	if len(protected) == 0 || (others && actor.Kind != model.ByClient) {
 		return nil
 	}
-	return acts.Refusing(&fsm.Error{Code: fsm.Conflict, Message: fmt.Sprintf("nothing is destroyed, because the key has CKA_DESTROYABLE=false on %s: "+
+	return acts.Refusing(&model.Error{Code: model.Conflict, Message: fmt.Sprintf("nothing is destroyed, because the key has CKA_DESTROYABLE=false on %s: "+
 		"delete it with the tools of the HSM, or revoke its certificates and replace it", coverage.ListOf(protected))})
 }
 
 // checkChangeable refuses to change a key whose identity is in doubt. A key that is known only by its ID and label may be changed,
 // because these identify it on its own token.
-func checkChangeable(h fsm.Held, node string) error {
+func checkChangeable(h model.Held, node string) error {
 	if d, _ := coverage.DoubtOf(h); d.Code != 0 && d.Code != hsm.DoubtNames {
 		return acts.Refuse("nothing was changed, because %s is not certain which key this is: %s", node, d)
 	}
@@ -95,7 +96,7 @@ func DestroyCertain(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hs
 
 // Lingers returns why a key that is to be destroyed here may still be on the token, although it was not found or was
 // just destroyed. It returns "" if the key is certainly gone.
-func Lingers(s *fsm.State, slot, me, fp string, objects hsm.Objects) string {
+func Lingers(s *state.State, slot, me, fp string, objects hsm.Objects) string {
 	order, _ := s.Destruction(slot, fp)
 	if why := MayBe(s.Keys[slot][me].List().Map(), fp, order.Key, order.Time, objects); why != "" {
 		return why
@@ -108,7 +109,7 @@ func Lingers(s *fsm.State, slot, me, fp string, objects hsm.Objects) string {
 
 // MayBe returns why a token may still have the key with the fingerprint fp, or "" if the key is certainly gone. was is the last record
 // of that key, which was on the token at the time until. known are the keys that the node has reported.
-func MayBe(known map[string]fsm.Held, fp string, was fsm.Held, until time.Time, objects hsm.Objects) string {
+func MayBe(known map[string]model.Held, fp string, was model.Held, until time.Time, objects hsm.Objects) string {
 	for _, k := range objects.Keys {
 		now := keyforms.Fingerprint(k)
 		before, listed := known[now]

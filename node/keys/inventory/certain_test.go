@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -37,10 +38,10 @@ func TestLingers(t *testing.T) {
 		"an object cannot be read": {keyforms.Fingerprint(key), hsm.Objects{Loose: 2, Unread: 1}, time.Time{}, "fails to read 1 object"},
 		"an object is half made":   {keyforms.Fingerprint(key), hsm.Objects{Loose: 1}, time.Time{}, ""},
 	} {
-		d := fsm.Destruction{Slot: "ca", Time: ordered, Key: fsm.Held{Fingerprint: c.fp, Class: fsm.PrivateKey, Type: "EC P-256"}}
-		s := &fsm.State{Destroyed: map[string]fsm.Destruction{d.Name(): d}, Keys: map[string]map[string]fsm.Inventory{}}
+		d := model.Destruction{Slot: "ca", Time: ordered, Key: model.Held{Fingerprint: c.fp, Class: model.PrivateKey, Type: "EC P-256"}}
+		s := &state.State{Destroyed: map[string]model.Destruction{d.Name(): d}, Keys: map[string]map[string]model.Inventory{}}
 		if !c.since.IsZero() {
-			s.Keys["ca"] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{keyforms.Fingerprint(inDoubt): {Since: c.since}})}
+			s.Keys["ca"] = map[string]model.Inventory{"node1": model.Inventory{}.WithKeys(map[string]model.Held{keyforms.Fingerprint(inDoubt): {Since: c.since}})}
 		}
 		if got := Lingers(s, "ca", "node1", c.fp, c.objects); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.says)

@@ -9,7 +9,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -35,7 +35,7 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 	}
 
 	listedAs := keyforms.Fingerprint
-	if act.Caller.Kind != fsm.ByNode { // the cluster may still list an ML-DSA key under its names; orders never use those
+	if act.Caller.Kind != model.ByNode { // the cluster may still list an ML-DSA key under its names; orders never use those
 		former := keyforms.Formerly(objects)
 		listedAs = func(k hsm.Key) string {
 			fp := keyforms.Fingerprint(k)
@@ -59,10 +59,10 @@ func (k *Keys) Change(ctx context.Context, label string, act acts.Act, prints []
 	}
 
 	var unchanged error // the errors of single keys; they go into the audit log and the results, and are not returned
-	act.Scope = fsm.NewScope(nil, prints...)
+	act.Scope = model.NewScope(nil, prints...)
 	begin := act.Begin("")
-	if act.Caller.Kind != fsm.ByNode {
-		begin.Keys = fsm.ListOf(acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)...)
+	if act.Caller.Kind != model.ByNode {
+		begin.Keys = model.ListOf(acts.KeysOf(k.h.State().Keys[label][k.h.Name()], prints)...)
 	}
 
 	err = k.h.Acts.DoAs(ctx, act.Caller, begin, func() error {

@@ -6,11 +6,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // unsettled returns the keys that may differ between a scan and the cluster's list, as each of the two has them. The caller holds s.scanMu.
-func (k *Keys) unsettled(state *fsm.State, label string, s *slotScan) (found, listed map[string]fsm.Held) {
+func (k *Keys) unsettled(state *state.State, label string, s *slotScan) (found, listed map[string]model.Held) {
 	// In these cases, the report of any key may depend on other nodes or on earlier listings.
 	if !s.agreed || s.gaps.incomplete {
 		s.comparison.Reset()
@@ -19,7 +21,7 @@ func (k *Keys) unsettled(state *fsm.State, label string, s *slotScan) (found, li
 }
 
 // settle notes the result of comparing the unsettled keys. An incomplete listing settles none, because it leaves out doubtful ones.
-func (s *slotScan) settle(found, listed map[string]fsm.Held, reports []*fsm.ReportKeys) {
+func (s *slotScan) settle(found, listed map[string]model.Held, reports []*commands.ReportKeys) {
 	if !s.gaps.incomplete {
 		s.comparison.Settle(found, listed, reports)
 	}

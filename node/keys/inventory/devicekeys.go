@@ -4,7 +4,7 @@
 package inventory
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
@@ -21,7 +21,7 @@ func deviceKeysIn(o hsm.Objects) deviceKeys {
 }
 
 // mark notes in each report which of its removed keys are device keys.
-func (d deviceKeys) mark(reports []*fsm.ReportKeys) {
+func (d deviceKeys) mark(reports []*commands.ReportKeys) {
 	for _, r := range reports {
 		for _, fp := range r.Remove {
 			if d[fp] {

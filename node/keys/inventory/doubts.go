@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -87,7 +87,7 @@ func (d *scanHistory) destroyed(slot, fingerprint string) {
 }
 
 // early returns the new keys that are not reported yet, because their public keys may still come, and when to scan again.
-func (d *scanHistory) early(slot string, held, known map[string]fsm.Held, now time.Time) (early map[string]bool, again time.Time) {
+func (d *scanHistory) early(slot string, held, known map[string]model.Held, now time.Time) (early map[string]bool, again time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	early = map[string]bool{}
@@ -118,7 +118,7 @@ func (d *scanHistory) early(slot string, held, known map[string]fsm.Held, now ti
 
 // successors returns the new keys that have the ID or label of a missing key which does not count as gone yet. They are not reported
 // yet: if the cluster listed both keys, other nodes would see no conflict, and import the new one beside the old one.
-func (d *scanHistory) successors(slot string, held, known map[string]fsm.Held) map[string]bool {
+func (d *scanHistory) successors(slot string, held, known map[string]model.Held) map[string]bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	ids := map[string]bool{}
@@ -163,7 +163,7 @@ func (d *scanHistory) released(slot string) {
 }
 
 // held returns h with the reason why its token has recently refused to wrap it, if it has.
-func (d *scanHistory) held(slot string, h fsm.Held, now time.Time) fsm.Held {
+func (d *scanHistory) held(slot string, h model.Held, now time.Time) model.Held {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	k := heldKey{slot, h.Fingerprint}

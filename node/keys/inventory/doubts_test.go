@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -39,8 +39,9 @@ func TestGoneOnlyAfterAWhile(t *testing.T) {
 // A private key is told to the cluster once its public key is there, or has not come for a while.
 func TestPublicKeyComesLater(t *testing.T) {
 	d, now := newScanHistory(), time.Now()
-	bare := map[string]fsm.Held{"a": {Obstacle: coverage.ObstaclePublic}, "b": {}, "c": {Obstacle: coverage.ObstacleExtractable}, "told": {Obstacle: coverage.ObstaclePublic}}
-	known := map[string]fsm.Held{"told": {}}
+	bare := map[string]model.Held{"a": {Obstacle: coverage.ObstaclePublic}, "b": {}, "c": {Obstacle: coverage.ObstacleExtractable},
+		"told": {Obstacle: coverage.ObstaclePublic}}
+	known := map[string]model.Held{"told": {}}
 	if early, again := d.early("demo", bare, known, now); len(early) != 1 || !early["a"] || !again.Equal(now.Add(bareFor)) {
 		t.Fatalf("%v are not told, look again at %v", early, again)
 	}
@@ -56,7 +57,7 @@ func TestPublicKeyComesLater(t *testing.T) {
 // What a token does not give out is said for a while, and then tried again.
 func TestObstructedForAWhile(t *testing.T) {
 	d, now := newScanHistory(), time.Now()
-	h := fsm.Held{Fingerprint: "a"}
+	h := model.Held{Fingerprint: "a"}
 	d.obstruct("demo", "a", &hsm.Error{Code: hsm.Stale}, now) // the module was started anew between a listing and the export
 	if got := d.held("demo", h, now).Obstacle; got != "" {
 		t.Errorf("after a restart of the module the obstacle is %q", got)
@@ -65,7 +66,7 @@ func TestObstructedForAWhile(t *testing.T) {
 	if got := d.held("demo", h, now).Obstacle; coverage.ObstacleCode(got) != coverage.ObstacleWithheld || !strings.Contains(got, "CKR_FUNCTION_FAILED") {
 		t.Errorf("obstacle %q", got)
 	}
-	if got := d.held("other", h, now).Obstacle + d.held("demo", fsm.Held{Fingerprint: "b"}, now).Obstacle; got != "" {
+	if got := d.held("other", h, now).Obstacle + d.held("demo", model.Held{Fingerprint: "b"}, now).Obstacle; got != "" {
 		t.Errorf("another key has the obstacle %q", got)
 	}
 	if got := d.held("demo", h, now.Add(stuckFor+1)).Obstacle; got != "" {
@@ -75,8 +76,8 @@ func TestObstructedForAWhile(t *testing.T) {
 
 func TestSuccessorWaitsForTheRemoval(t *testing.T) {
 	d, now := newScanHistory(), time.Now()
-	known := map[string]fsm.Held{"old": {ID: "01"}}
-	held := map[string]fsm.Held{"new": {ID: "01"}, "other": {ID: "02"}}
+	known := map[string]model.Held{"old": {ID: "01"}}
+	held := map[string]model.Held{"new": {ID: "01"}, "other": {ID: "02"}}
 	for _, at := range []time.Duration{0, goneAfter} {
 		gone, _ := d.removed("demo", []string{"old"}, func(string) bool { return false }, now.Add(at))
 		if waits := d.successors("demo", held, known); waits["new"] != (len(gone) == 0) || waits["other"] {

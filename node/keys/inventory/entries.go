@@ -11,8 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -72,7 +73,7 @@ func (k *Keys) forgetChanges(label string, s *slotScan) error {
 }
 
 // versioned returns a key that was seen on the token, with the versions of its parts. The caller holds s.scanMu.
-func (k *Keys) versioned(state *fsm.State, reports *entries.Slot, label string, s *slotScan, h fsm.Held) fsm.Held {
+func (k *Keys) versioned(state *state.State, reports *entries.Slot, label string, s *slotScan, h model.Held) model.Held {
 	me := k.h.Name()
 	fp := h.Fingerprint
 	known, listed := state.Keys[label][me].List().Lookup(fp)
@@ -106,7 +107,7 @@ func (k *Keys) versioned(state *fsm.State, reports *entries.Slot, label string, 
 
 // lastReport returns the latest report on a key by any node that sees the same token as me. Otherwise one of these nodes would mistake
 // the write of another for a program's change.
-func lastReport(state *fsm.State, label, me string, known fsm.Held) fsm.Held {
+func lastReport(state *state.State, label, me string, known model.Held) model.Held {
 	for _, other := range state.Slots[label].SameCertificates()[me] {
 		if h := state.Keys[label][other].List().Get(known.Fingerprint); !h.Entry.IsZero() && h.CertsSince.After(known.CertsSince) {
 			known = h
@@ -121,7 +122,7 @@ func (s *slotScan) stores(digest string) bool {
 }
 
 // following reports whether this node, and no program, has removed the certificates of a key. The caller holds s.scanMu.
-func (s *slotScan) following(h fsm.Held) bool {
+func (s *slotScan) following(h model.Held) bool {
 	c, changing := s.changes[h.Fingerprint]
 	return changing && !c.To.Certified()
 }

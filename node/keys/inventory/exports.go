@@ -6,7 +6,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -16,7 +16,7 @@ import (
 type Listing struct {
 	Token   *hsm.Token
 	Objects hsm.Objects
-	State   *fsm.State
+	State   *state.State
 	Shelf   *keyforms.Shelf // of Objects
 }
 

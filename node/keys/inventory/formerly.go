@@ -7,14 +7,14 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 )
 
 // formerFingerprints maps the fingerprints of keys to their former ones; see keyforms.Formerly.
 type formerFingerprints map[string]string
 
 // markIdentified marks the removed keys in reports that are still there under a new fingerprint.
-func (f formerFingerprints) markIdentified(reports []*fsm.ReportKeys) {
+func (f formerFingerprints) markIdentified(reports []*commands.ReportKeys) {
 	there := slices.Sorted(maps.Values(f))
 	for _, r := range reports {
 		for _, fp := range r.Remove {

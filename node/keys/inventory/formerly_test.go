@@ -6,7 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -44,15 +46,15 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 	former := formerFingerprints(keyforms.Formerly(after))
 
 	h := nodetest.Host(t)
-	apply := func(caller fsm.Caller, c fsm.Command) {
+	apply := func(caller callers.Caller, c commands.Command) {
 		t.Helper()
 		if _, err := h.Cluster.Apply(t.Context(), c, caller); err != nil {
 			t.Fatal(err)
 		}
 	}
 
-	apply(nodetest.Console, &fsm.PutSeat{Slot: "ca", Seat: fsm.Seat{Module: "hsm", Serial: "1", Mode: fsm.Generated, State: fsm.Active, Receiver: "x"}})
-	apply(h.Self(), &fsm.ReportKeys{Slot: "ca", Put: slices.Collect(maps.Values(known)), Complete: true})
+	apply(nodetest.Console, &commands.PutSeat{Slot: "ca", Seat: model.Seat{Module: "hsm", Serial: "1", Mode: model.Generated, State: model.Active, Receiver: "x"}})
+	apply(h.Self(), &commands.ReportKeys{Slot: "ca", Put: slices.Collect(maps.Values(known)), Complete: true})
 	held := keyforms.Held(after)
 	reports, _ := h.State().Report("ca", h.Name(), maps.Values(held), slices.Collect(maps.Keys(known)), 0)
 	former.markIdentified(reports)
@@ -63,7 +65,7 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 	}
 
 	fp := keyforms.Fingerprint(after.Keys[0])
-	apply(h.Self(), &fsm.ReportKeys{Slot: "ca", Remove: []string{fp}, Identified: []string{fp}})
+	apply(h.Self(), &commands.ReportKeys{Slot: "ca", Remove: []string{fp}, Identified: []string{fp}})
 	if _, deleted := h.State().Keys["ca"][h.Name()].Gone[fp]; !deleted {
 		t.Error("a node can hide the removal of an identified key")
 	}

@@ -13,7 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -71,7 +73,7 @@ type slotScan struct {
 	protocol   int // the cluster's protocol when the token was listed
 	generation uint64
 	epoch      uint64 // the epoch of the module's worker process
-	held       map[string]fsm.Held
+	held       map[string]model.Held
 	formerly   formerFingerprints
 	ofDevice   deviceKeys
 	wipe       wipeWatch
@@ -82,7 +84,7 @@ type slotScan struct {
 	unproved   map[string]bool // if under is set: the keys that cannot sign a proof, and so cannot be exported
 	settled    bool            // the cluster knows the whole result of the last scan
 	withheld   bool            // a new key is not reported until the one that it replaces counts as gone
-	agreed     bool            // a report has found no difference under this protocol; see fsm.State.ReportAgain
+	agreed     bool            // a report has found no difference under this protocol; see state.State.ReportAgain
 	memo       keyforms.Memo
 	comparison keycache.Comparison
 
@@ -90,11 +92,11 @@ type slotScan struct {
 	large  atomic.Bool                // see hsm.Objects
 	listed atomic.Pointer[listing]    // for readers that do not wait for scanMu; nil where the token does not store its certificates
 
-	kept         map[string]fsm.CertificateRecord // the cluster's certificates that were added to the listing; nil if the token stores its own
+	kept         map[string]model.CertificateRecord // the cluster's certificates that were added to the listing; nil if the token stores its own
 	certificates []hsm.Certificate
 	changes      map[string]change // by fingerprint; nil until they are loaded
 
-	data     map[string]fsm.Datum
+	data     map[string]model.Datum
 	keyless  keyless
 	gaps     gaps
 	noData   bool // the module stores no data objects
@@ -262,7 +264,7 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 	return o, err
 }
 
-func sameRecord(a, b fsm.CertificateRecord) bool {
+func sameRecord(a, b model.CertificateRecord) bool {
 	return a.Follows == b.Follows && slices.EqualFunc(a.DER, b.DER, bytes.Equal)
 }
 
@@ -382,7 +384,7 @@ func (k *Keys) reportOnce(ctx context.Context, label string, s *slotScan, token 
 	held, known := k.unsettled(state, label, s)
 	reported := entries.In(state, state.Slots[label], k.h.Now())
 	early, later := k.history.early(label, held, known, now)
-	found := func(yield func(fsm.Held) bool) {
+	found := func(yield func(model.Held) bool) {
 		for fp, h := range held {
 			if s.gaps.mayHideCertificates(known[fp], h) {
 				continue
@@ -437,8 +439,8 @@ func (k *Keys) reportOnce(ctx context.Context, label string, s *slotScan, token 
 }
 
 // markReports adds to the reports of a scan what the node knows beyond the listing of the token. known has the keys that the state lists.
-func (k *Keys) markReports(ctx context.Context, state *fsm.State, label string, s *slotScan, token *hsm.Token, reports []*fsm.ReportKeys,
-	known map[string]fsm.Held) error {
+func (k *Keys) markReports(ctx context.Context, state *state.State, label string, s *slotScan, token *hsm.Token, reports []*commands.ReportKeys,
+	known map[string]model.Held) error {
 	s.formerly.markIdentified(reports)
 	s.ofDevice.mark(reports)
 	k.markWiped(state, label, s, reports)
@@ -458,7 +460,7 @@ func (k *Keys) markReports(ctx context.Context, state *fsm.State, label string, 
 }
 
 // forReport returns the key h, which a scan has found under the fingerprint fp, with its obstacle, history, version and purpose.
-func (k *Keys) forReport(state *fsm.State, reported *entries.Slot, label string, s *slotScan, fp string, h fsm.Held, now time.Time) fsm.Held {
+func (k *Keys) forReport(state *state.State, reported *entries.Slot, label string, s *slotScan, fp string, h model.Held, now time.Time) model.Held {
 	if s.unproved[fp] && h.Obstacle == "" {
 		h.Obstacle = coverage.ObstacleNoProof
 	}

@@ -12,7 +12,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/keyferry/keyferry/internal/errs"
@@ -34,7 +37,7 @@ func AboutID(err error) bool { return errors.Is(err, issuing.ErrID) }
 
 // Rename renames a key on this node's token, with its public key and its certificates. Other nodes follow if the slot
 // copies keys automatically. Names that another key of the slot has are refused.
-func (k *Keys) Rename(ctx context.Context, caller fsm.Caller, slot, fingerprint string, n NewNames) error {
+func (k *Keys) Rename(ctx context.Context, caller callers.Caller, slot, fingerprint string, n NewNames) error {
 	n.ID = strings.ToLower(n.ID)
 	id, err := n.check()
 	if err != nil {
@@ -69,8 +72,8 @@ func (k *Keys) Rename(ctx context.Context, caller fsm.Caller, slot, fingerprint 
 		}
 	}
 
-	rename := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
-		Renamed:  fsm.KeyNames{Label: n.Label, ID: n.ID},
+	rename := acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: "key.rename", Object: "slot/" + slot,
+		Renamed:  model.KeyNames{Label: n.Label, ID: n.ID},
 		Reserves: keyforms.NameClaims(label, id),
 		Last:     !h.Identified(), // a key without a verified identity is listed by its ID and label
 		Detail:   fmt.Sprintf("key %q, ID %s (fingerprint %s) on node/%s becomes %q, ID %s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name(), n.Label, n.ID)}
@@ -100,16 +103,16 @@ func (k *Keys) Rename(ctx context.Context, caller fsm.Caller, slot, fingerprint 
 // RemoveHere permanently removes a key from this node's token, with its public key and its certificates. name is the user's
 // confirmation: the key's label here, or its ID if it has none. A request with a loss ID needs none. The last copy
 // in the cluster is removed only with the ID of that loss, or if last is set.
-func (k *Keys) RemoveHere(ctx context.Context, caller fsm.Caller, slot, fingerprint, name string, last bool) error {
+func (k *Keys) RemoveHere(ctx context.Context, caller callers.Caller, slot, fingerprint, name string, last bool) error {
 	err := k.removeHere(ctx, caller, slot, fingerprint, name, last)
-	if fsm.LossID(err) != "" && errors.Is(err, fsm.Conflict) { // another node has just removed its copy, so this is now the last one
+	if model.LossID(err) != "" && errors.Is(err, model.Conflict) { // another node has just removed its copy, so this is now the last one
 		return k.removeHere(ctx, caller, slot, fingerprint, name, last)
 	}
 	return err
 }
 
 // removeHere makes one attempt at RemoveHere.
-func (k *Keys) removeHere(ctx context.Context, caller fsm.Caller, slot, fingerprint, name string, last bool) error {
+func (k *Keys) removeHere(ctx context.Context, caller callers.Caller, slot, fingerprint, name string, last bool) error {
 	s := k.h.State()
 	h, err := k.localKey(s, slot, fingerprint)
 	if err != nil {
@@ -125,7 +128,7 @@ func (k *Keys) removeHere(ctx context.Context, caller fsm.Caller, slot, fingerpr
 
 	others := same.Without(k.h.Name(), s.Copies(slot, offline...).Others(k.h.Name(), h))
 	others = slices.DeleteFunc(others, func(other string) bool { return slices.Contains(lookalikes, other) })
-	remove := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
+	remove := acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot, Offline: offline,
 		Detail: fmt.Sprintf("key %q, ID %s (fingerprint %s) from node/%s", h.Label, h.ID, acts.Short(fingerprint), k.h.Name())}
 	for _, other := range same.Others(k.h.Name()) {
 		remove.Detail += " and node/" + other
@@ -141,7 +144,7 @@ func (k *Keys) removeHere(ctx context.Context, caller fsm.Caller, slot, fingerpr
 
 	if !last {
 		begin := remove.Begin("")
-		begin.Keys = fsm.ListOf(acts.KeysOf(s.Keys[slot][k.h.Name()], []string{fingerprint})...)
+		begin.Keys = model.ListOf(acts.KeysOf(s.Keys[slot][k.h.Name()], []string{fingerprint})...)
 		if remove.Caller, err = k.h.ConfirmLoss(ctx, s, begin, caller, u.Refusal()); err != nil {
 			return err
 		}
@@ -188,7 +191,7 @@ func (k *Keys) noteDestroyed(slot string, results map[string]hsm.Changed) {
 }
 
 // onlyHere says why the key on a node is its last copy.
-func onlyHere(held map[string]fsm.Inventory, same coverage.Tokens, node, fingerprint string, offline, lookalikes []string) string {
+func onlyHere(held map[string]model.Inventory, same coverage.Tokens, node, fingerprint string, offline, lookalikes []string) string {
 	alike := slices.DeleteFunc(same.Without(node, slices.Sorted(maps.Keys(held))), func(other string) bool {
 		has := held[other].List().Has(fingerprint)
 		return !has || other == node
@@ -251,9 +254,9 @@ func (k *Keys) reportChange(ctx context.Context, slot string) {
 }
 
 // localKey returns this node's record of a key, or why the key cannot be changed here.
-func (k *Keys) localKey(s *fsm.State, slot, fingerprint string) (fsm.Held, error) {
+func (k *Keys) localKey(s *state.State, slot, fingerprint string) (model.Held, error) {
 	if _, err := coverage.HeldIn(s, slot, fingerprint); err != nil {
-		return fsm.Held{}, err
+		return model.Held{}, err
 	}
 	h, ok := s.Keys[slot][k.h.Name()].List().Lookup(fingerprint)
 	if !ok {
@@ -268,7 +271,7 @@ func (k *Keys) localKey(s *fsm.State, slot, fingerprint string) (fsm.Held, error
 
 // checkNamesFree refuses a new label or ID that another key of the slot has, on any node. Programs may give several keys one label,
 // but people may not, because they choose keys by their labels.
-func checkNamesFree(held map[string]fsm.Inventory, h fsm.Held, n NewNames) error {
+func checkNamesFree(held map[string]model.Inventory, h model.Held, n NewNames) error {
 	for _, node := range slices.Sorted(maps.Keys(held)) {
 		for fp, other := range held[node].List().All() {
 			switch {
@@ -310,7 +313,7 @@ func (k *Keys) checkCertificatesWithID(ctx context.Context, slot, fingerprint st
 func (n NewNames) check() ([]byte, error) {
 	switch {
 	case n.Label == "" && n.ID == "":
-		return nil, acts.Refusing(&fsm.Error{Code: fsm.Invalid, Message: "enter the new label, the new ID or both"})
+		return nil, acts.Refusing(&model.Error{Code: model.Invalid, Message: "enter the new label, the new ID or both"})
 	case issuing.CheckLabel(n.Label) != nil:
 		return nil, issuing.CheckLabel(n.Label)
 	case n.ID == "":
@@ -320,22 +323,22 @@ func (n NewNames) check() ([]byte, error) {
 }
 
 // Destroy orders every node to destroy a key. It is named by its fingerprint, and by its label as the author saw it.
-func (k *Keys) Destroy(ctx context.Context, caller fsm.Caller, slot, fingerprint, label, reason string) error {
+func (k *Keys) Destroy(ctx context.Context, caller callers.Caller, slot, fingerprint, label, reason string) error {
 	if err := checkDestroyable(k.h.State(), slot, fingerprint); err != nil {
 		return err
 	}
 	if err := checkUnprotected(k.h.State(), caller.Actor, slot, fingerprint); err != nil {
 		return err
 	}
-	return k.h.Apply(ctx, &fsm.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, caller)
+	return k.h.Apply(ctx, &commands.DestroyKey{Slot: slot, Key: fingerprint, Label: label, Reason: strings.TrimSpace(reason)}, caller)
 }
 
 // Restore lets keys come back to a node where they were removed.
-func (k *Keys) Restore(ctx context.Context, caller fsm.Caller, slot, node string, fingerprints []string) error {
-	return k.h.Apply(ctx, &fsm.RestoreKeys{Slot: slot, Node: node, Keys: fingerprints}, caller)
+func (k *Keys) Restore(ctx context.Context, caller callers.Caller, slot, node string, fingerprints []string) error {
+	return k.h.Apply(ctx, &commands.RestoreKeys{Slot: slot, Node: node, Keys: fingerprints}, caller)
 }
 
 // Destroyed returns the orders to destroy keys everywhere, the newest first.
-func (k *Keys) Destroyed() []fsm.Destruction {
+func (k *Keys) Destroyed() []model.Destruction {
 	return coverage.Destructions(k.h.State())
 }

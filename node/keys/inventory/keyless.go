@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -47,8 +48,8 @@ func (k *Keys) reportKeyless(ctx context.Context, label string, s *slotScan) (ag
 
 // held describes the certificates that can be reported now, and returns when the next one can. Whether one was left behind is
 // decided once, because the cluster forgets old keys.
-func (l *keyless) held(s *fsm.State, slot, me string, now time.Time) (held map[string]fsm.Datum, again time.Time) {
-	held = make(map[string]fsm.Datum, len(l.found))
+func (l *keyless) held(s *state.State, slot, me string, now time.Time) (held map[string]model.Datum, again time.Time) {
+	held = make(map[string]model.Datum, len(l.found))
 	first := l.since
 	l.since = map[string]time.Time{}
 	var past *keyHistory
@@ -67,7 +68,7 @@ func (l *keyless) held(s *fsm.State, slot, me string, now time.Time) (held map[s
 			if past == nil {
 				past = historyOf(s, slot, me)
 			}
-			if past.here[digest[:fsm.CertDigest]] { // a key here has a second copy of the certificate, or is about to be reported as gone
+			if past.here[digest[:model.CertDigest]] { // a key here has a second copy of the certificate, or is about to be reported as gone
 				continue
 			}
 			left = past.covers(digest, c)
@@ -86,7 +87,7 @@ func (l *keyless) held(s *fsm.State, slot, me string, now time.Time) (held map[s
 
 // listedElsewhere reports whether another node has reported a certificate. The one on this token may then be a copy, which must be
 // reported at once, or it would be copied again.
-func listedElsewhere(held map[string]fsm.Inventory, digest string) bool {
+func listedElsewhere(held map[string]model.Inventory, digest string) bool {
 	for _, inv := range held {
 		if _, listed := inv.Keyless.Held[digest]; listed {
 			return true
@@ -102,15 +103,15 @@ type keyHistory struct {
 	here   map[string]bool // certificates of the keys of this node
 }
 
-func historyOf(s *fsm.State, slot, me string) *keyHistory {
+func historyOf(s *state.State, slot, me string) *keyHistory {
 	p := &keyHistory{keys: map[string]bool{}, former: map[string]bool{}, here: map[string]bool{}}
-	add := func(to map[string]bool, certs fsm.Certs) {
+	add := func(to map[string]bool, certs model.Certs) {
 		for digest := range strings.FieldsSeq(string(certs)) {
 			to[digest] = true
 		}
 	}
 
-	removed := func(h fsm.Held) {
+	removed := func(h model.Held) {
 		p.keys[h.Fingerprint] = true
 		add(p.former, h.Certs)
 		add(p.former, h.CertsGone)
@@ -139,5 +140,5 @@ func historyOf(s *fsm.State, slot, me string) *keyHistory {
 
 // covers reports whether a certificate has belonged to a key of the slot, or certifies one.
 func (p *keyHistory) covers(digest string, c hsm.Certificate) bool {
-	return p.former[digest[:fsm.CertDigest]] || p.keys[keyforms.Certified(c)]
+	return p.former[digest[:model.CertDigest]] || p.keys[keyforms.Certified(c)]
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/journal"
 )
@@ -25,8 +25,8 @@ func (w *rollbackWatch) nextLate() time.Time {
 func (w *rollbackWatch) lateIsDue() bool { return !w.wake.IsZero() && !time.Now().Before(w.wake) }
 
 // noteRemovals asks for a late mark and revision if reports remove a key, because that key may return under another name.
-func (k *Keys) noteRemovals(label string, token *hsm.Token, reports []*fsm.ReportKeys) {
-	if neverMarked(token) || !slices.ContainsFunc(reports, func(r *fsm.ReportKeys) bool { return len(r.Remove) > 0 }) {
+func (k *Keys) noteRemovals(label string, token *hsm.Token, reports []*commands.ReportKeys) {
+	if neverMarked(token) || !slices.ContainsFunc(reports, func(r *commands.ReportKeys) bool { return len(r.Remove) > 0 }) {
 		return
 	}
 

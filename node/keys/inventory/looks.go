@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -26,7 +26,7 @@ type reportSettings struct {
 	removals int    // see endedRemovals; the act may have run on another node
 }
 
-func (k *Keys) reportSettingsOf(state *fsm.State, label string) reportSettings {
+func (k *Keys) reportSettingsOf(state *state.State, label string) reportSettings {
 	return reportSettings{protocol: state.Protocol(), policy: state.Slots[label].Sync.Version, kept: len(state.Keys[label][k.h.Name()].Kept),
 		shared: k.sharedKeys(state, label), removals: len(k.endedRemovals(state, label))}
 }

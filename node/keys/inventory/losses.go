@@ -1,5 +1,5 @@
 // This file decides when the keys that a token has lost without an order get their audit entry. A program deletes them one by one, so
-// the node waits until no more follow. The replicated state has the keys until then: see fsm.Inventory.Unlogged.
+// the node waits until no more follow. The replicated state has the keys until then: see model.Inventory.Unlogged.
 
 package inventory
 
@@ -8,7 +8,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/internal/retry"
 )
 
@@ -86,7 +86,7 @@ func (k *Keys) logLoss(ctx context.Context, label string, w *lossWait) bool {
 		return false
 	}
 
-	err := k.h.Apply(ctx, &fsm.ReportKeys{Slot: label, LogLosses: true}, k.h.Self())
+	err := k.h.Apply(ctx, &commands.ReportKeys{Slot: label, LogLosses: true}, k.h.Self())
 	if err != nil && ctx.Err() == nil {
 		k.h.Log.Warn("the loss of keys is not in the audit log yet", "slot", label, "error", err)
 	}

@@ -16,7 +16,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -46,7 +48,7 @@ func (m mark) on(token *hsm.Token, own hsm.Key) bool {
 }
 
 // markDigests returns the digests that a mark stores for a key: one of the key, and one of the key with its certificates.
-func markDigests(h fsm.Held) []string {
+func markDigests(h model.Held) []string {
 	brief := func(s string) string {
 		sum := sha256.Sum256([]byte(s))
 		return hex.EncodeToString(sum[:8])
@@ -71,8 +73,8 @@ type marks struct {
 type markedSlot struct {
 	mark
 	covered map[string]bool
-	seen    fsm.KeyList // the node's keys in the replicated state when renewMark last had nothing left to do
-	pace    markPace    // of renewMark
+	seen    model.KeyList // the node's keys in the replicated state when renewMark last had nothing left to do
+	pace    markPace      // of renewMark
 }
 
 func newMarks(h *acts.Host) *marks {
@@ -99,19 +101,19 @@ func (m *marks) of(slot string) (*markedSlot, error) {
 func (k *markedSlot) set(m mark) {
 	k.mark = m
 	k.covered = make(map[string]bool, len(m.Keys))
-	k.seen = fsm.KeyList{}
+	k.seen = model.KeyList{}
 	for _, c := range m.Keys {
 		k.covered[c] = true
 	}
 }
 
 // saw reports whether known is the same list of keys that renewMark has already dealt with.
-func (k *markedSlot) saw(known fsm.KeyList) bool {
+func (k *markedSlot) saw(known model.KeyList) bool {
 	return known.Same(k.seen)
 }
 
 // covers reports whether a key was on the token with this mark, and with its current certificates.
-func (k *markedSlot) covers(h fsm.Held) bool {
+func (k *markedSlot) covers(h model.Held) bool {
 	for _, c := range markDigests(h) {
 		if !k.covered[c] {
 			return false
@@ -169,7 +171,7 @@ func ownKey(o hsm.Objects) (hsm.Key, bool) {
 
 // follows reports whether other nodes follow the deletions on this node's token. If several nodes see the same token, it is true only
 // for the first, which writes the marks.
-func (m *marks) follows(s *fsm.State, label string) bool {
+func (m *marks) follows(s *state.State, label string) bool {
 	slot := s.Slots[label]
 	me := m.h.Name()
 	same := coverage.SameTokens(slot)[me]
@@ -247,7 +249,7 @@ func (m *marks) forget(k *markedSlot, there map[string]bool) error {
 
 // write puts a new mark on a token, and records the keys that are there. Nothing is written while Keyferry's own key is being created.
 // current says that the last scan has seen the last mark. If that is gone now, the next scan must find out: a new mark would hide an old copy.
-func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *markedSlot, known fsm.KeyList, current bool) (written bool, err error) {
+func (m *marks) write(ctx context.Context, label string, token *hsm.Token, k *markedSlot, known model.KeyList, current bool) (written bool, err error) {
 	before, err := k.list(ctx, token)
 	if err != nil {
 		return false, err
@@ -327,7 +329,7 @@ var errKeepsNoMark = errors.New("the HSM does not keep a new label on Keyferry's
 
 // begin journals a new mark, and writes it into the label of own. Until finish is called, the token may show either of the two. Only a label
 // that is read back proves that the HSM keeps it.
-func (m *marks) begin(ctx context.Context, label string, token *hsm.Token, k *markedSlot, own hsm.Key, known fsm.KeyList) (mark, error) {
+func (m *marks) begin(ctx context.Context, label string, token *hsm.Token, k *markedSlot, own hsm.Key, known model.KeyList) (mark, error) {
 	place := order{Count: max(k.Count, orderOf(own).Count) + 1, Revision: k.Revision}
 	next := mark{Slot: label, Serial: token.Serial, Next: place.newLabel(own), Due: k.Due, Unraised: k.Unraised, order: place}
 	if k.on(token, own) { // the new mark also covers the keys of the old one
@@ -428,8 +430,8 @@ func random(n int) []byte {
 
 // deleted returns those of prints whose key or certificates another program has certainly deleted from the token. ours
 // reports whether this node has removed the certificates itself. The caller holds slotScan.scanMu.
-func (m *marks) deleted(ctx context.Context, s *fsm.State, label string, token *hsm.Token, prints []string,
-	ours func(fsm.Held) bool) ([]string, error) {
+func (m *marks) deleted(ctx context.Context, s *state.State, label string, token *hsm.Token, prints []string,
+	ours func(model.Held) bool) ([]string, error) {
 	if len(prints) == 0 || !m.follows(s, label) || m.removing(label) {
 		return nil, nil
 	}
@@ -471,13 +473,13 @@ func (m *marks) deleted(ctx context.Context, s *fsm.State, label string, token *
 }
 
 // moved reports whether a certificate that a key had is still on the token, under another ID.
-func moved(was, now fsm.Held) bool {
+func moved(was, now model.Held) bool {
 	return slices.ContainsFunc(now.Astray.List(), func(digest string) bool { return slices.Contains(was.Certs.List(), digest) })
 }
 
 // markDeleted marks the keys in reports that another program has deleted, or whose certificates it has deleted.
-func (m *marks) markDeleted(ctx context.Context, s *fsm.State, label string, token *hsm.Token, reports []*fsm.ReportKeys,
-	ours func(fsm.Held) bool) error {
+func (m *marks) markDeleted(ctx context.Context, s *state.State, label string, token *hsm.Token, reports []*commands.ReportKeys,
+	ours func(model.Held) bool) error {
 	known := s.Keys[label][m.h.Name()].List()
 	var prints []string
 	for _, r := range reports {

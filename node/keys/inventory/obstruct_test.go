@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -16,7 +16,7 @@ func TestVanishedKeyIsNotWithheld(t *testing.T) {
 		d := newScanHistory()
 		now := time.Now()
 		d.obstruct("ca", "ab", why, now)
-		if h := d.held("ca", fsm.Held{Fingerprint: "ab"}, now); (h.Obstacle != "") != withheld {
+		if h := d.held("ca", model.Held{Fingerprint: "ab"}, now); (h.Obstacle != "") != withheld {
 			t.Errorf("after %v, the obstacle is %q", why, h.Obstacle)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -32,7 +32,7 @@ func (k *Keys) hasBudget(label string) bool {
 
 // sharedKeys counts the keys of the other nodes that see this node's token, if that is polled. A key that one of them creates or destroys
 // must not wait for a turn here.
-func (k *Keys) sharedKeys(state *fsm.State, label string) (n int) {
+func (k *Keys) sharedKeys(state *state.State, label string) (n int) {
 	if !k.hasBudget(label) {
 		return 0
 	}

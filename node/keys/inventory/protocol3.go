@@ -9,8 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/store"
 	"go.etcd.io/bbolt"
 )
@@ -28,8 +29,8 @@ type followedKeys struct {
 type followed struct {
 	Slot  string    `json:"slot"`
 	Key   string    `json:"key"`          // fingerprint
-	Like  string    `json:"like"`         // the other node's fsm.Held.Stored; if empty, the key's own is reported
-	Since time.Time `json:"since"`        // the other node's fsm.Held.StoredSince
+	Like  string    `json:"like"`         // the other node's model.Held.Stored; if empty, the key's own is reported
+	Since time.Time `json:"since"`        // the other node's model.Held.StoredSince
 	Is    string    `json:"is,omitempty"` // the digest as the token has stored it; empty if the node stopped before it was known
 }
 
@@ -45,7 +46,7 @@ func readFollowedKeys(s *store.Store) (*followedKeys, error) {
 }
 
 // told returns a key as a node of protocol 3 would report it.
-func (f *followedKeys) told(slot string, h fsm.Held) fsm.Held {
+func (f *followedKeys) told(slot string, h model.Held) model.Held {
 	k := heldKey{slot, h.Fingerprint}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -70,7 +71,7 @@ func (f *followedKeys) told(slot string, h fsm.Held) fsm.Held {
 
 // prune deletes the records that no report needs any longer: those of keys that are gone, that have an entry, or that the cluster
 // lists as the token has them.
-func (f *followedKeys) prune(s *fsm.State, node string) error {
+func (f *followedKeys) prune(s *state.State, node string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for k, l := range f.like {
@@ -98,7 +99,7 @@ func (f *followedKeys) prune(s *fsm.State, node string) error {
 }
 
 // earlier returns what is known of a key that was listed before protocol 4, and is now seen as h.
-func (f *followedKeys) earlier(held map[string]fsm.Inventory, slot string, known, h fsm.Held) reconcile.Legacy {
+func (f *followedKeys) earlier(held map[string]model.Inventory, slot string, known, h model.Held) reconcile.Legacy {
 	changed := known.Stored != "" && f.told(slot, h).Stored != known.Stored
 	was := reconcile.Legacy{
 		// Otherwise the token has not kept the change that it copied from another node.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
@@ -31,7 +31,7 @@ func TestFollowedKeys(t *testing.T) {
 
 	told := func(when, stored, want string, at time.Time) {
 		t.Helper()
-		if h := f.told("demo", fsm.Held{Fingerprint: "fp", Stored: stored}); h.Stored != want || !h.StoredSince.Equal(at) {
+		if h := f.told("demo", model.Held{Fingerprint: "fp", Stored: stored}); h.Stored != want || !h.StoredSince.Equal(at) {
 			t.Errorf("%s: %q since %v, want %q since %v", when, h.Stored, h.StoredSince, want, at)
 		}
 	}

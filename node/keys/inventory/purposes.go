@@ -4,7 +4,8 @@
 package inventory
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
 
@@ -45,8 +46,8 @@ func (k *Keys) markIntended(label string) {
 }
 
 // withPurpose returns a key with the purpose to report: that of its certificates or, if they do not decide it, that from Intend.
-func (k *Keys) withPurpose(s *fsm.State, label string, h fsm.Held, undecided bool) fsm.Held {
-	if h.Class != fsm.PrivateKey {
+func (k *Keys) withPurpose(s *state.State, label string, h model.Held, undecided bool) model.Held {
+	if h.Class != model.PrivateKey {
 		return h
 	}
 

@@ -7,7 +7,8 @@ import (
 	"context"
 	"maps"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // unsettledRemovals returns the IDs of the removing acts that have ended and may have left their key on the token, by the key's
@@ -22,7 +23,7 @@ func (k *Keys) unsettledRemovals(label string, s *slotScan) map[string]string {
 }
 
 // endedRemovals is like unsettledRemovals, but includes the keys that the last scan has not found.
-func (k *Keys) endedRemovals(state *fsm.State, label string) map[string]string {
+func (k *Keys) endedRemovals(state *state.State, label string) map[string]string {
 	acts := state.Keys[label][k.h.Name()].UnsettledRemovals()
 	maps.DeleteFunc(acts, func(_, id string) bool {
 		_, running := state.Acts[id]
@@ -33,7 +34,7 @@ func (k *Keys) endedRemovals(state *fsm.State, label string) map[string]string {
 
 // reportSurvivors reports the acts from unsettledRemovals whose key a complete scan has found, so that these copies count again.
 func (k *Keys) reportSurvivors(ctx context.Context, label string, s *slotScan, acts map[string]string) error {
-	r := &fsm.ReportKeys{Slot: label}
+	r := &commands.ReportKeys{Slot: label}
 	for fp, id := range acts {
 		if _, there := s.held[fp]; there {
 			r.Survived = append(r.Survived, id)

@@ -11,7 +11,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/store"
 )
@@ -19,7 +19,7 @@ import (
 // An order says which of two marks is the later one.
 type order struct {
 	Count    uint64 `json:"count,omitempty"`    // of the marks so far
-	Revision uint64 `json:"revision,omitempty"` // see fsm.ReportKeys
+	Revision uint64 `json:"revision,omitempty"` // see commands.ReportKeys
 }
 
 // newLabel returns a new mark with this order, as a label for Keyferry's own key.
@@ -68,7 +68,7 @@ var errOldState = errors.New("the state had an earlier revision of this node's k
 // catchUp waits until the state has all earlier reports of this node. It returns errOldState unless their revision is the one with which
 // the scan was compared. An empty report serves for that: it waits for a leader, and fails, as the real one would.
 func (k *Keys) catchUp(ctx context.Context, label string, compared uint64) error {
-	if err := k.h.Apply(ctx, &fsm.ReportKeys{Slot: label}, k.h.Self()); err != nil {
+	if err := k.h.Apply(ctx, &commands.ReportKeys{Slot: label}, k.h.Self()); err != nil {
 		return err
 	}
 	if k.h.State().Keys[label][k.h.Name()].Revision != compared {
@@ -114,8 +114,8 @@ func (m *marks) postponeRevision(label string, last *markedSlot) {
 // reportRevision tells the cluster of a revision that markLate has raised. Without a majority, or after a failure, a later scan does.
 func (k *Keys) reportRevision(ctx context.Context, label string) error {
 	state := k.h.State()
-	r := &fsm.ReportKeys{Slot: label}
-	if err := k.addRevision(label, []*fsm.ReportKeys{r}); err != nil {
+	r := &commands.ReportKeys{Slot: label}
+	if err := k.addRevision(label, []*commands.ReportKeys{r}); err != nil {
 		return err
 	}
 
@@ -127,7 +127,7 @@ func (k *Keys) reportRevision(ctx context.Context, label string) error {
 }
 
 // addRevision gives reports the node's current revision.
-func (k *Keys) addRevision(label string, reports []*fsm.ReportKeys) error {
+func (k *Keys) addRevision(label string, reports []*commands.ReportKeys) error {
 	last, err := k.marks.of(label)
 	if err != nil {
 		return err

@@ -13,7 +13,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/ckr"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -38,15 +40,15 @@ type rollbackWatch struct {
 type naming struct {
 	id     string
 	label  string
-	certs  fsm.Certs
+	certs  model.Certs
 	stored string
 }
 
-func namingOf(h fsm.Held) naming { return naming{h.ID, h.Label, h.Certs, h.Stored} }
+func namingOf(h model.Held) naming { return naming{h.ID, h.Label, h.Certs, h.Stored} }
 
 // watchesRollback reports whether the marks on this node's token can reveal an old copy that other nodes would follow. They cannot if other
 // nodes write to the same token. words.UnmarkedTokens names these tokens, and those of neverMarked, to people.
-func (k *Keys) watchesRollback(state *fsm.State, label string, token *hsm.Token) bool {
+func (k *Keys) watchesRollback(state *state.State, label string, token *hsm.Token) bool {
 	slot := state.Slots[label]
 	return len(slot.Seats) > 1 && len(coverage.SameTokens(slot)[k.h.Name()]) == 0 && !neverMarked(token)
 }
@@ -93,7 +95,7 @@ func (k *Keys) confirmMark(ctx context.Context, label string, s *slotScan, token
 }
 
 // anyChanged reports whether a key has other names or certificates on the token than in the cluster's list.
-func anyChanged(found, known map[string]fsm.Held) bool {
+func anyChanged(found, known map[string]model.Held) bool {
 	for fp, h := range found {
 		was, listed := known[fp]
 		if listed && namingOf(h) != namingOf(was) {
@@ -104,7 +106,7 @@ func anyChanged(found, known map[string]fsm.Held) bool {
 }
 
 // checkRollback compares the mark in the last listing with the one that this node has written last, and the node's revision with the state's.
-func (k *Keys) checkRollback(ctx context.Context, state *fsm.State, label string, s *slotScan, token *hsm.Token) error {
+func (k *Keys) checkRollback(ctx context.Context, state *state.State, label string, s *slotScan, token *hsm.Token) error {
 	w := &s.rollback
 	w.outdated = false
 	w.current = false
@@ -130,7 +132,7 @@ func (k *Keys) checkRollback(ctx context.Context, state *fsm.State, label string
 
 // changesIn returns the changes in reports that other nodes would take back with an old copy: a new name, or another certificate.
 // The loss of a first certificate is only a deletion, which they do not follow without proof.
-func changesIn(reports []*fsm.ReportKeys, known map[string]fsm.Held) map[string]naming {
+func changesIn(reports []*commands.ReportKeys, known map[string]model.Held) map[string]naming {
 	changes := map[string]naming{}
 	for _, r := range reports {
 		for _, h := range r.Put {
@@ -203,7 +205,7 @@ func (k *Keys) markChanges(ctx context.Context, label string, s *slotScan, token
 
 // reportLosses reports only the keys that are gone, while the other changes wait for their mark. The cluster would otherwise count on
 // copies that no longer exist. Without a majority, a report would only delay the scan.
-func (k *Keys) reportLosses(ctx context.Context, reports []*fsm.ReportKeys) error {
+func (k *Keys) reportLosses(ctx context.Context, reports []*commands.ReportKeys) error {
 	for _, r := range reports {
 		losses := lossesIn(r)
 		if len(losses.Remove) == 0 || !k.h.Cluster.Status().Quorum {
@@ -217,8 +219,8 @@ func (k *Keys) reportLosses(ctx context.Context, reports []*fsm.ReportKeys) erro
 }
 
 // lossesIn returns the part of a report that says which keys are no longer on the token, and why.
-func lossesIn(r *fsm.ReportKeys) *fsm.ReportKeys {
-	losses := &fsm.ReportKeys{Slot: r.Slot}
+func lossesIn(r *commands.ReportKeys) *commands.ReportKeys {
+	losses := &commands.ReportKeys{Slot: r.Slot}
 	for _, fp := range r.Remove {
 		if slices.Contains(r.Identified, fp) || slices.Contains(r.OfDevice, fp) {
 			continue

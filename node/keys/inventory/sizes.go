@@ -6,15 +6,16 @@ package inventory
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // ExpectType notes the type and size of a secret key that is about to be imported, such as "AES 256".
 func (k *Keys) ExpectType(fingerprint, kind string) { k.types.Store(fingerprint, kind) }
 
 // withSize returns a key with its size, if the token does not tell that and it is known.
-func (k *Keys) withSize(s *fsm.State, label string, h fsm.Held) fsm.Held {
-	if h.Class != fsm.SecretKey {
+func (k *Keys) withSize(s *state.State, label string, h model.Held) model.Held {
+	if h.Class != model.SecretKey {
 		return h
 	}
 	take := func(kind string) {

@@ -7,24 +7,26 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // ConfirmLoss records that vanished keys of a slot are gone for good, and returns them. Each name must match exactly one.
-func (k *Keys) ConfirmLoss(ctx context.Context, caller fsm.Caller, slot string, names []string, reason string) ([]fsm.Vanished, error) {
-	return k.confirm(ctx, caller, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}, names)
+func (k *Keys) ConfirmLoss(ctx context.Context, caller callers.Caller, slot string, names []string, reason string) ([]model.Vanished, error) {
+	return k.confirm(ctx, caller, &commands.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason)}, names)
 }
 
 // ConfirmCertificateLoss is ConfirmLoss for keys that stay, and whose certificates have vanished.
-func (k *Keys) ConfirmCertificateLoss(ctx context.Context, caller fsm.Caller, slot string, names []string, reason string) ([]fsm.Vanished, error) {
-	return k.confirm(ctx, caller, &fsm.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason), Certificates: true}, names)
+func (k *Keys) ConfirmCertificateLoss(ctx context.Context, caller callers.Caller, slot string, names []string, reason string) ([]model.Vanished, error) {
+	return k.confirm(ctx, caller, &commands.ConfirmLoss{Slot: slot, Reason: strings.TrimSpace(reason), Certificates: true}, names)
 }
 
-func (k *Keys) confirm(ctx context.Context, caller fsm.Caller, cmd *fsm.ConfirmLoss, names []string) ([]fsm.Vanished, error) {
-	if len(names) == 0 || len(names) > fsm.MaxConfirmedKeys {
-		return nil, acts.Refuse("nothing was confirmed: name 1 to %d vanished keys", fsm.MaxConfirmedKeys)
+func (k *Keys) confirm(ctx context.Context, caller callers.Caller, cmd *commands.ConfirmLoss, names []string) ([]model.Vanished, error) {
+	if len(names) == 0 || len(names) > model.MaxConfirmedKeys {
+		return nil, acts.Refuse("nothing was confirmed: name 1 to %d vanished keys", model.MaxConfirmedKeys)
 	}
 
 	all := k.h.State().VanishedKeys()
@@ -34,10 +36,10 @@ func (k *Keys) confirm(ctx context.Context, caller fsm.Caller, cmd *fsm.ConfirmL
 		what = "certificate of a key"
 	}
 
-	all = slices.DeleteFunc(all, func(v fsm.Vanished) bool { return v.Slot != cmd.Slot })
-	var chosen []fsm.Vanished
+	all = slices.DeleteFunc(all, func(v model.Vanished) bool { return v.Slot != cmd.Slot })
+	var chosen []model.Vanished
 	for _, name := range names {
-		named := func(v fsm.Vanished) bool { return coverage.HasName(v.Key, name) }
+		named := func(v model.Vanished) bool { return coverage.HasName(v.Key, name) }
 		i := slices.IndexFunc(all, named)
 		switch {
 		case i < 0:

@@ -10,7 +10,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/base/tokens"
 )
@@ -27,7 +29,7 @@ type wipeWatch struct {
 func besideRecord(slot string) string { return "\x00transport/" + slot }
 
 // markWiped marks the removed keys in reports that went with a wipe. If it cannot tell, they count as removed one by one.
-func (k *Keys) markWiped(state *fsm.State, label string, s *slotScan, reports []*fsm.ReportKeys) {
+func (k *Keys) markWiped(state *state.State, label string, s *slotScan, reports []*commands.ReportKeys) {
 	err := s.wipe.compare(k.h.Store, label, s.held, state.Keys[label][k.h.Name()].List())
 	if err != nil {
 		k.h.Log.Warn("the record of a token's transport key cannot be read or stored", "slot", label, "error", err)
@@ -43,7 +45,7 @@ func (k *Keys) markWiped(state *fsm.State, label string, s *slotScan, reports []
 }
 
 // compare updates w.wiped from the keys of a listing (held) and those that the cluster knows (known).
-func (w *wipeWatch) compare(db *store.Store, slot string, held map[string]fsm.Held, known fsm.KeyList) error {
+func (w *wipeWatch) compare(db *store.Store, slot string, held map[string]model.Held, known model.KeyList) error {
 	if !w.loaded {
 		beside, err := store.Get[[]byte](db, store.Marks, besideRecord(slot))
 		if err != nil && !errors.Is(err, store.ErrAbsent) {
@@ -72,7 +74,7 @@ func (w *wipeWatch) compare(db *store.Store, slot string, held map[string]fsm.He
 }
 
 // showsWipe reports whether all known keys are gone, together with the transport key that was beside them.
-func (w *wipeWatch) showsWipe(held map[string]fsm.Held, known fsm.KeyList) bool {
+func (w *wipeWatch) showsWipe(held map[string]model.Held, known model.KeyList) bool {
 	for fp := range known.Fingerprints() {
 		if _, left := held[fp]; left {
 			return false

@@ -11,7 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -129,14 +131,14 @@ func (b BroughtKey) unwrap(ctx context.Context, token *hsm.Token, transport toke
 
 // review shows the review of an act in a slot, for an action that changes something before it begins the act.
 func (i *Issuing) review(ctx context.Context, slot string, act acts.Act) error {
-	act.Permission = fsm.MayManageKeys
+	act.Permission = model.MayManageKeys
 	act.Object = "slot/" + slot
-	return i.h.State().Review(ctx, act.Begin(fsm.NewID()), act.Caller)
+	return act.Caller.Review(ctx, i.h.State(), act.Begin(model.NewID()))
 }
 
 // Bring imports a private key from a file into this node's token, which verifies it against the announced public key. If the slot has
 // the key but cannot copy it, the file is its original, and needs no label: see original.go.
-func (i *Issuing) Bring(ctx context.Context, caller fsm.Caller, slot string, b BroughtKey) (Created, error) {
+func (i *Issuing) Bring(ctx context.Context, caller callers.Caller, slot string, b BroughtKey) (Created, error) {
 	_, original := i.originalOf(slot, b.Public)
 	key, err := b.key(original)
 	if err != nil {
@@ -153,7 +155,7 @@ func (i *Issuing) Bring(ctx context.Context, caller fsm.Caller, slot string, b B
 type storeFunc func(context.Context, hsm.Key) error
 
 // bring imports a key as an act. origin says in the audit log where it is from. prepare is called after the review, before the act.
-func (i *Issuing) bring(ctx context.Context, caller fsm.Caller, slot string, n NewKey, key hsm.Key, origin string,
+func (i *Issuing) bring(ctx context.Context, caller callers.Caller, slot string, n NewKey, key hsm.Key, origin string,
 	prepare func(*hsm.Token) (storeFunc, error)) (Created, error) {
 	what, original, err := i.resolveImport(slot, &n, &key)
 	if err != nil {
@@ -186,7 +188,7 @@ func (i *Issuing) bring(ctx context.Context, caller fsm.Caller, slot string, n N
 		return Created{}, err
 	}
 
-	act := acts.Act{Caller: caller, Name: "key.import", Kinds: []string{what}, Scope: fsm.NewScope(nil, made.Fingerprint),
+	act := acts.Act{Caller: caller, Name: "key.import", Kinds: []string{what}, Scope: model.NewScope(nil, made.Fingerprint),
 		Detail: fmt.Sprintf("%s key %s (fingerprint %s), %s, on node/%s", made.Type, n.names(key.ID), acts.Short(made.Fingerprint), origin, i.h.Name())}
 	keepsProtection, err := i.protectImport(slot, made.Fingerprint, n, &act)
 	if err != nil {
@@ -260,13 +262,13 @@ func (i *Issuing) checkImportable(ctx context.Context, token *hsm.Token, slot st
 // protectImport adds to the act of an import what the cluster needs to protect the key. It reports whether the key becomes non-extractable,
 // as its other copies are.
 func (i *Issuing) protectImport(slot, fingerprint string, n NewKey, act *acts.Act) (sealed bool, err error) {
-	sealed = fsm.OnlySealed(i.h.State(), slot, fingerprint)
-	if sealed && i.h.State().Protocol() < fsm.ProtocolPromises {
+	sealed = state.OnlySealed(i.h.State(), slot, fingerprint)
+	if sealed && i.h.State().Protocol() < model.ProtocolPromises {
 		return false, acts.Refuse("this key is non-extractable in slot %q, and its new copies keep that protection only once all nodes are upgraded", slot)
 	}
 
 	if n.Escrow || sealed { // the cluster protects only a key that the act names
-		act.Key = fsm.ActKey{Fingerprint: fingerprint, Label: n.Label}
+		act.Key = model.ActKey{Fingerprint: fingerprint, Label: n.Label}
 	}
 	if n.Escrow {
 		return sealed, i.Escrow.Prepare(slot, act)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -65,7 +65,7 @@ func TestBring(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !slices.ContainsFunc(i.h.State().Audit, func(e fsm.Entry) bool { return e.Act == "key.import" && e.Keys == fsm.ListOf(made.Fingerprint) }) {
+		if !slices.ContainsFunc(i.h.State().Audit, func(e model.Entry) bool { return e.Act == "key.import" && e.Keys == model.ListOf(made.Fingerprint) }) {
 			t.Errorf("%s: no audit entry of the import has the key", label)
 		}
 		if err := i.Issue(t.Context(), nodetest.Console, "CA", made.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: label}}); err != nil {

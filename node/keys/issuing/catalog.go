@@ -4,7 +4,7 @@ import (
 	"encoding/pem"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -25,7 +25,7 @@ type Brief struct {
 
 	// A summary lacks these two, so they are set only if this node has read the certificate itself.
 	IssuerName string
-	Hosts      fsm.List[string]
+	Hosts      model.List[string]
 
 	Authority string // digest of the key identifier of its issuer; empty if that is not known
 
@@ -38,13 +38,13 @@ func briefOf(der []byte) *Brief {
 	if err != nil {
 		return nil
 	}
-	return completed(c, fsm.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
+	return completed(c, model.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
 		Serial: c.Serial.Text(16), Issuer: c.Issuer.Digest(), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA(), CAName: c.Subject.Digest(),
 		Authority: certs.ShortDigest(c.IssuerKeyID()), Placeholder: c.IsPlaceholder()})
 }
 
 // BriefOf converts the summary of a certificate for the key with a fingerprint.
-func BriefOf(fingerprint string, c fsm.CertificateSummary) *Brief {
+func BriefOf(fingerprint string, c model.CertificateSummary) *Brief {
 	before := renewOther
 	name := ""
 	if c.CA {
@@ -65,10 +65,10 @@ func (b *Brief) NeedsRenewal(now time.Time) bool {
 type Catalog map[string]*Brief
 
 // Add adds a certificate.
-func (c Catalog) Add(b *Brief) { c[b.SHA256[:fsm.CertDigest]] = b }
+func (c Catalog) Add(b *Brief) { c[b.SHA256[:model.CertDigest]] = b }
 
-// Find returns the certificate with a SHA-256 or a digest of fsm.Certs, or nil.
-func (c Catalog) Find(digest string) *Brief { return c[digest[:min(len(digest), fsm.CertDigest)]] }
+// Find returns the certificate with a SHA-256 or a digest of model.Certs, or nil.
+func (c Catalog) Find(digest string) *Brief { return c[digest[:min(len(digest), model.CertDigest)]] }
 
 // Catalog returns the certificates of a slot. Callers must not change them.
 func (i *Issuing) Catalog(slot string) Catalog {

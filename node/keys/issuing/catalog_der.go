@@ -3,15 +3,15 @@ package issuing
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
 // completed returns the Brief of a certificate, with the fields that its summary lacks.
-func completed(c *certs.Certificate, summary fsm.CertificateSummary) *Brief {
+func completed(c *certs.Certificate, summary model.CertificateSummary) *Brief {
 	b := BriefOf(fingerprintIn(c), summary)
 	b.IssuerName = c.Issuer.String()
-	b.Hosts = fsm.ListOf(certs.Hosts.Get(c.Extensions)...)
+	b.Hosts = model.ListOf(certs.Hosts.Get(c.Extensions)...)
 	if b.CA {
 		b.KeyID = certs.ShortDigest(c.Extensions.KeyID())
 	}

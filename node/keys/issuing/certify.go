@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -39,7 +41,7 @@ type Certified struct {
 }
 
 // Preview returns what Certify would sign.
-func (i *Issuing) Preview(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) Preview(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (Plan, error) {
 	if o.Placeholder {
 		return i.previewPlaceholder(ctx, caller, slot, fingerprint, o)
 	}
@@ -52,13 +54,13 @@ func (i *Issuing) Preview(ctx context.Context, caller fsm.Caller, slot, fingerpr
 }
 
 // Issue is Certify without the plan.
-func (i *Issuing) Issue(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) error {
+func (i *Issuing) Issue(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) error {
 	_, err := i.Certify(ctx, caller, slot, fingerprint, o)
 	return err
 }
 
 // Certify signs a certificate for a key and puts it on the token. It returns the plan that it carried out.
-func (i *Issuing) Certify(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) Certify(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (Plan, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if o.Placeholder {
@@ -106,7 +108,7 @@ func (h tokenKey) auditDetail() string {
 }
 
 // draftOrder checks an order, and returns the key and the unsigned certificate for it.
-func (i *Issuing) draftOrder(ctx context.Context, actor fsm.Actor, slot, fingerprint string, o Order) (tokenKey, *draft, error) {
+func (i *Issuing) draftOrder(ctx context.Context, actor model.Actor, slot, fingerprint string, o Order) (tokenKey, *draft, error) {
 	h, err := i.find(ctx, slot, fingerprint)
 	if err != nil {
 		return h, nil, err
@@ -181,7 +183,7 @@ func (d *draft) checkUse(h tokenKey) error {
 			"choose that CA key, or create a request")}
 	}
 
-	if d.old != nil && useOf(d.cert) == useOf(d.old) && h.purpose() == fsm.UseCA && h.kindWith(d.cert) != fsm.UseCA {
+	if d.old != nil && useOf(d.cert) == useOf(d.old) && h.purpose() == model.UseCA && h.kindWith(d.cert) != model.UseCA {
 		// A program has stored that certificate. Renewing it must not give the key to the clients for other purposes.
 		return fieldError{"use", invalid("the key is a CA key, but its current certificate is not that of a CA: choose the purpose CA, " +
 			"or first change the purpose of the key (\"keyferry keys purpose\")")}
@@ -192,7 +194,7 @@ func (d *draft) checkUse(h tokenKey) error {
 // checkReplaces refuses to replace a certificate that the author of an order has not seen.
 func (i *Issuing) checkReplaces(h tokenKey, seen string) error {
 	changed := func(format string, args ...any) error {
-		return acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was done: " + fmt.Sprintf(format, args...)})
+		return acts.Refusing(&model.Error{Code: model.Changed, Message: "nothing was done: " + fmt.Sprintf(format, args...)})
 	}
 	if len(h.chain) > 0 {
 		if h.chain[0].SHA256() != strings.ToLower(seen) {
@@ -209,7 +211,7 @@ func (i *Issuing) checkReplaces(h tokenKey, seen string) error {
 // certifiedOn returns another node on which the key has a certificate, which may be too new to have been copied here. The placeholder that
 // this node has too does not count, and neither does the certificate of another key.
 func (h tokenKey) certifiedOn() string {
-	var known fsm.Certs
+	var known model.Certs
 	if h.placeholder != nil {
 		known = keyforms.Certs([]hsm.Certificate{{DER: h.placeholder.Raw}})
 	}
@@ -229,8 +231,8 @@ func (h tokenKey) certifiedOn() string {
 }
 
 // caKey finds a key with which the actor may certify others.
-func (i *Issuing) caKey(ctx context.Context, actor fsm.Actor, slot, fingerprint string) (tokenKey, error) {
-	if err := fsm.Authorize(i.h.State(), actor, i.h.Name(), fsm.MayManageKeys, slot); err != nil {
+func (i *Issuing) caKey(ctx context.Context, actor model.Actor, slot, fingerprint string) (tokenKey, error) {
+	if err := state.Authorize(i.h.State(), actor, i.h.Name(), model.MayManageKeys, slot); err != nil {
 		return tokenKey{}, err
 	}
 	by, err := i.find(ctx, slot, fingerprint)
@@ -242,7 +244,7 @@ func (i *Issuing) caKey(ctx context.Context, actor fsm.Actor, slot, fingerprint 
 
 // Request creates a certificate request (PKCS #10, DER) that another CA signs. For a renewal, it asks for the subject and the
 // extensions of the current certificate.
-func (i *Issuing) Request(ctx context.Context, caller fsm.Caller, slot, fingerprint string, w Wanted) ([]byte, error) {
+func (i *Issuing) Request(ctx context.Context, caller callers.Caller, slot, fingerprint string, w Wanted) ([]byte, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)

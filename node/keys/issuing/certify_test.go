@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -64,7 +64,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 	ca := i.made(t, NewKey{Label: "ca", Type: "rsa-3072"})
 	server := i.made(t, NewKey{Label: "server"})
 	code := i.made(t, NewKey{Label: "code", Type: "rsa-3072"})
-	ocsp := i.made(t, NewKey{Label: "ocsp", Kind: fsm.UseOCSP})
+	ocsp := i.made(t, NewKey{Label: "ocsp", Kind: model.UseOCSP})
 	if s := i.status(t, root); !s.Waits || s.Next.Name != "root" || s.Next.Use != ForCA {
 		t.Errorf("a new key: %+v", s)
 	}
@@ -146,7 +146,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 	// A renewal replaces the certificate that its author saw, and no other.
 	before := i.status(t, root)
 	again := Order{Wanted: before.Next}
-	if err := i.Issue(t.Context(), nodetest.Console, "CA", root, again); !errors.Is(err, fsm.Changed) {
+	if err := i.Issue(t.Context(), nodetest.Console, "CA", root, again); !errors.Is(err, model.Changed) {
 		t.Errorf("a second certificate: %v", err)
 	}
 
@@ -190,7 +190,7 @@ func TestTwoPeople(t *testing.T) {
 
 	one := <-results
 	two := <-results
-	if (one == nil) == (two == nil) || !errors.Is(errors.Join(one, two), fsm.Changed) {
+	if (one == nil) == (two == nil) || !errors.Is(errors.Join(one, two), model.Changed) {
 		t.Errorf("%v; %v", one, two)
 	}
 	if o, err := token.Objects(t.Context(), 0, true); err != nil || len(o.Certificates) != 1 {

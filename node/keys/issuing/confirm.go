@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -24,7 +24,7 @@ type Unconfirmed struct {
 	Before       *Certificate // nil where the key has none on this node
 	After        Certificate
 	ChainPEM     string // After with its issuers
-	Was, Becomes string // what the key is for: one of fsm.HeldKinds
+	Was, Becomes string // what the key is for: one of model.HeldKinds
 	Consequences []string
 }
 
@@ -81,31 +81,31 @@ func (h tokenKey) review(chain []*certs.Certificate, consequences []string, cons
 // sentence makes a sentence of a clause that begins with an English word.
 func sentence(clause string) string { return strings.ToUpper(clause[:1]) + clause[1:] + "." }
 
-var purposeNames = map[string]string{fsm.UseCA: "a CA key", fsm.UseOCSP: "an OCSP responder key",
-	fsm.UseOther: "a key for other purposes", fsm.UseEscrow: "a master escrow key"}
+var purposeNames = map[string]string{model.UseCA: "a CA key", model.UseOCSP: "an OCSP responder key",
+	model.UseOther: "a key for other purposes", model.UseEscrow: "a master escrow key"}
 
 // purposeOf returns the purpose that the cluster assigns to the key once it has c.
 func (h tokenKey) purposeOf(c *certs.Certificate) string {
 	if c.OldRoot() || c.IsPlaceholder() {
 		return h.purpose()
 	}
-	return cmp.Or(keyforms.KindOf(h.key, []hsm.Certificate{{ID: h.key.ID, DER: c.Raw}}), fsm.UseOther)
+	return cmp.Or(keyforms.KindOf(h.key, []hsm.Certificate{{ID: h.key.ID, DER: c.Raw}}), model.UseOther)
 }
 
 // purpose returns what the key is for: by its certificate, unless the cluster knows of a stricter purpose.
 func (h tokenKey) purpose() string {
 	known := h.node.h.State().KeyKind(h.slot, keyforms.Fingerprint(h.key))
-	if own := keyforms.KindOf(h.key, h.certificatesWithID()); own != "" && (known == fsm.UseOther || known == fsm.UseOCSP) {
+	if own := keyforms.KindOf(h.key, h.certificatesWithID()); own != "" && (known == model.UseOther || known == model.UseOCSP) {
 		return own
 	}
 	return known
 }
 
-// changesPurpose reports whether kind differs from a purpose that is already settled for the key. It extends fsm.State.ChangesPurpose by the
+// changesPurpose reports whether kind differs from a purpose that is already settled for the key. It extends state.State.ChangesPurpose by the
 // records that only this node has. If those cannot be read, the purpose counts as settled.
 func (i *Issuing) changesPurpose(slot, fingerprint, kind string) bool {
 	state := i.h.State()
-	settled, _, err := i.records(slot, fingerprint, fsm.KeptPurpose)
+	settled, _, err := i.records(slot, fingerprint, model.KeptPurpose)
 	return state.ChangesPurpose(slot, fingerprint, kind) || ((len(settled) > 0 || err != nil) && state.KeyKind(slot, fingerprint) != kind)
 }
 
@@ -202,7 +202,7 @@ func uncheckedRoot(c *certs.Certificate) error {
 // issuedBy returns the certificates on the token and in the records that name the key's certificate as their issuer.
 func (i *Issuing) issuedBy(h tokenKey) ([]*certs.Certificate, error) {
 	list := h.allCertificates()
-	records, _, err := i.records(h.slot, keyforms.Fingerprint(h.key), fsm.KeptIssued)
+	records, _, err := i.records(h.slot, keyforms.Fingerprint(h.key), model.KeptIssued)
 	for _, r := range records {
 		if c, err := certs.Parse(r.DER[0]); err == nil {
 			list = append(list, c)

@@ -13,7 +13,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/keyferry/keyferry/identity"
@@ -33,7 +35,7 @@ type NewKey struct {
 	Decrypt bool `json:"decrypt,omitempty"`
 	// Uncertified is true if the key gets no certificate in Keyferry, because the program that uses it has its own, or needs none.
 	Uncertified bool `json:"uncertified,omitempty"`
-	// Kind is the purpose of the key: fsm.UseCA, fsm.UseOCSP or fsm.UseOther. The default is the first of these that the
+	// Kind is the purpose of the key: model.UseCA, model.UseOCSP or model.UseOther. The default is the first of these that the
 	// slot allows. AES and HMAC keys have only the last.
 	Kind string `json:"use,omitempty"`
 	// Escrow also puts the key into escrow. If that is not possible, no key is stored.
@@ -67,12 +69,12 @@ type Created struct {
 
 // Create creates a key pair or a secret key on this node's token. It can be copied to other nodes and into backups, but leaves the token only
 // wrapped. Programs find it by label or ID, which its public key has, too.
-func (i *Issuing) Create(ctx context.Context, caller fsm.Caller, slot string, n NewKey) (Created, error) {
+func (i *Issuing) Create(ctx context.Context, caller callers.Caller, slot string, n NewKey) (Created, error) {
 	return i.CreateWith(ctx, caller, slot, n, OnDevice{})
 }
 
 // CreateWith is Create for a key that may have to stay on its device.
-func (i *Issuing) CreateWith(ctx context.Context, caller fsm.Caller, slot string, n NewKey, d OnDevice) (made Created, err error) {
+func (i *Issuing) CreateWith(ctx context.Context, caller callers.Caller, slot string, n NewKey, d OnDevice) (made Created, err error) {
 	token, err := i.slots.Token(slot)
 	if err != nil {
 		return made, err
@@ -89,7 +91,7 @@ func (i *Issuing) CreateWith(ctx context.Context, caller fsm.Caller, slot string
 	}
 
 	if spec.Secret() {
-		n.Kind = fsm.UseOther
+		n.Kind = model.UseOther
 		n.Uncertified = true
 	} else if n.ID == "" && len(spec.ID) > 0 { // some devices choose it
 		if spec.ID, err = i.defaultID(ctx, token, slot, spec.Label); err != nil {
@@ -97,7 +99,7 @@ func (i *Issuing) CreateWith(ctx context.Context, caller fsm.Caller, slot string
 		}
 	}
 
-	what, err := i.resolvePurpose(slot, n.Kind, fsm.NewKeyUse)
+	what, err := i.resolvePurpose(slot, n.Kind, model.NewKeyUse)
 	if err != nil {
 		return made, err
 	}
@@ -164,9 +166,9 @@ func (i *Issuing) created(slot string, key hsm.Key) Created {
 }
 
 // accept records that a new key is meant to stay on its device, so that it is not reported as missing on other nodes.
-func (i *Issuing) accept(ctx context.Context, caller fsm.Caller, made Created) {
-	accept := &fsm.AcceptKey{Slot: made.Slot, Key: made.Fingerprint, Label: hsm.Shown(made.Label),
-		Reason: "It was created as not extractable.", NoBackup: true, Backup: fsm.BackupNone}
+func (i *Issuing) accept(ctx context.Context, caller callers.Caller, made Created) {
+	accept := &commands.AcceptKey{Slot: made.Slot, Key: made.Fingerprint, Label: hsm.Shown(made.Label),
+		Reason: "It was created as not extractable.", NoBackup: true, Backup: model.BackupNone}
 	if _, err := i.h.Cluster.Apply(ctx, accept, caller); err != nil {
 		i.h.Log.Warn("a key that is not extractable was not accepted as such", "slot", made.Slot, "key", made.Fingerprint, "error", err)
 	}
@@ -398,7 +400,7 @@ func (i *Issuing) knownBefore(ctx context.Context, slot string, token *hsm.Token
 }
 
 // undo destroys a key that was just created or imported, after the error why. Another node may already have a copy.
-func (i *Issuing) undo(ctx context.Context, caller fsm.Caller, slot string, token *hsm.Token, key hsm.Key, why error) error {
+func (i *Issuing) undo(ctx context.Context, caller callers.Caller, slot string, token *hsm.Token, key hsm.Key, why error) error {
 	fp := keyforms.Fingerprint(key)
 	removed, err := token.DestroyKeys(ctx, []hsm.Key{key})
 	if err == nil && removed[0].Err != nil {
@@ -407,7 +409,7 @@ func (i *Issuing) undo(ctx context.Context, caller fsm.Caller, slot string, toke
 
 	for node, held := range i.h.State().Keys[slot] {
 		if held.List().Has(fp) && node != i.h.Name() {
-			_, ordered := i.h.Cluster.Apply(ctx, &fsm.DestroyKey{Slot: slot, Key: fp, Label: held.List().Get(fp).Label,
+			_, ordered := i.h.Cluster.Apply(ctx, &commands.DestroyKey{Slot: slot, Key: fp, Label: held.List().Get(fp).Label,
 				Reason: "it could not be completed on the node that created it"}, caller)
 			err = errors.Join(err, ordered)
 			break

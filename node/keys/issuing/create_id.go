@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/text"
@@ -42,8 +43,8 @@ func (i *Issuing) defaultID(ctx context.Context, token *hsm.Token, slot, label s
 
 // HadID reports whether a key of a slot has an ID in hexadecimal, or had it before it was removed, was destroyed or vanished. The key with
 // the fingerprint except does not count.
-func HadID(s *fsm.State, slot, id, except string) bool {
-	has := func(h *fsm.Held) bool { return h.ID == id && (except == "" || h.Fingerprint != except) }
+func HadID(s *state.State, slot, id, except string) bool {
+	has := func(h *model.Held) bool { return h.ID == id && (except == "" || h.Fingerprint != except) }
 	for _, inv := range s.Keys[slot] {
 		for h := range inv.List().Values() {
 			if has(&h) {
@@ -73,7 +74,7 @@ func HadID(s *fsm.State, slot, id, except string) bool {
 
 // isUsed reports whether a new key should not get an ID. A key that is gone can be restored only while its ID is free, and a name in a
 // client's list would give it the new key.
-func isUsed(s *fsm.State, slot string, id []byte) bool {
+func isUsed(s *state.State, slot string, id []byte) bool {
 	name := hex.EncodeToString(id)
 	used := HadID(s, slot, name, "")
 	for _, inv := range s.Keys[slot] {

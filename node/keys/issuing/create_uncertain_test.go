@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -32,7 +32,7 @@ func TestFailedCreationKeepsItsNameUntilTheTokenIsListed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := nodetest.Host(t)
-			create := acts.Act{Caller: nodetest.Console, Name: "key.create", Kinds: []string{fsm.UseCA}, Reserves: []string{"name"}}
+			create := acts.Act{Caller: nodetest.Console, Name: "key.create", Kinds: []string{model.UseCA}, Reserves: []string{"name"}}
 			reserved := func() bool { return h.State().Claimed("CA", create.Reserves, h.Now()) }
 			listed := false
 			i := New(h, watchedSlot{look: func() error {

@@ -7,7 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/keys/presets"
@@ -23,10 +26,10 @@ const DefaultCRLDays = 365
 
 // A CRLStatus describes the revocation list of a key, and the certificates that it has signed.
 type CRLStatus struct {
-	Slot        string          `json:"slot"`
-	Label       string          `json:"label"`
-	Fingerprint string          `json:"fingerprint"`
-	Settings    fsm.CRLSettings `json:"settings"`
+	Slot        string            `json:"slot"`
+	Label       string            `json:"label"`
+	Fingerprint string            `json:"fingerprint"`
+	Settings    model.CRLSettings `json:"settings"`
 
 	// Unconfirmed is true after a restore, a forced recovery, a rollback or a time without CRLs. Until the last published CRL is imported, or a person
 	// confirms that there is no later one, no CRL is signed or served.
@@ -88,7 +91,7 @@ type Revoked struct {
 }
 
 // RevokedIn returns the revocation of a certificate, or nil. issuer is the digest of a name.
-func RevokedIn(s *fsm.State, issuer, serial, subject string) *Revoked {
+func RevokedIn(s *state.State, issuer, serial, subject string) *Revoked {
 	b := Brief{Issuer: issuer, Serial: serial, Subject: subject}
 	return b.RevocationIn(s)
 }
@@ -97,14 +100,14 @@ func RevokedIn(s *fsm.State, issuer, serial, subject string) *Revoked {
 func CRLPath(fingerprint string) string { return "/crl/" + fingerprint + ".crl" }
 
 // CRLDue reports whether a list is in the last third of its validity, and expires within 60 days. That leaves time to gather custodians.
-func CRLDue(l fsm.SignedCRL, now time.Time) bool {
+func CRLDue(l model.SignedCRL, now time.Time) bool {
 	const earliest = 60 * 24 * time.Hour
 	return !now.Before(l.NextUpdate.Add(-min(earliest, l.NextUpdate.Sub(l.ThisUpdate)/3))) || l.NextUpdate.IsZero()
 }
 
 // KeyLabel returns the label of a key as the cluster lists it, or else the beginning of its fingerprint. If the copies of the key have
 // different labels, it returns the one that sorts last, so that the result is the same on all nodes.
-func KeyLabel(s *fsm.State, slot, fingerprint string) (label string, listed bool) {
+func KeyLabel(s *state.State, slot, fingerprint string) (label string, listed bool) {
 	for _, inventory := range s.Keys[slot] {
 		if h, has := inventory.List().Lookup(fingerprint); has && (!listed || h.Label > label) {
 			label = h.Label
@@ -136,7 +139,7 @@ func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
 }
 
 // CRLSummary returns the status of a list without its certificates, and without the revocations that wait.
-func CRLSummary(s *fsm.State, l fsm.CRL, now time.Time) CRLStatus {
+func CRLSummary(s *state.State, l model.CRL, now time.Time) CRLStatus {
 	label, listed := KeyLabel(s, l.Slot, l.Key)
 	v := CRLStatus{
 		Slot:        l.Slot,
@@ -172,10 +175,10 @@ func CRLSummary(s *fsm.State, l fsm.CRL, now time.Time) CRLStatus {
 }
 
 // Uncovered counts the revoked certificates that may still be valid, and that no list covers because the CA had another name then.
-func Uncovered(s *fsm.State, l fsm.CRL, now time.Time) (n int) {
+func Uncovered(s *state.State, l model.CRL, now time.Time) (n int) {
 	name := s.CAName(l)
 	// Alerts call this function often, so avoid building the list of certificates if all revocations have the CA's current name.
-	if !slices.ContainsFunc(l.Revocations, func(r fsm.Revocation) bool { return r.Issuer != name }) {
+	if !slices.ContainsFunc(l.Revocations, func(r model.Revocation) bool { return r.Issuer != name }) {
 		return 0
 	}
 	for _, c := range certificatesOf(s, l) {
@@ -187,7 +190,7 @@ func Uncovered(s *fsm.State, l fsm.CRL, now time.Time) (n int) {
 }
 
 // certificatesOf merges the records of a key's certificates with its revocations.
-func certificatesOf(s *fsm.State, l fsm.CRL) []Issued {
+func certificatesOf(s *state.State, l model.CRL) []Issued {
 	list := []Issued{}
 	at := map[string]int{}
 	name := s.CAName(l)
@@ -199,7 +202,7 @@ func certificatesOf(s *fsm.State, l fsm.CRL) []Issued {
 		return &list[at[serial]]
 	}
 
-	for _, r := range s.Certificates.Of(l.Slot, l.Key, fsm.KeptIssued) { // earlier releases wrote only these
+	for _, r := range s.Certificates.Of(l.Slot, l.Key, model.KeptIssued) { // earlier releases wrote only these
 		if c, err := certs.Parse(r.DER[0]); err == nil {
 			*entry(c.Serial.Text(16)) = fromRecord(issuedRecord(l.Slot, l.Key, c, r.Time))
 		}
@@ -218,7 +221,7 @@ func certificatesOf(s *fsm.State, l fsm.CRL) []Issued {
 		e.Subject = cmp.Or(e.Subject, r.Subject)
 		e.issuer = r.Issuer
 		e.Listed = l.Lists(r)
-		e.Revoked = &Revoked{r.Time, fsm.RevocationReasons[r.Reason]}
+		e.Revoked = &Revoked{r.Time, model.RevocationReasons[r.Reason]}
 	}
 
 	for i, e := range list {
@@ -236,12 +239,12 @@ func certificatesOf(s *fsm.State, l fsm.CRL) []Issued {
 	return list
 }
 
-func issuedRecord(slot, fingerprint string, c *certs.Certificate, signed time.Time) fsm.IssuedCertificate {
-	return fsm.IssuedCertificate{Slot: slot, Key: fingerprint, Issuer: c.Issuer.Digest(), Serial: c.Serial.Text(16),
+func issuedRecord(slot, fingerprint string, c *certs.Certificate, signed time.Time) model.IssuedCertificate {
+	return model.IssuedCertificate{Slot: slot, Key: fingerprint, Issuer: c.Issuer.Digest(), Serial: c.Serial.Text(16),
 		Subject: acts.Line(c.Subject.String()), Until: c.NotAfter, CA: c.IsCA(), Time: signed, NoCRL: !c.Extensions.Has(certs.CRLDistribution)}
 }
 
-func fromRecord(r fsm.IssuedCertificate) Issued {
+func fromRecord(r model.IssuedCertificate) Issued {
 	return Issued{Serial: r.Serial, Subject: r.Subject, Signed: r.Time, Until: r.Until, CA: r.CA, NoCRL: r.NoCRL, issuer: r.Issuer}
 }
 
@@ -254,9 +257,9 @@ type CRLChange struct {
 }
 
 // applyTo returns the settings after the change. A list that has never had a validity gets the default one.
-func (c CRLChange) applyTo(was fsm.CRLSettings) fsm.CRLSettings {
+func (c CRLChange) applyTo(was model.CRLSettings) model.CRLSettings {
 	days := cmp.Or(was.Days, DefaultCRLDays)
-	return fsm.CRLSettings{
+	return model.CRLSettings{
 		On:        *cmp.Or(c.On, &was.On),
 		Days:      *cmp.Or(c.Days, &days),
 		Public:    *cmp.Or(c.Public, &was.Public),
@@ -265,7 +268,7 @@ func (c CRLChange) applyTo(was fsm.CRLSettings) fsm.CRLSettings {
 }
 
 // Change switches the lists of a key on or off, or changes their settings.
-func (c CRLs) Change(ctx context.Context, caller fsm.Caller, slot, fingerprint string, change CRLChange) error {
+func (c CRLs) Change(ctx context.Context, caller callers.Caller, slot, fingerprint string, change CRLChange) error {
 	l, err := c.h.State().CRLOf(slot, fingerprint)
 	if err != nil {
 		return err
@@ -273,10 +276,11 @@ func (c CRLs) Change(ctx context.Context, caller fsm.Caller, slot, fingerprint s
 
 	was := l.Settings
 	if was.On && caller.Once && change.applyTo(was).On { // otherwise Replaces lets the cluster refuse all but the first command
-		return &fsm.Error{Code: fsm.Conflict, Message: "CRLs are already switched on for this key"}
+		return &model.Error{Code: model.Conflict, Message: "CRLs are already switched on for this key"}
 	}
 
-	set := &fsm.SetCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey, Settings: change.applyTo(was)}
+	set := &commands.SetCRL{Of: model.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey,
+		Settings: change.applyTo(was)}
 	if set.Settings.On && !was.On {
 		h, err := c.signingKey(ctx, caller.Actor, slot, fingerprint)
 		if err != nil {
@@ -295,8 +299,8 @@ func (c CRLs) Change(ctx context.Context, caller fsm.Caller, slot, fingerprint s
 }
 
 // signingKey finds a key whose certificate lets it sign lists.
-func (c CRLs) signingKey(ctx context.Context, actor fsm.Actor, slot, fingerprint string) (tokenKey, error) {
-	if err := fsm.Authorize(c.h.State(), actor, c.h.Name(), signPermission(actor), slot); err != nil {
+func (c CRLs) signingKey(ctx context.Context, actor model.Actor, slot, fingerprint string) (tokenKey, error) {
+	if err := state.Authorize(c.h.State(), actor, c.h.Name(), signPermission(actor), slot); err != nil {
 		return tokenKey{}, err
 	}
 
@@ -315,38 +319,38 @@ func (c CRLs) signingKey(ctx context.Context, actor fsm.Actor, slot, fingerprint
 }
 
 // Confirm records that a key has signed no later list than the one that the cluster knows.
-func (c CRLs) Confirm(ctx context.Context, caller fsm.Caller, slot, fingerprint string) error {
-	confirm := &fsm.ConfirmCRL{Of: fsm.CRLRef{Slot: slot, Key: fingerprint}, Generation: c.h.State().Era()}
+func (c CRLs) Confirm(ctx context.Context, caller callers.Caller, slot, fingerprint string) error {
+	confirm := &commands.ConfirmCRL{Of: model.CRLRef{Slot: slot, Key: fingerprint}, Generation: c.h.State().Era()}
 	return c.h.Apply(ctx, confirm, caller)
 }
 
 // Current returns the current list of a key. It refuses one that may be outdated, since publishing that would undo revocations.
-func (c CRLs) Current(slot, fingerprint string) (fsm.SignedCRL, error) {
+func (c CRLs) Current(slot, fingerprint string) (model.SignedCRL, error) {
 	s := c.h.State()
 	l, err := s.ActiveCRL(slot, fingerprint)
 	if err != nil {
-		return fsm.SignedCRL{}, err
+		return model.SignedCRL{}, err
 	}
 	return current(s, l)
 }
 
 // Public is Current for anyone. It does not say whether the key exists, and also serves the last list of a destroyed key.
-func (c CRLs) Public(fingerprint string) (fsm.SignedCRL, error) {
+func (c CRLs) Public(fingerprint string) (model.SignedCRL, error) {
 	s := c.h.State()
 	l := s.CRLs[fingerprint]
 	removed := c.h.Member() != nil // Member fails once this node was removed from its cluster
 	if !l.Settings.On || !l.Settings.Public || removed || c.h.IsRehearsal() {
-		return fsm.SignedCRL{}, notFound("there is no public revocation list at this address")
+		return model.SignedCRL{}, notFound("there is no public revocation list at this address")
 	}
 	return current(s, l)
 }
 
-func current(s *fsm.State, l fsm.CRL) (fsm.SignedCRL, error) {
+func current(s *state.State, l model.CRL) (model.SignedCRL, error) {
 	switch {
 	case s.Unconfirmed(l):
-		return fsm.SignedCRL{}, &fsm.Error{Code: fsm.Conflict, Message: fsm.Sentence("crl-unconfirmed", "")}
+		return model.SignedCRL{}, &model.Error{Code: model.Conflict, Message: model.Sentence("crl-unconfirmed", "")}
 	case len(l.Current.DER) == 0:
-		return fsm.SignedCRL{}, notFound("this key has not signed a CRL yet")
+		return model.SignedCRL{}, notFound("this key has not signed a CRL yet")
 	}
 	return l.Current, nil
 }

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/presets"
 )
@@ -12,10 +13,10 @@ import (
 // Scripts rely on DefaultCRLDays, so the settings that suit a CA are only proposed: forms begin with them, and commands name them.
 
 // hasSigned reports whether Keyferry has signed the current list. Its settings are then established.
-func hasSigned(l fsm.CRL) bool { return len(l.Current.DER) > 0 && !l.Current.Imported }
+func hasSigned(l model.CRL) bool { return len(l.Current.DER) > 0 && !l.Current.Imported }
 
 // crlAdvice returns a warning if a new list has the default validity although a shorter one suits its CA, and otherwise "".
-func crlAdvice(s *fsm.State, l fsm.CRL) string {
+func crlAdvice(s *state.State, l model.CRL) string {
 	if !l.Settings.On || l.Settings.Days != DefaultCRLDays || hasSigned(l) {
 		return ""
 	}
@@ -29,7 +30,7 @@ func crlAdvice(s *fsm.State, l fsm.CRL) string {
 }
 
 // describeValidity says how long a list that is signed now is valid, and who signs the one after it.
-func describeValidity(settings fsm.CRLSettings, next time.Time) string {
+func describeValidity(settings model.CRLSettings, next time.Time) string {
 	who := "A person has to sign the next one before then."
 	if settings.Automatic {
 		who = "The nodes renew it before then, while the slot is active."

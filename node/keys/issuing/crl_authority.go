@@ -3,7 +3,8 @@ package issuing
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/pki/certs"
 )
@@ -12,16 +13,16 @@ import (
 // knows also while a slot is closed.
 
 // RevocationIn returns the revocation of the certificate, or nil. An entry of another CA with the same name does not count.
-func (b *Brief) RevocationIn(s *fsm.State) *Revoked {
-	r, revoked := s.RevocationAmong(b.Issuer, b.Serial, acts.Line(b.Subject), func(l fsm.CRL) bool { return mayHaveKeyID(s.Whole(), l, b.Authority) })
+func (b *Brief) RevocationIn(s *state.State) *Revoked {
+	r, revoked := s.RevocationAmong(b.Issuer, b.Serial, acts.Line(b.Subject), func(l model.CRL) bool { return mayHaveKeyID(s.Whole(), l, b.Authority) })
 	if !revoked {
 		return nil
 	}
-	return &Revoked{r.Time, fsm.RevocationReasons[r.Reason]}
+	return &Revoked{r.Time, model.RevocationReasons[r.Reason]}
 }
 
 // mayHaveKeyID reports whether the digest of a key identifier can be that of the key of a list. In doubt it can, so no revocation is hidden.
-func mayHaveKeyID(s *fsm.State, l fsm.CRL, digest string) bool {
+func mayHaveKeyID(s *state.State, l model.CRL, digest string) bool {
 	current := s.CACertificate(l).KeyID
 	listed := certs.ShortDigest(certs.CRLKeyID(l.Current.DER))
 	if digest == "" || (current == "" && listed == "") {
@@ -33,7 +34,7 @@ func mayHaveKeyID(s *fsm.State, l fsm.CRL, digest string) bool {
 }
 
 // namesOtherKeyID reports whether the current list has another key identifier than the CA's certificate. Programs then reject the list.
-func namesOtherKeyID(s *fsm.State, l fsm.CRL) bool {
+func namesOtherKeyID(s *state.State, l model.CRL) bool {
 	current := s.CACertificate(l).KeyID
 	listed := certs.ShortDigest(certs.CRLKeyID(l.Current.DER))
 	return current != "" && listed != "" && current != listed

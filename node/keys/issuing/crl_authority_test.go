@@ -3,15 +3,16 @@ package issuing
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
 // withKeyID gives the CA a certificate with a key identifier. That of its lists is 1.
-func withKeyID(s *fsm.State, id byte) {
-	summary := fsm.CertificateSummary{CAName: s.CRLs["key"].Issuer, KeyID: certs.ShortDigest([]byte{id})}
-	s.Keys = map[string]map[string]fsm.Inventory{"CA": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{
-		"key": {Fingerprint: "key", Summaries: fsm.ListOf(summary)}})}}
+func withKeyID(s *state.State, id byte) {
+	summary := model.CertificateSummary{CAName: s.CRLs["key"].Issuer, KeyID: certs.ShortDigest([]byte{id})}
+	s.Keys = map[string]map[string]model.Inventory{"CA": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{
+		"key": {Fingerprint: "key", Summaries: model.ListOf(summary)}})}}
 }
 
 func TestCRLIsDueWhenTheKeyIDChanges(t *testing.T) {

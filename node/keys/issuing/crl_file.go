@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/pki/certs"
 )
@@ -29,26 +29,26 @@ const (
 // A foundCRL is a list that the key has signed.
 type foundCRL struct {
 	*certs.CRL
-	signed  fsm.SignedCRL
-	entries fsm.CRL // only its Revocations
-	scope   string  // digest of its Scope
+	signed  model.SignedCRL
+	entries model.CRL // only its Revocations
+	scope   string    // digest of its Scope
 }
 
 func newFoundCRL(list *certs.CRL, der []byte) foundCRL {
 	found := foundCRL{CRL: list, signed: signedCRL(list, der), scope: certs.ShortDigest([]byte(list.Scope))}
-	var entries []fsm.Revocation
+	var entries []model.Revocation
 	for _, e := range list.Entries {
-		entries = append(entries, fsm.Revocation{Serial: e.Serial.Text(16), Reason: e.Reason, Time: e.Time, InvalidSince: e.InvalidSince})
+		entries = append(entries, model.Revocation{Serial: e.Serial.Text(16), Reason: e.Reason, Time: e.Time, InvalidSince: e.InvalidSince})
 	}
-	slices.SortFunc(entries, func(a, b fsm.Revocation) int { // of two for one serial number, the stronger or else the earlier one counts
+	slices.SortFunc(entries, func(a, b model.Revocation) int { // of two for one serial number, the stronger or else the earlier one counts
 		return cmp.Or(cmp.Compare(a.Serial, b.Serial), strength(b)-strength(a), a.Time.Compare(b.Time))
 	})
-	found.entries.Revocations = slices.CompactFunc(entries, func(a, b fsm.Revocation) bool { return a.Serial == b.Serial })
+	found.entries.Revocations = slices.CompactFunc(entries, func(a, b model.Revocation) bool { return a.Serial == b.Serial })
 	return found
 }
 
-func signedCRL(list *certs.CRL, der []byte) fsm.SignedCRL {
-	signed := fsm.SignedCRL{DER: der, Issuer: list.Issuer.Digest(), ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate}
+func signedCRL(list *certs.CRL, der []byte) model.SignedCRL {
+	signed := model.SignedCRL{DER: der, Issuer: list.Issuer.Digest(), ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate}
 	if list.Number != nil && list.Number.BitLen() <= maxNumberBits { // a longer one is refused, and could take a minute to print
 		signed.Number = list.Number.String()
 	}
@@ -83,9 +83,9 @@ type crlFile struct {
 
 // A crlReader finds the lists of one CA key. imported is the key's current list if that came from an import, and otherwise nil.
 type crlReader struct {
-	record    fsm.CRL // what the cluster knows of the key's lists
-	subject   string  // of the CA
-	otherName bool    // see Importing
+	record    model.CRL // what the cluster knows of the key's lists
+	subject   string    // of the CA
+	otherName bool      // see Importing
 	imported  *foundCRL
 	now       time.Time
 }
@@ -93,7 +93,7 @@ type crlReader struct {
 // read fails unless the file has a list that can be taken over.
 func (r crlReader) read(file []byte) (f crlFile, err error) {
 	if len(file) > MaxCRLFile {
-		return f, invalid("the file is too large: an import takes %d MiB, and %d entries", MaxCRLFile>>20, fsm.MaxImported)
+		return f, invalid("the file is too large: an import takes %d MiB, and %d entries", MaxCRLFile>>20, model.MaxImported)
 	}
 
 	objects, err := identity.Objects(file)
@@ -157,10 +157,10 @@ func (r crlReader) obstacle(list *certs.CRL, size int, signature error) string {
 	switch {
 	case signature != nil:
 		return fmt.Sprintf("cannot be checked, because %v: have it signed again with SHA-256", signature)
-	case len(list.Entries) > fsm.MaxRevocations:
-		return fmt.Sprintf("has %d entries, and an import allows %d: %s", len(list.Entries), fsm.MaxImported, elsewhere)
-	case size > fsm.MaxCRLSize:
-		return fmt.Sprintf("has %d bytes, and %d are allowed: %s", size, fsm.MaxCRLSize, elsewhere)
+	case len(list.Entries) > model.MaxRevocations:
+		return fmt.Sprintf("has %d entries, and an import allows %d: %s", len(list.Entries), model.MaxImported, elsewhere)
+	case size > model.MaxCRLSize:
+		return fmt.Sprintf("has %d bytes, and %d are allowed: %s", size, model.MaxCRLSize, elsewhere)
 	case list.Indirect:
 		return "has entries for other issuers, which Keyferry cannot continue: " + elsewhere
 	case list.Unknown != "": // RFC 5280, sections 5.2 and 5.3
@@ -175,13 +175,13 @@ func (r crlReader) obstacle(list *certs.CRL, size int, signature error) string {
 	}
 
 	for _, e := range list.Entries {
-		revokes := e.Reason >= 0 && e.Reason < len(fsm.RevocationReasons) && fsm.RevocationReasons[e.Reason] != ""
+		revokes := e.Reason >= 0 && e.Reason < len(model.RevocationReasons) && model.RevocationReasons[e.Reason] != ""
 		// Only a delta list, which has a Base, may release a hold.
-		if !revokes && (e.Reason != fsm.ReasonRelease || list.Base == nil) {
+		if !revokes && (e.Reason != model.ReasonRelease || list.Base == nil) {
 			return fmt.Sprintf("has the reason code %d for the serial number %.64s, which it cannot have: correct it in the CA program", e.Reason, e.Serial.Text(16))
 		}
-		if e.Serial.BitLen() > 4*fsm.MaxSerial {
-			return fmt.Sprintf("has a serial number of more than %d bytes: correct it in the CA program", fsm.MaxSerial/2)
+		if e.Serial.BitLen() > 4*model.MaxSerial {
+			return fmt.Sprintf("has a serial number of more than %d bytes: correct it in the CA program", model.MaxSerial/2)
 		}
 	}
 

@@ -6,16 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // signHere gives the key a current list as if Keyferry had signed it, and returns that.
-func signHere(t *testing.T, s *fsm.State, number int64) []byte {
+func signHere(t *testing.T, s *state.State, number int64) []byte {
 	t.Helper()
 	l := s.CRLs["key"]
 	own := oldList{number: number, entries: map[int64]int{}}
 	if _, held := l.Revocation("1"); held {
-		own.entries[1] = fsm.ReasonHold
+		own.entries[1] = model.ReasonHold
 	}
 
 	der := own.der(t)
@@ -32,7 +33,7 @@ func signHere(t *testing.T, s *fsm.State, number int64) []byte {
 }
 
 func TestHoldsAfterKeyferryHasSigned(t *testing.T) {
-	hold := map[int64]int{1: fsm.ReasonHold}
+	hold := map[int64]int{1: model.ReasonHold}
 	files := map[string][]byte{"earlier": oldList{number: 6}.der(t), "hold": oldList{number: 7, entries: hold}.der(t), "release": oldList{number: 8}.der(t)}
 	files["both"] = slices.Concat(files["hold"], files["release"])
 	for steps, held := range map[string]bool{

@@ -11,7 +11,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -26,36 +29,36 @@ type Importing struct {
 }
 
 // Import is ImportAll for lists with the name of the CA.
-func (c CRLs) Import(ctx context.Context, caller fsm.Caller, slot, fingerprint string, file []byte) (Review, error) {
+func (c CRLs) Import(ctx context.Context, caller callers.Caller, slot, fingerprint string, file []byte) (Review, error) {
 	return c.ImportAll(ctx, caller, slot, fingerprint, Importing{File: file})
 }
 
 // PreviewImport returns what ImportAll would do.
 func (c CRLs) PreviewImport(slot, fingerprint string, in Importing) (Review, error) {
-	_, review, err := draftImport(c.h.State(), fsm.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
+	_, review, err := draftImport(c.h.State(), model.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
 	return review, err
 }
 
 // ImportAll continues the lists in a file: later lists have their entries, and higher numbers.
-func (c CRLs) ImportAll(ctx context.Context, caller fsm.Caller, slot, fingerprint string, in Importing) (Review, error) {
+func (c CRLs) ImportAll(ctx context.Context, caller callers.Caller, slot, fingerprint string, in Importing) (Review, error) {
 	s := c.h.State()
-	cmd, v, err := draftImport(s, fsm.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
+	cmd, v, err := draftImport(s, model.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
 	if err != nil {
 		return Review{}, err
 	}
 	label, _ := KeyLabel(s, slot, fingerprint)
-	begin := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: fsm.ActImportCRL, Object: "slot/" + slot, Unabridged: true,
-		Key: fsm.ActKey{Fingerprint: fingerprint, Label: label}, Detail: detail("for key "+acts.Short(fingerprint), v.Parts)}.Begin("")
+	begin := acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: model.ActImportCRL, Object: "slot/" + slot, Unabridged: true,
+		Key: model.ActKey{Fingerprint: fingerprint, Label: label}, Detail: detail("for key "+acts.Short(fingerprint), v.Parts)}.Begin("")
 	return v, c.h.Acts.DoAs(ctx, caller, begin, func() error {
 		cmd.Act = begin.ID
-		return c.report(ctx, cmd.InParts()...)
+		return c.report(ctx, cmd.ImportInParts()...)
 	})
 }
 
 // report sends commands within an act.
-func (c CRLs) report(ctx context.Context, commands ...fsm.Command) error {
+func (c CRLs) report(ctx context.Context, commands ...commands.Command) error {
 	for _, cmd := range commands {
-		if _, err := c.h.Cluster.Apply(context.WithoutCancel(ctx), cmd, c.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
+		if _, err := c.h.Cluster.Apply(context.WithoutCancel(ctx), cmd, c.h.Self()); err != nil && !errors.Is(err, model.Behind) {
 			return err
 		}
 	}
@@ -70,7 +73,7 @@ type crlImport struct {
 }
 
 // draftImport returns the command for an import, and its description for the user. It changes nothing.
-func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm.ImportCRL, Review, error) {
+func draftImport(s *state.State, of model.CRLRef, in Importing, now time.Time) (*commands.ImportCRL, Review, error) {
 	l, err := s.ActiveCRL(of.Slot, of.Key)
 	if err != nil {
 		return nil, Review{}, err
@@ -95,10 +98,10 @@ func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm
 
 	cmd := d.command(of)
 
-	merged, err := cmd.Merged(s, s.Index+1, now)
+	merged, err := state.MergedCRL(cmd, s, s.Index+1, now)
 	if err == nil {
 		cmd.Changes = d.changes(merged)
-		merged, err = cmd.Merged(s, s.Index+1, now)
+		merged, err = state.MergedCRL(cmd, s, s.Index+1, now)
 	}
 	if err != nil {
 		return nil, Review{}, err
@@ -117,8 +120,8 @@ func draftImport(s *fsm.State, of fsm.CRLRef, in Importing, now time.Time) (*fsm
 }
 
 // command returns the import of the latest list that programs can use as the current one.
-func (d crlImport) command(of fsm.CRLRef) *fsm.ImportCRL {
-	cmd := &fsm.ImportCRL{Of: of, Partial: slices.ContainsFunc(d.lists, d.isPartial)}
+func (d crlImport) command(of model.CRLRef) *commands.ImportCRL {
+	cmd := &commands.ImportCRL{Of: of, Partial: slices.ContainsFunc(d.lists, d.isPartial)}
 	for _, l := range d.lists {
 		if l.Base == nil && l.signed.Issuer == d.record.Issuer {
 			cmd.List = l.signed
@@ -142,11 +145,11 @@ func (d crlImport) lacksDelta(l foundCRL) bool {
 }
 
 // strength orders the entries for one certificate: a revocation outlasts any hold, and a hold any release of another hold.
-func strength(r fsm.Revocation) int {
+func strength(r model.Revocation) int {
 	switch r.Reason {
-	case fsm.ReasonRelease:
+	case model.ReasonRelease:
 		return 1
-	case fsm.ReasonHold:
+	case model.ReasonHold:
 		return 2
 	}
 	return 3
@@ -154,20 +157,20 @@ func strength(r fsm.Revocation) int {
 
 // changes returns the entries that must be added to merged, or altered in it, so that it reflects all lists together. merged is the record
 // after the import of the new current list alone.
-func (d crlImport) changes(merged fsm.CRL) (changes []fsm.Revocation) {
+func (d crlImport) changes(merged model.CRL) (changes []model.Revocation) {
 	type claim struct {
-		fsm.Revocation
+		model.Revocation
 		news bool // from a later list than the current one, so its reason replaces an earlier one
 	}
 
 	// Find the entry that wins for each serial number, first among the record and then among the lists of the file.
 	strongest := map[string]claim{}
-	consider := func(r fsm.Revocation, in foundCRL, news bool) {
-		if r.Reason == fsm.ReasonHold && d.releases(r, in) {
-			r.Reason = fsm.ReasonRelease
+	consider := func(r model.Revocation, in foundCRL, news bool) {
+		if r.Reason == model.ReasonHold && d.releases(r, in) {
+			r.Reason = model.ReasonRelease
 		}
 		if before, has := strongest[r.Serial]; !has || strength(r) > strength(before.Revocation) || (news && strength(r) == strength(before.Revocation)) {
-			strongest[r.Serial] = claim{fsm.Revocation{Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}, news}
+			strongest[r.Serial] = claim{model.Revocation{Serial: r.Serial, Reason: r.Reason, Time: r.Time, InvalidSince: r.InvalidSince}, news}
 		}
 	}
 
@@ -192,9 +195,9 @@ func (d crlImport) changes(merged fsm.CRL) (changes []fsm.Revocation) {
 	for _, serial := range slices.Sorted(maps.Keys(strongest)) {
 		want := strongest[serial]
 		r, has := merged.Revocation(serial)
-		differs := r.Reason != want.Reason && (r.Reason == fsm.ReasonHold || want.news)
+		differs := r.Reason != want.Reason && (r.Reason == model.ReasonHold || want.news)
 		// The release of a hold that the record lacks is remembered, so that an earlier list cannot add the hold later.
-		adds := want.Reason != fsm.ReasonRelease || !merged.HoldEnded(want.Revocation)
+		adds := want.Reason != model.ReasonRelease || !merged.HoldEnded(want.Revocation)
 		if (!has && adds) || (has && differs) {
 			changes = append(changes, want.Revocation)
 		}
@@ -204,7 +207,7 @@ func (d crlImport) changes(merged fsm.CRL) (changes []fsm.Revocation) {
 }
 
 // review describes an import. Its parts depend only on the file, so that an approval stays valid.
-func (d crlImport) review(after fsm.CRL) (v Review) {
+func (d crlImport) review(after model.CRL) (v Review) {
 	const named = 10
 	last := d.lists[len(d.lists)-1]
 	others := d.lists[:len(d.lists)-1]
@@ -231,7 +234,7 @@ func (d crlImport) review(after fsm.CRL) (v Review) {
 	return v
 }
 
-func (d crlImport) explainEntries(v *Remarks, after fsm.CRL) {
+func (d crlImport) explainEntries(v *Remarks, after model.CRL) {
 	added := 0
 	held := 0
 	released := map[string]bool{}
@@ -239,14 +242,14 @@ func (d crlImport) explainEntries(v *Remarks, after fsm.CRL) {
 		if _, had := d.record.Revocation(r.Serial); !had {
 			added++
 		}
-		if r.Reason == fsm.ReasonHold {
+		if r.Reason == model.ReasonHold {
 			held++
 		}
 	}
 
 	for _, l := range append(slices.Clip(d.lists), foundCRL{entries: d.record}) {
 		for _, r := range l.entries.Revocations {
-			if _, stays := after.Revocation(r.Serial); !stays && r.Reason == fsm.ReasonHold {
+			if _, stays := after.Revocation(r.Serial); !stays && r.Reason == model.ReasonHold {
 				released[r.Serial] = true
 			}
 		}
@@ -262,7 +265,7 @@ func (d crlImport) explainEntries(v *Remarks, after fsm.CRL) {
 	}
 }
 
-func (d crlImport) explainLists(v *Remarks, after fsm.CRL) {
+func (d crlImport) explainLists(v *Remarks, after model.CRL) {
 	const named = 10
 	warn := func(format string, args ...any) {
 		if text := fmt.Sprintf(format, args...); !slices.Contains(v.Warnings, text) {

@@ -15,7 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -50,26 +51,26 @@ func (l oldList) der(t *testing.T) []byte {
 	return der
 }
 
-func stateWithCA(t *testing.T) *fsm.State {
+func stateWithCA(t *testing.T) *state.State {
 	t.Helper()
 	public, err := x509.MarshalPKIXPublicKey(seededKey(0).Public())
 	list, other := certs.ParseCRL(oldList{}.der(t))
 	if err != nil || other != nil {
 		t.Fatal(err, other)
 	}
-	return &fsm.State{Index: 1, Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}}, CRLs: map[string]fsm.CRL{
-		"key": {Slot: "CA", Key: "key", Settings: fsm.CRLSettings{On: true}, Issuer: list.Issuer.Digest(), PublicKey: public}}}
+	return &state.State{Index: 1, Nodes: map[string]model.Node{"node1": {Protocol: model.Protocol}}, CRLs: map[string]model.CRL{
+		"key": {Slot: "CA", Key: "key", Settings: model.CRLSettings{On: true}, Issuer: list.Issuer.Digest(), PublicKey: public}}}
 }
 
 // importInto changes s as the cluster would, and returns all that the import says.
-func importInto(t *testing.T, s *fsm.State, in Importing) string {
+func importInto(t *testing.T, s *state.State, in Importing) string {
 	t.Helper()
-	cmd, review, err := draftImport(s, fsm.CRLRef{Slot: "CA", Key: "key"}, in, importTime)
+	cmd, review, err := draftImport(s, model.CRLRef{Slot: "CA", Key: "key"}, in, importTime)
 	if err != nil {
 		return "refused: " + err.Error()
 	}
 	s.Index++
-	if s.CRLs["key"], err = cmd.Merged(s, s.Index, importTime); err != nil {
+	if s.CRLs["key"], err = state.MergedCRL(cmd, s, s.Index, importTime); err != nil {
 		t.Fatal(err)
 	}
 	return fmt.Sprint(review.Remarks)
@@ -78,7 +79,7 @@ func importInto(t *testing.T, s *fsm.State, in Importing) string {
 func TestImportAccountsForEachList(t *testing.T) {
 	type entries = map[int64]int
 	type file = []oldList
-	const final, hold, release = 1, fsm.ReasonHold, fsm.ReasonRelease
+	const final, hold, release = 1, model.ReasonHold, model.ReasonRelease
 	extension := func(id int, value ...byte) []pkix.Extension {
 		return []pkix.Extension{{Id: []int{2, 5, 29, id}, Value: value}}
 	}
@@ -156,7 +157,7 @@ func TestImportAccountsForEachList(t *testing.T) {
 func TestImportNamesOtherObjects(t *testing.T) {
 	der := oldList{number: 7}.der(t)
 	long := oldList{entries: map[int64]int{}}
-	for serial := range int64(fsm.MaxImported + 1) {
+	for serial := range int64(model.MaxImported + 1) {
 		long.entries[serial] = 0
 	}
 
@@ -177,7 +178,7 @@ func TestImportNamesOtherObjects(t *testing.T) {
 
 func TestChainRevoked(t *testing.T) {
 	ca := func(name, issuer, serial string) *Brief { return &Brief{CAName: name, Issuer: issuer, Serial: serial} }
-	s := &fsm.State{CRLs: map[string]fsm.CRL{"root": {Revocations: []fsm.Revocation{{Issuer: "root", Serial: "1"}}}}}
+	s := &state.State{CRLs: map[string]model.CRL{"root": {Revocations: []model.Revocation{{Issuer: "root", Serial: "1"}}}}}
 	named := map[string][]*Brief{"root": {ca("root", "root", "0")}, "policy": {ca("policy", "root", "1")}, "x": {ca("x", "y", "3")}, "y": {ca("y", "x", "4")}}
 	revoked := func(issuer string) bool { return chainRevoked(s, ca("issuing", issuer, "9"), named, map[*Brief]bool{}) }
 	if !revoked("policy") || revoked("root") || revoked("x") || revoked("unknown") {

@@ -9,7 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -40,7 +45,7 @@ func reasonCode(name string) (int, error) {
 	for _, r := range Reasons {
 		names = append(names, r.Name)
 		if strings.EqualFold(plain.Replace(name), plain.Replace(r.Name)) {
-			return slices.Index(fsm.RevocationReasons[:], r.Name), nil
+			return slices.Index(model.RevocationReasons[:], r.Name), nil
 		}
 	}
 	return 0, fieldError{"reason", invalid("choose the reason: %s", strings.Join(names, ", "))}
@@ -74,7 +79,7 @@ func (c CRLs) PreviewRevoke(slot, fingerprint string, r Revoking) (Review, error
 }
 
 // Revoke adds a certificate to all later lists of a key, or changes the reason of its revocation.
-func (c CRLs) Revoke(ctx context.Context, caller fsm.Caller, slot, fingerprint string, r Revoking) (Review, error) {
+func (c CRLs) Revoke(ctx context.Context, caller callers.Caller, slot, fingerprint string, r Revoking) (Review, error) {
 	s := c.h.State()
 	cmd, review, err := c.draftRevocation(s, slot, fingerprint, r)
 	if err != nil {
@@ -102,7 +107,7 @@ type SignedRevoking struct {
 }
 
 // PreviewRevokeAndSign returns what RevokeAndSign would do.
-func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r SignedRevoking) (Review, error) {
+func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor model.Actor, slot, fingerprint string, r SignedRevoking) (Review, error) {
 	d, review, err := c.draftSignedRevocation(ctx, actor, slot, fingerprint, r)
 	if err == nil {
 		p := d.plan(c.h.Now())
@@ -113,7 +118,7 @@ func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor fsm.Actor, slot, f
 }
 
 // RevokeAndSign is Revoke and then Sign, as one act with one request for approval. It returns the number of the list.
-func (c CRLs) RevokeAndSign(ctx context.Context, caller fsm.Caller, slot, fingerprint string, r SignedRevoking) (Review, string, error) {
+func (c CRLs) RevokeAndSign(ctx context.Context, caller callers.Caller, slot, fingerprint string, r SignedRevoking) (Review, string, error) {
 	if err := c.checkRollback(ctx); err != nil {
 		return Review{}, "", err
 	}
@@ -125,7 +130,7 @@ func (c CRLs) RevokeAndSign(ctx context.Context, caller fsm.Caller, slot, finger
 	showWarnings(caller, "The certificate", review.Warnings)
 	showWarnings(caller, "The new CRL", d.plan(c.h.Now()).Warnings)
 	local.Show(caller, local.Consequence{Kind: local.Next, Subject: "A new CRL is signed",
-		Text: "It gives the reason " + fsm.RevocationReasons[d.revokes.Entry.Reason] + ". " + describeValidity(d.record.Settings, d.nextUpdate(c.h.Now()))})
+		Text: "It gives the reason " + model.RevocationReasons[d.revokes.Entry.Reason] + ". " + describeValidity(d.record.Settings, d.nextUpdate(c.h.Now()))})
 
 	p, err := c.signDraft(ctx, caller, d, "")
 	review.Warnings = append(review.Warnings, p.Warnings...)
@@ -134,16 +139,16 @@ func (c CRLs) RevokeAndSign(ctx context.Context, caller fsm.Caller, slot, finger
 }
 
 // showWarnings adds the warnings about a revocation to its review. Scripts get them with the result.
-func showWarnings(caller fsm.Caller, subject string, warnings []string) {
+func showWarnings(caller callers.Caller, subject string, warnings []string) {
 	if len(warnings) > 0 {
 		local.Show(caller, local.Consequence{Kind: local.Final, Subject: subject, Text: strings.Join(warnings, " ")})
 	}
 }
 
 // draftSignedRevocation returns the list as it will be after the revocation.
-func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, fingerprint string, r SignedRevoking) (d crlDraft, v Review, err error) {
+func (c CRLs) draftSignedRevocation(ctx context.Context, actor model.Actor, slot, fingerprint string, r SignedRevoking) (d crlDraft, v Review, err error) {
 	s := c.h.State().Whole()
-	begin := &fsm.BeginAct{Act: fsm.ActSignCRL, Slot: slot, Keys: fsm.ListOf(fsm.ActKey{Fingerprint: fingerprint})}
+	begin := &commands.BeginAct{Act: model.ActSignCRL, Slot: slot, Keys: model.ListOf(model.ActKey{Fingerprint: fingerprint})}
 	l, err := s.CRLOf(slot, fingerprint)
 	if err != nil {
 		return d, v, err
@@ -159,8 +164,8 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, 
 		l.Settings.On = true
 		l.Issuer = h.chain[0].Subject.Digest()
 		l.PublicKey = h.chain[0].PublicKey
-		enabled.CRLs = map[string]fsm.CRL{fingerprint: l}
-		begin.Revokes = fsm.ActRevocation{Days: cmp.Or(r.Days, l.Settings.Days, DefaultCRLDays), Automatic: r.Automatic,
+		enabled.CRLs = map[string]model.CRL{fingerprint: l}
+		begin.Revokes = model.ActRevocation{Days: cmp.Or(r.Days, l.Settings.Days, DefaultCRLDays), Automatic: r.Automatic,
 			PublicKey: hex.EncodeToString(l.PublicKey)}
 	}
 
@@ -170,7 +175,7 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, 
 	}
 
 	begin.Revokes.Entry = cmd.Entry
-	after, err := begin.Revoked(s, fsm.Meta{Time: c.h.Now(), Node: c.h.Name(), Actor: actor})
+	after, err := fsm.RevokedByAct(begin, s, model.Meta{Time: c.h.Now(), Node: c.h.Name(), Actor: actor})
 	if err != nil {
 		return d, v, err
 	}
@@ -180,7 +185,7 @@ func (c CRLs) draftSignedRevocation(ctx context.Context, actor fsm.Actor, slot, 
 	return d, v, err
 }
 
-func (c CRLs) draftRevocation(s *fsm.State, slot, fingerprint string, r Revoking) (*fsm.RevokeCertificate, Review, error) {
+func (c CRLs) draftRevocation(s *state.State, slot, fingerprint string, r Revoking) (*commands.RevokeCertificate, Review, error) {
 	var v Review
 	l, err := s.ActiveCRL(slot, fingerprint)
 	if err != nil {
@@ -202,9 +207,9 @@ func (c CRLs) draftRevocation(s *fsm.State, slot, fingerprint string, r Revoking
 		return nil, v, err
 	}
 
-	cmd := &fsm.RevokeCertificate{Of: fsm.CRLRef{Slot: slot, Key: fingerprint},
-		Entry: fsm.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}}
-	if err := cmd.Check(s); err != nil {
+	cmd := &commands.RevokeCertificate{Of: model.CRLRef{Slot: slot, Key: fingerprint},
+		Entry: model.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}}
+	if err := rules.CheckRevocation(cmd, s); err != nil {
 		return nil, v, err
 	}
 
@@ -215,10 +220,10 @@ func (c CRLs) draftRevocation(s *fsm.State, slot, fingerprint string, r Revoking
 		v.add("Valid until", formatMinute(target.Until))
 	}
 
-	v.add("Reason", fsm.RevocationReasons[reason])
+	v.add("Reason", model.RevocationReasons[reason])
 	v.add("Issued by", keyInSlot(label, slot))
 	if before, revoked := l.Revocation(target.Serial); revoked {
-		v.Notes = append(v.Notes, "It was revoked on "+day(before.Time)+", as "+fsm.RevocationReasons[before.Reason]+". Only the reason changes.")
+		v.Notes = append(v.Notes, "It was revoked on "+day(before.Time)+", as "+model.RevocationReasons[before.Reason]+". Only the reason changes.")
 	} else if target.Until.IsZero() {
 		v.Warnings = append(v.Warnings, "Keyferry cannot check that this key has signed a certificate with this serial number.")
 	} else if target.CA {
@@ -228,7 +233,7 @@ func (c CRLs) draftRevocation(s *fsm.State, slot, fingerprint string, r Revoking
 	if target.NoCRL {
 		v.Warnings = append(v.Warnings, "The certificate names no CRL address, so programs learn of its revocation only if you give them the CRL.")
 	}
-	if chosen := (Reason{Name: fsm.RevocationReasons[reason]}); !chosen.Fits(target) {
+	if chosen := (Reason{Name: model.RevocationReasons[reason]}); !chosen.Fits(target) {
 		v.Warnings = append(v.Warnings, "This is not the certificate of a CA. If its key was compromised, the reason is key-compromise.")
 	} else if chosen.Name == "ca-compromise" {
 		v.Notes = append(v.Notes, "The rules for public CAs do not list this reason, so zlint reports it. Under those rules, use key-compromise.")
@@ -240,7 +245,7 @@ func (c CRLs) draftRevocation(s *fsm.State, slot, fingerprint string, r Revoking
 }
 
 // find returns the certificate that r names.
-func (r Revoking) find(s *fsm.State, l fsm.CRL, v *Remarks) (Issued, error) {
+func (r Revoking) find(s *state.State, l model.CRL, v *Remarks) (Issued, error) {
 	if (r.Serial == "") == (len(r.File) == 0) {
 		return Issued{}, fieldError{"file", invalid("name the certificate either by its serial number or by its file")}
 	}
@@ -267,7 +272,7 @@ func (r Revoking) find(s *fsm.State, l fsm.CRL, v *Remarks) (Issued, error) {
 }
 
 // issuedIn returns the one certificate in a file that the key of a list has signed for another key.
-func issuedIn(file []byte, l fsm.CRL) (*certs.Certificate, error) {
+func issuedIn(file []byte, l model.CRL) (*certs.Certificate, error) {
 	list, err := identity.CertificatesDER(file)
 	if err != nil {
 		return nil, invalid("%v", err)

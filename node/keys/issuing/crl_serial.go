@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -70,11 +70,11 @@ func readSerial(text string) (asHex, asDecimal string) {
 
 // inBase returns a number in hexadecimal, or "" if it is none or too long for a certificate.
 func inBase(digits string, base int) string {
-	if len(digits) > 2*fsm.MaxSerial {
+	if len(digits) > 2*model.MaxSerial {
 		return ""
 	}
 	n, ok := new(big.Int).SetString(digits, base)
-	if !ok || n.BitLen() > 4*fsm.MaxSerial {
+	if !ok || n.BitLen() > 4*model.MaxSerial {
 		return ""
 	}
 	return n.Text(16)

@@ -13,7 +13,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -29,25 +32,25 @@ type CRLPlan struct {
 
 // A crlDraft is a list that is not signed yet. Previews, approvals and the signature all come from it.
 type crlDraft struct {
-	record    fsm.CRL
+	record    model.CRL
 	key       tokenKey
 	signer    crypto.Signer
 	algorithm []byte
-	revokes   fsm.ActRevocation // the revocation that the signing act will add, if any; record already includes it
-	newCA     bool              // no other program can have signed lists with the key
-	advice    string            // see crlAdvice
+	revokes   model.ActRevocation // the revocation that the signing act will add, if any; record already includes it
+	newCA     bool                // no other program can have signed lists with the key
+	advice    string              // see crlAdvice
 }
 
 // signPermission returns the permission with which an actor signs a list. Nodes may not manage keys.
-func signPermission(actor fsm.Actor) fsm.Permission {
-	if actor.Kind == fsm.ByNode {
-		return fsm.MaySynchronize
+func signPermission(actor model.Actor) model.Permission {
+	if actor.Kind == model.ByNode {
+		return model.MaySynchronize
 	}
-	return fsm.MayManageKeys
+	return model.MayManageKeys
 }
 
 // draft prepares the next list of a key from the state s.
-func (c CRLs) draft(ctx context.Context, s *fsm.State, actor fsm.Actor, slot, fingerprint string) (d crlDraft, err error) {
+func (c CRLs) draft(ctx context.Context, s *state.State, actor model.Actor, slot, fingerprint string) (d crlDraft, err error) {
 	if err := c.h.RefuseInRehearsal("signs no CRL"); err != nil {
 		return d, err
 	}
@@ -60,7 +63,7 @@ func (c CRLs) draft(ctx context.Context, s *fsm.State, actor fsm.Actor, slot, fi
 	if s.CAName(d.record) != d.key.chain[0].Subject.Digest() { // the list would be due again at once
 		return d, acts.Refuse("the CA has a newer certificate with another name on another node: sign the CRL there, or import that certificate here")
 	}
-	if latest := s.CACertificate(d.record).KeyID; actor.Kind == fsm.ByNode && latest != "" && latest != certs.ShortDigest(d.key.chain[0].Extensions.KeyID()) {
+	if latest := s.CACertificate(d.record).KeyID; actor.Kind == model.ByNode && latest != "" && latest != certs.ShortDigest(d.key.chain[0].Extensions.KeyID()) {
 		return d, acts.Refuse("the CA has a newer certificate with another key identifier on another node, which signs the CRL")
 	}
 
@@ -82,10 +85,10 @@ func (c CRLs) draft(ctx context.Context, s *fsm.State, actor fsm.Actor, slot, fi
 
 // beganHere reports whether a CA is known to have begun in this cluster, and to serve no other program: its key was generated on this token,
 // it got its only certificate after the cluster first saw the key, and the slot has neither clients nor applications.
-func (c CRLs) beganHere(s *fsm.State, h tokenKey) bool {
+func (c CRLs) beganHere(s *state.State, h tokenKey) bool {
 	fingerprint := keyforms.Fingerprint(h.key)
 	since := s.Keys[h.slot][c.h.Name()].List().Get(fingerprint).Since
-	earlier, err := c.kept(h, fsm.KeptEarlier, fsm.KeptRemoved)
+	earlier, err := c.kept(h, model.KeptEarlier, model.KeptRemoved)
 	if err != nil || len(earlier) > 0 || !h.key.Local || since.IsZero() || h.chain[0].NotBefore.Add(backdate).Before(since.Truncate(time.Second)) {
 		return false
 	}
@@ -172,8 +175,8 @@ func (d crlDraft) warnings(renamed int, now time.Time) (list []string) {
 	return list
 }
 
-func describeEntry(r fsm.Revocation) string {
-	return fmt.Sprintf("%s, serial number %s, %s", cmp.Or(r.Subject, "subject not known"), r.Serial, fsm.RevocationReasons[r.Reason])
+func describeEntry(r model.Revocation) string {
+	return fmt.Sprintf("%s, serial number %s, %s", cmp.Or(r.Subject, "subject not known"), r.Serial, model.RevocationReasons[r.Reason])
 }
 
 func keyInSlot(label, slot string) string { return fmt.Sprintf("key %q in slot %q", label, slot) }
@@ -207,7 +210,7 @@ func (d crlDraft) list(number *big.Int, now time.Time) *certs.CRL {
 }
 
 // Preview returns what Sign would sign.
-func (c CRLs) Preview(ctx context.Context, actor fsm.Actor, slot, fingerprint string) (CRLPlan, error) {
+func (c CRLs) Preview(ctx context.Context, actor model.Actor, slot, fingerprint string) (CRLPlan, error) {
 	d, err := c.draft(ctx, c.h.State(), actor, slot, fingerprint)
 	if err != nil {
 		return CRLPlan{}, err
@@ -216,7 +219,7 @@ func (c CRLs) Preview(ctx context.Context, actor fsm.Actor, slot, fingerprint st
 }
 
 // Sign signs a list with all revocations of a key, and makes it the current one. planned is the digest of a preview, or "".
-func (c CRLs) Sign(ctx context.Context, caller fsm.Caller, slot, fingerprint, planned string) (CRLPlan, error) {
+func (c CRLs) Sign(ctx context.Context, caller callers.Caller, slot, fingerprint, planned string) (CRLPlan, error) {
 	if err := c.checkRollback(ctx); err != nil {
 		return CRLPlan{}, err
 	}
@@ -238,20 +241,20 @@ func (c CRLs) checkRollback(ctx context.Context) error {
 }
 
 // signDraft runs the act that signs a draft.
-func (c CRLs) signDraft(ctx context.Context, caller fsm.Caller, d crlDraft, planned string) (CRLPlan, error) {
+func (c CRLs) signDraft(ctx context.Context, caller callers.Caller, d crlDraft, planned string) (CRLPlan, error) {
 	p := d.plan(c.h.Now())
 	slot := d.record.Slot
 	fingerprint := d.record.Key
 	if planned != "" && planned != p.Digest {
-		return CRLPlan{}, acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was signed: the CRL would differ from its preview, " +
+		return CRLPlan{}, acts.Refusing(&model.Error{Code: model.Changed, Message: "nothing was signed: the CRL would differ from its preview, " +
 			"because its entries, its settings or the CA's certificate have changed. Preview it again"})
 	}
 
-	begin := acts.Act{Permission: signPermission(caller.Actor), Name: fsm.ActSignCRL, Object: "slot/" + slot, Kinds: []string{fsm.UseCA},
+	begin := acts.Act{Permission: signPermission(caller.Actor), Name: model.ActSignCRL, Object: "slot/" + slot, Kinds: []string{model.UseCA},
 		Key: d.key.actKey(), Unabridged: true,
 		Detail: detail("with key "+acts.Short(fingerprint), append(slices.Clip(p.Parts), Part{Name: "Digest", Values: []string{p.Digest}}))}.Begin("")
 	begin.Revokes = d.revokes
-	var signed fsm.SignedCRL
+	var signed model.SignedCRL
 	outcome := func() string {
 		return fmt.Sprintf("number %s of key %s, valid until %s, SHA-256 %s",
 			signed.Number, acts.Short(fingerprint), signed.NextUpdate.Format(time.RFC3339), keyforms.SHA256(signed.DER))
@@ -259,7 +262,7 @@ func (c CRLs) signDraft(ctx context.Context, caller fsm.Caller, d crlDraft, plan
 
 	err := c.h.Acts.DoWithOutcome(ctx, caller, begin, outcome, func() (err error) {
 		if d.revokes.Entry.Serial == "" {
-			signed, err = c.sign(ctx, d, begin.ID, caller.Kind != fsm.ByNode)
+			signed, err = c.sign(ctx, d, begin.ID, caller.Kind != model.ByNode)
 		} else if signed, err = c.signRevoked(ctx, d, begin.ID, p.Digest); err != nil {
 			err = fmt.Errorf("the certificate was revoked, but you have to sign the CRL again: %w", err)
 		}
@@ -272,26 +275,26 @@ func (c CRLs) signDraft(ctx context.Context, caller fsm.Caller, d crlDraft, plan
 }
 
 // signRevoked is sign for an act that has revoked a certificate. The record then has the time and the version of that entry.
-func (c CRLs) signRevoked(ctx context.Context, d crlDraft, act, digest string) (fsm.SignedCRL, error) {
+func (c CRLs) signRevoked(ctx context.Context, d crlDraft, act, digest string) (model.SignedCRL, error) {
 	d.record = c.h.State().Whole().CRLs[d.record.Key]
 	if d.plan(c.h.Now()).Digest != digest {
-		return fsm.SignedCRL{}, acts.Refuse("its entries or settings were changed at the same moment")
+		return model.SignedCRL{}, acts.Refuse("its entries or settings were changed at the same moment")
 	}
 	return c.sign(ctx, d, act, true)
 }
 
 // sign reserves a number, signs, and stores the list. If another node takes the number first and insist is set, it tries the next one. A
 // person's act insists, since it may have used up an approval.
-func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (signed fsm.SignedCRL, err error) {
+func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (signed model.SignedCRL, err error) {
 	const attempts = 10
 	number := d.record.NextNumber()
-	of := fsm.CRLRef{Slot: d.record.Slot, Key: d.record.Key}
+	of := model.CRLRef{Slot: d.record.Slot, Key: d.record.Key}
 	for n := 1; ; n++ {
-		if err = c.report(ctx, &fsm.ReserveCRL{Of: of, Act: act, Number: number.String(), Version: d.record.Version}); err == nil {
+		if err = c.report(ctx, &commands.ReserveCRL{Of: of, Act: act, Number: number.String(), Version: d.record.Version}); err == nil {
 			break
 		}
 		now := c.h.State().CRLs[of.Key]
-		if !errors.Is(err, fsm.Changed) || !insist || n == attempts || now.Version != d.record.Version {
+		if !errors.Is(err, model.Changed) || !insist || n == attempts || now.Version != d.record.Version {
 			return signed, acts.Refusing(fmt.Errorf("nothing was signed: %w", err))
 		}
 		number = now.NextNumber()
@@ -308,7 +311,7 @@ func (c CRLs) sign(ctx context.Context, d crlDraft, act string, insist bool) (si
 	c.h.Fault("crl: signed")
 	signed = signedCRL(list, der)
 	signed.Covers = d.record.Version
-	if err := c.report(ctx, fsm.StoreCRL{Of: of, Act: act, List: signed}.InParts()...); err != nil {
+	if err := c.report(ctx, commands.StoreCRL{Of: of, Act: act, List: signed}.StoreInParts()...); err != nil {
 		return signed, fmt.Errorf("the CRL with the number %s was signed, but may not have become the current one: %w", number, err)
 	}
 	return signed, nil
@@ -344,7 +347,7 @@ func (c CRLs) Renew(ctx context.Context) {
 			if !time.Now().Before(turn) {
 				_, err := c.Sign(ctx, c.h.Self(), l.Slot, l.Key, "")
 				turn = time.Now().Add(renewTurn)
-				if err != nil && !errors.Is(err, fsm.Changed) && !errors.Is(err, fsm.NoLeader) {
+				if err != nil && !errors.Is(err, model.Changed) && !errors.Is(err, model.NoLeader) {
 					turn = time.Now().Add(renewRetry)
 					c.h.Log.Warn("a revocation list was not renewed", "slot", l.Slot, "key", l.Key, "error", err)
 				}
@@ -360,7 +363,7 @@ func (c CRLs) Renew(ctx context.Context) {
 }
 
 // placeToRenew reports whether this node should renew a list, and how many others may do it first.
-func (c CRLs) placeToRenew(s *fsm.State, l fsm.CRL) (place int, due bool) {
+func (c CRLs) placeToRenew(s *state.State, l model.CRL) (place int, due bool) {
 	if _, err := s.SignableCRL(l.Slot, l.Key, c.h.Self().Actor); err != nil {
 		return 0, false
 	}
@@ -372,7 +375,7 @@ func (c CRLs) placeToRenew(s *fsm.State, l fsm.CRL) (place int, due bool) {
 	}
 	able := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[l.Slot])), func(node string) bool {
 		has := s.Keys[l.Slot][node].List().Has(l.Key)
-		return !has || s.Slots[l.Slot].Seats[node].State != fsm.Active
+		return !has || s.Slots[l.Slot].Seats[node].State != model.Active
 	})
 	place = slices.Index(able, c.h.Name())
 	return place, place >= 0

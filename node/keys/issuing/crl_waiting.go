@@ -5,28 +5,31 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // waitingRevocation is a revocation that was requested, and that programs do not know of yet.
 type waitingRevocation struct {
 	request string
-	entry   fsm.Revocation
+	entry   model.Revocation
 }
 
 // waitingRevocations returns the open requests to revoke a certificate with the key of a list, with or without a new list.
-func waitingRevocations(s *fsm.State, l fsm.CRL, now time.Time) (list []waitingRevocation) {
+func waitingRevocations(s *state.State, l model.CRL, now time.Time) (list []waitingRevocation) {
 	for _, id := range slices.Sorted(maps.Keys(s.Approvals)) {
 		a := s.Approvals[id]
-		if a.Slot != l.Slot || a.StateAt(now) != fsm.ApprovalWaiting || !slices.Contains(a.Keys(), l.Key) {
+		if a.Slot != l.Slot || a.StateAt(now) != model.ApprovalWaiting || !slices.Contains(rules.KeysOfRequest(a), l.Key) {
 			continue
 		}
 
-		var entry fsm.Revocation
-		switch cmd := a.Asks().(type) {
-		case *fsm.RevokeCertificate:
+		var entry model.Revocation
+		switch cmd := commands.Requested(a).(type) {
+		case *commands.RevokeCertificate:
 			entry = cmd.Entry
-		case *fsm.BeginAct:
+		case *commands.BeginAct:
 			entry = cmd.Revokes.Entry
 		}
 

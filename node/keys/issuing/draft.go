@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -176,7 +176,7 @@ func (d *draft) addCRLAddress(t Terms) {
 
 // lastCRLAddress returns the latest CRL distribution points in the certificates that the key has signed.
 func (h tokenKey) lastCRLAddress() (certs.Extension, bool) {
-	by := h.record(fsm.KeptIssued)
+	by := h.record(model.KeptIssued)
 	for _, r := range slices.Backward(h.node.h.State().Certificates.Of(by.Slot, by.Key, by.As)) {
 		last, err := certs.Parse(r.DER[0])
 		if err == nil && last.Extensions.Has(certs.CRLDistribution) {

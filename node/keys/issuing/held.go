@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -113,8 +113,8 @@ func checkCertifiable(k hsm.Key) error {
 }
 
 // actKey returns the key's identity for an act.
-func (h tokenKey) actKey() fsm.ActKey {
-	return fsm.ActKey{Fingerprint: keyforms.Fingerprint(h.key), Label: keyforms.Packaged(h.key).Label}
+func (h tokenKey) actKey() model.ActKey {
+	return model.ActKey{Fingerprint: keyforms.Fingerprint(h.key), Label: keyforms.Packaged(h.key).Label}
 }
 
 // allCertificates returns the certificates on the token that can be read.
@@ -188,7 +188,7 @@ func (h tokenKey) store(ctx context.Context, chain []*certs.Certificate) error {
 	}
 
 	for _, der := range a.Replaced {
-		if err := h.node.keepEarlier(ctx, h, der, chain[0]); errors.Is(err, fsm.Changed) {
+		if err := h.node.keepEarlier(ctx, h, der, chain[0]); errors.Is(err, model.Changed) {
 			return acts.Refuse("nothing was changed: %w", err)
 		} else if err != nil {
 			return fmt.Errorf("nothing was changed, because the current certificate could not be kept: %w", err)

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -25,12 +26,12 @@ const NoCertificate = "none"
 
 // Import puts the certificate that a CA has signed on the token, with those of its issuers. They may come in any order, and issuers also
 // later. Without a review, an import that needs confirmation is refused with an *Unconfirmed.
-func (i *Issuing) Import(ctx context.Context, caller fsm.Caller, slot, fingerprint string, file []byte) error {
+func (i *Issuing) Import(ctx context.Context, caller callers.Caller, slot, fingerprint string, file []byte) error {
 	return i.ImportWith(ctx, caller, slot, fingerprint, file, Consent{})
 }
 
 // ImportWith is Import with the user's consent.
-func (i *Issuing) ImportWith(ctx context.Context, caller fsm.Caller, slot, fingerprint string, file []byte, consent Consent) error {
+func (i *Issuing) ImportWith(ctx context.Context, caller callers.Caller, slot, fingerprint string, file []byte, consent Consent) error {
 	list, err := identity.CertificatesDER(file)
 	if err != nil {
 		return invalid("%v", err)
@@ -39,7 +40,7 @@ func (i *Issuing) ImportWith(ctx context.Context, caller fsm.Caller, slot, finge
 }
 
 // PutBack makes an earlier certificate of a key the current one. It is named by its SHA-256, or by the beginning of that.
-func (i *Issuing) PutBack(ctx context.Context, caller fsm.Caller, slot, fingerprint, sha256 string, consent Consent) error {
+func (i *Issuing) PutBack(ctx context.Context, caller callers.Caller, slot, fingerprint, sha256 string, consent Consent) error {
 	s, err := i.Status(ctx, slot, fingerprint)
 	if err != nil {
 		return err
@@ -72,7 +73,7 @@ func (s Status) findEarlier(sha256 string) (Kept, error) {
 		what = "was issued by this key for another one"
 	}
 	message := fmt.Sprintf("the certificate of %s %s: name one of this key's earlier certificates", other.Subject, what)
-	return Kept{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
+	return Kept{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: message})
 }
 
 // FindKept returns the certificate whose SHA-256 begins with some digits.
@@ -85,13 +86,13 @@ func FindKept(list []Kept, sha256 string) (Kept, error) {
 		return Kept{}, invalid("name the certificate by its SHA-256, or by at least its first %d digits", fewest)
 	case len(list) == 0:
 		message := fmt.Sprintf("no such certificate with the SHA-256 %.64q is kept for this key: list its certificates again", sha256)
-		return Kept{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
+		return Kept{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: message})
 	}
 	return list[0], nil
 }
 
 // install stores certificates from a file or, if earlier is set, from the key's records.
-func (i *Issuing) install(ctx context.Context, caller fsm.Caller, slot, fingerprint string, list [][]byte, consent Consent, earlier bool) error {
+func (i *Issuing) install(ctx context.Context, caller callers.Caller, slot, fingerprint string, list [][]byte, consent Consent, earlier bool) error {
 	brought, err := parseBrought(list)
 	if err != nil {
 		return err
@@ -104,7 +105,7 @@ func (i *Issuing) install(ctx context.Context, caller fsm.Caller, slot, fingerpr
 		return err
 	}
 	if seen := strings.ToLower(consent.Replaces); seen != "" && seen != h.current() && (seen != NoCertificate || len(h.chain) > 0) {
-		return acts.Refusing(&fsm.Error{Code: fsm.Changed,
+		return acts.Refusing(&model.Error{Code: model.Changed,
 			Message: "nothing was done: the certificate of the key has changed in the meantime. Check it, then try again"})
 	}
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -139,7 +139,7 @@ func (i *Issuing) ImportKeys(ctx context.Context, slot string) ([]keywrap.Import
 
 // CreateImportKey creates an import key that is valid for a period, or for keywrap.DefaultPeriod if that is 0. If a hash is named, the HSM
 // must have it.
-func (i *Issuing) CreateImportKey(ctx context.Context, caller fsm.Caller, slot string, period time.Duration, hashName string) (keywrap.ImportKey, error) {
+func (i *Issuing) CreateImportKey(ctx context.Context, caller callers.Caller, slot string, period time.Duration, hashName string) (keywrap.ImportKey, error) {
 	hash, err := keywrap.ParseHash(hashName)
 	if err != nil {
 		return keywrap.ImportKey{}, invalid("%v", err)
@@ -204,7 +204,7 @@ func generateImportKey(ctx context.Context, token *hsm.Token, slot string, expir
 }
 
 // DestroyImportKeys destroys all import keys of this node's token, so that the files which were wrapped for them no longer open.
-func (i *Issuing) DestroyImportKeys(ctx context.Context, caller fsm.Caller, slot string) error {
+func (i *Issuing) DestroyImportKeys(ctx context.Context, caller callers.Caller, slot string) error {
 	token, err := i.slots.Token(slot)
 	if err != nil {
 		return err

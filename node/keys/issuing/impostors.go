@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pki/certs"
 	"github.com/keyferry/keyferry/pki/pubkey"
@@ -47,7 +47,7 @@ func (h tokenKey) neededElsewhere(ca *certs.Certificate) bool {
 	sha256 := ca.SHA256()
 	name := ca.Subject.Digest()
 	keyID := certs.ShortDigest(ca.Extensions.KeyID())
-	needs := func(c fsm.CertificateSummary) bool {
+	needs := func(c model.CertificateSummary) bool {
 		isRoot := c.CAName == c.Issuer
 		mayBeSameKey := keyID == "" || c.Authority == keyID || (c.Authority == "" && !isRoot)
 		return c.SHA256 == sha256 || (c.Issuer == name && mayBeSameKey)
@@ -66,11 +66,11 @@ func (h tokenKey) neededElsewhere(ca *certs.Certificate) bool {
 }
 
 // removeFalseIssuers records certificates, and removes them from the tokens of all nodes. It must be called within an import.
-func (h tokenKey) removeFalseIssuers(ctx context.Context, actor fsm.Actor, list []*certs.Certificate) error {
+func (h tokenKey) removeFalseIssuers(ctx context.Context, actor model.Actor, list []*certs.Certificate) error {
 	for _, c := range list {
-		err := h.node.keep(ctx, h.record(fsm.KeptFalseIssuer, c.Raw))
+		err := h.node.keep(ctx, h.record(model.KeptFalseIssuer, c.Raw))
 		if err == nil {
-			err = h.orderOthers(ctx, actor, c.SHA256(), fsm.CertificateOrder{})
+			err = h.orderOthers(ctx, actor, c.SHA256(), model.CertificateOrder{})
 		}
 		if err == nil {
 			err = h.destroyCertificate(ctx, c)

@@ -8,7 +8,7 @@ import (
 	"hash/maphash"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -52,11 +52,11 @@ func New(h *acts.Host, slots Slots) *Issuing {
 
 // invalid returns a refusal of invalid input.
 func invalid(format string, args ...any) error {
-	return acts.Refusing(&fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf(format, args...)})
+	return acts.Refusing(&model.Error{Code: model.Invalid, Message: fmt.Sprintf(format, args...)})
 }
 
 func notFound(format string, args ...any) error {
-	return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf(format, args...)})
+	return acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf(format, args...)})
 }
 
 // change is do for an act that changes what applications find on the token.
@@ -76,7 +76,7 @@ func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(cont
 		return err
 	}
 
-	act.Permission = cmp.Or(act.Permission, fsm.MayManageKeys)
+	act.Permission = cmp.Or(act.Permission, model.MayManageKeys)
 	act.Object = "slot/" + slot
 
 	report := sync.OnceFunc(func() {

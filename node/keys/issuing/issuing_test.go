@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -113,15 +114,15 @@ func TestCreate(t *testing.T) {
 		says string
 		code error
 	}{
-		"no label":         {"CA", NewKey{}, "enter a label", fsm.Invalid},
-		"long label":       {"CA", NewKey{Label: strings.Repeat("x", 300)}, "300 bytes; at most 255", fsm.Invalid},
-		"unprintable":      {"CA", NewKey{Label: "a\x00b"}, "cannot be printed", fsm.Invalid},
-		"unknown type":     {"CA", NewKey{Label: "x", Type: "dsa-1024"}, "Choose one of ec-p256, ec-p384", fsm.Invalid},
+		"no label":         {"CA", NewKey{}, "enter a label", model.Invalid},
+		"long label":       {"CA", NewKey{Label: strings.Repeat("x", 300)}, "300 bytes; at most 255", model.Invalid},
+		"unprintable":      {"CA", NewKey{Label: "a\x00b"}, "cannot be printed", model.Invalid},
+		"unknown type":     {"CA", NewKey{Label: "x", Type: "dsa-1024"}, "Choose one of ec-p256, ec-p384", model.Invalid},
 		"taken label":      {"CA", NewKey{Label: "tls"}, `a key with the label "tls" already exists on node1`, nil},
 		"taken ID":         {"CA", NewKey{Label: "x", ID: "A1B2"}, "a key with the ID a1b2 already exists", ErrID},
 		"odd ID":           {"CA", NewKey{Label: "x", ID: "abc"}, "hexadecimal", ErrID},
 		"ID of a node key": {"CA", NewKey{Label: "x", ID: "6b657966657272793a78"}, "reserved", ErrID},
-		"decrypting":       {"CA", NewKey{Label: "x", Type: "ed25519", Decrypt: true}, "for signing only", fsm.Invalid},
+		"decrypting":       {"CA", NewKey{Label: "x", Type: "ed25519", Decrypt: true}, "for signing only", model.Invalid},
 		"closed slot":      {"other", NewKey{Label: "x"}, "is closed", nil},
 	} {
 		_, err := i.Create(t.Context(), nodetest.Console, c.slot, c.key)
@@ -156,8 +157,8 @@ func TestDefaultID(t *testing.T) {
 		}
 	}
 
-	s := &fsm.State{Destroyed: map[string]fsm.Destruction{"a": {Slot: "CA", Key: fsm.Held{ID: "01"}}, "b": {Slot: "TLS", Key: fsm.Held{ID: "02"}}},
-		SigningClients: map[string]fsm.SigningClient{"app": {Slot: "CA", Keys: []string{"03"}}}}
+	s := &state.State{Destroyed: map[string]model.Destruction{"a": {Slot: "CA", Key: model.Held{ID: "01"}}, "b": {Slot: "TLS", Key: model.Held{ID: "02"}}},
+		SigningClients: map[string]model.SigningClient{"app": {Slot: "CA", Keys: []string{"03"}}}}
 	for id, want := range map[byte]bool{1: true, 2: false, 3: true} {
 		if used := isUsed(s, "CA", []byte{id}); used != want {
 			t.Errorf("the ID %d is used: %v", id, used)

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pki/certs"
 )
@@ -79,7 +79,7 @@ func TestOddRoots(t *testing.T) {
 		if _, err := m.certify(t, m.key, Order{IssuerKey: root}); err != nil {
 			t.Fatal(err)
 		}
-		if h, err := m.find(t.Context(), "CA", m.key); err != nil || len(h.chain) != 2 || keyforms.KindOf(h.key, h.certificatesWithID()) != fsm.UseCA {
+		if h, err := m.find(t.Context(), "CA", m.key); err != nil || len(h.chain) != 2 || keyforms.KindOf(h.key, h.certificatesWithID()) != model.UseCA {
 			t.Errorf("%s: it is no CA below the new root: %v", name, err)
 		}
 	}
@@ -89,7 +89,7 @@ func TestOddRoots(t *testing.T) {
 func TestIssuerStaysAnIssuer(t *testing.T) {
 	t.Parallel()
 	m := newImporter(t)
-	server := m.made(t, NewKey{Label: "server", ID: "0b", Kind: fsm.UseOther})
+	server := m.made(t, NewKey{Label: "server", ID: "0b", Kind: model.UseOther})
 	m.certified(t, server, Order{Wanted: Wanted{Use: ForTLS, Hosts: []string{"b.example.com"}}})
 	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "B"}, IsCA: true, BasicConstraintsValid: true, SubjectKeyId: []byte{0x0b}}
 	s := m.imports(m.signedOnToken(t, m.key, server, &x509.Certificate{Subject: pkix.Name{CommonName: "a"}}, ca), m.signedOnToken(t, server, server, ca, ca))

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -119,7 +120,7 @@ var kmsLabel = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,63}$`)
 var netHSMLabel = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,127}$`)
 
 // spec validates a new key against the token's capabilities.
-func spec(ctx context.Context, caller fsm.Caller, token *hsm.Token, slot string, n NewKey, d OnDevice) (hsm.KeySpec, error) {
+func spec(ctx context.Context, caller callers.Caller, token *hsm.Token, slot string, n NewKey, d OnDevice) (hsm.KeySpec, error) {
 	t, err := typeNamed(ctx, token, slot, n.Type)
 	if err != nil {
 		return hsm.KeySpec{}, err
@@ -139,8 +140,8 @@ func spec(ctx context.Context, caller fsm.Caller, token *hsm.Token, slot string,
 		return s, invalid("a label in a NetHSM has at most 128 letters, digits, hyphens, underscores and dots, and begins with a letter or digit")
 	case preset && n.ID != "":
 		return s, idError{invalid("the device of slot %q chooses the ID: leave it out", slot)}
-	case s.Secret() && n.Kind != "" && n.Kind != fsm.UseOther:
-		return s, fieldError{"use", invalid("%s keys cannot sign certificates or OCSP responses: choose the purpose %q", t.Words, fsm.UseOther)}
+	case s.Secret() && n.Kind != "" && n.Kind != model.UseOther:
+		return s, fieldError{"use", invalid("%s keys cannot sign certificates or OCSP responses: choose the purpose %q", t.Words, model.UseOther)}
 	case s.Secret() && s.Usage&hsm.UseWrap != 0 && n.Decrypt:
 		return s, fieldError{"decrypt", invalid("a wrapping key never decrypts, because that would reveal the keys that it has wrapped: choose AES 256")}
 	case s.Type == hsm.Generic && n.Decrypt:

@@ -12,7 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -22,29 +23,29 @@ import (
 )
 
 // uncopyable returns the record of a key if some nodes have it, and none of them can copy it.
-func uncopyable(s *fsm.State, slot, fingerprint string) (fsm.Held, bool) {
+func uncopyable(s *state.State, slot, fingerprint string) (model.Held, bool) {
 	nodes := holders(s, slot, fingerprint)
 	canCopy := func(node string) bool { return s.Keys[slot][node].List().Get(fingerprint).Obstacle == "" }
-	if len(nodes) == 0 || slices.ContainsFunc(nodes, canCopy) || s.Slots[slot].Sync.Mode == fsm.ByDevice {
-		return fsm.Held{}, false
+	if len(nodes) == 0 || slices.ContainsFunc(nodes, canCopy) || s.Slots[slot].Sync.Mode == model.ByDevice {
+		return model.Held{}, false
 	}
 	return s.Keys[slot][nodes[0]].List().Get(fingerprint), true
 }
 
 // originalOf is uncopyable for the key pair with a public key, which may be nil.
-func (i *Issuing) originalOf(slot string, public []byte) (fsm.Held, bool) {
+func (i *Issuing) originalOf(slot string, public []byte) (model.Held, bool) {
 	if len(public) == 0 {
-		return fsm.Held{}, false
+		return model.Held{}, false
 	}
 	return uncopyable(i.h.State(), slot, keyforms.Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public}))
 }
 
 // takersOf returns the nodes whose tokens lack a key, and can get it from its file now.
-func takersOf(s *fsm.State, label, fingerprint string) []string {
+func takersOf(s *state.State, label, fingerprint string) []string {
 	slot := s.Slots[label]
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
 		_, removed := s.Keys[label][node].Gone[fingerprint]
-		return removed || s.Keys[label][node].List().Has(fingerprint) || slot.Seats[node].State != fsm.Active || !slot.Takes(node)
+		return removed || s.Keys[label][node].List().Has(fingerprint) || slot.Seats[node].State != model.Active || !slot.Takes(node)
 	})
 }
 
@@ -60,7 +61,7 @@ var publicUsages = map[hsm.Usage]hsm.Usage{
 }
 
 // asOriginal gives a key from a file the names and usages that the slot has for it. n is what the user has asked for.
-func (i *Issuing) asOriginal(slot string, held fsm.Held, key hsm.Key, n NewKey) (hsm.Key, error) {
+func (i *Issuing) asOriginal(slot string, held model.Held, key hsm.Key, n NewKey) (hsm.Key, error) {
 	s := i.h.State()
 	if s.Keys[slot][i.h.Name()].List().Has(held.Fingerprint) {
 		return key, refuseOnHolder(s, slot, held, n)
@@ -92,7 +93,7 @@ func (i *Issuing) asOriginal(slot string, held fsm.Held, key hsm.Key, n NewKey) 
 }
 
 // refuseOnHolder says where the file of a key must go instead of this node, which has the key.
-func refuseOnHolder(s *fsm.State, slot string, held fsm.Held, n NewKey) error {
+func refuseOnHolder(s *state.State, slot string, held model.Held, n NewKey) error {
 	advice := noTaker
 	if takers := takersOf(s, slot, held.Fingerprint); len(takers) > 0 {
 		advice = "import the file on a node that lacks the key, such as " + takers[0]
@@ -107,7 +108,7 @@ func refuseOnHolder(s *fsm.State, slot string, held fsm.Held, n NewKey) error {
 
 // exactNames returns CKA_ID and CKA_LABEL of a key. Its record has a label for display, which may be escaped, shortened, or that of a
 // certificate, so the digests in its entry decide.
-func exactNames(held fsm.Held) (id []byte, label string, exact bool) {
+func exactNames(held model.Held) (id []byte, label string, exact bool) {
 	id, err := hex.DecodeString(held.ID)
 	if err != nil {
 		return nil, "", false
@@ -133,7 +134,7 @@ func exactNames(held fsm.Held) (id []byte, label string, exact bool) {
 func (i *Issuing) checkOriginalNames(objects hsm.Objects, spec hsm.KeySpec, public []byte) error {
 	for _, k := range objects.Keys {
 		sameID := len(spec.ID) > 0 && bytes.Equal(k.ID, spec.ID)
-		mayShareLabel := len(spec.ID) > 0 && fsm.MayShareLabel(string(k.Class), hex.EncodeToString(k.ID))
+		mayShareLabel := len(spec.ID) > 0 && model.MayShareLabel(string(k.Class), hex.EncodeToString(k.ID))
 		if sameID || (k.Label == spec.Label && !mayShareLabel) {
 			return acts.Refuse("on %s, the key %s has the label or ID of this key: rename it first", i.h.Name(), k.Name())
 		}

@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -100,8 +102,8 @@ func (i *Issuing) choosePIVSlot(ctx context.Context, token *hsm.Token, slot stri
 }
 
 // emptying returns the act that destroys what is in a PIV slot.
-func (i *Issuing) emptying(caller fsm.Caller, slot string, place hsm.PIVSlot) acts.Act {
-	remove := acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
+func (i *Issuing) emptying(caller callers.Caller, slot string, place hsm.PIVSlot) acts.Act {
+	remove := acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: "key.remove-here", Object: "slot/" + slot,
 		Detail: fmt.Sprintf("what is in PIV slot %s on node/%s, for a new key: %s", place.Name, i.h.Name(), describePIVSlot(place).Holds)}
 	if place.Key != nil {
 		remove.Key = tokenKey{key: *place.Key}.actKey()
@@ -112,14 +114,14 @@ func (i *Issuing) emptying(caller fsm.Caller, slot string, place hsm.PIVSlot) ac
 
 // confirmEmptying refuses to overwrite a PIV slot unless the request names its content, by OnDevice.Replaces or by the ID of the loss.
 // It returns the caller for whom the acts must run.
-func (i *Issuing) confirmEmptying(ctx context.Context, remove acts.Act, place hsm.PIVSlot, d OnDevice) (fsm.Caller, error) {
+func (i *Issuing) confirmEmptying(ctx context.Context, remove acts.Act, place hsm.PIVSlot, d OnDevice) (callers.Caller, error) {
 	s := i.h.State()
 	there := describePIVSlot(place)
 	switch {
 	case place.Free():
 		return remove.Caller, nil
 	case d.Replaces == there.Replaces: // the management key is tried first, and a review covers only the first act
-		return remove.Caller, s.Review(ctx, remove.Begin(""), remove.Caller)
+		return remove.Caller, remove.Caller.Review(ctx, s, remove.Begin(""))
 	}
 
 	refusal := fieldError{"piv_slot", acts.Because(acts.KeyExists, acts.Refusing(&ReplaceError{there}))}
@@ -187,9 +189,9 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 
 // checkCreation checks that a creation will be allowed, before the enclosing removal uses up its approvals.
 func (i *Issuing) checkCreation(ctx context.Context, token *hsm.Token, slot string, create acts.Act, place hsm.PIVSlot, managementKey []byte) error {
-	create.Permission = fsm.MayManageKeys
+	create.Permission = model.MayManageKeys
 	create.Object = "slot/" + slot
-	if err := i.h.State().CheckUses(create.Begin(""), create.Caller.Actor); err != nil {
+	if err := rules.CheckUses(i.h.State(), create.Begin(""), create.Caller.Actor); err != nil {
 		return err
 	}
 	try := acts.Act{Caller: create.Caller, Permission: create.Permission, Name: "key.try-management", Object: create.Object,
@@ -206,7 +208,7 @@ func (i *Issuing) explainInterruptedWrite(ctx context.Context, slot string, caus
 }
 
 // WriteCertificate writes the certificate that the cluster keeps for a key to its YubiKey, where applications find it.
-func (i *Issuing) WriteCertificate(ctx context.Context, caller fsm.Caller, slot, fingerprint, managementKey string) error {
+func (i *Issuing) WriteCertificate(ctx context.Context, caller callers.Caller, slot, fingerprint, managementKey string) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)
@@ -233,7 +235,7 @@ func (i *Issuing) WriteCertificate(ctx context.Context, caller fsm.Caller, slot,
 		return s.Key != nil && bytes.Equal(s.Key.Public, h.key.Public) && s.ID == h.key.ID[0]
 	})
 	if at < 0 || (slots[at].Certificate != nil && !bytes.Equal(slots[at].Certificate, h.onToken) && h.isFor(slots[at].Certificate)) {
-		return acts.Refusing(&fsm.Error{Code: fsm.Changed,
+		return acts.Refusing(&model.Error{Code: model.Changed,
 			Message: "nothing was done: another program has changed the PIV slot. Check the key, then try again"})
 	}
 	if there := slots[at]; there.Certificate != nil && !h.isFor(there.Certificate) {

@@ -10,7 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -31,22 +33,22 @@ type placeholderDraft struct {
 	act  acts.Act
 }
 
-func (i *Issuing) previewPlaceholder(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) previewPlaceholder(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (Plan, error) {
 	d, err := i.draftPlaceholder(ctx, caller, slot, fingerprint, o)
 	if err != nil {
 		return Plan{}, err
 	}
-	return d.plan, i.h.State().CheckUses(d.act.Begin(""), caller.Actor)
+	return d.plan, rules.CheckUses(i.h.State(), d.act.Begin(""), caller.Actor)
 }
 
 // createPlaceholder is Certify for a placeholder. The caller holds i.mu.
-func (i *Issuing) createPlaceholder(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) createPlaceholder(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (Plan, error) {
 	d, err := i.draftPlaceholder(ctx, caller, slot, fingerprint, o)
 	if err != nil {
 		return Plan{}, err
 	}
 	if o.Planned != "" && o.Planned != d.plan.Digest {
-		return Plan{}, acts.Refusing(&fsm.Error{Code: fsm.Changed,
+		return Plan{}, acts.Refusing(&model.Error{Code: model.Changed,
 			Message: "nothing was done: the placeholder would differ from its preview. Preview it again"})
 	}
 
@@ -62,7 +64,7 @@ func (i *Issuing) createPlaceholder(ctx context.Context, caller fsm.Caller, slot
 	})
 }
 
-func (i *Issuing) draftPlaceholder(ctx context.Context, caller fsm.Caller, slot, fingerprint string, o Order) (d placeholderDraft, err error) {
+func (i *Issuing) draftPlaceholder(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (d placeholderDraft, err error) {
 	if d.key, err = i.find(ctx, slot, fingerprint); err != nil {
 		return d, err
 	}
@@ -84,7 +86,7 @@ func (i *Issuing) draftPlaceholder(ctx context.Context, caller fsm.Caller, slot,
 	}
 
 	d.plan = planPlaceholder(h, d.cert)
-	d.act = acts.Act{Caller: caller, Permission: fsm.MayManageKeys, Name: "certificate.issue", Object: "slot/" + slot, Unabridged: true,
+	d.act = acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: "certificate.issue", Object: "slot/" + slot, Unabridged: true,
 		Detail: detail(h.auditDetail(), d.plan.Parts), Kinds: []string{h.purpose()}, Key: h.actKey(),
 		Reserves: []string{keyforms.Claim(fingerprint)}, Outcome: fmt.Sprintf("placeholder with the serial number %x", d.cert.Serial)}
 	return d, nil
@@ -101,7 +103,7 @@ func (i *Issuing) checkPlaceholder(h tokenKey, o Order) error {
 	}
 
 	if h.placeholder != nil && h.current() != strings.ToLower(o.Replaces) {
-		return acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was done: the key already has a placeholder"})
+		return acts.Refusing(&model.Error{Code: model.Changed, Message: "nothing was done: the key already has a placeholder"})
 	}
 	return i.checkReplaces(h, o.Replaces)
 }

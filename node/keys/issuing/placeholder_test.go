@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -64,7 +64,7 @@ func TestPlaceholderIsNoRealCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Certify(ctx, nodetest.Console, "CA", m.key, Order{Placeholder: true, Wanted: Wanted{Days: 1}}); !errors.Is(err, fsm.Invalid) {
+	if _, err := m.Certify(ctx, nodetest.Console, "CA", m.key, Order{Placeholder: true, Wanted: Wanted{Days: 1}}); !errors.Is(err, model.Invalid) {
 		t.Errorf("with a validity: %v", err)
 	}
 
@@ -73,7 +73,7 @@ func TestPlaceholderIsNoRealCertificate(t *testing.T) {
 	if !s.HasPlaceholder() || s.Chain[0].CA || s.Problem != "" || s.Missing != "" || s.Waits || s.Request == nil || s.Next.Unit != "" {
 		t.Errorf("%+v", s)
 	}
-	if _, err := m.Certify(ctx, nodetest.Console, "CA", m.key, Order{Placeholder: true}); !errors.Is(err, fsm.Changed) {
+	if _, err := m.Certify(ctx, nodetest.Console, "CA", m.key, Order{Placeholder: true}); !errors.Is(err, model.Changed) {
 		t.Errorf("a second one: %v", err)
 	}
 	_, err = m.SignRequest(ctx, nodetest.Console, "CA", m.key, Signing{Request: request})

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -140,10 +142,10 @@ func (d *draft) plan() Plan {
 func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 // act returns the act that signs the draft. planned is the digest of the plan that its author saw, or "".
-func (d *draft) act(caller fsm.Caller, planned string) (acts.Act, error) {
+func (d *draft) act(caller callers.Caller, planned string) (acts.Act, error) {
 	p := d.plan()
 	if planned != "" && planned != p.Digest {
-		return acts.Act{}, acts.Refusing(&fsm.Error{Code: fsm.Changed, Message: "nothing was signed: the certificate would differ from its preview, " +
+		return acts.Act{}, acts.Refusing(&model.Error{Code: model.Changed, Message: "nothing was signed: the certificate would differ from its preview, " +
 			"because the input or the issuer's certificate has changed. Preview it again"})
 	}
 
@@ -157,7 +159,7 @@ func (d *draft) act(caller fsm.Caller, planned string) (acts.Act, error) {
 	act.Caller = caller
 	act.Unabridged = true
 	if !d.self {
-		act.Scope = fsm.Scope{Keys: fsm.ListOf(keyforms.Fingerprint(d.signingKey.key)), Related: acts.Line(fsm.RelatedCertificate + d.cert.Subject.String())}
+		act.Scope = model.Scope{Keys: model.ListOf(keyforms.Fingerprint(d.signingKey.key)), Related: acts.Line(model.RelatedCertificate + d.cert.Subject.String())}
 	}
 
 	act.Detail = detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}}))
@@ -167,13 +169,13 @@ func (d *draft) act(caller fsm.Caller, planned string) (acts.Act, error) {
 }
 
 // preview returns the plan of a draft, unless the slots would refuse to sign it.
-func (i *Issuing) preview(caller fsm.Caller, slot string, d *draft) (Plan, error) {
+func (i *Issuing) preview(caller callers.Caller, slot string, d *draft) (Plan, error) {
 	act, err := d.act(caller, "")
 	if err != nil {
 		return Plan{}, err
 	}
 	act.Object = "slot/" + slot
-	if err := i.h.State().CheckUses(act.Begin(""), caller.Actor); err != nil {
+	if err := rules.CheckUses(i.h.State(), act.Begin(""), caller.Actor); err != nil {
 		return Plan{}, err
 	}
 	return d.plan(), nil
@@ -196,7 +198,7 @@ func detail(about string, parts []Part) string {
 
 // PartsIn splits the detail of an act that signs or imports a certificate, a request or a revocation list. Other acts have no parts.
 func PartsIn(act, detail string) (about string, parts []Part) {
-	if !slices.Contains([]string{"certificate.issue", "certificate.request", "certificate.import", fsm.ActSignCRL, fsm.ActImportCRL}, act) {
+	if !slices.Contains([]string{"certificate.issue", "certificate.request", "certificate.import", model.ActSignCRL, model.ActImportCRL}, act) {
 		return detail, nil
 	}
 	texts := strings.Split(detail, separator)

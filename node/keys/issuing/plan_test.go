@@ -17,7 +17,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -70,7 +70,7 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
 	root := i.made(t, NewKey{Label: "root"})
-	web := i.made(t, NewKey{Label: "web", Kind: fsm.UseOther})
+	web := i.made(t, NewKey{Label: "web", Kind: model.UseOther})
 	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
 	o := Order{Wanted: Wanted{Use: ForTLS, Organization: "a | Type: x"}, IssuerSlot: "CA", IssuerKey: root}
 	for _, name := range strings.Fields("a b c d e f g h i j k l m n o p q r s t u v w x y z") {
@@ -92,13 +92,13 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 	} {
 		other := o
 		change(&other)
-		if _, err := i.certify(t, web, other); !errors.Is(err, fsm.Changed) {
+		if _, err := i.certify(t, web, other); !errors.Is(err, model.Changed) {
 			t.Errorf("with another %s: %v", name, err)
 		}
 	}
 
 	_, c := i.certified(t, web, o)
-	var records []fsm.Entry
+	var records []model.Entry
 	for _, e := range i.h.State().Audit[entries:] {
 		if e.Act == "certificate.issue" {
 			records = append(records, e)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -90,7 +90,7 @@ func Field(err error) string {
 // resolvePurpose validates the stated purpose of a key. The default is the first of CA, OCSP responder and other that the slot allows, since
 // most manually created keys are CA keys. use maps a purpose to the use of the slot that it requires.
 func (i *Issuing) resolvePurpose(slot, said string, use func(kind string) string) (string, error) {
-	kinds := fsm.KeyKinds()
+	kinds := model.KeyKinds()
 	if said == "" {
 		p := i.h.State().Slots[slot].Partition
 		return kinds[max(0, slices.IndexFunc(kinds, func(kind string) bool { return p.Allows(use(kind)) }))], nil
@@ -109,11 +109,11 @@ func KindFor(c *certs.Certificate, chosen string) string {
 	}
 	switch useOf(c) {
 	case ForCA:
-		return fsm.UseCA
+		return model.UseCA
 	case ForOCSP:
-		return fsm.UseOCSP
+		return model.UseOCSP
 	}
-	return fsm.UseOther
+	return model.UseOther
 }
 
 // kindWith returns what a key is for with a certificate that is not signed yet.

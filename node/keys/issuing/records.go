@@ -9,7 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -44,8 +46,8 @@ type PendingRequest struct {
 }
 
 // local returns the records of a key that only this node has.
-func (i *Issuing) local(slot, fingerprint string) (fsm.CertificateRecords, error) {
-	list, err := store.Get[fsm.CertificateRecords](i.h.Store, store.Certificates, slot+"/"+fingerprint)
+func (i *Issuing) local(slot, fingerprint string) (model.CertificateRecords, error) {
+	list, err := store.Get[model.CertificateRecords](i.h.Store, store.Certificates, slot+"/"+fingerprint)
 	if errors.Is(err, store.ErrAbsent) {
 		return nil, nil
 	}
@@ -53,7 +55,7 @@ func (i *Issuing) local(slot, fingerprint string) (fsm.CertificateRecords, error
 }
 
 // keep adds a record for a key, within an act.
-func (i *Issuing) keep(ctx context.Context, r fsm.CertificateRecord) error {
+func (i *Issuing) keep(ctx context.Context, r model.CertificateRecord) error {
 	list, err := i.local(r.Slot, r.Key)
 	if err != nil {
 		return err
@@ -61,20 +63,20 @@ func (i *Issuing) keep(ctx context.Context, r fsm.CertificateRecord) error {
 
 	// Move local records of this kind to the cluster.
 	for _, old := range append(list.Of(r.Slot, r.Key, r.As), r) {
-		if _, err := i.h.Cluster.Apply(ctx, &fsm.KeepCertificate{Record: old}, i.h.Self()); err != nil && !errors.Is(err, fsm.Behind) {
+		if _, err := i.h.Cluster.Apply(ctx, &commands.KeepCertificate{Record: old}, i.h.Self()); err != nil && !errors.Is(err, model.Behind) {
 			return err
 		}
 	}
 
-	if rest := slices.DeleteFunc(slices.Clone(list), func(old fsm.CertificateRecord) bool { return old.As == r.As }); len(rest) < len(list) {
+	if rest := slices.DeleteFunc(slices.Clone(list), func(old model.CertificateRecord) bool { return old.As == r.As }); len(rest) < len(list) {
 		return i.h.Store.Put(store.Certificates, r.Slot+"/"+r.Key, rest)
 	}
 	return nil
 }
 
-// record returns a record for the key. as is its kind, such as fsm.KeptEarlier.
-func (h tokenKey) record(as string, der ...[]byte) fsm.CertificateRecord {
-	return fsm.CertificateRecord{Slot: h.slot, Key: keyforms.Fingerprint(h.key), As: as, DER: der}
+// record returns a record for the key. as is its kind, such as model.KeptEarlier.
+func (h tokenKey) record(as string, der ...[]byte) model.CertificateRecord {
+	return model.CertificateRecord{Slot: h.slot, Key: keyforms.Fingerprint(h.key), As: as, DER: der}
 }
 
 // withIssuers returns a certificate and as many of its issuers as fit into a record.
@@ -82,7 +84,7 @@ func withIssuers(der []byte, issuers []*certs.Certificate) [][]byte {
 	list := [][]byte{der}
 	size := len(der)
 	for _, c := range issuers {
-		if size += len(c.Raw); size > fsm.MaxKeptSize || len(list) == fsm.MaxKeptChain {
+		if size += len(c.Raw); size > model.MaxKeptSize || len(list) == model.MaxKeptChain {
 			break
 		}
 		list = append(list, c.Raw)
@@ -96,14 +98,14 @@ func (i *Issuing) keepEarlier(ctx context.Context, h tokenKey, der []byte, next 
 	if c, err := certs.Parse(der); err == nil {
 		issuers = h.chainOf(c, nil).Certificates[1:]
 	}
-	r := h.record(fsm.KeptEarlier, withIssuers(der, issuers)...)
+	r := h.record(model.KeptEarlier, withIssuers(der, issuers)...)
 	r.Next = next.SHA256()
 	return i.keep(ctx, r)
 }
 
 // keepLatest records the certificate that has just replaced another, in case the key is lost before the next backup. A failure is only logged.
 func (i *Issuing) keepLatest(ctx context.Context, h tokenKey, chain []*certs.Certificate) {
-	if err := i.keep(ctx, h.record(fsm.KeptLatest, withIssuers(chain[0].Raw, chain[1:])...)); err != nil {
+	if err := i.keep(ctx, h.record(model.KeptLatest, withIssuers(chain[0].Raw, chain[1:])...)); err != nil {
 		i.h.Log.Warn("a new certificate was not added to the history", "key", h.key.Name(), "error", err)
 	}
 }
@@ -113,13 +115,13 @@ func (i *Issuing) keepLatest(ctx context.Context, h tokenKey, chain []*certs.Cer
 func (h tokenKey) keepCurrent(ctx context.Context, chain []*certs.Certificate) error {
 	before := h.node.h.State().CurrentCertificates(h.slot)[keyforms.Fingerprint(h.key)].DER
 	if len(before) > 0 && !bytes.Equal(before[0], chain[0].Raw) && keyforms.SHA256(before[0]) != h.current() {
-		displaced := h.record(fsm.KeptEarlier, before...)
+		displaced := h.record(model.KeptEarlier, before...)
 		displaced.Next = chain[0].SHA256()
 		if err := h.node.keep(ctx, displaced); err != nil {
 			return err
 		}
 	}
-	r := h.record(fsm.KeptCurrent, withIssuers(chain[0].Raw, chain[1:])...)
+	r := h.record(model.KeptCurrent, withIssuers(chain[0].Raw, chain[1:])...)
 	r.Follows = keyforms.SHA256(h.onToken)
 	return h.node.keep(ctx, r)
 }
@@ -127,7 +129,7 @@ func (h tokenKey) keepCurrent(ctx context.Context, chain []*certs.Certificate) e
 // recordAwaitingCertificate records that a key awaits a certificate, for a token that cannot store certificates. A failure only loses the
 // reminder.
 func (i *Issuing) recordAwaitingCertificate(ctx context.Context, h tokenKey) {
-	if err := i.keep(ctx, h.record(fsm.KeptCurrent)); err != nil {
+	if err := i.keep(ctx, h.record(model.KeptCurrent)); err != nil {
 		i.h.Log.Warn("it was not recorded that a key needs a certificate", "key", h.key.Name(), "error", err)
 	}
 }
@@ -147,9 +149,9 @@ func (h tokenKey) notOnToken() bool {
 // keepIssued records a certificate that a CA key has signed for another key: the last ones whole, and all by their serial numbers.
 // The certificate must not be stored or handed out if this fails.
 func (i *Issuing) keepIssued(ctx context.Context, by tokenKey, c *certs.Certificate) error {
-	r := by.record(fsm.KeptIssued, withIssuers(c.Raw, by.chain)...)
+	r := by.record(model.KeptIssued, withIssuers(c.Raw, by.chain)...)
 	issued := issuedRecord(r.Slot, r.Key, c, time.Time{})
-	if err := (CRLs{i}).report(ctx, &fsm.RecordIssued{Certificate: issued}); err != nil {
+	if err := (CRLs{i}).report(ctx, &commands.RecordIssued{Certificate: issued}); err != nil {
 		return err
 	}
 	return i.keep(ctx, r)
@@ -161,9 +163,9 @@ func (i *Issuing) keepRequest(ctx context.Context, h tokenKey, der []byte) error
 	if err != nil {
 		return err
 	}
-	r := h.record(fsm.KeptRequest, der)
+	r := h.record(model.KeptRequest, der)
 	r.Follows = h.current()
-	if asCertificate(request).IsCA() && i.h.State().KeyKind(r.Slot, r.Key) == fsm.UseCA {
+	if asCertificate(request).IsCA() && i.h.State().KeyKind(r.Slot, r.Key) == model.UseCA {
 		i.recordPurpose(ctx, r.Slot, r.Key)
 	}
 	return i.keep(ctx, r)
@@ -171,17 +173,17 @@ func (i *Issuing) keepRequest(ctx context.Context, h tokenKey, der []byte) error
 
 // recordPurpose records that the purpose of a key was chosen, and is not just the default. A failure is only logged.
 func (i *Issuing) recordPurpose(ctx context.Context, slot, fingerprint string) {
-	if len(i.h.State().Certificates.Of(slot, fingerprint, fsm.KeptPurpose)) > 0 {
+	if len(i.h.State().Certificates.Of(slot, fingerprint, model.KeptPurpose)) > 0 {
 		return
 	}
-	if err := i.keep(ctx, fsm.CertificateRecord{Slot: slot, Key: fingerprint, As: fsm.KeptPurpose}); err != nil {
+	if err := i.keep(ctx, model.CertificateRecord{Slot: slot, Key: fingerprint, As: model.KeptPurpose}); err != nil {
 		i.h.Log.Warn("the purpose of a key was not recorded", "slot", slot, "key", fingerprint, "error", err)
 	}
 }
 
 // changePurpose gives a key the purpose of the certificate that the running act has stored. A report could only make it stricter.
 func (h tokenKey) changePurpose(ctx context.Context) error {
-	r := h.record(fsm.KeptPurpose)
+	r := h.record(model.KeptPurpose)
 	kind, changes := h.node.h.State().CertifiedPurpose(h.node.h.Name(), r.Slot, r.Key)
 	if !changes {
 		return nil
@@ -194,9 +196,9 @@ func (h tokenKey) changePurpose(ctx context.Context) error {
 
 // afterStore updates the records of a key that has just received a new certificate.
 func (i *Issuing) afterStore(ctx context.Context, h tokenKey) {
-	answered := h.record(fsm.KeptRequest) // a record without content removes the pending request
+	answered := h.record(model.KeptRequest) // a record without content removes the pending request
 	i.recordPurpose(ctx, answered.Slot, answered.Key)
-	requests, _, err := i.records(answered.Slot, answered.Key, fsm.KeptRequest)
+	requests, _, err := i.records(answered.Slot, answered.Key, model.KeptRequest)
 	if len(requests) > 0 {
 		err = i.keep(ctx, answered)
 	}
@@ -206,7 +208,7 @@ func (i *Issuing) afterStore(ctx context.Context, h tokenKey) {
 }
 
 // records returns a key's records of one kind, and how many at the start of the list are local.
-func (i *Issuing) records(slot, fingerprint, as string) (list fsm.CertificateRecords, local int, err error) {
+func (i *Issuing) records(slot, fingerprint, as string) (list model.CertificateRecords, local int, err error) {
 	state := i.h.State()
 	if d, destroyed := state.Destruction(slot, fingerprint); destroyed && d.DeletedOn == "" {
 		return nil, 0, nil
@@ -240,7 +242,7 @@ func (i *Issuing) kept(h tokenKey, kinds ...string) (list []Kept, err error) {
 }
 
 // withIssuersCopy adds a key's vanished certificate to its earlier ones, if only the key that signed it has a record of it.
-func (i *Issuing) withIssuersCopy(earlier []Kept, s *fsm.State, slot, fingerprint string) []Kept {
+func (i *Issuing) withIssuersCopy(earlier []Kept, s *state.State, slot, fingerprint string) []Kept {
 	vanished, found := s.VanishedCertificate(slot, fingerprint)
 	if !found {
 		return earlier
@@ -248,12 +250,12 @@ func (i *Issuing) withIssuersCopy(earlier []Kept, s *fsm.State, slot, fingerprin
 
 	had := vanished.Key.Summaries.Items()
 	for _, r := range s.Certificates {
-		if r.As != fsm.KeptIssued {
+		if r.As != model.KeptIssued {
 			continue
 		}
 
 		digest := keyforms.SHA256(r.DER[0])
-		wasOwn := slices.ContainsFunc(had, func(c fsm.CertificateSummary) bool { return c.SHA256 == digest && !c.Foreign })
+		wasOwn := slices.ContainsFunc(had, func(c model.CertificateSummary) bool { return c.SHA256 == digest && !c.Foreign })
 		if !wasOwn || slices.ContainsFunc(earlier, func(k Kept) bool { return k.SHA256 == digest }) {
 			continue
 		}
@@ -268,18 +270,18 @@ func (i *Issuing) withIssuersCopy(earlier []Kept, s *fsm.State, slot, fingerprin
 	return earlier
 }
 
-func (i *Issuing) describeKept(c *certs.Certificate, r fsm.CertificateRecord, local bool) Kept {
+func (i *Issuing) describeKept(c *certs.Certificate, r model.CertificateRecord, local bool) Kept {
 	var chain bytes.Buffer
 	for _, der := range r.DER {
 		chain.Write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	}
 	return Kept{Certificate: i.describeNow(c), Name: c.Subject.CommonName(), Recorded: r.Time, By: r.By, ChainPEM: chain.String(), Local: local,
-		Removed: r.As == fsm.KeptRemoved && r.Next == ""}
+		Removed: r.As == model.KeptRemoved && r.Next == ""}
 }
 
 // pending returns the latest request of a key, and the SHA-256 of the certificate that the key had then.
 func (i *Issuing) pending(slot, fingerprint string) (request *PendingRequest, follows string, err error) {
-	records, _, err := i.records(slot, fingerprint, fsm.KeptRequest)
+	records, _, err := i.records(slot, fingerprint, model.KeptRequest)
 	if len(records) == 0 {
 		return nil, "", err
 	}

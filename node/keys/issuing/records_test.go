@@ -10,7 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -102,7 +105,7 @@ func TestImportAsksForConfirmation(t *testing.T) {
 		if u, ok := errors.AsType[*Unconfirmed](m.try(Consent{}, c)); !ok || !strings.Contains(u.Error(), says) || u.Before.SHA256 != good.SHA256 {
 			t.Errorf("%s: %v", says, u)
 		}
-		if err := m.try(Consent{Confirm: true, Replaces: NoCertificate}, c); !errors.Is(err, fsm.Changed) {
+		if err := m.try(Consent{Confirm: true, Replaces: NoCertificate}, c); !errors.Is(err, model.Changed) {
 			t.Errorf("%s, confirmed for another certificate: %v", says, err)
 		}
 	}
@@ -176,9 +179,9 @@ func TestIssuerAlone(t *testing.T) {
 // A recordless cluster has no leader when a certificate is to be recorded.
 type recordless struct{ acts.Replica }
 
-func (a recordless) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
-	if _, keeps := cmd.(*fsm.KeepCertificate); keeps {
-		return 0, fsm.NoLeader
+func (a recordless) Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) (uint64, error) {
+	if _, keeps := cmd.(*commands.KeepCertificate); keeps {
+		return 0, model.NoLeader
 	}
 	return a.Replica.Apply(ctx, cmd, caller)
 }
@@ -192,7 +195,7 @@ func TestLocalRecords(t *testing.T) {
 	m.imports(m.signedBy(root, nil))
 
 	first := m.signedBy(root, nil)
-	stored := fsm.CertificateRecords{{Slot: "CA", Key: m.key, As: fsm.KeptEarlier, DER: [][]byte{first.Raw}}}
+	stored := model.CertificateRecords{{Slot: "CA", Key: m.key, As: model.KeptEarlier, DER: [][]byte{first.Raw}}}
 	if err := m.h.Store.Put(store.Certificates, "CA/"+m.key, stored); err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +205,7 @@ func TestLocalRecords(t *testing.T) {
 
 	m.h.Cluster = recordless{current}
 	before := m.status(t, m.key).Chain[0].SHA256
-	if err := m.try(Consent{}, m.signedBy(root, nil)); !errors.Is(err, fsm.NoLeader) || m.status(t, m.key).Chain[0].SHA256 != before {
+	if err := m.try(Consent{}, m.signedBy(root, nil)); !errors.Is(err, model.NoLeader) || m.status(t, m.key).Chain[0].SHA256 != before {
 		t.Errorf("a certificate was replaced without a record: %v", err)
 	}
 	m.h.Cluster = current
@@ -242,8 +245,8 @@ func TestVanishedCertificateComesFromItsIssuer(t *testing.T) {
 	i, _ := newIssuing(t)
 	root := i.made(t, NewKey{Label: "root"})
 	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
-	web := i.made(t, NewKey{Label: "web", Kind: fsm.UseOther})
-	mail := i.made(t, NewKey{Label: "mail", Kind: fsm.UseOther})
+	web := i.made(t, NewKey{Label: "web", Kind: model.UseOther})
+	mail := i.made(t, NewKey{Label: "mail", Kind: model.UseOther})
 	for _, key := range []string{web, mail} {
 		i.certified(t, key, Order{Wanted: Wanted{Use: ForTLS, Hosts: []string{"example.com"}}, IssuerKey: root})
 	}
@@ -253,11 +256,11 @@ func TestVanishedCertificateComesFromItsIssuer(t *testing.T) {
 		t.Errorf("before it has vanished: %+v", before.Earlier)
 	}
 
-	held := fsm.Held{Fingerprint: web, Summaries: fsm.ListOf(fsm.CertificateSummary{SHA256: before.Chain[0].SHA256})}
-	s := &fsm.State{
+	held := model.Held{Fingerprint: web, Summaries: model.ListOf(model.CertificateSummary{SHA256: before.Chain[0].SHA256})}
+	s := &state.State{
 		Certificates: i.h.State().Certificates,
-		Uncertified:  map[string]fsm.Vanished{web + " CA": {Slot: "CA", Key: held}},
-		Keys:         map[string]map[string]fsm.Inventory{"CA": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{web: {Fingerprint: web}})}},
+		Uncertified:  map[string]model.Vanished{web + " CA": {Slot: "CA", Key: held}},
+		Keys:         map[string]map[string]model.Inventory{"CA": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{web: {Fingerprint: web}})}},
 	}
 
 	earlier := i.withIssuersCopy(nil, s, "CA", web)
@@ -280,7 +283,7 @@ func TestPutBackAndIssuedCertificates(t *testing.T) {
 	s := i.status(t, root)
 
 	err := i.PutBack(t.Context(), nodetest.Console, "CA", root, s.Issued[0].SHA256, Consent{})
-	if !errors.Is(err, fsm.NotFound) || !strings.Contains(err.Error(), "was issued by this key") {
+	if !errors.Is(err, model.NotFound) || !strings.Contains(err.Error(), "was issued by this key") {
 		t.Errorf("putting back an issued certificate: %v", err)
 	}
 

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -57,7 +58,7 @@ func (i *Issuing) RemediesFor(slot, fingerprint string, answers func(node string
 	takers := takersOf(s, slot, fingerprint)
 	online := slices.IndexFunc(takers, answers)
 	switch {
-	case held.Class != fsm.PrivateKey:
+	case held.Class != model.PrivateKey:
 		r.NoImport = "key files are only for key pairs"
 	case slices.Contains(takers, i.h.Name()):
 		r.ImportOn = i.h.Name()
@@ -74,17 +75,17 @@ func (i *Issuing) RemediesFor(slot, fingerprint string, answers func(node string
 	}
 
 	partition := s.Slots[slot].Partition
-	if held.Class == fsm.PrivateKey && !r.Certified {
+	if held.Class == model.PrivateKey && !r.Certified {
 		r.Purpose = allowedPurpose(partition, r.Purpose)
 	}
-	r.NotAllowed = !partition.Allows(fsm.NewKeyUse(r.Purpose))
+	r.NotAllowed = !partition.Allows(model.NewKeyUse(r.Purpose))
 	return r
 }
 
 // allowedPurpose returns a purpose with which a slot allows new keys. It returns wanted if that is allowed, or if none is.
-func allowedPurpose(p fsm.Partition, wanted string) string {
-	for _, kind := range append([]string{wanted}, fsm.KeyKinds()...) {
-		if p.Allows(fsm.NewKeyUse(kind)) {
+func allowedPurpose(p model.Partition, wanted string) string {
+	for _, kind := range append([]string{wanted}, model.KeyKinds()...) {
+		if p.Allows(model.NewKeyUse(kind)) {
 			return kind
 		}
 	}
@@ -106,17 +107,17 @@ func TypeName(keyType string) string {
 }
 
 // realSummary returns the summary of a key's certificate, unless it has none or only a placeholder.
-func realSummary(held fsm.Held) (fsm.CertificateSummary, bool) {
+func realSummary(held model.Held) (model.CertificateSummary, bool) {
 	for _, c := range held.Summaries.Items() { // its own come first
 		if !c.Foreign && !c.Unreadable && !c.Placeholder {
 			return c, true
 		}
 	}
-	return fsm.CertificateSummary{}, false
+	return model.CertificateSummary{}, false
 }
 
 // successorOf returns the key of a slot with the latest certificate for the subject of old, among those that can be copied, or nil.
-func successorOf(s *fsm.State, slot string, old fsm.CertificateSummary) (found *Successor) {
+func successorOf(s *state.State, slot string, old model.CertificateSummary) (found *Successor) {
 	var latest time.Time
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
 		for held := range s.Keys[slot][node].List().Values() {

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -32,7 +33,7 @@ func fingerprintIn(c *certs.Certificate) string {
 }
 
 // earlierIssuer finds the CA key that signed the current certificate of h, in the open slots of this node.
-func (i *Issuing) earlierIssuer(ctx context.Context, actor fsm.Actor, h tokenKey) (tokenKey, error) {
+func (i *Issuing) earlierIssuer(ctx context.Context, actor model.Actor, h tokenKey) (tokenKey, error) {
 	const otherwise = `To have that CA sign elsewhere, create a request with "keyferry keys request"`
 	state := i.h.State()
 	old := h.chain[0]
@@ -57,7 +58,7 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor fsm.Actor, h tokenKey
 
 			by, err := i.caKey(ctx, actor, slot, key)
 			switch {
-			case errors.Is(err, fsm.Denied):
+			case errors.Is(err, model.Denied):
 				denied = err
 			case err != nil:
 				return tokenKey{}, err
@@ -93,7 +94,7 @@ func (i *Issuing) earlierIssuer(ctx context.Context, actor fsm.Actor, h tokenKey
 }
 
 // holders returns the nodes that have a key in a slot.
-func holders(s *fsm.State, slot, fingerprint string) (nodes []string) {
+func holders(s *state.State, slot, fingerprint string) (nodes []string) {
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[slot])) {
 		if s.Keys[slot][node].List().Has(fingerprint) {
 			nodes = append(nodes, node)

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -55,7 +55,7 @@ func forNewKey(old *certs.Certificate, publicKey []byte) *certs.Certificate {
 }
 
 // draftLink drafts the certificate in which the CA key with a fingerprint certifies the other key of its CA.
-func (i *Issuing) draftLink(ctx context.Context, actor fsm.Actor, slot, fingerprint string, s Signing) (*draft, error) {
+func (i *Issuing) draftLink(ctx context.Context, actor model.Actor, slot, fingerprint string, s Signing) (*draft, error) {
 	if len(s.Request) > 0 || s.Use != "" || s.Copy {
 		return nil, invalid("a link certificate has the contents of the other key's certificate: give no request and no purpose")
 	}
@@ -104,6 +104,6 @@ func (i *Issuing) draftLink(ctx context.Context, actor fsm.Actor, slot, fingerpr
 	d.note("This is a link certificate: programs that trust the key %s then accept what the key %s issues. Publish it, and do not import it "+
 		"as the certificate of a key.", signer.key.Name(), other.key.Name())
 	d.record = acts.Act{Name: "certificate.issue", Detail: "as a link to the key with the fingerprint " + acts.Short(keyforms.Fingerprint(other.key)),
-		Kinds: []string{fsm.UseCA}, Key: signer.actKey()}
+		Kinds: []string{model.UseCA}, Key: signer.actKey()}
 	return d, nil
 }

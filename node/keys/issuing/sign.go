@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -75,7 +76,7 @@ const becomesCA = "The request asks for a CA certificate, and gets one because n
 	"name of this CA. If that is not meant, give the purpose, and revoke a certificate that was already signed."
 
 // PreviewSigning returns what SignRequest would sign.
-func (i *Issuing) PreviewSigning(ctx context.Context, caller fsm.Caller, slot, fingerprint string, s Signing) (Plan, error) {
+func (i *Issuing) PreviewSigning(ctx context.Context, caller callers.Caller, slot, fingerprint string, s Signing) (Plan, error) {
 	d, err := i.draftSigning(ctx, caller.Actor, slot, fingerprint, s)
 	if err != nil {
 		return Plan{}, err
@@ -84,13 +85,13 @@ func (i *Issuing) PreviewSigning(ctx context.Context, caller fsm.Caller, slot, f
 }
 
 // Sign is SignRequest with the defaults. It returns the certificate with its chain (PEM).
-func (i *Issuing) Sign(ctx context.Context, caller fsm.Caller, slot, fingerprint string, file []byte, days int) (string, error) {
+func (i *Issuing) Sign(ctx context.Context, caller callers.Caller, slot, fingerprint string, file []byte, days int) (string, error) {
 	signed, err := i.SignRequest(ctx, caller, slot, fingerprint, Signing{Request: file, Days: days})
 	return signed.Chain, err
 }
 
 // SignRequest certifies the key in a request with a CA key on this node.
-func (i *Issuing) SignRequest(ctx context.Context, caller fsm.Caller, slot, fingerprint string, s Signing) (Signed, error) {
+func (i *Issuing) SignRequest(ctx context.Context, caller callers.Caller, slot, fingerprint string, s Signing) (Signed, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	d, err := i.draftSigning(ctx, caller.Actor, slot, fingerprint, s)
@@ -125,7 +126,7 @@ func (i *Issuing) SignRequest(ctx context.Context, caller fsm.Caller, slot, fing
 	return signed, nil
 }
 
-func (i *Issuing) draftSigning(ctx context.Context, actor fsm.Actor, slot, fingerprint string, s Signing) (*draft, error) {
+func (i *Issuing) draftSigning(ctx context.Context, actor model.Actor, slot, fingerprint string, s Signing) (*draft, error) {
 	if s.Link != "" {
 		return i.draftLink(ctx, actor, slot, fingerprint, s)
 	}
@@ -170,7 +171,7 @@ func (i *Issuing) draftSigning(ctx context.Context, actor fsm.Actor, slot, finge
 	}
 
 	d.explainRequest(r)
-	d.record = acts.Act{Name: "certificate.issue", Detail: "for a request", Kinds: []string{fsm.UseCA}, Key: d.signingKey.actKey()}
+	d.record = acts.Act{Name: "certificate.issue", Detail: "for a request", Kinds: []string{model.UseCA}, Key: d.signingKey.actKey()}
 	return d, nil
 }
 

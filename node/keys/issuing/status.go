@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pki/certs"
 )
@@ -105,7 +105,7 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 		Waits: awaitsCertificate(h.objects, h.key), Missing: h.missing, Chain: []Certificate{}, Next: h.next()}
 	known, listed := i.h.State().Keys[slot][i.h.Name()].List().Lookup(fingerprint)
 	if listed && (s.Waits || h.placeholder != nil) { // default to the key's stated purpose
-		s.Next.Use = map[string]string{fsm.UseCA: ForCA, fsm.UseOCSP: ForOCSP, "": ForTLS}[known.Use]
+		s.Next.Use = map[string]string{model.UseCA: ForCA, model.UseOCSP: ForOCSP, "": ForTLS}[known.Use]
 	}
 
 	for _, c := range h.chain {
@@ -141,15 +141,15 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 }
 
 func (i *Issuing) addRecords(s *Status, h tokenKey) (err error) {
-	if s.Earlier, err = i.kept(h, fsm.KeptEarlier, fsm.KeptRemoved, fsm.KeptLatest); err != nil {
+	if s.Earlier, err = i.kept(h, model.KeptEarlier, model.KeptRemoved, model.KeptLatest); err != nil {
 		return err
 	}
 	s.Earlier = i.withIssuersCopy(s.Earlier, i.h.State(), s.Slot, s.Fingerprint)
 
-	if s.Issued, err = i.kept(h, fsm.KeptIssued); err != nil {
+	if s.Issued, err = i.kept(h, model.KeptIssued); err != nil {
 		return err
 	}
-	if s.RemovedIssuers, err = i.kept(h, fsm.KeptFalseIssuer); err != nil {
+	if s.RemovedIssuers, err = i.kept(h, model.KeptFalseIssuer); err != nil {
 		return err
 	}
 

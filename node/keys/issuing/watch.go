@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
@@ -158,7 +158,7 @@ func (i *Issuing) CAs(slots ...string) []CA {
 
 // chainRevoked reports whether a certificate is revoked, or every known chain above it is. named has the certificates of CAs by Brief.CAName,
 // and seen caches the results.
-func chainRevoked(s *fsm.State, b *Brief, named map[string][]*Brief, seen map[*Brief]bool) bool {
+func chainRevoked(s *state.State, b *Brief, named map[string][]*Brief, seen map[*Brief]bool) bool {
 	if revoked, known := seen[b]; known {
 		return revoked
 	}

@@ -7,7 +7,9 @@ import (
 	"crypto/rand"
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
@@ -31,8 +33,8 @@ type wrappedImport struct {
 // BringWrapped imports a key that another system has wrapped for an import key of this node's token. It is the same act as Bring.
 //
 // The key first proves itself as a session object. So nobody approves a file that does not open, and the act can name an AES key.
-func (i *Issuing) BringWrapped(ctx context.Context, caller fsm.Caller, slot string, n NewKey, wrapped keywrap.WrappedKey) (Created, error) {
-	if err := fsm.Authorize(i.h.State(), caller.Actor, i.h.Name(), fsm.MayManageKeys, slot); err != nil {
+func (i *Issuing) BringWrapped(ctx context.Context, caller callers.Caller, slot string, n NewKey, wrapped keywrap.WrappedKey) (Created, error) {
+	if err := state.Authorize(i.h.State(), caller.Actor, i.h.Name(), model.MayManageKeys, slot); err != nil {
 		return Created{}, err
 	}
 
@@ -121,11 +123,11 @@ func readWrapped(n *NewKey, wrapped keywrap.WrappedKey) (w wrappedImport, err er
 
 // importedAES validates n and returns the key to create, which may do what a new AES key may.
 func importedAES(n *NewKey) (hsm.Key, error) {
-	if n.Kind != "" && n.Kind != fsm.UseOther {
+	if n.Kind != "" && n.Kind != model.UseOther {
 		return hsm.Key{}, fieldError{"use", invalid("an AES key cannot be for a CA or an OCSP responder")}
 	}
 
-	n.Kind = fsm.UseOther
+	n.Kind = model.UseOther
 	n.Decrypt = false // an AES key decrypts without this option
 	id, err := n.checkNames()
 	return hsm.Key{Class: hsm.SecretKey, Type: hsm.AES, ID: id, Label: n.Label, Usage: hsm.SecretUsage(hsm.AES), Sensitive: true, Extractable: true}, err

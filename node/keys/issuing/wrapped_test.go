@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -69,7 +70,7 @@ func TestBringWrapped(t *testing.T) {
 		t.Fatalf("refused files have left %d keys, %d parts or an act", len(o.Keys), o.Loose)
 	}
 
-	stranger := fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}.Unreviewed()
+	stranger := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "nobody"})
 	mismatch := keywrap.WrappedKey{Wrapped: ec, Public: otherPublic}
 	if _, err := i.BringWrapped(t.Context(), stranger, "CA", NewKey{Label: "x"}, mismatch); err == nil || Field(err) != "" {
 		t.Errorf("a file is opened for somebody without the role: %v", err)
@@ -84,7 +85,7 @@ func TestBringWrapped(t *testing.T) {
 		isIt := func(k hsm.Key) bool {
 			return keyforms.Fingerprint(k) == made.Fingerprint && k.Label == label && keyforms.Obstacle(k) == ""
 		}
-		recorded := func(e fsm.Entry) bool { return e.Act == "key.import" && e.Keys == fsm.ListOf(made.Fingerprint) }
+		recorded := func(e model.Entry) bool { return e.Act == "key.import" && e.Keys == model.ListOf(made.Fingerprint) }
 		if !slices.ContainsFunc(listed(t, token).Keys, isIt) || !slices.ContainsFunc(i.h.State().Audit, recorded) {
 			t.Errorf("%+v is not on the token, or not in the audit log", made)
 		}

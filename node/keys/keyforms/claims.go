@@ -7,7 +7,7 @@ import (
 )
 
 // Claim returns the short digest by which an act claims a key's name or fingerprint. Acts with a common claim do not overlap: see
-// fsm.BeginAct.
+// commands.BeginAct.
 func Claim(name string) string { return Digest([]byte(name))[:32] }
 
 // NameClaims returns the claims for a label and an ID as a token has them. An empty name needs none.

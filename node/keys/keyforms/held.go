@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -19,7 +19,7 @@ import (
 
 // Held converts the listing of a token to the records that the replicated state keeps of its keys, by fingerprint. It omits the node's
 // own keys.
-func Held(o hsm.Objects) map[string]fsm.Held {
+func Held(o hsm.Objects) map[string]model.Held {
 	return new(Memo).Held(o)
 }
 
@@ -41,8 +41,8 @@ func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
 
 // heldOf describes one key. beside are its certificates and their issuers, as Shelf.Of returns them. unkept names the attributes that the
 // module does not preserve.
-func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept) fsm.Held {
-	return fsm.Held{
+func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept) model.Held {
+	return model.Held{
 		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID), Label: hsm.Shown(cmp.Or(key.Label, key.Alias)),
 		Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key),
 		Certificates: len(beside), Certs: Certs(beside), Traits: coverage.Traits(key, unkept),
@@ -52,12 +52,12 @@ func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept) fsm.Held {
 }
 
 // Certs returns the digests of certificates.
-func Certs(certs []hsm.Certificate) fsm.Certs {
+func Certs(certs []hsm.Certificate) model.Certs {
 	var digests []string
 	for _, c := range certs {
 		digests = append(digests, Digest(c.DER))
 	}
-	return fsm.NewCerts(digests)
+	return model.NewCerts(digests)
 }
 
 // Fingerprint identifies a key on any token. A key whose public key or check value is unavailable is identified by its names, and
@@ -71,7 +71,7 @@ func Fingerprint(k hsm.Key) string {
 
 // Nameprint identifies a key by its names.
 func Nameprint(k hsm.Key) string {
-	return fsm.Nameprint(string(k.Class), k.NameType(), hex.EncodeToString(k.ID), k.Label, k.Twin)
+	return model.Nameprint(string(k.Class), k.NameType(), hex.EncodeToString(k.ID), k.Label, k.Twin)
 }
 
 // Obstacle returns why a key cannot be copied to other nodes, as one of the obstacles of package coverage, or "".

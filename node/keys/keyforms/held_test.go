@@ -3,7 +3,7 @@ package keyforms
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -21,7 +21,7 @@ func TestCerts(t *testing.T) {
 		return ""
 	}
 	one := hash(a)
-	if len(one) != fsm.CertDigest {
+	if len(one) != model.CertDigest {
 		t.Errorf("digest %q", one)
 	}
 	for name, c := range map[string]struct {
@@ -57,9 +57,12 @@ func TestObstacle(t *testing.T) {
 		key  hsm.Key
 		want string // the beginning
 	}{
-		"AES 128": {secret("AES", 128), ""}, "AES 192": {secret("AES", 192), ""}, "AES 256": {secret("AES", 256), ""}, "AES of unknown length": {secret("AES", 0), ""},
-		"HMAC 160": {secret("generic", 160), ""}, "HMAC 512": {secret("generic", 512), ""}, "one of 5000 bytes": {secret("generic", 40000), coverage.ObstacleFormat},
-		"AES 127": {secret("AES", 127), coverage.ObstacleFormat}, "sealed": {sealed, coverage.ObstacleExtractable}, "sealed, on a strange curve": {foreign, coverage.ObstacleFormat},
+		"AES 128": {secret("AES", 128), ""}, "AES 192": {secret("AES", 192), ""}, "AES 256": {secret("AES", 256), ""},
+		"AES of unknown length": {secret("AES", 0), ""},
+		"HMAC 160":              {secret("generic", 160), ""}, "HMAC 512": {secret("generic", 512), ""},
+		"one of 5000 bytes": {secret("generic", 40000), coverage.ObstacleFormat},
+		"AES 127":           {secret("AES", 127), coverage.ObstacleFormat}, "sealed": {sealed, coverage.ObstacleExtractable},
+		"sealed, on a strange curve": {foreign, coverage.ObstacleFormat},
 	} {
 		if got := Obstacle(c.key); coverage.ObstacleCode(got) != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

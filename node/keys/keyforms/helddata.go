@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -21,11 +22,11 @@ func DataName(d hsm.Data) string {
 func Digest(b []byte) string { return acts.DigestHex(b) }
 
 // HeldData converts the data objects of a listing to the replicated form.
-func HeldData(o hsm.Objects) map[string]fsm.Datum {
-	held := make(map[string]fsm.Datum, len(o.Data))
+func HeldData(o hsm.Objects) map[string]model.Datum {
+	held := make(map[string]model.Datum, len(o.Data))
 	for _, d := range o.Data {
 		name := DataName(d)
-		one := fsm.Datum{Application: Shown(string(d.Application)), Label: Shown(string(d.Label)), ObjectID: Shown(hex.EncodeToString(d.ObjectID)), Size: d.Size}
+		one := model.Datum{Application: Shown(string(d.Application)), Label: Shown(string(d.Label)), ObjectID: Shown(hex.EncodeToString(d.ObjectID)), Size: d.Size}
 		if err := d.Check(); err != nil {
 			one.Obstacle = acts.Line(err.Error())
 		} else {
@@ -41,13 +42,13 @@ func HeldData(o hsm.Objects) map[string]fsm.Datum {
 	return held
 }
 
-// ListedData limits held to fsm.MaxData objects, preferring those that the cluster already knows.
-func ListedData(held, known map[string]fsm.Datum) map[string]fsm.Datum {
-	if len(held) <= fsm.MaxData {
+// ListedData limits held to model.MaxData objects, preferring those that the cluster already knows.
+func ListedData(held, known map[string]model.Datum) map[string]model.Datum {
+	if len(held) <= model.MaxData {
 		return held
 	}
 
-	listed := map[string]fsm.Datum{}
+	listed := map[string]model.Datum{}
 	for name := range known {
 		if d, still := held[name]; still {
 			listed[name] = d
@@ -55,7 +56,7 @@ func ListedData(held, known map[string]fsm.Datum) map[string]fsm.Datum {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(held)) {
-		if len(listed) == fsm.MaxData {
+		if len(listed) == model.MaxData {
 			break
 		}
 		listed[name] = held[name]
@@ -66,25 +67,25 @@ func ListedData(held, known map[string]fsm.Datum) map[string]fsm.Datum {
 // Shown sanitizes and shortens the name of a data object for display.
 func Shown(s string) string {
 	s = acts.Line(strings.ToValidUTF8(strings.TrimRight(s, "\x00"), "?"))
-	return strings.ToValidUTF8(s[:min(len(s), fsm.MaxDataName)], "") // a letter may be cut in two
+	return strings.ToValidUTF8(s[:min(len(s), model.MaxDataName)], "") // a letter may be cut in two
 }
 
 // DataReport returns the unreported changes to a token's data objects, or nil. none says that its module cannot store any.
-func DataReport(data map[string]fsm.Datum, none bool, inv fsm.Inventory) *fsm.ReportData {
-	c := &fsm.ReportData{}
+func DataReport(data map[string]model.Datum, none bool, inv model.Inventory) *commands.ReportData {
+	c := &commands.ReportData{}
 	switch {
 	case none:
 		c.Problem = "its HSM cannot store data objects"
-	case len(data) >= fsm.MaxData:
-		c.Problem = fmt.Sprintf("its token has %d public data objects; only %d are synchronized", len(data), fsm.MaxData)
+	case len(data) >= model.MaxData:
+		c.Problem = fmt.Sprintf("its token has %d public data objects; only %d are synchronized", len(data), model.MaxData)
 	}
 	return changes(c, data, inv.Objects(false))
 }
 
 // changes fills c with the differences between a token and the replicated state. It returns nil if there are none.
-func changes(c *fsm.ReportData, found map[string]fsm.Datum, known fsm.Objects) *fsm.ReportData {
+func changes(c *commands.ReportData, found map[string]model.Datum, known model.Objects) *commands.ReportData {
 	held := ListedData(found, known.Held)
-	c.Put = map[string]fsm.Datum{}
+	c.Put = map[string]model.Datum{}
 	for name, d := range held {
 		if old, listed := known.Held[name]; !listed || old != d {
 			c.Put[name] = d

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -15,7 +16,7 @@ func TestHeldData(t *testing.T) {
 		return hsm.Data{Application: []byte(application), Label: []byte(label), Size: len(value), Value: []byte(value)}
 	}
 
-	one := fact("shop", "a\x00\n\xff"+strings.Repeat("é", fsm.MaxDataName), "v")
+	one := fact("shop", "a\x00\n\xff"+strings.Repeat("é", model.MaxDataName), "v")
 	held := HeldData(hsm.Objects{
 		Data: []hsm.Data{one, one, fact("a", "b", "1"), fact("a", "b", "2"), fact("ab", "", "1"), fact("", "ab", "1"), fact("", "", "nameless")},
 	})
@@ -23,8 +24,8 @@ func TestHeldData(t *testing.T) {
 		t.Fatalf("%d data objects, want 5: %v", len(held), held)
 	}
 
-	report := &fsm.ReportData{Slot: "x", Put: held}
-	if d := held[DataName(one)]; d.Digest != Digest([]byte("v")) || len(d.Label) > fsm.MaxDataName || !strings.HasPrefix(d.Label, "a  ?é") {
+	report := &commands.ReportData{Slot: "x", Put: held}
+	if d := held[DataName(one)]; d.Digest != Digest([]byte("v")) || len(d.Label) > model.MaxDataName || !strings.HasPrefix(d.Label, "a  ?é") {
 		t.Errorf("what the cluster is told is %+v in %v", d, report)
 	}
 
@@ -37,30 +38,30 @@ func TestHeldData(t *testing.T) {
 
 // TestDataReport: the cluster is told of what has changed, and why a token takes no more.
 func TestDataReport(t *testing.T) {
-	some := func(n int) map[string]fsm.Datum {
-		m := map[string]fsm.Datum{}
+	some := func(n int) map[string]model.Datum {
+		m := map[string]model.Datum{}
 		for i := range n {
-			m[fmt.Sprint(i)] = fsm.Datum{Size: i}
+			m[fmt.Sprint(i)] = model.Datum{Size: i}
 		}
 		return m
 	}
 
-	known := map[string]fsm.Datum{"99": {Size: 99}, "0": {Size: 7}, "gone": {}}
+	known := map[string]model.Datum{"99": {Size: 99}, "0": {Size: 7}, "gone": {}}
 	for _, c := range []struct {
 		what        string
-		is          map[string]fsm.Datum
+		is          map[string]model.Datum
 		none        bool
-		known       fsm.Inventory
+		known       model.Inventory
 		put, remove int
 		problem     string
 	}{
-		{"nothing", nil, false, fsm.Inventory{}, 0, 0, ""},
-		{"nothing new", some(5), false, fsm.Inventory{Data: some(5)}, 0, 0, ""},
-		{"new ones, another value, and one that is gone", some(100), false, fsm.Inventory{Data: known}, 99, 1, ""},
-		{"more than are listed", some(fsm.MaxData + 10), false, fsm.Inventory{Data: known}, fsm.MaxData - 1, 1, "has 510 public data objects"},
-		{"the same again", some(fsm.MaxData), false, fsm.Inventory{Data: some(fsm.MaxData)}, 0, 0, "has 500 public"},
-		{"room again", some(1), false, fsm.Inventory{Data: some(1), DataProblem: "full"}, 0, 0, ""},
-		{"a module that keeps none", nil, true, fsm.Inventory{}, 0, 0, "cannot store data objects"},
+		{"nothing", nil, false, model.Inventory{}, 0, 0, ""},
+		{"nothing new", some(5), false, model.Inventory{Data: some(5)}, 0, 0, ""},
+		{"new ones, another value, and one that is gone", some(100), false, model.Inventory{Data: known}, 99, 1, ""},
+		{"more than are listed", some(model.MaxData + 10), false, model.Inventory{Data: known}, model.MaxData - 1, 1, "has 510 public data objects"},
+		{"the same again", some(model.MaxData), false, model.Inventory{Data: some(model.MaxData)}, 0, 0, "has 500 public"},
+		{"room again", some(1), false, model.Inventory{Data: some(1), DataProblem: "full"}, 0, 0, ""},
+		{"a module that keeps none", nil, true, model.Inventory{}, 0, 0, "cannot store data objects"},
 	} {
 		got := DataReport(c.is, c.none, c.known)
 		if got == nil {

@@ -7,7 +7,8 @@ import (
 	"encoding/asn1"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -15,7 +16,7 @@ import (
 
 // WithKept returns a listing as it would be if its token stored the certificates that the cluster keeps for it. So purposes, expiry
 // and chains are found as on any other token.
-func WithKept(o hsm.Objects, s *fsm.State, slot string) hsm.Objects {
+func WithKept(o hsm.Objects, s *state.State, slot string) hsm.Objects {
 	if !o.Unkept.Certificates {
 		return o
 	}
@@ -59,9 +60,9 @@ func WithKept(o hsm.Objects, s *fsm.State, slot string) hsm.Objects {
 }
 
 // replaced reports whether a certificate is among the earlier ones of a key.
-func replaced(s *fsm.State, fingerprint string, der []byte) bool {
-	return slices.ContainsFunc(s.Certificates, func(r fsm.CertificateRecord) bool {
-		return r.As == fsm.KeptEarlier && r.Key == fingerprint && bytes.Equal(r.DER[0], der)
+func replaced(s *state.State, fingerprint string, der []byte) bool {
+	return slices.ContainsFunc(s.Certificates, func(r model.CertificateRecord) bool {
+		return r.As == model.KeptEarlier && r.Key == fingerprint && bytes.Equal(r.DER[0], der)
 	})
 }
 

@@ -7,7 +7,8 @@ import (
 	"encoding/hex"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/pki/pubkey"
@@ -43,8 +44,8 @@ func (m *Memo) Keyless(o hsm.Objects) map[string]hsm.Certificate {
 }
 
 // HeldCertificate describes a certificate without a key for the cluster.
-func HeldCertificate(c hsm.Certificate) fsm.Datum {
-	d := fsm.Datum{Label: Shown(c.Label), ObjectID: Shown(hex.EncodeToString(c.ID)), Size: len(c.DER)}
+func HeldCertificate(c hsm.Certificate) model.Datum {
+	d := model.Datum{Label: Shown(c.Label), ObjectID: Shown(hex.EncodeToString(c.ID)), Size: len(c.DER)}
 	names, err := pubkey.CertificateNames(c.DER)
 	var subject pkix.RDNSequence
 	if _, err := asn1.Unmarshal(names.Subject, &subject); err == nil {
@@ -83,10 +84,10 @@ func (s *Shelf) Certified(c hsm.Certificate) string {
 }
 
 // CertificateReport is DataReport for certificates without a key.
-func CertificateReport(held map[string]fsm.Datum, inv fsm.Inventory) *fsm.ReportData {
-	c := &fsm.ReportData{Certificates: true}
-	if len(held) >= fsm.MaxData {
-		c.Problem = fmt.Sprintf("its token has %d certificates without a key; only %d are listed", len(held), fsm.MaxData)
+func CertificateReport(held map[string]model.Datum, inv model.Inventory) *commands.ReportData {
+	c := &commands.ReportData{Certificates: true}
+	if len(held) >= model.MaxData {
+		c.Problem = fmt.Sprintf("its token has %d certificates without a key; only %d are listed", len(held), model.MaxData)
 	}
 	return changes(c, held, inv.Keyless)
 }

@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// KindOf returns the purpose that a key's certificates state: fsm.UseCA, fsm.UseOCSP, or "" for any other or none.
+// KindOf returns the purpose that a key's certificates state: model.UseCA, model.UseOCSP, or "" for any other or none.
 func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 	for _, c := range certs {
 		if !bytes.Equal(c.ID, k.ID) { // an issuer's certificate
@@ -25,9 +26,9 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 			continue
 		}
 		if use.CA {
-			return fsm.UseCA
+			return model.UseCA
 		}
-		kind = fsm.UseOCSP
+		kind = model.UseOCSP
 	}
 
 	return kind
@@ -47,14 +48,14 @@ func (s *Shelf) Undecided() map[string]bool {
 
 // Stricter chooses between two purposes of a key: a CA before an OCSP responder, and that before any other.
 func Stricter(a, b string) string {
-	if b == fsm.UseCA || (b == fsm.UseOCSP && a != fsm.UseCA) {
+	if b == model.UseCA || (b == model.UseOCSP && a != model.UseCA) {
 		return b
 	}
 	return a
 }
 
 // StrictestKind returns the strictest of kind and the purposes that the key has in current and removed slots.
-func StrictestKind(s *fsm.State, fingerprint, kind string) string {
+func StrictestKind(s *state.State, fingerprint, kind string) string {
 	for label := range s.Slots {
 		kind = Stricter(kind, s.KeyKind(label, fingerprint))
 	}
@@ -65,7 +66,7 @@ func StrictestKind(s *fsm.State, fingerprint, kind string) string {
 }
 
 // Kinds returns the purposes of the keys of a package: from their certificates in it, or else from the replicated state.
-func Kinds(s *fsm.State, slot string, keys []syncpkg.Key) []string {
+func Kinds(s *state.State, slot string, keys []syncpkg.Key) []string {
 	found := map[string]bool{}
 	for _, k := range keys {
 		kind := ""
@@ -77,5 +78,5 @@ func Kinds(s *fsm.State, slot string, keys []syncpkg.Key) []string {
 		}
 		found[kind] = true
 	}
-	return slices.DeleteFunc(fsm.HeldKinds(), func(kind string) bool { return !found[kind] })
+	return slices.DeleteFunc(model.HeldKinds(), func(kind string) bool { return !found[kind] })
 }

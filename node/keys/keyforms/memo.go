@@ -3,7 +3,7 @@ package keyforms
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 )
@@ -19,7 +19,7 @@ type Memo struct {
 
 type memoEntry struct {
 	from heldInputs
-	held fsm.Held
+	held model.Held
 }
 
 // heldInputs holds all inputs of heldOf.
@@ -34,12 +34,12 @@ func (in *heldInputs) equal(other *heldInputs) bool {
 }
 
 // Held returns the same as the function Held, with the certificates of s already parsed.
-func (s *Shelf) Held(o hsm.Objects) map[string]fsm.Held {
+func (s *Shelf) Held(o hsm.Objects) map[string]model.Held {
 	return (&Memo{shelf: s}).Held(o)
 }
 
 // Held returns the same as the function Held.
-func (m *Memo) Held(o hsm.Objects) map[string]fsm.Held {
+func (m *Memo) Held(o hsm.Objects) map[string]model.Held {
 	shelf := m.shelf.Next(o)
 	before := m.keys
 	astray := shelf.misfiled(o)
@@ -48,7 +48,7 @@ func (m *Memo) Held(o hsm.Objects) map[string]fsm.Held {
 	m.changed = m.composed
 	m.composed = nil
 	reused := 0
-	held := make(map[string]fsm.Held, len(o.Keys))
+	held := make(map[string]model.Held, len(o.Keys))
 	for _, key := range o.Keys {
 		if identity.IsOwn(key.ID) {
 			continue

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -16,19 +16,19 @@ import (
 
 // summaries describes the certificates that have the ID of a key. Its own come first, the one that expires last before the others. A
 // placeholder is left out once the key has a real certificate.
-func summaries(key hsm.Key, beside []hsm.Certificate) fsm.List[fsm.CertificateSummary] {
-	var list []fsm.CertificateSummary
+func summaries(key hsm.Key, beside []hsm.Certificate) model.List[model.CertificateSummary] {
+	var list []model.CertificateSummary
 	for _, c := range beside {
 		if bytes.Equal(c.ID, key.ID) {
 			list = append(list, summary(key, c.DER))
 		}
 	}
 
-	if slices.ContainsFunc(list, func(c fsm.CertificateSummary) bool { return !c.Placeholder && !c.Foreign && !c.Unreadable }) {
-		list = slices.DeleteFunc(list, func(c fsm.CertificateSummary) bool { return c.Placeholder })
+	if slices.ContainsFunc(list, func(c model.CertificateSummary) bool { return !c.Placeholder && !c.Foreign && !c.Unreadable }) {
+		list = slices.DeleteFunc(list, func(c model.CertificateSummary) bool { return c.Placeholder })
 	}
 
-	rank := func(c fsm.CertificateSummary) int {
+	rank := func(c model.CertificateSummary) int {
 		switch {
 		case c.Foreign:
 			return 2
@@ -38,17 +38,17 @@ func summaries(key hsm.Key, beside []hsm.Certificate) fsm.List[fsm.CertificateSu
 		return 0
 	}
 
-	slices.SortFunc(list, func(a, b fsm.CertificateSummary) int {
+	slices.SortFunc(list, func(a, b model.CertificateSummary) int {
 		return cmp.Or(rank(a)-rank(b), b.Until.Compare(a.Until), cmp.Compare(a.SHA256, b.SHA256))
 	})
 	list = slices.Compact(list)
-	return fsm.ListOf(list[:min(len(list), fsm.MaxSummaries)]...)
+	return model.ListOf(list[:min(len(list), model.MaxSummaries)]...)
 }
 
-func summary(key hsm.Key, der []byte) fsm.CertificateSummary {
+func summary(key hsm.Key, der []byte) model.CertificateSummary {
 	c, err := certs.Parse(der)
 	if err != nil || !encodable(c.NotBefore) || !encodable(c.NotAfter) {
-		return fsm.CertificateSummary{SHA256: Digest(der), Unreadable: true}
+		return model.CertificateSummary{SHA256: Digest(der), Unreadable: true}
 	}
 
 	use, _ := pubkey.UseOfCertificate(der)
@@ -56,9 +56,9 @@ func summary(key hsm.Key, der []byte) fsm.CertificateSummary {
 	if c.IsCA() {
 		caName = c.Subject.Digest()
 	}
-	s := fsm.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
+	s := model.CertificateSummary{SHA256: Digest(der), Subject: acts.Line(c.Subject.String()), Name: acts.Line(c.Subject.CommonName()),
 		Issuer: c.Issuer.Digest(), CAName: caName,
-		Serial: text.Clip(c.Serial.Text(16), fsm.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
+		Serial: text.Clip(c.Serial.Text(16), model.MaxSerial-len("…"), "…"), From: c.NotBefore.UTC(), Until: c.NotAfter.UTC(), CA: c.IsCA(),
 		OCSP: use.OCSP, Foreign: len(key.Public) > 0 && parse(der).public != string(key.Public)}
 
 	s.Placeholder = c.IsPlaceholder()

@@ -13,7 +13,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -52,7 +54,7 @@ func (y *Receipts) checkReceipt(r io.Reader) (syncpkg.Receipt, string, error) {
 }
 
 // BringReceipt verifies an uploaded receipt like CheckReceipt and records it in the cluster. A known receipt changes nothing.
-func (y *Receipts) BringReceipt(ctx context.Context, caller fsm.Caller, r io.Reader) (syncpkg.Receipt, error) {
+func (y *Receipts) BringReceipt(ctx context.Context, caller callers.Caller, r io.Reader) (syncpkg.Receipt, error) {
 	receipt, jws, err := y.checkReceipt(r)
 	if err != nil {
 		return receipt, err
@@ -63,7 +65,7 @@ func (y *Receipts) BringReceipt(ctx context.Context, caller fsm.Caller, r io.Rea
 		return receipt, nil
 	}
 
-	c := &fsm.BringReceipt{Package: p.ID, Slot: p.Slot, Receipt: summarizeReceipt(receipt)}
+	c := &commands.BringReceipt{Package: p.ID, Slot: p.Slot, Receipt: summarizeReceipt(receipt)}
 	if fitsReplicated(jws, p) {
 		c.Receipt.Statement = jws
 	} else if err := y.h.Store.Put(store.Receipts, uploadedReceiptKey(p.ID, receipt.Node),
@@ -93,7 +95,7 @@ func explainNotReceipt(file string, err error) error {
 }
 
 // checkUploadedReceipt checks that a verified receipt is for a known package and comes from one of its receivers.
-func checkUploadedReceipt(p fsm.Package, known bool, r syncpkg.Receipt) error {
+func checkUploadedReceipt(p model.Package, known bool, r syncpkg.Receipt) error {
 	if !known {
 		return fmt.Errorf("the cluster does not know package %s: it is from another cluster, or too old", r.Package)
 	}
@@ -107,7 +109,7 @@ func checkUploadedReceipt(p fsm.Package, known bool, r syncpkg.Receipt) error {
 }
 
 // checkReceiptMatches checks that r is a receipt for p, and not for another package with the same ID.
-func checkReceiptMatches(p fsm.Package, r syncpkg.Receipt) error {
+func checkReceiptMatches(p model.Package, r syncpkg.Receipt) error {
 	switch {
 	case r.Package != p.ID:
 		return fmt.Errorf("it is about package %s, and not about %s", r.Package, p.ID)
@@ -135,8 +137,8 @@ func checkReceiptMatches(p fsm.Package, r syncpkg.Receipt) error {
 }
 
 // summarizeReceipt reduces a receipt to the replicated form: counts by result, and the first error.
-func summarizeReceipt(r syncpkg.Receipt) fsm.Receipt {
-	c := fsm.Receipt{Node: r.Node}
+func summarizeReceipt(r syncpkg.Receipt) model.Receipt {
+	c := model.Receipt{Node: r.Node}
 	for _, k := range r.Keys {
 		switch k.Result {
 		case syncpkg.Imported:

@@ -14,7 +14,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -34,20 +36,20 @@ type Builder struct {
 
 // Build creates, stores and records a package with the keys that the named nodes lack, or by default all nodes that can receive one.
 // keys, if given, limits it to these fingerprints, IDs or labels.
-func (y *Builder) Build(ctx context.Context, caller fsm.Caller, slot string, to []string, keys ...string) (*acts.Job, error) {
+func (y *Builder) Build(ctx context.Context, caller callers.Caller, slot string, to []string, keys ...string) (*acts.Job, error) {
 	y.awaitSelfTests(ctx, slot, to)
 	return y.buildPlan(ctx, caller, y.Plan, slot, to, keys)
 }
 
 // BuildCertificates is like Build, for the missing certificates of keys that the named nodes already have. It also delivers renewed
 // certificates for keys that cannot leave their tokens.
-func (y *Builder) BuildCertificates(ctx context.Context, caller fsm.Caller, slot string, to []string, keys ...string) (*acts.Job, error) {
+func (y *Builder) BuildCertificates(ctx context.Context, caller callers.Caller, slot string, to []string, keys ...string) (*acts.Job, error) {
 	return y.buildPlan(ctx, caller, y.PlanCertificates, slot, to, keys)
 }
 
 // buildPlan chooses the keys and receivers from the result of plan, asks for any required approval, and starts the job that creates
 // the package.
-func (y *Builder) buildPlan(ctx context.Context, caller fsm.Caller, plan func(string, []string) (coverage.Plan, error),
+func (y *Builder) buildPlan(ctx context.Context, caller callers.Caller, plan func(string, []string) (coverage.Plan, error),
 	slot string, to, keys []string) (*acts.Job, error) {
 	if err := y.around.Keys.Look(ctx, slot); err != nil { // include keys that were just created
 		return nil, err
@@ -77,19 +79,19 @@ func (y *Builder) buildPlan(ctx context.Context, caller fsm.Caller, plan func(st
 		detail += ", digest " + digestOfPlan(receivers, prints)
 	}
 
-	build := acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail,
-		Kinds: y.h.State().KindsOf(slot, prints), Scope: fsm.NewScope(nil, prints...)}.Begin("")
+	build := acts.Act{Caller: caller, Permission: model.MaySynchronize, Name: buildAct, Object: "slot/" + slot, Detail: detail,
+		Kinds: y.h.State().KindsOf(slot, prints), Scope: model.NewScope(nil, prints...)}.Begin("")
 	if y.h.State().Covers(slot, buildAct) || y.h.State().Covers(slot, "keys.restore") {
-		build.Keys = fsm.ListOf(acts.KeysOf(y.h.State().Keys[slot][y.h.Name()], prints)...)
-		build.Nodes = fsm.ListOf(nodesOf(receivers)...)
+		build.Keys = model.ListOf(acts.KeysOf(y.h.State().Keys[slot][y.h.Name()], prints)...)
+		build.Nodes = model.ListOf(nodesOf(receivers)...)
 	}
 	if err := y.h.Acts.AskFor(ctx, caller, build); err != nil {
 		return nil, err
 	}
 
 	return y.h.Jobs.Start("build", "slot/"+slot, caller.Actor, func(ctx context.Context, pr *acts.Progress) error {
-		return y.h.Acts.DoAs(ctx, caller.Unreviewed(), build, func() error {
-			return y.build(ctx, caller.Unreviewed(), buildRequest{slot: slot, receivers: receivers, keys: prints, certs: p.Certificates}, pr)
+		return y.h.Acts.DoAs(ctx, callers.Unreviewed(caller.Actor), build, func() error {
+			return y.build(ctx, callers.Unreviewed(caller.Actor), buildRequest{slot: slot, receivers: receivers, keys: prints, certs: p.Certificates}, pr)
 		})
 	}), nil
 }
@@ -131,7 +133,7 @@ type buildRequest struct {
 }
 
 // build exports the keys, then seals, signs, stores and records the package.
-func (y *Builder) build(ctx context.Context, caller fsm.Caller, o buildRequest, pr *acts.Progress) error {
+func (y *Builder) build(ctx context.Context, caller callers.Caller, o buildRequest, pr *acts.Progress) error {
 	now := y.h.Now().UTC()
 	slot := o.slot
 	receivers := o.receivers
@@ -177,14 +179,14 @@ func (y *Builder) build(ctx context.Context, caller fsm.Caller, o buildRequest, 
 	}
 
 	nodes := nodesOf(receivers)
-	_, err = y.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: fsm.Package{
+	_, err = y.h.Cluster.Apply(ctx, &commands.RecordPackage{Package: model.Package{
 		ID: h.ID, Slot: slot, Receivers: nodes, Keys: prints, SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Auto: o.auto,
 		Listed: from.State.LastReport(slot, prints),
 	}}, caller)
 
 	// A conflict means that another node has sent the keys first, or that a user has decided otherwise, so the file is not needed. But
 	// if the package is recorded, the conflict only means that the command was applied twice.
-	if _, recorded := y.h.State().Packages[h.ID]; o.auto && !recorded && errors.Is(err, fsm.Conflict) {
+	if _, recorded := y.h.State().Packages[h.ID]; o.auto && !recorded && errors.Is(err, model.Conflict) {
 		return errors.Join(err, y.files.Discard(staged))
 	}
 
@@ -385,7 +387,7 @@ func (y *Builder) checkSameScheme(label string, receivers []coverage.Receiver) e
 }
 
 // byScheme groups receivers by wrapping scheme, since a package has only one. Certificates need no scheme.
-func byScheme(slot fsm.Slot, from string, nodes []string, certs bool) [][]string {
+func byScheme(slot model.Slot, from string, nodes []string, certs bool) [][]string {
 	if certs {
 		return [][]string{nodes}
 	}

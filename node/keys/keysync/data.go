@@ -11,7 +11,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -40,7 +41,7 @@ func displayName(application, label, id string) string {
 // A slotObject is a data object across all participating nodes.
 type slotObject struct {
 	name     string
-	first    fsm.Datum
+	first    model.Datum
 	values   map[string][]string // by digest: the nodes that hold it
 	obstacle string              // why it cannot leave a node
 	same     coverage.Tokens
@@ -49,7 +50,7 @@ type slotObject struct {
 
 // slotData collects the objects of one kind in a slot. It omits those that the node named by the parameter without already has. It is
 // a pure function of the replicated state; its cost is linear in objects times nodes.
-func slotData(s *fsm.State, slot fsm.Slot, kind objectKind, without string) []*slotObject {
+func slotData(s *state.State, slot model.Slot, kind objectKind, without string) []*slotObject {
 	var keys func() slotKeys
 	if kind.certificates {
 		keys = sync.OnceValue(func() slotKeys { return keysOf(s.Keys[slot.Label]) })
@@ -95,7 +96,7 @@ type objectStatus struct {
 }
 
 // statusOn returns whether a node has the object, or how it gets it.
-func (o *slotObject) statusOn(s *fsm.State, slot fsm.Slot, node string) objectStatus {
+func (o *slotObject) statusOn(s *state.State, slot model.Slot, node string) objectStatus {
 	if o.keys != nil {
 		return o.certificateStatus(s, slot, node, o.commonStatus(s, slot, node, true))
 	}
@@ -103,7 +104,7 @@ func (o *slotObject) statusOn(s *fsm.State, slot fsm.Slot, node string) objectSt
 }
 
 // commonStatus applies the rules common to all objects. A value is never overwritten: users decide which one is right.
-func (o *slotObject) commonStatus(s *fsm.State, slot fsm.Slot, node string, certificate bool) objectStatus {
+func (o *slotObject) commonStatus(s *state.State, slot model.Slot, node string, certificate bool) objectStatus {
 	inv := s.Keys[slot.Label][node].Objects(certificate)
 	seat := slot.Seats[node]
 	mine, has := inv.Held[o.name]
@@ -134,14 +135,14 @@ func (o *slotObject) commonStatus(s *fsm.State, slot fsm.Slot, node string, cert
 	}
 
 	for _, other := range others {
-		if s.Trusts(node, other) && slot.Seats[other].State == fsm.Active {
+		if s.Trusts(node, other) && slot.Seats[other].State == model.Active {
 			come.from = append(come.from, other)
 		}
 	}
 
 	slices.Sort(others)
 	switch {
-	case seat.State != fsm.Active:
+	case seat.State != model.Active:
 		return objectStatus{presence: coverage.SlotDown, reason: fmt.Sprintf("the slot is closed on %s: %s", node, cmp.Or(seat.Reason, string(seat.State)))}
 	case has && mine.Obstacle != "":
 		return objectStatus{presence: coverage.Present, reason: "it cannot be copied to other nodes: " + mine.Obstacle}
@@ -178,7 +179,7 @@ func holdersPhrase(nodes []string) string {
 }
 
 // dataObjects lists the data objects of a slot by name, if its policy copies them.
-func dataObjects(s *fsm.State, slot fsm.Slot) []DataObject {
+func dataObjects(s *state.State, slot model.Slot) []DataObject {
 	var list []DataObject
 	nodes := coverage.TakesPart(slot)
 	for _, o := range slotData(s, slot, dataKind, "") {

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
@@ -13,69 +14,71 @@ import (
 
 // TestDataPlaces: what becomes of a data object on each node, by what all of them hold.
 func TestDataPlaces(t *testing.T) {
-	x := fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("x"))}
-	y := fsm.Datum{Label: "fact", Digest: keyforms.Digest([]byte("y"))}
-	large := fsm.Datum{Label: "fact", Obstacle: "it is too large"}
-	holds := func(nodes string, d fsm.Datum) func(*fsm.State) {
-		return func(s *fsm.State) {
+	x := model.Datum{Label: "fact", Digest: keyforms.Digest([]byte("x"))}
+	y := model.Datum{Label: "fact", Digest: keyforms.Digest([]byte("y"))}
+	large := model.Datum{Label: "fact", Obstacle: "it is too large"}
+	holds := func(nodes string, d model.Datum) func(*state.State) {
+		return func(s *state.State) {
 			for _, node := range strings.Fields(nodes) {
 				inv := s.Keys["CA"][node]
-				inv.Data = map[string]fsm.Datum{"n": d}
+				inv.Data = map[string]model.Datum{"n": d}
 				s.Keys["CA"][node] = inv
 			}
 		}
 	}
 
-	change := func(node string, f func(*fsm.Inventory)) func(*fsm.State) {
-		return func(s *fsm.State) {
+	change := func(node string, f func(*model.Inventory)) func(*state.State) {
+		return func(s *state.State) {
 			inv := s.Keys["CA"][node]
 			f(&inv)
 			s.Keys["CA"][node] = inv
 		}
 	}
 
-	removed := func(node string, d fsm.Datum) func(*fsm.State) {
-		return change(node, func(i *fsm.Inventory) {
-			i.DataGone = map[string]fsm.GoneDatum{"n": {Digest: d.Digest, At: syncNow}}
+	removed := func(node string, d model.Datum) func(*state.State) {
+		return change(node, func(i *model.Inventory) {
+			i.DataGone = map[string]model.GoneDatum{"n": {Digest: d.Digest, At: syncNow}}
 		})
 	}
 
-	closed := func(node string) func(*fsm.State) {
-		return func(s *fsm.State) { s.Slots["CA"].Seats[node] = fsm.Seat{Node: node, State: fsm.Down} }
+	closed := func(node string) func(*state.State) {
+		return func(s *state.State) { s.Slots["CA"].Seats[node] = model.Seat{Node: node, State: model.Down} }
 	}
 
-	on := fsm.SyncPolicy{Mode: fsm.Automatic, Data: true}
+	on := model.SyncPolicy{Mode: model.Automatic, Data: true}
 	some := on
 	some.Nodes = []string{"node2", "node3"}
 	for _, c := range []struct {
 		what   string
-		policy fsm.SyncPolicy
-		is     []func(*fsm.State)
+		policy model.SyncPolicy
+		is     []func(*state.State)
 		want   string // node1, node2, node3
 		reason string // on some node
 		from   string // "node: value of node"
 	}{
-		{"switched off", fsm.SyncPolicy{Mode: fsm.Automatic}, []func(*fsm.State){holds("node1", x)}, "", "", ""},
-		{"on one", on, []func(*fsm.State){holds("node1", x)},
+		{"switched off", model.SyncPolicy{Mode: model.Automatic}, []func(*state.State){holds("node1", x)}, "", "", ""},
+		{"on one", on, []func(*state.State){holds("node1", x)},
 			"present missing missing", "copied to node2 automatically, from node1", "node2: x of node1, node3: x of node1"},
-		{"everywhere", on, []func(*fsm.State){holds("node1 node2 node3", x)}, "present present present", "", ""},
-		{"two values", on, []func(*fsm.State){holds("node1", x), holds("node2", y)}, "differs differs missing", "node1 and node2 have different values", ""},
-		{"removed on one", on, []func(*fsm.State){holds("node1 node3", x), removed("node2", x)}, "present removed present", "writes it again", ""},
-		{"the wrong one removed", on, []func(*fsm.State){holds("node1 node3", x), removed("node2", y)}, "present missing present", "", "node2: x of node1"},
-		{"one of two wrong ones removed", on, []func(*fsm.State){holds("node1", x), holds("node3", y), removed("node2", y)},
+		{"everywhere", on, []func(*state.State){holds("node1 node2 node3", x)}, "present present present", "", ""},
+		{"two values", on, []func(*state.State){holds("node1", x), holds("node2", y)}, "differs differs missing", "node1 and node2 have different values", ""},
+		{"removed on one", on, []func(*state.State){holds("node1 node3", x), removed("node2", x)}, "present removed present", "writes it again", ""},
+		{"the wrong one removed", on, []func(*state.State){holds("node1 node3", x), removed("node2", y)}, "present missing present", "", "node2: x of node1"},
+		{"one of two wrong ones removed", on, []func(*state.State){holds("node1", x), holds("node3", y), removed("node2", y)},
 			"differs missing differs", "", "node2: x of node1"},
-		{"too large", on, []func(*fsm.State){holds("node1", large)}, "present missing missing", "it is too large", ""},
-		{"too large on one", on, []func(*fsm.State){holds("node1", large), holds("node2", x)}, "present present missing", "it cannot be copied", "node3: x of node2"},
-		{"a token that takes none", on, []func(*fsm.State){
+		{"too large", on, []func(*state.State){holds("node1", large)}, "present missing missing", "it is too large", ""},
+		{"too large on one", on, []func(*state.State){holds("node1", large), holds("node2", x)}, "present present missing",
+			"it cannot be copied", "node3: x of node2"},
+		{"a token that takes none", on, []func(*state.State){
 			holds("node1 node3", x),
-			change("node2", func(i *fsm.Inventory) { i.DataProblem = "cannot store data objects" }),
+			change("node2", func(i *model.Inventory) { i.DataProblem = "cannot store data objects" }),
 		}, "present missing present", "cannot store data objects", ""},
-		{"no trust", on, []func(*fsm.State){holds("node1", x), func(s *fsm.State) { s.Trust["node2"] = nil }},
+		{"no trust", on, []func(*state.State){holds("node1", x), func(s *state.State) { s.Trust["node2"] = nil }},
 			"present missing missing", "node2 does not trust node1", "node3: x of node1"},
-		{"the source is closed", on, []func(*fsm.State){holds("node1", x), closed("node1")}, "slot down missing missing", "or the slot is closed there", ""},
-		{"the receiver is closed", on, []func(*fsm.State){holds("node1 node3", x), closed("node2")}, "present slot down present", "the slot is closed on node2", ""},
-		{"the source takes no part", some, []func(*fsm.State){holds("node1", x)}, "", "", ""},
-		{"one takes no part", some, []func(*fsm.State){holds("node1", y), holds("node2", x)}, " present missing", "", "node3: x of node2"},
+		{"the source is closed", on, []func(*state.State){holds("node1", x), closed("node1")}, "slot down missing missing", "or the slot is closed there", ""},
+		{"the receiver is closed", on, []func(*state.State){holds("node1 node3", x), closed("node2")}, "present slot down present",
+			"the slot is closed on node2", ""},
+		{"the source takes no part", some, []func(*state.State){holds("node1", x)}, "", "", ""},
+		{"one takes no part", some, []func(*state.State){holds("node1", y), holds("node2", x)}, " present missing", "", "node3: x of node2"},
 	} {
 		s := syncState(c.policy, 0)
 		for _, f := range c.is {

@@ -14,7 +14,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -31,7 +34,7 @@ const confirmLimit = 10 * time.Second
 const absentAfter = 2 * time.Second
 
 // startDueDeletions starts to confirm or postpone the deletions whose delay has ended, and returns when to check again.
-func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again time.Time) {
+func (y *engine) startDueDeletions(ctx context.Context, s *state.State) (again time.Time) {
 	me := y.h.Name()
 	now := y.h.Now()
 	for label, slot := range s.Slots {
@@ -40,7 +43,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again tim
 		}
 
 		var confirm []string
-		var missed []fsm.Pair
+		var missed []model.Pair
 		for node, inv := range s.Keys[label] {
 			for _, at := range inv.Bared { // when the other nodes begin to delete the certificates of a key
 				if at.After(now) {
@@ -65,7 +68,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again tim
 				case node == me && since.Before(at) && !s.Unfinished(): // during a restore, a person decides
 					confirm = append(confirm, fp)
 				case node == me || (now.Sub(at) >= absentAfter && y.reportsAbsent(slot, node)):
-					missed = append(missed, fsm.Pair{Key: fp, Node: node})
+					missed = append(missed, model.Pair{Key: fp, Node: node})
 				default:
 					again = retry.Soonest(again, now.Add(time.Second))
 				}
@@ -75,7 +78,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again tim
 		if len(confirm) > 0 {
 			again = retry.Soonest(again, y.tasks.begin(y.h.Go, "follow/"+label, func() error {
 				err := y.confirmDeletions(ctx, label, confirm)
-				if err != nil && !errors.Is(err, fsm.Conflict) { // a conflict only means that this node's clock is ahead
+				if err != nil && !errors.Is(err, model.Conflict) { // a conflict only means that this node's clock is ahead
 					y.uptime.interrupt(label)
 				}
 				return err
@@ -92,7 +95,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *fsm.State) (again tim
 
 // reportsAbsent reports whether this node is the one to tell the cluster that the node named absent is offline. That falls to the
 // first online node of the slot.
-func (y *engine) reportsAbsent(slot fsm.Slot, absent string) bool {
+func (y *engine) reportsAbsent(slot model.Slot, absent string) bool {
 	online := func(node string) bool { return node == y.h.Name() || y.around.Peers.Seen(node).Answers }
 	if online(absent) {
 		return false
@@ -103,11 +106,11 @@ func (y *engine) reportsAbsent(slot fsm.Slot, absent string) bool {
 }
 
 // postpone leaves deletions that were not confirmed in time to users.
-func (y *engine) postpone(ctx context.Context, label string, missed []fsm.Pair) error {
+func (y *engine) postpone(ctx context.Context, label string, missed []model.Pair) error {
 	var errs []error
 	for _, p := range missed {
-		c := &fsm.FollowDeletion{Slot: label, Key: p.Key, Missed: p.Node, Problem: p.Node + " was offline, or the slot was closed there, when the delay ended"}
-		if _, err := y.h.Cluster.Apply(ctx, c, y.h.Self()); !errors.Is(err, fsm.NotFound) {
+		c := &commands.FollowDeletion{Slot: label, Key: p.Key, Missed: p.Node, Problem: p.Node + " was offline, or the slot was closed there, when the delay ended"}
+		if _, err := y.h.Cluster.Apply(ctx, c, y.h.Self()); !errors.Is(err, model.NotFound) {
 			errs = append(errs, err)
 		}
 	}
@@ -146,7 +149,7 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 			continue
 		}
 
-		c := &fsm.FollowDeletion{Slot: label, Key: fp}
+		c := &commands.FollowDeletion{Slot: label, Key: fp}
 		if g, gone := held.Gone[fp]; gone {
 			c.Problem = acts.Line(inventory.MayBe(held.List().Map(), fp, g.Key, g.At, objects))
 		} else if objects.Incomplete {
@@ -156,7 +159,7 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 		brief, cancel := context.WithTimeout(ctx, confirmLimit)
 		_, err := y.h.Cluster.Apply(brief, c, y.h.Self())
 		cancel()
-		if err != nil && !errors.Is(err, fsm.NotFound) {
+		if err != nil && !errors.Is(err, model.NotFound) {
 			return err
 		}
 	}
@@ -165,17 +168,17 @@ func (y *engine) confirmDeletions(ctx context.Context, label string, prints []st
 }
 
 // Keep cancels the deletion of keys that a program deleted on one node, and restores them there if that needs no approval.
-func (y *Decisions) Keep(ctx context.Context, caller fsm.Caller, c Choice) (Decided, error) {
-	return y.decide(ctx, caller, c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(b batch) []fsm.Command {
-		return []fsm.Command{&fsm.KeepKeys{Slot: c.Slot, Keys: b.keys}}
+func (y *Decisions) Keep(ctx context.Context, caller callers.Caller, c Choice) (Decided, error) {
+	return y.decide(ctx, caller, c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(b batch) []commands.Command {
+		return []commands.Command{&commands.KeepKeys{Slot: c.Slot, Keys: b.keys}}
 	})
 }
 
 // FollowNow makes the other nodes delete the keys immediately, even if a token has lost most of its keys.
-func (y *Decisions) FollowNow(ctx context.Context, caller fsm.Caller, c Choice) (Decided, error) {
+func (y *Decisions) FollowNow(ctx context.Context, caller callers.Caller, c Choice) (Decided, error) {
 	before := deletions(y.h.State(), c.Slot)
-	d, err := y.decide(ctx, caller, c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(b batch) []fsm.Command {
-		return []fsm.Command{&fsm.ConfirmDeletions{Slot: c.Slot, Keys: b.keys}}
+	d, err := y.decide(ctx, caller, c, "is about to be deleted", func(w Waiting) []WaitingKey { return w.Deletions }, func(b batch) []commands.Command {
+		return []commands.Command{&commands.ConfirmDeletions{Slot: c.Slot, Keys: b.keys}}
 	})
 	for _, k := range before {
 		if !k.Deletion.Certs && slices.Contains(d.Fingerprints, k.Key.Fingerprint) {
@@ -186,7 +189,7 @@ func (y *Decisions) FollowNow(ctx context.Context, caller fsm.Caller, c Choice) 
 }
 
 // deletions lists the keys of a slot that were deleted on a node, and that others are about to destroy.
-func deletions(s *fsm.State, label string) []WaitingKey {
+func deletions(s *state.State, label string) []WaitingKey {
 	if s.Slots[label].Sync.Deletions == 0 {
 		return nil
 	}

@@ -11,7 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/journal"
@@ -56,7 +59,7 @@ func (i *importLocks) Acquire(slot string) (release func(), ok bool) {
 }
 
 // Import puts the keys of a stored package on this node's token. It skips existing keys, so it can be repeated.
-func (y *Importer) Import(ctx context.Context, caller fsm.Caller, digest string) (*acts.Job, error) {
+func (y *Importer) Import(ctx context.Context, caller callers.Caller, digest string) (*acts.Job, error) {
 	s, err := y.files.Get(digest)
 	if err != nil {
 		return nil, err
@@ -75,16 +78,16 @@ func (y *Importer) Import(ctx context.Context, caller fsm.Caller, digest string)
 
 	detail := fmt.Sprintf("package %s from %s, %s", s.Header.ID, s.Header.Source, acts.Plural(s.Header.Keys, "key"))
 	begin := importAct(y.h.State(), caller, slot, s.Header.ID, detail)
-	if caller.Kind != fsm.ByNode {
+	if caller.Kind != model.ByNode {
 		state := y.h.State()
 		begin.Kinds = keyforms.Kinds(state, slot, pkg.Content.Keys)
 		if state.Packages[s.Header.ID].Backup != nil {
 			begin.Package = s.Header.ID
 		}
-		if err := y.h.State().CheckUses(begin.Begin(""), caller.Actor); err != nil { // fail before the job starts
+		if err := rules.CheckUses(y.h.State(), begin.Begin(""), caller.Actor); err != nil { // fail before the job starts
 			return nil, err
 		}
-		if err := state.Review(ctx, begin.Begin(fsm.NewID()), caller); err != nil { // the job runs outside the request
+		if err := caller.Review(ctx, state, begin.Begin(model.NewID())); err != nil { // the job runs outside the request
 			return nil, err
 		}
 	}
@@ -94,11 +97,11 @@ func (y *Importer) Import(ctx context.Context, caller fsm.Caller, digest string)
 		return nil, acts.Refusing(fmt.Errorf("slot %q: %w; wait until it has finished", slot, errBusy))
 	}
 
-	begin.Caller = caller.Unreviewed() // the job outlives the request
+	begin.Caller = callers.Unreviewed(caller.Actor) // the job outlives the request
 	return y.h.Jobs.StartImport(slot, s.Header.ID, caller.Actor, func(ctx context.Context, pr *acts.Progress) error {
 		defer release()
 		do := y.h.Acts.Do
-		if caller.Kind != fsm.ByNode { // a user can import on a node that is cut off
+		if caller.Kind != model.ByNode { // a user can import on a node that is cut off
 			do = y.h.Acts.DoLocally
 		}
 		return do(ctx, begin, func() error {
@@ -126,7 +129,7 @@ type importRun struct {
 const maxAttempts = 3
 
 // run imports, signs the receipt, and restarts applications.
-func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, pr *acts.Progress) error {
+func (y *Importer) run(ctx context.Context, s coverage.Staged, actor model.Actor, pr *acts.Progress) error {
 	pkg, err := y.open(s)
 	if err != nil {
 		return err
@@ -199,7 +202,7 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor fsm.Actor, 
 }
 
 // firstStep says where the keys of an import come from. Users never see the package that a node makes for itself from a backup or from escrow.
-func firstStep(source string, keys int, backup *fsm.FromBackup) string {
+func firstStep(source string, keys int, backup *model.FromBackup) string {
 	count := acts.Plural(keys, "key")
 	switch {
 	case backup == nil:
@@ -330,7 +333,7 @@ func (r *importRun) open(ctx context.Context, objects hsm.Objects, index int) (*
 	content := r.pkg.Content
 	if content.Scheme == syncpkg.SchemeOwner {
 		name := content.WrappingKey()
-		if !slices.ContainsFunc(r.y.h.State().Slots[r.slot].WrappingKeys, func(k fsm.WrappingKey) bool { return k.Name == name }) {
+		if !slices.ContainsFunc(r.y.h.State().Slots[r.slot].WrappingKeys, func(k model.WrappingKey) bool { return k.Name == name }) {
 			return nil, acts.Refuse("it is wrapped under the key %q, which slot %q has never used: create another package", name, r.slot)
 		}
 		return r.token.ImportUnder(ctx, name)
@@ -446,8 +449,8 @@ func (r *importRun) allThere(o hsm.Objects) (refs []hsm.Ref, all bool) {
 	return refs, len(found) == len(named)
 }
 
-func importAct(s *fsm.State, caller fsm.Caller, slot, id, detail string) acts.Act {
-	scope := fsm.NewScope(nil, s.Packages[id].Keys...)
-	scope.Related = fsm.RelatedPackage + id
-	return acts.Act{Caller: caller, Permission: fsm.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail, Scope: scope}
+func importAct(s *state.State, caller callers.Caller, slot, id, detail string) acts.Act {
+	scope := model.NewScope(nil, s.Packages[id].Keys...)
+	scope.Related = model.RelatedPackage + id
+	return acts.Act{Caller: caller, Permission: model.MaySynchronize, Name: "sync.import", Object: "slot/" + slot, Detail: detail, Scope: scope}
 }

@@ -3,11 +3,11 @@ package keysync
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestFirstStepNamesTheOrigin(t *testing.T) {
-	for want, backup := range map[string]*fsm.FromBackup{
+	for want, backup := range map[string]*model.FromBackup{
 		"the package from node1 is authentic and for this node: 2 keys": nil,
 		"restoring 2 keys from the backup of node3":                     {Node: "node3"},
 		"recovering 2 keys from escrow":                                 {Escrow: true},

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -41,7 +41,7 @@ func (r *importRun) report() *acts.ImportReport {
 // compare reads the imported keys back and describes the attributes that differ from the package. A difference is not an error,
 // since the keys are present and verified.
 func (r *importRun) compare(ctx context.Context) string {
-	promised := map[string]fsm.Held{}
+	promised := map[string]model.Held{}
 	for _, k := range r.pkg.Content.Keys {
 		if in, err := r.incoming(k); err == nil && r.results[k.Fingerprint()].Result == syncpkg.Imported {
 			maps.Copy(promised, keyforms.Held(hsm.Objects{Keys: []hsm.Key{in.Key}, Certificates: in.Certificates}))

@@ -12,7 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -26,8 +27,8 @@ const CertificatesPath = "/node/v1/certificates/"
 var keylessKind = objectKind{
 	certificates: true, noun: "certificate", path: CertificatesPath, maxSize: keyforms.MaxKeyless,
 	batchSize: 2, // so that the digest of each certificate fits in the audit entry
-	act:       acts.Act{Permission: fsm.MaySynchronize, Name: "certs.take"},
-	copied:    func(p fsm.SyncPolicy) bool { return p.Certificates },
+	act:       acts.Act{Permission: model.MaySynchronize, Name: "certs.take"},
+	copied:    func(p model.SyncPolicy) bool { return p.Certificates },
 	name:      func(d hsm.Data) string { return keyforms.Digest(d.Value) },
 	valid: func(d hsm.Data) bool {
 		return !identity.IsOwn(d.ObjectID) && keyforms.HeldCertificate(asCertificate(d)).Obstacle == ""
@@ -47,7 +48,7 @@ func asCertificate(d hsm.Data) hsm.Certificate {
 }
 
 // listedCertificate reports whether a node has reported a certificate under these names, as one that can be copied.
-func listedCertificate(d hsm.Data, held map[string]fsm.Datum) bool {
+func listedCertificate(d hsm.Data, held map[string]model.Datum) bool {
 	known := held[keyforms.Digest(d.Value)]
 	return known.Digest != "" && known == keyforms.HeldCertificate(asCertificate(d))
 }
@@ -82,7 +83,7 @@ type slotKeys struct {
 	ids, labels map[string]bool
 }
 
-func keysOf(held map[string]fsm.Inventory) slotKeys {
+func keysOf(held map[string]model.Inventory) slotKeys {
 	k := slotKeys{certs: map[[2]string]bool{}, ids: map[string]bool{}, labels: map[string]bool{}}
 	for node, inv := range held {
 		for h := range inv.List().Values() {
@@ -98,11 +99,11 @@ func keysOf(held map[string]fsm.Inventory) slotKeys {
 
 // withKey reports whether the certificate belongs to a key on node.
 func (o *slotObject) withKey(node string) bool {
-	return o.keys().certs[[2]string{node, o.name[:fsm.CertDigest]}]
+	return o.keys().certs[[2]string{node, o.name[:model.CertDigest]}]
 }
 
 // certificateStatus refines place, the result of the common rules, with the rules for certificates.
-func (o *slotObject) certificateStatus(s *fsm.State, slot fsm.Slot, node string, place objectStatus) objectStatus {
+func (o *slotObject) certificateStatus(s *state.State, slot model.Slot, node string, place objectStatus) objectStatus {
 	held := s.Keys[slot.Label]
 	missing := func(format string, args ...any) objectStatus {
 		return objectStatus{presence: coverage.Missing, reason: fmt.Sprintf(format, args...)}
@@ -144,7 +145,7 @@ func (o *slotObject) certificateStatus(s *fsm.State, slot fsm.Slot, node string,
 }
 
 // nameConflict returns why the certificate cannot be stored on node under its names on source, or "" if it can.
-func (o *slotObject) nameConflict(held map[string]fsm.Inventory, node, source string) string {
+func (o *slotObject) nameConflict(held map[string]model.Inventory, node, source string) string {
 	d := held[source].Keyless.Held[o.name]
 	switch {
 	case d.ObjectID != "" && o.keys().ids[d.ObjectID]:
@@ -181,7 +182,7 @@ func (c KeylessCertificate) Holders() []string {
 
 // KeylessCertificates lists the certificates that belong to no key: those of one slot, or of all if label is empty. It is a pure
 // function of the replicated state and of which nodes answer.
-func KeylessCertificates(s *fsm.State, label string, seen func(node string) acts.Seen) []KeylessCertificate {
+func KeylessCertificates(s *state.State, label string, seen func(node string) acts.Seen) []KeylessCertificate {
 	list := []KeylessCertificate{}
 	for _, name := range slices.Sorted(maps.Keys(s.Slots)) {
 		if label != "" && name != label {

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
@@ -14,42 +15,42 @@ import (
 func TestKeylessPlaces(t *testing.T) {
 	name := keyforms.Digest([]byte("x"))
 	another := keyforms.Digest([]byte("y"))
-	change := func(node string, f func(*fsm.Inventory)) func(*fsm.State) {
-		return func(s *fsm.State) {
+	change := func(node string, f func(*model.Inventory)) func(*state.State) {
+		return func(s *state.State) {
 			inv := s.Keys["CA"][node]
 			f(&inv)
 			s.Keys["CA"][node] = inv
 		}
 	}
 
-	holds := func(node, digest string) func(*fsm.State) {
-		return change(node, func(i *fsm.Inventory) {
-			i.Keyless.Held = map[string]fsm.Datum{digest: {Label: "partner", ObjectID: "1a", Digest: digest}}
+	holds := func(node, digest string) func(*state.State) {
+		return change(node, func(i *model.Inventory) {
+			i.Keyless.Held = map[string]model.Datum{digest: {Label: "partner", ObjectID: "1a", Digest: digest}}
 		})
 	}
 
-	deleted := change("node2", func(i *fsm.Inventory) {
-		i.Keyless.Gone = map[string]fsm.GoneDatum{name: {Digest: name, At: syncNow}}
+	deleted := change("node2", func(i *model.Inventory) {
+		i.Keyless.Gone = map[string]model.GoneDatum{name: {Digest: name, At: syncNow}}
 	})
 
-	key := func(h fsm.Held) func(*fsm.State) {
-		return change("node2", func(i *fsm.Inventory) { *i = i.WithKeys(map[string]fsm.Held{"k": h}) })
+	key := func(h model.Held) func(*state.State) {
+		return change("node2", func(i *model.Inventory) { *i = i.WithKeys(map[string]model.Held{"k": h}) })
 	}
 
-	issued := key(fsm.Held{Certs: fsm.NewCerts([]string{name})})
+	issued := key(model.Held{Certs: model.NewCerts([]string{name})})
 	for what, c := range map[string]struct {
-		is               []func(*fsm.State)
+		is               []func(*state.State)
 		want, to, reason string
 	}{
 		"copied":               {nil, "missing missing", "node2 node3", "from node1"},
-		"not trusted":          {[]func(*fsm.State){func(s *fsm.State) { s.Trust["node2"] = nil }}, "missing missing", "node3", "node2 does not trust node1"},
-		"deleted on one":       {[]func(*fsm.State){deleted}, "removed missing", "", "no longer copied"},
-		"now an issuer on one": {[]func(*fsm.State){deleted, issued}, "present missing", "node3", ""},
-		"its label is taken":   {[]func(*fsm.State){holds("node2", another)}, "differs missing", "node3", "another certificate with this label"},
-		"the ID of a key":      {[]func(*fsm.State){key(fsm.Held{ID: "1a"})}, "differs differs", "", "has its ID"},
-		"the label of a key":   {[]func(*fsm.State){key(fsm.Held{Label: "partner"})}, "differs differs", "", "has its label"},
+		"not trusted":          {[]func(*state.State){func(s *state.State) { s.Trust["node2"] = nil }}, "missing missing", "node3", "node2 does not trust node1"},
+		"deleted on one":       {[]func(*state.State){deleted}, "removed missing", "", "no longer copied"},
+		"now an issuer on one": {[]func(*state.State){deleted, issued}, "present missing", "node3", ""},
+		"its label is taken":   {[]func(*state.State){holds("node2", another)}, "differs missing", "node3", "another certificate with this label"},
+		"the ID of a key":      {[]func(*state.State){key(model.Held{ID: "1a"})}, "differs differs", "", "has its ID"},
+		"the label of a key":   {[]func(*state.State){key(model.Held{Label: "partner"})}, "differs differs", "", "has its label"},
 	} {
-		s := syncState(fsm.SyncPolicy{Mode: fsm.Automatic, Certificates: true}, 0)
+		s := syncState(model.SyncPolicy{Mode: model.Automatic, Certificates: true}, 0)
 		for _, f := range append(c.is, holds("node1", name)) {
 			f(s)
 		}
@@ -79,17 +80,17 @@ func TestKeylessPlaces(t *testing.T) {
 
 func TestCertificateOfKeyOnOtherNodeIsNotKeyless(t *testing.T) {
 	name := keyforms.Digest([]byte("x"))
-	s := syncState(fsm.SyncPolicy{Mode: fsm.Automatic}, 0)
+	s := syncState(model.SyncPolicy{Mode: model.Automatic}, 0)
 	listed := func() int {
 		return len(KeylessCertificates(s, "CA", func(string) acts.Seen { return acts.Seen{Answers: true} }))
 	}
 
-	s.Keys["CA"]["node1"] = fsm.Inventory{Keyless: fsm.Objects{Held: map[string]fsm.Datum{name: {Obstacle: "it was left behind"}}}}
+	s.Keys["CA"]["node1"] = model.Inventory{Keyless: model.Objects{Held: map[string]model.Datum{name: {Obstacle: "it was left behind"}}}}
 	if n := listed(); n != 1 {
 		t.Errorf("no node has the key, and %d certificates are listed", n)
 	}
 
-	s.Keys["CA"]["node2"] = fsm.Inventory{}.WithKeys(map[string]fsm.Held{"k": {Certs: fsm.NewCerts([]string{name})}})
+	s.Keys["CA"]["node2"] = model.Inventory{}.WithKeys(map[string]model.Held{"k": {Certs: model.NewCerts([]string{name})}})
 	if n := listed(); n != 0 {
 		t.Errorf("node2 has the key, and %d certificates are listed", n)
 	}

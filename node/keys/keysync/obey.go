@@ -10,7 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -19,7 +21,7 @@ import (
 )
 
 // startDestroyAndSeal starts the destruction and sealing that are due on this node, and returns when to check again.
-func (y *engine) startDestroyAndSeal(ctx context.Context, s *fsm.State) (again time.Time) {
+func (y *engine) startDestroyAndSeal(ctx context.Context, s *state.State) (again time.Time) {
 	me := y.h.Name()
 	doomed := map[string][]string{} // by slot
 	for _, d := range s.Destroyed {
@@ -51,7 +53,7 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *fsm.State) (again t
 }
 
 // HasKeysToSeal reports whether this node is about to seal keys of a slot.
-func (y *engine) HasKeysToSeal(s *fsm.State, label string) bool {
+func (y *engine) HasKeysToSeal(s *state.State, label string) bool {
 	return len(sealing.Due(s, label, y.h.Name())) > 0
 }
 
@@ -62,7 +64,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		return err
 	}
 
-	destroy := acts.Act{Caller: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
+	destroy := acts.Act{Caller: y.h.Self(), Permission: model.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, destroy, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		for _, fp := range prints { // the act has begun, so an order that still stands can no longer be withdrawn
@@ -105,7 +107,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		if problem != "" {
 			errs = append(errs, fmt.Errorf("key %s: %s", acts.Short(fp), problem))
 		}
-		_, err := y.h.Cluster.Apply(ctx, &fsm.ReportDestroyed{Slot: label, Key: fp, Problem: problem}, y.h.Self())
+		_, err := y.h.Cluster.Apply(ctx, &commands.ReportDestroyed{Slot: label, Key: fp, Problem: problem}, y.h.Self())
 		errs = append(errs, err)
 	}
 
@@ -115,7 +117,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 
 // sealHere makes keys on this node's token not extractable.
 func (y *engine) sealHere(ctx context.Context, label string, prints []string) error {
-	seal := acts.Act{Caller: y.h.Self(), Permission: fsm.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
+	seal := acts.Act{Caller: y.h.Self(), Permission: model.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
 	results, err := y.around.Keys.Change(ctx, label, seal, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		due := sealing.Due(y.h.State(), label, y.h.Name()) // the state now has all that came before the act
@@ -144,7 +146,7 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 }
 
 // SealWaits returns what a key waits for before it is sealed, or "" if it is sealed or will not be.
-func SealWaits(s *fsm.State, label, fingerprint string) string {
+func SealWaits(s *state.State, label, fingerprint string) string {
 	order, pending := sealing.OrderOf(s, label, fingerprint)
 	if !pending {
 		return ""

@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/sealing"
 )
 
@@ -23,7 +24,7 @@ func TestSealOneToken(t *testing.T) {
 			s.Keys["ca"][node] = inv.WithKey("f1", h)
 		}
 		slot := s.Slots["ca"]
-		slot.Sync = fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}
+		slot.Sync = model.SyncPolicy{Mode: model.Automatic, Seal: true}
 		s.Slots["ca"] = slot
 		if got := sealing.Due(s, "ca", "node1"); len(got) != want {
 			t.Errorf("where one token is seen by %q: %v", tokens, got)
@@ -35,16 +36,16 @@ func TestSealOneToken(t *testing.T) {
 func TestDataOfOneToken(t *testing.T) {
 	s := onTokens(heldBy(nil), "node1 node2", "node3")
 	slot := s.Slots["ca"]
-	slot.Sync = fsm.SyncPolicy{Mode: fsm.Automatic, Data: true}
+	slot.Sync = model.SyncPolicy{Mode: model.Automatic, Data: true}
 
 	s.Slots["ca"] = slot
 	hold := func(node, name, digest string) {
 		inv := s.Keys["ca"][node]
 		inv.Data = maps.Clone(inv.Data)
 		if inv.Data == nil {
-			inv.Data = map[string]fsm.Datum{}
+			inv.Data = map[string]model.Datum{}
 		}
-		inv.Data[name] = fsm.Datum{Label: name, Digest: digest}
+		inv.Data[name] = model.Datum{Label: name, Digest: digest}
 		s.Keys["ca"][node] = inv
 	}
 
@@ -63,7 +64,7 @@ func TestDataOfOneToken(t *testing.T) {
 }
 
 // onTokens has nodes of the slot ca state the transport key of one token each, and some of them the same.
-func onTokens(s *fsm.State, tokens ...string) *fsm.State {
+func onTokens(s *state.State, tokens ...string) *state.State {
 	for _, nodes := range tokens {
 		for _, node := range strings.Fields(nodes) {
 			seat := s.Slots["ca"].Seats[node]
@@ -75,22 +76,23 @@ func onTokens(s *fsm.State, tokens ...string) *fsm.State {
 }
 
 // heldBy is a slot of three nodes, which hold these keys: "label id fingerprint".
-func heldBy(nodes map[string][]string) *fsm.State {
+func heldBy(nodes map[string][]string) *state.State {
 	now := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
-	s := &fsm.State{Nodes: map[string]fsm.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{}}},
-		Keys: map[string]map[string]fsm.Inventory{"ca": {}}}
+	s := &state.State{Nodes: map[string]model.Node{}, Trust: map[string][]model.Edge{},
+		Slots: map[string]model.Slot{"ca": {Label: "ca", Seats: map[string]model.Seat{}}},
+		Keys:  map[string]map[string]model.Inventory{"ca": {}}}
 	for _, name := range []string{"node1", "node2", "node3"} {
-		s.Nodes[name] = fsm.Node{Name: name, Joined: now}
+		s.Nodes[name] = model.Node{Name: name, Joined: now}
 		for _, other := range []string{"node1", "node2", "node3"} {
 			if other != name {
-				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: now})
+				s.Trust[name] = append(s.Trust[name], model.Edge{Node: other, Since: now})
 			}
 		}
-		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Since: now}
-		inv := fsm.Inventory{Reported: now}
+		s.Slots["ca"].Seats[name] = model.Seat{Node: name, State: model.Active, Since: now}
+		inv := model.Inventory{Reported: now}
 		for _, k := range nodes[name] {
 			f := strings.Fields(k)
-			inv = inv.WithKey(f[2], fsm.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: fsm.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)})
+			inv = inv.WithKey(f[2], model.Held{Label: f[0], ID: f[1], Fingerprint: f[2], Class: model.PrivateKey, Type: "EC P-256", Since: now.Add(time.Hour)})
 		}
 		s.Keys["ca"][name] = inv
 	}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -96,7 +96,7 @@ func (y *trustChecker) check(head *syncpkg.Head) error {
 
 // checkImportAllowed refuses a package whose source now has a higher security level than the token here, or whose slot the HSMs replicate.
 func (y *trustChecker) checkImportAllowed(h syncpkg.Header) error {
-	if y.h.State().Slots[h.Slot].Sync.Mode == fsm.ByDevice && h.Source != y.h.Name() { // a package from this node restores a backup
+	if y.h.State().Slots[h.Slot].Sync.Mode == model.ByDevice && h.Source != y.h.Name() { // a package from this node restores a backup
 		return acts.Refuse("the HSMs copy the keys of slot %q themselves, so no package is needed", h.Slot)
 	}
 	if err := y.h.State().CheckLevel(h.Slot, h.ID, h.Source, y.h.Name()); err != nil {
@@ -115,7 +115,7 @@ type trustCheck struct {
 type trustInputs struct {
 	member        bool
 	key, identity string // the source's key, and its certificate in DER
-	edge          fsm.Edge
+	edge          model.Edge
 	made          time.Time // when the package was created, as the cluster has recorded it
 }
 

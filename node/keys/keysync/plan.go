@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/entries"
@@ -22,7 +23,7 @@ import (
 // Plan returns the keys of a slot that the named nodes lack, or by default all other nodes.
 func (y *Builder) Plan(slot string, to []string) (coverage.Plan, error) {
 	p := coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}}
-	return y.plan(p, to, func(_ string, _, theirs fsm.Held) bool { return theirs.Fingerprint == "" })
+	return y.plan(p, to, func(_ string, _, theirs model.Held) bool { return theirs.Fingerprint == "" })
 }
 
 // PlanCertificates returns the keys of this node whose names or certificates other nodes do not have yet.
@@ -30,7 +31,7 @@ func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, err
 	s := y.h.State()
 	reports := entries.In(s, s.Slots[slot], y.h.Now())
 	p := coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}, Certificates: true}
-	return y.plan(p, to, func(node string, mine, theirs fsm.Held) bool {
+	return y.plan(p, to, func(node string, mine, theirs model.Held) bool {
 		if !theirs.Entry.IsZero() {
 			return mine.Entry != theirs.Entry && reports.Helps(y.h.Name(), node, mine.Fingerprint)
 		}
@@ -40,7 +41,7 @@ func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, err
 
 // plan fills in p for the nodes in to, or for all other nodes if to is empty. lacks reports whether a node needs a key, given this
 // node's copy and that node's.
-func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, mine, theirs fsm.Held) bool) (coverage.Plan, error) {
+func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, mine, theirs model.Held) bool) (coverage.Plan, error) {
 	slot := p.Slot
 	s := y.h.State()
 	me := y.h.Name()
@@ -96,7 +97,7 @@ func (y *Builder) plan(p coverage.Plan, to []string, lacks func(node string, min
 }
 
 // plannedReceiver returns a node as a receiver, with the reason if it cannot get a package. certs says that it is to get only certificates.
-func (y *Builder) plannedReceiver(s *fsm.State, slot, name string, certs bool) coverage.Receiver {
+func (y *Builder) plannedReceiver(s *state.State, slot, name string, certs bool) coverage.Receiver {
 	me := y.h.Name()
 	r := coverage.Receiver{Node: name}
 	r.Keys, r.Problem = y.trust.receiver(s, slot, name, certs)
@@ -107,7 +108,7 @@ func (y *Builder) plannedReceiver(s *fsm.State, slot, name string, certs bool) c
 }
 
 // plannedKey returns a key that the nodes in names lack, with the reason if it cannot be sent. certs says that they lack only certificates.
-func (y *Builder) plannedKey(s *fsm.State, slot, fp string, names []string, certs bool) coverage.PlannedKey {
+func (y *Builder) plannedKey(s *state.State, slot, fp string, names []string, certs bool) coverage.PlannedKey {
 	h := s.Keys[slot][y.h.Name()].List().Get(fp)
 	if certs && coverage.ObstacleCode(h.Obstacle) != coverage.ObstacleFormat {
 		h.Obstacle = "" // certificates are copied without their key
@@ -125,7 +126,7 @@ func (y *Builder) plannedKey(s *fsm.State, slot, fp string, names []string, cert
 }
 
 // capableReceivers returns the nodes that can receive keys of a type. If none can, it returns all nodes and the reasons.
-func capableReceivers(s *fsm.State, slot string, nodes []string, typ string) (list []string, why string) {
+func capableReceivers(s *state.State, slot string, nodes []string, typ string) (list []string, why string) {
 	var reasons []string
 	for _, node := range nodes {
 		if why := coverage.CannotReceive(s, slot, node, typ); why != "" {
@@ -196,7 +197,7 @@ func choose(p coverage.Plan, named bool) (receivers []coverage.Receiver, keys []
 
 // checkSameTypes returns an error if one receiver cannot accept a key that is meant for another. Each receiver imports all keys of the
 // package that it lacks.
-func checkSameTypes(s *fsm.State, slot, from string, receivers []coverage.Receiver, keys []string) error {
+func checkSameTypes(s *state.State, slot, from string, receivers []coverage.Receiver, keys []string) error {
 	for _, fp := range keys {
 		var can, cannot []string
 		var why string
@@ -238,18 +239,18 @@ const (
 // awaitSelfTests waits until the wrapping scheme is known for the named nodes, or for all reachable ones. The plan refuses nodes whose
 // scheme is still unknown then.
 func (y *Builder) awaitSelfTests(ctx context.Context, slot string, to []string) {
-	y.awaitSeats(ctx, selfTestTimeout, slot, to, func(s fsm.Slot, node string) bool {
+	y.awaitSeats(ctx, selfTestTimeout, slot, to, func(s model.Slot, node string) bool {
 		from := s.Seats[y.h.Name()]
 		receiver := s.Seats[node]
-		return from.State == fsm.Active && receiver.State == fsm.Active && coverage.Settling(s, y.h.Name(), node) &&
+		return from.State == model.Active && receiver.State == model.Active && coverage.Settling(s, y.h.Name(), node) &&
 			(from.Sends == coverage.Untested || receiver.Opens == coverage.Untested)
 	})
-	y.awaitSeats(ctx, settleTimeout, slot, to, func(s fsm.Slot, node string) bool { return coverage.Settling(s, y.h.Name(), node) })
+	y.awaitSeats(ctx, settleTimeout, slot, to, func(s model.Slot, node string) bool { return coverage.Settling(s, y.h.Name(), node) })
 }
 
 // awaitSeats waits until pending is false for the named nodes, or for all others of the slot. It ignores those that do not answer.
-func (y *Builder) awaitSeats(ctx context.Context, limit time.Duration, slot string, to []string, pending func(s fsm.Slot, node string) bool) {
-	acts.AwaitState(ctx, y.h.Cluster, limit, func(s *fsm.State) bool {
+func (y *Builder) awaitSeats(ctx context.Context, limit time.Duration, slot string, to []string, pending func(s model.Slot, node string) bool) {
+	acts.AwaitState(ctx, y.h.Cluster, limit, func(s *state.State) bool {
 		names := to
 		if len(names) == 0 {
 			names = slices.Collect(maps.Keys(s.Slots[slot].Seats))

@@ -5,7 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -13,11 +14,11 @@ import (
 // An unchangingReplica has one state forever.
 type unchangingReplica struct {
 	acts.Replica
-	state *fsm.State
+	state *state.State
 }
 
-func (r unchangingReplica) State() *fsm.State                    { return r.state }
-func (r unchangingReplica) Watch() (*fsm.State, <-chan struct{}) { return r.state, nil }
+func (r unchangingReplica) State() *state.State                    { return r.state }
+func (r unchangingReplica) Watch() (*state.State, <-chan struct{}) { return r.state, nil }
 
 // onlineExcept says that all nodes answer but one.
 type onlineExcept struct {
@@ -29,12 +30,12 @@ func (p onlineExcept) Seen(node string) acts.Seen { return acts.Seen{Answers: no
 
 // A package waits for minutes only where a self-test can be running.
 func TestPackageWaitsForSelfTests(t *testing.T) {
-	untested := fsm.Wrapping{Sends: coverage.Untested, Opens: coverage.Untested}
-	state := &fsm.State{Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{
-		"sender":  {State: fsm.Active},
-		"testing": {State: fsm.Active, Wrapping: untested},
-		"closed":  {State: fsm.Down, Wrapping: untested},
-		"offline": {State: fsm.Active, Wrapping: untested},
+	untested := model.Wrapping{Sends: coverage.Untested, Opens: coverage.Untested}
+	state := &state.State{Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{
+		"sender":  {State: model.Active},
+		"testing": {State: model.Active, Wrapping: untested},
+		"closed":  {State: model.Down, Wrapping: untested},
+		"offline": {State: model.Active, Wrapping: untested},
 	}}}}
 	y := &Builder{h: &acts.Host{Node: "sender", Cluster: unchangingReplica{state: state}}, around: Around{Peers: onlineExcept{node: "offline"}}}
 

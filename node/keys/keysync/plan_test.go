@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
@@ -25,11 +26,11 @@ func TestChooseReceivers(t *testing.T) {
 
 // TestSameTypes: no package brings a node a key that its HSM cannot take.
 func TestSameTypes(t *testing.T) {
-	pq := fsm.Inventory{}.WithKeys(map[string]fsm.Held{"pq": {Type: pubkey.MLDSA65}, "ec": {Type: "EC P-256"}})
-	s := &fsm.State{
-		Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}},
-		Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"node2": {Wrapping: fsm.Wrapping{MLDSA: pubkey.MLDSA65}}}}},
-		Keys:  map[string]map[string]fsm.Inventory{"ca": {"node1": pq, "node4": pq}},
+	pq := model.Inventory{}.WithKeys(map[string]model.Held{"pq": {Type: pubkey.MLDSA65}, "ec": {Type: "EC P-256"}})
+	s := &state.State{
+		Nodes: map[string]model.Node{"node1": {Protocol: model.Protocol}},
+		Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{"node2": {Wrapping: model.Wrapping{MLDSA: pubkey.MLDSA65}}}}},
+		Keys:  map[string]map[string]model.Inventory{"ca": {"node1": pq, "node4": pq}},
 	}
 
 	for _, c := range []struct{ other, keys, says string }{
@@ -45,9 +46,9 @@ func TestSameTypes(t *testing.T) {
 }
 
 func TestWrappingKeyNeedsItsOwnPackage(t *testing.T) {
-	slot := fsm.Slot{WrappingKeys: []fsm.WrappingKey{{ID: "1"}}, Seats: map[string]fsm.Seat{
-		"source": {Wrapping: fsm.Wrapping{WrappingKey: "1"}}, "able": {Wrapping: fsm.Wrapping{WrappingKey: "1"}}, "other": {},
-		"limited": {Wrapping: fsm.Wrapping{WrappingKey: "1", Opens: coverage.TellSchemes(nil)}}}}
+	slot := model.Slot{WrappingKeys: []model.WrappingKey{{ID: "1"}}, Seats: map[string]model.Seat{
+		"source": {Wrapping: model.Wrapping{WrappingKey: "1"}}, "able": {Wrapping: model.Wrapping{WrappingKey: "1"}}, "other": {},
+		"limited": {Wrapping: model.Wrapping{WrappingKey: "1", Opens: coverage.TellSchemes(nil)}}}}
 	if got := fmt.Sprint(byScheme(slot, "source", []string{"able", "limited", "other"}, false)); got != "[[able other] [limited]]" {
 		t.Error(got)
 	}

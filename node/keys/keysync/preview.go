@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -84,7 +84,7 @@ func (y *Importer) open(s coverage.Staged) (*syncpkg.Package, error) {
 }
 
 // Preview opens a package and compares it with what is on the token, without changing anything.
-func (y *Importer) Preview(ctx context.Context, actor fsm.Actor, digest string) (Preview, error) {
+func (y *Importer) Preview(ctx context.Context, actor model.Actor, digest string) (Preview, error) {
 	s, err := y.files.Get(digest)
 	if err != nil {
 		return Preview{}, err
@@ -157,7 +157,7 @@ func (y *Importer) fromBackup(id, sha256 string) bool {
 // sourceHolds returns the keys on the source's token, by fingerprint; ActionFor sees no conflict with these. It leaves out a key that
 // has got the ID or label of a key in the package only on this node, because the source does not have the two side by side under that
 // name.
-func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]fsm.Held {
+func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]model.Held {
 	h := p.Head.Header
 	if h.Source == y.h.Name() {
 		return BesideEachOther(p)
@@ -199,7 +199,7 @@ func (y *Importer) sourceHolds(p *syncpkg.Package, here hsm.Objects) map[string]
 
 // ActionFor decides what an import does with the key k, given the objects on the token. Another key with the same ID, or with a label
 // that the two may not share, is a conflict, unless it is in beside, the keys that the source holds together with k.
-func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]fsm.Held) (action, why string) {
+func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]model.Held) (action, why string) {
 	id, label := conflictNames(k)
 	fp := k.Fingerprint()
 	if len(k.Wrapped) == 0 { // certificates alone
@@ -210,11 +210,11 @@ func ActionFor(k syncpkg.Key, o hsm.Objects, beside map[string]fsm.Held) (action
 	}
 
 	action = ActionImport
-	shareable := fsm.MayShareLabel(k.Class, k.ID)
+	shareable := model.MayShareLabel(k.Class, k.ID)
 	for _, have := range o.Keys {
 		sameID := len(id) > 0 && bytes.Equal(have.ID, id)
 		sameLabel := label != "" && cmp.Or(have.Label, have.Alias) == label
-		if sameLabel && shareable && fsm.MayShareLabel(string(have.Class), hex.EncodeToString(have.ID)) {
+		if sameLabel && shareable && model.MayShareLabel(string(have.Class), hex.EncodeToString(have.ID)) {
 			sameLabel = false
 		}
 		if identity.IsOwn(have.ID) || (!sameID && !sameLabel && !bytes.Equal(have.Public, k.Public)) { // avoids computing thousands of fingerprints
@@ -258,10 +258,10 @@ func (y *Importer) clockNote(name string) string {
 }
 
 // BesideEachOther returns the keys of a package as a set for ActionFor. They were on one token, so they do not conflict.
-func BesideEachOther(p *syncpkg.Package) map[string]fsm.Held {
-	held := make(map[string]fsm.Held, len(p.Content.Keys))
+func BesideEachOther(p *syncpkg.Package) map[string]model.Held {
+	held := make(map[string]model.Held, len(p.Content.Keys))
 	for _, k := range p.Content.Keys {
-		held[k.Fingerprint()] = fsm.Held{}
+		held[k.Fingerprint()] = model.Held{}
 	}
 	return held
 }

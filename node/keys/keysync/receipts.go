@@ -13,7 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -31,9 +32,9 @@ type Receipts struct {
 type storedReceipt struct {
 	Package string
 	JWS     string
-	Receipt fsm.Receipt
+	Receipt model.Receipt
 	Sent    bool     // the cluster has recorded the receipt
-	Back    []string `json:",omitempty"` // see fsm.RecordReceipt
+	Back    []string `json:",omitempty"` // see commands.RecordReceipt
 }
 
 // maxReplicated is the size of the largest receipt that is replicated in full. Other nodes fetch a longer one from the node that
@@ -44,7 +45,7 @@ const maxReplicated = 60 << 10
 const maxReplicatedPerPackage = 256 << 10
 
 // fitsReplicated reports whether a receipt is small enough to replicate in full.
-func fitsReplicated(jws string, p fsm.Package) bool {
+func fitsReplicated(jws string, p model.Package) bool {
 	return len(jws) <= min(maxReplicated, maxReplicatedPerPackage/max(len(p.Receivers), 1))
 }
 
@@ -92,9 +93,9 @@ func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *act
 
 // recordReceipt records a stored receipt in the cluster, and marks it as sent.
 func (y *Receipts) recordReceipt(ctx context.Context, k storedReceipt) error {
-	told := &fsm.RecordReceipt{Package: k.Package, Receipt: k.Receipt, Back: fsm.ListOf(k.Back...)}
+	told := &commands.RecordReceipt{Package: k.Package, Receipt: k.Receipt, Back: model.ListOf(k.Back...)}
 	_, err := y.h.Cluster.Apply(ctx, told, y.h.Self())
-	if err != nil && !errors.Is(err, fsm.NotFound) { // not found: the record of the package was forgotten
+	if err != nil && !errors.Is(err, model.NotFound) { // not found: the record of the package was forgotten
 		y.allRecorded.Store(false)
 		return err
 	}
@@ -132,13 +133,13 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 	r, ok := p.Receipts[node]
 	if !ok && node == y.h.Name() {
 		own, err := store.Get[storedReceipt](y.h.Store, store.Receipts, cmp.Or(p.ID, id))
-		r = fsm.Receipt{Node: node, Statement: own.JWS}
+		r = model.Receipt{Node: node, Statement: own.JWS}
 		ok = err == nil
 	}
 
 	if !ok {
 		message := fmt.Sprintf("there is no receipt of node %s for package %s", node, id)
-		return syncpkg.Receipt{}, "", acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
+		return syncpkg.Receipt{}, "", acts.Refusing(&model.Error{Code: model.NotFound, Message: message})
 	}
 
 	jws := r.Statement
@@ -160,7 +161,7 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 }
 
 // recordOf returns the cluster's record of a package, given by ID or file digest.
-func (y *Receipts) recordOf(id string) fsm.Package {
+func (y *Receipts) recordOf(id string) model.Package {
 	s := y.h.State()
 	if p, ok := s.Packages[id]; ok {
 		return p
@@ -170,7 +171,7 @@ func (y *Receipts) recordOf(id string) fsm.Package {
 			return p
 		}
 	}
-	return fsm.Package{}
+	return model.Package{}
 }
 
 // fetchReceipt gets a receipt that is too long to replicate. node has signed it, and at is the node that stores it: the same one, or

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
 // TestAboutAPackage: a receipt has to tell of each key of its package, and of no other.
 func TestAboutAPackage(t *testing.T) {
-	p := fsm.Package{ID: "p", Slot: "CA", Head: "head", Keys: []string{"a", "b"}, Expires: time.Time{}}
+	p := model.Package{ID: "p", Slot: "CA", Head: "head", Keys: []string{"a", "b"}, Expires: time.Time{}}
 	r := syncpkg.Receipt{
 		Package: "p",
 		Slot:    "CA",

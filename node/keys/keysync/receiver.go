@@ -19,7 +19,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -44,10 +46,10 @@ const (
 )
 
 // receiveDue starts to import the packages for this node, oldest first in each slot, and returns when to check again.
-func (y *engine) receiveDue(ctx context.Context, s *fsm.State) (again time.Time) {
+func (y *engine) receiveDue(ctx context.Context, s *state.State) (again time.Time) {
 	me := y.h.Name()
 	now := y.h.Now()
-	waiting := map[string][]fsm.Package{}
+	waiting := map[string][]model.Package{}
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
 
 	expected := map[string]bool{} // by backoffKey; forgetParts drops all other downloads
@@ -81,7 +83,7 @@ func (y *engine) receiveDue(ctx context.Context, s *fsm.State) (again time.Time)
 		if y.tasks.running("receive/") >= maxConcurrentImports {
 			break // the engine wakes up when an import ends
 		}
-		slices.SortFunc(list, func(a, b fsm.Package) int {
+		slices.SortFunc(list, func(a, b model.Package) int {
 			return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID))
 		})
 		later(y.tasks.begin(y.h.Go, "receive/"+label, func() error { return y.receiveAll(ctx, list) }))
@@ -92,7 +94,7 @@ func (y *engine) receiveDue(ctx context.Context, s *fsm.State) (again time.Time)
 
 // othersTurn reports whether another node with the same token should import a package first. Concurrent imports would store a key
 // twice. The node that comes second finds the key present, and says so in its receipt.
-func (y *engine) othersTurn(s *fsm.State, p fsm.Package) bool {
+func (y *engine) othersTurn(s *state.State, p model.Package) bool {
 	slot := s.Slots[p.Slot]
 	me := y.h.Name()
 	if y.tasks.tokens[p.Slot] == nil {
@@ -102,12 +104,12 @@ func (y *engine) othersTurn(s *fsm.State, p fsm.Package) bool {
 		_, done := p.Receipts[other]
 		_, refused := p.Refusals[other]
 		return other < me && slices.Contains(p.Receivers, other) && !done && !refused &&
-			slot.Takes(other) && slot.Seats[other].State == fsm.Active && y.around.Peers.Seen(other).Answers
+			slot.Takes(other) && slot.Seats[other].State == model.Active && y.around.Peers.Seen(other).Answers
 	})
 }
 
 // backoffKey returns the backoff key for the file of a package.
-func backoffKey(p fsm.Package) string { return filePrefix + p.SHA256 }
+func backoffKey(p model.Package) string { return filePrefix + p.SHA256 }
 
 const filePrefix = "package/"
 
@@ -141,7 +143,7 @@ func (y *engine) AnswersAgain() {
 }
 
 // receiveAll imports packages. One that fails is retried later and does not block the others.
-func (y *engine) receiveAll(ctx context.Context, list []fsm.Package) error {
+func (y *engine) receiveAll(ctx context.Context, list []model.Package) error {
 	for _, p := range list {
 		err := y.receive(ctx, p)
 		if ctx.Err() != nil {
@@ -156,7 +158,7 @@ func (y *engine) receiveAll(ctx context.Context, list []fsm.Package) error {
 }
 
 // checkStillWanted returns an error if the policy or a later decision no longer allows a package.
-func checkStillWanted(s *fsm.State, p fsm.Package, me string) error {
+func checkStillWanted(s *state.State, p model.Package, me string) error {
 	slot := s.Slots[p.Slot]
 	policy := slot.Sync
 	inv := s.Keys[p.Slot][me]
@@ -176,7 +178,7 @@ func checkStillWanted(s *fsm.State, p fsm.Package, me string) error {
 		if _, gone := inv.Gone[fp]; gone {
 			return acts.Refuse("key %s was removed on %s in the meantime", acts.Short(fp), me)
 		}
-		if policy.Mode == fsm.OnApproval && !has && !released {
+		if policy.Mode == model.OnApproval && !has && !released {
 			return acts.Refuse("key %s must be released for %s", acts.Short(fp), me)
 		}
 	}
@@ -185,7 +187,7 @@ func checkStillWanted(s *fsm.State, p fsm.Package, me string) error {
 }
 
 // receive fetches and imports a package. It reports a permanent failure to the cluster, so that another package is created.
-func (y *engine) receive(ctx context.Context, p fsm.Package) error {
+func (y *engine) receive(ctx context.Context, p model.Package) error {
 	if kept, err := store.Get[storedReceipt](y.h.Store, store.Receipts, p.ID); err == nil { // imported, but not recorded yet
 		return y.receipts.recordReceipt(ctx, kept)
 	}
@@ -216,7 +218,7 @@ func (y *engine) receive(ctx context.Context, p fsm.Package) error {
 }
 
 // bring fetches the file of a package, unless it is here, and imports it.
-func (y *engine) bring(ctx context.Context, p fsm.Package) error {
+func (y *engine) bring(ctx context.Context, p model.Package) error {
 	s, err := y.files.Get(p.SHA256)
 	if err != nil {
 		s, err = y.fetch(ctx, p)
@@ -238,7 +240,7 @@ func (y *engine) bring(ctx context.Context, p fsm.Package) error {
 }
 
 // retryOrRefuse decides whether a package is retried after err, or refused so that another is created.
-func (y *engine) retryOrRefuse(ctx context.Context, p fsm.Package, err error) error {
+func (y *engine) retryOrRefuse(ctx context.Context, p model.Package, err error) error {
 	if ctx.Err() != nil || journal.IsOpen(y.h.Store, p.ID) {
 		return err
 	}
@@ -249,19 +251,19 @@ func (y *engine) retryOrRefuse(ctx context.Context, p fsm.Package, err error) er
 		return err
 	}
 	os.Remove(y.files.part(p.SHA256))
-	_, told := y.h.Cluster.Apply(ctx, &fsm.RefusePackage{Package: p.ID, Reason: acts.Line(err.Error())}, y.h.Self())
+	_, told := y.h.Cluster.Apply(ctx, &commands.RefusePackage{Package: p.ID, Reason: acts.Line(err.Error())}, y.h.Self())
 	y.h.Log.Warn("a package is given up for another one", "package", p.ID, "slot", p.Slot, "error", err)
 	return told
 }
 
 // hasOtherSender reports whether a node other than the source could send a key of p. For keys that are already here, p carries certificates,
 // which any holder can send.
-func (y *engine) hasOtherSender(p fsm.Package) bool {
+func (y *engine) hasOtherSender(p model.Package) bool {
 	s := y.h.State()
 	me := y.h.Name()
 	for node, inv := range s.Keys[p.Slot] {
 		slot := s.Slots[p.Slot]
-		if node == me || node == p.Source || !s.Trusts(me, node) || !slot.Takes(node) || slot.Seats[node].State != fsm.Active ||
+		if node == me || node == p.Source || !s.Trusts(me, node) || !slot.Takes(node) || slot.Seats[node].State != model.Active ||
 			!y.around.Peers.Seen(node).Answers {
 			continue
 		}
@@ -282,7 +284,7 @@ var (
 )
 
 // fetch downloads a package from its source, or else from another receiver, and checks it like an upload.
-func (y *engine) fetch(ctx context.Context, p fsm.Package) (coverage.Staged, error) {
+func (y *engine) fetch(ctx context.Context, p model.Package) (coverage.Staged, error) {
 	if p.Size > maxPackageFile {
 		return coverage.Staged{}, acts.Refuse("the package is said to have %d bytes, which no package has", p.Size)
 	}
@@ -320,7 +322,7 @@ func (y *engine) fetch(ctx context.Context, p fsm.Package) (coverage.Staged, err
 }
 
 // fileHolders returns the reachable nodes that may have the file of a package, the source first.
-func (y *engine) fileHolders(p fsm.Package) (nodes []string) {
+func (y *engine) fileHolders(p model.Package) (nodes []string) {
 	if y.around.Peers.Seen(p.Source).Answers {
 		nodes = append(nodes, p.Source)
 	}
@@ -333,7 +335,7 @@ func (y *engine) fileHolders(p fsm.Package) (nodes []string) {
 }
 
 // fetchFrom downloads the rest of a file from a node. An interrupted download keeps the partial file.
-func (y *engine) fetchFrom(ctx context.Context, node string, p fsm.Package, part string) error {
+func (y *engine) fetchFrom(ctx context.Context, node string, p model.Package, part string) error {
 	f, err := os.OpenFile(part, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return err

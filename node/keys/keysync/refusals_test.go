@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
 // TestRefusalsAreBounded: the same package is told once a day, and somebody with 10,000 files fills no trail.
 func TestRefusalsAreBounded(t *testing.T) {
-	r := &refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[fsm.Actor]refusalWindow{}}
-	mallory := fsm.Actor{Kind: fsm.ByAccount, Name: "mallory"}
-	anna := fsm.Actor{Kind: fsm.ByAccount, Name: "anna"}
+	r := &refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[model.Actor]refusalWindow{}}
+	mallory := model.Actor{Kind: model.ByAccount, Name: "mallory"}
+	anna := model.Actor{Kind: model.ByAccount, Name: "anna"}
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	one := refusalKey{mallory, "digest", syncpkg.ErrSignature}
 	if l := r.add(one, now); l != (auditDecision{entry: true}) {

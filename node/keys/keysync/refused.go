@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -28,7 +28,7 @@ const (
 
 // refusalKey identifies a refusal by user, package and reason.
 type refusalKey struct {
-	actor  fsm.Actor
+	actor  model.Actor
 	digest string // of the package's header, or of the whole file if that cannot be read
 	kind   syncpkg.Kind
 }
@@ -37,7 +37,7 @@ type refusalKey struct {
 type refusalLimiter struct {
 	mu      sync.Mutex
 	audited map[refusalKey]time.Time
-	spans   map[fsm.Actor]refusalWindow
+	spans   map[model.Actor]refusalWindow
 }
 
 // refusalWindow counts one user's refusals within refusedSpan.
@@ -84,7 +84,7 @@ func (r *refusalLimiter) add(p refusalKey, now time.Time) auditDecision {
 
 // auditRefusal audits a refused package, if err is a verification error. For a file without a head it logs neither content nor
 // digest: the file may be anything, including a code that was uploaded by mistake.
-func (y *Files) auditRefusal(ctx context.Context, actor fsm.Actor, how string, head *syncpkg.Head, digest string, err error) {
+func (y *Files) auditRefusal(ctx context.Context, actor model.Actor, how string, head *syncpkg.Head, digest string, err error) {
 	kind, verdict := errors.AsType[syncpkg.Kind](err)
 	if !verdict {
 		return
@@ -111,11 +111,11 @@ func (y *Files) auditRefusal(ctx context.Context, actor fsm.Actor, how string, h
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second) // even if the caller has gone
 	defer cancel()
-	y.h.Acts.Note(ctx, actor, fsm.NotePackageRefused, object, fsm.Refused, detail)
+	y.h.Acts.Note(ctx, actor, model.NotePackageRefused, object, model.Refused, detail)
 }
 
 // auditRefusedUpload is auditRefusal for an upload.
-func (y *Files) auditRefusedUpload(ctx context.Context, actor fsm.Actor, f *os.File, digest string, err error) {
+func (y *Files) auditRefusedUpload(ctx context.Context, actor model.Actor, f *os.File, digest string, err error) {
 	var head *syncpkg.Head
 	if _, seek := f.Seek(0, io.SeekStart); seek == nil {
 		head, _ = syncpkg.ReadHead(bufio.NewReader(f))
@@ -124,7 +124,7 @@ func (y *Files) auditRefusedUpload(ctx context.Context, actor fsm.Actor, f *os.F
 }
 
 // auditRefusedStored is auditRefusal for a stored package, unless this node has already imported it.
-func (y *Files) auditRefusedStored(ctx context.Context, actor fsm.Actor, how string, s coverage.Staged, err error) {
+func (y *Files) auditRefusedStored(ctx context.Context, actor model.Actor, how string, s coverage.Staged, err error) {
 	if _, imported := y.h.State().Packages[s.Header.ID].Receipts[y.h.Name()]; imported {
 		return
 	}

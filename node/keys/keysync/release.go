@@ -10,7 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -49,7 +52,7 @@ type WaitingKey struct {
 func (y *Decisions) Waiting() []Waiting { return waitingKeys(y.h.State(), y.h.Now()) }
 
 // waitingKeys is a pure function of the replicated state.
-func waitingKeys(s *fsm.State, now time.Time) []Waiting { return new(WaitingCache).Of(s, now) }
+func waitingKeys(s *state.State, now time.Time) []Waiting { return new(WaitingCache).Of(s, now) }
 
 // A WaitingCache finds the waiting keys of one state after another, and counts only the inventories that have changed. The zero
 // WaitingCache is ready to use. It is not safe for concurrent use.
@@ -58,12 +61,12 @@ type WaitingCache struct {
 }
 
 // Of lists the slots with keys that wait for a decision, by label. It skips slots where nothing can wait.
-func (c *WaitingCache) Of(s *fsm.State, now time.Time) []Waiting {
+func (c *WaitingCache) Of(s *state.State, now time.Time) []Waiting {
 	list, before := []Waiting{}, c.counted
 	c.counted = map[string]*coverage.Census{}
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		p := s.Slots[label].Sync
-		holds := p.Mode == fsm.OnApproval || p.ByItself() && p.Most > 0
+		holds := p.Mode == model.OnApproval || p.ByItself() && p.Most > 0
 		holds = holds || s.HadMixedGuards(label)
 		for _, inv := range s.Keys[label] {
 			holds = holds || len(inv.Gone)+len(inv.Bared) > 0
@@ -79,9 +82,9 @@ func (c *WaitingCache) Of(s *fsm.State, now time.Time) []Waiting {
 	return list
 }
 
-func slotWaiting(s *fsm.State, label string, census *coverage.Census, now time.Time) Waiting {
+func slotWaiting(s *state.State, label string, census *coverage.Census, now time.Time) Waiting {
 	policy, held := s.Slots[label].Sync, s.Keys[label]
-	w := Waiting{Slot: label, Mode: cmp.Or(policy.Mode, fsm.ByHand), Releases: []WaitingKey{}, Removed: []WaitingKey{}}
+	w := Waiting{Slot: label, Mode: cmp.Or(policy.Mode, model.ByHand), Releases: []WaitingKey{}, Removed: []WaitingKey{}}
 	releases, removed := map[string]*WaitingKey{}, map[string]*WaitingKey{}
 	for _, way := range census.Ways(s, label, policy, now) {
 		into := releases
@@ -140,24 +143,24 @@ type Decided struct {
 }
 
 // Release allows waiting keys to be copied, as soon as a node that holds them can send them.
-func (y *Decisions) Release(ctx context.Context, caller fsm.Caller, c Choice) (Decided, error) {
-	return y.decide(ctx, caller, c, "waits to be released", func(w Waiting) []WaitingKey { return w.Releases }, func(b batch) []fsm.Command {
-		return []fsm.Command{&fsm.ReleaseKeys{Slot: c.Slot, Keys: b.keys, Nodes: b.nodes}}
+func (y *Decisions) Release(ctx context.Context, caller callers.Caller, c Choice) (Decided, error) {
+	return y.decide(ctx, caller, c, "waits to be released", func(w Waiting) []WaitingKey { return w.Releases }, func(b batch) []commands.Command {
+		return []commands.Command{&commands.ReleaseKeys{Slot: c.Slot, Keys: b.keys, Nodes: b.nodes}}
 	})
 }
 
 // Restore allows keys back on nodes where they were removed. In manual mode, it allows packages to contain them.
-func (y *Decisions) Restore(ctx context.Context, caller fsm.Caller, c Choice) (Decided, error) {
-	return y.decide(ctx, caller, c, "was removed on a node", func(w Waiting) []WaitingKey { return w.Removed }, func(b batch) (list []fsm.Command) {
+func (y *Decisions) Restore(ctx context.Context, caller callers.Caller, c Choice) (Decided, error) {
+	return y.decide(ctx, caller, c, "was removed on a node", func(w Waiting) []WaitingKey { return w.Removed }, func(b batch) (list []commands.Command) {
 		for _, node := range b.nodes {
-			list = append(list, &fsm.RestoreKeys{Slot: c.Slot, Node: node, Keys: b.keys})
+			list = append(list, &commands.RestoreKeys{Slot: c.Slot, Node: node, Keys: b.keys})
 		}
 		return list
 	})
 }
 
 // applyAll applies commands until one fails.
-func (y *Decisions) applyAll(ctx context.Context, caller fsm.Caller, commands []fsm.Command) error {
+func (y *Decisions) applyAll(ctx context.Context, caller callers.Caller, commands []commands.Command) error {
 	for _, cmd := range commands {
 		if err := y.h.Apply(ctx, cmd, caller); err != nil {
 			return err
@@ -168,8 +171,8 @@ func (y *Decisions) applyAll(ctx context.Context, caller fsm.Caller, commands []
 
 // decide applies the commands for each batch of chosen keys with the same nodes. If approval is needed, it requests it for every batch and
 // returns the first request as the error.
-func (y *Decisions) decide(ctx context.Context, caller fsm.Caller, c Choice, what string, of func(Waiting) []WaitingKey,
-	commands func(batch) []fsm.Command) (Decided, error) {
+func (y *Decisions) decide(ctx context.Context, caller callers.Caller, c Choice, what string, of func(Waiting) []WaitingKey,
+	commands func(batch) []commands.Command) (Decided, error) {
 	s := y.h.State()
 	if _, ok := s.Slots[c.Slot]; !ok {
 		return Decided{}, noSlot(c.Slot)
@@ -188,7 +191,7 @@ func (y *Decisions) decide(ctx context.Context, caller fsm.Caller, c Choice, wha
 	for _, g := range all {
 		err := y.applyAll(ctx, caller, commands(g))
 		switch {
-		case errors.Is(err, fsm.NeedsApproval):
+		case errors.Is(err, model.NeedsApproval):
 			if waits == nil {
 				waits = err
 			}
@@ -256,7 +259,7 @@ func resolveKey(list []WaitingKey, name, what string) (fingerprint string, err e
 		if k.Key.Fingerprint == name {
 			return name, nil
 		}
-		if name != "" && coverage.HasName(fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: k.Key.ID}, name) {
+		if name != "" && coverage.HasName(model.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, ID: k.Key.ID}, name) {
 			found = append(found, k.Key.Fingerprint)
 		}
 	}

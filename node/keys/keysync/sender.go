@@ -13,7 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -38,11 +40,11 @@ type engine struct {
 
 // A transferer moves keys between tokens and package files. The engine implements it; simulations with more nodes than HSMs replace it.
 type transferer interface {
-	build(ctx context.Context, caller fsm.Caller, o buildRequest, pr *acts.Progress) error
-	bring(ctx context.Context, p fsm.Package) error
+	build(ctx context.Context, caller callers.Caller, o buildRequest, pr *acts.Progress) error
+	bring(ctx context.Context, p model.Package) error
 }
 
-func (y *engine) build(ctx context.Context, caller fsm.Caller, o buildRequest, pr *acts.Progress) error {
+func (y *engine) build(ctx context.Context, caller callers.Caller, o buildRequest, pr *acts.Progress) error {
 	return y.builder.build(ctx, caller, o, pr)
 }
 
@@ -50,7 +52,7 @@ func (y *engine) build(ctx context.Context, caller fsm.Caller, o buildRequest, p
 func (y *engine) Idle() bool { return y.tasks.idle() }
 
 // HasFailed sets the backoff of a package to the duration long, as if fetching the package had been failing for a while.
-func (y *engine) HasFailed(p fsm.Package, long time.Duration) {
+func (y *engine) HasFailed(p model.Package, long time.Duration) {
 	y.tasks.mu.Lock()
 	defer y.tasks.mu.Unlock()
 	y.tasks.paused[backoffKey(p)] = backoffState{length: long}
@@ -78,16 +80,16 @@ const (
 type scheduler struct {
 	mu      sync.Mutex
 	wake    chan struct{}
-	busy    map[string]bool                   // by "send/" or "receive/" and slot: one round at a time
-	paused  map[string]backoffState           // backoff by the same keys, and by "package/" and SHA-256
-	noticed map[string]map[fsm.Pair]time.Time // by slot: when this node first saw that a key is due
-	census  map[string]*coverage.Census       // by slot
-	tokens  map[string]*coverage.KnownTokens  // by slot
+	busy    map[string]bool                     // by "send/" or "receive/" and slot: one round at a time
+	paused  map[string]backoffState             // backoff by the same keys, and by "package/" and SHA-256
+	noticed map[string]map[model.Pair]time.Time // by slot: when this node first saw that a key is due
+	census  map[string]*coverage.Census         // by slot
+	tokens  map[string]*coverage.KnownTokens    // by slot
 }
 
 func newScheduler() scheduler {
 	return scheduler{wake: make(chan struct{}, 1), busy: map[string]bool{}, paused: map[string]backoffState{},
-		noticed: map[string]map[fsm.Pair]time.Time{}, census: map[string]*coverage.Census{}, tokens: map[string]*coverage.KnownTokens{}}
+		noticed: map[string]map[model.Pair]time.Time{}, census: map[string]*coverage.Census{}, tokens: map[string]*coverage.KnownTokens{}}
 }
 
 func (t *scheduler) nudge() { retry.Wake(t.wake) }
@@ -241,7 +243,7 @@ func (p *pace) after(began, ended time.Time) time.Duration {
 }
 
 // sendDue starts a round in each slot in which it is this node's turn, and returns when to check again.
-func (y *engine) sendDue(ctx context.Context, s *fsm.State) (again time.Time) {
+func (y *engine) sendDue(ctx context.Context, s *state.State) (again time.Time) {
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
 	maps.DeleteFunc(y.tasks.census, func(label string, _ *coverage.Census) bool {
 		slot := s.Slots[label]
@@ -276,7 +278,7 @@ type sendItem struct {
 // dropUnaddressable removes from due the nodes that cannot receive a package now, so that they do not block others. That includes
 // nodes that would refuse a package because their clock is wrong, which WebConf reports on every node. The removed nodes are checked
 // again on each change of state, and each minute.
-func (y *engine) dropUnaddressable(s *fsm.State, label string, due map[sendItem][]string) {
+func (y *engine) dropUnaddressable(s *state.State, label string, due map[sendItem][]string) {
 	problems := map[sendItem]string{} // by node
 	for what, nodes := range due {
 		due[what] = slices.DeleteFunc(nodes, func(name string) bool {
@@ -298,11 +300,11 @@ func (y *engine) dropUnaddressable(s *fsm.State, label string, due map[sendItem]
 }
 
 // dueItems returns the keys of a slot that this node must send now, with their receivers, and when the next key is due.
-func (y *engine) dueItems(s *fsm.State, label string) (due map[sendItem][]string, again time.Time) {
+func (y *engine) dueItems(s *state.State, label string) (due map[sendItem][]string, again time.Time) {
 	me := y.h.Name()
 	now := y.h.Now()
 	was := y.tasks.noticed[label]
-	seen := map[fsm.Pair]time.Time{}
+	seen := map[model.Pair]time.Time{}
 	due = map[sendItem][]string{}
 	if y.tasks.census[label] == nil {
 		y.tasks.census[label] = coverage.NewCensus()
@@ -327,7 +329,7 @@ func (y *engine) dueItems(s *fsm.State, label string) (due map[sendItem][]string
 			continue
 		}
 
-		pair := fsm.Pair{Key: w.Key, Node: w.Node}
+		pair := model.Pair{Key: w.Key, Node: w.Node}
 		first, known := was[pair]
 		if !known {
 			first = now
@@ -409,11 +411,11 @@ func (y *engine) send(ctx context.Context, to []string, o buildRequest) error {
 	}
 
 	job := y.h.Jobs.Start("build", "slot/"+o.slot, y.h.Self().Actor, func(ctx context.Context, pr *acts.Progress) error {
-		build := acts.Act{Caller: y.h.Self(), Permission: fsm.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
-			Detail: what + " for " + receiverNames(o.receivers) + ", by the synchronization settings of the slot", Scope: fsm.NewScope(nil, o.keys...)}
+		build := acts.Act{Caller: y.h.Self(), Permission: model.MaySynchronize, Name: buildAct, Object: "slot/" + o.slot,
+			Detail: what + " for " + receiverNames(o.receivers) + ", by the synchronization settings of the slot", Scope: model.NewScope(nil, o.keys...)}
 		return y.h.Acts.Do(ctx, build, func() error {
 			err := y.transferer.build(ctx, y.h.Self(), o, pr)
-			if errors.Is(err, fsm.Conflict) {
+			if errors.Is(err, model.Conflict) {
 				pr.Say("not needed: %v", err)
 				return nil
 			}

@@ -4,27 +4,29 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
 // An imported package counts as on its way until the receiver reports, or for some time. No change of state marks the end of that time.
 func TestSenderWakesAfterReceipt(t *testing.T) {
 	now := time.Now()
-	p := fsm.Package{Slot: "demo", Source: "node1", Receivers: []string{"node2"}, Keys: []string{"key"}, Auto: true,
-		Created: now, Expires: now.Add(time.Hour), Receipts: map[string]fsm.Receipt{}}
-	s := &fsm.State{
-		Nodes:    map[string]fsm.Node{"node1": {}, "node2": {}},
-		Slots:    map[string]fsm.Slot{"demo": {Label: "demo", Sync: fsm.SyncPolicy{Mode: fsm.Automatic}, Seats: map[string]fsm.Seat{"node1": {}, "node2": {}}}},
-		Keys:     map[string]map[string]fsm.Inventory{"demo": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": {Fingerprint: "key"}})}},
-		Packages: map[string]fsm.Package{"package": p},
+	p := model.Package{Slot: "demo", Source: "node1", Receivers: []string{"node2"}, Keys: []string{"key"}, Auto: true,
+		Created: now, Expires: now.Add(time.Hour), Receipts: map[string]model.Receipt{}}
+	s := &state.State{
+		Nodes: map[string]model.Node{"node1": {}, "node2": {}},
+		Slots: map[string]model.Slot{"demo": {Label: "demo", Sync: model.SyncPolicy{Mode: model.Automatic},
+			Seats: map[string]model.Seat{"node1": {}, "node2": {}}}},
+		Keys:     map[string]map[string]model.Inventory{"demo": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"key": {Fingerprint: "key"}})}},
+		Packages: map[string]model.Package{"package": p},
 	}
 	y := &engine{h: nodetest.Host(t), tasks: newScheduler()}
 	if _, again := y.dueItems(s, "demo"); !again.IsZero() {
 		t.Errorf("before the receipt, the sender looks again at %v", again)
 	}
 
-	p.Receipts["node2"] = fsm.Receipt{Time: time.Now()}
+	p.Receipts["node2"] = model.Receipt{Time: time.Now()}
 	if _, again := y.dueItems(s, "demo"); again.IsZero() || time.Until(again) > minBackoff {
 		t.Errorf("after the receipt, the sender looks again at %v", again)
 	}

@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -132,8 +133,9 @@ func TestKeysReachAllInTheEnd(t *testing.T) {
 				time.Sleep(time.Duration(r.IntN(500)) * time.Millisecond)
 			}
 		}
-		for _, p := range []fsm.SyncPolicy{{Mode: fsm.ByHand}, {Mode: fsm.Automatic, Nodes: []string{simName(1), simName(2), simName(3)}}, {Mode: fsm.Automatic}} {
-			w.must(simName(0), fsm.Actor{Kind: fsm.ByConsole, Name: "root"}, &fsm.SetSync{Slot: simSlot(0), Sync: p})
+		for _, p := range []model.SyncPolicy{{Mode: model.ByHand}, {Mode: model.Automatic, Nodes: []string{simName(1), simName(2), simName(3)}},
+			{Mode: model.Automatic}} {
+			w.must(simName(0), model.Actor{Kind: model.ByConsole, Name: "root"}, &commands.SetSync{Slot: simSlot(0), Sync: p})
 			time.Sleep(time.Duration(r.IntN(3000)) * time.Millisecond)
 		}
 		time.Sleep(time.Duration(r.IntN(60)) * time.Second)

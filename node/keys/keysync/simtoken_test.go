@@ -11,7 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage/keycache"
@@ -29,12 +31,12 @@ type simToken struct {
 	n *simNode
 
 	mu      sync.Mutex
-	held    map[string]map[string]fsm.Held // by slot and fingerprint
-	files   map[string][]fsm.Held          // packages, by SHA-256
-	put     map[string]int                 // by slot and fingerprint: how often the key was put on the token
-	refuses func(fp string) bool           // keys that the token does not take
-	dies    func(step string) bool         // whether the daemon ends at a step
-	reports map[string]chan struct{}       // held by whoever reports a slot; who waits for a mutex would stop time
+	held    map[string]map[string]model.Held // by slot and fingerprint
+	files   map[string][]model.Held          // packages, by SHA-256
+	put     map[string]int                   // by slot and fingerprint: how often the key was put on the token
+	refuses func(fp string) bool             // keys that the token does not take
+	dies    func(step string) bool           // whether the daemon ends at a step
+	reports map[string]chan struct{}         // held by whoever reports a slot; who waits for a mutex would stop time
 
 	compared map[string]*keycache.Comparison // by slot; it learns of new keys as a real scan does from keyforms.Memo
 }
@@ -42,11 +44,12 @@ type simToken struct {
 func never(string) bool { return false }
 
 func newSimToken(n *simNode) *simToken {
-	t := &simToken{n: n, held: map[string]map[string]fsm.Held{}, files: map[string][]fsm.Held{}, put: map[string]int{}, refuses: never, dies: never, reports: map[string]chan struct{}{}}
+	t := &simToken{n: n, held: map[string]map[string]model.Held{}, files: map[string][]model.Held{}, put: map[string]int{}, refuses: never, dies: never,
+		reports: map[string]chan struct{}{}}
 	t.compared = map[string]*keycache.Comparison{}
 	for i := range n.w.size.slots {
 		t.compared[simSlot(i)] = new(keycache.Comparison)
-		t.held[simSlot(i)], t.reports[simSlot(i)] = map[string]fsm.Held{}, make(chan struct{}, 1)
+		t.held[simSlot(i)], t.reports[simSlot(i)] = map[string]model.Held{}, make(chan struct{}, 1)
 	}
 	return t
 }
@@ -65,7 +68,8 @@ func (t *simToken) generate(slot string, keys int) {
 	for range keys {
 		id := make([]byte, 52)
 		rand.Read(id)
-		h := fsm.Held{Fingerprint: hex.EncodeToString(id[:32]), Class: fsm.PrivateKey, Type: "EC P-256", ID: hex.EncodeToString(id[32:]), Label: fmt.Sprintf("key-%x", id[:6]), Extractable: true, Sensitive: true}
+		h := model.Held{Fingerprint: hex.EncodeToString(id[:32]), Class: model.PrivateKey, Type: "EC P-256", ID: hex.EncodeToString(id[32:]),
+			Label: fmt.Sprintf("key-%x", id[:6]), Extractable: true, Sensitive: true}
 		t.held[slot][h.Fingerprint] = h
 		t.compared[slot].Touch(h.Fingerprint)
 	}
@@ -111,7 +115,7 @@ type simPorter struct {
 }
 
 // build keeps a package of what the token holds, and records it.
-func (p *simPorter) build(ctx context.Context, caller fsm.Caller, o buildRequest, pr *acts.Progress) error {
+func (p *simPorter) build(ctx context.Context, caller callers.Caller, o buildRequest, pr *acts.Progress) error {
 	t := p.n.token
 	time.Sleep(time.Duration(len(o.keys)) * simWrap)
 	if t.ends("build: exported") {
@@ -130,11 +134,12 @@ func (p *simPorter) build(ctx context.Context, caller fsm.Caller, o buildRequest
 	if t.ends("build: kept") {
 		return context.Canceled
 	}
-	record := fsm.Package{ID: syncpkg.NewID(), Slot: o.slot, Keys: o.keys, SHA256: sum, Size: int64(1000 * len(o.keys)), Expires: time.Now().Add(7 * 24 * time.Hour), Auto: o.auto}
+	record := model.Package{ID: syncpkg.NewID(), Slot: o.slot, Keys: o.keys, SHA256: sum, Size: int64(1000 * len(o.keys)),
+		Expires: time.Now().Add(7 * 24 * time.Hour), Auto: o.auto}
 	for _, r := range o.receivers {
 		record.Receivers = append(record.Receivers, r.Node)
 	}
-	_, err := p.run.h.Cluster.Apply(ctx, &fsm.RecordPackage{Package: record}, caller)
+	_, err := p.run.h.Cluster.Apply(ctx, &commands.RecordPackage{Package: record}, caller)
 	if t.ends("build: recorded") {
 		return context.Canceled
 	}
@@ -142,19 +147,19 @@ func (p *simPorter) build(ctx context.Context, caller fsm.Caller, o buildRequest
 }
 
 // bring fetches the file of a package from a node that has it and answers, and puts its keys on the token.
-func (p *simPorter) bring(ctx context.Context, record fsm.Package) error {
+func (p *simPorter) bring(ctx context.Context, record model.Package) error {
 	m := p.run
 	file := p.fetch(record)
 	if file == nil {
 		return errUnreachable
 	}
-	imports := acts.Act{Caller: m.h.Self(), Permission: fsm.MaySynchronize, Name: "sync.import", Object: "slot/" + record.Slot, Detail: "package " + record.ID}
+	imports := acts.Act{Caller: m.h.Self(), Permission: model.MaySynchronize, Name: "sync.import", Object: "slot/" + record.Slot, Detail: "package " + record.ID}
 	return m.h.Acts.Do(ctx, imports, func() error { return p.unpack(ctx, record, file) })
 }
 
 // unpack puts the keys of a package on the token, and tells the cluster.
-func (p *simPorter) unpack(ctx context.Context, record fsm.Package, file []fsm.Held) error {
-	t, m, receipt := p.n.token, p.run, fsm.Receipt{}
+func (p *simPorter) unpack(ctx context.Context, record model.Package, file []model.Held) error {
+	t, m, receipt := p.n.token, p.run, model.Receipt{}
 	for _, h := range file {
 		t.mu.Lock()
 		_, has := t.held[record.Slot][h.Fingerprint]
@@ -190,7 +195,7 @@ func (p *simPorter) unpack(ctx context.Context, record fsm.Package, file []fsm.H
 	return errors.Join(p.run.sync.recordReceipt(ctx, kept), t.report(ctx, record.Slot))
 }
 
-func (p *simPorter) fetch(record fsm.Package) []fsm.Held {
+func (p *simPorter) fetch(record model.Package) []model.Held {
 	for _, name := range p.run.sync.fileHolders(record) {
 		for _, other := range p.n.w.nodes {
 			if other.name != name || other.member() == nil || other.cut.Load() != nil || p.n.cut.Load() != nil {

@@ -27,7 +27,10 @@ import (
 	"github.com/keyferry/keyferry/internal/retry"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -68,7 +71,7 @@ type simNode struct {
 	dir   string
 	token *simToken
 	pik   *ecdsa.PrivateKey
-	cut   atomic.Pointer[fsm.State] // what it knew when it was cut off; nil while it is connected
+	cut   atomic.Pointer[state.State] // what it knew when it was cut off; nil while it is connected
 
 	mu  sync.Mutex
 	run *simRun // nil while its daemon does not run
@@ -161,17 +164,17 @@ func (w *simWorld) admit(i int) {
 		w.t.Fatal(err)
 	}
 	pic, _ := x509.ParseCertificate(der)
-	self := fsm.Node{Name: n.name, Serial: "serial-" + n.name, PeerAddress: n.name + ".example:8441", WebURL: "https://" + n.name + ".example",
-		Version: "1", Protocol: fsm.Protocol, Identity: der, Key: fsm.KeyHash(pic)}
-	console, daemon := fsm.Actor{Kind: fsm.ByConsole, Name: "root"}, fsm.Actor{Kind: fsm.ByNode, Name: n.name}
+	self := model.Node{Name: n.name, Serial: "serial-" + n.name, PeerAddress: n.name + ".example:8441", WebURL: "https://" + n.name + ".example",
+		Version: "1", Protocol: model.Protocol, Identity: der, Key: model.KeyHash(pic)}
+	console, daemon := model.Actor{Kind: model.ByConsole, Name: "root"}, model.Actor{Kind: model.ByNode, Name: n.name}
 	if i == 0 {
-		w.must(n.name, console, &fsm.CreateCluster{ID: "simulation", Name: "Simulation", Owner: w.poc.Raw, Node: self})
+		w.must(n.name, console, &commands.CreateCluster{ID: "simulation", Name: "Simulation", Owner: w.poc.Raw, Node: self})
 	} else {
-		_, hash := fsm.NewJoinCode()
-		w.must(simName(0), console, &fsm.AddInvite{Hash: hash, Seconds: 60})
-		w.must(simName(0), fsm.Actor{Kind: fsm.ByNode, Name: simName(0)}, &fsm.AdmitNode{Invite: hash, Node: self})
+		_, hash := model.NewJoinCode()
+		w.must(simName(0), console, &commands.AddInvite{Hash: hash, Seconds: 60})
+		w.must(simName(0), model.Actor{Kind: model.ByNode, Name: simName(0)}, &commands.AdmitNode{Invite: hash, Node: self})
 		if i < w.size.voters {
-			w.must(n.name, daemon, &fsm.ConnectNode{Status: fsm.Connected})
+			w.must(n.name, daemon, &commands.ConnectNode{Status: model.Connected})
 		}
 	}
 	w.nodes = append(w.nodes, n)
@@ -182,8 +185,9 @@ func (w *simWorld) admit(i int) {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		w.must(n.name, console, &fsm.PutSeat{Slot: simSlot(slot), Sync: fsm.Automatic, Seat: fsm.Seat{Module: "simulated", Serial: fmt.Sprintf("%s-%02d", n.name, slot),
-			Mode: fsm.Generated, State: fsm.Active, Receiver: statement, MinCode: 4, MaxCode: 255}})
+		w.must(n.name, console, &commands.PutSeat{Slot: simSlot(slot), Sync: model.Automatic,
+			Seat: model.Seat{Module: "simulated", Serial: fmt.Sprintf("%s-%02d", n.name, slot),
+				Mode: model.Generated, State: model.Active, Receiver: statement, MinCode: 4, MaxCode: 255}})
 	}
 }
 
@@ -199,7 +203,7 @@ func (w *simWorld) leader() *cluster.Cluster {
 	}
 }
 
-func (w *simWorld) must(node string, actor fsm.Actor, cmd fsm.Command) {
+func (w *simWorld) must(node string, actor model.Actor, cmd commands.Command) {
 	w.t.Helper()
 	if _, err := w.propose(context.Background(), node, actor, cmd); err != nil {
 		w.t.Fatalf("%s of %s: %v", cmd.Kind(), node, err)
@@ -207,7 +211,7 @@ func (w *simWorld) must(node string, actor fsm.Actor, cmd fsm.Command) {
 }
 
 // propose has the leader carry out a command of a node, as if it came over a link.
-func (w *simWorld) propose(ctx context.Context, node string, actor fsm.Actor, cmd fsm.Command) (uint64, error) {
+func (w *simWorld) propose(ctx context.Context, node string, actor model.Actor, cmd commands.Command) (uint64, error) {
 	data, err := json.Marshal(cmd)
 	if err != nil {
 		return 0, err
@@ -319,8 +323,12 @@ func (n *simNode) start() {
 	run := &simRun{stop: cancel, store: s, peers: &simPeers{seen: map[string]acts.Seen{}}}
 	voter := slices.Index(n.w.nodes, n) % len(n.w.voters)
 	run.h = acts.NewHost(acts.Host{Node: n.name, Cluster: &simReplica{Cluster: n.w.voters[voter], n: n, run: run}, Store: s, Log: slog.New(slog.DiscardHandler),
-		Now: time.Now, Fault: func(string) {}, Write: func(_ string, write func() error) error { return write() }, Removed: func() time.Time { return time.Time{} }, Member: func() error { return nil }, Go: run.tasks.Go})
-	run.sync = New(run.h, Around{Dir: n.dir, Full: func() bool { return false }, Slots: simSlots{}, Peers: run.peers, Identity: simOwner{n.w.poc}, MemberKeys: n.memberKeys})
+		Now: time.Now, Fault: func(string) {}, Write: func(_ string, write func() error) error { return write() }, Removed: func() time.Time {
+			return time.Time{}
+		}, Member: func() error { return nil }, Go: run.tasks.Go})
+	run.sync = New(run.h, Around{Dir: n.dir, Full: func() bool {
+		return false
+	}, Slots: simSlots{}, Peers: run.peers, Identity: simOwner{n.w.poc}, MemberKeys: n.memberKeys})
 	run.sync.transferer = &simPorter{run, n}
 	maps.Copy(run.sync.tasks.census, n.w.census[voter])
 	n.mu.Lock()
@@ -375,14 +383,14 @@ type simReplica struct {
 	run *simRun
 }
 
-func (r *simReplica) State() *fsm.State {
+func (r *simReplica) State() *state.State {
 	if s := r.n.cut.Load(); s != nil {
 		return s
 	}
 	return r.Cluster.State()
 }
 
-func (r *simReplica) Watch() (*fsm.State, <-chan struct{}) {
+func (r *simReplica) Watch() (*state.State, <-chan struct{}) {
 	if s := r.n.cut.Load(); s != nil {
 		return s, nil // nothing new comes; who waits looks again after a second
 	}
@@ -395,9 +403,9 @@ func (r *simReplica) Status() cluster.Status {
 	return status
 }
 
-var errSimCut = &fsm.Error{Code: fsm.NoLeader, Message: "the node is cut off"}
+var errSimCut = &model.Error{Code: model.NoLeader, Message: "the node is cut off"}
 
-func (r *simReplica) Apply(ctx context.Context, cmd fsm.Command, caller fsm.Caller) (uint64, error) {
+func (r *simReplica) Apply(ctx context.Context, cmd commands.Command, caller callers.Caller) (uint64, error) {
 	if r.run.ended.Load() || r.n.cut.Load() != nil {
 		return 0, errSimCut
 	}

@@ -8,42 +8,44 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // fullSlot is one slot as large as the design has it: 100 nodes that hold the same 5,000 keys.
-func fullSlot() *fsm.State {
-	s := &fsm.State{Nodes: map[string]fsm.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{"CA": {}}}
-	slot := fsm.Slot{Label: "CA", Seats: map[string]fsm.Seat{}, Sync: fsm.SyncPolicy{Mode: fsm.Automatic}}
+func fullSlot() *state.State {
+	s := &state.State{Nodes: map[string]model.Node{}, Trust: map[string][]model.Edge{}, Slots: map[string]model.Slot{},
+		Keys: map[string]map[string]model.Inventory{"CA": {}}}
+	slot := model.Slot{Label: "CA", Seats: map[string]model.Seat{}, Sync: model.SyncPolicy{Mode: model.Automatic}}
 	for i := range 100 {
 		name := simName(i)
-		s.Nodes[name] = fsm.Node{Name: name, Status: fsm.Connected}
-		slot.Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Receiver: "statement"}
+		s.Nodes[name] = model.Node{Name: name, Status: model.Connected}
+		slot.Seats[name] = model.Seat{Node: name, State: model.Active, Receiver: "statement"}
 		for j := range 100 {
 			if j != i {
-				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: simName(j), Since: syncNow})
+				s.Trust[name] = append(s.Trust[name], model.Edge{Node: simName(j), Since: syncNow})
 			}
 		}
-		keys := make(map[string]fsm.Held, 5000)
+		keys := make(map[string]model.Held, 5000)
 		for k := range 5000 {
 			fp := fmt.Sprintf("%064x", k)
-			keys[fp] = fsm.Held{Fingerprint: fp, Label: fp[50:], ID: fp[40:], Extractable: true, Since: syncNow, Class: fsm.PrivateKey, Type: "EC P-256"}
+			keys[fp] = model.Held{Fingerprint: fp, Label: fp[50:], ID: fp[40:], Extractable: true, Since: syncNow, Class: model.PrivateKey, Type: "EC P-256"}
 		}
-		s.Keys["CA"][name] = fsm.Inventory{Reported: syncNow}.WithKeys(keys)
+		s.Keys["CA"][name] = model.Inventory{Reported: syncNow}.WithKeys(keys)
 	}
 	s.Slots["CA"] = slot
 	return s
 }
 
 // withKey is s after a node has got another key.
-func withKey(s *fsm.State, node, fp string) *fsm.State {
+func withKey(s *state.State, node, fp string) *state.State {
 	next := *s
 	next.Keys = maps.Clone(s.Keys)
 	next.Keys["CA"] = maps.Clone(s.Keys["CA"])
 	inv := next.Keys["CA"][node]
-	inv = inv.WithKey(fp, fsm.Held{Fingerprint: fp, Label: fp, ID: fp[:40], Extractable: true, Since: syncNow, Class: fsm.PrivateKey, Type: "EC P-256"})
+	inv = inv.WithKey(fp, model.Held{Fingerprint: fp, Label: fp, ID: fp[:40], Extractable: true, Since: syncNow, Class: model.PrivateKey, Type: "EC P-256"})
 	next.Keys["CA"][node] = inv
 	return &next
 }

@@ -11,7 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -22,11 +25,11 @@ import (
 // SlotSync is the synchronization mode and settings of a slot, with the number of keys that nodes still lack.
 type SlotSync struct {
 	Slot string `json:"slot"`
-	fsm.SyncPolicy
+	model.SyncPolicy
 	Takes []string                  `json:"takes_part"` // nodes that have a token in the slot and take part
 	Ways  map[coverage.WayState]int `json:"ways"`       // the number of missing keys by state, counted once for each node that lacks them
 
-	Replicated []string `json:"seem_replicated,omitempty"` // nodes whose HSMs seem to copy keys themselves, although the mode is not fsm.ByDevice
+	Replicated []string `json:"seem_replicated,omitempty"` // nodes whose HSMs seem to copy keys themselves, although the mode is not model.ByDevice
 
 	Objects []DataObject `json:"data_objects,omitempty"` // the public data objects, if they are copied
 
@@ -45,7 +48,7 @@ func (y *Decisions) Policy(label string) (SlotSync, error) {
 	v := SlotSync{Slot: label, SyncPolicy: slot.Sync, Takes: coverage.TakesPart(slot),
 		Ways:    countWays(coverage.Ways(s, label, slot.Sync, y.h.Now())),
 		Objects: dataObjects(s, slot), Replicated: coverage.SeemReplicated(s, slot)}
-	v.Mode = cmp.Or(v.Mode, fsm.ByHand)
+	v.Mode = cmp.Or(v.Mode, model.ByHand)
 
 	orders := sealing.Orders(s, label)
 	v.StayExtractable = sealing.StayExtractable(slot, orders)
@@ -58,7 +61,7 @@ func (y *Decisions) Policy(label string) (SlotSync, error) {
 }
 
 func noSlot(label string) error {
-	return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", acts.Clipped(label))})
+	return acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", acts.Clipped(label))})
 }
 
 func countWays(list []coverage.Way) map[coverage.WayState]int {
@@ -70,12 +73,12 @@ func countWays(list []coverage.Way) map[coverage.WayState]int {
 }
 
 // SetPolicy changes the synchronization policy of a slot. replaces is the version that the actor saw, or nil for any.
-func (y *Decisions) SetPolicy(ctx context.Context, caller fsm.Caller, label string, p fsm.SyncPolicy, replaces *uint64) error {
+func (y *Decisions) SetPolicy(ctx context.Context, caller callers.Caller, label string, p model.SyncPolicy, replaces *uint64) error {
 	return y.SetPolicyKeeping(ctx, caller, label, p, replaces, nil)
 }
 
 // SetPolicyKeeping is SetPolicy, and also withdraws the orders to make some keys non-extractable. They are named by label, ID or fingerprint.
-func (y *Decisions) SetPolicyKeeping(ctx context.Context, caller fsm.Caller, label string, p fsm.SyncPolicy, replaces *uint64, keys []string) error {
+func (y *Decisions) SetPolicyKeeping(ctx context.Context, caller callers.Caller, label string, p model.SyncPolicy, replaces *uint64, keys []string) error {
 	change, err := y.PolicyChange(label, p, keys)
 	if err != nil {
 		return err
@@ -86,7 +89,7 @@ func (y *Decisions) SetPolicyKeeping(ctx context.Context, caller fsm.Caller, lab
 }
 
 // PolicyChange validates the arguments of SetPolicyKeeping, and returns its command.
-func (y *Decisions) PolicyChange(label string, p fsm.SyncPolicy, keys []string) (*fsm.SetSync, error) {
+func (y *Decisions) PolicyChange(label string, p model.SyncPolicy, keys []string) (*commands.SetSync, error) {
 	p, err := y.normalizePolicy(label, p)
 	if err != nil {
 		return nil, err
@@ -96,11 +99,11 @@ func (y *Decisions) PolicyChange(label string, p fsm.SyncPolicy, keys []string) 
 	if err != nil {
 		return nil, err
 	}
-	return &fsm.SetSync{Slot: label, Sync: p, KeepExtractable: fsm.ListOf(kept...)}, nil
+	return &commands.SetSync{Slot: label, Sync: p, KeepExtractable: model.ListOf(kept...)}, nil
 }
 
 // keptExtractable returns the fingerprints of keys whose orders are to be withdrawn, or why the policy p does not allow that.
-func keptExtractable(s *fsm.State, label string, p fsm.SyncPolicy, keys []string) (prints []string, err error) {
+func keptExtractable(s *state.State, label string, p model.SyncPolicy, keys []string) (prints []string, err error) {
 	for _, name := range keys {
 		fp, err := coverage.FindKey(s, label, name)
 		if err != nil {
@@ -121,16 +124,16 @@ func keptExtractable(s *fsm.State, label string, p fsm.SyncPolicy, keys []string
 }
 
 // normalizePolicy normalizes and validates a policy. The cluster validates it again when it applies the command.
-func (y *Decisions) normalizePolicy(label string, p fsm.SyncPolicy) (fsm.SyncPolicy, error) {
+func (y *Decisions) normalizePolicy(label string, p model.SyncPolicy) (model.SyncPolicy, error) {
 	s := y.h.State()
 	slot, ok := s.Slots[label]
 	if !ok {
 		return p, noSlot(label)
 	}
 
-	p = fsm.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal,
+	p = model.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal,
 		BackupFirst: p.BackupFirst, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
-	if err := fsm.CheckSync(p); err != nil {
+	if err := model.CheckSync(p); err != nil {
 		return p, acts.Refuse("%w", err)
 	}
 
@@ -178,7 +181,7 @@ func distinct(list []string) []string {
 // A Foresight previews the effect of another policy on the keys of a slot. Nothing has been changed.
 type Foresight struct {
 	Slot    string                    `json:"slot"`
-	Policy  fsm.SyncPolicy            `json:"policy"`
+	Policy  model.SyncPolicy          `json:"policy"`
 	Version uint64                    `json:"version"` // the version of the policy that it would replace
 	Now     map[coverage.WayState]int `json:"now"`     // the number of missing keys by state, counted once for each node that lacks them
 	Then    map[coverage.WayState]int `json:"then"`    // the same under the new policy
@@ -210,7 +213,7 @@ const WayOutside coverage.WayState = review.WayOutside
 const maxPreviewRows = 200
 
 // Foresee previews the effect of a policy on the keys of a slot.
-func (y *Decisions) Foresee(label string, p fsm.SyncPolicy) (Foresight, error) {
+func (y *Decisions) Foresee(label string, p model.SyncPolicy) (Foresight, error) {
 	change, err := y.PolicyChange(label, p, nil)
 	if err != nil {
 		return Foresight{}, err
@@ -219,12 +222,12 @@ func (y *Decisions) Foresee(label string, p fsm.SyncPolicy) (Foresight, error) {
 }
 
 // ForeseeChange is Foresee for the result of PolicyChange.
-func (y *Decisions) ForeseeChange(change *fsm.SetSync) Foresight {
+func (y *Decisions) ForeseeChange(change *commands.SetSync) Foresight {
 	return previewPolicy(y.h.State(), change.Slot, change.Sync, change.KeepExtractable.Items(), y.h.Now())
 }
 
 // previewPolicy returns what the review computes for a policy, in the form of a Foresight. kept are the keys that stay extractable.
-func previewPolicy(s *fsm.State, label string, p fsm.SyncPolicy, kept []string, now time.Time) Foresight {
+func previewPolicy(s *state.State, label string, p model.SyncPolicy, kept []string, now time.Time) Foresight {
 	slot := s.Slots[label]
 	f := Foresight{Slot: label, Policy: p, Version: slot.Sync.Version, Then: map[coverage.WayState]int{}, Ways: []ForeseenWay{}}
 

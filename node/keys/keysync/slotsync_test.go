@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
@@ -17,17 +18,18 @@ var syncNow = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // syncState is a cluster of three nodes that trust one another, each with an open token in the slot CA under the
 // policy. node1 holds the keys k00, k01, ...; the other nodes hold none.
-func syncState(p fsm.SyncPolicy, keys int) *fsm.State {
-	s := &fsm.State{Nodes: map[string]fsm.Node{}, Trust: map[string][]fsm.Edge{}, Slots: map[string]fsm.Slot{}, Keys: map[string]map[string]fsm.Inventory{"CA": {}}}
-	slot := fsm.Slot{Label: "CA", Seats: map[string]fsm.Seat{}, Sync: p}
+func syncState(p model.SyncPolicy, keys int) *state.State {
+	s := &state.State{Nodes: map[string]model.Node{}, Trust: map[string][]model.Edge{}, Slots: map[string]model.Slot{},
+		Keys: map[string]map[string]model.Inventory{"CA": {}}}
+	slot := model.Slot{Label: "CA", Seats: map[string]model.Seat{}, Sync: p}
 	names := []string{"node1", "node2", "node3"}
 	for _, name := range names {
-		s.Nodes[name] = fsm.Node{Name: name, Status: fsm.Connected, Protocol: fsm.Protocol}
-		slot.Seats[name] = fsm.Seat{Node: name, State: fsm.Active, Receiver: "statement"}
-		s.Keys["CA"][name] = fsm.Inventory{Reported: syncNow, Gone: map[string]fsm.Gone{}, Released: map[string]time.Time{}}
+		s.Nodes[name] = model.Node{Name: name, Status: model.Connected, Protocol: model.Protocol}
+		slot.Seats[name] = model.Seat{Node: name, State: model.Active, Receiver: "statement"}
+		s.Keys["CA"][name] = model.Inventory{Reported: syncNow, Gone: map[string]model.Gone{}, Released: map[string]time.Time{}}
 		for _, other := range names {
 			if other != name {
-				s.Trust[name] = append(s.Trust[name], fsm.Edge{Node: other, Since: syncNow})
+				s.Trust[name] = append(s.Trust[name], model.Edge{Node: other, Since: syncNow})
 			}
 		}
 	}
@@ -39,11 +41,11 @@ func syncState(p fsm.SyncPolicy, keys int) *fsm.State {
 }
 
 // holds gives a node the key with a number: each third is an RSA key.
-func holds(s *fsm.State, node string, i int) {
+func holds(s *state.State, node string, i int) {
 	fp := fmt.Sprintf("%064x", i)
-	s.Keys["CA"][node] = s.Keys["CA"][node].WithKey(fp, fsm.Held{
+	s.Keys["CA"][node] = s.Keys["CA"][node].WithKey(fp, model.Held{
 		Fingerprint: fp, Label: fmt.Sprintf("k%02d", i), ID: fmt.Sprintf("%04x", i), Extractable: true, Since: syncNow,
-		Class: fsm.PrivateKey, Type: []string{"RSA 2048", "EC P-256", "EC P-384"}[i%3], Traits: "k0"})
+		Class: model.PrivateKey, Type: []string{"RSA 2048", "EC P-256", "EC P-384"}[i%3], Traits: "k0"})
 }
 
 func wayStates(m map[coverage.WayState]int) string {
@@ -57,11 +59,11 @@ func wayStates(m map[coverage.WayState]int) string {
 
 // TestForesee tells what would move before a policy is set.
 func TestForesee(t *testing.T) {
-	auto, approval, hand := fsm.SyncPolicy{Mode: fsm.Automatic}, fsm.SyncPolicy{Mode: fsm.OnApproval}, fsm.SyncPolicy{}
-	with := func(p fsm.SyncPolicy, f func(*fsm.SyncPolicy)) fsm.SyncPolicy { f(&p); return p }
+	auto, approval, hand := model.SyncPolicy{Mode: model.Automatic}, model.SyncPolicy{Mode: model.OnApproval}, model.SyncPolicy{}
+	with := func(p model.SyncPolicy, f func(*model.SyncPolicy)) model.SyncPolicy { f(&p); return p }
 	for _, c := range []struct {
 		what       string
-		from, to   fsm.SyncPolicy
+		from, to   model.SyncPolicy
 		now, then  string
 		first      string // "key node now -> then from"
 		wantSealed int
@@ -70,12 +72,22 @@ func TestForesee(t *testing.T) {
 		{"on approval", hand, approval, "12 by hand", "12 waits for release", "k00 node2 by hand -> waits for release node1", 0},
 		{"by hand again", auto, hand, "12 due", "12 by hand", "k00 node2 due -> by hand ", 0},
 		{"nothing new", auto, auto, "12 due", "12 due", "k00 node2 due -> due node1", 0},
-		{"some nodes", hand, with(auto, func(p *fsm.SyncPolicy) { p.Nodes = []string{"node1", "node3"} }), "12 by hand", "6 does not take part, 6 due", "k00 node3 by hand -> due node1", 0},
-		{"some kinds", hand, with(auto, func(p *fsm.SyncPolicy) { p.Types = []string{"RSA"} }), "12 by hand", "4 due, 8 cannot go as it is", "k00 node2 by hand -> due node1", 0},
-		{"a few at once", hand, with(auto, func(p *fsm.SyncPolicy) { p.Most = 5 }), "12 by hand", "12 waits for release", "k00 node2 by hand -> waits for release node1", 0},
-		{"sealed", hand, with(auto, func(p *fsm.SyncPolicy) { p.Seal = true }), "12 by hand", "12 due", "k00 node2 by hand -> due node1", 1},
-		{"sealed on some", hand, with(auto, func(p *fsm.SyncPolicy) { p.Seal, p.Nodes = true, []string{"node1", "node3"} }), "12 by hand", "6 does not take part, 6 due", "k00 node3 by hand -> due node1", 1},
-		{"sealed on one", hand, with(auto, func(p *fsm.SyncPolicy) { p.Seal, p.Nodes = true, []string{"node1"} }), "12 by hand", "12 does not take part", "k00 node2 by hand -> does not take part ", 0}, // it would strand them
+		{"some nodes", hand, with(auto, func(p *model.SyncPolicy) {
+			p.Nodes = []string{"node1", "node3"}
+		}), "12 by hand", "6 does not take part, 6 due", "k00 node3 by hand -> due node1", 0},
+		{"some kinds", hand, with(auto, func(p *model.SyncPolicy) {
+			p.Types = []string{"RSA"}
+		}), "12 by hand", "4 due, 8 cannot go as it is", "k00 node2 by hand -> due node1", 0},
+		{"a few at once", hand, with(auto, func(p *model.SyncPolicy) {
+			p.Most = 5
+		}), "12 by hand", "12 waits for release", "k00 node2 by hand -> waits for release node1", 0},
+		{"sealed", hand, with(auto, func(p *model.SyncPolicy) { p.Seal = true }), "12 by hand", "12 due", "k00 node2 by hand -> due node1", 1},
+		{"sealed on some", hand, with(auto, func(p *model.SyncPolicy) {
+			p.Seal, p.Nodes = true, []string{"node1", "node3"}
+		}), "12 by hand", "6 does not take part, 6 due", "k00 node3 by hand -> due node1", 1},
+		{"sealed on one", hand, with(auto, func(p *model.SyncPolicy) {
+			p.Seal, p.Nodes = true, []string{"node1"}
+		}), "12 by hand", "12 does not take part", "k00 node2 by hand -> does not take part ", 0}, // it would strand them
 	} {
 		s := syncState(c.from, 6)
 		for _, name := range []string{"node1", "node2", "node3"} {
@@ -90,7 +102,8 @@ func TestForesee(t *testing.T) {
 			t.Errorf("%s: %q, then %q, %d sealed, %d lines", c.what, now, then, f.Sealed, len(f.Ways))
 		}
 	}
-	if f := previewPolicy(syncState(hand, 500), "CA", auto, nil, syncNow); len(f.Ways) != maxPreviewRows || f.More != 1000-maxPreviewRows || f.Then[coverage.WayDue] != 1000 {
+	if f := previewPolicy(syncState(hand, 500), "CA", auto, nil, syncNow); len(f.Ways) != maxPreviewRows || f.More != 1000-maxPreviewRows ||
+		f.Then[coverage.WayDue] != 1000 {
 		t.Errorf("of 1000 lines %d are there, and %d more", len(f.Ways), f.More)
 	}
 }
@@ -99,7 +112,7 @@ func TestCarriedBackupIsNoneForSealing(t *testing.T) {
 	s := statetest.WithCarried(statetest.New(2, 1, 1, syncNow), "safe")
 	s.Backup.Keys = nil
 
-	f := previewPolicy(s, statetest.Slot(0), fsm.SyncPolicy{Mode: fsm.Automatic, Seal: true}, nil, syncNow)
+	f := previewPolicy(s, statetest.Slot(0), model.SyncPolicy{Mode: model.Automatic, Seal: true}, nil, syncNow)
 	if f.Sealed != 1 || f.SealedUnsaved != 1 {
 		t.Errorf("%d keys are sealed, %d of them without a stored backup; want 1 and 1", f.Sealed, f.SealedUnsaved)
 	}
@@ -107,11 +120,11 @@ func TestCarriedBackupIsNoneForSealing(t *testing.T) {
 
 // TestWaitingKeys lists what people have to decide, and takes their choice.
 func TestWaitingKeys(t *testing.T) {
-	s := syncState(fsm.SyncPolicy{Mode: fsm.OnApproval}, 4)
+	s := syncState(model.SyncPolicy{Mode: model.OnApproval}, 4)
 	s.Keys["CA"]["node2"].Released[fmt.Sprintf("%064x", 0)] = syncNow // which needs nobody any more
 	holds(s, "node3", 1)
-	s.Keys["CA"]["node2"].Gone[fmt.Sprintf("%064x", 2)] = fsm.Gone{At: syncNow}
-	s.Keys["CA"]["node3"].Gone[fmt.Sprintf("%064x", 77)] = fsm.Gone{At: syncNow} // which nobody holds
+	s.Keys["CA"]["node2"].Gone[fmt.Sprintf("%064x", 2)] = model.Gone{At: syncNow}
+	s.Keys["CA"]["node3"].Gone[fmt.Sprintf("%064x", 77)] = model.Gone{At: syncNow} // which nobody holds
 	list := waitingKeys(s, syncNow)
 	if len(list) != 1 || list[0].Slot != "CA" {
 		t.Fatalf("waiting: %+v", list)
@@ -129,7 +142,7 @@ func TestWaitingKeys(t *testing.T) {
 	if got := lines(list[0].Removed); got != "k02 node2" || !list[0].Removed[0].At["node2"].Equal(syncNow) {
 		t.Errorf("removed: %s, %v", got, list[0].Removed[0].At)
 	}
-	for _, mode := range []fsm.SyncPolicy{{}, {Mode: fsm.Automatic}, {Mode: fsm.Automatic, Most: 100}} {
+	for _, mode := range []model.SyncPolicy{{}, {Mode: model.Automatic}, {Mode: model.Automatic, Most: 100}} {
 		if list := waitingKeys(syncState(mode, 4), syncNow); len(list) != 0 {
 			t.Errorf("under %+v there wait %+v", mode, list)
 		}

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/journal"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -54,7 +54,7 @@ func (y *Files) path(digest string) string {
 
 // Stage stores an uploaded package. While writing it to disk, it checks format, source, signature, time and digest. A file that
 // fails is discarded, and the audit log records who uploaded it.
-func (y *Files) Stage(ctx context.Context, actor fsm.Actor, r io.Reader) (coverage.Staged, error) {
+func (y *Files) Stage(ctx context.Context, actor model.Actor, r io.Reader) (coverage.Staged, error) {
 	wait := time.NewTimer(stagingWait)
 	defer wait.Stop()
 	select {
@@ -86,7 +86,7 @@ func CheckRoom(dir string, reserve uint64) error {
 }
 
 // stage implements Stage. If want is set, the file must have that digest.
-func (y *Files) stage(ctx context.Context, actor fsm.Actor, r io.Reader, want string) (coverage.Staged, error) {
+func (y *Files) stage(ctx context.Context, actor model.Actor, r io.Reader, want string) (coverage.Staged, error) {
 	tmp, err := os.CreateTemp(filepath.Join(y.around.Dir, "packages"), ".upload-*")
 	if err != nil {
 		return coverage.Staged{}, fmt.Errorf("the package cannot be stored: %w", err)
@@ -282,7 +282,7 @@ func (y *Files) Get(digest string) (coverage.Staged, error) {
 			}
 		}
 		message := fmt.Sprintf("node %s does not have this package; it keeps only the newest", y.h.Name())
-		return coverage.Staged{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
+		return coverage.Staged{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: message})
 	}
 
 	return s, err

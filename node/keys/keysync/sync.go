@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/inventory"
@@ -46,7 +46,7 @@ type Around struct {
 	// MemberKeys returns a Trust that accepts the signatures of current members.
 	MemberKeys func(now time.Time) syncpkg.Trust
 	// KeyNamed returns a member's identity key by its thumbprint, and whether it has since been replaced.
-	KeyNamed func(n fsm.Node, kid string, now time.Time) (key *ecdsa.PublicKey, past bool, err error)
+	KeyNamed func(n model.Node, kid string, now time.Time) (key *ecdsa.PublicKey, past bool, err error)
 }
 
 // Slots are the slots of this node.
@@ -87,7 +87,7 @@ type Apps interface {
 func New(h *acts.Host, around Around) *Sync {
 	trust := &trustChecker{h: h, around: around, cache: receiverKeyCache{seen: map[[3]string]verifiedKeys{}}}
 	files := &Files{h: h, around: around, trust: trust, staging: make(chan struct{}, maxStaging),
-		refusals: refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[fsm.Actor]refusalWindow{}}}
+		refusals: refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[model.Actor]refusalWindow{}}}
 	builder := &Builder{h: h, around: around, trust: trust, files: files}
 	receipts := &Receipts{h: h, around: around, trust: trust}
 	imports := &Importer{h: h, around: around, trust: trust, files: files, receipts: receipts,

@@ -17,7 +17,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -35,32 +36,32 @@ type objectKind struct {
 	maxSize      int      // bytes of a value
 	batchSize    int      // objects in one act
 
-	copied func(fsm.SyncPolicy) bool
+	copied func(model.SyncPolicy) bool
 	name   func(hsm.Data) string // the name of an object in the replicated state
 	valid  func(hsm.Data) bool
-	listed func(hsm.Data, map[string]fsm.Datum) bool // whether a node has reported the object as one that can be copied
+	listed func(hsm.Data, map[string]model.Datum) bool // whether a node has reported the object as one that can be copied
 	list   func(hsm.Objects) []hsm.Data
 	store  func(*hsm.Token, context.Context, []hsm.Data) error
 }
 
 var dataKind = objectKind{
-	noun: "data object", path: DataPath, maxSize: hsm.MaxData, batchSize: fsm.MaxData,
-	act:    acts.Act{Permission: fsm.MaySynchronize, Name: "data.take"},
-	copied: func(p fsm.SyncPolicy) bool { return p.Data },
+	noun: "data object", path: DataPath, maxSize: hsm.MaxData, batchSize: model.MaxData,
+	act:    acts.Act{Permission: model.MaySynchronize, Name: "data.take"},
+	copied: func(p model.SyncPolicy) bool { return p.Data },
 	name:   keyforms.DataName,
 	valid:  func(d hsm.Data) bool { return d.Check() == nil },
-	listed: func(d hsm.Data, held map[string]fsm.Datum) bool { return held[keyforms.DataName(d)].Digest != "" },
+	listed: func(d hsm.Data, held map[string]model.Datum) bool { return held[keyforms.DataName(d)].Digest != "" },
 	list:   func(o hsm.Objects) []hsm.Data { return o.Data },
 	store:  (*hsm.Token).StoreData,
 }
 
 // maxResponseSize bounds the size of a response: each object has names of 255 bytes and a value, in base64.
 func (k objectKind) maxResponseSize() int64 {
-	return int64(fsm.MaxData * 2 * (k.maxSize + 3*hsm.MaxLabel))
+	return int64(model.MaxData * 2 * (k.maxSize + 3*hsm.MaxLabel))
 }
 
 // dataDue starts to copy the data objects and certificates that this node lacks, and returns when to check again.
-func (y *engine) dataDue(ctx context.Context, s *fsm.State) (again time.Time) {
+func (y *engine) dataDue(ctx context.Context, s *state.State) (again time.Time) {
 	for label := range s.Slots {
 		for _, kind := range []objectKind{dataKind, keylessKind} {
 			what := "data/" + kind.noun + "/" + label
@@ -86,7 +87,7 @@ func (y *engine) dataDue(ctx context.Context, s *fsm.State) (again time.Time) {
 }
 
 // missingData returns the digests of the objects that this node lacks and can fetch now, by source node and object name.
-func (y *engine) missingData(s *fsm.State, label string, kind objectKind) map[string]map[string]string {
+func (y *engine) missingData(s *state.State, label string, kind objectKind) map[string]map[string]string {
 	slot := s.Slots[label]
 	me := y.h.Name()
 	if !kind.copied(slot.Sync) || !slot.Takes(me) || s.Keys[label][me].Reported.IsZero() {
@@ -126,7 +127,7 @@ func (y *engine) copyData(ctx context.Context, label, source string, kind object
 
 	s := y.h.State()
 	wanted := y.missingData(s, label, kind)[source] // the policy may have changed during the fetch
-	room := fsm.MaxData - len(s.Keys[label][y.h.Name()].Objects(kind.certificates).Held)
+	room := model.MaxData - len(s.Keys[label][y.h.Name()].Objects(kind.certificates).Held)
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -187,7 +188,7 @@ func (y *engine) fetchData(ctx context.Context, label, source string, kind objec
 	defer cancel()
 	err = y.around.Peers.Get(ctx, source, kind.path+url.PathEscape(label), func(r io.Reader) error {
 		answer := json.NewDecoder(io.LimitReader(r, kind.maxResponseSize()))
-		for range fsm.MaxData { // decode one by one, so that a small response cannot become a huge list in memory
+		for range model.MaxData { // decode one by one, so that a small response cannot become a huge list in memory
 			var d hsm.Data
 			if err := answer.Decode(&d); errors.Is(err, io.EOF) {
 				return nil

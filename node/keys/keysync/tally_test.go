@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -13,12 +13,12 @@ func TestTallyWords(t *testing.T) {
 	all := tally{}
 	for range 5000 {
 		all.add([]string{"certificates"})
-		for _, a := range coverage.Attributes(fsm.Held{}) {
+		for _, a := range coverage.Attributes(model.Held{}) {
 			all.add([]string{a.Name})
 		}
 	}
 	text := strings.Join(all.describe("did not preserve", 5000), "")
-	if len(text) > fsm.MaxUnkept {
+	if len(text) > model.MaxUnkept {
 		t.Errorf("%d bytes: %s", len(text), text)
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -19,27 +20,27 @@ import (
 func syncKey(i int) string { return fmt.Sprintf("%064x", i) }
 
 // sentPackage is a package of node1 with the key 0 for node2.
-func sentPackage(s *fsm.State, id string, change ...func(*fsm.Package)) {
-	p := fsm.Package{ID: id, Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Keys: []string{syncKey(0)}, Auto: true,
+func sentPackage(s *state.State, id string, change ...func(*model.Package)) {
+	p := model.Package{ID: id, Slot: "CA", Source: "node1", Receivers: []string{"node2"}, Keys: []string{syncKey(0)}, Auto: true,
 		Created: syncNow.Add(-time.Hour), Expires: syncNow.Add(time.Hour)}
 	for _, f := range change {
 		f(&p)
 	}
 	if s.Packages == nil {
-		s.Packages = map[string]fsm.Package{}
+		s.Packages = map[string]model.Package{}
 	}
 	s.Packages[id] = p
 }
 
-func turnedDown(reason string, ago time.Duration) func(*fsm.Package) {
-	return func(p *fsm.Package) {
-		p.Refusals = map[string]fsm.Refusal{"node2": {Node: "node2", Time: syncNow.Add(-ago), Reason: reason}}
+func turnedDown(reason string, ago time.Duration) func(*model.Package) {
+	return func(p *model.Package) {
+		p.Refusals = map[string]model.Refusal{"node2": {Node: "node2", Time: syncNow.Add(-ago), Reason: reason}}
 	}
 }
 
 // TestWays: what becomes of the key that node1 has and node2 lacks, in each state of the cluster.
 func TestWays(t *testing.T) {
-	seat := func(s *fsm.State, node string, f func(*fsm.Seat)) {
+	seat := func(s *state.State, node string, f func(*model.Seat)) {
 		seats := maps.Clone(s.Slots["CA"].Seats)
 		one := seats[node]
 		f(&one)
@@ -48,86 +49,94 @@ func TestWays(t *testing.T) {
 		slot.Seats = seats
 		s.Slots["CA"] = slot
 	}
-	auto := fsm.SyncPolicy{Mode: fsm.Automatic}
+	auto := model.SyncPolicy{Mode: model.Automatic}
 	for _, c := range []struct {
 		what   string
-		policy fsm.SyncPolicy
-		f      func(*fsm.State)
+		policy model.SyncPolicy
+		f      func(*state.State)
 		state  coverage.WayState // "": node2 is not asked for it
 		reason string
 		from   string
 	}{
-		{"nothing in the way", auto, func(*fsm.State) {}, coverage.WayDue, "", "node1"},
-		{"by hand", fsm.SyncPolicy{}, func(*fsm.State) {}, coverage.WayByHand, "create a package", "node1"},
-		{"not released", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(*fsm.State) {}, coverage.WayReleases, "must be released for node2", "node1"},
-		{"released", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(s *fsm.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, coverage.WayDue, "", "node1"},
-		{"another kind", fsm.SyncPolicy{Mode: fsm.Automatic, Types: []string{"EC"}}, func(*fsm.State) {}, coverage.WayBlocked,
+		{"nothing in the way", auto, func(*state.State) {}, coverage.WayDue, "", "node1"},
+		{"by hand", model.SyncPolicy{}, func(*state.State) {}, coverage.WayByHand, "create a package", "node1"},
+		{"not released", model.SyncPolicy{Mode: model.OnApproval}, func(*state.State) {}, coverage.WayReleases, "must be released for node2", "node1"},
+		{"released", model.SyncPolicy{Mode: model.OnApproval}, func(s *state.State) {
+			s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow
+		}, coverage.WayDue, "", "node1"},
+		{"another kind", model.SyncPolicy{Mode: model.Automatic, Types: []string{"EC"}}, func(*state.State) {}, coverage.WayBlocked,
 			"is not set to copy RSA", "node1"},
-		{"the receiver does not take part", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1", "node3"}}, func(*fsm.State) {}, "", "", ""},
-		{"the sender does not take part", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2", "node3"}}, func(*fsm.State) {},
+		{"the receiver does not take part", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node3"}}, func(*state.State) {}, "", "", ""},
+		{"the sender does not take part", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node2", "node3"}}, func(*state.State) {},
 			coverage.WayBlocked, "is left out", ""},
-		{"removed there", auto, func(s *fsm.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = fsm.Gone{At: syncNow} }, coverage.WayRemoved, "removed on node2", ""},
-		{"destroyed by order", auto, func(s *fsm.State) {
-			d := fsm.Destruction{Slot: "CA", Key: s.Keys["CA"]["node1"].List().Get(syncKey(0)), By: "root"}
-			s.Destroyed = map[string]fsm.Destruction{d.Name(): d}
+		{"removed there", auto, func(s *state.State) {
+			s.Keys["CA"]["node2"].Gone[syncKey(0)] = model.Gone{At: syncNow}
+		}, coverage.WayRemoved, "removed on node2", ""},
+		{"destroyed by order", auto, func(s *state.State) {
+			d := model.Destruction{Slot: "CA", Key: s.Keys["CA"]["node1"].List().Get(syncKey(0)), By: "root"}
+			s.Destroyed = map[string]model.Destruction{d.Name(): d}
 		}, coverage.WayBlocked, "destroyed everywhere", ""},
-		{"closed at the receiver", auto, func(s *fsm.State) {
-			seat(s, "node2", func(x *fsm.Seat) { x.State, x.Reason = fsm.Down, "no code" })
+		{"closed at the receiver", auto, func(s *state.State) {
+			seat(s, "node2", func(x *model.Seat) { x.State, x.Reason = model.Down, "no code" })
 		}, coverage.WayWaits, "no code", "node1"},
-		{"never open at the receiver", auto, func(s *fsm.State) { seat(s, "node2", func(x *fsm.Seat) { x.Receiver = "" }) }, coverage.WayWaits,
+		{"never open at the receiver", auto, func(s *state.State) { seat(s, "node2", func(x *model.Seat) { x.Receiver = "" }) }, coverage.WayWaits,
 			"has never been active", "node1"},
-		{"closed at the sender", auto, func(s *fsm.State) { seat(s, "node1", func(x *fsm.Seat) { x.State = fsm.Down }) }, coverage.WayBlocked, "closed on node1", ""},
-		{"not listed yet", auto, func(s *fsm.State) {
+		{"closed at the sender", auto, func(s *state.State) {
+			seat(s, "node1", func(x *model.Seat) { x.State = model.Down })
+		}, coverage.WayBlocked, "closed on node1", ""},
+		{"not listed yet", auto, func(s *state.State) {
 			inv := s.Keys["CA"]["node2"]
 			inv.Reported = time.Time{}
 			s.Keys["CA"]["node2"] = inv
 		}, coverage.WayWaits, "has not listed", "node1"},
-		{"no edge", auto, func(s *fsm.State) { delete(s.Trust, "node2") }, coverage.WayBlocked, "does not trust node1", ""},
-		{"an edge the other way only", auto, func(s *fsm.State) { s.Trust["node2"] = s.Trust["node2"][1:] }, coverage.WayBlocked, "does not trust node1", ""},
-		{"it cannot leave the token", auto, func(s *fsm.State) {
+		{"no edge", auto, func(s *state.State) { delete(s.Trust, "node2") }, coverage.WayBlocked, "does not trust node1", ""},
+		{"an edge the other way only", auto, func(s *state.State) { s.Trust["node2"] = s.Trust["node2"][1:] }, coverage.WayBlocked, "does not trust node1", ""},
+		{"it cannot leave the token", auto, func(s *state.State) {
 			h := s.Keys["CA"]["node1"].List().Get(syncKey(0))
 			h.Obstacle = "it is not extractable"
 			s.Keys["CA"]["node1"] = s.Keys["CA"]["node1"].WithKey(syncKey(0), h)
 		}, coverage.WayBlocked, "not extractable", ""},
-		{"certificates of a key that cannot leave its token", auto, func(s *fsm.State) {
+		{"certificates of a key that cannot leave its token", auto, func(s *state.State) {
 			holds(s, "node2", 0)
 			h := s.Keys["CA"]["node1"].List().Get(syncKey(0))
-			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleExtractable, 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
+			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleExtractable, 1, model.NewCerts([]string{strings.Repeat("ab", 32)})
 			s.Keys["CA"]["node1"] = s.Keys["CA"]["node1"].WithKey(syncKey(0), h)
 		}, coverage.WayDue, "", "node1"},
-		{"certificates of a kind that no package has", auto, func(s *fsm.State) {
+		{"certificates of a kind that no package has", auto, func(s *state.State) {
 			holds(s, "node2", 0)
 			h := s.Keys["CA"]["node1"].List().Get(syncKey(0))
-			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleFormat+": a strange curve", 1, fsm.NewCerts([]string{strings.Repeat("ab", 32)})
+			h.Obstacle, h.Certificates, h.Certs = coverage.ObstacleFormat+": a strange curve", 1, model.NewCerts([]string{strings.Repeat("ab", 32)})
 			s.Keys["CA"]["node1"] = s.Keys["CA"]["node1"].WithKey(syncKey(0), h)
 		}, coverage.WayBlocked, "strange curve", ""},
-		{"another key of that name", auto, func(s *fsm.State) {
+		{"another key of that name", auto, func(s *state.State) {
 			h := s.Keys["CA"]["node1"].List().Get(syncKey(0))
 			h.Fingerprint = syncKey(99)
 			s.Keys["CA"]["node2"] = s.Keys["CA"]["node2"].WithKey(syncKey(99), h)
 		}, coverage.WayBlocked, "never overwritten", "node1"},
-		{"under way", auto, func(s *fsm.State) { sentPackage(s, "1") }, coverage.WayGoing, "", ""},
-		{"expired on the way", auto, func(s *fsm.State) { sentPackage(s, "1", func(p *fsm.Package) { p.Expires = syncNow }) }, coverage.WayDue, "expired", "node1"},
-		{"refused", auto, func(s *fsm.State) { sentPackage(s, "1", turnedDown("the disk is full", time.Minute)) }, coverage.WayDue, "the disk is full", "node1"},
-		{"two have it, the earlier first", auto, func(s *fsm.State) {
+		{"under way", auto, func(s *state.State) { sentPackage(s, "1") }, coverage.WayGoing, "", ""},
+		{"expired on the way", auto, func(s *state.State) {
+			sentPackage(s, "1", func(p *model.Package) { p.Expires = syncNow })
+		}, coverage.WayDue, "expired", "node1"},
+		{"refused", auto, func(s *state.State) { sentPackage(s, "1", turnedDown("the disk is full", time.Minute)) }, coverage.WayDue, "the disk is full", "node1"},
+		{"two have it, the earlier first", auto, func(s *state.State) {
 			holds(s, "node3", 0)
 			h := s.Keys["CA"]["node3"].List().Get(syncKey(0))
 			h.Since = syncNow.Add(-time.Minute)
 			s.Keys["CA"]["node3"] = s.Keys["CA"]["node3"].WithKey(syncKey(0), h)
 		}, coverage.WayDue, "", "node3 node1"},
-		{"what one did not bring, the other tries", auto, func(s *fsm.State) {
+		{"what one did not bring, the other tries", auto, func(s *state.State) {
 			holds(s, "node3", 0)
 			sentPackage(s, "1", turnedDown("damaged", time.Minute))
 		}, coverage.WayDue, "damaged", "node3 node1"},
-		{"and then the first again", auto, func(s *fsm.State) {
+		{"and then the first again", auto, func(s *state.State) {
 			holds(s, "node3", 0)
 			sentPackage(s, "1", turnedDown("damaged", time.Hour))
 			sentPackage(s, "2", turnedDown("damaged", time.Minute))
 		}, coverage.WayDue, "damaged", "node1 node3"},
-		{"enough on the way", auto, func(s *fsm.State) {
+		{"enough on the way", auto, func(s *state.State) {
 			for i := range coverage.MaxWaiting {
 				holds(s, "node1", 100+i)
-				sentPackage(s, fmt.Sprint(i), func(p *fsm.Package) { p.Keys = []string{syncKey(100 + i)} })
+				sentPackage(s, fmt.Sprint(i), func(p *model.Package) { p.Keys = []string{syncKey(100 + i)} })
 			}
 		}, coverage.WayWaits, "20 packages are already waiting for node2", "node1"},
 	} {
@@ -157,7 +166,7 @@ func TestTurns(t *testing.T) {
 	now := syncNow
 	peers := &simPeers{seen: map[string]acts.Seen{}}
 	y := New(acts.NewHost(acts.Host{Node: "node3", Now: func() time.Time { return now }}), Around{Peers: peers})
-	s := syncState(fsm.SyncPolicy{Mode: fsm.Automatic}, 1)
+	s := syncState(model.SyncPolicy{Mode: model.Automatic}, 1)
 	holds(s, "node3", 0)
 	at := func(d time.Duration) (int, time.Duration) {
 		now = syncNow.Add(d)
@@ -178,7 +187,7 @@ func TestTurns(t *testing.T) {
 	if n, _ := at(takeoverDelay); n != 1 {
 		t.Error("the second does not take over from one that answers and does nothing")
 	}
-	y.tasks.noticed = map[string]map[fsm.Pair]time.Time{}
+	y.tasks.noticed = map[string]map[model.Pair]time.Time{}
 	answers(time.Time{})
 	if n, _ := at(0); n != 1 {
 		t.Error("the second waits for one that does not answer")
@@ -213,19 +222,21 @@ func TestRetryPause(t *testing.T) {
 func TestUnwanted(t *testing.T) {
 	for _, c := range []struct {
 		what   string
-		policy fsm.SyncPolicy
-		f      func(*fsm.State)
+		policy model.SyncPolicy
+		f      func(*state.State)
 		says   string // "": it is taken
 	}{
-		{"as it was", fsm.SyncPolicy{Mode: fsm.Automatic}, func(*fsm.State) {}, ""},
-		{"by hand", fsm.SyncPolicy{Mode: fsm.ByHand}, func(*fsm.State) {}, "no longer copied automatically"},
-		{"the receiver taken out", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node1"}}, func(*fsm.State) {}, "node2 no longer participates"},
-		{"the source taken out", fsm.SyncPolicy{Mode: fsm.Automatic, Nodes: []string{"node2"}}, func(*fsm.State) {}, "node1 no longer participates"},
-		{"only on release", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(*fsm.State) {}, "must be released"},
-		{"released", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(s *fsm.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, ""},
-		{"certificates of a key that is there", fsm.SyncPolicy{Mode: fsm.OnApproval}, func(s *fsm.State) { holds(s, "node2", 0) }, ""},
-		{"brought by hand, and removed", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) { s.Keys["CA"]["node2"].Gone[syncKey(0)] = fsm.Gone{At: syncNow} }, "removed on node2"},
-		{"the slot is gone", fsm.SyncPolicy{Mode: fsm.Automatic}, func(s *fsm.State) { delete(s.Slots, "CA") }, "no longer copied automatically"},
+		{"as it was", model.SyncPolicy{Mode: model.Automatic}, func(*state.State) {}, ""},
+		{"by hand", model.SyncPolicy{Mode: model.ByHand}, func(*state.State) {}, "no longer copied automatically"},
+		{"the receiver taken out", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1"}}, func(*state.State) {}, "node2 no longer participates"},
+		{"the source taken out", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node2"}}, func(*state.State) {}, "node1 no longer participates"},
+		{"only on release", model.SyncPolicy{Mode: model.OnApproval}, func(*state.State) {}, "must be released"},
+		{"released", model.SyncPolicy{Mode: model.OnApproval}, func(s *state.State) { s.Keys["CA"]["node2"].Released[syncKey(0)] = syncNow }, ""},
+		{"certificates of a key that is there", model.SyncPolicy{Mode: model.OnApproval}, func(s *state.State) { holds(s, "node2", 0) }, ""},
+		{"brought by hand, and removed", model.SyncPolicy{Mode: model.Automatic}, func(s *state.State) {
+			s.Keys["CA"]["node2"].Gone[syncKey(0)] = model.Gone{At: syncNow}
+		}, "removed on node2"},
+		{"the slot is gone", model.SyncPolicy{Mode: model.Automatic}, func(s *state.State) { delete(s.Slots, "CA") }, "no longer copied automatically"},
 	} {
 		s := syncState(c.policy, 1)
 		sentPackage(s, "1")
@@ -240,7 +251,7 @@ func TestUnwanted(t *testing.T) {
 // TestPausesByPackage: a package that cannot be had waits longer each time, and no other waits for it.
 func TestPausesByPackage(t *testing.T) {
 	y := New(acts.NewHost(acts.Host{Node: "node2"}), Around{Dir: t.TempDir()})
-	one, two := fsm.Package{SHA256: "aa"}, fsm.Package{SHA256: "bb"}
+	one, two := model.Package{SHA256: "aa"}, model.Package{SHA256: "bb"}
 	failed := errors.New("it failed")
 	for want := minBackoff; want < maxFetchBackoff; want *= 2 {
 		y.tasks.ended(backoffKey(one), failed, maxFetchBackoff)
@@ -289,7 +300,8 @@ func TestForgetHalves(t *testing.T) {
 		t.Fatal(err)
 	}
 	old := time.Now().Add(-25 * time.Hour)
-	for name, at := range map[string]time.Time{".upload-1": time.Now(), ".made-1": time.Now(), ".part-new": time.Now(), ".part-old": old, ".part-aa": time.Now(), "aa.keyferry": old, "without a record.keyferry": old} {
+	for name, at := range map[string]time.Time{".upload-1": time.Now(), ".made-1": time.Now(), ".part-new": time.Now(), ".part-old": old,
+		".part-aa": time.Now(), "aa.keyferry": old, "without a record.keyferry": old} {
 		path := filepath.Join(dir, name)
 		if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, at, at)); err != nil {
 			t.Fatal(err)

@@ -12,7 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -49,7 +50,7 @@ func (v *verifiedKeys) expiry() time.Time {
 }
 
 // receiverKeys verifies and returns a member's receiver keys for a slot, for hsm.Scheme or hsm.SchemeRSA.
-func (y *trustChecker) receiverKeys(s *fsm.State, slot, name, scheme string) (syncpkg.ReceiverKeys, error) {
+func (y *trustChecker) receiverKeys(s *state.State, slot, name, scheme string) (syncpkg.ReceiverKeys, error) {
 	now := y.h.Now()
 	place := [3]string{slot, name, scheme}
 	statement := s.Slots[slot].Seats[name].Receiver
@@ -80,14 +81,14 @@ func (y *trustChecker) receiverKeys(s *fsm.State, slot, name, scheme string) (sy
 }
 
 // receiver returns a node's receiver keys for a slot, or why it cannot receive packages. Any HSM can receive certificates.
-func (y *trustChecker) receiver(s *fsm.State, slot, name string, certs bool) (syncpkg.ReceiverKeys, string) {
+func (y *trustChecker) receiver(s *state.State, slot, name string, certs bool) (syncpkg.ReceiverKeys, string) {
 	seat, ok := s.Slots[slot].Seats[name]
 	switch {
 	case !ok:
 		return syncpkg.ReceiverKeys{}, fmt.Sprintf("it does not have slot %q: create it there first", slot)
 	case seat.Waits:
 		return syncpkg.ReceiverKeys{}, "its token is not admitted to the slot yet: admit it on the slot's page"
-	case s.Slots[slot].Sync.Mode == fsm.ByDevice:
+	case s.Slots[slot].Sync.Mode == model.ByDevice:
 		return syncpkg.ReceiverKeys{}, "the HSMs copy the keys of this slot themselves"
 	case seat.Receiver == "" && seat.Opens == coverage.TellSchemes(nil):
 		return syncpkg.ReceiverKeys{}, cmp.Or(coverage.NoWrappingKey(s.Slots[slot], y.h.Name(), name), "its HSM receives no packages")

@@ -3,7 +3,8 @@ package presets
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // The validities that are proposed for CRLs. The CA/Browser Forum allows 12 months for a CA that certifies only CAs. Others must sign a CRL
@@ -21,7 +22,7 @@ type CRLProposal struct {
 }
 
 // ProposeCRL returns the settings that suit the CA of a list. It needs no token.
-func ProposeCRL(s *fsm.State, l fsm.CRL) CRLProposal {
+func ProposeCRL(s *state.State, l model.CRL) CRLProposal {
 	if ca := s.CACertificate(l); ca.Issuer == ca.CAName { // also if no certificate is known
 		return CRLProposal{Days: rootCRLDays, Reason: "Auditors expect at most 365 days for a root, and 10 for a CA that certifies servers."}
 	}
@@ -42,10 +43,10 @@ func ProposeCRL(s *fsm.State, l fsm.CRL) CRLProposal {
 }
 
 // opensUnattended reports whether a node that has the key of a list activates its slot after a restart.
-func opensUnattended(s *fsm.State, l fsm.CRL) bool {
+func opensUnattended(s *state.State, l model.CRL) bool {
 	for node, seat := range s.Slots[l.Slot].Seats {
 		has := s.Keys[l.Slot][node].List().Has(l.Key)
-		if has && (seat.Mode == fsm.Generated || seat.Kept) && seat.ClosedBy == "" {
+		if has && (seat.Mode == model.Generated || seat.Kept) && seat.ClosedBy == "" {
 			return true
 		}
 	}
@@ -53,9 +54,9 @@ func opensUnattended(s *fsm.State, l fsm.CRL) bool {
 }
 
 // certifiesOnlyCAs reports whether the key of a list has signed certificates, and all of them are those of CAs.
-func certifiesOnlyCAs(s *fsm.State, l fsm.CRL) bool {
+func certifiesOnlyCAs(s *state.State, l model.CRL) bool {
 	signed := func(ca bool) bool {
-		return slices.ContainsFunc(s.Issued, func(c fsm.IssuedCertificate) bool { return c.Slot == l.Slot && c.Key == l.Key && c.CA == ca })
+		return slices.ContainsFunc(s.Issued, func(c model.IssuedCertificate) bool { return c.Slot == l.Slot && c.Key == l.Key && c.CA == ca })
 	}
 	return signed(true) && !signed(false)
 }

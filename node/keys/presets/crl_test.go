@@ -4,40 +4,41 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestProposeCRL(t *testing.T) {
-	generated := fsm.Seat{Mode: fsm.Generated}
-	manual := fsm.Seat{Mode: fsm.Manual}
-	all := fsm.Partition{}
+	generated := model.Seat{Mode: model.Generated}
+	manual := model.Seat{Mode: model.Manual}
+	all := model.Partition{}
 	root, _ := Named(RootCA)
-	ca := fsm.IssuedCertificate{Slot: "CA", Key: "key", CA: true}
-	server := fsm.IssuedCertificate{Slot: "CA", Key: "key"}
+	ca := model.IssuedCertificate{Slot: "CA", Key: "key", CA: true}
+	server := model.IssuedCertificate{Slot: "CA", Key: "key"}
 
 	for name, c := range map[string]struct {
 		issuer string
-		seat   fsm.Seat
-		uses   fsm.Partition
-		issued []fsm.IssuedCertificate
+		seat   model.Seat
+		uses   model.Partition
+		issued []model.IssuedCertificate
 		days   int
 		says   string
 	}{
 		"root":             {"own", generated, all, nil, 365, "for a root"},
 		"issuing CA":       {"root", generated, all, nil, 7, "below a root"},
-		"manual":           {"root", manual, all, []fsm.IssuedCertificate{ca, server}, 7, "People activate its slot"},
-		"policy CA":        {"root", manual, all, []fsm.IssuedCertificate{ca}, 365, "kept closed"},
-		"online policy CA": {"root", generated, all, []fsm.IssuedCertificate{ca}, 7, "below a root"},
-		"slot of a root":   {"root", manual, fsm.Partition{Uses: root.Uses, Version: 1}, nil, 365, "kept closed"},
+		"manual":           {"root", manual, all, []model.IssuedCertificate{ca, server}, 7, "People activate its slot"},
+		"policy CA":        {"root", manual, all, []model.IssuedCertificate{ca}, 365, "kept closed"},
+		"online policy CA": {"root", generated, all, []model.IssuedCertificate{ca}, 7, "below a root"},
+		"slot of a root":   {"root", manual, model.Partition{Uses: root.Uses, Version: 1}, nil, 365, "kept closed"},
 	} {
-		held := fsm.Held{Fingerprint: "key", Summaries: fsm.ListOf(fsm.CertificateSummary{Issuer: c.issuer, CAName: "own"})}
-		s := &fsm.State{
-			Slots:  map[string]fsm.Slot{"CA": {Label: "CA", Seats: map[string]fsm.Seat{"node1": c.seat}, Partition: c.uses}},
-			Keys:   map[string]map[string]fsm.Inventory{"CA": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"key": held})}},
+		held := model.Held{Fingerprint: "key", Summaries: model.ListOf(model.CertificateSummary{Issuer: c.issuer, CAName: "own"})}
+		s := &state.State{
+			Slots:  map[string]model.Slot{"CA": {Label: "CA", Seats: map[string]model.Seat{"node1": c.seat}, Partition: c.uses}},
+			Keys:   map[string]map[string]model.Inventory{"CA": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"key": held})}},
 			Issued: c.issued,
 		}
 
-		p := ProposeCRL(s, fsm.CRL{Slot: "CA", Key: "key"})
+		p := ProposeCRL(s, model.CRL{Slot: "CA", Key: "key"})
 		if p.Days != c.days || p.Automatic != (c.days == 7) || !strings.Contains(p.Reason, c.says) {
 			t.Errorf("%s: %+v", name, p)
 		}

@@ -5,7 +5,7 @@ package presets
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // The names of the presets.
@@ -38,16 +38,16 @@ type Proposal struct {
 func All() []Preset {
 	return []Preset{
 		{RootCA, "Root CA, kept closed", "It signs rarely, and people activate it each time.",
-			Proposal{Mode: fsm.Manual, Sync: fsm.OnApproval, Domain: true, Uses: []string{fsm.UseNewCA, fsm.UseCA}}},
+			Proposal{Mode: model.Manual, Sync: model.OnApproval, Domain: true, Uses: []string{model.UseNewCA, model.UseCA}}},
 		// CA programs also create keys without a CA certificate, which would not be copied without UseOther.
 		{OnlineCA, "Online CA", "An issuing CA that must sign at any time, on each node.",
-			Proposal{Mode: fsm.Generated, Sync: fsm.Automatic, Domain: true,
-				Uses: []string{fsm.UseNewCA, fsm.UseNewOCSP, fsm.UseCA, fsm.UseOCSP, fsm.UseOther}}},
+			Proposal{Mode: model.Generated, Sync: model.Automatic, Domain: true,
+				Uses: []string{model.UseNewCA, model.UseNewOCSP, model.UseCA, model.UseOCSP, model.UseOther}}},
 		{Servers, "Servers", "Keys for TLS, code signing and other programs.",
-			Proposal{Mode: fsm.Generated, Sync: fsm.Automatic, Uses: []string{fsm.UseNewOther, fsm.UseOther}}},
+			Proposal{Mode: model.Generated, Sync: model.Automatic, Uses: []string{model.UseNewOther, model.UseOther}}},
 		// With a generated code, root on a node could open the copies of keys from manual slots.
 		{Escrow, "Escrow", "The key that recovers lost keys of other slots.",
-			Proposal{Mode: fsm.Manual, Sync: fsm.Automatic, Uses: []string{fsm.UseEscrow}}},
+			Proposal{Mode: model.Manual, Sync: model.Automatic, Uses: []string{model.UseEscrow}}},
 	}
 }
 
@@ -76,10 +76,10 @@ func Named(name string) (Preset, bool) {
 }
 
 // Of returns the name of the preset that allows the same new keys as a slot, or "".
-func Of(slot fsm.Slot) string {
+func Of(slot model.Slot) string {
 	for _, p := range All() {
 		differs := func(use string) bool { return slot.Partition.Allows(use) != slices.Contains(p.Uses, use) }
-		if !slices.ContainsFunc([]string{fsm.UseNewCA, fsm.UseNewOCSP, fsm.UseNewOther, fsm.UseEscrow}, differs) {
+		if !slices.ContainsFunc([]string{model.UseNewCA, model.UseNewOCSP, model.UseNewOther, model.UseEscrow}, differs) {
 			return p.Name
 		}
 	}
@@ -103,7 +103,7 @@ func (p Preset) Propose(f Facts) Proposal {
 		f.NoDomain = "an existing token gets one afterwards, with its SO PIN, but tokens that other nodes have created before then never can"
 	}
 	if f.SyncCovered {
-		s.Sync = fsm.ByHand
+		s.Sync = model.ByHand
 		s.Notes = append(s.Notes, "A policy requires approval to copy keys over the network: request that afterwards.")
 	}
 
@@ -121,14 +121,14 @@ func (p Preset) Propose(f Facts) Proposal {
 // forExistingToken changes what would stop the programs of a token: it keeps its code, and all its keys stay usable.
 func (p Proposal) forExistingToken(f Facts) Proposal {
 	allowed := p.Uses
-	p.Uses = slices.DeleteFunc(fsm.Uses(), func(use string) bool {
-		return !slices.Contains(allowed, use) && !slices.Contains(fsm.KeyKinds(), use)
+	p.Uses = slices.DeleteFunc(model.Uses(), func(use string) bool {
+		return !slices.Contains(allowed, use) && !slices.Contains(model.KeyKinds(), use)
 	})
 
 	switch {
-	case p.Mode != fsm.Generated:
+	case p.Mode != model.Generated:
 	case f.ModeCovered:
-		p.Mode = fsm.Manual
+		p.Mode = model.Manual
 		p.Notes = append(p.Notes, "A policy requires approval before a node stores the authentication code: request stored mode afterwards.")
 	default:
 		p.Mode = KeptMode

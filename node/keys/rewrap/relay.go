@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/ckr"
 )
@@ -113,7 +113,7 @@ func InSoftware(admin func() (*hsm.Token, error)) bool {
 // Disclosure returns a remark for the audit entry of an operation in which the admin token gets the package keys for keys of a
 // security level. It is empty unless that takes them from an HSM of level 2 or 3 to software.
 func Disclosure(admin func() (*hsm.Token, error), level int) string {
-	if level <= fsm.LevelSoftware || !InSoftware(admin) {
+	if level <= model.LevelSoftware || !InSoftware(admin) {
 		return ""
 	}
 	return fmt.Sprintf("; AES keys that protect keys of security level %d pass through the admin token, which is software", level)

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/boltfile"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -39,7 +39,7 @@ const SealedCode = "admin token code"
 // record has the fields of the node's identity record that say which files must exist.
 type record struct {
 	Code, Owner       []byte
-	Members           []fsm.Node
+	Members           []model.Node
 	Complete, Leaving bool
 	Restoring         *struct{}
 	Removed           time.Time

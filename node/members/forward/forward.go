@@ -15,7 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/replay"
@@ -61,7 +61,7 @@ type Request struct {
 	Login       Login  `json:"login"`
 
 	// Caller makes it a call of the API, in place of Login: by an API token, or by a user of the sender's socket.
-	Caller *fsm.Actor `json:"caller,omitempty"`
+	Caller *model.Actor `json:"caller,omitempty"`
 
 	// Restore makes it a RestoreMessage, of which it is the plain part. Caller can then be any person.
 	Restore json.RawMessage `json:"restore,omitempty"`

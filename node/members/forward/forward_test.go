@@ -20,7 +20,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/replay"
 )
@@ -28,16 +29,16 @@ import (
 // fixed stands in for a replica whose state does not change.
 type fixed struct {
 	acts.Replica
-	state *fsm.State
+	state *state.State
 }
 
-func (f fixed) State() *fsm.State      { return f.state }
+func (f fixed) State() *state.State    { return f.state }
 func (f fixed) Status() cluster.Status { return cluster.Status{} }
 
 // A pair is node1, which sends, and node2. The connection between them is a stand-in that tests can read and break.
 type pair struct {
 	from, to *Peer
-	state    *fsm.State
+	state    *state.State
 	sealing  hpke.PrivateKey
 	peer     string // as which node1 has connected
 	hsm      error  // of node2
@@ -58,7 +59,7 @@ func must[T any](v T, err error) T {
 
 func newPair() *pair {
 	p := &pair{peer: "node1", sealing: must(hpke.MLKEM1024P384().GenerateKey()),
-		state: &fsm.State{Trust: map[string][]fsm.Edge{"node2": {{Node: "node1", Since: time.Now()}}}}}
+		state: &state.State{Trust: map[string][]model.Edge{"node2": {{Node: "node1", Since: time.Now()}}}}}
 	p.state.Cluster.ID = "c1"
 	p.console = func(_ http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err == nil {

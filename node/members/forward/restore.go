@@ -9,7 +9,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -24,7 +24,7 @@ const maxSealed = 1 << 20
 
 // A RestoreMessage is from the guided restore of one node to that of another.
 type RestoreMessage struct {
-	Actor  fsm.Actor       // for whom the sender acts
+	Actor  model.Actor     // for whom the sender acts
 	Plain  json.RawMessage // never has a secret
 	Sealed []byte          // without it, the message arrives even if the target's HSM is faulty
 }
@@ -71,7 +71,7 @@ func (p *Peer) serveRestore(_ http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Peer) answerRestore(r *http.Request, in *Incoming) (json.RawMessage, error) {
-	if in.Caller == nil || (in.Caller.Kind != fsm.ByAccount && in.Caller.Kind != fsm.ByConsole) {
+	if in.Caller == nil || (in.Caller.Kind != model.ByAccount && in.Caller.Kind != model.ByConsole) {
 		return nil, errors.New("only a person can continue a restore")
 	}
 
@@ -84,12 +84,12 @@ func (p *Peer) answerRestore(r *http.Request, in *Incoming) (json.RawMessage, er
 }
 
 // CallerFrom returns the actor under which a caller on another node acts on this one. Root of that node is not root of this one.
-func CallerFrom(node string, caller fsm.Actor) fsm.Actor {
-	if caller.Kind != fsm.ByConsole {
+func CallerFrom(node string, caller model.Actor) model.Actor {
+	if caller.Kind != model.ByConsole {
 		return caller
 	}
 
 	const maxName = 64
 	name := caller.Name + "@" + node
-	return fsm.Actor{Kind: fsm.ByConsole, Name: name[max(0, len(name)-maxName):]}
+	return model.Actor{Kind: model.ByConsole, Name: name[max(0, len(name)-maxName):]}
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/replay"
 )
@@ -150,7 +150,7 @@ func (p *Peer) watch(ctx context.Context, node string, giveUp func()) {
 
 func (p *Peer) catchUp(ctx context.Context, index uint64) {
 	if p.h.Cluster.Status().Quorum { // without a majority, no entries will arrive
-		acts.AwaitState(ctx, p.h.Cluster, catchUpTimeout, func(s *fsm.State) bool { return s.Index >= index })
+		acts.AwaitState(ctx, p.h.Cluster, catchUpTimeout, func(s *state.State) bool { return s.Index >= index })
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -19,7 +19,7 @@ type Incoming struct {
 	From   string // the node of the login
 	Login  Login
 	Review Reviewing
-	Caller *fsm.Actor // of the API
+	Caller *model.Actor // of the API
 	Answer Answer
 
 	restore json.RawMessage // see Request.Restore
@@ -142,12 +142,12 @@ func (p *Peer) unseal(h head, raw []byte, frames io.Reader) (io.Reader, error) {
 func (p *Peer) Record(r *http.Request) error {
 	in := Received(r)
 	detail := fmt.Sprintf("form %s, from %s", r.URL.Path, in.Login.Origin)
-	actor := fsm.Actor{Kind: fsm.ByAccount, Name: in.Login.Account}
+	actor := model.Actor{Kind: model.ByAccount, Name: in.Login.Account}
 	if in.Caller != nil {
 		actor = *in.Caller
 		detail = "call " + r.URL.Path
 	}
-	return p.h.Acts.Note(r.Context(), actor, fsm.NoteForwarded, "node/"+in.From, fsm.Done, "through "+in.From+": "+detail)
+	return p.h.Acts.Note(r.Context(), actor, model.NoteForwarded, "node/"+in.From, model.Done, "through "+in.From+": "+detail)
 }
 
 // A fileWriter passes a download on to the other node, and nothing else that the console writes.

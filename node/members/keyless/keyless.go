@@ -8,12 +8,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
 // Check returns why the cluster cannot be ended. If it returns nil, the node still has to list its tokens, because the state may be behind.
-func Check(s *fsm.State) error {
+func Check(s *state.State) error {
 	s = s.Whole()
 	switch {
 	case len(s.Nodes) != 1:
@@ -34,7 +35,7 @@ func Check(s *fsm.State) error {
 		}
 	}
 
-	for _, slots := range []map[string]fsm.Slot{s.Slots, s.Removed} {
+	for _, slots := range []map[string]model.Slot{s.Slots, s.Removed} {
 		for _, id := range slices.Sorted(maps.Keys(slots)) {
 			if mayHaveKeys(slots[id].Former) {
 				return fmt.Errorf("a token that was removed from slot %q may still have keys", slots[id].Label)
@@ -49,7 +50,7 @@ func Check(s *fsm.State) error {
 }
 
 // awaitsKeys reports whether a key of a lost cluster is neither restored nor dismissed.
-func awaitsKeys(s *fsm.State) bool {
+func awaitsKeys(s *state.State) bool {
 	if !s.Unfinished() {
 		return false
 	}
@@ -65,17 +66,17 @@ func awaitsKeys(s *fsm.State) bool {
 }
 
 // mayHaveKeys reports whether the tokens that have left a slot had keys, or were never listed.
-func mayHaveKeys(f fsm.Former) bool {
+func mayHaveKeys(f model.Former) bool {
 	for _, k := range f.Keys {
 		if !k.Deleted {
 			return true
 		}
 	}
-	return slices.ContainsFunc(f.Tokens, func(t fsm.FormerToken) bool { return !t.Listed })
+	return slices.ContainsFunc(f.Tokens, func(t model.FormerToken) bool { return !t.Listed })
 }
 
 // WayBack continues a refusal with how to undo a cluster that was created by mistake. It returns "" unless the cluster has one node.
-func WayBack(s *fsm.State) string {
+func WayBack(s *state.State) string {
 	if len(s.Nodes) != 1 {
 		return ""
 	}

@@ -4,39 +4,40 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestCheck(t *testing.T) {
-	removed := func(f fsm.Former) func(*fsm.State) {
-		return func(s *fsm.State) { s.Removed = map[string]fsm.Slot{"ca@1": {Label: "ca", Former: f}} }
+	removed := func(f model.Former) func(*state.State) {
+		return func(s *state.State) { s.Removed = map[string]model.Slot{"ca@1": {Label: "ca", Former: f}} }
 	}
-	lost := func(k fsm.LostKey) func(*fsm.State) {
-		return func(s *fsm.State) {
-			s.Backup.After = &fsm.Restored{Nodes: []string{"node1"}, Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{"fp": k}}}}
+	lost := func(k model.LostKey) func(*state.State) {
+		return func(s *state.State) {
+			s.Backup.After = &model.Restored{Nodes: []string{"node1"}, Slots: map[string]model.LostSlot{"ca": {Keys: map[string]model.LostKey{"fp": k}}}}
 		}
 	}
 
 	for _, c := range []struct {
 		name   string
-		change func(*fsm.State)
+		change func(*state.State)
 		says   string // empty: the node may leave
 	}{
-		{"new", func(*fsm.State) {}, ""},
-		{"two nodes", func(s *fsm.State) { s.Nodes["node2"] = fsm.Node{} }, "other nodes"},
-		{"a key", func(s *fsm.State) {
-			s.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"fp": {}})}}
+		{"new", func(*state.State) {}, ""},
+		{"two nodes", func(s *state.State) { s.Nodes["node2"] = model.Node{} }, "other nodes"},
+		{"a key", func(s *state.State) {
+			s.Keys = map[string]map[string]model.Inventory{"ca": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"fp": {}})}}
 		}, `slot "ca" has 1 key`},
-		{"escrow", func(s *fsm.State) { s.Escrow.Keys = map[string]fsm.Escrowed{"fp": {}} }, "escrow"},
-		{"vanished", func(s *fsm.State) { s.Vanished = map[string]fsm.Vanished{"fp": {}} }, "vanished"},
-		{"awaited", lost(fsm.LostKey{}), "waits for keys"},
-		{"dismissed", lost(fsm.LostKey{Dismissed: true}), ""},
-		{"on a removed token", removed(fsm.Former{Keys: map[string]fsm.FormerKey{"fp": {}}}), "may still have keys"},
-		{"a removed token that was never listed", removed(fsm.Former{Tokens: []fsm.FormerToken{{}}}), "may still have keys"},
-		{"an empty removed token", removed(fsm.Former{Tokens: []fsm.FormerToken{{Listed: true}}}), ""},
-		{"a policy", func(s *fsm.State) { s.Policies = map[string]fsm.Policy{"node.remove": {}} }, "policy"},
+		{"escrow", func(s *state.State) { s.Escrow.Keys = map[string]model.Escrowed{"fp": {}} }, "escrow"},
+		{"vanished", func(s *state.State) { s.Vanished = map[string]model.Vanished{"fp": {}} }, "vanished"},
+		{"awaited", lost(model.LostKey{}), "waits for keys"},
+		{"dismissed", lost(model.LostKey{Dismissed: true}), ""},
+		{"on a removed token", removed(model.Former{Keys: map[string]model.FormerKey{"fp": {}}}), "may still have keys"},
+		{"a removed token that was never listed", removed(model.Former{Tokens: []model.FormerToken{{}}}), "may still have keys"},
+		{"an empty removed token", removed(model.Former{Tokens: []model.FormerToken{{Listed: true}}}), ""},
+		{"a policy", func(s *state.State) { s.Policies = map[string]model.Policy{"node.remove": {}} }, "policy"},
 	} {
-		s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {}}}
+		s := &state.State{Nodes: map[string]model.Node{"node1": {}}}
 		c.change(s)
 		if err := Check(s); (err == nil) != (c.says == "") || (err != nil && !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%s: %v", c.name, err)

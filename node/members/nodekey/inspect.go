@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/files"
 )
 
@@ -32,7 +32,7 @@ func Inspect(dir, name string, sample []byte) (path string, err error) {
 	switch {
 	case err != nil:
 		return path, err
-	case k.use(key, fsm.ByFile) != nil:
+	case k.use(key, model.ByFile) != nil:
 		return path, fmt.Errorf("has %d bytes instead of 32", len(key))
 	case bytes.Count(key, []byte{0}) == len(key):
 		return path, errors.New("has only zeros")

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/secrets"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"golang.org/x/crypto/argon2"
@@ -24,7 +24,7 @@ const sealedFormat = "keyferry-node-key-1"
 // A sealedKey is the content of node.key.sealed: the node key, encrypted under a passphrase or a TPM.
 type sealedKey struct {
 	Format    string       `json:"format"`
-	Protector string       `json:"protector"` // fsm.ByPassphrase or fsm.ByTPM
+	Protector string       `json:"protector"` // model.ByPassphrase or model.ByTPM
 	Argon2    *argonParams `json:"argon2id,omitempty"`
 	Sealed    []byte       `json:"sealed,omitempty"` // AES-256-GCM under the key that argon2id derives from the passphrase
 	TPM       *tpmBlob     `json:"tpm,omitempty"`
@@ -98,8 +98,8 @@ func readSealed(path string) (sealedKey, error) {
 	}
 
 	switch a := k.Argon2; {
-	case k.Protector == fsm.ByTPM && k.TPM != nil:
-	case k.Protector == fsm.ByPassphrase && a != nil && len(a.Salt) == keySalt && a.Passes >= 1 && a.Passes <= 16 &&
+	case k.Protector == model.ByTPM && k.TPM != nil:
+	case k.Protector == model.ByPassphrase && a != nil && len(a.Salt) == keySalt && a.Passes >= 1 && a.Passes <= 16 &&
 		a.Memory >= 8 && a.Memory <= 1<<20 && a.Threads >= 1 && a.Threads <= 16:
 	default:
 		return k, fmt.Errorf("%s says that the node key is protected by %q, in a form that this version does not support", path, k.Protector)
@@ -110,7 +110,7 @@ func readSealed(path string) (sealedKey, error) {
 // sealKey encrypts the node key under the protector by.
 func sealKey(cfg SealConfig, by string, key, passphrase []byte) (sealedKey, error) {
 	k := sealedKey{Format: sealedFormat, Protector: by}
-	if by == fsm.ByTPM {
+	if by == model.ByTPM {
 		blob, err := tpmSeal(cfg.TPM, key)
 		k.TPM = &blob
 		return k, err
@@ -133,7 +133,7 @@ func sealKey(cfg SealConfig, by string, key, passphrase []byte) (sealedKey, erro
 
 // open decrypts the node key.
 func (k sealedKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
-	if k.Protector == fsm.ByTPM {
+	if k.Protector == model.ByTPM {
 		return tpmOpen(cfg.TPM, *k.TPM)
 	}
 

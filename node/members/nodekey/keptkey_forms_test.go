@@ -3,7 +3,7 @@ package nodekey
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Earlier versions derived the key from the bytes that they got.
@@ -16,7 +16,7 @@ func TestStoredFormsOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		k := sealedKey{Protector: fsm.ByPassphrase, Argon2: terms, Sealed: aead.Seal(nil, nil, []byte("key"), []byte(sealedFormat))}
+		k := sealedKey{Protector: model.ByPassphrase, Argon2: terms, Sealed: aead.Seal(nil, nil, []byte("key"), []byte(sealedFormat))}
 		for _, typed := range []string{composed, decomposed} {
 			if key, err := k.open(SealConfig{}, []byte(typed)); string(key) != "key" {
 				t.Errorf("%+q does not open %+q: %v", typed, stored, err)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -44,7 +44,7 @@ func TestPassphraseFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := k.Protect(fsm.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
+	if err := k.Protect(model.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -62,7 +62,7 @@ func TestPassphraseFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := k.Open("name", sealed)
-		if s := k.Where(); (c.says == "" && (err != nil || string(got) != "value" || s.Protector != fsm.ByCredential)) ||
+		if s := k.Where(); (c.says == "" && (err != nil || string(got) != "value" || s.Protector != model.ByCredential)) ||
 			(c.says != "" && (!errors.Is(err, ErrSealed) || !strings.Contains(s.Sealed, c.says))) {
 			t.Errorf("%.40q: %q, %v, %+v", c.content, got, err, s)
 		}
@@ -83,8 +83,8 @@ func TestPassphraseFile(t *testing.T) {
 // TestProtectCutOff ends a switch at each of its steps. Whatever counts then opens, to the same key.
 func TestProtectCutOff(t *testing.T) {
 	cheapTerms(t)
-	for _, from := range []string{fsm.ByFile, fsm.ByPassphrase} {
-		to := map[string]string{fsm.ByFile: fsm.ByPassphrase, fsm.ByPassphrase: fsm.ByFile}[from]
+	for _, from := range []string{model.ByFile, model.ByPassphrase} {
+		to := map[string]string{model.ByFile: model.ByPassphrase, model.ByPassphrase: model.ByFile}[from]
 		for _, step := range []string{"written", "proved", "renamed", "switched", ""} {
 			t.Run(fmt.Sprintf("%s to %s, %s", from, to, step), func(t *testing.T) {
 				dir := t.TempDir()
@@ -94,7 +94,7 @@ func TestProtectCutOff(t *testing.T) {
 				}
 
 				key := bytes.Clone(k.key)
-				if from == fsm.ByPassphrase {
+				if from == model.ByPassphrase {
 					if err := k.Protect(from, []byte(passphrase0), func(string) {}); err != nil {
 						t.Fatal(err)
 					}
@@ -133,7 +133,7 @@ func TestProtectCutOff(t *testing.T) {
 				if !bytes.Equal(again.key, key) {
 					t.Error("it is another key")
 				}
-				if err := again.Protect(fsm.ByFile, nil, func(string) {}); err != nil {
+				if err := again.Protect(model.ByFile, nil, func(string) {}); err != nil {
 					t.Fatal(err)
 				}
 				if left, _ := filepath.Glob(filepath.Join(dir, "*.old")); left != nil {
@@ -152,7 +152,7 @@ func TestDamagedKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := k.Protect(fsm.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
+	if err := k.Protect(model.ByPassphrase, []byte(passphrase0), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 

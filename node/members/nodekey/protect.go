@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/secrets"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -42,7 +42,7 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 		return acts.Refusing(ErrSealed)
 	}
 
-	if by == fsm.ByFile {
+	if by == model.ByFile {
 		if err := store.WriteFile(k.path(keyFile), k.key); err != nil { // in effect from here on
 			return err
 		}
@@ -90,7 +90,7 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	}
 
 	k.by = by
-	k.interactive = by == fsm.ByPassphrase && k.cfg.PassphraseFile == ""
+	k.interactive = by == model.ByPassphrase && k.cfg.PassphraseFile == ""
 	fault("protect: switched")
 	return store.WipeFile(k.path(wipedFile))
 }
@@ -133,6 +133,6 @@ func (k *Key) Unseal(passphrase []byte) error {
 	if err := k.openSealed(kept, passphrase); err != nil {
 		return err
 	}
-	k.interactive = kept.Protector == fsm.ByPassphrase
+	k.interactive = kept.Protector == model.ByPassphrase
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/secrets"
 	"github.com/keyferry/keyferry/node/base/store"
 )
@@ -25,7 +25,7 @@ type SealConfig struct {
 
 // Sealing says what protects the codes that a node keeps.
 type Sealing struct {
-	Protector string `json:"protector"`        // fsm.ByFile, fsm.ByPassphrase, fsm.ByCredential or fsm.ByTPM
+	Protector string `json:"protector"`        // model.ByFile, model.ByPassphrase, model.ByCredential or model.ByTPM
 	Where     string `json:"where"`            // the same as text
 	Risk      string `json:"risk"`             // what that means when the machine is stolen, or restarts
 	Sealed    string `json:"sealed,omitempty"` // why the node is sealed; empty if it is not
@@ -67,7 +67,7 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 	key, err := os.ReadFile(k.path(keyFile))
 	switch {
 	case err == nil:
-		return k, k.use(key, fsm.ByFile)
+		return k, k.use(key, model.ByFile)
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("node key: %w", err)
 	}
@@ -79,7 +79,7 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 		if err := store.WriteFile(k.path(keyFile), key); err != nil {
 			return nil, fmt.Errorf("node key: %w", err)
 		}
-		return k, k.use(key, fsm.ByFile)
+		return k, k.use(key, model.ByFile)
 	}
 
 	if err != nil {
@@ -128,7 +128,7 @@ func (k *Key) sweep() error {
 
 // openUnattended opens the node key with what the machine has: its TPM, or a file with the passphrase.
 func (k *Key) openUnattended(kept sealedKey) error {
-	if kept.Protector == fsm.ByTPM {
+	if kept.Protector == model.ByTPM {
 		return k.openSealed(kept, nil)
 	}
 	if k.cfg.PassphraseFile == "" {
@@ -228,14 +228,14 @@ func (k *Key) Where() Sealing {
 	defer k.mu.Unlock()
 	s := Sealing{Protector: k.by}
 	switch {
-	case k.by == fsm.ByTPM:
+	case k.by == model.ByTPM:
 		s.Where = "a node key that the TPM of this machine protects"
 		s.Risk = "Anyone who has only the disk or a copy of it cannot activate the slots. Anyone who has the whole machine, or is root on it, may be able to."
-	case k.by == fsm.ByPassphrase && !k.interactive:
-		s.Protector = fsm.ByCredential
+	case k.by == model.ByPassphrase && !k.interactive:
+		s.Protector = model.ByCredential
 		s.Where = "a node key that is protected by the passphrase in the file " + k.cfg.PassphraseFile
 		s.Risk = "It is as safe as that file: anyone who has both, or is root on the machine, may be able to activate the slots."
-	case k.by == fsm.ByPassphrase:
+	case k.by == model.ByPassphrase:
 		s.Where = "a node key that is protected by a passphrase, which somebody enters after each start"
 		s.Risk = "Anyone who steals the machine while it is off cannot activate the slots. " +
 			"But after each start all slots of the node stay closed until somebody enters the passphrase."

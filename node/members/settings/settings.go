@@ -12,7 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -56,20 +59,20 @@ func (s *Settings) Notice() string { return s.h.State().Settings.Notice }
 type setting struct {
 	key   string
 	unit  time.Duration                 // of the number; 0: a text, or yes or no
-	field func(*fsm.Settings) *int      // of a number
+	field func(*model.Settings) *int    // of a number
 	now   func(*Settings) time.Duration // the effective value
-	flag  func(*fsm.Settings) *bool     // of a setting that is yes or no
+	flag  func(*model.Settings) *bool   // of a setting that is yes or no
 	where string                        // the source of the default
 }
 
 // settings lists all settings in display order. Those of one node, such as its addresses, are in its configuration.
 var settings = []setting{
-	{key: "clock_limit", unit: time.Second, field: func(s *fsm.Settings) *int { return &s.ClockLimit }, now: (*Settings).ClockLimit, where: "configuration"},
-	{key: "session_idle", unit: time.Minute, field: func(s *fsm.Settings) *int { return &s.SessionIdle }, now: (*Settings).SessionIdle, where: "default"},
-	{key: "package_life", unit: time.Hour, field: func(s *fsm.Settings) *int { return &s.PackageLife }, now: (*Settings).PackageLife, where: "default"},
+	{key: "clock_limit", unit: time.Second, field: func(s *model.Settings) *int { return &s.ClockLimit }, now: (*Settings).ClockLimit, where: "configuration"},
+	{key: "session_idle", unit: time.Minute, field: func(s *model.Settings) *int { return &s.SessionIdle }, now: (*Settings).SessionIdle, where: "default"},
+	{key: "package_life", unit: time.Hour, field: func(s *model.Settings) *int { return &s.PackageLife }, now: (*Settings).PackageLife, where: "default"},
 	{key: keyNotice},
-	{key: "require_passkey", flag: func(s *fsm.Settings) *bool { return &s.RequirePasskey }},
-	{key: keyOffline, flag: func(s *fsm.Settings) *bool { return &s.Offline }},
+	{key: "require_passkey", flag: func(s *model.Settings) *bool { return &s.RequirePasskey }},
+	{key: keyOffline, flag: func(s *model.Settings) *bool { return &s.Offline }},
 }
 
 const (
@@ -89,7 +92,7 @@ func Keys() []string {
 }
 
 // Put parses one setting into s: a number in its unit, or a duration such as 30s or 2h. An empty text unsets it. The error is for users.
-func Put(s *fsm.Settings, key, text string) error {
+func Put(s *model.Settings, key, text string) error {
 	i := slices.IndexFunc(settings, func(d setting) bool { return d.key == key })
 	if i < 0 {
 		return acts.Refuse("there is no setting %q; use one of %s", acts.Clipped(key), strings.Join(Keys(), ", "))
@@ -112,7 +115,7 @@ func Put(s *fsm.Settings, key, text string) error {
 		}
 		*d.field(&next) = n
 	}
-	if err := fsm.CheckSettings(next); err != nil {
+	if err := model.CheckSettings(next); err != nil {
 		return acts.Refuse("%w", err)
 	}
 	*s = next
@@ -168,17 +171,17 @@ type View struct {
 
 // Lease is the exclusive right to change the settings.
 type Lease struct {
-	ID        string    `json:"id"`
-	Holder    fsm.Actor `json:"holder"`
-	Node      string    `json:"node"`
-	Since     time.Time `json:"since"`
-	Until     time.Time `json:"until"`
-	Yours     bool      `json:"yours"`
-	TakenFrom string    `json:"taken_from,omitempty"` // from whom it was taken over
+	ID        string      `json:"id"`
+	Holder    model.Actor `json:"holder"`
+	Node      string      `json:"node"`
+	Since     time.Time   `json:"since"`
+	Until     time.Time   `json:"until"`
+	Yours     bool        `json:"yours"`
+	TakenFrom string      `json:"taken_from,omitempty"` // from whom it was taken over
 }
 
 // View returns the settings as actor sees them.
-func (s *Settings) View(actor fsm.Actor) View {
+func (s *Settings) View(actor model.Actor) View {
 	st := s.h.State()
 	v := View{Version: st.Settings.Version, Changed: st.Settings.Set, By: st.Settings.By}
 	for _, d := range settings {
@@ -211,39 +214,39 @@ func (s *Settings) View(actor fsm.Actor) View {
 }
 
 // Take acquires the lease. It fails while another user holds it.
-func (s *Settings) Take(ctx context.Context, caller fsm.Caller) error {
-	return s.h.Apply(ctx, &fsm.TakeLease{ID: fsm.NewID()}, caller)
+func (s *Settings) Take(ctx context.Context, caller callers.Caller) error {
+	return s.h.Apply(ctx, &commands.TakeLease{ID: model.NewID()}, caller)
 }
 
 // TakeOver ends the lease from, which the actor has seen, and begins the actor's own.
-func (s *Settings) TakeOver(ctx context.Context, caller fsm.Caller, from string) error {
+func (s *Settings) TakeOver(ctx context.Context, caller callers.Caller, from string) error {
 	l := s.h.State().Lease
 	if l.ID == "" || l.ID != from {
 		return acts.Refuse("the person from whom you wanted to take over is no longer changing settings: reload the page")
 	}
-	return s.h.Apply(ctx, &fsm.TakeOverLease{ID: fsm.NewID(), From: l.ID, Holder: l.Holder}, caller)
+	return s.h.Apply(ctx, &commands.TakeOverLease{ID: model.NewID(), From: l.ID, Holder: l.Holder}, caller)
 }
 
 // Extend renews the lease for its full duration.
-func (s *Settings) Extend(ctx context.Context, caller fsm.Caller, lease string) error {
+func (s *Settings) Extend(ctx context.Context, caller callers.Caller, lease string) error {
 	if lease == "" {
 		return errNoLease
 	}
-	return s.h.Apply(ctx, &fsm.ExtendLease{ID: lease}, caller)
+	return s.h.Apply(ctx, &commands.ExtendLease{ID: lease}, caller)
 }
 
 // Release ends the lease without a change.
-func (s *Settings) Release(ctx context.Context, caller fsm.Caller, lease string) error {
+func (s *Settings) Release(ctx context.Context, caller callers.Caller, lease string) error {
 	if lease == "" {
 		return errNoLease
 	}
-	return s.h.Apply(ctx, &fsm.ReleaseLease{ID: lease}, caller)
+	return s.h.Apply(ctx, &commands.ReleaseLease{ID: lease}, caller)
 }
 
 var errNoLease = acts.Refuse("the lease is missing: create one first, and send its id")
 
 // Save sets all settings, under a lease, in place of the version that the actor saw, and ends the lease.
-func (s *Settings) Save(ctx context.Context, caller fsm.Caller, lease string, version uint64, to fsm.Settings) error {
+func (s *Settings) Save(ctx context.Context, caller callers.Caller, lease string, version uint64, to model.Settings) error {
 	if lease == "" {
 		return errNoLease
 	}
@@ -251,24 +254,24 @@ func (s *Settings) Save(ctx context.Context, caller fsm.Caller, lease string, ve
 	return err
 }
 
-func setCommand(lease string, version uint64, to fsm.Settings) *fsm.SetSettings {
-	return &fsm.SetSettings{Lease: lease, Replaces: version, ClockLimit: to.ClockLimit, SessionIdle: to.SessionIdle, PackageLife: to.PackageLife,
+func setCommand(lease string, version uint64, to model.Settings) *commands.SetSettings {
+	return &commands.SetSettings{Lease: lease, Replaces: version, ClockLimit: to.ClockLimit, SessionIdle: to.SessionIdle, PackageLife: to.PackageLife,
 		Notice: to.Notice, RequirePasskey: to.RequirePasskey, Offline: to.Offline}
 }
 
 // review shows a change to the reviewer of ctx before the lease is taken, on a state in which the actor has it.
-func (s *Settings) review(ctx context.Context, caller fsm.Caller, to fsm.Settings) error {
+func (s *Settings) review(ctx context.Context, caller callers.Caller, to model.Settings) error {
 	leased := *s.h.State().Whole()
-	if err := fsm.CheckOffline(&leased); to.Offline && err != nil {
-		return fsm.AsError(err)
+	if err := state.CheckOffline(&leased); to.Offline && err != nil {
+		return model.AsError(err)
 	}
 
-	leased.Lease = fsm.Lease{ID: fsm.NewID(), Holder: caller.Actor, Node: s.h.Name(), Until: time.Now().Add(fsm.LeaseTime)}
-	return leased.Review(ctx, setCommand(leased.Lease.ID, leased.Settings.Version, to), caller)
+	leased.Lease = model.Lease{ID: model.NewID(), Holder: caller.Actor, Node: s.h.Name(), Until: time.Now().Add(model.LeaseTime)}
+	return caller.Review(ctx, &leased, setCommand(leased.Lease.ID, leased.Settings.Version, to))
 }
 
 // DeclareOffline declares a cluster that was just created an offline machine.
-func (s *Settings) DeclareOffline(ctx context.Context, caller fsm.Caller) error {
+func (s *Settings) DeclareOffline(ctx context.Context, caller callers.Caller) error {
 	if err := s.Change(ctx, caller, map[string]string{keyOffline: "yes"}, false); err != nil {
 		return fmt.Errorf(`the cluster was created, but not declared an offline machine (%w): run "keyferry cluster settings --offline"`, err)
 	}
@@ -276,7 +279,7 @@ func (s *Settings) DeclareOffline(ctx context.Context, caller fsm.Caller) error 
 }
 
 // With returns the current settings with values applied.
-func (s *Settings) With(values map[string]string) (fsm.Settings, error) {
+func (s *Settings) With(values map[string]string) (model.Settings, error) {
 	to := s.h.State().Settings
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if err := Put(&to, key, values[key]); err != nil {
@@ -287,7 +290,7 @@ func (s *Settings) With(values map[string]string) (fsm.Settings, error) {
 }
 
 // Change acquires the lease, changes the named settings, and releases it. With takeOver, it takes the lease from its holder.
-func (s *Settings) Change(ctx context.Context, caller fsm.Caller, values map[string]string, takeOver bool) error {
+func (s *Settings) Change(ctx context.Context, caller callers.Caller, values map[string]string, takeOver bool) error {
 	if len(values) == 0 {
 		return acts.Refuse("name a setting to change: %s", strings.Join(Keys(), ", "))
 	}
@@ -299,7 +302,7 @@ func (s *Settings) Change(ctx context.Context, caller fsm.Caller, values map[str
 		return err
 	}
 	err = s.Take(ctx, caller)
-	if l := s.h.State().Lease; takeOver && errors.Is(err, fsm.Conflict) {
+	if l := s.h.State().Lease; takeOver && errors.Is(err, model.Conflict) {
 		err = s.TakeOver(ctx, caller, l.ID)
 	}
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 const (
@@ -34,7 +35,7 @@ type Twin struct {
 type Probe func(ctx context.Context, address string) (node string, identity *x509.Certificate, found bool)
 
 // Addresses returns the sorted addresses of the members.
-func Addresses(s *fsm.State) (list []string) {
+func Addresses(s *state.State) (list []string) {
 	for _, n := range s.Nodes {
 		list = append(list, n.PeerAddress)
 	}
@@ -44,7 +45,7 @@ func Addresses(s *fsm.State) (list []string) {
 
 // Find asks at the addresses of the members in apart, whose health checks have met another generation, and at the addresses in lost
 // that no member has. A rehearsal asks nobody: the real cluster is expected to run.
-func Find(ctx context.Context, s *fsm.State, apart, lost []string, probe Probe) []Twin {
+func Find(ctx context.Context, s *state.State, apart, lost []string, probe Probe) []Twin {
 	if s.IsRehearsal() {
 		return nil
 	}
@@ -66,7 +67,7 @@ func Find(ctx context.Context, s *fsm.State, apart, lost []string, probe Probe) 
 		asked.Go(func() {
 			node, identity, found := probe(ctx, place.Address)
 			// A member with its own key was forced to continue or was left behind, and can say so itself.
-			if found && !wasMemberSinceRestore(s, place.Member, fsm.KeyHash(identity)) {
+			if found && !wasMemberSinceRestore(s, place.Member, model.KeyHash(identity)) {
 				places[i].Node = node
 			}
 		})
@@ -80,14 +81,14 @@ func Find(ctx context.Context, s *fsm.State, apart, lost []string, probe Probe) 
 
 // wasMemberSinceRestore reports whether an identity key is that of a member, or of a node that a forced recovery has left behind since
 // the last restore.
-func wasMemberSinceRestore(s *fsm.State, member, key string) bool {
+func wasMemberSinceRestore(s *state.State, member, key string) bool {
 	f, left := s.LeftBehind(key)
 	return s.Nodes[member].Had(key) || (left && s.Backup.After != nil && f.Time.After(s.Backup.After.Time))
 }
 
 // Pause returns how long to wait until the lost nodes are sought again. Their addresses may belong to other machines one day, which
 // should not get a connection every few seconds.
-func Pause(s *fsm.State, found []Twin, now time.Time) time.Duration {
+func Pause(s *state.State, found []Twin, now time.Time) time.Duration {
 	if after := s.Backup.After; len(found) > 0 || after == nil || s.Unfinished() || now.Sub(after.Time) < aftermath {
 		return often
 	}

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestFind(t *testing.T) {
@@ -18,9 +19,9 @@ func TestFind(t *testing.T) {
 		return "at-" + address, running[address], running[address] != nil
 	}
 
-	s := &fsm.State{Nodes: map[string]fsm.Node{
+	s := &state.State{Nodes: map[string]model.Node{
 		"replaced": {PeerAddress: "a"},
-		"forced":   {PeerAddress: "b", Key: fsm.KeyHash(own)},
+		"forced":   {PeerAddress: "b", Key: model.KeyHash(own)},
 		"healthy":  {PeerAddress: "c"},
 	}}
 	apart := []string{"replaced", "forced"}
@@ -30,13 +31,13 @@ func TestFind(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 
-	s.Backup.After = &fsm.Restored{}
-	s.Forced = []fsm.Forced{{Time: time.Now(), Left: []fsm.Left{{Keys: []string{fsm.KeyHash(other)}}}}}
+	s.Backup.After = &model.Restored{}
+	s.Forced = []model.Forced{{Time: time.Now(), Left: []model.Left{{Keys: []string{model.KeyHash(other)}}}}}
 	if got := Find(t.Context(), s, nil, lost, probe); len(got) > 0 {
 		t.Errorf("a node that was left behind after the restore counts as an old one: %v", got)
 	}
 
-	s.Backup.After = &fsm.Restored{Rehearsal: true}
+	s.Backup.After = &model.Restored{Rehearsal: true}
 	if got := Find(t.Context(), s, apart, lost, probe); len(got) > 0 {
 		t.Errorf("a rehearsal has found %v", got)
 	}
@@ -45,8 +46,8 @@ func TestFind(t *testing.T) {
 func TestPause(t *testing.T) {
 	restored := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	late := restored.Add(2 * aftermath)
-	s := new(fsm.State)
-	s.Backup.After = &fsm.Restored{Time: restored, Nodes: []string{"node1"}}
+	s := new(state.State)
+	s.Backup.After = &model.Restored{Time: restored, Nodes: []string{"node1"}}
 	if Pause(s, nil, late) != often {
 		t.Error("the search slows down while the checklist is open")
 	}

@@ -10,7 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/domains"
@@ -35,7 +36,7 @@ func (c Codes) Clear() {
 
 // Continue relocks each domain in s, and then creates a backup; the other nodes follow automatically. A domain that fails or waits for
 // approval does not stop the others. If one needs smart cards, it returns their request, and must be called again after the last answer.
-func Continue(ctx context.Context, s *fsm.State, d *domains.Domains, b *backups.Backups, caller fsm.Caller, codes Codes) (*restore.Opened, error) {
+func Continue(ctx context.Context, s *state.State, d *domains.Domains, b *backups.Backups, caller callers.Caller, codes Codes) (*restore.Opened, error) {
 	var first error
 	labels := locked(s)
 

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -29,7 +30,7 @@ type Plan struct {
 }
 
 // Of returns the plan for a state, which may be a view. offline names the nodes that do not answer.
-func Of(s *fsm.State, offline []string) Plan {
+func Of(s *state.State, offline []string) Plan {
 	p := Plan{Retired: retired(s.Backup), Another: survey{s, offline, true}.tasks()}
 	for _, label := range locked(s) {
 		p.Code = true
@@ -77,18 +78,18 @@ func (p Plan) Open() bool {
 }
 
 // locked returns the slots whose domains must be relocked, including removed ones.
-func locked(s *fsm.State) []string {
+func locked(s *state.State) []string {
 	return slices.DeleteFunc(s.Labels(), func(label string) bool {
 		d := s.Labeled(label).Domain
 		return d.ID == "" || d.Opens(s.Backup)
 	})
 }
 
-func needsPrevious(s *fsm.State, label string) bool {
+func needsPrevious(s *state.State, label string) bool {
 	return s.Labeled(label).Domain.Sealed.Code != s.Backup.Code.Digest()
 }
 
-func retired(b fsm.Backup) (list []string) {
+func retired(b model.Backup) (list []string) {
 	seen := map[string]bool{b.Code.Digest(): true}
 	for _, e := range b.Earlier {
 		if !seen[e.Code] {
@@ -107,7 +108,7 @@ func retired(b fsm.Backup) (list []string) {
 }
 
 func codeWords(digest string) string {
-	return "the recovery code with the check value " + fsm.CheckValue(digest)
+	return "the recovery code with the check value " + model.CheckValue(digest)
 }
 
 // OneLoss says what the loss of one card costs if all holders are needed, or returns "".

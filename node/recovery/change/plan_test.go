@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
@@ -15,36 +16,36 @@ func TestWhenToDestroy(t *testing.T) {
 	slot := statetest.Slot(0)
 	node := statetest.Node(0)
 	now := time.Now()
-	unsaved := func(s *fsm.State, obstacle string) {
-		s.Keys[slot][node] = s.Keys[slot][node].WithKey("root", fsm.Held{Fingerprint: "root", Obstacle: obstacle})
+	unsaved := func(s *state.State, obstacle string) {
+		s.Keys[slot][node] = s.Keys[slot][node].WithKey("root", model.Held{Fingerprint: "root", Obstacle: obstacle})
 	}
 
-	for want, change := range map[string]func(*fsm.State){
-		"":     func(*fsm.State) {},
-		Drill:  func(s *fsm.State) { s.Backup.Drills[0].Opens = "old" },
-		BackUp: func(s *fsm.State) { s.Backup.Keys[node+" "+slot].Files[0].Local = true },
-		Download: func(s *fsm.State) {
+	for want, change := range map[string]func(*state.State){
+		"":     func(*state.State) {},
+		Drill:  func(s *state.State) { s.Backup.Drills[0].Opens = "old" },
+		BackUp: func(s *state.State) { s.Backup.Keys[node+" "+slot].Files[0].Local = true },
+		Download: func(s *state.State) {
 			s.Backup.Keys[node+" "+slot].Files[0].Local = true
 			s.Backup.Runs[node][0].Local = true
 		},
-		Keep:      func(s *fsm.State) { unsaved(s, "not-extractable") },
-		Checklist: func(s *fsm.State) { s.Backup.After = &fsm.Restored{Nodes: []string{"node9"}} },
-		Activate: func(s *fsm.State) {
+		Keep:      func(s *state.State) { unsaved(s, "not-extractable") },
+		Checklist: func(s *state.State) { s.Backup.After = &model.Restored{Nodes: []string{"node9"}} },
+		Activate: func(s *state.State) {
 			unsaved(s, "")
 			seat := s.Slots[slot].Seats[node]
-			seat.State = fsm.Down
+			seat.State = model.Down
 			s.Slots[slot].Seats[node] = seat
 		},
-		"relock keep back-up": func(s *fsm.State) {
-			removed := fsm.Slot{Label: "safe", Domain: fsm.Domain{ID: "d"}, Former: fsm.Former{Keys: map[string]fsm.FormerKey{"root": {}}}}
-			s.Removed = map[string]fsm.Slot{removed.ID(): removed}
+		"relock keep back-up": func(s *state.State) {
+			removed := model.Slot{Label: "safe", Domain: model.Domain{ID: "d"}, Former: model.Former{Keys: map[string]model.FormerKey{"root": {}}}}
+			s.Removed = map[string]model.Slot{removed.ID(): removed}
 		},
 	} {
 		s := statetest.New(1, 1, 1, now)
-		s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
+		s.Accounts = map[string]model.Account{"anna": {Name: "anna", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}}}
 		s.Backup.Runs[node][0].Guards = catalog.Guards(s)
-		s.Backup.Drills = []fsm.Drill{{Opens: catalog.Opens(s), Proved: 1}}
-		s.Backup.Earlier = []fsm.EarlierKey{{Opens: "old", Code: "old"}}
+		s.Backup.Drills = []model.Drill{{Opens: catalog.Opens(s), Proved: 1}}
+		s.Backup.Earlier = []model.EarlierKey{{Opens: "old", Code: "old"}}
 		change(s)
 		p := Of(s, nil)
 		kinds := []string{}
@@ -73,7 +74,7 @@ func TestNamesTheOlderBackupOfASealedKey(t *testing.T) {
 		t.Errorf("before the change: %+v", before)
 	}
 
-	s.Backup.Earlier = []fsm.EarlierKey{{Opens: catalog.Opens(s), Code: old}}
+	s.Backup.Earlier = []model.EarlierKey{{Opens: catalog.Opens(s), Code: old}}
 	s.Backup.Code.Public = []byte{2}
 	if left := Of(s, nil).Left; left[0].Kind != Keep || !strings.Contains(left[0].Text, want) {
 		t.Errorf("after the change: %+v", left)
@@ -85,7 +86,7 @@ func TestCarriedBackupFreesNoOldPaper(t *testing.T) {
 	slot := statetest.Slot(0)
 	s := statetest.WithCarried(statetest.New(1, 1, 1, time.Time{}), "safe")
 	gone := statetest.Key(slot, 0, time.Time{})
-	s.Slots[slot] = fsm.Slot{Label: slot, Former: fsm.Former{Keys: map[string]fsm.FormerKey{gone.Fingerprint: {Label: gone.Label}}}}
+	s.Slots[slot] = model.Slot{Label: slot, Former: model.Former{Keys: map[string]model.FormerKey{gone.Fingerprint: {Label: gone.Label}}}}
 	s.Keys = nil
 	s.Backup.Keys = nil
 

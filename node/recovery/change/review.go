@@ -3,20 +3,21 @@ package change
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/local"
 )
 
 // ShowSteps adds to the review of a new recovery code or of other cards the steps that will finish that change.
-func ShowSteps(caller fsm.Caller, p Plan) {
+func ShowSteps(caller callers.Caller, p Plan) {
 	for _, t := range p.Another {
 		local.Show(caller, local.Consequence{Kind: local.Next, Subject: "After this change", Text: t.Text})
 	}
 }
 
 // ShowChoice adds to the review of a choice of cards what the loss of one would cost. v has the registered cards, and names the chosen ones.
-func ShowChoice(caller fsm.Caller, s *fsm.State, v backups.CardsView, need int, names []string) {
+func ShowChoice(caller callers.Caller, s *state.State, v backups.CardsView, need int, names []string) {
 	v.Need = need
 	v.Cards = slices.Clone(v.Cards)
 	for i, k := range v.Cards {

@@ -6,7 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -36,7 +37,7 @@ const (
 
 // A survey finds the tasks of the last change, or with ahead those of one that has not happened yet.
 type survey struct {
-	*fsm.State
+	*state.State
 	offline []string // the nodes that do not answer
 	ahead   bool
 }
@@ -99,12 +100,12 @@ func (s survey) downloadTask() Task {
 }
 
 // opens names what opens a domain.
-func (s survey) opens(d fsm.Domain) string {
+func (s survey) opens(d model.Domain) string {
 	what := codeWords(d.Sealed.Code)
 	if lock, err := backups.ReadLock(d.Sealed.Lock); err == nil && d.Sealed.Cards {
 		names := backups.HolderNames(lock, s.Backup.Cards.Known)
 		for i, share := range lock.Shares {
-			names[i] = fsm.CardCheck(share.Holders[0].Point) + " (" + cmp.Or(names[i], "removed") + ")"
+			names[i] = model.CardCheck(share.Holders[0].Point) + " (" + cmp.Or(names[i], "removed") + ")"
 		}
 		what += fmt.Sprintf(" and %d of the cards %s", lock.Need, text.And(names))
 	}
@@ -120,7 +121,7 @@ func suffices(status catalog.Status, c catalog.Coverage) bool {
 // least one.
 func (s survey) drilled(c catalog.Coverage) bool {
 	hasKeys := slices.ContainsFunc(c.Keys, func(k catalog.Key) bool { return k.Restorable() && !k.Earlier })
-	return slices.ContainsFunc(s.Backup.Drills, func(d fsm.Drill) bool {
+	return slices.ContainsFunc(s.Backup.Drills, func(d model.Drill) bool {
 		return d.Opens == catalog.Opens(s.State) && d.Good() && (d.Proved > 0 || !hasKeys)
 	})
 }
@@ -204,7 +205,7 @@ func (s survey) absent(label string) (keys []catalog.Key) {
 	for _, fp := range slices.Sorted(maps.Keys(names)) {
 		d, destroyed := s.Destruction(label, fp)
 		_, vanished := s.VanishedKey(label, fp)
-		if !vanished && !(destroyed && (d.Ender().Confirmed() || d.Ender() == fsm.EndedByFailure)) {
+		if !vanished && !(destroyed && (d.Ender().Confirmed() || d.Ender() == model.EndedByFailure)) {
 			k := catalog.OfKey(stored, label, fp)
 			k.Label = cmp.Or(names[fp], fmt.Sprintf("%.16s", fp))
 			keys = append(keys, k)
@@ -220,7 +221,7 @@ func (s survey) wayOf(k catalog.Key) string {
 	for node, seat := range s.Slots[k.Slot].Seats {
 		switch h, has := s.Keys[k.Slot][node].List().Lookup(k.Fingerprint); {
 		case !has || h.Obstacle != "" || !coverage.BacksUp(s.State, k.Slot, node):
-		case seat.State == fsm.Active && !slices.Contains(s.offline, node):
+		case seat.State == model.Active && !slices.Contains(s.offline, node):
 			return BackUp
 		default:
 			kind = Activate

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestFailedStepIsRepeatedOnlyForAPerson(t *testing.T) {
@@ -38,7 +38,7 @@ func TestStepAfterAnAttempt(t *testing.T) {
 		{"none", attempt{}, Pending, "", ""},
 		{"it has just succeeded", attemptOf(nil), Working, "", ""},
 		{"its result does not show", attempt{ended: time.Now().Add(-settleTime)}, Waiting, Person, "takes longer than usual"},
-		{"its request for approval is gone", attemptOf(&fsm.Error{Code: fsm.NeedsApproval, Approval: "gone"}), Failed, "", "continue to ask again"},
+		{"its request for approval is gone", attemptOf(&model.Error{Code: model.NeedsApproval, Approval: "gone"}), Failed, "", "continue to ask again"},
 	} {
 		t.Run(c.name, func(t *testing.T) { checkStep(t, r.after(Step{State: Pending}, c.last), c.want, c.need, c.says) })
 	}

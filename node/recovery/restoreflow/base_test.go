@@ -3,7 +3,8 @@ package restoreflow
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestAuditChainDecidesWhichBackupIsTheLatest(t *testing.T) {
@@ -49,7 +50,7 @@ func TestPlanWarnsOfFilesThatItCannotUse(t *testing.T) {
 		want  string
 	}{
 		{"a later one with another code", archive{state: later(lost), day: 2, code: otherCode},
-			"needs the recovery code with the check value " + fsm.CheckValue(digestOf(otherCode))},
+			"needs the recovery code with the check value " + model.CheckValue(digestOf(otherCode))},
 		{"a later one whose parts do not fit", archive{state: later(lost), day: 2, node: "node9", signer: newSigner("node9")}, "cannot be used"},
 		{"one of another cluster", archive{state: &stranger, node: "node2", code: otherCode}, "Not used: 1 file of another cluster."},
 	} {
@@ -73,12 +74,12 @@ func TestSurvivingHSMNeedsAStateThatFitsItsBackup(t *testing.T) {
 	own := lostCluster(rootKey)
 	for _, c := range []struct {
 		name     string
-		latest   *fsm.State
+		latest   *state.State
 		restores string
 		warning  string
 	}{
 		{"its tokens are unchanged", later(own), "node2", ""},
-		{"a code was changed", withSeats(later(own), func(s *fsm.Seat) { s.CodeSince = longAgo }), "node1", "does not fit the last backup of node1"},
+		{"a code was changed", withSeats(later(own), func(s *model.Seat) { s.CodeSince = longAgo }), "node1", "does not fit the last backup of node1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMachine(t)

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/spares"
@@ -24,7 +25,7 @@ func spareFile(from io.ReaderAt, size int64) ([]byte, bool) {
 }
 
 // addSpare keeps the shares in the file of a spare card. known is zero before the cluster is restored.
-func (f *Flow) addSpare(content []byte, known fsm.Backup) (File, error) {
+func (f *Flow) addSpare(content []byte, known model.Backup) (File, error) {
 	spare, err := spares.Parse(content)
 	if err == nil {
 		err = spare.Check(known)
@@ -41,7 +42,7 @@ func (f *Flow) addSpare(content []byte, known fsm.Backup) (File, error) {
 }
 
 // needCards adds the holders of a backup key to a plan, with the spares that can stand in for them.
-func (f *Flow) needCards(p *Plan, lost *fsm.State, encoded []byte) {
+func (f *Flow) needCards(p *Plan, lost *state.State, encoded []byte) {
 	lock, err := backups.ReadLock(encoded)
 	if err != nil { // the step that uses it reports this
 		return
@@ -54,7 +55,7 @@ func (f *Flow) needCards(p *Plan, lost *fsm.State, encoded []byte) {
 
 	names := backups.HolderNames(spares.Extend(lock, spares.Usable(lost.Backup)), lost.Backup.Cards.Known)
 	for i, share := range spares.Extend(lock, spares.Usable(lost.Backup, kept)).Shares {
-		names[i] = cmp.Or(names[i], "card "+fsm.CardCheck(share.Holders[0].Point))
+		names[i] = cmp.Or(names[i], "card "+model.CardCheck(share.Holders[0].Point))
 		if checks := spares.Checks(share); len(checks) > 0 {
 			names[i] += " (or the spare card " + strings.Join(checks, " or ") + ")"
 		}

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // This file finds the entries of an audit log that would be missed if its history were left out. An act that the lists here do not name
@@ -15,7 +16,7 @@ var routineActs = []string{
 	"session.", "lease.", "approval.", "invite.", "share.", "package.",
 	"audit.export", "backup.create", "backup.test", "backup.drill", "backup.drilled", "backup.open", "backup.ask-cards",
 	"backup.read-card", "card.answer", "custody.ask-card", "module.reload", "node.configure", "node.unseal", "notification.test",
-	"factor.used", "slot.activate", "slot.test", fsm.NoteRestoreFile, fsm.NoteRestoreCode, fsm.NoteRestoreStop,
+	"factor.used", "slot.activate", "slot.test", model.NoteRestoreFile, model.NoteRestoreCode, model.NoteRestoreStop,
 }
 
 // restoringActs are the steps of a restore. A second restore takes them again.
@@ -28,12 +29,12 @@ var restoringActs = []string{
 var nodeChanges = []string{"backup.rollback", "key.deleted", "restore.finish"}
 
 // changesAfter returns the changes in the audit log of s after the entry with the number seq. restoring leaves out the steps of a restore.
-func changesAfter(s *fsm.State, seq uint64, restoring bool) (changes []fsm.Entry) {
+func changesAfter(s *state.State, seq uint64, restoring bool) (changes []model.Entry) {
 	for _, e := range s.Audit {
 		switch {
-		case e.Seq <= seq || e.Result != fsm.Done || listed(routineActs, e.Act):
+		case e.Seq <= seq || e.Result != model.Done || listed(routineActs, e.Act):
 		case restoring && listed(restoringActs, e.Act):
-		case e.Actor.Kind != fsm.ByNode || listed(nodeChanges, e.Act):
+		case e.Actor.Kind != model.ByNode || listed(nodeChanges, e.Act):
 			changes = append(changes, e)
 		}
 	}

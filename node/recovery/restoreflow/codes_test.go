@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/backups/restore"
 )
@@ -18,11 +19,11 @@ func codeForSlot(code []byte) Answers { return Answers{Codes: []SlotCode{{Slot: 
 func TestRecoveryCodeIsKeptOnlyIfSomethingNeedsIt(t *testing.T) {
 	t.Parallel()
 	lost := lostCluster(rootKey)
-	withDomain := withSlot(lost, func(slot *fsm.Slot) { slot.Domain.Sealed.Code = digestOf(otherCode) })
+	withDomain := withSlot(lost, func(slot *model.Slot) { slot.Domain.Sealed.Code = digestOf(otherCode) })
 
 	for _, c := range []struct {
 		name     string
-		lost     *fsm.State
+		lost     *state.State
 		fileCode string
 		typed    string
 		kept     bool
@@ -66,7 +67,7 @@ func TestCodesAreForgottenAfterTwoHours(t *testing.T) {
 		}
 
 		<-time.After(2 * time.Second)
-		if v := m.view(cleo); v.Unlocked || v.By != (fsm.Actor{}) || !isCleared(slotCode) {
+		if v := m.view(cleo); v.Unlocked || v.By != (model.Actor{}) || !isCleared(slotCode) {
 			t.Errorf("after the end: %+v, and the code of the slot is %q", v, slotCode)
 		}
 	})
@@ -75,7 +76,7 @@ func TestCodesAreForgottenAfterTwoHours(t *testing.T) {
 func TestCodesAreForgottenOnceTheNodeHasAllKeys(t *testing.T) {
 	t.Parallel()
 	s := restored(lostCluster(rootKey))
-	s.Backup.After.Dismissed = []fsm.Dismissal{{Item: fsm.ItemSlots}} // so no step is left
+	s.Backup.After.Dismissed = []model.Dismissal{{Item: model.ItemSlots}} // so no step is left
 	m := newMember(t, s)
 	m.unlock(recoveryCode)
 	m.answer(cleo, Answers{})
@@ -95,7 +96,7 @@ func TestAuthenticationCodeReachesATokenOnce(t *testing.T) {
 	}{
 		{"it is accepted", nil, 1},
 		{"it is refused", errors.New("wrong code"), 1},
-		{"the action only asks for approval", &fsm.Error{Code: fsm.NeedsApproval}, 2},
+		{"the action only asks for approval", &model.Error{Code: model.NeedsApproval}, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMember(t, restored(lostCluster(rootKey)))
@@ -143,7 +144,7 @@ func TestWhoCanContinue(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		machine *machine
-		actor   fsm.Actor
+		actor   model.Actor
 		answers Answers
 	}{
 		{"without the role", newMember(t, s), sam, Answers{}},
@@ -151,7 +152,7 @@ func TestWhoCanContinue(t *testing.T) {
 		{"before the cluster is restored", newMachine(t), console, Answers{}},
 	} {
 		err := c.machine.Continue(c.actor, c.answers)
-		if by := c.machine.view(console).By; err == nil || by != (fsm.Actor{}) {
+		if by := c.machine.view(console).By; err == nil || by != (model.Actor{}) {
 			t.Errorf("%s: got %v, and the flow acts for %v", c.name, err, by)
 		}
 	}

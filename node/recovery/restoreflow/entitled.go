@@ -3,29 +3,30 @@ package restoreflow
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // This file decides which code another node gets. Its steps are only its claim, so each is checked against this node's state.
 
 // isEntitled reports whether the state confirms that a node needs the code that its step waits for. No state shows that a node has a file
 // to open, so the recovery code for that is entered there, together with the file.
-func isEntitled(s *fsm.State, node string, step Step) bool {
+func isEntitled(s *state.State, node string, step Step) bool {
 	slot := s.Slots[step.Slot]
 	seat, seated := slot.Seats[node]
 	switch step.Need {
 	case RecoveryCode:
 		return (step.Action == Join || step.Action == Relock) && slot.OutsideDomain(node)
 	case NewCode:
-		return !seated && slices.ContainsFunc(slot.Vacant, func(v fsm.Vacancy) bool { return v.Mode != fsm.Generated })
+		return !seated && slices.ContainsFunc(slot.Vacant, func(v model.Vacancy) bool { return v.Mode != model.Generated })
 	case Code:
-		return (seated && seat.Mode == fsm.Manual) || (!seated && len(slot.Vacant) > 0)
+		return (seated && seat.Mode == model.Manual) || (!seated && len(slot.Vacant) > 0)
 	}
 	return false
 }
 
 // domainCodes returns the digests of the recovery codes with which a step joins or relocks a key domain.
-func domainCodes(s *fsm.State, step Step) []string {
+func domainCodes(s *state.State, step Step) []string {
 	if step.Action == Relock {
 		return []string{s.Backup.Code.Digest(), s.Slots[step.Slot].Domain.Sealed.Code}
 	}

@@ -16,7 +16,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -45,10 +46,10 @@ type file struct {
 	compared atomic.Pointer[comparison] // nil until compareSteps is done with it
 
 	mu     sync.Mutex
-	keys   map[slotKey]fsm.FoundKey // nil until it was opened
-	then   *fsm.State               // only its inventories; nil until they are needed
-	tokens []slots.Secret           // likewise
-	err    error                    // why it cannot be opened
+	keys   map[slotKey]model.FoundKey // nil until it was opened
+	then   *state.State               // only its inventories; nil until they are needed
+	tokens []slots.Secret             // likewise
+	err    error                      // why it cannot be opened
 }
 
 // A File describes a backup that the node has for the restore.
@@ -70,7 +71,7 @@ func (f File) Title() string {
 }
 
 func (f *file) view() File {
-	return File{Name: f.FileName(), Node: f.Node, Created: f.Created, Check: fsm.CheckValue(f.Domain), Given: f.given}
+	return File{Name: f.FileName(), Node: f.Node, Created: f.Created, Check: model.CheckValue(f.Domain), Given: f.given}
 }
 
 func (s *fileSet) dir() string { return filepath.Join(s.dataDir, "restore-files") }
@@ -154,7 +155,7 @@ func (s *fileSet) removeAll() error {
 
 // Add verifies a backup as far as possible without the recovery code, and keeps it until the restore is finished. It also takes the
 // file of a spare card. name is what the person calls the file, and may be empty.
-func (f *Flow) Add(actor fsm.Actor, name string, from io.Reader) (File, error) {
+func (f *Flow) Add(actor model.Actor, name string, from io.Reader) (File, error) {
 	m, err := f.current()
 	if err != nil {
 		return File{}, err
@@ -171,11 +172,11 @@ func (f *Flow) Add(actor fsm.Actor, name string, from io.Reader) (File, error) {
 	defer held.Close()
 
 	if content, is := spareFile(held, size); is {
-		var known fsm.Backup
+		var known model.Backup
 		if m != nil {
 			known = m.State().Backup
 		}
-		if err := m.note(actor, fsm.NoteRestoreFile, "the file of a spare card"); err != nil {
+		if err := m.note(actor, model.NoteRestoreFile, "the file of a spare card"); err != nil {
 			return File{}, err
 		}
 		return f.addSpare(content, known)
@@ -188,7 +189,7 @@ func (f *Flow) Add(actor fsm.Actor, name string, from io.Reader) (File, error) {
 	if m != nil && b.Manifest.Cluster.ID != m.State().Cluster.ID {
 		return File{}, acts.Refuse("this backup is of another cluster (%s)", acts.Clipped(b.Manifest.Cluster.Name))
 	}
-	if err := m.note(actor, fsm.NoteRestoreFile, b.Manifest.FileName()); err != nil {
+	if err := m.note(actor, model.NoteRestoreFile, b.Manifest.FileName()); err != nil {
 		return File{}, err
 	}
 	defer f.changed()

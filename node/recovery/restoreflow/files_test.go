@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -126,7 +126,7 @@ func TestFinishedRestoreDeletesTheFiles(t *testing.T) {
 	if m.hasCode(digestOf(recoveryCode)) {
 		t.Error("the recovery code is still in memory")
 	}
-	if _, err := m.View(t.Context(), console); !errors.Is(err, fsm.NotFound) {
+	if _, err := m.View(t.Context(), console); !errors.Is(err, model.NotFound) {
 		t.Errorf("got %v, want that no restore is open", err)
 	}
 }

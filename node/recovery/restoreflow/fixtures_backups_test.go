@@ -22,7 +22,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/backups"
@@ -49,22 +50,22 @@ func publicOf(code string) []byte { return must(must(backup.ParseCode([]byte(cod
 func digestOf(code string) string { return backup.Digest(publicOf(code)) }
 
 // key returns a key pair. The same label gives the same key.
-func key(label string) fsm.Held {
-	h := fsm.Held{Class: fsm.PrivateKey, Type: "EC P-256", ID: hex.EncodeToString([]byte(label)), Label: label,
+func key(label string) model.Held {
+	h := model.Held{Class: model.PrivateKey, Type: "EC P-256", ID: hex.EncodeToString([]byte(label)), Label: label,
 		Extractable: true, Sensitive: true, Stored: label, Since: longAgo}
 	h.Fingerprint = packaged(h).Fingerprint()
 	return h
 }
 
 // renamed returns a key with a later label.
-func renamed(h fsm.Held, label string) fsm.Held {
+func renamed(h model.Held, label string) model.Held {
 	h.Label = label
 	h.Stored = label
 	h.StoredSince = longAgo.Add(time.Minute)
 	return h
 }
 
-func packaged(h fsm.Held) syncpkg.Key {
+func packaged(h model.Held) syncpkg.Key {
 	scalar := sha256.Sum256([]byte(h.ID))
 	public := must(x509.MarshalPKIXPublicKey(must(ecdh.P256().NewPrivateKey(scalar[:])).PublicKey()))
 	return syncpkg.Key{Class: syncpkg.ClassPrivate, Type: syncpkg.TypeEC, Curve: syncpkg.CurveP256, ID: h.ID, Label: h.Label, Public: public,
@@ -81,7 +82,7 @@ var wellFormedLock = must(json.Marshal(hsm.Lock{Public: point, Need: 1,
 
 // An archive describes a backup. It has the extractable keys that the state lists for its node.
 type archive struct {
-	state  *fsm.State
+	state  *state.State
 	node   string  // node1 by default
 	day    int     // when it was created, by the clock of that node
 	code   string  // recoveryCode by default
@@ -163,7 +164,7 @@ var signers = sync.OnceValue(func() map[string]*signer {
 	return map[string]*signer{"node1": newSigner("node1"), "node2": newSigner("node2")}
 })
 
-func compressed(t *testing.T, s *fsm.State) []byte {
+func compressed(t *testing.T, s *state.State) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)

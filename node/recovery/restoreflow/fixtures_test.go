@@ -16,7 +16,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/access/approvals"
@@ -37,34 +40,34 @@ const slot = "Slot01"
 var (
 	longAgo = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 
-	console = fsm.Actor{Kind: fsm.ByConsole, Name: "root"}
-	sam     = fsm.Actor{Kind: fsm.ByAccount, Name: "sam"}  // a security officer
-	cleo    = fsm.Actor{Kind: fsm.ByAccount, Name: "cleo"} // a crypto officer
+	console = model.Actor{Kind: model.ByConsole, Name: "root"}
+	sam     = model.Actor{Kind: model.ByAccount, Name: "sam"}  // a security officer
+	cleo    = model.Actor{Kind: model.ByAccount, Name: "cleo"} // a crypto officer
 
 	rootKey = key("root")
 	webKey  = key("web")
 )
 
 // lostCluster returns a cluster in which node1 and node2 have some keys in one slot. The nodes have no addresses, so none is probed.
-func lostCluster(keys ...fsm.Held) *fsm.State {
+func lostCluster(keys ...model.Held) *state.State {
 	s := statetest.New(2, 1, 0, longAgo)
-	s.Backup = fsm.Backup{Code: fsm.RecoveryCode{Public: publicOf(recoveryCode), Lock: wellFormedLock}}
-	s.Accounts = map[string]fsm.Account{
-		"sam":  {Name: "sam", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}},
-		"cleo": {Name: "cleo", Roles: []fsm.RoleGrant{{Role: fsm.CryptoOfficer}}},
+	s.Backup = model.Backup{Code: model.RecoveryCode{Public: publicOf(recoveryCode), Lock: wellFormedLock}}
+	s.Accounts = map[string]model.Account{
+		"sam":  {Name: "sam", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}},
+		"cleo": {Name: "cleo", Roles: []model.RoleGrant{{Role: model.CryptoOfficer}}},
 	}
 	return later(withKeys(s, keys...))
 }
 
 // later returns a state with one more command and audit entry.
-func later(s *fsm.State) *fsm.State {
-	return recorded(s, fsm.Entry{Act: "backup.create", Actor: console})
+func later(s *state.State) *state.State {
+	return recorded(s, model.Entry{Act: "backup.create", Actor: console})
 }
 
 // recorded returns a state with one more command, which has an audit entry.
-func recorded(s *fsm.State, e fsm.Entry) *fsm.State {
-	e.Seq = fsm.LastAuditSeq(s) + 1
-	e.Result = fsm.Done
+func recorded(s *state.State, e model.Entry) *state.State {
+	e.Seq = state.LastAuditSeq(s) + 1
+	e.Result = model.Done
 	e.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, s.Audit, e)))
 
 	next := *s
@@ -74,7 +77,7 @@ func recorded(s *fsm.State, e fsm.Entry) *fsm.State {
 }
 
 // withKeys adds or replaces keys on all tokens of the slot.
-func withKeys(s *fsm.State, keys ...fsm.Held) *fsm.State {
+func withKeys(s *state.State, keys ...model.Held) *state.State {
 	for node := range s.Slots[slot].Seats {
 		for _, h := range keys {
 			s = statetest.WithKey(s, slot, node, h)
@@ -83,7 +86,7 @@ func withKeys(s *fsm.State, keys ...fsm.Held) *fsm.State {
 	return s
 }
 
-func withSlot(s *fsm.State, change func(*fsm.Slot)) *fsm.State {
+func withSlot(s *state.State, change func(*model.Slot)) *state.State {
 	next := *s
 	changed := s.Slots[slot]
 	change(&changed)
@@ -92,8 +95,8 @@ func withSlot(s *fsm.State, change func(*fsm.Slot)) *fsm.State {
 }
 
 // withSeats changes all tokens of the slot.
-func withSeats(s *fsm.State, change func(*fsm.Seat)) *fsm.State {
-	return withSlot(s, func(slot *fsm.Slot) {
+func withSeats(s *state.State, change func(*model.Seat)) *state.State {
+	return withSlot(s, func(slot *model.Slot) {
 		for node, seat := range slot.Seats {
 			change(&seat)
 			slot.Seats = statetest.Set(slot.Seats, node, seat)
@@ -101,40 +104,40 @@ func withSeats(s *fsm.State, change func(*fsm.Seat)) *fsm.State {
 	})
 }
 
-func withDestroyed(s *fsm.State, h fsm.Held) *fsm.State {
+func withDestroyed(s *state.State, h model.Held) *state.State {
 	next := *s
-	order := fsm.Destruction{Slot: slot, Key: h}
+	order := model.Destruction{Slot: slot, Key: h}
 	next.Destroyed = statetest.Set(s.Destroyed, order.Name(), order)
 	return &next
 }
 
 // restored returns the state after node1 has restored a cluster. The slot has no token yet.
-func restored(lost *fsm.State) *fsm.State {
-	s := withSlot(lost, func(slot *fsm.Slot) {
+func restored(lost *state.State) *state.State {
+	s := withSlot(lost, func(slot *model.Slot) {
 		for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 			slot.Vacant = append(slot.Vacant, slot.VacancyAfterLoss(node))
 		}
 		slot.Seats = nil
 	})
 	s.Cluster.Generation = "restored"
-	s.Nodes = map[string]fsm.Node{"node1": lost.Nodes["node1"]}
+	s.Nodes = map[string]model.Node{"node1": lost.Nodes["node1"]}
 	s.Keys = nil
 
-	awaited := fsm.LostSlot{Label: slot, Module: "softhsm", Keys: map[string]fsm.LostKey{}}
+	awaited := model.LostSlot{Label: slot, Module: "softhsm", Keys: map[string]model.LostKey{}}
 	for _, k := range checklist.Locate(lost, "node1", nil) {
-		awaited.Keys[k.Fingerprint] = fsm.LostKey{Label: k.Label, Latest: k.Latest}
+		awaited.Keys[k.Fingerprint] = model.LostKey{Label: k.Label, Latest: k.Latest}
 	}
-	s.Backup.After = &fsm.Restored{Nodes: slices.Sorted(maps.Keys(lost.Nodes)), Slots: map[string]fsm.LostSlot{slot: awaited}}
-	s.Backup.After.Seq = fsm.LastAuditSeq(lost)
-	return recorded(s, fsm.Entry{Act: "cluster.restore", Actor: console})
+	s.Backup.After = &model.Restored{Nodes: slices.Sorted(maps.Keys(lost.Nodes)), Slots: map[string]model.LostSlot{slot: awaited}}
+	s.Backup.After.Seq = state.LastAuditSeq(lost)
+	return recorded(s, model.Entry{Act: "cluster.restore", Actor: console})
 }
 
 // withToken returns the state after a node has created its token in the slot, and has listed some keys on it.
-func withToken(s *fsm.State, node string, keys ...fsm.Held) *fsm.State {
-	s = withSlot(s, func(slot *fsm.Slot) {
-		slot.Seats = statetest.Set(slot.Seats, node, fsm.Seat{Node: node, Serial: "new-" + node, Mode: fsm.Generated, State: fsm.Active})
+func withToken(s *state.State, node string, keys ...model.Held) *state.State {
+	s = withSlot(s, func(slot *model.Slot) {
+		slot.Seats = statetest.Set(slot.Seats, node, model.Seat{Node: node, Serial: "new-" + node, Mode: model.Generated, State: model.Active})
 	})
-	s = statetest.WithInventory(s, slot, node, func(inv *fsm.Inventory) { inv.Reported = longAgo })
+	s = statetest.WithInventory(s, slot, node, func(inv *model.Inventory) { inv.Reported = longAgo })
 	for _, h := range keys {
 		s = statetest.WithKey(s, slot, node, h)
 	}
@@ -184,7 +187,7 @@ func (m *machine) module(name string) (*hsm.Module, error) {
 }
 
 // newMember returns a machine that belongs to a cluster with a state.
-func newMember(t *testing.T, s *fsm.State) *machine {
+func newMember(t *testing.T, s *state.State) *machine {
 	m := newMachine(t)
 	m.replica = &replica{state: s}
 	db := must(store.Open(t.TempDir(), nil))
@@ -200,16 +203,16 @@ func newMember(t *testing.T, s *fsm.State) *machine {
 // A replica has a fixed state, and only collects commands.
 type replica struct {
 	acts.Replica
-	state    *fsm.State
-	commands []fsm.Command
+	state    *state.State
+	commands []commands.Command
 	notes    []string // who has given what to the flow; these are not among the commands
 }
 
-func (r *replica) State() *fsm.State      { return r.state }
+func (r *replica) State() *state.State    { return r.state }
 func (r *replica) Status() cluster.Status { return cluster.Status{Quorum: true} }
 
-func (r *replica) Apply(_ context.Context, cmd fsm.Command, _ fsm.Caller) (uint64, error) {
-	if note, is := cmd.(*fsm.RecordNote); is && strings.HasPrefix(note.Act, "restore.") {
+func (r *replica) Apply(_ context.Context, cmd commands.Command, _ callers.Caller) (uint64, error) {
+	if note, is := cmd.(*commands.RecordNote); is && strings.HasPrefix(note.Act, "restore.") {
 		r.notes = append(r.notes, note.Actor.Name+" "+note.Act)
 	} else {
 		r.commands = append(r.commands, cmd)
@@ -239,14 +242,14 @@ func (m *machine) unlock(code string) {
 	}
 }
 
-func (m *machine) answer(actor fsm.Actor, a Answers) {
+func (m *machine) answer(actor model.Actor, a Answers) {
 	m.t.Helper()
 	if err := m.Continue(actor, a); err != nil {
 		m.t.Fatal(err)
 	}
 }
 
-func (m *machine) view(actor fsm.Actor) View {
+func (m *machine) view(actor model.Actor) View {
 	m.t.Helper()
 	v, err := m.View(m.t.Context(), actor)
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/access/approvals"
@@ -79,7 +80,7 @@ type session struct {
 
 	history *file // the base that a person has chosen, or nil
 
-	actor     fsm.Actor         // for whom the flow acts; zero until somebody continues it
+	actor     model.Actor       // for whom the flow acts; zero until somebody continues it
 	slotCodes map[string][]byte // authentication codes, by slot
 	module    string            // see Answers.Module
 	outdated  bool              // see Answers.Outdated
@@ -113,7 +114,7 @@ func (f *Flow) current() (*Member, error) {
 	case m == nil:
 		return nil, f.node.MayEnter()
 	case !m.State().Unfinished():
-		return nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: "node " + f.node.Name +
+		return nil, acts.Refusing(&model.Error{Code: model.NotFound, Message: "node " + f.node.Name +
 			` belongs to a cluster in which no restore is open. To restore keys, use "keyferry backup restore"` + keyless.WayBack(m.State())})
 	}
 	return m, nil
@@ -177,7 +178,7 @@ func (s *session) clearSlotCodes() {
 }
 
 // Unlock keeps a recovery code if a file or a key domain needs it. It clears typed.
-func (f *Flow) Unlock(actor fsm.Actor, typed []byte) error {
+func (f *Flow) Unlock(actor model.Actor, typed []byte) error {
 	defer clear(typed)
 	m, err := f.current()
 	if err != nil {
@@ -203,12 +204,12 @@ func (f *Flow) Unlock(actor fsm.Actor, typed []byte) error {
 	digest, code, err := parseCode(typed, needed)
 	if err != nil {
 		if m != nil {
-			m.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: fsm.NoteWrongToOpen, Object: "node/" + m.Name(), Detail: "wrong recovery code"})
+			m.Acts.RecordWrongSecret(acts.WrongSecret{Actor: actor, Act: model.NoteWrongToOpen, Object: "node/" + m.Name(), Detail: "wrong recovery code"})
 		}
 		return restore.RefuseCode(err.Error())
 	}
 
-	if err := m.note(actor, fsm.NoteRestoreCode, "check value "+fsm.CheckValue(digest)); err != nil {
+	if err := m.note(actor, model.NoteRestoreCode, "check value "+model.CheckValue(digest)); err != nil {
 		code.Clear()
 		return err
 	}
@@ -217,7 +218,7 @@ func (f *Flow) Unlock(actor fsm.Actor, typed []byte) error {
 }
 
 // neededCodes returns the digests of the recovery codes of a cluster and its key domains.
-func neededCodes(s *fsm.State) []string {
+func neededCodes(s *state.State) []string {
 	needed := []string{s.Backup.Code.Digest()}
 	for _, slot := range s.Slots {
 		needed = append(needed, slot.Domain.Sealed.Code)
@@ -283,7 +284,7 @@ type SlotCode struct {
 }
 
 // Continue lets the flow take every possible step in the name of actor, also those that have failed or become possible later.
-func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
+func (f *Flow) Continue(actor model.Actor, a Answers) error {
 	m, err := f.current()
 	switch {
 	case err != nil:
@@ -294,7 +295,7 @@ func (f *Flow) Continue(actor fsm.Actor, a Answers) error {
 		return acts.Refuse("no module %q runs on this node: choose from %s", acts.Clipped(a.Module), text.And(slices.Sorted(slices.Values(f.node.Modules()))))
 	}
 
-	if err := fsm.Authorize(m.State(), actor, m.Name(), fsm.MayManageSlots, fsm.AnySlot); err != nil {
+	if err := state.Authorize(m.State(), actor, m.Name(), model.MayManageSlots, model.AnySlot); err != nil {
 		return err
 	}
 	if err := a.Others.check(m.State(), f.newRound(m).lead); err != nil {
@@ -324,7 +325,7 @@ func (f *Flow) dropEndedOpening(m *Member) {
 }
 
 // proceed makes the session act for a person, and repeat what has failed.
-func (s *session) proceed(actor fsm.Actor, a Answers) {
+func (s *session) proceed(actor model.Actor, a Answers) {
 	if s.actor != actor { // nobody acts on the answers of another
 		s.clearSlotCodes()
 		s.dropLead()

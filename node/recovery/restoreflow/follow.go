@@ -8,7 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/members/forward"
 )
@@ -50,11 +51,11 @@ func (d delivery) clear() {
 
 // A report is the answer to a question.
 type report struct {
-	Steps    []Step    `json:"steps"`             // those that the person sees
-	Complete bool      `json:"complete"`          // of all steps
-	By       fsm.Actor `json:"by,omitzero"`       // see View.By
-	Follows  bool      `json:"follows,omitempty"` // the flow of the question
-	Stopped  bool      `json:"stopped,omitempty"` // a person has stopped that flow here
+	Steps    []Step      `json:"steps"`             // those that the person sees
+	Complete bool        `json:"complete"`          // of all steps
+	By       model.Actor `json:"by,omitzero"`       // see View.By
+	Follows  bool        `json:"follows,omitempty"` // the flow of the question
+	Stopped  bool        `json:"stopped,omitempty"` // a person has stopped that flow here
 
 	err error // why the node has not answered
 }
@@ -82,7 +83,7 @@ func (f *Flow) Serve(ctx context.Context, from string, message forward.RestoreMe
 		return nil, f.receive(ctx, m, sender, message)
 	}
 
-	if err := fsm.Authorize(m.State(), message.Actor, m.Name(), fsm.MayView, fsm.AnySlot); err != nil {
+	if err := state.Authorize(m.State(), message.Actor, m.Name(), model.MayView, model.AnySlot); err != nil {
 		return nil, err
 	}
 
@@ -119,13 +120,13 @@ func (f *Flow) receive(ctx context.Context, m *Member, sender leader, message fo
 	if json.Unmarshal(message.Sealed, &d) != nil || sender.id == "" { // the error of the decoder could quote a code
 		return errors.New("the codes for the restore cannot be read")
 	}
-	if err := fsm.Authorize(m.State(), message.Actor, m.Name(), fsm.MayManageSlots, fsm.AnySlot); err != nil {
+	if err := state.Authorize(m.State(), message.Actor, m.Name(), model.MayManageSlots, model.AnySlot); err != nil {
 		return err
 	}
 
 	detail := fmt.Sprintf("through %s: restore of slots and keys, with %s and %s", sender.node,
 		text.Plural(len(d.RecoveryCodes), "recovery code"), text.Plural(len(d.Answers.Codes), "authentication code"))
-	if err := m.Acts.Note(ctx, message.Actor, fsm.NoteForwarded, "node/"+sender.node, fsm.Done, detail); err != nil {
+	if err := m.Acts.Note(ctx, message.Actor, model.NoteForwarded, "node/"+sender.node, model.Done, detail); err != nil {
 		return err
 	}
 

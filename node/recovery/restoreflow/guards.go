@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -12,18 +12,18 @@ import (
 // the sentences about that, for the plan and the steps.
 
 // guardedPlace describes the tokens that are guarded well enough for a key.
-func guardedPlace(slot fsm.Slot, tokens []fsm.LostToken, k fsm.LostKey) string {
+func guardedPlace(slot model.Slot, tokens []model.LostToken, k model.LostKey) string {
 	var nodes []string
 	for _, t := range tokens {
-		if !k.NeedsMoreThan(fsm.Vacancy{Mode: t.Mode, Kept: t.Kept}) {
+		if !k.NeedsMoreThan(model.Vacancy{Mode: t.Mode, Kept: t.Kept}) {
 			nodes = append(nodes, t.Node)
 		}
 	}
 
 	place := "a token in manual mode"
-	if split, known := slot.Newest(); k.Guard == fsm.Shared && known {
+	if split, known := slot.Newest(); k.Guard == model.Shared && known {
 		place = fmt.Sprintf("a token that needs %d of the custodians %s", split.Threshold, text.And(split.Holders()))
-	} else if k.Guard == fsm.Shared {
+	} else if k.Guard == model.Shared {
 		place = "a token that custodians share"
 	}
 

@@ -3,15 +3,16 @@ package restoreflow
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 func TestKeyWaitsForABetterGuardedToken(t *testing.T) {
 	t.Parallel()
-	lost := withSlot(statetest.WithKey(lostCluster(webKey), slot, "node2", rootKey), func(s *fsm.Slot) {
+	lost := withSlot(statetest.WithKey(lostCluster(webKey), slot, "node2", rootKey), func(s *model.Slot) {
 		seat := s.Seats["node2"]
-		seat.Mode = fsm.Manual
+		seat.Mode = model.Manual
 		s.Seats = statetest.Set(s.Seats, "node2", seat)
 	})
 	const place = "a token in manual mode, as on node2"
@@ -21,7 +22,7 @@ func TestKeyWaitsForABetterGuardedToken(t *testing.T) {
 	checkText(t, "warnings", m.unlockedPlan().Warnings, "root: not restored on this node, but only to "+place)
 
 	s := withToken(restored(lost), "node1", webKey)
-	s.Backup.After.Slots[slot] = fsm.LostSlot{Label: slot, Keys: fsm.LostKeysOf(lost, slot, nil), Access: fsm.LostAccessOf(lost, slot)}
+	s.Backup.After.Slots[slot] = model.LostSlot{Label: slot, Keys: state.LostKeysOf(lost, slot, nil), Access: state.LostAccessOf(lost, slot)}
 	m = newMember(t, s)
 	m.add(archive{state: lost, node: "node2"})
 	m.unlock(recoveryCode)
@@ -36,9 +37,9 @@ func TestOnlyEarlierCertificatesMakeAFileOutdated(t *testing.T) {
 	before := lostCluster(rootKey)
 	certified := renamed(rootKey, "root-2025")
 	certified.Certificates = 1
-	certified.Certs = fsm.NewCerts([]string{rootKey.Fingerprint})
+	certified.Certs = model.NewCerts([]string{rootKey.Fingerprint})
 
-	for want, last := range map[State]fsm.Held{Pending: renamed(rootKey, "root-2025"), Waiting: certified} {
+	for want, last := range map[State]model.Held{Pending: renamed(rootKey, "root-2025"), Waiting: certified} {
 		m := newMember(t, restored(later(withKeys(before, last))))
 		m.add(archive{state: before})
 		m.unlock(recoveryCode)

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
@@ -25,7 +26,7 @@ type inspected struct {
 // An end is the last backup of a history.
 type end struct {
 	inspected
-	keys map[slotKey]fsm.LostKey // those that its cluster had, or still waited for
+	keys map[slotKey]model.LostKey // those that its cluster had, or still waited for
 }
 
 // A survey is the result of ordering some files.
@@ -47,7 +48,7 @@ type unusableFile struct {
 }
 
 // isIn reports whether the history of a state has passed through a file.
-func (f *file) isIn(s *fsm.State) bool {
+func (f *file) isIn(s *state.State) bool {
 	return f.Cluster.ID == s.Cluster.ID && s.Includes(f.Cluster.Generation, f.Audit.Seq, f.Audit.Hash)
 }
 
@@ -85,9 +86,9 @@ func (f *Flow) endOf(last inspected) end {
 	inFile, _ := f.keysIn(last.file) // locate reports the error for each key
 	found := checklist.Locate(last.State, last.Node, slices.Collect(maps.Values(inFile)))
 
-	e := end{inspected: last, keys: map[slotKey]fsm.LostKey{}}
+	e := end{inspected: last, keys: map[slotKey]model.LostKey{}}
 	for label := range last.State.Slots {
-		for fp, k := range fsm.LostKeysOf(last.State, label, found) {
+		for fp, k := range state.LostKeysOf(last.State, label, found) {
 			e.keys[slotKey{label, fp}] = k
 		}
 	}
@@ -122,7 +123,7 @@ func (f *Flow) isAbandoned(ctx context.Context, last inspected, all []*file) boo
 }
 
 // hasOtherKeys reports whether the tokens of a slot have a key that the lost slot lacked.
-func hasOtherKeys(tokens map[string]fsm.Inventory, lost fsm.LostSlot) bool {
+func hasOtherKeys(tokens map[string]model.Inventory, lost model.LostSlot) bool {
 	for _, token := range tokens {
 		for fp := range token.List().Fingerprints() {
 			if _, known := lost.Keys[fp]; !known {
@@ -239,7 +240,7 @@ func keyNames(ends []end, matches func(slotKey) bool) []string {
 }
 
 // lastCommonEntry returns the number of the last audit entry that two states share, or 0.
-func lastCommonEntry(a, b *fsm.State) uint64 {
+func lastCommonEntry(a, b *state.State) uint64 {
 	if a.Cluster.ID != b.Cluster.ID {
 		return 0
 	}
@@ -268,7 +269,7 @@ func (v survey) warnings(base inspected) (list []string) {
 		case !slices.Contains(asked, u.Domain):
 			asked = append(asked, u.Domain)
 			list = append(list, fmt.Sprintf("%s is newer or of another history, and needs the recovery code with the check value %s. "+
-				"Without it, later slots, keys and settings are lost.", u.FileName(), fsm.CheckValue(u.Domain)))
+				"Without it, later slots, keys and settings are lost.", u.FileName(), model.CheckValue(u.Domain)))
 		}
 	}
 

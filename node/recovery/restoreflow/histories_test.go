@@ -4,23 +4,24 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
-func withNewKey(s *fsm.State, h fsm.Held) *fsm.State {
-	return recorded(withKeys(s, h), fsm.Entry{Act: "key.create", Object: "key/" + h.Label, Actor: cleo})
+func withNewKey(s *state.State, h model.Held) *state.State {
+	return recorded(withKeys(s, h), model.Entry{Act: "key.create", Object: "key/" + h.Label, Actor: cleo})
 }
 
-func withNewPolicy(s *fsm.State) *fsm.State {
-	return recorded(s, fsm.Entry{Act: "policy.set", Object: "policy/key.destroy", Actor: sam})
+func withNewPolicy(s *state.State) *state.State {
+	return recorded(s, model.Entry{Act: "policy.set", Object: "policy/key.destroy", Actor: sam})
 }
 
 // trial returns the state of an unfinished restore of the backup with an ID.
-func trial(lost *fsm.State, id string) *fsm.State {
+func trial(lost *state.State, id string) *state.State {
 	s := withToken(restored(lost), "node1", rootKey)
 	s.Cluster.Generation = "trial"
 	s.Backup.After.Backup = id
-	return later(recorded(s, fsm.Entry{Act: "slot.create", Actor: console}))
+	return later(recorded(s, model.Entry{Act: "slot.create", Actor: console}))
 }
 
 const originID = "0123456789abcdef0123456789abcdef"
@@ -76,7 +77,7 @@ func TestWhichHistoryNeedsNoQuestion(t *testing.T) {
 
 	for _, c := range []struct {
 		name    string
-		other   *fsm.State
+		other   *state.State
 		hsmOf   string
 		isUsed  bool
 		warning string

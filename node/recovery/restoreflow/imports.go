@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -146,7 +147,8 @@ func (r *round) importStep(label string, missing []source) Step {
 		return waitingForCode(Import, from.Domain)
 	}
 
-	step := Step{State: Pending, Action: Import, Text: "The node imports and verifies " + text.Plural(len(byFile[from]), "key") + ".", from: from, keys: byFile[from]}
+	step := Step{State: Pending, Action: Import, Text: "The node imports and verifies " + text.Plural(len(byFile[from]), "key") + ".",
+		from: from, keys: byFile[from]}
 	var last attempt
 	for _, fp := range step.keys {
 		if a := r.attempts[task{slotKey{label, fp}, Import}]; a.approval > last.approval || last.ended.IsZero() {
@@ -193,14 +195,14 @@ func (r *round) openFile(ctx context.Context, step Step, slots []string) (restor
 		return restore.Opened{}, err
 	}
 	defer from.Close()
-	return r.m.Restores.Open(ctx, r.actor.Unreviewed(), from, size, r.f.code(step.from.Domain), nil, slots...)
+	return r.m.Restores.Open(ctx, callers.Unreviewed(r.actor), from, size, r.f.code(step.from.Domain), nil, slots...)
 }
 
 // restore imports the keys that results lists, and stores the outcome for each key there. The error applies to the keys that are left without
 // an outcome.
 func (r *round) restore(ctx context.Context, opened restore.Opened, results map[slotKey]attempt) error {
 	wanted := func(slot, fp string) bool { _, is := results[slotKey{slot, fp}]; return is }
-	jobs, err := r.m.Restores.Restore(ctx, r.actor.Unreviewed(), restore.Choice{ID: opened.ID, Outdated: r.outdated, Only: wanted})
+	jobs, err := r.m.Restores.Restore(ctx, callers.Unreviewed(r.actor), restore.Choice{ID: opened.ID, Outdated: r.outdated, Only: wanted})
 	if now, gone := r.m.Restores.Opened(r.actor, opened.ID); gone == nil {
 		opened = now
 	}

@@ -5,7 +5,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
@@ -18,11 +19,11 @@ func TestWhichKeysAreStillMissing(t *testing.T) {
 	t.Parallel()
 	lost := lostCluster(rootKey, webKey)
 	dismissed := restored(lost)
-	dismissed.Backup.After.Slots[slot].Keys[webKey.Fingerprint] = fsm.LostKey{Dismissed: true}
+	dismissed.Backup.After.Slots[slot].Keys[webKey.Fingerprint] = model.LostKey{Dismissed: true}
 
 	for _, c := range []struct {
 		name  string
-		state *fsm.State
+		state *state.State
 		want  []string
 	}{
 		{"none is back", restored(lost), []string{"root", "web"}},
@@ -68,16 +69,16 @@ func TestImportSaysWhatItWaitsFor(t *testing.T) {
 	checkStep(t, m.nextImport(), Waiting, Files, "root: not in these files")
 
 	m.add(archive{state: lost, code: otherCode})
-	checkStep(t, m.nextImport(), Waiting, RecoveryCode, fsm.CheckValue(digestOf(otherCode)))
+	checkStep(t, m.nextImport(), Waiting, RecoveryCode, model.CheckValue(digestOf(otherCode)))
 
 	m.unlock(recoveryCode)
-	checkStep(t, m.nextImport(), Waiting, RecoveryCode, fsm.CheckValue(digestOf(otherCode)))
+	checkStep(t, m.nextImport(), Waiting, RecoveryCode, model.CheckValue(digestOf(otherCode)))
 
 	m.unlock(otherCode)
 	checkStep(t, m.nextImport(), Pending, "", "imports and verifies 1 key")
 
 	m.Stop()
-	checkStep(t, m.nextImport(), Waiting, RecoveryCode, fsm.CheckValue(digestOf(otherCode)))
+	checkStep(t, m.nextImport(), Waiting, RecoveryCode, model.CheckValue(digestOf(otherCode)))
 }
 
 func TestFailedKeyHoldsUpNoOtherKey(t *testing.T) {
@@ -104,7 +105,7 @@ func TestFailedKeyHoldsUpNoOtherKey(t *testing.T) {
 func TestFileThatNeedsReplacedCardsComesLast(t *testing.T) {
 	t.Parallel()
 	s := lostCluster()
-	s.Backup.Cards = fsm.BackupCards{Need: 1, Lock: []byte(`"current"`), Known: []fsm.BackupCard{{Share: 1}}}
+	s.Backup.Cards = model.BackupCards{Need: 1, Lock: []byte(`"current"`), Known: []model.BackupCard{{Share: 1}}}
 	fileOf := func(node, clusterID, level, lock string) *file {
 		return &file{Manifest: backup.Manifest{Node: node, Cluster: backup.Cluster{ID: clusterID}, Level: level, Lock: []byte(lock),
 			Domain: s.Backup.Code.Digest(), Vouch: []byte{1}}}

@@ -6,7 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // After the cluster is restored, a node can have files that its state does not include: later ones, or those of another history. This file
@@ -81,7 +84,7 @@ func (r *round) compare(ctx context.Context, list []*file) bool {
 	return false
 }
 
-func (r *round) send(ctx context.Context, reports []fsm.ExpectKeys) error {
+func (r *round) send(ctx context.Context, reports []commands.ExpectKeys) error {
 	for _, report := range reports {
 		for first := 0; first == 0 || first < len(report.Keys); first += maxReported { // a report without keys is sent too
 			part := report
@@ -96,7 +99,7 @@ func (r *round) send(ctx context.Context, reports []fsm.ExpectKeys) error {
 
 // reportsOn returns what some ends say beyond the checklist of s, by slot. If one of them continues the restored backup, it alone
 // decides which keys are wanted. The keys of all others are offered.
-func reportsOn(s *fsm.State, ends []end) map[string][]fsm.ExpectKeys {
+func reportsOn(s *state.State, ends []end) map[string][]commands.ExpectKeys {
 	after := s.Backup.After
 	origin, known := s.Whole().EntryAt(after.Seq)
 	continues := func(e end) bool {
@@ -109,7 +112,7 @@ func reportsOn(s *fsm.State, ends []end) map[string][]fsm.ExpectKeys {
 		newest = -1
 	}
 
-	reports := map[string][]fsm.ExpectKeys{}
+	reports := map[string][]commands.ExpectKeys{}
 	for i, e := range ends {
 		labels := slices.AppendSeq(slices.Collect(maps.Keys(e.State.Slots)), maps.Keys(after.Slots))
 		for _, label := range slices.Compact(slices.Sorted(slices.Values(labels))) {
@@ -123,17 +126,17 @@ func reportsOn(s *fsm.State, ends []end) map[string][]fsm.ExpectKeys {
 
 // isAttemptAt reports whether an end is from another, unfinished restore that began where this one did, or later. What it has not
 // restored says nothing about the lost cluster.
-func (e end) isAttemptAt(ours *fsm.Restored) bool {
+func (e end) isAttemptAt(ours *model.Restored) bool {
 	theirs := e.State.Backup.After
 	return e.State.Unfinished() && (theirs.Backup == ours.Backup || theirs.Seq >= ours.Seq)
 }
 
 // reportOn compares the keys of one slot, and reports whether the checklist has to learn of the result.
-func (e end) reportOn(s *fsm.State, label string, newest bool) (report fsm.ExpectKeys, due bool) {
+func (e end) reportOn(s *state.State, label string, newest bool) (report commands.ExpectKeys, due bool) {
 	recorded, known := s.Backup.After.Slots[label]
 	was := e.State.Slots[label].VacancyAfterLoss(e.Node)
-	report = fsm.ExpectKeys{Slot: label, Mode: was.Mode, Module: was.Module, File: e.FileName(), Isolated: e.State.Slots[label].Isolated,
-		Access: fsm.LostAccessOf(e.State, label)}
+	report = commands.ExpectKeys{Slot: label, Mode: was.Mode, Module: was.Module, File: e.FileName(), Isolated: e.State.Slots[label].Isolated,
+		Access: state.LostAccessOf(e.State, label)}
 
 	// Another node may have reported a later file, or one of another history. Then this one only offers its keys.
 	newest = newest && (recorded.AsOf == 0 || e.State.Includes("", recorded.AsOf, recorded.AsOfHash))
@@ -150,13 +153,13 @@ func (e end) reportOn(s *fsm.State, label string, newest bool) (report fsm.Expec
 		before, listed := recorded.Keys[id.fingerprint]
 		differs := before.GivenUp || (before.Offered && !k.Offered) || before.Label != k.Label || before.Latest.Editions != k.Latest.Editions
 		if !listed || (newest && (differs || k.Tightens(before))) {
-			report.Keys = append(report.Keys, fsm.ExpectedKey{Fingerprint: id.fingerprint, Key: k})
+			report.Keys = append(report.Keys, model.ExpectedKey{Fingerprint: id.fingerprint, Key: k})
 		}
 	}
 
 	for fp, before := range recorded.Keys {
 		if _, wanted := e.keys[slotKey{label, fp}]; newest && !wanted && !before.GivenUp && !before.Offered {
-			report.Keys = append(report.Keys, fsm.ExpectedKey{Fingerprint: fp, Key: fsm.LostKey{GivenUp: true}})
+			report.Keys = append(report.Keys, model.ExpectedKey{Fingerprint: fp, Key: model.LostKey{GivenUp: true}})
 		}
 	}
 
@@ -166,14 +169,14 @@ func (e end) reportOn(s *fsm.State, label string, newest bool) (report fsm.Expec
 
 // exportsBeyond returns the records of exports that s lacks, for the report on a slot. Those that do not fit follow in the next report.
 // A slot that was removed has no report, so its records go with the others. If it was isolated, only those of their keys do, without its name.
-func (e end) exportsBeyond(s *fsm.State, label string) (list []fsm.Exported) {
+func (e end) exportsBeyond(s *state.State, label string) (list []model.Exported) {
 	recorded, known := s.Backup.After.Slots[label]
 	for _, record := range fsm.ExportedAfterLoss(e.State) {
 		_, current := e.State.Slots[record.Slot]
 		_, awaited := s.Backup.After.Slots[record.Slot]
 		_, listed := recorded.Keys[record.Key]
 		switch {
-		case !record.AddsTo(s.Whole()):
+		case !state.ExportAdds(record, s.Whole()):
 		case record.Slot == label:
 			list = append(list, record)
 		case current || awaited: // the report on that slot has it

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // reported lets the machine compare its files, and describes the keys that it reports.
@@ -12,7 +14,7 @@ func (m *machine) reported() (keys []string) {
 	labels := map[string]string{rootKey.Fingerprint: "root", webKey.Fingerprint: "web", key("leaked").Fingerprint: "leaked"}
 	m.round().compare(m.t.Context(), must(m.files.list()))
 	for _, c := range m.replica.commands {
-		report := c.(*fsm.ExpectKeys)
+		report := c.(*commands.ExpectKeys)
 		for _, e := range report.Keys {
 			label := labels[e.Fingerprint]
 			switch {
@@ -38,20 +40,20 @@ func TestOnlyTheNewestStateSaysWhichKeysAreWanted(t *testing.T) {
 	between := withNewKey(base, leaked)
 	dismissing := restored(base)
 	dismissing.Cluster.Generation = "attempt"
-	dismissing.Backup.After.Slots[slot].Keys[rootKey.Fingerprint] = fsm.LostKey{Dismissed: true}
+	dismissing.Backup.After.Slots[slot].Keys[rootKey.Fingerprint] = model.LostKey{Dismissed: true}
 
 	for _, c := range []struct {
 		name  string
-		files []*fsm.State
+		files []*state.State
 		want  []string
 	}{
-		{"earlier files", []*fsm.State{fork, base}, nil},
-		{"a key was created and destroyed in between", []*fsm.State{between, withNewKey(withDestroyed(between, leaked), webKey)}, []string{"web wanted"}},
-		{"a key of the restored state was destroyed", []*fsm.State{later(withDestroyed(base, rootKey))}, []string{"root given up"}},
-		{"a key was renamed", []*fsm.State{later(withKeys(base, renamed(rootKey, "root-2025")))}, []string{"root wanted"}},
-		{"another history", []*fsm.State{withNewKey(withDestroyed(fork, rootKey), webKey)}, []string{"web offered"}},
-		{"an attempt has dismissed a key", []*fsm.State{withNewPolicy(dismissing)}, nil},
-		{"two later histories", []*fsm.State{between, withNewKey(base, webKey)}, []string{"leaked offered", "web offered"}},
+		{"earlier files", []*state.State{fork, base}, nil},
+		{"a key was created and destroyed in between", []*state.State{between, withNewKey(withDestroyed(between, leaked), webKey)}, []string{"web wanted"}},
+		{"a key of the restored state was destroyed", []*state.State{later(withDestroyed(base, rootKey))}, []string{"root given up"}},
+		{"a key was renamed", []*state.State{later(withKeys(base, renamed(rootKey, "root-2025")))}, []string{"root wanted"}},
+		{"another history", []*state.State{withNewKey(withDestroyed(fork, rootKey), webKey)}, []string{"web offered"}},
+		{"an attempt has dismissed a key", []*state.State{withNewPolicy(dismissing)}, nil},
+		{"two later histories", []*state.State{between, withNewKey(base, webKey)}, []string{"leaked offered", "web offered"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMember(t, restored(base))
@@ -71,27 +73,27 @@ func TestLaterBackupBringsRecordsOfExports(t *testing.T) {
 	t.Parallel()
 	base := lostCluster(rootKey)
 	last := later(base)
-	last.Exports = map[string]fsm.Export{"open " + slot: {Slot: slot, Keys: []string{rootKey.Fingerprint}, Fingerprint: "open"}}
-	last.Removed = map[string]fsm.Slot{}
-	for _, removed := range []fsm.Slot{{Label: "removed", Created: longAgo}, {Label: "isolated", Created: longAgo, Isolated: true}} {
+	last.Exports = map[string]model.Export{"open " + slot: {Slot: slot, Keys: []string{rootKey.Fingerprint}, Fingerprint: "open"}}
+	last.Removed = map[string]model.Slot{}
+	for _, removed := range []model.Slot{{Label: "removed", Created: longAgo}, {Label: "isolated", Created: longAgo, Isolated: true}} {
 		last.Removed[removed.ID()] = removed
 	}
 
-	last.Exported = map[string]fsm.Exported{}
-	for _, e := range []fsm.Exported{
+	last.Exported = map[string]model.Exported{}
+	for _, e := range []model.Exported{
 		{Slot: slot, Key: rootKey.Fingerprint, Fingerprint: "known"},
 		{Slot: slot, Key: rootKey.Fingerprint, Fingerprint: "new"},
 		{Slot: "removed", Key: webKey.Fingerprint, Fingerprint: "of-removed"},
 		{Slot: "isolated", Key: rootKey.Fingerprint, Fingerprint: "same-key"},
 		{Slot: "isolated", Key: webKey.Fingerprint, Fingerprint: "hidden"},
 	} {
-		e.Result = fsm.Done
+		e.Result = model.Done
 		last.Exported[e.Key+" "+e.Fingerprint] = e
 	}
 
 	s := restored(base)
 	known := rootKey.Fingerprint + " known"
-	s.Exported = map[string]fsm.Exported{known: last.Exported[known]}
+	s.Exported = map[string]model.Exported{known: last.Exported[known]}
 	m := newMember(t, s)
 	m.add(archive{state: last})
 	m.unlock(recoveryCode)
@@ -99,7 +101,7 @@ func TestLaterBackupBringsRecordsOfExports(t *testing.T) {
 
 	var got []string
 	for _, c := range m.replica.commands {
-		for _, e := range c.(*fsm.ExpectKeys).Exported {
+		for _, e := range c.(*commands.ExpectKeys).Exported {
 			got = append(got, e.Fingerprint+" "+e.Slot+" "+e.Result)
 		}
 	}
@@ -114,7 +116,7 @@ func TestKeyOfAnotherHistoryWaitsForADecision(t *testing.T) {
 	t.Parallel()
 	fork := lostCluster()
 	s := restored(later(fork))
-	s.Backup.After.Slots[slot].Keys[webKey.Fingerprint] = fsm.LostKey{Label: "web", Offered: true}
+	s.Backup.After.Slots[slot].Keys[webKey.Fingerprint] = model.LostKey{Label: "web", Offered: true}
 	m := newMember(t, s)
 	m.add(archive{state: withNewKey(fork, webKey)})
 	m.unlock(recoveryCode)
@@ -131,10 +133,10 @@ func TestLaterFileIsComparedBeforeASlotIsDone(t *testing.T) {
 	s := withToken(restored(base), "node1", rootKey)
 	m := newMember(t, s)
 	m.add(archive{state: later(base)})
-	checkStep(t, m.round().lastStep(s.Slots[slot]), Waiting, RecoveryCode, fsm.CheckValue(digestOf(recoveryCode)))
+	checkStep(t, m.round().lastStep(s.Slots[slot]), Waiting, RecoveryCode, model.CheckValue(digestOf(recoveryCode)))
 
 	recordedSlot := s.Backup.After.Slots[slot]
-	recordedSlot.AsOf = fsm.LastAuditSeq(base) + 1
+	recordedSlot.AsOf = state.LastAuditSeq(base) + 1
 	recordedSlot.AsOfHash = later(base).Audit[recordedSlot.AsOf-1].Hash
 	s.Backup.After.Slots[slot] = recordedSlot
 	m.unlock(recoveryCode)
@@ -153,7 +155,7 @@ func TestSecondLaterHistoryOnlyOffersItsKeys(t *testing.T) {
 	reported := later(later(withNewPolicy(base)))
 	s := restored(base)
 	recordedSlot := s.Backup.After.Slots[slot]
-	recordedSlot.AsOf = fsm.LastAuditSeq(reported)
+	recordedSlot.AsOf = state.LastAuditSeq(reported)
 	recordedSlot.AsOfHash = reported.Audit[recordedSlot.AsOf-1].Hash
 	s.Backup.After.Slots[slot] = recordedSlot
 

@@ -11,7 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -67,7 +68,7 @@ type contact struct {
 
 // check refuses nodes that the flow would wait for in vain. It also keeps a mistyped name from displacing the nodes of the earlier
 // decision, which may be nil.
-func (o *Others) check(s *fsm.State, earlier *lead) error {
+func (o *Others) check(s *state.State, earlier *lead) error {
 	if o == nil {
 		return nil
 	}
@@ -78,7 +79,7 @@ func (o *Others) check(s *fsm.State, earlier *lead) error {
 	}
 
 	for _, node := range o.Nodes {
-		if err := fsm.CheckNodeName(node); err != nil {
+		if err := model.CheckNodeName(node); err != nil {
 			return acts.Refusing(err)
 		}
 		if _, member := s.Nodes[node]; !member && Awaited(s) == 0 {
@@ -93,13 +94,13 @@ func (o *Others) check(s *fsm.State, earlier *lead) error {
 }
 
 // isKnown reports whether a node is a member, or was one of the lost cluster.
-func isKnown(s *fsm.State, node string) bool {
+func isKnown(s *state.State, node string) bool {
 	_, member := s.Nodes[node]
 	return member || slices.Contains(s.Backup.After.Nodes, node)
 }
 
 // decide takes a person's answers for the other nodes. Without any, an earlier decision of the same person stays.
-func (s *session) decide(state *fsm.State, me string, a Answers) {
+func (s *session) decide(state *state.State, me string, a Answers) {
 	if a.Others == nil && s.lead == nil {
 		return
 	}
@@ -322,7 +323,7 @@ func (c *contact) note(err error, arrived bool) {
 }
 
 // pack adds copies of the codes for some steps to a delivery, and returns the authentication codes among them.
-func (s *session) pack(d *delivery, state *fsm.State, due []Step) (used []*keptCode) {
+func (s *session) pack(d *delivery, state *state.State, due []Step) (used []*keptCode) {
 	var digests []string
 	for _, step := range due {
 		if step.Need == RecoveryCode {
@@ -364,7 +365,7 @@ func (r *round) release(ctx context.Context, nodes []string) (silent []string) {
 
 // StopEverywhere is Stop for a person: it also ends the flow on the other nodes that take part. It returns the nodes that it has not
 // reached. They forget their codes when the lease ends.
-func (f *Flow) StopEverywhere(ctx context.Context, actor fsm.Actor) (silent []string) {
+func (f *Flow) StopEverywhere(ctx context.Context, actor model.Actor) (silent []string) {
 	f.mu.Lock()
 	m := f.member
 	if f.session.leader != nil {
@@ -375,7 +376,7 @@ func (f *Flow) StopEverywhere(ctx context.Context, actor fsm.Actor) (silent []st
 	r := f.newRound(m)
 	f.Stop() // first, so that no failure keeps the codes in memory
 	if r.end != nil {
-		if err := m.note(actor, fsm.NoteRestoreStop, ""); err != nil {
+		if err := m.note(actor, model.NoteRestoreStop, ""); err != nil {
 			m.Log.Error("the stop of the restore was not recorded", "error", err)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/members/forward"
 )
 
@@ -23,26 +24,26 @@ type Peers interface {
 
 // A NodeView says how far the restore has come on another node.
 type NodeView struct {
-	Node     string    `json:"node"`
-	State    State     `json:"state"`             // of the node as a whole: "working", "waiting" or "done"
-	Joined   bool      `json:"joined"`            // false for a node that is still expected
-	Unknown  bool      `json:"unknown,omitempty"` // it has not joined, and the lost cluster had no node with this name
-	Included bool      `json:"included"`          // this node's flow does its part, and gives it the codes that it needs
-	By       fsm.Actor `json:"by,omitzero"`       // in whose name it continues automatically
-	Problem  string    `json:"problem,omitempty"` // why its steps are not known, or why it does not take them
-	Steps    []Step    `json:"steps"`
+	Node     string      `json:"node"`
+	State    State       `json:"state"`             // of the node as a whole: "working", "waiting" or "done"
+	Joined   bool        `json:"joined"`            // false for a node that is still expected
+	Unknown  bool        `json:"unknown,omitempty"` // it has not joined, and the lost cluster had no node with this name
+	Included bool        `json:"included"`          // this node's flow does its part, and gives it the codes that it needs
+	By       model.Actor `json:"by,omitzero"`       // in whose name it continues automatically
+	Problem  string      `json:"problem,omitempty"` // why its steps are not known, or why it does not take them
+	Steps    []Step      `json:"steps"`
 }
 
 // Awaited returns how many nodes of the lost cluster have not been replaced yet.
-func Awaited(s *fsm.State) int {
-	if !s.Unfinished() || s.Backup.After.ItemDismissed(fsm.ItemNodes) {
+func Awaited(s *state.State) int {
+	if !s.Unfinished() || s.Backup.After.ItemDismissed(model.ItemNodes) {
 		return 0
 	}
 	return max(0, len(s.Backup.After.Nodes)-len(s.Nodes))
 }
 
 // Overview is View with the other nodes.
-func (f *Flow) Overview(ctx context.Context, actor fsm.Actor) (View, error) {
+func (f *Flow) Overview(ctx context.Context, actor model.Actor) (View, error) {
 	m, err := f.current()
 	if m == nil || err != nil {
 		return f.View(ctx, actor)
@@ -78,7 +79,7 @@ func (r *round) otherMembers() []string {
 }
 
 // askOthers returns the report of each other member, by name.
-func (r *round) askOthers(ctx context.Context, actor fsm.Actor) map[string]report {
+func (r *round) askOthers(ctx context.Context, actor model.Actor) map[string]report {
 	nodes := r.otherMembers()
 	reports := make([]report, len(nodes))
 	var wg sync.WaitGroup
@@ -94,8 +95,8 @@ func (r *round) askOthers(ctx context.Context, actor fsm.Actor) map[string]repor
 	return all
 }
 
-func (r *round) ask(ctx context.Context, node string, actor fsm.Actor) (answer report) {
-	if r.s.Nodes[node].Status != fsm.Connected {
+func (r *round) ask(ctx context.Context, node string, actor model.Actor) (answer report) {
+	if r.s.Nodes[node].Status != model.Connected {
 		return report{err: errors.New("the node has not finished joining")}
 	}
 
@@ -115,7 +116,7 @@ func (r *round) ask(ctx context.Context, node string, actor fsm.Actor) (answer r
 	return answer
 }
 
-func (r *round) tell(ctx context.Context, node string, actor fsm.Actor, q question, sealed []byte) (json.RawMessage, error) {
+func (r *round) tell(ctx context.Context, node string, actor model.Actor, q question, sealed []byte) (json.RawMessage, error) {
 	plain, err := json.Marshal(q)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
@@ -65,7 +65,7 @@ func (o *otherNodes) shows(node string, step Step) {
 
 // newLeader returns node1 of a cluster that had three nodes, and whose lost tokens were in a mode. node1 has all keys.
 func newLeader(t *testing.T, mode string, joined ...string) (*machine, *otherNodes) {
-	s := withSlot(restored(lostCluster()), func(slot *fsm.Slot) { slot.Vacant = []fsm.Vacancy{{Node: "node2", Mode: mode}} })
+	s := withSlot(restored(lostCluster()), func(slot *model.Slot) { slot.Vacant = []model.Vacancy{{Node: "node2", Mode: mode}} })
 	s.Backup.After.Nodes = []string{"node1", "node2", "node3"}
 	s.Backup.After.Slots = nil // so node1 has no step
 
@@ -79,7 +79,7 @@ func newLeader(t *testing.T, mode string, joined ...string) (*machine, *otherNod
 
 func (m *machine) admit(nodes ...string) {
 	for _, node := range nodes {
-		m.replica.state.Nodes = statetest.Set(m.replica.state.Nodes, node, fsm.Node{Name: node, Status: fsm.Connected})
+		m.replica.state.Nodes = statetest.Set(m.replica.state.Nodes, node, model.Node{Name: node, Status: model.Connected})
 	}
 }
 
@@ -107,19 +107,19 @@ func TestWhichCodesAnotherNodeGets(t *testing.T) {
 		answers       Answers
 		want          []string
 	}{
-		{"it creates a token", fsm.Manual, false, waiting(Create, NewCode, ""), including(true, "node2"), []string{"secret"}},
-		{"it was not named", fsm.Manual, false, waiting(Create, NewCode, ""), including(true, "node3"), nil},
-		{"its token needs no code", fsm.Generated, false, waiting(Create, NewCode, ""), including(true, "node2"), nil},
-		{"its token exists, and the code is new", fsm.Manual, false, waiting(Create, Code, ""), including(true, "node2"), nil},
-		{"its token is new, and the code is not", fsm.Manual, false, waiting(Create, NewCode, ""), including(false, "node2"), nil},
-		{"it joins a domain", fsm.Generated, true, waiting(Join, RecoveryCode, ""), including(true, "node2"), []string{"recovery"}},
-		{"it only claims to join a domain", fsm.Generated, false, waiting(Join, RecoveryCode, ""), including(true, "node2"), nil},
-		{"it claims to have a file", fsm.Generated, true, waiting(Import, RecoveryCode, ""), including(true, "node2"), nil},
+		{"it creates a token", model.Manual, false, waiting(Create, NewCode, ""), including(true, "node2"), []string{"secret"}},
+		{"it was not named", model.Manual, false, waiting(Create, NewCode, ""), including(true, "node3"), nil},
+		{"its token needs no code", model.Generated, false, waiting(Create, NewCode, ""), including(true, "node2"), nil},
+		{"its token exists, and the code is new", model.Manual, false, waiting(Create, Code, ""), including(true, "node2"), nil},
+		{"its token is new, and the code is not", model.Manual, false, waiting(Create, NewCode, ""), including(false, "node2"), nil},
+		{"it joins a domain", model.Generated, true, waiting(Join, RecoveryCode, ""), including(true, "node2"), []string{"recovery"}},
+		{"it only claims to join a domain", model.Generated, false, waiting(Join, RecoveryCode, ""), including(true, "node2"), nil},
+		{"it claims to have a file", model.Generated, true, waiting(Import, RecoveryCode, ""), including(true, "node2"), nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m, others := newLeader(t, c.mode, "node2")
 			if c.outsideDomain {
-				m.replica.state = withSlot(withToken(m.replica.state, "node2"), func(slot *fsm.Slot) { slot.Domain.ID = "domain" })
+				m.replica.state = withSlot(withToken(m.replica.state, "node2"), func(slot *model.Slot) { slot.Domain.ID = "domain" })
 			}
 
 			others.shows("node2", c.step)
@@ -135,7 +135,7 @@ func TestWhichCodesAnotherNodeGets(t *testing.T) {
 func TestCodeOfExistingTokensIsTriedInTurn(t *testing.T) {
 	t.Parallel()
 	for _, accepted := range []bool{true, false} {
-		m, others := newLeader(t, fsm.Manual, "node2", "node3")
+		m, others := newLeader(t, model.Manual, "node2", "node3")
 		others.shows("node2", waiting(Create, Code, ""))
 		others.shows("node3", waiting(Create, Code, ""))
 		m.answer(cleo, including(false, "node2", "node3"))
@@ -160,7 +160,7 @@ func TestCodeOfExistingTokensIsTriedInTurn(t *testing.T) {
 
 func TestCodesWaitForTheNodesThatAreExpected(t *testing.T) {
 	t.Parallel()
-	m, others := newLeader(t, fsm.Manual)
+	m, others := newLeader(t, model.Manual)
 	answers := including(true, "node2", "node3")
 	m.answer(cleo, answers)
 
@@ -196,7 +196,7 @@ func TestLeaderForgetsTheCodesForOthers(t *testing.T) {
 		"another node is stopped":  func(m *machine, o *otherNodes) { o.reports["node2"] = report{Stopped: true} },
 		"another person continues": func(m *machine, _ *otherNodes) { m.answer(console, Answers{}) },
 	} {
-		m, others := newLeader(t, fsm.Manual, "node2")
+		m, others := newLeader(t, model.Manual, "node2")
 		answers := including(true, "node2", "node3")
 		m.answer(cleo, answers)
 		end(m, others)
@@ -211,7 +211,7 @@ func TestLeaderForgetsTheCodesForOthers(t *testing.T) {
 }
 
 // hears passes a message from the flow of node2.
-func (m *machine) hears(actor fsm.Actor, q question, d *delivery) error {
+func (m *machine) hears(actor model.Actor, q question, d *delivery) error {
 	message := forward.RestoreMessage{Actor: actor, Plain: must(json.Marshal(q))}
 	if d != nil {
 		message.Sealed = must(json.Marshal(d))
@@ -257,7 +257,7 @@ func TestFollowerForgetsTheCodes(t *testing.T) {
 
 func TestMistypedNodeDoesNotReplaceTheOthers(t *testing.T) {
 	t.Parallel()
-	m, _ := newLeader(t, fsm.Manual)
+	m, _ := newLeader(t, model.Manual)
 	m.answer(cleo, including(true, "node2", "node3"))
 	if err := m.Continue(cleo, including(true, "nod2", "node3")); !acts.IsRefusal(err) || !m.round().lead.includes("node2") {
 		t.Fatalf("got %v, and the restore includes %q", err, m.round().lead.nodes)

@@ -8,7 +8,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -87,12 +88,12 @@ func (f *Flow) currentPlan(ctx context.Context, list []*file) (*Plan, error) {
 		}
 	}
 
-	if by := lost.Nodes[base.Node].Protector; by != "" && by != fsm.ByFile {
+	if by := lost.Nodes[base.Node].Protector; by != "" && by != model.ByFile {
 		p.warn("%s protected its stored codes (%s), which no backup restores. The checklist asks for that again.", base.Node, by)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(lost.Accounts)) {
-		if a := lost.Accounts[name]; !a.Disabled && slices.ContainsFunc(a.Roles, func(g fsm.RoleGrant) bool { return g.Role == fsm.CryptoOfficer }) {
+		if a := lost.Accounts[name]; !a.Disabled && slices.ContainsFunc(a.Roles, func(g model.RoleGrant) bool { return g.Role == model.CryptoOfficer }) {
 			p.Officers = append(p.Officers, name)
 		}
 	}
@@ -130,7 +131,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 		one := SlotPlan{Slot: label, Needs: f.needsOf(ctx, lost, slot, kept)}
 		missing := gaps{}
 		waiting := gaps{}
-		tokens := fsm.LostAccessOf(lost, label).Tokens
+		tokens := state.LostAccessOf(lost, label).Tokens
 		here := slot.VacancyAfterLoss(f.node.Name)
 		for id, wanted := range base.keys {
 			if id.slot != label {
@@ -177,7 +178,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 }
 
 // planFiles adds the files from which keys come, and the cards that open them.
-func (f *Flow) planFiles(p *Plan, lost *fsm.State, list []*file, used map[*file]bool) {
+func (f *Flow) planFiles(p *Plan, lost *state.State, list []*file, used map[*file]bool) {
 	for _, from := range list {
 		if !used[from] {
 			continue
@@ -190,25 +191,25 @@ func (f *Flow) planFiles(p *Plan, lost *fsm.State, list []*file, used map[*file]
 }
 
 // wrappingKey returns the one that the keys of a slot in a file need; zero if any HSM will do.
-func (f *file) wrappingKey(slot fsm.Slot) fsm.WrappingKey {
+func (f *file) wrappingKey(slot model.Slot) model.WrappingKey {
 	for _, k := range slot.WrappingKeys {
 		if slices.ContainsFunc(f.Parts, func(p backup.Part) bool { return p.Slot == slot.Label && p.Under == k.ID }) {
 			return k
 		}
 	}
-	return fsm.WrappingKey{}
+	return model.WrappingKey{}
 }
 
 // needsOf lists what people have to give for a slot. kept says that this machine still has its token.
-func (f *Flow) needsOf(ctx context.Context, lost *fsm.State, slot fsm.Slot, kept bool) (needs []string) {
+func (f *Flow) needsOf(ctx context.Context, lost *state.State, slot model.Slot, kept bool) (needs []string) {
 	was := slot.VacancyAfterLoss(f.node.Name)
 	split, _ := slot.Newest()
 	switch {
-	case was.Mode == fsm.Shared:
+	case was.Mode == model.Shared:
 		needs = append(needs, fmt.Sprintf("%d of the custodians %s", split.Threshold, text.And(split.Holders())))
 	case !kept && slot.WrappingKey().ID != "":
 		needs = append(needs, "the authentication code of the new device")
-	case was.Mode == fsm.Manual && !kept:
+	case was.Mode == model.Manual && !kept:
 		needs = append(needs, "a new authentication code")
 	case was.Guarded():
 		needs = append(needs, "its authentication code")
@@ -220,11 +221,11 @@ func (f *Flow) needsOf(ctx context.Context, lost *fsm.State, slot fsm.Slot, kept
 	if was.Module != "" && !slices.Contains(f.node.Modules(), was.Module) {
 		needs = append(needs, "the module "+was.Module+", or another one")
 	}
-	if was.Level > fsm.LevelSoftware && !kept {
+	if was.Level > model.LevelSoftware && !kept {
 		needs = append(needs, fmt.Sprintf("an HSM of security level %d", was.Level))
 	}
 	if d := slot.Domain; d.ID != "" && !kept && !f.hasCode(d.Sealed.Code) {
-		needs = append(needs, "the recovery code with the check value "+fsm.CheckValue(d.Sealed.Code))
+		needs = append(needs, "the recovery code with the check value "+model.CheckValue(d.Sealed.Code))
 	}
 
 	if lost.Covers(slot.Label, "slot.create") || lost.Covers(slot.Label, "backup.restore") {

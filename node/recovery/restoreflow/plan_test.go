@@ -5,7 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
@@ -27,7 +28,7 @@ func TestPlanSaysWhichKeysComeBack(t *testing.T) {
 		{"a key was only on another node", []archive{{state: onNode2}}, 1, "web: not in these files"},
 		{"with the file of that node", []archive{{state: onNode2}, {state: onNode2, node: "node2"}}, 2, ""},
 		{"that file needs another code", []archive{{state: onNode2, day: 1}, {state: onNode2, node: "node2", code: otherCode}}, 1,
-			"web: maybe in a file that needs the recovery code with the check value " + fsm.CheckValue(digestOf(otherCode))},
+			"web: maybe in a file that needs the recovery code with the check value " + model.CheckValue(digestOf(otherCode))},
 		{"a key is not extractable", []archive{{state: sealed}}, 1, "web: not extractable, and not in these files"},
 		{"with a file from before", []archive{{state: sealed, day: 1}, {state: withKeys(lost, webKey)}}, 2, ""},
 		{"a key was destroyed", []archive{{state: withDestroyed(withKeys(lost, webKey), webKey)}}, 1, ""},
@@ -51,24 +52,24 @@ func TestPlanSaysWhichKeysComeBack(t *testing.T) {
 func TestPlanSaysWhatPeopleHaveToGive(t *testing.T) {
 	t.Parallel()
 	generated := lostCluster(rootKey)
-	manual := withSeats(generated, func(s *fsm.Seat) { s.Mode = fsm.Manual })
-	shared := withSlot(withSeats(generated, func(s *fsm.Seat) { s.Mode = fsm.Shared }), func(slot *fsm.Slot) {
-		slot.Custody = []fsm.Split{{Threshold: 2, Shares: []fsm.Share{{Account: "ann"}, {Account: "ben"}, {Account: "dan"}}}}
+	manual := withSeats(generated, func(s *model.Seat) { s.Mode = model.Manual })
+	shared := withSlot(withSeats(generated, func(s *model.Seat) { s.Mode = model.Shared }), func(slot *model.Slot) {
+		slot.Custody = []model.Split{{Threshold: 2, Shares: []model.Share{{Account: "ann"}, {Account: "ben"}, {Account: "dan"}}}}
 	})
 
-	domainOf := func(code string) *fsm.State {
-		return withSlot(generated, func(slot *fsm.Slot) {
-			slot.Domain = fsm.Domain{ID: "d", Sealed: fsm.SealedDomain{Code: digestOf(code)}}
+	domainOf := func(code string) *state.State {
+		return withSlot(generated, func(slot *model.Slot) {
+			slot.Domain = model.Domain{ID: "d", Sealed: model.SealedDomain{Code: digestOf(code)}}
 		})
 	}
 
-	withPolicy := withSlot(generated, func(slot *fsm.Slot) {
-		slot.Policies = map[string]fsm.Policy{"backup.restore": {Act: "backup.restore", Needs: 1, Role: fsm.CryptoOfficer, Slot: slot.Label}}
+	withPolicy := withSlot(generated, func(slot *model.Slot) {
+		slot.Policies = map[string]model.Policy{"backup.restore": {Act: "backup.restore", Needs: 1, Role: model.CryptoOfficer, Slot: slot.Label}}
 	})
 
 	for _, c := range []struct {
 		name  string
-		lost  *fsm.State
+		lost  *state.State
 		hsmOf string
 		want  string
 	}{
@@ -76,10 +77,10 @@ func TestPlanSaysWhatPeopleHaveToGive(t *testing.T) {
 		{"manual", manual, "", "a new authentication code"},
 		{"manual, on the same HSM", manual, "node1", "its authentication code"},
 		{"shared", shared, "", "2 of the custodians ann, ben and dan"},
-		{"another module", withSeats(generated, func(s *fsm.Seat) { s.Module = "luna" }), "", "the module luna, or another one"},
-		{"a security level", withSeats(generated, func(s *fsm.Seat) { s.Level = 3 }), "", "an HSM of security level 3"},
+		{"another module", withSeats(generated, func(s *model.Seat) { s.Module = "luna" }), "", "the module luna, or another one"},
+		{"a security level", withSeats(generated, func(s *model.Seat) { s.Level = 3 }), "", "an HSM of security level 3"},
 		{"a domain of the entered code", domainOf(recoveryCode), "", ""},
-		{"a domain of another code", domainOf(otherCode), "", fsm.CheckValue(digestOf(otherCode))},
+		{"a domain of another code", domainOf(otherCode), "", model.CheckValue(digestOf(otherCode))},
 		{"a policy", withPolicy, "", "approvals"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -94,7 +95,7 @@ func TestPlanSaysWhatPeopleHaveToGive(t *testing.T) {
 func TestPlanNamesTheCryptoOfficersWhoCanLogIn(t *testing.T) {
 	t.Parallel()
 	lost := lostCluster(rootKey)
-	lost.Accounts["dan"] = fsm.Account{Name: "dan", Disabled: true, Roles: lost.Accounts["cleo"].Roles}
+	lost.Accounts["dan"] = model.Account{Name: "dan", Disabled: true, Roles: lost.Accounts["cleo"].Roles}
 	m := newMachine(t)
 	m.add(archive{state: lost})
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/rehearse"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -23,7 +23,7 @@ func (f *Flow) ChooseRehearsal(rehearsal bool) error {
 }
 
 // KeyResults says for each key of the lost cluster that an actor sees whether it is back, or why not. The missing keys come first.
-func (f *Flow) KeyResults(actor fsm.Actor) ([]rehearse.Key, error) {
+func (f *Flow) KeyResults(actor model.Actor) ([]rehearse.Key, error) {
 	m, err := f.current()
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (r *round) holders(label, fp string) []string {
 }
 
 // whyMissing says why no node has a key of the lost cluster.
-func (r *round) whyMissing(id slotKey, lost fsm.LostKey) string {
+func (r *round) whyMissing(id slotKey, lost model.LostKey) string {
 	problem := r.attempts[task{id, Import}].problem
 	switch {
 	case problem != "":

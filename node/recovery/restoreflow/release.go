@@ -4,7 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
 )
@@ -14,7 +16,7 @@ const maxReleased = 5000
 
 // releaseStep brings keys to this node in a slot that copies only what a person has released. It releases the keys that all tokens of
 // the lost slot had, with the usual approvals. Any other key waits for a person. lacks says how many keys the token lacks.
-func (r *round) releaseStep(slot fsm.Slot, lacks string) Step {
+func (r *round) releaseStep(slot model.Slot, lacks string) Step {
 	me := r.m.Name()
 	lost := r.s.Backup.After.Slots[slot.Label].Keys
 	released := r.s.Keys[slot.Label][me].Released
@@ -35,7 +37,7 @@ func (r *round) releaseStep(slot fsm.Slot, lacks string) Step {
 	case len(due) > 0:
 		return pending(Release, "The node releases "+text.Plural(len(due), "key")+" that all tokens of the slot had.", func(ctx context.Context) error {
 			for keys := range slices.Chunk(due, maxReleased) {
-				if err := r.m.Apply(ctx, &fsm.ReleaseKeys{Slot: slot.Label, Keys: keys, Nodes: []string{me}}, r.actor.Unreviewed()); err != nil {
+				if err := r.m.Apply(ctx, &commands.ReleaseKeys{Slot: slot.Label, Keys: keys, Nodes: []string{me}}, callers.Unreviewed(r.actor)); err != nil {
 					return err
 				}
 			}

@@ -10,7 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -36,7 +37,7 @@ type attempt struct {
 
 func attemptOf(err error) attempt {
 	a := attempt{ended: time.Now()}
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.NeedsApproval && e.Approval != "" {
+	if e, ok := errors.AsType[*model.Error](err); ok && e.Code == model.NeedsApproval && e.Approval != "" {
 		a.approval = e.Approval
 	} else if err != nil {
 		a.problem = err.Error()
@@ -48,7 +49,7 @@ func attemptOf(err error) attempt {
 type round struct {
 	f *Flow
 	m *Member
-	s *fsm.State
+	s *state.State
 
 	session
 	unlocked bool     // a recovery code has been entered
@@ -101,7 +102,7 @@ func (f *Flow) Run(ctx context.Context) {
 	leading.Go(func() { f.leadOthers(ctx, m) })
 
 	for ctx.Err() == nil {
-		if s := m.State(); s.Nodes[m.Name()].Status == fsm.Connected && !s.Unfinished() {
+		if s := m.State(); s.Nodes[m.Name()].Status == model.Connected && !s.Unfinished() {
 			if err := f.files.removeAll(); err != nil {
 				m.Log.Error("the backups for the restore cannot be deleted", "error", err)
 			}
@@ -203,7 +204,7 @@ func (r *round) withSlotCode(label string, use func(code []byte) error) error {
 	defer clear(code)
 	err := use(bytes.Clone(code))
 	r.update(func(s *session) {
-		if errors.Is(err, fsm.NeedsApproval) && s.slotCodes[label] == nil {
+		if errors.Is(err, model.NeedsApproval) && s.slotCodes[label] == nil {
 			s.slotCodes[label] = bytes.Clone(code)
 		}
 	})
@@ -217,13 +218,13 @@ func (r *round) after(step Step, a attempt) Step {
 		case err == nil && request.Ready() && time.Since(a.ended) > pause:
 			return step
 		case err == nil && request.Ready():
-		case err == nil && request.State == fsm.ApprovalWaiting && !request.Outdated:
+		case err == nil && request.State == model.ApprovalWaiting && !request.Outdated:
 			step.State = Waiting
 			step.Need = Approval
 			step.Approval = a.approval
 			step.Text += fmt.Sprintf(" This has %d of %s.", request.Has, text.Plural(request.Needs, "approval"))
 			a.problem = request.Stalled
-			if r.actor.Kind == fsm.ByConsole {
+			if r.actor.Kind == model.ByConsole {
 				step.Text += " It needs one fewer if a crypto officer continues in WebConf."
 			}
 			step = r.withDisabledApprovers(step)

@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -21,7 +22,7 @@ type slotKey struct{ slot, fingerprint string }
 
 // A source says where a key of the lost cluster comes from.
 type source struct {
-	fsm.FoundKey
+	model.FoundKey
 	file     *file // nil if no file that could be opened has it
 	outdated bool  // that file has earlier names or certificates
 	closed   *file // the newest file with keys of its slot that could not be opened
@@ -33,8 +34,8 @@ func (k source) name() string { return keyName(k.Label, k.Fingerprint) }
 func keyName(label, fingerprint string) string { return cmp.Or(label, acts.Short(fingerprint)) }
 
 // wanted returns what locate needs to know of a key.
-func (id slotKey) wanted(k fsm.LostKey) fsm.FoundKey {
-	return fsm.FoundKey{Slot: id.slot, Fingerprint: id.fingerprint, Label: k.Label, Stored: k.Stored, Latest: k.Latest}
+func (id slotKey) wanted(k model.LostKey) model.FoundKey {
+	return model.FoundKey{Slot: id.slot, Fingerprint: id.fingerprint, Label: k.Label, Stored: k.Stored, Latest: k.Latest}
 }
 
 func (f *file) hasSlot(label string) bool {
@@ -42,13 +43,13 @@ func (f *file) hasSlot(label string) bool {
 }
 
 // keysIn returns the keys in a file, which it reads only once.
-func (f *Flow) keysIn(from *file) (map[slotKey]fsm.FoundKey, error) {
+func (f *Flow) keysIn(from *file) (map[slotKey]model.FoundKey, error) {
 	from.mu.Lock()
 	defer from.mu.Unlock()
 	if from.keys == nil && (from.err == nil || errors.Is(from.err, errNoCode)) {
 		from.err = f.read(from, func(b *backup.File, code *backup.Code) error {
 			list, err := restore.KeysIn(b, code)
-			from.keys = map[slotKey]fsm.FoundKey{}
+			from.keys = map[slotKey]model.FoundKey{}
 			for _, k := range list {
 				from.keys[slotKey{k.Slot, k.Fingerprint}] = k
 			}
@@ -60,7 +61,7 @@ func (f *Flow) keysIn(from *file) (map[slotKey]fsm.FoundKey, error) {
 
 // compareKey reports whether a file has a key exactly as the lost cluster had it, and whether it restores it like that, if need be by
 // renaming it.
-func (f *Flow) compareKey(from *file, k fsm.FoundKey) (exact, restores bool) {
+func (f *Flow) compareKey(from *file, k model.FoundKey) (exact, restores bool) {
 	from.mu.Lock()
 	defer from.mu.Unlock()
 	if from.then == nil {
@@ -68,14 +69,14 @@ func (f *Flow) compareKey(from *file, k fsm.FoundKey) (exact, restores bool) {
 		if err != nil { // the import checks this again, and reports the error
 			return true, true
 		}
-		from.then = &fsm.State{Keys: c.State.Keys}
+		from.then = &state.State{Keys: c.State.Keys}
 	}
 	return catalog.IsLatest(k.Latest, from.Manifest, from.then, k.Slot, k.Fingerprint),
 		catalog.RestoresLatest(k.Latest, from.Manifest, from.then, k.Slot, k.Fingerprint)
 }
 
 // locate finds the first file that has a key as the lost cluster had it. Otherwise it prefers one that has only earlier names.
-func (f *Flow) locate(k fsm.FoundKey, list []*file) source {
+func (f *Flow) locate(k model.FoundKey, list []*file) source {
 	found := source{FoundKey: k}
 	for _, from := range list {
 		if !from.hasSlot(k.Slot) {
@@ -110,7 +111,7 @@ func ofCluster(list []*file, id string) []*file {
 
 // effort is 1 for a file that needs smart cards which were lost or replaced, and otherwise 0. Such a file comes last, because a request
 // for cards holds up the others.
-func (f *file) effort(s *fsm.State) int {
+func (f *file) effort(s *state.State) int {
 	if f.Level != backup.LevelCards || s.BackupNeeds("").Opens(catalog.OpensOf(f.Manifest)) {
 		return 0
 	}
@@ -118,7 +119,7 @@ func (f *file) effort(s *fsm.State) int {
 }
 
 // candidates returns the files of a cluster, the best first. Those of its own history come before those of others.
-func candidates(list []*file, s *fsm.State) []*file {
+func candidates(list []*file, s *state.State) []*file {
 	distance := func(f *file) int {
 		if f.isIn(s) {
 			return 0
@@ -132,14 +133,14 @@ func candidates(list []*file, s *fsm.State) []*file {
 }
 
 // gap says why a key cannot be restored as it was, or returns "". bound means that it could not leave its HSM.
-func (k source) gap(s *fsm.State, bound bool) string {
+func (k source) gap(s *state.State, bound bool) string {
 	_, escrowed := s.Escrow.Keys[k.Fingerprint]
 	_, stored, _ := strings.Cut(k.Stored, "/")
 	switch {
 	case k.file != nil && !k.outdated:
 		return ""
 	case errors.Is(k.why, errNoCode):
-		return "maybe in a file that needs the recovery code with the check value " + fsm.CheckValue(k.closed.Domain)
+		return "maybe in a file that needs the recovery code with the check value " + model.CheckValue(k.closed.Domain)
 	case k.closed != nil:
 		return fmt.Sprintf("maybe in %s, which cannot be opened: %v", k.closed.FileName(), k.why)
 	case k.outdated && stored == k.file.FileName():

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
@@ -31,7 +33,7 @@ func waiting(a Action, n Need, text string) Step {
 }
 
 func waitingForCode(a Action, digest string) Step {
-	return waiting(a, RecoveryCode, "Enter the recovery code with the check value "+fsm.CheckValue(digest)+".")
+	return waiting(a, RecoveryCode, "Enter the recovery code with the check value "+model.CheckValue(digest)+".")
 }
 
 // steps returns the next step for each slot of the lost cluster that belongs on this node.
@@ -61,9 +63,9 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 
 		step := r.next(ctx, slot, missing[label])
 		asks := step.State == Pending || step.Need == Code || step.Need == NewCode
-		if asks && fsm.Authorize(r.s, r.actor, r.m.Name(), fsm.MayManageSlots, label) != nil {
+		if asks && state.Authorize(r.s, r.actor, r.m.Name(), model.MayManageSlots, label) != nil {
 			step = r.waitingForAccount(step.Action, "A crypto officer of this slot has to log in and continue.",
-				func(a fsm.Account) bool { return a.Has(fsm.CryptoOfficer) })
+				func(a model.Account) bool { return a.Has(model.CryptoOfficer) })
 		}
 		step.Slot = label
 		step.Problems = slices.Concat(step.Problems, r.leftOut(label), r.unreadable(label))
@@ -75,7 +77,7 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 }
 
 // belongsHere reports whether this node has or gets a token in a slot. The first node gets all slots, so that all keys come back.
-func (r *round) belongsHere(ctx context.Context, slot fsm.Slot) bool {
+func (r *round) belongsHere(ctx context.Context, slot model.Slot) bool {
 	me := r.m.Name()
 	after := r.s.Backup.After
 	if _, seated := slot.Seats[me]; seated {
@@ -84,18 +86,18 @@ func (r *round) belongsHere(ctx context.Context, slot fsm.Slot) bool {
 
 	v, vacant := slot.Vacancy(me)
 	if len(slot.Seats) == 0 {
-		return vacant && !slices.ContainsFunc(after.Dismissed, func(d fsm.Dismissal) bool { return d.Item == fsm.ItemSlots })
+		return vacant && !slices.ContainsFunc(after.Dismissed, func(d model.Dismissal) bool { return d.Item == model.ItemSlots })
 	}
 	if !vacant { // the first node has taken its place, but its token may have keys that are in no backup
 		serial, _ := r.f.existingToken(ctx, after.Slots[slot.Label].Module, slot.Label)
-		return serial != "" && !slices.ContainsFunc(slot.Former.Tokens, func(t fsm.FormerToken) bool { return t.Serial == serial })
+		return serial != "" && !slices.ContainsFunc(slot.Former.Tokens, func(t model.FormerToken) bool { return t.Serial == serial })
 	}
 	// The node takes a vacancy if it was its own, if the node is new, or if the slot was on all nodes of the lost cluster.
 	return v.Node == me || !slices.Contains(after.Nodes, me) || len(slot.Seats)+len(slot.Vacant) >= len(after.Nodes)
 }
 
 // next returns the first step that this node's token in a slot still needs. missing are the slot's keys that no node has yet.
-func (r *round) next(ctx context.Context, slot fsm.Slot, missing []source) Step {
+func (r *round) next(ctx context.Context, slot model.Slot, missing []source) Step {
 	label := slot.Label
 	me := r.m.Name()
 	here, err := r.m.Slots.One(label)
@@ -103,18 +105,18 @@ func (r *round) next(ctx context.Context, slot fsm.Slot, missing []source) Step 
 	switch {
 	case err != nil:
 		return r.createStep(ctx, slot, missing)
-	case here.State == fsm.Broken || (here.CodeRefused && !here.SharedCode):
+	case here.State == model.Broken || (here.CodeRefused && !here.SharedCode):
 		return Step{State: Failed, Action: Activate, Text: "The token does not open.", Problems: []string{here.Reason}}
 	case here.ClosedBy != "" && len(missing) == 0 && !seat.Waits && !r.s.Keys[label][me].Reported.IsZero() && r.lastStep(slot).State == Done:
 		return r.lastStep(slot) // a person has closed it again, as that of a root CA
-	case here.Custodians || (here.State != fsm.Active && here.AuthMode() == fsm.Shared):
+	case here.Custodians || (here.State != model.Active && here.AuthMode() == model.Shared):
 		return r.shareStep(slot, here)
-	case here.State != fsm.Active && here.AuthMode() == fsm.Manual:
+	case here.State != model.Active && here.AuthMode() == model.Manual:
 		return r.codeStep(label, waiting(Activate, Code, "Enter its authentication code."), "The node activates the slot.",
 			func(ctx context.Context, code []byte) error {
-				return r.m.Slots.Activate(ctx, r.actor.Unreviewed(), label, code)
+				return r.m.Slots.Activate(ctx, callers.Unreviewed(r.actor), label, code)
 			})
-	case here.State != fsm.Active || !seated || seat.Mode != here.Mode:
+	case here.State != model.Active || !seated || seat.Mode != here.Mode:
 		return pending(Activate, "The node activates the slot.", func(context.Context) error { r.m.Slots.Nudge(); return nil })
 	case seat.Waits:
 		return waiting(Admit, Person, "The token is protected differently than the lost one. A security officer has to admit it.")
@@ -140,11 +142,11 @@ func (r *round) codeStep(label string, ask Step, text string, use func(context.C
 }
 
 // createStep gives the slot a token with the mode of the lost one. If the HSM already has a token with the slot's label, it uses that.
-func (r *round) createStep(ctx context.Context, slot fsm.Slot, missing []source) Step {
+func (r *round) createStep(ctx context.Context, slot model.Slot, missing []source) Step {
 	was, vacant := slot.Vacancy(r.m.Name())
 	lost := r.s.Backup.After.Slots[slot.Label]
 	if !vacant {
-		was = fsm.Vacancy{Module: lost.Module, Mode: lost.Mode}
+		was = model.Vacancy{Module: lost.Module, Mode: lost.Mode}
 	}
 
 	under, needed := neededKey(slot, missing)
@@ -153,14 +155,14 @@ func (r *round) createStep(ctx context.Context, slot fsm.Slot, missing []source)
 		if module == "" {
 			return waiting(Create, Module, "Its keys need "+coverage.DeviceWith(under)+". Connect that, and add or choose its module.")
 		}
-		other := slices.IndexFunc(slot.Vacant, func(v fsm.Vacancy) bool { return v.Module != was.Module })
-		if module != was.Module && was.Mode == fsm.Generated && other >= 0 { // the device may not let its code be replaced
+		other := slices.IndexFunc(slot.Vacant, func(v model.Vacancy) bool { return v.Module != was.Module })
+		if module != was.Module && was.Mode == model.Generated && other >= 0 { // the device may not let its code be replaced
 			was = slot.Vacant[other]
 		}
 		was.Module = module
 	}
 
-	n := slots.NewSlot{Label: slot.Label, Module: was.Module, Mode: fsm.Manual, OpenAlone: !was.Guarded()}
+	n := slots.NewSlot{Label: slot.Label, Module: was.Module, Mode: model.Manual, OpenAlone: !was.Guarded()}
 	if !slices.Contains(r.f.node.Modules(), n.Module) {
 		if n.Module = r.module; n.Module == "" {
 			return waiting(Create, Module, "Its module "+was.Module+" is not running on this node. Add it, or choose another one.")
@@ -184,13 +186,13 @@ func (r *round) createStep(ctx context.Context, slot fsm.Slot, missing []source)
 }
 
 // tokenStep creates the token n in the mode of was, or takes over the existing one that n names. ask is the question for its code.
-func (r *round) tokenStep(ctx context.Context, slot fsm.Slot, was fsm.Vacancy, n slots.NewSlot, ask Step) Step {
+func (r *round) tokenStep(ctx context.Context, slot model.Slot, was model.Vacancy, n slots.NewSlot, ask Step) Step {
 	create := func(ctx context.Context, code []byte) error {
 		n.Code = code
 		return r.create(ctx, n)
 	}
 
-	inUse := slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(s fsm.Seat) bool { return s.Serial == n.Serial })
+	inUse := slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(s model.Seat) bool { return s.Serial == n.Serial })
 	if n.Serial != "" && !inUse {
 		if step, survived := r.survivorStep(n); survived {
 			return step
@@ -198,22 +200,22 @@ func (r *round) tokenStep(ctx context.Context, slot fsm.Slot, was fsm.Vacancy, n
 	}
 
 	switch {
-	case n.Serial == "" && was.Mode == fsm.Generated:
-		n.Mode = fsm.Generated
+	case n.Serial == "" && was.Mode == model.Generated:
+		n.Mode = model.Generated
 		return pending(Create, "The node creates the token.", func(ctx context.Context) error { return create(ctx, nil) })
-	case n.Serial == "" && was.Mode == fsm.Shared:
+	case n.Serial == "" && was.Mode == model.Shared:
 		ask = waiting(Create, NewCode, "Choose a temporary authentication code, and keep it until the custodians have replaced it.")
 	case n.Serial == "" && was.Kept:
 		ask = waiting(Create, NewCode, "Choose an authentication code. The node does not store it until you set stored mode again.")
 	case n.Serial == "":
 		ask = waiting(Create, NewCode, "Choose an authentication code for the new token.")
-	case was.Mode == fsm.Generated && inUse:
+	case was.Mode == model.Generated && inUse:
 		return waiting(Create, Person, "Another node uses the same token, so this one must not replace its code. Create the slot yourself.")
 	case !inUse && r.m.Slots.Shown(ctx, n.Module, n.Serial) > 0:
 		return waiting(Create, Person, "The HSM already has a token with this label ("+n.Serial+"), and keys on it. "+
 			"If it is this node's earlier one, add the backups. Otherwise decide whether to take it over.")
-	case was.Mode == fsm.Generated:
-		n.Mode = fsm.Generated
+	case was.Mode == model.Generated:
+		n.Mode = model.Generated
 		n.ReplaceCode = true
 		ask.Text += " A generated code replaces it."
 	case was.Kept:
@@ -224,7 +226,7 @@ func (r *round) tokenStep(ctx context.Context, slot fsm.Slot, was fsm.Vacancy, n
 }
 
 func (r *round) create(ctx context.Context, n slots.NewSlot) error {
-	err := r.m.Slots.Create(ctx, r.actor.Unreviewed(), n)
+	err := r.m.Slots.Create(ctx, callers.Unreviewed(r.actor), n)
 	if err == nil && n.Serial == "" { // a new token restarts the module, which forgets the cards
 		r.update((*session).dropOpening)
 	}
@@ -233,13 +235,13 @@ func (r *round) create(ctx context.Context, n slots.NewSlot) error {
 
 // neededKey returns a wrapping key that missing keys need and for whose family the slot has no device yet, and true. If there is none, it
 // returns the current wrapping key of the slot, and false.
-func neededKey(slot fsm.Slot, missing []source) (k fsm.WrappingKey, needed bool) {
+func neededKey(slot model.Slot, missing []source) (k model.WrappingKey, needed bool) {
 	seats := slices.Collect(maps.Values(slot.Seats))
 	for _, from := range missing {
 		if from.file == nil {
 			continue
 		}
-		if k = from.file.wrappingKey(slot); k.ID != "" && !slices.ContainsFunc(seats, func(s fsm.Seat) bool { return s.Family == hsm.FamilyOf(k.Name) }) {
+		if k = from.file.wrappingKey(slot); k.ID != "" && !slices.ContainsFunc(seats, func(s model.Seat) bool { return s.Family == hsm.FamilyOf(k.Name) }) {
 			return k, true
 		}
 	}
@@ -247,7 +249,7 @@ func neededKey(slot fsm.Slot, missing []source) (k fsm.WrappingKey, needed bool)
 }
 
 // moduleFor returns the module for keys under a wrapping key, or "" if a person has to choose. The lost token may be of another kind.
-func (r *round) moduleFor(ctx context.Context, k fsm.WrappingKey, lost, label string) string {
+func (r *round) moduleFor(ctx context.Context, k model.WrappingKey, lost, label string) string {
 	survivor, _ := r.f.existingToken(ctx, lost, label) // it may have keys that are in no backup
 	fitting := slices.DeleteFunc(slices.Clone(r.f.node.Modules()), func(module string) bool {
 		_, fits := r.ownersDevices(ctx, module, k)
@@ -264,7 +266,7 @@ func (r *round) moduleFor(ctx context.Context, k fsm.WrappingKey, lost, label st
 
 // ownersDevices reports whether a module's tokens are devices that the owner prepares with a wrapping key, and returns those
 // that are in no slot here. Their labels are the maker's.
-func (r *round) ownersDevices(ctx context.Context, module string, k fsm.WrappingKey) (free []string, prepared bool) {
+func (r *round) ownersDevices(ctx context.Context, module string, k model.WrappingKey) (free []string, prepared bool) {
 	mod, err := r.f.node.Module(module)
 	if err != nil || k.ID == "" || mod.Profile().Family != hsm.FamilyOf(k.Name) {
 		return nil, false
@@ -294,26 +296,26 @@ func (f *Flow) existingToken(ctx context.Context, module, label string) (string,
 	return "", err
 }
 
-func (r *round) shareStep(slot fsm.Slot, here slots.View) Step {
+func (r *round) shareStep(slot model.Slot, here slots.View) Step {
 	label := slot.Label
 	split, _ := slot.Newest()
 	asked := slices.ContainsFunc(r.m.Slots.AwaitShares(), func(n acts.ShareNeed) bool { return n.Slot == label })
 	who := fmt.Sprintf("%d of the custodians %s have to give their shares.", split.Threshold, text.And(split.Holders()))
 	switch {
-	case !asked && here.Mode == fsm.Manual:
+	case !asked && here.Mode == model.Manual:
 		return r.codeStep(label, waiting(Share, Code, "Enter its temporary authentication code again."), "The node asks the custodians.",
 			func(ctx context.Context, code []byte) error {
-				return r.m.Slots.Prepare(ctx, r.actor.Unreviewed(), label, code)
+				return r.m.Slots.Prepare(ctx, callers.Unreviewed(r.actor), label, code)
 			})
 	case r.s.Live(label, split) < split.Threshold:
-		return r.waitingForAccount(Share, who+" Enable their accounts first.", func(a fsm.Account) bool { return slices.Contains(split.Holders(), a.Name) })
+		return r.waitingForAccount(Share, who+" Enable their accounts first.", func(a model.Account) bool { return slices.Contains(split.Holders(), a.Name) })
 	}
 	return waiting(Share, Person, who)
 }
 
 // domainStep returns the step that lets the token join the slot's key domain, or that first relocks the domain. It never uses the recovery
 // code together with an SO PIN that a person knows, because that person could then take the keys.
-func (r *round) domainStep(slot fsm.Slot) Step {
+func (r *round) domainStep(slot model.Slot) Step {
 	v, _ := r.m.Domains.View(r.s, slot.Label) // the slot exists
 	action := Join
 	step := domains.Join
@@ -338,7 +340,7 @@ func (r *round) domainStep(slot fsm.Slot) Step {
 
 	return pending(action, text, func(ctx context.Context) error {
 		if action == Relock && r.s.Backup.Cards.Need == 0 && backups.LacksLock(r.m.Store, r.s) { // the backup is of another node than the code
-			if err := r.m.Backups.ConfirmCode(ctx, r.actor.Unreviewed(), r.f.code(current)); err != nil {
+			if err := r.m.Backups.ConfirmCode(ctx, callers.Unreviewed(r.actor), r.f.code(current)); err != nil {
 				return fmt.Errorf("verifying the backup key: %w", err)
 			}
 		}
@@ -348,7 +350,7 @@ func (r *round) domainStep(slot fsm.Slot) Step {
 			q.Previous = r.f.code(previous)
 		}
 
-		v, err := r.m.Domains.Run(ctx, r.actor.Unreviewed(), slot.Label, q)
+		v, err := r.m.Domains.Run(ctx, callers.Unreviewed(r.actor), slot.Label, q)
 		if v.Cards != nil {
 			r.update(func(s *session) { s.open = &opening{id: v.Cards.ID, action: action, slots: []string{slot.Label}} })
 		}
@@ -357,7 +359,7 @@ func (r *round) domainStep(slot fsm.Slot) Step {
 }
 
 // lastStep waits for the keys that other nodes already have.
-func (r *round) lastStep(slot fsm.Slot) Step {
+func (r *round) lastStep(slot model.Slot) Step {
 	if from := r.uncompared(slot.Label); from != nil {
 		return waitingForCode(Import, from.Domain)
 	}
@@ -371,9 +373,9 @@ func (r *round) lastStep(slot fsm.Slot) Step {
 			text.Plural(fixed, "non-extractable key") + " of other nodes."}
 	case lacking == 0:
 		return Step{State: Done, Text: "The token has " + text.Plural(own.List().Len(), "key") + "."}
-	case slot.Sync.Mode == fsm.Automatic:
+	case slot.Sync.Mode == model.Automatic:
 		return pending(Copy, lacks, func(context.Context) error { return nil })
-	case slot.Sync.Mode == fsm.OnApproval:
+	case slot.Sync.Mode == model.OnApproval:
 		return r.releaseStep(slot, lacks)
 	}
 

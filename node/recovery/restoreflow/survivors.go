@@ -11,7 +11,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -65,14 +66,14 @@ func (r *round) takeBackStep(n slots.NewSlot, from *file, list []slots.Secret, i
 	create := r.m.Slots.Create
 	n.SendKeys = true
 	switch {
-	case list[i].Mode == fsm.Shared:
+	case list[i].Mode == model.Shared:
 		return waiting(Create, Person, "The custodians can no longer open this node's earlier token. Once another node has all keys, delete it with the HSM's tool.")
 	case list[i].Code == nil:
 		return r.codeStep(n.Label, waiting(Create, Code, "Enter the authentication code of its earlier token."), text,
 			func(ctx context.Context, code []byte) error { n.Code = code; return r.create(ctx, n) })
 	case !r.f.hasCode(from.Domain):
 		return waitingForCode(Create, from.Domain)
-	case list[i].Mode == fsm.Generated:
+	case list[i].Mode == model.Generated:
 		create = r.m.Slots.Reclaim
 	default:
 		n.Mode = slots.Kept
@@ -82,7 +83,7 @@ func (r *round) takeBackStep(n slots.NewSlot, from *file, list []slots.Secret, i
 		return r.f.read(from, func(b *backup.File, code *backup.Code) error {
 			return restore.WithTokens(b, code, func(list []slots.Secret) error {
 				n.Code = list[i].Code
-				return r.f.files.tryOnce(attemptName(code, list[i]), func() error { return create(ctx, r.actor.Unreviewed(), n) })
+				return r.f.files.tryOnce(attemptName(code, list[i]), func() error { return create(ctx, callers.Unreviewed(r.actor), n) })
 			})
 		})
 	})

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/slots"
@@ -16,7 +16,7 @@ func TestSurvivingTokenIsTakenBackWithTheBackupOfItsNode(t *testing.T) {
 	module := startSoftHSM(t)
 	serial := hsmtest.NewToken(t, module, slot).Serial
 	lost := lostCluster(rootKey)
-	generated := []slots.Secret{{Slot: slot, Serial: serial, Mode: fsm.Generated, Code: []byte(hsmtest.Code)}}
+	generated := []slots.Secret{{Slot: slot, Serial: serial, Mode: model.Generated, Code: []byte(hsmtest.Code)}}
 
 	for _, c := range []struct {
 		name  string
@@ -26,13 +26,13 @@ func TestSurvivingTokenIsTakenBackWithTheBackupOfItsNode(t *testing.T) {
 		says  string
 	}{
 		{"it has the code", []archive{{tokens: generated}}, Pending, "", "takes its earlier token back"},
-		{"people have the code", []archive{{tokens: []slots.Secret{{Slot: slot, Serial: serial, Mode: fsm.Manual}}}},
+		{"people have the code", []archive{{tokens: []slots.Secret{{Slot: slot, Serial: serial, Mode: model.Manual}}}},
 			Waiting, Code, "the authentication code of its earlier token"},
 		{"it names another token", []archive{{tokens: []slots.Secret{{Slot: slot, Serial: "another", Code: []byte("secret")}}}},
 			Waiting, Code, "already has a token with this label"},
 		{"it is of another node", []archive{{node: "node2", tokens: generated}}, Waiting, Code, "already has a token with this label"},
 		{"a later one may have a later code", []archive{{tokens: generated}, {tokens: generated, day: 1, code: otherCode}},
-			Waiting, RecoveryCode, fsm.CheckValue(digestOf(otherCode))},
+			Waiting, RecoveryCode, model.CheckValue(digestOf(otherCode))},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMember(t, restored(lost))

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups/restore"
 )
 
@@ -18,7 +19,7 @@ type View struct {
 	Plan     *Plan     `json:"plan,omitempty"` // until the cluster is restored, if a recovery code opens a file
 
 	Restored bool            `json:"restored"`        // the node is a member of the restored cluster
-	By       fsm.Actor       `json:"by,omitzero"`     // in whose name it continues automatically
+	By       model.Actor     `json:"by,omitzero"`     // in whose name it continues automatically
 	Steps    []Step          `json:"steps"`           // the next one for each slot
 	Cards    *restore.Opened `json:"cards,omitempty"` // it waits for smart cards: give their answers to this opened backup
 
@@ -124,7 +125,7 @@ func (v View) Needs(n Need) bool {
 }
 
 // View returns the progress, without the slots that an actor does not see. It has the files also if there can be no plan for them.
-func (f *Flow) View(ctx context.Context, actor fsm.Actor) (View, error) {
+func (f *Flow) View(ctx context.Context, actor model.Actor) (View, error) {
 	v, err := f.wholeView(ctx, actor)
 	if v.Restored {
 		f.mu.Lock()
@@ -135,12 +136,12 @@ func (f *Flow) View(ctx context.Context, actor fsm.Actor) (View, error) {
 	return v, err
 }
 
-func seenSteps(s *fsm.State, actor fsm.Actor, steps []Step) []Step {
+func seenSteps(s *state.State, actor model.Actor, steps []Step) []Step {
 	return slices.DeleteFunc(slices.Clone(steps), func(step Step) bool { return !s.Sees(actor, step.Slot) })
 }
 
 // wholeView is View with all slots.
-func (f *Flow) wholeView(ctx context.Context, actor fsm.Actor) (View, error) {
+func (f *Flow) wholeView(ctx context.Context, actor model.Actor) (View, error) {
 	v := View{Files: []File{}, Steps: []Step{}}
 	m, err := f.current()
 	if err != nil {

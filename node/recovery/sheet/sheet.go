@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
@@ -44,7 +45,7 @@ type Row struct {
 const maxNames = 8
 
 // Of returns the sheet for a state, which may be a view. details are further rows for new machines, from outside the state.
-func Of(s *fsm.State, c backups.Coverage, now time.Time, details ...Row) Sheet {
+func Of(s *state.State, c backups.Coverage, now time.Time, details ...Row) Sheet {
 	sheet := Sheet{Cluster: s.Cluster.Name, Created: now.UTC(), Sections: slices.DeleteFunc([]Section{
 		{"If all nodes are lost", steps(c)},
 		{"What would not come back", gaps(s, c)},
@@ -87,7 +88,7 @@ func steps(c backups.Coverage) []Row {
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
 // gaps lists what no backup away from the nodes restores.
-func gaps(s *fsm.State, c backups.Coverage) (rows []Row) {
+func gaps(s *state.State, c backups.Coverage) (rows []Row) {
 	switch {
 	case s.Backup.Code.Digest() == "":
 		return []Row{{Name: "Everything", Text: "The cluster has no recovery code, and so no backups."}}
@@ -117,7 +118,7 @@ func gaps(s *fsm.State, c backups.Coverage) (rows []Row) {
 }
 
 // keyGaps is gaps for keys.
-func keyGaps(s *fsm.State, c backups.Coverage) (rows []Row) {
+func keyGaps(s *state.State, c backups.Coverage) (rows []Row) {
 	outdated := map[string][]string{}
 	lasting := map[string][]string{}
 	pending := map[string][]string{}
@@ -172,7 +173,7 @@ func carried(c backups.Coverage) (rows []Row) {
 	return rows
 }
 
-func destinations(s *fsm.State) (rows []Row) {
+func destinations(s *state.State) (rows []Row) {
 	nodes := map[Row][]string{}
 	for _, node := range sorted(s.Backup.Runs) {
 		for _, r := range s.Backup.Runs[node] {
@@ -219,7 +220,7 @@ func files(c backups.Coverage) (rows []Row) {
 }
 
 // named lists accounts with the names of their owners.
-func named(s *fsm.State, accounts []string) string {
+func named(s *state.State, accounts []string) string {
 	var list []string
 	for _, name := range accounts {
 		if full := s.Accounts[name].FullName; full != "" {
@@ -230,7 +231,7 @@ func named(s *fsm.State, accounts []string) string {
 	return text.And(list)
 }
 
-func people(s *fsm.State, c backups.Coverage) (rows []Row) {
+func people(s *state.State, c backups.Coverage) (rows []Row) {
 	if p := c.People; p != nil && len(p.Needed) > 0 {
 		row := Row{Name: "Officers and approvers", Text: "The passwords and second factors of " + named(s, p.Needed) + "."}
 		if len(p.Instead) > 0 {
@@ -259,7 +260,7 @@ func people(s *fsm.State, c backups.Coverage) (rows []Row) {
 }
 
 // codeHolders lists who opens the slots that nodes do not open automatically.
-func codeHolders(s *fsm.State) (rows []Row) {
+func codeHolders(s *state.State) (rows []Row) {
 	var manual []string
 	for _, label := range sorted(s.Slots) {
 		slot := s.Slots[label]
@@ -271,7 +272,7 @@ func codeHolders(s *fsm.State) (rows []Row) {
 			rows = append(rows, Row{Name: "Custodians of " + label,
 				Text: fmt.Sprintf("%d of %s, with their passphrases or cards.", split.Threshold, named(s, custodians))})
 		}
-		if slices.ContainsFunc(sorted(slot.Seats), func(node string) bool { return slot.Seats[node].Mode == fsm.Manual }) {
+		if slices.ContainsFunc(sorted(slot.Seats), func(node string) bool { return slot.Seats[node].Mode == model.Manual }) {
 			manual = append(manual, label)
 		}
 	}
@@ -283,9 +284,9 @@ func codeHolders(s *fsm.State) (rows []Row) {
 	return rows
 }
 
-func checkValues(s *fsm.State) (rows []Row) {
+func checkValues(s *state.State) (rows []Row) {
 	if c := s.Backup.Code; c.Digest() != "" {
-		rows = append(rows, Row{Name: "Recovery code", Text: fsm.CheckValue(c.Digest()) + ", created on " + c.Set.UTC().Format(time.DateOnly),
+		rows = append(rows, Row{Name: "Recovery code", Text: model.CheckValue(c.Digest()) + ", created on " + c.Set.UTC().Format(time.DateOnly),
 			Detail: "Never write the code itself on this sheet."})
 	}
 
@@ -298,18 +299,18 @@ func checkValues(s *fsm.State) (rows []Row) {
 		}
 		row := Row{Name: "Key domain of " + label, Text: d.Check()}
 		if !d.Opens(s.Backup) {
-			row.Text += "; it is not relocked, and needs the recovery code " + fsm.CheckValue(d.Sealed.Code) + " with any cards of that time"
+			row.Text += "; it is not relocked, and needs the recovery code " + model.CheckValue(d.Sealed.Code) + " with any cards of that time"
 		}
 		rows = append(rows, row)
 		if d.HasSpare() {
-			rows = append(rows, Row{Name: "Spare code of " + label, Text: fsm.CheckValue(d.Sealed.Spare.Code)})
+			rows = append(rows, Row{Name: "Spare code of " + label, Text: model.CheckValue(d.Sealed.Spare.Code)})
 		}
 	}
 
 	return rows
 }
 
-func machines(s *fsm.State) (rows []Row) {
+func machines(s *state.State) (rows []Row) {
 	for _, name := range sorted(s.Nodes) {
 		n := s.Nodes[name]
 		facts := []string{"peer address " + n.PeerAddress}
@@ -325,7 +326,7 @@ func machines(s *fsm.State) (rows []Row) {
 	for _, label := range sorted(s.Slots) {
 		for _, seat := range s.Slots[label].Seats {
 			module := "Module " + seat.Module
-			if seat.Level > fsm.LevelSoftware {
+			if seat.Level > model.LevelSoftware {
 				module += fmt.Sprintf(", level %d", seat.Level)
 			}
 			slots[module] = slices.Compact(append(slots[module], label))

@@ -6,14 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // TestEdition: each change is on the sheet, and only lasting ones outdate a printed one.
 func TestEdition(t *testing.T) {
-	s := &fsm.State{Slots: map[string]fsm.Slot{}}
+	s := &state.State{Slots: map[string]model.Slot{}}
 	c := backups.Coverage{Coverage: catalog.Coverage{Known: true, Remote: true}}
 	for _, step := range []struct {
 		says     string
@@ -21,20 +22,20 @@ func TestEdition(t *testing.T) {
 		change   func()
 	}{
 		{"Recovery code", true, func() { s.Backup.Code.Public = []byte("public") }},
-		{"/mnt/nas (a)", true, func() { s.Backup.Runs = map[string][]fsm.BackupRun{"a": {{Target: "nas", Address: "/mnt/nas"}}} }},
+		{"/mnt/nas (a)", true, func() { s.Backup.Runs = map[string][]model.BackupRun{"a": {{Target: "nas", Address: "/mnt/nas"}}} }},
 		{"new.tar in nas", false, func() { c.Files = []catalog.Needed{{File: catalog.File{Target: "nas", File: "new.tar"}}} }},
 		{"next backup: root", false, func() { c.Keys = []catalog.Key{{Slot: "ca", Label: "root", Cause: catalog.Pending}} }},
 		{"no backup on another machine: root", true, func() { c.Keys[0].Cause = catalog.Stays }},
-		{"same role: bert", true, func() { c.People = &fsm.Restorers{Needed: []string{"anna"}, Instead: []string{"bert"}} }},
+		{"same role: bert", true, func() { c.People = &model.Restorers{Needed: []string{"anna"}, Instead: []string{"bert"}} }},
 		{"reader: Carl (card", true, func() {
-			s.Backup.Cards = fsm.BackupCards{Need: 1, Known: []fsm.BackupCard{{Holder: "Dora", Share: 1, Lost: true}, {Holder: "Carl", Share: 2}}}
+			s.Backup.Cards = model.BackupCards{Need: 1, Known: []model.BackupCard{{Holder: "Dora", Share: 1, Lost: true}, {Holder: "Carl", Share: 2}}}
 		}},
 		{"2 of eve and finn", true, func() {
-			s.Slots["ca"] = fsm.Slot{Custody: []fsm.Split{{Threshold: 2, Shares: []fsm.Share{{Account: "eve"}, {Account: "finn"}}}}}
+			s.Slots["ca"] = model.Slot{Custody: []model.Split{{Threshold: 2, Shares: []model.Share{{Account: "eve"}, {Account: "finn"}}}}}
 		}},
-		{"0123 4567 89ab cdef; it is not relocked", true, func() { s.Slots["tls"] = fsm.Slot{Domain: fsm.Domain{ID: "0123456789abcdef"}} }},
+		{"0123 4567 89ab cdef; it is not relocked", true, func() { s.Slots["tls"] = model.Slot{Domain: model.Domain{ID: "0123456789abcdef"}} }},
 		{"Spare code of tls fedc ba98", true, func() {
-			s.Slots["tls"] = fsm.Slot{Domain: fsm.Domain{ID: "1", Sealed: fsm.SealedDomain{Spare: fsm.SpareSeal{Code: "fedcba9876543210"}}}}
+			s.Slots["tls"] = model.Slot{Domain: model.Domain{ID: "1", Sealed: model.SealedDomain{Spare: model.SpareSeal{Code: "fedcba9876543210"}}}}
 		}},
 	} {
 		before := Of(s, c, time.Time{})

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -75,7 +75,7 @@ func Choose(f Facts) Choice {
 
 	var escrowed []Choice
 	for _, k := range f.Escrow {
-		if k.Slot == f.Slot && coverage.HasName(fsm.Held{Label: k.Label, Fingerprint: k.Fingerprint}, f.Name) {
+		if k.Slot == f.Slot && coverage.HasName(model.Held{Label: k.Label, Fingerprint: k.Fingerprint}, f.Name) {
 			escrowed = append(escrowed, Choice{Way: Escrow, Label: k.Label, Fingerprint: k.Fingerprint,
 				Why: fmt.Sprintf("No node has the key %s in slot %s. %s", k.Label, f.Slot, fromEscrow)})
 		}
@@ -110,7 +110,7 @@ func OnOtherNodes(w keysync.Waiting) (list []Choice) {
 			continue
 		}
 		how := "It is copied back from a node that still has it."
-		if w.Mode == fsm.ByHand {
+		if w.Mode == model.ByHand {
 			how = "Another node still has it, so the next package file can bring it back."
 		}
 		list = append(list, Choice{Way: Copy, Label: nameOf(k.Key), Fingerprint: k.Key.Fingerprint, Nodes: k.Nodes,
@@ -124,7 +124,7 @@ func nameOf(k coverage.KeyName) string { return cmp.Or(k.Label, k.ID) }
 // names reports whether the waiting key with a fingerprint has the name that is asked for.
 func (f Facts) names(fingerprint string) bool {
 	return slices.ContainsFunc(slices.Concat(f.Waiting.Deletions, f.Waiting.Removed), func(k keysync.WaitingKey) bool {
-		return k.Key.Fingerprint == fingerprint && coverage.HasName(fsm.Held{ID: k.Key.ID, Label: k.Key.Label, Fingerprint: fingerprint}, f.Name)
+		return k.Key.Fingerprint == fingerprint && coverage.HasName(model.Held{ID: k.Key.ID, Label: k.Key.Label, Fingerprint: fingerprint}, f.Name)
 	})
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -23,8 +23,8 @@ func TestChoose(t *testing.T) {
 	namesakeRemoved := keysync.Waiting{Removed: []keysync.WaitingKey{{Key: namesake, Nodes: []string{"node2"}}}}
 	deleted := []keysync.WaitingKey{{Key: key, Nodes: []string{"node2"}, Deletion: &coverage.Deletion{Node: "node2", On: []string{"node1"}}}}
 
-	ordered := &fsm.Destruction{Nodes: map[string]fsm.Destroyed{"node1": {}}}
-	begun := &fsm.Destruction{Nodes: map[string]fsm.Destroyed{"node1": {}, "node2": {Time: time.Unix(1, 0)}}}
+	ordered := &model.Destruction{Nodes: map[string]model.Destroyed{"node1": {}}}
+	begun := &model.Destruction{Nodes: map[string]model.Destroyed{"node1": {}, "node2": {Time: time.Unix(1, 0)}}}
 	destroyed := &restore.AbsentKey{Key: key, Destruction: begun, Stored: "nas/b.tar"}
 
 	for name, c := range map[string]struct {
@@ -33,7 +33,7 @@ func TestChoose(t *testing.T) {
 		says  string
 	}{
 		"removed":           {Facts{Held: held, Waiting: keysync.Waiting{Removed: removed}}, Copy, "removed on node2"},
-		"by package file":   {Facts{Waiting: keysync.Waiting{Mode: fsm.ByHand, Removed: removed}}, Copy, "next package file"},
+		"by package file":   {Facts{Waiting: keysync.Waiting{Mode: model.ByHand, Removed: removed}}, Copy, "next package file"},
 		"deleted":           {Facts{Waiting: keysync.Waiting{Removed: removed, Deletions: deleted}}, Keep, "node1 would follow"},
 		"two that wait":     {Facts{Waiting: keysync.Waiting{Removed: namesakeRemoved.Removed, Deletions: deleted}}, None, "bbbbbbbb02"},
 		"not lost":          {Facts{Held: held}, None, "not on node2: it waits to be released"},

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/codefiles"
@@ -36,8 +36,8 @@ type delivery struct {
 }
 
 // Files lists the files from which an application on this node reads the codes of its slots. Each exists while its slot is open.
-func (a *Apps) Files(app fsm.App) []CodeFile {
-	if app.Delivery.Kind != fsm.DeliverFile || !app.On(a.h.Name()) || a.h.IsRehearsal() {
+func (a *Apps) Files(app model.App) []CodeFile {
+	if app.Delivery.Kind != model.DeliverFile || !app.On(a.h.Name()) || a.h.IsRehearsal() {
 		return nil
 	}
 
@@ -82,7 +82,7 @@ func (a *Apps) deliver(ctx context.Context) {
 	apps := a.localApps()
 	for _, name := range slices.Sorted(maps.Keys(apps)) {
 		app := apps[name]
-		if app.Delivery.Kind != fsm.DeliverFile {
+		if app.Delivery.Kind != model.DeliverFile {
 			continue
 		}
 
@@ -152,7 +152,7 @@ func (a *Apps) StopDelivery(reopening []string) {
 }
 
 // deliverFile writes the code of a slot to a file. A write is audited; finding the file up to date is not.
-func (a *Apps) deliverFile(ctx context.Context, app fsm.App, label string) error {
+func (a *Apps) deliverFile(ctx context.Context, app model.App, label string) error {
 	code, err := a.slots.Code(label)
 	if err != nil {
 		return err
@@ -160,13 +160,13 @@ func (a *Apps) deliverFile(ctx context.Context, app fsm.App, label string) error
 	defer clear(code)
 	return a.codes.Put(app.Name, label, code, app.Delivery, func(write func() error) error {
 		detail := "the code of slot " + label + " to " + a.codes.Path(app.Name, label) + ", node " + a.h.Name()
-		act := acts.Act{Caller: a.h.Self(), Permission: fsm.MayRestartApps, Name: "app.deliver", Object: "app/" + app.Name, Detail: detail}
+		act := acts.Act{Caller: a.h.Self(), Permission: model.MayRestartApps, Name: "app.deliver", Object: "app/" + app.Name, Detail: detail}
 		return a.h.Acts.DoLocally(ctx, act, write)
 	})
 }
 
 // FileProblem returns an error if a code of the application could not be delivered.
-func (a *Apps) FileProblem(app fsm.App) error {
+func (a *Apps) FileProblem(app model.App) error {
 	a.delivery.mu.Lock()
 	defer a.delivery.mu.Unlock()
 	for _, label := range app.Slots {
@@ -179,7 +179,7 @@ func (a *Apps) FileProblem(app fsm.App) error {
 
 // stdinCodes returns the codes of an application's open slots for the standard input of its restart command:
 // label, tab, code, newline. The caller clears the result.
-func (a *Apps) stdinCodes(app fsm.App) ([]byte, error) {
+func (a *Apps) stdinCodes(app model.App) ([]byte, error) {
 	const maxLine = 32 + 1 + hsm.MaxCode + 1
 	b := make([]byte, 0, maxLine*len(app.Slots)) // never reallocated, so that no copy is left behind
 	for _, label := range app.Slots {

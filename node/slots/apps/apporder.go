@@ -5,11 +5,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // inOrder sorts applications after their dependencies, and otherwise by name. The cluster refuses cycles.
-func inOrder(apps map[string]fsm.App, names []string) []string {
+func inOrder(apps map[string]model.App, names []string) []string {
 	var all []string
 	seen := map[string]bool{}
 	var visit func(name string)
@@ -31,7 +32,7 @@ func inOrder(apps map[string]fsm.App, names []string) []string {
 
 // waits returns what keeps an application from starting on a node, or "". slot reports whether the node has a token in a
 // slot, and whether that is open.
-func waits(apps map[string]fsm.App, name, node string, slot func(label string) (there, open bool)) string {
+func waits(apps map[string]model.App, name, node string, slot func(label string) (there, open bool)) string {
 	app := apps[name]
 	here := 0
 	for _, label := range app.Slots {
@@ -59,10 +60,10 @@ func waits(apps map[string]fsm.App, name, node string, slot func(label string) (
 }
 
 // AppWaits returns what an application waits for on a node according to the cluster's state, or "".
-func AppWaits(s *fsm.State, name, node string) string {
+func AppWaits(s *state.State, name, node string) string {
 	return waits(s.Apps, name, node, func(label string) (there, open bool) {
 		seat, there := s.Slots[label].Seats[node]
-		return there, seat.State == fsm.Active
+		return there, seat.State == model.Active
 	})
 }
 
@@ -75,12 +76,12 @@ func (a *Apps) Waits(name, node string) string {
 }
 
 // localApps returns the applications of this node.
-func (a *Apps) localApps() map[string]fsm.App {
+func (a *Apps) localApps() map[string]model.App {
 	if a.h.IsRehearsal() { // they are those of the real cluster
 		return nil
 	}
 	apps := maps.Clone(a.h.State().Apps)
-	maps.DeleteFunc(apps, func(_ string, app fsm.App) bool { return !app.On(a.h.Name()) })
+	maps.DeleteFunc(apps, func(_ string, app model.App) bool { return !app.On(a.h.Name()) })
 	return apps
 }
 

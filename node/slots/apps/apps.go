@@ -10,7 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -33,7 +35,7 @@ type Apps struct {
 
 	mu         sync.Mutex
 	seen       map[string]bool // by application: whether it was waiting at the last check
-	unreported map[string]*fsm.ReportRun
+	unreported map[string]*commands.ReportRun
 }
 
 // KubernetesConfig describes a Kubernetes cluster whose workloads can be restarted.
@@ -66,15 +68,15 @@ type Config struct {
 // SlotCodes gives applications access to the node's slots.
 type SlotCodes interface {
 	Opened(slot string) (there, open bool)
-	Withheld(app fsm.App, slot string) string // why the application does not get the code now; empty: it does
-	TokenLabel(slot string) string            // the label of its token
-	Comes(slot string) bool                   // whether the code will be available in a moment, automatically
-	Code(slot string) ([]byte, error)         // ErrSlotClosed if the slot is not open; the caller clears it
+	Withheld(app model.App, slot string) string // why the application does not get the code now; empty: it does
+	TokenLabel(slot string) string              // the label of its token
+	Comes(slot string) bool                     // whether the code will be available in a moment, automatically
+	Code(slot string) ([]byte, error)           // ErrSlotClosed if the slot is not open; the caller clears it
 }
 
 func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
 	a := &Apps{h: h, slots: slots, cfg: cfg, runner: newRunner(), codes: codefiles.New(cfg.CodesDir, h.Name(), h.Write), wake: make(chan struct{}, 1),
-		boot: bootID(), seen: map[string]bool{}, unreported: map[string]*fsm.ReportRun{}}
+		boot: bootID(), seen: map[string]bool{}, unreported: map[string]*commands.ReportRun{}}
 	r := a.runner
 	r.apps = a.localApps
 	r.waits = a.waits
@@ -82,7 +84,7 @@ func New(h *acts.Host, slots SlotCodes, cfg Config) *Apps {
 	r.report = a.report
 	r.self = h.Self().Actor
 	r.takeTurn = a.takeTurn
-	r.waiting = func(ctx context.Context, name string) { a.announce(ctx, name, fsm.TurnWait) }
+	r.waiting = func(ctx context.Context, name string) { a.announce(ctx, name, model.TurnWait) }
 	return a
 }
 
@@ -107,24 +109,24 @@ func (a *Apps) targets() Config {
 func (a *Apps) Restarts(ctx context.Context) { a.runner.loop(ctx) }
 
 // Put creates or changes an application. replaces is the version that the actor saw, 0 for a new application, or nil to
-// skip the check. It returns fsm.Changed if the version differs.
-func (a *Apps) Put(ctx context.Context, caller fsm.Caller, app fsm.App, replaces *uint64) error {
+// skip the check. It returns model.Changed if the version differs.
+func (a *Apps) Put(ctx context.Context, caller callers.Caller, app model.App, replaces *uint64) error {
 	// set by the cluster, and not covered by approvals
 	app.Version = 0
 	app.Runs = nil
 	app.Turns = nil
-	return a.h.Apply(ctx, &fsm.PutApp{App: app, Replaces: replaces}, caller)
+	return a.h.Apply(ctx, &commands.PutApp{App: app, Replaces: replaces}, caller)
 }
 
 // Remove forgets an application. The program itself is not touched.
-func (a *Apps) Remove(ctx context.Context, caller fsm.Caller, name string) error {
-	return a.h.Apply(ctx, &fsm.RemoveApp{Name: name}, caller)
+func (a *Apps) Remove(ctx context.Context, caller callers.Caller, name string) error {
+	return a.h.Apply(ctx, &commands.RemoveApp{Name: name}, caller)
 }
 
 // List returns the applications, by name.
-func (a *Apps) List() []fsm.App {
+func (a *Apps) List() []model.App {
 	apps := a.h.State().Apps
-	list := make([]fsm.App, 0, len(apps))
+	list := make([]model.App, 0, len(apps))
 	for _, name := range slices.Sorted(maps.Keys(apps)) {
 		list = append(list, apps[name])
 	}
@@ -132,10 +134,10 @@ func (a *Apps) List() []fsm.App {
 }
 
 // Get returns the application with a name.
-func (a *Apps) Get(name string) (fsm.App, error) {
+func (a *Apps) Get(name string) (model.App, error) {
 	app, ok := a.h.State().Apps[name]
 	if !ok {
-		return app, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no application %q", name)}
+		return app, &model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no application %q", name)}
 	}
 	return app, nil
 }
@@ -144,7 +146,7 @@ func (a *Apps) Get(name string) (fsm.App, error) {
 func (a *Apps) Using(slot string) []string {
 	names := []string{}
 	for name, app := range a.localApps() {
-		if slices.Contains(app.Slots, slot) && app.Restart.Kind != fsm.RestartNone {
+		if slices.Contains(app.Slots, slot) && app.Restart.Kind != model.RestartNone {
 			names = append(names, name)
 		}
 	}
@@ -154,7 +156,7 @@ func (a *Apps) Using(slot string) []string {
 
 // Restart restarts an application on this node at a user's request, even if it waits for a slot or for its turn.
 // A failed restart is retried.
-func (a *Apps) Restart(ctx context.Context, caller fsm.Caller, name string) (acts.RestartResult, error) {
+func (a *Apps) Restart(ctx context.Context, caller callers.Caller, name string) (acts.RestartResult, error) {
 	if err := a.restartable(name); err != nil {
 		return acts.RestartResult{}, err
 	}
@@ -167,13 +169,13 @@ func (a *Apps) Restart(ctx context.Context, caller fsm.Caller, name string) (act
 }
 
 // RestartJob runs Restart as a job, because it can take minutes.
-func (a *Apps) RestartJob(actor fsm.Actor, name string) (*acts.Job, error) {
+func (a *Apps) RestartJob(actor model.Actor, name string) (*acts.Job, error) {
 	if err := a.restartable(name); err != nil {
 		return nil, err
 	}
 	return a.h.Jobs.Start("restart", "app/"+name, actor, func(ctx context.Context, pr *acts.Progress) error {
 		pr.Say("%s, on node %s", describeRestart(a.h.State().Apps[name].Restart), a.h.Name())
-		r, err := a.Restart(ctx, actor.Unreviewed(), name)
+		r, err := a.Restart(ctx, callers.Unreviewed(actor), name)
 		if err == nil {
 			pr.Say("application %s is up", name)
 		} else if !r.Again.IsZero() {
@@ -192,8 +194,8 @@ func (a *Apps) restartable(name string) error {
 	app, ok := a.h.State().Apps[name]
 	switch {
 	case !ok:
-		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no application %q", name)})
-	case app.Restart.Kind == fsm.RestartNone:
+		return acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no application %q", name)})
+	case app.Restart.Kind == model.RestartNone:
 		return acts.Refuse("it is not set how application %q is restarted: set that first", name)
 	case !app.On(a.h.Name()):
 		return acts.Refuse("application %q does not run on node %s", name, a.h.Name())
@@ -331,7 +333,7 @@ type appRecord struct {
 }
 
 // forget drops the records of removed applications.
-func (a *Apps) forget(apps map[string]fsm.App) {
+func (a *Apps) forget(apps map[string]model.App) {
 	for name := range a.seen {
 		if _, ok := apps[name]; ok {
 			continue
@@ -346,9 +348,9 @@ func (a *Apps) forget(apps map[string]fsm.App) {
 const actRestart = "app.restart"
 
 // restart restarts an application as an audited act, and reports the result to the cluster.
-func (a *Apps) restart(ctx context.Context, app fsm.App, caller fsm.Caller, run fsm.Run) (tried bool, err error) {
+func (a *Apps) restart(ctx context.Context, app model.App, caller callers.Caller, run model.Run) (tried bool, err error) {
 	detail := fmt.Sprintf("node %s: %s; try %d of %d", a.h.Name(), run.Reason, run.Try, run.Tries)
-	act := acts.Act{Caller: caller, Permission: fsm.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}
+	act := acts.Act{Caller: caller, Permission: model.MayRestartApps, Name: actRestart, Object: "app/" + app.Name, Detail: detail}
 	err = a.h.Acts.DoLocally(ctx, act, func() error {
 		tried = true
 		a.setUnderWay(app.Name)
@@ -375,9 +377,9 @@ func (a *Apps) restart(ctx context.Context, app fsm.App, caller fsm.Caller, run 
 }
 
 // report sends the result of a restart to the cluster, now or once there is a quorum.
-func (a *Apps) report(ctx context.Context, app string, run fsm.Run) {
+func (a *Apps) report(ctx context.Context, app string, run model.Run) {
 	a.mu.Lock()
-	a.unreported[app] = &fsm.ReportRun{App: app, Run: run}
+	a.unreported[app] = &commands.ReportRun{App: app, Run: run}
 	a.mu.Unlock()
 	a.reportAll(ctx)
 }
@@ -401,7 +403,7 @@ func (a *Apps) reportAll(ctx context.Context) {
 
 	for name, c := range left {
 		_, err := a.h.Cluster.Apply(ctx, c, a.h.Self())
-		if errors.Is(err, fsm.NotFound) {
+		if errors.Is(err, model.NotFound) {
 			err = nil
 		}
 

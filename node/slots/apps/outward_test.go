@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -96,17 +96,25 @@ func TestRollOut(t *testing.T) {
 		states       []string
 		says         string
 	}{
-		{"a deployment", "prod:pki/deployment/ejbca", []string{rolloutState(1, three, ready), rolloutState(2, three, `"replicas":4,"updatedReplicas":2,"availableReplicas":3`), rolloutState(2, three, ready)}, ""},
-		{"old pods stay", "prod:pki/deployment/ejbca", []string{rolloutState(2, three, `"replicas":4,"updatedReplicas":3,"availableReplicas":3`)}, "old pods are still running"},
-		{"not ready", "prod:pki/deployment/ejbca", []string{rolloutState(2, three, `"replicas":3,"updatedReplicas":3,"availableReplicas":1`)}, "of 3 pods, 3 are new and 1 ready"},
-		{"given up", "prod:pki/deployment/ejbca", []string{rolloutState(2, three, `"conditions":[{"type":"Progressing","reason":"ProgressDeadlineExceeded"}]`)}, "makes no progress"},
+		{"a deployment", "prod:pki/deployment/ejbca",
+			[]string{rolloutState(1, three, ready), rolloutState(2, three, `"replicas":4,"updatedReplicas":2,"availableReplicas":3`),
+				rolloutState(2, three, ready)}, ""},
+		{"old pods stay", "prod:pki/deployment/ejbca", []string{rolloutState(2, three, `"replicas":4,"updatedReplicas":3,"availableReplicas":3`)},
+			"old pods are still running"},
+		{"not ready", "prod:pki/deployment/ejbca", []string{rolloutState(2, three, `"replicas":3,"updatedReplicas":3,"availableReplicas":1`)},
+			"of 3 pods, 3 are new and 1 ready"},
+		{"given up", "prod:pki/deployment/ejbca",
+			[]string{rolloutState(2, three, `"conditions":[{"type":"Progressing","reason":"ProgressDeadlineExceeded"}]`)}, "makes no progress"},
 		{"one replica by default", "prod:pki/deployment/ejbca", []string{rolloutState(2, "", `"replicas":1,"updatedReplicas":1,"availableReplicas":1`)}, ""},
 		{"none at all", "prod:pki/deployment/ejbca", []string{rolloutState(2, `"replicas":0`, `"replicas":0`)}, ""},
-		{"a stateful set", "prod:pki/statefulset/ejbca", []string{rolloutState(2, three, `"updatedReplicas":3,"readyReplicas":3,"currentRevision":"b","updateRevision":"b"`)}, ""},
-		{"an old revision", "prod:pki/statefulset/ejbca", []string{rolloutState(2, three, `"updatedReplicas":3,"readyReplicas":3,"currentRevision":"a","updateRevision":"b"`)}, "old pods"},
+		{"a stateful set", "prod:pki/statefulset/ejbca",
+			[]string{rolloutState(2, three, `"updatedReplicas":3,"readyReplicas":3,"currentRevision":"b","updateRevision":"b"`)}, ""},
+		{"an old revision", "prod:pki/statefulset/ejbca",
+			[]string{rolloutState(2, three, `"updatedReplicas":3,"readyReplicas":3,"currentRevision":"a","updateRevision":"b"`)}, "old pods"},
 		{"on delete", "prod:pki/statefulset/ejbca", []string{rolloutState(2, `"replicas":3,"updateStrategy":{"type":"OnDelete"}`, `"readyReplicas":3`)}, "OnDelete"},
 		{"a daemon set", "prod:pki/daemonset/ejbca", []string{rolloutState(2, "", `"desiredNumberScheduled":2,"updatedNumberScheduled":2,"numberAvailable":2`)}, ""},
-		{"part of a daemon set", "prod:pki/daemonset/ejbca", []string{rolloutState(2, "", `"desiredNumberScheduled":2,"updatedNumberScheduled":1,"numberAvailable":2`)}, "1 are new"},
+		{"part of a daemon set", "prod:pki/daemonset/ejbca",
+			[]string{rolloutState(2, "", `"desiredNumberScheduled":2,"updatedNumberScheduled":1,"numberAvailable":2`)}, "1 are new"},
 		{"no such workload", "prod:pki/deployment/other", nil, "404 Not Found: not found"},
 		{"not permitted", "prod:pki/deployment/secret-x", nil, "is forbidden"},
 		{"redirected", "prod:pki/deployment/elsewhere", nil, "307"},
@@ -172,7 +180,7 @@ func TestWebhook(t *testing.T) {
 	a := New(h, nil, cfg) // the application uses no slots
 	restart := func(hook string) error {
 		t.Helper()
-		app := fsm.App{Name: "signer", Slots: []string{}, Nodes: []string{}, Restart: fsm.Restart{Kind: fsm.RestartWebhook, Target: hook}}
+		app := model.App{Name: "signer", Slots: []string{}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartWebhook, Target: hook}}
 		if err := a.Put(t.Context(), nodetest.Console, app, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -199,7 +207,8 @@ func TestWebhook(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.body), &call); err != nil {
 		t.Fatal(err)
 	}
-	if call.Event != "application.restart" || call.Node != "node1" || call.Application != "signer" || call.Cluster != h.State().Cluster.ID || call.ID == "" || call.Reason != "asked for by console/root" {
+	if call.Event != "application.restart" || call.Node != "node1" || call.Application != "signer" || call.Cluster != h.State().Cluster.ID || call.ID == "" ||
+		call.Reason != "asked for by console/root" {
 		t.Errorf("the body is %s", r.body)
 	}
 	// As the guide says: the payload goes between the dots.

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/proc"
 	"github.com/keyferry/keyferry/node/slots/codefiles"
@@ -25,61 +25,61 @@ const (
 )
 
 // describeRestart describes how an application is restarted.
-func describeRestart(r fsm.Restart) string {
+func describeRestart(r model.Restart) string {
 	switch r.Kind {
-	case fsm.RestartSystemd:
+	case model.RestartSystemd:
 		return "systemd unit " + r.Target
-	case fsm.RestartKubernetes:
+	case model.RestartKubernetes:
 		return "rollout of " + r.Target
 	}
 	return r.Kind + " " + r.Target
 }
 
-func timeoutOf(app fsm.App) time.Duration {
-	if app.Restart.Kind == fsm.RestartKubernetes {
+func timeoutOf(app model.App) time.Duration {
+	if app.Restart.Kind == model.RestartKubernetes {
 		return rolloutTimeout
 	}
 	return restartTimeout
 }
 
 // restartBy delivers the codes of an application's slots and restarts it by its configured method.
-func (a *Apps) restartBy(ctx context.Context, app fsm.App, reason string) error {
+func (a *Apps) restartBy(ctx context.Context, app model.App, reason string) error {
 	ctx, cancel := context.WithTimeout(ctx, timeoutOf(app))
 	defer cancel()
-	if app.Delivery.Kind == fsm.DeliverFile {
+	if app.Delivery.Kind == model.DeliverFile {
 		a.deliver(ctx)
 		if err := a.FileProblem(app); err != nil {
 			return err
 		}
 	}
 	switch app.Restart.Kind {
-	case fsm.RestartCommand:
+	case model.RestartCommand:
 		return a.runCommand(ctx, app)
-	case fsm.RestartSystemd:
+	case model.RestartSystemd:
 		if err := a.CheckRestart(app); err != nil {
 			return err
 		}
 		return restartUnit(ctx, app.Restart.Target)
-	case fsm.RestartKubernetes:
+	case model.RestartKubernetes:
 		return a.rollOut(ctx, app.Restart.Target)
-	case fsm.RestartWebhook:
+	case model.RestartWebhook:
 		return a.callWebhook(ctx, app, reason)
 	}
 	return fmt.Errorf("unknown way to restart an application: %q", app.Restart.Kind)
 }
 
 // CheckRestart returns why this node cannot restart an application, as far as its configuration and files tell.
-func (a *Apps) CheckRestart(app fsm.App) (err error) {
+func (a *Apps) CheckRestart(app model.App) (err error) {
 	switch target := app.Restart.Target; app.Restart.Kind {
-	case fsm.RestartCommand:
+	case model.RestartCommand:
 		_, err = a.command(target)
-	case fsm.RestartSystemd:
+	case model.RestartSystemd:
 		if !slices.Contains(a.targets().Units, target) {
 			err = fmt.Errorf("node %s may not restart unit %s: root has to add it to restart_units in the configuration there", a.h.Name(), target)
 		}
-	case fsm.RestartKubernetes:
+	case model.RestartKubernetes:
 		_, err = a.workload(target)
-	case fsm.RestartWebhook:
+	case model.RestartWebhook:
 		_, err = a.webhook(target)
 	}
 	return err
@@ -99,14 +99,14 @@ func (a *Apps) command(name string) (string, error) {
 	return path, CheckCommand(path)
 }
 
-func (a *Apps) runCommand(ctx context.Context, app fsm.App) error {
+func (a *Apps) runCommand(ctx context.Context, app model.App) error {
 	path, err := a.command(app.Restart.Target)
 	if err != nil {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, path)
 	var lines []byte
-	if app.Delivery.Kind == fsm.DeliverStdin {
+	if app.Delivery.Kind == model.DeliverStdin {
 		if lines, err = a.stdinCodes(app); err != nil {
 			return err
 		}

@@ -8,23 +8,24 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A runner restarts applications one at a time, in dependency order, and retries failures. Its callbacks do the restarting.
 type runner struct {
-	apps  func() map[string]fsm.App // of this node
-	waits func(name string) string  // what one waits for before it can be started
+	apps  func() map[string]model.App // of this node
+	waits func(name string) string    // what one waits for before it can be started
 	// run restarts one application in the name of actor. tried is false where that was not permitted.
-	run func(ctx context.Context, app fsm.App, caller fsm.Caller, run fsm.Run) (tried bool, err error)
+	run func(ctx context.Context, app model.App, caller callers.Caller, run model.Run) (tried bool, err error)
 	// report reports that an application was not restarted.
-	report func(ctx context.Context, app string, run fsm.Run)
+	report func(ctx context.Context, app string, run model.Run)
 	// takeTurn takes this node's turn among the nodes, or returns why it has to wait. waiting announces such a wait.
 	takeTurn func(ctx context.Context, app string, u urgency, since time.Time) Hold
 	waiting  func(ctx context.Context, app string)
-	self     fsm.Actor
+	self     model.Actor
 
 	busy chan struct{} // holds one element while a restart runs
 	wake chan struct{}
@@ -149,7 +150,7 @@ func (r *runner) runNow(ctx context.Context, reason string, names []string) []ac
 }
 
 // force restarts one application at a user's request, whatever it waits for.
-func (r *runner) force(ctx context.Context, caller fsm.Caller, name, reason string) (acts.RestartResult, error) {
+func (r *runner) force(ctx context.Context, caller callers.Caller, name, reason string) (acts.RestartResult, error) {
 	select {
 	case r.busy <- struct{}{}:
 		defer func() { <-r.busy }()
@@ -228,7 +229,7 @@ func (r *runner) due() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.plans, func(name string, _ plan) bool {
-		return apps[name].Restart.Kind == "" || apps[name].Restart.Kind == fsm.RestartNone
+		return apps[name].Restart.Kind == "" || apps[name].Restart.Kind == model.RestartNone
 	})
 	maps.DeleteFunc(r.failing, func(name string, _ bool) bool { _, ok := apps[name]; return !ok })
 	var names []string
@@ -250,7 +251,7 @@ func (r *runner) drop(name string, p plan) {
 }
 
 // failedDependency returns a dependency of app whose restart failed, or "". The caller holds mu.
-func (r *runner) failedDependency(app fsm.App) string {
+func (r *runner) failedDependency(app model.App) string {
 	i := slices.IndexFunc(app.After, func(name string) bool { return r.failing[name] })
 	if i < 0 {
 		return ""
@@ -275,17 +276,17 @@ func (r *runner) runPlan(ctx context.Context, name string, p plan) acts.RestartR
 		if h := r.await(ctx, app, p); h != (Hold{}) {
 			return acts.RestartResult{App: name, Detail: "it is restarted later, because " + h.Cause}
 		}
-		res, _, _ := r.attempt(ctx, name, r.self.Unreviewed(), p)
+		res, _, _ := r.attempt(ctx, name, callers.Unreviewed(r.self), p)
 		return res
 	}
 	res := acts.RestartResult{App: name, Detail: fmt.Sprintf("application %s, which must be running first, was not restarted", before)}
-	r.report(ctx, name, fsm.Run{Detail: res.Detail, Reason: p.reason, Tries: restartTries})
+	r.report(ctx, name, model.Run{Detail: res.Detail, Reason: p.reason, Tries: restartTries})
 	return res
 }
 
 // await takes the turn for a plan, or keeps the plan for later and returns why. An application does not overtake one
 // that it starts after, unless it is more urgent.
-func (r *runner) await(ctx context.Context, app fsm.App, p plan) (h Hold) {
+func (r *runner) await(ctx context.Context, app model.App, p plan) (h Hold) {
 	if p.heldSince.IsZero() {
 		p.heldSince = time.Now()
 	}
@@ -326,14 +327,14 @@ func (r *runner) begin(name string, p plan) plan {
 }
 
 // attempt restarts an application and plans the next try if that failed.
-func (r *runner) attempt(ctx context.Context, name string, caller fsm.Caller, p plan) (res acts.RestartResult, tried bool, err error) {
+func (r *runner) attempt(ctx context.Context, name string, caller callers.Caller, p plan) (res acts.RestartResult, tried bool, err error) {
 	app, ok := r.apps()[name]
 	if !ok {
 		r.drop(name, p)
 		return res, false, acts.Refuse("application %q does not run on this node", name)
 	}
 	p = r.begin(name, p)
-	tried, err = r.run(ctx, app, caller, fsm.Run{Reason: p.reason, Try: p.try, Tries: restartTries})
+	tried, err = r.run(ctx, app, caller, model.Run{Reason: p.reason, Try: p.try, Tries: restartTries})
 	res = acts.RestartResult{App: name, OK: err == nil}
 	if err != nil {
 		res.Detail = acts.Line(err.Error())

@@ -10,7 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -19,7 +21,7 @@ import (
 type stage struct {
 	*runner
 	began time.Time
-	all   map[string]fsm.App
+	all   map[string]model.App
 	wait  map[string]string
 	fail  map[string]int // how many more times it fails
 	log   []string
@@ -30,14 +32,14 @@ type stage struct {
 // playRunner runs f beside a runner, in a bubble.
 func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s *stage)) {
 	testenv.Bubble(t, func(t *testing.T) {
-		s := &stage{runner: newRunner(), began: time.Now(), all: map[string]fsm.App{}, wait: map[string]string{}, fail: map[string]int{}}
+		s := &stage{runner: newRunner(), began: time.Now(), all: map[string]model.App{}, wait: map[string]string{}, fail: map[string]int{}}
 		for name, after := range after {
-			s.all[name] = fsm.App{Name: name, After: after, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "x"}}
+			s.all[name] = model.App{Name: name, After: after, Restart: model.Restart{Kind: model.RestartCommand, Target: "x"}}
 		}
-		s.apps = func() map[string]fsm.App { return s.all }
+		s.apps = func() map[string]model.App { return s.all }
 		s.waits = func(name string) string { return s.wait[name] }
-		s.self = fsm.Actor{Kind: fsm.ByNode, Name: "node1"}
-		s.run = func(_ context.Context, app fsm.App, caller fsm.Caller, run fsm.Run) (bool, error) {
+		s.self = model.Actor{Kind: model.ByNode, Name: "node1"}
+		s.run = func(_ context.Context, app model.App, caller callers.Caller, run model.Run) (bool, error) {
 			if caller.Name == "nobody" {
 				return false, errors.New("denied")
 			}
@@ -58,7 +60,7 @@ func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s 
 			return Hold{}
 		}
 		s.waiting = func(context.Context, string) {}
-		s.report = func(_ context.Context, app string, run fsm.Run) { s.note("%s: %s", app, run.Detail) }
+		s.report = func(_ context.Context, app string, run model.Run) { s.note("%s: %s", app, run.Detail) }
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { s.loop(ctx); close(done) }()
@@ -170,7 +172,7 @@ func TestRestartNotPermitted(t *testing.T) {
 		s.fail["a"] = 1
 		s.schedule(running, "r", "a")
 		time.Sleep(5 * time.Second)
-		if _, err := s.force(t.Context(), fsm.Actor{Kind: fsm.ByAccount, Name: "nobody"}.Unreviewed(), "a", "by hand"); err == nil {
+		if _, err := s.force(t.Context(), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "nobody"}), "a", "by hand"); err == nil {
 			t.Error("it was permitted")
 		}
 		s.wants(t, "   1 a fails (r, 1/4)", "  12 a up (r, 2/4)")
@@ -218,12 +220,12 @@ func TestRestartWaitsForItsTurn(t *testing.T) {
 }
 
 func TestAppWaits(t *testing.T) {
-	s := &fsm.State{
-		Slots: map[string]fsm.Slot{
-			"open":   {Seats: map[string]fsm.Seat{"node1": {State: fsm.Active}, "node2": {State: fsm.Down}}},
-			"closed": {Seats: map[string]fsm.Seat{"node1": {State: fsm.Down}}},
+	s := &state.State{
+		Slots: map[string]model.Slot{
+			"open":   {Seats: map[string]model.Seat{"node1": {State: model.Active}, "node2": {State: model.Down}}},
+			"closed": {Seats: map[string]model.Seat{"node1": {State: model.Down}}},
 		},
-		Apps: map[string]fsm.App{
+		Apps: map[string]model.App{
 			"ready": {Slots: []string{"open"}}, "shut": {Slots: []string{"open", "closed"}}, "plain": {},
 			"later": {After: []string{"plain", "shut"}}, "away": {Nodes: []string{"node2"}, Slots: []string{"closed"}}, "free": {After: []string{"away"}},
 		},

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // Nodes restart an application one after the other, so that some instance keeps running, and stop if a restart fails. A turn is a node's
@@ -44,8 +46,8 @@ var inLine = Hold{Cause: "it waits for its turn"}
 
 // A round is the restarts of one application on all nodes, as this node sees them.
 type round struct {
-	state   *fsm.State
-	app     fsm.App
+	state   *state.State
+	app     model.App
 	quorum  bool
 	answers func(node string) bool
 	now     time.Time
@@ -111,11 +113,11 @@ func (r round) notServing(node string) string {
 func (r round) turnKind(node string, u urgency) string {
 	switch {
 	case u == running:
-		return fsm.TurnSafe
+		return model.TurnSafe
 	case u == maybeDown && !slices.ContainsFunc(r.others(node), func(other string) bool { return r.app.HasTurn(other, r.now) }):
-		return fsm.TurnNext
+		return model.TurnNext
 	}
-	return fsm.TurnNow
+	return model.TurnNow
 }
 
 // hasTurns reports whether a node has to ask for turns, and can.
@@ -123,7 +125,7 @@ func (r round) hasTurns(node string) bool {
 	return r.quorum && len(r.others(node)) > 0
 }
 
-func turnLength(app fsm.App) time.Duration { return timeoutOf(app) + turnMargin }
+func turnLength(app model.App) time.Duration { return timeoutOf(app) + turnMargin }
 
 // takeTurn takes this node's turn to restart an application, or returns why it has to wait.
 func (a *Apps) takeTurn(ctx context.Context, name string, u urgency, since time.Time) Hold {
@@ -143,7 +145,7 @@ func (a *Apps) takeTurn(ctx context.Context, name string, u urgency, since time.
 	}
 
 	switch {
-	case errors.Is(err, fsm.Conflict): // another node was faster
+	case errors.Is(err, model.Conflict): // another node was faster
 		return inLine
 	case err != nil && u == running:
 		return Hold{"the cluster has not granted its turn: " + err.Error(), "Keyferry keeps asking."}
@@ -166,18 +168,18 @@ func (a *Apps) claim(ctx context.Context) {
 		return
 	}
 	if app.Turns[a.h.Name()].Until.IsZero() {
-		a.announce(ctx, app.Name, fsm.TurnNow)
+		a.announce(ctx, app.Name, model.TurnNow)
 	}
 }
 
-// announce tells the other nodes that this node waits for a turn (fsm.TurnWait), or restarts without waiting (fsm.TurnNow). Nothing depends on
+// announce tells the other nodes that this node waits for a turn (model.TurnWait), or restarts without waiting (model.TurnNow). Nothing depends on
 // its success.
 func (a *Apps) announce(ctx context.Context, name, way string) {
 	r := a.round(name)
 	me := a.h.Name()
 	turn, known := r.app.Turns[me]
 	// A turn without an end means that the cluster already knows of the wait.
-	if !r.hasTurns(me) || (way == fsm.TurnWait && known && turn.Until.IsZero()) {
+	if !r.hasTurns(me) || (way == model.TurnWait && known && turn.Until.IsZero()) {
 		return
 	}
 	if err := a.askTurn(ctx, r.app, way); err != nil {
@@ -185,10 +187,10 @@ func (a *Apps) announce(ctx context.Context, name, way string) {
 	}
 }
 
-func (a *Apps) askTurn(ctx context.Context, app fsm.App, way string) error {
+func (a *Apps) askTurn(ctx context.Context, app model.App, way string) error {
 	ctx, cancel := context.WithTimeout(ctx, turnTimeout)
 	defer cancel()
-	return a.h.Apply(ctx, &fsm.TakeTurn{App: app.Name, Way: way, Seconds: int(turnLength(app).Seconds())}, a.h.Self())
+	return a.h.Apply(ctx, &commands.TakeTurn{App: app.Name, Way: way, Seconds: int(turnLength(app).Seconds())}, a.h.Self())
 }
 
 // Holds returns, by node, why an application that is due for a restart has not been restarted yet.

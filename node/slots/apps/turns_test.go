@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -19,16 +21,16 @@ func TestHold(t *testing.T) {
 	}
 
 	turn := func(left time.Duration) change {
-		return func(r *round) { r.app.Turns = map[string]fsm.Turn{"node2": {Until: now.Add(left)}} }
+		return func(r *round) { r.app.Turns = map[string]model.Turn{"node2": {Until: now.Add(left)}} }
 	}
 
 	ran := func(ok bool, ago time.Duration) change {
-		return func(r *round) { r.app.Runs = map[string]fsm.Run{"node2": {OK: ok, Time: now.Add(-ago)}} }
+		return func(r *round) { r.app.Runs = map[string]model.Run{"node2": {OK: ok, Time: now.Add(-ago)}} }
 	}
 
 	on := func(nodes ...string) change { return func(r *round) { r.app.Nodes = nodes } }
 	noQuorum := func(r *round) { r.quorum = false }
-	closed := func(r *round) { r.state.Slots["ca"].Seats["node2"] = fsm.Seat{State: fsm.Down} }
+	closed := func(r *round) { r.state.Slots["ca"].Seats["node2"] = model.Seat{State: model.Down} }
 	noToken := func(r *round) { delete(r.state.Slots["ca"].Seats, "node2") }
 
 	const busy, last = "being restarted on node2", "last running instance"
@@ -52,18 +54,18 @@ func TestHold(t *testing.T) {
 		"the only instance":          {changes: []change{noQuorum, on("node1")}},
 		"the only token":             {changes: []change{noToken, on("node1", "node2")}},
 	} {
-		s := &fsm.State{Nodes: map[string]fsm.Node{}, Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{}}}}
+		s := &state.State{Nodes: map[string]model.Node{}, Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{}}}}
 		for _, n := range []string{"node1", "node2", "node3"} {
-			s.Nodes[n], s.Slots["ca"].Seats[n] = fsm.Node{Protocol: fsm.Protocol}, fsm.Seat{State: fsm.Active}
+			s.Nodes[n], s.Slots["ca"].Seats[n] = model.Node{Protocol: model.Protocol}, model.Seat{State: model.Active}
 		}
 
-		r := round{state: s, app: fsm.App{Name: "ejbca", Slots: []string{"ca"}}, quorum: true, now: now}
+		r := round{state: s, app: model.App{Name: "ejbca", Slots: []string{"ca"}}, quorum: true, now: now}
 		silent()(&r)
 		for _, change := range c.changes {
 			change(&r)
 		}
 
-		s.Apps = map[string]fsm.App{"ejbca": r.app}
+		s.Apps = map[string]model.App{"ejbca": r.app}
 		for u, want := range map[urgency]string{running: c.running, maybeDown: c.maybeDown, down: ""} {
 			h := r.hold("node1", u)
 			if (h.Cause == "") != (want == "") || !strings.Contains(h.Cause, want) || h.Stopped() != (u == running && c.stopped) {
@@ -84,9 +86,9 @@ func (s *oneSlot) Opened(string) (there, open bool) { return true, s.open }
 // Only the first restart after a boot is certain that the application is down, however often the daemon starts before it.
 func TestUrgencyAfterStart(t *testing.T) {
 	h := nodetest.Host(t)
-	seat := fsm.Seat{Serial: "1", Module: "softhsm", Mode: fsm.Manual, State: fsm.Active}
-	app := fsm.App{Name: "ejbca", Slots: []string{"ca"}, Restart: fsm.Restart{Kind: fsm.RestartCommand, Target: "x"}}
-	for _, c := range []fsm.Command{&fsm.PutSeat{Slot: "ca", Seat: seat}, &fsm.PutApp{App: app}} {
+	seat := model.Seat{Serial: "1", Module: "softhsm", Mode: model.Manual, State: model.Active}
+	app := model.App{Name: "ejbca", Slots: []string{"ca"}, Restart: model.Restart{Kind: model.RestartCommand, Target: "x"}}
+	for _, c := range []commands.Command{&commands.PutSeat{Slot: "ca", Seat: seat}, &commands.PutApp{App: app}} {
 		if _, err := h.Cluster.Apply(t.Context(), c, nodetest.Console); err != nil {
 			t.Fatal(err)
 		}

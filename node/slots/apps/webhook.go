@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/httpclient"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -40,7 +40,7 @@ func (a *Apps) webhook(name string) (WebhookConfig, error) {
 }
 
 // callWebhook asks another program to restart an application.
-func (a *Apps) callWebhook(ctx context.Context, app fsm.App, reason string) error {
+func (a *Apps) callWebhook(ctx context.Context, app model.App, reason string) error {
 	name := app.Restart.Target
 	cfg, err := a.webhook(name)
 	if err != nil {
@@ -50,7 +50,7 @@ func (a *Apps) callWebhook(ctx context.Context, app fsm.App, reason string) erro
 	if err != nil {
 		return fmt.Errorf("webhook %s: %w", name, err)
 	}
-	body, err := json.Marshal(webhookCall{Event: "application.restart", ID: fsm.NewID(), Time: time.Now().UTC().Truncate(time.Second),
+	body, err := json.Marshal(webhookCall{Event: "application.restart", ID: model.NewID(), Time: time.Now().UTC().Truncate(time.Second),
 		Cluster: a.h.State().Cluster.ID, Node: a.h.Name(), Application: app.Name, Slots: app.Slots, Reason: reason})
 	if err != nil {
 		return err

@@ -10,7 +10,9 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/cardworker"
 	"github.com/keyferry/keyferry/node/slots/custody"
@@ -45,7 +47,7 @@ type Inserted struct {
 func (in Inserted) Number() string { return cmp.Or(in.YubiKey, in.Serial) }
 
 // Inserted lists the cards, and whether the actor can use each for a request. Without a request, it is for a change of the PIN.
-func (c *Cards) Inserted(ctx context.Context, actor fsm.Actor, asked *card.Asked) ([]Inserted, error) {
+func (c *Cards) Inserted(ctx context.Context, actor model.Actor, asked *card.Asked) ([]Inserted, error) {
 	cards, err := c.readers.Cards(ctx)
 	if err != nil {
 		return nil, acts.Refusing(err)
@@ -80,7 +82,7 @@ func (c *Cards) Inserted(ctx context.Context, actor fsm.Actor, asked *card.Asked
 }
 
 // keyOf chooses among the keys of a card: one that the request names, else one that the cluster knows, else the one for key agreement.
-func keyOf(s *fsm.State, k reader.Card, asked *card.Asked) (custody.Card, error) {
+func keyOf(s *state.State, k reader.Card, asked *card.Asked) (custody.Card, error) {
 	var known []custody.Card
 	for _, key := range k.Keys {
 		if c := custody.KnownCard(s, key.Point); c.Known() {
@@ -113,12 +115,12 @@ func keyOf(s *fsm.State, k reader.Card, asked *card.Asked) (custody.Card, error)
 
 // mayUse returns why an actor may not enter the PIN of a card, or nil. asked is the actor's own request, which was authorized when it was
 // made. It is nil for a change of the PIN.
-func (c *Cards) mayUse(s *fsm.State, actor fsm.Actor, k custody.Card, asked *card.Asked) error {
-	may := func(p fsm.Permission) bool {
-		return fsm.Authorize(s, actor, c.h.Name(), p, fsm.AnySlot) == nil
+func (c *Cards) mayUse(s *state.State, actor model.Actor, k custody.Card, asked *card.Asked) error {
+	may := func(p model.Permission) bool {
+		return state.Authorize(s, actor, c.h.Name(), p, model.AnySlot) == nil
 	}
 
-	officer := may(fsm.MayManageBackups)
+	officer := may(model.MayManageBackups)
 	switch {
 	case asked != nil && !asked.Accepts(k.Point):
 		return acts.Refuse("it is not a card that this request is for")
@@ -131,20 +133,20 @@ func (c *Cards) mayUse(s *fsm.State, actor fsm.Actor, k custody.Card, asked *car
 		if err := s.MayAddCard(asked.Custodian, k.Point); err != nil {
 			return acts.Refusing(err)
 		}
-	case officer, actor.Kind == fsm.ByAccount && k.Custodian == actor.Name:
+	case officer, actor.Kind == model.ByAccount && k.Custodian == actor.Name:
 		return nil
 	case k.Known():
 		return acts.Refuse("it is not your card: only a security officer can change its PIN here")
 	}
 
-	if !officer && !may(fsm.MayActivate) {
+	if !officer && !may(model.MayActivate) {
 		return acts.Refuse("only officers and crypto users can use the reader of a node for a card that is not theirs yet")
 	}
 	return nil
 }
 
 // Answer answers the actor's request with the card that has a public key. It clears the PIN, which is empty for a PIN pad.
-func (c *Cards) Answer(ctx context.Context, caller fsm.Caller, asked card.Asked, point, pin []byte) (answer string, err error) {
+func (c *Cards) Answer(ctx context.Context, caller callers.Caller, asked card.Asked, point, pin []byte) (answer string, err error) {
 	defer clear(pin)
 	err = c.do(ctx, acts.Act{Caller: caller, Name: "card.answer", Detail: "; request number " + asked.Number()}, point, &asked, func(string) error {
 		answer, err = c.readers.Answer(ctx, point, pin, asked)
@@ -155,7 +157,7 @@ func (c *Cards) Answer(ctx context.Context, caller fsm.Caller, asked card.Asked,
 
 // ChangePIN gives the card with an ID or a public key another PIN, and returns its check value or serial number. It clears both PINs,
 // which are empty for a PIN pad.
-func (c *Cards) ChangePIN(ctx context.Context, caller fsm.Caller, id, old, next []byte) (changed string, err error) {
+func (c *Cards) ChangePIN(ctx context.Context, caller callers.Caller, id, old, next []byte) (changed string, err error) {
 	defer clear(old)
 	defer clear(next)
 	err = c.do(ctx, acts.Act{Caller: caller, Name: "card.pin"}, id, nil, func(name string) error {
@@ -180,7 +182,7 @@ func (c *Cards) do(ctx context.Context, act acts.Act, id []byte, asked *card.Ask
 
 	in := cards[i]
 	name := cmp.Or(in.Known.Check, in.Number())
-	act.Permission = fsm.MayKeepAccount
+	act.Permission = model.MayKeepAccount
 
 	act.Object = "card/" + name
 	act.Detail = in.Known.Owner() + ", in a reader of node " + c.h.Name() + act.Detail

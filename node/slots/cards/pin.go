@@ -6,7 +6,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/cardworker"
@@ -20,9 +21,9 @@ var (
 )
 
 // checkNoToken refuses the tokens of all nodes, because a card can be carried from one to another.
-func checkNoToken(s *fsm.State, k reader.Card) error {
+func checkNoToken(s *state.State, k reader.Card) error {
 	for _, slot := range slices.AppendSeq(slices.Collect(maps.Values(s.Slots)), maps.Values(s.Removed)) {
-		if slices.ContainsFunc(slot.Former.Tokens, func(t fsm.FormerToken) bool { return t.Serial != "" && cardworker.IsToken(k, t.Serial) }) {
+		if slices.ContainsFunc(slot.Former.Tokens, func(t model.FormerToken) bool { return t.Serial != "" && cardworker.IsToken(k, t.Serial) }) {
 			return ErrSlotToken
 		}
 		for _, seat := range slot.Seats {
@@ -41,13 +42,13 @@ func checkNoToken(s *fsm.State, k reader.Card) error {
 }
 
 // mayChangePIN returns why an actor may not change the PIN of a card, or nil.
-func (c *Cards) mayChangePIN(s *fsm.State, actor fsm.Actor, in Inserted) error {
+func (c *Cards) mayChangePIN(s *state.State, actor model.Actor, in Inserted) error {
 	switch err := checkNoToken(s, in.Card); {
 	case err != nil:
 		return acts.Refusing(err)
 	case in.ID == nil:
 		return acts.Refuse(`it shows no serial number, so it could be mistaken for another card: run "keyferry card pin" at a desk`)
-	case len(in.Keys) == 0 && fsm.Authorize(s, actor, c.h.Name(), fsm.MayManageBackups, fsm.AnySlot) != nil:
+	case len(in.Keys) == 0 && state.Authorize(s, actor, c.h.Name(), model.MayManageBackups, model.AnySlot) != nil:
 		return acts.Refuse("it may be the card of an HSM's administrator: only a security officer can change its PIN here")
 	}
 	return c.mayUse(s, actor, in.Known, nil)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"golang.org/x/sys/unix"
@@ -16,8 +16,8 @@ import (
 // deliverToOthers delivers codes to another user and group, and compares what getfacl prints of the file.
 func deliverToOthers(t *testing.T, wantOwner, wantGroup string) {
 	c := New(filepath.Join(hsmtest.InMemory(t), "codes"), "node1", unhindered)
-	for mode, want := range map[string]string{fsm.ModeOwner: wantOwner, fsm.ModeGroup: wantGroup} {
-		d := fsm.Delivery{Kind: fsm.DeliverFile, Owner: "12345", Group: "54321", Mode: mode}
+	for mode, want := range map[string]string{model.ModeOwner: wantOwner, model.ModeGroup: wantGroup} {
+		d := model.Delivery{Kind: model.DeliverFile, Owner: "12345", Group: "54321", Mode: mode}
 		if !written(t, c, "app", "s", "code", d) || written(t, c, "app", "s", "code", d) {
 			t.Errorf("mode %s: the code is not written exactly once", mode)
 		}
@@ -31,7 +31,7 @@ func deliverToOthers(t *testing.T, wantOwner, wantGroup string) {
 		}
 	}
 
-	d := fsm.Delivery{Kind: fsm.DeliverFile, Owner: "12346", Group: "54321", Mode: fsm.ModeGroup}
+	d := model.Delivery{Kind: model.DeliverFile, Owner: "12346", Group: "54321", Mode: model.ModeGroup}
 	if !written(t, c, "app", "s", "code", d) {
 		t.Error("the file stays with the former user")
 	}
@@ -67,7 +67,7 @@ func TestInheritedList(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	c := New(filepath.Join(dir, "codes"), "node1", unhindered)
-	d := fsm.Delivery{Kind: fsm.DeliverFile, Mode: fsm.ModeGroup}
+	d := model.Delivery{Kind: model.DeliverFile, Mode: model.ModeGroup}
 	if !written(t, c, "app", "s", "code", d) || written(t, c, "app", "s", "code", d) {
 		t.Error("the code is not written exactly once")
 	}

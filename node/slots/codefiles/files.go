@@ -17,7 +17,7 @@ import (
 
 	"github.com/keyferry/keyferry/pki/p11uri"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"golang.org/x/sys/unix"
 )
 
@@ -225,7 +225,7 @@ func (c *Files) claim(fd int) error {
 
 // Put writes the code of a slot for an application, unless the file is up to date.
 // It calls write around the actual write, so that the caller can audit it.
-func (c *Files) Put(app, slot string, code []byte, d fsm.Delivery, write func(func() error) error) error {
+func (c *Files) Put(app, slot string, code []byte, d model.Delivery, write func(func() error) error) error {
 	uid, gid, err := owner(d)
 	if err != nil {
 		return err
@@ -433,7 +433,7 @@ func list(fd int) ([]string, error) {
 
 // owner finds the user and group that a file is to belong to, on this node.
 // A name that is not known is taken as a numeric ID.
-func owner(d fsm.Delivery) (uid, gid int, err error) {
+func owner(d model.Delivery) (uid, gid int, err error) {
 	uid = os.Getuid()
 	gid = os.Getgid()
 	if d.Owner != "" {

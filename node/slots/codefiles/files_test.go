@@ -9,14 +9,14 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"golang.org/x/sys/unix"
 )
 
 // written puts a code and tells whether it had to be written.
-func written(t testing.TB, c *Files, app, slot, code string, d fsm.Delivery) bool {
+func written(t testing.TB, c *Files, app, slot, code string, d model.Delivery) bool {
 	t.Helper()
 	wrote := false
 	if err := c.Put(app, slot, []byte(code), d, func(f func() error) error { wrote = true; return f() }); err != nil {
@@ -27,7 +27,7 @@ func written(t testing.TB, c *Files, app, slot, code string, d fsm.Delivery) boo
 
 func unhindered(_ string, write func() error) error { return write() }
 
-var toOwner = fsm.Delivery{Kind: fsm.DeliverFile, Mode: fsm.ModeOwner}
+var toOwner = model.Delivery{Kind: model.DeliverFile, Mode: model.ModeOwner}
 
 func TestCodeFile(t *testing.T) {
 	c := New(filepath.Join(hsmtest.InMemory(t), "a", "codes"), "node1", unhindered)
@@ -48,7 +48,7 @@ func TestCodeFile(t *testing.T) {
 		t.Errorf("the file has %q, %v", b, err)
 	}
 	again := toOwner
-	again.Mode = fsm.ModeGroup
+	again.Mode = model.ModeGroup
 	if !written(t, c, "nginx", "web", "secret", again) || !written(t, c, "nginx", "web", "newer", again) {
 		t.Error("another mode or code did not get there")
 	}
@@ -83,8 +83,8 @@ func TestCodeFileCutOff(t *testing.T) {
 // Owner and group are found on the node; a file never belongs to an accidental user.
 func TestCodeFileOwner(t *testing.T) {
 	c := New(filepath.Join(hsmtest.InMemory(t), "codes"), "node1", unhindered)
-	for _, d := range []fsm.Delivery{{Owner: "no-such-user"}, {Group: "no-such-group"}} {
-		d.Kind, d.Mode = fsm.DeliverFile, fsm.ModeOwner
+	for _, d := range []model.Delivery{{Owner: "no-such-user"}, {Group: "no-such-group"}} {
+		d.Kind, d.Mode = model.DeliverFile, model.ModeOwner
 		err := c.Put("app", "s", []byte("x"), d, func(f func() error) error { return f() })
 		if err == nil || !strings.Contains(err.Error(), "on this node") {
 			t.Errorf("%+v: %v", d, err)
@@ -94,13 +94,13 @@ func TestCodeFileOwner(t *testing.T) {
 		hsmtest.Missing(t, "the right to give files away (root)")
 	}
 	for _, c2 := range []struct {
-		d        fsm.Delivery
+		d        model.Delivery
 		uid, gid uint32
 	}{
-		{fsm.Delivery{Owner: "nobody"}, 65534, 65534}, {fsm.Delivery{Owner: "nobody", Group: "daemon"}, 65534, 1},
-		{fsm.Delivery{Owner: "12345", Group: "54321"}, 12345, 54321}, {fsm.Delivery{Owner: "0"}, 0, 0},
+		{model.Delivery{Owner: "nobody"}, 65534, 65534}, {model.Delivery{Owner: "nobody", Group: "daemon"}, 65534, 1},
+		{model.Delivery{Owner: "12345", Group: "54321"}, 12345, 54321}, {model.Delivery{Owner: "0"}, 0, 0},
 	} {
-		c2.d.Kind, c2.d.Mode = fsm.DeliverFile, fsm.ModeGroup
+		c2.d.Kind, c2.d.Mode = model.DeliverFile, model.ModeGroup
 		written(t, c, "app", "s", "code", c2.d)
 		info, err := os.Stat(c.Path("app", "s"))
 		if err != nil {
@@ -201,7 +201,8 @@ func TestCodeFileNames(t *testing.T) {
 	c := New("/run/keyferry/codes", "node1", unhindered)
 	names := map[string]string{}
 	for label, want := range map[string]string{
-		"web": "web", "CA 2026": "CA_202026", "../../etc/passwd": "_2e._2f.._2fetc_2fpasswd", "a/b": "a_2fb", "a_2fb": "a_5f2fb", "Straße": "Stra_c3_9fe", ".": "_2e", "..": "_2e.", "%41": "_2541", "a;b?c#d&e": "a_3bb_3fc_23d_26e",
+		"web": "web", "CA 2026": "CA_202026", "../../etc/passwd": "_2e._2f.._2fetc_2fpasswd", "a/b": "a_2fb", "a_2fb": "a_5f2fb", "Straße": "Stra_c3_9fe",
+		".": "_2e", "..": "_2e.", "%41": "_2541", "a;b?c#d&e": "a_3bb_3fc_23d_26e",
 	} {
 		got := fileName(label)
 		if want != "" && got != want || strings.ContainsAny(got, "/%;?#& ") || names[got] != "" {

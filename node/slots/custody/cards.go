@@ -7,7 +7,11 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -21,21 +25,21 @@ type Cards struct {
 }
 
 // Request returns the open request of an actor with an ID.
-func (k *Cards) Request(actor fsm.Actor, id string) (card.Asked, error) {
+func (k *Cards) Request(actor model.Actor, id string) (card.Asked, error) {
 	a, err := k.requests.Find(id, actor.String(), k.c.h.Now())
 	if err != nil {
-		return a, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: err.Error()})
+		return a, acts.Refusing(&model.Error{Code: model.NotFound, Message: err.Error()})
 	}
 	return a, nil
 }
 
-func (k *Cards) request(actor fsm.Actor, custodian string, life time.Duration) card.Request {
+func (k *Cards) request(actor model.Actor, custodian string, life time.Duration) card.Request {
 	h := k.c.h
 	return card.Request{Cluster: h.State().Cluster.Name, Node: h.Name(), By: actor.String(), Until: h.Now().UTC().Add(life), Custodian: custodian}
 }
 
 // requestShares creates a request for shares, and records its number in the audit log.
-func (k *Cards) requestShares(ctx context.Context, caller fsm.Caller, r card.Request, p fsm.Permission, object, purpose string) (card.Asked, error) {
+func (k *Cards) requestShares(ctx context.Context, caller callers.Caller, r card.Request, p model.Permission, object, purpose string) (card.Asked, error) {
 	a, err := k.requests.Give(r, k.c.h.Now())
 	if err != nil {
 		return a, err
@@ -46,7 +50,7 @@ func (k *Cards) requestShares(ctx context.Context, caller fsm.Caller, r card.Req
 		slots = append(slots, w.Slot)
 	}
 
-	act := acts.Act{Caller: caller, Permission: p, Name: "custody.ask-card", Object: object, Scope: fsm.NewScope(slots),
+	act := acts.Act{Caller: caller, Permission: p, Name: "custody.ask-card", Object: object, Scope: model.NewScope(slots),
 		Detail: fmt.Sprintf("request number %s to a card of %s, %s", a.Number(), r.Custodian, purpose)}
 	if err := k.c.h.Acts.DoLocally(ctx, act, func() error { return nil }); err != nil {
 		return card.Asked{}, err
@@ -55,7 +59,7 @@ func (k *Cards) requestShares(ctx context.Context, caller fsm.Caller, r card.Req
 }
 
 // takeAnswer verifies the answer to a request about an account's cards, and records a refusal. The caller wipes the result.
-func (k *Cards) takeAnswer(ctx context.Context, actor fsm.Actor, account string, answer []byte, expected func(card.Asked) bool) (card.Taken, error) {
+func (k *Cards) takeAnswer(ctx context.Context, actor model.Actor, account string, answer []byte, expected func(card.Asked) bool) (card.Taken, error) {
 	h := k.c.h
 	t, err := k.requests.Take(answer, actor.String(), h.Now(), func(a card.Asked) bool { return a.Custodian == account && expected(a) })
 	if err == nil && t.Do == card.Give && h.State().CardCustodian(t.Point) != account {
@@ -63,20 +67,20 @@ func (k *Cards) takeAnswer(ctx context.Context, actor fsm.Actor, account string,
 	}
 	if err != nil {
 		t.Wipe()
-		h.Acts.Note(ctx, actor, fsm.NoteShareRefused, "account/"+account, fsm.Refused, "answer of a card: "+err.Error())
+		h.Acts.Note(ctx, actor, model.NoteShareRefused, "account/"+account, model.Refused, "answer of a card: "+err.Error())
 		return card.Taken{}, acts.Refusing(err)
 	}
 
 	if t.Do == card.Give { // after a loss, the log must show whether this card was used
 		detail := "the card of " + account + " has answered request number " + t.Number()
-		h.Acts.Note(ctx, actor, fsm.NoteShareEntered, "card/"+card.Check(t.Point), fsm.Done, detail)
+		h.Acts.Note(ctx, actor, model.NoteShareEntered, "card/"+card.Check(t.Point), model.Done, detail)
 	}
 	return t, nil
 }
 
 // Register asks a card to register for the actor, whose password the caller has checked. A first card takes the place of a
 // passphrase in new splits, so it needs that passphrase, which is wiped.
-func (k *Cards) Register(ctx context.Context, caller fsm.Caller, passphrase []byte) (card.Asked, error) {
+func (k *Cards) Register(ctx context.Context, caller callers.Caller, passphrase []byte) (card.Asked, error) {
 	defer clear(passphrase)
 	if err := k.c.checkPerson(caller.Actor); err != nil {
 		return card.Asked{}, err
@@ -101,7 +105,7 @@ func (k *Cards) Register(ctx context.Context, caller fsm.Caller, passphrase []by
 }
 
 // NeedsPassphrase reports whether Register asks a custodian for the passphrase.
-func NeedsPassphrase(c fsm.Custodian) bool { return c.HasPassphrase() && len(c.Cards) == 0 }
+func NeedsPassphrase(c model.Custodian) bool { return c.HasPassphrase() && len(c.Cards) == 0 }
 
 // Added is the result of an answer to Register.
 type Added struct {
@@ -110,7 +114,7 @@ type Added struct {
 }
 
 // Add takes the answer to Register, or to Added.Next.
-func (k *Cards) Add(ctx context.Context, caller fsm.Caller, answer []byte) (Added, error) {
+func (k *Cards) Add(ctx context.Context, caller callers.Caller, answer []byte) (Added, error) {
 	if err := k.c.checkPerson(caller.Actor); err != nil {
 		return Added{}, err
 	}
@@ -123,7 +127,7 @@ func (k *Cards) Add(ctx context.Context, caller fsm.Caller, answer []byte) (Adde
 	}
 	defer t.Wipe()
 
-	cmd := &fsm.AddCustodianCard{Account: caller.Name, Point: t.Point, Software: t.File}
+	cmd := &commands.AddCustodianCard{Account: caller.Name, Point: t.Point, Software: t.File}
 	s := k.c.h.State()
 	switch {
 	// The second step for a spare: a registered card (t.Point) has answered, and its shares are copied for the spare.
@@ -142,7 +146,7 @@ func (k *Cards) Add(ctx context.Context, caller fsm.Caller, answer []byte) (Adde
 }
 
 // askForSpare asks the registered cards of the actor for the shares that a spare lacks.
-func (k *Cards) askForSpare(ctx context.Context, s *fsm.State, caller fsm.Caller, spare []byte, software bool) (card.Asked, error) {
+func (k *Cards) askForSpare(ctx context.Context, s *state.State, caller callers.Caller, spare []byte, software bool) (card.Asked, error) {
 	if err := s.MayAddCard(caller.Name, spare); err != nil {
 		return card.Asked{}, err
 	}
@@ -154,16 +158,16 @@ func (k *Cards) askForSpare(ctx context.Context, s *fsm.State, caller fsm.Caller
 		r.Cards = append(r.Cards, c.Point)
 	}
 
-	for _, share := range s.Shares(func(share fsm.Share) bool {
+	for _, share := range s.Shares(func(share model.Share) bool {
 		return share.Account == caller.Name && len(s.CardsOf(share)) > 0 && !share.On(spare)
 	}) {
 		r.Wanted = append(r.Wanted, k.c.shareRequest(s, share))
 	}
-	return k.requestShares(ctx, caller, r, fsm.MayKeepAccount, "account/"+caller.Name, "for the spare card "+card.Check(spare))
+	return k.requestShares(ctx, caller, r, model.MayKeepAccount, "account/"+caller.Name, "for the spare card "+card.Check(spare))
 }
 
 // copies verifies the shares that a card has given, and encrypts them for its spare.
-func (k *Cards) copies(s *fsm.State, t card.Taken) (list []fsm.CopiedShare, err error) {
+func (k *Cards) copies(s *state.State, t card.Taken) (list []model.CopiedShare, err error) {
 	for i, w := range t.Wanted {
 		if t.Shares[i] == nil {
 			continue
@@ -176,27 +180,27 @@ func (k *Cards) copies(s *fsm.State, t card.Taken) (list []fsm.CopiedShare, err 
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, fsm.CopiedShare{Slot: w.Slot, Split: w.Split, Sealed: copied.Sealed})
+		list = append(list, model.CopiedShare{Slot: w.Slot, Split: w.Split, Sealed: copied.Sealed})
 	}
 
 	return list, nil
 }
 
 // Remove ends the registration of a custodian's card.
-func (k *Cards) Remove(ctx context.Context, caller fsm.Caller, point []byte) error {
+func (k *Cards) Remove(ctx context.Context, caller callers.Caller, point []byte) error {
 	account := k.c.h.State().CardCustodian(point)
 	if account == "" {
 		return acts.Refuse("the card %s is not registered for a custodian", card.Check(point))
 	}
 
 	// A stolen card must not count, so no loss stops a request without an ID. One with an ID is for the loss that a person has seen.
-	remove := &fsm.RemoveCustodianCard{Account: account, Point: point}
+	remove := &commands.RemoveCustodianCard{Account: account, Point: point}
 	if caller.HasLossID() {
 		s := k.c.h.State()
-		if err := s.Review(ctx, remove, caller); err != nil {
+		if err := caller.Review(ctx, s, remove); err != nil {
 			return err
 		}
-		if _, err := s.CheckLoss(remove, caller, k.c.h.Name()); err != nil {
+		if _, err := fsm.CheckLoss(s, remove, caller, k.c.h.Name()); err != nil {
 			return err
 		}
 	}
@@ -211,7 +215,7 @@ type HandOver struct {
 }
 
 // command returns the command for a hand-over. A card that is only registered for backups just gets a new holder.
-func (o HandOver) command(s *fsm.State, software bool) (fsm.Command, error) {
+func (o HandOver) command(s *state.State, software bool) (commands.Command, error) {
 	known := KnownCard(s, o.Point)
 	if known.Holder == "" {
 		o.Holder = ""
@@ -220,25 +224,25 @@ func (o HandOver) command(s *fsm.State, software bool) (fsm.Command, error) {
 	case known.ForSlots() && o.Account == "":
 		return nil, acts.Refuse("name the account of the person who gets the card")
 	case known.ForSlots():
-		return &fsm.HandOverCard{Point: o.Point, From: known.Custodian, Account: o.Account, Holder: o.Holder, Software: software || known.Software}, nil
+		return &commands.HandOverCard{Point: o.Point, From: known.Custodian, Account: o.Account, Holder: o.Holder, Software: software || known.Software}, nil
 	case known.Holder == "":
 		return nil, acts.Refuse("the card %s is not registered", known.Check)
 	}
-	return &fsm.PutBackupCard{Point: o.Point, Holder: o.Holder}, nil
+	return &commands.PutBackupCard{Point: o.Point, Holder: o.Holder}, nil
 }
 
 // AskHandOver asks a card to prove its presence. It first runs the checks of HandOver, so that no PIN is entered in vain.
-func (k *Cards) AskHandOver(actor fsm.Actor, o HandOver) (card.Asked, error) {
+func (k *Cards) AskHandOver(actor model.Actor, o HandOver) (card.Asked, error) {
 	s := k.c.h.State()
 	o.Holder = strings.TrimSpace(o.Holder)
 	cmd, err := o.command(s, false)
 	if err != nil {
 		return card.Asked{}, err
 	}
-	if err := s.Refuses(cmd, actor, k.c.h.Name()); err != nil {
+	if err := fsm.Refuses(s, cmd, actor, k.c.h.Name()); err != nil {
 		return card.Asked{}, err
 	}
-	if _, forSlots := cmd.(*fsm.HandOverCard); !forSlots {
+	if _, forSlots := cmd.(*commands.HandOverCard); !forSlots {
 		o.Account = ""
 	}
 
@@ -249,14 +253,14 @@ func (k *Cards) AskHandOver(actor fsm.Actor, o HandOver) (card.Asked, error) {
 }
 
 // NeedsApproval reports whether the hand-over in a request will wait for others.
-func (k *Cards) NeedsApproval(actor fsm.Actor, a card.Asked) bool {
+func (k *Cards) NeedsApproval(actor model.Actor, a card.Asked) bool {
 	s := k.c.h.State()
 	cmd, err := HandOver{a.Cards[0], a.Custodian, a.Holder}.command(s, false)
-	return err == nil && s.NeedsApproval(cmd, actor, k.c.h.Name(), k.c.h.Now())
+	return err == nil && fsm.NeedsApproval(s, cmd, actor, k.c.h.Name(), k.c.h.Now())
 }
 
 // HandOver takes the answer to AskHandOver, and returns the public key of the card.
-func (k *Cards) HandOver(ctx context.Context, caller fsm.Caller, answer []byte) ([]byte, error) {
+func (k *Cards) HandOver(ctx context.Context, caller callers.Caller, answer []byte) ([]byte, error) {
 	t, err := k.requests.Take(answer, caller.String(), k.c.h.Now(), card.Asked.HandsOver)
 	if err != nil {
 		return nil, k.c.h.Acts.RefuseCardAnswer(caller.Actor, err)

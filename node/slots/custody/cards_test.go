@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -40,22 +42,22 @@ func (w *world) register(name string, has *ecdh.PrivateKey) *ecdh.PrivateKey {
 	w.t.Helper()
 	key, err := ecdh.P256().GenerateKey(rand.Reader)
 	w.ok(err)
-	added, err := w.Cards.Add(w.t.Context(), person(name).Unreviewed(),
-		w.answer(w.Cards.Register(w.t.Context(), person(name).Unreviewed(), []byte(passphrase+name)))(key))
+	added, err := w.Cards.Add(w.t.Context(), callers.Unreviewed(person(name)),
+		w.answer(w.Cards.Register(w.t.Context(), callers.Unreviewed(person(name)), []byte(passphrase+name)))(key))
 	w.ok(err)
 	if has != nil {
-		_, err = w.Cards.Add(w.t.Context(), person(name).Unreviewed(), w.answer(*added.Next, nil)(has))
+		_, err = w.Cards.Add(w.t.Context(), callers.Unreviewed(person(name)), w.answer(*added.Next, nil)(has))
 		w.ok(err)
 	}
 	return key
 }
 
 func (w *world) ask(name string, a Activation) func(*ecdh.PrivateKey) []byte {
-	return w.answer(w.AskCard(w.t.Context(), person(name).Unreviewed(), a))
+	return w.answer(w.AskCard(w.t.Context(), callers.Unreviewed(person(name)), a))
 }
 
 func (w *world) bring(name string, answer []byte) ([]acts.Opening, error) {
-	job, err := w.Activate(w.t.Context(), person(name).Unreviewed(), Activation{Answer: answer})
+	job, err := w.Activate(w.t.Context(), callers.Unreviewed(person(name)), Activation{Answer: answer})
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +97,7 @@ func wantError(t *testing.T, what string, err error, says string) {
 func TestCardsOpen(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "anna", "berta", "clara", "dora")
-	_, err := w.Cards.Register(t.Context(), person("anna").Unreviewed(), nil)
+	_, err := w.Cards.Register(t.Context(), callers.Unreviewed(person("anna")), nil)
 	wantError(t, "a first card without the passphrase", err, "passphrase is wrong")
 	anna := w.register("anna", nil)
 	berta := w.register("berta", nil)
@@ -127,21 +129,21 @@ func TestCardsOpen(t *testing.T) {
 	_, err = w.bring("anna", answer)
 	wantError(t, "a replayed answer", err, "has been answered")
 	answer = w.ask("anna", Activation{})(anna)
-	w.ok(w.Cards.Remove(t.Context(), person("anna").Unreviewed(), anna.PublicKey().Bytes()))
+	w.ok(w.Cards.Remove(t.Context(), callers.Unreviewed(person("anna")), anna.PublicKey().Bytes()))
 	_, err = w.bring("anna", answer)
 	wantError(t, "a card that was removed meanwhile", err, "no longer registered")
 
 	// A share counts only while its custodian has the role.
 	w.presents("clara", clara, acts.Waits, "1 of 2")
-	w.apply(&fsm.PutAccount{Name: "clara", Roles: []fsm.RoleGrant{{Role: fsm.Auditor}}}, nodetest.Console)
-	_, err = w.AskCard(t.Context(), person("clara").Unreviewed(), Activation{})
+	w.apply(&commands.PutAccount{Name: "clara", Roles: []model.RoleGrant{{Role: model.Auditor}}}, nodetest.Console)
+	_, err = w.AskCard(t.Context(), callers.Unreviewed(person("clara")), Activation{})
 	wantError(t, "without the role", err, "clara")
 	w.presents("anna", spare, acts.Waits, "1 of 2")
 
 	_, err = w.Cards.HandOver(t.Context(), nodetest.Console,
 		w.answer(w.Cards.AskHandOver(nodetest.Console.Actor, HandOver{Point: berta.PublicKey().Bytes(), Account: "dora"}))(berta))
 	w.ok(err)
-	_, err = w.AskCard(t.Context(), person("berta").Unreviewed(), Activation{})
+	_, err = w.AskCard(t.Context(), callers.Unreviewed(person("berta")), Activation{})
 	wantError(t, "after the hand-over", err, "berta has no smart card")
 	w.presents("dora", berta, acts.Opened, "")
 	if len(code) == 0 || !bytes.Equal(code, w.token.opened) {
@@ -173,7 +175,7 @@ func TestAnswerHasOnePurpose(t *testing.T) {
 	id, err := w.Replace(t.Context(), nodetest.Console, NewCustody{Slot: "vault", Threshold: 1, Holders: []string{"berta"}})
 	w.ok(err)
 	w.token.waits[0].Purpose = acts.ForSwitching
-	job, err := w.Activate(t.Context(), person("anna").Unreviewed(), Activation{Answer: answer, Requests: []string{id}})
+	job, err := w.Activate(t.Context(), callers.Unreviewed(person("anna")), Activation{Answer: answer, Requests: []string{id}})
 	w.ok(err)
 	done, _ := w.h.Jobs.Wait(t.Context(), job)
 	if p, _ := w.h.State().Slots["vault"].Newest(); p.ID != w.split.ID || len(done.Openings) != 1 || done.Openings[0].Detail != string(needsNewRequest) {
@@ -181,9 +183,9 @@ func TestAnswerHasOnePurpose(t *testing.T) {
 	}
 
 	w.closeSlot()
-	_, err = w.Cards.Add(t.Context(), person("anna").Unreviewed(), w.ask("anna", Activation{})(anna))
+	_, err = w.Cards.Add(t.Context(), callers.Unreviewed(person("anna")), w.ask("anna", Activation{})(anna))
 	wantError(t, "an activation as a registration", err, "another request")
-	_, err = w.bring("anna", w.answer(w.Cards.Register(t.Context(), person("anna").Unreviewed(), nil))(anna))
+	_, err = w.bring("anna", w.answer(w.Cards.Register(t.Context(), callers.Unreviewed(person("anna")), nil))(anna))
 	wantError(t, "a registration as an activation", err, "another request")
 
 	w.token.waits = nil
@@ -202,7 +204,7 @@ func TestSharesForOneNewCode(t *testing.T) {
 	w.register("berta", nil)
 	w.share(1, true, "anna")
 	current := w.split.ID
-	w.apply(&fsm.ReportSeat{Slot: "vault", State: fsm.Active, Next: w.split.Generation}, w.h.Self())
+	w.apply(&commands.ReportSeat{Slot: "vault", State: model.Active, Next: w.split.Generation}, w.h.Self())
 	changeTo := func(name string) {
 		w.share(1, true, name)
 		w.token.waits = []acts.ShareNeed{{Slot: "vault", Purpose: acts.ForSwitching, Splits: []string{w.split.ID, current}}}

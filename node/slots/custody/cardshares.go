@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -19,7 +21,7 @@ const needsTimeout = 10 * time.Second
 
 // AskCard asks a custodian's cards for the shares that nodes wait for. Activate takes the answer. The audit log gets the number of the
 // request first, so that a custodian who gets it from another person can check that it is from a node.
-func (c *Custody) AskCard(ctx context.Context, caller fsm.Caller, a Activation) (card.Asked, error) {
+func (c *Custody) AskCard(ctx context.Context, caller callers.Caller, a Activation) (card.Asked, error) {
 	custodian, err := c.acting(caller, a.As)
 	if err != nil {
 		return card.Asked{}, err
@@ -50,7 +52,7 @@ func (c *Custody) AskCard(ctx context.Context, caller fsm.Caller, a Activation) 
 		slots = append(slots, w.Slot)
 	}
 	slices.Sort(slots)
-	return c.Cards.requestShares(ctx, caller, r, fsm.MayActivate, "slot/"+slots[0], "for "+strings.Join(slices.Compact(slots), ", "))
+	return c.Cards.requestShares(ctx, caller, r, model.MayActivate, "slot/"+slots[0], "for "+strings.Join(slices.Compact(slots), ", "))
 }
 
 type nodeNeed struct {
@@ -59,7 +61,7 @@ type nodeNeed struct {
 }
 
 // allNeeds returns the needs of the nodes that answer, by node.
-func (c *Custody) allNeeds(ctx context.Context, s *fsm.State, only []string) []nodeNeed {
+func (c *Custody) allNeeds(ctx context.Context, s *state.State, only []string) []nodeNeed {
 	nodes := slices.Sorted(maps.Keys(s.Nodes))
 	found := make([][]nodeNeed, len(nodes))
 	ctx, cancel := context.WithTimeout(ctx, needsTimeout)
@@ -83,7 +85,7 @@ func (c *Custody) allNeeds(ctx context.Context, s *fsm.State, only []string) []n
 
 // neededShares lists the account's shares on cards that some node needs, each once.
 // requests are the IDs of the changes to which the custodian agrees. If no share is needed, the error none says why.
-func (c *Custody) neededShares(s *fsm.State, account string, needs []nodeNeed, requests []string) (list []card.Wanted, none error) {
+func (c *Custody) neededShares(s *state.State, account string, needs []nodeNeed, requests []string) (list []card.Wanted, none error) {
 	none = acts.Refuse("no slot is waiting for a smart card of %s on the nodes that are online", account)
 	for _, n := range needs {
 		if needsConsent(n.ShareNeed) && !slices.Contains(requests, n.Request) {
@@ -100,7 +102,7 @@ func (c *Custody) neededShares(s *fsm.State, account string, needs []nodeNeed, r
 				continue
 			}
 
-			w := c.shareRequest(s, fsm.SlotShare{Slot: n.Slot, Split: p, Share: share})
+			w := c.shareRequest(s, model.SlotShare{Slot: n.Slot, Split: p, Share: share})
 			i := slices.IndexFunc(list, func(other card.Wanted) bool { return other.Place == w.Place })
 			if i < 0 {
 				i = len(list)
@@ -119,7 +121,7 @@ func (c *Custody) neededShares(s *fsm.State, account string, needs []nodeNeed, r
 }
 
 // shareRequest returns the request for a share, from the cards that are registered.
-func (c *Custody) shareRequest(s *fsm.State, share fsm.SlotShare) card.Wanted {
+func (c *Custody) shareRequest(s *state.State, share model.SlotShare) card.Wanted {
 	w := card.Wanted{Place: c.nameOf(share.Slot, share.Split).place(share.Index)}
 	for _, copied := range s.CardsOf(share.Share) {
 		w.Copies = append(w.Copies, card.Copy(copied))
@@ -128,7 +130,7 @@ func (c *Custody) shareRequest(s *fsm.State, share fsm.SlotShare) card.Wanted {
 }
 
 // purposeOf describes a need, so that the custodian can read it before entering the PIN.
-func purposeOf(s *fsm.State, n nodeNeed) card.Purpose {
+func purposeOf(s *state.State, n nodeNeed) card.Purpose {
 	p := card.Purpose{Code: n.Purpose, Request: acts.Line(n.Request), Text: "activate it"}
 	switch n.Purpose {
 	case acts.ForOpening:
@@ -145,7 +147,7 @@ func purposeOf(s *fsm.State, n nodeNeed) card.Purpose {
 }
 
 // readCardAnswer verifies a card's answer to AskCard. Like a passphrase, it authenticates the custodian.
-func (c *Custody) readCardAnswer(ctx context.Context, caller fsm.Caller, a *Activation) (credential, fsm.Caller, error) {
+func (c *Custody) readCardAnswer(ctx context.Context, caller callers.Caller, a *Activation) (credential, callers.Caller, error) {
 	custodian, err := c.acting(caller, a.As)
 	if err != nil {
 		return nil, caller, err

@@ -10,7 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -32,13 +35,13 @@ type NewCustody struct {
 
 // Publish splits a new code for a slot and publishes it. No token has it yet: each takes it once enough of
 // the custodians have taken part.
-func (c *Custody) Publish(ctx context.Context, caller fsm.Caller, n NewCustody) error {
+func (c *Custody) Publish(ctx context.Context, caller callers.Caller, n NewCustody) error {
 	s := c.h.State()
 	slot, ok := s.Slots[n.Slot]
 	if !ok {
-		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q", n.Slot)})
+		return acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no slot %q", n.Slot)})
 	}
-	if err := fsm.Authorize(s, caller.Actor, c.h.Name(), fsm.MayManageCodes, n.Slot); err != nil {
+	if err := state.Authorize(s, caller.Actor, c.h.Name(), model.MayManageCodes, n.Slot); err != nil {
 		return err
 	}
 	if len(n.Nodes) == 0 {
@@ -66,7 +69,7 @@ func (c *Custody) Publish(ctx context.Context, caller fsm.Caller, n NewCustody) 
 }
 
 // checkTokens refuses tokens that cannot use a shared code, before anything is published.
-func (c *Custody) checkTokens(slot fsm.Slot, nodes []string) error {
+func (c *Custody) checkTokens(slot model.Slot, nodes []string) error {
 	for _, name := range nodes {
 		seat, ok := slot.Seats[name]
 		if !ok {
@@ -83,7 +86,7 @@ func (c *Custody) checkTokens(slot fsm.Slot, nodes []string) error {
 }
 
 // publish splits a secret and replicates the split. base is the split that it follows.
-func (c *Custody) publish(ctx context.Context, caller fsm.Caller, n NewCustody, base fsm.Split, generation int, secret []byte) error {
+func (c *Custody) publish(ctx context.Context, caller callers.Caller, n NewCustody, base model.Split, generation int, secret []byte) error {
 	cmd, err := c.split(n, base, generation, secret)
 	if err != nil {
 		return err
@@ -92,7 +95,7 @@ func (c *Custody) publish(ctx context.Context, caller fsm.Caller, n NewCustody, 
 }
 
 // reviewReplacement shows what follows once the custodians agree. Only they have the secret, so it splits a random one.
-func (c *Custody) reviewReplacement(ctx context.Context, caller fsm.Caller, n NewCustody, base fsm.Split) error {
+func (c *Custody) reviewReplacement(ctx context.Context, caller callers.Caller, n NewCustody, base model.Split) error {
 	secret, err := newSecret()
 	if err != nil {
 		return err
@@ -102,11 +105,11 @@ func (c *Custody) reviewReplacement(ctx context.Context, caller fsm.Caller, n Ne
 		return err
 	}
 	cmd.Split.Check = base.Check
-	return c.h.State().Review(ctx, cmd, caller)
+	return caller.Review(ctx, c.h.State(), cmd)
 }
 
 // split divides a secret among the custodians of n, and returns the command that publishes the shares as the successor of base.
-func (c *Custody) split(n NewCustody, base fsm.Split, generation int, secret []byte) (*fsm.PutSplit, error) {
+func (c *Custody) split(n NewCustody, base model.Split, generation int, secret []byte) (*commands.PutSplit, error) {
 	holders, err := c.holders(n)
 	if err != nil {
 		return nil, err
@@ -117,7 +120,7 @@ func (c *Custody) split(n NewCustody, base fsm.Split, generation int, secret []b
 		sealedAs = base.SealedAs
 	}
 
-	name := c.nameOf(n.Slot, fsm.Split{ID: fsm.NewID(), Generation: generation, SealedAs: sealedAs})
+	name := c.nameOf(n.Slot, model.Split{ID: model.NewID(), Generation: generation, SealedAs: sealedAs})
 	p, err := name.makeSplit(secret, n.Threshold, holders, n.Nodes)
 	if err != nil {
 		return nil, err
@@ -126,14 +129,14 @@ func (c *Custody) split(n NewCustody, base fsm.Split, generation int, secret []b
 	p.Cards = n.Cards
 	p.Generation = generation
 	p.SealedAs = sealedAs
-	return &fsm.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, nil
+	return &commands.PutSplit{Slot: n.Slot, Base: base.ID, Split: p}, nil
 }
 
 // holders validates the custodians and returns their keys.
 func (c *Custody) holders(n NewCustody) ([]holder, error) {
 	names := slices.Clone(n.Holders)
 	slices.Sort(names)
-	switch least := fsm.FewestCustodians(n.Cards); {
+	switch least := model.FewestCustodians(n.Cards); {
 	case n.Cards && (len(names) < least || n.Threshold < least):
 		return nil, acts.Refuse("at least one custodian must be named and needed")
 	case len(names) < least:
@@ -168,12 +171,12 @@ func (c *Custody) holders(n NewCustody) ([]holder, error) {
 }
 
 // Withdraw removes a split whose code no token has yet.
-func (c *Custody) Withdraw(ctx context.Context, caller fsm.Caller, label string) error {
+func (c *Custody) Withdraw(ctx context.Context, caller callers.Caller, label string) error {
 	p, ok := c.h.State().Slots[label].Newest()
 	if !ok {
 		return acts.Refuse("slot %q has no custodians", label)
 	}
-	return c.h.Apply(ctx, &fsm.RemoveSplit{Slot: label, Split: p.ID}, caller)
+	return c.h.Apply(ctx, &commands.RemoveSplit{Slot: label, Split: p.ID}, caller)
 }
 
 // requestLife is the time that custodians have to agree to a request.
@@ -185,7 +188,7 @@ type request struct {
 	purpose string
 	slot    string
 	split   string // ID of the split whose shares it needs
-	actor   fsm.Actor
+	actor   model.Actor
 	until   time.Time
 
 	custody NewCustody // for ForReplacing
@@ -197,7 +200,7 @@ func (r *request) detail(node string) string {
 	if r.purpose == acts.ForReplacing {
 		return fmt.Sprintf("the custodians become %s, %d of %d; the code stays", strings.Join(r.custody.Holders, ", "), r.custody.Threshold, len(r.custody.Holders))
 	}
-	if r.mode == fsm.Generated {
+	if r.mode == model.Generated {
 		return "node " + node + " makes a code of its own for the slot and keeps it"
 	}
 	return "the slot gets a code on node " + node + " that " + r.actor.Name + " has chosen"
@@ -215,10 +218,10 @@ type requests struct {
 func newRequests(h *acts.Host) requests { return requests{h: h, pending: map[string]*request{}} }
 
 // submit stores a request, as an audited act.
-func (c *requests) submit(ctx context.Context, caller fsm.Caller, r *request, what string) (string, error) {
-	r.id = fsm.NewID()
+func (c *requests) submit(ctx context.Context, caller callers.Caller, r *request, what string) (string, error) {
+	r.id = model.NewID()
 	r.until = time.Now().Add(requestLife)
-	act := acts.Act{Caller: caller, Permission: fsm.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}
+	act := acts.Act{Caller: caller, Permission: model.MayManageCodes, Name: "custody.request", Object: "slot/" + r.slot, Detail: what}
 	err := c.h.Acts.Do(ctx, act, func() error {
 		c.reqMu.Lock()
 		defer c.reqMu.Unlock()
@@ -269,7 +272,7 @@ func (c *Custody) Tend(ctx context.Context) {
 }
 
 // Replace requests new custodians for a slot's current code. It takes effect once enough current custodians agree at this node.
-func (c *Custody) Replace(ctx context.Context, caller fsm.Caller, n NewCustody) (string, error) {
+func (c *Custody) Replace(ctx context.Context, caller callers.Caller, n NewCustody) (string, error) {
 	p, ok := c.h.State().Slots[n.Slot].Newest()
 	if !ok {
 		return "", acts.Refuse("slot %q has no custodians yet", n.Slot)
@@ -296,10 +299,10 @@ func (c *Custody) Replace(ctx context.Context, caller fsm.Caller, n NewCustody) 
 }
 
 // Leave asks the custodians of a shared slot to let this node's token have its own code again, generated or chosen by the user.
-func (c *Custody) Leave(ctx context.Context, caller fsm.Caller, label, mode string, code []byte) (string, error) {
+func (c *Custody) Leave(ctx context.Context, caller callers.Caller, label, mode string, code []byte) (string, error) {
 	generation, err := c.deps.Slots.MayLeaveShared(label, mode, code)
 	if err == nil { // the act that follows once the custodians agree
-		err = c.h.State().Review(ctx, &fsm.BeginAct{Act: "slot.set-mode", Permission: fsm.MayManageCodes, Slot: label, Mode: mode}, caller)
+		err = caller.Review(ctx, c.h.State(), &commands.BeginAct{Act: "slot.set-mode", Permission: model.MayManageCodes, Slot: label, Mode: mode})
 	}
 	if err != nil {
 		clear(code)
@@ -311,7 +314,7 @@ func (c *Custody) Leave(ctx context.Context, caller fsm.Caller, label, mode stri
 }
 
 // pendingNeeds returns the needs of the requests that wait for custodians.
-func (c *requests) pendingNeeds(s *fsm.State) []acts.ShareNeed {
+func (c *requests) pendingNeeds(s *state.State) []acts.ShareNeed {
 	c.reqMu.Lock()
 	defer c.reqMu.Unlock()
 	var list []acts.ShareNeed
@@ -344,14 +347,14 @@ func (c *Custody) replace(ctx context.Context, n acts.ShareNeed, secret []byte) 
 		return "", "", err
 	}
 	base := splitOf(c.h.State().Slots[n.Slot], r.split)
-	if err := c.publish(ctx, r.actor.Unreviewed(), r.custody, base, base.Generation, secret); err != nil {
+	if err := c.publish(ctx, callers.Unreviewed(r.actor), r.custody, base, base.Generation, secret); err != nil {
 		return "", "", err
 	}
 	return acts.Changed, r.detail(c.h.Name()), nil
 }
 
 // carryOut performs the action of a need with the secrets of its splits, which the caller wipes. entered is the time of the last share.
-func (c *Custody) carryOut(ctx context.Context, caller fsm.Caller, n acts.ShareNeed, secrets map[string][]byte,
+func (c *Custody) carryOut(ctx context.Context, caller callers.Caller, n acts.ShareNeed, secrets map[string][]byte,
 	entered time.Time) (result, detail string, err error) {
 	slot := c.h.State().Slots[n.Slot]
 	var codes []slots.SharedCode
@@ -374,7 +377,7 @@ func (c *Custody) carryOut(ctx context.Context, caller fsm.Caller, n acts.ShareN
 }
 
 // codeOf returns the code of this node's token in a split. It is valid until the secret is wiped.
-func (c *Custody) codeOf(slot string, p fsm.Split, secret []byte) slots.SharedCode {
+func (c *Custody) codeOf(slot string, p model.Split, secret []byte) slots.SharedCode {
 	return slots.SharedCode{Generation: p.Generation, Derive: func(minCode, maxCode int) ([]byte, error) {
 		return c.nameOf(slot, p).nodeCode(secret, c.h.Name(), minCode, maxCode)
 	}}
@@ -388,7 +391,7 @@ func (c *Custody) leave(ctx context.Context, n acts.ShareNeed, secret []byte) (r
 	}
 	defer clear(r.code)
 	now := c.codeOf(n.Slot, splitOf(c.h.State().Slots[n.Slot], r.split), secret)
-	err = c.deps.Slots.LeaveShared(ctx, r.actor.Unreviewed(), n.Slot, n.Threshold, now, r.mode, r.code)
+	err = c.deps.Slots.LeaveShared(ctx, callers.Unreviewed(r.actor), n.Slot, n.Threshold, now, r.mode, r.code)
 	return acts.Changed, r.detail(c.h.Name()), err
 }
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -158,11 +158,11 @@ func (c *Custody) Needs() []acts.ShareNeed {
 }
 
 // splitOf returns the split of a slot with an ID, or the zero Split.
-func splitOf(slot fsm.Slot, id string) fsm.Split {
+func splitOf(slot model.Slot, id string) model.Split {
 	for _, p := range slot.Custody {
 		if p.ID == id {
 			return p
 		}
 	}
-	return fsm.Split{}
+	return model.Split{}
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -79,7 +79,7 @@ func (c *Custody) compare(from, slot string, code []byte) (bool, error) {
 }
 
 // createsToken reports whether a node is running an act that gives it a token in a slot.
-func createsToken(s *fsm.State, node, slot string) bool {
+func createsToken(s *state.State, node, slot string) bool {
 	for _, act := range s.Acts {
 		if act.Node == node && act.Act == "slot.create" && act.Object == "slot/"+slot {
 			return true

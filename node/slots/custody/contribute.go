@@ -11,7 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
 )
@@ -20,7 +22,7 @@ import (
 // (see collect.go), decrypts the matching shares, and sends them. The receiving node verifies and collects them, and acts once it has enough.
 
 // contribute hands the custodian's shares to every node that needs them, and wipes the key.
-func (c *Custody) contribute(ctx context.Context, caller fsm.Caller, keys credential, nodes, requests []string, r *openings) {
+func (c *Custody) contribute(ctx context.Context, caller callers.Caller, keys credential, nodes, requests []string, r *openings) {
 	defer keys.wipe()
 	s := c.h.State()
 	var work sync.WaitGroup
@@ -42,7 +44,7 @@ func (c *Custody) contribute(ctx context.Context, caller fsm.Caller, keys creden
 }
 
 // contributeTo gives one node the shares that it needs, and adds the results to r.
-func (c *Custody) contributeTo(ctx context.Context, s *fsm.State, node string, caller fsm.Caller, keys credential, requests []string, r *openings) {
+func (c *Custody) contributeTo(ctx context.Context, s *state.State, node string, caller callers.Caller, keys credential, requests []string, r *openings) {
 	needs, err := c.needsOf(ctx, node)
 	if err != nil {
 		if list := c.unreached(s, node, caller.Name); len(list) > 0 {
@@ -103,12 +105,12 @@ func withProblems(results, problems []acts.Opening) []acts.Opening {
 }
 
 // unreached returns a result for each shared slot of an offline node in which the account holds a share.
-func (c *Custody) unreached(s *fsm.State, node, account string) []acts.Opening {
+func (c *Custody) unreached(s *state.State, node, account string) []acts.Opening {
 	var list []acts.Opening
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		seat := s.Slots[label].Seats[node]
 		p, ok := s.Slots[label].Generation(seat.Generation)
-		if ok && seat.Mode == fsm.Shared && s.Holds(label, account, p) == nil {
+		if ok && seat.Mode == model.Shared && s.Holds(label, account, p) == nil {
 			list = append(list, acts.Opening{Slot: label, Node: node, Result: acts.Unreachable, Detail: "it is offline; nothing was sent to it"})
 		}
 	}
@@ -136,7 +138,7 @@ type givenShare struct {
 
 // splitsFor returns the splits whose shares a node may get for a need. A node gets nothing for a slot in which it has no
 // token, or for a split that does not include it: its own claims about its token prove nothing.
-func splitsFor(s *fsm.State, node string, n acts.ShareNeed, requests []string) (list []fsm.Split) {
+func splitsFor(s *state.State, node string, n acts.ShareNeed, requests []string) (list []model.Split) {
 	slot := s.Slots[n.Slot]
 	if _, ok := slot.Seats[node]; !ok || (needsConsent(n) && !slices.Contains(requests, n.Request)) {
 		return nil
@@ -150,11 +152,11 @@ func splitsFor(s *fsm.State, node string, n acts.ShareNeed, requests []string) (
 }
 
 // shares decrypts the account's shares for a node's needs.
-func (c *Custody) shares(s *fsm.State, node string, needs []acts.ShareNeed, account string, keys credential,
+func (c *Custody) shares(s *state.State, node string, needs []acts.ShareNeed, account string, keys credential,
 	requests []string) (given []givenShare, problems []acts.Opening) {
 	for _, n := range needs {
 		splits := splitsFor(s, node, n, requests)
-		if held := slices.DeleteFunc(slices.Clone(splits), func(p fsm.Split) bool { return s.Holds(n.Slot, account, p) != nil }); len(held) > 0 {
+		if held := slices.DeleteFunc(slices.Clone(splits), func(p model.Split) bool { return s.Holds(n.Slot, account, p) != nil }); len(held) > 0 {
 			splits = held // a custodian who has lost a share of the current code still takes part for the new one
 		}
 
@@ -177,7 +179,7 @@ func (c *Custody) shares(s *fsm.State, node string, needs []acts.ShareNeed, acco
 }
 
 // share opens and verifies the account's share of a split.
-func (c *Custody) share(s *fsm.State, n acts.ShareNeed, p fsm.Split, account string, keys credential) ([]byte, error) {
+func (c *Custody) share(s *state.State, n acts.ShareNeed, p model.Split, account string, keys credential) ([]byte, error) {
 	if err := s.Holds(n.Slot, account, p); err != nil {
 		return nil, err
 	}
@@ -196,7 +198,7 @@ func (c *Custody) share(s *fsm.State, n acts.ShareNeed, p fsm.Split, account str
 }
 
 // sendShares sends shares to a node and returns the results.
-func (c *Custody) sendShares(ctx context.Context, node string, caller fsm.Caller, given []givenShare) ([]acts.Opening, error) {
+func (c *Custody) sendShares(ctx context.Context, node string, caller callers.Caller, given []givenShare) ([]acts.Opening, error) {
 	if node == c.h.Name() {
 		return c.accept(ctx, caller, given), nil
 	}
@@ -239,7 +241,7 @@ func readShares(secret []byte) ([]givenShare, error) {
 }
 
 // accept stores a custodian's shares, and performs the actions that now have enough.
-func (c *Custody) accept(ctx context.Context, caller fsm.Caller, given []givenShare) []acts.Opening {
+func (c *Custody) accept(ctx context.Context, caller callers.Caller, given []givenShare) []acts.Opening {
 	entered := tokens.JustNow()
 	var list []acts.Opening
 	var touched []needKey
@@ -286,7 +288,7 @@ func priorityOf(k needKey) int {
 
 // acceptOne verifies and stores one share. needed says whether this node still has the need n. again reports that the custodian had already
 // given this share.
-func (c *Custody) acceptOne(ctx context.Context, actor fsm.Actor, n acts.ShareNeed, needed bool, k needKey, g givenShare) (again bool, err error) {
+func (c *Custody) acceptOne(ctx context.Context, actor model.Actor, n acts.ShareNeed, needed bool, k needKey, g givenShare) (again bool, err error) {
 	if !needed {
 		return false, acts.Refuse("node %s no longer needs this: reload the page", c.h.Name())
 	}
@@ -294,11 +296,11 @@ func (c *Custody) acceptOne(ctx context.Context, actor fsm.Actor, n acts.ShareNe
 	s := c.h.State()
 	p := splitOf(s.Slots[g.Slot], g.Split)
 	refused := func(err error) (bool, error) {
-		c.h.Acts.Note(ctx, actor, fsm.NoteShareRefused, "slot/"+g.Slot, fsm.Refused, err.Error())
+		c.h.Acts.Note(ctx, actor, model.NoteShareRefused, "slot/"+g.Slot, model.Refused, err.Error())
 		return false, acts.Refusing(err)
 	}
 
-	if actor.Kind != fsm.ByAccount || actor.Token != "" {
+	if actor.Kind != model.ByAccount || actor.Token != "" {
 		return refused(errors.New("only a custodian with an account can give a share"))
 	}
 	if !slices.Contains(n.Splits, g.Split) {
@@ -317,7 +319,7 @@ func (c *Custody) acceptOne(ctx context.Context, actor fsm.Actor, n acts.ShareNe
 
 	have, _ := c.have(k, g.Split, func(a string) bool { return s.Holds(g.Slot, a, p) == nil })
 	detail := fmt.Sprintf("to %s on node %s: %d of %d", describePurpose(g.Purpose), c.h.Name(), have, p.Threshold)
-	c.h.Acts.Note(ctx, actor, fsm.NoteShareEntered, "slot/"+g.Slot, fsm.Done, detail)
+	c.h.Acts.Note(ctx, actor, model.NoteShareEntered, "slot/"+g.Slot, model.Done, detail)
 	return false, nil
 }
 
@@ -334,7 +336,7 @@ func describePurpose(purpose string) string {
 }
 
 // advance performs the action of a need if there are enough shares, and otherwise reports the count.
-func (c *Custody) advance(ctx context.Context, caller fsm.Caller, n acts.ShareNeed, entered time.Time) acts.Opening {
+func (c *Custody) advance(ctx context.Context, caller callers.Caller, n acts.ShareNeed, entered time.Time) acts.Opening {
 	o := acts.Opening{Slot: n.Slot, Node: c.h.Name(), Result: acts.Waits}
 	s := c.h.State()
 	slot := s.Slots[n.Slot]
@@ -406,7 +408,7 @@ func (c *Custody) until(k needKey) string {
 }
 
 // rebuild combines the shares of those who may still give theirs, and wipes them all.
-func (c *Custody) rebuild(s *fsm.State, n acts.ShareNeed, shares map[string]map[string][]byte) (map[string][]byte, error) {
+func (c *Custody) rebuild(s *state.State, n acts.ShareNeed, shares map[string]map[string][]byte) (map[string][]byte, error) {
 	defer (&shareSet{shares: shares}).wipe()
 	secrets := map[string][]byte{}
 	for _, id := range n.Splits {

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/nodekey"
@@ -22,7 +24,7 @@ var errWrongPassphrase = errors.New("the custodian passphrase is wrong")
 
 // SetUp creates a custodian key for the acting account, sealed under a passphrase. With replace it discards an existing
 // key, and so the shares that it opens.
-func (c *keyring) SetUp(ctx context.Context, caller fsm.Caller, passphrase []byte, replace bool) error {
+func (c *keyring) SetUp(ctx context.Context, caller callers.Caller, passphrase []byte, replace bool) error {
 	defer clear(passphrase)
 	if err := c.checkPerson(caller.Actor); err != nil {
 		return err
@@ -45,17 +47,17 @@ func (c *keyring) SetUp(ctx context.Context, caller fsm.Caller, passphrase []byt
 	}
 	defer clear(seed)
 
-	id := fsm.NewID()
+	id := model.NewID()
 	sealed, err := c.sealKey(ctx, caller.Name, id, seed, passphrase)
 	if err != nil {
 		return err
 	}
-	return c.h.Apply(ctx, &fsm.PutCustodian{Account: caller.Name, Key: id, Public: key.PublicKey().Bytes(), Sealed: sealed}, caller)
+	return c.h.Apply(ctx, &commands.PutCustodian{Account: caller.Name, Key: id, Public: key.PublicKey().Bytes(), Sealed: sealed}, caller)
 }
 
 // Change seals a custodian key under another passphrase. The key is the actor's or, at a node's console, that of account,
 // which the old passphrase authenticates. A wrong one is recorded in the audit log.
-func (c *keyring) Change(ctx context.Context, caller fsm.Caller, account string, old, passphrase []byte) error {
+func (c *keyring) Change(ctx context.Context, caller callers.Caller, account string, old, passphrase []byte) error {
 	defer clear(old)
 	defer clear(passphrase)
 	if err := nodekey.CheckPassphrase(passphrase); err != nil {
@@ -77,19 +79,19 @@ func (c *keyring) Change(ctx context.Context, caller fsm.Caller, account string,
 	if err != nil {
 		return err
 	}
-	return c.h.Apply(ctx, &fsm.PutCustodian{Account: custodian.Name, Key: id, Sealed: sealed}, custodian)
+	return c.h.Apply(ctx, &commands.PutCustodian{Account: custodian.Name, Key: id, Sealed: sealed}, custodian)
 }
 
 // checkPerson refuses actors that are not accounts: a custodian is one person.
-func (c *keyring) checkPerson(actor fsm.Actor) error {
-	if actor.Kind != fsm.ByAccount {
+func (c *keyring) checkPerson(actor model.Actor) error {
+	if actor.Kind != model.ByAccount {
 		return acts.Refuse("a custodian needs an account: log in, or name the account with --as")
 	}
 	if err := actor.InPerson(); err != nil {
 		return acts.Refusing(err)
 	}
 	if _, ok := c.h.State().Accounts[actor.Name]; !ok {
-		return acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no account %q", actor.Name)})
+		return acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no account %q", actor.Name)})
 	}
 	return nil
 }
@@ -108,11 +110,11 @@ func (c *keyring) unlock(ctx context.Context, account string, passphrase []byte,
 		return nil, acts.Refusing(errWrongPassphrase)
 	}
 
-	sealed := []fsm.Custodian{custodian}
+	sealed := []model.Custodian{custodian}
 	keys := custodianKeys{}
 	for id, k := range custodian.Carried {
-		if carried && len(c.h.State().Shares(func(share fsm.Share) bool { return share.Key == id })) > 0 {
-			sealed = append(sealed, fsm.Custodian{Key: id, Sealed: k.Sealed})
+		if carried && len(c.h.State().Shares(func(share model.Share) bool { return share.Key == id })) > 0 {
+			sealed = append(sealed, model.Custodian{Key: id, Sealed: k.Sealed})
 		}
 	}
 
@@ -141,7 +143,7 @@ func (c *keyring) sealKey(ctx context.Context, account, id string, seed, passphr
 }
 
 // openKey reverses sealKey. It returns errWrongPassphrase for a wrong passphrase.
-func (c *keyring) openKey(ctx context.Context, account string, custodian fsm.Custodian, passphrase []byte) ([]byte, error) {
+func (c *keyring) openKey(ctx context.Context, account string, custodian model.Custodian, passphrase []byte) ([]byte, error) {
 	seed, err := c.people.OpenSealed(ctx, custodian.Sealed, passphrase, c.keyName(account, custodian.Key))
 	switch {
 	case errors.Is(err, people.ErrSealedUnder):
@@ -157,7 +159,7 @@ func (c *keyring) keyName(account, id string) []byte {
 }
 
 // openShare opens a share with the private half of its holder's key.
-func (n splitName) openShare(account string, share fsm.Share, seed []byte) ([]byte, error) {
+func (n splitName) openShare(account string, share model.Share, seed []byte) ([]byte, error) {
 	key, err := hpke.MLKEM1024P384().NewPrivateKey(seed)
 	if err != nil {
 		return nil, err
@@ -166,26 +168,26 @@ func (n splitName) openShare(account string, share fsm.Share, seed []byte) ([]by
 }
 
 // acting returns the custodian: the actor, or the account that a user at a node's console claims. The caller must authenticate it.
-func (c *keyring) acting(caller fsm.Caller, as string) (fsm.Caller, error) {
+func (c *keyring) acting(caller callers.Caller, as string) (callers.Caller, error) {
 	if as != "" {
-		if caller.Kind != fsm.ByConsole {
+		if caller.Kind != model.ByConsole {
 			return caller, acts.Refuse("you can only give your own share")
 		}
-		caller = caller.As(fsm.Actor{Kind: fsm.ByAccount, Name: as})
+		caller = caller.As(model.Actor{Kind: model.ByAccount, Name: as})
 	}
 	return caller, c.checkPerson(caller.Actor)
 }
 
 // open decrypts the custodian key of the actor, or of the account that a user at a node's console claims, and returns that
 // custodian as the actor for what follows. A wrong passphrase is recorded for the account, in the name of the original actor.
-func (c *keyring) open(ctx context.Context, caller fsm.Caller, as string, passphrase []byte, carried bool) (custodianKeys, fsm.Caller, error) {
+func (c *keyring) open(ctx context.Context, caller callers.Caller, as string, passphrase []byte, carried bool) (custodianKeys, callers.Caller, error) {
 	custodian, err := c.acting(caller, as)
 	if err != nil {
 		return nil, caller, err
 	}
 	keys, err := c.unlock(ctx, custodian.Name, passphrase, carried)
 	if errors.Is(err, errWrongPassphrase) {
-		c.h.Acts.Note(ctx, caller.Actor, fsm.NoteShareRefused, "account/"+custodian.Name, fsm.Refused, "wrong custodian passphrase")
+		c.h.Acts.Note(ctx, caller.Actor, model.NoteShareRefused, "account/"+custodian.Name, model.Refused, "wrong custodian passphrase")
 	}
 	if err != nil {
 		return nil, caller, err

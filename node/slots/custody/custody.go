@@ -9,7 +9,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots"
@@ -44,14 +45,14 @@ type Around struct {
 // Slots are the slots of this node.
 type Slots interface {
 	One(slot string) (slots.View, error)
-	ActivateSince(ctx context.Context, caller fsm.Caller, slot string, code []byte, entered time.Time) error
+	ActivateSince(ctx context.Context, caller callers.Caller, slot string, code []byte, entered time.Time) error
 	IsOpenWith(slot string, code []byte) (bool, error)
 
 	AwaitShares() []acts.ShareNeed
-	OpenShared(ctx context.Context, caller fsm.Caller, slot string, custodians int, codes []slots.SharedCode, entered time.Time) error
-	SwitchShared(ctx context.Context, caller fsm.Caller, slot string, p fsm.Split, codes []slots.SharedCode) error
+	OpenShared(ctx context.Context, caller callers.Caller, slot string, custodians int, codes []slots.SharedCode, entered time.Time) error
+	SwitchShared(ctx context.Context, caller callers.Caller, slot string, p model.Split, codes []slots.SharedCode) error
 	MayLeaveShared(slot, mode string, code []byte) (generation int, err error)
-	LeaveShared(ctx context.Context, caller fsm.Caller, slot string, custodians int, now slots.SharedCode, mode string, code []byte) error
+	LeaveShared(ctx context.Context, caller callers.Caller, slot string, custodians int, now slots.SharedCode, mode string, code []byte) error
 }
 
 // Peers are the other nodes.
@@ -76,7 +77,7 @@ func New(h *acts.Host, around Around) *Custody {
 	c.expired = func(k needKey) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		h.Acts.Note(ctx, h.Self().Actor, fsm.NoteShareExpired, "slot/"+k.slot, fsm.Failed,
+		h.Acts.Note(ctx, h.Self().Actor, model.NoteShareExpired, "slot/"+k.slot, model.Failed,
 			fmt.Sprintf("too few custodians took part within %s to %s on node %s", shareLife, describePurpose(k.purpose), h.Name()))
 	}
 	return c

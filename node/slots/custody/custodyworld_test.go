@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -17,13 +19,13 @@ import (
 
 const passphrase = "a passphrase of "
 
-func person(name string) fsm.Actor { return fsm.Actor{Kind: fsm.ByAccount, Name: name} }
+func person(name string) model.Actor { return model.Actor{Kind: model.ByAccount, Name: name} }
 
 // A world is a node without an HSM that has a slot "vault" with custodians: any two of those who are named.
 type world struct {
 	*Custody
 	t     testing.TB
-	split fsm.Split
+	split model.Split
 	token *slotsOf
 }
 
@@ -40,7 +42,7 @@ func (f *slotsOf) IsOpenWith(string, []byte) (bool, error) { return false, nil }
 
 func (f *slotsOf) AwaitShares() []acts.ShareNeed { return slices.Clone(f.waits) }
 
-func (f *slotsOf) OpenShared(_ context.Context, _ fsm.Caller, _ string, _ int, codes []slots.SharedCode, _ time.Time) (err error) {
+func (f *slotsOf) OpenShared(_ context.Context, _ callers.Caller, _ string, _ int, codes []slots.SharedCode, _ time.Time) (err error) {
 	f.opened, err = codes[0].Derive(4, 255)
 	f.waits = nil
 	return err
@@ -52,13 +54,13 @@ func newWorld(t testing.TB, names ...string) *world {
 	w := &world{t: t, token: &slotsOf{}}
 	w.Custody = New(h, Around{Slots: w.token, People: people.New(h, people.Around{WeakHashes: true}), ClusterName: func() string { return "Test" }})
 	t.Cleanup(w.Close)
-	seat := fsm.Seat{Module: "softhsm", Serial: "2", Mode: fsm.Generated, State: fsm.Active, MinCode: 4, MaxCode: 255}
-	w.apply(&fsm.PutSeat{Slot: "vault", Seat: seat}, h.Self())
+	seat := model.Seat{Module: "softhsm", Serial: "2", Mode: model.Generated, State: model.Active, MinCode: 4, MaxCode: 255}
+	w.apply(&commands.PutSeat{Slot: "vault", Seat: seat}, h.Self())
 
 	for _, name := range names {
-		w.apply(&fsm.PutAccount{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.CryptoUser}}, New: true,
+		w.apply(&commands.PutAccount{Name: name, Roles: []model.RoleGrant{{Role: model.CryptoUser}}, New: true,
 			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
-		if err := w.SetUp(t.Context(), person(name).Unreviewed(), []byte(passphrase+name), false); err != nil {
+		if err := w.SetUp(t.Context(), callers.Unreviewed(person(name)), []byte(passphrase+name), false); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -70,7 +72,7 @@ func newWorld(t testing.TB, names ...string) *world {
 	return w
 }
 
-func (w *world) apply(c fsm.Command, by fsm.Caller) {
+func (w *world) apply(c commands.Command, by callers.Caller) {
 	w.t.Helper()
 	if _, err := w.h.Cluster.Apply(w.t.Context(), c, by); err != nil {
 		w.t.Fatal(err)
@@ -80,7 +82,7 @@ func (w *world) apply(c fsm.Command, by fsm.Caller) {
 // come has a custodian enter the passphrase.
 func (w *world) come(name string) []acts.Opening {
 	w.t.Helper()
-	job, err := w.Activate(w.t.Context(), person(name).Unreviewed(), Activation{Passphrase: []byte(passphrase + name)})
+	job, err := w.Activate(w.t.Context(), callers.Unreviewed(person(name)), Activation{Passphrase: []byte(passphrase + name)})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -122,13 +124,13 @@ func TestSharesAreNotKept(t *testing.T) {
 func TestSharesOfOthers(t *testing.T) {
 	t.Parallel()
 	m := newWorld(t, "anna", "berta", "clara")
-	m.apply(&fsm.RemoveAccount{Name: "anna"}, nodetest.Console)
+	m.apply(&commands.RemoveAccount{Name: "anna"}, nodetest.Console)
 	p := m.split
 
 	m.token.waits = []acts.ShareNeed{{Slot: "vault", Purpose: acts.ForOpening, Splits: []string{p.ID}}}
 	junk := make([]byte, shareSize)
 	for name, c := range map[string]struct {
-		actor fsm.Actor
+		actor model.Actor
 		given givenShare
 		says  string
 	}{
@@ -140,7 +142,7 @@ func TestSharesOfOthers(t *testing.T) {
 		"no need":               {person("berta"), givenShare{"vault", acts.ForLeaving, "x", p.ID, junk}, "no longer needs"},
 		"no slot":               {person("berta"), givenShare{"nowhere", acts.ForOpening, "", p.ID, junk}, "no longer needs"},
 	} {
-		list := m.accept(t.Context(), c.actor.Unreviewed(), []givenShare{c.given})
+		list := m.accept(t.Context(), callers.Unreviewed(c.actor), []givenShare{c.given})
 		if len(list) != 1 || list[0].Result != acts.NotOpened || !strings.Contains(list[0].Detail, c.says) {
 			t.Errorf("%s: %+v", name, list)
 		}
@@ -158,16 +160,16 @@ func TestSharesForTheirSplit(t *testing.T) {
 	s := *w.h.State()
 	slot := s.Slots["vault"]
 	p, _ := slot.Newest()
-	seats := map[string]fsm.Seat{"node9": {Node: "node9", Mode: fsm.Shared, Generation: p.Generation, State: fsm.Down}}
+	seats := map[string]model.Seat{"node9": {Node: "node9", Mode: model.Shared, Generation: p.Generation, State: model.Down}}
 	for k, v := range slot.Seats {
 		seats[k] = v
 	}
 
 	slot.Seats = seats
-	s.Slots = map[string]fsm.Slot{"vault": slot}
+	s.Slots = map[string]model.Slot{"vault": slot}
 	for _, name := range []string{"anna", "bert"} {
 		for node, want := range map[string]int{"node1": 1, "node9": 0} {
-			keys, _, err := w.open(t.Context(), person(name).Unreviewed(), "", []byte(passphrase+name), true)
+			keys, _, err := w.open(t.Context(), callers.Unreviewed(person(name)), "", []byte(passphrase+name), true)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/replay"
@@ -23,7 +23,7 @@ type handover struct {
 	To      string        `json:"to"`
 	Slot    string        `json:"slot,omitempty"` // of a code
 	Age     time.Duration `json:"age,omitempty"`  // of a code: how long ago it was entered; clocks may differ
-	Actor   fsm.Actor     `json:"actor"`
+	Actor   model.Actor   `json:"actor"`
 	replay.Stamp
 	Sealed []byte `json:"sealed,omitempty"`
 }
@@ -61,7 +61,7 @@ func (t *handovers) seal(h handover, secret []byte) (handover, error) {
 	if err != nil {
 		return h, err
 	}
-	if h.Actor.Kind == fsm.ByConsole { // root of this node is not root of the other
+	if h.Actor.Kind == model.ByConsole { // root of this node is not root of the other
 		h.Actor.Name = consoleOf(h.Actor.Name, t.h.Name())
 	}
 
@@ -129,7 +129,7 @@ func (h handover) check(clusterID, from, to, kind string, now time.Time) error {
 		return acts.Refuse("the handover is for another node, cluster or purpose")
 	case len(h.Sealed) == 0, len(h.Slot) > 64, h.Age < 0, h.Age > handoverLife:
 		return acts.Refuse("the handover is not well-formed")
-	case kind != handCompare && h.Actor.Kind != fsm.ByAccount && h.Actor.Kind != fsm.ByConsole: // a running act authorizes a comparison
+	case kind != handCompare && h.Actor.Kind != model.ByAccount && h.Actor.Kind != model.ByConsole: // a running act authorizes a comparison
 		return acts.Refuse("only people can send codes")
 	}
 	return h.Check(now)
@@ -147,7 +147,7 @@ func answerOf(err error) peerAnswer {
 	if err == nil {
 		return peerAnswer{}
 	}
-	return peerAnswer{Error: err.Error(), Refused: acts.IsRefusal(err) || errors.Is(err, fsm.Denied), Untried: leftUntried(err)}
+	return peerAnswer{Error: err.Error(), Refused: acts.IsRefusal(err) || errors.Is(err, model.Denied), Untried: leftUntried(err)}
 }
 
 func (a peerAnswer) err() error {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/replay"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -104,7 +104,7 @@ func FuzzHandover(f *testing.F) {
 		if json.Unmarshal(b, &h) != nil || h.check("c1", "node1", "node2", handCode, now) != nil {
 			return
 		}
-		if len(h.Nonce) != 16 || h.Actor.Kind == fsm.ByNode || h.Age < 0 || h.Age > handoverLife || h.Expires.Sub(now) > replay.Lifetime+replay.Skew {
+		if len(h.Nonce) != 16 || h.Actor.Kind == model.ByNode || h.Age < 0 || h.Age > handoverLife || h.Expires.Sub(now) > replay.Lifetime+replay.Skew {
 			t.Errorf("taken: %+v", h)
 		}
 

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -53,7 +54,7 @@ func (c Card) Owner() string {
 }
 
 // KnownCard returns what the cluster knows of the card with a public key.
-func KnownCard(s *fsm.State, point []byte) Card {
+func KnownCard(s *state.State, point []byte) Card {
 	c := Card{Point: point, Check: card.Check(point), Custodian: s.CardCustodian(point), Slots: []string{}}
 	for _, k := range s.Custodians[c.Custodian].Cards {
 		if bytes.Equal(k.Point, point) {
@@ -81,7 +82,7 @@ func KnownCard(s *fsm.State, point []byte) Card {
 }
 
 // KnownCards lists the cards that are registered or have shares, by custodian and holder.
-func KnownCards(s *fsm.State) []Card {
+func KnownCards(s *state.State) []Card {
 	points := map[string]bool{}
 	for _, c := range s.Custodians {
 		for _, k := range c.Cards {
@@ -89,7 +90,7 @@ func KnownCards(s *fsm.State) []Card {
 		}
 	}
 
-	for _, share := range s.Shares(func(share fsm.Share) bool { return len(share.Cards) > 0 }) {
+	for _, share := range s.Shares(func(share model.Share) bool { return len(share.Cards) > 0 }) {
 		for _, k := range share.Cards {
 			points[string(k.Point)] = true
 		}
@@ -111,7 +112,7 @@ func KnownCards(s *fsm.State) []Card {
 }
 
 // FindCard finds a card by its check value, with or without spaces.
-func FindCard(s *fsm.State, check string) (Card, error) {
+func FindCard(s *state.State, check string) (Card, error) {
 	id := strings.Join(strings.Fields(check), "")
 	for _, c := range KnownCards(s) {
 		if strings.EqualFold(c.ID(), id) {
@@ -119,5 +120,5 @@ func FindCard(s *fsm.State, check string) (Card, error) {
 		}
 	}
 	message := fmt.Sprintf("no smart card with the check value %q is registered", acts.Line(check))
-	return Card{}, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: message})
+	return Card{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: message})
 }

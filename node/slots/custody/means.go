@@ -6,14 +6,14 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // A credential opens a custodian's shares, with a passphrase or the answer of a card.
 type credential interface {
 	// open returns a share for a need. The caller verifies and clears it.
-	open(n splitName, need acts.ShareNeed, share fsm.Share) ([]byte, error)
+	open(n splitName, need acts.ShareNeed, share model.Share) ([]byte, error)
 	wipe()
 }
 
@@ -36,7 +36,7 @@ var errDamaged = errors.New("your share cannot be opened: it was damaged or chan
 // custodianKeys are a custodian's decrypted keys by their IDs, kept only while shares are handed out.
 type custodianKeys map[string][]byte
 
-func (o custodianKeys) open(n splitName, _ acts.ShareNeed, share fsm.Share) ([]byte, error) {
+func (o custodianKeys) open(n splitName, _ acts.ShareNeed, share model.Share) ([]byte, error) {
 	if len(share.Cards) > 0 {
 		return nil, needsCard
 	}
@@ -55,7 +55,7 @@ func (o custodianKeys) wipe() {
 // A cardAnswer holds the shares that a card has given. Each serves only the purposes that its holder was shown.
 type cardAnswer struct{ card.Taken }
 
-func (a cardAnswer) open(n splitName, need acts.ShareNeed, share fsm.Share) ([]byte, error) {
+func (a cardAnswer) open(n splitName, need acts.ShareNeed, share model.Share) ([]byte, error) {
 	switch {
 	case len(share.Cards) == 0:
 		return nil, needsPassphrase

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -51,7 +53,7 @@ const openTimeout = 90 * time.Second
 
 // Activate opens slots on all nodes, as a job with a result for each slot and node. Codes are tried in parallel, but each on one token
 // after the other, until one refuses it. Codes and passphrase are wiped.
-func (c *Custody) Activate(ctx context.Context, caller fsm.Caller, a Activation) (*acts.Job, error) {
+func (c *Custody) Activate(ctx context.Context, caller callers.Caller, a Activation) (*acts.Job, error) {
 	wipe := func() {
 		for _, code := range a.Codes {
 			clear(code.Code)
@@ -102,7 +104,7 @@ func (c *Custody) Activate(ctx context.Context, caller fsm.Caller, a Activation)
 				turn <- struct{}{}
 				defer func() { <-turn }()
 				left := guess.InTurn(guess.HereFirst(t.nodes, c.h.Name()), func(node string) bool {
-					o, refused := c.openOne(ctx, caller.Unreviewed(), CodeFor{t.Slot, node, t.Code}, online[node](), entered)
+					o, refused := c.openOne(ctx, callers.Unreviewed(caller.Actor), CodeFor{t.Slot, node, t.Code}, online[node](), entered)
 					r.add(o)
 					return refused && !a.TryAll
 				})
@@ -113,7 +115,7 @@ func (c *Custody) Activate(ctx context.Context, caller fsm.Caller, a Activation)
 		}
 
 		if keys != nil {
-			work.Go(func() { c.contribute(ctx, caller.Unreviewed(), keys, a.Nodes, a.Requests, r) })
+			work.Go(func() { c.contribute(ctx, callers.Unreviewed(caller.Actor), keys, a.Nodes, a.Requests, r) })
 		}
 		work.Wait()
 		return r.err()
@@ -141,7 +143,7 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []target, mis
 	for _, code := range a.Codes {
 		seats := s.Slots[code.Slot].Seats
 		if len(seats) == 0 {
-			return nil, nil, acts.Refusing(&fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", code.Slot)})
+			return nil, nil, acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", code.Slot)})
 		}
 		if len(code.Code) == 0 {
 			return nil, nil, acts.Refuse("enter the authentication code of slot %q", code.Slot)
@@ -162,7 +164,7 @@ func (c *Custody) targets(ctx context.Context, a Activation) (list []target, mis
 			case has && c.closed(s, code.Slot, name):
 				nodes = append(nodes, name)
 			// The node gets no code, but the user expects the slot to be open there, so notActive checks it.
-			case named || (seat.Mode == fsm.Manual && !seat.Waits):
+			case named || (seat.Mode == model.Manual && !seat.Waits):
 				others = append(others, name)
 			}
 		}
@@ -192,7 +194,7 @@ func (p probes) start(ctx context.Context, nodes []string, here string, ask func
 
 // notActive returns a result for each of the nodes on which a slot is not known to be active. They are asked, because the last report of a
 // node that has stopped still says "active".
-func (c *Custody) notActive(ctx context.Context, s *fsm.State, label string, nodes []string, answers probes) (list []acts.Opening) {
+func (c *Custody) notActive(ctx context.Context, s *state.State, label string, nodes []string, answers probes) (list []acts.Opening) {
 	answers.start(ctx, nodes, c.h.Name(), c.deps.Probe)
 	for _, name := range nodes {
 		seat, has := s.Slots[label].Seats[name]
@@ -210,7 +212,7 @@ func (c *Custody) notActive(ctx context.Context, s *fsm.State, label string, nod
 		case !online:
 			o.Result = acts.Unreachable
 			o.Detail = offlineDetail
-		case seat.State == fsm.Active:
+		case seat.State == model.Active:
 			continue
 		case seat.Waits:
 			o.Detail = "its token is not admitted to the slot yet; activate it on that node"
@@ -227,17 +229,17 @@ func (c *Custody) notActive(ctx context.Context, s *fsm.State, label string, nod
 const offlineDetail = "it is offline; nothing was sent to it"
 
 // closed reports whether a slot on a node waits for its code. For this node it uses local state.
-func (c *Custody) closed(s *fsm.State, label, node string) bool {
+func (c *Custody) closed(s *state.State, label, node string) bool {
 	if node == c.h.Name() {
 		v, err := c.deps.Slots.One(label)
-		return err == nil && v.Mode == fsm.Manual && v.State == fsm.Down
+		return err == nil && v.Mode == model.Manual && v.State == model.Down
 	}
 	seat := s.Slots[label].Seats[node]
-	return seat.Mode == fsm.Manual && seat.State != fsm.Active && !seat.Waits // the code of a waiting token is another one
+	return seat.Mode == model.Manual && seat.State != model.Active && !seat.Waits // the code of a waiting token is another one
 }
 
 // openOne gives one token its code, here or on the other node. refused says that the token may have counted a failed attempt.
-func (c *Custody) openOne(ctx context.Context, caller fsm.Caller, t CodeFor, online bool, entered time.Time) (o acts.Opening, refused bool) {
+func (c *Custody) openOne(ctx context.Context, caller callers.Caller, t CodeFor, online bool, entered time.Time) (o acts.Opening, refused bool) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	o = acts.Opening{Slot: t.Slot, Node: t.Node}

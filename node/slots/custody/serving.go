@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -23,7 +24,7 @@ func (c *Custody) ServeActivate(w http.ResponseWriter, r *http.Request) {
 		// The login continues if the other node disconnects, so that the token's answer is not lost.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
 		defer cancel()
-		err = c.deps.Slots.ActivateSince(ctx, h.Actor.Unreviewed(), h.Slot, code, time.Now().Add(-h.Age))
+		err = c.deps.Slots.ActivateSince(ctx, callers.Unreviewed(h.Actor), h.Slot, code, time.Now().Add(-h.Age))
 	}
 	acts.Respond(w, http.StatusOK, answerOf(err))
 }
@@ -54,7 +55,7 @@ func (c *Custody) ServeShares(w http.ResponseWriter, r *http.Request) {
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
 	defer cancel()
-	acts.Respond(w, http.StatusOK, peerAnswer{Openings: c.accept(ctx, h.Actor.Unreviewed(), given)})
+	acts.Respond(w, http.StatusOK, peerAnswer{Openings: c.accept(ctx, callers.Unreviewed(h.Actor), given)})
 	for _, g := range given {
 		clear(g.Share)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/cloudflare/circl/group"
 	"github.com/cloudflare/circl/secretsharing"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
 )
@@ -57,7 +57,7 @@ func (n splitName) place(index int) card.Place {
 }
 
 // checkOf returns the check value that a share must have.
-func (n splitName) checkOf(share fsm.Share, value []byte) string {
+func (n splitName) checkOf(share model.Share, value []byte) string {
 	if len(share.Cards) > 0 {
 		share.Account = ""
 	}
@@ -88,18 +88,18 @@ type holder struct {
 	account string
 	key     string // id
 	public  []byte
-	cards   []fsm.CustodianCard
+	cards   []model.CustodianCard
 }
 
 // sealShare encrypts a share for its holder.
-func (n splitName) sealShare(h holder, index int, value []byte) (fsm.Share, error) {
-	share := fsm.Share{Account: h.account, Index: index}
+func (n splitName) sealShare(h holder, index int, value []byte) (model.Share, error) {
+	share := model.Share{Account: h.account, Index: index}
 	for _, c := range h.cards {
 		copied, err := n.place(index).Seal(c.Point, value)
 		if err != nil {
 			return share, fmt.Errorf("the card %s of %s cannot be used: %w", c.Check(), h.account, err)
 		}
-		share.Cards = append(share.Cards, fsm.CardShare(copied))
+		share.Cards = append(share.Cards, model.CardShare(copied))
 	}
 	share.Check = n.checkOf(share, value)
 	if len(h.cards) > 0 {
@@ -115,13 +115,13 @@ func (n splitName) sealShare(h holder, index int, value []byte) (fsm.Share, erro
 }
 
 // makeSplit splits a secret, and verifies that each window of threshold consecutive shares recovers it.
-func (n splitName) makeSplit(secret []byte, threshold int, holders []holder, nodes []string) (fsm.Split, error) {
+func (n splitName) makeSplit(secret []byte, threshold int, holders []holder, nodes []string) (model.Split, error) {
 	s := shareField.NewScalar()
 	if err := s.UnmarshalBinary(secret); err != nil || s.IsZero() {
-		return fsm.Split{}, errors.New("the secret of a shared code is not one")
+		return model.Split{}, errors.New("the secret of a shared code is not one")
 	}
 	shares := secretsharing.New(rand.Reader, uint(threshold-1), s).Share(uint(len(holders)))
-	p := fsm.Split{ID: n.split, Generation: n.generation, Threshold: threshold, Check: n.secretCheck(secret), Nodes: nodes}
+	p := model.Split{ID: n.split, Generation: n.generation, Threshold: threshold, Check: n.secretCheck(secret), Nodes: nodes}
 	plain := make(map[string][]byte, len(holders))
 	defer func() {
 		for _, b := range plain {
@@ -160,7 +160,7 @@ var (
 )
 
 // verifyShare checks that a share is the one that its holder got.
-func (n splitName) verifyShare(p fsm.Split, account string, share []byte) error {
+func (n splitName) verifyShare(p model.Split, account string, share []byte) error {
 	mine, ok := p.Share(account)
 	if !ok || len(share) != shareSize || p.ID != n.split {
 		return errOtherSplit
@@ -172,7 +172,7 @@ func (n splitName) verifyShare(p fsm.Split, account string, share []byte) error 
 }
 
 // combine rebuilds the secret from the shares of enough holders, and checks it.
-func (n splitName) combine(p fsm.Split, shares map[string][]byte) ([]byte, error) {
+func (n splitName) combine(p model.Split, shares map[string][]byte) ([]byte, error) {
 	if p.Threshold < 1 || len(shares) < p.Threshold {
 		return nil, errTooFew
 	}
@@ -207,6 +207,6 @@ func (n splitName) combine(p fsm.Split, shares map[string][]byte) ([]byte, error
 	return secret, nil
 }
 
-func (c *Custody) nameOf(slot string, p fsm.Split) splitName {
+func (c *Custody) nameOf(slot string, p model.Split) splitName {
 	return splitName{c.h.State().Cluster.ID, slot, p.ID, cmp.Or(p.SealedAs, p.Generation)}
 }

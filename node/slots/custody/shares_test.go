@@ -13,7 +13,7 @@ import (
 
 	"crypto/hpke"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -40,7 +40,7 @@ func testHolders(t testing.TB, n int) ([]holder, map[string][]byte) {
 	return list, seeds
 }
 
-func openAll(t testing.TB, n splitName, p fsm.Split, seeds map[string][]byte) map[string][]byte {
+func openAll(t testing.TB, n splitName, p model.Split, seeds map[string][]byte) map[string][]byte {
 	t.Helper()
 	all := map[string][]byte{}
 	for _, share := range p.Shares {
@@ -152,7 +152,7 @@ func TestSealedShare(t *testing.T) {
 		},
 		"another index": func() error { _, err := testName.openShare(share.Account, index, seeds[share.Account]); return err },
 		"empty": func() error {
-			_, err := testName.openShare(share.Account, fsm.Share{Index: 1}, seeds[share.Account])
+			_, err := testName.openShare(share.Account, model.Share{Index: 1}, seeds[share.Account])
 			return err
 		},
 	} {

@@ -4,17 +4,18 @@ package seatcheck
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
 // Check builds the record that a node sends for a token in a slot, and validates it as the cluster does.
 func Check(slot, module string, token hsm.TokenInfo) error {
-	put := fsm.PutSeat{Slot: slot, Seat: fsm.Seat{
+	put := commands.PutSeat{Slot: slot, Seat: model.Seat{
 		Module:  module,
 		Serial:  token.Serial,
-		Mode:    fsm.Manual,
-		State:   fsm.Active,
+		Mode:    model.Manual,
+		State:   model.Active,
 		MinCode: token.MinCode,
 		MaxCode: token.MaxCode,
 	}}

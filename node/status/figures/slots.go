@@ -3,7 +3,7 @@ package figures
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/situation"
 )
 
@@ -69,7 +69,7 @@ func newSlot(v *situation.Situation, label string, tokens situation.Tokens) Slot
 			s.Active = append(s.Active, t.Node)
 		case t.Resting:
 			s.Resting = append(s.Resting, t.Node)
-		case t.State == fsm.Down:
+		case t.State == model.Down:
 			s.Waiting = append(s.Waiting, t.Node)
 		default:
 			s.Broken = append(s.Broken, t.Node)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/register"
 	"github.com/keyferry/keyferry/node/status/situation"
 )
@@ -38,7 +38,7 @@ func certificateOf(r *register.Certificate) Certificate {
 }
 
 // lastCertificates returns the certificates that a key had on its last token.
-func lastCertificates(k *Key, last fsm.Held) (list []Certificate) {
+func lastCertificates(k *Key, last model.Held) (list []Certificate) {
 	for _, c := range last.Summaries.Items() {
 		if !c.Foreign && !c.Unreadable && !c.Placeholder {
 			list = append(list, Certificate{Slot: k.Slot, Key: k.Fingerprint, Label: k.Label, SHA256: c.SHA256, Subject: c.Subject, Serial: c.Serial,

@@ -11,7 +11,7 @@ import (
 
 	cdx "github.com/CycloneDX/cyclonedx-go"
 	"github.com/google/uuid"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // WriteCycloneDX writes the inventory as a cryptographic bill of materials in CycloneDX 1.6. Tokens are devices, on which their keys depend.
@@ -105,7 +105,7 @@ func (k Key) component() cdx.Component {
 	if k.Algorithm != "" { // that of a key which is not restored is not known
 		material.AlgorithmRef = cdx.BOMReference(algorithmRef(k.Algorithm))
 	}
-	if k.Class == fsm.SecretKey {
+	if k.Class == model.SecretKey {
 		material.Type = cdx.RelatedCryptoMaterialTypeSecretKey
 	}
 	if bits, err := strconv.Atoi(k.Algorithm[strings.LastIndex(k.Algorithm, " ")+1:]); err == nil {

@@ -4,14 +4,14 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 func TestExportedKeyNamesItsRecipient(t *testing.T) {
 	s := statetest.New(1, 1, 2, now)
 	fp := testKey(0).Fingerprint
-	s.Exported = map[string]fsm.Exported{fp + " 0b0b": {Key: fp, Slot: slot, Recipient: "kms", Fingerprint: "0b0b", Time: now, Result: fsm.Done}}
+	s.Exported = map[string]model.Exported{fp + " 0b0b": {Key: fp, Slot: slot, Recipient: "kms", Fingerprint: "0b0b", Time: now, Result: model.Done}}
 
 	var noted []string
 	for _, k := range inventoryOf(s).Keys {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -81,7 +81,7 @@ func whyUnchecked(s *situation.Situation, slot, node string) string {
 	switch {
 	case !seen.Answers:
 		return "its node cannot be reached"
-	case s.State.Slots[slot].Seats[node].State != fsm.Active:
+	case s.State.Slots[slot].Seats[node].State != model.Active:
 		return "its slot is closed"
 	case !s.Status.Quorum:
 		return "the cluster has no majority, so changes are not reported"

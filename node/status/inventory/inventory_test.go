@@ -18,7 +18,9 @@ import (
 	cdx "github.com/CycloneDX/cyclonedx-go"
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
@@ -34,66 +36,66 @@ const (
 	formula = `=HYPERLINK("a","b")`
 )
 
-func testKey(i int) fsm.Held { return statetest.Key(slot, i, now) }
+func testKey(i int) model.Held { return statetest.Key(slot, i, now) }
 
 // withCertificates gives each key of a slot a certificate of the CA whose key is the first, and records four signatures for each.
-func withCertificates(s *fsm.State) *fsm.State {
+func withCertificates(s *state.State) *state.State {
 	ca := testKey(0).Fingerprint
 	for node, inv := range s.Keys[slot] {
 		for fp, h := range inv.List().All() {
-			c := fsm.CertificateSummary{SHA256: fp, Subject: "CN=" + h.Label, Serial: fp[:16], Issuer: "root", From: now, Until: now.AddDate(1, 0, 0)}
+			c := model.CertificateSummary{SHA256: fp, Subject: "CN=" + h.Label, Serial: fp[:16], Issuer: "root", From: now, Until: now.AddDate(1, 0, 0)}
 			if fp == ca {
 				c.CA = true
 				c.CAName = "root"
-				h.Use = fsm.UseCA
+				h.Use = model.UseCA
 			}
-			h.Summaries = fsm.ListOf(c)
+			h.Summaries = model.ListOf(c)
 			inv = inv.WithKey(fp, h)
 		}
 		s.Keys[slot][node] = inv
 	}
 
 	for i := range 4 * s.Keys[slot]["node1"].List().Len() {
-		s.Issued = append(s.Issued, fsm.IssuedCertificate{Slot: slot, Key: ca, Issuer: "root", Serial: fmt.Sprintf("%x", i+1),
+		s.Issued = append(s.Issued, model.IssuedCertificate{Slot: slot, Key: ca, Issuer: "root", Serial: fmt.Sprintf("%x", i+1),
 			Subject: fmt.Sprint("CN=server-", i), Until: now.Add(time.Duration(2*i-1) * time.Hour)})
 	}
 	return s
 }
 
 // sample has keys in all states. The slot is closed on node2, and node3 is offline.
-func sample() *fsm.State {
+func sample() *state.State {
 	s := withCertificates(statetest.New(3, 2, 3, now))
 	ca := testKey(0)
 	odd := statetest.Named(testKey(3), formula, 0)
-	odd.Class = fsm.SecretKey
+	odd.Class = model.SecretKey
 	odd.Type = "AES 256"
 	s = statetest.WithKey(s, slot, "node1", odd)
 
 	closed := s.Slots[slot].Seats["node2"]
-	closed.State = fsm.Down
+	closed.State = model.Down
 	s.Slots[slot].Seats["node2"] = closed
 
-	s.Destroyed = map[string]fsm.Destruction{}
-	for _, d := range []fsm.Destruction{
-		{Slot: slot, Key: testKey(2), Time: now, By: "account/anna", Nodes: map[string]fsm.Destroyed{"node3": {}}},
+	s.Destroyed = map[string]model.Destruction{}
+	for _, d := range []model.Destruction{
+		{Slot: slot, Key: testKey(2), Time: now, By: "account/anna", Nodes: map[string]model.Destroyed{"node3": {}}},
 		{Slot: slot, Key: testKey(4), Time: now, By: "account/anna", Reason: "Replaced"},
-		{Slot: "former", Key: testKey(5), Time: now, By: "account/anna", EndedBy: fsm.EndedByLoss},
+		{Slot: "former", Key: testKey(5), Time: now, By: "account/anna", EndedBy: model.EndedByLoss},
 	} {
 		s.Destroyed[d.Name()] = d
 	}
-	s.Vanished = map[string]fsm.Vanished{testKey(6).Fingerprint + " " + slot: {Slot: slot, Key: testKey(6), Time: now, Node: "node1"}}
-	s.Backup.After = &fsm.Restored{Slots: map[string]fsm.LostSlot{slot: {Label: slot, Keys: map[string]fsm.LostKey{
+	s.Vanished = map[string]model.Vanished{testKey(6).Fingerprint + " " + slot: {Slot: slot, Key: testKey(6), Time: now, Node: "node1"}}
+	s.Backup.After = &model.Restored{Slots: map[string]model.LostSlot{slot: {Label: slot, Keys: map[string]model.LostKey{
 		testKey(7).Fingerprint: {Label: "key-0008"}, ca.Fingerprint: {Label: ca.Label}}}}}
 
-	s.Apps = map[string]fsm.App{"ejbca": {Name: "ejbca", Slots: []string{slot}}}
-	s.SigningClients = map[string]fsm.SigningClient{"ci": {Name: "ci", Slot: slot, Uses: []string{fsm.UseOther}, Until: now.AddDate(1, 0, 0)}}
-	s.CRLs = map[string]fsm.CRL{ca.Fingerprint: {Slot: slot, Key: ca.Fingerprint, Revocations: []fsm.Revocation{{Issuer: "root", Serial: "2", Time: now}}}}
-	s.Issued = append(s.Issued, fsm.IssuedCertificate{Slot: slot, Key: ca.Fingerprint, Issuer: "root", Serial: testKey(1).Fingerprint[:16],
+	s.Apps = map[string]model.App{"ejbca": {Name: "ejbca", Slots: []string{slot}}}
+	s.SigningClients = map[string]model.SigningClient{"ci": {Name: "ci", Slot: slot, Uses: []string{model.UseOther}, Until: now.AddDate(1, 0, 0)}}
+	s.CRLs = map[string]model.CRL{ca.Fingerprint: {Slot: slot, Key: ca.Fingerprint, Revocations: []model.Revocation{{Issuer: "root", Serial: "2", Time: now}}}}
+	s.Issued = append(s.Issued, model.IssuedCertificate{Slot: slot, Key: ca.Fingerprint, Issuer: "root", Serial: testKey(1).Fingerprint[:16],
 		Until: now.AddDate(1, 0, 0)})
 	return s
 }
 
-func inventoryOf(s *fsm.State) Inventory {
+func inventoryOf(s *state.State) Inventory {
 	v := &situation.Situation{Now: now, Node: "node1", State: s, Status: cluster.Status{Quorum: true},
 		Seen: map[string]acts.Seen{"node1": {Answers: true}, "node2": {Answers: true}}}
 	v = new(situation.Source).Complete(func() *situation.Situation { return v })
@@ -163,12 +165,12 @@ func TestCSV(t *testing.T) {
 
 func TestClosedClientsAreMarked(t *testing.T) {
 	s := statetest.New(1, 1, 1, now)
-	s.SigningClients = map[string]fsm.SigningClient{}
-	for _, c := range []fsm.SigningClient{
-		{Name: "a", Suspended: true, SuspendedBy: fsm.OnPurpose}, {Name: "b", OpenUntil: now.Add(-time.Second)}, {Name: "c", OpenUntil: now.Add(time.Hour)},
+	s.SigningClients = map[string]model.SigningClient{}
+	for _, c := range []model.SigningClient{
+		{Name: "a", Suspended: true, SuspendedBy: model.OnPurpose}, {Name: "b", OpenUntil: now.Add(-time.Second)}, {Name: "c", OpenUntil: now.Add(time.Hour)},
 	} {
 		c.Slot = slot
-		c.Uses = fsm.KeyKinds()
+		c.Uses = model.KeyKinds()
 		c.Until = now.AddDate(1, 0, 0)
 		s.SigningClients[c.Name] = c
 	}
@@ -259,7 +261,7 @@ func TestCycloneDX(t *testing.T) {
 }
 
 func TestHiddenSlotIsLeftOut(t *testing.T) {
-	view, _ := sample().Conceal(access.Hidden{Labels: []string{slot, "former"}})
+	view, _ := views.Conceal(sample(), access.Hidden{Labels: []string{slot, "former"}})
 	inv := inventoryOf(view)
 	both := string(written(t, inv.WriteCSV)) + string(written(t, inv.WriteCycloneDX))
 	for _, secret := range []string{slot, "former", "partition", "ejbca", "client ci", "CN=", "key-0005", "key-0008", testKey(0).Fingerprint} {

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -90,7 +91,7 @@ func listKeys(s *situation.Situation, tokens []*Token) (list []Key) {
 }
 
 // restoring returns the slots of the lost cluster, while its restore is not finished.
-func restoring(s *fsm.State) map[string]fsm.LostSlot {
+func restoring(s *state.State) map[string]model.LostSlot {
 	if after := s.Backup.After; after != nil && after.Finished.IsZero() {
 		return after.Slots
 	}
@@ -98,15 +99,15 @@ func restoring(s *fsm.State) map[string]fsm.LostSlot {
 }
 
 // awaitedKeys returns the keys of a slot that a restore waits for, except those in known.
-func awaitedKeys(s *fsm.State, slot string, known map[string]fsm.Held) map[string]fsm.Held {
-	keys := map[string]fsm.Held{}
+func awaitedKeys(s *state.State, slot string, known map[string]model.Held) map[string]model.Held {
+	keys := map[string]model.Held{}
 	for fp, k := range restoring(s)[slot].Keys {
 		if _, listed := known[fp]; listed || k.Dismissed || k.GivenUp || k.Offered {
 			continue
 		}
-		h := fsm.Held{Fingerprint: fp, Label: k.Label, ID: k.Latest.ID, Use: k.Use, Class: fsm.PrivateKey}
+		h := model.Held{Fingerprint: fp, Label: k.Label, ID: k.Latest.ID, Use: k.Use, Class: model.PrivateKey}
 		if k.Latest.Secret {
-			h.Class = fsm.SecretKey
+			h.Class = model.SecretKey
 		}
 		keys[fp] = h
 	}
@@ -140,7 +141,7 @@ func keysOfSlot(s *situation.Situation, slot string, tokens []*Token) []Key {
 		h := records[fp]
 		k := Key{Slot: slot, Fingerprint: fp, Label: h.Label, ID: h.ID, Class: h.Class, Algorithm: h.Type, Purpose: s.State.KeyKind(slot, fp),
 			FirstSeen: h.Since, Copies: copies[fp], Backup: backups[i]}
-		if len(k.Copies) == 0 && k.Purpose == fsm.UseOther {
+		if len(k.Copies) == 0 && k.Purpose == model.UseOther {
 			k.Purpose = cmp.Or(h.Use, k.Purpose) // only its last record still has it
 		}
 
@@ -155,7 +156,7 @@ func keysOfSlot(s *situation.Situation, slot string, tokens []*Token) []Key {
 		if !h.Identified() {
 			k.Notes = append(k.Notes, "Its identity is not verified, so its fingerprint may not be that of the key itself.")
 		}
-		for _, e := range fsm.ExportedKeys(s.State, fp) {
+		for _, e := range state.ExportedKeys(s.State, fp) {
 			k.Notes = append(k.Notes, words.Exported(e)+" on "+e.Time.UTC().Format(time.DateOnly)+".")
 		}
 		if len(k.Copies) > 0 {
@@ -167,7 +168,7 @@ func keysOfSlot(s *situation.Situation, slot string, tokens []*Token) []Key {
 }
 
 // merged combines the records of a key on two tokens. It has the names that were changed last, and the earlier time.
-func merged(a, b fsm.Held) fsm.Held {
+func merged(a, b model.Held) model.Held {
 	if b.StoredSince.After(a.StoredSince) {
 		a, b = b, a
 	}
@@ -181,7 +182,7 @@ func merged(a, b fsm.Held) fsm.Held {
 }
 
 // applicationsOf returns the applications of a slot. Each can use all its keys.
-func applicationsOf(s *fsm.State, slot string) (list []string) {
+func applicationsOf(s *state.State, slot string) (list []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.Apps)) {
 		if slices.Contains(s.Apps[name].Slots, slot) {
 			list = append(list, "application "+name)
@@ -202,11 +203,11 @@ func clientsOf(s *situation.Situation, slot, fingerprint string) (list []string)
 }
 
 // setState sets the state of a key whose copies are known, and says how it has ended.
-func (k *Key) setState(s *fsm.State) {
+func (k *Key) setState(s *state.State) {
 	order, ordered := s.Destruction(k.Slot, k.Fingerprint)
 	gone, vanished := s.VanishedKey(k.Slot, k.Fingerprint)
 	switch {
-	case ordered && order.Ender() == fsm.EndedByLoss:
+	case ordered && order.Ender() == model.EndedByLoss:
 		k.State = Lost
 		k.Ended = order.DeletedAt
 		k.Notes = append(k.Notes, decision("Its loss was confirmed", order))
@@ -229,8 +230,8 @@ func (k *Key) setState(s *fsm.State) {
 }
 
 // decision says who has given an order, and why.
-func decision(what string, order fsm.Destruction) string {
-	if order.Ender() == fsm.EndedByDeletion {
+func decision(what string, order model.Destruction) string {
+	if order.Ender() == model.EndedByDeletion {
 		return "Another program has deleted it on " + order.DeletedOn + ", and the other nodes follow."
 	}
 	return words.Stopped(strings.TrimSuffix(fmt.Sprintf("%s by %s: %s", what, words.ByWord(order.By), order.Reason), ": "))

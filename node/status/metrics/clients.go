@@ -1,7 +1,7 @@
 package metrics
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
@@ -16,7 +16,7 @@ var (
 )
 
 // measureClients also reports the counters that are still zero, because rate() misses what the first sample of a series has counted.
-func measureClients(clients map[string]fsm.SigningClient, signed map[string]int, refused map[signing.Refused]int, put Sink) {
+func measureClients(clients map[string]model.SigningClient, signed map[string]int, refused map[signing.Refused]int, put Sink) {
 	for client, n := range signed {
 		put(counterSigned, float64(n), client)
 	}

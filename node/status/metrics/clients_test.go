@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
 func TestCountersBeginAtZero(t *testing.T) {
 	series := map[string][]float64{}
-	measureClients(map[string]fsm.SigningClient{"idle": {}, "web": {}}, map[string]int{"web": 7}, map[signing.Refused]int{{Client: "web", Code: "busy"}: 2},
+	measureClients(map[string]model.SigningClient{"idle": {}, "web": {}}, map[string]int{"web": 7}, map[signing.Refused]int{{Client: "web", Code: "busy"}: 2},
 		func(_ *prometheus.Desc, value float64, labels ...string) {
 			name := strings.Join(labels, "/")
 			series[name] = append(series[name], value)

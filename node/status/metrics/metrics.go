@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -266,8 +266,8 @@ func measureOutages(v *situation.Situation, put Sink) {
 	}
 }
 
-func measureToken(slot, node string, state fsm.SeatState, meantClosed bool, put Sink) {
-	put(gaugeSlotOpen, boolValue(state == fsm.Active), slot, node)
+func measureToken(slot, node string, state model.SeatState, meantClosed bool, put Sink) {
+	put(gaugeSlotOpen, boolValue(state == model.Active), slot, node)
 	put(gaugeDeactivated, boolValue(meantClosed), slot, node)
 }
 

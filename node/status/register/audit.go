@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/pki/certs"
 )
@@ -37,14 +37,14 @@ func (r *Register) AddNames() {
 		if e.Act != issueAct {
 			continue
 		}
-		if e.Result == fsm.Started {
+		if e.Result == model.Started {
 			begun[e.ActID] = e.Detail
 			continue
 		}
 
 		detail, found := begun[e.ActID]
 		delete(begun, e.ActID)
-		if c := lacking[signedIn(e.Detail)]; c != nil && found && e.Result == fsm.Done {
+		if c := lacking[signedIn(e.Detail)]; c != nil && found && e.Result == model.Done {
 			c.setNames(namesIn(detail))
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/query"
 )
@@ -34,10 +34,10 @@ func Choices() (list []string) {
 // Check returns an error for people if the filter is not valid.
 func (f Filter) Check() error {
 	if f.Show != "" && !slices.Contains(Choices(), f.Show) {
-		return fsm.Errorf(fsm.Invalid, "the list of certificates cannot show %q: choose one of %s", acts.Clipped(f.Show), strings.Join(Choices(), ", "))
+		return model.Errorf(model.Invalid, "the list of certificates cannot show %q: choose one of %s", acts.Clipped(f.Show), strings.Join(Choices(), ", "))
 	}
 	if f.Days < 0 || f.Days > MaxDays {
-		return fsm.Errorf(fsm.Invalid, "the number of days must be from 1 to %d", MaxDays)
+		return model.Errorf(model.Invalid, "the number of days must be from 1 to %d", MaxDays)
 	}
 	return nil
 }

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -23,7 +24,7 @@ func ClosedSlots(s *situation.Situation) map[string]bool {
 	for label, slot := range s.State.Slots {
 		closed[label] = true
 		for node, seat := range slot.Seats {
-			if seat.State == fsm.Active && (node == s.Node || s.Seen[node].Answers) {
+			if seat.State == model.Active && (node == s.Node || s.Seen[node].Answers) {
 				closed[label] = false
 			}
 		}
@@ -82,12 +83,12 @@ func slotNames(slots map[string]bool) string {
 }
 
 // lostRecords returns the reasons why the cluster may have signed certificates that it has no record of.
-func lostRecords(s *fsm.State) (gaps []Gap) {
+func lostRecords(s *state.State) (gaps []Gap) {
 	add := func(code, format string, args ...any) { gaps = append(gaps, Gap{code, fmt.Sprintf(format, args...)}) }
 	minute := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
-	if len(s.Issued) >= fsm.MaxIssued {
-		add("full", "The cluster keeps %d records of signed certificates, and drops those that expire first. An export of the audit log has all.", fsm.MaxIssued)
+	if len(s.Issued) >= model.MaxIssued {
+		add("full", "The cluster keeps %d records of signed certificates, and drops those that expire first. An export of the audit log has all.", model.MaxIssued)
 	} else if predatesRecords(s) {
 		add("upgrade", "Of the certificates that an early release has signed, only the last 20 of each CA are listed. An export of the audit log has all.")
 	}
@@ -113,14 +114,14 @@ func lostRecords(s *fsm.State) (gaps []Gap) {
 }
 
 // predatesRecords reports whether a CA key has signed certificates before the cluster began to record all of them.
-func predatesRecords(s *fsm.State) bool {
-	return slices.ContainsFunc(s.Certificates, func(r fsm.CertificateRecord) bool {
-		if r.As != fsm.KeptIssued || (len(s.Issued) > 0 && !r.Time.Before(s.Issued[0].Time)) {
+func predatesRecords(s *state.State) bool {
+	return slices.ContainsFunc(s.Certificates, func(r model.CertificateRecord) bool {
+		if r.As != model.KeptIssued || (len(s.Issued) > 0 && !r.Time.Before(s.Issued[0].Time)) {
 			return false
 		}
 
 		// The oldest record is also gone once a renewal has kept its serial number.
 		b := briefIn(r)
-		return b != nil && !slices.ContainsFunc(s.Issued, func(i fsm.IssuedCertificate) bool { return i.Key == r.Key && i.Serial == b.Serial })
+		return b != nil && !slices.ContainsFunc(s.Issued, func(i model.IssuedCertificate) bool { return i.Key == r.Key && i.Serial == b.Serial })
 	})
 }

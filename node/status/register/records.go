@@ -6,7 +6,7 @@ import (
 	"time"
 	"weak"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
@@ -17,8 +17,8 @@ import (
 var parsed sync.Map // by weak.Pointer[byte]
 
 // briefIn returns the certificate of a record, or nil if it has none that can be read.
-func briefIn(record fsm.CertificateRecord) *issuing.Brief {
-	if len(record.DER) == 0 || len(record.DER[0]) == 0 || record.As == fsm.KeptRequest {
+func briefIn(record model.CertificateRecord) *issuing.Brief {
+	if len(record.DER) == 0 || len(record.DER[0]) == 0 || record.As == model.KeptRequest {
 		return nil
 	}
 
@@ -48,7 +48,7 @@ func (r *Register) listed(b *issuing.Brief) *Certificate {
 
 func (r *Register) addHistory() {
 	for _, record := range r.s.State.Certificates {
-		if record.As == fsm.KeptIssued || record.As == fsm.KeptFalseIssuer { // neither is a certificate of the key
+		if record.As == model.KeptIssued || record.As == model.KeptFalseIssuer { // neither is a certificate of the key
 			continue
 		}
 		b := briefIn(record)
@@ -64,7 +64,7 @@ func (r *Register) addHistory() {
 			label, _ := issuing.KeyLabel(r.s.State, record.Slot, record.Key)
 			c = r.add(Certificate{Kind: Earlier, Slot: record.Slot, Key: record.Key, Label: label, retired: Removed}, b)
 		}
-		if c.Kind == Earlier && (record.As == fsm.KeptEarlier || record.Next != "") {
+		if c.Kind == Earlier && (record.As == model.KeptEarlier || record.Next != "") {
 			c.retired = Replaced
 		}
 	}
@@ -75,7 +75,7 @@ func (r *Register) addHistory() {
 func (r *Register) addSigned() {
 	state := r.s.State
 	for _, record := range state.Certificates {
-		if record.As != fsm.KeptIssued {
+		if record.As != model.KeptIssued {
 			continue
 		}
 		b := briefIn(record)
@@ -116,8 +116,8 @@ func (r *Register) addSigned() {
 	}
 }
 
-func briefOfIssued(record fsm.IssuedCertificate) *issuing.Brief {
-	b := issuing.BriefOf("", fsm.CertificateSummary{Subject: record.Subject, Name: commonName(record.Subject), Serial: record.Serial,
+func briefOfIssued(record model.IssuedCertificate) *issuing.Brief {
+	b := issuing.BriefOf("", model.CertificateSummary{Subject: record.Subject, Name: commonName(record.Subject), Serial: record.Serial,
 		Issuer: record.Issuer, From: record.Time, Until: record.Until, CA: record.CA})
 	b.From = time.Time{} // the time of signing is close enough to say when renewal is due, but is not in the certificate
 	return b

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -65,7 +65,7 @@ func Awaited(s *situation.Situation) map[KeyRef]bool {
 		}
 	}
 	for _, r := range s.State.Certificates {
-		if r.As == fsm.KeptRequest && len(r.DER) > 0 {
+		if r.As == model.KeptRequest && len(r.DER) > 0 {
 			awaited[KeyRef{r.Slot, r.Key}] = true
 		}
 	}
@@ -147,7 +147,7 @@ func (r *Register) findRevocations() {
 		switch {
 		case c.Kind == Signed:
 			if entry, found := lists[c.signer.Key].Revocation(c.Serial); found {
-				c.Revoked = &issuing.Revoked{Time: entry.Time, Reason: fsm.RevocationReasons[entry.Reason]}
+				c.Revoked = &issuing.Revoked{Time: entry.Time, Reason: model.RevocationReasons[entry.Reason]}
 			}
 		case c.brief != nil:
 			c.Revoked = r.s.Revoked(c.brief)

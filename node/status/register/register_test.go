@@ -13,7 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -30,7 +32,7 @@ const (
 // A world is a cluster of one node with two slots.
 type world struct {
 	*testing.T
-	state    *fsm.State
+	state    *state.State
 	catalogs map[string]issuing.Catalog
 	serial   int64
 }
@@ -53,8 +55,9 @@ func (w *world) sign(issuer *certificate, name string, days int, changes ...func
 	}
 
 	w.serial++
-	c := &certificate{Brief: new(issuing.Brief), key: key, x: &x509.Certificate{SerialNumber: big.NewInt(0xabc000 + w.serial), Subject: pkix.Name{CommonName: name},
-		NotBefore: now.AddDate(-1, 0, 0), NotAfter: now.AddDate(0, 0, days), IsCA: strings.HasSuffix(name, "CA"), BasicConstraintsValid: true}}
+	c := &certificate{Brief: new(issuing.Brief), key: key,
+		x: &x509.Certificate{SerialNumber: big.NewInt(0xabc000 + w.serial), Subject: pkix.Name{CommonName: name},
+			NotBefore: now.AddDate(-1, 0, 0), NotAfter: now.AddDate(0, 0, days), IsCA: strings.HasSuffix(name, "CA"), BasicConstraintsValid: true}}
 	for _, change := range changes {
 		change(c.x)
 	}
@@ -81,10 +84,10 @@ func hosts(names ...string) func(*x509.Certificate) {
 
 // hold puts a key with its certificate and some issuers on a token.
 func (w *world) hold(slot string, c *certificate, chain ...*certificate) {
-	summary := fsm.CertificateSummary{SHA256: c.SHA256, Subject: c.Subject, Name: c.Name, Serial: c.Serial, Issuer: c.Issuer, CAName: c.CAName,
+	summary := model.CertificateSummary{SHA256: c.SHA256, Subject: c.Subject, Name: c.Name, Serial: c.Serial, Issuer: c.Issuer, CAName: c.CAName,
 		From: c.From, Until: c.Ends, CA: c.CA, KeyID: c.KeyID, Authority: c.Authority}
-	w.state = statetest.WithKey(w.state, slot, "node1", fsm.Held{Fingerprint: c.Key, Class: fsm.PrivateKey, Label: "key" + c.Serial, Certificates: 1,
-		Certs: fsm.NewCerts([]string{c.SHA256}), Summaries: fsm.ListOf(summary)})
+	w.state = statetest.WithKey(w.state, slot, "node1", model.Held{Fingerprint: c.Key, Class: model.PrivateKey, Label: "key" + c.Serial, Certificates: 1,
+		Certs: model.NewCerts([]string{c.SHA256}), Summaries: model.ListOf(summary)})
 	for _, read := range append(chain, c) {
 		w.catalogs[slot].Add(read.Brief)
 	}
@@ -92,22 +95,22 @@ func (w *world) hold(slot string, c *certificate, chain ...*certificate) {
 
 // record records that a CA has signed a certificate, which is kept whole or by its main fields.
 func (w *world) record(ca, c *certificate, whole bool) {
-	w.state.Issued = append(w.state.Issued, fsm.IssuedCertificate{Slot: slot, Key: ca.Key, Issuer: c.Issuer, Serial: c.Serial, Subject: c.Subject,
+	w.state.Issued = append(w.state.Issued, model.IssuedCertificate{Slot: slot, Key: ca.Key, Issuer: c.Issuer, Serial: c.Serial, Subject: c.Subject,
 		Until: c.Ends, CA: c.CA, Time: c.From})
 	if whole {
-		w.keep(ca, fsm.KeptIssued, c)
+		w.keep(ca, model.KeptIssued, c)
 	}
 }
 
 func (w *world) keep(key *certificate, as string, c *certificate) {
-	w.state.Certificates = append(w.state.Certificates, fsm.CertificateRecord{Slot: slot, Key: key.Key, As: as, DER: [][]byte{c.x.Raw}, Time: c.From})
+	w.state.Certificates = append(w.state.Certificates, model.CertificateRecord{Slot: slot, Key: key.Key, As: as, DER: [][]byte{c.x.Raw}, Time: c.From})
 }
 
 func (w *world) revoke(ca, c *certificate, reason int) {
 	l := w.state.CRLs[ca.Key]
 	l.Slot = slot
 	l.Key = ca.Key
-	l.Revocations = append(l.Revocations, fsm.Revocation{Issuer: c.Issuer, Serial: c.Serial, Reason: reason, Time: now})
+	l.Revocations = append(l.Revocations, model.Revocation{Issuer: c.Issuer, Serial: c.Serial, Reason: reason, Time: now})
 	w.state.CRLs = statetest.Set(w.state.CRLs, ca.Key, l)
 }
 
@@ -132,8 +135,8 @@ func (w *world) lists(f Filter, describe func(*Certificate) string, want ...stri
 	}
 }
 
-func state(c *Certificate) string { return string(c.State) }
-func kind(c *Certificate) string  { return string(c.Kind) }
+func stateOf(c *Certificate) string { return string(c.State) }
+func kind(c *Certificate) string    { return string(c.Kind) }
 
 func (w *world) hasGaps(f Filter, want ...string) {
 	w.Helper()
@@ -153,8 +156,8 @@ func TestStates(t *testing.T) {
 	w := newWorld(t)
 	ca := w.sign(nil, "Root CA", 7000)
 	w.hold(slot, ca)
-	w.keep(ca, fsm.KeptEarlier, w.sign(nil, "Earlier CA", 50))
-	w.keep(ca, fsm.KeptLatest, ca)
+	w.keep(ca, model.KeptEarlier, w.sign(nil, "Earlier CA", 50))
+	w.keep(ca, model.KeptLatest, ca)
 
 	for name, days := range map[string]int{"old": -31, "lapsed": -1, "soon": 10, "later": 100} {
 		w.record(ca, w.sign(ca, name, days), false)
@@ -166,16 +169,16 @@ func TestStates(t *testing.T) {
 	w.record(ca, stolen, false)
 	w.record(ca, held, false)
 	w.revoke(ca, stolen, 1)
-	w.revoke(ca, held, fsm.ReasonHold)
+	w.revoke(ca, held, model.ReasonHold)
 
 	placeholder := w.sign(nil, "java", 9000)
 	placeholder.Placeholder = true
 	w.hold(otherSlot, placeholder)
 
-	w.lists(Filter{}, state, "lapsed expired", "soon expiring", "later valid", "future not-yet-valid", "Root CA valid",
+	w.lists(Filter{}, stateOf, "lapsed expired", "soon expiring", "later valid", "future not-yet-valid", "Root CA valid",
 		"Earlier CA replaced", "held on-hold", "stolen revoked", "old expired", "java placeholder")
-	w.lists(Filter{Days: 100}, state, "lapsed expired", "soon expiring", "later valid")
-	w.lists(Filter{Show: ShowDue}, state, "lapsed expired", "soon expiring", "old expired")
+	w.lists(Filter{Days: 100}, stateOf, "lapsed expired", "soon expiring", "later valid")
+	w.lists(Filter{Show: ShowDue}, stateOf, "lapsed expired", "soon expiring", "old expired")
 	w.lists(Filter{Show: "on-hold"}, func(c *Certificate) string { return fmt.Sprint(c.Revocable) }, "held true")
 	w.lists(Filter{Show: "revoked"}, func(c *Certificate) string { return fmt.Sprint(c.Revocable) }, "stolen false")
 	w.lists(Filter{Slot: otherSlot}, kind, "java key")
@@ -214,7 +217,7 @@ func TestRenewalOfASignedCertificate(t *testing.T) {
 	// A server may still use the renewed one.
 	w.lists(Filter{Days: 30}, func(c *Certificate) string { return fmt.Sprintf("%s %t %t", c.State, c.Revocable, c.HasLater) },
 		"renewed expiring true true", "narrowed expiring true false", "stolen expiring true false", "Rekeyed CA expiring true false")
-	w.lists(Filter{Show: string(Replaced)}, state, "lapsed replaced")
+	w.lists(Filter{Show: string(Replaced)}, stateOf, "lapsed replaced")
 }
 
 func TestPlaceholderLeavesNoEntry(t *testing.T) {
@@ -222,9 +225,9 @@ func TestPlaceholderLeavesNoEntry(t *testing.T) {
 	dummy := w.sign(nil, "Dummy cert for web", 9000)
 	web := w.sign(nil, "web", 90)
 	w.hold(slot, web)
-	w.keep(web, fsm.KeptEarlier, dummy)
+	w.keep(web, model.KeptEarlier, dummy)
 
-	w.lists(Filter{}, state, "web valid")
+	w.lists(Filter{}, stateOf, "web valid")
 }
 
 func TestIssuerNeedsProof(t *testing.T) {
@@ -283,9 +286,9 @@ func TestSearch(t *testing.T) {
 	w.lists(Filter{Text: "imap"}, kind)
 	w.hasGaps(Filter{Text: "imap"}, "names")
 
-	w.state.Audit = []fsm.Entry{
-		{Act: issueAct, ActID: "1", Result: fsm.Started, Detail: "for a request | Alternative names: DNS:imap.example.com, IP:::1 (before: DNS:pop) | Digest: 0"},
-		{Act: issueAct, ActID: "1", Result: fsm.Done, Detail: "serial number abc002, valid from 2026-01-01T00:00:00Z until " + mail.Ends.Format(time.RFC3339)},
+	w.state.Audit = []model.Entry{
+		{Act: issueAct, ActID: "1", Result: model.Started, Detail: "for a request | Alternative names: DNS:imap.example.com, IP:::1 (before: DNS:pop) | Digest: 0"},
+		{Act: issueAct, ActID: "1", Result: model.Done, Detail: "serial number abc002, valid from 2026-01-01T00:00:00Z until " + mail.Ends.Format(time.RFC3339)},
 	}
 	w.lists(Filter{Text: "imap"}, func(c *Certificate) string { return fmt.Sprint(c.Hosts) }, "Mail, Inc. [imap.example.com ::1]")
 	w.hasGaps(Filter{Text: "imap"})
@@ -295,12 +298,12 @@ func TestGaps(t *testing.T) {
 	w := newWorld(t)
 	ca := w.sign(w.sign(nil, "Root CA", 7000), "Sub CA", 3000)
 	w.hold(slot, ca)
-	w.keep(ca, fsm.KeptIssued, w.sign(ca, "early", 10))
+	w.keep(ca, model.KeptIssued, w.sign(ca, "early", 10))
 	w.hasGaps(Filter{}, "upgrade")
 
-	w.state.Issued = make([]fsm.IssuedCertificate, fsm.MaxIssued)
-	w.state.Backup.After = &fsm.Restored{Time: now}
-	w.state.Forced = []fsm.Forced{{Time: now}, {Time: now.Add(time.Hour)}}
+	w.state.Issued = make([]model.IssuedCertificate, model.MaxIssued)
+	w.state.Backup.After = &model.Restored{Time: now}
+	w.state.Forced = []model.Forced{{Time: now}, {Time: now.Add(time.Hour)}}
 	w.state.Backup.Rollback.Time = now
 	w.hasGaps(Filter{}, "full", "restore", "recovery", "rollback")
 	w.hasGaps(Filter{Slot: otherSlot})
@@ -311,7 +314,7 @@ func TestClosedSlot(t *testing.T) {
 	ca := w.sign(w.sign(nil, "Root CA", 7000), "Sub CA", 3000)
 	w.hold(slot, ca)
 	w.record(ca, w.sign(ca, "mail", 90), false)
-	w.state.Slots[slot].Seats["node1"] = fsm.Seat{Node: "node1"}
+	w.state.Slots[slot].Seats["node1"] = model.Seat{Node: "node1"}
 	w.catalogs = nil
 
 	w.lists(Filter{}, func(c *Certificate) string { return fmt.Sprint(c.Unchecked, c.Revocable) }, "mail false true", "Sub CA true false")
@@ -330,10 +333,12 @@ func TestIsolatedSlot(t *testing.T) {
 	isolated := w.state.Slots[slot]
 	isolated.Isolated = true
 	w.state.Slots[slot] = isolated
-	w.state = new(fsm.Views).For(w.state, fsm.Actor{Kind: fsm.ByAccount, Name: "stranger"})
+	w.state = new(views.Cache).For(w.state, model.Actor{Kind: model.ByAccount, Name: "stranger"})
 	delete(w.catalogs, slot)
 
-	w.lists(Filter{}, func(c *Certificate) string { return fmt.Sprintf("%+v", *c.Issuer) }, "web {Name:Root CA Subject:CN=Root CA Slot: Key: Label: revokes:false}")
+	w.lists(Filter{}, func(c *Certificate) string {
+		return fmt.Sprintf("%+v", *c.Issuer)
+	}, "web {Name:Root CA Subject:CN=Root CA Slot: Key: Label: revokes:false}")
 }
 
 func TestCommonName(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -268,7 +268,7 @@ func (v *Situation) NodeMarks(alerts []Alert) map[string]words.Mark {
 			marks[name] = troubled
 		case slices.Contains(older, name):
 			marks[name] = outdated
-		case !v.Verified() || v.omitsFindings(name) || v.State.Nodes[name].Status != fsm.Connected:
+		case !v.Verified() || v.omitsFindings(name) || v.State.Nodes[name].Status != model.Connected:
 			marks[name] = unchecked
 		default:
 			marks[name] = healthy

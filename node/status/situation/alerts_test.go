@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 )
@@ -24,7 +25,7 @@ func TestGroupingLosesNothing(t *testing.T) {
 		v := &Situation{
 			Now:          now,
 			Node:         "a",
-			State:        &fsm.State{},
+			State:        &state.State{},
 			Status:       cluster.Status{Quorum: random.IntN(2) == 0},
 			IdentityEnds: map[string]time.Time{"b": now.Add(-time.Hour)},
 		}
@@ -80,7 +81,7 @@ func TestGroupingLosesNothing(t *testing.T) {
 // A node with more problems than it sends says so, and another node's view of them stays as urgent.
 func TestManyFindings(t *testing.T) {
 	now := time.Now()
-	state := &fsm.State{Nodes: map[string]fsm.Node{"a": {}, "b": {}}}
+	state := &state.State{Nodes: map[string]model.Node{"a": {}, "b": {}}}
 	there := &Situation{Now: now, Node: "b", State: state, AdminOpen: true, localOnly: true, Status: cluster.Status{Quorum: true}}
 	there.Modules = map[string]modules.Health{}
 	for i := range maxFindings + 3 {

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/recovery/change"
@@ -25,7 +26,7 @@ type Backups struct {
 // A BackupRow holds the state of one destination of one node.
 type BackupRow struct {
 	Node string
-	fsm.BackupRun
+	model.BackupRun
 	Mark words.Mark
 	Next time.Time
 }
@@ -37,7 +38,7 @@ func NewBackups(v *Situation) Backups {
 			b.Newest = n.Good
 		}
 		if len(n.Runs) == 0 {
-			b.Rows = append(b.Rows, BackupRow{Node: n.Node, Mark: b.mark(fsm.BackupRun{}, v.Now)})
+			b.Rows = append(b.Rows, BackupRow{Node: n.Node, Mark: b.mark(model.BackupRun{}, v.Now)})
 		}
 		for _, r := range n.Runs {
 			b.Rows = append(b.Rows, BackupRow{n.Node, r, b.mark(r, v.Now), n.Next})
@@ -47,7 +48,7 @@ func NewBackups(v *Situation) Backups {
 }
 
 // situation returns the argument of NewBackups. For a Backups that was built otherwise, it returns an empty situation.
-func (b Backups) situation() *Situation { return cmp.Or(b.v, &Situation{State: &fsm.State{}}) }
+func (b Backups) situation() *Situation { return cmp.Or(b.v, &Situation{State: &state.State{}}) }
 
 // Stores reports whether this node has a destination for backups.
 func (b Backups) Stores() bool {
@@ -58,12 +59,12 @@ func (b Backups) Stores() bool {
 func inFuture(t, now time.Time) bool { return t.Sub(now) > time.Hour }
 
 // tooOld reports whether a destination has missed its schedule. An offline machine cannot keep one.
-func (b Backups) tooOld(r fsm.BackupRun, now time.Time) bool {
+func (b Backups) tooOld(r model.BackupRun, now time.Time) bool {
 	return !b.situation().IsOfflineMachine() && !r.Good.IsZero() && now.Sub(r.Good) > 2*time.Duration(b.Every)*time.Hour
 }
 
 // mark shows the state of one destination. Verdict covers all of them.
-func (b Backups) mark(r fsm.BackupRun, now time.Time) words.Mark {
+func (b Backups) mark(r model.BackupRun, now time.Time) words.Mark {
 	switch {
 	case r.Error != "":
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
@@ -100,7 +101,7 @@ func (b Backups) Verdict() words.Mark {
 }
 
 // LastDrill returns the last drill with the current recovery code and cards, or nil.
-func (b Backups) LastDrill() *fsm.Drill {
+func (b Backups) LastDrill() *model.Drill {
 	_, last := words.DrillVerdict(b.View)
 	return last
 }
@@ -149,7 +150,7 @@ func (v *Situation) BackedUp() catalog.Coverage {
 }
 
 // Restorers returns who has to take part in a restore, or nil if there is no recovery code.
-func (v *Situation) Restorers() *fsm.Restorers {
+func (v *Situation) Restorers() *model.Restorers {
 	if v.backedUp == nil {
 		return new(Source).Restorers(v.State)
 	}

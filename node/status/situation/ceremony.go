@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -105,14 +106,14 @@ func (s *CeremonyStep) ask(task CeremonyLine) {
 func (v *Situation) clockStep() CeremonyStep {
 	s := CeremonyStep{Name: "clock", Title: "Check the clock", State: StepManual}
 	now := v.Now.UTC().Format("2006-01-02 15:04 UTC")
-	if e, ahead := fsm.EntryAhead(v.State, v.Now); ahead {
+	if e, ahead := state.EntryAhead(v.State, v.Now); ahead {
 		s.ask(CeremonyLine{Text: fmt.Sprintf("It shows %s, which is before the audit entry of %s.", now, words.Absolute(e.Time)),
 			Path: clockGuide, Action: "Set the clock"})
 		return s
 	}
 
 	s.Lines = []CeremonyLine{{Text: "It shows " + now + ". Compare that with a clock that you trust.", Path: clockGuide, Action: "Set the clock"}}
-	if last := fsm.LastCeremony(v.State); !last.IsZero() {
+	if last := state.LastCeremony(v.State); !last.IsZero() {
 		s.say("The last ceremony ended on %s, %s.", date(last), v.relative(last))
 	}
 	return s
@@ -130,14 +131,14 @@ func (v *Situation) activateStep(needed bool) CeremonyStep {
 	for _, t := range v.Slots {
 		line := CeremonyLine{Text: "Slot " + t.Label + " is closed. It must be active to sign or to back up.", Action: "Activate"}
 		switch {
-		case t.State == fsm.Active:
+		case t.State == model.Active:
 			s.say("Slot %s is active.", t.Label)
 			continue
 		case !v.MeantClosed(t.Label, t.Mode, t.State, t.CodeFacts):
 			s.task = "repair the slots"
 			s.ask(CeremonyLine{Text: "Slot " + t.Label + " does not work: " + words.Stopped(t.Reason), Path: paths.SlotToken(t.Label), Action: "Show slot"})
 			continue
-		case t.Mode == fsm.Shared:
+		case t.Mode == model.Shared:
 			line.Command = "keyferry slots contribute " + text.ShellWord(t.Label) + " --as ACCOUNT"
 			line.Path = paths.Activation
 		default:
@@ -191,9 +192,9 @@ func (v *Situation) closeStep() CeremonyStep {
 	var stored []string
 	for _, t := range v.Slots {
 		switch {
-		case t.Mode == fsm.Generated || t.Kept:
+		case t.Mode == model.Generated || t.Kept:
 			stored = append(stored, t.Label)
-		case t.State == fsm.Active:
+		case t.State == model.Active:
 			s.ask(CeremonyLine{Text: "Slot " + t.Label + " is still active.", Command: "keyferry slots deactivate " + text.ShellWord(t.Label),
 				Path: paths.Slot(t.Label) + "/deactivate", Action: "Deactivate"})
 		}

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -113,7 +114,7 @@ func (v *Situation) unsignedCRLs(reported map[string]bool) (lines []CeremonyLine
 // expiries returns what needs this machine to be renewed, the earliest first. What expired before the last ceremony was given up.
 func (v *Situation) expiries() []expiring {
 	list := slices.Concat(v.keyExpiries(), v.issuedExpiries(), v.machineExpiries())
-	givenUp := cmp.Or(fsm.LastCeremony(v.State), v.State.Cluster.Created)
+	givenUp := cmp.Or(state.LastCeremony(v.State), v.State.Cluster.Created)
 	list = slices.DeleteFunc(list, func(e expiring) bool { return e.ends.IsZero() || e.ends.Before(givenUp) })
 
 	for _, l := range v.State.ActiveCRLs() {
@@ -151,7 +152,7 @@ func (v *Situation) issuedExpiries() (list []expiring) {
 		}
 	}
 
-	last := map[string]fsm.IssuedCertificate{}
+	last := map[string]model.IssuedCertificate{}
 	for _, c := range v.State.Issued {
 		_, revoked := v.State.RevocationOf(c.Issuer, c.Serial, c.Subject)
 		if name := cmp.Or(c.Subject, "serial number "+c.Serial); !revoked && !own[c.Subject] && c.Until.After(last[name].Until) {

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
@@ -23,18 +24,18 @@ var lastYear = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 func switchedOn(days int) *Situation {
 	s := statetest.New(1, 1, 1, lastYear)
 	s.Settings.Offline = true
-	s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
+	s.Accounts = map[string]model.Account{"anna": {Name: "anna", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}}}
 	s.Backup.Runs["node1"][0].Guards = catalog.Guards(s)
-	s.Audit = []fsm.Entry{{Time: lastYear, Act: "slot.deactivate", Result: fsm.Done, Actor: fsm.Actor{Kind: fsm.ByConsole}}}
+	s.Audit = []model.Entry{{Time: lastYear, Act: "slot.deactivate", Result: model.Done, Actor: model.Actor{Kind: model.ByConsole}}}
 	return &Situation{Node: "node1", Now: lastYear.AddDate(0, 0, days), State: s, Seen: map[string]acts.Seen{"node1": {Answers: true}},
-		Slots: []slots.View{{Label: rootSlot, Node: "node1", Mode: fsm.Manual, State: fsm.Down}}}
+		Slots: []slots.View{{Label: rootSlot, Node: "node1", Mode: model.Manual, State: model.Down}}}
 }
 
 func rootKey() string { return statetest.Key(rootSlot, 0, lastYear).Fingerprint }
 
 func signCRL(v *Situation, on time.Time) {
-	v.State.CRLs = map[string]fsm.CRL{rootKey(): {Slot: rootSlot, Key: rootKey(), Generation: v.State.Cluster.Generation,
-		Settings: fsm.CRLSettings{On: true, Days: 365}, Current: fsm.SignedCRL{DER: []byte{1}, ThisUpdate: on, NextUpdate: on.AddDate(0, 0, 365)}}}
+	v.State.CRLs = map[string]model.CRL{rootKey(): {Slot: rootSlot, Key: rootKey(), Generation: v.State.Cluster.Generation,
+		Settings: model.CRLSettings{On: true, Days: 365}, Current: model.SignedCRL{DER: []byte{1}, ThisUpdate: on, NextUpdate: on.AddDate(0, 0, 365)}}}
 }
 
 func checkStep(t *testing.T, v *Situation, name, state, says string) {
@@ -79,7 +80,7 @@ func TestCeremonyEnds(t *testing.T) {
 	checkStep(t, v, "activate", StepOpen, "is closed")
 	checkStep(t, v, "backup", StepOpen, "latest changes")
 
-	v.Slots[0].State = fsm.Active
+	v.Slots[0].State = model.Active
 	checkStep(t, v, "activate", StepDone, "is active")
 	if got := v.Ceremony().Summary; got != "Before you switch this machine off, back up and close the slots." {
 		t.Error(got)
@@ -114,8 +115,8 @@ func TestCeremonyLooksAhead(t *testing.T) {
 		t.Errorf("the machine is needed again on %s", next)
 	}
 
-	issued := fsm.IssuedCertificate{Slot: rootSlot, Key: rootKey(), Serial: "1", Subject: "CN=Issuing CA", Until: v.Now.AddDate(0, 0, 200)}
-	v.State.Issued = []fsm.IssuedCertificate{issued}
+	issued := model.IssuedCertificate{Slot: rootSlot, Key: rootKey(), Serial: "1", Subject: "CN=Issuing CA", Until: v.Now.AddDate(0, 0, 200)}
+	v.State.Issued = []model.IssuedCertificate{issued}
 	checkStep(t, v, "due", StepOpen, "CN=Issuing CA expires on 2027-07-05")
 	if next := v.Ceremony().Next; !next.Equal(issued.Until) {
 		t.Errorf("with a certificate that expires first, the machine is needed again on %s", next)
@@ -132,7 +133,7 @@ func TestCeremonyLooksAhead(t *testing.T) {
 
 func TestCeremonyNamesACAWithoutCRL(t *testing.T) {
 	v := switchedOn(1)
-	v.State.Issued = []fsm.IssuedCertificate{{Slot: rootSlot, Key: rootKey(), Serial: "01", Subject: "CN=Issuing", Until: lastYear.AddDate(10, 0, 0)}}
+	v.State.Issued = []model.IssuedCertificate{{Slot: rootSlot, Key: rootKey(), Serial: "01", Subject: "CN=Issuing", Until: lastYear.AddDate(10, 0, 0)}}
 	checkStep(t, v, "due", StepDone, "keyferry keys crl enable Slot01")
 
 	v.State.Issued[0].NoCRL = true
@@ -154,27 +155,27 @@ func TestClockBeforeTheAuditLog(t *testing.T) {
 // After a restart, the closed slot of a root CA is a note. It is urgent if anything may need its keys.
 func TestClosedRootIsANote(t *testing.T) {
 	root, _ := presets.Named(presets.RootCA)
-	certify := func(s *fsm.State, issuer string) {
-		s.Keys[rootSlot]["node1"] = s.Keys[rootSlot]["node1"].WithKey(rootKey(), fsm.Held{
-			Certs: "1", Summaries: fsm.ListOf(fsm.CertificateSummary{CA: true, CAName: "own", Issuer: issuer})})
+	certify := func(s *state.State, issuer string) {
+		s.Keys[rootSlot]["node1"] = s.Keys[rootSlot]["node1"].WithKey(rootKey(), model.Held{
+			Certs: "1", Summaries: model.ListOf(model.CertificateSummary{CA: true, CAName: "own", Issuer: issuer})})
 	}
 
 	for name, c := range map[string]struct {
-		change func(*fsm.State)
+		change func(*state.State)
 		want   string
 	}{
-		"a root":         {func(*fsm.State) {}, Info},
-		"an issuing CA":  {func(s *fsm.State) { certify(s, "another") }, Bad},
-		"a client":       {func(s *fsm.State) { s.SigningClients = map[string]fsm.SigningClient{"c": {Slot: rootSlot}} }, Bad},
-		"an application": {func(s *fsm.State) { s.Apps = map[string]fsm.App{"a": {Slots: []string{rootSlot}}} }, Bad},
-		"automatic CRLs": {func(s *fsm.State) {
-			s.CRLs = map[string]fsm.CRL{rootKey(): {Settings: fsm.CRLSettings{Automatic: true}}}
+		"a root":         {func(*state.State) {}, Info},
+		"an issuing CA":  {func(s *state.State) { certify(s, "another") }, Bad},
+		"a client":       {func(s *state.State) { s.SigningClients = map[string]model.SigningClient{"c": {Slot: rootSlot}} }, Bad},
+		"an application": {func(s *state.State) { s.Apps = map[string]model.App{"a": {Slots: []string{rootSlot}}} }, Bad},
+		"automatic CRLs": {func(s *state.State) {
+			s.CRLs = map[string]model.CRL{rootKey(): {Settings: model.CRLSettings{Automatic: true}}}
 		}, Bad},
-		"any purpose": {func(s *fsm.State) { s.Slots[rootSlot] = fsm.Slot{Label: rootSlot} }, Bad},
+		"any purpose": {func(s *state.State) { s.Slots[rootSlot] = model.Slot{Label: rootSlot} }, Bad},
 	} {
 		v := switchedOn(1)
 		v.State.Settings.Offline = false
-		v.State.Slots[rootSlot] = fsm.Slot{Label: rootSlot, Partition: fsm.Partition{Version: 1, Uses: root.Uses}, Sync: fsm.SyncPolicy{Mode: root.Sync}}
+		v.State.Slots[rootSlot] = model.Slot{Label: rootSlot, Partition: model.Partition{Version: 1, Uses: root.Uses}, Sync: model.SyncPolicy{Mode: root.Sync}}
 		certify(v.State, "own")
 		c.change(v.State)
 

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/keycache"
@@ -35,7 +36,7 @@ type UnknownExpiry struct {
 // A certifiedKey merges the reports on a key. It is immutable after finish.
 type certifiedKey struct {
 	fingerprint, label string
-	copies             []fsm.Held // one for each set of certificates; only until finish
+	copies             []model.Held // one for each set of certificates; only until finish
 	reported           KeyCertificates
 	unreported         []string // digests of the certificates that no report describes
 	foreign            bool     // some node stores it with the certificate of another key
@@ -43,15 +44,15 @@ type certifiedKey struct {
 
 // add takes one node's record of the key. Of records with the same certificates, it keeps the one that was changed last, with the
 // summaries of either.
-func (k *certifiedKey) add(_ string, h fsm.Held) {
+func (k *certifiedKey) add(_ string, h model.Held) {
 	k.fingerprint = h.Fingerprint
 	if h.Certs == "" {
 		return
 	}
 
-	k.foreign = k.foreign || slices.ContainsFunc(h.Summaries.Items(), func(c fsm.CertificateSummary) bool { return c.Foreign })
+	k.foreign = k.foreign || slices.ContainsFunc(h.Summaries.Items(), func(c model.CertificateSummary) bool { return c.Foreign })
 
-	i := slices.IndexFunc(k.copies, func(o fsm.Held) bool { return o.Certs == h.Certs || (o.Stored == h.Stored && h.Stored != "") })
+	i := slices.IndexFunc(k.copies, func(o model.Held) bool { return o.Certs == h.Certs || (o.Stored == h.Stored && h.Stored != "") })
 	if i < 0 {
 		k.copies = append(k.copies, h)
 		return
@@ -70,7 +71,7 @@ func (k *certifiedKey) finish() {
 		return
 	}
 
-	latest := slices.MaxFunc(k.copies, func(a, b fsm.Held) int { return a.StoredSince.Compare(b.StoredSince) })
+	latest := slices.MaxFunc(k.copies, func(a, b model.Held) int { return a.StoredSince.Compare(b.StoredSince) })
 	k.label = KeyName(coverage.KeyName{ID: latest.ID, Label: latest.Label, Fingerprint: k.fingerprint})
 	for _, h := range k.copies {
 		if h.StoredSince.Before(latest.StoredSince) {
@@ -129,12 +130,12 @@ func (keys certifiedKeys) find(slot, fingerprint string) *certifiedKey {
 // A certificatesCache holds the certifiedKeys of the last state, and reads only the keys that have changed.
 type certificatesCache struct {
 	mu     sync.Mutex
-	held   map[string]map[string]fsm.Inventory
+	held   map[string]map[string]model.Inventory
 	tables map[string]*keycache.Table[certifiedKey]
 	keys   certifiedKeys
 }
 
-func (c *certificatesCache) of(s *fsm.State) certifiedKeys {
+func (c *certificatesCache) of(s *state.State) certifiedKeys {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.keys != nil && cow.Same(s.Keys, c.held) {

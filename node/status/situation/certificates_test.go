@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 )
@@ -15,14 +16,14 @@ import (
 // TestExpiry: the node has no token in the slot, and no node has it open.
 func TestExpiry(t *testing.T) {
 	now := time.Now()
-	summary := func(days int) fsm.CertificateSummary {
-		return fsm.CertificateSummary{SHA256: fmt.Sprintf("%024x%040x", days, 0), From: now.AddDate(-10, 0, 0), Until: now.AddDate(0, 0, days), CA: true}
+	summary := func(days int) model.CertificateSummary {
+		return model.CertificateSummary{SHA256: fmt.Sprintf("%024x%040x", days, 0), From: now.AddDate(-10, 0, 0), Until: now.AddDate(0, 0, days), CA: true}
 	}
 
-	held := func(changed int, list ...fsm.CertificateSummary) fsm.Held {
-		h := fsm.Held{Fingerprint: "ab", Label: "root", StoredSince: now.AddDate(0, 0, changed), Summaries: fsm.ListOf(list...)}
+	held := func(changed int, list ...model.CertificateSummary) model.Held {
+		h := model.Held{Fingerprint: "ab", Label: "root", StoredSince: now.AddDate(0, 0, changed), Summaries: model.ListOf(list...)}
 		for _, c := range list {
-			h.Certs = fsm.NewCerts(append(h.Certs.List(), c.SHA256))
+			h.Certs = model.NewCerts(append(h.Certs.List(), c.SHA256))
 		}
 		return h
 	}
@@ -32,10 +33,10 @@ func TestExpiry(t *testing.T) {
 	foreign := summary(901)
 	foreign.Foreign = true
 	moved := held(-1, soon, foreign) // the same certificates, but only its own has the key's ID
-	moved.Summaries = fsm.ListOf(soon)
+	moved.Summaries = model.ListOf(soon)
 	moved.StoredSince = now
 	old := held(-1, soon)
-	old.Summaries = fsm.List[fsm.CertificateSummary]{}
+	old.Summaries = model.List[model.CertificateSummary]{}
 	read := issuing.Catalog{}
 	read.Add(issuing.BriefOf("ab", soon))
 	const expires, unknown = "The certificate of key root in slot ca expires in 9 days.", "The expiry of the certificate of 1 key in slot ca is not known."
@@ -43,7 +44,7 @@ func TestExpiry(t *testing.T) {
 	cache := new(certificatesCache) // shared, so that each case is also a change of the one before
 	for _, c := range []struct {
 		name string
-		a, b fsm.Held
+		a, b model.Held
 		read issuing.Catalog
 		want string // the beginning of the text and the remedy
 	}{
@@ -59,12 +60,12 @@ func TestExpiry(t *testing.T) {
 		{"opened on one", old, held(-1, soon), nil, expires},
 		{"renewed on one since", old, held(0, late), nil, ""},
 		{"not reported, but read here", old, old, read, expires},
-		{"unreadable", held(-1, fsm.CertificateSummary{SHA256: soon.SHA256, Unreadable: true}), held(-2), nil,
+		{"unreadable", held(-1, model.CertificateSummary{SHA256: soon.SHA256, Unreadable: true}), held(-2), nil,
 			"Key root in slot ca has a certificate that cannot"},
 	} {
-		s := &fsm.State{Nodes: map[string]fsm.Node{"c": {Protocol: fsm.Protocol}}, Slots: map[string]fsm.Slot{"ca": {}},
-			Keys: map[string]map[string]fsm.Inventory{"ca": {
-				"a": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"ab": c.a}), "b": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"ab": c.b})}}}
+		s := &state.State{Nodes: map[string]model.Node{"c": {Protocol: model.Protocol}}, Slots: map[string]model.Slot{"ca": {}},
+			Keys: map[string]map[string]model.Inventory{"ca": {
+				"a": model.Inventory{}.WithKeys(map[string]model.Held{"ab": c.a}), "b": model.Inventory{}.WithKeys(map[string]model.Held{"ab": c.b})}}}
 		v := &Situation{Now: now, Node: "c", State: s, Catalogs: map[string]issuing.Catalog{"ca": c.read}}
 		v.ownTasks = []issuing.Task{{Slot: "ca", Fingerprint: "ab"}} // outdated: it has a certificate by now
 		v.checkCertificates(cache.of(s))
@@ -85,12 +86,12 @@ func TestExpiry(t *testing.T) {
 }
 
 func TestHistoryFills(t *testing.T) {
-	v := &Situation{State: new(fsm.State)}
+	v := &Situation{State: new(state.State)}
 	for v.State.Certificates.RemovedPercent() < historyWarning {
 		if list := v.historyProblems(); len(list) > 0 {
 			t.Fatalf("too early: %+v", list)
 		}
-		v.State.Certificates = append(v.State.Certificates, fsm.CertificateRecord{As: fsm.KeptRemoved, DER: [][]byte{make([]byte, 1<<20)}})
+		v.State.Certificates = append(v.State.Certificates, model.CertificateRecord{As: model.KeptRemoved, DER: [][]byte{make([]byte, 1<<20)}})
 	}
 	if list := v.historyProblems(); len(list) != 1 || !strings.Contains(list[0].Text, "81% full") {
 		t.Errorf("%+v", list)
@@ -99,16 +100,16 @@ func TestHistoryFills(t *testing.T) {
 
 // A restart makes a node forget how many keys it could not list.
 func TestFullSlotThatIsClosed(t *testing.T) {
-	inv := fsm.Inventory{}
+	inv := model.Inventory{}
 	for !inv.Full() {
-		inv = inv.WithKey(fmt.Sprint(inv.List().Len()), fsm.Held{})
+		inv = inv.WithKey(fmt.Sprint(inv.List().Len()), model.Held{})
 	}
-	for state, want := range map[fsm.SeatState]int{fsm.Down: 1, fsm.Active: 0} {
-		v := &Situation{Node: "a", Seen: map[string]acts.Seen{"a": {Answers: true}}, State: &fsm.State{Nodes: map[string]fsm.Node{"a": {}},
-			Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"a": {State: state}}}},
-			Keys:  map[string]map[string]fsm.Inventory{"ca": {"a": inv}}}}
+	for s, want := range map[model.SeatState]int{model.Down: 1, model.Active: 0} {
+		v := &Situation{Node: "a", Seen: map[string]acts.Seen{"a": {Answers: true}}, State: &state.State{Nodes: map[string]model.Node{"a": {}},
+			Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{"a": {State: s}}}},
+			Keys:  map[string]map[string]model.Inventory{"ca": {"a": inv}}}}
 		if list := v.reportProblems(); len(list) != want {
-			t.Errorf("%s: %+v", state, list)
+			t.Errorf("%s: %+v", s, list)
 		}
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -47,7 +47,7 @@ func (s *Source) Glance(m *node.Member) *Situation {
 	return s.GlanceAt(func() *Situation { return s.gather(m) })
 }
 
-func isLarge(state *fsm.State) bool {
+func isLarge(state *state.State) bool {
 	copies := 0
 	for _, held := range state.Keys {
 		for _, inv := range held {

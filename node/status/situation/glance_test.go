@@ -5,9 +5,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/testenv"
-	model "github.com/keyferry/keyferry/node/coverage/statetest"
+	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 // A page waits only briefly for a comparison, and knows if it got an earlier one or none. Complete never returns such a result.
@@ -15,7 +16,7 @@ func TestGlance(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		h := newHistory(nil, 2, 1, 3)
 		source := new(Source)
-		slot := model.Slot(0)
+		slot := statetest.Slot(0)
 
 		// slowly returns what a page gets while a comparison hangs, and lets that end.
 		slowly := func() *Situation {
@@ -45,14 +46,14 @@ func TestGlance(t *testing.T) {
 		}
 
 		first := h.now
-		h.s = model.WithKey(h.s, slot, "node1", model.Key(slot, 3, h.now))
+		h.s = statetest.WithKey(h.s, slot, "node1", statetest.Key(slot, 3, h.now))
 		h.now = h.now.Add(time.Minute)
 		v := slowly()
 		if !v.Comparing || v.Uncompared() || v.Verified() || v.Compared != first || v.Summary.Everywhere != 3 || len(v.BackedUp().Keys) != 3 || v.State != h.s {
 			t.Errorf("during the second comparison: %+v", v)
 		}
 
-		h.s = model.WithKey(h.s, slot, "node1", model.Key(slot, 4, h.now))
+		h.s = statetest.WithKey(h.s, slot, "node1", statetest.Key(slot, 4, h.now))
 		for _, v := range []*Situation{source.GlanceAt(h.look), source.Complete(h.look)} {
 			if v.Comparing || v.Summary.Gaps != 2 || len(v.BackedUp().Keys) != 5 {
 				t.Errorf("after a quick comparison: %+v", v)
@@ -66,9 +67,9 @@ func TestGlanceWaitsForALaterRound(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		before := newHistory(nil, 2, 1, 3)
 		source := new(Source)
-		slot := model.Slot(0)
+		slot := statetest.Slot(0)
 		after := *before
-		after.s = model.WithKey(before.s, slot, "node1", model.Key(slot, 3, before.now))
+		after.s = statetest.WithKey(before.s, slot, "node1", statetest.Key(slot, 3, before.now))
 		go source.GlanceAt(func() *Situation { time.Sleep(pagePatience / 2); return before.look() })
 		synctest.Wait()
 		if v := source.GlanceAt(after.look); v.Comparing || v.Summary.Gaps != 1 {
@@ -78,13 +79,13 @@ func TestGlanceWaitsForALaterRound(t *testing.T) {
 }
 
 func TestLargeCluster(t *testing.T) {
-	keys := model.New(1, 1, 5000, time.Now()).Keys[model.Slot(0)]["node1"]
+	keys := statetest.New(1, 1, 5000, time.Now()).Keys[statetest.Slot(0)]["node1"]
 	for nodes, want := range map[int]bool{5: false, 39: false, 40: true} {
-		held := map[string]fsm.Inventory{}
+		held := map[string]model.Inventory{}
 		for i := range nodes {
-			held[model.Node(i)] = keys
+			held[statetest.Node(i)] = keys
 		}
-		if got := isLarge(&fsm.State{Keys: map[string]map[string]fsm.Inventory{"full": held}}); got != want {
+		if got := isLarge(&state.State{Keys: map[string]map[string]model.Inventory{"full": held}}); got != want {
 			t.Errorf("%d nodes with a full slot: %v", nodes, got)
 		}
 	}

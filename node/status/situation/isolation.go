@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -16,7 +16,7 @@ const maxViews = 32
 
 // of returns the Source to use for a state or a view of it. Each view has a Source of its own, because the caches of a Source compare a
 // state with the one before.
-func (s *Source) of(state *fsm.State) *Source {
+func (s *Source) of(state *state.State) *Source {
 	key := state.Hidden().Key()
 	if key == "" || s.isView {
 		return s

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -152,7 +152,7 @@ func (v *Situation) standingOf(k *coverage.KeyCoverage, tokens Tokens) keyStandi
 		case p == coverage.LeftOut:
 		case p.Gap():
 			s.lacking = append(s.lacking, t.Node)
-		case t.Online && t.State == fsm.Down:
+		case t.Online && t.State == model.Down:
 			held := slices.Contains(k.Holders, t.Node)
 			s.closed = append(s.closed, t.Node)
 			s.shut = s.shut || held

@@ -3,7 +3,7 @@ package situation
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -31,7 +31,7 @@ func (v *Situation) useOf(label string, tokens Tokens, holders []string) keyUse 
 			rests = true
 		default:
 			isNeeded = true
-			waits = waits || (t.Online && t.State == fsm.Down)
+			waits = waits || (t.Online && t.State == model.Down)
 		}
 	}
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -16,7 +16,7 @@ import (
 // SlotCopies counts the keys of a slot that nodes lack, and suggests a package for them.
 type SlotCopies struct {
 	Slot       string
-	Policy     fsm.SyncPolicy
+	Policy     model.SyncPolicy
 	Keys       int
 	Missing    int       // keys that a node lacks
 	Accepted   int       // like Missing, but accepted by a user
@@ -138,7 +138,7 @@ func (v *Situation) offer(offers map[string]Offer, k coverage.Group) {
 	}
 
 	for _, from := range k.Holders {
-		if seats[from].State != fsm.Active || !v.Seen[from].Answers || reports[from].List().Get(k.Key.Fingerprint).Obstacle != "" {
+		if seats[from].State != model.Active || !v.Seen[from].Answers || reports[from].List().Get(k.Key.Fingerprint).Obstacle != "" {
 			continue
 		}
 		o := offers[from]
@@ -175,7 +175,7 @@ func (v *Situation) BackupLacks() map[string]Lack {
 		for name := range v.State.Nodes {
 			l := lacks[name]
 			switch seat, seated := v.State.Slots[label].Seats[name]; {
-			case seat.State == fsm.Active:
+			case seat.State == model.Active:
 				l.Keys += max(0, all[label]-exportable(v.State.Keys[label][name].List(), hindered[label]))
 			case seated:
 				l.Closed = append(l.Closed, label)
@@ -191,7 +191,7 @@ func (v *Situation) BackupLacks() map[string]Lack {
 }
 
 // exportable counts the keys without an obstacle. Only the keys in hindered can have one.
-func exportable(keys fsm.KeyList, hindered []string) int {
+func exportable(keys model.KeyList, hindered []string) int {
 	n := keys.Len()
 	for _, fp := range hindered {
 		if keys.Get(fp).Obstacle != "" {
@@ -220,7 +220,8 @@ func NewKeyFilter(slot, show, node, text string) (KeyFilter, error) {
 			known = append(known, choice.Word)
 		}
 	}
-	return KeyFilter{}, &fsm.Error{Code: fsm.Invalid, Message: fmt.Sprintf("the list of keys cannot show %q: choose one of %s", show, strings.Join(known, ", "))}
+	return KeyFilter{}, &model.Error{Code: model.Invalid,
+		Message: fmt.Sprintf("the list of keys cannot show %q: choose one of %s", show, strings.Join(known, ", "))}
 }
 
 // Values of KeyFilter.Show that are not a single presence.

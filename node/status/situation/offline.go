@@ -3,7 +3,8 @@ package situation
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -17,13 +18,13 @@ const clockGuide = "/guides/offline-machine#check-the-clock"
 func (v *Situation) IsOfflineMachine() bool { return v.State.Settings.Offline }
 
 // MeantClosed reports whether a token is closed, and is meant to be: a person has deactivated it, or it only opens for ceremonies.
-func (v *Situation) MeantClosed(label, mode string, state fsm.SeatState, facts fsm.CodeFacts) bool {
+func (v *Situation) MeantClosed(label, mode string, state model.SeatState, facts model.CodeFacts) bool {
 	switch {
-	case state != fsm.Down:
+	case state != model.Down:
 		return false
 	case facts.ClosedBy != "":
 		return true
-	case mode == fsm.Generated || facts.Kept || facts.NoToken: // it should have opened, or could not be opened
+	case mode == model.Generated || facts.Kept || facts.NoToken: // it should have opened, or could not be opened
 		return false
 	}
 	return v.IsOfflineMachine() || v.isIdleRoot(label)
@@ -32,7 +33,7 @@ func (v *Situation) MeantClosed(label, mode string, state fsm.SeatState, facts f
 // isIdleRoot reports whether a slot is set up for a root CA, has only roots, and no known program or automatic CRL needs it.
 func (v *Situation) isIdleRoot(label string) bool {
 	s := v.State
-	if slot := s.Slots[label]; presets.Of(slot) != presets.RootCA || slot.Sync.Mode == fsm.Automatic {
+	if slot := s.Slots[label]; presets.Of(slot) != presets.RootCA || slot.Sync.Mode == model.Automatic {
 		return false
 	}
 
@@ -51,7 +52,7 @@ func (v *Situation) isIdleRoot(label string) bool {
 	for _, inv := range s.Keys[label] {
 		for fp, h := range inv.List().All() {
 			summaries := h.Summaries.Items()
-			isRoot := func(c fsm.CertificateSummary) bool { return c.CA && !c.Foreign && c.Issuer == c.CAName }
+			isRoot := func(c model.CertificateSummary) bool { return c.CA && !c.Foreign && c.Issuer == c.CAName }
 			if s.CRLs[fp].Settings.Automatic || (h.Certs != "" && !slices.ContainsFunc(summaries, isRoot)) {
 				return false
 			}
@@ -77,7 +78,7 @@ func (v *Situation) forOfflineMachine(list []Problem) []Problem {
 		return followsIdentity || p.Kind == drillDue.Code // the ceremony asks for the drill
 	})
 
-	if e, ahead := fsm.EntryAhead(v.State, v.Now); ahead {
+	if e, ahead := state.EntryAhead(v.State, v.Now); ahead {
 		p := clockDiffers.problem(v.Node, "").withSeverity(Bad).withLink(clockGuide, "Show guide").
 			withText("The clock of %s is before its audit entry of %s.", v.Node, words.Absolute(e.Time))
 		list = slices.Insert(list, 0, p)

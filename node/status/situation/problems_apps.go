@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/slots/apps"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -21,11 +21,11 @@ type AppState struct {
 	Hold       apps.Hold // why a restart that is due is postponed
 	Restarting bool      // it is the node's turn to restart
 	NoCode     string    // why it lacks an authentication code, in sentences
-	fsm.Run
+	model.Run
 }
 
 // AppStates returns the state of an application on each node where it runs or was restarted.
-func (v *Situation) AppStates(a fsm.App) (list []AppState) {
+func (v *Situation) AppStates(a model.App) (list []AppState) {
 	lacking := v.withPeers(Separate(v.codeProblemsOf(a)))
 	for _, name := range v.Names() {
 		run, ran := a.Runs[name]
@@ -34,7 +34,7 @@ func (v *Situation) AppStates(a fsm.App) (list []AppState) {
 		}
 
 		s := AppState{Node: name, Run: run, Hold: v.AppHolds[a.Name][name], Restarting: a.HasTurn(name, v.Now)}
-		if a.On(name) && a.Restart.Kind != fsm.RestartNone {
+		if a.On(name) && a.Restart.Kind != model.RestartNone {
 			s.Waits = apps.AppWaits(v.State, a.Name, name)
 		}
 
@@ -72,7 +72,7 @@ func (v *Situation) appCodeProblems() (list []Problem) {
 	return list
 }
 
-func (v *Situation) codeProblemsOf(a fsm.App) (list []Problem) {
+func (v *Situation) codeProblemsOf(a model.App) (list []Problem) {
 	if why := v.Undelivered[a.Name]; why != "" {
 		list = append(list, deliveryFailed.problem(v.Node, a.Name).withLink(paths.Application(a.Name), "Show application").
 			withText("Application %s cannot log in on %s: %s", a.Name, v.Node, words.Stopped(why)))
@@ -83,12 +83,12 @@ func (v *Situation) codeProblemsOf(a fsm.App) (list []Problem) {
 	if a.Delivery.Delivers() {
 		remedy = "Before it restarts, let Keyferry also deliver codes that people enter (--manual-codes), or change the slot to generated mode. " +
 			"If it gets the code in another way, list the slot under an application without code delivery."
-		lacks = func(t Token) bool { return t.Mode != fsm.Generated && !a.Delivery.Manual }
+		lacks = func(t Token) bool { return t.Mode != model.Generated && !a.Delivery.Manual }
 	}
 
 	clients := slices.Collect(maps.Values(v.State.SigningClients))
 	for _, label := range a.Slots {
-		if !a.Delivery.Delivers() && slices.ContainsFunc(clients, func(c fsm.SigningClient) bool { return c.Slot == label && c.Enrolled() }) {
+		if !a.Delivery.Delivers() && slices.ContainsFunc(clients, func(c model.SigningClient) bool { return c.Slot == label && c.Enrolled() }) {
 			continue // it may be that PKCS#11 client, which needs no code
 		}
 
@@ -122,7 +122,7 @@ func (v *Situation) restartProblems() (list []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.State.Apps)) {
 		a := v.State.Apps[name]
 		run, ok := a.Runs[v.Node]
-		if !a.On(v.Node) || !ok || run.OK || v.AppWaits[name] != "" || a.Restart.Kind == fsm.RestartNone {
+		if !a.On(v.Node) || !ok || run.OK || v.AppWaits[name] != "" || a.Restart.Kind == model.RestartNone {
 			continue
 		}
 		remedy := "Keyferry does not try again. Fix the problem, then restart the application from its page."
@@ -188,7 +188,7 @@ func (v *Situation) signingProblems() (list []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.State.SigningClients)) {
 		c := v.State.SigningClients[name]
 		left := c.Until.Sub(v.Now)
-		if c.AwaitsDecision() && left > 0 && c.SuspendedAt() != fsm.ClusterRestored { // a restore has its checklist
+		if c.AwaitsDecision() && left > 0 && c.SuspendedAt() != model.ClusterRestored { // a restore has its checklist
 			list = append(list, clientSuspended.problem("", name).addRemedy("That is %s.", signing.Suspension(c)))
 		}
 		if !c.InDoubt() && left > 0 && left < clientWarning && v.Now.Sub(c.Contact().Used) < clientInUse {

@@ -5,17 +5,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/slots/apps"
 )
 
 // TestSigningProblems: people are told of a client that expires while its program uses it.
 func TestSigningProblems(t *testing.T) {
 	now := time.Now()
-	client := func(left, unused time.Duration) fsm.SigningClient {
-		return fsm.SigningClient{Until: now.Add(left), Signed: map[string]fsm.Signed{"node1": {Count: 1, Last: now.Add(-unused)}}}
+	client := func(left, unused time.Duration) model.SigningClient {
+		return model.SigningClient{Until: now.Add(left), Signed: map[string]model.Signed{"node1": {Count: 1, Last: now.Add(-unused)}}}
 	}
-	v := &Situation{Now: now, State: &fsm.State{SigningClients: map[string]fsm.SigningClient{
+	v := &Situation{Now: now, State: &state.State{SigningClients: map[string]model.SigningClient{
 		"soon":     client(3*24*time.Hour, time.Hour),
 		"later":    client(30*24*time.Hour, time.Hour),
 		"replaced": client(3*24*time.Hour, 8*24*time.Hour),
@@ -29,13 +30,13 @@ func TestSigningProblems(t *testing.T) {
 
 func TestCertificateNotRenewed(t *testing.T) {
 	now := time.Now()
-	client := func(days int) fsm.SigningClient {
-		return fsm.SigningClient{
+	client := func(days int) model.SigningClient {
+		return model.SigningClient{
 			Until:   now.AddDate(1, 0, 0),
-			Machine: fsm.Machine{Name: "app1", Certificate: fsm.MachineCertificate{Hash: "01", Until: now.AddDate(0, 0, days)}},
+			Machine: model.Machine{Name: "app1", Certificate: model.MachineCertificate{Hash: "01", Until: now.AddDate(0, 0, days)}},
 		}
 	}
-	v := &Situation{Now: now, State: &fsm.State{SigningClients: map[string]fsm.SigningClient{"fresh": client(60), "late": client(10), "over": client(-1)}}}
+	v := &Situation{Now: now, State: &state.State{SigningClients: map[string]model.SigningClient{"fresh": client(60), "late": client(10), "over": client(-1)}}}
 	if got := v.signingProblems(); len(got) != 2 || !strings.Contains(got[0].Text, "late has not renewed") ||
 		!strings.Contains(got[1].Text, "over has not renewed") {
 		t.Errorf("%+v", got)
@@ -56,11 +57,11 @@ func TestCredentialOfReplicas(t *testing.T) {
 		{80, 10, "new", "a@ x@ y@", "names 1 of the 3 nodes"},
 		{80, 10, "new", "a@old:443 b@old:443 c@old:443", "names 0 of the 3 nodes"},
 	} {
-		v := &Situation{Now: now, State: &fsm.State{Nodes: map[string]fsm.Node{"1": {Key: "a"}, "2": {Key: "b"}, "3": {Key: "c"}},
-			SigningClients: map[string]fsm.SigningClient{"pods": {Replicas: true, Until: now.AddDate(1, 0, 0),
-				Copies: []fsm.ClientCopy{{Certificate: c.inUse, Seen: now.Add(-time.Hour), Stopped: true}},
-				Machine: fsm.Machine{NodeKeys: strings.Fields(c.keys), Certificate: fsm.MachineCertificate{Hash: "new", Until: now.AddDate(0, 0, c.current)},
-					Previous: fsm.MachineCertificate{Hash: "old", Until: now.AddDate(0, 0, c.previous)}}}}}}
+		v := &Situation{Now: now, State: &state.State{Nodes: map[string]model.Node{"1": {Key: "a"}, "2": {Key: "b"}, "3": {Key: "c"}},
+			SigningClients: map[string]model.SigningClient{"pods": {Replicas: true, Until: now.AddDate(1, 0, 0),
+				Copies: []model.ClientCopy{{Certificate: c.inUse, Seen: now.Add(-time.Hour), Stopped: true}},
+				Machine: model.Machine{NodeKeys: strings.Fields(c.keys), Certificate: model.MachineCertificate{Hash: "new", Until: now.AddDate(0, 0, c.current)},
+					Previous: model.MachineCertificate{Hash: "old", Until: now.AddDate(0, 0, c.previous)}}}}}}
 		if got := v.signingProblems(); len(got) != min(len(c.says), 1) || (len(got) > 0 && !strings.Contains(got[0].Remedy, c.says)) {
 			t.Errorf("%+v: %+v", c, got)
 		}

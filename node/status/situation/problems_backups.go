@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -305,7 +305,7 @@ func (b Backups) destinationProblems(now time.Time) (list []Problem) {
 
 // destinationWorks reports whether the destination has a good backup, or is no longer there.
 func destinationWorks(v *Situation, id Identity) bool {
-	return !slices.ContainsFunc(v.State.Backup.Runs[id.Node], func(r fsm.BackupRun) bool { return r.Target == id.Subject && r.Good.IsZero() })
+	return !slices.ContainsFunc(v.State.Backup.Runs[id.Node], func(r model.BackupRun) bool { return r.Target == id.Subject && r.Good.IsZero() })
 }
 
 // Notes returns what the backups lack besides keys.

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -14,45 +15,45 @@ import (
 func TestBackupProblems(t *testing.T) {
 	now := time.Now()
 	longAgo := now.AddDate(-2, 0, 0)
-	cards := func(s *fsm.State) {
-		s.Backup.Cards = fsm.BackupCards{Need: 2, Lock: []byte("2"), Set: longAgo}
+	cards := func(s *state.State) {
+		s.Backup.Cards = model.BackupCards{Need: 2, Lock: []byte("2"), Set: longAgo}
 		s.Backup.Code.Lock = nil
-		s.Backup.Cards.Known = []fsm.BackupCard{{Share: 1}, {Share: 2}}
+		s.Backup.Cards.Known = []model.BackupCard{{Share: 1}, {Share: 2}}
 	}
 
-	drill := func(d fsm.Drill) func(*fsm.State, *fsm.BackupRun) {
-		return func(s *fsm.State, _ *fsm.BackupRun) { s.Backup.Drills = []fsm.Drill{d} }
+	drill := func(d model.Drill) func(*state.State, *model.BackupRun) {
+		return func(s *state.State, _ *model.BackupRun) { s.Backup.Drills = []model.Drill{d} }
 	}
 
 	for name, c := range map[string]struct {
-		change  func(*fsm.State, *fsm.BackupRun) // after the backup
+		change  func(*state.State, *model.BackupRun) // after the backup
 		verdict string
 		says    string // empty: no problem
 	}{
-		"all is well":       {func(*fsm.State, *fsm.BackupRun) {}, "Good", ""},
-		"own disk":          {func(_ *fsm.State, r *fsm.BackupRun) { r.Local = true }, "On the nodes only", "No backup is stored on another machine"},
-		"clock was ahead":   {func(_ *fsm.State, r *fsm.BackupRun) { r.Good = now.AddDate(0, 9, 0) }, "Good", "dated in the future"},
-		"failed drill":      {drill(fsm.Drill{Time: now, Failed: 3}), "Good", "cannot be restored"},
-		"old drill":         {drill(fsm.Drill{Time: longAgo.Add(time.Hour), Proved: 3}), "Good", "The last drill that passed"},
-		"incomplete drill":  {drill(fsm.Drill{Time: now, Absent: 1}), "Good", "was incomplete"},
-		"drill of old code": {drill(fsm.Drill{Time: now, Proved: 3, Opens: "another"}), "Good", "No drill has shown"},
-		"new recovery code": {func(s *fsm.State, _ *fsm.BackupRun) { s.Backup.Code.Public = []byte{2} }, "Incomplete", "No stored backup opens"},
-		"new policy": {func(s *fsm.State, _ *fsm.BackupRun) {
-			s.Policies = map[string]fsm.Policy{"key.destroy": {}}
+		"all is well":       {func(*state.State, *model.BackupRun) {}, "Good", ""},
+		"own disk":          {func(_ *state.State, r *model.BackupRun) { r.Local = true }, "On the nodes only", "No backup is stored on another machine"},
+		"clock was ahead":   {func(_ *state.State, r *model.BackupRun) { r.Good = now.AddDate(0, 9, 0) }, "Good", "dated in the future"},
+		"failed drill":      {drill(model.Drill{Time: now, Failed: 3}), "Good", "cannot be restored"},
+		"old drill":         {drill(model.Drill{Time: longAgo.Add(time.Hour), Proved: 3}), "Good", "The last drill that passed"},
+		"incomplete drill":  {drill(model.Drill{Time: now, Absent: 1}), "Good", "was incomplete"},
+		"drill of old code": {drill(model.Drill{Time: now, Proved: 3, Opens: "another"}), "Good", "No drill has shown"},
+		"new recovery code": {func(s *state.State, _ *model.BackupRun) { s.Backup.Code.Public = []byte{2} }, "Incomplete", "No stored backup opens"},
+		"new policy": {func(s *state.State, _ *model.BackupRun) {
+			s.Policies = map[string]model.Policy{"key.destroy": {}}
 		}, "Incomplete", "The latest changes"},
-		"closed slot": {func(s *fsm.State, _ *fsm.BackupRun) {
-			s.Keys = map[string]map[string]fsm.Inventory{"ca": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: "root"}})}}
+		"closed slot": {func(s *state.State, _ *model.BackupRun) {
+			s.Keys = map[string]map[string]model.Inventory{"ca": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"ab": {Fingerprint: "ab", Label: "root"}})}}
 		}, "Incomplete", "1 key is in no backup that can be restored: root (slot ca)"},
-		"no officer": {func(s *fsm.State, _ *fsm.BackupRun) { s.Accounts = nil }, "Incomplete", "needs the password of a security officer"},
+		"no officer": {func(s *state.State, _ *model.BackupRun) { s.Accounts = nil }, "Incomplete", "needs the password of a security officer"},
 	} {
-		for _, protect := range []func(*fsm.State){func(*fsm.State) {}, cards} {
-			s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {Name: "node1", Protocol: fsm.Protocol}}}
-			s.Accounts = map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}}
-			s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: longAgo, Lock: []byte("1")}
+		for _, protect := range []func(*state.State){func(*state.State) {}, cards} {
+			s := &state.State{Nodes: map[string]model.Node{"node1": {Name: "node1", Protocol: model.Protocol}}}
+			s.Accounts = map[string]model.Account{"anna": {Name: "anna", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}}}
+			s.Backup.Code = model.RecoveryCode{Public: []byte{1}, Owner: model.CertificateHash(nil), Set: longAgo, Lock: []byte("1")}
 			protect(s)
-			s.Backup.Drills = []fsm.Drill{{Time: now, Opens: catalog.Opens(s)}}
-			runs := []fsm.BackupRun{{Target: "nas", Time: now, Good: now, Opens: catalog.Opens(s), Guards: catalog.Guards(s), Codes: catalog.Codes(s, "node1")}}
-			s.Backup.Runs = map[string][]fsm.BackupRun{"node1": runs}
+			s.Backup.Drills = []model.Drill{{Time: now, Opens: catalog.Opens(s)}}
+			runs := []model.BackupRun{{Target: "nas", Time: now, Good: now, Opens: catalog.Opens(s), Guards: catalog.Guards(s), Codes: catalog.Codes(s, "node1")}}
+			s.Backup.Runs = map[string][]model.BackupRun{"node1": runs}
 			c.change(s, &runs[0])
 			v := &Situation{Now: now, Node: "node1", State: s}
 			list := v.backupProblems()
@@ -66,17 +67,17 @@ func TestBackupProblems(t *testing.T) {
 
 // TestLostMasterKey: the status page says it when no HSM can open keys in escrow any more.
 func TestLostMasterKey(t *testing.T) {
-	v := &Situation{State: &fsm.State{Keys: map[string]map[string]fsm.Inventory{}}}
-	v.State.Escrow = fsm.Escrow{
-		Masters: map[string]fsm.MasterKey{"m": {Slot: "Slot01", Label: "escrow-2026"}, "idle": {Slot: "Slot01"}},
-		Keys:    map[string]fsm.Escrowed{"k": {Master: "m"}},
+	v := &Situation{State: &state.State{Keys: map[string]map[string]model.Inventory{}}}
+	v.State.Escrow = model.Escrow{
+		Masters: map[string]model.MasterKey{"m": {Slot: "Slot01", Label: "escrow-2026"}, "idle": {Slot: "Slot01"}},
+		Keys:    map[string]model.Escrowed{"k": {Master: "m"}},
 	}
 	list := v.escrowProblems()
 	if len(list) != 1 || list[0].Severity != Bad ||
 		list[0].Text != "No HSM has the master escrow key escrow-2026 any more, so 1 key in escrow cannot be recovered." {
 		t.Errorf("%+v", list)
 	}
-	v.State.Keys["Slot01"] = map[string]fsm.Inventory{"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"m": {Fingerprint: "m"}})}
+	v.State.Keys["Slot01"] = map[string]model.Inventory{"node1": model.Inventory{}.WithKeys(map[string]model.Held{"m": {Fingerprint: "m"}})}
 	if list := v.escrowProblems(); len(list) > 0 {
 		t.Errorf("with the key there: %+v", list)
 	}
@@ -85,24 +86,24 @@ func TestLostMasterKey(t *testing.T) {
 // A copy that has failed is a problem at once, and one that is not verified after a minute.
 func TestCopyProblems(t *testing.T) {
 	now := time.Now()
-	held := fsm.Inventory{}.WithKeys(map[string]fsm.Held{"m": {Fingerprint: "m"}})
+	held := model.Inventory{}.WithKeys(map[string]model.Held{"m": {Fingerprint: "m"}})
 	for want, c := range map[string]struct {
 		age    time.Duration
-		checks map[string]fsm.EscrowCheck
+		checks map[string]model.EscrowCheck
 	}{
 		"": {time.Second, nil},
 		"Escrow is not verified for 1 key. To verify the copies, node2 must be online, with slot vault active.": {time.Hour,
-			map[string]fsm.EscrowCheck{"node1": {}}},
+			map[string]model.EscrowCheck{"node1": {}}},
 		"The copy of the key root in escrow failed its check on node2: it is damaged. Do not rely on it. Add the key to escrow again, on a node that has it.": {
-			time.Second, map[string]fsm.EscrowCheck{"node1": {}, "node2": {Problem: "it is damaged"}}},
+			time.Second, map[string]model.EscrowCheck{"node1": {}, "node2": {Problem: "it is damaged"}}},
 	} {
-		s := &fsm.State{
-			Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}},
-			Keys:  map[string]map[string]fsm.Inventory{"vault": {"node1": held, "node2": held}},
+		s := &state.State{
+			Nodes: map[string]model.Node{"node1": {Protocol: model.Protocol}},
+			Keys:  map[string]map[string]model.Inventory{"vault": {"node1": held, "node2": held}},
 		}
-		s.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"m": {Slot: "vault"}}, Keys: map[string]fsm.Escrowed{
+		s.Escrow = model.Escrow{Masters: map[string]model.MasterKey{"m": {Slot: "vault"}}, Keys: map[string]model.Escrowed{
 			"k":    {Label: "root", Node: "node1", Master: "m", Time: now.Add(-c.age), Checks: c.checks},
-			"good": {Label: "good", Node: "node1", Master: "m", Checks: map[string]fsm.EscrowCheck{"node2": {}}}}}
+			"good": {Label: "good", Node: "node1", Master: "m", Checks: map[string]model.EscrowCheck{"node2": {}}}}}
 		got := ""
 		for _, p := range (&Situation{State: s, Now: now}).escrowProblems() {
 			got += p.Text + " " + p.Remedy
@@ -120,12 +121,13 @@ func TestPendingBackup(t *testing.T) {
 		failure, want string
 	}{{time.Second, "", "info"}, {time.Second, "no space", "warn"}, {time.Hour, "", "warn warn warn"}} {
 		now := time.Now()
-		s := &fsm.State{Nodes: map[string]fsm.Node{"a": {Protocol: fsm.Protocol}}, Audit: []fsm.Entry{{Time: now.Add(-c.age)}},
-			Accounts: map[string]fsm.Account{"anna": {Name: "anna", Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}}}},
-			Slots:    map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"a": {Mode: fsm.Generated, State: fsm.Active}}}},
-			Keys:     map[string]map[string]fsm.Inventory{"ca": {"a": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"ab": {Fingerprint: "ab", Since: now.Add(-c.age)}})}}}
-		s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: now.AddDate(0, 0, -1), Lock: []byte("1")}
-		s.Backup.Runs = map[string][]fsm.BackupRun{"a": {{Target: "nas", Good: now, Error: c.failure, Opens: catalog.Opens(s), Guards: "old", Codes: "old"}}}
+		s := &state.State{Nodes: map[string]model.Node{"a": {Protocol: model.Protocol}}, Audit: []model.Entry{{Time: now.Add(-c.age)}},
+			Accounts: map[string]model.Account{"anna": {Name: "anna", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}}},
+			Slots:    map[string]model.Slot{"ca": {Seats: map[string]model.Seat{"a": {Mode: model.Generated, State: model.Active}}}},
+			Keys: map[string]map[string]model.Inventory{"ca": {"a": model.Inventory{}.WithKeys(map[string]model.Held{"ab": {Fingerprint: "ab",
+				Since: now.Add(-c.age)}})}}}
+		s.Backup.Code = model.RecoveryCode{Public: []byte{1}, Owner: model.CertificateHash(nil), Set: now.AddDate(0, 0, -1), Lock: []byte("1")}
+		s.Backup.Runs = map[string][]model.BackupRun{"a": {{Target: "nas", Good: now, Error: c.failure, Opens: catalog.Opens(s), Guards: "old", Codes: "old"}}}
 		v := &Situation{Now: now, Node: "a", State: s, Seen: map[string]acts.Seen{"a": {Answers: true}}}
 		var got []string
 		for _, a := range v.group(v.backupProblems()) {
@@ -140,7 +142,7 @@ func TestPendingBackup(t *testing.T) {
 
 // The alert names a destination that does not count, because its owner may take it for a remote one.
 func TestLocalDestinationIsNamed(t *testing.T) {
-	b := Backups{Rows: []BackupRow{{BackupRun: fsm.BackupRun{Target: "local", Local: true}}, {BackupRun: fsm.BackupRun{Target: "nas", Local: true}}}}
+	b := Backups{Rows: []BackupRow{{BackupRun: model.BackupRun{Target: "local", Local: true}}, {BackupRun: model.BackupRun{Target: "nas", Local: true}}}}
 	if remedy := b.allLocal().Remedy; !strings.Contains(remedy, "The destination nas is on the machine of a node, and so does not count.") {
 		t.Errorf("the remedy is %q", remedy)
 	}

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -16,13 +17,13 @@ func TestConflictProblems(t *testing.T) {
 		"both stay":                {func(*Situation) {}, 1},
 		"a deletion is postponed":  {func(v *Situation) { v.Coverage[0].Deletion = &coverage.Deletion{Postponed: true} }, 1},
 		"a deletion is followed":   {func(v *Situation) { v.Coverage[0].Deletion = &coverage.Deletion{} }, 0},
-		"the old one is destroyed": {func(v *Situation) { v.State.Destroyed = map[string]fsm.Destruction{"old ca": {}} }, 0},
+		"the old one is destroyed": {func(v *Situation) { v.State.Destroyed = map[string]model.Destruction{"old ca": {}} }, 0},
 		"both are accepted": {func(v *Situation) {
-			v.Coverage[0].Accepted = &fsm.Acceptance{}
-			v.Coverage[1].Accepted = &fsm.Acceptance{}
+			v.Coverage[0].Accepted = &model.Acceptance{}
+			v.Coverage[1].Accepted = &model.Acceptance{}
 		}, 0},
 	} {
-		v := &Situation{State: new(fsm.State), Coverage: []coverage.KeyCoverage{
+		v := &Situation{State: new(state.State), Coverage: []coverage.KeyCoverage{
 			{Slot: "ca", Key: coverage.KeyName{Label: "signKey", Fingerprint: "old"}, Others: map[string]string{"node1": "new"}},
 			{Slot: "ca", Key: coverage.KeyName{Label: "signKey", Fingerprint: "new"}, Others: map[string]string{"node2": "old", "node3": "old"}},
 		}}

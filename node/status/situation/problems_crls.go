@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -61,7 +63,7 @@ func (v *Situation) crlProblems() (list []Problem) {
 		var toSign []Problem // the problems that signing a new CRL resolves
 		if unlisted := l.Unlisted(); len(unlisted) > 0 {
 			p := about(crlIncomplete).withText("The revocation list (CRL) of %s lacks %s.", key, words.Plural(len(unlisted), "revocation"))
-			if slices.ContainsFunc(unlisted, func(r fsm.Revocation) bool { return v.Now.Sub(r.Time) > listWithin }) {
+			if slices.ContainsFunc(unlisted, func(r model.Revocation) bool { return v.Now.Sub(r.Time) > listWithin }) {
 				p.Severity = Bad
 			}
 			toSign = append(toSign, p)
@@ -128,12 +130,12 @@ func (v *Situation) uncoveredProblems() (list []Problem) {
 // WhoOpens says who must activate a slot before a key can sign. It is empty if the key can sign on some node now.
 func (v *Situation) WhoOpens(label, fingerprint string) string {
 	slot := v.State.Slots[label]
-	var closed []fsm.Seat
+	var closed []model.Seat
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		if !v.State.Keys[label][node].List().Has(fingerprint) || (node != v.Node && !v.Seen[node].Answers) {
 			continue
 		}
-		if slot.Seats[node].State == fsm.Active {
+		if slot.Seats[node].State == model.Active {
 			return ""
 		}
 		closed = append(closed, slot.Seats[node])
@@ -197,11 +199,11 @@ var revocationWaits = define(Kind{Code: "revocation_not_repeated", severity: War
 func (v *Situation) approvedRevocationProblems() (list []Problem) {
 	for _, id := range slices.Sorted(maps.Keys(v.State.Approvals)) {
 		a := v.State.Approvals[id]
-		if a.Act != fsm.ActSignCRL || a.StateAt(v.Now) != fsm.ApprovalWaiting {
+		if a.Act != model.ActSignCRL || a.StateAt(v.Now) != model.ApprovalWaiting {
 			continue
 		}
 
-		act, kept := a.Asks().(*fsm.BeginAct)
+		act, kept := commands.Requested(a).(*commands.BeginAct)
 		if !kept || act.Revokes.Entry.Serial == "" {
 			continue
 		}
@@ -210,7 +212,7 @@ func (v *Situation) approvedRevocationProblems() (list []Problem) {
 		if r, revoked := v.State.RevocationOf(entry.Issuer, entry.Serial, entry.Subject); revoked && r.Reason == entry.Reason {
 			continue
 		}
-		if has, needs := v.State.Votes(a); has >= needs && needs > 0 {
+		if has, needs := fsm.Votes(v.State, a); has >= needs && needs > 0 {
 			list = append(list, revocationWaits.problem("", a.Slot, id).withLink(paths.Approval(id), "Show request").
 				withText("Request %s was approved, but the certificate with the serial number %s is not revoked yet.", id, entry.Serial))
 		}

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 )
 
@@ -12,8 +13,8 @@ func TestRemovedKeysNameAnErasedToken(t *testing.T) {
 	key := keysync.WaitingKey{Nodes: []string{"node2"}}
 	key.Key.Fingerprint = "f1"
 	for _, wiped := range []bool{false, true} {
-		held := map[string]fsm.Inventory{"node2": {Gone: map[string]fsm.Gone{"f1": {Wiped: wiped}}}}
-		v := &Situation{State: &fsm.State{Keys: map[string]map[string]fsm.Inventory{"ca": held}},
+		held := map[string]model.Inventory{"node2": {Gone: map[string]model.Gone{"f1": {Wiped: wiped}}}}
+		v := &Situation{State: &state.State{Keys: map[string]map[string]model.Inventory{"ca": held}},
 			Waiting: []keysync.Waiting{{Slot: "ca", Removed: []keysync.WaitingKey{key}}}}
 
 		list := v.WaitingProblems()

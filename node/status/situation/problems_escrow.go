@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -38,7 +38,7 @@ func (v *Situation) escrowProblems() (list []Problem) {
 	waiting := map[string]int{}
 	for fp, e := range s.Escrow.Keys {
 		switch state := s.EscrowVerdict(e); {
-		case state == fsm.EscrowFailed:
+		case state == model.EscrowFailed:
 			failed = append(failed, fp)
 		// The copy is good, or too new to be reported.
 		case state.Good(), v.Now.Sub(e.Time) < verifyTimeout:

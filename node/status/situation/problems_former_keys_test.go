@@ -3,15 +3,16 @@ package situation
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestKeysOfRemovedTokensAreNoted(t *testing.T) {
-	former := fsm.Former{Keys: map[string]fsm.FormerKey{
+	former := model.Former{Keys: map[string]model.FormerKey{
 		"a": {Label: "issuing"}, "b": {Label: "deleted", Deleted: true}, "c": {Label: "vanished"}, "d": {Label: "back"}}}
-	s := &fsm.State{Slots: map[string]fsm.Slot{"ca": {Label: "ca", Former: former}, "web": {Label: "web"}},
-		Vanished: map[string]fsm.Vanished{"c ca": {Slot: "ca", Key: fsm.Held{Fingerprint: "c"}}},
-		Keys:     map[string]map[string]fsm.Inventory{"ca": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"d": {Fingerprint: "d"}})}}}
+	s := &state.State{Slots: map[string]model.Slot{"ca": {Label: "ca", Former: former}, "web": {Label: "web"}},
+		Vanished: map[string]model.Vanished{"c ca": {Slot: "ca", Key: model.Held{Fingerprint: "c"}}},
+		Keys:     map[string]map[string]model.Inventory{"ca": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"d": {Fingerprint: "d"}})}}}
 
 	list := (&Situation{State: s}).formerKeyProblems()
 	if len(list) != 1 || list[0].Severity != Info || list[0].Text != "Slot ca lacks 1 key that only its removed tokens had: issuing." {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -131,7 +131,7 @@ func (v *Situation) LimitProblems() (list []Problem) {
 			addRemedy("%s", remedy)
 		if !limits[0].Fixed { // otherwise there is nothing to do, and coverage reports the keys that are missing
 			p = p.addRemedy("After you have changed the HSM, test the slot again.")
-			if slot := v.State.Slots[s.Label]; slot.Sync.Mode == fsm.Automatic && len(slot.Seats) > 1 {
+			if slot := v.State.Slots[s.Label]; slot.Sync.Mode == model.Automatic && len(slot.Seats) > 1 {
 				p.Severity = Warn
 			}
 		}
@@ -169,7 +169,7 @@ func (v *Situation) GapProblems() (list []Problem) {
 		for _, g := range coverage.Gaps(slot) {
 			p := hsmsDiffer.problem("", label).addRemedy("%s", words.Sentence(g.Why)).
 				withText("Keys of slot %s cannot be copied from %s to %s.", label, coverage.ListOf(g.From), coverage.ListOf(g.To))
-			if slot.Sync.Mode == fsm.Automatic {
+			if slot.Sync.Mode == model.Automatic {
 				p.Severity = Warn
 			}
 			list = append(list, p)

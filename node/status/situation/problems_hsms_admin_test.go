@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 )
@@ -34,8 +35,8 @@ func TestAdminTokenCauses(t *testing.T) {
 
 // No code opens a token that is not there.
 func TestClosedSlotWithoutToken(t *testing.T) {
-	v := &Situation{Node: "node1", State: new(fsm.State)}
-	seat := fsm.Seat{Node: "node2", Mode: fsm.Manual, State: fsm.Down, Reason: "any words"}
+	v := &Situation{Node: "node1", State: new(state.State)}
+	seat := model.Seat{Node: "node2", Mode: model.Manual, State: model.Down, Reason: "any words"}
 	seat.NoToken = true
 	if p := v.closedProblem([]slotSeat{{"ca", seat}}); !strings.HasPrefix(p.Remedy, "The HSM of node2 did not show") {
 		t.Error(p.Remedy)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
 
@@ -33,7 +33,7 @@ func (v *Situation) vanishedIssuerProblems() (list []Problem) {
 }
 
 // vanishedIssuer returns the digest of an issuer that a copy of a key has lost and no other copy keeps, and the time of that change.
-func vanishedIssuer(held map[string]fsm.Inventory, fingerprint string) (digest string, since time.Time) {
+func vanishedIssuer(held map[string]model.Inventory, fingerprint string) (digest string, since time.Time) {
 	for _, inv := range held {
 		h := inv.List().Get(fingerprint)
 		for _, lost := range h.Entry.LostIssuers() {
@@ -49,7 +49,7 @@ func vanishedIssuer(held map[string]fsm.Inventory, fingerprint string) (digest s
 
 // keepsCertificate reports whether some node may have a certificate with a key, and has no order to remove it. A node reports no issuers
 // while the key's own certificates have another ID.
-func keepsCertificate(held map[string]fsm.Inventory, fingerprint, digest string) bool {
+func keepsCertificate(held map[string]model.Inventory, fingerprint, digest string) bool {
 	for _, inv := range held {
 		h := inv.List().Get(fingerprint)
 		unknown := h.Certs == "" && h.Astray != ""

@@ -1,7 +1,7 @@
 package situation
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -31,7 +31,7 @@ func (v *Situation) inventoryProblems() (list []Problem) {
 				withText("The token of slot %s on %s has %s that its module does not describe.", slot.Label, v.Node, words.Plural(slot.Unsupported, "object")))
 		}
 
-		if slot.Unnoticed != "" && slot.State == fsm.Active {
+		if slot.Unnoticed != "" && slot.State == model.Active {
 			list = append(list, keysUnnoticed.problem(v.Node, slot.Label).addRemedy("%s", slot.Unnoticed).
 				withLink(paths.Slot(slot.Label), "Show slot"))
 		}

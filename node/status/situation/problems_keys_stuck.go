@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -83,7 +83,7 @@ func (v *Situation) programProblems(keys []coverage.KeyCoverage) (list []Problem
 // connectedAfter reports whether the slot of a key has got a client that may create keys since the key appeared.
 func (v *Situation) connectedAfter(k coverage.KeyCoverage) bool {
 	for _, c := range v.State.SigningClients {
-		if c.Slot == k.Slot && c.Created.After(k.Since) && c.May(fsm.RightCreate) {
+		if c.Slot == k.Slot && c.Created.After(k.Since) && c.May(model.RightCreate) {
 			return true
 		}
 	}

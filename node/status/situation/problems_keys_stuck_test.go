@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -16,7 +16,7 @@ func TestConfinedKeyIsNotComplete(t *testing.T) {
 		delete(v.State.Nodes, "node3")
 	}
 	sealed := func(v *Situation) {
-		v.State.Seals = map[string]fsm.SealOrder{keyName: {Slot: "ca", Key: "ab", Cause: fsm.SealForClient, Begun: true}}
+		v.State.Seals = map[string]model.SealOrder{keyName: {Slot: "ca", Key: "ab", Cause: model.SealForClient, Begun: true}}
 	}
 
 	for _, c := range []struct {
@@ -91,7 +91,7 @@ func TestProgramThatCreatesStuckKeys(t *testing.T) {
 
 	for name, change := range map[string]situationChange{
 		"the program is connected": func(v *Situation) {
-			v.State.SigningClients = map[string]fsm.SigningClient{"ejbca": {Slot: "ca", Created: v.Now, Rights: []string{fsm.RightCreate}}}
+			v.State.SigningClients = map[string]model.SigningClient{"ejbca": {Slot: "ca", Created: v.Now, Rights: []string{model.RightCreate}}}
 		},
 		"the HSM lets no key out": func(v *Situation) {
 			seat := v.State.Slots["ca"].Seats["node1"]

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/pki/pubkey"
@@ -12,12 +13,12 @@ import (
 
 // TestGapThatNoCopyCloses: such a gap is not urgent and promises no copy, but hides no other gap.
 func TestGapThatNoCopyCloses(t *testing.T) {
-	var seat fsm.Seat
+	var seat model.Seat
 	seat.Receiver = "statement"
 	var v Situation
-	v.State = &fsm.State{
-		Nodes: map[string]fsm.Node{"soft": {Protocol: fsm.Protocol}},
-		Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"soft": seat}, Sync: fsm.SyncPolicy{Mode: fsm.Automatic}}},
+	v.State = &state.State{
+		Nodes: map[string]model.Node{"soft": {Protocol: model.Protocol}},
+		Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{"soft": seat}, Sync: model.SyncPolicy{Mode: model.Automatic}}},
 	}
 
 	for _, c := range []struct{ typ, severity string }{{pubkey.MLDSA65, Warn}, {"EC P-256", Bad}} {
@@ -44,17 +45,17 @@ func TestUnsupportedObjects(t *testing.T) {
 }
 
 func TestUnfinishedSelfTest(t *testing.T) {
-	var seat fsm.Seat
+	var seat model.Seat
 	seat.Sends = coverage.Untested
 	v := Situation{Node: "node1", Slots: []slots.View{{Label: "ca"}, {Label: "known"}}, Unfinished: map[string]string{"ca": "it is full", "known": "it is full"},
-		State: &fsm.State{Slots: map[string]fsm.Slot{"ca": {Seats: map[string]fsm.Seat{"node1": seat}}}}}
+		State: &state.State{Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{"node1": seat}}}}}
 	if list := v.selfTestProblems(); len(list) != 1 || list[0].Subject != "ca" || !strings.Contains(list[0].Remedy, "is full") {
 		t.Errorf("%+v", list)
 	}
 }
 
 func TestFailingOrders(t *testing.T) {
-	v := Situation{Node: "node1", State: new(fsm.State), Slots: []slots.View{{Label: "ca"}, {Label: "web"}},
+	v := Situation{Node: "node1", State: new(state.State), Slots: []slots.View{{Label: "ca"}, {Label: "web"}},
 		FailingOrders: map[string]string{"ca": "it cannot copy", "hidden": "it cannot copy"}}
 	if list := v.orderProblems(); len(list) != 1 || list[0].Severity != Warn || !strings.Contains(list[0].Remedy, "cannot copy") {
 		t.Errorf("%+v", list)

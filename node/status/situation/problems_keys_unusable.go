@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -113,7 +113,7 @@ func (o Outage) steps() (list []string) {
 		switch {
 		case !t.Online:
 			offline = append(offline, t.Node)
-		case t.State == fsm.Down:
+		case t.State == model.Down:
 			closed = append(closed, t.Node)
 		default:
 			broken = append(broken, t.Node)

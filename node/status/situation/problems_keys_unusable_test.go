@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -17,23 +18,23 @@ import (
 func lockedKeyOn(holders ...string) *Situation {
 	now := time.Now()
 	created := now.Add(-time.Hour)
-	s := &fsm.State{
-		Nodes: map[string]fsm.Node{},
-		Slots: map[string]fsm.Slot{"ca": {Label: "ca", Created: created, Seats: map[string]fsm.Seat{}}},
-		Keys:  map[string]map[string]fsm.Inventory{"ca": {}},
+	s := &state.State{
+		Nodes: map[string]model.Node{},
+		Slots: map[string]model.Slot{"ca": {Label: "ca", Created: created, Seats: map[string]model.Seat{}}},
+		Keys:  map[string]map[string]model.Inventory{"ca": {}},
 	}
 	v := &Situation{Now: now, Node: "node1", State: s, Status: cluster.Status{Quorum: true}, Seen: map[string]acts.Seen{}}
 	for _, name := range []string{"node1", "node2", "node3"} {
-		s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.Protocol}
+		s.Nodes[name] = model.Node{Name: name, Protocol: model.Protocol}
 		v.Seen[name] = acts.Seen{Answers: true, Last: now, Health: acts.Health{Uptime: time.Hour}}
 	}
 
-	key := fsm.Held{Fingerprint: "ab", Label: "signKey", Class: fsm.PrivateKey, Obstacle: coverage.ObstacleExtractable, Since: created.Add(time.Second)}
+	key := model.Held{Fingerprint: "ab", Label: "signKey", Class: model.PrivateKey, Obstacle: coverage.ObstacleExtractable, Since: created.Add(time.Second)}
 	for _, name := range holders {
-		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, Serial: name, Mode: fsm.Generated, State: fsm.Active}
-		s.Keys["ca"][name] = fsm.Inventory{Reported: now}.WithKeys(map[string]fsm.Held{"ab": key})
+		s.Slots["ca"].Seats[name] = model.Seat{Node: name, Serial: name, Mode: model.Generated, State: model.Active}
+		s.Keys["ca"][name] = model.Inventory{Reported: now}.WithKeys(map[string]model.Held{"ab": key})
 		if name == v.Node {
-			v.Slots = []slots.View{{Label: "ca", Node: name, Mode: fsm.Generated, State: fsm.Active}}
+			v.Slots = []slots.View{{Label: "ca", Node: name, Mode: model.Generated, State: model.Active}}
 		}
 	}
 	return v
@@ -60,26 +61,26 @@ func justStarted(node string) situationChange {
 	}
 }
 
-func seated(node, mode string, state fsm.SeatState, closedBy string) situationChange {
+func seated(node, mode string, state model.SeatState, closedBy string) situationChange {
 	return func(v *Situation) {
-		v.State.Slots["ca"].Seats[node] = fsm.Seat{Node: node, Serial: node, Mode: mode, State: state, CodeFacts: fsm.CodeFacts{ClosedBy: closedBy}}
+		v.State.Slots["ca"].Seats[node] = model.Seat{Node: node, Serial: node, Mode: mode, State: state, CodeFacts: model.CodeFacts{ClosedBy: closedBy}}
 	}
 }
 
 // keyName is the index of signKey in the maps of the state.
-var keyName = fsm.Destruction{Slot: "ca", Key: fsm.Held{Fingerprint: "ab"}}.Name()
+var keyName = model.Destruction{Slot: "ca", Key: model.Held{Fingerprint: "ab"}}.Name()
 
 func keyAccepted(v *Situation) {
-	v.State.Accepted = map[string]fsm.Acceptance{"ab ca": {Slot: "ca", Key: "ab"}}
+	v.State.Accepted = map[string]model.Acceptance{"ab ca": {Slot: "ca", Key: "ab"}}
 }
 
 func TestOutage(t *testing.T) {
 	type changes = []situationChange
-	deactivated := func(node string) situationChange { return seated(node, fsm.Manual, fsm.Down, "account/anna") }
+	deactivated := func(node string) situationChange { return seated(node, model.Manual, model.Down, "account/anna") }
 	unheard := func(v *Situation) { v.Seen["node2"] = acts.Seen{} }
 	noQuorum := func(v *Situation) { v.Status.Quorum = false }
 	offlineMachine := func(v *Situation) { v.State.Settings.Offline = true }
-	destroyed := func(v *Situation) { v.State.Destroyed = map[string]fsm.Destruction{keyName: {Slot: "ca"}} }
+	destroyed := func(v *Situation) { v.State.Destroyed = map[string]model.Destruction{keyName: {Slot: "ca"}} }
 
 	for _, c := range []struct {
 		name     string
@@ -92,17 +93,17 @@ func TestOutage(t *testing.T) {
 		{"its node is offline", "node2", changes{stopped("node2")}, Bad, "Bring node2 back online."},
 		{"it is accepted", "node2", changes{stopped("node2"), keyAccepted}, Bad, "Programs that need it fail."},
 		{"another node has a clone", "node2 node3", changes{stopped("node2")}, "", ""},
-		{"its slot is broken", "node2", changes{seated("node2", fsm.Generated, fsm.Broken, "")}, Bad, "Repair the slot on node2."},
-		{"its slot waits for a code", "node2", changes{seated("node2", fsm.Manual, fsm.Down, ""), justStarted("node2")}, Bad, "Activate the slot on node2."},
+		{"its slot is broken", "node2", changes{seated("node2", model.Generated, model.Broken, "")}, Bad, "Repair the slot on node2."},
+		{"its slot waits for a code", "node2", changes{seated("node2", model.Manual, model.Down, ""), justStarted("node2")}, Bad, "Activate the slot on node2."},
 		{"its slot is deactivated", "node2", changes{deactivated("node2")}, "", ""},
 		{"deactivated, and then offline", "node2", changes{deactivated("node2"), stopped("node2")}, "", ""},
 		{"one is deactivated, and the other fails", "node2 node3", changes{deactivated("node2"), stopped("node3")}, Bad, "Bring node3 back online."},
-		{"its node is about to activate it", "node2", changes{seated("node2", fsm.Generated, fsm.Down, ""), justStarted("node2")}, Info, "just started"},
-		{"its node has not activated it", "node2", changes{seated("node2", fsm.Generated, fsm.Down, "")}, Bad, "Activate the slot"},
+		{"its node is about to activate it", "node2", changes{seated("node2", model.Generated, model.Down, ""), justStarted("node2")}, Info, "just started"},
+		{"its node has not activated it", "node2", changes{seated("node2", model.Generated, model.Down, "")}, Bad, "Activate the slot"},
 		{"this node has just started", "node2", changes{unheard, justStarted("node1")}, Info, "just started"},
 		{"this node has never seen its node", "node2", changes{unheard}, Bad, "Bring node2 back"},
 		{"no majority", "node2", changes{stopped("node2"), stopped("node3"), noQuorum}, Bad, "may only be cut off"},
-		{"an offline machine", "node2", changes{seated("node2", fsm.Generated, fsm.Broken, ""), offlineMachine}, "", ""},
+		{"an offline machine", "node2", changes{seated("node2", model.Generated, model.Broken, ""), offlineMachine}, "", ""},
 		{"it is being destroyed", "node2", changes{stopped("node2"), destroyed}, "", ""},
 	} {
 		list := compared(lockedKeyOn(strings.Fields(c.holders)...), c.changes...).outageProblems()
@@ -131,7 +132,7 @@ func TestForecastNamesKeys(t *testing.T) {
 		"":      compared(lockedKeyOn("node2", "node3")),
 		"node1": compared(lockedKeyOn("node1"), keyAccepted),
 		"node2": compared(lockedKeyOn("node2", "node3"), stopped("node3")),
-		"node3": compared(lockedKeyOn("node2", "node3"), seated("node2", fsm.Manual, fsm.Down, "")),
+		"node3": compared(lockedKeyOn("node2", "node3"), seated("node2", model.Manual, model.Down, "")),
 	} {
 		if got := strings.Join(named(v), " "); got != want {
 			t.Errorf("the key is named for %q, want %q", got, want)

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -137,7 +137,7 @@ func (v *Situation) nodeProblems() (list []Problem) {
 		if last := v.Seen[name].Last; !last.IsZero() {
 			p = p.withText("Node %s is offline, last seen %s.", name, v.relative(last))
 		}
-		if v.State.Nodes[name].Protector == fsm.ByPassphrase {
+		if v.State.Nodes[name].Protector == model.ByPassphrase {
 			p = p.addRemedy("Its node key is protected by a passphrase: after every start, somebody must run keyferry unseal on it.")
 		}
 		if slices.Contains(v.Status.Voters, name) && v.Status.Quorum {
@@ -288,7 +288,7 @@ func (v *Situation) listingProblems() (list []Problem) {
 func (v *Situation) uncountedProblems(name string) (list []Problem) {
 	for _, label := range slices.Sorted(maps.Keys(v.State.Keys)) {
 		inv := v.State.Keys[label][name]
-		if inv.Full() && v.Seen[name].Health.Unlisted[label] == 0 && v.State.Slots[label].Seats[name].State != fsm.Active {
+		if inv.Full() && v.Seen[name].Health.Unlisted[label] == 0 && v.State.Slots[label].Seats[name].State != model.Active {
 			list = append(list, keysUnlisted.problem(name, label).withSeverity(Warn).withLink(v.PageOn(name, "/slots"), "Show slots").
 				withText("Slot %s on %s may hold more than the maximum of %d keys that can be listed.", label, name, inv.List().Len()).
 				addRemedy("Activate the slot to count them."))
@@ -311,7 +311,7 @@ func (v *Situation) overdueProblem(name, what, cause string, late []acts.Overdue
 	why := words.Stopped(late[0].Why)
 	p := reportOverdue.problem(name, "").addRemedy("The problem started %s. The node keeps trying.", v.relative(since))
 	switch what {
-	case fsm.ActUse, fsm.ActUseLimit, fsm.ActCounts:
+	case model.ActUse, model.ActUseLimit, model.ActCounts:
 		return v.usesProblem(p, name, late)
 	case acts.DueKeys:
 		p = p.withText("The keys of %s on %s cannot be listed: %s", slots, name, why).

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestUpgradeProblem(t *testing.T) {
@@ -12,10 +13,10 @@ func TestUpgradeProblem(t *testing.T) {
 		protocol         int
 		severity, remedy string
 	}{
-		{fsm.MinProtocol, Warn, "Everything works as before."},
-		{fsm.MinProtocol - 1, Bad, "Nothing can be changed"},
+		{model.MinProtocol, Warn, "Everything works as before."},
+		{model.MinProtocol - 1, Bad, "Nothing can be changed"},
 	} {
-		s := &fsm.State{Nodes: map[string]fsm.Node{"node1": {Protocol: fsm.Protocol}, "node2": {Protocol: c.protocol}}}
+		s := &state.State{Nodes: map[string]model.Node{"node1": {Protocol: model.Protocol}, "node2": {Protocol: c.protocol}}}
 		v := &Situation{Node: "node1", State: s}
 		if p := v.upgradeProblem(s.Older()); p.Severity != c.severity || !strings.HasPrefix(p.Remedy, c.remedy) {
 			t.Errorf("protocol %d: %+v", c.protocol, p)

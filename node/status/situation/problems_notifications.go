@@ -3,7 +3,7 @@ package situation
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -57,14 +57,14 @@ func mailTried(v *Situation, id Identity) bool {
 }
 
 // failingRecipients returns the recipients that keep failing, for the cluster or for this node.
-func failingRecipients(m *node.Member) (list []fsm.NoticeRecipient) {
+func failingRecipients(m *node.Member) (list []model.NoticeRecipient) {
 	reporter := m.Node().Reporter()
 	if reporter == nil {
 		return nil
 	}
 	for _, l := range reporter.Ledgers() {
 		for _, r := range l.Recipients {
-			if notify.Failing(r) && !slices.ContainsFunc(list, func(o fsm.NoticeRecipient) bool { return o.Name == r.Name }) {
+			if notify.Failing(r) && !slices.ContainsFunc(list, func(o model.NoticeRecipient) bool { return o.Name == r.Name }) {
 				list = append(list, r)
 			}
 		}

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -41,7 +42,7 @@ func TestCausesOfNoMajority(t *testing.T) {
 		{"address", func(v *Situation) { v.NewAddress = "192.0.2.11:7443" }, addressChanged, "keyferry nodes locate"},
 	} {
 		v := &Situation{Now: now, Node: "node1", Status: cluster.Status{Voters: []string{"node1", "node2", "node3"}},
-			State: &fsm.State{Nodes: map[string]fsm.Node{"node1": {PeerAddress: "192.0.2.1:7443"}, "node2": {}, "node3": {}}},
+			State: &state.State{Nodes: map[string]model.Node{"node1": {PeerAddress: "192.0.2.1:7443"}, "node2": {}, "node3": {}}},
 			Seen:  map[string]acts.Seen{"node1": {Answers: true}}, IdentityEnds: map[string]time.Time{}}
 		c.change(v)
 		alerts := v.group(slices.Concat(v.Obstacles(), v.quorumProblems(), v.nodeProblems()))
@@ -62,7 +63,7 @@ func TestCausesOfNoMajority(t *testing.T) {
 // A node that answers, but cannot write, is no vote. It is not lost either.
 func TestNodeThatCannotWrite(t *testing.T) {
 	v := &Situation{Node: "node1", Status: cluster.Status{Voters: []string{"node1", "node2", "node3"}},
-		State: &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}}},
+		State: &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}, "node3": {}}},
 		Seen:  map[string]acts.Seen{"node1": {Answers: true}, "node2": {Answers: true, Health: acts.Health{DiskError: "frozen"}}}}
 	if p := v.quorumProblems()[0]; v.Votes().Answer != 1 || !strings.Contains(p.Remedy, "Another alert") {
 		t.Errorf("%s %s", v.Votes(), p.Remedy)
@@ -70,7 +71,7 @@ func TestNodeThatCannotWrite(t *testing.T) {
 }
 
 func TestNodeThatSavesNoSnapshot(t *testing.T) {
-	v := &Situation{Node: "node1", State: &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}}},
+	v := &Situation{Node: "node1", State: &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}}},
 		Seen: map[string]acts.Seen{"node1": {Answers: true}, "node2": {Answers: true, Health: acts.Health{SnapshotError: "it is too large"}}}}
 	list := v.nodeProblems()
 	if len(list) != 1 || list[0].Text != "Node node2 cannot save a snapshot of the cluster's data: it is too large." {
@@ -79,10 +80,10 @@ func TestNodeThatSavesNoSnapshot(t *testing.T) {
 }
 
 func TestNoSideOfDivergenceIsHealthy(t *testing.T) {
-	connected := fsm.Node{Status: fsm.Connected}
+	connected := model.Node{Status: model.Connected}
 	checked := acts.Seen{Answers: true, Health: acts.Health{Findings: &acts.Findings{}}}
 	v := &Situation{Node: "node1", Status: cluster.Status{Quorum: true},
-		State: &fsm.State{Nodes: map[string]fsm.Node{"node1": connected, "node2": connected, "node3": connected}},
+		State: &state.State{Nodes: map[string]model.Node{"node1": connected, "node2": connected, "node3": connected}},
 		Seen:  map[string]acts.Seen{"node1": checked, "node2": checked, "node3": {Obstacle: acts.Diverged}}}
 	if marks := v.NodeMarks(nil); marks["node1"] != troubled || marks["node2"] != troubled {
 		t.Errorf("%+v", marks)
@@ -91,7 +92,7 @@ func TestNoSideOfDivergenceIsHealthy(t *testing.T) {
 
 func TestCloneIsReportedOnce(t *testing.T) {
 	saw := acts.Seen{Answers: true, Health: acts.Health{Clones: []acts.Clone{{Node: "node1", Address: "192.0.2.9:7443"}}}}
-	v := &Situation{Node: "node1", State: &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}, "node3": {}}},
+	v := &Situation{Node: "node1", State: &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}, "node3": {}}},
 		Seen: map[string]acts.Seen{"node2": saw, "node3": saw}}
 	if list := v.cloneProblems(); len(list) != 1 || list[0].Node != "node1" || !strings.Contains(list[0].Text, "192.0.2.9:7443") {
 		t.Errorf("%+v", list)
@@ -100,7 +101,7 @@ func TestCloneIsReportedOnce(t *testing.T) {
 
 func TestElectionIsExplained(t *testing.T) {
 	v := &Situation{Node: "node1", Status: cluster.Status{Voters: []string{"node1", "node2"}},
-		State: &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}}},
+		State: &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}}},
 		Seen:  map[string]acts.Seen{"node1": {Answers: true}, "node2": {Answers: true}}}
 	if p := v.quorumProblems(); len(p) != 1 || !strings.Contains(p[0].Remedy, "elect a leader") {
 		t.Errorf("all voters answer, and there is no leader: %+v", p)

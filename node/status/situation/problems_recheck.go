@@ -1,7 +1,7 @@
 package situation
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
@@ -25,7 +25,7 @@ func (v *Situation) recheckProblems() (list []Problem) {
 	for _, item := range checklist.Rechecks(v.State) {
 		switch {
 		case item.State != checklist.Open:
-		case item.Name == fsm.ItemChanges:
+		case item.Name == model.ItemChanges:
 			list = append(list, rolledBack.problem("", "").
 				withText("The cluster was rolled back: the backup %s has changes that it lacks.", v.State.Backup.Rollback.Later.File))
 		default:

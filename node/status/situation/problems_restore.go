@@ -1,7 +1,7 @@
 package situation
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -38,7 +38,7 @@ func (v *Situation) restoreProblems() []Problem {
 	}
 
 	p = p.addRemedy("Until it is finished, nodes start nothing that cannot be undone.")
-	if l.Item(fsm.ItemKeys).State == checklist.Open {
+	if l.Item(model.ItemKeys).State == checklist.Open {
 		p.Severity = Bad
 	}
 	return []Problem{p}

@@ -4,16 +4,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/audit"
 )
 
 func TestHSMEventOfIsolatedSlotStaysHidden(t *testing.T) {
 	now := time.Now()
-	event := fsm.Entry{Seq: 1, Time: now, Act: fsm.NoteTokenGone, Object: "slot/team", Result: fsm.Failed, Alert: fsm.AlertHSM,
-		Scope: fsm.Scope{Scoped: true, Slots: fsm.ListOf("team")}}
-	state := &fsm.State{Slots: map[string]fsm.Slot{"team": {Label: "team", Isolated: true}}, Audit: []fsm.Entry{event}}
-	view := new(fsm.Views).For(state, fsm.Actor{Kind: fsm.ByAccount, Name: "outsider"})
+	event := model.Entry{Seq: 1, Time: now, Act: model.NoteTokenGone, Object: "slot/team", Result: model.Failed, Alert: model.AlertHSM,
+		Scope: model.Scope{Scoped: true, Slots: model.ListOf("team")}}
+	state := &state.State{Slots: map[string]model.Slot{"team": {Label: "team", Isolated: true}}, Audit: []model.Entry{event}}
+	view := new(views.Cache).For(state, model.Actor{Kind: model.ByAccount, Name: "outsider"})
 
 	v := &Situation{Now: now, State: view, Audit: audit.AuditStatus{Alerts: 1}}
 	if list := v.AuditProblems(); len(list) > 0 {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
@@ -13,7 +13,7 @@ func TestOneIDOnOneToken(t *testing.T) {
 		return coverage.KeyCoverage{Slot: slot, Holders: []string{node}, Key: coverage.KeyName{Label: label, ID: id, Fingerprint: label}}
 	}
 
-	v := Situation{State: new(fsm.State), Coverage: []coverage.KeyCoverage{
+	v := Situation{State: new(state.State), Coverage: []coverage.KeyCoverage{
 		key("ca", "old", "01", "node1"), key("ca", "new", "01", "node1"), key("ca", "other", "02", "node1"),
 		key("unnamed", "a", "", "node1"), key("unnamed", "b", "", "node1"), key("apart", "c", "01", "node1"), key("apart", "d", "01", "node2"),
 	}}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -17,12 +17,12 @@ import (
 // A slotSeat is a node's token in a slot.
 type slotSeat struct {
 	Label string
-	fsm.Seat
+	model.Seat
 }
 
 // needsActivation reports whether the slot is closed, and a user with the code or its custodians can open it.
 func (s slotSeat) needsActivation() bool {
-	return s.State == fsm.Down && s.Mode != fsm.Generated
+	return s.State == model.Down && s.Mode != model.Generated
 }
 
 func (v *Situation) meantClosed(s slotSeat) bool {
@@ -33,7 +33,7 @@ func (v *Situation) meantClosed(s slotSeat) bool {
 func (v *Situation) seatsOn(name string) (list []slotSeat) {
 	if name == v.Node {
 		for _, s := range v.Slots {
-			seat := fsm.Seat{Node: name, Module: s.Module, Mode: s.Mode, State: s.State, Reason: s.Reason, CodeFacts: s.CodeFacts}
+			seat := model.Seat{Node: name, Module: s.Module, Mode: s.Mode, State: s.State, Reason: s.Reason, CodeFacts: s.CodeFacts}
 			list = append(list, slotSeat{s.Label, seat})
 		}
 		return list
@@ -90,20 +90,20 @@ func (v *Situation) slotProblems() (list []Problem) {
 	for _, s := range v.allSeats() {
 		module, enabled := v.Modules[s.Module]
 		switch {
-		case s.State == fsm.Active && s.CodeRefused:
+		case s.State == model.Active && s.CodeRefused:
 			list = append(list, codeRefused.problem(s.Node, s.Label).withLink(v.PageOn(s.Node, paths.SlotToken(s.Label)), "Enter code").
 				withText("Slot %s will stay closed on %s after the next restart: its token rejects the stored code.", s.Label, s.Node))
-		case s.State == fsm.Active:
+		case s.State == model.Active:
 		case v.IsOfflineMachine() && v.meantClosed(s) && !s.NoToken: // its normal state
 		case s.needsActivation() && s.ClosedBy != "":
 			onPurpose = append(onPurpose, s)
 		case v.meantClosed(s):
 			roots = append(roots, s)
-		case s.needsActivation() && s.Mode == fsm.Shared:
+		case s.needsActivation() && s.Mode == model.Shared:
 			shared = append(shared, s)
 		case s.needsActivation():
 			manual = append(manual, s)
-		case s.State == fsm.Broken && s.Node == v.Node && enabled && !module.Up: // moduleStopped covers it
+		case s.State == model.Broken && s.Node == v.Node && enabled && !module.Up: // moduleStopped covers it
 		default:
 			why := [2]string{s.Node, words.Stopped(s.Reason)}
 			broken[why] = append(broken[why], s.Label)
@@ -174,11 +174,11 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 			"Somebody has deactivated them. They stay closed until they are activated again."))
 	case v.meantClosed(first):
 		p = p.withSeverity(Info).addRemedy("A root CA stays closed until it has to sign. No known program uses %s.", inflect(n, "this slot", "these slots"))
-	case first.Mode == fsm.Shared:
+	case first.Mode == model.Shared:
 		awaited = ": waiting for its custodians"
 		p = p.addRemedy("%s until enough custodians have taken part under Slots or with keyferry slots contribute --as ACCOUNT.", effect)
 	// The nodes store the codes of all these tokens, and each token is absent.
-	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return (s.Mode != fsm.Generated && !s.Kept) || !s.NoToken }):
+	case !slices.ContainsFunc(seats, func(s slotSeat) bool { return (s.Mode != model.Generated && !s.Kept) || !s.NoToken }):
 		awaited = ": waiting for its HSM"
 		p = p.addRemedy("%s until the HSM is back. No code has to be entered.", effect)
 	default:
@@ -193,7 +193,7 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 	if names := v.waitingApps(seats); len(names) > 0 {
 		p = p.addRemedy("Keyferry then restarts %s.", words.And(names))
 	}
-	if len(seats) == 1 && first.Node == v.Node && first.Mode == fsm.Manual {
+	if len(seats) == 1 && first.Node == v.Node && first.Mode == model.Manual {
 		p.Path = paths.Slot(first.Label) + "/activate"
 	}
 	if n == 1 {
@@ -214,7 +214,7 @@ func (v *Situation) closedProblem(seats []slotSeat) Problem {
 func (v *Situation) waitingApps(seats []slotSeat) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(v.AppWaits)) {
 		uses := func(s slotSeat) bool { return s.Node == v.Node && slices.Contains(v.State.Apps[name].Slots, s.Label) }
-		if v.State.Apps[name].Restart.Kind != fsm.RestartNone && slices.ContainsFunc(seats, uses) {
+		if v.State.Apps[name].Restart.Kind != model.RestartNone && slices.ContainsFunc(seats, uses) {
 			names = append(names, name)
 		}
 	}
@@ -225,7 +225,7 @@ func (v *Situation) waitingApps(seats []slotSeat) (names []string) {
 func slotOpen(v *Situation, id Identity) bool {
 	node := cmp.Or(id.Node, v.Node)
 	_, exists := v.State.Slots[id.Subject].Seats[node]
-	return !exists || slices.ContainsFunc(v.seatsOn(node), func(s slotSeat) bool { return s.Label == id.Subject && s.State == fsm.Active })
+	return !exists || slices.ContainsFunc(v.seatsOn(node), func(s slotSeat) bool { return s.Label == id.Subject && s.State == model.Active })
 }
 
 func ownSlotsOpen(v *Situation, _ Identity) bool { return v.Active() == len(v.Slots) }
@@ -252,7 +252,7 @@ func (v *Situation) custodyProblems() (list []Problem) {
 	s := v.State
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		splits := s.Slots[label].Custody
-		if i := slices.IndexFunc(splits, func(p fsm.Split) bool { return len(p.Nodes) > 0 && s.Live(label, p) < p.Threshold }); i >= 0 {
+		if i := slices.IndexFunc(splits, func(p model.Split) bool { return len(p.Nodes) > 0 && s.Live(label, p) < p.Threshold }); i >= 0 {
 			list = append(list, custodiansLacking.problem("", label).withLink(paths.Custody(label), "Show custodians").
 				withText("Too few custodians can activate slot %s: %d of the %d that are needed.", label, s.Live(label, splits[i]), splits[i].Threshold))
 		}

@@ -6,7 +6,8 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups/strangers"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/twins"
@@ -15,7 +16,7 @@ import (
 // A member at whose address another cluster answers is not called offline, and forcing is not suggested.
 func TestDisplacedNodeIsNotOffline(t *testing.T) {
 	v := &Situation{Node: "node2", Status: cluster.Status{Voters: []string{"node1", "node2"}},
-		State: &fsm.State{Nodes: map[string]fsm.Node{"node1": {}, "node2": {}}}, Seen: map[string]acts.Seen{"node2": {Answers: true}},
+		State: &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}}}, Seen: map[string]acts.Seen{"node2": {Answers: true}},
 		Twins: []twins.Twin{{Node: "node1", Address: "192.0.2.1:7443", Member: "node1"}}}
 	list := slices.Concat(v.Obstacles(), v.quorumProblems(), v.nodeProblems())
 	if len(list) != 2 || list[0].Kind != nodeDisplaced.Code || list[1].Kind != noMajority.Code || strings.Contains(list[1].Remedy, "forced") {
@@ -38,7 +39,7 @@ func TestTwinsAreToldToRepair(t *testing.T) {
 }
 
 func TestForeignBackupNamesFileAndNode(t *testing.T) {
-	v := &Situation{Node: "node1", Strangers: map[string][]strangers.Backup{"nas": {{Name: "keyferry-x.tar", Point: fsm.BackupPoint{Node: "spare"}}}}}
+	v := &Situation{Node: "node1", Strangers: map[string][]strangers.Backup{"nas": {{Name: "keyferry-x.tar", Point: model.BackupPoint{Node: "spare"}}}}}
 	list := v.strangerProblems()
 	if len(list) != 1 || list[0].Subject != "nas" || !strings.Contains(list[0].Text, "keyferry-x.tar") || !strings.Contains(list[0].Text, "spare") {
 		t.Errorf("%+v", list)

@@ -3,7 +3,7 @@ package situation
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -17,11 +17,11 @@ func (v *Situation) usesProblem(p Problem, node string, late []acts.Overdue) Pro
 	why := words.Stopped(strings.Join(reasons, "; "))
 
 	switch late[0].What {
-	case fsm.ActUseLimit:
-		return reportOverdue.problem(node, "").withText("%s refuses to use keys, because %s", node, why).withLink("/audit?act="+fsm.ActUse, "Show the uses").
+	case model.ActUseLimit:
+		return reportOverdue.problem(node, "").withText("%s refuses to use keys, because %s", node, why).withLink("/audit?act="+model.ActUse, "Show the uses").
 			addRemedy("Other nodes have their own limits. Check in the audit log that these uses were intended. " +
 				"A program that needs more cannot have a record.")
-	case fsm.ActUse:
+	case model.ActUse:
 		return p.withText("%s refuses all clients with a record, because it cannot store their uses: %s", node, why).
 			addRemedy("Check whether the disk of %s is full or broken, and whether it reaches the other nodes.", node)
 	}

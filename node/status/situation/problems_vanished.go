@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -40,7 +40,7 @@ func (v *Situation) vanishedProblems() (list []Problem) {
 
 // oneVanished adds the best way to get a vanished key back. A backup "counts" if a node has read it at its destination, and the current
 // recovery code and cards open it.
-func (v *Situation) oneVanished(p Problem, k fsm.Vanished) Problem {
+func (v *Situation) oneVanished(p Problem, k model.Vanished) Problem {
 	p = p.withLink(paths.Key(k.Slot, k.Key.Fingerprint), "Show key")
 
 	// fallback has a backup only if one counts. source is the file that a restore on this node would try, even if it does not count.
@@ -92,7 +92,7 @@ func (v *Situation) vanishedCertificateProblems() (list []Problem) {
 		p := certificateVanished.problem("", k.Slot, fp).withLink(paths.Certificate(k.Slot, fp), "Decide").
 			withText("The certificate of key %s in slot %s has vanished from all nodes.", KeyName(coverage.NameOf(v.State.Keys[k.Slot], fp)), k.Slot)
 		p = p.withRemedy(certificateRemedy(k.Slot, cmp.Or(k.Key.Label, fp)))
-		if k.Key.Use == fsm.UseCA {
+		if k.Key.Use == model.UseCA {
 			p.Severity = Bad
 		}
 		list = append(list, p)

@@ -6,15 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
 func TestVanishedProblems(t *testing.T) {
-	s := &fsm.State{Vanished: map[string]fsm.Vanished{
-		"a ca":  {Slot: "ca", Key: fsm.Held{Fingerprint: "a", Label: "root"}, Node: "node2", Backup: fsm.StoredAt{Node: "node2", Target: "nas", File: "b.tar"}},
-		"b web": {Slot: "web", Key: fsm.Held{Fingerprint: "b", Label: "www"}},
-		"c web": {Slot: "web", Key: fsm.Held{Fingerprint: "c", Label: "mail"}},
+	s := &state.State{Vanished: map[string]model.Vanished{
+		"a ca":  {Slot: "ca", Key: model.Held{Fingerprint: "a", Label: "root"}, Node: "node2", Backup: model.StoredAt{Node: "node2", Target: "nas", File: "b.tar"}},
+		"b web": {Slot: "web", Key: model.Held{Fingerprint: "b", Label: "www"}},
+		"c web": {Slot: "web", Key: model.Held{Fingerprint: "c", Label: "mail"}},
 	}}
 	list := (&Situation{Now: time.Now(), Node: "node1", State: s}).vanishedProblems()
 	if len(list) != 2 || list[0].Severity != Bad || !strings.Contains(list[0].Text, "root") || !strings.Contains(list[0].Remedy, "b.tar") ||
@@ -25,9 +26,9 @@ func TestVanishedProblems(t *testing.T) {
 
 func TestCapacityProblems(t *testing.T) {
 	for accounts, want := range map[int]string{159: "", 160: Warn, 200: Bad} {
-		s := &fsm.State{Accounts: map[string]fsm.Account{}}
+		s := &state.State{Accounts: map[string]model.Account{}}
 		for i := range accounts {
-			s.Accounts[fmt.Sprint(i)] = fsm.Account{}
+			s.Accounts[fmt.Sprint(i)] = model.Account{}
 		}
 		got := ""
 		for _, p := range (&Situation{State: s}).capacityProblems() {
@@ -40,10 +41,10 @@ func TestCapacityProblems(t *testing.T) {
 }
 
 func TestVanishedCertificateProblems(t *testing.T) {
-	root := fsm.Held{Fingerprint: "a", Label: "root", Use: fsm.UseCA}
+	root := model.Held{Fingerprint: "a", Label: "root", Use: model.UseCA}
 	now := time.Now()
-	s := &fsm.State{Uncertified: map[string]fsm.Vanished{"a ca": {Slot: "ca", Key: root, Time: now}},
-		Keys: map[string]map[string]fsm.Inventory{"ca": {"node1": fsm.Inventory{}.WithKeys(map[string]fsm.Held{"a": root})}}}
+	s := &state.State{Uncertified: map[string]model.Vanished{"a ca": {Slot: "ca", Key: root, Time: now}},
+		Keys: map[string]map[string]model.Inventory{"ca": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"a": root})}}}
 	if list := (&Situation{Now: now, State: s}).vanishedCertificateProblems(); len(list) > 0 {
 		t.Errorf("while a program may store the next: %+v", list)
 	}

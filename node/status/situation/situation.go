@@ -7,7 +7,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/backups/strangers"
@@ -30,7 +31,7 @@ import (
 type Situation struct {
 	Now     time.Time
 	Node    string
-	State   *fsm.State
+	State   *state.State
 	Status  cluster.Status
 	Slots   []slots.View
 	Limits  []modules.KeyLimit // of these slots
@@ -85,8 +86,8 @@ type Situation struct {
 
 	Catalogs map[string]issuing.Catalog // by slot of this node
 
-	Failing []fsm.NoticeRecipient // recipients of notifications that keep failing
-	Outlets []notify.Outlet       // the recipients of this node
+	Failing []model.NoticeRecipient // recipients of notifications that keep failing
+	Outlets []notify.Outlet         // the recipients of this node
 
 	certified certifiedKeys   // nil: see CertificatesOf
 	ownTasks  []issuing.Task  // of this node's slots
@@ -190,7 +191,7 @@ func (v *Situation) Votes() coverage.Votes {
 func (v *Situation) Active() int {
 	n := 0
 	for _, s := range v.Slots {
-		if s.State == fsm.Active {
+		if s.State == model.Active {
 			n++
 		}
 	}
@@ -205,7 +206,7 @@ func (v *Situation) Seats(name string) (active, total int) {
 	for _, slot := range v.State.Slots {
 		if seat, ok := slot.Seats[name]; ok {
 			total++
-			if seat.State == fsm.Active {
+			if seat.State == model.Active {
 				active++
 			}
 		}

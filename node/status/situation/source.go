@@ -7,7 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
@@ -69,12 +70,12 @@ func (s *Source) Complete(look func() *Situation) *Situation {
 // A waitingCache holds the waiting keys of one state. It also expires, because packages expire without a change of the state.
 type waitingCache struct {
 	keys    keysync.WaitingCache
-	state   *fsm.State
+	state   *state.State
 	updated time.Time
 	list    []keysync.Waiting
 }
 
-func (c *waitingCache) of(s *fsm.State, now time.Time) []keysync.Waiting {
+func (c *waitingCache) of(s *state.State, now time.Time) []keysync.Waiting {
 	if s != c.state || now.Sub(c.updated).Abs() >= coverage.CacheAge {
 		c.state = s
 		c.updated = now
@@ -87,18 +88,18 @@ func (c *waitingCache) of(s *fsm.State, now time.Time) []keysync.Waiting {
 type backupsCache struct {
 	mu      sync.Mutex
 	keys    catalog.Cache
-	state   *fsm.State
+	state   *state.State
 	verdict backedUp
 }
 
 // backedUp is what the backups of one state restore, and who can restore them.
 type backedUp struct {
 	catalog.Coverage
-	restorers func() *fsm.Restorers // slow; nil without a recovery code
-	noticed   time.Time             // see unsavedSince
+	restorers func() *model.Restorers // slow; nil without a recovery code
+	noticed   time.Time               // see unsavedSince
 }
 
-func (b backedUp) people() *fsm.Restorers {
+func (b backedUp) people() *model.Restorers {
 	if b.restorers == nil {
 		return nil
 	}
@@ -106,7 +107,7 @@ func (b backedUp) people() *fsm.Restorers {
 }
 
 // of returns a function that computes the backup coverage when it is first called.
-func (c *backupsCache) of(s *fsm.State) func() backedUp {
+func (c *backupsCache) of(s *state.State) func() backedUp {
 	return sync.OnceValue(func() backedUp {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -126,12 +127,12 @@ func (c *backupsCache) of(s *fsm.State) func() backedUp {
 }
 
 // Restorers returns who has to take part in a restore of a state, or nil if it has no recovery code.
-func (s *Source) Restorers(state *fsm.State) *fsm.Restorers {
+func (s *Source) Restorers(state *state.State) *model.Restorers {
 	return s.of(state).backups.of(state)().people()
 }
 
 // Backups returns the state of the backups, with the whole restore plan.
-func (s *Source) Backups(state *fsm.State) backups.View {
+func (s *Source) Backups(state *state.State) backups.View {
 	b := s.of(state).backups.of(state)()
 	v := backups.OverviewWith(state, b.Coverage, time.Now())
 	v.Coverage.People = b.people()
@@ -141,12 +142,12 @@ func (s *Source) Backups(state *fsm.State) backups.View {
 // An identitiesCache holds the expiry and the missing host name of each node's identity certificate.
 type identitiesCache struct {
 	mu      sync.Mutex
-	nodes   map[string]fsm.Node
+	nodes   map[string]model.Node
 	ends    map[string]time.Time
 	unnamed map[string]string
 }
 
-func (c *identitiesCache) of(nodes map[string]fsm.Node) (ends map[string]time.Time, unnamed map[string]string) {
+func (c *identitiesCache) of(nodes map[string]model.Node) (ends map[string]time.Time, unnamed map[string]string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !cow.Same(nodes, c.nodes) {

@@ -14,28 +14,29 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
-	model "github.com/keyferry/keyferry/node/coverage/statetest"
+	"github.com/keyferry/keyferry/node/coverage/statetest"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 )
 
 // A history changes a model of a cluster at random.
 type history struct {
 	*rand.Rand
-	s    *fsm.State
+	s    *state.State
 	seen map[string]acts.Seen
 	now  time.Time
 }
 
 func newHistory(r *rand.Rand, nodes, slots, keys int) *history {
 	h := &history{Rand: r, now: time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC), seen: map[string]acts.Seen{}}
-	h.s = model.New(nodes, slots, keys, h.now.Add(-time.Hour))
+	h.s = statetest.New(nodes, slots, keys, h.now.Add(-time.Hour))
 	for name := range h.s.Nodes {
 		h.seen[name] = acts.Seen{Answers: true}
 	}
@@ -50,112 +51,112 @@ const historyNodes, historySlots, historyKeys = 4, 2, 5
 
 // step makes one change, and returns its name.
 func (h *history) step() string {
-	node := model.Node(h.IntN(historyNodes))
-	other := model.Node(h.IntN(historyNodes))
-	label := model.Slot(h.IntN(historySlots))
+	node := statetest.Node(h.IntN(historyNodes))
+	other := statetest.Node(h.IntN(historyNodes))
+	label := statetest.Slot(h.IntN(historySlots))
 	next := *h.s
 	s := &next
-	key := model.Key(label, h.IntN(historyKeys+2), h.now)
+	key := statetest.Key(label, h.IntN(historyKeys+2), h.now)
 	fp := key.Fingerprint
 	slot := s.Slots[label]
 	soon := h.now.Add(coverage.CacheAge * time.Duration(1+h.IntN(3)))
 	slot.Label = label
-	inventory := func(change func(*fsm.Inventory)) { s = model.WithInventory(s, label, node, change) }
+	inventory := func(change func(*model.Inventory)) { s = statetest.WithInventory(s, label, node, change) }
 
-	seat := func(change func(*fsm.Seat)) {
+	seat := func(change func(*model.Seat)) {
 		seat := slot.Seats[node]
 		change(&seat)
-		slot.Seats = model.Set(slot.Seats, node, seat)
-		s.Slots = model.Set(s.Slots, label, slot)
+		slot.Seats = statetest.Set(slot.Seats, node, seat)
+		s.Slots = statetest.Set(s.Slots, label, slot)
 	}
 
 	changes := map[string]func(){
-		"key": func() { s = model.WithKey(s, label, node, key) },
+		"key": func() { s = statetest.WithKey(s, label, node, key) },
 		"key everywhere": func() {
 			key.Obstacle = pick(h, "", "", coverage.ObstacleExtractable, coverage.ObstaclePublic)
 			for name := range slot.Seats {
-				s = model.WithKey(s, label, name, key)
+				s = statetest.WithKey(s, label, name, key)
 			}
 		},
 		"key that stays": func() {
-			key = model.Key(label, 50, h.now)
+			key = statetest.Key(label, 50, h.now)
 			key.Obstacle = coverage.ObstacleExtractable
-			s = model.WithKey(s, label, node, key)
+			s = statetest.WithKey(s, label, node, key)
 		},
-		"obstacle": func() { key.Obstacle = coverage.ObstacleExtractable; s = model.WithKey(s, label, node, key) },
-		"doubt":    func() { key.Traits = "u1 k1"; s = model.WithKey(s, label, node, key) },
+		"obstacle": func() { key.Obstacle = coverage.ObstacleExtractable; s = statetest.WithKey(s, label, node, key) },
+		"doubt":    func() { key.Traits = "u1 k1"; s = statetest.WithKey(s, label, node, key) },
 		"no entry": func() {
 			key.Entry = reconcile.Encoded{}
 			key.Stored = "00"
-			s = model.WithKey(s, label, node, key)
+			s = statetest.WithKey(s, label, node, key)
 		},
 		"rename": func() {
 			key.StoredSince = h.now
-			s = model.WithKey(s, label, node, model.Named(key, pick(h, "key-0001", "a", "z"), reconcile.Version(h.IntN(3))))
+			s = statetest.WithKey(s, label, node, statetest.Named(key, pick(h, "key-0001", "a", "z"), reconcile.Version(h.IntN(3))))
 		},
 		"same label": func() {
-			key = model.Named(model.Key(label, 100+h.IntN(3), h.now), pick(h, "a", "z"), 0)
-			key.Class = pick(h, fsm.SecretKey, fsm.SecretKey, fsm.PrivateKey) // only key pairs may share it
-			s = model.WithKey(s, label, node, key)
+			key = statetest.Named(statetest.Key(label, 100+h.IntN(3), h.now), pick(h, "a", "z"), 0)
+			key.Class = pick(h, model.SecretKey, model.SecretKey, model.PrivateKey) // only key pairs may share it
+			s = statetest.WithKey(s, label, node, key)
 		},
-		"key lost": func() { inventory(func(i *fsm.Inventory) { *i = i.WithoutKey(fp) }) },
+		"key lost": func() { inventory(func(i *model.Inventory) { *i = i.WithoutKey(fp) }) },
 		"key deleted": func() {
-			inventory(func(i *fsm.Inventory) {
+			inventory(func(i *model.Inventory) {
 				*i = i.WithoutKey(fp)
-				i.Gone = model.Set(i.Gone, fp, fsm.Gone{Key: key, At: h.now, Due: pick(h, time.Time{}, soon)})
+				i.Gone = statetest.Set(i.Gone, fp, model.Gone{Key: key, At: h.now, Due: pick(h, time.Time{}, soon)})
 			})
 		},
 		"certificates deleted": func() {
 			key.Certs = ""
 			key.Certificates = 0
-			s = model.WithKey(s, label, node, model.Named(key, key.Label, 0))
-			inventory(func(i *fsm.Inventory) { i.Bared = model.Set(i.Bared, fp, soon) })
+			s = statetest.WithKey(s, label, node, statetest.Named(key, key.Label, 0))
+			inventory(func(i *model.Inventory) { i.Bared = statetest.Set(i.Bared, fp, soon) })
 		},
 		"release": func() {
-			inventory(func(i *fsm.Inventory) {
-				i.Released = model.Set(i.Released, fp, h.now)
+			inventory(func(i *model.Inventory) {
+				i.Released = statetest.Set(i.Released, fp, h.now)
 				i.Gone = nil
 			})
 		},
-		"listed": func() { inventory(func(i *fsm.Inventory) { i.Reported = pick(h, h.now, h.now, time.Time{}) }) },
+		"listed": func() { inventory(func(i *model.Inventory) { i.Reported = pick(h, h.now, h.now, time.Time{}) }) },
 		"activation": func() {
-			seat(func(seat *fsm.Seat) {
-				seat.State = pick(h, fsm.Active, fsm.Active, fsm.Down)
+			seat(func(seat *model.Seat) {
+				seat.State = pick(h, model.Active, model.Active, model.Down)
 				seat.Since = h.now
 				seat.Receiver = "statement"
 			})
 		},
 		"token": func() {
-			seat(func(seat *fsm.Seat) {
+			seat(func(seat *model.Seat) {
 				seat.Waits = h.IntN(4) == 0
 				seat.Level = h.IntN(3)
 				seat.Serial = pick(h, node, other)
 			})
 		},
-		"same token": func() { seat(func(seat *fsm.Seat) { seat.Receiver = "e30.eyJ0cmFuc3BvcnQiOiJ4In0.eA" }) }, // {"transport":"x"}
+		"same token": func() { seat(func(seat *model.Seat) { seat.Receiver = "e30.eyJ0cmFuc3BvcnQiOiJ4In0.eA" }) }, // {"transport":"x"}
 		"no token": func() {
-			slot.Seats = model.Without(slot.Seats, node)
-			s.Slots, s.Keys = model.Set(s.Slots, label, slot), model.Set(s.Keys, label, model.Without(s.Keys[label], node))
+			slot.Seats = statetest.Without(slot.Seats, node)
+			s.Slots, s.Keys = statetest.Set(s.Slots, label, slot), statetest.Set(s.Keys, label, statetest.Without(s.Keys[label], node))
 		},
 		"policy": func() {
-			slot.Sync = fsm.SyncPolicy{Mode: pick(h, fsm.Automatic, fsm.OnApproval, fsm.ByHand, fsm.ByDevice),
-				Nodes: pick(h, nil, nil, []string{model.Node(0), model.Node(1)}), Most: h.IntN(2), Deletions: h.IntN(2)}
-			s.Slots = model.Set(s.Slots, label, slot)
+			slot.Sync = model.SyncPolicy{Mode: pick(h, model.Automatic, model.OnApproval, model.ByHand, model.ByDevice),
+				Nodes: pick(h, nil, nil, []string{statetest.Node(0), statetest.Node(1)}), Most: h.IntN(2), Deletions: h.IntN(2)}
+			s.Slots = statetest.Set(s.Slots, label, slot)
 		},
 		"no slot": func() {
 			if h.IntN(4) == 0 {
-				s.Slots, s.Keys = model.Without(s.Slots, label), model.Without(s.Keys, label)
+				s.Slots, s.Keys = statetest.Without(s.Slots, label), statetest.Without(s.Keys, label)
 			}
 		},
-		"trust": func() { s.Trust = model.Set(s.Trust, node, pick(h, nil, s.Trust[other])) },
+		"trust": func() { s.Trust = statetest.Set(s.Trust, node, pick(h, nil, s.Trust[other])) },
 		"member": func() {
-			s.Nodes = model.Set(s.Nodes, node, fsm.Node{Name: node, Joined: h.now, Protocol: pick(h, 7, fsm.Protocol, fsm.Protocol)})
+			s.Nodes = statetest.Set(s.Nodes, node, model.Node{Name: node, Joined: h.now, Protocol: pick(h, 7, model.Protocol, model.Protocol)})
 			if h.IntN(4) == 0 {
-				s.Nodes = model.Without(s.Nodes, node)
+				s.Nodes = statetest.Without(s.Nodes, node)
 			}
 		},
 		"package": func() {
-			p := fsm.Package{
+			p := model.Package{
 				ID:        node,
 				Slot:      label,
 				Source:    other,
@@ -165,22 +166,22 @@ func (h *history) step() string {
 				Created:   h.now,
 				Expires:   soon,
 			}
-			s.Packages = model.Set(s.Packages, p.ID, p)
+			s.Packages = statetest.Set(s.Packages, p.ID, p)
 		},
 		"acceptance or seal": func() {
 			if len(s.Seals) < len(s.Accepted) {
-				s.Seals = model.Set(s.Seals, fp+" "+label, fsm.SealOrder{Slot: label, Key: fp, Cause: fsm.SealForSlot, Begun: true})
+				s.Seals = statetest.Set(s.Seals, fp+" "+label, model.SealOrder{Slot: label, Key: fp, Cause: model.SealForSlot, Begun: true})
 			} else {
-				s.Accepted = model.Set(s.Accepted, fp+" "+label, fsm.Acceptance{Slot: label, Key: fp})
+				s.Accepted = statetest.Set(s.Accepted, fp+" "+label, model.Acceptance{Slot: label, Key: fp})
 			}
 		},
 		"destruction": func() {
-			d := fsm.Destruction{Slot: label, Key: key, Time: h.now}
-			s.Destroyed = model.Set(s.Destroyed, d.Name(), d)
+			d := model.Destruction{Slot: label, Key: key, Time: h.now}
+			s.Destroyed = statetest.Set(s.Destroyed, d.Name(), d)
 		},
 		"backup": func() {
 			held := s.Keys[label][node].List().Map()
-			s = model.WithBackup(s, label, node, fsm.StoredBackup{File: node, Local: h.IntN(2) == 0, Index: h.Uint64(), Opens: catalog.Opens(s),
+			s = statetest.WithBackup(s, label, node, model.StoredBackup{File: node, Local: h.IntN(2) == 0, Index: h.Uint64(), Opens: catalog.Opens(s),
 				Keys: catalog.KeysOf(slices.Collect(maps.Keys(held)), held)})
 		},
 		"recovery code": func() {
@@ -188,7 +189,7 @@ func (h *history) step() string {
 			s.Backup.Code.Set = h.now
 		},
 		"answer": func() {
-			h.seen = model.Set(h.seen, node, acts.Seen{Answers: h.IntN(3) > 0, Last: h.now})
+			h.seen = statetest.Set(h.seen, node, acts.Seen{Answers: h.IntN(3) > 0, Last: h.now})
 			s = h.s
 		},
 		"time": func() {
@@ -224,7 +225,7 @@ func outageCounts(v *Situation) map[string]int {
 }
 
 // plainBackups judges each key separately.
-func plainBackups(s *fsm.State) catalog.Coverage {
+func plainBackups(s *state.State) catalog.Coverage {
 	var keys []catalog.Key
 	for slot, held := range s.Keys {
 		for fp := range coverage.KeyNames(held) {
@@ -361,15 +362,15 @@ func TestSourceIsCurrent(t *testing.T) {
 func TestPresenceEndsOnTime(t *testing.T) {
 	h := newHistory(nil, 2, 1, 1)
 	source := new(Source)
-	slot := model.Slot(0)
-	key := model.Key(slot, 0, h.now)
+	slot := statetest.Slot(0)
+	key := statetest.Key(slot, 0, h.now)
 	entry := key.Entry.Decode()
 	entry.Objects[0].Removed = 5
 	key.Certs = ""
 	key.Certificates = 0
 	key.Stored = "00"
 	key.Entry = entry.Encode()
-	h.s = model.WithInventory(model.WithKey(h.s, slot, "node1", key), slot, "node1", func(i *fsm.Inventory) {
+	h.s = statetest.WithInventory(statetest.WithKey(h.s, slot, "node1", key), slot, "node1", func(i *model.Inventory) {
 		i.Bared = map[string]time.Time{key.Fingerprint: h.now.Add(time.Second)}
 	})
 
@@ -404,7 +405,7 @@ func TestSourceShares(t *testing.T) {
 		t.Error("keys with the same holders have maps of their own")
 	}
 
-	h.s = model.WithKey(h.s, model.Slot(1), "node1", model.Key(model.Slot(1), 10, h.now))
+	h.s = statetest.WithKey(h.s, statetest.Slot(1), "node1", statetest.Key(statetest.Slot(1), 10, h.now))
 	if after := source.Complete(h.look).Coverage; len(after) != 21 || !cow.Same(after[0].Nodes, before[0].Nodes) {
 		t.Errorf("%d keys, or the first slot was compared again", len(after))
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -60,27 +60,27 @@ func (v *Situation) newToken(s slots.View, online bool) Token {
 }
 
 // Active reports whether the slot is known to be active on the node.
-func (t Token) Active() bool { return t.Online && t.State == fsm.Active }
+func (t Token) Active() bool { return t.Online && t.State == model.Active }
 
 // NeedsCode reports whether a user can activate the token with its code.
 func (t Token) NeedsCode() bool {
-	return t.Online && t.State == fsm.Down && t.Mode == fsm.Manual
+	return t.Online && t.State == model.Down && t.Mode == model.Manual
 }
 
 // NeedsCustodians reports whether its custodians can activate it.
 func (t Token) NeedsCustodians() bool {
-	return t.Online && t.State == fsm.Down && t.Mode == fsm.Shared
+	return t.Online && t.State == model.Down && t.Mode == model.Shared
 }
 
 // Generated reports whether only the node knows the code.
-func (t Token) Generated() bool { return t.Mode == fsm.Generated }
+func (t Token) Generated() bool { return t.Mode == model.Generated }
 
 // Stored reports whether the node stores the code.
 func (t Token) Stored() bool { return t.Generated() || t.Kept }
 
 // StoredCodeWorks reports whether the node can change the code without a user entering the current one.
 func (t Token) StoredCodeWorks() bool {
-	return t.Stored() && t.State == fsm.Active && !t.CodeRefused
+	return t.Stored() && t.State == model.Active && !t.CodeRefused
 }
 
 // Mark returns the state of the token.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -110,7 +110,7 @@ func (v *Situation) storesBackups() bool {
 func (v *Situation) backsUp(node string, status catalog.Status, since time.Time) bool {
 	runs := v.State.Backup.Runs[node]
 	remote := status == catalog.Local
-	works := func(r fsm.BackupRun) bool { return r.Error == "" && r.Unlisted == "" && !(remote && r.Local) }
+	works := func(r model.BackupRun) bool { return r.Error == "" && r.Unlisted == "" && !(remote && r.Local) }
 	return v.Seen[node].Answers && v.Now.Sub(since).Abs() <= backupDelay && ((len(runs) == 0 && !remote) || slices.ContainsFunc(runs, works))
 }
 
@@ -119,7 +119,7 @@ func (v *Situation) keysFollow(keys []catalog.Key) bool {
 	return !slices.ContainsFunc(keys, func(k catalog.Key) bool {
 		for node, seat := range v.State.Slots[k.Slot].Seats {
 			h, has := v.State.Keys[k.Slot][node].List().Lookup(k.Fingerprint)
-			if has && h.Obstacle == "" && seat.State == fsm.Active && v.backsUp(node, k.Status, coverage.Latest(k.Since, h.Since, h.Touched(), seat.Since)) {
+			if has && h.Obstacle == "" && seat.State == model.Active && v.backsUp(node, k.Status, coverage.Latest(k.Since, h.Since, h.Touched(), seat.Since)) {
 				return false
 			}
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -18,7 +20,7 @@ import (
 
 // observe returns the problems of a situation: all, or only those of Local kinds. An open notice is resolved if its problem
 // is not listed although it would be visible.
-func observe(v *situation.Situation, all bool, open []fsm.Notice) (s notify.Observation) {
+func observe(v *situation.Situation, all bool, open []model.Notice) (s notify.Observation) {
 	console := v.State.Nodes[v.Node].WebURL
 	listed := map[string]bool{}
 	for _, p := range situation.Separate(v.Problems()) {
@@ -73,7 +75,7 @@ func convert(p situation.Problem, node, console string) notify.Problem {
 }
 
 // describe returns the wording of a notice whose problem is not at hand.
-func describe(n fsm.Notice, state *fsm.State, console string, now time.Time) notify.Wording {
+func describe(n model.Notice, state *state.State, console string, now time.Time) notify.Wording {
 	w := notify.Wording{Text: situation.KindOf(n.Kind).Sentence(n.Node, n.Subject)}
 	path := "/"
 	if n.Kind == notify.KindApproval {
@@ -115,7 +117,7 @@ func requests(v *situation.Situation, console string) (list []notify.Problem) {
 }
 
 // action says what is requested, and for which node, account or slot. It never names a key.
-func action(a fsm.Approval) string {
+func action(a model.Approval) string {
 	var places []string
 	if kind, name, _ := strings.Cut(a.Object, "/"); name != "" && (kind == "node" || kind == "account") {
 		places = append(places, kind+" "+name)
@@ -130,18 +132,18 @@ func action(a fsm.Approval) string {
 }
 
 // outcome says how a request ended. It is empty while the request waits for approval.
-func outcome(s *fsm.State, a fsm.Approval, now time.Time) string {
+func outcome(s *state.State, a model.Approval, now time.Time) string {
 	switch state := a.StateAt(now); state {
-	case fsm.ApprovalWaiting:
-		if has, needs := s.Votes(a); has >= needs && needs > 0 {
+	case model.ApprovalWaiting:
+		if has, needs := fsm.Votes(s, a); has >= needs && needs > 0 {
 			return "was approved, and the action must now be repeated"
 		}
 		return ""
-	case fsm.ApprovalUsed:
+	case model.ApprovalUsed:
 		return "was approved"
-	case fsm.ApprovalFailed:
+	case model.ApprovalFailed:
 		return "was approved, but could not be carried out"
-	case fsm.ApprovalExpired:
+	case model.ApprovalExpired:
 		return "has expired"
 	default:
 		return "was " + string(state)
@@ -149,7 +151,7 @@ func outcome(s *fsm.State, a fsm.Approval, now time.Time) string {
 }
 
 // requestEnd says how a request has ended, if the state still has it.
-func requestEnd(s *fsm.State, id string, now time.Time) string {
+func requestEnd(s *state.State, id string, now time.Time) string {
 	if a, known := s.Approvals[id]; known {
 		if how := outcome(s, a, now); how != "" {
 			return fmt.Sprintf("The request of %s %s: %s.", a.Asker.Name+a.Asker.Via(), how, action(a))
@@ -160,8 +162,8 @@ func requestEnd(s *fsm.State, id string, now time.Time) string {
 
 // knownRequests returns the notices of requests that the state has. Their ends can be trusted just after a start: a state that
 // lags may lack a request or its end, but it does not have an end too early.
-func knownRequests(s *fsm.State, open []fsm.Notice) []fsm.Notice {
-	return slices.DeleteFunc(slices.Clone(open), func(n fsm.Notice) bool {
+func knownRequests(s *state.State, open []model.Notice) []model.Notice {
+	return slices.DeleteFunc(slices.Clone(open), func(n model.Notice) bool {
 		_, known := s.Approvals[n.Subject]
 		return n.Kind != notify.KindApproval || !known
 	})

@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -29,17 +30,17 @@ const canary = "CANARY"
 // twoNodes is a cluster whose nodes both have a key in the open slot ca, as node1 sees it.
 func twoNodes() *situation.Situation {
 	now := time.Now()
-	s := &fsm.State{
-		Nodes: map[string]fsm.Node{},
-		Slots: map[string]fsm.Slot{"ca": {Label: "ca", Seats: map[string]fsm.Seat{}}},
-		Keys:  map[string]map[string]fsm.Inventory{"ca": {}},
+	s := &state.State{
+		Nodes: map[string]model.Node{},
+		Slots: map[string]model.Slot{"ca": {Label: "ca", Seats: map[string]model.Seat{}}},
+		Keys:  map[string]map[string]model.Inventory{"ca": {}},
 	}
 	v := &situation.Situation{Now: now, Node: "node1", State: s, Status: cluster.Status{Quorum: true}, AdminOpen: true, Seen: map[string]acts.Seen{},
-		Modules: map[string]modules.Health{"hsm": {Up: true}}, Slots: []slots.View{{Label: "ca", Module: "hsm", Mode: fsm.Manual, State: fsm.Active}}}
+		Modules: map[string]modules.Health{"hsm": {Up: true}}, Slots: []slots.View{{Label: "ca", Module: "hsm", Mode: model.Manual, State: model.Active}}}
 	for _, name := range []string{"node1", "node2"} {
-		s.Nodes[name] = fsm.Node{Name: name, Protocol: fsm.Protocol, Status: fsm.Connected, WebURL: "https://" + name}
-		s.Slots["ca"].Seats[name] = fsm.Seat{Node: name, Serial: name, Mode: fsm.Manual, State: fsm.Active}
-		s.Keys["ca"][name] = fsm.Inventory{Reported: now}.WithKeys(map[string]fsm.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}})
+		s.Nodes[name] = model.Node{Name: name, Protocol: model.Protocol, Status: model.Connected, WebURL: "https://" + name}
+		s.Slots["ca"].Seats[name] = model.Seat{Node: name, Serial: name, Mode: model.Manual, State: model.Active}
+		s.Keys["ca"][name] = model.Inventory{Reported: now}.WithKeys(map[string]model.Held{"ab": {Fingerprint: "ab", Label: canary, Extractable: true}})
 		v.Seen[name] = acts.Seen{Answers: true}
 	}
 	return v
@@ -53,15 +54,15 @@ func compareKeys(v *situation.Situation) *situation.Situation {
 
 type change func(*situation.Situation)
 
-func seat(state fsm.SeatState) change {
+func seat(state model.SeatState) change {
 	return func(v *situation.Situation) {
-		v.State.Slots["ca"].Seats["node2"] = fsm.Seat{Node: "node2", Serial: "node2", Mode: fsm.Manual, State: state, Reason: canary}
+		v.State.Slots["ca"].Seats["node2"] = model.Seat{Node: "node2", Serial: "node2", Mode: model.Manual, State: state, Reason: canary}
 	}
 }
 
 func offline(v *situation.Situation)    { v.Seen["node2"] = acts.Seen{Error: canary} }
 func noMajority(v *situation.Situation) { v.Status.Quorum = false }
-func closedHere(v *situation.Situation) { v.Slots[0].State = fsm.Down }
+func closedHere(v *situation.Situation) { v.Slots[0].State = model.Down }
 func lacksKey(v *situation.Situation) {
 	v.State.Keys["ca"]["node2"] = v.State.Keys["ca"]["node2"].WithKeys(nil)
 }
@@ -77,8 +78,8 @@ func expiryUnknown(v *situation.Situation) {
 	v.UnknownExpiry = []situation.UnknownExpiry{{Slot: "ca", Label: canary, Fingerprint: "ab"}, {Slot: "ca", Label: canary, Fingerprint: "ef", Unreadable: true}}
 }
 func request(v *situation.Situation) {
-	v.State.Approvals = map[string]fsm.Approval{"r1": {ID: "r1", Act: "key.destroy", Object: "key/" + canary, Detail: canary, Asker: fsm.Actor{Name: "alice"},
-		State: fsm.ApprovalWaiting, Expires: v.Now.Add(time.Hour)}}
+	v.State.Approvals = map[string]model.Approval{"r1": {ID: "r1", Act: "key.destroy", Object: "key/" + canary, Detail: canary, Asker: model.Actor{Name: "alice"},
+		State: model.ApprovalWaiting, Expires: v.Now.Add(time.Hour)}}
 }
 
 func after(changes ...change) *situation.Situation {
@@ -107,8 +108,8 @@ func TestUnusableKeyIsUrgent(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 
-	open := []fsm.Notice{{ID: f.ID, Kind: f.Kind, Subject: f.Subject}}
-	if s := observe(after(onlyOnNode2, seat(fsm.Down)), true, open); len(s.Over) > 0 {
+	open := []model.Notice{{ID: f.ID, Kind: f.Kind, Subject: f.Subject}}
+	if s := observe(after(onlyOnNode2, seat(model.Down)), true, open); len(s.Over) > 0 {
 		t.Errorf("it ends while the slot is still closed: %+v", s)
 	}
 	if s := observe(after(onlyOnNode2), true, open); len(s.Over) != 1 {
@@ -123,13 +124,13 @@ func TestHiddenIsNotOver(t *testing.T) {
 		begins change
 		hidden []change
 	}{
-		{"slot_closed", seat(fsm.Down), []change{seat(fsm.Down), offline}},
-		{"slot_closed", seat(fsm.Down), []change{seat(fsm.Broken)}},
-		{"slot_closed", seat(fsm.Down), []change{noMajority}},
-		{"slot_broken", seat(fsm.Broken), []change{seat(fsm.Down)}},
+		{"slot_closed", seat(model.Down), []change{seat(model.Down), offline}},
+		{"slot_closed", seat(model.Down), []change{seat(model.Broken)}},
+		{"slot_closed", seat(model.Down), []change{noMajority}},
+		{"slot_broken", seat(model.Broken), []change{seat(model.Down)}},
 		{"disk_full", diskFull, []change{offline}},
 		{"keys_missing", lacksKey, []change{lacksKey, offline}},
-		{"keys_missing", lacksKey, []change{lacksKey, seat(fsm.Down)}},
+		{"keys_missing", lacksKey, []change{lacksKey, seat(model.Down)}},
 		{"admin_token_closed", adminShut, []change{adminShut, moduleDown}},
 		{"certificate_expires", expires, []change{expiryUnknown}},
 		{"module_down", moduleDown, []change{func(v *situation.Situation) { v.Removed = v.Now }}},
@@ -137,7 +138,7 @@ func TestHiddenIsNotOver(t *testing.T) {
 		{notify.KindApproval, request, []change{noMajority}},
 	} {
 		f := find(t, after(c.begins), c.kind)
-		open := []fsm.Notice{{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}}
+		open := []model.Notice{{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject}}
 		if s := observe(after(c.hidden...), true, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, func(g notify.Problem) bool { return g.ID == f.ID }) {
 			t.Errorf("%s is not hidden: %+v", c.kind, s)
 		}
@@ -150,7 +151,7 @@ func TestHiddenIsNotOver(t *testing.T) {
 // A node that is offline with all keys does not keep a gap open that another node has closed.
 func TestGapEndsBesideAnOfflineNode(t *testing.T) {
 	f := find(t, after(lacksKey), "keys_missing")
-	if s := observe(after(offline), true, []fsm.Notice{{ID: f.ID, Kind: f.Kind}}); len(s.Over) != 1 {
+	if s := observe(after(offline), true, []model.Notice{{ID: f.ID, Kind: f.Kind}}); len(s.Over) != 1 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -162,7 +163,7 @@ func TestExpiryWithAWitness(t *testing.T) {
 		t.Errorf("a new notice has a witness: %+v", found)
 	}
 
-	open := []fsm.Notice{{ID: found.ID, Kind: found.Kind, Subject: found.Subject, Witness: "node1"}}
+	open := []model.Notice{{ID: found.ID, Kind: found.Kind, Subject: found.Subject, Witness: "node1"}}
 	same := func(f notify.Problem) bool { return f.ID == found.ID }
 	if s := observe(after(expires), false, open); len(s.Over) > 0 || slices.ContainsFunc(s.Found, same) {
 		t.Errorf("a follower reports %+v", s)
@@ -173,14 +174,14 @@ func TestExpiryWithAWitness(t *testing.T) {
 }
 
 func TestIDIsTheSameEverywhere(t *testing.T) {
-	alone := find(t, after(seat(fsm.Down)), "slot_closed")
+	alone := find(t, after(seat(model.Down)), "slot_closed")
 	onItsNode := find(t, after(closedHere, func(v *situation.Situation) {
 		v.Now = v.Now.Add(time.Hour)
 		v.Node = "node2"
 	}), "slot_closed")
 
 	var both []string
-	for _, f := range observe(after(seat(fsm.Down), closedHere), true, nil).Found {
+	for _, f := range observe(after(seat(model.Down), closedHere), true, nil).Found {
 		if f.Kind == "slot_closed" {
 			both = append(both, f.ID)
 		}
@@ -220,24 +221,24 @@ func TestLabelsAreOnlyInLabeled(t *testing.T) {
 			Answers: true,
 			Health:  acts.Health{Overdue: []acts.Overdue{{What: acts.DueKeys, Name: "ca", Why: canary}}, Unlisted: map[string]int{"ca": 1}},
 		}
-		v.Failing = []fsm.NoticeRecipient{{Name: "ops", Failures: 4}}
-		s.Apps = map[string]fsm.App{"ejbca": {Runs: map[string]fsm.Run{"node1": {Detail: canary}}, Restart: fsm.Restart{Kind: "unit"}}}
-		s.Escrow = fsm.Escrow{Masters: map[string]fsm.MasterKey{"m": {Slot: "ca", Label: canary}},
-			Keys: map[string]fsm.Escrowed{"ab": {Label: canary, Master: "m", Checks: map[string]fsm.EscrowCheck{"node2": {Problem: canary}}}}}
-		s.Backup.Code = fsm.RecoveryCode{Public: []byte{1}, Owner: fsm.CertificateHash(nil), Set: v.Now}
-		s.Backup.Runs = map[string][]fsm.BackupRun{"node1": {{Target: "nas", Error: canary}}}
+		v.Failing = []model.NoticeRecipient{{Name: "ops", Failures: 4}}
+		s.Apps = map[string]model.App{"ejbca": {Runs: map[string]model.Run{"node1": {Detail: canary}}, Restart: model.Restart{Kind: "unit"}}}
+		s.Escrow = model.Escrow{Masters: map[string]model.MasterKey{"m": {Slot: "ca", Label: canary}},
+			Keys: map[string]model.Escrowed{"ab": {Label: canary, Master: "m", Checks: map[string]model.EscrowCheck{"node2": {Problem: canary}}}}}
+		s.Backup.Code = model.RecoveryCode{Public: []byte{1}, Owner: model.CertificateHash(nil), Set: v.Now}
+		s.Backup.Runs = map[string][]model.BackupRun{"node1": {{Target: "nas", Error: canary}}}
 	}
 
 	kinds := map[string]bool{}
 	labeled := map[string]bool{}
 	for _, v := range []*situation.Situation{after(lacksKey, expires, expiryUnknown, request, moduleDown, others),
-		after(seat(fsm.Broken), closedHere, noMajority), after(offline)} {
+		after(seat(model.Broken), closedHere, noMajority), after(offline)} {
 		for _, f := range observe(v, true, nil).Found {
 			kinds[f.Kind] = true
 			if strings.Contains(f.Labeled.Text+f.Labeled.Remedy, canary) {
 				labeled[f.Kind] = true
 			}
-			f.Labeled = describe(fsm.Notice{Kind: f.Kind, Node: f.Node, Subject: f.Subject, Ended: v.Now}, v.State, "https://node1", v.Now)
+			f.Labeled = describe(model.Notice{Kind: f.Kind, Node: f.Node, Subject: f.Subject, Ended: v.Now}, v.State, "https://node1", v.Now)
 			if all, _ := json.Marshal(f); strings.Contains(string(all), canary) || !strings.HasPrefix(f.Wording.URL, "https://node") {
 				t.Errorf("%s", all)
 			}
@@ -265,7 +266,7 @@ func TestNoMessageSaysThisNode(t *testing.T) {
 		{"two_clusters", "To keep the one with node1, remove node2 on node1.", func(v *situation.Situation) { v.Apart = &node.LeftBehind{Node: "node2"} }},
 		{"audit_damaged", "node1 reports: An entry is missing", func(v *situation.Situation) { v.Audit.Damage = "an entry is missing" }},
 		{"slot_broken", "on node2: the token is missing", func(v *situation.Situation) {
-			v.State.Slots["ca"].Seats["node2"] = fsm.Seat{Node: "node2", State: fsm.Broken, Reason: "the token is missing"}
+			v.State.Slots["ca"].Seats["node2"] = model.Seat{Node: "node2", State: model.Broken, Reason: "the token is missing"}
 		}},
 	} {
 		f := find(t, after(c.change), c.kind)
@@ -278,17 +279,17 @@ func TestNoMessageSaysThisNode(t *testing.T) {
 
 func TestAnEndHasNoRemedy(t *testing.T) {
 	v := after()
-	if w := describe(fsm.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: v.Now}, v.State, "", v.Now); w.Remedy != "" {
+	if w := describe(model.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: v.Now}, v.State, "", v.Now); w.Remedy != "" {
 		t.Errorf("%+v", w)
 	}
 }
 
 func TestAnEndByARestoreSaysSo(t *testing.T) {
 	restored := time.Unix(1000, 0)
-	state := &fsm.State{}
-	state.Backup.After = &fsm.Restored{Time: restored}
+	state := &state.State{}
+	state.Backup.After = &model.Restored{Time: restored}
 	for ended, want := range map[time.Time]bool{restored: true, restored.Add(time.Minute): false} {
-		w := describe(fsm.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: ended}, state, "", ended)
+		w := describe(model.Notice{Kind: "slot_closed", Node: "node2", Subject: "ca", Ended: ended}, state, "", ended)
 		if strings.Contains(w.Text, "restored from a backup") != want {
 			t.Errorf("ended at %s: %s", ended, w.Text)
 		}
@@ -307,10 +308,10 @@ func TestWordsOfARequest(t *testing.T) {
 	a.Act = "node.remove"
 	a.Object = "node/node2"
 	a.Slot = ""
-	end := fsm.Notice{Kind: notify.KindApproval, Subject: "r1", Ended: v.Now}
-	for state, want := range map[fsm.ApprovalState]string{
-		fsm.ApprovalUsed: "was approved", fsm.ApprovalFailed: "was approved, but could not be carried out",
-		fsm.ApprovalRejected: "was rejected", fsm.ApprovalWithdrawn: "was withdrawn", fsm.ApprovalWaiting: "has expired",
+	end := model.Notice{Kind: notify.KindApproval, Subject: "r1", Ended: v.Now}
+	for state, want := range map[model.ApprovalState]string{
+		model.ApprovalUsed: "was approved", model.ApprovalFailed: "was approved, but could not be carried out",
+		model.ApprovalRejected: "was rejected", model.ApprovalWithdrawn: "was withdrawn", model.ApprovalWaiting: "has expired",
 	} {
 		a.State = state
 		v.State.Approvals["r1"] = a
@@ -328,7 +329,7 @@ func TestWordsOfARequest(t *testing.T) {
 func TestEndsAfterAStart(t *testing.T) {
 	v := after(request)
 	v.Now = v.State.Approvals["r1"].Expires
-	open := []fsm.Notice{{ID: "known", Kind: notify.KindApproval, Subject: "r1"}, {ID: "newer", Kind: notify.KindApproval, Subject: "r2"},
+	open := []model.Notice{{ID: "known", Kind: notify.KindApproval, Subject: "r1"}, {ID: "newer", Kind: notify.KindApproval, Subject: "r2"},
 		{ID: "module", Kind: "module_down", Node: "node1", Subject: "r1"}}
 	if over := observe(v, true, knownRequests(v.State, open)).Over; !slices.Equal(over, []string{"known"}) {
 		t.Errorf("over: %v", over)
@@ -336,16 +337,16 @@ func TestEndsAfterAStart(t *testing.T) {
 }
 
 func TestRoles(t *testing.T) {
-	member := &fsm.State{Nodes: map[string]fsm.Node{"b": {Status: fsm.Connected}}}
+	member := &state.State{Nodes: map[string]model.Node{"b": {Status: model.Connected}}}
 	for name, c := range map[string]struct {
-		state  *fsm.State
+		state  *state.State
 		leader string
 		want   notify.Role
 	}{
 		"leads":       {member, "b", notify.Leader},
 		"follows":     {member, "c", notify.Follower},
 		"no majority": {member, "", notify.Alone},
-		"joins":       {&fsm.State{}, "", notify.Follower},
+		"joins":       {&state.State{}, "", notify.Follower},
 	} {
 		if got := role(c.state, cluster.Status{Node: "b", Leader: c.leader, Quorum: c.leader != ""}); got != c.want {
 			t.Errorf("%s: role %d, want %d", name, got, c.want)

@@ -11,7 +11,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/keyferry/keyferry/node/notify"
@@ -74,9 +77,9 @@ func (h *host) Standing() notify.NodeState {
 }
 
 // role returns the role of a running member.
-func role(state *fsm.State, status cluster.Status) notify.Role {
+func role(state *state.State, status cluster.Status) notify.Role {
 	switch {
-	case state.Nodes[status.Node].Status != fsm.Connected:
+	case state.Nodes[status.Node].Status != model.Connected:
 		return notify.Follower
 	case !status.Quorum:
 		return notify.Alone
@@ -86,7 +89,7 @@ func role(state *fsm.State, status cluster.Status) notify.Role {
 	return notify.Follower
 }
 
-func (h *host) Look(all bool, open []fsm.Notice) notify.Observation {
+func (h *host) Look(all bool, open []model.Notice) notify.Observation {
 	m, err := h.member()
 	switch {
 	case errors.Is(err, nodekey.ErrSealed):
@@ -105,8 +108,8 @@ func (h *host) Look(all bool, open []fsm.Notice) notify.Observation {
 	return observe(h.source.LookHere(m), all, open)
 }
 
-func (h *host) Describe(n fsm.Notice) notify.Wording {
-	state := &fsm.State{}
+func (h *host) Describe(n model.Notice) notify.Wording {
+	state := &state.State{}
 	if m, err := h.member(); err == nil {
 		state = m.State()
 	}
@@ -129,21 +132,21 @@ func (h *host) Deliver(ctx context.Context, name string, p notify.Batch) error {
 	return m.Peers.Notify(ctx, name, p)
 }
 
-func (h *host) Shared() fsm.Notices {
+func (h *host) Shared() model.Notices {
 	m, err := h.member()
 	if err != nil {
-		return fsm.Notices{}
+		return model.Notices{}
 	}
 	return m.State().Notices
 }
 
-func (h *host) Share(ctx context.Context, change *fsm.RecordNotices) error {
+func (h *host) Share(ctx context.Context, change *commands.RecordNotices) error {
 	m, err := h.member()
 	if err == nil {
-		_, err = m.Cluster.Apply(ctx, change, fsm.Actor{Kind: fsm.ByNode, Name: m.Name()}.Unreviewed())
+		_, err = m.Cluster.Apply(ctx, change, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: m.Name()}))
 	}
 	return err
 }
 
-func (h *host) Kept() (fsm.Notices, error) { return h.node.KeptNotices() }
-func (h *host) Keep(l fsm.Notices) error   { return h.node.KeepNotices(l) }
+func (h *host) Kept() (model.Notices, error) { return h.node.KeptNotices() }
+func (h *host) Keep(l model.Notices) error   { return h.node.KeepNotices(l) }

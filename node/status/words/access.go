@@ -3,7 +3,7 @@ package words
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // PolicyWord names an action that a policy or a request can cover.
@@ -11,7 +11,7 @@ func PolicyWord(act string) string {
 	if w, ok := policyWords[act]; ok {
 		return w
 	}
-	if name := fsm.PlainAct(act); name != act {
+	if name := model.PlainAct(act); name != act {
 		return name
 	}
 	return ActWord(act)
@@ -67,7 +67,7 @@ var officersDecide = map[string]string{
 	"export.open":    "which other systems get keys",
 }
 
-func requiredApprovers(r fsm.Requirement) string {
+func requiredApprovers(r model.Requirement) string {
 	who := fmt.Sprintf("%s by the role %s", Plural(r.Needs, "approval"), RoleWord(r.Role))
 	if r.Slot != "" {
 		who = fmt.Sprintf("%s by the own officers of slot %s", Plural(r.Needs, "approval"), r.Slot)
@@ -79,7 +79,7 @@ func requiredApprovers(r fsm.Requirement) string {
 }
 
 // Requirement says why a request needs approval, and by whom.
-func Requirement(r fsm.Requirement) string {
+func Requirement(r model.Requirement) string {
 	who := requiredApprovers(r)
 	if !r.Officer {
 		return fmt.Sprintf("%s, under the policy on “%s”.", who, PolicyWord(r.Act))
@@ -93,31 +93,31 @@ func Requirement(r fsm.Requirement) string {
 }
 
 // Right describes a permission. It also completes the sentence "you need the role ... to".
-func Right(p fsm.Permission) string { return rights[p] }
+func Right(p model.Permission) string { return rights[p] }
 
-var rights = map[fsm.Permission]string{
-	fsm.MayView:           "View everything",
-	fsm.MayManageAccounts: "Manage accounts, roles and temporary passwords",
-	fsm.MayManageNodes:    "Invite and remove nodes",
-	fsm.MayManageTrust:    "Change trust between nodes",
-	fsm.MayManageCodes:    "Change who holds the authentication code of a slot, or forget its removed tokens",
-	fsm.MayManageSlots:    "Create slots and change their authentication codes",
-	fsm.MayActivate:       "Activate and deactivate slots",
-	fsm.MayManageKeys:     "Create, import, export, rename, remove and destroy keys",
-	fsm.MaySynchronize:    "Release keys and create or import packages",
-	fsm.MayManageApps:     "Add, change and remove applications",
-	fsm.MayRestartApps:    "Restart applications",
-	fsm.MayManagePolicies: "Set approval policies",
-	fsm.MayApprove:        "Approve requests (each policy names a role)",
-	fsm.MayTendCodes:      "Check stored codes and replace generated codes",
-	fsm.MayExportAudit:    "Export the audit log",
-	fsm.MayManageBackups:  "Create the recovery code and schedule backups",
-	fsm.MayMakeBackups:    "Create and download backups",
-	fsm.MayDrill:          "Run drills of backups, with the recovery code",
-	fsm.MayManageEscrow:   "Create master escrow keys, and remove keys from escrow",
-	fsm.MayRecover:        "Recover keys from escrow, with the approval of others",
-	fsm.MayCloseExports:   "Close an export of keys",
-	fsm.MayWithdraw:       "Withdraw own requests for approval",
-	fsm.MayKeepAccount:    "Change own password and login methods, and create API tokens",
-	fsm.MayRevokeTokens:   "Revoke own API tokens",
+var rights = map[model.Permission]string{
+	model.MayView:           "View everything",
+	model.MayManageAccounts: "Manage accounts, roles and temporary passwords",
+	model.MayManageNodes:    "Invite and remove nodes",
+	model.MayManageTrust:    "Change trust between nodes",
+	model.MayManageCodes:    "Change who holds the authentication code of a slot, or forget its removed tokens",
+	model.MayManageSlots:    "Create slots and change their authentication codes",
+	model.MayActivate:       "Activate and deactivate slots",
+	model.MayManageKeys:     "Create, import, export, rename, remove and destroy keys",
+	model.MaySynchronize:    "Release keys and create or import packages",
+	model.MayManageApps:     "Add, change and remove applications",
+	model.MayRestartApps:    "Restart applications",
+	model.MayManagePolicies: "Set approval policies",
+	model.MayApprove:        "Approve requests (each policy names a role)",
+	model.MayTendCodes:      "Check stored codes and replace generated codes",
+	model.MayExportAudit:    "Export the audit log",
+	model.MayManageBackups:  "Create the recovery code and schedule backups",
+	model.MayMakeBackups:    "Create and download backups",
+	model.MayDrill:          "Run drills of backups, with the recovery code",
+	model.MayManageEscrow:   "Create master escrow keys, and remove keys from escrow",
+	model.MayRecover:        "Recover keys from escrow, with the approval of others",
+	model.MayCloseExports:   "Close an export of keys",
+	model.MayWithdraw:       "Withdraw own requests for approval",
+	model.MayKeepAccount:    "Change own password and login methods, and create API tokens",
+	model.MayRevokeTokens:   "Revoke own API tokens",
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // actWords holds the display names of the actions in the audit log. The object follows in its own column.
@@ -292,13 +292,13 @@ var actWords = map[string]string{
 func ActWord(act string) string { return cmp.Or(actWords[act], act) }
 
 // actorWord names the actor of an audit entry.
-func actorWord(a fsm.Actor) string {
+func actorWord(a model.Actor) string {
 	switch a.Kind {
-	case fsm.ByConsole:
+	case model.ByConsole:
 		return a.Name + " (command line)"
-	case fsm.ByClient:
+	case model.ByClient:
 		return a.Name + " (client)"
-	case fsm.ByNode:
+	case model.ByNode:
 		return a.Name + " (automatic)"
 	}
 	return a.Name + a.Via()
@@ -310,7 +310,7 @@ func ByWord(by string) string {
 	if !found {
 		return by
 	}
-	return actorWord(fsm.Actor{Kind: kind, Name: name})
+	return actorWord(model.Actor{Kind: kind, Name: name})
 }
 
 // RestartReason words the reason of an application's restart. The stored text stays, because webhooks get it.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -12,7 +12,7 @@ import (
 var keysOnlyMark = Mark{Tone: Warn, Icon: "warn", Word: "Passed for keys only"}
 
 // DrillMark shows the result of one drill.
-func DrillMark(d fsm.Drill) Mark {
+func DrillMark(d model.Drill) Mark {
 	switch catalog.OutcomeOf(d) {
 	case catalog.DrillOpenedOnly:
 		return Mark{Tone: Warn, Icon: "warn", Word: "Restore not proved"}
@@ -30,7 +30,7 @@ func DrillMark(d fsm.Drill) Mark {
 
 // DrillVerdict sums up the drills with the current recovery code and cards, and returns the last of them, or nil.
 // It says "Passed" only if they have verified each key.
-func DrillVerdict(v backups.View) (Mark, *fsm.Drill) {
+func DrillVerdict(v backups.View) (Mark, *model.Drill) {
 	i := slices.IndexFunc(v.Drills, v.IsCurrent)
 	if i < 0 {
 		return Mark{Tone: Mute, Icon: "wait", Word: "None with this recovery code"}, nil

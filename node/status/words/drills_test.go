@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -19,7 +19,7 @@ func TestDrillVerdict(t *testing.T) {
 		"None with the current keys":   {"code", catalog.Drilled{Known: true}},
 		"None with this recovery code": {"old code", catalog.Drilled{Known: true, Untested: 2}},
 	} {
-		v := backups.View{Opens: "code", Drills: []fsm.Drill{{Proved: 1, Opens: c.opens}}, Coverage: backups.Coverage{Drilled: c.keys}}
+		v := backups.View{Opens: "code", Drills: []model.Drill{{Proved: 1, Opens: c.opens}}, Coverage: backups.Coverage{Drilled: c.keys}}
 		if got, _ := DrillVerdict(v); got.Word != want {
 			t.Errorf("%q, want %q", got.Word, want)
 		}
@@ -29,7 +29,7 @@ func TestDrillVerdict(t *testing.T) {
 func TestNewestBackupDecidesOnAccounts(t *testing.T) {
 	for want, made := range map[string]int64{"Passed": 1, "Passed for keys only": 3} {
 		v := backups.View{Opens: "code", Coverage: backups.Coverage{Drilled: catalog.Drilled{Known: true, Verified: 1}},
-			Drills: []fsm.Drill{{Opens: "code", Made: time.Unix(made, 0), KeysOnly: true}, {Opens: "code", Made: time.Unix(2, 0)}}}
+			Drills: []model.Drill{{Opens: "code", Made: time.Unix(made, 0), KeysOnly: true}, {Opens: "code", Made: time.Unix(2, 0)}}}
 		if got, _ := DrillVerdict(v); got.Word != want {
 			t.Errorf("%q, want %q", got.Word, want)
 		}
@@ -37,7 +37,7 @@ func TestNewestBackupDecidesOnAccounts(t *testing.T) {
 }
 
 func TestDrillMark(t *testing.T) {
-	for want, d := range map[string]fsm.Drill{
+	for want, d := range map[string]model.Drill{
 		"Failed":               {Failed: 1, Absent: 1, OpenedOnly: 1, Partial: true, KeysOnly: true},
 		"Incomplete":           {Absent: 1, OpenedOnly: 1, Partial: true, KeysOnly: true},
 		"Restore not proved":   {OpenedOnly: 1, Partial: true, KeysOnly: true},

@@ -3,16 +3,16 @@ package words
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Exported says whether a recipient has got a key. The time is that of the record.
-func Exported(e fsm.Exported) string {
+func Exported(e model.Exported) string {
 	what := "Exported to"
 	switch e.Result {
-	case fsm.Started:
+	case model.Started:
 		what = "Possibly exported, by an export that did not finish, to"
-	case fsm.ExportUnknown:
+	case model.ExportUnknown:
 		what = "Possibly exported, in changes that this cluster does not have, to"
 	}
 	return fmt.Sprintf("%s %q (SHA-256 %s)", what, e.Recipient, e.Fingerprint)

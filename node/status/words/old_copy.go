@@ -3,12 +3,12 @@ package words
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // UnmarkedTokens returns the nodes whose token Keyferry would not recognize as an old copy, and whose names and certificates other nodes
 // follow. The mark in node/keys/inventory does not work on a token that several nodes see, or on a device that restores keys one by one.
-func UnmarkedTokens(slot fsm.Slot) (nodes []string) {
+func UnmarkedTokens(slot model.Slot) (nodes []string) {
 	if !slot.Sync.ByItself() {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/access/approvals"
 )
@@ -52,7 +52,7 @@ type Required struct {
 
 // Requirements is Requirement for a list. Under a set, one request can answer to dozens of policies, so many that ask for the same
 // approvals share a line.
-func Requirements(list []fsm.Requirement) (lines []Required) {
+func Requirements(list []model.Requirement) (lines []Required) {
 	for _, r := range list {
 		var alike []string
 		for _, other := range list {
@@ -77,10 +77,10 @@ func Requirements(list []fsm.Requirement) (lines []Required) {
 // PolicyObject words the object of a request or an audit entry if that is a policy or a set, such as "policy/key.destroy".
 func PolicyObject(object string) (string, bool) {
 	name, isPolicy := strings.CutPrefix(object, "policy/")
-	if _, err := fsm.PolicySetNamed(name); err == nil {
+	if _, err := model.PolicySetNamed(name); err == nil {
 		return "set of policies " + name, isPolicy
 	}
-	return "policy on “" + fsm.PlainAct(name) + "”", isPolicy
+	return "policy on “" + model.PlainAct(name) + "”", isPolicy
 }
 
 // PlainPolicy is PolicyObject for texts that show any other object as it is stored.
@@ -100,5 +100,5 @@ func plainOwnPolicy(detail string) string {
 	if m == nil {
 		return detail
 	}
-	return "its own policy on “" + fsm.PlainAct(m[1]) + "”" + detail[len(m[0]):]
+	return "its own policy on “" + model.PlainAct(m[1]) + "”" + detail[len(m[0]):]
 }

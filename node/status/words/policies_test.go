@@ -4,14 +4,14 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 )
 
 func TestSetDifferences(t *testing.T) {
 	var policies []approvals.PolicyView
-	for _, act := range append(fsm.PolicySets()[0].Acts(""), "certificate.issue") {
-		p := fsm.Policy{Act: act, Needs: 1, Role: fsm.SecurityOfficer, Signed: act == "key.destroy"}
+	for _, act := range append(model.PolicySets()[0].Acts(""), "certificate.issue") {
+		p := model.Policy{Act: act, Needs: 1, Role: model.SecurityOfficer, Signed: act == "key.destroy"}
 		policies = append(policies, approvals.PolicyView{Policy: p})
 	}
 
@@ -29,16 +29,16 @@ func TestSetDifferences(t *testing.T) {
 		"a few":       {policies[:3], false, nil},
 	} {
 		set := approvals.Nearest(approvals.CompareSets(c.policies, ""))
-		if got := SetDifferences(set); set.Name != fsm.TwoPerson || set.InForce != c.inForce || !slices.Equal(got, c.want) {
+		if got := SetDifferences(set); set.Name != model.TwoPerson || set.InForce != c.inForce || !slices.Equal(got, c.want) {
 			t.Errorf("%s: %s is in force: %t, with %q", name, set.Name, set.InForce, got)
 		}
 	}
 }
 
 func TestManyRequirementsShareALine(t *testing.T) {
-	list := []fsm.Requirement{{Act: "key.destroy", Role: fsm.Auditor, Needs: 2, Has: 1}}
-	for _, p := range fsm.PolicyActs()[:6] {
-		list = append(list, fsm.Requirement{Act: p.Act, Role: fsm.SecurityOfficer, Needs: 1})
+	list := []model.Requirement{{Act: "key.destroy", Role: model.Auditor, Needs: 2, Has: 1}}
+	for _, p := range model.PolicyActs()[:6] {
+		list = append(list, model.Requirement{Act: p.Act, Role: model.SecurityOfficer, Needs: 1})
 	}
 
 	want := []Required{

@@ -1,18 +1,18 @@
 package words
 
-import "github.com/keyferry/keyferry/cluster/fsm"
+import "github.com/keyferry/keyferry/cluster/model"
 
 // SealOrdered says who has ordered a key to become non-extractable, how and when. It is empty for the zero value.
-func SealOrdered(o fsm.SealOrder) string {
+func SealOrdered(o model.SealOrder) string {
 	by := "by " + ByWord(o.By)
 	switch {
 	case o.Cause == "":
 		return ""
-	case o.Cause == fsm.SealForClient:
+	case o.Cause == model.SealForClient:
 		by += ", which has created the key"
-	case o.Cause == fsm.SealForImport:
+	case o.Cause == model.SealForImport:
 		by += ", through the import of a key that was non-extractable"
-	case o.Cause == fsm.SealForRestore:
+	case o.Cause == model.SealForRestore:
 		by += ", through the restore of a key that was non-extractable or about to become so"
 	case o.By == "":
 		by = "by the synchronization settings of the slot"

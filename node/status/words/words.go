@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -46,13 +46,13 @@ func toneIcon(tone string) string {
 }
 
 // SeatMark returns the mark for the state of a node's token in a slot.
-func SeatMark(state fsm.SeatState, mode string) Mark {
+func SeatMark(state model.SeatState, mode string) Mark {
 	switch {
-	case state == fsm.Active:
+	case state == model.Active:
 		return Mark{OK, "ok", "Active"}
-	case state == fsm.Down && mode != fsm.Generated: // it waits for its code
+	case state == model.Down && mode != model.Generated: // it waits for its code
 		return Mark{Warn, "wait", "Closed"}
-	case state == fsm.Down:
+	case state == model.Down:
 		return Mark{Bad, "bad", "Closed"}
 	}
 	return Mark{Bad, "bad", "Not working"}
@@ -65,22 +65,22 @@ func RestingMark() Mark { return Mark{Mute, "minus", "Closed"} }
 func modeWord(mode string) string { return cmp.Or(modeWords[mode], mode) }
 
 var modeWords = map[string]string{
-	fsm.Generated: "Generated",
-	fsm.Manual:    "Manual",
-	fsm.Shared:    "Shared",
-	"kept":        "Stored",
+	model.Generated: "Generated",
+	model.Manual:    "Manual",
+	model.Shared:    "Shared",
+	"kept":          "Stored",
 }
 
 // TravelWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package fsm
 // is hashed into the audit log and cannot change.
-func TravelWords(p fsm.SyncPolicy) string {
+func TravelWords(p model.SyncPolicy) string {
 	words := []string{"Keys are synchronized by package file"}
 	switch p.Mode {
-	case fsm.Automatic:
+	case model.Automatic:
 		words[0] = "Keys are synchronized automatically"
-	case fsm.OnApproval:
+	case model.OnApproval:
 		words[0] = "Keys are synchronized after release by a person"
-	case fsm.ByDevice:
+	case model.ByDevice:
 		words[0] = "The HSMs copy keys themselves"
 	}
 
@@ -138,15 +138,15 @@ var wayMarks = map[coverage.WayState]Mark{
 func RoleWord(role string) string { return cmp.Or(roleWords[role], role) }
 
 var roleWords = map[string]string{
-	fsm.SecurityOfficer: "Security Officer",
-	fsm.CryptoOfficer:   "Crypto Officer",
-	fsm.CryptoUser:      "Crypto User",
-	fsm.Auditor:         "Auditor",
-	fsm.BackupOperator:  "Backup Operator",
+	model.SecurityOfficer: "Security Officer",
+	model.CryptoOfficer:   "Crypto Officer",
+	model.CryptoUser:      "Crypto User",
+	model.Auditor:         "Auditor",
+	model.BackupOperator:  "Backup Operator",
 }
 
 // RolesWords returns the roles of an account, each with its slots.
-func RolesWords(roles []fsm.RoleGrant) []string {
+func RolesWords(roles []model.RoleGrant) []string {
 	if len(roles) == 0 {
 		return []string{"No role"}
 	}
@@ -178,7 +178,7 @@ var presenceMarks = map[coverage.Presence]Mark{
 }
 
 // destroyedMark shows whether a node has destroyed a key as requested.
-func destroyedMark(d fsm.Destroyed) Mark {
+func destroyedMark(d model.Destroyed) Mark {
 	switch {
 	case !d.Time.IsZero():
 		return Mark{OK, "ok", "Destroyed"}
@@ -194,10 +194,10 @@ func resultMark(result string) Mark {
 }
 
 var resultMarks = map[string]Mark{
-	fsm.Done:    {OK, "ok", "Done"},
-	fsm.Refused: {Warn, "none", "Refused"},
-	fsm.Failed:  {Bad, "bad", "Failed"},
-	fsm.Started: {Mute, "wait", "In progress"},
+	model.Done:    {OK, "ok", "Done"},
+	model.Refused: {Warn, "none", "Refused"},
+	model.Failed:  {Bad, "bad", "Failed"},
+	model.Started: {Mute, "wait", "In progress"},
 }
 
 func packageMark(s coverage.PackageState) Mark {
@@ -322,11 +322,11 @@ func AbilityMark(ok bool) Mark {
 }
 
 // MemberMark shows whether a node is joining, online or offline.
-func MemberMark(n fsm.Node, seen acts.Seen) Mark {
+func MemberMark(n model.Node, seen acts.Seen) Mark {
 	switch {
-	case n.Status == fsm.Initializing:
+	case n.Status == model.Initializing:
 		return Mark{Warn, "wait", "Initializing"}
-	case n.Status == fsm.Connecting:
+	case n.Status == model.Connecting:
 		return Mark{Warn, "wait", "Connecting"}
 	case !seen.Runs():
 		return Mark{Bad, "bad", "Offline"}
@@ -337,26 +337,26 @@ func MemberMark(n fsm.Node, seen acts.Seen) Mark {
 }
 
 // deliveryWord says how an application gets the codes of its slots.
-func deliveryWord(d fsm.Delivery) string {
+func deliveryWord(d model.Delivery) string {
 	switch d.Kind {
-	case fsm.DeliverFile:
+	case model.DeliverFile:
 		return "in files"
-	case fsm.DeliverStdin:
+	case model.DeliverStdin:
 		return "on its restart command’s input"
 	}
 	return "not from Keyferry"
 }
 
 // restartWord says how an application is restarted.
-func restartWord(r fsm.Restart) string {
+func restartWord(r model.Restart) string {
 	switch r.Kind {
-	case fsm.RestartCommand:
+	case model.RestartCommand:
 		return "command " + r.Target
-	case fsm.RestartSystemd:
+	case model.RestartSystemd:
 		return "systemd unit " + r.Target
-	case fsm.RestartKubernetes:
+	case model.RestartKubernetes:
 		return "rollout of " + r.Target
-	case fsm.RestartWebhook:
+	case model.RestartWebhook:
 		return "webhook " + r.Target
 	}
 	return "not restarted by Keyferry"
@@ -397,14 +397,14 @@ func connectedMark(h hsms.HSM, t hsms.Token) Mark {
 	return Mark{Warn, "wait", "Connected, closed"}
 }
 
-func escrowMark(state fsm.EscrowVerdict) Mark {
+func escrowMark(state model.EscrowVerdict) Mark {
 	return cmp.Or(escrowMarks[state], Mark{Warn, "wait", "Not verified"})
 }
 
-var escrowMarks = map[fsm.EscrowVerdict]Mark{
-	fsm.EscrowVerified:     {OK, "ok", "Verified"},
-	fsm.EscrowSelfVerified: {OK, "ok", "Verified by its own node"},
-	fsm.EscrowFailed:       {Bad, "bad", "Failed"},
+var escrowMarks = map[model.EscrowVerdict]Mark{
+	model.EscrowVerified:     {OK, "ok", "Verified"},
+	model.EscrowSelfVerified: {OK, "ok", "Verified by its own node"},
+	model.EscrowFailed:       {Bad, "bad", "Failed"},
 }
 
 // BackedUpMark shows how well a key is backed up.

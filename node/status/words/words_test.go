@@ -10,14 +10,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // TestEveryActHasAWord holds actWords against what can stand in the audit trail: what apply writes by itself,
 // what policies are about, and the acts that package node begins.
 func TestEveryActHasAWord(t *testing.T) {
-	acts := fsm.TrailActs()
-	for _, p := range fsm.PolicyActs() {
+	acts := commands.TrailActs()
+	for _, p := range model.PolicyActs() {
 		acts = append(acts, p.Act)
 	}
 	begun := nodeActs(t)
@@ -48,8 +49,8 @@ func nodeActs(t *testing.T) (names []string) {
 		t.Fatal(err)
 	}
 	parts = append(parts, deeper...)
-	texts := map[string]string{"ActSignCRL": fsm.ActSignCRL, "ActImportCRL": fsm.ActImportCRL, // constants
-		"ActLeave": fsm.ActLeave, "ActRejoin": fsm.ActRejoin}
+	texts := map[string]string{"ActSignCRL": model.ActSignCRL, "ActImportCRL": model.ActImportCRL, // constants
+		"ActLeave": model.ActLeave, "ActRejoin": model.ActRejoin}
 	var given []ast.Expr
 	look := func(n ast.Node) bool {
 		switch n := n.(type) {

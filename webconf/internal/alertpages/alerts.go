@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -38,7 +38,7 @@ func mayOpen(c *base.Call, address string) bool {
 		_, rest, _ = strings.Cut(rest, "/")
 		path = "/" + rest
 	}
-	return c.May(c.Console.RouteOf(http.MethodGet, path).Permission, fsm.AnySlot)
+	return c.May(c.Console.RouteOf(http.MethodGet, path).Permission, model.AnySlot)
 }
 
 type alertsView struct {

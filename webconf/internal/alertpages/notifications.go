@@ -1,7 +1,7 @@
 package alertpages
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -14,7 +14,7 @@ type notificationsView struct {
 	More  int // notices that are not listed
 	Tests []notify.TestResult
 
-	added map[string]fsm.Recipient
+	added map[string]model.Recipient
 }
 
 // Added reports whether a person has added a recipient, so that it can be changed.
@@ -23,7 +23,7 @@ func (v notificationsView) Added(name string) bool { return v.added[name].Name !
 const maxNotices = 100
 
 // NotificationsPageOf returns the list of recipients, with the results of a test if there was one.
-func NotificationsPageOf(o notify.Overview, added map[string]fsm.Recipient, tests []notify.TestResult) base.Page {
+func NotificationsPageOf(o notify.Overview, added map[string]model.Recipient, tests []notify.TestResult) base.Page {
 	more := max(0, len(o.Notices)-maxNotices)
 	o.Notices = o.Notices[more:]
 	return base.Page{Name: "notifications", Title: "Notifications", Nav: paths.Notifications, Live: true, Data: notificationsView{o, more, tests, added}}

@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
 func TestOverviewOfAnOfflineMachine(t *testing.T) {
 	v := pagetest.PlainSituation(1, 1, 1)
 	v.State.Settings.Offline = true
-	v.Slots[0].Mode = fsm.Manual
+	v.Slots[0].Mode = model.Manual
 
 	o := NewOverviewView(v, v.Alerts())
 	if o.Ceremony == nil || len(o.Tiles) > 0 || !strings.Contains(o.Verdict.Word, "close the slots") {

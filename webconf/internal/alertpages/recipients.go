@@ -3,7 +3,7 @@ package alertpages
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/outbound"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -32,10 +32,10 @@ func newRecipientPage(c *base.Call) error {
 		p.Guide = recipientGuide
 		return c.Show(p)
 	}
-	return showRecipientForm(c, recipientForm(fsm.Recipient{Kind: kind, Severity: "warn", Approvals: true}))
+	return showRecipientForm(c, recipientForm(model.Recipient{Kind: kind, Severity: "warn", Approvals: true}))
 }
 
-func findRecipient(c *base.Call) (fsm.Recipient, error) {
+func findRecipient(c *base.Call) (model.Recipient, error) {
 	r, exists := c.Member.State().Recipients[c.Param("name")]
 	if !exists {
 		return r, outboundform.NotAdded("recipient", c.Param("name"))
@@ -43,7 +43,7 @@ func findRecipient(c *base.Call) (fsm.Recipient, error) {
 	return r, nil
 }
 
-func recipientForm(r fsm.Recipient) *base.Form {
+func recipientForm(r model.Recipient) *base.Form {
 	f := base.NewForm("recipient", map[string]string{"kind": r.Kind, "version": base.VersionText(r.Saved.Version), "to": strings.Join(r.To.Items(), ", "),
 		"from": r.From, "smtp": r.Address, "user": r.User, "tls": r.TLS, "issuers": r.Issuers, "severity": r.Severity})
 	for name, ticked := range map[string]bool{"approvals": r.Approvals, "key_labels": r.KeyLabels} {
@@ -54,7 +54,7 @@ func recipientForm(r fsm.Recipient) *base.Form {
 	return f
 }
 
-func changeRecipientPage(c *base.Call, r fsm.Recipient) error {
+func changeRecipientPage(c *base.Call, r model.Recipient) error {
 	return showRecipientForm(c, recipientForm(r))
 }
 
@@ -121,7 +121,7 @@ func saveRecipient(c *base.Call) error {
 		f.Values = recipientForm(current).Values
 		return showRecipientForm(c, f)
 	} else if err != nil {
-		return c.ShowAgain(f, fsm.FieldOf(err), err, showRecipientForm)
+		return c.ShowAgain(f, model.FieldOf(err), err, showRecipientForm)
 	}
 	return c.Done(paths.Notifications, "The recipient "+name+" is saved. Send a test to see that it works.")
 }
@@ -132,7 +132,7 @@ func removeRecipientDialog(name string) base.Dialog {
 		Action: RecipientsPath + "/" + name + "/remove", Button: "Remove recipient", Danger: true}
 }
 
-func removeRecipientPage(c *base.Call, r fsm.Recipient) error {
+func removeRecipientPage(c *base.Call, r model.Recipient) error {
 	return c.Show(removeRecipientDialog(r.Name).Page(base.NewForm("remove", nil)))
 }
 

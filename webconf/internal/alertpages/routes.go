@@ -3,7 +3,7 @@ package alertpages
 import (
 	"html/template"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -11,20 +11,20 @@ import (
 // Routes returns the routes of the overview, alerts, jobs and notifications.
 func Routes() []base.Route {
 	return []base.Route{
-		base.Get("/", fsm.MayView, overviewPage),
-		base.Post("/first-steps", fsm.MayView, dismissSteps),
-		base.Get(paths.Alerts, fsm.MayView, alertsPage),
-		base.Get("/jobs", fsm.MayView, base.WithList("/jobs", jobsPage)).Forwardable(),
-		base.Get("/jobs/:id", fsm.MayView, jobPage).Forwardable(),
-		base.Get(paths.Notifications, fsm.MayView, notificationsPage),
-		base.Post(testNotificationsPath, fsm.MayManageNodes, testNotifications),
+		base.Get("/", model.MayView, overviewPage),
+		base.Post("/first-steps", model.MayView, dismissSteps),
+		base.Get(paths.Alerts, model.MayView, alertsPage),
+		base.Get("/jobs", model.MayView, base.WithList("/jobs", jobsPage)).Forwardable(),
+		base.Get("/jobs/:id", model.MayView, jobPage).Forwardable(),
+		base.Get(paths.Notifications, model.MayView, notificationsPage),
+		base.Post(testNotificationsPath, model.MayManageNodes, testNotifications),
 
-		base.Get(NewRecipientPath, fsm.MayManageNodes, newRecipientPage),
-		base.Post(NewRecipientPath, fsm.MayManageNodes, saveRecipient),
-		base.Get(recipientRoute, fsm.MayManageNodes, base.WithObject(findRecipient, changeRecipientPage)),
-		base.Post(recipientRoute, fsm.MayManageNodes, saveRecipient),
-		base.Get(recipientRoute+"/remove", fsm.MayManageNodes, base.WithObject(findRecipient, removeRecipientPage)),
-		base.Post(recipientRoute+"/remove", fsm.MayManageNodes, removeRecipient),
+		base.Get(NewRecipientPath, model.MayManageNodes, newRecipientPage),
+		base.Post(NewRecipientPath, model.MayManageNodes, saveRecipient),
+		base.Get(recipientRoute, model.MayManageNodes, base.WithObject(findRecipient, changeRecipientPage)),
+		base.Post(recipientRoute, model.MayManageNodes, saveRecipient),
+		base.Get(recipientRoute+"/remove", model.MayManageNodes, base.WithObject(findRecipient, removeRecipientPage)),
+		base.Post(recipientRoute+"/remove", model.MayManageNodes, removeRecipient),
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/auditlog"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -14,18 +14,18 @@ import (
 )
 
 // Covering finds and verifies the first signature under an entry or a later one.
-type Covering func(seq uint64) (c fsm.Checkpoint, ok bool, err error)
+type Covering func(seq uint64) (c model.Checkpoint, ok bool, err error)
 
 func coveringOf(c *base.Call) Covering {
 	s := c.Glance().State.Whole() // a signature may be under a hidden entry
-	return func(seq uint64) (fsm.Checkpoint, bool, error) { return c.Member.Trail.Covering(s, seq) }
+	return func(seq uint64) (model.Checkpoint, bool, error) { return c.Member.Trail.Covering(s, seq) }
 }
 
 // A seal is what vouches for an entry of the audit trail.
 type seal struct {
 	Mark words.Mark
-	By   fsm.Checkpoint // the signature; zero: none yet
-	Why  string         // why it is not good
+	By   model.Checkpoint // the signature; zero: none yet
+	Why  string           // why it is not good
 }
 
 // NewSeal judges an entry: its chain was computed again here, and a signature covers it.
@@ -35,9 +35,9 @@ func NewSeal(a audit.AuditStatus, seq uint64, cover Covering) seal {
 	case a.Damage != "":
 		return seal{words.Mark{Tone: words.Bad, Icon: "bad", Word: "Not verified"}, c, a.Damage}
 	case seq < a.CheckedFrom || seq > a.CheckedTo:
-		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not checked yet"}, fsm.Checkpoint{}, ""}
+		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not checked yet"}, model.Checkpoint{}, ""}
 	case !ok:
-		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not signed yet"}, fsm.Checkpoint{}, ""}
+		return seal{words.Mark{Tone: words.Mute, Icon: "wait", Word: "Not signed yet"}, model.Checkpoint{}, ""}
 	case err != nil:
 		return seal{words.Mark{Tone: words.Bad, Icon: "bad", Word: "Signature invalid"}, c, err.Error()}
 	}
@@ -69,7 +69,7 @@ func auditEntryPage(c *base.Call) error {
 func NewAuditEntryView(s *situation.Situation, seq uint64, cover Covering) (auditEntryView, error) {
 	e, ok := s.State.EntryAt(seq)
 	if !ok {
-		return auditEntryView{}, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("the audit log has no entry %d, or has it only in its export", seq)}
+		return auditEntryView{}, &model.Error{Code: model.NotFound, Message: fmt.Sprintf("the audit log has no entry %d, or has it only in its export", seq)}
 	}
 	v := auditEntryView{AuditRow: AuditRow{Entry: e, Seal: NewSeal(s.Audit, seq, cover)}, Before: s.State.AuditBase}
 	v.AccountRemoved = auditlog.RemovalsAfter(s.State, seq).Of(e)
@@ -80,7 +80,7 @@ func NewAuditEntryView(s *situation.Situation, seq uint64, cover Covering) (audi
 		for _, other := range s.State.Audit {
 			switch {
 			case other.ActID != e.ActID || other.Seq == e.Seq:
-			case other.Result == fsm.Started:
+			case other.Result == model.Started:
 				v.BegunBy = other.Seq
 			default:
 				v.EndedBy = other.Seq
@@ -92,17 +92,17 @@ func NewAuditEntryView(s *situation.Situation, seq uint64, cover Covering) (audi
 
 // alertWords say why somebody should look at an entry.
 var alertWords = map[string]string{
-	fsm.AlertDenied:       "Not permitted",
-	fsm.AlertLockout:      "Account locked",
-	fsm.AlertCodeDiffers:  "Code changed by another program",
-	fsm.AlertTrail:        "Audit log differs",
-	fsm.AlertGap:          "Entries not sent",
-	fsm.AlertSelfApproval: "Own request approved",
-	fsm.AlertMisuse:       "Approval misused",
-	fsm.AlertForged:       "Not sent by that node",
-	fsm.AlertLoss:         "Most keys of a token missing",
-	fsm.AlertHSM:          "HSM event",
-	fsm.AlertEscrow:       "Copy in escrow failed",
+	model.AlertDenied:       "Not permitted",
+	model.AlertLockout:      "Account locked",
+	model.AlertCodeDiffers:  "Code changed by another program",
+	model.AlertTrail:        "Audit log differs",
+	model.AlertGap:          "Entries not sent",
+	model.AlertSelfApproval: "Own request approved",
+	model.AlertMisuse:       "Approval misused",
+	model.AlertForged:       "Not sent by that node",
+	model.AlertLoss:         "Most keys of a token missing",
+	model.AlertHSM:          "HSM event",
+	model.AlertEscrow:       "Copy in escrow failed",
 }
 
 // alertMark is the alert of an entry.

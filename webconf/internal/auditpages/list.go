@@ -12,7 +12,8 @@ import (
 
 	"github.com/keyferry/keyferry/api/auditlog"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -24,7 +25,7 @@ const auditRows = 50
 
 // An AuditRow is one line of the audit page: an entry, or the two entries of an act as one.
 type AuditRow struct {
-	fsm.Entry
+	model.Entry
 	Began  time.Time // of an act that has ended
 	Intent string    // what was known when it began
 	Seal   seal      // on pages that show it
@@ -61,17 +62,17 @@ func objectWords(object string) string {
 // AuditRowsOf lists rows with sequence numbers below before (0: from the newest on), the newest first,
 // and tells whether there are more. The beginning of an act shows up in the row of its end, and by itself
 // only while the act is under way.
-func AuditRowsOf(s *fsm.State, f auditlog.Filter, before uint64, limit int) (rows []AuditRow, more bool) {
+func AuditRowsOf(s *state.State, f auditlog.Filter, before uint64, limit int) (rows []AuditRow, more bool) {
 	f = f.In(s)
 	for i, e := range slices.Backward(s.Audit) {
 		if before > 0 && e.Seq >= before {
 			continue
 		}
-		if _, underWay := s.Acts[e.ActID]; e.Result == fsm.Started && !underWay {
+		if _, underWay := s.Acts[e.ActID]; e.Result == model.Started && !underWay {
 			continue
 		}
 		row := AuditRow{Entry: e}
-		if e.Result != fsm.Started && e.ActID != "" {
+		if e.Result != model.Started && e.ActID != "" {
 			row.Began, row.Intent = auditlog.Beginning(s.Audit[:i], e.ActID)
 		}
 		if !f.Matches(e, row.Intent) {
@@ -121,7 +122,7 @@ func auditPage(c *base.Call) error {
 	}
 
 	v := NewAuditView(c.Glance(), f, before, coveringOf(c))
-	if f.Client != "" || f.Act == fsm.ActUse {
+	if f.Client != "" || f.Act == model.ActUse {
 		v.Gaps = auditlog.Undelivered(c.Member)
 	}
 	return c.Show(base.Page{Name: "audit", Title: "Audit log", Nav: "/audit", Live: before == 0, Data: v})
@@ -132,7 +133,8 @@ func exportAuditPage(c *base.Call) error {
 }
 
 func showAuditExport(c *base.Call, f *base.Form) error {
-	text := []string{"The HSM of " + c.Member.Name() + " signs the file, and “keyferry audit verify” checks it on any machine. The export is recorded in the audit log."}
+	text := []string{"The HSM of " + c.Member.Name() +
+		" signs the file, and “keyferry audit verify” checks it on any machine. The export is recorded in the audit log."}
 	if lacks := c.Member.Archive.Status().Lacks(); lacks != "" {
 		text = append(text, "On "+c.Member.Name()+", "+lacks+".")
 	}
@@ -168,7 +170,7 @@ func NewAuditView(s *situation.Situation, f auditlog.Filter, before uint64, cove
 }
 
 // auditChoices are the names in the trail, to choose from.
-func auditChoices(s *fsm.State) (people, nodes, acts []string) {
+func auditChoices(s *state.State) (people, nodes, acts []string) {
 	who, where, what := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, e := range s.Audit {
 		who[e.Actor.Name], where[e.Node], what[e.Act] = true, true, true
@@ -184,7 +186,7 @@ func auditChoices(s *fsm.State) (people, nodes, acts []string) {
 
 // Results are what can be filtered by.
 func (auditView) Results() []string {
-	return []string{fsm.Done, fsm.Refused, fsm.Failed, fsm.Started}
+	return []string{model.Done, model.Refused, model.Failed, model.Started}
 }
 
 // Groups are the kinds of actors that can be filtered by.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api/auditlog"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/webconf/internal/pagetest"
 )
 
@@ -17,7 +17,7 @@ func TestAuditRows(t *testing.T) {
 		rows, more := AuditRowsOf(v.State, auditlog.Filter{}, before, 7)
 		for _, r := range rows {
 			seen = append(seen, r.Seq)
-			if r.Act == "slot.activate" && r.Result != fsm.Started && r.Began.IsZero() {
+			if r.Act == "slot.activate" && r.Result != model.Started && r.Began.IsZero() {
 				t.Errorf("the act that ended with entry %d does not say when it began", r.Seq)
 			}
 		}
@@ -35,7 +35,8 @@ func TestAuditRows(t *testing.T) {
 			t.Fatalf("entry %d comes after %d", seen[i], seen[i-1])
 		}
 	}
-	for filter, want := range map[auditlog.Filter]int{{Result: fsm.Started}: 1, {Result: fsm.Failed}: 40, {Text: "ACTIVATED"}: 120, {Text: "no such thing"}: 0, {Text: "text", Result: fsm.Refused}: 40} {
+	for filter, want := range map[auditlog.Filter]int{{Result: model.Started}: 1, {Result: model.Failed}: 40, {Text: "ACTIVATED"}: 120,
+		{Text: "no such thing"}: 0, {Text: "text", Result: model.Refused}: 40} {
 		if rows, _ := AuditRowsOf(v.State, filter, 0, 1000); len(rows) != want {
 			t.Errorf("%+v: %d rows, want %d", filter, len(rows), want)
 		}

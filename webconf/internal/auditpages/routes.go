@@ -3,7 +3,7 @@ package auditpages
 import (
 	"html/template"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/pki/signatures"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -11,14 +11,14 @@ import (
 // Routes returns the routes of the audit log.
 func Routes() []base.Route {
 	return []base.Route{
-		base.Get("/audit", fsm.MayView, auditPage),
-		base.Get(csvPath, fsm.MayView, auditCSV),
-		base.Get("/audit/export", fsm.MayExportAudit, exportAuditPage),
-		base.Post("/audit/export", fsm.MayExportAudit, exportAudit),
-		base.Get(signaturePath, fsm.MayView, signaturePage),
-		base.Post(signaturePath, fsm.MayView, findSignature).Limit(signatures.MaxFile),
+		base.Get("/audit", model.MayView, auditPage),
+		base.Get(csvPath, model.MayView, auditCSV),
+		base.Get("/audit/export", model.MayExportAudit, exportAuditPage),
+		base.Post("/audit/export", model.MayExportAudit, exportAudit),
+		base.Get(signaturePath, model.MayView, signaturePage),
+		base.Post(signaturePath, model.MayView, findSignature).Limit(signatures.MaxFile),
 
-		base.Get("/audit/:seq", fsm.MayView, auditEntryPage),
+		base.Get("/audit/:seq", model.MayView, auditEntryPage),
 	}
 }
 

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/recovery/change"
 	"github.com/keyferry/keyferry/node/recovery/sheet"
@@ -70,7 +72,7 @@ func showBackups(c *base.Call, f *base.Form) error {
 }
 
 // BackupsPageOf returns the page of backups.
-func BackupsPageOf(s *situation.Situation, people *fsm.Restorers, choice base.NodeChoice, r listing.Request, f *base.Form) base.Page {
+func BackupsPageOf(s *situation.Situation, people *model.Restorers, choice base.NodeChoice, r listing.Request, f *base.Form) base.Page {
 	v := BackupsView{Backups: situation.NewBackups(s), Choice: choice, ThroughSoftware: slotpages.SlotsThroughSoftware(s.State)}
 	lacks := s.BackupLacks()
 	v.Coverage.People = people
@@ -127,7 +129,7 @@ func planBackups(c *base.Call) error {
 	if !f.OK() {
 		return showBackups(c, f)
 	}
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.SetBackupPlan{Every: every, At: at}, c.Caller()); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &commands.SetBackupPlan{Every: every, At: at}, c.Caller()); err != nil {
 		return c.ShowAgain(f, "every", err, showBackups)
 	}
 	return c.Done("/backups", "The schedule has been changed.")
@@ -190,7 +192,7 @@ func confirmRecoveryCode(c *base.Call) error {
 	now := c.Member.State().Backup.Code.Digest()
 	if before != "" && before != now {
 		next = base.ChangeCodePath
-	} else if before == "" && len(c.Member.State().Slots) == 0 && c.May(fsm.MayManageSlots, "") { // the next of the first steps
+	} else if before == "" && len(c.Member.State().Slots) == 0 && c.May(model.MayManageSlots, "") { // the next of the first steps
 		next = "/new-slot"
 	}
 
@@ -200,11 +202,11 @@ func confirmRecoveryCode(c *base.Call) error {
 	} else {
 		done += " Nodes now create backups."
 	}
-	return c.Done(next, done+" Check value: "+fsm.CheckValue(now))
+	return c.Done(next, done+" Check value: "+model.CheckValue(now))
 }
 
 // ownerWarning returns a warning if the recovery code that was just entered has not confirmed the new owner, or "".
-func ownerWarning(s *fsm.State) string {
+func ownerWarning(s *state.State) string {
 	switch {
 	case s.Cluster.Next != nil:
 		return "The owner of the cluster is being replaced, and the new owner has yet to certify " + words.And(s.Awaited()) + ". " +
@@ -216,7 +218,7 @@ func ownerWarning(s *fsm.State) string {
 }
 
 type disabledAccountsView struct {
-	After  *fsm.Restored
+	After  *model.Restored
 	People []disabledAccount
 }
 
@@ -226,7 +228,7 @@ type disabledAccount struct {
 }
 
 // NewDisabledAccountsView lists the accounts that a restore has disabled.
-func NewDisabledAccountsView(s *fsm.State) disabledAccountsView {
+func NewDisabledAccountsView(s *state.State) disabledAccountsView {
 	v := disabledAccountsView{After: s.Backup.After}
 	for _, name := range s.StillClosed() {
 		a := s.Accounts[name]
@@ -268,8 +270,8 @@ func enableClosed(c *base.Call, chosen []string) error {
 	var waits error
 	for _, name := range chosen {
 		a := s.Accounts[name]
-		cmd := &fsm.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles, Replaces: &a.Version}
-		if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Caller()); errors.Is(err, fsm.NeedsApproval) {
+		cmd := &commands.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles, Replaces: &a.Version}
+		if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Caller()); errors.Is(err, model.NeedsApproval) {
 			waits = err // continue, so that approval is requested for all
 		} else if err != nil {
 			return err

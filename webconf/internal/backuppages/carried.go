@@ -1,7 +1,8 @@
 package backuppages
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -12,11 +13,11 @@ const carriedPath = paths.Backups + "#carried"
 
 // A carryOffer is the part of a drill's result about keeping its file.
 type carryOffer struct {
-	fsm.DrilledFile
+	model.DrilledFile
 	Open bool // a place can be recorded
 }
 
-func offerToCarry(s *fsm.State, d fsm.Drill) carryOffer {
+func offerToCarry(s *state.State, d model.Drill) carryOffer {
 	f, drilled := s.Backup.Files[d.SHA256]
 	return carryOffer{f, drilled && d.Good() && f.Void == "" && f.Opens == s.Backup.Opens()}
 }

@@ -8,7 +8,8 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/outbound"
@@ -27,10 +28,10 @@ const (
 // A destinationView is a destination on all nodes that have it. A destination is either added, and then stored in the cluster for all nodes,
 // or fixed, which means set in a node's configuration file.
 type destinationView struct {
-	fsm.Destination      // of a fixed destination only the name, and the address if this node has it
-	Added, BuiltIn  bool // BuiltIn: the node's data directory, which is used if there is no other destination
-	Runs            []situation.BackupRow
-	Choice          base.NodeChoice // the nodes on which to test it
+	model.Destination      // of a fixed destination only the name, and the address if this node has it
+	Added, BuiltIn    bool // BuiltIn: the node's data directory, which is used if there is no other destination
+	Runs              []situation.BackupRow
+	Choice            base.NodeChoice // the nodes on which to test it
 }
 
 // Differs reports whether a node stores its backups at another address than the one shown, as its configuration file can make it do.
@@ -50,7 +51,7 @@ func destinationsPage(c *base.Call) error {
 }
 
 // DestinationViews returns the rows of the list of destinations.
-func DestinationViews(s *fsm.State, fixed []outbound.Fixed, rows []situation.BackupRow) (list []destinationView) {
+func DestinationViews(s *state.State, fixed []outbound.Fixed, rows []situation.BackupRow) (list []destinationView) {
 	views := map[string]destinationView{}
 	for name, d := range s.Destinations {
 		views[name] = destinationView{Destination: d, Added: true}
@@ -58,7 +59,7 @@ func DestinationViews(s *fsm.State, fixed []outbound.Fixed, rows []situation.Bac
 
 	for _, f := range fixed {
 		if !views[f.Name].Added {
-			views[f.Name] = destinationView{Destination: fsm.Destination{Name: f.Name, Address: f.Address}}
+			views[f.Name] = destinationView{Destination: model.Destination{Name: f.Name, Address: f.Address}}
 		}
 	}
 
@@ -124,7 +125,7 @@ func newDestinationPage(c *base.Call) error {
 	return showDestinationForm(c, base.NewForm("destination", map[string]string{"kind": kind, "version": "0"}))
 }
 
-func findDestination(c *base.Call) (fsm.Destination, error) {
+func findDestination(c *base.Call) (model.Destination, error) {
 	d, exists := c.Member.State().Destinations[c.Param("name")]
 	if !exists {
 		return d, outboundform.NotAdded("destination", c.Param("name"))
@@ -132,12 +133,12 @@ func findDestination(c *base.Call) (fsm.Destination, error) {
 	return d, nil
 }
 
-func destinationForm(d fsm.Destination) *base.Form {
+func destinationForm(d model.Destination) *base.Form {
 	return base.NewForm("destination", map[string]string{"kind": outbound.KindOf(d.Address), "version": base.VersionText(d.Saved.Version),
 		"address": d.Address, "region": d.Region, "issuers": d.Issuers, "host_key": d.HostKey})
 }
 
-func changeDestinationPage(c *base.Call, d fsm.Destination) error {
+func changeDestinationPage(c *base.Call, d model.Destination) error {
 	return showDestinationForm(c, destinationForm(d))
 }
 
@@ -151,10 +152,12 @@ func showDestinationForm(c *base.Call, f *base.Form) error {
 		d.Fields = append(d.Fields,
 			base.Input{Name: "address", Label: "Address", Hint: "With the bucket, such as https://s3.eu-central-1.amazonaws.com/bucket/keyferry."},
 			base.Input{Name: "region", Label: "Region", Hint: "If empty, the region in an address of AWS, or us-east-1.", Optional: true},
-			outboundform.SecretInput("access_key_id", "Access key ID", changes), outboundform.SecretInput("secret_access_key", "Secret access key", changes), outboundform.IssuersInput)
+			outboundform.SecretInput("access_key_id", "Access key ID", changes), outboundform.SecretInput("secret_access_key", "Secret access key", changes),
+			outboundform.IssuersInput)
 	case outbound.SFTP:
 		d.Fields = append(d.Fields,
-			base.Input{Name: "address", Label: "Address", Hint: "Such as sftp://backup@nas.example.com/~/keyferry, where ~ is the home directory. The directory must exist."},
+			base.Input{Name: "address", Label: "Address",
+				Hint: "Such as sftp://backup@nas.example.com/~/keyferry, where ~ is the home directory. The directory must exist."},
 			base.Input{Name: "host_key", Label: "Host key of the server", Hint: "The content of /etc/ssh/ssh_host_ed25519_key.pub on the server.", Rows: 3})
 		if changes {
 			d.Fields = append(d.Fields, base.Input{Name: "new_key", Label: "Create a new key for the nodes, which you then authorize on the server", Type: "checkbox"})
@@ -181,7 +184,7 @@ func saveDestination(c *base.Call) error {
 		f.Values = destinationForm(current).Values
 		return showDestinationForm(c, f)
 	} else if err != nil {
-		return c.ShowAgain(f, fsm.FieldOf(err), err, showDestinationForm)
+		return c.ShowAgain(f, model.FieldOf(err), err, showDestinationForm)
 	}
 
 	next := "Test it."
@@ -197,11 +200,11 @@ func removeDestinationDialog(name string) base.Dialog {
 		Fields: []base.Input{base.ConfirmNameInput(name)}, Action: paths.Destinations + "/" + name + "/remove", Button: "Remove destination", Danger: true}
 }
 
-func removeDestinationPage(c *base.Call, d fsm.Destination) error {
+func removeDestinationPage(c *base.Call, d model.Destination) error {
 	return c.Show(removeDestinationDialog(d.Name).Page(base.NewForm("remove", nil)))
 }
 
-func removeDestination(c *base.Call, d fsm.Destination) error {
+func removeDestination(c *base.Call, d model.Destination) error {
 	show := func(c *base.Call, f *base.Form) error { return c.Show(removeDestinationDialog(d.Name).Page(f)) }
 	return c.ConfirmByName("remove", d.Name, "To remove the destination, type its name: %s.", show, func(*base.Form) error {
 		if err := c.Member.Outbound.RemoveDestination(c.Request().Context(), c.Caller(), d.Name); err != nil {

@@ -9,7 +9,8 @@ import (
 
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/drills"
 	"github.com/keyferry/keyferry/node/backups/restore"
@@ -30,7 +31,7 @@ const maxDrilledKeys = 500
 
 // A DrillView is the data of the page that lists drills and starts one.
 type DrillView struct {
-	List   listing.List[fsm.Drill]
+	List   listing.List[model.Drill]
 	Choice BackupChoice
 	Open   *restore.Opened // waits for smart cards
 	Prompt *cardprompt.Prompt
@@ -52,7 +53,7 @@ func listDrills(c *base.Call) (DrillView, error) {
 		return DrillView{}, err
 	}
 	v := DrillView{List: DrillList(r, c.Member.State())}
-	if c.May(fsm.MayDrill, fsm.AnySlot) {
+	if c.May(model.MayDrill, model.AnySlot) {
 		v.Choice = offerBackups(c, paths.Drills, func(list []backups.Stored, most int) []backups.Stored {
 			list = situation.NewBackups(c.Look()).ForDrill(list, most)
 			if len(list) > 0 {
@@ -65,14 +66,14 @@ func listDrills(c *base.Call) (DrillView, error) {
 }
 
 // DrillList returns a page of the recorded drills.
-func DrillList(r listing.Request, s *fsm.State) listing.List[fsm.Drill] {
+func DrillList(r listing.Request, s *state.State) listing.List[model.Drill] {
 	rows := slices.Clone(s.Backup.Drills)
 	slices.Reverse(rows)
-	type column = listing.Column[fsm.Drill]
+	type column = listing.Column[model.Drill]
 	return listing.New(r, rows, backupRows,
-		column{Title: "Drill", Key: "time", Compare: func(a, b fsm.Drill) int { return a.Time.Compare(b.Time) }},
-		column{Title: "Result", Key: "result", Compare: func(a, b fsm.Drill) int { return cmp.Or(b.Failed-a.Failed, b.Absent-a.Absent) }},
-		column{Title: "Backup", Class: "extra", Key: "backup", Compare: func(a, b fsm.Drill) int { return a.Made.Compare(b.Made) }})
+		column{Title: "Drill", Key: "time", Compare: func(a, b model.Drill) int { return a.Time.Compare(b.Time) }},
+		column{Title: "Result", Key: "result", Compare: func(a, b model.Drill) int { return cmp.Or(b.Failed-a.Failed, b.Absent-a.Absent) }},
+		column{Title: "Backup", Class: "extra", Key: "backup", Compare: func(a, b model.Drill) int { return a.Made.Compare(b.Made) }})
 }
 
 // DrillPageOf returns the page that lists drills and starts one.
@@ -142,7 +143,7 @@ func submitDrillCard(c *base.Call) error {
 
 type drillResultView struct {
 	Drill    syncpkg.Drill
-	Sum      fsm.Drill            // the cluster's record of the drill, with its counts
+	Sum      model.Drill          // the cluster's record of the drill, with its counts
 	Keys     []syncpkg.DrilledKey // failures first
 	FileName string
 	Path     string
@@ -188,7 +189,7 @@ func (v drillResultView) Verified() int { return v.Sum.Proved - v.Sum.OpenedOnly
 func (drillResultView) TokenWords(t syncpkg.DrillToken) string { return drills.TokenWords(t) }
 
 // Counts is drills.Counts for the template.
-func (DrillView) Counts(d fsm.Drill) string { return drills.Counts(d) }
+func (DrillView) Counts(d model.Drill) string { return drills.Counts(d) }
 
 func drilledKeyMark(d syncpkg.Drill, k syncpkg.DrilledKey) words.Mark {
 	if d.OpenedOnly(k) {

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -33,7 +34,7 @@ type EscrowView struct {
 }
 
 // nodeWith returns a reachable node and its slots that satisfy fits, preferring this node.
-func nodeWith(s *situation.Situation, fits func(fsm.Slot) bool) (node string, slots []string) {
+func nodeWith(s *situation.Situation, fits func(model.Slot) bool) (node string, slots []string) {
 	labels := slices.Sorted(maps.Keys(s.State.Slots))
 	for _, name := range append([]string{s.Node}, s.Names()...) {
 		for _, label := range labels {
@@ -62,7 +63,7 @@ func EscrowList(r listing.Request, keys []escrow.Key) listing.List[escrow.Key] {
 func newEscrowView(s *situation.Situation, r listing.Request) EscrowView {
 	v := EscrowView{View: escrow.Look(s.State), Approval: recoveryApproval(s.State)}
 	v.List = EscrowList(r, v.Keys)
-	v.Node, v.Slots = nodeWith(s, func(slot fsm.Slot) bool { return slot.Partition.Allows(fsm.UseEscrow) })
+	v.Node, v.Slots = nodeWith(s, func(slot model.Slot) bool { return slot.Partition.Allows(model.UseEscrow) })
 	for _, m := range v.Masters {
 		if m.Active {
 			v.Defaults = append(v.Defaults, m.Slot)
@@ -98,7 +99,7 @@ func escrowKey(c *base.Call) error {
 	return c.Done(paths.Key(slot, fp), "The key is in escrow.")
 }
 
-func recoveryApproval(s *fsm.State) string {
+func recoveryApproval(s *state.State) string {
 	p, set := s.Policies["escrow.recover"]
 	if !set {
 		return ""
@@ -177,13 +178,13 @@ func showEscrowed(c *base.Call, f *base.Form) error {
 	all := escrow.Look(s).Keys
 	i := slices.IndexFunc(all, func(k escrow.Key) bool { return k.Fingerprint == c.Param("fingerprint") })
 	if i < 0 {
-		return &fsm.Error{Code: fsm.NotFound, Message: "this key is not in escrow"}
+		return &model.Error{Code: model.NotFound, Message: "this key is not in escrow"}
 	}
 
 	v := EscrowedView{Key: all[i], Approval: recoveryApproval(s)}
-	node, own := nodeWith(c.Glance(), func(slot fsm.Slot) bool { return slot.Label == v.Slot })
+	node, own := nodeWith(c.Glance(), func(slot model.Slot) bool { return slot.Label == v.Slot })
 	if len(own) == 0 {
-		node, _ = nodeWith(c.Glance(), func(fsm.Slot) bool { return true })
+		node, _ = nodeWith(c.Glance(), func(model.Slot) bool { return true })
 	}
 
 	// the key's original slot comes first

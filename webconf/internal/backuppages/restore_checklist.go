@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -48,7 +48,7 @@ func NewChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 		card := itemCard{Item: item, Mark: itemMark(item), More: max(0, len(item.Left)-maxTasks)}
 		for _, t := range item.Left[:len(item.Left)-card.More] {
 			row := taskRow{Task: t}
-			if item.Name != fsm.ItemNodes { // the restore creates those tokens all at once
+			if item.Name != model.ItemNodes { // the restore creates those tokens all at once
 				row.Path, row.Action = taskLink(t)
 			}
 			if row.Path != "" && t.Node != "" && t.Node != v.Node && slices.Contains(needsOnNode, t.Need) {
@@ -60,7 +60,7 @@ func NewChecklistView(v *situation.Situation, l checklist.List, owner string) ch
 	}
 
 	isOpen := func(name string) bool { return l.Item(name).State == checklist.Open }
-	view.Flow = slices.ContainsFunc([]string{fsm.ItemSlots, fsm.ItemKeys, fsm.ItemNodes}, isOpen) && v.State.Unfinished()
+	view.Flow = slices.ContainsFunc([]string{model.ItemSlots, model.ItemKeys, model.ItemNodes}, isOpen) && v.State.Unfinished()
 	return view
 }
 
@@ -147,7 +147,7 @@ func dismissItem(c *base.Call) error {
 		d.Keys = append(d.Keys, checklist.Key{Slot: slot, Name: fp})
 	}
 
-	if d.Item == fsm.ItemKeys && len(d.Keys) == 0 {
+	if d.Item == model.ItemKeys && len(d.Keys) == 0 {
 		f.Fail("key", "Select the keys to dismiss.")
 	}
 	if d.Reason == "" {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -63,7 +63,7 @@ const maxStored = 30
 
 // bestForKeys chooses the backups from which keys can be restored, the most promising first. The newest is not always the best:
 // a restored cluster creates backups before its keys are back.
-func bestForKeys(s *fsm.State, list []backups.Stored, most int) []backups.Stored {
+func bestForKeys(s *state.State, list []backups.Stored, most int) []backups.Stored {
 	list = slices.DeleteFunc(backups.Newest(list, len(list)), func(b backups.Stored) bool { return b.NoKeys })
 	if s.Unfinished() {
 		wanted := filesWithMissingKeys(s)
@@ -84,7 +84,7 @@ func bestForKeys(s *fsm.State, list []backups.Stored, most int) []backups.Stored
 }
 
 // filesWithMissingKeys names the backups in which the lost cluster had keys that the uploaded file lacks.
-func filesWithMissingKeys(s *fsm.State) map[string]bool {
+func filesWithMissingKeys(s *state.State) map[string]bool {
 	files := map[string]bool{}
 	for label, slot := range s.Backup.After.Slots {
 		for fp, k := range slot.Keys {

@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups"
 )
 
@@ -19,13 +20,13 @@ func TestBestBackupsForKeys(t *testing.T) {
 	empty := at("empty", 2)
 	empty.NoKeys = true
 	list := []backups.Stored{at("root", -48), at("last", -1), at("after", 1), empty}
-	s := &fsm.State{Backup: fsm.Backup{After: &fsm.Restored{Time: restored, Nodes: []string{"node1"},
-		Slots: map[string]fsm.LostSlot{"ca": {Keys: map[string]fsm.LostKey{"fp": {Stored: "nas/root"}}}}}}}
+	s := &state.State{Backup: model.Backup{After: &model.Restored{Time: restored, Nodes: []string{"node1"},
+		Slots: map[string]model.LostSlot{"ca": {Keys: map[string]model.LostKey{"fp": {Stored: "nas/root"}}}}}}}
 
 	for _, c := range []struct {
-		state *fsm.State
+		state *state.State
 		want  string
-	}{{s, "root last after"}, {new(fsm.State), "after last root"}} {
+	}{{s, "root last after"}, {new(state.State), "after last root"}} {
 		var files []string
 		for _, b := range bestForKeys(c.state, list, 3) {
 			files = append(files, b.File)

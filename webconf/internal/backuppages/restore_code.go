@@ -6,7 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -51,7 +51,7 @@ func restoreCode(c *base.Call) error {
 		httpserve.DrainBody(c)
 		return showRestoreCode(c, err)
 	}
-	if v.State != fsm.Active {
+	if v.State != model.Active {
 		return c.Done(paths.SlotToken(v.Label), "The backup has been read. Activate the slot now.")
 	}
 	return c.Done(paths.SlotToken(v.Label), "The authentication code of slot "+v.Label+" has been restored on "+v.Node+".")

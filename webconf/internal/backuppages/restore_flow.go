@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -214,7 +214,7 @@ func showFlow(c *base.Call, f *base.Form) error {
 }
 
 // needsRecoveryCode reports whether a step waits for the code, or may need it later to open a file or a key domain.
-func needsRecoveryCode(v flowView, state *fsm.State) bool {
+func needsRecoveryCode(v flowView, state *state.State) bool {
 	later := len(v.Files) > 0 && !v.Complete()
 	for _, s := range v.AllSteps() {
 		if s.Need == restoreflow.RecoveryCode {

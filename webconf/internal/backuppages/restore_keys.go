@@ -5,7 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -25,7 +25,7 @@ type OpenedView struct {
 	Begun     bool               // some keys were chosen before
 	Approved  map[string]bool    // whether each request for approval is approved, by its ID
 	Choice    BackupChoice
-	Uploaded  *fsm.Restored // the restore of the cluster, if this node still has the file that it came from
+	Uploaded  *model.Restored // the restore of the cluster, if this node still has the file that it came from
 }
 
 // NewOpenedView returns the data of the page of an opened backup.

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/recovery/restoreflow"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -51,11 +52,11 @@ func newNodeCard(v restoreflow.View, n restoreflow.NodeView) nodeCard {
 }
 
 // addCustodians lists the shared slots that lack tokens, and those of their custodians whom the restore has disabled.
-func (v *flowView) addCustodians(s *fsm.State) {
+func (v *flowView) addCustodians(s *state.State) {
 	var holders []string
 	for _, label := range slices.Sorted(maps.Keys(s.Slots)) {
 		split, shared := s.Slots[label].Newest()
-		awaited := v.Awaited > 0 && slices.ContainsFunc(s.Slots[label].Vacant, func(v fsm.Vacancy) bool { return v.Mode == fsm.Shared })
+		awaited := v.Awaited > 0 && slices.ContainsFunc(s.Slots[label].Vacant, func(v model.Vacancy) bool { return v.Mode == model.Shared })
 		asks := func(step restoreflow.Step) bool {
 			return step.Slot == label && (step.Action == restoreflow.Create || step.Action == restoreflow.Share)
 		}

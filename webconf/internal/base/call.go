@@ -8,7 +8,8 @@ import (
 
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/forward"
@@ -22,7 +23,7 @@ type Call struct {
 	Console   *Console
 	Member    *node.Member                // nil before the node is a member; then only public routes of the API are reached
 	NoMember  error                       // why it is none: it is new, or sealed
-	Actor     fsm.Actor                   // empty when nobody is logged in
+	Actor     model.Actor                 // empty when nobody is logged in
 	Session   *authn.Session[authn.Login] // of the console
 	Start     *authn.Session[startState]  // of the first start
 	Started   bool                        // the one-time code of a new node was entered in this browser
@@ -30,10 +31,10 @@ type Call struct {
 	keys      bool                        // the page shows something of the comparison in Situation
 	Form      *Form                       // that was read
 	Files     map[string][]byte           // those chosen in a small form, by field
-	needs     fsm.Permission              // of the route
+	needs     model.Permission            // of the route
 	addsKey   bool                        // see Route.AddsLoginKey
 	Review    forward.Reviewing
-	asked     fsm.Caller // the accepted loss and the review of a form, without the actor: see Caller
+	asked     callers.Caller // the accepted loss and the review of a form, without the actor: see Caller
 
 	OnNode    string            // the other node whose answer is shown
 	Via       *forward.Incoming // if the person is logged in on another node; there is no session then
@@ -42,13 +43,13 @@ type Call struct {
 }
 
 // Caller returns the actor with what the request asks for.
-func (c *Call) Caller() fsm.Caller { return c.asked.As(c.Actor) }
+func (c *Call) Caller() callers.Caller { return c.asked.As(c.Actor) }
 
 const callKey = "keyferry call"
 
 // Authorize tells whether the actor may use a route. What counts is decided again where a command is
-// applied; this answers sooner and in better words. slot is as for fsm.Authorize.
-func (c *Call) Authorize(p fsm.Permission, slot string) error {
+// applied; this answers sooner and in better words. slot is as for state.Authorize.
+func (c *Call) Authorize(p model.Permission, slot string) error {
 	switch {
 	case p == Public, p == Started && c.Started:
 		return nil
@@ -61,10 +62,10 @@ func (c *Call) Authorize(p fsm.Permission, slot string) error {
 	case p == LoggedIn:
 		return nil
 	}
-	if c.Actor.Kind == fsm.ByAccount && c.Member.State().Accounts[c.Actor.Name].MustChange {
+	if c.Actor.Kind == model.ByAccount && c.Member.State().Accounts[c.Actor.Name].MustChange {
 		return errMustChange
 	}
-	if c.LacksPasskey() && (p != fsm.MayKeepAccount || !c.addsFirstKey()) {
+	if c.LacksPasskey() && (p != model.MayKeepAccount || !c.addsFirstKey()) {
 		return errNeedsPasskey
 	}
 	return httpserve.Authorize(c.Member, c.Actor, p, slot)
@@ -76,10 +77,10 @@ func (c *Call) afterRemoval(r Route) bool {
 }
 
 // May tells whether the actor has a permission, so that a page offers nothing that would be refused.
-func (c *Call) May(p fsm.Permission, slot string) bool { return c.Authorize(p, slot) == nil }
+func (c *Call) May(p model.Permission, slot string) bool { return c.Authorize(p, slot) == nil }
 
 // slotOf is the slot that a route is about: the one in its path, or one that its handler finds out.
-func (c *Call) slotOf() string { return cmp.Or(c.Param("label"), fsm.AnySlot) }
+func (c *Call) slotOf() string { return cmp.Or(c.Param("label"), model.AnySlot) }
 
 // SeeOther sends the browser to a page of this console by GET.
 func (c *Call) SeeOther(path string) error {

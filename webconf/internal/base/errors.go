@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -61,7 +61,7 @@ func ErrorPage(c *Call, err error) {
 // toApproval leads whoever did something that needs approval to the request for it. That is no error:
 // people whose work waits for others should not be told that something went wrong.
 func (c *Call) toApproval(err error) error {
-	e, _ := errors.AsType[*fsm.Error](err)
+	e, _ := errors.AsType[*model.Error](err)
 	c.Console.Saved.Save(c.Member.State(), e.Approval, c.Request().URL.EscapedPath(), c.Form)
 	if c.Answer != nil {
 		c.Answer.Approval = e.Approval

@@ -3,14 +3,14 @@ package base
 import (
 	"errors"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // nameMissingRole replaces a handler's "denied" error with one that names the role that the user lacks. The route's guard cannot do that for a
 // slot that is named in the form, because the form is read later. The original refusal comes from applying the command, which also records it
 // in the audit log.
 func (c *Call) nameMissingRole(err error) error {
-	if e, ok := errors.AsType[*fsm.Error](err); !ok || e.Code != fsm.Denied || c.Form == nil {
+	if e, ok := errors.AsType[*model.Error](err); !ok || e.Code != model.Denied || c.Form == nil {
 		return err
 	}
 	for _, field := range []string{"slot", "label"} {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/secrets"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -160,7 +160,7 @@ func VersionText(v uint64) string { return strconv.FormatUint(v, 10) }
 // Outdated tells whether the form was refused because somebody changed meanwhile what it shows. It says so, and
 // the page then shows what there is now instead of what was entered.
 func (f *Form) Outdated(err error) bool {
-	if !errors.Is(err, fsm.Changed) {
+	if !errors.Is(err, model.Changed) {
 		return false
 	}
 	f.Fail("", "%s", words.Sentence(httperr.Classify(err).Message))

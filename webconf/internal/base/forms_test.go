@@ -10,7 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/labstack/echo/v4"
 )
 
@@ -33,7 +33,7 @@ func TestForm(t *testing.T) {
 	if err := f.Blame("label", errors.New("private")); err == nil || !f.OK() {
 		t.Error("an internal error is blamed on a field")
 	}
-	if err := f.Blame("label", &fsm.Error{Code: fsm.NoLeader, Message: "no leader answers"}); err != nil ||
+	if err := f.Blame("label", &model.Error{Code: model.NoLeader, Message: "no leader answers"}); err != nil ||
 		f.Error("") != "No leader answers." || f.Status != 503 {
 		t.Errorf("%v, %q, %d", err, f.Error(""), f.Status)
 	}
@@ -41,7 +41,7 @@ func TestForm(t *testing.T) {
 
 func TestNoMajorityBlamesNoField(t *testing.T) {
 	f := NewForm("rename", nil)
-	err := f.Blame("label", fmt.Errorf("nothing was done: %w", &fsm.Error{Code: fsm.NoLeader, Message: "no leader answers"}))
+	err := f.Blame("label", fmt.Errorf("nothing was done: %w", &model.Error{Code: model.NoLeader, Message: "no leader answers"}))
 	if want := (FieldError{"", "Nothing was done: no leader answers."}); err != nil || len(f.Errors) != 1 || f.Errors[0] != want {
 		t.Errorf("%+v, %v", f.Errors, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/members/forward"
 )
 
@@ -94,7 +94,7 @@ func (r Route) startTurns(c *Call, nodes []string) *detachedRun {
 
 // isActing reports whether a node has begun an act for the user. It then has no review to ask for.
 func (c *Call) isActing(node, act string) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(c.Member.State().Acts)), func(a fsm.Act) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(c.Member.State().Acts)), func(a model.Act) bool {
 		return a.Act == act && a.Node == node && a.Actor.Kind == c.Actor.Kind && a.Actor.Name == c.Actor.Name
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/members/forward"
 )
@@ -59,7 +59,7 @@ func (c *Call) checkForwardedLogin() error {
 		return httperr.New(http.StatusForbidden, api.Denied, "node %s does not accept your login: the account has changed, or its sessions were ended",
 			c.Member.Name())
 	}
-	c.Actor = fsm.Actor{Kind: fsm.ByAccount, Name: l.Account}
+	c.Actor = model.Actor{Kind: model.ByAccount, Name: l.Account}
 	return nil
 }
 

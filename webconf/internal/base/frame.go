@@ -5,7 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/status/situation"
 )
 
@@ -29,16 +30,16 @@ type Frame struct {
 
 	HeaderCounts
 
-	zone    *time.Location                    // in which times are shown; nil: UTC
-	Permits func(fsm.Permission, string) bool // checks a permission for a slot; nil permits nothing
-	state   *fsm.State                        // nil before a login
+	zone    *time.Location                      // in which times are shown; nil: UTC
+	Permits func(model.Permission, string) bool // checks a permission for a slot; nil permits nothing
+	state   *state.State                        // nil before a login
 }
 
 // May reports whether the user has a permission, optionally for a slot. Templates hide what the user may not do.
 func (f Frame) May(permission string, slot ...string) (bool, error) {
-	p := fsm.Permission(permission)
-	label := fsm.AnySlot
-	if err := fsm.CheckPermission(p); err != nil { // a mistake in a template
+	p := model.Permission(permission)
+	label := model.AnySlot
+	if err := model.CheckPermission(p); err != nil { // a mistake in a template
 		return false, err
 	}
 	if len(slot) > 0 {
@@ -78,7 +79,7 @@ func (c *Call) Frame(p Page) Frame {
 	f.Undone = c.flashes(warnings)
 	f.Account = c.Actor.Name
 	f.Permits = c.May
-	if c.Member.StillMember() == nil && f.Permits(fsm.MayView, fsm.AnySlot) { // not with a temporary password, or without a role
+	if c.Member.StillMember() == nil && f.Permits(model.MayView, model.AnySlot) { // not with a temporary password, or without a role
 		f.AddClusterData(c.Glance(), p, c.counterpart(p))
 	}
 	return f
@@ -90,7 +91,7 @@ func (f *Frame) AddClusterData(v *situation.Situation, p Page, counterpart strin
 	alerts := v.Alerts()
 	f.state = v.State
 	f.Menu = Menu
-	f.HeaderCounts = HeaderCountsOf(v, alerts, fsm.Actor{Kind: fsm.ByAccount, Name: f.Account})
+	f.HeaderCounts = HeaderCountsOf(v, alerts, model.Actor{Kind: model.ByAccount, Name: f.Account})
 	if (p.Name == "overview" || p.Name == "alerts") && !p.Uncompared { // these pages list the alert themselves
 		f.Stale = nil
 	}

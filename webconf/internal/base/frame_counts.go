@@ -3,7 +3,7 @@ package base
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/overview"
@@ -21,7 +21,7 @@ type HeaderCounts struct {
 }
 
 // HeaderCountsOf returns the counts that the header shows to an actor.
-func HeaderCountsOf(v *situation.Situation, alerts []situation.Alert, actor fsm.Actor) HeaderCounts {
+func HeaderCountsOf(v *situation.Situation, alerts []situation.Alert, actor model.Actor) HeaderCounts {
 	a := HeaderCounts{Comparing: v.Comparing, Decisions: approvals.WaitFor(v.State, actor, v.Now)}
 	for _, w := range overview.Waits(v, actor) {
 		if w.Mine {

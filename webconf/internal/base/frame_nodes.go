@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -51,7 +52,7 @@ func otherWebConfs(v *situation.Situation, besides string) (list []Crumb) {
 
 // canShow reports whether a node can show the page at path. Pages below /slots/LABEL/ need the slot to be active on that node, except the page
 // of the token, which only needs a token. Pages below /coverage/LABEL/FINGERPRINT also need the key. Any node can show other pages.
-func canShow(s *fsm.State, node, path string) bool {
+func canShow(s *state.State, node, path string) bool {
 	parts := strings.Split(path, "/")
 	if len(parts) < 4 || (parts[1] != "slots" && parts[1] != "coverage") {
 		return true
@@ -60,9 +61,9 @@ func canShow(s *fsm.State, node, path string) bool {
 	seat, seated := s.Slots[label].Seats[node]
 	if parts[1] == "coverage" {
 		held := s.Keys[label][node].List().Has(parts[3])
-		return held && seat.State == fsm.Active
+		return held && seat.State == model.Active
 	}
-	return seat.State == fsm.Active || (seated && parts[3] == "token")
+	return seat.State == model.Active || (seated && parts[3] == "token")
 }
 
 // counterpart returns the path at which each node has its own version of this page, or of its tab. It is empty if all show the same.

@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
 
 // SlotActive reports whether a slot is active on a node, as that node last reported.
 func (f Frame) SlotActive(slot, node string) bool {
-	return f.state != nil && f.state.Slots[slot].Seats[node].State == fsm.Active
+	return f.state != nil && f.state.Slots[slot].Seats[node].State == model.Active
 }
 
 // Vanished counts the keys that have vanished, which lists of keys do not have.
@@ -27,7 +27,7 @@ func (f Frame) Vanished() int {
 func (f Frame) PackageFile(p coverage.PackageView) string {
 	path := paths.Package(p.SHA256) + "/file"
 	switch {
-	case f.Permits == nil || !f.Permits(fsm.MaySynchronize, p.Slot):
+	case f.Permits == nil || !f.Permits(model.MaySynchronize, p.Slot):
 		return ""
 	case p.Here:
 		return path
@@ -55,8 +55,8 @@ func (f Frame) KeyUse(slot, fingerprint string) string {
 }
 
 // NewKeyUse returns the purpose of the keys that a signing client creates, if it can create any.
-func (f Frame) NewKeyUse(c fsm.SigningClient) string {
-	if f.state == nil || !c.May(fsm.RightCreate) {
+func (f Frame) NewKeyUse(c model.SigningClient) string {
+	if f.state == nil || !c.May(model.RightCreate) {
 		return ""
 	}
 	kind, _ := f.state.NewKeyPurpose(c)
@@ -69,7 +69,7 @@ func (f Frame) SlotUses(label string) string {
 		return ""
 	}
 	p := f.state.Slots[label].Partition
-	if p.Version == 0 || len(p.Uses) >= len(fsm.Uses())-1 {
+	if p.Version == 0 || len(p.Uses) >= len(model.Uses())-1 {
 		return ""
 	}
 	return cmp.Or(UseList(p), "For no keys")

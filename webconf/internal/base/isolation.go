@@ -4,7 +4,7 @@ import (
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,7 +20,7 @@ import (
 // classified lists the result types that pages get from the packages of node. TestResponseFields in cluster/access reads this list, and
 // checks that each text field of these types is classified, so that the filter knows whether it can name a slot.
 type classified interface {
-	[]acts.Job | []backup.LeftOut | fsm.App | []fsm.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |
+	[]acts.Job | []backup.LeftOut | model.App | []model.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |
 		[]modules.View | notify.Overview | people.Person | []people.Person | []slots.Removed | slots.Return | syncpkg.Drill
 }
 

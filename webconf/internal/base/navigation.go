@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
 
@@ -17,54 +17,54 @@ type Section struct {
 // A tab is the main page about one kind of object. Other pages name it in Page.Nav.
 type tab struct {
 	Text, Path string
-	template   string         // of its own page
-	Guide      string         // for it and the pages below it
-	Needs      fsm.Permission // of its route
+	template   string           // of its own page
+	Guide      string           // for it and the pages below it
+	Needs      model.Permission // of its route
 }
 
 // Menu is the table of the sections and their tabs. Some tabs are shown only once they are used: see inUse.
 var Menu = []Section{
 	{"Overview", "status", []tab{
-		{"Overview", "/", "overview", "console", fsm.MayView},
+		{"Overview", "/", "overview", "console", model.MayView},
 	}},
 	{"Keys", "key", []tab{
-		{"Keys", paths.Keys, "keys", "keys-and-certificates", fsm.MayView},
-		{"Certificates", "/certificates", "certificates", "renew-a-certificate", fsm.MayView},
-		{"Synchronization", "/sync", "sync", "synchronize-keys", fsm.MayView},
+		{"Keys", paths.Keys, "keys", "keys-and-certificates", model.MayView},
+		{"Certificates", "/certificates", "certificates", "renew-a-certificate", model.MayView},
+		{"Synchronization", "/sync", "sync", "synchronize-keys", model.MayView},
 	}},
 	{"Slots", "slots", []tab{
-		{"Slots", paths.Slots, "slots", "slots-and-codes", fsm.MayView},
+		{"Slots", paths.Slots, "slots", "slots-and-codes", model.MayView},
 	}},
 	{"Programs", "apps", []tab{
-		{"Programs", ProgramsPath, "programs", "applications", fsm.MayView},
+		{"Programs", ProgramsPath, "programs", "applications", model.MayView},
 	}},
 	{"Backups", "package", []tab{
-		{"Backups", paths.Backups, "backups", "backups", fsm.MayView},
-		{"Destinations", paths.Destinations, "destinations", DestinationGuide, fsm.MayView},
-		{"Restore", RestoreKeysPath, "restorekeys", "restore-keys", fsm.MaySynchronize},
-		{"Drills", paths.Drills, "drill", "backups#5-run-a-drill", fsm.MayView},
-		{"Escrow", paths.Escrow, "escrow", "escrow", fsm.MayView},
+		{"Backups", paths.Backups, "backups", "backups", model.MayView},
+		{"Destinations", paths.Destinations, "destinations", DestinationGuide, model.MayView},
+		{"Restore", RestoreKeysPath, "restorekeys", "restore-keys", model.MaySynchronize},
+		{"Drills", paths.Drills, "drill", "backups#5-run-a-drill", model.MayView},
+		{"Escrow", paths.Escrow, "escrow", "escrow", model.MayView},
 	}},
 	{"Cluster", "cluster", []tab{
-		{"Nodes", "/cluster", "cluster", "set-up-a-cluster", fsm.MayView},
-		{"HSMs", "/hsm", "hsm", "which-hsms", fsm.MayView},
-		{"Trust", "/identity", "identity", "key-coverage#choose-which-node-accepts-keys-from-which", fsm.MayView},
-		{"Settings", "/cluster/settings", "settings", "configure#change-the-settings-of-the-cluster", fsm.MayView},
+		{"Nodes", "/cluster", "cluster", "set-up-a-cluster", model.MayView},
+		{"HSMs", "/hsm", "hsm", "which-hsms", model.MayView},
+		{"Trust", "/identity", "identity", "key-coverage#choose-which-node-accepts-keys-from-which", model.MayView},
+		{"Settings", "/cluster/settings", "settings", "configure#change-the-settings-of-the-cluster", model.MayView},
 	}},
 	{"Access", "people", []tab{
-		{"People", "/people", "people", "people-and-approvals", fsm.MayView},
-		{"Policies", "/policies", "policies", "people-and-approvals", fsm.MayView},
-		{"Smart cards", CardsPath, "cards", "smart-cards", fsm.MayView},
+		{"People", "/people", "people", "people-and-approvals", model.MayView},
+		{"Policies", "/policies", "policies", "people-and-approvals", model.MayView},
+		{"Smart cards", CardsPath, "cards", "smart-cards", model.MayView},
 	}},
 	{"Audit log", "audit", []tab{
-		{"Audit log", "/audit", "audit", "audit", fsm.MayView},
+		{"Audit log", "/audit", "audit", "audit", model.MayView},
 	}},
 }
 
 // HeaderTabs are reached from the header, and are in no section.
 var HeaderTabs = []tab{
-	{"Alerts", paths.Alerts, "alerts", "troubleshooting", fsm.MayView},
-	{"Approvals", "/approvals", "approvals", "people-and-approvals", fsm.MayView},
+	{"Alerts", paths.Alerts, "alerts", "troubleshooting", model.MayView},
+	{"Approvals", "/approvals", "approvals", "people-and-approvals", model.MayView},
 	{"Your account", "/account", "account", "people-and-approvals#protect-your-login", LoggedIn},
 }
 
@@ -75,8 +75,8 @@ type lowerPage struct {
 }
 
 var lowerPages = []lowerPage{
-	{tab{"Jobs", "/jobs", "jobs", "console", fsm.MayView}, "/audit"},
-	{tab{"Notifications", paths.Notifications, "notifications", "notifications", fsm.MayView}, paths.Alerts},
+	{tab{"Jobs", "/jobs", "jobs", "console", model.MayView}, "/audit"},
+	{tab{"Notifications", paths.Notifications, "notifications", "notifications", model.MayView}, paths.Alerts},
 }
 
 // AllTabs returns everything that Page.Nav can name, whether the navigation shows it or not.
@@ -127,7 +127,7 @@ func (p Page) Tabs() []tab {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(s.Tabs), func(other tab) bool {
-		return !p.Permits(other.Needs, fsm.AnySlot) || (other != t && !inUse(p.state, other.Path))
+		return !p.Permits(other.Needs, model.AnySlot) || (other != t && !inUse(p.state, other.Path))
 	})
 }
 

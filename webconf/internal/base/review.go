@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/members/forward"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -84,7 +84,7 @@ func (r Route) handleReviewed(c *Call) error {
 // needsReview reports whether a form was stopped for its consequences, or refused for a loss.
 func needsReview(err error) bool {
 	_, stopped := review.Of(err)
-	return stopped || fsm.LossID(err) != ""
+	return stopped || model.LossID(err) != ""
 }
 
 // A ReviewView is the data of the page that asks to confirm consequences.
@@ -115,7 +115,7 @@ func (v ReviewView) Page() Page {
 func (c *Call) askReview(err error) error {
 	r, stopped := review.Of(err)
 	if !stopped {
-		r = review.Review{Loss: fsm.LossID(err), Warning: words.Sentence(c.Explain(err).Message)}
+		r = review.Review{Loss: model.LossID(err), Warning: words.Sentence(c.Explain(err).Message)}
 	}
 	// The form is for selected nodes. Return the review in the answer, so that the node of the login asks once for all of them.
 	if len(c.Review.Nodes) > 0 {

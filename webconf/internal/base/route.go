@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/webconf/internal/listing"
 )
 
@@ -12,7 +12,7 @@ import (
 type Route struct {
 	Method     string
 	Path       string
-	Permission fsm.Permission
+	Permission model.Permission
 	Handle     func(*Call) error
 	Body       int64 // bytes that the request's body may have
 
@@ -25,9 +25,9 @@ type Route struct {
 
 // Permissions of routes that no role is about.
 const (
-	Public   fsm.Permission = "public"    // anybody; in the API also before the node is a member
-	LoggedIn fsm.Permission = "logged in" // whoever has a session, about that session
-	Started  fsm.Permission = "started"   // whoever has entered the one-time code of a node that belongs to no cluster
+	Public   model.Permission = "public"    // anybody; in the API also before the node is a member
+	LoggedIn model.Permission = "logged in" // whoever has a session, about that session
+	Started  model.Permission = "started"   // whoever has entered the one-time code of a node that belongs to no cluster
 )
 
 // A selectableForm is a form that can act on several nodes.
@@ -38,17 +38,17 @@ type selectableForm struct {
 }
 
 // Get returns the route of a page or a file.
-func Get(path string, permission fsm.Permission, handle func(*Call) error) Route {
+func Get(path string, permission model.Permission, handle func(*Call) error) Route {
 	return Route{Method: http.MethodGet, Path: path, Permission: permission, Handle: handle}
 }
 
 // Head returns the route for the headers of a file.
-func Head(path string, permission fsm.Permission, handle func(*Call) error) Route {
+func Head(path string, permission model.Permission, handle func(*Call) error) Route {
 	return Route{Method: http.MethodHead, Path: path, Permission: permission, Handle: handle}
 }
 
 // Post returns the route of a form of up to MaxForm bytes.
-func Post(path string, permission fsm.Permission, handle func(*Call) error) Route {
+func Post(path string, permission model.Permission, handle func(*Call) error) Route {
 	return Route{Method: http.MethodPost, Path: path, Permission: permission, Handle: handle, Body: MaxForm}
 }
 

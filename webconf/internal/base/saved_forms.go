@@ -6,7 +6,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // An action on an HSM that needs approval does not run when it is approved: its requester must send the same request again. The form is
@@ -25,7 +26,7 @@ type savedForms struct {
 }
 
 // Save stores the form of a call that needs approval. It drops the forms of requests that no longer wait in s.
-func (k *savedForms) Save(s *fsm.State, id string, path string, f *Form) {
+func (k *savedForms) Save(s *state.State, id string, path string, f *Form) {
 	if f == nil || slices.ContainsFunc(slices.Collect(maps.Values(f.secrets)), func(v []string) bool { return strings.Join(v, "") != "" }) {
 		return
 	}
@@ -41,7 +42,7 @@ func (k *savedForms) Save(s *fsm.State, id string, path string, f *Form) {
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	maps.DeleteFunc(k.Forms, func(id string, _ SavedForm) bool { return s.Approvals[id].State != fsm.ApprovalWaiting })
+	maps.DeleteFunc(k.Forms, func(id string, _ SavedForm) bool { return s.Approvals[id].State != model.ApprovalWaiting })
 	if size > MaxForm || len(k.Forms) >= maxKept {
 		return
 	}

@@ -5,7 +5,7 @@ import (
 	"net/url"
 
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // FromBrowser finds the session of a request to the console.
@@ -25,7 +25,7 @@ func (c *Call) FromBrowser() error {
 	if !session.Data.ValidFor(c.Member.State().Accounts[name]) {
 		return c.EndSession()
 	}
-	c.Actor = fsm.Actor{Kind: fsm.ByAccount, Name: name}
+	c.Actor = model.Actor{Kind: model.ByAccount, Name: name}
 	return nil
 }
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -18,18 +18,18 @@ func ApprovalMark(a approvals.View) words.Mark {
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Approved, not run yet"}
 	case a.Outdated:
 		return words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outdated"}
-	case a.State == fsm.ApprovalWaiting && a.Needs == 0:
+	case a.State == model.ApprovalWaiting && a.Needs == 0:
 		return words.Mark{Tone: words.Mute, Icon: "info", Word: "Not needed, or no longer possible"}
-	case a.State == fsm.ApprovalWaiting:
+	case a.State == model.ApprovalWaiting:
 		p := a.Progress()
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: fmt.Sprintf("Waiting: %d of %d", p.Has, p.Needs)}
-	case a.State == fsm.ApprovalUsed:
+	case a.State == model.ApprovalUsed:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
-	case a.State == fsm.ApprovalFailed:
+	case a.State == model.ApprovalFailed:
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
-	case a.State == fsm.ApprovalRejected:
+	case a.State == model.ApprovalRejected:
 		return words.Mark{Tone: words.Bad, Icon: "none", Word: "Rejected"}
-	case a.State == fsm.ApprovalWithdrawn:
+	case a.State == model.ApprovalWithdrawn:
 		return words.Mark{Tone: words.Mute, Icon: "none", Word: "Withdrawn"}
 	}
 	return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Expired"}
@@ -48,7 +48,7 @@ func ObjectName(object string) string {
 		return name[:min(len(name), 8)]
 	}
 	if noun == "policy" {
-		return fsm.PlainAct(name)
+		return model.PlainAct(name)
 	}
 	return name
 }
@@ -64,13 +64,13 @@ func NodesSee(nodes []string) string {
 // ProtectorWord is what protects a node key.
 func ProtectorWord(protector string) string {
 	switch protector {
-	case fsm.ByFile:
+	case model.ByFile:
 		return "a file on the node"
-	case fsm.ByPassphrase:
+	case model.ByPassphrase:
 		return "a passphrase"
-	case fsm.ByCredential:
+	case model.ByCredential:
 		return "a passphrase from a file"
-	case fsm.ByTPM:
+	case model.ByTPM:
 		return "the TPM of the machine"
 	}
 	return "unknown protection"
@@ -78,22 +78,22 @@ func ProtectorWord(protector string) string {
 
 // UseWords holds the display names of the uses of slots.
 var UseWords = map[string]string{
-	fsm.UseNewCA: "New CA keys", fsm.UseNewOCSP: "New OCSP responder keys", fsm.UseNewOther: "Other new keys",
-	fsm.UseCA: "Existing CA keys", fsm.UseOCSP: "Existing OCSP responder keys", fsm.UseOther: "Other existing keys",
-	fsm.UseEscrow: "Key escrow",
+	model.UseNewCA: "New CA keys", model.UseNewOCSP: "New OCSP responder keys", model.UseNewOther: "Other new keys",
+	model.UseCA: "Existing CA keys", model.UseOCSP: "Existing OCSP responder keys", model.UseOther: "Other existing keys",
+	model.UseEscrow: "Key escrow",
 }
 
 // KindWords holds the names of key purposes in forms.
-var KindWords = map[string]string{fsm.UseCA: "CA", fsm.UseOCSP: "OCSP responder", fsm.UseOther: "Something else, such as TLS or code signing"}
+var KindWords = map[string]string{model.UseCA: "CA", model.UseOCSP: "OCSP responder", model.UseOther: "Something else, such as TLS or code signing"}
 
 // PurposeWords holds the names of key purposes in text.
-var PurposeWords = map[string]string{fsm.UseCA: "CA", fsm.UseOCSP: "OCSP responder",
-	fsm.UseOther: "other purposes", fsm.UseEscrow: "key escrow"}
+var PurposeWords = map[string]string{model.UseCA: "CA", model.UseOCSP: "OCSP responder",
+	model.UseOther: "other purposes", model.UseEscrow: "key escrow"}
 
 // UseList names the uses that a slot allows.
-func UseList(p fsm.Partition) string {
+func UseList(p model.Partition) string {
 	var allowed []string
-	for _, use := range fsm.Uses() {
+	for _, use := range model.Uses() {
 		switch text := UseWords[use]; {
 		case !p.Allows(use):
 		case len(allowed) == 0:

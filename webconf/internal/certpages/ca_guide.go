@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -31,7 +31,7 @@ func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 	switch {
 	case s.Settings.Offline: // its issuing CAs are in other clusters
 	// The key is a finished root, and there is no slot for an issuing CA yet.
-	case slices.Contains(rootSlots, st.Slot) && st.SelfSigned && st.HasRealCertificate() && len(online) == 0 && c.May(fsm.MayManageSlots, ""):
+	case slices.Contains(rootSlots, st.Slot) && st.SelfSigned && st.HasRealCertificate() && len(online) == 0 && c.May(model.MayManageSlots, ""):
 		g.Text = "An issuing CA signs every day, so that this root can stay closed."
 		g.Links = []base.Crumb{{Text: "Create issuing CA", Path: "/new-slot?for=" + presets.OnlineCA}}
 	case !slices.Contains(online, st.Slot): // the remaining steps are for issuing CAs only
@@ -45,7 +45,7 @@ func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 			g.Links = []base.Crumb{{Text: "Show slots", Path: "/slots"}}
 		}
 	// A root has certified the key, and is still active in a slot that people open: remind the user to close it.
-	case issuer >= 0 && s.Slots[roots[issuer].Slot].Seats[st.Node].Mode != fsm.Generated:
+	case issuer >= 0 && s.Slots[roots[issuer].Slot].Seats[st.Node].Mode != model.Generated:
 		label := roots[issuer].Slot
 		g.Text = "Slot " + label + " is still active. Deactivate it once the root is on all its nodes and in a backup."
 		if c.Glance().WaitingNow(label) > 0 {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -121,7 +121,7 @@ func changeCRL(c *base.Call) error {
 	}
 
 	if err := c.Member.CRLs.Change(c.Request().Context(), c.Caller(), slot, fp, change); err != nil {
-		return c.ShowAgain(f, fsm.FieldOf(err), err, showCRL)
+		return c.ShowAgain(f, model.FieldOf(err), err, showCRL)
 	}
 	return crlDone(c, said)
 }
@@ -181,7 +181,7 @@ func publicCRL(c *base.Call) error {
 	}
 
 	list, err := c.Member.CRLs.Public(fp)
-	if errors.Is(err, fsm.NotFound) || (ending != "crl" && ending != "pem") {
+	if errors.Is(err, model.NotFound) || (ending != "crl" && ending != "pem") {
 		return c.String(http.StatusNotFound, "there is no revocation list at this address\n")
 	}
 	if _, behind := c.Member.Rejoining(); err != nil || behind {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -36,7 +36,7 @@ func revokePage(c *base.Call) error {
 
 	// The certificate is not among those that Keyferry has recorded, so another program has signed it. If it belongs to a key of this cluster
 	// that the user may see, fill in its text.
-	if slot := c.QueryParam("slot"); v.Target == nil && slot != "" && c.May(fsm.MayView, slot) {
+	if slot := c.QueryParam("slot"); v.Target == nil && slot != "" && c.May(model.MayView, slot) {
 		if st, err := c.Member.Issuing.Status(c.Request().Context(), slot, c.QueryParam("key")); err == nil && len(st.Chain) > 0 {
 			f.Values.Set("text", st.Chain[0].PEM)
 		}
@@ -76,7 +76,7 @@ func newRevokeView(c *base.Call, f *base.Form) (RevokeView, error) {
 // daysIn returns the validity of a list that a form has, or 0 if it has none that is allowed.
 func daysIn(f *base.Form) int {
 	days, err := strconv.Atoi(f.Text("days"))
-	if err != nil || days < 1 || days > fsm.MaxCRLDays {
+	if err != nil || days < 1 || days > model.MaxCRLDays {
 		return 0
 	}
 	return days
@@ -110,7 +110,7 @@ func revokeCertificate(c *base.Call) error {
 		f.Fail("file", "Choose the file of the certificate, or paste its text.")
 		return showRevoke(c, f, v)
 	case f.Values.Has("days") && r.Days == 0:
-		f.Fail("days", "Enter a number of days between 1 and %d.", fsm.MaxCRLDays)
+		f.Fail("days", "Enter a number of days between 1 and %d.", model.MaxCRLDays)
 		return showRevoke(c, f, v)
 	case f.Text("reviewed") == "": // the form has this field, and a script without it has always got a page and no revocation
 		return showRevoke(c, f, v)

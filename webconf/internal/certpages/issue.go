@@ -12,7 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -65,7 +65,7 @@ func showCertificate(c *base.Call, f *base.Form, requested bool) error {
 // usableCAs returns the CA keys with which the user may sign on this node.
 func usableCAs(c *base.Call) []issuing.CA {
 	return c.Member.Issuing.CAs(slices.DeleteFunc(keypages.OpenSlots(c.Glance()), func(label string) bool {
-		return !c.May(fsm.MayManageKeys, label) || c.Member.State().Slots[label].Refuses(c.Actor, fsm.UsesOfKey(fsm.UseCA)...) != nil
+		return !c.May(model.MayManageKeys, label) || c.Member.State().Slots[label].Refuses(c.Actor, model.UsesOfKey(model.UseCA)...) != nil
 	})...)
 }
 
@@ -180,7 +180,7 @@ func withCertifyRequest(c *base.Call, act func(f *base.Form, slot, fingerprint s
 			return nil
 		}
 	}
-	if errors.Is(err, fsm.Changed) { // the page now shows the current state
+	if errors.Is(err, model.Changed) { // the page now shows the current state
 		f = base.NewForm("changed", nil)
 		f.Outdated(err)
 		return showCertify(c, f)
@@ -240,7 +240,7 @@ func certificateFile(c *base.Call) error {
 
 	name := c.Param("file")
 	if len(st.Chain) == 0 || (name != "certificate.pem" && name != "certificate.der" && name != "chain.pem") {
-		return &fsm.Error{Code: fsm.NotFound, Message: "this key has no such certificate file"}
+		return &model.Error{Code: model.NotFound, Message: "this key has no such certificate file"}
 	}
 
 	httpserve.Attach(c, fileName(st.Label)+"-"+name)

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/query"
@@ -28,7 +28,7 @@ type CertificatesRequest struct {
 	Filter register.Filter
 	Sort   string
 	List   listing.Request
-	User   fsm.Actor
+	User   model.Actor
 }
 
 type certificatesView struct {

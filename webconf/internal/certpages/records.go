@@ -6,7 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
@@ -14,7 +14,7 @@ import (
 
 // certificateRecordFile sends a key's pending request as request.csr, or an earlier or issued certificate as SHA256.pem or SHA256-chain.pem.
 func certificateRecordFile(c *base.Call) error {
-	notFound := &fsm.Error{Code: fsm.NotFound, Message: "this key has no such certificate or pending request"}
+	notFound := &model.Error{Code: model.NotFound, Message: "this key has no such certificate or pending request"}
 	if c.Param("file") == "request.csr" {
 		request, err := keypages.PendingRequest(c)
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/keyferry/keyferry/node/slots/apps"
@@ -20,12 +20,12 @@ import (
 
 // An applicationRow is one application with its last restarts.
 type applicationRow struct {
-	fsm.App
+	model.App
 	Runs []situation.AppState
 }
 
 // Restartable reports whether Keyferry restarts the application.
-func (a applicationRow) Restartable() bool { return a.Restart.Kind != fsm.RestartNone }
+func (a applicationRow) Restartable() bool { return a.Restart.Kind != model.RestartNone }
 
 // NoCode returns the distinct reasons why the application lacks a code on some node.
 func (a applicationRow) NoCode() (list []string) {
@@ -57,7 +57,7 @@ func (a applicationRow) States() (list []appStateGroup) {
 }
 
 // NewApplicationRow returns an application with its state on each node.
-func NewApplicationRow(v *situation.Situation, a fsm.App) applicationRow {
+func NewApplicationRow(v *situation.Situation, a model.App) applicationRow {
 	return applicationRow{App: a, Runs: v.AppStates(a)}
 }
 
@@ -70,7 +70,7 @@ type applicationView struct {
 }
 
 // ApplicationPageOf returns the page of an application.
-func ApplicationPageOf(s *situation.Situation, a fsm.App, files []apps.CodeFile, obstacle error) base.Page {
+func ApplicationPageOf(s *situation.Situation, a model.App, files []apps.CodeFile, obstacle error) base.Page {
 	v := applicationView{NewApplicationRow(s, a), files, obstacle, map[string]bool{}}
 	for _, r := range v.Runs {
 		v.Online[r.Node] = s.Seen[r.Node].Answers
@@ -80,7 +80,7 @@ func ApplicationPageOf(s *situation.Situation, a fsm.App, files []apps.CodeFile,
 
 // An applicationFormView is the form that adds or changes an application.
 type applicationFormView struct {
-	App     *fsm.App // nil: a new one
+	App     *model.App // nil: a new one
 	Slots   []string
 	Nodes   []string
 	Others  []string // applications that it can start after
@@ -89,20 +89,20 @@ type applicationFormView struct {
 
 // FileModes are who may read the files with codes.
 func (applicationFormView) FileModes() []base.Choice {
-	return []base.Choice{{Value: fsm.ModeOwner, Words: "The owner (0400)"}, {Value: "0440", Words: "The owner and the group (0440)"}}
+	return []base.Choice{{Value: model.ModeOwner, Words: "The owner (0400)"}, {Value: "0440", Words: "The owner and the group (0440)"}}
 }
 
 func newApplicationPage(c *base.Call) error {
-	f := base.NewForm("app", map[string]string{"kind": fsm.RestartCommand, "delivery": fsm.DeliverNone, "filemode": fsm.ModeOwner,
+	f := base.NewForm("app", map[string]string{"kind": model.RestartCommand, "delivery": model.DeliverNone, "filemode": model.ModeOwner,
 		"slots": c.QueryParam("slot")})
 	return showApplicationForm(c, nil, f)
 }
 
 // ApplicationValues fills the form with what is known of an application.
-func ApplicationValues(a fsm.App) *base.Form {
+func ApplicationValues(a model.App) *base.Form {
 	d := a.Delivery
 	f := base.NewForm("app", map[string]string{"name": a.Name, "version": base.VersionText(a.Version), "kind": a.Restart.Kind, "target": a.Restart.Target,
-		"delivery": cmp.Or(d.Kind, fsm.DeliverNone), "owner": d.Owner, "group": d.Group, "filemode": cmp.Or(d.Mode, fsm.ModeOwner)})
+		"delivery": cmp.Or(d.Kind, model.DeliverNone), "owner": d.Owner, "group": d.Group, "filemode": cmp.Or(d.Mode, model.ModeOwner)})
 	f.Values["slots"], f.Values["nodes"], f.Values["after"] = a.Slots, a.Nodes, a.After
 	if d.Manual {
 		f.Values.Set("manual", "yes")
@@ -110,11 +110,11 @@ func ApplicationValues(a fsm.App) *base.Form {
 	return f
 }
 
-func applicationPage(c *base.Call, a fsm.App) error {
+func applicationPage(c *base.Call, a model.App) error {
 	return showApplication(c, a, nil)
 }
 
-func showApplication(c *base.Call, a fsm.App, f *base.Form) error {
+func showApplication(c *base.Call, a model.App, f *base.Form) error {
 	var obstacle error
 	if a.On(c.Member.Name()) {
 		obstacle = c.Member.Apps.CheckRestart(a)
@@ -124,17 +124,18 @@ func showApplication(c *base.Call, a fsm.App, f *base.Form) error {
 	return c.Show(p)
 }
 
-func editApplicationPage(c *base.Call, a fsm.App) error {
+func editApplicationPage(c *base.Call, a model.App) error {
 	return showApplicationForm(c, &a, ApplicationValues(a))
 }
 
-func showApplicationForm(c *base.Call, a *fsm.App, f *base.Form) error {
+func showApplicationForm(c *base.Call, a *model.App, f *base.Form) error {
 	return c.Show(ApplicationFormOf(c.Glance(), a, c.Member.Node().RestartTargets(), f))
 }
 
 // ApplicationFormOf returns the form that changes an application, or adds one if a is nil.
-func ApplicationFormOf(s *situation.Situation, a *fsm.App, targets node.RestartTargets, f *base.Form) base.Page {
-	v := applicationFormView{App: a, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(), Others: slices.Sorted(maps.Keys(s.State.Apps)), Targets: targets}
+func ApplicationFormOf(s *situation.Situation, a *model.App, targets node.RestartTargets, f *base.Form) base.Page {
+	v := applicationFormView{App: a, Slots: slices.Sorted(maps.Keys(s.State.Slots)), Nodes: s.Names(),
+		Others: slices.Sorted(maps.Keys(s.State.Apps)), Targets: targets}
 	p := base.Page{Name: "applicationform", Title: "Connect an application", Nav: base.ProgramsPath, Form: f}
 	if a != nil {
 		v.Slots, v.Nodes = union(v.Slots, a.Slots), union(v.Nodes, a.Nodes)
@@ -153,16 +154,16 @@ func union(a, b []string) []string {
 }
 
 // appOf is the application that a form describes.
-func appOf(f *base.Form, name string) fsm.App {
-	a := fsm.App{Name: name, Slots: f.Values["slots"], Nodes: f.Values["nodes"], After: f.Values["after"], Restart: fsm.Restart{Kind: f.Text("kind")},
-		Delivery: fsm.Delivery{Kind: f.Text("delivery")}}
+func appOf(f *base.Form, name string) model.App {
+	a := model.App{Name: name, Slots: f.Values["slots"], Nodes: f.Values["nodes"], After: f.Values["after"], Restart: model.Restart{Kind: f.Text("kind")},
+		Delivery: model.Delivery{Kind: f.Text("delivery")}}
 	if a.Delivery.Delivers() {
 		a.Delivery.Manual = f.Text("manual") == "yes"
 	}
-	if a.Delivery.Kind == fsm.DeliverFile { // the fields stay in the form when something else is chosen
+	if a.Delivery.Kind == model.DeliverFile { // the fields stay in the form when something else is chosen
 		a.Delivery.Owner, a.Delivery.Group, a.Delivery.Mode = f.Text("owner"), f.Text("group"), f.Text("filemode")
 	}
-	if a.Restart.Kind != fsm.RestartNone {
+	if a.Restart.Kind != model.RestartNone {
 		a.Restart.Target = f.Text("target")
 	}
 	if a.Slots == nil {
@@ -183,7 +184,7 @@ func newApplication(c *base.Call) error {
 	return putApplication(c, a, nil, f, new(uint64))
 }
 
-func changeApplication(c *base.Call, old fsm.App) error {
+func changeApplication(c *base.Call, old model.App) error {
 	f := c.ReadForm("app")
 	version, err := f.Version("version")
 	if err != nil {
@@ -192,14 +193,14 @@ func changeApplication(c *base.Call, old fsm.App) error {
 	return putApplication(c, appOf(f, old.Name), &old, f, version)
 }
 
-func putApplication(c *base.Call, a fsm.App, old *fsm.App, f *base.Form, replaces *uint64) error {
+func putApplication(c *base.Call, a model.App, old *model.App, f *base.Form, replaces *uint64) error {
 	if f.OK() {
 		err := c.Member.Apps.Put(c.Request().Context(), c.Caller(), a, replaces)
 		if err == nil {
 			if old != nil {
 				warnOfCodes(c, *old, a)
 			}
-			if !a.On(c.Member.Name()) && a.Restart.Kind != fsm.RestartNone { // otherwise the next page checks it
+			if !a.On(c.Member.Name()) && a.Restart.Kind != model.RestartNone { // otherwise the next page checks it
 				c.Warn("The restart method has not been checked, because the application does not run on " + c.Member.Name() + ". To check it, open a node in the table.")
 			}
 			return c.Done(paths.Application(a.Name), fmt.Sprintf("Application %s has been saved.", a.Name))
@@ -211,7 +212,7 @@ func putApplication(c *base.Call, a fsm.App, old *fsm.App, f *base.Form, replace
 			}
 			old, f.Values = &now, ApplicationValues(now).Values
 		} else if f.OK() {
-			if err := f.Blame(fsm.FieldOf(err), err); err != nil {
+			if err := f.Blame(model.FieldOf(err), err); err != nil {
 				return err
 			}
 		}
@@ -220,39 +221,39 @@ func putApplication(c *base.Call, a fsm.App, old *fsm.App, f *base.Form, replace
 }
 
 // warnOfCodes says which authentication codes an application keeps although it no longer gets them.
-func warnOfCodes(c *base.Call, before, after fsm.App) {
+func warnOfCodes(c *base.Call, before, after model.App) {
 	if text := explain.KeepsCodes(before, after); text != "" {
 		c.Warn(text)
 	}
 }
 
 // RemoveApplicationDialog asks whether to remove an application.
-func RemoveApplicationDialog(a fsm.App) base.Dialog {
+func RemoveApplicationDialog(a model.App) base.Dialog {
 	path := paths.Application(a.Name)
 	return base.Dialog{Title: "Remove " + a.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: a.Name, Path: path}}, Back: path,
 		Text:   []string{"Keyferry no longer restarts the application. The program itself, its keys and its slots are not changed."},
 		Fields: []base.Input{base.ConfirmNameInput(a.Name)}, Action: path + "/remove", Button: "Remove application", Danger: true}
 }
 
-func removeApplicationPage(c *base.Call, a fsm.App) error {
+func removeApplicationPage(c *base.Call, a model.App) error {
 	return c.Show(RemoveApplicationDialog(a).Page(base.NewForm("remove", nil)))
 }
 
 // removeApplication wants the name typed, so that nobody removes the wrong one.
-func removeApplication(c *base.Call, a fsm.App) error {
+func removeApplication(c *base.Call, a model.App) error {
 	show := func(c *base.Call, f *base.Form) error { return c.Show(RemoveApplicationDialog(a).Page(f)) }
 	return c.ConfirmByName("remove", a.Name, "To remove the application, type its name: %s.", show, func(*base.Form) error {
 		if err := c.Member.Apps.Remove(c.Request().Context(), c.Caller(), a.Name); err != nil {
 			return err
 		}
-		warnOfCodes(c, a, fsm.App{})
+		warnOfCodes(c, a, model.App{})
 		return c.Done(base.ProgramsPath, fmt.Sprintf("Application %s has been removed. The program itself was not changed.", a.Name))
 	})
 }
 
-func restartApplication(c *base.Call, a fsm.App) error {
+func restartApplication(c *base.Call, a model.App) error {
 	f := c.ReadForm("restart")
-	if a.Restart.Kind == fsm.RestartKubernetes { // takes minutes, and a page tells how far it is
+	if a.Restart.Kind == model.RestartKubernetes { // takes minutes, and a page tells how far it is
 		job, err := c.Member.Apps.RestartJob(c.Actor, a.Name)
 		if err == nil {
 			return c.SeeOther(paths.Job(job.ID))
@@ -298,7 +299,7 @@ func RunMark(r situation.AppState) words.Mark {
 }
 
 // findApplication returns the application that the path names, as the user sees it.
-func findApplication(c *base.Call) (fsm.App, error) {
+func findApplication(c *base.Call) (model.App, error) {
 	a, err := c.Member.Apps.Get(c.Param("name"))
 	return base.Shown(c, a), err
 }

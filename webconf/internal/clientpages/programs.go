@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -27,7 +28,7 @@ type Program struct {
 }
 
 // ProgramsOf returns the programs of a slot by name, or all if slot is empty.
-func ProgramsOf(s *fsm.State, slot string) (list []Program) {
+func ProgramsOf(s *state.State, slot string) (list []Program) {
 	for name, a := range s.Apps {
 		if slot == "" || slices.Contains(a.Slots, slot) {
 			list = append(list, Program{Name: name, Path: paths.Application(name), Slots: a.Slots})
@@ -142,13 +143,13 @@ func ConnectPageOf(slots []string, f *base.Form) base.Page {
 	}
 
 	client := func(kind string) string { return form("/new-signing-client", url.Values{"kind": {kind}}) }
-	keys := string(fsm.MayManageKeys)
+	keys := string(model.MayManageKeys)
 	return base.Page{Name: "connect", Title: "Connect a program", Nav: base.ProgramsPath, Guide: onNodesGuide, Form: f, Data: connectView{slots, []place{
 		{"cluster", "On another machine", "A PKCS#11 client that loads Keyferry’s module there, after the machine has enrolled.", client(ByModule), keys},
 		{"coverage", "In Kubernetes or CI", "A PKCS#11 client with any number of replicas, which share one secret.", client(ByReplicas), keys},
 		{"sync", "Anywhere, as a script", "An HTTPS client. It sends digests to the API, and needs no module.", client(ByHTTPS), keys},
 		{"hsm", "On a node, with the HSM’s own module", "The exception, for a program that needs a function which Keyferry’s module lacks. " +
 			"It gets the authentication code, with which it may be able to take keys. Most programs then create keys that cannot be copied or backed up.",
-			form("/new-application", url.Values{}), string(fsm.MayManageApps)},
+			form("/new-application", url.Values{}), string(model.MayManageApps)},
 	}}}
 }

@@ -4,7 +4,7 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -16,40 +16,40 @@ func Routes() []base.Route {
 
 func applicationRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/applications", fsm.MayView, programsPage),
-		base.Get(base.ConnectPath, fsm.MayView, connectPage),
-		base.Get(SigningPath, fsm.MayView, programsPage),
+		base.Get("/applications", model.MayView, programsPage),
+		base.Get(base.ConnectPath, model.MayView, connectPage),
+		base.Get(SigningPath, model.MayView, programsPage),
 
-		base.Get("/new-application", fsm.MayManageApps, newApplicationPage),
-		base.Post("/new-application", fsm.MayManageApps, newApplication),
-		base.Get("/applications/:name", fsm.MayView, base.WithObject(findApplication, applicationPage)).Forwardable(),
-		base.Get("/applications/:name/edit", fsm.MayManageApps, base.WithObject(findApplication, editApplicationPage)),
-		base.Post("/applications/:name", fsm.MayManageApps, base.WithObject(findApplication, changeApplication)).Forwardable(),
-		base.Get("/applications/:name/remove", fsm.MayManageApps, base.WithObject(findApplication, removeApplicationPage)),
-		base.Post("/applications/:name/remove", fsm.MayManageApps, base.WithObject(findApplication, removeApplication)).
+		base.Get("/new-application", model.MayManageApps, newApplicationPage),
+		base.Post("/new-application", model.MayManageApps, newApplication),
+		base.Get("/applications/:name", model.MayView, base.WithObject(findApplication, applicationPage)).Forwardable(),
+		base.Get("/applications/:name/edit", model.MayManageApps, base.WithObject(findApplication, editApplicationPage)),
+		base.Post("/applications/:name", model.MayManageApps, base.WithObject(findApplication, changeApplication)).Forwardable(),
+		base.Get("/applications/:name/remove", model.MayManageApps, base.WithObject(findApplication, removeApplicationPage)),
+		base.Post("/applications/:name/remove", model.MayManageApps, base.WithObject(findApplication, removeApplication)).
 			Forwardable(),
-		base.Post("/applications/:name/restart", fsm.MayRestartApps, base.WithObject(findApplication, restartApplication)).
+		base.Post("/applications/:name/restart", model.MayRestartApps, base.WithObject(findApplication, restartApplication)).
 			Forwardable(),
 	}
 }
 
 func signingRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/new-signing-client", fsm.MayManageKeys, newClientPage),
-		base.Post(SigningPath, fsm.MayManageKeys, addSigningClient),
-		base.Get(SigningPath+"/:name/edit", fsm.MayManageKeys, base.WithObject(managedClient, editClientPage)),
-		base.Post(SigningPath+"/:name/edit", fsm.MayManageKeys, changeSigningClient),
+		base.Get("/new-signing-client", model.MayManageKeys, newClientPage),
+		base.Post(SigningPath, model.MayManageKeys, addSigningClient),
+		base.Get(SigningPath+"/:name/edit", model.MayManageKeys, base.WithObject(managedClient, editClientPage)),
+		base.Post(SigningPath+"/:name/edit", model.MayManageKeys, changeSigningClient),
 
-		base.Get(SigningPath+"/:name", fsm.MayView, signingClientPage),
-		base.Get(SigningPath+"/:name/revoke", fsm.MayManageKeys, base.WithObject(managedClient, revokeClientPage)),
-		base.Get(SigningPath+"/:name/open", fsm.MayManageKeys, openClientPage),
-		base.Post(SigningPath+"/:name/open", fsm.MayManageKeys, openSigningClient),
-		base.Post(SigningPath+"/:name/close", fsm.MayManageKeys, base.WithObject(managedClient, closeSigningClient)),
-		base.Post(SigningPath+"/resume", fsm.MayManageKeys, resumeSigningClient),
-		base.Post(SigningPath+"/revoke", fsm.MayManageKeys, revokeSigningClient),
+		base.Get(SigningPath+"/:name", model.MayView, signingClientPage),
+		base.Get(SigningPath+"/:name/revoke", model.MayManageKeys, base.WithObject(managedClient, revokeClientPage)),
+		base.Get(SigningPath+"/:name/open", model.MayManageKeys, openClientPage),
+		base.Post(SigningPath+"/:name/open", model.MayManageKeys, openSigningClient),
+		base.Post(SigningPath+"/:name/close", model.MayManageKeys, base.WithObject(managedClient, closeSigningClient)),
+		base.Post(SigningPath+"/resume", model.MayManageKeys, resumeSigningClient),
+		base.Post(SigningPath+"/revoke", model.MayManageKeys, revokeSigningClient),
 
-		base.Get(SigningPath+"/:name/code", fsm.MayManageKeys, newCodePage),
-		base.Post(SigningPath+"/:name/code", fsm.MayManageKeys, createClientCode),
+		base.Get(SigningPath+"/:name/code", model.MayManageKeys, newCodePage),
+		base.Post(SigningPath+"/:name/code", model.MayManageKeys, createClientCode),
 	}
 }
 
@@ -57,7 +57,7 @@ func signingRoutes() []base.Route {
 func Functions() template.FuncMap {
 	return template.FuncMap{
 		"noNodeModule":  func() string { return words.NoNodeModule },
-		"pinReaders":    fsm.PINReaders,
+		"pinReaders":    model.PINReaders,
 		"restartReason": words.RestartReason,
 		"runMark":       RunMark,
 	}

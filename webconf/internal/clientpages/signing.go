@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/clients/onnodes"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -21,14 +22,14 @@ const SigningPath = "/signing-clients"
 // clientKeys is the part of signing.Signing that pages use.
 type clientKeys interface {
 	Keys(slot string) []signing.Key
-	Warnings(fsm.SigningClient) []string
+	Warnings(model.SigningClient) []string
 }
 
 // A clientView is a signing client as pages show it. A signing client is a program that uses the keys of one slot, over
 // HTTPS or with Keyferry's PKCS#11 module. A client for "replicas" is one whose credential many copies of the program share.
 type clientView struct {
 	signing.Standing
-	Sum       fsm.Signed    // its signatures on all nodes
+	Sum       model.Signed  // its signatures on all nodes
 	For       []string      // what the keys are for, in words
 	Named     []signing.Key // the keys that it names; one that the slot does not have has only a label
 	May       []string      // its rights, in words
@@ -53,7 +54,7 @@ type clientView struct {
 }
 
 // NewClientView returns a signing client with its keys and its state.
-func NewClientView(look *situation.Situation, c fsm.SigningClient, keys clientKeys) clientView {
+func NewClientView(look *situation.Situation, c model.SigningClient, keys clientKeys) clientView {
 	tokens := look.Tokens(c.Slot)
 	s := look.State
 	now := look.Now
@@ -62,7 +63,7 @@ func NewClientView(look *situation.Situation, c fsm.SigningClient, keys clientKe
 		Expired: !now.Before(c.Until), CodeWorks: c.Code.Works(now), Overlap: now.Before(c.Machine.Previous.Until),
 		Command: signing.CredentialCommand(c, now)}
 	v.Unserved = signing.NodeWarnings(s, c)
-	v.openingRequested = fsm.OpeningRequested(s, c.Name, now)
+	v.openingRequested = state.OpeningRequested(s, c.Name, now)
 	v.Offline = slices.DeleteFunc(look.Names(), online)
 	v.SlotActive = slices.ContainsFunc(tokens, situation.Token.Active)
 	v.Closed = tokens.Where(func(t situation.Token) bool { return t.Online && !t.Active() }).Nodes()
@@ -91,7 +92,7 @@ func keysNamed(keys []signing.Key, name string) (named []signing.Key) {
 		}
 	}
 	if named == nil {
-		return []signing.Key{{Held: fsm.Held{Label: name}}}
+		return []signing.Key{{Held: model.Held{Label: name}}}
 	}
 	return named
 }
@@ -107,9 +108,9 @@ func (v clientView) Followed() (names []string) {
 }
 
 var clientRightWords = map[string]string{
-	fsm.RightSign: "sign", fsm.RightDecrypt: "decrypt", fsm.RightCreate: "create keys", fsm.RightSingleCopies: "create single copies",
-	fsm.RightAES: "use AES keys", fsm.RightHMAC: "use HMAC keys", fsm.RightDerive: "derive secrets", fsm.RightWrap: "wrap data keys",
-	fsm.RightCertificates: "manage certificates", fsm.RightRename: "rename keys", fsm.RightDelete: "destroy keys",
+	model.RightSign: "sign", model.RightDecrypt: "decrypt", model.RightCreate: "create keys", model.RightSingleCopies: "create single copies",
+	model.RightAES: "use AES keys", model.RightHMAC: "use HMAC keys", model.RightDerive: "derive secrets", model.RightWrap: "wrap data keys",
+	model.RightCertificates: "manage certificates", model.RightRename: "rename keys", model.RightDelete: "destroy keys",
 }
 
 // clientStateWords are for the states that need attention.
@@ -267,15 +268,15 @@ func signingClientPage(c *base.Call) error {
 func signURL(c *base.Call) string { return c.Member.Node().WebURL() + api.Prefix + api.Sign.Path }
 
 // managedClient returns the client in the path, if the user has a role for its slot.
-func managedClient(c *base.Call) (fsm.SigningClient, error) {
+func managedClient(c *base.Call) (model.SigningClient, error) {
 	client, err := c.Member.Signing.Client(c.Param("name"))
 	if err != nil {
 		return client, err
 	}
-	return client, c.Authorize(fsm.MayManageKeys, client.Slot)
+	return client, c.Authorize(model.MayManageKeys, client.Slot)
 }
 
-func revokeClientPage(c *base.Call, client fsm.SigningClient) error {
+func revokeClientPage(c *base.Call, client model.SigningClient) error {
 	path := paths.SigningClient(client.Name)
 	return c.Show(base.Dialog{Title: "Revoke " + client.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
 		Text:   []string{"Revoke a client that is no longer needed, or whose credential was exposed."},

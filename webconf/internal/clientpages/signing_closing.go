@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -41,7 +41,7 @@ func showOpenClient(c *base.Call, f *base.Form) error {
 	endless := client.Suspended && client.OpenUntil.IsZero() // it was open without an end before a restore or a forced recovery
 	var periods []base.Choice
 	for _, d := range offeredPeriods {
-		periods = append(periods, base.Choice{Value: strconv.Itoa(int(d.Seconds())), Words: "For " + fsm.PeriodWords(d), Chosen: d == usualPeriod && !endless})
+		periods = append(periods, base.Choice{Value: strconv.Itoa(int(d.Seconds())), Words: "For " + model.PeriodWords(d), Chosen: d == usualPeriod && !endless})
 	}
 	periods = append(periods, base.Choice{Value: "0", Words: "Until it is closed", Chosen: endless})
 
@@ -69,7 +69,7 @@ func openSigningClient(c *base.Call) error {
 	}
 
 	if err := c.Member.Signing.Open(c.Request().Context(), c.Caller(), name, seconds, f.Text("reason")); err != nil {
-		return c.ShowAgain(f, fsm.FieldOf(err), err, showOpenClient)
+		return c.ShowAgain(f, model.FieldOf(err), err, showOpenClient)
 	}
 	return c.Done(paths.SigningClient(name), fmt.Sprintf("The client %s has been opened.", name))
 }
@@ -84,7 +84,7 @@ func resumeSigningClient(c *base.Call) error {
 	return c.Done(base.ProgramsPath, fmt.Sprintf("The client %s has been opened.", name))
 }
 
-func closeSigningClient(c *base.Call, client fsm.SigningClient) error {
+func closeSigningClient(c *base.Call, client model.SigningClient) error {
 	f := c.ReadForm("close")
 	unconfirmed, err := c.Member.CloseClient(c.Request().Context(), c.Caller(), client.Name, f.Text("reason"))
 	if err != nil {

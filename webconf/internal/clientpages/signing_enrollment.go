@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -27,7 +27,7 @@ func ClientCodePage(made signing.Added, warnings []string, err error) base.Page 
 		next = base.Crumb{Text: "Back to programs", Path: base.ProgramsPath}
 	}
 
-	v := base.SecretView{Text: fmt.Sprintf("This enrollment code is valid for %.0f hours%s, and works once. It is not stored.", fsm.CodeLife.Hours(), from),
+	v := base.SecretView{Text: fmt.Sprintf("This enrollment code is valid for %.0f hours%s, and works once. It is not stored.", model.CodeLife.Hours(), from),
 		Facts: []base.SecretFact{{Name: "Enrollment code", Value: made.EnrollmentCode, Class: "block"}}, Links: []base.Crumb{next},
 		Commands: []base.Given{
 			{Name: "1. On the machine of the program, install the client. On Debian or Ubuntu:", Value: "sudo apt install ./keyferry-client_*.deb"},

@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -20,9 +21,9 @@ const offeredKeys = 30
 
 // A clientFormView is the form that adds or changes a client.
 type clientFormView struct {
-	Client *fsm.SigningClient // nil for a new client
-	Kind   clientKind         // of a new client
-	Slots  []clientSlot       // that the user manages
+	Client *model.SigningClient // nil for a new client
+	Kind   clientKind           // of a new client
+	Slots  []clientSlot         // that the user manages
 	Kinds  []base.Choice
 	Rights []rightChoice
 	More   bool     // keys can be typed, because a slot has more than are offered
@@ -70,7 +71,7 @@ type clientSlot struct {
 }
 
 // ClientFormOf returns the form that changes a signing client, or adds one if client is nil.
-func ClientFormOf(s *fsm.State, client *fsm.SigningClient, slots []string, keys clientKeys, f *base.Form) base.Page {
+func ClientFormOf(s *state.State, client *model.SigningClient, slots []string, keys clientKeys, f *base.Form) base.Page {
 	v := clientFormView{Client: client, Kind: clientKindOf(f.Text("kind")), More: f.Text("keys") != ""}
 	for _, label := range slots {
 		all := keys.Keys(label)
@@ -86,7 +87,7 @@ func ClientFormOf(s *fsm.State, client *fsm.SigningClient, slots []string, keys 
 		}
 
 		all = slices.DeleteFunc(all, func(k signing.Key) bool {
-			return k.Purpose == fsm.UseEscrow || slices.ContainsFunc(named, k.HasName)
+			return k.Purpose == model.UseEscrow || slices.ContainsFunc(named, k.HasName)
 		})
 
 		for _, k := range all[:min(len(all), offeredKeys)] {
@@ -101,24 +102,24 @@ func ClientFormOf(s *fsm.State, client *fsm.SigningClient, slots []string, keys 
 		}
 	}
 
-	for _, kind := range fsm.KeyKinds() {
+	for _, kind := range model.KeyKinds() {
 		v.Kinds = append(v.Kinds, base.Choice{Value: kind, Words: base.KindWords[kind], Chosen: f.Has("uses", kind)})
 	}
 
-	for _, right := range fsm.ClientRights() {
+	for _, right := range model.ClientRights() {
 		words := clientRightWords[right]
 		r := rightChoice{Choice: base.Choice{Value: right, Words: strings.ToUpper(words[:1]) + words[1:], Chosen: f.Has("rights", right)},
-			Module: fsm.NeedsModule(right)}
+			Module: model.NeedsModule(right)}
 		switch {
-		case right == fsm.RightDerive:
+		case right == model.RightDerive:
 			r.Note = "ECDH, which is how EC keys decrypt and unlock disks."
-		case right == fsm.RightWrap:
+		case right == model.RightWrap:
 			r.Note = "Only its own session keys. Includes the use of AES keys."
-		case right == fsm.RightSingleCopies:
+		case right == model.RightSingleCopies:
 			r.Note = "Keys that stay in one HSM, because the slot does not copy them automatically."
-		case right == fsm.RightDelete && s.GuardsDestruction():
+		case right == model.RightDelete && s.GuardsDestruction():
 			r.Note = "Refused for as long as a policy requires approval for this."
-		case right == fsm.RightDelete:
+		case right == model.RightDelete:
 			r.Note = "Permanently, on all nodes."
 		}
 
@@ -140,7 +141,7 @@ func ClientFormOf(s *fsm.State, client *fsm.SigningClient, slots []string, keys 
 
 // hasOwnPurposes reports whether a client names keys, and its allowed purposes differ from the purposes of those keys. Saving the form must
 // not change such purposes unnoticed.
-func hasOwnPurposes(c fsm.SigningClient, keys []signing.Key) bool {
+func hasOwnPurposes(c model.SigningClient, keys []signing.Key) bool {
 	var purposes []string
 	for _, k := range keys {
 		if slices.ContainsFunc(c.Keys, k.HasName) {
@@ -157,7 +158,7 @@ func clientKeyWords(k signing.Key) string {
 	return fmt.Sprintf("%s (%s, for %s)", cmp.Or(k.Label, "ID "+k.ID), k.Type, base.PurposeWords[k.Purpose])
 }
 
-func showClientForm(c *base.Call, client *fsm.SigningClient, f *base.Form) error {
+func showClientForm(c *base.Call, client *model.SigningClient, f *base.Form) error {
 	slots := managedSlots(c)
 	if len(slots) == 1 && f.Value("slot") == "" {
 		f.Values.Set("slot", slots[0])
@@ -167,11 +168,11 @@ func showClientForm(c *base.Call, client *fsm.SigningClient, f *base.Form) error
 
 func newClientPage(c *base.Call) error {
 	return showClientForm(c, nil, base.NewForm("client", map[string]string{"slot": c.QueryParam("slot"), "kind": cmp.Or(c.QueryParam("kind"), ByModule),
-		"which": TheseKeys, "rights": fsm.RightSign, "days": "365"}))
+		"which": TheseKeys, "rights": model.RightSign, "days": "365"}))
 }
 
 // ClientValues returns the form of a signing client, filled in.
-func ClientValues(c fsm.SigningClient) *base.Form {
+func ClientValues(c model.SigningClient) *base.Form {
 	f := base.NewForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": base.VersionText(c.Version),
 		"new_keys": c.NewKeys, "which": TheseKeys, "keep_uses": "yes", "owner": c.Owner})
 	if len(c.Keys) == 0 {
@@ -186,7 +187,7 @@ func ClientValues(c fsm.SigningClient) *base.Form {
 	return f
 }
 
-func editClientPage(c *base.Call, client fsm.SigningClient) error {
+func editClientPage(c *base.Call, client model.SigningClient) error {
 	return showClientForm(c, &client, ClientValues(client))
 }
 
@@ -225,9 +226,9 @@ func readClient(f *base.Form) signing.NewClient {
 	n.PKCS11 = n.Replicas || f.Text("kind") == ByModule
 	n.Rights = slices.Clone(f.Values["rights"])
 	if f.Text("kind") == ByHTTPS { // the form hides the rights that need the module, but they may still be selected
-		n.Rights = slices.DeleteFunc(n.Rights, fsm.NeedsModule)
+		n.Rights = slices.DeleteFunc(n.Rights, model.NeedsModule)
 	}
-	if slices.Contains(n.Rights, fsm.RightCreate) || slices.Contains(n.Rights, fsm.RightSingleCopies) {
+	if slices.Contains(n.Rights, model.RightCreate) || slices.Contains(n.Rights, model.RightSingleCopies) {
 		n.NewKeys = f.Text("new_keys")
 	}
 	if f.Text("kind") != "" && len(n.Rights) == 0 {
@@ -277,7 +278,7 @@ func addSigningClient(c *base.Call) error {
 	case made.EnrollmentCode != "" && shows:
 		return c.Show(ClientCodePage(made, c.Member.Signing.AllWarnings(made.SigningClient), err))
 	case err != nil:
-		return c.ShowAgain(f, fsm.FieldOf(err), err, show)
+		return c.ShowAgain(f, model.FieldOf(err), err, show)
 	}
 
 	return c.Done(paths.SigningClient(made.Name), fmt.Sprintf("The client %s has been added.", made.Name))
@@ -331,7 +332,7 @@ func changeSigningClient(c *base.Call) error {
 		f.Values = ClientValues(client).Values
 		return show(c, f)
 	case err != nil:
-		return c.ShowAgain(f, fsm.FieldOf(err), err, show)
+		return c.ShowAgain(f, model.FieldOf(err), err, show)
 	}
 
 	saved := fmt.Sprintf("The client %s has been saved. ", client.Name)

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/onnodes"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -21,7 +21,7 @@ const onNodesGuide = "connect-a-program"
 
 // managedSlots returns the labels of the slots whose keys the user manages.
 func managedSlots(c *base.Call) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Member.State().Slots)), func(label string) bool { return !c.May(fsm.MayManageKeys, label) })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Member.State().Slots)), func(label string) bool { return !c.May(model.MayManageKeys, label) })
 }
 
 func connectPage(c *base.Call) error {
@@ -46,7 +46,7 @@ func addOnNodes(c *base.Call, f *base.Form) error {
 
 	made, err := c.Member.Signing.Add(c.Request().Context(), c.Caller(), n)
 	if err != nil && httperr.Approval(err) == "" {
-		return c.ShowAgain(f, fsm.FieldOf(err), err, showConnect)
+		return c.ShowAgain(f, model.FieldOf(err), err, showConnect)
 	}
 	return showPIN(c, made, err)
 }
@@ -63,7 +63,7 @@ func ClientPINPage(made signing.Added, setup onnodes.Setup, warnings []string, e
 		Facts: []base.SecretFact{
 			{Name: "Module", Value: cmp.Or(setup.Module, words.NoNodeModule), Class: "copy"},
 			{Name: "PIN", Value: made.PIN, Class: "code"},
-			{Name: "PIN file, for " + fsm.PINReaders(made.Owner), Value: setup.PINFile, Class: "copy"},
+			{Name: "PIN file, for " + model.PINReaders(made.Owner), Value: setup.PINFile, Class: "copy"},
 		}}
 
 	if setup.Token != "" {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -91,7 +91,7 @@ func AllUsage(c *base.Call) *UsageView {
 	return NewUsageView("Use by clients in the last 24 hours", c.Member.Signing.LastDay(clients...))
 }
 
-func usageOf(c *base.Call, client fsm.SigningClient) *UsageView {
+func usageOf(c *base.Call, client model.SigningClient) *UsageView {
 	return NewUsageView("Use in the last 24 hours", c.Member.Signing.LastDay(client))
 }
 

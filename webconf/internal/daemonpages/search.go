@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/query"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -19,31 +19,31 @@ import (
 // tasks lists the actions and the parts of pages that users search for, and that the menu does not name.
 var tasks = []struct {
 	text, path, words string
-	needs             fsm.Permission
+	needs             model.Permission
 }{
-	{"Activate slots", paths.Activation, "activation open unlock closed enter PIN code login restart reboot", fsm.MayView},
-	{"Change the authentication mode of a slot", "/slots", "auto-activation generated manual stored kept shared", fsm.MayManageCodes},
-	{"Download a key synchronization package", "/sync", "create export copy keys file", fsm.MaySynchronize},
-	{"Upload a key synchronization package", "/sync", "import copy keys file", fsm.MaySynchronize},
-	{"Download a protected backup", paths.Backups, "create export file", fsm.MayView},
-	{"Create a key", "/new-key", "new generate root CA certificate CSR", fsm.MayManageKeys},
-	{"Import a key", "/import-key", "upload private file p12 pfx pem", fsm.MayManageKeys},
-	{"Renew a certificate", "/certificates", "expired expiry expiring", fsm.MayManageKeys},
-	{"Create a slot", "/new-slot", "new add token partition", fsm.MayManageSlots},
-	{"Add a node", "/cluster", "new invite invitation join", fsm.MayManageNodes},
-	{"Add a person", "/new-person", "new create user account", fsm.MayManageAccounts},
-	{"Change the PIN of a smart card", base.PINPath, "smartcard YubiKey PIV", fsm.MayView},
-	{"Replace the recovery code", base.ChangeCodePath, "change new lost backup", fsm.MayView},
-	{"Destroy or rename a key", "/keys", "delete remove label", fsm.MayManageKeys},
-	{"Remove a node", "/cluster", "delete replace stolen", fsm.MayManageNodes},
-	{"Connect a program", base.ConnectPath, "add new create application client PKCS#11 pkcs11 EJBCA nginx", fsm.MayView},
-	{"Download the inventory", "/keys#inventory", "auditor register export keys certificates HSMs CSV CycloneDX CBOM", fsm.MayView},
-	{"Show HSM events", "/audit?alerts=1&text=hsm.", "SIEM syslog tampering alarm erased wiped zeroized locked crashed", fsm.MayView},
-	{"Key coverage", paths.KeysByNode, "which node has keys by node copies missing gaps", fsm.MayView},
-	{"Destroyed keys", paths.DestroyedKeys, "deleted", fsm.MayView},
-	{"Code holders", paths.CodeHolders, "custody custodians quorum m-of-n shares", fsm.MayView},
-	{"Restart forecast", paths.RestartForecast, "reboot power cut", fsm.MayView},
-	{"Roles", paths.Roles, "permissions rights", fsm.MayView},
+	{"Activate slots", paths.Activation, "activation open unlock closed enter PIN code login restart reboot", model.MayView},
+	{"Change the authentication mode of a slot", "/slots", "auto-activation generated manual stored kept shared", model.MayManageCodes},
+	{"Download a key synchronization package", "/sync", "create export copy keys file", model.MaySynchronize},
+	{"Upload a key synchronization package", "/sync", "import copy keys file", model.MaySynchronize},
+	{"Download a protected backup", paths.Backups, "create export file", model.MayView},
+	{"Create a key", "/new-key", "new generate root CA certificate CSR", model.MayManageKeys},
+	{"Import a key", "/import-key", "upload private file p12 pfx pem", model.MayManageKeys},
+	{"Renew a certificate", "/certificates", "expired expiry expiring", model.MayManageKeys},
+	{"Create a slot", "/new-slot", "new add token partition", model.MayManageSlots},
+	{"Add a node", "/cluster", "new invite invitation join", model.MayManageNodes},
+	{"Add a person", "/new-person", "new create user account", model.MayManageAccounts},
+	{"Change the PIN of a smart card", base.PINPath, "smartcard YubiKey PIV", model.MayView},
+	{"Replace the recovery code", base.ChangeCodePath, "change new lost backup", model.MayView},
+	{"Destroy or rename a key", "/keys", "delete remove label", model.MayManageKeys},
+	{"Remove a node", "/cluster", "delete replace stolen", model.MayManageNodes},
+	{"Connect a program", base.ConnectPath, "add new create application client PKCS#11 pkcs11 EJBCA nginx", model.MayView},
+	{"Download the inventory", "/keys#inventory", "auditor register export keys certificates HSMs CSV CycloneDX CBOM", model.MayView},
+	{"Show HSM events", "/audit?alerts=1&text=hsm.", "SIEM syslog tampering alarm erased wiped zeroized locked crashed", model.MayView},
+	{"Key coverage", paths.KeysByNode, "which node has keys by node copies missing gaps", model.MayView},
+	{"Destroyed keys", paths.DestroyedKeys, "deleted", model.MayView},
+	{"Code holders", paths.CodeHolders, "custody custodians quorum m-of-n shares", model.MayView},
+	{"Restart forecast", paths.RestartForecast, "reboot power cut", model.MayView},
+	{"Roles", paths.Roles, "permissions rights", model.MayView},
 	{"Change your password", "/account", "passkey one-time authenticator API token", base.LoggedIn},
 }
 
@@ -66,8 +66,8 @@ var synonyms = map[string]string{
 }
 
 // objectTasks returns the tasks that have a page for each slot or CA.
-func objectTasks(s *situation.Situation, may func(fsm.Permission, string) bool) (pages []search.Page) {
-	add := func(needs fsm.Permission, slot, title, of, path, terms string) {
+func objectTasks(s *situation.Situation, may func(model.Permission, string) bool) (pages []search.Page) {
+	add := func(needs model.Permission, slot, title, of, path, terms string) {
 		if may(needs, slot) {
 			pages = append(pages, search.Page{Hit: search.Hit{Title: title, Path: path}, Of: of, Words: terms})
 		}
@@ -77,30 +77,30 @@ func objectTasks(s *situation.Situation, may func(fsm.Permission, string) bool) 
 		const title, terms = "Change the authentication code of slot", "PIN password token partition new rotate replace"
 		for _, mode := range s.Tokens(label).Modes() {
 			switch mode.Value {
-			case fsm.Manual:
-				add(fsm.MayManageSlots, label, title, label, paths.Slot(label)+"/code", terms)
-			case fsm.Generated:
-				add(fsm.MayTendCodes, label, title, label, paths.Slot(label)+"/rotate", terms)
-			case fsm.Shared:
-				add(fsm.MayManageCodes, label, title, label, paths.Custody(label), terms+" custodians")
+			case model.Manual:
+				add(model.MayManageSlots, label, title, label, paths.Slot(label)+"/code", terms)
+			case model.Generated:
+				add(model.MayTendCodes, label, title, label, paths.Slot(label)+"/rotate", terms)
+			case model.Shared:
+				add(model.MayManageCodes, label, title, label, paths.Custody(label), terms+" custodians")
 			}
 		}
 	}
 
 	for _, label := range slices.Sorted(maps.Keys(s.State.Slots)) {
-		add(fsm.MayManageCodes, label, "Isolation of slot", label, paths.Slot(label)+"/isolation", "isolate hide restrict")
-		add(fsm.MayManageCodes, label, "Accounts and purposes of slot", label, paths.Slot(label)+"/uses", "limit restrict allowed")
-		add(fsm.MayManagePolicies, fsm.AnySlot, "Policies of slot", label, "/policies?slot="+url.QueryEscape(label), "add own policy require approvals restrict")
+		add(model.MayManageCodes, label, "Isolation of slot", label, paths.Slot(label)+"/isolation", "isolate hide restrict")
+		add(model.MayManageCodes, label, "Accounts and purposes of slot", label, paths.Slot(label)+"/uses", "limit restrict allowed")
+		add(model.MayManagePolicies, model.AnySlot, "Policies of slot", label, "/policies?slot="+url.QueryEscape(label), "add own policy require approvals restrict")
 	}
 
 	const signTerms = "CSR PKCS#10 signing issue"
 	if len(s.CAs) == 0 {
-		add(fsm.MayManageKeys, fsm.AnySlot, "Sign a certificate request", "", "/certificates", signTerms)
+		add(model.MayManageKeys, model.AnySlot, "Sign a certificate request", "", "/certificates", signTerms)
 	}
 	for _, ca := range s.CAs {
 		of := ca.Label + " (slot " + ca.Slot + ")"
-		add(fsm.MayManageKeys, ca.Slot, "Sign a certificate request with", of, paths.Certificate(ca.Slot, ca.Fingerprint)+"?do=sign", signTerms)
-		add(fsm.MayView, ca.Slot, "Revocation list (CRL) of", of, paths.CRL(ca.Slot, ca.Fingerprint), "revoke certificate sign create publish download")
+		add(model.MayManageKeys, ca.Slot, "Sign a certificate request with", of, paths.Certificate(ca.Slot, ca.Fingerprint)+"?do=sign", signTerms)
+		add(model.MayView, ca.Slot, "Revocation list (CRL) of", of, paths.CRL(ca.Slot, ca.Fingerprint), "revoke certificate sign create publish download")
 	}
 	return pages
 }
@@ -120,16 +120,16 @@ func searchPage(c *base.Call) error {
 }
 
 // NewSearchPage returns the results of a search, without the tasks that the user may not do.
-func NewSearchPage(s *situation.Situation, q query.Query, may func(fsm.Permission, string) bool) base.Page {
+func NewSearchPage(s *situation.Situation, q query.Query, may func(model.Permission, string) bool) base.Page {
 	var pages []search.Page
 	for _, t := range tasks {
-		if may(t.needs, fsm.AnySlot) {
+		if may(t.needs, model.AnySlot) {
 			pages = append(pages, search.Page{Hit: search.Hit{Title: t.text, Path: t.path}, Words: t.words})
 		}
 	}
 
 	for _, t := range base.AllTabs() {
-		if may(t.Needs, fsm.AnySlot) {
+		if may(t.Needs, model.AnySlot) {
 			pages = append(pages, search.Page{Hit: search.Hit{Title: t.Text, Path: t.Path}, Words: synonyms[t.Path]})
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -173,10 +173,10 @@ func showFound(c *base.Call, f *base.Form) error {
 func found(c *base.Call) error {
 	f, under := readCertified(c, "found", "password", "again", "admin_code")
 	name, account := f.Text("cluster"), f.Text("name")
-	if err := fsm.CheckClusterName(name); err != nil {
+	if err := model.CheckClusterName(name); err != nil {
 		f.Fail("cluster", "%s", words.Sentence(err.Error()))
 	}
-	if err := fsm.CheckAccountName(account); err != nil {
+	if err := model.CheckAccountName(account); err != nil {
 		f.Fail("name", "%s", words.Sentence(err.Error()))
 	}
 	if err := people.CheckPassword(f.Secret("password")); err != nil {
@@ -282,7 +282,8 @@ func join(c *base.Call) error {
 		return c.SeeOther("/join")
 	}
 	if !sameEnd(f.Text("end"), fingerprint) {
-		f.Fail("end", "These are not the last digits of the fingerprint of %s. Check the invitation. If they still differ, this is not the right node: stop here and find out which machine uses this address.", address)
+		f.Fail("end",
+			"These are not the last digits of the fingerprint of %s. Check the invitation. If they still differ, this is not the right node: stop here and find out which machine uses this address.", address)
 	}
 	return beginJoin(c, f, "code", node.Invitation{Address: address, Fingerprint: fingerprint, Code: f.Secret("code")}, under)
 }

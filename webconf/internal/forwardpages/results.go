@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/members/forward"
@@ -79,7 +79,7 @@ func resultsPage(c *base.Call) error {
 			}
 
 			v.Asked = v.Asked || open
-			if open || a.State == fsm.ApprovalUsed {
+			if open || a.State == model.ApprovalUsed {
 				remaining = slices.DeleteFunc(remaining, func(node string) bool { return node == r.Node })
 			}
 		}
@@ -109,9 +109,9 @@ func (row *resultRow) follow(a approvals.View) (open bool) {
 		row.Mark = base.ApprovalMark(a)
 		row.Lines = []string{"Send the form again to run it."}
 		return true
-	case a.State == fsm.ApprovalWaiting && a.Stalled == "":
+	case a.State == model.ApprovalWaiting && a.Stalled == "":
 		return true
-	case a.State == fsm.ApprovalUsed: // an approval is used up when the action begins, so the action may still have failed
+	case a.State == model.ApprovalUsed: // an approval is used up when the action begins, so the action may still have failed
 		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "Approved and run"}
 		row.Lines = []string{"The audit log shows the outcome."}
 	default:

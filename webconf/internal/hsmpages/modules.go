@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/hsms/libraries"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -48,7 +48,7 @@ func showNewModule(c *base.Call, f *base.Form) error {
 	list := c.Member.Node().Libraries()
 	i := slices.IndexFunc(list, func(l libraries.Library) bool { return l.ID == f.Text("library") })
 	if i < 0 {
-		return &fsm.Error{Code: fsm.NotFound, Message: "this library is not installed on " + c.Member.Name()}
+		return &model.Error{Code: model.NotFound, Message: "this library is not installed on " + c.Member.Name()}
 	}
 	return c.Show(base.Page{Name: "newmodule", Title: "Register PKCS#11 module", Nav: "/hsm", Crumbs: ModuleCrumbs, Form: f,
 		Data: NewModuleView{c.Member.Name(), list[i]}})
@@ -87,7 +87,7 @@ func showModule(c *base.Call, f *base.Form) error {
 	list := c.Member.Modules.Entries()
 	i := slices.IndexFunc(list, func(m modules.Entry) bool { return m.Name == name && !m.Configured })
 	if i < 0 {
-		return &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("nobody has registered a module %q on %s", name, c.Member.Name())}
+		return &model.Error{Code: model.NotFound, Message: fmt.Sprintf("nobody has registered a module %q on %s", name, c.Member.Name())}
 	}
 	current := base.NewForm("nickname", map[string]string{"nickname": list[i].Nickname, "budget": ""})
 	if list[i].CallBudget > 0 {

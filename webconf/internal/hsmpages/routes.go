@@ -1,21 +1,21 @@
 package hsmpages
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // Routes returns the routes of HSMs and their modules.
 func Routes() []base.Route {
 	return []base.Route{
-		base.Get("/hsm", fsm.MayView, hsmPage).Forwardable(),
-		base.Post("/hsm/reload", fsm.MayManageSlots, reloadModule).Forwardable(),
+		base.Get("/hsm", model.MayView, hsmPage).Forwardable(),
+		base.Post("/hsm/reload", model.MayManageSlots, reloadModule).Forwardable(),
 
-		base.Get("/hsm/modules", fsm.MayView, modulesPage).Forwardable(),
-		base.Get("/hsm/new-module", fsm.MayManageSlots, newModulePage).Forwardable(),
-		base.Post("/hsm/new-module", fsm.MayManageSlots, registerModule).Forwardable(),
-		base.Get("/hsm/modules/:module", fsm.MayManageSlots, modulePage).Forwardable(),
-		base.Post("/hsm/modules/:module", fsm.MayManageSlots, changeModule).Forwardable(),
-		base.Post("/hsm/modules/:module/remove", fsm.MayManageSlots, removeModule).Forwardable(),
+		base.Get("/hsm/modules", model.MayView, modulesPage).Forwardable(),
+		base.Get("/hsm/new-module", model.MayManageSlots, newModulePage).Forwardable(),
+		base.Post("/hsm/new-module", model.MayManageSlots, registerModule).Forwardable(),
+		base.Get("/hsm/modules/:module", model.MayManageSlots, modulePage).Forwardable(),
+		base.Post("/hsm/modules/:module", model.MayManageSlots, changeModule).Forwardable(),
+		base.Post("/hsm/modules/:module/remove", model.MayManageSlots, removeModule).Forwardable(),
 	}
 }

@@ -3,7 +3,7 @@ package keylist
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/situation"
 )
@@ -29,7 +29,7 @@ func TestApart(t *testing.T) {
 func TestAcceptedGaps(t *testing.T) {
 	s := new(situation.Situation)
 	nodes := map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.Missing}
-	s.Coverage = []coverage.KeyCoverage{{Slot: "ca", Nodes: nodes, Accepted: new(fsm.Acceptance)}, {Slot: "ca", Nodes: nodes}}
+	s.Coverage = []coverage.KeyCoverage{{Slot: "ca", Nodes: nodes, Accepted: new(model.Acceptance)}, {Slot: "ca", Nodes: nodes}}
 	for f, want := range map[situation.KeyFilter]int{
 		{}: 0, {Show: situation.ShowGaps}: 1, {Show: situation.ShowGaps, Node: "node2"}: 1,
 		{Show: situation.ShowGaps, Node: "node1"}: 0, {Show: situation.ShowGaps, Slot: "web"}: 0,

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/auditlog"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -20,12 +21,12 @@ type Event struct {
 	What   string
 	Path   string // of the audit entry, package or receipt; may be empty
 	By     string // as in the audit log; empty for what a node has observed
-	Result string // of an act that is not fsm.Done
+	Result string // of an act that is not model.Done
 }
 
 // History returns the last events of a key, the newest first, as far as the cluster still has their records. Its exports are
 // listed beyond the limit, however old they are.
-func History(s *fsm.State, k *coverage.KeyCoverage, limit int) []Event {
+func History(s *state.State, k *coverage.KeyCoverage, limit int) []Event {
 	list := slices.Concat(copyEvents(s, k), packageEvents(s, k))
 	for _, e := range auditlog.Last(s, limit, entryMatcher(k)) {
 		event := Event{Time: e.Time, What: words.ActWord(e.Act) + " on " + e.Node,
@@ -33,7 +34,7 @@ func History(s *fsm.State, k *coverage.KeyCoverage, limit int) []Event {
 		if what := signedWords(e, k); what != "" {
 			event.What = what + " on " + e.Node
 		}
-		if e.Result != fsm.Done {
+		if e.Result != model.Done {
 			event.Result = e.Result
 		}
 		list = append(list, event)
@@ -47,16 +48,16 @@ func History(s *fsm.State, k *coverage.KeyCoverage, limit int) []Event {
 }
 
 // exportEvents returns an event for each recipient of a key, also from other slots.
-func exportEvents(s *fsm.State, k *coverage.KeyCoverage) (list []Event) {
-	for _, e := range fsm.ExportedKeys(s, k.Key.Fingerprint) {
+func exportEvents(s *state.State, k *coverage.KeyCoverage) (list []Event) {
+	for _, e := range state.ExportedKeys(s, k.Key.Fingerprint) {
 		list = append(list, Event{Time: e.Time, What: words.Exported(e), By: e.By})
 	}
 	return list
 }
 
 // signedWords names the certificate that a CA key has signed or revoked for another key. It is empty for other entries.
-func signedWords(e fsm.Entry, k *coverage.KeyCoverage) string {
-	subject, signed := strings.CutPrefix(e.Related, fsm.RelatedCertificate)
+func signedWords(e model.Entry, k *coverage.KeyCoverage) string {
+	subject, signed := strings.CutPrefix(e.Related, model.RelatedCertificate)
 	keys := e.Keys.Items()
 	if e.Scoped {
 		signed = signed && keys[len(keys)-1] == k.Key.Fingerprint
@@ -80,10 +81,10 @@ func signedWords(e fsm.Entry, k *coverage.KeyCoverage) string {
 
 // entryMatcher returns a function that selects the audit entries about a key. It must be called for the newest entry first. It omits the
 // export and import of packages, which packageEvents lists. An entry is Scoped if it lists its keys in a field.
-func entryMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
+func entryMatcher(k *coverage.KeyCoverage) func(model.Entry) bool {
 	legacy := legacyMatcher(k)
 	slot := "slot/" + k.Slot
-	return func(e fsm.Entry) bool {
+	return func(e model.Entry) bool {
 		if !e.Scoped {
 			return legacy(e)
 		}
@@ -92,7 +93,7 @@ func entryMatcher(k *coverage.KeyCoverage) func(fsm.Entry) bool {
 	}
 }
 
-func copyEvents(s *fsm.State, k *coverage.KeyCoverage) (list []Event) {
+func copyEvents(s *state.State, k *coverage.KeyCoverage) (list []Event) {
 	for _, node := range slices.Sorted(maps.Keys(s.Keys[k.Slot])) {
 		inventory := s.Keys[k.Slot][node]
 		if h, has := inventory.List().Lookup(k.Key.Fingerprint); has {
@@ -106,7 +107,7 @@ func copyEvents(s *fsm.State, k *coverage.KeyCoverage) (list []Event) {
 }
 
 // packageEvents returns events for whole packages: only the receipt has the result for each key.
-func packageEvents(s *fsm.State, k *coverage.KeyCoverage) (list []Event) {
+func packageEvents(s *state.State, k *coverage.KeyCoverage) (list []Event) {
 	for _, id := range slices.Sorted(maps.Keys(s.Packages)) {
 		p := s.Packages[id]
 		if p.Slot != k.Slot || !slices.Contains(p.Keys, k.Key.Fingerprint) {

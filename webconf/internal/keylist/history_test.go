@@ -6,19 +6,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/words"
 )
 
 func TestHistoryHasOnlyTheKeysOwnCreation(t *testing.T) {
-	s := &fsm.State{}
+	s := &state.State{}
 	start := time.Now()
 	create := func(node, result, outcome string) time.Time {
 		at := start.Add(time.Duration(len(s.Audit)) * time.Second)
-		begin := fsm.Entry{Seq: uint64(len(s.Audit)), Time: at, Node: node, Act: "key.create", Object: "slot/s", ActID: node,
-			Result: fsm.Started, Detail: `EC P-256 key "BCPRV1", ID 01, on node/` + node}
+		begin := model.Entry{Seq: uint64(len(s.Audit)), Time: at, Node: node, Act: "key.create", Object: "slot/s", ActID: node,
+			Result: model.Started, Detail: `EC P-256 key "BCPRV1", ID 01, on node/` + node}
 		end := begin
 		end.Seq = begin.Seq + 1
 		end.Result = result
@@ -27,12 +28,12 @@ func TestHistoryHasOnlyTheKeysOwnCreation(t *testing.T) {
 		return at.Add(time.Second)
 	}
 
-	create("earlier", fsm.Done, "")
-	old := create("old", fsm.Done, "")
-	create("later", fsm.Done, "")
-	first := create("first", fsm.Done, acts.KeyCreated("aaaa"))
-	second := create("second", fsm.Done, acts.KeyCreated("bbbb"))
-	create("refused", fsm.Refused, "the HSM did not create the key")
+	create("earlier", model.Done, "")
+	old := create("old", model.Done, "")
+	create("later", model.Done, "")
+	first := create("first", model.Done, acts.KeyCreated("aaaa"))
+	second := create("second", model.Done, acts.KeyCreated("bbbb"))
+	create("refused", model.Refused, "the HSM did not create the key")
 
 	for _, c := range []struct {
 		fingerprint, label, node string
@@ -46,7 +47,7 @@ func TestHistoryHasOnlyTheKeysOwnCreation(t *testing.T) {
 }
 
 func TestHistoryReadsNoDetail(t *testing.T) {
-	s := &fsm.State{}
+	s := &state.State{}
 	for i, e := range []struct {
 		act, slot, related string
 		keys               []string
@@ -58,8 +59,8 @@ func TestHistoryReadsNoDetail(t *testing.T) {
 		{"certificate.revoke", "ca", "certificate/CN=www", []string{"root"}},
 		{"key.rename", "ca", "", []string{"other"}},
 	} {
-		s.Audit = append(s.Audit, fsm.Entry{Time: time.Unix(int64(i), 0), Node: "n", Act: e.act, Object: "slot/" + e.slot, Result: fsm.Done,
-			Detail: "root leaf, subject x", Scope: fsm.Scope{Scoped: true, Keys: fsm.ListOf(e.keys...), Related: e.related}})
+		s.Audit = append(s.Audit, model.Entry{Time: time.Unix(int64(i), 0), Node: "n", Act: e.act, Object: "slot/" + e.slot, Result: model.Done,
+			Detail: "root leaf, subject x", Scope: model.Scope{Scoped: true, Keys: model.ListOf(e.keys...), Related: e.related}})
 	}
 
 	own := words.ActWord("certificate.issue") + " on n"

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/register"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -34,7 +34,7 @@ func ReaderOfKey(s *situation.Situation, k *coverage.KeyCoverage) string {
 // firstActive returns the first of some nodes, other than this one, on which a slot is active.
 func firstActive(s *situation.Situation, slot string, nodes []string) string {
 	for _, node := range nodes {
-		if node != s.Node && s.Seen[node].Answers && s.State.Slots[slot].Seats[node].State == fsm.Active {
+		if node != s.Node && s.Seen[node].Answers && s.State.Slots[slot].Seats[node].State == model.Active {
 			return node
 		}
 	}

@@ -9,7 +9,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/recovery/wayback"
@@ -122,7 +123,7 @@ func confirmKeyLoss(c *base.Call) error {
 func withdrawDestruction(c *base.Call) error {
 	c.ReadForm("withdraw")
 	slot, fp := c.KeyInPath()
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.WithdrawDestruction{Slot: slot, Key: fp}, c.Caller()); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &commands.WithdrawDestruction{Slot: slot, Key: fp}, c.Caller()); err != nil {
 		return err
 	}
 	return c.Done(paths.Key(slot, fp), "The order to destroy the key is withdrawn.")
@@ -139,12 +140,12 @@ func showVanished(c *base.Call, f *base.Form) error {
 }
 
 // NewVanishedPage returns the list of keys whose last copy is gone without a decision.
-func NewVanishedPage(r listing.Request, all []fsm.Vanished, f *base.Form) base.Page {
-	type column = listing.Column[fsm.Vanished]
+func NewVanishedPage(r listing.Request, all []model.Vanished, f *base.Form) base.Page {
+	type column = listing.Column[model.Vanished]
 	list := listing.New(r, all, base.CoverageRows,
-		column{Title: "Key", Key: "key", Compare: func(a, b fsm.Vanished) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
-		column{Title: "Slot", Key: "slot", Compare: func(a, b fsm.Vanished) int { return cmp.Compare(a.Slot, b.Slot) }},
-		column{Title: "Vanished", Key: "time", Compare: func(a, b fsm.Vanished) int { return a.Time.Compare(b.Time) }})
+		column{Title: "Key", Key: "key", Compare: func(a, b model.Vanished) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
+		column{Title: "Slot", Key: "slot", Compare: func(a, b model.Vanished) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Vanished", Key: "time", Compare: func(a, b model.Vanished) int { return a.Time.Compare(b.Time) }})
 	return base.Page{Name: "vanished", Title: "Vanished keys", Nav: "/keys", Form: f, Data: list}
 }
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/keys/inventory"
@@ -29,7 +29,7 @@ type ConflictView struct {
 	Fixed  bool          // the module here cannot rename keys
 	Same   []string      // other nodes that see the token of this one
 
-	Lookalikes []string // further nodes that may see it; see fsm.Slot.Lookalikes
+	Lookalikes []string // further nodes that may see it; see model.Slot.Lookalikes
 }
 
 // A conflictSide is one of the two keys.
@@ -68,7 +68,7 @@ func conflictPage(c *base.Call) error {
 func ConflictPageOf(s *situation.Situation, k coverage.KeyConflict, f *base.Form) base.Page {
 	v := ConflictView{KeyConflict: k, Node: s.Node, Slot: k.Keys[0].Slot, Same: coverage.SameToken(s.State.Slots[k.Keys[0].Slot], s.Node)}
 	v.Lookalikes = slices.DeleteFunc(s.State.Slots[v.Slot].Lookalikes()[s.Node], func(node string) bool { return slices.Contains(v.Same, node) })
-	v.Closed = !slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.State == fsm.Active })
+	v.Closed = !slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.State == model.Active })
 	v.Fixed = slices.ContainsFunc(s.Slots, func(slot slots.View) bool { return slot.Label == v.Slot && slot.FixedKeys })
 	for i := range k.Keys {
 		v.Sides = append(v.Sides, newConflictSide(s, k, i))
@@ -225,7 +225,8 @@ func settleConflict(c *base.Call, name string, do func(ConflictView, *base.Form)
 	p := ConflictPageOf(c.Glance(), k, f)
 	v := p.Data.(ConflictView)
 	if v.Mine == nil || v.Mine.Key.Fingerprint != c.Param("fingerprint") {
-		return c.Done(paths.Conflict(v.Slot, k.Keys[0].Key.Fingerprint, k.Keys[1].Key.Fingerprint), fmt.Sprintf("Nothing was done: this key no longer conflicts with another key on %s.", v.Node))
+		return c.Done(paths.Conflict(v.Slot, k.Keys[0].Key.Fingerprint, k.Keys[1].Key.Fingerprint),
+			fmt.Sprintf("Nothing was done: this key no longer conflicts with another key on %s.", v.Node))
 	}
 	if err := do(v, f); err != nil || f.OK() {
 		return err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -89,5 +89,5 @@ func sendEvent(c *base.Call, text string) error {
 // stillLoggedIn tells whether the session of a request that lasts goes on, with the rights that it needs.
 func stillLoggedIn(c *base.Call) bool {
 	a := c.Member.State().Accounts[c.Actor.Name]
-	return c.Session.Active() && c.Session.Data.ValidFor(a) && c.Member.StillMember() == nil && c.May(fsm.MayView, fsm.AnySlot)
+	return c.Session.Active() && c.Session.Data.ValidFor(a) && c.Member.StillMember() == nil && c.May(model.MayView, model.AnySlot)
 }

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -66,12 +67,12 @@ func copyableType(types []issuing.KeyType) string {
 }
 
 // NewKeyForm returns the form that creates a key.
-func NewKeyForm(s *fsm.State, k KeyForm, offer issuing.Offer, f *base.Form) base.Page {
+func NewKeyForm(s *state.State, k KeyForm, offer issuing.Offer, f *base.Form) base.Page {
 	v := createKeyView{KeyForm: k, Offer: offer}
-	v.Kinds = k.kinds(s, func(slot fsm.Slot) []base.Choice { return keyKinds(slot, fsm.NewKeyUse, f.Value("use")) })
+	v.Kinds = k.kinds(s, func(slot model.Slot) []base.Choice { return keyKinds(slot, model.NewKeyUse, f.Value("use")) })
 	// Propose the default type, or caKeyType for a CA. In the form of one slot, prefer a copyable type to one that has a warning.
 	proposed := issuing.DefaultType
-	if slices.ContainsFunc(v.Kinds, func(c base.Choice) bool { return c.Chosen && c.Value == fsm.UseCA }) &&
+	if slices.ContainsFunc(v.Kinds, func(c base.Choice) bool { return c.Chosen && c.Value == model.UseCA }) &&
 		slices.ContainsFunc(offer.Types, func(t issuing.KeyType) bool { return t.Name == caKeyType }) {
 		proposed = caKeyType
 	}
@@ -101,7 +102,7 @@ func NewKeyForm(s *fsm.State, k KeyForm, offer issuing.Offer, f *base.Form) base
 }
 
 // newKeySyncNote describes how a new key reaches the other nodes. It is empty if there are none.
-func newKeySyncNote(s *fsm.State, made issuing.Created) string {
+func newKeySyncNote(s *state.State, made issuing.Created) string {
 	slot := s.Slots[made.Slot]
 	unable := slices.DeleteFunc(slices.Sorted(maps.Keys(slot.Seats)), func(node string) bool {
 		return node == made.Node || !coverage.Unable(s, made.Slot, node, made.Type)
@@ -112,12 +113,12 @@ func newKeySyncNote(s *fsm.State, made issuing.Created) string {
 		except = fmt.Sprintf("It is not copied to %s, where the HSM cannot take %s keys. ", coverage.ListOf(unable), made.Type)
 	}
 
-	switch moves := slot.Sync.Moves(fsm.Held{Type: made.Type}); {
+	switch moves := slot.Sync.Moves(model.Held{Type: made.Type}); {
 	case len(slot.Seats)-len(unable) < 2:
 		return except
-	case moves && slot.Sync.Mode == fsm.Automatic:
+	case moves && slot.Sync.Mode == model.Automatic:
 		return except + "The other nodes of the slot get it in about a second."
-	case moves && slot.Sync.Mode == fsm.OnApproval:
+	case moves && slot.Sync.Mode == model.OnApproval:
 		return except + "The other nodes of the slot get it when a crypto officer releases it."
 	}
 
@@ -193,10 +194,10 @@ func newKeyField(err error, d issuing.OnDevice) string {
 // awaitCopies waits briefly for automatic synchronization, so that the next page does not report the new key as missing. It waits only for
 // nodes on which the slot is active and that take part in its synchronization.
 func awaitCopies(c *base.Call, slot, fingerprint string) {
-	acts.AwaitState(c.Request().Context(), c.Member.Cluster, 2*time.Second, func(s *fsm.State) bool {
+	acts.AwaitState(c.Request().Context(), c.Member.Cluster, 2*time.Second, func(s *state.State) bool {
 		for node, seat := range s.Slots[slot].Seats {
-			if !s.Keys[slot][node].List().Has(fingerprint) && seat.State == fsm.Active && s.Slots[slot].Takes(node) {
-				return s.Slots[slot].Sync.Mode != fsm.Automatic
+			if !s.Keys[slot][node].List().Has(fingerprint) && seat.State == model.Active && s.Slots[slot].Takes(node) {
+				return s.Slots[slot].Sync.Mode != model.Automatic
 			}
 		}
 		return true

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -14,9 +14,9 @@ import (
 // A DestroyView is the data of the form that destroys a key on all nodes.
 type DestroyView struct {
 	Key     coverage.KeyCoverage
-	Name    string           // to be typed
-	Path    string           // of the form
-	Ordered *fsm.Destruction // it was ordered already
+	Name    string             // to be typed
+	Path    string             // of the form
+	Ordered *model.Destruction // it was ordered already
 }
 
 // destroyPage shows the form that destroys a key, or the order if there is one.

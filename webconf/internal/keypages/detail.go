@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/explain"
@@ -49,7 +49,7 @@ type KeyView struct {
 	Backup   words.Mark
 	Sealing  string // what it waits for before it is made non-extractable
 	Ordered  string // who has ordered that
-	Unmet    fsm.Unmet
+	Unmet    model.Unmet
 
 	Revoked *issuing.Revoked   // of its current certificate
 	CRL     *issuing.CRLStatus // nil unless it is the key of a CA
@@ -140,7 +140,7 @@ func NewKeyView(s *situation.Situation, d coverage.KeyDetails) KeyView {
 	v.Exports = newExportCard(s, d.Slot, d.Key.Fingerprint, v.Holder)
 	for _, copy := range d.Copies {
 		v.Escrow = v.Escrow || (copy.Node == s.Node && s.State.Slots[d.Slot].Domain.ID == "" &&
-			s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != fsm.UseEscrow)
+			s.State.Escrow.ActiveMaster() != "" && s.State.KeyKind(d.Slot, d.Key.Fingerprint) != model.UseEscrow)
 		v.Named = v.Named || copy.Label != d.Key.Label || copy.ID != d.Key.ID
 	}
 	return v
@@ -199,7 +199,7 @@ func (v KeyView) Remembered(digest string) *issuing.Brief {
 
 // CertificatePath is the address of the key's certificate page, on a node that can read the certificate. It is empty if there is none.
 func (v KeyView) CertificatePath() string {
-	if v.Holder == "" || v.Key.Key.Class != fsm.PrivateKey {
+	if v.Holder == "" || v.Key.Key.Class != model.PrivateKey {
 		return ""
 	}
 	return base.PathOn(v.Node, v.Holder, paths.Certificate(v.Key.Slot, v.Key.Key.Fingerprint))
@@ -213,7 +213,7 @@ func keyURI(d coverage.KeyDetails, token, node string) string {
 		return ""
 	}
 	u := p11uri.URI{Token: token, Object: d.OwnLabel, Type: "private"}
-	if d.Key.Class == fsm.SecretKey {
+	if d.Key.Class == model.SecretKey {
 		u.Type = "secret-key"
 	}
 	if id, err := hex.DecodeString(d.Copies[i].ID); err == nil { // a very long one is shortened

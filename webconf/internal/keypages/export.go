@@ -11,7 +11,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/export"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
@@ -23,7 +24,7 @@ import (
 
 // An ExportCard is the part of a key's page about exports.
 type ExportCard struct {
-	Open     []fsm.Export
+	Open     []model.Export
 	Exported []string // a sentence for each recipient
 	Obstacle string   // why the key cannot be exported
 	Path     string   // of the page that exports it, on a node that can; empty if there is none
@@ -39,8 +40,8 @@ func newExportCard(s *situation.Situation, slot, fp, holder string) ExportCard {
 	return card
 }
 
-func recipientsOf(s *fsm.State, fp string) (sentences []string) {
-	for _, e := range fsm.ExportedKeys(s, fp) {
+func recipientsOf(s *state.State, fp string) (sentences []string) {
+	for _, e := range state.ExportedKeys(s, fp) {
 		sentences = append(sentences, words.Exported(e)+", "+e.Time.UTC().Format("2006-01-02 15:04 UTC")+".")
 	}
 	return sentences
@@ -98,7 +99,7 @@ func openExport(c *base.Call) error {
 	}
 
 	if _, err := c.Member.Exports.Open(c.Request().Context(), c.Caller(), o); err != nil {
-		return c.ShowAgain(f, fsm.FieldOf(err), err, showOpenExport)
+		return c.ShowAgain(f, model.FieldOf(err), err, showOpenExport)
 	}
 	return c.Done(paths.Key(slot, fp)+"#export", "The export is open. A crypto officer can now export the key.")
 }
@@ -204,7 +205,7 @@ func exportKey(c *base.Call) error {
 	w, err := c.Member.Exports.Export(c.Request().Context(), c.Caller(),
 		export.Request{Slot: slot, Key: fp, Recipient: f.Text("recipient"), Hash: f.Text("hash")})
 	if err != nil {
-		return c.ShowAgain(f, fsm.FieldOf(err), err, showExportKey)
+		return c.ShowAgain(f, model.FieldOf(err), err, showExportKey)
 	}
 	return c.Show(ExportedPage(w, f.Text("azure")))
 }

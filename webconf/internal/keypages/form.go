@@ -8,7 +8,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -41,7 +42,7 @@ func ActiveOn(s *situation.Situation, slot string, nodes []string) string {
 		return s.Node
 	}
 	for _, node := range nodes {
-		if node != s.Node && s.Seen[node].Answers && s.State.Slots[slot].Seats[node].State == fsm.Active {
+		if node != s.Node && s.Seen[node].Answers && s.State.Slots[slot].Seats[node].State == model.Active {
 			return node
 		}
 	}
@@ -82,7 +83,7 @@ func showKeyForm(c *base.Call, name string, f *base.Form, prepare func(slot stri
 	var own []string // the slots for which prepare has returned errOwnForm
 	for _, slot := range slices.Sorted(maps.Keys(s.State.Slots)) {
 		switch node := elsewhere(slot); {
-		case !c.May(fsm.MayManageKeys, slot):
+		case !c.May(model.MayManageKeys, slot):
 		case node != "":
 			k.Others = append(k.Others, OtherSlot{slot, "Active on " + node + ".", paths.On(node, paths.Slot(slot)+"/"+name)})
 		case !slices.Contains(OpenSlots(s), slot):
@@ -119,7 +120,7 @@ func slotOfKey(c *base.Call, f *base.Form) string {
 }
 
 // kinds merges the purposes that of returns for each slot of the form. At most one of them stays selected.
-func (k KeyForm) kinds(s *fsm.State, of func(fsm.Slot) []base.Choice) (list []base.Choice) {
+func (k KeyForm) kinds(s *state.State, of func(model.Slot) []base.Choice) (list []base.Choice) {
 	for _, slot := range k.Slots {
 		for _, c := range of(s.Slots[slot]) {
 			c.Chosen = c.Chosen && !slices.ContainsFunc(list, func(c base.Choice) bool { return c.Chosen })
@@ -151,7 +152,7 @@ func (k KeyForm) page(name, title string, f *base.Form, data any) base.Page {
 func OpenSlots(v *situation.Situation) []string {
 	var labels []string
 	for _, s := range v.Slots {
-		if s.State == fsm.Active {
+		if s.State == model.Active {
 			labels = append(labels, s.Label)
 		}
 	}

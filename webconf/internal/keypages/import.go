@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -46,8 +47,8 @@ func showImportKey(c *base.Call, f *base.Form) error {
 }
 
 // NewImportKeyPage returns the form that imports a private key.
-func NewImportKeyPage(s *fsm.State, k KeyForm, transports map[string]string, f *base.Form) base.Page {
-	k.Kinds = k.kinds(s, func(slot fsm.Slot) []base.Choice { return importKinds(slot, f.Value("use")) })
+func NewImportKeyPage(s *state.State, k KeyForm, transports map[string]string, f *base.Form) base.Page {
+	k.Kinds = k.kinds(s, func(slot model.Slot) []base.Choice { return importKinds(slot, f.Value("use")) })
 	p := k.page("importkey", "Import key", f, importKeyView{k, transports, keyFileFields, MaxKeyCertificates})
 	p.Guide = "import-a-key#1-import-the-file"
 	if f.Value("original") != "" {
@@ -61,7 +62,7 @@ func NewImportKeyPage(s *fsm.State, k KeyForm, transports map[string]string, f *
 }
 
 // importKinds returns the possible purposes of an imported key. The first choice leaves that to its certificate.
-func importKinds(slot fsm.Slot, chosen string) []base.Choice {
+func importKinds(slot model.Slot, chosen string) []base.Choice {
 	kinds := keyKinds(slot, func(kind string) string { return kind }, chosen)
 	if len(kinds) == 0 {
 		return nil

@@ -10,7 +10,8 @@ import (
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -53,8 +54,8 @@ func showImportWrapped(c *base.Call, f *base.Form) error {
 }
 
 // NewImportWrappedPage returns the page that hands out import keys, and imports a wrapped key.
-func NewImportWrappedPage(s *fsm.State, k KeyForm, keys []keywrap.ImportKey, f *base.Form) base.Page {
-	k.Kinds = k.kinds(s, func(slot fsm.Slot) []base.Choice { return importKinds(slot, f.Value("use")) })
+func NewImportWrappedPage(s *state.State, k KeyForm, keys []keywrap.ImportKey, f *base.Form) base.Page {
+	k.Kinds = k.kinds(s, func(slot model.Slot) []base.Choice { return importKinds(slot, f.Value("use")) })
 	view := importWrappedView{KeyForm: k, ImportKeys: keys, Periods: importKeyPeriods}
 	if len(keys) > 0 {
 		view.Hashes = keywrap.Spell(keys[0].Hashes...)

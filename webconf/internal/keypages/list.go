@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/figures"
@@ -28,7 +28,7 @@ type KeyRequest struct {
 	Sort   string
 	List   listing.Request
 	form   *base.Form // the form that accepts keys (see accept.go); nil unless it was sent
-	May    func(fsm.Permission, string) bool
+	May    func(model.Permission, string) bool
 }
 
 // A KeyFilterForm is the form above the list of keys.
@@ -53,7 +53,7 @@ type KeyTable struct {
 	Figure        figures.Figure // of all keys, as on the overview
 	SomeDestroyed bool
 
-	Destroyed *listing.List[fsm.Destruction] // if the filter asks for them; the table has only its form then
+	Destroyed *listing.List[model.Destruction] // if the filter asks for them; the table has only its form then
 }
 
 // A KeyRow is one line of the list of keys.
@@ -181,7 +181,7 @@ func NewKeysPage(s *situation.Situation, r KeyRequest) base.Page {
 	shown := listing.New(r.List, list.Keys, base.CoverageRows, columns...)
 	t.Same = sameTokenSentences(shown.Rows)
 
-	acceptable := func(k keylist.Key) bool { return k.Stuck() && r.May(fsm.MayManageKeys, k.Slot) }
+	acceptable := func(k keylist.Key) bool { return k.Stuck() && r.May(model.MayManageKeys, k.Slot) }
 	t.Picks = slices.ContainsFunc(shown.Rows, acceptable)
 	if t.Picks {
 		shown.Headings = slices.Insert(shown.Headings, 0, listing.Heading{Title: "Select", Class: "pick"})

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/query"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -15,11 +15,11 @@ import (
 // showDestroyed is the choice of the filter for destroyed keys. Only the page has it, because no node holds these keys.
 const showDestroyed = "destroyed"
 
-var destroyedColumns = []listing.Column[fsm.Destruction]{
-	{Title: "Key", Key: "key", Compare: func(a, b fsm.Destruction) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
-	{Title: "Slot", Key: "slot", Compare: func(a, b fsm.Destruction) int { return cmp.Compare(a.Slot, b.Slot) }},
-	{Title: "Ordered", Key: "time", Compare: func(a, b fsm.Destruction) int { return a.Time.Compare(b.Time) }},
-	{Title: "State", Key: "state", Compare: func(a, b fsm.Destruction) int { return b.Open() - a.Open() }},
+var destroyedColumns = []listing.Column[model.Destruction]{
+	{Title: "Key", Key: "key", Compare: func(a, b model.Destruction) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
+	{Title: "Slot", Key: "slot", Compare: func(a, b model.Destruction) int { return cmp.Compare(a.Slot, b.Slot) }},
+	{Title: "Ordered", Key: "time", Compare: func(a, b model.Destruction) int { return a.Time.Compare(b.Time) }},
+	{Title: "State", Key: "state", Compare: func(a, b model.Destruction) int { return b.Open() - a.Open() }},
 }
 
 func destroyedPage(c *base.Call, byNode bool) error {
@@ -37,10 +37,10 @@ func destroyedPage(c *base.Call, byNode bool) error {
 }
 
 // NewDestroyedPage returns the list of keys with those that are destroyed everywhere, and what each node has reported.
-func NewDestroyedPage(s *situation.Situation, r KeyRequest, all []fsm.Destruction) base.Page {
+func NewDestroyedPage(s *situation.Situation, r KeyRequest, all []model.Destruction) base.Page {
 	f := r.Filter
 	text := query.Parse(f.Text)
-	selected := slices.DeleteFunc(slices.Clone(all), func(d fsm.Destruction) bool {
+	selected := slices.DeleteFunc(slices.Clone(all), func(d model.Destruction) bool {
 		_, onNode := d.Nodes[f.Node]
 		return (f.Slot != "" && d.Slot != f.Slot) || (f.Node != "" && !onNode) || (f.Text != "" && !text.In(d.Key.Label+" "+d.Key.ID+" "+d.Key.Fingerprint))
 	})

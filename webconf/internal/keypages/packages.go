@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -124,7 +124,7 @@ func (v *PackageView) preview(c *base.Call, staged coverage.Staged) {
 	v.Preview = &p
 	if p.Problem != "" {
 		slot, err := c.Member.Slots.One(staged.Header.Slot)
-		v.SlotClosed = err == nil && slot.State != fsm.Active
+		v.SlotClosed = err == nil && slot.State != model.Active
 	}
 }
 

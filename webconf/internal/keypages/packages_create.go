@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -54,7 +54,7 @@ func showNewPackage(c *base.Call, slot, text string, f *base.Form) error {
 	s := c.Look()
 	v := NewPackageForm{Slot: slot, Auto: s.State.Slots[slot].Sync.ByItself()}
 	for _, name := range s.Names() {
-		if name != s.Node && base.Reaches(s, name) && s.State.Slots[slot].Seats[name].State == fsm.Active {
+		if name != s.Node && base.Reaches(s, name) && s.State.Slots[slot].Seats[name].State == model.Active {
 			v.Elsewhere = append(v.Elsewhere, name)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -31,7 +31,7 @@ const previewParam = "preview"
 
 // passOn uploads a package to its other receivers, and leads to their previews.
 func passOn(c *base.Call, s coverage.Staged) error {
-	if err := c.Authorize(fsm.MaySynchronize, s.Header.Slot); err != nil {
+	if err := c.Authorize(model.MaySynchronize, s.Header.Slot); err != nil {
 		return err
 	}
 

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -14,12 +15,12 @@ import (
 )
 
 // otherPurposes returns the purposes that a key can be given instead of its current one.
-func otherPurposes(s *fsm.State, slot, class, fingerprint string) (list []base.Choice) {
+func otherPurposes(s *state.State, slot, class, fingerprint string) (list []base.Choice) {
 	now := s.KeyKind(slot, fingerprint)
-	if class != fsm.PrivateKey || now == fsm.UseEscrow {
+	if class != model.PrivateKey || now == model.UseEscrow {
 		return nil
 	}
-	for _, c := range keyKinds(s.Slots[slot], fsm.NewKeyUse, now) {
+	for _, c := range keyKinds(s.Slots[slot], model.NewKeyUse, now) {
 		if losing := signing.ClientsLosing(s, slot, fingerprint, c.Value, time.Now()); len(losing) > 0 {
 			c.Words += " (no longer usable by " + words.And(losing) + ")"
 		}
@@ -43,9 +44,9 @@ func setKeyPurpose(c *base.Call, d coverage.KeyDetails) error {
 }
 
 // keyKinds returns the purposes that the slot allows for a new or imported key. It selects chosen, or else the first one.
-func keyKinds(slot fsm.Slot, use func(kind string) string, chosen string) []base.Choice {
+func keyKinds(slot model.Slot, use func(kind string) string, chosen string) []base.Choice {
 	var list []base.Choice
-	for _, kind := range fsm.KeyKinds() {
+	for _, kind := range model.KeyKinds() {
 		if slot.Partition.Allows(use(kind)) {
 			list = append(list, base.Choice{Value: kind, Words: base.KindWords[kind], Chosen: kind == chosen || (chosen == "" && len(list) == 0)})
 		}

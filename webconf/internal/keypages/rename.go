@@ -7,14 +7,15 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/keys/inventory"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 // ownKey returns this node's copy of the key in the path.
-func ownKey(c *base.Call) (slot string, key fsm.Held, err error) {
+func ownKey(c *base.Call) (slot string, key model.Held, err error) {
 	slot, fingerprint := c.KeyInPath()
 	key, has := c.Member.State().Keys[slot][c.Member.Name()].List().Lookup(fingerprint)
 	if !has {
@@ -24,17 +25,17 @@ func ownKey(c *base.Call) (slot string, key fsm.Held, err error) {
 }
 
 // renameEffect says what becomes of the names on other nodes.
-func renameEffect(slot fsm.Slot) string {
+func renameEffect(slot model.Slot) string {
 	switch {
 	case slot.Sync.ByItself():
 		return "The other nodes follow."
-	case slot.Sync.Mode == fsm.ByDevice:
+	case slot.Sync.Mode == model.ByDevice:
 		return "The other nodes follow if the HSMs copy the change."
 	}
 	return "Nodes with another token keep the old names, because this slot is synchronized by package file."
 }
 
-func renameKeyDialog(s *fsm.State, node, slot string, key fsm.Held) base.Dialog {
+func renameKeyDialog(s *state.State, node, slot string, key model.Held) base.Dialog {
 	path := paths.Key(slot, key.Fingerprint)
 	name := cmp.Or(key.Label, "ID "+key.ID)
 	return base.Dialog{Title: "Rename " + name, Nav: "/keys", Crumbs: []base.Crumb{{Text: "Key " + name, Path: path}}, Back: path,

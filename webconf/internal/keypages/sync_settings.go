@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/sealing"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -113,7 +113,8 @@ type wayCount struct {
 }
 
 // WayOrder is the order in which people read what becomes of keys.
-var WayOrder = []coverage.WayState{coverage.WayDue, coverage.WayGoing, coverage.WayReleases, coverage.WayByHand, coverage.WayByDevice, coverage.WayWaits, coverage.WayBlocked, coverage.WayRemoved, coverage.WayDeleted, keysync.WayOutside}
+var WayOrder = []coverage.WayState{coverage.WayDue, coverage.WayGoing, coverage.WayReleases, coverage.WayByHand, coverage.WayByDevice, coverage.WayWaits,
+	coverage.WayBlocked, coverage.WayRemoved, coverage.WayDeleted, keysync.WayOutside}
 
 func countedWays(now map[coverage.WayState]int) []wayCount {
 	var list []wayCount
@@ -143,7 +144,7 @@ func showSlotSync(c *base.Call, label string, f *base.Form) error {
 
 // NewSlotSyncView returns the data of the page of a slot's synchronization.
 func NewSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *base.Form) SlotSyncView {
-	v := SlotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways), Fields: f, Types: fsm.KeyFamilies()}
+	v := SlotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways), Fields: f, Types: model.KeyFamilies()}
 	if f == nil || !f.Values.Has("sync") {
 		v.Fields = PolicyForm(p)
 		if p.BackupFirst || !p.Seal {
@@ -181,7 +182,7 @@ func PolicyForm(p keysync.SlotSync) *base.Form {
 		f.Values.Set("which", "some")
 	}
 	if len(p.Types) == 0 {
-		f.Values["type"] = fsm.KeyFamilies()
+		f.Values["type"] = model.KeyFamilies()
 	}
 	if p.Seal {
 		f.Values.Set("seal", "yes")
@@ -221,8 +222,9 @@ func numberIn(f *base.Form, field, what string) int {
 }
 
 // policyOfForm reads the policy that somebody entered.
-func policyOfForm(f *base.Form) fsm.SyncPolicy {
-	p := fsm.SyncPolicy{Mode: f.Text("sync"), Seal: f.Text("seal") != "", Data: f.Text("data") != "", Certificates: f.Text("certificates") != "", Most: numberIn(f, "most", "keys"), Ready: numberIn(f, "ready", "nodes")}
+func policyOfForm(f *base.Form) model.SyncPolicy {
+	p := model.SyncPolicy{Mode: f.Text("sync"), Seal: f.Text("seal") != "", Data: f.Text("data") != "", Certificates: f.Text("certificates") != "",
+		Most: numberIn(f, "most", "keys"), Ready: numberIn(f, "ready", "nodes")}
 	p.BackupFirst = p.Seal && f.Has("backup_first", "yes")
 	if f.Text("deletions") == "follow" {
 		seconds, err := keysync.ReadDelay(f.Text("delay"))
@@ -238,7 +240,7 @@ func policyOfForm(f *base.Form) fsm.SyncPolicy {
 	switch types := f.Values["type"]; {
 	case len(types) == 0:
 		f.Fail("type", "Choose at least one type of key.")
-	case len(types) < len(fsm.KeyFamilies()):
+	case len(types) < len(model.KeyFamilies()):
 		p.Types = types
 	}
 	return p

@@ -10,7 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -41,7 +41,7 @@ type clusterView struct {
 
 // A nodeRow is one node of the cluster.
 type nodeRow struct {
-	fsm.Node
+	model.Node
 	Here     bool
 	Mark     words.Mark
 	Role     string // leader, voter, standby
@@ -66,7 +66,7 @@ func (r nodeRow) Votes() bool { return r.Role == "Leader" || r.Role == "Voter" }
 // An inviteRow is an invitation that has not been used.
 type inviteRow struct {
 	Hash string
-	fsm.Invite
+	model.Invite
 }
 
 var nodeColumns = []listing.Column[nodeRow]{
@@ -131,12 +131,12 @@ func NewClusterView(s *situation.Situation, r listing.Request) clusterView {
 }
 
 // entryWords says what a node that is no full member yet waits for, and what to do when it waits too long.
-func entryWords(n fsm.Node, now time.Time) string {
+func entryWords(n model.Node, now time.Time) string {
 	long := now.Sub(n.Joined) >= entryTime
 	switch {
-	case n.Status == fsm.Connected:
+	case n.Status == model.Connected:
 		return ""
-	case n.Status == fsm.Connecting && !long:
+	case n.Status == model.Connecting && !long:
 		return "It is loading the data of the cluster."
 	case !long:
 		return "It has been admitted and should report within a few seconds."
@@ -146,9 +146,10 @@ func entryWords(n fsm.Node, now time.Time) string {
 		"Otherwise remove the node here, clear its data directory, and invite it again.", words.Relative(n.Joined, now))
 }
 
-func newNodeRow(s *situation.Situation, n fsm.Node) nodeRow {
+func newNodeRow(s *situation.Situation, n model.Node) nodeRow {
 	seen := s.Seen[n.Name]
-	r := nodeRow{Node: n, Here: n.Name == s.Node, Mark: words.MemberMark(n, seen), Seen: seen, HasOwner: seen.Health.HoldsOwner, Entry: entryWords(n, s.Now), Ends: s.IdentityEnds[n.Name],
+	r := nodeRow{Node: n, Here: n.Name == s.Node, Mark: words.MemberMark(n, seen), Seen: seen, HasOwner: seen.Health.HoldsOwner, Entry: entryWords(n, s.Now),
+		Ends:  s.IdentityEnds[n.Name],
 		Older: slices.Contains(s.State.Older(), n.Name)}
 	switch {
 	case s.Status.Leader == n.Name:
@@ -157,7 +158,7 @@ func newNodeRow(s *situation.Situation, n fsm.Node) nodeRow {
 		r.Role = "Voter"
 	case slices.Contains(s.Status.Standbys, n.Name):
 		r.Role = "No vote"
-		if !n.NoVote && n.Status == fsm.Connected {
+		if !n.NoVote && n.Status == model.Connected {
 			r.Role = "Standby"
 		}
 	}
@@ -243,7 +244,7 @@ func withdrawInvitation(c *base.Call) error {
 	return c.Done("/cluster", fmt.Sprintf("The invitation %s has been withdrawn.", f.Value("hash")[:8]))
 }
 
-func votePage(c *base.Call, n fsm.Node) error {
+func votePage(c *base.Call, n model.Node) error {
 	d := base.Dialog{Title: "Remove vote from " + n.Name, Nav: "/cluster", Crumbs: []base.Crumb{{Text: n.Name, Path: paths.Node(n.Name)}},
 		Back: paths.Node(n.Name), Guide: "membership#votes-and-clusters-of-two-nodes",
 		Action: "/cluster/vote", Button: "Remove vote", Hidden: []base.Given{{Name: "node", Value: n.Name}, {Name: "vote", Value: "no"}},

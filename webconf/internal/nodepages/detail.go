@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -37,28 +37,28 @@ type nodeModule struct {
 }
 
 type nodeApp struct {
-	App  fsm.App
+	App  model.App
 	Run  situation.AppState
 	Mark words.Mark
 }
 
 // Restartable reports whether Keyferry can restart the application.
-func (a nodeApp) Restartable() bool { return a.App.Restart.Kind != fsm.RestartNone }
+func (a nodeApp) Restartable() bool { return a.App.Restart.Kind != model.RestartNone }
 
 // Uptime returns how long the daemon has been running.
 func (v nodeView) Uptime() string { return words.Span(v.Seen.Last.Sub(v.Started)) }
 
 var unknownMark = words.Mark{Tone: words.Mute, Icon: "unknown", Word: "Not known"}
 
-func findMember(c *base.Call) (fsm.Node, error) {
+func findMember(c *base.Call) (model.Node, error) {
 	n, ok := c.Member.State().Nodes[c.Param("node")]
 	if !ok {
-		return n, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", c.Param("node"))}
+		return n, &model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", c.Param("node"))}
 	}
 	return n, nil
 }
 
-func nodePage(c *base.Call, n fsm.Node) error {
+func nodePage(c *base.Call, n model.Node) error {
 	report, current := c.Member.HSMs.Of(c.Request().Context(), n.Name)
 	v := NewNodeView(c.Look(), n.Name, base.Shown(c, report), current)
 	if v.Here {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -51,7 +51,7 @@ func hsmState(s *situation.Situation, t situation.Token) words.Mark {
 
 	// A node does not report a module that is disabled, so only a token that works proves that its module does.
 	for _, slot := range s.State.Slots {
-		if seat := slot.Seats[t.Node]; seat.Module == t.Module && seat.State != fsm.Broken {
+		if seat := slot.Seats[t.Node]; seat.Module == t.Module && seat.State != model.Broken {
 			return words.ModuleMark(true, true)
 		}
 	}

@@ -3,7 +3,7 @@ package nodepages
 import (
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -55,7 +55,7 @@ func showProtection(c *base.Call, f *base.Form) error {
 func protect(c *base.Call) error {
 	f := c.ReadForm("protect", "passphrase", "again")
 	by := f.Text("by")
-	if by == fsm.ByPassphrase {
+	if by == model.ByPassphrase {
 		if err := nodekey.CheckPassphrase(f.Code("passphrase")); err != nil {
 			f.Fail("passphrase", "%s", words.Sentence(err.Error()))
 		}
@@ -66,7 +66,7 @@ func protect(c *base.Call) error {
 	}
 	if err := c.Member.Protect(c.Request().Context(), c.Caller(), by, f.Code("passphrase")); err != nil {
 		field := ""
-		if by == fsm.ByPassphrase {
+		if by == model.ByPassphrase {
 			field = "passphrase"
 		}
 		return c.ShowAgain(f, field, err, showProtection)

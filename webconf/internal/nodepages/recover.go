@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -65,7 +65,7 @@ func forceRule(c *base.Call) error {
 }
 
 // sentencePart says how many nodes were left.
-func sentencePart(f fsm.Forced) string {
+func sentencePart(f model.Forced) string {
 	switch len(f.Left) {
 	case 0:
 		return "No node is"

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -91,7 +92,7 @@ func (d *nodeRemoval) show(c *base.Call, f *base.Form) error {
 	}
 	_, leftBehind := c.Member.State().FormerMember(t.Node)
 	if !t.Member && d != ReplacingRemoval && (d != StolenRemoval || !leftBehind) {
-		return &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", t.Node)}
+		return &model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", t.Node)}
 	}
 	return c.Show(d.PageOf(c.Await(), t, f))
 }
@@ -122,7 +123,7 @@ func (d *nodeRemoval) submit(c *base.Call) error {
 }
 
 // lastCopiesOf returns those keys of a node that no other node has.
-func lastCopiesOf(s *fsm.State, t coverage.Theft) []coverage.TheftKey {
+func lastCopiesOf(s *state.State, t coverage.Theft) []coverage.TheftKey {
 	last := map[string]bool{}
 	for _, k := range s.HeldOnlyBy([]string{t.Node})[t.Node] {
 		last[k.Name()] = true
@@ -160,8 +161,8 @@ const replacementTime = 7 * 24 * time.Hour
 
 // isReplacement reports whether a member has joined recently, after a node with its name was removed.
 func isReplacement(s *situation.Situation, name string) bool {
-	return s.Now.Sub(s.State.Nodes[name].Joined) < replacementTime && slices.ContainsFunc(s.State.Audit, func(e fsm.Entry) bool {
-		return e.Act == "node.remove" && e.Object == "node/"+name && e.Result == fsm.Done
+	return s.Now.Sub(s.State.Nodes[name].Joined) < replacementTime && slices.ContainsFunc(s.State.Audit, func(e model.Entry) bool {
+		return e.Act == "node.remove" && e.Object == "node/"+name && e.Result == model.Done
 	})
 }
 
@@ -227,7 +228,8 @@ func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 		{Do: "Copy the keys.", Done: entered && len(missing) == 0 && !gaps, Link: "Key synchronization", Path: "/sync",
 			Text: "Slots that are synchronized automatically need no action. " +
 				"For each other slot, create a package for " + v.Node + " on a node that has the keys, and import it on " + v.Node + "."},
-		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage", Path: paths.KeysByNode + "&show=gaps"},
+		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage",
+			Path: paths.KeysByNode + "&show=gaps"},
 	}
 
 	for i, s := range later {
@@ -240,9 +242,9 @@ func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
 
 // storedCodes says who can open the slots of a machine, by what protects the codes that it has stored.
 var storedCodes = map[string]string{
-	fsm.ByTPM: "Its stored authentication codes are protected by its TPM. " +
+	model.ByTPM: "Its stored authentication codes are protected by its TPM. " +
 		"Anyone who has the whole machine may be able to activate slots in generated mode.",
-	fsm.ByPassphrase: "Its stored authentication codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
+	model.ByPassphrase: "Its stored authentication codes are protected by a passphrase. Anyone who has only the machine cannot open them, unless it was running.",
 }
 
 func guideStolen(s *situation.Situation, v *nodeRemovalView) {

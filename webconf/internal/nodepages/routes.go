@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -16,61 +16,61 @@ func Routes() []base.Route {
 func clusterRoutes() []base.Route {
 	return []base.Route{
 		base.Get("/removed", base.LoggedIn, removedPage),
-		base.Get("/cluster", fsm.MayView, clusterPage),
-		base.Get("/cluster/invitations", fsm.MayManageNodes, invitePage),
-		base.Post("/cluster/invitations", fsm.MayManageNodes, inviteNode),
-		base.Post("/cluster/invitations/withdraw", fsm.MayManageNodes, withdrawInvitation),
-		base.Get("/cluster/nodes/:node/vote", fsm.MayManageNodes, base.WithObject(findMember, votePage)),
-		base.Post("/cluster/vote", fsm.MayManageNodes, setVote),
-		base.Post("/cluster/remove", fsm.MayManageNodes, removeNode),
+		base.Get("/cluster", model.MayView, clusterPage),
+		base.Get("/cluster/invitations", model.MayManageNodes, invitePage),
+		base.Post("/cluster/invitations", model.MayManageNodes, inviteNode),
+		base.Post("/cluster/invitations/withdraw", model.MayManageNodes, withdrawInvitation),
+		base.Get("/cluster/nodes/:node/vote", model.MayManageNodes, base.WithObject(findMember, votePage)),
+		base.Post("/cluster/vote", model.MayManageNodes, setVote),
+		base.Post("/cluster/remove", model.MayManageNodes, removeNode),
 
-		base.Get("/cluster/remove/:node", fsm.MayView, PlainRemoval.page),
-		base.Post("/cluster/remove/:node", fsm.MayManageNodes, PlainRemoval.submit),
-		base.Get("/cluster/replace/:node", fsm.MayView, ReplacingRemoval.page),
-		base.Post("/cluster/replace/:node", fsm.MayManageNodes, ReplacingRemoval.submit),
-		base.Get("/cluster/stolen/:node", fsm.MayView, StolenRemoval.page),
-		base.Post("/cluster/stolen/:node", fsm.MayManageNodes, StolenRemoval.submit),
+		base.Get("/cluster/remove/:node", model.MayView, PlainRemoval.page),
+		base.Post("/cluster/remove/:node", model.MayManageNodes, PlainRemoval.submit),
+		base.Get("/cluster/replace/:node", model.MayView, ReplacingRemoval.page),
+		base.Post("/cluster/replace/:node", model.MayManageNodes, ReplacingRemoval.submit),
+		base.Get("/cluster/stolen/:node", model.MayView, StolenRemoval.page),
+		base.Post("/cluster/stolen/:node", model.MayManageNodes, StolenRemoval.submit),
 
-		base.Get("/cluster/settings", fsm.MayView, settingsPage),
-		base.Post("/cluster/settings", fsm.MayManageNodes, saveSettings),
-		base.Post("/cluster/settings/begin", fsm.MayManageNodes, beginSettings),
-		base.Post("/cluster/settings/take-over", fsm.MayManageNodes, takeOverSettings),
-		base.Post("/cluster/settings/extend", fsm.MayManageNodes, extendSettings),
-		base.Post("/cluster/settings/release", fsm.MayManageNodes, releaseSettings),
+		base.Get("/cluster/settings", model.MayView, settingsPage),
+		base.Post("/cluster/settings", model.MayManageNodes, saveSettings),
+		base.Post("/cluster/settings/begin", model.MayManageNodes, beginSettings),
+		base.Post("/cluster/settings/take-over", model.MayManageNodes, takeOverSettings),
+		base.Post("/cluster/settings/extend", model.MayManageNodes, extendSettings),
+		base.Post("/cluster/settings/release", model.MayManageNodes, releaseSettings),
 
-		base.Get("/cluster/compare", fsm.MayView, comparePage),
+		base.Get("/cluster/compare", model.MayView, comparePage),
 
-		base.Get("/cluster/leave", fsm.MayManageNodes, leavePage),
-		base.Post("/cluster/leave", fsm.MayManageNodes, leaveCluster),
+		base.Get("/cluster/leave", model.MayManageNodes, leavePage),
+		base.Post("/cluster/leave", model.MayManageNodes, leaveCluster),
 
-		base.Get("/cluster/recover", fsm.MayView, recoverPage),
-		base.Post("/cluster/recover", fsm.MayManageNodes, forceRule),
-		base.Post("/cluster/recover/agree", fsm.MayApprove, agreeToForce),
+		base.Get("/cluster/recover", model.MayView, recoverPage),
+		base.Post("/cluster/recover", model.MayManageNodes, forceRule),
+		base.Post("/cluster/recover/agree", model.MayApprove, agreeToForce),
 
-		base.Get("/cluster/nodes/:node", fsm.MayView, base.WithObject(findMember, nodePage)),
+		base.Get("/cluster/nodes/:node", model.MayView, base.WithObject(findMember, nodePage)),
 	}
 }
 
 func identityRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/protection", fsm.MayView, protectionPage).Forwardable(),
-		base.Post("/protection", fsm.MayManageCodes, protect),
+		base.Get("/protection", model.MayView, protectionPage).Forwardable(),
+		base.Post("/protection", model.MayManageCodes, protect),
 
-		base.Get("/cluster/nodes/:node/identity.jwk", fsm.MayView, identityKey),
-		base.Get("/identity/keys", fsm.MayManageNodes, keysPage).Forwardable(),
-		base.Post("/identity/keys/request", fsm.MayManageNodes, requestNewKey).Forwardable(),
-		base.Post("/identity/keys/node", fsm.MayManageNodes, replaceIdentityKey).Forwardable(),
-		base.Post("/identity/keys/owner", fsm.MayManageNodes, replaceOwner),
+		base.Get("/cluster/nodes/:node/identity.jwk", model.MayView, identityKey),
+		base.Get("/identity/keys", model.MayManageNodes, keysPage).Forwardable(),
+		base.Post("/identity/keys/request", model.MayManageNodes, requestNewKey).Forwardable(),
+		base.Post("/identity/keys/node", model.MayManageNodes, replaceIdentityKey).Forwardable(),
+		base.Post("/identity/keys/owner", model.MayManageNodes, replaceOwner),
 
-		base.Get("/identity", fsm.MayView, base.WithList("/identity", identityPage)).Forwardable(),
-		base.Get("/identity/owner.pem", fsm.MayView, base.FileOf(api.DownloadOwnerCertificate)),
-		base.Get("/identity/nodes/:node/chain.pem", fsm.MayView, base.FileOf(api.DownloadNodeChain)),
-		base.Get("/identity/request.csr", fsm.MayManageNodes, requestFile).Forwardable(),
-		base.Get("/identity/renew", fsm.MayManageNodes, renewPage).Forwardable(),
-		base.Post("/identity/renew", fsm.MayManageNodes, renewIdentity).Forwardable(),
-		base.Get("/identity/trust", fsm.MayManageTrust, addTrustPage),
-		base.Post("/identity/trust", fsm.MayManageTrust, makeTrust),
-		base.Get("/identity/trust/:trusting/:trusted", fsm.MayView, trustPage),
-		base.Post("/identity/trust/:trusting/:trusted/remove", fsm.MayManageTrust, removeTrust),
+		base.Get("/identity", model.MayView, base.WithList("/identity", identityPage)).Forwardable(),
+		base.Get("/identity/owner.pem", model.MayView, base.FileOf(api.DownloadOwnerCertificate)),
+		base.Get("/identity/nodes/:node/chain.pem", model.MayView, base.FileOf(api.DownloadNodeChain)),
+		base.Get("/identity/request.csr", model.MayManageNodes, requestFile).Forwardable(),
+		base.Get("/identity/renew", model.MayManageNodes, renewPage).Forwardable(),
+		base.Post("/identity/renew", model.MayManageNodes, renewIdentity).Forwardable(),
+		base.Get("/identity/trust", model.MayManageTrust, addTrustPage),
+		base.Post("/identity/trust", model.MayManageTrust, makeTrust),
+		base.Get("/identity/trust/:trusting/:trusted", model.MayView, trustPage),
+		base.Post("/identity/trust/:trusting/:trusted/remove", model.MayManageTrust, removeTrust),
 	}
 }

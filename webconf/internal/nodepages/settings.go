@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/settings"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -35,7 +35,7 @@ func (v SettingsView) YesOrNo() []base.Choice {
 }
 
 // Minutes is how long a lease lasts.
-func (v SettingsView) Minutes() int { return int(fsm.LeaseTime.Minutes()) }
+func (v SettingsView) Minutes() int { return int(model.LeaseTime.Minutes()) }
 
 // A settingRow is one setting as it is.
 type settingRow struct {
@@ -72,7 +72,7 @@ func newSettingRow(s settings.Value, here string) settingRow {
 }
 
 // NewSettingsView returns the cluster's settings as an actor sees them.
-func NewSettingsView(here string, s settings.View, actor fsm.Actor) SettingsView {
+func NewSettingsView(here string, s settings.View, actor model.Actor) SettingsView {
 	v := SettingsView{Node: here, Version: s.Version, Changed: s.Changed, By: s.By, Lease: s.Lease}
 	for _, one := range s.Settings {
 		v.Rows = append(v.Rows, newSettingRow(one, here))
@@ -137,7 +137,7 @@ func refusedSettings(c *base.Call, f *base.Form, err error) error {
 	if err := f.Blame("", err); err != nil {
 		return err
 	}
-	if errors.Is(err, fsm.Conflict) || errors.Is(err, fsm.Expired) || errors.Is(err, fsm.Changed) || acts.IsRefusal(err) {
+	if errors.Is(err, model.Conflict) || errors.Is(err, model.Expired) || errors.Is(err, model.Changed) || acts.IsRefusal(err) {
 		f.Status = status
 	}
 	if entered(f) == nil { // nothing to keep: the page with what is wrong

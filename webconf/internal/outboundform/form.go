@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -93,6 +93,6 @@ var IssuersInput = base.Input{Name: "issuers", Label: "CA certificates", Rows: 3
 
 // NotAdded returns the error for a name that nobody has added to the cluster.
 func NotAdded(noun, name string) error {
-	return &fsm.Error{Code: fsm.NotFound,
+	return &model.Error{Code: model.NotFound,
 		Message: fmt.Sprintf("there is no added %s %q; one in a configuration file can be changed only there", noun, base.Clipped(name, 60))}
 }

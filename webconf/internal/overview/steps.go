@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/status/figures"
@@ -108,7 +108,7 @@ func (s *survey) nodesStep() Step {
 	const enough = 3
 	var joined, online int
 	for name, n := range s.State.Nodes {
-		if n.Status == fsm.Connected {
+		if n.Status == model.Connected {
 			joined++
 			if s.Seen[name].Answers {
 				online++
@@ -285,9 +285,9 @@ func (s *survey) lastDelivery(o notify.Outlet) time.Time {
 }
 
 // officers returns the enabled accounts of security officers.
-func (s *survey) officers() (list []fsm.Account) {
+func (s *survey) officers() (list []model.Account) {
 	for _, a := range s.State.Accounts {
-		if a.Has(fsm.SecurityOfficer) && !a.Disabled {
+		if a.Has(model.SecurityOfficer) && !a.Disabled {
 			list = append(list, a)
 		}
 	}
@@ -297,10 +297,10 @@ func (s *survey) officers() (list []fsm.Account) {
 // officerStep counts only officers who have logged in and chosen a password. Until then, the person who created the account can use it.
 func (s *survey) officerStep() Step {
 	all := s.officers()
-	own := slices.DeleteFunc(slices.Clone(all), func(a fsm.Account) bool { return a.MustChange })
+	own := slices.DeleteFunc(slices.Clone(all), func(a model.Account) bool { return a.MustChange })
 	switch {
 	case len(all) < 2:
-		return open("One alone can be locked out, and has nobody to approve.", "Add person", "/new-person?role="+fsm.SecurityOfficer)
+		return open("One alone can be locked out, and has nobody to approve.", "Add person", "/new-person?role="+model.SecurityOfficer)
 	case len(own) < 2:
 		return open("They still have to log in and choose a password.", "Show people", "/people")
 	}
@@ -310,9 +310,9 @@ func (s *survey) officerStep() Step {
 // factorStep counts only authenticator apps, because the password alone still logs in to an account with a passkey or certificate.
 func (s *survey) factorStep(account string) Step {
 	all := s.officers()
-	lacking := slices.DeleteFunc(slices.Clone(all), func(a fsm.Account) bool { return len(a.TOTP.Sealed) > 0 })
+	lacking := slices.DeleteFunc(slices.Clone(all), func(a model.Account) bool { return len(a.TOTP.Sealed) > 0 })
 	switch {
-	case slices.ContainsFunc(lacking, func(a fsm.Account) bool { return a.Name == account }):
+	case slices.ContainsFunc(lacking, func(a model.Account) bool { return a.Name == account }):
 		return open("Your password alone should not be enough to log in.", "Set up authenticator codes", "/account/totp")
 	case len(lacking) > 0 || len(all) == 0:
 		return open(fmt.Sprintf("%d of %s can log in with a password alone. Each sets it up under “Your account”.",

@@ -1,16 +1,19 @@
 package overview
 
-import "github.com/keyferry/keyferry/cluster/fsm"
+import (
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+)
 
 // offeringTwoPersonRule adds the offer to switch on that set of policies to a step. The rule is no step of its own, because a cluster
 // may well do without it.
 func (s *survey) offeringTwoPersonRule(step Step) Step {
-	set, err := fsm.PolicySetNamed(fsm.TwoPerson)
+	set, err := model.PolicySetNamed(model.TwoPerson)
 	if err != nil {
 		return step
 	}
 
-	if len(set.Lacks(s.State, "")) == 0 {
+	if len(state.MissingPolicies(set, s.State, "")) == 0 {
 		step.Detail += " The two-person rule is in force."
 		return step
 	}

@@ -5,7 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/slots"
@@ -25,14 +26,14 @@ type Wait struct {
 }
 
 // Waits lists the tasks in the whole cluster, as shown to an actor.
-func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
-	may := func(p fsm.Permission, slot string) bool {
-		return fsm.Authorize(v.State, actor, v.Node, p, slot) == nil
+func Waits(v *situation.Situation, actor model.Actor) (list []Wait) {
+	may := func(p model.Permission, slot string) bool {
+		return state.Authorize(v.State, actor, v.Node, p, slot) == nil
 	}
 
 	if v.State.Unfinished() && !v.State.IsRehearsal() { // a rehearsal ends when it is erased
 		list = append(list, Wait{"Finish the restore", "Cluster " + v.State.Cluster.Name, "", "a security officer", paths.Checklist,
-			may(fsm.MayManageBackups, fsm.AnySlot)})
+			may(model.MayManageBackups, model.AnySlot)})
 	}
 
 	list = append(list, custodianWaits(v, actor.Name)...)
@@ -45,7 +46,7 @@ func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
 		}
 		if nodes != nil {
 			list = append(list, Wait{"Admit " + nodes.String(), "Slot " + label, "", "a security officer",
-				paths.Slot(label) + "#guests", may(fsm.MayManageCodes, label)})
+				paths.Slot(label) + "#guests", may(model.MayManageCodes, label)})
 		}
 	}
 
@@ -53,7 +54,7 @@ func Waits(v *situation.Situation, actor fsm.Actor) (list []Wait) {
 		add := func(task, do string, keys []keysync.WaitingKey) {
 			if len(keys) > 0 {
 				list = append(list, Wait{fmt.Sprintf(task, words.Plural(len(keys), "key")), "Slot " + w.Slot, "", "a crypto officer",
-					"#" + KeysAnchor(do, w.Slot), may(fsm.MaySynchronize, w.Slot)})
+					"#" + KeysAnchor(do, w.Slot), may(model.MaySynchronize, w.Slot)})
 			}
 		}
 		add("Keep or delete %s", "keep", w.Deletions)
@@ -100,7 +101,7 @@ func custodianWaits(v *situation.Situation, account string) (list []Wait) {
 		if n.Threshold > 0 {
 			w.Detail += fmt.Sprintf(", %d of %d custodians so far", n.Have, n.Threshold)
 		}
-		w.Mine = slices.ContainsFunc(v.State.Slots[n.Slot].Custody, func(p fsm.Split) bool {
+		w.Mine = slices.ContainsFunc(v.State.Slots[n.Slot].Custody, func(p model.Split) bool {
 			return slices.Contains(n.Splits, p.ID) && v.State.Holds(n.Slot, account, p) == nil
 		})
 		list = append(list, w)

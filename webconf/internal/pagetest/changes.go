@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -90,23 +90,23 @@ func IdentitiesOf(v *situation.Situation, text string, gap func(i, j int) (cover
 }
 
 // MayAll grants every permission.
-func MayAll(fsm.Permission, string) bool { return true }
+func MayAll(model.Permission, string) bool { return true }
 
 // Certified returns a situation in which, of every five keys, three have a certificate that has expired, expires soon or is valid for
 // long, one has a certificate that the node has not read, and one waits for its first.
 func Certified(v *situation.Situation, text string) *situation.Situation {
 	state := *v.State
 	with := *v
-	state.Keys = map[string]map[string]fsm.Inventory{}
+	state.Keys = map[string]map[string]model.Inventory{}
 	with.State = &state
 	with.Coverage = slices.Clone(v.Coverage)
 	with.Catalogs = map[string]issuing.Catalog{}
 	with.Tasks = nil
 
 	for label := range state.Slots {
-		state.Keys[label] = map[string]fsm.Inventory{}
+		state.Keys[label] = map[string]model.Inventory{}
 		for node := range state.Nodes {
-			state.Keys[label][node] = fsm.Inventory{}
+			state.Keys[label][node] = model.Inventory{}
 		}
 		with.Catalogs[label] = issuing.Catalog{}
 	}
@@ -122,7 +122,7 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 			continue
 		}
 
-		key := fsm.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, Certs: fsm.NewCerts([]string{digest})}
+		key := model.Held{Fingerprint: k.Key.Fingerprint, Label: k.Key.Label, Certs: model.NewCerts([]string{digest})}
 		for node, inv := range state.Keys[k.Slot] {
 			state.Keys[k.Slot][node] = inv.WithKey(key.Fingerprint, key)
 		}
@@ -149,11 +149,11 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 func SafeSituation() *situation.Situation {
 	v := PlainSituation(3, 1, 1)
 	for _, name := range []string{"officer", "second"} {
-		v.State.Accounts[name] = fsm.Account{Name: name, Roles: []fsm.RoleGrant{{Role: fsm.SecurityOfficer}},
-			Factors: fsm.Factors{TOTP: fsm.TOTP{Sealed: []byte{1}}}}
+		v.State.Accounts[name] = model.Account{Name: name, Roles: []model.RoleGrant{{Role: model.SecurityOfficer}},
+			Factors: model.Factors{TOTP: model.TOTP{Sealed: []byte{1}}}}
 	}
-	v.State.Backup.Drills = []fsm.Drill{{ID: "d", Time: v.Now.Add(-time.Hour), Proved: 1, Opens: catalog.Opens(v.State)}}
-	v.State.Notices.Recipients = []fsm.NoticeRecipient{{Name: "ops", Delivered: v.Now.Add(-time.Hour)}}
+	v.State.Backup.Drills = []model.Drill{{ID: "d", Time: v.Now.Add(-time.Hour), Proved: 1, Opens: catalog.Opens(v.State)}}
+	v.State.Notices.Recipients = []model.NoticeRecipient{{Name: "ops", Delivered: v.Now.Add(-time.Hour)}}
 	return v
 }
 
@@ -179,7 +179,7 @@ func TakeOffline(v *situation.Situation, nodes ...string) {
 // CloseEverywhere closes a slot on all nodes.
 func CloseEverywhere(v *situation.Situation, slot, by string) {
 	for _, name := range v.Names() {
-		CloseSeat(v, slot, name, fsm.Manual, by)
+		CloseSeat(v, slot, name, model.Manual, by)
 	}
 	SetPresence(v, slot, coverage.SlotDown, v.Names()...)
 }
@@ -201,13 +201,13 @@ func SomeUse(now time.Time, node string) []signing.HourOfUse {
 func CloseSeat(v *situation.Situation, label, name, mode, by string) {
 	seat := v.State.Slots[label].Seats[name]
 	seat.Mode = mode
-	seat.State = fsm.Down
+	seat.State = model.Down
 	seat.ClosedBy = by
 	v.State.Slots[label].Seats[name] = seat
 	for i := range v.Slots {
 		if name == v.Node && v.Slots[i].Label == label {
 			v.Slots[i].Mode = mode
-			v.Slots[i].State = fsm.Down
+			v.Slots[i].State = model.Down
 			v.Slots[i].ClosedBy = by
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -12,7 +12,7 @@ import (
 
 // An AccountView is the data of the page of one's own account.
 type AccountView struct {
-	Account      fsm.Account
+	Account      model.Account
 	Roles        []string
 	Idle         string
 	Life         string

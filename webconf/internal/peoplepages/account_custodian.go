@@ -5,7 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/keyferry/keyferry/node/slots/custody"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -48,7 +49,7 @@ func registerOwnCard(c *base.Call) error {
 	return cardprompt.Redirect(c, a)
 }
 
-func ownCardDialog(k fsm.Custodian) base.Dialog {
+func ownCardDialog(k model.Custodian) base.Dialog {
 	d := base.Dialog{Title: "Register a smart card", Nav: "/account", Guide: "smart-cards", Action: "/account/cards",
 		Button: "Continue", Fields: []base.Input{ownPassword},
 		Text: []string{"This card replaces your passphrase for new shares."}}
@@ -64,7 +65,7 @@ func ownCardDialog(k fsm.Custodian) base.Dialog {
 }
 
 // custodyWords is how a shared mode reads.
-func custodyWords(p fsm.Split) string {
+func custodyWords(p model.Split) string {
 	return fmt.Sprintf("%d of %d", p.Threshold, len(p.Shares))
 }
 
@@ -109,7 +110,7 @@ func setPassphrase(c *base.Call) error {
 // CustodianView is what an account page tells of a person's shares.
 type CustodianView struct {
 	Custodian  bool
-	Passphrase fsm.Custodian
+	Passphrase model.Custodian
 	Cards      []custody.Card
 	Shares     []heldShare
 }
@@ -121,7 +122,7 @@ type heldShare struct {
 }
 
 // NewCustodianView returns the cards and shares of an account.
-func NewCustodianView(s *fsm.State, account string) CustodianView {
+func NewCustodianView(s *state.State, account string) CustodianView {
 	v := CustodianView{}
 	v.Passphrase, v.Custodian = s.Custodians[account]
 	for _, k := range v.Passphrase.Cards {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -63,7 +63,7 @@ func NewApprovalsView(r listing.Request, requests []approvals.View, waits []over
 	}
 	var past []approvals.View
 	for _, a := range requests {
-		if a.State == fsm.ApprovalWaiting {
+		if a.State == model.ApprovalWaiting {
 			add(waitRow{Request: &a}, a.Mine && a.Ready() || a.MayDecide && !a.Voted && !a.Ready())
 		} else {
 			past = append(past, a)

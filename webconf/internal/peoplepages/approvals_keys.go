@@ -9,7 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -37,7 +38,7 @@ type waitingKeys struct {
 }
 
 // AllWaitingKeys groups the keys that wait by slot and by decision.
-func AllWaitingKeys(waiting []keysync.Waiting, f *base.Form, may func(fsm.Permission, string) bool) (list []waitingKeys) {
+func AllWaitingKeys(waiting []keysync.Waiting, f *base.Form, may func(model.Permission, string) bool) (list []waitingKeys) {
 	for _, slot := range waiting {
 		add := func(keys []keysync.WaitingKey, do, title, where, next, effect string) {
 			if len(keys) == 0 {
@@ -48,17 +49,18 @@ func AllWaitingKeys(waiting []keysync.Waiting, f *base.Form, may func(fsm.Permis
 			if f.Value("slot") == slot.Slot {
 				w.Sent = f.Of(do)
 			}
-			w.May, w.MayDelete = may(fsm.MaySynchronize, slot.Slot), may(fsm.MayManageKeys, slot.Slot)
+			w.May, w.MayDelete = may(model.MaySynchronize, slot.Slot), may(model.MayManageKeys, slot.Slot)
 			if w.Head = base.Columns(w.ID+"-h", "Select|pick", "Key", "Fingerprint|extra", where, next+"|loose"); !w.May {
 				w.Head.Headings = w.Head.Headings[1:]
 			}
 			list = append(list, w)
 		}
 		restored := "A restored key is copied back automatically."
-		if slot.Mode == fsm.ByHand {
+		if slot.Mode == model.ByHand {
 			restored = "The next package file can copy a restored key back."
 		}
-		add(slot.Deletions, "keep", "Deleted on one node", "Deleted on", "What happens next", "Keys that you keep can be copied back to the node where they were deleted.")
+		add(slot.Deletions, "keep", "Deleted on one node", "Deleted on", "What happens next",
+			"Keys that you keep can be copied back to the node where they were deleted.")
 		add(slot.Releases, "release", "Awaiting release", "For", "From", "")
 		add(slot.Removed, "restore", "Removed on a node", "Removed on", "Other nodes", restored+" To destroy a key everywhere, open its page.")
 	}
@@ -103,7 +105,8 @@ func keepKeys(c *base.Call) error {
 	return decideWaiting(c, "keep", deletedKeys, c.Member.Sync.Keep, func(d keysync.Decided) string {
 		for _, fp := range d.Fingerprints {
 			if _, removed := c.Member.State().Keys[d.Slot][d.Nodes[0]].Gone[fp]; removed {
-				return fmt.Sprintf("%s of slot %s %s on the other nodes. Copying them back to %s needs approval: restore them on this page.", words.Plural(d.Keys, "key"), d.Slot, stay(d.Keys), words.And(d.Nodes))
+				return fmt.Sprintf("%s of slot %s %s on the other nodes. Copying them back to %s needs approval: restore them on this page.",
+					words.Plural(d.Keys, "key"), d.Slot, stay(d.Keys), words.And(d.Nodes))
 			}
 		}
 		return fmt.Sprintf("%s of slot %s %s on the other nodes and can be copied back to %s.", words.Plural(d.Keys, "key"), d.Slot, stay(d.Keys), words.And(d.Nodes))
@@ -126,7 +129,7 @@ func stay(n int) string {
 // decideWaiting does what somebody has decided about waiting keys. "All" means those that the page showed: what has
 // come since nobody has seen.
 func decideWaiting(c *base.Call, name string, of func(keysync.Waiting) []keysync.WaitingKey,
-	do func(context.Context, fsm.Caller, keysync.Choice) (keysync.Decided, error), done func(keysync.Decided) string) error {
+	do func(context.Context, callers.Caller, keysync.Choice) (keysync.Decided, error), done func(keysync.Decided) string) error {
 	f := c.ReadForm(name)
 	choice := keysync.Choice{Slot: f.Value("slot"), Keys: f.Values["key"], Nodes: f.Values["to"], All: f.Text("all") != ""}
 	waiting := c.Member.Sync.Waiting()

@@ -4,7 +4,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -31,8 +32,8 @@ type RequestView struct {
 // NewRequestView returns the data of the page of a request. form is the one that has made it, if that is kept.
 func NewRequestView(v *situation.Situation, a approvals.View, form base.SavedForm) RequestView {
 	r := RequestView{View: a, Page: v.PageOn(a.Node, actPagePath(a)), There: a.Node != v.Node}
-	if act, begins := v.State.Approvals[a.ID].Asks().(*fsm.BeginAct); begins && act.Token != "" { // the form for that token
-		r.Page += "&" + url.Values{"module": {act.Module}, "serial": {act.Token}, "mode": {slots.ModeOf(act.Mode, fsm.CodeFacts{Kept: act.Kept})}}.Encode()
+	if act, begins := commands.Requested(v.State.Approvals[a.ID]).(*commands.BeginAct); begins && act.Token != "" { // the form for that token
+		r.Page += "&" + url.Values{"module": {act.Module}, "serial": {act.Token}, "mode": {slots.ModeOf(act.Mode, model.CodeFacts{Kept: act.Kept})}}.Encode()
 	}
 	if r.There {
 		r.Page = v.PageOn(a.Node, "/repeat/"+url.PathEscape(a.ID)) // which may have kept the form

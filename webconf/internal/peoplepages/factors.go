@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -19,7 +19,7 @@ type MeansView struct {
 	Own            bool   // it is the account in use
 	Base           string // path below which its forms go
 	Node           string
-	TOTP           fsm.TOTP
+	TOTP           model.TOTP
 	Passkeys       []factorRow
 	Certificates   []factorRow
 	PasskeyProblem string // why there can be none here
@@ -50,7 +50,7 @@ type factorRow struct {
 }
 
 type lockRow struct {
-	fsm.Lock
+	model.Lock
 	Over bool
 }
 
@@ -61,17 +61,18 @@ type SessionRow struct {
 }
 
 // NewMeansView returns the ways in which an account logs in.
-func NewMeansView(account fsm.Account, now time.Time) MeansView {
+func NewMeansView(account model.Account, now time.Time) MeansView {
 	v := MeansView{Name: account.Name, TOTP: account.TOTP}
 	for _, p := range account.Passkeys {
-		row := factorRow{Name: p.Name, Detail: "on one device", Created: p.Created, Remove: factorPath(fsm.FactorPasskey, hex.EncodeToString(p.ID))}
+		row := factorRow{Name: p.Name, Detail: "on one device", Created: p.Created, Remove: factorPath(model.FactorPasskey, hex.EncodeToString(p.ID))}
 		if p.Synced {
 			row.Detail = "may be synced between the owner’s devices"
 		}
 		v.Passkeys = append(v.Passkeys, row)
 	}
 	for _, k := range account.Certificates {
-		v.Certificates = append(v.Certificates, factorRow{k.Name, k.Subject, factorPath(fsm.FactorCertificate, k.Fingerprint), k.Created, k.NotAfter, !now.Before(k.NotAfter)})
+		v.Certificates = append(v.Certificates, factorRow{k.Name, k.Subject, factorPath(model.FactorCertificate, k.Fingerprint), k.Created,
+			k.NotAfter, !now.Before(k.NotAfter)})
 	}
 	for _, l := range account.Locks {
 		if now.Before(l.Until) {
@@ -87,7 +88,7 @@ func factorPath(factor, id string) string {
 }
 
 // meansOf gathers the view of an account, with the sessions that all nodes say it has.
-func meansOf(c *base.Call, account fsm.Account, path string) MeansView {
+func meansOf(c *base.Call, account model.Account, path string) MeansView {
 	v := NewMeansView(account, time.Now())
 	v.Own, v.Base, v.Node = account.Name == c.Actor.Name, path, c.Member.Name()
 	v.NeedsKey = c.Member.State().Settings.RequirePasskey
@@ -104,27 +105,27 @@ func meansOf(c *base.Call, account fsm.Account, path string) MeansView {
 
 // A doomed factor is one that a request is about.
 type doomed struct {
-	account          fsm.Account
+	account          model.Account
 	factor, id, what string
 	path             string // path of the page where the account's factors are
 }
 
 // doomedFactor finds the factor in the path.
-func doomedFactor(c *base.Call, account fsm.Account, path string) (doomed, error) {
+func doomedFactor(c *base.Call, account model.Account, path string) (doomed, error) {
 	d := doomed{account: account, factor: c.Param("factor"), id: c.Param("id"), path: path}
 	switch d.factor {
-	case fsm.FactorTOTP:
+	case model.FactorTOTP:
 		d.id = ""
 		if len(account.TOTP.Sealed) > 0 {
 			d.what = "authenticator codes"
 		}
-	case fsm.FactorPasskey:
+	case model.FactorPasskey:
 		for _, p := range account.Passkeys {
 			if hex.EncodeToString(p.ID) == d.id {
 				d.what = "passkey " + p.Name
 			}
 		}
-	case fsm.FactorCertificate:
+	case model.FactorCertificate:
 		for _, k := range account.Certificates {
 			if k.Fingerprint == d.id {
 				d.what = "certificate " + k.Name
@@ -132,7 +133,7 @@ func doomedFactor(c *base.Call, account fsm.Account, path string) (doomed, error
 		}
 	}
 	if d.what == "" {
-		return d, &fsm.Error{Code: fsm.NotFound, Message: "the account no longer has this login method"}
+		return d, &model.Error{Code: model.NotFound, Message: "the account no longer has this login method"}
 	}
 	return d, nil
 }
@@ -143,11 +144,11 @@ func showRemove(c *base.Call, d doomed, f *base.Form) error {
 		Button: "Remove login method", Danger: true,
 		Text: []string{"It can no longer be used to log in on any node. The password still works."}, Fields: []base.Input{ownPassword}}
 	switch required := c.Member.State().Settings.RequirePasskey; {
-	case required && d.factor != fsm.FactorTOTP:
+	case required && d.factor != model.FactorTOTP:
 		ask.Text = []string{"It can no longer be used to log in on any node. If no passkey or certificate is left, the password can be used to add one."}
 	case required:
 		ask.Text = []string{"After this, the password needs no authenticator code."}
-	case d.factor == fsm.FactorTOTP:
+	case d.factor == model.FactorTOTP:
 		ask.Text = []string{"After this, the password alone is enough to log in."}
 	}
 	if name := d.account.Name; name != c.Actor.Name {

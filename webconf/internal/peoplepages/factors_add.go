@@ -5,7 +5,7 @@ import (
 	"html/template"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -65,7 +65,8 @@ func DrawQR(matrix [][]bool) template.HTML {
 	const quiet = 4
 	size := len(matrix) + 2*quiet
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg class="qr" viewBox="0 0 %d %d" role="img" aria-label="QR code with the secret" shape-rendering="crispEdges"><rect width="%d" height="%d" fill="#fff"/><path fill="#000" d="`, size, size, size, size)
+	fmt.Fprintf(&b,
+		`<svg class="qr" viewBox="0 0 %d %d" role="img" aria-label="QR code with the secret" shape-rendering="crispEdges"><rect width="%d" height="%d" fill="#fff"/><path fill="#000" d="`, size, size, size, size)
 	for y, row := range matrix {
 		for x, dark := range row {
 			if dark {
@@ -80,7 +81,7 @@ func DrawQR(matrix [][]bool) template.HTML {
 // beginPasskey asks the browser's authenticator for a new passkey, on a page of its own.
 func beginPasskey(c *base.Call) error {
 	f := c.ReadForm("passkeys", "password")
-	if err := fsm.CheckFactorName(f.Text("name")); err != nil {
+	if err := model.CheckFactorName(f.Text("name")); err != nil {
 		f.Fail("name", "%s", words.Sentence(err.Error()))
 		return showAccount(c, f)
 	}
@@ -111,7 +112,7 @@ func addCertificate(c *base.Call, account, next, note string, again func(*base.C
 	}
 	name := f.Text("name")
 	if name != "" {
-		if err := fsm.CheckFactorName(name); err != nil {
+		if err := model.CheckFactorName(name); err != nil {
 			f.Fail("name", "%s", words.Sentence(err.Error()))
 		}
 	}

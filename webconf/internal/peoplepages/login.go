@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -125,7 +125,7 @@ func setup(c *base.Call) error {
 		return base.ErrTooFast
 	}
 	name := f.Text("name")
-	if err := fsm.CheckAccountName(name); err != nil {
+	if err := model.CheckAccountName(name); err != nil {
 		f.Fail("name", "%s", words.Sentence(err.Error()))
 	}
 	if err := people.CheckPassword(f.Secret("password")); err != nil {
@@ -163,7 +163,7 @@ func landingPath(c *base.Call, next string) string {
 
 // restoresSlots reports whether this node still lacks slots or keys of a lost cluster, or restores those of other nodes.
 func restoresSlots(c *base.Call) bool {
-	v, err := c.Console.Node.RestoreFlow().View(c.Request().Context(), fsm.Actor{Kind: fsm.ByNode, Name: c.Member.Name()})
+	v, err := c.Console.Node.RestoreFlow().View(c.Request().Context(), model.Actor{Kind: model.ByNode, Name: c.Member.Name()})
 	return err == nil && (!v.Complete() || v.Leads)
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -33,11 +33,11 @@ func (r personRow) Ways() string {
 	ways := []string{"password"}
 	for _, f := range r.Factors {
 		switch f {
-		case fsm.FactorTOTP:
+		case model.FactorTOTP:
 			ways[0] = "password with authenticator code"
-		case fsm.FactorPasskey:
+		case model.FactorPasskey:
 			ways = append(ways, "passkey")
-		case fsm.FactorCertificate:
+		case model.FactorCertificate:
 			ways = append(ways, "certificate")
 		}
 	}
@@ -103,16 +103,16 @@ type roleBox struct {
 
 // roleWhats say what a role is for, where roles are given.
 var roleWhats = map[string]string{
-	fsm.SecurityOfficer: "Manages people, roles, policies, nodes and trust, and decides who holds the authentication code of a slot.",
-	fsm.CryptoOfficer:   "Manages slots, keys, packages and applications. Activates and deactivates slots.",
-	fsm.CryptoUser:      "Activates and deactivates slots, and restarts applications.",
-	fsm.Auditor:         "Views everything and exports the audit log, but cannot change anything.",
-	fsm.BackupOperator:  "Views everything, and creates, verifies and downloads backups. Cannot restore them or change how they are protected.",
+	model.SecurityOfficer: "Manages people, roles, policies, nodes and trust, and decides who holds the authentication code of a slot.",
+	model.CryptoOfficer:   "Manages slots, keys, packages and applications. Activates and deactivates slots.",
+	model.CryptoUser:      "Activates and deactivates slots, and restarts applications.",
+	model.Auditor:         "Views everything and exports the audit log, but cannot change anything.",
+	model.BackupOperator:  "Views everything, and creates, verifies and downloads backups. Cannot restore them or change how they are protected.",
 }
 
 func newRoleBox(role string, slots []string) roleBox {
 	box := roleBox{Role: role, What: roleWhats[role]}
-	if box.PerSlot = role == fsm.CryptoOfficer || role == fsm.CryptoUser; box.PerSlot {
+	if box.PerSlot = role == model.CryptoOfficer || role == model.CryptoUser; box.PerSlot {
 		box.Slots = slots
 	}
 	return box
@@ -121,7 +121,7 @@ func newRoleBox(role string, slots []string) roleBox {
 // PersonFormOf returns a form about an account, or the one that creates an account if p is nil.
 func PersonFormOf(s *situation.Situation, p *people.Person, me string, f *base.Form) base.Page {
 	var v personFormView
-	for _, role := range fsm.Roles() {
+	for _, role := range model.Roles() {
 		v.Roles = append(v.Roles, newRoleBox(role, s.State.Labels()))
 	}
 	if p == nil {
@@ -143,17 +143,17 @@ func PersonForm(p people.Person) *base.Form {
 }
 
 // rolesOf are the roles that a form gives.
-func rolesOf(f *base.Form) []fsm.RoleGrant {
-	roles := []fsm.RoleGrant{}
+func rolesOf(f *base.Form) []model.RoleGrant {
+	roles := []model.RoleGrant{}
 	for _, role := range f.Values["role"] {
-		roles = append(roles, fsm.RoleGrant{Role: role, Slots: f.Values["slots-"+role]})
+		roles = append(roles, model.RoleGrant{Role: role, Slots: f.Values["slots-"+role]})
 	}
 	return roles
 }
 
 // checkSlotsHaveRoles fails a form that selects slots for a role without the role. The slots of a role that is being taken away may stay selected.
 func checkSlotsHaveRoles(f *base.Form, before *base.Form) {
-	for _, role := range fsm.Roles() {
+	for _, role := range model.Roles() {
 		takenAway := before != nil && len(before.Values["slots-"+role]) > 0
 		if len(f.Values["slots-"+role]) > 0 && !f.Has("role", role) && !takenAway {
 			f.Fail("roles", "Slots are selected for a role that is not. Select the role too, or clear its slots.")
@@ -239,7 +239,7 @@ func newPerson(c *base.Call) error {
 	}
 
 	var next []base.Crumb
-	if f.Has("role", fsm.SecurityOfficer) { // a further officer is usually added for the two-person rule
+	if f.Has("role", model.SecurityOfficer) { // a further officer is usually added for the two-person rule
 		next = append(next, base.Crumb{Text: "Show policies", Path: "/policies"})
 	}
 	return c.Show(TemporaryPasswordPage(n.Name, password, err, next...))
@@ -342,15 +342,15 @@ type rightRow struct {
 
 // newRolesView returns the table of the roles and their rights.
 func newRolesView() rolesView {
-	v := rolesView{Roles: fsm.Roles()}
-	for _, r := range fsm.Rights() {
+	v := rolesView{Roles: model.Roles()}
+	for _, r := range model.Rights() {
 		row := rightRow{Word: words.Right(r.Permission), Console: r.Console}
 		if row.Word == "" {
 			row.Word = string(r.Permission)
 		}
 		for _, role := range v.Roles {
 			has := words.AbilityMark(r.Everyone || slices.Contains(r.Roles, role))
-			if has.Tone == words.OK && r.PerSlot && (role == fsm.CryptoOfficer || role == fsm.CryptoUser) {
+			if has.Tone == words.OK && r.PerSlot && (role == model.CryptoOfficer || role == model.CryptoUser) {
 				has.Word = "Yes, in their slots"
 			}
 			row.Has = append(row.Has, has)

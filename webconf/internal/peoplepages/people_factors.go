@@ -1,7 +1,7 @@
 package peoplepages
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -9,7 +9,7 @@ import (
 // How other people log in: for whoever manages accounts.
 
 // otherAccount returns the account in the path, unless it is the one in use.
-func otherAccount(c *base.Call) (fsm.Account, error) {
+func otherAccount(c *base.Call) (model.Account, error) {
 	return c.Member.Accounts.Other(c.Actor, c.Param("name"))
 }
 
@@ -27,7 +27,7 @@ func meansPage(c *base.Call) error {
 }
 
 // unlockPerson lets somebody try passwords again.
-func unlockPerson(c *base.Call, a fsm.Account) error {
+func unlockPerson(c *base.Call, a model.Account) error {
 	if err := c.Member.Accounts.Unlock(c.Request().Context(), c.Caller(), a.Name); err != nil {
 		return err
 	}
@@ -59,22 +59,22 @@ func removeTheirFactor(c *base.Call, d doomed) error {
 	return c.Done(d.path, "Removed the "+d.what+" of "+d.account.Name+".")
 }
 
-func theirCertificatePage(c *base.Call, a fsm.Account) error {
+func theirCertificatePage(c *base.Call, a model.Account) error {
 	return showTheirCertificate(c, a, base.NewForm("certificates", nil))
 }
 
-func showTheirCertificate(c *base.Call, a fsm.Account, f *base.Form) error {
+func showTheirCertificate(c *base.Call, a model.Account, f *base.Form) error {
 	d := CertificateDialog("/people", paths.Login(a.Name))
 	d.Title, d.Crumbs = d.Title+" for "+a.Name, []base.Crumb{{Text: a.Name, Path: paths.Person(a.Name)}}
 	return c.Show(d.Page(f))
 }
 
-func addTheirCertificate(c *base.Call, a fsm.Account) error {
+func addTheirCertificate(c *base.Call, a model.Account) error {
 	again := func(c *base.Call, f *base.Form) error { return showTheirCertificate(c, a, f) }
 	return addCertificate(c, a.Name, paths.Login(a.Name), "The certificate has been registered for "+a.Name+".", again)
 }
 
-func endTheirSession(c *base.Call, a fsm.Account) error {
+func endTheirSession(c *base.Call, a model.Account) error {
 	f := c.ReadForm("session")
 	if err := c.Member.Accounts.EndSession(c.Request().Context(), c.Caller(), a.Name, f.Text("node"), f.Text("id")); err != nil {
 		return err
@@ -82,7 +82,7 @@ func endTheirSession(c *base.Call, a fsm.Account) error {
 	return c.Done(paths.Login(a.Name)+"#sessions", "The session has ended.")
 }
 
-func endTheirSessions(c *base.Call, a fsm.Account) error {
+func endTheirSessions(c *base.Call, a model.Account) error {
 	if err := c.Member.Accounts.EndAllSessions(c.Request().Context(), c.Caller(), a.Name); err != nil {
 		return err
 	}

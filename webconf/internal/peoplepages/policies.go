@@ -7,7 +7,9 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -31,10 +33,10 @@ func showPolicies(c *base.Call, f *base.Form) error {
 }
 
 // policyValues fills the form with the policy on an act, or with the defaults. Without a slot, the policy is the cluster's.
-func policyValues(s *fsm.State, slot, act string) *base.Form {
+func policyValues(s *state.State, slot, act string) *base.Form {
 	p, _ := s.Policy(slot, act)
 	f := base.NewForm("policy", map[string]string{"slot": slot, "act": act,
-		"needs": strconv.Itoa(max(p.Needs, 1)), "role": cmp.Or(p.Role, fsm.SecurityOfficer)})
+		"needs": strconv.Itoa(max(p.Needs, 1)), "role": cmp.Or(p.Role, model.SecurityOfficer)})
 	if p.Signed {
 		f.Values.Set("signed", "yes")
 	}
@@ -50,12 +52,12 @@ func showPolicy(c *base.Call, f *base.Form) error {
 	act := base.Input{Name: "act", Label: "Action", Type: "select"}
 	s := c.Member.State()
 	slot := f.Value("slot")
-	acts := fsm.PolicyActs()
+	acts := model.PolicyActs()
 	if slot != "" {
 		if _, there := s.Slots[slot]; !there {
 			return httperr.NotFound("there is no slot %q in this cluster", slot)
 		}
-		acts = fsm.SlotPolicyActs()
+		acts = model.SlotPolicyActs()
 	}
 
 	for _, a := range acts {
@@ -66,7 +68,7 @@ func showPolicy(c *base.Call, f *base.Form) error {
 
 	slices.SortFunc(act.Choices, func(a, b base.Choice) int { return cmp.Compare(a.Words, b.Words) })
 	role := base.Input{Name: "role", Label: "Approver role", Type: "select"}
-	for _, r := range fsm.Approvers() {
+	for _, r := range model.Approvers() {
 		role.Choices = append(role.Choices, base.Choice{Value: r, Words: words.RoleWord(r)})
 	}
 
@@ -139,9 +141,9 @@ func setPolicy(c *base.Call) error {
 		saw = new(uint64) // the page showed no policy on it
 	}
 
-	policy := &fsm.SetPolicy{Act: act, Needs: needs, Role: f.Text("role"), Replaces: saw, Signed: f.Value("signed") == "yes"}
+	policy := &commands.SetPolicy{Act: act, Needs: needs, Role: f.Text("role"), Replaces: saw, Signed: f.Value("signed") == "yes"}
 	if policy.Slot = f.Value("slot"); policy.Slot != "" {
-		policy.Role = fsm.CryptoOfficer
+		policy.Role = model.CryptoOfficer
 	}
 
 	if err := c.Member.Approvals.PutPolicy(c.Request().Context(), c.Caller(), policy); f.Outdated(err) {
@@ -162,7 +164,7 @@ func removePolicy(c *base.Call) error {
 	}
 
 	slot := f.Value("slot")
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.RemovePolicy{Slot: slot, Act: act, Replaces: saw}, c.Caller()); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &commands.RemovePolicy{Slot: slot, Act: act, Replaces: saw}, c.Caller()); err != nil {
 		return c.ShowAgain(f, "", err, showPolicies)
 	}
 	if slot != "" {

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -33,9 +33,9 @@ type setRow struct {
 }
 
 // NewPoliciesView returns the page for a slot, or for the cluster if the label is empty. The latter also has the single policies of slots.
-func NewPoliciesView(s *fsm.State, policies []approvals.PolicyView, label string) PoliciesView {
+func NewPoliciesView(s *state.State, policies []approvals.PolicyView, label string) PoliciesView {
 	sets := approvals.Sets(s, label)
-	ready, waiting := fsm.SetApprovers(s, label)
+	ready, waiting := state.SetApprovers(s, label)
 	v := PoliciesView{Slot: label, Nearest: approvals.Nearest(sets), Waits: len(ready)+len(waiting) >= 2 && len(ready) < 2}
 	v.Differences = words.SetDifferences(v.Nearest)
 	v.ClusterRule = label != "" && approvals.Nearest(approvals.Sets(s, "")).InForce

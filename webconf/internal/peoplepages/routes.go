@@ -4,7 +4,7 @@ import (
 	"html/template"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -20,29 +20,29 @@ func accountRoutes() []base.Route {
 		base.Get("/account/password", base.LoggedIn, accountFormPage("password")),
 		base.Post("/account/password", base.LoggedIn, base.Throttled(changePassword)),
 		// These routes create credentials that outlast the session. They are closed to a temporary password, which two people know.
-		base.Get("/account/custodian", fsm.MayKeepAccount, accountFormPage("custodian")),
-		base.Get("/account/totp", fsm.MayKeepAccount, accountFormPage("totp")),
-		base.Get("/account/passkeys", fsm.MayKeepAccount, accountFormPage("passkeys")).AddsLoginKey(),
-		base.Get("/account/certificates", fsm.MayKeepAccount, accountFormPage("certificates")).AddsLoginKey(),
-		base.Get("/account/cards", fsm.MayView, accountFormPage("cards")),
+		base.Get("/account/custodian", model.MayKeepAccount, accountFormPage("custodian")),
+		base.Get("/account/totp", model.MayKeepAccount, accountFormPage("totp")),
+		base.Get("/account/passkeys", model.MayKeepAccount, accountFormPage("passkeys")).AddsLoginKey(),
+		base.Get("/account/certificates", model.MayKeepAccount, accountFormPage("certificates")).AddsLoginKey(),
+		base.Get("/account/cards", model.MayView, accountFormPage("cards")),
 
-		base.Post("/account/custodian", fsm.MayKeepAccount, setPassphrase),
-		base.Post("/account/cards", fsm.MayView, base.Throttled(registerOwnCard)),
+		base.Post("/account/custodian", model.MayKeepAccount, setPassphrase),
+		base.Post("/account/cards", model.MayView, base.Throttled(registerOwnCard)),
 
-		base.Post("/account/totp", fsm.MayKeepAccount, base.Throttled(beginTOTP)),
-		base.Post("/account/totp/finish", fsm.MayKeepAccount, base.Throttled(finishTOTP)),
-		base.Post("/account/passkeys", fsm.MayKeepAccount, base.Throttled(beginPasskey)).AddsLoginKey(),
-		base.Post("/account/passkeys/finish", fsm.MayKeepAccount, finishPasskey).AddsLoginKey(),
-		base.Post("/account/certificates", fsm.MayKeepAccount, addOwnCertificate).AddsLoginKey(),
+		base.Post("/account/totp", model.MayKeepAccount, base.Throttled(beginTOTP)),
+		base.Post("/account/totp/finish", model.MayKeepAccount, base.Throttled(finishTOTP)),
+		base.Post("/account/passkeys", model.MayKeepAccount, base.Throttled(beginPasskey)).AddsLoginKey(),
+		base.Post("/account/passkeys/finish", model.MayKeepAccount, finishPasskey).AddsLoginKey(),
+		base.Post("/account/certificates", model.MayKeepAccount, addOwnCertificate).AddsLoginKey(),
 
-		base.Get("/account/remove/:factor/:id", fsm.MayKeepAccount, removeOwnPage),
-		base.Post("/account/remove/:factor/:id", fsm.MayKeepAccount, base.Throttled(removeOwnFactor)),
+		base.Get("/account/remove/:factor/:id", model.MayKeepAccount, removeOwnPage),
+		base.Post("/account/remove/:factor/:id", model.MayKeepAccount, base.Throttled(removeOwnFactor)),
 		base.Post("/account/sessions/end", base.LoggedIn, endOwnSession),
 		base.Post("/account/sessions/end-all", base.LoggedIn, endOtherSessions),
 
-		base.Get(NewTokenPath, fsm.MayKeepAccount, newTokenPage),
-		base.Post("/account/tokens", fsm.MayKeepAccount, createToken),
-		base.Post("/account/tokens/revoke", fsm.MayRevokeTokens, revokeOwnToken),
+		base.Get(NewTokenPath, model.MayKeepAccount, newTokenPage),
+		base.Post("/account/tokens", model.MayKeepAccount, createToken),
+		base.Post("/account/tokens/revoke", model.MayRevokeTokens, revokeOwnToken),
 	}
 }
 
@@ -64,58 +64,58 @@ func loginRoutes() []base.Route {
 
 func peopleRoutes() []base.Route {
 	return []base.Route{
-		base.Get("/people", fsm.MayView, base.WithList("/people", peoplePage)),
-		base.Get("/new-person", fsm.MayManageAccounts, newPersonPage),
-		base.Post("/new-person", fsm.MayManageAccounts, newPerson),
-		base.Get("/people/:name", fsm.MayView, base.WithObject(findPerson, personPage)),
-		base.Get("/people/:name/edit", fsm.MayManageAccounts, personFormPage("person")),
-		base.Post("/people/:name", fsm.MayManageAccounts, changePerson),
-		base.Get("/people/:name/disable", fsm.MayManageAccounts, personFormPage("disable")),
-		base.Post("/people/:name/disable", fsm.MayManageAccounts, disablePerson),
-		base.Get("/people/:name/enable", fsm.MayManageAccounts, personFormPage("enable")),
-		base.Post("/people/:name/enable", fsm.MayManageAccounts, enablePerson),
-		base.Get("/people/:name/password", fsm.MayManageAccounts, personFormPage("password")),
-		base.Post("/people/:name/password", fsm.MayManageAccounts, base.WithObject(findPerson, resetPerson)),
-		base.Get("/people/:name/remove", fsm.MayManageAccounts, personFormPage("remove")),
-		base.Post("/people/:name/remove", fsm.MayManageAccounts, removePerson),
-		base.Post("/people/:name/login/tokens/revoke", fsm.MayManageAccounts, revokeOtherToken),
+		base.Get("/people", model.MayView, base.WithList("/people", peoplePage)),
+		base.Get("/new-person", model.MayManageAccounts, newPersonPage),
+		base.Post("/new-person", model.MayManageAccounts, newPerson),
+		base.Get("/people/:name", model.MayView, base.WithObject(findPerson, personPage)),
+		base.Get("/people/:name/edit", model.MayManageAccounts, personFormPage("person")),
+		base.Post("/people/:name", model.MayManageAccounts, changePerson),
+		base.Get("/people/:name/disable", model.MayManageAccounts, personFormPage("disable")),
+		base.Post("/people/:name/disable", model.MayManageAccounts, disablePerson),
+		base.Get("/people/:name/enable", model.MayManageAccounts, personFormPage("enable")),
+		base.Post("/people/:name/enable", model.MayManageAccounts, enablePerson),
+		base.Get("/people/:name/password", model.MayManageAccounts, personFormPage("password")),
+		base.Post("/people/:name/password", model.MayManageAccounts, base.WithObject(findPerson, resetPerson)),
+		base.Get("/people/:name/remove", model.MayManageAccounts, personFormPage("remove")),
+		base.Post("/people/:name/remove", model.MayManageAccounts, removePerson),
+		base.Post("/people/:name/login/tokens/revoke", model.MayManageAccounts, revokeOtherToken),
 
-		base.Get("/people/:name/login", fsm.MayManageAccounts, meansPage),
-		base.Post("/people/:name/login/unlock", fsm.MayManageAccounts, base.WithObject(otherAccount, unlockPerson)),
-		base.Get("/people/:name/login/certificates", fsm.MayManageAccounts, base.WithObject(otherAccount, theirCertificatePage)),
-		base.Post("/people/:name/login/certificates", fsm.MayManageAccounts, base.WithObject(otherAccount, addTheirCertificate)),
-		base.Get("/people/:name/login/remove/:factor/:id", fsm.MayManageAccounts, base.WithObject(theirDoomed, removeTheirPage)),
-		base.Post("/people/:name/login/remove/:factor/:id", fsm.MayManageAccounts, base.WithObject(theirDoomed, removeTheirFactor)),
-		base.Post("/people/:name/login/sessions/end", fsm.MayManageAccounts, base.WithObject(otherAccount, endTheirSession)),
-		base.Post("/people/:name/login/sessions/end-all", fsm.MayManageAccounts, base.WithObject(otherAccount, endTheirSessions)),
+		base.Get("/people/:name/login", model.MayManageAccounts, meansPage),
+		base.Post("/people/:name/login/unlock", model.MayManageAccounts, base.WithObject(otherAccount, unlockPerson)),
+		base.Get("/people/:name/login/certificates", model.MayManageAccounts, base.WithObject(otherAccount, theirCertificatePage)),
+		base.Post("/people/:name/login/certificates", model.MayManageAccounts, base.WithObject(otherAccount, addTheirCertificate)),
+		base.Get("/people/:name/login/remove/:factor/:id", model.MayManageAccounts, base.WithObject(theirDoomed, removeTheirPage)),
+		base.Post("/people/:name/login/remove/:factor/:id", model.MayManageAccounts, base.WithObject(theirDoomed, removeTheirFactor)),
+		base.Post("/people/:name/login/sessions/end", model.MayManageAccounts, base.WithObject(otherAccount, endTheirSession)),
+		base.Post("/people/:name/login/sessions/end-all", model.MayManageAccounts, base.WithObject(otherAccount, endTheirSessions)),
 	}
 }
 
 func approvalRoutes() []base.Route {
 	return []base.Route{
-		base.Get(paths.Waiting, fsm.MayView, approvalsPage),
-		base.Get("/approvals", fsm.MayView, approvalsPage),
-		base.Get("/approvals/:id", fsm.MayView, approvalPage),
-		base.Post("/approvals/:id/approve", fsm.MayApprove, approve).
+		base.Get(paths.Waiting, model.MayView, approvalsPage),
+		base.Get("/approvals", model.MayView, approvalsPage),
+		base.Get("/approvals/:id", model.MayView, approvalPage),
+		base.Post("/approvals/:id/approve", model.MayApprove, approve).
 			Unreviewed("the page of the request shows what it gives, and the vote is bound to its hash"),
-		base.Post("/approvals/:id/reject", fsm.MayApprove, rejectApproval),
-		base.Post("/approvals/:id/withdraw", fsm.MayWithdraw, withdrawApproval),
+		base.Post("/approvals/:id/reject", model.MayApprove, rejectApproval),
+		base.Post("/approvals/:id/withdraw", model.MayWithdraw, withdrawApproval),
 
-		base.Post("/sync/release", fsm.MaySynchronize, releaseKeys).Limit(base.MaxKeyList).Forwardable(),
-		base.Post("/sync/restore", fsm.MaySynchronize, restoreKeys).Limit(base.MaxKeyList).Forwardable(),
-		base.Post("/sync/keep", fsm.MaySynchronize, keepKeys).Limit(base.MaxKeyList).Forwardable(),
-		base.Post("/sync/follow", fsm.MayManageKeys, followDeletions).Limit(base.MaxKeyList).Forwardable(),
+		base.Post("/sync/release", model.MaySynchronize, releaseKeys).Limit(base.MaxKeyList).Forwardable(),
+		base.Post("/sync/restore", model.MaySynchronize, restoreKeys).Limit(base.MaxKeyList).Forwardable(),
+		base.Post("/sync/keep", model.MaySynchronize, keepKeys).Limit(base.MaxKeyList).Forwardable(),
+		base.Post("/sync/follow", model.MayManageKeys, followDeletions).Limit(base.MaxKeyList).Forwardable(),
 
-		base.Get("/policies", fsm.MayView, policiesPage),
-		base.Get("/new-policy", fsm.MayManagePolicies, policyPage),
-		base.Post("/policies", fsm.MayManagePolicies, setPolicy),
-		base.Get("/policies/remove", fsm.MayManagePolicies, removePolicyPage),
-		base.Post("/policies/remove", fsm.MayManagePolicies, removePolicy),
-		base.Get("/policies/adopt", fsm.MayManagePolicies, policiesPage),
-		base.Post("/policies/adopt", fsm.MayManagePolicies, adoptSet),
-		base.Post("/policies/leave", fsm.MayManagePolicies, leaveSet),
+		base.Get("/policies", model.MayView, policiesPage),
+		base.Get("/new-policy", model.MayManagePolicies, policyPage),
+		base.Post("/policies", model.MayManagePolicies, setPolicy),
+		base.Get("/policies/remove", model.MayManagePolicies, removePolicyPage),
+		base.Post("/policies/remove", model.MayManagePolicies, removePolicy),
+		base.Get("/policies/adopt", model.MayManagePolicies, policiesPage),
+		base.Post("/policies/adopt", model.MayManagePolicies, adoptSet),
+		base.Post("/policies/leave", model.MayManagePolicies, leaveSet),
 
-		base.Get("/repeat/:id", fsm.MayView, repeatPage).Forwardable(),
+		base.Get("/repeat/:id", model.MayView, repeatPage).Forwardable(),
 	}
 }
 

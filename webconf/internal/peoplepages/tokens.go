@@ -11,7 +11,8 @@ import (
 
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -46,7 +47,7 @@ type tokenFormView struct {
 }
 
 // NewTokenFormView returns the data of the form that creates an API token.
-func NewTokenFormView(s *fsm.State, account fsm.Account) tokenFormView {
+func NewTokenFormView(s *state.State, account model.Account) tokenFormView {
 	v := tokenFormView{MaxDays: authn.MaxTokenDays}
 	for _, r := range account.Roles {
 		box := newRoleBox(r.Role, slices.Sorted(maps.Keys(s.Slots)))
@@ -119,7 +120,7 @@ func createToken(c *base.Call) error {
 
 	token, secret, err := authn.CreateToken(c.Request().Context(), c.Member.Cluster, c.Caller(), req, time.Now())
 	if secret == "" {
-		return c.ShowAgain(f, fsm.FieldOf(err), err, showTokenForm)
+		return c.ShowAgain(f, model.FieldOf(err), err, showTokenForm)
 	}
 	return c.Show(CreatedTokenPage(NewTokenRow(token), secret, c.Console.Node.WebURL(), ownerIssuesURL(c), err))
 }
@@ -130,7 +131,7 @@ func tokenQuery(f *base.Form) url.Values {
 	if name := f.Text("name"); !strings.Contains(name, authn.TokenPrefix) {
 		query.Set("name", name)
 	}
-	for _, role := range fsm.Roles() {
+	for _, role := range model.Roles() {
 		query["slots-"+role] = f.Values["slots-"+role]
 	}
 	return query

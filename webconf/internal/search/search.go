@@ -12,7 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/api/auditlog"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/query"
 	"github.com/keyferry/keyferry/node/status/register"
@@ -51,7 +52,7 @@ type Page struct {
 	Of    string // the slot or key of a task, which narrows a search but is not enough to find it
 }
 
-// Find returns the groups that have hits. They show what any user with fsm.MayView can see, and the given pages.
+// Find returns the groups that have hits. They show what any user with model.MayView can see, and the given pages.
 func Find(s *situation.Situation, q query.Query, pages []Page) ([]Group, error) {
 	if n := utf8.RuneCountInString(q.Text); n > MaxText {
 		return nil, fmt.Errorf("the search text has %d characters, and at most %d are allowed", n, MaxText)
@@ -67,13 +68,13 @@ func Find(s *situation.Situation, q query.Query, pages []Page) ([]Group, error) 
 		group("Keys", "/keys?text="+text, keyHits(s, q)),
 		group("Vanished keys", "", vanishedHits(state, q)),
 		group("Certificates", "/certificates?text="+text, certificateHits(s, q)),
-		group("Slots", "/slots", named(q, state.Slots, func(label string, slot fsm.Slot) Hit { return Hit{Title: slot.Title(), Path: paths.Slot(label)} })),
-		group("Nodes", "/cluster", named(q, state.Nodes, func(name string, n fsm.Node) Hit { return Hit{Title: name, Note: n.WebURL, Path: paths.Node(name)} })),
-		group("People", "/people", named(q, state.Accounts, func(name string, a fsm.Account) Hit {
+		group("Slots", "/slots", named(q, state.Slots, func(label string, slot model.Slot) Hit { return Hit{Title: slot.Title(), Path: paths.Slot(label)} })),
+		group("Nodes", "/cluster", named(q, state.Nodes, func(name string, n model.Node) Hit { return Hit{Title: name, Note: n.WebURL, Path: paths.Node(name)} })),
+		group("People", "/people", named(q, state.Accounts, func(name string, a model.Account) Hit {
 			return Hit{Title: name, Note: a.FullName, Path: paths.Person(name)}
 		})),
-		group("Applications", "/applications", named(q, state.Apps, func(name string, _ fsm.App) Hit { return Hit{Title: name, Path: paths.Application(name)} })),
-		group("Clients", "/signing-clients", named(q, state.SigningClients, func(name string, _ fsm.SigningClient) Hit {
+		group("Applications", "/applications", named(q, state.Apps, func(name string, _ model.App) Hit { return Hit{Title: name, Path: paths.Application(name)} })),
+		group("Clients", "/signing-clients", named(q, state.SigningClients, func(name string, _ model.SigningClient) Hit {
 			return Hit{Title: name, Path: paths.SigningClient(name)}
 		})),
 		group("Guides", guides.Root, guideHits(q)),
@@ -143,7 +144,7 @@ func keyHits(s *situation.Situation, q query.Query) (hits []Hit) {
 	return hits
 }
 
-func vanishedHits(s *fsm.State, q query.Query) (hits []Hit) {
+func vanishedHits(s *state.State, q query.Query) (hits []Hit) {
 	for _, v := range s.VanishedKeys() {
 		if k := v.Key; len(hits) < maxHits && q.In(k.Label+" "+k.ID+" "+k.Fingerprint) {
 			hits = append(hits, Hit{Title: cmp.Or(k.Label, k.ID), Note: k.Type + " of slot " + v.Slot, Path: paths.Key(v.Slot, k.Fingerprint)})
@@ -175,11 +176,11 @@ func guideHits(q query.Query) (hits []Hit) {
 	return hits
 }
 
-func auditHits(s *fsm.State, q query.Query) (hits []Hit) {
+func auditHits(s *state.State, q query.Query) (hits []Hit) {
 	f := auditlog.Filter{Text: q.Text}.In(s)
-	for _, e := range auditlog.Last(s, maxHits+1, func(e fsm.Entry) bool { return f.Matches(e, "") }) {
+	for _, e := range auditlog.Last(s, maxHits+1, func(e model.Entry) bool { return f.Matches(e, "") }) {
 		note := fmt.Sprintf("By %s on %s", words.ByWord(e.Actor.String()), e.Node)
-		if e.Result != fsm.Done {
+		if e.Result != model.Done {
 			note += ": " + e.Result
 		}
 		hits = append(hits, Hit{words.ActWord(e.Act), note, paths.AuditEntry(e.Seq), e.Time})

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
@@ -213,7 +213,7 @@ func (s slotForm) run(c *base.Call, act func(ctx context.Context, label string, 
 
 // codeErrorField returns the field for an error: that of the current code if the token has refused it.
 func codeErrorField(f *base.Form, err error) string {
-	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || f.Text("mode") != fsm.Manual {
+	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || f.Text("mode") != model.Manual {
 		return "old"
 	}
 	return "new"

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/slots/custody"
@@ -67,7 +68,7 @@ func (s closedSlot) Mark() words.Mark {
 }
 
 // programs returns the applications on the nodes where the slot is closed, and its clients.
-func (s closedSlot) programs(state *fsm.State) (names []string) {
+func (s closedSlot) programs(state *state.State) (names []string) {
 	for _, seat := range s.Seats {
 		names = append(names, slots.AppsOf(state, s.Label, seat.Node)...)
 	}
@@ -122,10 +123,11 @@ func NewActivateView(v *situation.Situation, account string) activateView {
 		manual, shared := closedSlot{Label: label}, closedSlot{Label: label}
 		for _, name := range slices.Sorted(maps.Keys(v.State.Slots[label].Seats)) {
 			seat := seatIn(v, label, name)
-			if seat.State == fsm.Active {
+			if seat.State == model.Active {
 				continue
 			}
-			c := closedSeat{Label: label, Node: name, Mark: words.SeatMark(seat.State, seat.Mode), Reason: seat.Reason, Path: v.PageOn(name, paths.SlotToken(label)), Answers: v.Seen[name].Answers || name == v.Node}
+			c := closedSeat{Label: label, Node: name, Mark: words.SeatMark(seat.State, seat.Mode), Reason: seat.Reason, Path: v.PageOn(name, paths.SlotToken(label)),
+				Answers: v.Seen[name].Answers || name == v.Node}
 			c.Need, c.Cards = needOf(v, name, label, acts.ForOpening), v.State.Slots[label].RequiresCards(seat)
 			c.Meant = v.MeantClosed(label, seat.Mode, seat.State, seat.CodeFacts)
 			if c.Meant {
@@ -133,12 +135,12 @@ func NewActivateView(v *situation.Situation, account string) activateView {
 			}
 
 			switch {
-			case seat.State == fsm.Broken || seat.Mode == fsm.Generated:
+			case seat.State == model.Broken || seat.Mode == model.Generated:
 				a.Others = append(a.Others, c)
-			case seat.Mode == fsm.Shared || c.Need.Slot != "":
+			case seat.Mode == model.Shared || c.Need.Slot != "":
 				shared.Seats = append(shared.Seats, c)
 			}
-			if seat.State != fsm.Broken && seat.Mode == fsm.Manual {
+			if seat.State != model.Broken && seat.Mode == model.Manual {
 				manual.Seats = append(manual.Seats, c)
 			}
 		}
@@ -202,7 +204,7 @@ func (r askedFor) Ticks() bool {
 }
 
 // seatIn is what is known of a node's token. Of its own this node knows better than the cluster.
-func seatIn(v *situation.Situation, label, name string) fsm.Seat {
+func seatIn(v *situation.Situation, label, name string) model.Seat {
 	seat := v.State.Slots[label].Seats[name]
 	if name != v.Node {
 		return seat
@@ -245,7 +247,7 @@ func runningActivation(c *base.Call) (string, error) {
 func activateAll(c *base.Call) error {
 	f := c.ReadForm("open", "passphrase", CodePrefix+"*")
 	a := custody.Activation{Requests: f.Values["request"]}
-	if c.Actor.Kind == fsm.ByAccount {
+	if c.Actor.Kind == model.ByAccount {
 		a.Passphrase = f.Code("passphrase")
 	}
 	for _, field := range f.SecretFields() {

@@ -4,11 +4,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestClosedSlotNamesClients(t *testing.T) {
-	s := &fsm.State{SigningClients: map[string]fsm.SigningClient{"ca": {Slot: "root"}, "web": {Slot: "other"}}}
+	s := &state.State{SigningClients: map[string]model.SigningClient{"ca": {Slot: "root"}, "web": {Slot: "other"}}}
 	if got := (closedSlot{Label: "root"}).programs(s); !slices.Equal(got, []string{"ca"}) {
 		t.Errorf("used by %v", got)
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -41,7 +41,7 @@ type SlotOffer struct {
 func (o SlotOffer) Field() string { return hex.EncodeToString([]byte(o.Slot)) }
 
 // AsksForCode reports whether the user enters the authentication code.
-func (o SlotOffer) AsksForCode() bool { return o.Mode != fsm.Generated }
+func (o SlotOffer) AsksForCode() bool { return o.Mode != model.Generated }
 
 // ModeName names the mode of the new token.
 func (o SlotOffer) ModeName() string { return slots.ModeName(o.Mode) }
@@ -59,7 +59,7 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 
 	_, vacant := slot.Vacancy(s.Node)
 	switch {
-	case slot.Sync.Mode == fsm.ByDevice || sharesToken(slot):
+	case slot.Sync.Mode == model.ByDevice || sharesToken(slot):
 		o.Notes = []string{"Its HSMs share keys themselves, so take over the token that has them."}
 		o.Link = base.Crumb{Text: "Show tokens", Path: "/hsm"}
 		return o
@@ -75,8 +75,8 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 		return separate("This node has several modules: choose one.")
 	}
 
-	if o.Mode == fsm.Shared {
-		o.Mode = fsm.Manual
+	if o.Mode == model.Shared {
+		o.Mode = model.Manual
 		o.Notes = append(o.Notes, "Custodians share the authentication code on other nodes. Choose a temporary one, and then set the custodians again. "+
 			"Until they have replaced it, it alone activates this token.")
 	}
@@ -87,7 +87,7 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 	if slot.Domain.ID != "" {
 		o.Notes = append(o.Notes, "It gets keys once it has joined the key domain, which may need the recovery code.")
 	}
-	if slot.Sync.Mode != fsm.Automatic {
+	if slot.Sync.Mode != model.Automatic {
 		o.Notes = append(o.Notes, "Its keys are not copied until somebody releases them or brings a package.")
 	}
 	return o
@@ -95,10 +95,10 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 
 // moduleFor returns the module for a new token in a slot: this node's only module, or the only one that the slot uses on other nodes.
 // Otherwise it returns "". It does not fall back to the first module, which may be a software HSM.
-func moduleFor(slot fsm.Slot, modules []string) string {
+func moduleFor(slot model.Slot, modules []string) string {
 	if len(modules) > 1 {
 		modules = slices.DeleteFunc(slices.Clone(modules), func(name string) bool {
-			return !slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(seat fsm.Seat) bool { return seat.Module == name })
+			return !slices.ContainsFunc(slices.Collect(maps.Values(slot.Seats)), func(seat model.Seat) bool { return seat.Module == name })
 		})
 	}
 	if len(modules) != 1 {
@@ -108,7 +108,7 @@ func moduleFor(slot fsm.Slot, modules []string) string {
 }
 
 // sharesToken reports whether several nodes see one token in a slot.
-func sharesToken(slot fsm.Slot) bool {
+func sharesToken(slot model.Slot) bool {
 	serials := map[string]bool{}
 	for _, seat := range slot.Seats {
 		serials[seat.Serial] = true
@@ -130,7 +130,7 @@ func slotOffers(c *base.Call) AddSlotsView {
 	s := c.Glance()
 	v := AddSlotsView{Node: s.Node}
 	for _, label := range overview.LackedSlots(s, s.Node) {
-		if c.May(fsm.MayManageSlots, label) {
+		if c.May(model.MayManageSlots, label) {
 			v.Add(newSlotOffer(s, label, c.Member.Node().Modules(), c.Member.Slots.Return(c.Request().Context(), slots.NewSlot{Label: label})))
 		}
 	}
@@ -218,7 +218,7 @@ func awaitKeys(c *base.Call, created []string) {
 	const limit, step = 5 * time.Second, 100 * time.Millisecond
 	me := c.Member.Name()
 	underway := func(k coverage.KeyCoverage) bool {
-		return slices.Contains(created, k.Slot) && c.Member.State().Slots[k.Slot].Sync.Mode == fsm.Automatic &&
+		return slices.Contains(created, k.Slot) && c.Member.State().Slots[k.Slot].Sync.Mode == model.Automatic &&
 			slices.Contains([]coverage.Presence{coverage.Missing, coverage.Unknown, coverage.SlotDown}, k.Nodes[me])
 	}
 	for end := time.Now().Add(limit); time.Now().Before(end) && c.Request().Context().Err() == nil; time.Sleep(step) {
@@ -235,7 +235,7 @@ func warnOfUnfinished(c *base.Call, created []string) {
 	var custodians, domain, admission []string
 	for _, label := range created {
 		slot := s.Slots[label]
-		if slots.UsualMode(slot.Seats, false) == fsm.Shared {
+		if slots.UsualMode(slot.Seats, false) == model.Shared {
 			custodians = append(custodians, label)
 		} else if v, err := c.Member.Slots.One(label); err == nil && v.Waits {
 			admission = append(admission, label)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -25,7 +25,7 @@ func admitSlot(c *base.Call) error {
 // waitReason explains why a token waits for admission.
 func waitReason(g slots.Guest) string {
 	code := "people enter its authentication code there"
-	if g.Mode == fsm.Generated {
+	if g.Mode == model.Generated {
 		code = g.Node + " activates it without people"
 	}
 	if g.Custodians {
@@ -42,9 +42,9 @@ func waitReason(g slots.Guest) string {
 }
 
 // describeLostToken describes the mode and security level of the lost token that a new one replaces after a restore.
-func describeLostToken(v fsm.Vacancy) string {
-	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeName(slots.ModeOf(v.Mode, fsm.CodeFacts{Kept: v.Kept})))
-	if v.Level > fsm.LevelSoftware {
+func describeLostToken(v model.Vacancy) string {
+	was := fmt.Sprintf("Before the restore, the token of %s was in %s mode", v.Node, slots.ModeName(slots.ModeOf(v.Mode, model.CodeFacts{Kept: v.Kept})))
+	if v.Level > model.LevelSoftware {
 		was += fmt.Sprintf(", with security level %d in module %s", v.Level, v.Module)
 	}
 	return was + "."

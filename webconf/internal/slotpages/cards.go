@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/recovery/change"
 	"github.com/keyferry/keyferry/node/slots/custody"
@@ -168,7 +168,7 @@ func removeCard(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &fsm.RemoveBackupCard{Point: k.Point}, c.Caller()); err != nil {
+	if _, err := c.Member.Cluster.Apply(c.Request().Context(), &commands.RemoveBackupCard{Point: k.Point}, c.Caller()); err != nil {
 		return err
 	}
 	return c.Done(base.CardsPath, "The card has been removed.")

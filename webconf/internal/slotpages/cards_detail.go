@@ -8,7 +8,8 @@ import (
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/card/reader"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/custody"
@@ -33,7 +34,7 @@ func findCard(c *base.Call) (custody.Card, error) {
 
 func cardPage(c *base.Call, k custody.Card) error {
 	v := newCardView(k, c.Actor.Name)
-	_, v.HasFile = spares.FileOf(c.Member.State(), fsm.BackupCard{Point: k.Point})
+	_, v.HasFile = spares.FileOf(c.Member.State(), model.BackupCard{Point: k.Point})
 	v.Unfinished = v.HasFile && c.Look().BackupChange().Open()
 	return c.Show(v.page())
 }
@@ -50,7 +51,7 @@ func (v cardView) page() base.Page {
 }
 
 // cardDialogs holds the forms for a card, by the last segment of their path.
-var cardDialogs = map[string]func(*fsm.State, custody.Card) (base.Dialog, error){"hand-over": handOverDialog, "remove": removeCardDialog,
+var cardDialogs = map[string]func(*state.State, custody.Card) (base.Dialog, error){"hand-over": handOverDialog, "remove": removeCardDialog,
 	"spare": spareDialog, "replace": replaceDialog}
 
 func cardDialogPage(name string) func(*base.Call) error {
@@ -81,7 +82,7 @@ func showCardDialog(c *base.Call, f *base.Form) error {
 	return c.Show(d.Page(f))
 }
 
-func handOverDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
+func handOverDialog(s *state.State, k custody.Card) (base.Dialog, error) {
 	d := base.Dialog{Title: "Hand the card over", Guide: "custodians-and-cards#hand-a-card-over", Button: "Continue",
 		Text: []string{"Both people must be present, to change the PIN."}}
 	if slots := slices.Concat(k.Slots, k.Stray); len(slots) > 0 {
@@ -92,7 +93,7 @@ func handOverDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
 			"It no longer counts in Keyferry afterwards, but the slots need a new authentication code to make it useless."
 	}
 
-	isOther := func(b fsm.BackupCard) bool { return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check }
+	isOther := func(b model.BackupCard) bool { return b.Holder == k.Holder && b.Share > 0 && b.Check() != k.Check }
 	if k.Backups && slices.ContainsFunc(s.Backup.Cards.Known, isOther) {
 		d.Warning = strings.TrimSpace(d.Warning + " Another card of " + k.Holder +
 			" still opens backups afterwards: hand it over too, or choose the cards again without it.")
@@ -126,7 +127,7 @@ func requestHandOver(c *base.Call, k custody.Card) error {
 	return cardprompt.Redirect(c, a)
 }
 
-func removeCardDialog(_ *fsm.State, k custody.Card) (base.Dialog, error) {
+func removeCardDialog(_ *state.State, k custody.Card) (base.Dialog, error) {
 	if k.Custodian == "" {
 		return base.Dialog{}, acts.Refuse("the card %s is not registered for a custodian", k.Check)
 	}
@@ -144,7 +145,7 @@ func removeCustodianCard(c *base.Call, k custody.Card) error {
 	return c.Done(base.CardsPath, "The card has been removed. "+k.Custodian+" can register another one under “Your account”.")
 }
 
-func spareDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
+func spareDialog(s *state.State, k custody.Card) (base.Dialog, error) {
 	d := base.Dialog{Title: "Register a spare card for backups", Guide: "custodians-and-cards#register-a-spare-card", Button: "Continue",
 		Text: []string{"Only the spare is needed. Both cards together count as one person: " + k.Holder + "."}}
 	if k.Backups {
@@ -158,7 +159,7 @@ func spareDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
 	return d, forBackups(k)
 }
 
-func replaceDialog(s *fsm.State, k custody.Card) (base.Dialog, error) {
+func replaceDialog(s *state.State, k custody.Card) (base.Dialog, error) {
 	d := base.Dialog{Title: "Replace a lost card for backups", Guide: "smart-cards#replace-a-lost-card", Button: "Continue",
 		Text: []string{"Have the new card of " + k.Holder + " ready."}}
 	if k.Backups {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/card"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/cardprompt"
@@ -14,7 +14,7 @@ import (
 // A spare for backups takes two steps: the spare is registered, and then its original copies its shares to it.
 
 // registerSpare accepts the spare's answer, and leads to the request for the original.
-func registerSpare(c *base.Call, answer []byte, original fsm.BackupCard) error {
+func registerSpare(c *base.Call, answer []byte, original model.BackupCard) error {
 	ctx := c.Request().Context()
 	spare, err := c.Member.Backups.RegisterSpare(ctx, c.Caller(), answer, original)
 	if err != nil {

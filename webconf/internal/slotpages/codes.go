@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -19,7 +19,7 @@ func offerActivate(t situation.Token, _ situation.Tokens) base.NodeOffer {
 	switch {
 	case t.Active():
 		return base.NodeOffer{Cannot: "active"}
-	case t.Mode != fsm.Manual:
+	case t.Mode != model.Manual:
 		return base.NodeOffer{Cannot: inMode(t)}
 	}
 	return base.NodeOffer{Selected: t.NeedsCode()}
@@ -80,7 +80,7 @@ func deactivateSlot(c *base.Call) error {
 
 func offerCode(t situation.Token, all situation.Tokens) base.NodeOffer {
 	switch first := sameAs(t, all); {
-	case t.AuthMode() != fsm.Manual:
+	case t.AuthMode() != model.Manual:
 		return base.NodeOffer{Cannot: inMode(t)}
 	case t.Fixed:
 		return base.NodeOffer{Cannot: "needs the HSM’s own tools"}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -34,7 +34,7 @@ type SlotFormView struct {
 	Travels string              // how the slot's keys are synchronized, in words; empty for a new slot
 	Return  slots.Return        // the remembered settings of a returning token
 	Covered bool                // automatic synchronization needs approval
-	Lost    []fsm.Vacancy       // the tokens that the slot lost in a restore, and that new ones replace
+	Lost    []model.Vacancy     // the tokens that the slot lost in a restore, and that new ones replace
 
 	For    presets.Preset // what the slot is for; zero if nothing is chosen
 	Notes  []string       // notes on the settings that the preset proposes
@@ -165,7 +165,7 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 		Return: back,
 		Guards: tokens.Where(func(t situation.Token) bool { return !t.Generated() }).Nodes(),
 		Stored: slots.HasStoredToken(slot),
-		Shared: len(tokens.In(fsm.Shared)) > 0, Covered: s.State.GuardsTravel()}
+		Shared: len(tokens.In(model.Shared)) > 0, Covered: s.State.GuardsTravel()}
 
 	// The mode is proposed as for this node. But if one of the lost tokens needed people to activate it, it is proposed as for that token's
 	// node, so that the proposal does not weaken it.
@@ -187,25 +187,25 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 	v.Modules = moduleChoices(s, modules, len(nodes.Nodes) > 0, v.Module)
 	usual := slots.UsualSync(s.State, label)
 	if taken || back.KeepsCode { // the token may have keys already, which are not copied unless the user chooses that
-		usual = fsm.ByHand
+		usual = model.ByHand
 	}
 
 	if there {
 		v.Travels = words.TravelWords(slot.Sync)
-		usual = cmp.Or(slot.Sync.Mode, fsm.ByHand)
+		usual = cmp.Or(slot.Sync.Mode, model.ByHand)
 	} else if back.Sync != nil {
 		v.Travels = words.TravelWords(*back.Sync)
-		usual = cmp.Or(back.Sync.Mode, fsm.ByHand)
+		usual = cmp.Or(back.Sync.Mode, model.ByHand)
 	}
 
-	if f.Value("sync") == "" && usual != fsm.ByDevice {
+	if f.Value("sync") == "" && usual != model.ByDevice {
 		f.Values.Set("sync", usual)
 	}
 
 	if f.Value("mode") == "" {
 		f.Values.Set("mode", cmp.Or(back.Mode, slots.ProposedMode(slot, proposer, taken)))
-		if f.Value("mode") == fsm.Shared {
-			f.Values.Set("mode", fsm.Manual)
+		if f.Value("mode") == model.Shared {
+			f.Values.Set("mode", model.Manual)
 		}
 	}
 	return v
@@ -250,17 +250,17 @@ func (v SlotFormView) Proposes() bool { return v.For.Name != "" && v.Travels == 
 
 // ModeChoices returns the modes of a new token, or of one that is taken over.
 func (v SlotFormView) ModeChoices(f *base.Form) []modeChoice {
-	list := []modeChoice{{Mode: fsm.Generated}, {Mode: fsm.Manual}}
+	list := []modeChoice{{Mode: model.Generated}, {Mode: model.Manual}}
 	if v.Stored {
 		list = append(list, modeChoice{Mode: slots.Kept, Note: "with the authentication code that the slot’s programs use"})
 	}
 	if v.Serial != "" {
 		const stays = "the authentication code stays"
-		generated := modeChoice{Mode: fsm.Generated, Note: "the authentication code is replaced", Off: v.Fixed}
+		generated := modeChoice{Mode: model.Generated, Note: "the authentication code is replaced", Off: v.Fixed}
 		if v.Fixed {
 			generated.Note = "only the HSM’s own tools can change the authentication code"
 		}
-		list = []modeChoice{{Mode: fsm.Manual, Note: stays}, {Mode: slots.Kept, Note: stays}, generated}
+		list = []modeChoice{{Mode: model.Manual, Note: stays}, {Mode: slots.Kept, Note: stays}, generated}
 	}
 	for i := range list {
 		list[i].Checked = f.Value("mode") == list[i].Mode && !list[i].Off
@@ -273,12 +273,12 @@ func (v SlotFormView) LostNotes() (notes []string) {
 	advice := "Another mode needs a security officer."
 	for _, lost := range v.Lost {
 		notes = append(notes, describeLostToken(lost))
-		if lost.Level > fsm.LevelSoftware {
+		if lost.Level > model.LevelSoftware {
 			advice = "Another mode or module needs a security officer."
 		}
 	}
 
-	if slices.ContainsFunc(v.Lost, func(lost fsm.Vacancy) bool { return lost.Mode == fsm.Shared }) {
+	if slices.ContainsFunc(v.Lost, func(lost model.Vacancy) bool { return lost.Mode == model.Shared }) {
 		notes = append(notes, "Choose manual mode and a temporary authentication code, which its custodians then replace.")
 	}
 	if len(notes) == 0 {
@@ -302,7 +302,7 @@ func newSlot(c *base.Call) error {
 	}
 
 	n.OrNew = n.Serial != "" && len(c.Review.Nodes) > 0
-	if n.Serial == "" && (n.Mode == fsm.Manual || n.Mode == slots.Kept) {
+	if n.Serial == "" && (n.Mode == model.Manual || n.Mode == slots.Kept) {
 		n.Code = f.Code("code")
 		if err := slots.CheckNewCode(n.Mode, n.Code); err != nil {
 			f.Fail("code", "%s", words.Sentence(err.Error()))
@@ -366,7 +366,7 @@ func newSlotNote(c *base.Call, n slots.NewSlot) string {
 
 	if n.Serial != "" && c.Member.Keys.Look(c.Request().Context(), n.Label) == nil {
 		s := c.Member.State()
-		if keys := s.Keys[n.Label][c.Member.Name()].List().Len(); keys > 0 && s.Slots[n.Label].Sync.Mode != fsm.Automatic {
+		if keys := s.Keys[n.Label][c.Member.Name()].List().Len(); keys > 0 && s.Slots[n.Label].Sync.Mode != model.Automatic {
 			note += fmt.Sprintf(" It holds %s. Other nodes get these keys only if somebody releases or copies them.", words.Plural(keys, "key"))
 		}
 	}
@@ -386,7 +386,7 @@ func newSlotField(n slots.NewSlot, err error) string {
 		return "present"
 	case base.IsWrongCode(err):
 		return "code"
-	case errors.Is(err, fsm.Invalid), errors.Is(err, fsm.Conflict), n.Label == "":
+	case errors.Is(err, model.Invalid), errors.Is(err, model.Conflict), n.Label == "":
 		return "label"
 	}
 	return ""

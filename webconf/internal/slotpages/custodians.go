@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots"
@@ -25,7 +26,7 @@ import (
 type CustodiansView struct {
 	Label    string
 	Node     string
-	Newest   fsm.Split
+	Newest   model.Split
 	Some     bool     // there are custodians
 	Live     int      // holders of the newest split who can still give their share
 	Stray    []string // cards that have a share of a code, and are no custodian's
@@ -71,11 +72,11 @@ type holderRow struct {
 	Why      string   // it cannot be given
 }
 
-func holderRows(s *fsm.State, label string, p fsm.Split) (rows []holderRow) {
+func holderRows(s *state.State, label string, p model.Split) (rows []holderRow) {
 	for _, share := range p.Shares {
 		row := holderRow{Name: share.Account, Card: len(share.Cards) > 0}
 		for _, k := range s.CardsOf(share) {
-			row.Cards = append(row.Cards, fsm.CardCheck(k.Point))
+			row.Cards = append(row.Cards, model.CardCheck(k.Point))
 			row.Software = row.Software || custody.KnownCard(s, k.Point).Software
 		}
 		if err := s.Holds(label, share.Account, p); err != nil {
@@ -90,10 +91,10 @@ func holderRows(s *fsm.State, label string, p fsm.Split) (rows []holderRow) {
 type custodianRow struct {
 	Name   string
 	Full   string
-	Ready  bool                // has a custodian passphrase or a smart card
-	Cards  []fsm.CustodianCard // that a new share would be for
-	Holds  bool                // a share of the newest split
-	Lost   bool                // has given up the key that it is sealed to, or may not open the slot any more
+	Ready  bool                  // has a custodian passphrase or a smart card
+	Cards  []model.CustodianCard // that a new share would be for
+	Holds  bool                  // a share of the newest split
+	Lost   bool                  // has given up the key that it is sealed to, or may not open the slot any more
 	Ticked bool
 }
 
@@ -126,7 +127,7 @@ func showCustody(c *base.Call, label string, f *base.Form) error {
 func NewCustodiansView(s *situation.Situation, label string, f *base.Form) (CustodiansView, error) {
 	slot, ok := s.State.Slots[label]
 	if !ok {
-		return CustodiansView{}, &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", label)}
+		return CustodiansView{}, &model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", label)}
 	}
 	v := CustodiansView{Label: label, Node: s.Node, MinCode: node.MinCode}
 	v.Fixed = slices.ContainsFunc(s.Slots, func(here slots.View) bool { return here.Label == label && here.Fixed })
@@ -137,10 +138,10 @@ func NewCustodiansView(s *situation.Situation, label string, f *base.Form) (Cust
 		name, seat := token.Node, slot.Seats[token.Node]
 		v.Seats = append(v.Seats, custodySeat{name, token.AuthMode(), token.Mark(), seat.Generation, slot.Due(name), slot.RequiresCards(seat)})
 		v.Used = v.Used || v.Some && (seat.Generation == v.Newest.Generation || seat.Next == v.Newest.Generation)
-		if token.Mode == fsm.Shared {
+		if token.Mode == model.Shared {
 			v.Leave.On = append(v.Leave.On, name)
 		}
-		if token.Online && slot.Due(name) && token.Mode == fsm.Manual && needOf(s, name, label, acts.ForSwitching).Slot == "" {
+		if token.Online && slot.Due(name) && token.Mode == model.Manual && needOf(s, name, label, acts.ForSwitching).Slot == "" {
 			v.Prepare.On = append(v.Prepare.On, name)
 		}
 	}
@@ -154,7 +155,7 @@ func NewCustodiansView(s *situation.Situation, label string, f *base.Form) (Cust
 		if f.Of("custody") != nil {
 			row.Ticked = f.Has("holder", name)
 		}
-		if row.Ready || row.Holds || fsm.Authorize(s.State, fsm.Actor{Kind: fsm.ByAccount, Name: name}, s.Node, fsm.MayActivate, label) == nil {
+		if row.Ready || row.Holds || state.Authorize(s.State, model.Actor{Kind: model.ByAccount, Name: name}, s.Node, model.MayActivate, label) == nil {
 			v.People = append(v.People, row)
 		}
 	}
@@ -232,7 +233,7 @@ func withdrawCustody(c *base.Call) error {
 func leaveCustody(c *base.Call) error {
 	return custodyForm(c, "leave", []string{"code", "again"}, func(ctx context.Context, label string, f *base.Form) (string, error) {
 		mode := f.Text("mode")
-		if mode == fsm.Manual {
+		if mode == model.Manual {
 			c.CheckNewCode(f, "code", "again", "new code")
 			if !f.OK() {
 				return "", nil

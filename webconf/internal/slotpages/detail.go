@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/explain"
@@ -32,8 +32,8 @@ const (
 // slotData holds the data that all pages of a slot share.
 type slotData struct {
 	slotRow
-	Slot    fsm.Slot  // zero before the cluster knows it
-	Testing *acts.Job // the HSM test that runs on this node; see findRunningTest
+	Slot    model.Slot // zero before the cluster knows it
+	Testing *acts.Job  // the HSM test that runs on this node; see findRunningTest
 
 	s *situation.Situation
 }
@@ -48,7 +48,7 @@ func NewSlotData(s *situation.Situation, label string) (slotData, error) {
 	same := coverage.SameTokens(slot)
 	for i, t := range v.Tokens {
 		if t.Node != s.Node {
-			v.Tokens[i].Same = fsm.ListOf(same.Others(t.Node)...)
+			v.Tokens[i].Same = model.ListOf(same.Others(t.Node)...)
 		}
 	}
 	return v, nil
@@ -64,7 +64,7 @@ func (v slotData) Path() string { return paths.Slot(v.Label) }
 func (v slotData) TokenPath(node string) string { return v.s.PageOn(node, paths.SlotToken(v.Label)) }
 
 // Seat returns the cluster's record of a node's token.
-func (v slotData) Seat(node string) fsm.Seat { return v.Slot.Seats[node] }
+func (v slotData) Seat(node string) model.Seat { return v.Slot.Seats[node] }
 
 // OldCopyWarning returns what to do before a node's token is restored from an old copy, or "" if that needs no care.
 func (v slotData) OldCopyWarning(node string) string {
@@ -88,11 +88,11 @@ func (v slotData) RotationDue(t situation.Token) time.Time {
 	if len(t.Same.Items()) > 0 || v.s.State.Unfinished() {
 		return time.Time{}
 	}
-	return slots.RotationDue(v.Slot, fsm.Seat{Node: t.Node, Mode: t.Mode, CodeFacts: t.CodeFacts})
+	return slots.RotationDue(v.Slot, model.Seat{Node: t.Node, Mode: t.Mode, CodeFacts: t.CodeFacts})
 }
 
 // Custodians returns the newest split of the slot's code into shares for custodians, or nil.
-func (v slotData) Custodians() *fsm.Split {
+func (v slotData) Custodians() *model.Split {
 	if p, ok := v.Slot.Newest(); ok {
 		return &p
 	}
@@ -213,7 +213,7 @@ type slotTokenView struct {
 }
 
 // Split returns the split from which a shared token has its code.
-func (v slotTokenView) Split() fsm.Split {
+func (v slotTokenView) Split() model.Split {
 	p, _ := v.Slot.Generation(v.Seat(v.Token.Node).Generation)
 	return p
 }
@@ -229,8 +229,8 @@ func (v slotTokenView) Repair() string {
 	switch t := v.Token; {
 	case t.CodeRefused:
 		return t.AuthMode()
-	case t.Mode == fsm.Shared && !t.Active():
-		return fsm.Generated
+	case t.Mode == model.Shared && !t.Active():
+		return model.Generated
 	}
 	return ""
 }

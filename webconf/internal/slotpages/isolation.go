@@ -4,7 +4,8 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -22,7 +23,7 @@ func showIsolation(c *base.Call, f *base.Form) error {
 }
 
 // isolationDialog asks whether to isolate a slot or, if it is isolated, to end that. members have a role that names it.
-func isolationDialog(slot fsm.Slot, members []string) base.Dialog {
+func isolationDialog(slot model.Slot, members []string) base.Dialog {
 	path := paths.Slot(slot.Label)
 	d := base.Dialog{Nav: "/slots", Crumbs: []base.Crumb{{Text: slot.Label, Path: path}}, Guide: "restrict-a-slot#isolate-a-slot",
 		Action: path + "/isolation", Back: path}
@@ -54,7 +55,7 @@ func setIsolation(c *base.Call) error {
 		return httperr.Invalid("the form does not say whether to isolate the slot")
 	}
 
-	cmd := &fsm.SetIsolation{Slot: label, Isolated: f.Has("isolated", "yes")}
+	cmd := &commands.SetIsolation{Slot: label, Isolated: f.Has("isolated", "yes")}
 	done := "Slot %s is now isolated."
 	if _, err := c.Member.Cluster.Apply(c.Request().Context(), cmd, c.Caller()); err != nil {
 		return c.ShowAgain(f, "", err, showIsolation)

@@ -7,16 +7,17 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
 var levelWords = map[int]string{
-	0:                  "Not set",
-	fsm.LevelSoftware:  "1: software",
-	fsm.LevelCertified: "2: HSM with a lower certification",
-	fsm.LevelHighest:   "3: HSM with FIPS 140-2 level 2, EAL4+, or higher",
+	0:                    "Not set",
+	model.LevelSoftware:  "1: software",
+	model.LevelCertified: "2: HSM with a lower certification",
+	model.LevelHighest:   "3: HSM with FIPS 140-2 level 2, EAL4+, or higher",
 }
 
 func levelWord(level int) string { return levelWords[level] }
@@ -30,13 +31,13 @@ func (v slotData) LevelNodes() []base.Choice {
 func (v slotData) ThroughSoftware() []string { return coverage.ThroughSoftware(v.Slot) }
 
 // SlotsThroughSoftware returns the slots whose backups pass through software on some node, despite the security level of its token.
-func SlotsThroughSoftware(s *fsm.State) []string {
+func SlotsThroughSoftware(s *state.State) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Slots)), func(label string) bool { return len(coverage.ThroughSoftware(s.Slots[label])) == 0 })
 }
 
 // Levels returns the selectable security levels.
 func (SlotActionView) Levels() (list []base.Choice) {
-	for level := fsm.LevelHighest; level >= 0; level-- {
+	for level := model.LevelHighest; level >= 0; level-- {
 		list = append(list, base.Choice{Value: strconv.Itoa(level), Words: levelWord(level)})
 	}
 	return list

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -16,7 +16,7 @@ import (
 // it (slots.Kept), or several custodians, who each have a share (shared).
 
 func offerMode(t situation.Token, all situation.Tokens) base.NodeOffer {
-	if t.Mode == fsm.Shared {
+	if t.Mode == model.Shared {
 		return base.NodeOffer{Cannot: "needs the custodians"}
 	}
 	if first := sameAs(t, all); first != "" && t.Stored() {
@@ -36,7 +36,7 @@ type modeChoice struct {
 func (v SlotActionView) ModeChoices(f *base.Form) []modeChoice {
 	var list []modeChoice
 	var possible []int
-	for i, mode := range []string{fsm.Generated, fsm.Manual, slots.Kept} {
+	for i, mode := range []string{model.Generated, model.Manual, slots.Kept} {
 		c := modeChoice{Mode: mode, Checked: f.Value("mode") == mode, Off: true}
 		// A mode can be chosen if at least one token can switch to it. Otherwise its note is the first obstacle other than currentMode, if
 		// any.
@@ -71,9 +71,9 @@ func obstacleTo(mode string, t situation.Token) string {
 		return currentMode
 	case mode == slots.Kept && t.Generated():
 		return "switch to manual mode first"
-	case mode == fsm.Generated && t.Fixed:
+	case mode == model.Generated && t.Fixed:
 		return "only the HSM’s own tools can change the authentication code"
-	case mode == fsm.Generated && len(t.Same.Items()) > 0:
+	case mode == model.Generated && len(t.Same.Items()) > 0:
 		return fmt.Sprintf("%s the same token, and would be locked out by an authentication code that only %s has", base.NodesSee(t.Same.Items()), t.Node)
 	}
 	return ""
@@ -104,10 +104,10 @@ func setMode(c *base.Call) error {
 		switch mode {
 		case "":
 			f.Fail("mode", "Choose an authentication mode.")
-		case fsm.Generated:
+		case model.Generated:
 			done = fmt.Sprintf("Slot %s is now in generated mode on %s. The old authentication code has been replaced and no longer works. "+
 				"Only the node has the new code, and it activates the slot automatically after every restart.", label, c.Member.Name())
-		case fsm.Manual:
+		case model.Manual:
 			done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted the old authentication code.", label, c.Member.Name())
 			if here.Kept && f.Secret("new") == "" {
 				done = fmt.Sprintf("Slot %s is now in manual mode on %s. The node has deleted its copy of the authentication code.", label, c.Member.Name())
@@ -124,13 +124,13 @@ func setMode(c *base.Call) error {
 		}
 
 		unchanged := fmt.Sprintf("Slot %s was already in %s mode on %s. The node keeps its own authentication code.", label, slots.ModeName(mode), c.Member.Name())
-		if mode == fsm.Manual && f.Secret("new") != "" {
+		if mode == model.Manual && f.Secret("new") != "" {
 			unchanged += " The new authentication code that you entered was not set there, because that needs the current one."
 		}
 
 		err = c.Member.Slots.SetMode(ctx, c.Caller(), label, mode, old, f.Code("new"))
 		same, _ := errors.AsType[slots.SameModeError](err)
-		if same.Settled && mode == fsm.Manual && f.Secret("old") != "" && f.Secret("new") != "" { // all selected nodes are to have the new code
+		if same.Settled && mode == model.Manual && f.Secret("old") != "" && f.Secret("new") != "" { // all selected nodes are to have the new code
 			done = fmt.Sprintf("Slot %s was already in manual mode on %s, and has the new authentication code now.", label, c.Member.Name())
 			return done, c.Member.Slots.ChangeCode(ctx, c.Caller(), label, f.FullCode("old"), f.Code("new"))
 		}

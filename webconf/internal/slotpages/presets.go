@@ -5,7 +5,8 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
@@ -39,7 +40,7 @@ func (SlotFormView) PathFor(f *base.Form, preset string) string {
 
 // UseList names the purposes that the form selects.
 func (SlotFormView) UseList(f *base.Form) string {
-	return base.UseList(fsm.Partition{Version: 1, Uses: f.Values["use"]})
+	return base.UseList(model.Partition{Version: 1, Uses: f.Values["use"]})
 }
 
 // unusedTokens returns links to the forms that take over the tokens which are in no slot.
@@ -80,6 +81,6 @@ func afterNewSlot(preset string, n slots.NewSlot) string {
 }
 
 // SlotsFor returns the labels of the slots whose purposes are those of a preset.
-func SlotsFor(s *fsm.State, preset string) []string {
+func SlotsFor(s *state.State, preset string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Slots)), func(label string) bool { return presets.Of(s.Slots[label]) != preset })
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -67,7 +67,7 @@ func RemovedSlots(s *situation.Situation, list []slots.Removed) (rows []removedS
 			_, seated := s.State.Slots[r.Slot].Seats[t.Node]
 			// Somebody still has the token's code if this node has kept it, or if people know it. Another node may have kept its generated
 			// code, but only that node can tell.
-			hasCode := t.KeepsCode || t.Mode == fsm.Manual || (t.Mode == fsm.Generated && t.Node != s.Node)
+			hasCode := t.KeepsCode || t.Mode == model.Manual || (t.Mode == model.Generated && t.Node != s.Node)
 			if member && !seated && hasCode && t.Serial != "" && t.NowIn == "" {
 				row.Again = append(row.Again, base.Crumb{Text: t.Node, Path: s.PageOn(t.Node, base.TakeTokenPath(t.Module, t.Serial, r.Slot))})
 			}
@@ -79,7 +79,7 @@ func RemovedSlots(s *situation.Situation, list []slots.Removed) (rows []removedS
 }
 
 // partitionWords names the uses and accounts of a slot, if they are set.
-func partitionWords(p fsm.Partition) []string {
+func partitionWords(p model.Partition) []string {
 	if p.Version == 0 {
 		return nil
 	}
@@ -94,9 +94,9 @@ func partitionWords(p fsm.Partition) []string {
 		uses = strings.Join(list, ", ")
 	}
 
-	if p.Accounts == fsm.SelectedAccounts {
+	if p.Accounts == model.SelectedAccounts {
 		if accounts = words.And(p.Selected); accounts == "" {
-			accounts = fsm.NoAccounts
+			accounts = model.NoAccounts
 		}
 	}
 	return []string{"Purposes: " + uses, "Accounts: " + accounts}
@@ -119,7 +119,7 @@ func showForget(c *base.Call, f *base.Form) error {
 	label := c.Param("label")
 	v := ForgetView{label, RemovedSlots(c.Glance(), c.Member.Slots.Removed(label))}
 	if len(v.Removed) == 0 {
-		return &fsm.Error{Code: fsm.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
+		return &model.Error{Code: model.NotFound, Message: fmt.Sprintf("no removed slot or token with the label %q is remembered", label)}
 	}
 	return c.Show(base.Page{Name: "forget", Title: "Forget the removed tokens of " + label, Nav: "/slots", Form: f, Data: v})
 }

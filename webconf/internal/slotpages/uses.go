@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -21,12 +23,12 @@ type usesView struct {
 }
 
 // newUsesView shows the current settings of a slot, or the refused input in f.
-func newUsesView(s *fsm.State, label string, f *base.Form) *usesView {
+func newUsesView(s *state.State, label string, f *base.Form) *usesView {
 	p := s.Slots[label].Partition
 	values := f.Of("uses")
 	if values == nil || values.Status == http.StatusConflict {
 		shown := base.NewForm("uses", map[string]string{"name": p.Name, "accounts": accountsOf(p), "version": base.VersionText(p.Version)})
-		for _, use := range fsm.Uses() {
+		for _, use := range model.Uses() {
 			if p.Allows(use) {
 				shown.Values.Add("use", use)
 			}
@@ -40,8 +42,8 @@ func newUsesView(s *fsm.State, label string, f *base.Form) *usesView {
 
 	u := &usesView{Values: values, Uses: useChoices(values)}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
-		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r fsm.RoleGrant) bool {
-			return r.Role == fsm.CryptoOfficer && r.Reaches(s.Slots[label])
+		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r model.RoleGrant) bool {
+			return r.Role == model.CryptoOfficer && r.Reaches(s.Slots[label])
 		})
 		if works || values.Has("account", name) {
 			u.Accounts = append(u.Accounts, base.Choice{Value: name, Words: name, Chosen: values.Has("account", name)})
@@ -52,15 +54,15 @@ func newUsesView(s *fsm.State, label string, f *base.Form) *usesView {
 }
 
 func useChoices(f *base.Form) (list []base.Choice) {
-	for _, use := range fsm.Uses() {
+	for _, use := range model.Uses() {
 		list = append(list, base.Choice{Value: use, Words: base.UseWords[use], Chosen: f.Has("use", use)})
 	}
 	return list
 }
 
-func accountsOf(p fsm.Partition) string {
+func accountsOf(p model.Partition) string {
 	if p.Accounts == "" {
-		return fsm.AllAccounts
+		return model.AllAccounts
 	}
 	return p.Accounts
 }
@@ -78,7 +80,7 @@ func (v slotData) AllowedUses() string {
 func (v slotData) AllowedAccounts() string {
 	p := v.Slot.Partition
 	switch {
-	case accountsOf(p) == fsm.AllAccounts:
+	case accountsOf(p) == model.AllAccounts:
 		return "All, with the role for it"
 	case len(p.Selected) > 0:
 		return strings.Join(p.Selected, ", ")
@@ -87,7 +89,7 @@ func (v slotData) AllowedAccounts() string {
 }
 
 // LimitsAccounts reports whether only some of the accounts with a role for the slot may use it.
-func (v slotData) LimitsAccounts() bool { return accountsOf(v.Slot.Partition) != fsm.AllAccounts }
+func (v slotData) LimitsAccounts() bool { return accountsOf(v.Slot.Partition) != model.AllAccounts }
 
 // setUses changes the uses and accounts of a slot. Of two concurrent changes, the second is refused and shows the current values.
 func setUses(c *base.Call) error {
@@ -99,8 +101,8 @@ func setUses(c *base.Call) error {
 		return err
 	}
 
-	q := &fsm.SetPartition{Slot: label, Name: f.Text("name"), Uses: f.Values["use"], Accounts: f.Text("accounts"), Replaces: saw}
-	if q.Accounts == fsm.SelectedAccounts {
+	q := &commands.SetPartition{Slot: label, Name: f.Text("name"), Uses: f.Values["use"], Accounts: f.Text("accounts"), Replaces: saw}
+	if q.Accounts == model.SelectedAccounts {
 		if q.Selected = f.Values["account"]; len(q.Selected) == 0 {
 			f.Fail("account", "Select at least one account, or choose that no account uses the slot.")
 			return show(c, f)

@@ -3,7 +3,7 @@ package slotpages
 import (
 	"strings"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -48,7 +48,7 @@ func setWrappingKey(c *base.Call) (err error) {
 	done := "The wrapping key is chosen. Each token now tests whether it has it."
 	if f.Has("none", "yes") {
 		done = "The slot no longer uses a wrapping key."
-		_, err = c.Member.Cluster.Apply(ctx, &fsm.SetWrappingKey{Slot: label}, c.Caller())
+		_, err = c.Member.Cluster.Apply(ctx, &commands.SetWrappingKey{Slot: label}, c.Caller())
 	} else {
 		err = c.Member.Slots.UseWrappingKey(ctx, c.Caller(), label, f.Text("name"), f.Text("holders"))
 	}

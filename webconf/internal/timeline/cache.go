@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -36,8 +36,8 @@ type cached struct {
 // sources identifies what the lanes are made from. States share the parts that have not changed, so addresses are enough.
 type sources struct {
 	slots, keys, crls cow.ID
-	issued            sliceID[fsm.IssuedCertificate]
-	records           sliceID[fsm.CertificateRecord]
+	issued            sliceID[model.IssuedCertificate]
+	records           sliceID[model.CertificateRecord]
 	coverage          sliceID[coverage.KeyCoverage]
 }
 
@@ -61,7 +61,7 @@ func idOf[T any](list []T) sliceID[T] {
 }
 
 // For returns the timeline for a user, or nil if nothing expires. s must be that user's situation.
-func (c *Cache) For(s *situation.Situation, user fsm.Actor) *Timeline {
+func (c *Cache) For(s *situation.Situation, user model.Actor) *Timeline {
 	return c.certificatesIn(s).complete(s, user)
 }
 

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -17,7 +18,7 @@ import (
 )
 
 // For returns the timeline for a user, or nil if nothing expires. s must be that user's situation, and r its register.
-func For(s *situation.Situation, r *register.Register, user fsm.Actor) *Timeline {
+func For(s *situation.Situation, r *register.Register, user model.Actor) *Timeline {
 	return certificatesOf(r, s.Now).complete(s, user)
 }
 
@@ -34,7 +35,7 @@ func certificatesOf(r *register.Register, now time.Time) *certificates {
 }
 
 // complete returns a timeline with these certificates and all else that expires, or nil if it would be empty.
-func (c *certificates) complete(s *situation.Situation, user fsm.Actor) *Timeline {
+func (c *certificates) complete(s *situation.Situation, user model.Actor) *Timeline {
 	t := &Timeline{now: s.Now, Upcoming: slices.Clone(c.line.Upcoming), Unknown: c.line.Unknown}
 	for _, l := range c.line.Lanes {
 		t.Lanes = append(t.Lanes, new(*l))
@@ -136,7 +137,7 @@ func (t *Timeline) addCredential(lane *Lane, item Item, created time.Time) {
 	t.add(lane, item)
 }
 
-func (t *Timeline) addClients(s *fsm.State) {
+func (t *Timeline) addClients(s *state.State) {
 	lane := t.newLane("Clients", "/signing-clients")
 	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
 		c := s.SigningClients[name]
@@ -144,7 +145,7 @@ func (t *Timeline) addClients(s *fsm.State) {
 	}
 }
 
-func (t *Timeline) addTokens(tokens []authn.Token, user fsm.Actor) {
+func (t *Timeline) addTokens(tokens []authn.Token, user model.Actor) {
 	lane := t.newLane("API tokens", "/account")
 	for _, token := range tokens {
 		if token.Pending {

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 	"github.com/keyferry/keyferry/node/status/register"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -17,13 +19,13 @@ var now = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func inDays(n int) time.Time { return now.AddDate(0, 0, n) }
 
-func of(state *fsm.State, user string) *Timeline {
+func of(state *state.State, user string) *Timeline {
 	s := &situation.Situation{Now: now, Node: "node1", State: state}
-	return For(s, register.Of(s), fsm.Actor{Kind: fsm.ByAccount, Name: user})
+	return For(s, register.Of(s), model.Actor{Kind: model.ByAccount, Name: user})
 }
 
-func signed(subject string, until time.Time) fsm.IssuedCertificate {
-	return fsm.IssuedCertificate{Slot: "Slot01", Key: "ca", Subject: "CN=" + subject, Serial: fmt.Sprintf("%x", until.Unix()), Until: until, Time: inDays(-365)}
+func signed(subject string, until time.Time) model.IssuedCertificate {
+	return model.IssuedCertificate{Slot: "Slot01", Key: "ca", Subject: "CN=" + subject, Serial: fmt.Sprintf("%x", until.Unix()), Until: until, Time: inDays(-365)}
 }
 
 func TestAxis(t *testing.T) {
@@ -53,7 +55,7 @@ func TestCertificates(t *testing.T) {
 		t.Error("there is a timeline of nothing")
 	}
 
-	state.Issued = []fsm.IssuedCertificate{
+	state.Issued = []model.IssuedCertificate{
 		signed("forgotten", inDays(-31)), signed("lapsed", inDays(-2)), signed("renewed", inDays(-1)), signed("renewed", inDays(300)),
 		signed("soon", inDays(5)), signed("distant", inDays(9000)), signed("endless", time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)),
 	}
@@ -71,13 +73,13 @@ func TestCertificates(t *testing.T) {
 
 func TestSizeIsFixed(t *testing.T) {
 	state := statetest.New(1, 1, 0, now)
-	for i := range fsm.MaxIssued {
-		state.Issued = append(state.Issued, signed(fmt.Sprint(fsm.MaxIssued-i), now.Add(time.Duration(fsm.MaxIssued-i)*10*time.Hour)))
+	for i := range model.MaxIssued {
+		state.Issued = append(state.Issued, signed(fmt.Sprint(model.MaxIssued-i), now.Add(time.Duration(model.MaxIssued-i)*10*time.Hour)))
 	}
 
 	line := of(state, "")
 	l := line.Lanes[0]
-	if l.Total != fsm.MaxIssued || len(l.Dots) != laterBin || len(line.Upcoming) != maxUpcoming || line.Upcoming[maxUpcoming-1].Name != "10" {
+	if l.Total != model.MaxIssued || len(l.Dots) != laterBin || len(line.Upcoming) != maxUpcoming || line.Upcoming[maxUpcoming-1].Name != "10" {
 		t.Errorf("%d items have %d dots, and the next are %+v", l.Total, len(l.Dots), line.Upcoming)
 	}
 }
@@ -85,14 +87,14 @@ func TestSizeIsFixed(t *testing.T) {
 func TestAutomaticCRL(t *testing.T) {
 	for _, c := range []struct {
 		days  int
-		state fsm.SeatState
+		state model.SeatState
 		class string
-	}{{6, fsm.Active, "info automatic"}, {6, "", "info"}, {1, fsm.Active, "warn"}, {-100, fsm.Active, "bad"}} {
+	}{{6, model.Active, "info automatic"}, {6, "", "info"}, {1, model.Active, "warn"}, {-100, model.Active, "bad"}} {
 		state := statetest.New(1, 1, 1, now)
-		state.Slots["Slot01"].Seats["node1"] = fsm.Seat{State: c.state}
+		state.Slots["Slot01"].Seats["node1"] = model.Seat{State: c.state}
 		key := statetest.Key("Slot01", 0, now).Fingerprint
-		state.CRLs = map[string]fsm.CRL{key: {Slot: "Slot01", Key: key, Settings: fsm.CRLSettings{On: true, Automatic: true},
-			Current: fsm.SignedCRL{ThisUpdate: inDays(c.days - 7), NextUpdate: inDays(c.days)}}}
+		state.CRLs = map[string]model.CRL{key: {Slot: "Slot01", Key: key, Settings: model.CRLSettings{On: true, Automatic: true},
+			Current: model.SignedCRL{ThisUpdate: inDays(c.days - 7), NextUpdate: inDays(c.days)}}}
 
 		line := of(state, "")
 		needsSomebody := c.days > 0 && !line.Automatic
@@ -106,8 +108,8 @@ func TestAutomaticCRL(t *testing.T) {
 func TestIncompleteCRLIsNotAutomatic(t *testing.T) {
 	state := statetest.New(1, 1, 1, now)
 	key := statetest.Key("Slot01", 0, now).Fingerprint
-	state.CRLs = map[string]fsm.CRL{key: {Slot: "Slot01", Key: key, Settings: fsm.CRLSettings{On: true, Automatic: true},
-		Current: fsm.SignedCRL{ThisUpdate: inDays(-1), NextUpdate: inDays(6), Scoped: true}}}
+	state.CRLs = map[string]model.CRL{key: {Slot: "Slot01", Key: key, Settings: model.CRLSettings{On: true, Automatic: true},
+		Current: model.SignedCRL{ThisUpdate: inDays(-1), NextUpdate: inDays(6), Scoped: true}}}
 
 	if line := of(state, ""); line.Automatic || len(line.Upcoming) == 0 {
 		t.Errorf("automatic: %v; the next are %+v", line.Automatic, line.Upcoming)
@@ -116,9 +118,10 @@ func TestIncompleteCRLIsNotAutomatic(t *testing.T) {
 
 func TestTokensOfOthers(t *testing.T) {
 	state := statetest.New(1, 0, 0, now)
-	state.Accounts = map[string]fsm.Account{}
-	for name, role := range map[string]string{"alice": fsm.SecurityOfficer, "bob": fsm.Auditor} {
-		state.Accounts[name] = fsm.Account{Name: name, Roles: []fsm.RoleGrant{{Role: role}}, APITokens: []fsm.APIToken{{ID: "ci.1", Created: now, Expires: inDays(9)}}}
+	state.Accounts = map[string]model.Account{}
+	for name, role := range map[string]string{"alice": model.SecurityOfficer, "bob": model.Auditor} {
+		state.Accounts[name] = model.Account{Name: name, Roles: []model.RoleGrant{{Role: role}},
+			APITokens: []model.APIToken{{ID: "ci.1", Created: now, Expires: inDays(9)}}}
 	}
 
 	for user, want := range map[string]int{"alice": 2, "bob": 1} {
@@ -130,12 +133,12 @@ func TestTokensOfOthers(t *testing.T) {
 
 func TestCache(t *testing.T) {
 	var cache Cache
-	at := func(state *fsm.State, later time.Duration) *situation.Situation {
+	at := func(state *state.State, later time.Duration) *situation.Situation {
 		return &situation.Situation{Now: now.Add(later), Node: "node1", State: state}
 	}
 
 	state := statetest.New(1, 2, 0, now)
-	state.Issued = []fsm.IssuedCertificate{signed("secret", now.Add(30*time.Second))}
+	state.Issued = []model.IssuedCertificate{signed("secret", now.Add(30*time.Second))}
 	first := cache.certificatesIn(at(state, 0))
 
 	next := *state
@@ -144,22 +147,22 @@ func TestCache(t *testing.T) {
 		t.Error("a change that concerns no certificate builds the register again")
 	}
 	for range 2 {
-		if dots := cache.For(at(state, 0), fsm.Actor{}).Lanes[0].Dots; len(dots) != 1 {
+		if dots := cache.For(at(state, 0), model.Actor{}).Lanes[0].Dots; len(dots) != 1 {
 			t.Errorf("the dots are %+v", dots)
 		}
 	}
 
-	view, _ := state.Conceal(access.Hidden{Labels: []string{"Slot01"}})
-	if line := cache.For(at(view, 0), fsm.Actor{}); line != nil {
+	view, _ := views.Conceal(state, access.Hidden{Labels: []string{"Slot01"}})
+	if line := cache.For(at(view, 0), model.Actor{}); line != nil {
 		t.Errorf("a view without the slot has %+v", line.Upcoming)
 	}
 
-	if l := cache.For(at(state, 31*time.Second), fsm.Actor{}).Lanes[0]; l.Expired() != 1 {
+	if l := cache.For(at(state, 31*time.Second), model.Actor{}).Lanes[0]; l.Expired() != 1 {
 		t.Errorf("after the expiry, the counts are %v", l.Counts)
 	}
 
 	next.Issued = append(slices.Clone(state.Issued), signed("new", inDays(90)))
-	if l := cache.For(at(&next, 31*time.Second), fsm.Actor{}).Lanes[0]; l.Total != 2 {
+	if l := cache.For(at(&next, 31*time.Second), model.Actor{}).Lanes[0]; l.Total != 2 {
 		t.Errorf("after a signature, the lane has %d certificates", l.Total)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/outbound"
 )
@@ -14,7 +14,7 @@ import (
 // existingRecipient compares an existing recipient with the one that a request would create, for --if-not-exists.
 func existingRecipient(ctx context.Context, a *base.App, q api.PutRecipientRequest) (*base.Existing, error) {
 	list, err := api.ListRecipients.Call(ctx, a.Client(), api.Page{})
-	i := slices.IndexFunc(list, func(r fsm.Recipient) bool { return r.Name == q.Recipient })
+	i := slices.IndexFunc(list, func(r model.Recipient) bool { return r.Name == q.Recipient })
 	if i < 0 {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/outbound"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -21,7 +21,7 @@ deliveries, and also the recipients in the nodes' configuration files. More in
 docs/guides/notifications.md.`,
 		Example: "  keyferry notifications recipients",
 		Args:    cobra.NoArgs,
-		RunE: base.Call(a, api.ListRecipients, nil, func(list []fsm.Recipient, row func(...any)) {
+		RunE: base.Call(a, api.ListRecipients, nil, func(list []model.Recipient, row func(...any)) {
 			row("NAME", "KIND", "SERVER", "TO", "SEVERITY", "SET BY", base.IfEmpty("No recipients were added with a command or in WebConf."))
 			for _, r := range list {
 				row(r.Name, r.Kind, r.Address, base.OrDash(strings.Join(r.To.Items(), ", ")), severityName(r.Severity), words.ByWord(r.Saved.By))

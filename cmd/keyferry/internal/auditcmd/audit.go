@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/auditlog"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
@@ -55,7 +55,7 @@ func AuditCommand(a *base.App) *cobra.Command {
 	c.Flags().StringVar(&filter.Until, "until", "", "only until this `day` or RFC 3339 time (UTC)")
 	base.SetChoices(c, "by", string(auditlog.People), string(auditlog.Programs), string(auditlog.Nodes))
 	base.SetChoices(c, "result", "started", "done", "refused", "failed")
-	base.SetChoices(c, "action", fsm.TrailActs()...)
+	base.SetChoices(c, "action", commands.TrailActs()...)
 	c.Flags().BoolVar(&alerts, "alerts", false, "only security alerts")
 	c.Flags().IntVar(&limit, "limit", 100, "maximum number of `entries`")
 	base.AddCheckFlag(c, "a signature in the file of --signature has no record")

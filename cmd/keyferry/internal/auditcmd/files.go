@@ -11,7 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/audit"
@@ -62,7 +62,7 @@ func noteUnlistedEntries(ctx context.Context, a *base.App, filter api.AuditFilte
 	if s.First > 1 {
 		fmt.Fprintf(a.Err, "Note: the entries before %d were not searched. To read them, use \"keyferry audit export\".\n", s.First)
 	}
-	if filter.Client != "" || filter.Act == fsm.ActUse {
+	if filter.Client != "" || filter.Act == model.ActUse {
 		noteGaps(a, s.Undelivered)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/auditlog"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/audit"
@@ -86,7 +86,7 @@ func (s *exportSearch) Write(data []byte) (int, error) {
 			break
 		}
 
-		var line struct{ Entry *fsm.Entry }
+		var line struct{ Entry *model.Entry }
 		if json.Unmarshal(s.line, &line) == nil && line.Entry != nil {
 			s.Add(*line.Entry)
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -71,7 +71,7 @@ func carriedLines(b catalog.Carried, row func(...any)) {
 }
 
 func checkPlace(place string) error {
-	if err := fsm.CheckPlace(strings.TrimSpace(place)); err != nil {
+	if err := model.CheckPlace(strings.TrimSpace(place)); err != nil {
 		return base.UsageError("--kept-at must say where the file is kept, in one line: %v", err)
 	}
 	return nil
@@ -119,7 +119,7 @@ and no longer counts it there.`,
 
 func existingPlace(list []catalog.Carried, q api.AddCarriedBackupRequest) *base.Existing {
 	for _, b := range list {
-		i := slices.IndexFunc(b.Places, func(k fsm.KeptAt) bool { return k.Place == strings.TrimSpace(q.Place) })
+		i := slices.IndexFunc(b.Places, func(k model.KeptAt) bool { return k.Place == strings.TrimSpace(q.Place) })
 		if b.SHA256 != q.SHA256 || i < 0 {
 			continue
 		}
@@ -185,7 +185,7 @@ func findCarried(list []catalog.Carried, name, place string) (string, error) {
 	var found []string
 	for _, b := range list {
 		byDigest := len(name) >= fewestDigits && strings.HasPrefix(b.SHA256, strings.ToLower(name))
-		byName := slices.ContainsFunc(b.Places, func(k fsm.KeptAt) bool { return k.File == filepath.Base(name) && (place == "" || k.Place == place) })
+		byName := slices.ContainsFunc(b.Places, func(k model.KeptAt) bool { return k.File == filepath.Base(name) && (place == "" || k.Place == place) })
 		if byDigest || byName {
 			found = append(found, b.SHA256)
 		}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -54,7 +54,7 @@ func listDestinations(ctx context.Context, a *base.App) error {
 
 // overrideRows names the nodes that store backups at another address than the one that was added, as their configuration files can make
 // them do.
-func overrideRows(added []fsm.Destination, nodes []backups.NodeView, row func(...any)) {
+func overrideRows(added []model.Destination, nodes []backups.NodeView, row func(...any)) {
 	for _, d := range added {
 		for _, n := range nodes {
 			for _, r := range n.Runs {
@@ -127,7 +127,7 @@ again, unless you add --keep-key.`,
 			}
 			err = a.SecretLine(s3, "Secret access key", &q.SecretAccessKey)
 			return q, err
-		}, func(d fsm.Destination, row func(...any)) {
+		}, func(d model.Destination, row func(...any)) {
 			if d.PublicKey != "" {
 				switch {
 				case q.KeepSecrets: // a node that lacks the key has created another

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/backups/drills"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -26,7 +26,7 @@ type drillResult struct {
 
 	Carried *catalog.Carried `json:"carried,omitempty"` // with --kept-at
 
-	record fsm.Drill
+	record model.Drill
 }
 
 type drilledKey struct {
@@ -46,8 +46,8 @@ func judgeDrill(ctx context.Context, cl *api.Client, id string, d syncpkg.Drill)
 		return drillResult{}, fmt.Errorf("the drill has ended, but its verdict cannot be read: %w", err)
 	}
 
-	record := drills.Summary(id, fsm.Actor{}, d)
-	if i := slices.IndexFunc(v.Drills, func(r fsm.Drill) bool { return r.ID == id }); i >= 0 {
+	record := drills.Summary(id, model.Actor{}, d)
+	if i := slices.IndexFunc(v.Drills, func(r model.Drill) bool { return r.ID == id }); i >= 0 {
 		record = v.Drills[i]
 	}
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/outbound"
@@ -17,7 +17,7 @@ import (
 
 func existingDestination(a *base.App, c *cobra.Command, args []string, q outbound.DestinationSettings, shared *base.OutboundFlags) (*base.Existing, error) {
 	list, err := api.ListDestinations.Call(c.Context(), a.Client(), api.None{})
-	i := slices.IndexFunc(list.Added, func(d fsm.Destination) bool { return d.Name == args[0] })
+	i := slices.IndexFunc(list.Added, func(d model.Destination) bool { return d.Name == args[0] })
 	if i < 0 {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/coverage/explain"
@@ -41,9 +41,9 @@ func recoverFromEscrow(ctx context.Context, a *base.App, r escrow.Recovery, name
 }
 
 // slotsByObject returns the slots of the cluster, indexed by the object names that jobs use.
-func slotsByObject(ctx context.Context, cl *api.Client) (map[string]fsm.Slot, error) {
+func slotsByObject(ctx context.Context, cl *api.Client) (map[string]model.Slot, error) {
 	list, err := api.ListSlots.Call(ctx, cl, api.None{})
-	slots := map[string]fsm.Slot{}
+	slots := map[string]model.Slot{}
 	for _, s := range list.Slots {
 		slots["slot/"+s.Label] = s
 	}

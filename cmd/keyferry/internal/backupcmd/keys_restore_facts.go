@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -23,7 +23,7 @@ func (r *keysRestore) choose(ctx context.Context, names []string) ([]wayback.Cho
 	}
 	if len(list) > 0 {
 		waiting = list[0]
-		r.byHand = waiting.Mode == fsm.ByHand
+		r.byHand = waiting.Mode == model.ByHand
 	}
 
 	if len(names) == 0 {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/spf13/cobra"
 )
@@ -56,15 +56,15 @@ func SplitList(s string) []string {
 	return list
 }
 
-// SyncByFiles is the name of the synchronization mode that the API calls fsm.ByHand.
+// SyncByFiles is the name of the synchronization mode that the API calls model.ByHand.
 const SyncByFiles = "files"
 
 // ReadSync converts the value of --sync for the API. It is empty if no mode was chosen.
 func ReadSync(mode string) (string, error) {
 	switch mode {
 	case SyncByFiles:
-		return fsm.ByHand, nil
-	case "", fsm.Automatic, fsm.OnApproval, fsm.ByHand, fsm.ByDevice:
+		return model.ByHand, nil
+	case "", model.Automatic, model.OnApproval, model.ByHand, model.ByDevice:
 		return mode, nil
 	}
 	return "", UsageError("--sync must be one of automatic, approval, files, device, not %q", mode)

@@ -1,8 +1,6 @@
 package base
 
-import (
-	"github.com/keyferry/keyferry/cluster/fsm"
-)
+import "github.com/keyferry/keyferry/cluster/model"
 
 // IsReviewed reports whether the next call shows its consequences to a person, or is a dry run.
 func (a *App) IsReviewed() bool { return a.Review.Ask || a.Review.DryRun }
@@ -11,7 +9,7 @@ func (a *App) IsReviewed() bool { return a.Review.Ask || a.Review.DryRun }
 // or says that there was none, so the node refuses any loss that the person has not seen.
 func (a *App) ConfirmByReview() {
 	if a.IsReviewed() && a.Loss == "" {
-		a.Loss = fsm.NoLoss
+		a.Loss = model.NoLoss
 	}
 }
 
@@ -21,7 +19,7 @@ func (a *App) ConfirmLoss(text, id string) error {
 	if id == "" {
 		return a.Agree(text, "--yes")
 	}
-	if fsm.AcceptsLoss(a.Loss, id) {
+	if model.AcceptsLoss(a.Loss, id) {
 		return nil
 	}
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/spf13/cobra"
 )
@@ -86,8 +86,8 @@ func (a *App) SelectNodes(ctx context.Context, value, slot string) (here string,
 	return s.Node, guess.HereFirst(nodes, s.Node), nil
 }
 
-func hasToken(list []fsm.Slot, label, node string) bool {
-	return slices.ContainsFunc(list, func(s fsm.Slot) bool {
+func hasToken(list []model.Slot, label, node string) bool {
+	return slices.ContainsFunc(list, func(s model.Slot) bool {
 		_, has := s.Seats[node]
 		return has && s.Label == label
 	})

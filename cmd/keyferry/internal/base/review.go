@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/spf13/cobra"
@@ -173,7 +173,7 @@ func (a *App) reviewCall(o *api.Operation, dryRun api.DryRun, changed bool) (api
 	case v.DryRun:
 		v.result = &r
 		v.stopped = errDryRun
-	case v.required && !a.IsWatched() && r.Loss != "" && fsm.AcceptsLoss(a.Loss, r.Loss): // the ID confirms more exactly than --yes
+	case v.required && !a.IsWatched() && r.Loss != "" && model.AcceptsLoss(a.Loss, r.Loss): // the ID confirms more exactly than --yes
 		v.required = false
 	case v.required, r.Asks() && (changed || r.Digest+r.Loss != v.seen):
 		v.stopped = a.confirmReview(r, changed)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -39,7 +39,7 @@ func Period(d time.Duration) string {
 	if d < time.Minute {
 		return d.String()
 	}
-	return fsm.PeriodWords(d)
+	return model.PeriodWords(d)
 }
 
 // OrDash returns s, or a dash for an empty cell.

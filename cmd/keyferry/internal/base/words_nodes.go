@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/situation"
 )
@@ -30,7 +30,7 @@ func NodeState(n api.NodeStatus) string {
 	case n.Runs:
 		state = "running but cut off"
 	}
-	if n.Status != string(fsm.Connected) {
+	if n.Status != string(model.Connected) {
 		return state + ", still joining"
 	}
 	return state
@@ -39,7 +39,7 @@ func NodeState(n api.NodeStatus) string {
 // NodeSummary is the state of a node, with what is unusual about it.
 func NodeSummary(s api.Status, n api.NodeStatus) string {
 	text := NodeState(n)
-	if !n.Voter && n.Status == string(fsm.Connected) {
+	if !n.Voter && n.Status == string(model.Connected) {
 		text += ", no vote"
 	}
 	if n.Clock != nil && n.Answers && n.Name != s.Node {

@@ -1,7 +1,7 @@
 package base
 
 import (
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -29,15 +29,15 @@ func ModeWord(mode string) string {
 }
 
 // SlotStateWord returns the state of a token for people.
-func SlotStateWord(state fsm.SeatState) string {
-	if state == fsm.Down {
+func SlotStateWord(state model.SeatState) string {
+	if state == model.Down {
 		return "closed"
 	}
 	return string(state)
 }
 
 // TokenState returns the state of a token. What an offline node reported last may no longer hold.
-func TokenState(t fsm.Seat, online bool) string {
+func TokenState(t model.Seat, online bool) string {
 	if !online {
 		return "node offline"
 	}
@@ -45,4 +45,4 @@ func TokenState(t fsm.Seat, online bool) string {
 }
 
 // TokenMode returns the authentication mode of a token for people.
-func TokenMode(t fsm.Seat) string { return ModeWord(slots.SeatView(t).AuthMode()) }
+func TokenMode(t model.Seat) string { return ModeWord(slots.SeatView(t).AuthMode()) }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
@@ -22,7 +22,7 @@ revocations, and have higher numbers. This cannot be undone. Use - to read stand
 		Args:    cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			q.KeyRef = base.KeyRef(args)
-			if q.File, err = readPublicFile(args[2], fmt.Sprintf("CRLs with up to %d entries", fsm.MaxImported), api.MaxCRLFile); err != nil {
+			if q.File, err = readPublicFile(args[2], fmt.Sprintf("CRLs with up to %d entries", model.MaxImported), api.MaxCRLFile); err != nil {
 				return err
 			}
 			if dryRun {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/spf13/cobra"
@@ -30,7 +30,7 @@ Nodes restart an application one after the other. A node tries a failed restart 
 times. Until that restart has succeeded, the other nodes postpone their restarts for changed keys or
 codes.`,
 		Args: cobra.NoArgs,
-		RunE: base.Call(a, api.ListApplications, nil, func(list []fsm.App, row func(...any)) {
+		RunE: base.Call(a, api.ListApplications, nil, func(list []model.App, row func(...any)) {
 			row("APPLICATION", "SLOTS", "NODES", "CODES", "RESTART", "LAST RESTARTS", base.IfEmpty("No applications were found."))
 			for _, app := range list {
 				nodes := "all"
@@ -48,7 +48,7 @@ codes.`,
 
 func appRef(args []string) api.ApplicationRef { return api.ApplicationRef{Application: args[0]} }
 
-func lastRuns(app fsm.App) string {
+func lastRuns(app model.App) string {
 	var runs []string
 	for _, n := range slices.Sorted(maps.Keys(app.Turns)) {
 		runs = append(runs, n+" pending")
@@ -64,7 +64,7 @@ func lastRuns(app fsm.App) string {
 }
 
 // changeApp sends the change of an application, and says which codes it keeps although it no longer gets them.
-func changeApp[Q, A any](ctx context.Context, a *base.App, op api.Op[Q, A], q Q, name string, after fsm.App) error {
+func changeApp[Q, A any](ctx context.Context, a *base.App, op api.Op[Q, A], q Q, name string, after model.App) error {
 	list, err := api.ListApplications.Call(ctx, a.Client(), api.Page{})
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func changeApp[Q, A any](ctx context.Context, a *base.App, op api.Op[Q, A], q Q,
 		return err
 	}
 	a.Result = done
-	if i := slices.IndexFunc(list, func(app fsm.App) bool { return app.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(list, func(app model.App) bool { return app.Name == name }); i >= 0 {
 		a.Note(explain.KeepsCodes(list[i], after))
 	}
 	return nil

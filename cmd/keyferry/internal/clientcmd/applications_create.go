@@ -2,14 +2,15 @@ package clientcmd
 
 import (
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
 
 func appAdd(a *base.App) *cobra.Command {
-	var app fsm.App
-	targets := map[string]*string{fsm.RestartCommand: new(string), fsm.RestartSystemd: new(string), fsm.RestartKubernetes: new(string), fsm.RestartWebhook: new(string)}
+	var app model.App
+	targets := map[string]*string{model.RestartCommand: new(string), model.RestartSystemd: new(string), model.RestartKubernetes: new(string),
+		model.RestartWebhook: new(string)}
 	c := &cobra.Command{
 		Use:     "create NAME --slot SLOT [--command FILE | --unit UNIT | --kubernetes WORKLOAD | --webhook NAME]",
 		Aliases: []string{"add"},
@@ -35,10 +36,10 @@ closes manual and shared slots.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			app.Name = args[0]
-			app.Restart = fsm.Restart{Kind: fsm.RestartNone}
+			app.Restart = model.Restart{Kind: model.RestartNone}
 			for kind, target := range targets {
 				if *target != "" {
-					app.Restart = fsm.Restart{Kind: kind, Target: *target}
+					app.Restart = model.Restart{Kind: kind, Target: *target}
 				}
 			}
 
@@ -52,18 +53,18 @@ closes manual and shared slots.`,
 	f.StringSliceVar(&app.Slots, "slot", nil, "`labels` of its slots")
 	f.StringSliceVar(&app.Nodes, "node", nil, "`nodes` where it runs (default: all)")
 	f.StringSliceVar(&app.After, "after", nil, "`applications` that must be restarted before it")
-	f.StringVar(targets[fsm.RestartCommand], "command", "", "`name` of a file in the restart directory")
-	f.StringVar(targets[fsm.RestartSystemd], "unit", "", "systemd `unit`")
-	f.StringVar(targets[fsm.RestartKubernetes], "kubernetes", "", "`workload` in Kubernetes")
-	f.StringVar(targets[fsm.RestartWebhook], "webhook", "", "`name` of a webhook")
-	f.StringVar(&app.Delivery.Kind, "codes", fsm.DeliverNone, "`how` it gets the authentication codes of its slots: none, file or stdin")
+	f.StringVar(targets[model.RestartCommand], "command", "", "`name` of a file in the restart directory")
+	f.StringVar(targets[model.RestartSystemd], "unit", "", "systemd `unit`")
+	f.StringVar(targets[model.RestartKubernetes], "kubernetes", "", "`workload` in Kubernetes")
+	f.StringVar(targets[model.RestartWebhook], "webhook", "", "`name` of a webhook")
+	f.StringVar(&app.Delivery.Kind, "codes", model.DeliverNone, "`how` it gets the authentication codes of its slots: none, file or stdin")
 	f.StringVar(&app.Delivery.Owner, "owner", "",
 		"`user` who can read the files of --codes file, by name or number (default: the user that the daemon runs as)")
 	f.StringVar(&app.Delivery.Group, "group", "",
 		"`group` that can read the files of --codes file, with --mode 0440 (default: the owner's, or the daemon's if the owner is a number)")
 	f.StringVar(&app.Delivery.Mode, "mode", "", "`mode` of the files of --codes file: 0400 (default) or 0440")
 	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of stored, manual and shared slots, while they are active")
-	base.SetChoices(c, "codes", fsm.DeliverNone, fsm.DeliverFile, fsm.DeliverStdin)
+	base.SetChoices(c, "codes", model.DeliverNone, model.DeliverFile, model.DeliverStdin)
 	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("command", "unit", "kubernetes", "webhook")
 	return base.AddIfNotExistsFlag(c)

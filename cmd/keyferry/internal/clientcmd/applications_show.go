@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
@@ -35,9 +35,9 @@ func appShow(a *base.App) *cobra.Command {
 	}
 }
 
-func deliveryText(d fsm.Delivery) string {
+func deliveryText(d model.Delivery) string {
 	text := d.Kind
-	if d.Kind == fsm.DeliverFile {
+	if d.Kind == model.DeliverFile {
 		text = fmt.Sprintf("file, owned by %s, mode %s", ownerText(d), d.Mode)
 	}
 	if d.Manual {
@@ -46,7 +46,7 @@ func deliveryText(d fsm.Delivery) string {
 	return text
 }
 
-func ownerText(d fsm.Delivery) string {
+func ownerText(d model.Delivery) string {
 	owner := cmp.Or(d.Owner, "the daemon's user")
 	if d.Group == "" {
 		return owner

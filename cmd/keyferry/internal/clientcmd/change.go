@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
@@ -77,12 +77,12 @@ func changedRows(now api.ChangeSigningClientResponse, row func(...any)) {
 	row("Keys", cmp.Or(strings.Join(now.Keys, ","), "all"))
 	row("Purposes", strings.Join(now.Uses, ","))
 	row("Rights", strings.Join(now.Granted(), ","))
-	if now.May(fsm.RightCreate) {
+	if now.May(model.RightCreate) {
 		row("New keys", cmp.Or(now.NewKeys, strictest))
 	}
 	row("Valid until", now.Until.Local().Format(time.DateTime))
 	if now.OnNodes {
-		row("PIN file for", fsm.PINReaders(now.Owner))
+		row("PIN file for", model.PINReaders(now.Owner))
 	}
 	row("Per minute", now.PerMinute)
 	row("Record", recordWords(now.SigningClient))

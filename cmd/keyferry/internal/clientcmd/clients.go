@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/spf13/cobra"
@@ -93,7 +93,7 @@ func clientNote(c signing.Standing) string {
 	return strings.Join(notes, "; ")
 }
 
-func contactWords(c fsm.Contact) string {
+func contactWords(c model.Contact) string {
 	if c.Seen.IsZero() {
 		return "no contact reported"
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/spf13/cobra"
@@ -58,7 +58,7 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 	f := c.Flags()
 	f.StringVar(&n.Slot, "slot", "", "`label` of the slot")
 	f.StringArrayVar(&n.Keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for several (default: all keys)")
-	f.StringSliceVar(&n.Uses, "purpose", []string{fsm.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other; with --on-nodes, all by default")
+	f.StringSliceVar(&n.Uses, "purpose", []string{model.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other; with --on-nodes, all by default")
 	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of a client secret")
 	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
 	f.IntVar(&n.PerMinute, "per-minute", signing.DefaultPerMinute,

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -49,7 +49,7 @@ func existingClient(a *base.App, c *cobra.Command, n signing.NewClient) (*base.E
 	if len(n.Uses) > 0 {
 		base.CompareSets(e, "--purpose", has.Uses, n.Uses)
 	} else if !n.UsesOfKeys && !n.OnNodes {
-		base.CompareSets(e, "--purpose", has.Uses, []string{fsm.UseOther})
+		base.CompareSets(e, "--purpose", has.Uses, []string{model.UseOther})
 	}
 	if has.Certificate == "" { // a certificate may have shortened the validity
 		base.CompareDays(e, c, has.Created, has.Until)
@@ -77,7 +77,7 @@ func compareClientCertificate(e *base.Existing, hash string, file []byte) error 
 		if err != nil {
 			return err
 		}
-		wanted = fsm.CertificateHash(cert.Raw)
+		wanted = model.CertificateHash(cert.Raw)
 	}
 	base.Compare(e, "the SHA-256 of --certificate", hash, wanted)
 	return nil
@@ -99,37 +99,37 @@ func wholeFingerprints(names, known []string) []string {
 // impliedRights returns the rights that a new client gets for the value of --rights.
 func impliedRights(rights []string) []string {
 	if len(rights) == 0 {
-		return []string{fsm.RightSign}
+		return []string{model.RightSign}
 	}
 
 	rights = slices.Clone(rights)
-	if slices.Contains(rights, fsm.RightSingleCopies) {
-		rights = append(rights, fsm.RightCreate)
+	if slices.Contains(rights, model.RightSingleCopies) {
+		rights = append(rights, model.RightCreate)
 	}
-	if slices.Contains(rights, fsm.RightWrap) {
-		rights = append(rights, fsm.RightAES)
+	if slices.Contains(rights, model.RightWrap) {
+		rights = append(rights, model.RightAES)
 	}
 	return rights
 }
 
-func existingApplication(ctx context.Context, a *base.App, wanted fsm.App) (*base.Existing, error) {
+func existingApplication(ctx context.Context, a *base.App, wanted model.App) (*base.Existing, error) {
 	list, err := api.ListApplications.Call(ctx, a.Client(), api.Page{})
-	i := slices.IndexFunc(list, func(app fsm.App) bool { return app.Name == wanted.Name })
+	i := slices.IndexFunc(list, func(app model.App) bool { return app.Name == wanted.Name })
 	if i < 0 {
 		return nil, err
 	}
 
-	restart := func(r fsm.Restart) string { return strings.TrimSpace(r.Kind + " " + r.Target) }
+	restart := func(r model.Restart) string { return strings.TrimSpace(r.Kind + " " + r.Target) }
 	has := list[i]
 	e := &base.Existing{What: fmt.Sprintf("the application %q", has.Name), Value: has}
 	base.CompareSets(e, "--slot", has.Slots, wanted.Slots)
 	base.CompareSets(e, "--node", has.Nodes, wanted.Nodes)
 	base.CompareSets(e, "--after", has.After, wanted.After)
 	base.Compare(e, "its restart", restart(has.Restart), restart(wanted.Restart))
-	base.Compare(e, "--codes", cmp.Or(has.Delivery.Kind, fsm.DeliverNone), wanted.Delivery.Kind)
+	base.Compare(e, "--codes", cmp.Or(has.Delivery.Kind, model.DeliverNone), wanted.Delivery.Kind)
 	base.Compare(e, "--owner", has.Delivery.Owner, wanted.Delivery.Owner)
 	base.Compare(e, "--group", has.Delivery.Group, wanted.Delivery.Group)
-	base.Compare(e, "--mode", cmp.Or(has.Delivery.Mode, fsm.ModeOwner), cmp.Or(wanted.Delivery.Mode, fsm.ModeOwner))
+	base.Compare(e, "--mode", cmp.Or(has.Delivery.Mode, model.ModeOwner), cmp.Or(wanted.Delivery.Mode, model.ModeOwner))
 	base.Compare(e, "--manual-codes", has.Delivery.Manual, wanted.Delivery.Manual)
 	return e, nil
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/spf13/cobra"
@@ -34,7 +34,7 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 		if made.EnrollmentCode != "" {
 			row("Rights", strings.Join(made.Granted(), ","))
 			row("Enrollment code", made.EnrollmentCode)
-			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the enrollment code", codeCommand(made.SigningClient), fsm.CodeLife.Hours()))
+			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the enrollment code", codeCommand(made.SigningClient), model.CodeLife.Hours()))
 		}
 		for _, w := range made.Warnings {
 			row("Warning", w)
@@ -56,7 +56,7 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 }
 
 // codeCommand returns the command that takes a client's new enrollment code.
-func codeCommand(c fsm.SigningClient) string {
+func codeCommand(c model.SigningClient) string {
 	if c.Replicas {
 		return `"` + signing.CredentialCommand(c, time.Now()) + `"`
 	}

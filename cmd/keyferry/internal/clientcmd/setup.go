@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/onnodes"
 	"github.com/keyferry/keyferry/node/status/words"
 )
 
 const ownerUsage = "the `user` that runs the program on the nodes, and can read its PIN file besides root"
 
-func setupRows(c fsm.SigningClient, setup *onnodes.Setup, row func(...any)) {
+func setupRows(c model.SigningClient, setup *onnodes.Setup, row func(...any)) {
 	if setup == nil {
 		return
 	}
@@ -28,7 +28,7 @@ func setupRows(c fsm.SigningClient, setup *onnodes.Setup, row func(...any)) {
 		row("Slot ID", setup.SlotID)
 	}
 
-	row("PIN file", setup.PINFile+", for "+fsm.PINReaders(c.Owner))
+	row("PIN file", setup.PINFile+", for "+model.PINReaders(c.Owner))
 	if setup.Socket != "" {
 		row("Environment", "KEYFERRY_CLIENT_SOCKET="+setup.Socket)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/spf13/cobra"
@@ -25,7 +25,7 @@ func signingShow(a *base.App) *cobra.Command {
 			row("Keys", cmp.Or(strings.Join(c.Keys, ","), "all"))
 			row("Purposes", strings.Join(c.Uses, ","))
 			row("Rights", strings.Join(c.Granted(), ","))
-			if c.May(fsm.RightCreate) {
+			if c.May(model.RightCreate) {
 				row("New keys", cmp.Or(c.NewKeys, strictest))
 			}
 

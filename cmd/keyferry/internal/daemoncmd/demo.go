@@ -6,7 +6,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/node/clients/onnodes"
@@ -52,8 +52,8 @@ cluster is ready, the file named by --ready is written, with addresses and passw
 	c.Flags().StringVar(&opts.Dir, "dir", "demo", "`directory` for all data")
 	c.Flags().IntVar(&opts.PortBase, "port-base", 8440, "first of six `ports`: three for WebConf, three for connections between nodes")
 	c.Flags().StringVar(&opts.ReadyFile, "ready", "", "`file` to write when the cluster is ready")
-	c.Flags().StringVar(&opts.Sync, "sync", fsm.Automatic, "how keys of new slots are synchronized: automatic, approval or files")
-	base.SetChoices(c, "sync", fsm.Automatic, fsm.OnApproval, base.SyncByFiles)
+	c.Flags().StringVar(&opts.Sync, "sync", model.Automatic, "how keys of new slots are synchronized: automatic, approval or files")
+	base.SetChoices(c, "sync", model.Automatic, model.OnApproval, base.SyncByFiles)
 	c.Flags().BoolVar(&opts.Story, "story", false,
 		"start with example keys, certificates and backups; if --sync is not automatic, with only one key, on node1")
 	c.Flags().BoolVar(&opts.Cards, "cards", false, "add software cards and accounts for their holders, to practice without smart cards")

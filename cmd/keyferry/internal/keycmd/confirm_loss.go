@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
@@ -49,8 +49,8 @@ With --certificate, confirm that keys whose certificates have vanished need none
 				a.RequireAnswer(yes)
 			}
 
-			var confirmed []fsm.Vanished
-			for some := range slices.Chunk(keys, fsm.MaxConfirmedKeys) {
+			var confirmed []model.Vanished
+			for some := range slices.Chunk(keys, model.MaxConfirmedKeys) {
 				q := api.ConfirmKeyLossRequest{SlotRef: base.SlotRef(args), Keys: some, Reason: reason, Certificate: certificate}
 				lost, err := api.ConfirmKeyLoss.Call(c.Context(), a.Client(), q)
 				if err != nil {

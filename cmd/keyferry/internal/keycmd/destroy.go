@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -74,7 +74,7 @@ const destroyTimeout = 30 * time.Second
 
 // A destroyProgress sorts the nodes that have to destroy a key.
 type destroyProgress struct {
-	order  fsm.Destruction
+	order  model.Destruction
 	done   []string
 	busy   []string // can do it now
 	failed []string // could do it now, but the last attempt has failed
@@ -82,7 +82,7 @@ type destroyProgress struct {
 }
 
 // awaitDestruction waits until no node is busy with an order, or the time is over.
-func awaitDestruction(ctx context.Context, a *base.App, d fsm.Destruction) (destroyProgress, error) {
+func awaitDestruction(ctx context.Context, a *base.App, d model.Destruction) (destroyProgress, error) {
 	until := time.Now().Add(destroyTimeout)
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		if err := retry.Sleep(ctx, pause); err != nil {
@@ -95,13 +95,13 @@ func awaitDestruction(ctx context.Context, a *base.App, d fsm.Destruction) (dest
 	}
 }
 
-func checkDestruction(ctx context.Context, a *base.App, d fsm.Destruction) (p destroyProgress, err error) {
+func checkDestruction(ctx context.Context, a *base.App, d model.Destruction) (p destroyProgress, err error) {
 	cl := a.Client()
 	orders, err := api.ListDestroyedKeys.Call(ctx, cl, api.Page{})
 	if err != nil {
 		return p, err
 	}
-	i := slices.IndexFunc(orders, func(o fsm.Destruction) bool { return o.Name() == d.Name() })
+	i := slices.IndexFunc(orders, func(o model.Destruction) bool { return o.Name() == d.Name() })
 	if i < 0 {
 		return p, errors.New("the order is no longer listed, and may have been withdrawn")
 	}
@@ -117,8 +117,8 @@ func checkDestruction(ctx context.Context, a *base.App, d fsm.Destruction) (p de
 	if err != nil {
 		return p, err
 	}
-	var seats map[string]fsm.Seat
-	if i := slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == d.Slot }); i >= 0 {
+	var seats map[string]model.Seat
+	if i := slices.IndexFunc(list.Slots, func(s model.Slot) bool { return s.Label == d.Slot }); i >= 0 {
 		seats = list.Slots[i].Seats
 	}
 	return sortDestruction(orders[i], key.Copies, status.Nodes, seats), nil
@@ -126,11 +126,11 @@ func checkDestruction(ctx context.Context, a *base.App, d fsm.Destruction) (p de
 
 // sortDestruction counts an active node as done only when it no longer lists the key. It reports that a moment after the
 // destruction, and other commands go by that list.
-func sortDestruction(d fsm.Destruction, copies []coverage.KeyCopy, nodes []api.NodeStatus, seats map[string]fsm.Seat) destroyProgress {
+func sortDestruction(d model.Destruction, copies []coverage.KeyCopy, nodes []api.NodeStatus, seats map[string]model.Seat) destroyProgress {
 	p := destroyProgress{order: d}
 	for _, name := range slices.Sorted(maps.Keys(d.Nodes)) {
 		listed := slices.ContainsFunc(copies, func(c coverage.KeyCopy) bool { return c.Node == name })
-		able := seats[name].State == fsm.Active && slices.ContainsFunc(nodes, func(n api.NodeStatus) bool { return n.Name == name && n.Answers })
+		able := seats[name].State == model.Active && slices.ContainsFunc(nodes, func(n api.NodeStatus) bool { return n.Name == name && n.Answers })
 		switch n := d.Nodes[name]; {
 		case !n.Time.IsZero() && !(listed && able):
 			p.done = append(p.done, name)

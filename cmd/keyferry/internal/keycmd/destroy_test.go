@@ -5,22 +5,22 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 func TestDestroyProgress(t *testing.T) {
-	gone := fsm.Destroyed{Time: time.Now()}
-	d := fsm.Destruction{Key: fsm.Held{Label: "k", Fingerprint: "0a"}, Nodes: map[string]fsm.Destroyed{
+	gone := model.Destroyed{Time: time.Now()}
+	d := model.Destruction{Key: model.Held{Label: "k", Fingerprint: "0a"}, Nodes: map[string]model.Destroyed{
 		"done": gone, "listed": gone, "slow": {}, "broken": {Problem: "read-only"}, "closed": {}, "offline": {}}}
 	var nodes []api.NodeStatus
-	seats := map[string]fsm.Seat{}
+	seats := map[string]model.Seat{}
 	for name := range d.Nodes {
 		nodes = append(nodes, api.NodeStatus{Name: name, Answers: name != "offline"})
-		seats[name] = fsm.Seat{State: fsm.Active}
+		seats[name] = model.Seat{State: model.Active}
 	}
 
-	seats["closed"] = fsm.Seat{State: fsm.Down}
+	seats["closed"] = model.Seat{State: model.Down}
 	const want = `The key k (0a) is destroyed on done. It has failed on broken: read-only. Not finished after 30 seconds: listed, slow. ` +
 		`It stays on closed, offline until the node is online and the slot is active there: "keyferry keys list --show destroyed" shows the progress.`
 	if got := sortDestruction(d, []coverage.KeyCopy{{Node: "listed"}}, nodes, seats).words(); got != want {

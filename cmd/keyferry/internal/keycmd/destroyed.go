@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
 
-func destroyedTable(list []fsm.Destruction, row func(...any)) {
+func destroyedTable(list []model.Destruction, row func(...any)) {
 	row("LABEL", "SLOT", "FINGERPRINT", "REQUESTED", "BY", "NODE", "DESTROYED", "", base.IfEmpty("No destroyed keys were found."))
 	for _, d := range list {
 		if len(d.Nodes) == 0 {

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -60,7 +60,7 @@ func existingImport(ctx context.Context, a *base.App, slot string, n issuing.New
 		return nil, nil
 	}
 
-	inFile := func(stored fsm.CertificateSummary) bool {
+	inFile := func(stored model.CertificateSummary) bool {
 		return slices.ContainsFunc(key.Own, func(c *certs.Certificate) bool { return c.SHA256() == stored.SHA256 })
 	}
 	if !slices.ContainsFunc(d.Copies, func(c coverage.KeyCopy) bool { return slices.ContainsFunc(c.Summaries.Items(), inFile) }) {
@@ -126,7 +126,7 @@ func keyWithLabel(ctx context.Context, a *base.App, slot string, n issuing.NewKe
 	base.CompareGiven(e, "--id", d.Key.ID, strings.ToLower(n.ID))
 	base.CompareGiven(e, "--purpose", d.Use, n.Kind)
 	base.CompareGiven(e, "--escrow", !d.Escrowed.IsZero(), n.Escrow)
-	if usage, known := d.Usage(); known && d.Key.Class == fsm.PrivateKey {
+	if usage, known := d.Usage(); known && d.Key.Class == model.PrivateKey {
 		base.CompareGiven(e, "--decrypt", usage&(hsm.UseDecrypt|hsm.UseDerive) != 0, n.Decrypt)
 	}
 
@@ -142,7 +142,7 @@ func noteWhereabouts(ctx context.Context, a *base.App, e *base.Existing, d api.G
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(orders, func(o fsm.Destruction) bool { return o.Slot == d.Slot && o.Key.Fingerprint == d.Key.Fingerprint }) {
+	if slices.ContainsFunc(orders, func(o model.Destruction) bool { return o.Slot == d.Slot && o.Key.Fingerprint == d.Key.Fingerprint }) {
 		e.Differs("it is being destroyed")
 	}
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/internal/text"
@@ -34,7 +34,7 @@ The public key can be PEM, DER, base64, a certificate, a JWK, or the JSON of AWS
 Azure Key Vault or OpenBao.`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			if period < time.Second || period > fsm.MaxExportPeriod {
+			if period < time.Second || period > model.MaxExportPeriod {
 				return base.UsageError("--for must be between 1s and 168h, as in --for 8h")
 			}
 			if err := readPublicKey(file, &q); err != nil {
@@ -89,7 +89,7 @@ func readPublicKey(path string, q *api.OpenExportRequest) error {
 
 func existingExport(a *base.App, c *cobra.Command, args []string, q api.OpenExportRequest) (*base.Existing, error) {
 	list, err := api.ListExports.Call(c.Context(), a.Client(), api.None{})
-	i := slices.IndexFunc(list.Open, func(e fsm.Export) bool { return e.Slot == args[0] && e.Recipient == q.Recipient })
+	i := slices.IndexFunc(list.Open, func(e model.Export) bool { return e.Slot == args[0] && e.Recipient == q.Recipient })
 	if err != nil || i < 0 {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func existingExport(a *base.App, c *cobra.Command, args []string, q api.OpenExpo
 
 	open := list.Open[i]
 	found := &base.Existing{What: fmt.Sprintf("the export to %q", open.Recipient), Value: open, Note: "Its period was not compared."}
-	base.Compare(found, "the recipient's fingerprint", open.Fingerprint, fsm.RecipientFingerprint(q.PublicKey))
+	base.Compare(found, "the recipient's fingerprint", open.Fingerprint, model.RecipientFingerprint(q.PublicKey))
 	base.CompareSets(found, "the list of keys", open.Keys, keys)
 	return found, nil
 }
@@ -219,7 +219,7 @@ func closeExports(ctx context.Context, a *base.App, q api.CloseExportRequest) er
 }
 
 // exportStates has the words for the results of exports.
-var exportStates = map[string]string{fsm.Done: "exported", fsm.Started: "possibly exported", fsm.ExportUnknown: "possibly exported"}
+var exportStates = map[string]string{model.Done: "exported", model.Started: "possibly exported", model.ExportUnknown: "possibly exported"}
 
 func exportsTable(list export.Overview, row func(...any)) {
 	if len(list.Open)+len(list.Exported) == 0 {

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
@@ -57,7 +57,7 @@ func (f importFile) purpose(wanted string, consent issuing.Consent) (string, err
 
 	certified := issuing.KindFor(f.key.Own[0], wanted)
 	wanted = cmp.Or(wanted, certified)
-	if wanted != certified && slices.Contains(fsm.KeyKinds(), wanted) && !consent.Confirm {
+	if wanted != certified && slices.Contains(model.KeyKinds(), wanted) && !consent.Confirm {
 		return "", fmt.Errorf("nothing was imported: the certificate in the file is for the purpose %q, and the certificate decides. "+
 			"Leave out --purpose %s", certified, wanted)
 	}

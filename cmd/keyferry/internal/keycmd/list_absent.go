@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
@@ -25,12 +25,12 @@ func listAbsent(a *base.App, c *cobra.Command, show, slot string) error {
 
 	if show == showVanished {
 		list, err := api.ListVanishedKeys.Call(c.Context(), a.Client(), api.Page{})
-		list = slices.DeleteFunc(list, func(v fsm.Vanished) bool { return slot != "" && v.Slot != slot })
+		list = slices.DeleteFunc(list, func(v model.Vanished) bool { return slot != "" && v.Slot != slot })
 		return showAbsent(a, c, slot, list, err, vanishedTable)
 	}
 
 	list, err := api.ListDestroyedKeys.Call(c.Context(), a.Client(), api.Page{})
-	list = slices.DeleteFunc(list, func(d fsm.Destruction) bool { return slot != "" && d.Slot != slot })
+	list = slices.DeleteFunc(list, func(d model.Destruction) bool { return slot != "" && d.Slot != slot })
 	return showAbsent(a, c, slot, list, err, destroyedTable)
 }
 

@@ -3,13 +3,13 @@ package keycmd
 import (
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 func TestAClosedSlotDiffersFromNone(t *testing.T) {
-	slots := slotList(func() []fsm.Slot {
-		return []fsm.Slot{{Label: "ca", Seats: map[string]fsm.Seat{"node1": {Node: "node1"}, "node2": {Node: "node2"}}}, {Label: "web"}}
+	slots := slotList(func() []model.Slot {
+		return []model.Slot{{Label: "ca", Seats: map[string]model.Seat{"node1": {Node: "node1"}, "node2": {Node: "node2"}}}, {Label: "web"}}
 	})
 	k := &coverage.KeyCoverage{Slot: "ca", Nodes: map[string]coverage.Presence{"node1": coverage.Present, "node2": coverage.SlotDown, "node3": coverage.SlotDown}}
 

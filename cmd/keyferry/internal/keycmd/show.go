@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -145,7 +145,7 @@ func keyCertificateRows(d api.GetKeyResponse, row func(...any)) {
 		row("")
 		row("Certificate", cmp.Or(c.Subject, c.Problem, "not known on this node"))
 		row("On nodes", strings.Join(c.Nodes, ", "))
-		row("SHA-256", c.SHA256+map[bool]string{true: "..."}[len(c.SHA256) == fsm.CertDigest])
+		row("SHA-256", c.SHA256+map[bool]string{true: "..."}[len(c.SHA256) == model.CertDigest])
 		if c.Until.IsZero() {
 			continue
 		}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -51,13 +51,13 @@ func rolloverHints(d api.GetKeyResponse, slot, old string) (hints []string) {
 		return nil
 	}
 
-	if d.Key.Class == fsm.PrivateKey && !r.Certified {
+	if d.Key.Class == model.PrivateKey && !r.Certified {
 		hints = append(hints, "To have the new certificate start from the current one, first import that, and show this key again:",
 			fmt.Sprintf("keyferry keys import-certificate %s %s FILE", slot, old),
 			"Otherwise check the purpose in this command, because no certificate shows it:")
 	}
 	if r.NotAllowed {
-		allow := fmt.Sprintf(`A security officer first has to allow %s in the slot, with "keyferry slots purposes".`, fsm.NewKeyUse(r.Purpose))
+		allow := fmt.Sprintf(`A security officer first has to allow %s in the slot, with "keyferry slots purposes".`, model.NewKeyUse(r.Purpose))
 		return append([]string{allow}, hints...)
 	}
 	return hints
@@ -70,7 +70,7 @@ func rolloverSteps(d api.GetKeyResponse, slot, old string) (steps []string) {
 	next := text.ShellWord(r.NewLabel)
 	if r.Successor != nil {
 		next = text.ShellWord(r.Successor.Label)
-	} else if d.Key.Class == fsm.PrivateKey {
+	} else if d.Key.Class == model.PrivateKey {
 		steps = append(steps, fmt.Sprintf("keyferry keys create %s %s --type %s --purpose %s", slot, next, r.NewType, r.Purpose))
 	} else {
 		steps = append(steps, fmt.Sprintf("keyferry keys create %s %s --type %s", slot, next, typeName(d)))

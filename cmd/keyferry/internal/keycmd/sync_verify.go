@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/backups/drills"
@@ -67,7 +67,7 @@ func reportedFailures(a *base.App, c *cobra.Command, v *keysync.FileVerdict) err
 		return nil
 	}
 
-	if d := drills.Summary("", fsm.Actor{}, *v.Drill); d.Failed+d.Absent+d.OpenedOnly > 0 {
+	if d := drills.Summary("", model.Actor{}, *v.Drill); d.Failed+d.Absent+d.OpenedOnly > 0 {
 		return a.Found(c, "the result is genuine, but does not prove the restore of all keys: %s", drills.Counts(d))
 	}
 	return nil
@@ -134,7 +134,7 @@ func verdictTable(v *keysync.FileVerdict, row func(...any)) {
 		row("")
 		row("Drill", "on "+d.Node+", "+d.Time.UTC().Format(time.RFC3339))
 		row("Backup", d.Backup.ID+" of "+d.Backup.Node+", "+d.Backup.Created.UTC().Format(time.RFC3339))
-		row("Keys", drills.Counts(drills.Summary("", fsm.Actor{}, *d)))
+		row("Keys", drills.Counts(drills.Summary("", model.Actor{}, *d)))
 		for _, t := range d.Tokens {
 			row("Slot "+t.Slot, drills.TokenWords(t))
 		}

@@ -5,11 +5,11 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 )
 
-func vanishedTable(list []fsm.Vanished, row func(...any)) {
+func vanishedTable(list []model.Vanished, row func(...any)) {
 	row("LABEL", "SLOT", "FINGERPRINT", "VANISHED", "THE KEY", base.IfEmpty("No vanished keys were found."))
 	for _, v := range list {
 		row(base.OrDash(v.Key.Label), v.Slot, fmt.Sprintf("%.16s", v.Key.Fingerprint), base.Ago(v.Time), v.Words())

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/identity"
 )
@@ -94,7 +94,7 @@ func existingMember(ctx context.Context, a *base.App, args []string) (*base.Exis
 	}
 
 	s, err := a.MemberStatus(ctx)
-	i := slices.IndexFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == args[0] && n.Status == string(fsm.Connected) })
+	i := slices.IndexFunc(s.Nodes, func(n api.NodeStatus) bool { return n.Name == args[0] && n.Status == string(model.Connected) })
 	if i < 0 {
 		return nil, err
 	}

@@ -2,7 +2,7 @@ package nodecmd
 
 import (
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/spf13/cobra"
@@ -30,7 +30,7 @@ of node.key, as in a snapshot, still opens the stored codes with its earlier pro
 the passphrase, run "keyferry protect passphrase" again.`,
 		Args: cobra.ExactArgs(1),
 		RunE: base.Call(a, api.SetProtection, func(_ *cobra.Command, args []string) (q api.SetProtectionRequest, err error) {
-			if q.By = args[0]; q.By == fsm.ByPassphrase {
+			if q.By = args[0]; q.By == model.ByPassphrase {
 				q.Passphrase, err = a.NewSecret("New passphrase of the node key")
 			}
 			return q, err

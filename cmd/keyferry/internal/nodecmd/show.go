@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -17,8 +17,8 @@ import (
 // nodeOutput is the JSON of "keyferry nodes show".
 type nodeOutput struct {
 	api.NodeStatus
-	Tokens map[string]fsm.Seat `json:"tokens"` // by slot
-	Alerts []situation.Problem `json:"alerts"`
+	Tokens map[string]model.Seat `json:"tokens"` // by slot
+	Alerts []situation.Problem   `json:"alerts"`
 }
 
 func nodeShow(a *base.App) *cobra.Command {
@@ -65,7 +65,7 @@ func showNode(a *base.App, c *cobra.Command, args []string) error {
 
 	list, errSlots := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
 	alerts, errAlerts := api.ListAlerts.Call(c.Context(), a.Client(), api.None{})
-	n := nodeOutput{s.Nodes[i], map[string]fsm.Seat{}, slices.DeleteFunc(alerts, func(p situation.Problem) bool { return p.Node != name })}
+	n := nodeOutput{s.Nodes[i], map[string]model.Seat{}, slices.DeleteFunc(alerts, func(p situation.Problem) bool { return p.Node != name })}
 	for _, slot := range list.Slots {
 		if token, has := slot.Seats[name]; has {
 			n.Tokens[slot.Label] = token
@@ -74,7 +74,7 @@ func showNode(a *base.App, c *cobra.Command, args []string) error {
 	return a.Show(n, cmp.Or(errSlots, errAlerts), func(row func(...any)) { nodeRows(s, n, list.Slots, row) })
 }
 
-func nodeRows(s api.Status, n nodeOutput, all []fsm.Slot, row func(...any)) {
+func nodeRows(s api.Status, n nodeOutput, all []model.Slot, row func(...any)) {
 	row("Node", n.Name)
 	row("State", base.NodeSummary(s, n.NodeStatus))
 	row("Vote", voteWord(s, n.NodeStatus))

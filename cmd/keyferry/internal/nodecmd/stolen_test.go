@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
 func TestChooseTheft(t *testing.T) {
 	key := func(name, label string) coverage.TheftKey {
-		return coverage.TheftKey{Name: name, Key: fsm.Held{Label: label}}
+		return coverage.TheftKey{Name: name, Key: model.Held{Label: label}}
 	}
 	theft := func(node, record string, keys ...coverage.TheftKey) coverage.Theft {
 		return coverage.Theft{Losses: coverage.Losses{Node: node}, Record: record, Held: keys}

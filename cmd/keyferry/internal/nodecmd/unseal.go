@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/spf13/cobra"
@@ -26,7 +26,7 @@ passphrase is needed: the node asks the TPM again.`,
 				return q, err
 			case s.Sealing.Sealed == "":
 				return q, errors.New("this node is not sealed")
-			case s.Sealing.Protector == fsm.ByTPM:
+			case s.Sealing.Protector == model.ByTPM:
 				return q, nil
 			}
 			secret, err := a.Secrets("Passphrase of the node key")

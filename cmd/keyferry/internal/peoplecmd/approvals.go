@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -53,7 +53,7 @@ func approvalsTable(list []approvals.View, row func(...any)) {
 
 // progressOf counts the approvals of a request. What one that has ended needed is not kept.
 func progressOf(v approvals.View) string {
-	if v.State != fsm.ApprovalWaiting || v.Stalled != "" {
+	if v.State != model.ApprovalWaiting || v.Stalled != "" {
 		return fmt.Sprintf("%d given", len(v.Votes))
 	}
 	p := v.Progress()

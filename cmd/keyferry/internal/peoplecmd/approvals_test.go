@@ -4,17 +4,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
 
 func TestRequestIsExplained(t *testing.T) {
-	v := approvals.View{State: fsm.ApprovalWaiting, From: []string{"ca"},
-		Requires: []fsm.Requirement{
-			{Act: "escrow.recover", Role: fsm.Auditor, Has: 1, Needs: 1},
-			{Act: "account.put", Officer: true, Role: fsm.SecurityOfficer, Needs: 1},
+	v := approvals.View{State: model.ApprovalWaiting, From: []string{"ca"},
+		Requires: []model.Requirement{
+			{Act: "escrow.recover", Role: model.Auditor, Has: 1, Needs: 1},
+			{Act: "account.put", Officer: true, Role: model.SecurityOfficer, Needs: 1},
 		},
 		Access: &explain.Outlook{
 			Summary:  "As crypto officer: tess",
@@ -37,8 +37,8 @@ func TestRequestIsExplained(t *testing.T) {
 
 func TestRequestThatWaitsInVain(t *testing.T) {
 	for want, v := range map[string]approvals.View{
-		"outdated":           {State: fsm.ApprovalWaiting, Repeats: true, Has: 1, Needs: 1, Outdated: true, Stalled: "why"},
-		"no longer possible": {State: fsm.ApprovalWaiting, Stalled: "why"},
+		"outdated":           {State: model.ApprovalWaiting, Repeats: true, Has: 1, Needs: 1, Outdated: true, Stalled: "why"},
+		"no longer possible": {State: model.ApprovalWaiting, Stalled: "why"},
 	} {
 		if got := stateOf(v) + ", " + progressOf(v); !strings.Contains(got, want) || !strings.HasSuffix(got, "0 given") {
 			t.Errorf("got %q, want %q", got, want)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/people"
@@ -32,8 +32,8 @@ func existingPerson(a *base.App, c *cobra.Command, name, fullName string, roles 
 }
 
 // compareRoles compares roles with the values of --role, however their slots are ordered or grouped.
-func compareRoles(e *base.Existing, has []fsm.RoleGrant, flags []string) error {
-	oneForEachSlot := func(roles []fsm.RoleGrant) (list []string) {
+func compareRoles(e *base.Existing, has []model.RoleGrant, flags []string) error {
+	oneForEachSlot := func(roles []model.RoleGrant) (list []string) {
 		for _, r := range roles {
 			if len(r.Slots) == 0 {
 				list = append(list, r.Role)
@@ -70,7 +70,7 @@ func existingToken(a *base.App, c *cobra.Command, name, account string, roles []
 	return e, compareRoles(e, t.Roles, roles)
 }
 
-func existingPolicy(a *base.App, c *cobra.Command, wanted fsm.Policy) (_ *base.Existing, err error) {
+func existingPolicy(a *base.App, c *cobra.Command, wanted model.Policy) (_ *base.Existing, err error) {
 	var list []approvals.PolicyView
 	ofSlot := c.Flags().Changed("slot")
 	if ofSlot {
@@ -85,7 +85,7 @@ func existingPolicy(a *base.App, c *cobra.Command, wanted fsm.Policy) (_ *base.E
 	}
 
 	p := list[i]
-	e := &base.Existing{What: "the policy on “" + fsm.PlainAct(p.Act) + "”", Value: p}
+	e := &base.Existing{What: "the policy on “" + model.PlainAct(p.Act) + "”", Value: p}
 	base.Compare(e, "--needs", p.Needs, wanted.Needs)
 	base.Compare(e, "--signed", p.Signed, wanted.Signed)
 	if !ofSlot {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
@@ -99,7 +99,7 @@ type factorOutput struct {
 }
 
 func factorRemoved(factor, account string) string {
-	if factor == fsm.FactorTOTP {
+	if factor == model.FactorTOTP {
 		factor = "authenticator app"
 	}
 	return fmt.Sprintf("The %s is removed from the account %s.", factor, account)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/spf13/cobra"
@@ -84,7 +84,7 @@ func personState(p people.Person) string {
 	return "enabled"
 }
 
-func rolesText(roles []fsm.RoleGrant) string {
+func rolesText(roles []model.RoleGrant) string {
 	texts := make([]string, len(roles))
 	for i, r := range roles {
 		texts[i] = r.Role
@@ -96,11 +96,11 @@ func rolesText(roles []fsm.RoleGrant) string {
 }
 
 // parseRoles reads roles as they are given on the command line: ROLE or ROLE=SLOT,SLOT.
-func parseRoles(texts []string) ([]fsm.RoleGrant, error) {
-	roles := []fsm.RoleGrant{}
+func parseRoles(texts []string) ([]model.RoleGrant, error) {
+	roles := []model.RoleGrant{}
 	for _, text := range texts {
 		role, slots, some := strings.Cut(text, "=")
-		r := fsm.RoleGrant{Role: role}
+		r := model.RoleGrant{Role: role}
 		if some {
 			for label := range strings.SplitSeq(slots, ",") {
 				if label == "" {

@@ -4,11 +4,11 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestParseRoles(t *testing.T) {
-	for text, want := range map[string]fsm.RoleGrant{
+	for text, want := range map[string]model.RoleGrant{
 		"auditor":                  {Role: "auditor"},
 		"crypto-user=payments":     {Role: "crypto-user", Slots: []string{"payments"}},
 		"crypto-officer=a b,tls=1": {Role: "crypto-officer", Slots: []string{"a b", "tls=1"}},

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/people"
@@ -29,17 +29,17 @@ func policiesHelp() string {
 	var help strings.Builder
 	help.WriteString("A policy says how many other people must approve a kind of action. A set of policies gives\n" +
 		"many actions a policy in one step. These are the sets:\n\n")
-	for _, set := range fsm.PolicySets() {
+	for _, set := range model.PolicySets() {
 		fmt.Fprintf(&help, "  %-18s %s\n", set.Name, set.Title)
 	}
 
-	help.WriteString("\nThese actions can have a policy. Those marked 2 are in the set " + fsm.TwoPerson + ":\n\n")
-	for _, p := range fsm.PolicyActs() {
+	help.WriteString("\nThese actions can have a policy. Those marked 2 are in the set " + model.TwoPerson + ":\n\n")
+	for _, p := range model.PolicyActs() {
 		inSet, ofSlots := " ", " "
-		if slices.Contains(fsm.PolicySets()[0].Acts(""), p.Act) {
+		if slices.Contains(model.PolicySets()[0].Acts(""), p.Act) {
 			inSet = "2"
 		}
-		if slices.Contains(fsm.SlotPolicyActs(), p) {
+		if slices.Contains(model.SlotPolicyActs(), p) {
 			ofSlots = "*"
 		}
 		fmt.Fprintf(&help, "  %s%s %-18s %s\n", inSet, ofSlots, p.Act, p.Words)
@@ -74,7 +74,7 @@ func policyList(a *base.App, c *cobra.Command) *cobra.Command {
 const seeActions = `"keyferry policies --help" lists the actions`
 
 // isAction reports whether an action can have a policy.
-func isAction(name string) bool { return fsm.PlainAct(name) != name }
+func isAction(name string) bool { return model.PlainAct(name) != name }
 
 // sayingOfAction is App.Saying for a sentence in which %s stands for the plain name of the action.
 func sayingOfAction(a *base.App, format string, run base.RunFunc) base.RunFunc {
@@ -146,7 +146,7 @@ longer log in, nobody can reset that password or switch the set off.`,
 		}, nil),
 	}
 	c.Flags().IntVar(&needs, "needs", 1, "`number` of people besides the requester who must approve, 1 to 10; required unless ACTION is a set")
-	c.Flags().StringVar(&role, "role", fsm.SecurityOfficer, "`role` that the approvers must have")
+	c.Flags().StringVar(&role, "role", model.SecurityOfficer, "`role` that the approvers must have")
 	c.Flags().BoolVar(&signed, "signed", false, "approvals must be signed with passkeys, which every node checks")
 	var slot api.SlotRef
 	orOfSlot(c, &slot.Slot, base.Call(a, api.SetSlotPolicy, func(c *cobra.Command, args []string) (api.SetSlotPolicyRequest, error) {
@@ -168,16 +168,16 @@ longer log in, nobody can reset that password or switch the set off.`,
 		return err
 	}
 	a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
-		return existingPolicy(a, c, fsm.Policy{Act: args[0], Slot: slot.Slot, Needs: needs, Role: role, Signed: signed})
+		return existingPolicy(a, c, model.Policy{Act: args[0], Slot: slot.Slot, Needs: needs, Role: role, Signed: signed})
 	})
 	return orOfSet(c, adoptSet(a, &slot))
 }
 
 // futureApprovers returns the people whom only a temporary password keeps from approving: in a role, or as the officers of a slot.
 func futureApprovers(list []people.Person, role, slot string) (names []string) {
-	counts := func(r fsm.RoleGrant) bool {
+	counts := func(r model.RoleGrant) bool {
 		if slot != "" {
-			return r.Role == fsm.CryptoOfficer && slices.Contains(r.Slots, slot)
+			return r.Role == model.CryptoOfficer && slices.Contains(r.Slots, slot)
 		}
 		return r.Role == role && len(r.Slots) == 0
 	}

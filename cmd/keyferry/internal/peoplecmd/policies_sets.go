@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -14,7 +14,7 @@ import (
 )
 
 func namesSet(args []string) bool {
-	_, err := fsm.PolicySetNamed(args[0])
+	_, err := model.PolicySetNamed(args[0])
 	return err == nil
 }
 
@@ -38,10 +38,10 @@ func actionOrSet(c *cobra.Command, args []string) error {
 
 	if !namesSet(args) {
 		if !isAction(args[0]) && !c.Flags().Changed("needs") {
-			return fmt.Errorf("there is no set or action %q: name a set, such as %s, or an action with --needs. %s", args[0], fsm.TwoPerson, seeActions)
+			return fmt.Errorf("there is no set or action %q: name a set, such as %s, or an action with --needs. %s", args[0], model.TwoPerson, seeActions)
 		}
 		if !c.Flags().Changed("needs") {
-			return fmt.Errorf("the flag --needs is required for an action; a whole set, such as %s, needs none", fsm.TwoPerson)
+			return fmt.Errorf("the flag --needs is required for an action; a whole set, such as %s, needs none", model.TwoPerson)
 		}
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 )
 
@@ -19,7 +19,7 @@ func TestSummaryOfIncompleteSet(t *testing.T) {
 }
 
 func TestPossibleApproversAreExplained(t *testing.T) {
-	list := []approvals.PolicyView{{Policy: fsm.Policy{Act: "key.destroy", Needs: 2, Role: fsm.Auditor}, Could: 2}}
+	list := []approvals.PolicyView{{Policy: model.Policy{Act: "key.destroy", Needs: 2, Role: model.Auditor}, Could: 2}}
 	var out strings.Builder
 	policiesTable(list, "", func(cells ...any) { fmt.Fprintln(&out, cells...) })
 	if !strings.Contains(out.String(), "one person fewer is counted") {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/slots/custody"
 	"github.com/spf13/cobra"
@@ -28,7 +28,7 @@ func slotCodes(a *base.App) *cobra.Command {
 
 func heldBy(s custody.HeldCode) string {
 	switch {
-	case s.Mode == fsm.Generated:
+	case s.Mode == model.Generated:
 		return "the node, protected by " + base.OrDash(s.Protector)
 	case s.Threshold > 0:
 		who := fmt.Sprintf("%d of %s", s.Threshold, strings.Join(s.Holders, ","))
@@ -46,7 +46,7 @@ func heldBy(s custody.HeldCode) string {
 func rotates(s custody.HeldCode) string {
 	switch {
 	case !s.Due.IsZero():
-	case s.Mode == fsm.Generated:
+	case s.Mode == model.Generated:
 		return "on demand"
 	default:
 		return "by people"

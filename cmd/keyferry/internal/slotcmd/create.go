@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
@@ -69,8 +69,8 @@ func slotCreate(a *base.App) *cobra.Command {
 		"with --mode generated: let this node alone activate the slot, although people have its code on other nodes")
 	c.Flags().BoolVar(&n.SendKeys, "send-keys", false, "with --serial: copy the keys of the token to the other nodes at once")
 	base.SetChoices(c, "for", presets.Names()...)
-	base.SetChoices(c, "mode", fsm.Generated, fsm.Manual, base.StoredMode)
-	base.SetChoices(c, "sync", fsm.Automatic, fsm.OnApproval, base.SyncByFiles)
+	base.SetChoices(c, "mode", model.Generated, model.Manual, base.StoredMode)
+	base.SetChoices(c, "sync", model.Automatic, model.OnApproval, base.SyncByFiles)
 	for _, flag := range []string{"serial", "sync", "domain", "for", "allow"} {
 		c.MarkFlagsMutuallyExclusive("all", flag)
 	}
@@ -286,7 +286,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 	}
 
 	chosen := cmp.Or(n.Mode, back.Mode)
-	var lost fsm.Vacancy
+	var lost model.Vacancy
 	n.Mode = chosen
 	if chosen == "" {
 		list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
@@ -294,7 +294,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 			return err
 		}
 
-		var slot fsm.Slot
+		var slot model.Slot
 		for _, s := range list.Slots {
 			if s.Label == n.Label {
 				slot = s
@@ -302,7 +302,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 		}
 
 		lost, _ = slot.Vacancy(list.Node)
-		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == fsm.Shared {
+		if n.Mode = slots.ProposedMode(slot, list.Node, n.Serial != ""); n.Mode == model.Shared {
 			return fmt.Errorf("custodians share the authentication code of slot %q on other nodes: "+
 				"create it here with \"--mode manual\" and a code that you choose, "+
 				"then set the custodians again with \"keyferry slots custodians %s …\", so that they take over this token, too", n.Label, n.Label)
@@ -311,7 +311,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 
 	switch {
 	// The token was removed from this slot and comes back, and the node still has its generated code: there is nothing to ask.
-	case back.KeepsCode && n.Mode == fsm.Generated && !n.ReplaceCode:
+	case back.KeepsCode && n.Mode == model.Generated && !n.ReplaceCode:
 	case n.Serial != "":
 		code, err := promptTokenCode(ctx, a, "Current authentication code of the token", n.Module)
 		if err != nil {
@@ -325,14 +325,14 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 			return err
 		}
 		n.Code = code
-	case n.Mode == fsm.Manual:
+	case n.Mode == model.Manual:
 		switch {
-		case lost.Mode == fsm.Shared:
+		case lost.Mode == model.Shared:
 			fmt.Fprintf(a.Err, "Custodians shared the authentication code of slot %s before the restore. Choose a temporary code, which they replace.\n",
 				n.Label)
 		case lost.Kept:
 			fmt.Fprintf(a.Err, "Slot %s was in stored mode before the restore, and comes back in manual mode. Choose an authentication code.\n", n.Label)
-		case lost.Mode == fsm.Manual:
+		case lost.Mode == model.Manual:
 			fmt.Fprintf(a.Err, "Slot %s was in manual mode before the restore. Choose an authentication code.\n", n.Label)
 		case chosen == "":
 			fmt.Fprintf(a.Err, "People have the authentication code of slot %s on other nodes, so it is created in manual mode.\n", n.Label)
@@ -351,7 +351,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 // printSyncMode prints how the keys of an adopted token are synchronized, and how to change that.
 func printSyncMode(ctx context.Context, a *base.App, label string) error {
 	p, err := api.GetSyncPolicy.Call(ctx, a.Client(), api.SlotRef{Slot: label})
-	if err != nil || p.Mode == fsm.Automatic {
+	if err != nil || p.Mode == model.Automatic {
 		return err
 	}
 	_, err = fmt.Fprintf(a.Err, "Its keys are not copied automatically (%s). To change that: \"keyferry slots sync %s --sync automatic\"\n",

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -89,7 +89,7 @@ Name more holders than --threshold: if all are needed, one lost passphrase or ca
 // leaveShared asks the custodians of a slot to let it have a code of its own again.
 func leaveShared(ctx context.Context, a *base.App, label, mode string) (err error) {
 	q := api.LeaveCustodyRequest{SlotRef: api.SlotRef{Slot: label}, Mode: mode}
-	if mode == fsm.Manual {
+	if mode == model.Manual {
 		if q.New, err = a.NewCode("New authentication code"); err != nil {
 			return err
 		}
@@ -101,5 +101,5 @@ func leaveShared(ctx context.Context, a *base.App, label, mode string) (err erro
 // isShared tells whether custodians hold the code of this node's token in a slot.
 func isShared(ctx context.Context, a *base.App, label string) (bool, error) {
 	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
-	return slices.ContainsFunc(list.Here, func(s slots.View) bool { return s.Label == label && s.Mode == fsm.Shared }), err
+	return slices.ContainsFunc(list.Here, func(s slots.View) bool { return s.Label == label && s.Mode == model.Shared }), err
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
@@ -26,7 +26,7 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 
 	v := list.Here[here]
 	e := &base.Existing{What: fmt.Sprintf("the slot %q of %s", n.Label, list.Node), Value: v}
-	i := slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == n.Label })
+	i := slices.IndexFunc(list.Slots, func(s model.Slot) bool { return s.Label == n.Label })
 	if i < 0 || list.Slots[i].Seats[list.Node].Serial == "" {
 		e.Arriving = true
 		e.Differs("its creation has not finished")
@@ -46,7 +46,7 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 		}
 	case n.Mode == slots.Kept:
 		e.Input = a.Skipping(storedCodePrompt(n.Label))
-	case n.Mode == fsm.Manual:
+	case n.Mode == model.Manual:
 		e.Input = a.Skipping("Authentication code of slot " + n.Label)
 	}
 
@@ -55,23 +55,23 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 	if !n.OrNew || !hasToken(slot, n.Serial) { // otherwise the token is that of another node
 		base.CompareGiven(e, "--serial", v.Serial, n.Serial)
 	}
-	base.CompareGiven(e, "--sync", syncFlag(cmp.Or(slot.Sync.Mode, fsm.ByHand)), syncFlag(n.Sync))
+	base.CompareGiven(e, "--sync", syncFlag(cmp.Or(slot.Sync.Mode, model.ByHand)), syncFlag(n.Sync))
 	base.CompareGiven(e, "--domain", slot.Domain.ID != "", n.Domain)
 	if len(n.Uses) > 0 {
-		allowed := slices.DeleteFunc(fsm.Uses(), func(use string) bool { return !slot.Partition.Allows(use) })
+		allowed := slices.DeleteFunc(model.Uses(), func(use string) bool { return !slot.Partition.Allows(use) })
 		base.CompareSets(e, "--allow", allowed, n.Uses)
 	} else if slot.Partition.Version > 0 { // a preset leaves out what is not possible, so its other settings are not certain
 		base.CompareGiven(e, "--for", presets.Of(slot), presets.Current(preset))
 	}
 
-	if v.State != fsm.Active {
+	if v.State != model.Active {
 		e.Note = "It is not active."
 	}
 	return e, nil
 }
 
 // hasToken reports whether some node has the token with a serial number in a slot.
-func hasToken(slot fsm.Slot, serial string) bool {
+func hasToken(slot model.Slot, serial string) bool {
 	for _, seat := range slot.Seats {
 		if seat.Serial == serial {
 			return true
@@ -82,7 +82,7 @@ func hasToken(slot fsm.Slot, serial string) bool {
 
 // syncFlag returns the value of --sync for a synchronization mode.
 func syncFlag(mode string) string {
-	if mode == fsm.ByHand {
+	if mode == model.ByHand {
 		return base.SyncByFiles
 	}
 	return mode

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/members/nodekey"
@@ -42,10 +42,10 @@ func TestRestartObjections(t *testing.T) {
 			f.status.Nodes = make([]api.NodeStatus, 3)
 		}, "stop all nodes"},
 		{"sealed", func(f *restartInputs) { f.status.Member, f.status.Sealing.Sealed = false, "no passphrase" }, "is sealed"},
-		{"a passphrase", func(f *restartInputs) { f.status.Sealing.Protector = fsm.ByPassphrase }, "stays sealed"},
-		{"a passphrase, not a member", func(f *restartInputs) { f.status.Member, f.status.Sealing.Protector = false, fsm.ByPassphrase }, "stays sealed"},
-		{"a passphrase file", func(f *restartInputs) { f.status.Sealing.Protector = fsm.ByCredential }, "still opens"},
-		{"a TPM", func(f *restartInputs) { f.status.Sealing.Protector = fsm.ByTPM }, "still opens"},
+		{"a passphrase", func(f *restartInputs) { f.status.Sealing.Protector = model.ByPassphrase }, "stays sealed"},
+		{"a passphrase, not a member", func(f *restartInputs) { f.status.Member, f.status.Sealing.Protector = false, model.ByPassphrase }, "stays sealed"},
+		{"a passphrase file", func(f *restartInputs) { f.status.Sealing.Protector = model.ByCredential }, "still opens"},
+		{"a TPM", func(f *restartInputs) { f.status.Sealing.Protector = model.ByTPM }, "still opens"},
 		{"a closed slot", func(f *restartInputs) { f.forecast.Slots[0].Opens = false }, "Slot ca stays closed"},
 		{"an application", func(f *restartInputs) { f.forecast.Apps = []coverage.AppForecast{{App: "ejbca"}} }, "ejbca"},
 		{"no majority", func(f *restartInputs) { f.status.Quorum = false }, "no majority"},
@@ -54,12 +54,12 @@ func TestRestartObjections(t *testing.T) {
 		{"a job", func(f *restartInputs) { f.jobs[0].State = acts.JobRunning }, "job"},
 		{"a person's HSM test", func(f *restartInputs) { f.jobs[0] = acts.Job{Kind: "test", State: acts.JobRunning} }, "job"},
 		{"the node's own HSM test", func(f *restartInputs) {
-			f.jobs[0] = acts.Job{Kind: "test", State: acts.JobRunning, Actor: fsm.Actor{Kind: fsm.ByNode}}
+			f.jobs[0] = acts.Job{Kind: "test", State: acts.JobRunning, Actor: model.Actor{Kind: model.ByNode}}
 		}, ""},
 	} {
 		f := restartInputs{
 			program:  "v1.2.1-0.20261226091011-68a46f8b1234",
-			status:   api.Status{Version: "v1.2.0", Member: true, Quorum: true, Sealing: nodekey.Sealing{Protector: fsm.ByFile}},
+			status:   api.Status{Version: "v1.2.0", Member: true, Quorum: true, Sealing: nodekey.Sealing{Protector: model.ByFile}},
 			forecast: coverage.Forecast{Slots: []coverage.SlotForecast{{Slot: "ca", Opens: true}}},
 			jobs:     []acts.Job{{State: acts.JobDone}},
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
@@ -21,7 +21,7 @@ what belongs to it. Any other role for all slots does not include an isolated sl
 Without a flag, this shows whom isolation admits and excludes, and changes nothing.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
-			var v fsm.Audience
+			var v model.Audience
 			if on || off {
 				v, err = api.SetIsolation.Call(c.Context(), a.Client(), api.SetIsolationRequest{SlotRef: base.SlotRef(args), Isolated: &on})
 			} else {

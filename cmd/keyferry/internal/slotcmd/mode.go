@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
@@ -47,8 +47,8 @@ the token's current code, and needs no custodian.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			mode := modeValue(args[1])
 			switch mode { // before anybody types a code
-			case fsm.Generated, fsm.Manual, slots.Kept:
-			case fsm.Shared:
+			case model.Generated, model.Manual, slots.Kept:
+			case model.Shared:
 				return fmt.Errorf("to use shared mode, choose custodians: \"keyferry slots custodians %s --holders …\"", args[0])
 			default:
 				return base.UsageError("the mode must be generated, manual or stored, not %q", args[1])
@@ -83,9 +83,9 @@ func askForMode(ctx context.Context, a *base.App, q *api.SetModeRequest, present
 	switch {
 	case err != nil:
 		return err
-	case kept && mode == fsm.Manual: // people have the code already
+	case kept && mode == model.Manual: // people have the code already
 		return nil
-	case mode != fsm.Manual:
+	case mode != model.Manual:
 		q.Old, err = promptCurrentCode(ctx, a, "Current authentication code", label)
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/slots"
@@ -17,20 +17,20 @@ import (
 
 // wouldChange has the verbs of "slots" that act on one node by default. Each function reports whether the verb would change a node's token t.
 // For a node without the slot, t is the zero value.
-var wouldChange = map[string]func(t fsm.Seat, args []string) bool{
-	"create": func(t fsm.Seat, _ []string) bool { return t.Mode == "" },
-	"remove": func(t fsm.Seat, _ []string) bool { return t.Mode != "" },
-	"activate": func(t fsm.Seat, _ []string) bool {
-		return t.Mode == fsm.Manual && t.State == fsm.Down && !t.Waits
+var wouldChange = map[string]func(t model.Seat, args []string) bool{
+	"create": func(t model.Seat, _ []string) bool { return t.Mode == "" },
+	"remove": func(t model.Seat, _ []string) bool { return t.Mode != "" },
+	"activate": func(t model.Seat, _ []string) bool {
+		return t.Mode == model.Manual && t.State == model.Down && !t.Waits
 	},
-	"deactivate":  func(t fsm.Seat, _ []string) bool { return t.Mode != fsm.Generated && t.State == fsm.Active },
-	"change-code": func(t fsm.Seat, _ []string) bool { return t.Mode == fsm.Manual },
-	"prepare":     func(t fsm.Seat, _ []string) bool { return t.Mode == fsm.Manual },
-	"rotate-code": func(t fsm.Seat, _ []string) bool { return slots.ModeOf(t.Mode, t.CodeFacts) == fsm.Generated },
-	"mode": func(t fsm.Seat, args []string) bool {
+	"deactivate":  func(t model.Seat, _ []string) bool { return t.Mode != model.Generated && t.State == model.Active },
+	"change-code": func(t model.Seat, _ []string) bool { return t.Mode == model.Manual },
+	"prepare":     func(t model.Seat, _ []string) bool { return t.Mode == model.Manual },
+	"rotate-code": func(t model.Seat, _ []string) bool { return slots.ModeOf(t.Mode, t.CodeFacts) == model.Generated },
+	"mode": func(t model.Seat, args []string) bool {
 		return t.Mode != "" && slots.ModeOf(t.Mode, t.CodeFacts) != modeValue(args[1])
 	},
-	"level": func(t fsm.Seat, args []string) bool {
+	"level": func(t model.Seat, args []string) bool {
 		level, err := readLevel(args[len(args)-1])
 		return len(args) == 2 && err == nil && t.Mode != "" && t.Level != level
 	},
@@ -53,7 +53,7 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 			return run(c, args)
 		}
 
-		here, others := nodesToChange(a, c, args[0], func(t fsm.Seat) bool { return changes(t, args) })
+		here, others := nodesToChange(a, c, args[0], func(t model.Seat) bool { return changes(t, args) })
 		if len(others) == 0 {
 			return run(c, args)
 		}
@@ -88,19 +88,19 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 
 // nodesToChange returns the nodes whose tokens a command would change: this node in here, and the rest in others. It returns none after an
 // error, because a mere hint must not keep the command from running.
-func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(fsm.Seat) bool) (here, others []string) {
+func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(model.Seat) bool) (here, others []string) {
 	list, err := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
 	if err != nil {
 		return nil, nil
 	}
 
-	var tokens map[string]fsm.Seat
-	if i := slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == label }); i >= 0 {
+	var tokens map[string]model.Seat
+	if i := slices.IndexFunc(list.Slots, func(s model.Slot) bool { return s.Label == label }); i >= 0 {
 		tokens = list.Slots[i].Seats
 	}
 
 	nodes := slices.Sorted(maps.Keys(tokens))
-	if changes(fsm.Seat{}) { // the verb also applies to nodes without the slot
+	if changes(model.Seat{}) { // the verb also applies to nodes without the slot
 		_, nodes, _ = a.SelectNodes(c.Context(), base.AllNodes, "")
 	}
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/spf13/cobra"
 )
@@ -37,12 +37,12 @@ on a node's command line can work with the keys, whichever accounts you name.`,
 				Accounts: base.IfChanged(c, "accounts", accounts),
 				Version:  base.IfChanged(c, "replaces", replaces),
 			}
-			if q.Accounts != nil && accounts != fsm.AllAccounts && accounts != fsm.NoAccounts {
-				q.Accounts = new(fsm.SelectedAccounts)
+			if q.Accounts != nil && accounts != model.AllAccounts && accounts != model.NoAccounts {
+				q.Accounts = new(model.SelectedAccounts)
 				q.Selected = new(base.SplitList(accounts))
 			}
 
-			var p fsm.Partition
+			var p model.Partition
 			if q == (api.SetSlotUsesRequest{SlotRef: q.SlotRef}) {
 				p, err = api.GetSlotUses.Call(c.Context(), a.Client(), q.SlotRef)
 			} else {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
@@ -67,7 +67,7 @@ func tokenLeft(l slots.Leaving) string {
 func confirmRemovals(ctx context.Context, a *base.App, slot string, nodes []string) error {
 	list, err := api.GetSlotLosses.Call(ctx, a.Client(), api.SlotLossesRequest{SlotRef: api.SlotRef{Slot: slot}, Nodes: strings.Join(nodes, ",")})
 	if refusal := slots.Unconfirmed(list...); refusal != nil {
-		return a.ConfirmLoss(base.Printable(refusal.Error())+".", fsm.LossID(refusal))
+		return a.ConfirmLoss(base.Printable(refusal.Error())+".", model.LossID(refusal))
 	}
 	return err
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
@@ -100,7 +100,7 @@ func forGenerated(ctx context.Context, a *base.App, args []string, all bool, act
 	handled := []slots.View{}
 	var failed []error
 	for _, v := range list.Here {
-		if v.Mode != fsm.Generated {
+		if v.Mode != model.Generated {
 			continue
 		}
 		if v, err = act(ctx, api.SlotRef{Slot: v.Label}); err != nil {

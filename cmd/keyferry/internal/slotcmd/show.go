@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/clientcmd"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -18,7 +18,7 @@ import (
 
 // SlotOutput is the JSON of "keyferry slots show".
 type SlotOutput struct {
-	fsm.Slot
+	model.Slot
 	Keys     coverage.Summary          `json:"keys"`
 	Programs []clientcmd.ListedProgram `json:"programs"`
 }
@@ -36,7 +36,7 @@ func slotShow(a *base.App) *cobra.Command {
 				return err
 			}
 
-			i := slices.IndexFunc(list.Slots, func(s fsm.Slot) bool { return s.Label == label })
+			i := slices.IndexFunc(list.Slots, func(s model.Slot) bool { return s.Label == label })
 			if i < 0 {
 				return base.NotListed(c, "slot", label)
 			}
@@ -85,7 +85,7 @@ func slotKeysText(overview *figures.Lines, label string, keys int) string {
 	return base.Count(keys, "key")
 }
 
-func tokenRows(slot fsm.Slot, nodes []api.NodeStatus, row func(...any)) {
+func tokenRows(slot model.Slot, nodes []api.NodeStatus, row func(...any)) {
 	row("NODE", "STATE", "MODE", "MODULE", "TOKEN", "LEVEL", "")
 	for _, n := range nodes {
 		t, has := slot.Seats[n.Name]
@@ -97,7 +97,7 @@ func tokenRows(slot fsm.Slot, nodes []api.NodeStatus, row func(...any)) {
 	}
 }
 
-func tokenNote(t fsm.Seat) string {
+func tokenNote(t model.Seat) string {
 	if t.Waits {
 		return strings.TrimPrefix(t.Reason+"; not admitted yet", "; ")
 	}

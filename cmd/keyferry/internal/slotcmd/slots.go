@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
@@ -111,7 +111,8 @@ func slotRows(v slots.View, row func(...any)) {
 	row("Mode", base.ModeWord(v.AuthMode()))
 	row("State", strings.TrimSuffix(base.SlotStateWord(v.State)+": "+v.Reason, ": "))
 	if v.Custodians {
-		row("Keys", fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))
+		row("Keys",
+			fmt.Sprintf("none are sent to or from %s until the custodians have taken over this token, within an hour: keyferry slots contribute --as ACCOUNT", v.Node))
 	} else if v.Waits {
 		row("Keys", fmt.Sprintf("none are sent to or from %s until a security officer admits this token: keyferry slots admit %s %s", v.Node, v.Label, v.Node))
 	}
@@ -119,8 +120,8 @@ func slotRows(v slots.View, row func(...any)) {
 
 // stateSince returns when a token entered its state. After a power cut, the cluster may never have seen it closed, so the last
 // activation counts.
-func stateSince(seat fsm.Seat) time.Time {
-	if seat.State == fsm.Active && seat.Opened.After(seat.Since) {
+func stateSince(seat model.Seat) time.Time {
+	if seat.State == model.Active && seat.Opened.After(seat.Since) {
 		return seat.Opened
 	}
 	return seat.Since

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 func TestTokenOfOfflineNodeIsNotActive(t *testing.T) {
 	var list api.ListSlotsResponse
-	list.Slots = []fsm.Slot{{Label: "ca", Seats: map[string]fsm.Seat{"node1": {State: fsm.Active}, "node2": {State: fsm.Active}}}}
+	list.Slots = []model.Slot{{Label: "ca", Seats: map[string]model.Seat{"node1": {State: model.Active}, "node2": {State: model.Active}}}}
 	nodes := make([]api.NodeStatus, 2)
 	nodes[0].Name = "node1"
 	nodes[0].Answers = true

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -113,9 +113,10 @@ func slotSync(a *base.App) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&mode, "sync", "", "how keys are copied: `automatic, approval, files or device`")
-	base.SetChoices(c, "sync", fsm.Automatic, fsm.OnApproval, base.SyncByFiles, fsm.ByDevice)
+	base.SetChoices(c, "sync", model.Automatic, model.OnApproval, base.SyncByFiles, model.ByDevice)
 	c.Flags().StringVar(&nodes, "nodes", "", "participating `nodes`, separated by commas; all: every node with a token in the slot")
-	c.Flags().StringVar(&types, "types", "", "`types` of keys that are copied automatically, separated by commas: "+strings.Join(fsm.KeyFamilies(), ", ")+"; all")
+	c.Flags().StringVar(&types, "types", "", "`types` of keys that are copied automatically, separated by commas: "+
+		strings.Join(model.KeyFamilies(), ", ")+"; all")
 	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once. If it lacks more, they wait for release. 0 means no limit")
 	c.Flags().BoolVar(&seal, "non-extractable", false, "make keys non-extractable as soon as all participating nodes have them; cannot be undone")
 	c.Flags().BoolVar(&backupFirst, "backup-first", false, "make a key non-extractable only once a backup on another machine restores it")
@@ -125,7 +126,8 @@ func slotSync(a *base.App) *cobra.Command {
 	c.Flags().String("certificates", "", "`on or off`: also copy certificates that belong to no key, if keys are copied automatically")
 	base.SetChoices(c, "data", "on", "off")
 	base.SetChoices(c, "certificates", "on", "off")
-	c.Flags().StringVar(&deletions, "deletions", "", "when a program deletes a key on one node: `stay` on the others, or delete it there after this time, such as 30s, 24h or 7d")
+	c.Flags().StringVar(&deletions, "deletions", "",
+		"when a program deletes a key on one node: `stay` on the others, or delete it there after this time, such as 30s, 24h or 7d")
 	c.Flags().Uint64Var(&replaces, "replaces", 0, "only change the settings if their `version` is still this one")
 	return c
 }
@@ -167,7 +169,7 @@ func onOrOff(c *cobra.Command, flag string) (*bool, error) {
 }
 
 func syncWord(mode string) string {
-	if mode == "" || mode == fsm.ByHand {
+	if mode == "" || mode == model.ByHand {
 		return base.SyncByFiles
 	}
 	return mode
@@ -254,8 +256,8 @@ func policyTable(p keysync.SlotSync, row func(...any)) {
 
 // policyRows say what a policy says.
 func policyRows(p keysync.SlotSync, row func(...any)) {
-	row("Keys are copied", map[string]string{fsm.Automatic: "automatically", fsm.OnApproval: "after release by a person (approval)",
-		fsm.ByHand: "in package files (files)", fsm.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, fsm.ByHand)])
+	row("Keys are copied", map[string]string{model.Automatic: "automatically", model.OnApproval: "after release by a person (approval)",
+		model.ByHand: "in package files (files)", model.ByDevice: "by the HSMs themselves (device)"}[cmp.Or(p.Mode, model.ByHand)])
 	row("Nodes", cmp.Or(strings.Join(p.Nodes, ", "), "all with a token in the slot"))
 	row("Key types", cmp.Or(strings.Join(p.Types, ", "), "all"))
 	row("At once", cmp.Or(map[bool]string{true: strconv.Itoa(p.Most) + " keys to a node; if it lacks more, they wait for release"}[p.Most > 0], "no limit"))
@@ -264,7 +266,8 @@ func policyRows(p keysync.SlotSync, row func(...any)) {
 	row("Deletions", cmp.Or(map[bool]string{true: "other nodes follow after " + base.Period(p.Delay())}[p.Deletions > 0], "other nodes keep the key"))
 	row("Made non-extractable", sealingWords(p))
 	if p.Seal {
-		row("Backed up first", map[bool]string{true: "yes, on another machine", false: "no: new keys will be in no backup, unless one is created in time"}[p.BackupFirst])
+		row("Backed up first", map[bool]string{true: "yes, on another machine",
+			false: "no: new keys will be in no backup, unless one is created in time"}[p.BackupFirst])
 	}
 	row("Ready", cmp.Or(map[bool]string{true: "on " + base.Count(p.Ready, "node")}[p.Ready > 0], "on all participating nodes"))
 }

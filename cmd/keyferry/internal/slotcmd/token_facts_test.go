@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -18,13 +18,13 @@ func TestKeysThatWereNotListedAreNotCounted(t *testing.T) {
 }
 
 func TestActiveSinceTheLastActivation(t *testing.T) {
-	seat := fsm.Seat{State: fsm.Active, Since: time.Unix(100, 0)}
+	seat := model.Seat{State: model.Active, Since: time.Unix(100, 0)}
 	seat.Opened = time.Unix(200, 0)
 	if got := stateSince(seat); !got.Equal(seat.Opened) {
 		t.Errorf("active since %s", got)
 	}
 
-	seat.State = fsm.Down
+	seat.State = model.Down
 	if got := stateSince(seat); !got.Equal(seat.Since) {
 		t.Errorf("closed since %s", got)
 	}

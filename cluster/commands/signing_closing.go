@@ -1,0 +1,75 @@
+package commands
+
+import (
+	"strings"
+	"time"
+
+	"github.com/keyferry/keyferry/cluster/model"
+)
+
+func withReason(text, reason string) string {
+	if reason == "" {
+		return text
+	}
+	return strings.TrimPrefix(text+"; reason: "+reason, "; ")
+}
+
+// CloseSigningClient stops a client from using keys. It needs no approval, and also succeeds for a client that is closed already.
+type CloseSigningClient struct {
+	Name   string `json:"name"`
+	Slot   string `json:"slot"` // of the client: a role for it is enough
+	Reason string `json:"reason,omitempty"`
+}
+
+func (c *CloseSigningClient) Kind() string { return model.ActSigningClose }
+
+func (c *CloseSigningClient) Describe() (string, string) {
+	return "signing-client/" + c.Name, withReason("", c.Reason)
+}
+
+func (c *CloseSigningClient) Validate() error {
+	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot),
+		model.About("reason", model.CheckText("the reason", c.Reason, model.MaxReason)))
+}
+
+// OpenSigningClient lets a client use its keys, from the moment at which the command is carried out. It needs the same approvals as adding
+// the client, unless the client is open already, and would be so for longer.
+type OpenSigningClient struct {
+	Name     string `json:"name"`
+	Slot     string `json:"slot"`              // of the client: a role for it is enough
+	Seconds  int    `json:"seconds,omitempty"` // 0: until it is closed
+	Reason   string `json:"reason,omitempty"`
+	Replaces uint64 `json:"replaces"` // the version that its author saw
+}
+
+// Period returns how long the client is to be open; 0 if that has no end.
+func (c *OpenSigningClient) Period() time.Duration { return time.Duration(c.Seconds) * time.Second }
+
+func (c *OpenSigningClient) Kind() string { return model.ActSigningOpen }
+
+func (c *OpenSigningClient) Describe() (string, string) {
+	period := "until it is closed"
+	if c.Seconds > 0 {
+		period = "for " + model.PeriodWords(c.Period())
+	}
+	return "signing-client/" + c.Name, withReason("open "+period, c.Reason)
+}
+
+func (c *OpenSigningClient) Validate() error {
+	if c.Seconds < 0 || c.Seconds > int(model.MaxPeriod/time.Second) {
+		return model.About("seconds", model.Errorf(model.Invalid, "a client can be opened for up to %s, or without an end", model.PeriodWords(model.MaxPeriod)))
+	}
+	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot),
+		model.About("reason", model.CheckText("the reason", c.Reason, model.MaxReason)))
+}
+
+// EndPeriod is a node's report that the period of a client is over. Nodes refuse the client without it: it brings the end into the audit
+// log, and to nodes whose clocks are behind.
+type EndPeriod struct {
+	Client string `json:"client"`
+	Period uint64 `json:"period"` // see ClientSwitch.Index
+}
+
+func (c *EndPeriod) Kind() string               { return "signing.end-period" }
+func (c *EndPeriod) Describe() (string, string) { return "signing-client/" + c.Client, "" }
+func (c *EndPeriod) Validate() error            { return model.CheckName("name of the client", c.Client) }

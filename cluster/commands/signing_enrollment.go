@@ -1,0 +1,74 @@
+package commands
+
+import (
+	"fmt"
+
+	"github.com/keyferry/keyferry/cluster/model"
+)
+
+// EnrollClient redeems the code of a PKCS#11 client. The machine replaces the client's previous one.
+type EnrollClient struct {
+	Name        string                   `json:"name"`
+	Code        string                   `json:"code"` // its hash
+	Machine     string                   `json:"machine"`
+	Address     string                   `json:"address"`
+	PIN         string                   `json:"pin"` // the hash of its proof
+	Certificate model.MachineCertificate `json:"certificate"`
+}
+
+func (c *EnrollClient) Kind() string { return "signing.enroll" }
+
+func (c *EnrollClient) Describe() (string, string) {
+	return "signing-client/" + c.Name, fmt.Sprintf("machine %s from %s, with %s", c.Machine, c.Address, c.Certificate)
+}
+
+func (c *EnrollClient) Validate() error {
+	return model.Check(model.CheckName("name of the client", c.Name), model.CheckHash("hash of the code", c.Code), model.CheckHash("hash of the PIN", c.PIN),
+		model.CheckLine("name of the machine", c.Machine, model.MaxMachineName), model.CheckLine("address of the machine", c.Address, 64), c.Certificate.Validate())
+}
+
+// RenewClient registers the next certificate of a PKCS#11 client. Its PIN and its rights stay.
+type RenewClient struct {
+	Name        string                   `json:"name"`
+	From        string                   `json:"from"` // the hash of the certificate with which the machine asks; it stays valid
+	Certificate model.MachineCertificate `json:"certificate"`
+
+	Code string `json:"code,omitempty"` // the hash of the enrollment code that a client for replicas needs for this
+}
+
+func (c *RenewClient) Kind() string { return "signing.renew" }
+
+func (c *RenewClient) Describe() (string, string) {
+	return "signing-client/" + c.Name, c.Certificate.String()
+}
+
+func (c *RenewClient) Validate() error {
+	return model.Check(model.CheckName("name of the client", c.Name), model.CheckHash("hash of the earlier certificate", c.From), c.Certificate.Validate())
+}
+
+// IssueClientCode gives a PKCS#11 client a new enrollment code. It needs the same approvals as adding the client. The client's
+// current machine works until the code is used; that of a client in doubt never works again. That ends the doubt, and opens
+// the client if only the event has closed it. A client on the nodes gets a new PIN instead, which ends the old one at once.
+type IssueClientCode struct {
+	Name     string `json:"name"`
+	Slot     string `json:"slot"`     // of the client: a role for it is enough
+	Code     string `json:"code"`     // its hash
+	Replaces uint64 `json:"replaces"` // the version that its author saw
+
+	PIN bool `json:"pin,omitempty" since:"8"` // the code is the PIN of a client on the nodes
+}
+
+const ActSigningCode = "signing.code"
+
+func (c *IssueClientCode) Kind() string { return ActSigningCode }
+
+func (c *IssueClientCode) Describe() (string, string) {
+	if c.PIN {
+		return "signing-client/" + c.Name, "programs on the nodes get a new PIN for keys of slot " + c.Slot
+	}
+	return "signing-client/" + c.Name, "another machine can enroll, and use keys of slot " + c.Slot
+}
+
+func (c *IssueClientCode) Validate() error {
+	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot), model.CheckHash("hash of the code", c.Code))
+}

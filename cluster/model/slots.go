@@ -1,0 +1,271 @@
+package model
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/internal/cow"
+)
+
+// A Slot is a named place for keys, with a token in the HSM of each node that takes part.
+type Slot struct {
+	Label       string          `json:"label"`
+	Created     time.Time       `json:"created"`
+	Seats       map[string]Seat `json:"seats"`                  // its tokens, by node
+	RotateEvery int             `json:"rotate_every,omitempty"` // days after which nodes replace generated codes; 0: never
+	RotateSince time.Time       `json:"rotate_since,omitzero"`  // when that was set
+	Custody     []Split         `json:"custody,omitempty"`      // the codes that custodians share, the newest generation last
+	Sync        SyncPolicy      `json:"sync"`                   // how keys get to the nodes that lack them
+
+	Partition Partition `json:"partition,omitzero"` // what it is for, and who uses it
+
+	Vacant []Vacancy `json:"vacant,omitempty"` // tokens that were lost in a restore and are not replaced yet
+	Former Former    `json:"former,omitzero"`  // tokens that have left it
+
+	Isolated bool              `json:"isolated,omitempty"` // only security officers, auditors and accounts whose role names it see it
+	Policies map[string]Policy `json:"policies,omitempty"` // its own, by action; they add to those of the cluster
+
+	Domain   Domain             `json:"domain,omitzero"`    // its key domain: see domains.go
+	Officers map[string]Officer `json:"officers,omitempty"` // by node: sealed SO PINs; left out of lists
+
+	WrappingKeys []WrappingKey `json:"wrapping_keys,omitempty"` // those that it has had, the latest last
+
+	DeliveryEnded time.Time `json:"delivery_ended,omitzero" since:"8"` // when an application last ceased to get its codes; it may know older ones
+}
+
+// A Seat is the token that one node has in a slot.
+type Seat struct {
+	Node     string    `json:"node"`
+	Module   string    `json:"module"` // name of the PKCS#11 module on that node
+	Serial   string    `json:"serial"` // the serial number of the token, which identifies it; slot numbers are never used
+	Mode     string    `json:"mode"`   // who has the code: the node (Generated), people (Manual) or custodians (Shared)
+	State    SeatState `json:"state"`
+	Reason   string    `json:"reason,omitempty"`   // why it is in this state, for people
+	Since    time.Time `json:"since"`              // when the state began
+	By       string    `json:"by"`                 // who last changed it
+	Receiver string    `json:"receiver,omitempty"` // the signed statement (JWS) of the keys that receive packages
+	MinCode  int       `json:"min_code"`           // the minimum length of the token's code
+	MaxCode  int       `json:"max_code"`           // the maximum length of the token's code
+	CodeFacts
+	Wrapping
+
+	Generation int `json:"generation,omitempty"` // the generation of the shared code that the token has
+	Next       int `json:"next,omitempty"`       // the generation that it is getting, or may have got before the node stopped
+
+	Waits bool `json:"waits,omitempty"` // no keys are copied to or from the token until it is admitted: see slots_guards.go
+
+	// Adopted marks a token in generated mode that somebody has brought, until a security officer accepts it. It counts as one whose code
+	// people have: they may have its SO PIN, or a session that is still open.
+	Adopted bool `json:"adopted,omitempty"`
+
+	Level    int  `json:"level,omitempty"`    // the security level, 1 to 3; 0 if none is set: see slots_levels.go
+	Software bool `json:"software,omitempty"` // the node reports that the keys are files, so Level is 1
+
+	NoDestroy bool `json:"no_destroy,omitempty"` // the node reports that the module cannot destroy keys
+	NoSeal    bool `json:"no_seal,omitempty"`    // the node reports that the module does not enforce CKA_EXTRACTABLE
+
+	From List[string] `json:"from,omitzero"` // IDs of the slots whose keys the token had when it was added: see keys_origins.go
+
+	OldCode bool `json:"old_code,omitempty"` // the manual code was changed on another node, and not here since
+}
+
+// CodeFacts is what a node tells of the authentication code of a seat: never the code, only what has
+// become of it. Instants are by the clock of that node.
+type CodeFacts struct {
+	CodeSince   time.Time `json:"code_since,omitzero"`    // when the code was last changed through Keyferry; zero if never
+	CodeRefused bool      `json:"code_refused,omitempty"` // the token refuses the stored code, which is not tried again
+	Opened      time.Time `json:"opened,omitzero"`        // when the slot was last activated
+	OpenedBy    string    `json:"opened_by,omitempty"`    // who last activated it
+	ClosedBy    string    `json:"closed_by,omitempty"`    // who has deactivated the slot; empty if it is open, or closed for another reason
+	Kept        bool      `json:"kept,omitempty"`         // stored mode: the node has stored the code that people know, and activates the slot with it
+	NoToken     bool      `json:"no_token,omitempty"`     // the slot is closed, and the HSM did not show its token at the last attempt
+}
+
+// Wrapping is how a token exchanges keys with others, where that is not by ECDH alone.
+type Wrapping struct {
+	Sends       string `json:"sends,omitempty"`        // schemes by which it wraps keys for others, separated by spaces; ECDH if empty
+	Opens       string `json:"opens,omitempty"`        // schemes by which it unwraps keys from others; ECDH if empty
+	ReceiverRSA string `json:"receiver_rsa,omitempty"` // a second statement of receiving keys, for senders that wrap keys with RSA
+
+	MLDSA string `json:"ml_dsa,omitempty"` // types of ML-DSA keys that it has received in its self-test, separated by spaces
+
+	Relay string `json:"relay,omitempty"` // where it needs the admin token for backups: "software" if that is, "refused" if it cannot help
+
+	KeyRing string `json:"key_ring,omitempty"` // of a token in a cloud service: nodes with the same one see the same keys
+
+	Domain   string `json:"domain,omitempty"`    // the check value of the key domain that it has proved to be in
+	NoDomain string `json:"no_domain,omitempty"` // or why that has failed
+
+	Family        string `json:"family,omitempty"`          // of devices that can share a wrapping key of their owner
+	WrappingKey   string `json:"wrapping_key,omitempty"`    // the ID of the slot's wrapping key, if it has proved to have that
+	NoWrappingKey string `json:"no_wrapping_key,omitempty"` // or why that has failed
+
+	NotSent        string `json:"not_sent,omitempty"`        // kinds of keys that it has not exported in its self-test, separated by commas
+	NotReceived    string `json:"not_received,omitempty"`    // those that it has not imported
+	NotBackedUp    string `json:"not_backed_up,omitempty"`   // those that it has not wrapped and opened again
+	NoCertificates bool   `json:"no_certificates,omitempty"` // it has stored no certificate, so its node keeps them
+}
+
+func (w *Wrapping) Validate() error {
+	return Check(CheckText("domain", w.Domain, MaxText), CheckText("why it is in no domain", w.NoDomain, MaxText),
+		CheckText("family", w.Family, MaxText), CheckText("wrapping key", w.WrappingKey, MaxText), CheckText("why it lacks that", w.NoWrappingKey, MaxText),
+		CheckText("kinds not sent", w.NotSent, MaxText), CheckText("kinds not received", w.NotReceived, MaxText),
+		CheckText("kinds not backed up", w.NotBackedUp, MaxText),
+		CheckText("schemes to send", w.Sends, MaxText), CheckText("schemes to receive", w.Opens, MaxText),
+		CheckText("types of ML-DSA keys", w.MLDSA, MaxText), CheckText("relay", w.Relay, MaxText), CheckText("key ring", w.KeyRing, MaxText),
+		CheckBlob("receiver statement for RSA", w.ReceiverRSA, MaxStatement))
+}
+
+func (f *CodeFacts) Validate() error {
+	return Check(CheckInstant("the last change of the code", f.CodeSince), CheckInstant("the last activation", f.Opened),
+		CheckText("who activated", f.OpenedBy, MaxText), CheckText("who deactivated", f.ClosedBy, MaxText))
+}
+
+// CheckInstant is CheckTime for an instant that may not have been.
+func CheckInstant(what string, t time.Time) error {
+	if t.IsZero() {
+		return nil
+	}
+	return CheckTime(what, t)
+}
+
+// Authentication modes.
+const (
+	Generated = "generated" // the node made the code and keeps it
+	Manual    = "manual"    // people keep the code
+	Shared    = "shared"    // manual, m of n: the code exists only as shares of custodians
+)
+
+// SeatState is whether applications can use the token.
+type SeatState string
+
+// States of a seat.
+const (
+	Active SeatState = "active"
+	Down   SeatState = "down"   // waits to be activated
+	Broken SeatState = "failed" // does not work; the reason says why
+)
+
+// MarkOldCodes marks the other manual tokens when a node has changed its code. The State cannot compare codes, so it follows the changes.
+func (s *Slot) MarkOldCodes(changed string) {
+	same := s.SameTokens()[changed]
+	for node, seat := range s.Seats {
+		if node != changed && seat.Mode == Manual && !seat.Kept && !slices.Contains(same, node) {
+			seat.OldCode = true
+			s.Seats = cow.With(s.Seats, node, seat)
+		}
+	}
+}
+
+// SameCertificates is SameTokens for certificates. It leaves out the tokens that cannot store certificates: each node of such a token
+// keeps its own, so certificates must be sent to it.
+func (s Slot) SameCertificates() map[string][]string {
+	same := s.SameTokens()
+	maps.DeleteFunc(same, func(_ string, nodes []string) bool {
+		return slices.ContainsFunc(nodes, func(node string) bool { return s.Seats[node].NoCertificates })
+	})
+	return same
+}
+
+// Takes reports whether keys of the slot are copied to and from a node.
+func (s Slot) Takes(node string) bool { return s.Sync.Takes(node) && !s.Seats[node].Waits }
+
+// Outside returns the message that explains how to admit the waiting token of a node.
+func Outside(slot, node string) string {
+	return Refuse("outside", node, slot).Message
+}
+
+// HasSharedCode reports whether a token has the code of custodians who were set for it.
+func (s Slot) HasSharedCode(seat Seat) bool {
+	p, split := s.Generation(seat.Generation)
+	return seat.Mode == Shared && split && slices.Contains(p.Nodes, seat.Node)
+}
+
+// Reaches reports whether the role applies to a slot.
+func (r RoleGrant) Reaches(slot Slot) bool {
+	if len(r.Slots) == 0 {
+		return !slot.Isolated || !IsSlotRole(r.Role)
+	}
+	return slices.Contains(r.Slots, slot.Label)
+}
+
+// An Audience says whom the isolation of a slot admits and excludes, whether or not it is isolated now.
+type Audience struct {
+	Slot     string   `json:"slot"`
+	Isolated bool     `json:"isolated"`
+	Members  []string `json:"members"`  // the accounts with a role that names the slot
+	Excluded []string `json:"excluded"` // the accounts that work with the slot only while it is not isolated: their role is for all slots
+}
+
+// Security levels of tokens.
+const (
+	LevelSoftware  = 1
+	LevelCertified = 2
+	LevelHighest   = 3
+)
+
+// Lowers reports whether copying keys from one node's token to another's would lower their security level.
+func (s Slot) Lowers(from, to string) bool {
+	return LowersLevel(s.Seats[from].Level, s.Seats[to].Level)
+}
+
+// LowersLevel reports whether the level to is too low for keys from the level from. 0 is a token without a level.
+func LowersLevel(from, to int) bool { return from > LevelSoftware && to < from }
+
+// TooLow returns the reason why keys are not copied between two nodes for which Lowers is true.
+func (s Slot) TooLow(from, to string) string {
+	return RefuseLowLevel(s.Label, from, s.Seats[from].Level, to, s.Seats[to].Level).Message
+}
+
+func RefuseLowLevel(slot, from string, high int, to string, low int) *Error {
+	if low == 0 {
+		return Refuse("level-missing", slot, from, high, to)
+	}
+	return Refuse("level-lower", slot, from, high, to, low)
+}
+
+// SlotActs are the acts that a slot can have a policy on.
+var SlotActs = []string{ActSlotCreate, ActSeatAdmit, ActSeatLevel, ActSlotPartition, ActSyncBuild, ActSlotSync, ActSyncRelease,
+	ActKeysRestore, ActBackupRestore,
+	ActEscrowRecover, ActCertificateIssue, ActCertificateRevoke, ActSigningAdd, ActKeyRemoveHere, ActKeyDestroy, ActSlotSetMode, ActSlotChangeCode,
+	ActSlotRotate, "slot.rotation",
+	ActSeatRemove, ActCustodyPut, "custody.request", ActCustodyRemove, ActExportOpen}
+
+// SlotPolicyActs lists the kinds of acts that a slot can have a policy on.
+func SlotPolicyActs() []PolicyAct {
+	return slices.DeleteFunc(PolicyActs(), func(p PolicyAct) bool { return !slices.Contains(SlotActs, p.Act) })
+}
+
+func CheckSlotPolicy(label, act, role string) error {
+	switch {
+	case label == "":
+		return nil
+	case !slices.Contains(SlotActs, act):
+		return Errorf(Invalid, "only the cluster can have a policy on the action %q, not a slot", Clip(act))
+	case role != CryptoOfficer:
+		return Errorf(Invalid, "the policy of a slot is approved by its own officers, so its role is %s", CryptoOfficer)
+	}
+	return CheckLabel(label)
+}
+
+func (s Slot) OwnPolicies() (list []Policy) {
+	for _, act := range cow.SortedKeys(s.Policies) {
+		list = append(list, s.Policies[act])
+	}
+	return list
+}
+
+// HasOwnRules reports whether a slot is isolated or has policies.
+func (s Slot) HasOwnRules() bool { return s.Isolated || len(s.Policies) > 0 }
+
+// ActSeatRemove is the act of removing a slot from a node. RemoveSeat has the same name, so one policy covers both.
+const ActSeatRemove = "seat.remove"
+
+// Restrictions are the settings that limit the use of a slot. A returning node sends them with its token (PutSeat).
+type Restrictions struct {
+	Cluster   string    `json:"cluster"` // its ID: the names of accounts mean nothing in another cluster
+	Partition Partition `json:"partition,omitzero"`
+	Isolated  bool      `json:"isolated,omitempty"`
+	Policies  []Policy  `json:"policies,omitempty"`
+}

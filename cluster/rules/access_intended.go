@@ -1,0 +1,89 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+)
+
+// An act on an HSM changes the State only later, through the reports of its node. Applying its BeginAct to a copy of the State would
+// therefore show no new access. So this file derives the intended result from the act's fields, and returns the access that it adds.
+
+// UnknownToken is the placeholder for the serial number of a token that is not created yet.
+const UnknownToken = "new"
+
+// RestoredKeyAccess returns the access that is added to keys from a backup or from escrow.
+func RestoredKeyAccess(c *commands.BeginAct, s *state.State, slot model.Slot, node string) (changes []access.Change) {
+	origins := s.WithIDs(state.OriginsOfAct(c, s))
+	var key *state.KeyFacts
+	if keys := c.Keys.Items(); c.Act == model.ActEscrowRecover && len(keys) == 1 {
+		fp := keys[0].Fingerprint
+		e := s.Escrow.Keys[fp]
+		key = &state.KeyFacts{Kinds: []string{e.Use}}
+		if len(origins) == 0 && !s.Knows(slot, fp) { // the key's slot is forgotten, so no token is known to be good enough
+			origins = []model.Slot{{Label: e.Slot}}
+		}
+		for _, origin := range origins {
+			if use := s.UseIn(origin, fp); use != "" && use != e.Use {
+				changes = append(changes, access.Change{Grant: purposeLimit(slot.Label, e.Use), Key: fp, From: origin.Label})
+			}
+		}
+	}
+
+	if c.Act == model.ActBackupRestore || c.Act == model.ActEscrowRecover {
+		changes = append(changes, s.BelowFormerLevel(slot, slot.Seats[node], c.Keys.Items())...)
+		changes = append(changes, s.WeakenedKeys(slot, node, c.Keys.Items())...)
+	}
+
+	slot = s.WithInheritedGuards(slot, origins)
+	for _, origin := range origins {
+		origin.Former = origin.Former.WithoutSerials(func(model.FormerToken) bool { return true }) // the origin's former tokens were not admitted for these keys
+		changes = append(changes, s.AccessBeyondOrigin(origin, slot, slot.Seats[node], key)...)
+	}
+	return changes
+}
+
+// ChangedKeyAccess returns the access that is added to a key that gets other names, another purpose, or a copy in escrow.
+func ChangedKeyAccess(c *commands.BeginAct, s *state.State, slot model.Slot) (changes []access.Change) {
+	fp := ""
+	if keys := c.Keys.Items(); len(keys) > 0 {
+		fp = keys[0].Fingerprint
+	}
+	if c.Escrow != "" {
+		changes = append(changes, access.Change{Grant: s.EscrowGrant(slot.Label, c.Escrow), Key: fp})
+	}
+	if fp == "" || !slices.Contains([]string{commands.ActKeyRename, model.ActCertificateIssue, commands.ActCertificateImport, model.ActEscrowRecover}, c.Act) {
+		return changes
+	}
+
+	before := s.KeyFacts(slot, fp)
+	after := before
+	switch kinds := c.Kinds.Items(); {
+	case c.Act == commands.ActKeyRename:
+		after.Names = append(slices.Clip(before.Names), c.Renamed.Label, c.Renamed.ID)
+	case c.Act == model.ActEscrowRecover && !s.Knows(slot, fp):
+		return changes
+	case c.Act == model.ActEscrowRecover: // the key comes back with the certificate that it had when it was put in escrow
+		after.Kinds = []string{s.Escrow.Keys[fp].Use}
+	case len(kinds) > 0:
+		after.Kinds = kinds
+	default: // the act may affect any purpose
+		after.Kinds = model.KeyKinds()
+	}
+
+	var limits []access.Grant
+	for _, kind := range after.Kinds {
+		if s.ChangesPurpose(slot.Label, fp, kind) {
+			limits = append(limits, purposeLimit(slot.Label, kind))
+		}
+	}
+	return append(changes, s.KeyAccessAdded(slot, fp, before, after, limits...)...)
+}
+
+// purposeLimit returns the grant that says that a key of a slot can get a purpose.
+func purposeLimit(label, kind string) access.Grant {
+	return access.Grant{Way: access.Purpose, Name: kind, Slot: label}
+}

@@ -1,0 +1,107 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
+)
+
+func putAccountRules(c *commands.PutAccount) Rules {
+	if c.New {
+		return personal(ofRoles(c.Roles), effects{Account: c, Renews: c.Name})
+	}
+	return scriptable(ofRoles(c.Roles), effects{Account: c})
+}
+
+func setPasswordRules(c *commands.SetPassword) Rules { return personal(noScope, noEffects) }
+
+func resetPasswordRules(c *commands.ResetPassword) Rules {
+	e := takeover(model.ActFactorCertified, func(model.Actor) string { return c.Name })
+	e.Renews = c.Name
+	return personal(noScope, e)
+}
+
+// takeover returns the effects of giving somebody all rights of an account. other is the second act that does so.
+func takeover(other string, account func(model.Actor) string) effects {
+	return effects{opens: account, alsoNow: func(s *state.State, m model.Meta) []string {
+		switch name := account(m.Actor); {
+		case len(s.Accounts[name].Roles) > 0:
+			return []string{model.ActAccountPut, other}
+		case s.Replays(earlier.TakeoverNeedsRoles):
+			return nil
+		case name != "": // its roles can be taken before, and given back
+			return []string{other}
+		}
+		return nil
+	}}
+}
+
+func removeAccountRules(c *commands.RemoveAccount) Rules {
+	return scriptable(noScope, effects{also: []string{model.ActAccountPut}, AlsoIn: func(s *state.State) []string {
+		return closesForGood(c, s)
+	}, alsoNow: func(s *state.State, _ model.Meta) []string {
+		if len(closesForGood(c, s)) > 0 { // disabling the account shuts the person out without these approvals
+			return append([]string{model.ActCustodyRemove}, destroyActs...)
+		}
+		return nil
+	}})
+}
+
+// closesForGood returns the slots with a shared code that nobody can rebuild without the account.
+func closesForGood(c *commands.RemoveAccount, s *state.State) []string {
+	after := *s
+	after.Custodians = cow.Without(s.Custodians, c.Name)
+	return slices.DeleteFunc(cow.SortedKeys(s.Slots), func(slot string) bool {
+		if s.Replays(earlier.LossesUnchecked) {
+			return true
+		}
+		return !slices.ContainsFunc(lostCodes(s, &after, slot), func(l model.LossOfKey) bool { return l.Left == model.Unreachable })
+	})
+}
+
+// JoinsApprovers reports whether a change of an account makes its owner an approver.
+func JoinsApprovers(s *state.State, c *commands.PutAccount, actor model.Actor) bool {
+	for _, p := range s.AllPolicies() {
+		if (p.Slot == "" && MakesApprover(s, putAccountRules(c), actor, p.Role)) || (p.Slot != "" && makesOfficer(s, putAccountRules(c), actor, p.Slot)) {
+			return true
+		}
+	}
+	return false
+}
+
+func setTOTPRules(c *commands.SetTOTP) Rules { return personal(noScope, noEffects) }
+
+func addPasskeyRules(c *commands.AddPasskey) Rules {
+	return personal(noScope, effects{Passkey: c.Name, Renews: c.Name})
+}
+
+// addPasskeyAllowed is asked before policies are, so that nobody requests what they could not do.
+func addPasskeyAllowed(c *commands.AddPasskey, s *state.State, m model.Meta) error {
+	_, err := s.FindOwnAccount(c.Name, m)
+	return err
+}
+
+func addCertificateRules(c *commands.AddCertificate) Rules {
+	return personal(noScope, takeover(model.ActAccountReset, func(a model.Actor) string {
+		if a == (model.Actor{Kind: model.ByAccount, Name: c.Name}) {
+			return ""
+		}
+		return c.Name
+	}))
+}
+
+// addCertificateAllowed is asked before policies are, so that nobody requests what they could not do.
+func addCertificateAllowed(c *commands.AddCertificate, s *state.State, m model.Meta) error {
+	_, err := s.FindManagedAccount(c.Name, m)
+	return err
+}
+
+func removeFactorRules(c *commands.RemoveFactor) Rules   { return personal(noScope, noEffects) }
+func reportFactorRules(c *commands.ReportFactor) Rules   { return report(noScope) }
+func reportLockRules(c *commands.ReportLock) Rules       { return report(noScope) }
+func unlockAccountRules(c *commands.UnlockAccount) Rules { return scriptable(noScope, noEffects) }
+func endSessionsRules(c *commands.EndSessions) Rules     { return scriptable(noScope, noEffects) }

@@ -1,0 +1,73 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/cow"
+)
+
+// PKCS#11 has no attribute for a key's purpose, so the State keeps it, in Held.Use of all copies of the key. A node's report can only
+// make the purpose stricter, because anyone who may rename a key or has a token's code decides what that node finds. The purpose gets
+// less strict only by SetPurpose, or by a certificate that a person stores.
+
+// KindOfUse converts Held.Use to one of KeyKinds.
+func KindOfUse(use string) string { return cmp.Or(use, model.UseOther) }
+
+// HeldPurpose returns the purpose of a key in a slot, in the form of Held.Use.
+func (s *State) HeldPurpose(slot, fp string) (use string) {
+	if !s.KnowsKey(slot, fp) {
+		return s.formerUse(slot, fp)
+	}
+	for _, inv := range s.Keys[slot] {
+		own, has := inv.List().Use(fp)
+		if !has {
+			own = inv.Gone[fp].Key.Use
+		}
+		use = commands.StricterUse(use, own)
+	}
+	return use
+}
+
+// purposeAfterReport returns Held.Use for a key that a node reports as h, and has listed as old.
+func (s *State) purposeAfterReport(slot string, h, old model.Held) string {
+	if s.Replays(earlier.ReportsSetPurposes) {
+		return h.Use
+	}
+	if h.Class != model.PrivateKey {
+		return h.Use
+	}
+	return commands.StricterUse(s.HeldPurpose(slot, h.Fingerprint), h.NewPurpose(old))
+}
+
+// CertifiedPurpose returns the purpose that a person's running act on a node gives a key by a certificate. found is false if there is no
+// such act, or the key already has that purpose.
+func (s *State) CertifiedPurpose(node, slot, fp string) (kind string, found bool) {
+	var latest model.Act
+	for _, id := range cow.SortedKeys(s.Acts) {
+		act := s.Acts[id]
+		if act.Node == node && act.Object == "slot/"+slot && act.Changes.Key == fp && act.Changes.Use != "" && act.Actor.Kind != model.ByClient &&
+			!act.Started.Before(latest.Started) {
+			latest = act
+		}
+	}
+	return latest.Changes.Use, latest.ID != "" && HeldUse(latest.Changes.Use) != s.HeldPurpose(slot, fp)
+}
+
+// NewKeyPurpose returns the purpose of the keys that a client creates in its slot. That is the strictest purpose that both the client and
+// the slot allow, unless an officer has chosen another.
+func (s *State) NewKeyPurpose(c model.SigningClient) (kind string, allowed bool) {
+	kinds := model.KeyKinds()
+	if s.Replays(earlier.ReportsSetPurposes) { // the program's first certificate would be refused for loosening a strict purpose
+		slices.Reverse(kinds)
+	}
+	for _, kind := range kinds {
+		if kind == cmp.Or(c.NewKeys, kind) && slices.Contains(c.Uses, kind) && s.Slots[c.Slot].Partition.Allows(model.NewKeyUse(kind)) {
+			return kind, true
+		}
+	}
+	return "", false
+}
