@@ -48,7 +48,7 @@ type CreateCSRResponse struct {
 // or an ID, and issuer_slot is by default the slot of the key.
 type CertificateOrder struct {
 	KeyRef
-	issuing.Order
+	issuing.CertifyRequest
 
 	// These shadow the fields of Order, which cannot distinguish an empty value from an absent one.
 
@@ -60,19 +60,19 @@ type CertificateOrder struct {
 	Hosts        []string `json:"alternative_names,omitzero"`   // Host names, IP addresses and e-mail addresses. An empty list removes them.
 }
 
-var exampleOrder = NewCertificateOrder(exampleKey, issuing.Order{
-	Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Example Root CA", Organization: "Example", Country: "DE", Days: 3650},
+var exampleOrder = NewCertificateOrder(exampleKey, issuing.CertifyRequest{
+	CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Example Root CA", Organization: "Example", Country: "DE", Days: 3650},
 })
 
 // NewCertificateOrder returns the request for o. Setting the embedded Order alone would not send the hidden fields.
-func NewCertificateOrder(key KeyRef, o issuing.Order) CertificateOrder {
+func NewCertificateOrder(key KeyRef, o issuing.CertifyRequest) CertificateOrder {
 	given := func(s string) *string {
 		if s == "" {
 			return nil
 		}
 		return &s
 	}
-	q := CertificateOrder{KeyRef: key, Order: o}
+	q := CertificateOrder{KeyRef: key, CertifyRequest: o}
 	q.Organization, q.Unit = given(o.Organization), given(o.Unit)
 	q.Locality, q.State, q.Country = given(o.Locality), given(o.State), given(o.Country)
 	if len(o.Hosts) > 0 {
@@ -82,8 +82,8 @@ func NewCertificateOrder(key KeyRef, o issuing.Order) CertificateOrder {
 }
 
 // Merged returns the Order with its hidden fields set. Those that are empty are added to Remove.
-func (q CertificateOrder) Merged() issuing.Order {
-	o := q.Order
+func (q CertificateOrder) Merged() issuing.CertifyRequest {
+	o := q.CertifyRequest
 	o.Remove = slices.Clone(o.Remove)
 	take := func(name string, given, field *string) {
 		if given == nil {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestCertificateOrder(t *testing.T) {
-	receive := func(body []byte) issuing.Order {
+	receive := func(body []byte) issuing.CertifyRequest {
 		t.Helper()
 		var q CertificateOrder
 		if err := json.Unmarshal(body, &q); err != nil {
@@ -18,12 +18,12 @@ func TestCertificateOrder(t *testing.T) {
 		return q.Merged()
 	}
 
-	full := issuing.Order{IssuerKey: "root", Wanted: issuing.Wanted{
+	full := issuing.CertifyRequest{IssuerKey: "root", CertificateSpec: issuing.CertificateSpec{
 		Name: "CN", Organization: "O", Unit: "OU", Locality: "L", State: "ST", Country: "DE", Hosts: []string{"example.com"},
 	}}
-	for _, c := range []struct{ sent, want issuing.Order }{
+	for _, c := range []struct{ sent, want issuing.CertifyRequest }{
 		{full, full},
-		{issuing.Order{Wanted: issuing.Wanted{Hosts: []string{}}}, issuing.Order{}}, // only Remove removes
+		{issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Hosts: []string{}}}, issuing.CertifyRequest{}}, // only Remove removes
 	} {
 		body, err := json.Marshal(NewCertificateOrder(exampleKey, c.sent))
 		if err != nil {

@@ -95,7 +95,7 @@ var ImportKey = declare[issuing.Created](Spec{
 	Name: "ImportKey", Summary: "Import a wrapped private key",
 	Method: post, Path: "/slots/:slot/keys/import", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"keys import"},
-}, ImportKeyRequest{exampleSlot, issuing.BroughtKey{
+}, ImportKeyRequest{exampleSlot, issuing.UploadedKey{
 	NewKey:  issuing.NewKey{Label: "www"},
 	Carried: hsm.Carried{Ephemeral: []byte("example-point"), PackageKey: []byte("example-package-key"), Blob: []byte("example-blob")},
 	Public:  []byte("example-public-key"),
@@ -104,7 +104,7 @@ var ImportKey = declare[issuing.Created](Spec{
 // ImportKeyRequest is the request of ImportKey.
 type ImportKeyRequest struct {
 	SlotRef
-	issuing.BroughtKey
+	issuing.UploadedKey
 }
 
 // RenameKey changes the label or ID of a key on this node's token, and of its public key and

@@ -8,7 +8,7 @@ import (
 )
 
 // ListSigningClients returns the programs that may use keys over HTTPS or with the PKCS#11 module, ordered by name.
-var ListSigningClients = declare[[]signing.Standing](Spec{
+var ListSigningClients = declare[[]signing.ClientStatus](Spec{
 	Name: "ListSigningClients", Summary: "List clients",
 	Method: get, Path: "/signing-clients", May: model.MayView, Reach: Network,
 }, Page{})
@@ -21,7 +21,7 @@ var GetSigningClient = declare[GetSigningClientResponse](Spec{
 
 // GetSigningClientResponse is the response of GetSigningClient.
 type GetSigningClientResponse struct {
-	signing.Standing
+	signing.ClientStatus
 	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
 
 	Setup    *onnodes.Setup     `json:"setup,omitempty"`    // What a program on this node needs, for a client on the nodes.
@@ -75,7 +75,7 @@ type ChangeSigningClientRequest struct {
 
 // ChangeSigningClientResponse is the response of ChangeSigningClient.
 type ChangeSigningClientResponse struct {
-	model.SigningClient
+	model.Client
 	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
 
 	// If the request switches the record on: the nodes that have not confirmed it. They may serve the client without a record until they
@@ -98,13 +98,13 @@ type CloseSigningClientRequest struct {
 
 // CloseSigningClientResponse is the response of CloseSigningClient.
 type CloseSigningClientResponse struct {
-	model.SigningClient
+	model.Client
 	Unconfirmed []string `json:"unconfirmed"` // The nodes that have not confirmed it. They may serve the client until they reach the others.
 }
 
 // OpenSigningClient lets a client use its keys, for a period or until it is closed. It needs the same approvals as adding a client,
 // unless it shortens the time for which the client is open. A period begins with the last approval. An API token cannot do this.
-var OpenSigningClient = declare[model.SigningClient](Spec{
+var OpenSigningClient = declare[model.Client](Spec{
 	Name: "OpenSigningClient", Summary: "Open a client",
 	Method: post, Path: "/signing-clients/:name/open", May: model.MayManageKeys,
 	Risky: []string{"clients open"},

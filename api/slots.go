@@ -69,7 +69,7 @@ type CreateSlotResponse struct {
 }
 
 // GetSlotLosses returns what is lost if some nodes remove a slot, one after the other.
-var GetSlotLosses = declare[[]slots.Leaving](Spec{
+var GetSlotLosses = declare[[]slots.RemovalPreview](Spec{
 	Name: "GetSlotLosses", Summary: "Get what is lost if nodes remove a slot",
 	Method: get, Path: "/slots/:slot/losses", May: model.MayManageSlots, Reach: Network,
 }, SlotLossesRequest{SlotRef: exampleSlot, Nodes: "node1,node2"})
@@ -81,7 +81,7 @@ type SlotLossesRequest struct {
 }
 
 // RemoveSlot removes a slot from this node. Its token stays in the HSM with its keys.
-var RemoveSlot = declare[slots.Leaving](Spec{
+var RemoveSlot = declare[slots.RemovalPreview](Spec{
 	Name: "RemoveSlot", Summary: "Remove a slot from this node",
 	Method: post, Path: "/slots/:slot/remove", May: model.MayManageSlots, Reach: Network,
 	Risky: []string{"slots remove"},
@@ -151,14 +151,14 @@ var GetSlotAccess = declare[explain.Answer](Spec{
 }, exampleSlot)
 
 // GetSlotUses returns what a slot may be used for, and by which accounts.
-var GetSlotUses = declare[model.Partition](Spec{
+var GetSlotUses = declare[model.SlotSettings](Spec{
 	Name: "GetSlotUses", Summary: "Get the allowed purposes of a slot",
 	Method: get, Path: "/slots/:slot/uses", May: model.MayView, Reach: Network,
 }, exampleSlot)
 
 // SetSlotUses changes what a slot may be used for, and by which accounts. Fields that are left out
 // stay as they are. Programs that use the token through PKCS#11 are not restricted.
-var SetSlotUses = declare[model.Partition](Spec{
+var SetSlotUses = declare[model.SlotSettings](Spec{
 	Name: "SetSlotUses", Summary: "Change the allowed purposes of a slot",
 	Method: put, Path: "/slots/:slot/uses", May: model.MayManageCodes, Reach: Network,
 	Risky: []string{"slots purposes"},

@@ -72,7 +72,7 @@ func TestUpgrade(t *testing.T) {
 				if snapshots, err := m.snaps.List(); err != nil || len(snapshots) == 0 {
 					t.Errorf("%s caught up without a snapshot: %v, %v", m.name, snapshots, err)
 				}
-				later := &commands.ChangeSigningClient{Name: "none", Slot: "payments", Uses: []string{model.UseOther},
+				later := &commands.ChangeClient{Name: "none", Slot: "payments", Uses: []string{model.UseOther},
 					Until: samples.Epoch.AddDate(1, 0, 0), PerMinute: 1, Owner: "app"} // Owner is of protocol 8
 				for _, name := range order {
 					_, err := w.nodes[name].Apply(t.Context(), later, anna)

@@ -168,7 +168,7 @@ func testReleasedSnapshot(t *testing.T, files string, released int) {
 func TestReleasedClientOrder(t *testing.T) {
 	s := openReleased(t, "../testdata/protocol7/log.tar.gz", ".").State()
 	for client, entitled := range map[string]bool{"sealer": true, "plain": false} {
-		rights := fmt.Sprint(s.SigningClients[client].Rights)
+		rights := fmt.Sprint(s.Clients[client].Rights)
 		if strings.Contains(rights, "non-extractable") != entitled {
 			t.Errorf("the client %s has the rights %s", client, rights)
 		}

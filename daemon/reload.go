@@ -136,7 +136,7 @@ func (d *daemon) prepareNode(cfg config.File) (func(), error) {
 		if slices.Contains(d.cfg.Backups, b) {
 			continue
 		}
-		if err := checkDestination(backups.Target(b)); err != nil {
+		if err := checkDestination(backups.DestinationConfig(b)); err != nil {
 			return nil, fmt.Errorf("[[backup]] %q: %w", b.Name, err)
 		}
 	}
@@ -144,7 +144,7 @@ func (d *daemon) prepareNode(cfg config.File) (func(), error) {
 }
 
 // checkDestination checks a backup destination without connecting to a server.
-func checkDestination(t backups.Target) error {
+func checkDestination(t backups.DestinationConfig) error {
 	if t.Directory == "" {
 		return t.CheckFiles()
 	}

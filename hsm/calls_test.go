@@ -223,7 +223,7 @@ func TestEffortOfParallelCalls(t *testing.T) {
 	r.Delay(time.Millisecond) // so that the first session does not do all the work
 	r.Take()
 
-	o, err := r.Look(t.Context(), 0, hsm.LookAll)
+	o, err := r.Scan(t.Context(), 0, hsm.ScanAll)
 	if got := r.Take(); err != nil || got.Calls < 140 || o.Effort.Calls != got.Calls {
 		t.Errorf("%d calls were counted of %v: %v", o.Effort.Calls, got.By, err)
 	}

@@ -30,8 +30,8 @@ const (
 type (
 	DomainArgs      struct{ Serial, Domain string }
 	StoreDomainArgs struct {
-		HandOnArgs // of a relay
-		Domain     string
+		UnwrapForRewrapArgs // of a relay
+		Domain              string
 	}
 	ConvertArgs struct {
 		Session uint64
@@ -156,7 +156,7 @@ func (c *Ceremony) Generate(ctx context.Context) (*Export, error) {
 // Store unwraps a domain key that is addressed to Public onto the token, unless it has another check value. It is trusted if the
 // security officer is logged in.
 func (c *Ceremony) Store(ctx context.Context, domain string, e Envelope) error {
-	args := StoreDomainArgs{HandOnArgs{c.session, e.Ephemeral, e.Context, e.PackageKey}, domain}
+	args := StoreDomainArgs{UnwrapForRewrapArgs{c.session, e.Ephemeral, e.Context, e.PackageKey}, domain}
 	_, err := call[Empty](ctx, c.lease, OpOfficerStore, args, keyDeadline)
 	return err
 }

@@ -135,7 +135,7 @@ func TestDomain(t *testing.T) {
 
 	relay := need(tokens[2].Relay(t.Context(), hsm.Scheme))(t)
 	defer relay.Close()
-	former := need(relay.HandOn(t.Context(), envelopeFor(t, key, relay.Public)))(t)
+	former := need(relay.UnwrapForRewrap(t.Context(), envelopeFor(t, key, relay.Public)))(t)
 	defer former.Close()
 
 	converted := need(former.Convert(t.Context(), next, []hsm.Incoming{{Key: ca, Blob: w.Blob, Domain: domain}}))(t)[0]

@@ -10,7 +10,7 @@ func (k *Key) Equal(o *Key) bool {
 	p := &k.PublicStored
 	q := &o.PublicStored
 	return k.Ref == o.Ref && k.Class == o.Class && k.Type == o.Type && k.Bits == o.Bits && k.Curve == o.Curve && bytes.Equal(k.Params, o.Params) &&
-		bytes.Equal(k.ID, o.ID) && k.Label == o.Label && k.Alias == o.Alias && bytes.Equal(k.Public, o.Public) && k.Doubt == o.Doubt &&
+		bytes.Equal(k.ID, o.ID) && k.Label == o.Label && k.Alias == o.Alias && bytes.Equal(k.Public, o.Public) && k.Unverified == o.Unverified &&
 		k.Twin == o.Twin && bytes.Equal(k.Check, o.Check) && k.Usage == o.Usage && k.Sensitive == o.Sensitive && k.Extractable == o.Extractable &&
 		k.AlwaysAuth == o.AlwaysAuth && k.WrapTrusted == o.WrapTrusted && k.Protected == o.Protected && k.Born == o.Born && k.Local == o.Local &&
 		k.Rules == o.Rules && k.Filled == o.Filled && k.NoWrap == o.NoWrap && k.Templates == o.Templates &&

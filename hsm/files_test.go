@@ -57,7 +57,7 @@ func TestFilesAreWatched(t *testing.T) {
 		}
 	}
 
-	if o, err := tok.Look(t.Context(), 0, hsm.LookFound); err != nil || len(o.Keys) != 1 || len(o.Certificates) != 1 {
+	if o, err := tok.Scan(t.Context(), 0, hsm.ScanFound); err != nil || len(o.Keys) != 1 || len(o.Certificates) != 1 {
 		t.Errorf("a look finds %d keys and %d certificates: %v", len(o.Keys), len(o.Certificates), err)
 	}
 }
@@ -90,7 +90,7 @@ func TestFilesVanishAndReturn(t *testing.T) {
 	if err := os.Rename(folders[0], away); err != nil {
 		t.Fatal(err)
 	}
-	if o, err := tok.Look(t.Context(), 0, hsm.LookNames); err == nil && len(o.Keys) == 0 {
+	if o, err := tok.Scan(t.Context(), 0, hsm.ScanNames); err == nil && len(o.Keys) == 0 {
 		t.Error("the token is reported as empty")
 	}
 

@@ -33,7 +33,7 @@ func TestFilesOfLargeToken(t *testing.T) {
 
 	look := func(depth hsm.Depth) hsm.Objects {
 		t.Helper()
-		o, err := token.Look(t.Context(), 0, depth)
+		o, err := token.Scan(t.Context(), 0, depth)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,42 +49,42 @@ func TestFilesOfLargeToken(t *testing.T) {
 		return o.Keys[i]
 	}
 
-	look(hsm.LookAll)
-	look(hsm.LookAll)
+	look(hsm.ScanAll)
+	look(hsm.ScanAll)
 
 	faulty.Set(t, hsmtest.Fault{Call: "C_FindObjectsInit", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_ERROR})
-	if o, err := token.LookWithin(t.Context(), 0, hsm.LookAll, time.Nanosecond); err != nil || o.More || len(o.Keys) != largeKeys {
+	if o, err := token.ScanWithin(t.Context(), 0, hsm.ScanAll, time.Nanosecond); err != nil || o.More || len(o.Keys) != largeKeys {
 		t.Fatalf("no file changed, but the token is searched or compared: %d keys, more: %v, %v", len(o.Keys), o.More, err)
 	}
-	if _, err := token.Look(t.Context(), 0, hsm.LookNames); err == nil {
+	if _, err := token.Scan(t.Context(), 0, hsm.ScanNames); err == nil {
 		t.Error("the periodic look relies on the files")
 	}
 
 	other.Make([]byte("new"), "new", 1)
-	if _, err := token.Look(t.Context(), 0, hsm.LookAll); err == nil {
+	if _, err := token.Scan(t.Context(), 0, hsm.ScanAll); err == nil {
 		t.Error("a new file causes no search")
 	}
 
 	faulty.Set(t)
-	if o, err := token.LookWithin(t.Context(), 0, hsm.LookAll, time.Nanosecond); err != nil || o.More || !hasLabel(o, "new") {
+	if o, err := token.ScanWithin(t.Context(), 0, hsm.ScanAll, time.Nanosecond); err != nil || o.More || !hasLabel(o, "new") {
 		t.Errorf("after a failed search the new key is missing, or old keys are compared for it: more: %v, %v", o.More, err)
 	}
 
 	for n, label := range []string{"one", "two", "six", "ten"} { // at once, and with files of the same size
 		other.Relabel(oldID(7), label)
 		other.Relabel(oldID(20+n), label+"!")
-		look(hsm.LookFound) // it sees the files change, and compares no old key
-		if o := look(hsm.LookAll); find(o, oldID(7)).Label != label || !hasLabel(o, label+"!") {
+		look(hsm.ScanFound) // it sees the files change, and compares no old key
+		if o := look(hsm.ScanAll); find(o, oldID(7)).Label != label || !hasLabel(o, label+"!") {
 			t.Errorf("the label %q is not noticed", label)
 		}
 	}
 	other.Delete(oldID(8))
-	if o := look(hsm.LookAll); len(o.Keys) != largeKeys {
+	if o := look(hsm.ScanAll); len(o.Keys) != largeKeys {
 		t.Errorf("%d keys after a deletion", len(o.Keys))
 	}
 
 	other.AllowDerive(oldID(9))
-	key := find(look(hsm.LookFound), oldID(9))
+	key := find(look(hsm.ScanFound), oldID(9))
 	if o, err := token.Reread(t.Context(), []hsm.Ref{key.Ref}); err != nil || find(o, oldID(9)).Usage&hsm.UseDerive == 0 {
 		t.Errorf("a new usage is not read: %v", err)
 	}
@@ -106,7 +106,7 @@ func TestFilesOfLargeToken(t *testing.T) {
 		other.AllowDerive(oldID(30 + n))
 		other.AllowDerive(id)
 		for range n { // looks that see the files change, and read no usage
-			look(hsm.LookFound)
+			look(hsm.ScanFound)
 		}
 		if o := fresh(); find(o, oldID(30+n)).Usage&find(o, id).Usage&hsm.UseDerive == 0 {
 			t.Errorf("after %d other looks, a fresh listing lacks a new usage", n)
@@ -138,16 +138,16 @@ func TestFilesOfLargeToken(t *testing.T) {
 		t.Error("a listing that reads no old file has a deleted key")
 	}
 
-	look(hsm.LookAll)
+	look(hsm.ScanAll)
 	other.SetID(oldID(10), []byte("taken"))
 	if err := token.Rename(t.Context(), key, []byte("taken"), "renamed"); hsm.CodeOf(err) != hsm.BadInput {
 		t.Errorf("a key gets the ID that another one has just taken: %v", err)
 	}
-	look(hsm.LookAll)
+	look(hsm.ScanAll)
 	if err := token.Rename(t.Context(), key, []byte("free"), "renamed"); err != nil {
 		t.Fatal(err)
 	}
-	if k := find(look(hsm.LookAll), []byte("free")); k.Label != "renamed" || k.PublicStored.Label != "renamed" {
+	if k := find(look(hsm.ScanAll), []byte("free")); k.Label != "renamed" || k.PublicStored.Label != "renamed" {
 		t.Errorf("after the rename: %+v", k)
 	}
 }

@@ -70,7 +70,7 @@ func TestGlanceWhileOthersWrite(t *testing.T) {
 		}
 	})
 	for !written.Load() {
-		o, err := tok.LookWithin(t.Context(), 0, hsm.LookAll, time.Minute) // as after a write
+		o, err := tok.ScanWithin(t.Context(), 0, hsm.ScanAll, time.Minute) // as after a write
 		if err != nil {
 			t.Error(err)
 			break
@@ -104,14 +104,15 @@ func TestMakeWhileWatched(t *testing.T) {
 	var made atomic.Bool
 	looks.Go(func() {
 		for !made.Load() {
-			if _, err := tok.LookWithin(t.Context(), 0, hsm.LookAll, time.Minute); err != nil {
+			if _, err := tok.ScanWithin(t.Context(), 0, hsm.ScanAll, time.Minute); err != nil {
 				t.Error(err)
 				return
 			}
 		}
 	})
 	for i := range keys {
-		pkcs11Tool(t, cfg, "watched", "--keypairgen", "--key-type", "EC:prime256v1", "--id", fmt.Sprintf("%04x", i), "--label", "made", "--extractable", "--usage-sign")
+		pkcs11Tool(t, cfg, "watched", "--keypairgen", "--key-type", "EC:prime256v1", "--id", fmt.Sprintf("%04x", i), "--label", "made",
+			"--extractable", "--usage-sign")
 	}
 	made.Store(true)
 	looks.Wait()
@@ -129,7 +130,8 @@ func TestMakeWhileWatched(t *testing.T) {
 // pkcs11Tool is another program that works with an open token.
 func pkcs11Tool(t *testing.T, cfg hsm.Config, token string, args ...string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), hsmtest.Tool(t, "pkcs11-tool"), append([]string{"--module", cfg.Path, "--token-label", token, "--login", "--pin", "env:CODE"}, args...)...)
+	cmd := exec.CommandContext(t.Context(), hsmtest.Tool(t, "pkcs11-tool"),
+		append([]string{"--module", cfg.Path, "--token-label", token, "--login", "--pin", "env:CODE"}, args...)...)
 	cmd.Env = append(os.Environ(), "CODE="+hsmtest.Code)
 	for k, v := range cfg.Env {
 		cmd.Env = append(cmd.Env, k+"="+v)

@@ -129,9 +129,9 @@ type Key struct {
 	Alias  string // label of a certificate with the same CKA_ID: Java names keys by it
 	// Public is the public key (SubjectPublicKeyInfo, DER) of a private key. The key has proved that it is its own, unless
 	// there is a Doubt: then it is the only one with the same CKA_ID, or nil.
-	Public []byte
-	Doubt  Doubt // why it is not certain which key this is; the zero Doubt: it is
-	Twin   int   // which one it is of the keys that only their names tell apart, and that have all of them in common; from 0
+	Public     []byte
+	Unverified UnverifiedReason // why it is not certain which key this is; the zero Doubt: it is
+	Twin       int              // which one it is of the keys that only their names tell apart, and that have all of them in common; from 0
 	// Check is the check value of a secret key: a MAC of CheckText, equal on every token that holds the
 	// same key; nil when the key cannot be used for a MAC.
 	Check []byte
@@ -254,7 +254,7 @@ type Objects struct {
 	Unkept Unkept
 	Effort Effort    // of a glance
 	Large  bool      // of a glance: the token is in a device, and comparing all its objects takes many calls
-	More   bool      // LookWithin has not yet compared all known objects
+	More   bool      // ScanWithin has not yet compared all known objects
 	Due    time.Time // of a glance: when to look again, as for keys in doubt that can try to prove themselves; zero if there is no need
 }
 

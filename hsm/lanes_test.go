@@ -106,7 +106,7 @@ func TestCallsForOneKey(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			o, err := r.Look(t.Context(), 0, hsm.LookRecent)
+			o, err := r.Scan(t.Context(), 0, hsm.ScanRecent)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -169,7 +169,7 @@ func TestChangesOnALargeToken(t *testing.T) {
 			}
 
 			r.other.Relabel(oldID(5), "unasked")
-			if k := keyWithID(t, listed(r.Look(t.Context(), 0, hsm.LookAll)), oldID(5)); k.Label != "unasked" {
+			if k := keyWithID(t, listed(r.Scan(t.Context(), 0, hsm.ScanAll)), oldID(5)); k.Label != "unasked" {
 				t.Errorf("a look at all names lists %q", k.Label)
 			}
 

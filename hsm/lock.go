@@ -170,10 +170,10 @@ func (o *Opening) Open(ctx context.Context) error {
 	return err
 }
 
-// HandOn opens the package key of a package that is addressed to the backup key, and returns it as an export that can be
+// UnwrapForRewrap opens the package key of a package that is addressed to the backup key, and returns it as an export that can be
 // addressed to others, by Scheme or SchemeRSA, without wrapping the package's keys again. Envelope.Transport is not used.
-func (o *Opening) HandOn(ctx context.Context, e Envelope) (*Export, error) {
-	return handOn(ctx, o.lease, o.session, e)
+func (o *Opening) UnwrapForRewrap(ctx context.Context, e Envelope) (*Export, error) {
+	return unwrapForRewrap(ctx, o.lease, o.session, e)
 }
 
 // Close destroys the shares and the backup key.

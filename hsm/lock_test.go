@@ -180,7 +180,7 @@ func TestHandOn(t *testing.T) {
 				admin := hsmtest.NewToken(t, hsmtest.Start(t, b.start(t, t.TempDir())), "admin")
 				to := newReceiver(t, hsmtest.NewToken(t, hsmtest.Start(t, b.start(t, t.TempDir())), "target"))
 				o := openLock(t, admin, lock)
-				if _, err := o.HandOn(t.Context(), envelope); !errors.Is(err, hsm.TooFew) {
+				if _, err := o.UnwrapForRewrap(t.Context(), envelope); !errors.Is(err, hsm.TooFew) {
 					t.Errorf("handed on by a closed backup key: %v", err)
 				}
 				if err := o.TakeWith(t.Context(), 0, secret[0].Bytes()); err != nil {
@@ -193,11 +193,11 @@ func TestHandOn(t *testing.T) {
 				damaged := envelope
 				damaged.PackageKey = bytes.Clone(damaged.PackageKey)
 				damaged.PackageKey[8] ^= 1
-				if _, err := o.HandOn(t.Context(), damaged); !errors.Is(err, hsm.BadWrapped) {
+				if _, err := o.UnwrapForRewrap(t.Context(), damaged); !errors.Is(err, hsm.BadWrapped) {
 					t.Errorf("a damaged package key: %v", err)
 				}
 
-				exp, err := o.HandOn(t.Context(), envelope)
+				exp, err := o.UnwrapForRewrap(t.Context(), envelope)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -86,8 +86,8 @@ func TestMLDSATravels(t *testing.T) {
 
 		for n, typ := range append(pubkey.MLDSATypes(), pubkey.MLDSA44) {
 			k := from.listed(t, fmt.Sprint(from.name, n))
-			if k.Kind() != typ || k.Doubt.Code != 0 || !k.PublicObject || k.PublicStored.Label != k.Label {
-				t.Fatalf("%s: %s is listed as %s with the public key %q: %s", k.Label, typ, k.Kind(), k.PublicStored.Label, k.Doubt)
+			if k.Kind() != typ || k.Unverified.Code != 0 || !k.PublicObject || k.PublicStored.Label != k.Label {
+				t.Fatalf("%s: %s is listed as %s with the public key %q: %s", k.Label, typ, k.Kind(), k.PublicStored.Label, k.Unverified)
 			}
 			keys = append(keys, k)
 		}
@@ -123,8 +123,8 @@ func TestMLDSAUnderOneID(t *testing.T) {
 
 	for _, label := range labels {
 		k := p.listed(t, label)
-		if k.Doubt.Code != 0 || k.PublicStored.Label != label {
-			t.Fatalf("%s has the public key of %q: %s", label, k.PublicStored.Label, k.Doubt)
+		if k.Unverified.Code != 0 || k.PublicStored.Label != label {
+			t.Fatalf("%s has the public key of %q: %s", label, k.PublicStored.Label, k.Unverified)
 		}
 		verifiedByOpenSSL(t, p.tok, k)
 		if d := destroy(t, p.tok, k)[0]; d.Err != nil || d.Removed != 2 {
@@ -171,8 +171,8 @@ func TestMLDSAFromFile(t *testing.T) {
 	}
 
 	k := p.listed(t, "certified")
-	if k.PublicObject || k.Doubt.Code != 0 || !bytes.Contains(block.Bytes, k.Public) || k.Alias != "ca" {
-		t.Errorf("the key is not identified by its certificate: %s", k.Doubt)
+	if k.PublicObject || k.Unverified.Code != 0 || !bytes.Contains(block.Bytes, k.Public) || k.Alias != "ca" {
+		t.Errorf("the key is not identified by its certificate: %s", k.Unverified)
 	}
 
 	verifiedByOpenSSL(t, tok, k)
@@ -180,8 +180,8 @@ func TestMLDSAFromFile(t *testing.T) {
 		if err := bring(t, p.receiver, "../testdata/mldsa/ML-DSA-44."+form+".key", hsm.Incoming{Key: hsm.Key{ID: []byte{2, byte(i)}, Label: form}}); err != nil {
 			t.Fatalf("%s: %v", form, err)
 		}
-		if k := p.listed(t, form); k.Kind() != pubkey.MLDSA44 || k.Public != nil || k.Doubt.Code != hsm.DoubtPublic {
-			t.Errorf("%s without a public key: %s", k.Kind(), k.Doubt)
+		if k := p.listed(t, form); k.Kind() != pubkey.MLDSA44 || k.Public != nil || k.Unverified.Code != hsm.UnverifiedPublic {
+			t.Errorf("%s without a public key: %s", k.Kind(), k.Unverified)
 		}
 	}
 }

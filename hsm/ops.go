@@ -32,32 +32,32 @@ const (
 
 	OpSetAttributes = "set-attributes" // SetAttributesArgs -> KeysReply
 
-	OpSign      = "sign"       // SignArgs -> BytesReply
-	OpDecrypt   = "decrypt"    // DecryptArgs -> BytesReply
-	OpSecret    = "secret"     // SecretArgs -> BytesReply
-	OpCatalog   = "catalog"    // TokenArgs -> Catalog
-	OpRandom    = "random"     // RandomArgs -> BytesReply
-	OpAgree     = "agree"      // AgreeArgs -> BytesReply
-	OpStore     = "store"      // StoreArgs -> Empty: certificate objects
-	OpStoreData = "store-data" // StoreDataArgs -> Empty
-	OpSweep     = "sweep"      // SweepArgs -> SweepReply
-	OpExport    = "export"     // ExportArgs -> ExportReply
-	OpAddress   = "address"    // AddressArgs -> BytesReply
-	OpWrap      = "wrap"       // WrapArgs -> WrapReply
-	OpImport    = "import"     // ImportArgs -> OpenedReply
-	OpUnwrap    = "unwrap"     // UnwrapArgs -> UnwrapReply
-	OpTry       = "try"        // UnwrapArgs -> UnwrapReply: opens what an export has wrapped, and leaves nothing
-	OpMakeLock  = "make-lock"  // MakeLockArgs -> Lock
-	OpOpenLock  = "open-lock"  // OpenLockArgs -> ExportReply
-	OpTakeShare = "take-share" // TakeShareArgs -> Empty
-	OpUseShare  = "use-share"  // UseShareArgs -> Empty
-	OpUnlock    = "unlock"     // EndArgs -> Empty
-	OpHandOn    = "hand-on"    // HandOnArgs -> ExportReply
-	OpRewrap    = "rewrap"     // ImportArgs -> ExportReply: as hand-on, with a key that is on the token
-	OpEnd       = "end"        // EndArgs -> Empty: ends an export, an import or the opening of a lock
-	OpTouch     = "touch"      // TouchArgs -> Empty: writes, and leaves nothing
-	OpSelfTest  = "self-test"  // TokenArgs -> SelfTestReply
-	OpRecheck   = "recheck"    // TokenArgs -> SelfTestReply
+	OpSign            = "sign"       // SignArgs -> BytesReply
+	OpDecrypt         = "decrypt"    // DecryptArgs -> BytesReply
+	OpSecret          = "secret"     // SecretArgs -> BytesReply
+	OpCatalog         = "catalog"    // TokenArgs -> Catalog
+	OpRandom          = "random"     // RandomArgs -> BytesReply
+	OpAgree           = "agree"      // AgreeArgs -> BytesReply
+	OpStore           = "store"      // StoreArgs -> Empty: certificate objects
+	OpStoreData       = "store-data" // StoreDataArgs -> Empty
+	OpSweep           = "sweep"      // SweepArgs -> SweepReply
+	OpExport          = "export"     // ExportArgs -> ExportReply
+	OpAddress         = "address"    // AddressArgs -> BytesReply
+	OpWrap            = "wrap"       // WrapArgs -> WrapReply
+	OpImport          = "import"     // ImportArgs -> OpenedReply
+	OpUnwrap          = "unwrap"     // UnwrapArgs -> UnwrapReply
+	OpTry             = "try"        // UnwrapArgs -> UnwrapReply: opens what an export has wrapped, and leaves nothing
+	OpMakeLock        = "make-lock"  // MakeLockArgs -> Lock
+	OpOpenLock        = "open-lock"  // OpenLockArgs -> ExportReply
+	OpTakeShare       = "take-share" // TakeShareArgs -> Empty
+	OpUseShare        = "use-share"  // UseShareArgs -> Empty
+	OpUnlock          = "unlock"     // EndArgs -> Empty
+	OpUnwrapForRewrap = "hand-on"    // UnwrapForRewrapArgs -> ExportReply
+	OpRewrap          = "rewrap"     // ImportArgs -> ExportReply: as hand-on, with a key that is on the token
+	OpEnd             = "end"        // EndArgs -> Empty: ends an export, an import or the opening of a lock
+	OpTouch           = "touch"      // TouchArgs -> Empty: writes, and leaves nothing
+	OpSelfTest        = "self-test"  // TokenArgs -> SelfTestReply
+	OpRecheck         = "recheck"    // TokenArgs -> SelfTestReply
 
 	OpTestProgress = "test-progress" // TokenArgs -> progress.Report, of a running self-test or recheck
 
@@ -248,7 +248,7 @@ type (
 		Share   int
 		Code    []byte // scalar on P-521
 	}
-	HandOnArgs struct {
+	UnwrapForRewrapArgs struct {
 		Session    uint64 // of the opened lock
 		Ephemeral  []byte
 		Context    []byte

@@ -22,7 +22,7 @@ import (
 func TestPair(t *testing.T) {
 	cfg := hsmtest.SoftHSM(t, t.TempDir())
 	tok := hsmtest.NewToken(t, hsmtest.Start(t, cfg), "pairs")
-	p := pairs{t, hsmtest.NewForeign(t, cfg, "pairs", hsmtest.Code), map[string]string{}, map[string]hsm.DoubtCode{}}
+	p := pairs{t, hsmtest.NewForeign(t, cfg, "pairs", hsmtest.Code), map[string]string{}, map[string]hsm.UnverifiedCode{}}
 	for name, curve := range map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()} {
 		p.onCurve(name, curve)
 	}
@@ -37,10 +37,10 @@ func TestPair(t *testing.T) {
 		if string(k.Public) != p.want[k.Label] {
 			t.Errorf("%s has another public key", k.Label)
 		}
-		if k.Doubt.Code != p.doubts[k.Label] || (k.Doubt.String() != "") != (k.Doubt.Code != 0) {
-			t.Errorf("%s: doubt %d, want %d: %s", k.Label, k.Doubt.Code, p.doubts[k.Label], k.Doubt)
+		if k.Unverified.Code != p.doubts[k.Label] || (k.Unverified.String() != "") != (k.Unverified.Code != 0) {
+			t.Errorf("%s: doubt %d, want %d: %s", k.Label, k.Unverified.Code, p.doubts[k.Label], k.Unverified)
 		}
-		if bare := strings.Contains(k.Label, "alone") || k.Label == "certified"; k.PublicObject == bare && k.Doubt.Code == 0 {
+		if bare := strings.Contains(k.Label, "alone") || k.Label == "certified"; k.PublicObject == bare && k.Unverified.Code == 0 {
 			t.Errorf("%s: a public key stands beside it: %v", k.Label, k.PublicObject)
 		}
 		if k.Label == "certified" && k.Alias != "old" {
@@ -53,7 +53,7 @@ func TestPair(t *testing.T) {
 	}
 
 	for _, k := range o.Keys {
-		if k.Doubt.Code == 0 || k.Doubt.Code == hsm.DoubtNames {
+		if k.Unverified.Code == 0 || k.Unverified.Code == hsm.UnverifiedNames {
 			continue
 		}
 		d := destroy(t, tok, k)[0]
@@ -79,7 +79,7 @@ type pairs struct {
 	*testing.T
 	other  *hsmtest.Foreign
 	want   map[string]string // public keys
-	doubts map[string]hsm.DoubtCode
+	doubts map[string]hsm.UnverifiedCode
 }
 
 func (p pairs) put(public, label string, objects ...hsmtest.Object) {
@@ -131,7 +131,7 @@ func (p pairs) otherTypes() {
 	_, ed, err := ed25519.GenerateKey(rand.Reader)
 	private, _ := hsmtest.NewPair(p, ed, err).Halves("alone", "Ed25519 alone")
 	p.put("", "Ed25519 alone", private)
-	p.doubts["Ed25519 alone"] = hsm.DoubtPublic
+	p.doubts["Ed25519 alone"] = hsm.UnverifiedPublic
 }
 
 func (p pairs) otherCurves(tok *hsm.Token) {
@@ -168,23 +168,23 @@ func (p pairs) inDoubt() {
 		pair := hsmtest.NewECPair(p, elliptic.P256())
 		private, public := pair.Halves(label, label)
 		p.put(pair.DER, label, private.With(change...), public)
-		p.doubts[label] = hsm.DoubtUnable
+		p.doubts[label] = hsm.UnverifiedUnable
 		for _, n := range []string{" 1", " 2"} {
 			private, public := hsmtest.NewECPair(p, elliptic.P256()).Halves("both "+label, label+n)
 			p.put("", label+n, private.With(change...), public)
-			p.doubts[label+n] = hsm.DoubtUnable
+			p.doubts[label+n] = hsm.UnverifiedUnable
 		}
 	}
 
-	p.doubts["asks"] = hsm.DoubtAsks
-	p.doubts["asks 1"] = hsm.DoubtAsks
-	p.doubts["asks 2"] = hsm.DoubtAsks
+	p.doubts["asks"] = hsm.UnverifiedAsks
+	p.doubts["asks 1"] = hsm.UnverifiedAsks
+	p.doubts["asks 2"] = hsm.UnverifiedAsks
 	for i, label := range []string{"short", "short twins", "short twins"} { // for a check value
 		p.put("", label, hsmtest.Object{pkcs11.CKA_CLASS: hsmtest.Number(pkcs11.CKO_SECRET_KEY), pkcs11.CKA_KEY_TYPE: hsmtest.Number(pkcs11.CKK_GENERIC_SECRET),
 			pkcs11.CKA_ID: "short", pkcs11.CKA_LABEL: label, pkcs11.CKA_VALUE: strings.Repeat(fmt.Sprint(i), 5)})
 	}
-	p.doubts["short"] = hsm.DoubtNames
-	p.doubts["short twins"] = hsm.DoubtTwins
+	p.doubts["short"] = hsm.UnverifiedNames
+	p.doubts["short twins"] = hsm.UnverifiedTwins
 }
 
 // TestPairFailing: a key keeps its fingerprint while its HSM fails to sign, and is in doubt until it signs. A key that asks for
@@ -199,7 +199,7 @@ func TestPairFailing(t *testing.T) {
 	other.Create(public)
 	faulty.Set(t, hsmtest.Fault{Call: "C_SignInit", Do: hsmtest.Crash})
 	other.Create(private.With(pkcs11.CKA_ALWAYS_AUTHENTICATE, true))
-	if k := objects(t, tok).Keys; len(k) != 1 || k[0].Doubt.Code != hsm.DoubtAsks || string(k[0].Public) != pair.DER {
+	if k := objects(t, tok).Keys; len(k) != 1 || k[0].Unverified.Code != hsm.UnverifiedAsks || string(k[0].Public) != pair.DER {
 		t.Errorf("a key that asks: %+v", k)
 	}
 
@@ -208,7 +208,7 @@ func TestPairFailing(t *testing.T) {
 	other.Create(public)
 	other.Create(private)
 	k := objects(t, tok).Keys
-	if len(k) != 1 || k[0].Doubt.Code != hsm.DoubtFailed || string(k[0].Public) != pair.DER {
+	if len(k) != 1 || k[0].Unverified.Code != hsm.UnverifiedFailed || string(k[0].Public) != pair.DER {
 		t.Fatalf("while its HSM fails: %+v", k)
 	}
 	if d := destroy(t, tok, k[0])[0]; d.Err == nil || d.Err.Code != hsm.InDoubt || !strings.Contains(d.Err.Error(), "CKR_DEVICE_ERROR") {
@@ -216,7 +216,7 @@ func TestPairFailing(t *testing.T) {
 	}
 
 	faulty.Set(t)
-	if o, err := tok.Objects(t.Context(), 0, true); err != nil || len(o.Keys) != 1 || o.Keys[0].Doubt.Code != 0 {
+	if o, err := tok.Objects(t.Context(), 0, true); err != nil || len(o.Keys) != 1 || o.Keys[0].Unverified.Code != 0 {
 		t.Errorf("after its HSM has failed: %+v, %v", o.Keys, err)
 	}
 }

@@ -37,17 +37,17 @@ func (t *Token) Relay(ctx context.Context, scheme string) (*Relay, error) {
 	return &Relay{r.Ephemeral, l, r.Session}, nil
 }
 
-// HandOn is Opening.HandOn for a package key that is addressed to the relay.
-func (r *Relay) HandOn(ctx context.Context, e Envelope) (*Export, error) {
-	return handOn(ctx, r.lease, r.session, e)
+// UnwrapForRewrap is Opening.UnwrapForRewrap for a package key that is addressed to the relay.
+func (r *Relay) UnwrapForRewrap(ctx context.Context, e Envelope) (*Export, error) {
+	return unwrapForRewrap(ctx, r.lease, r.session, e)
 }
 
 // Close destroys the relay's key.
 func (r *Relay) Close() { r.lease.end(r.session) }
 
-func handOn(ctx context.Context, from *lease, session uint64, e Envelope) (*Export, error) {
+func unwrapForRewrap(ctx context.Context, from *lease, session uint64, e Envelope) (*Export, error) {
 	l := from.again()
-	r, err := call[ExportReply](ctx, l, OpHandOn, HandOnArgs{session, e.Ephemeral, e.Context, e.PackageKey}, keyDeadline)
+	r, err := call[ExportReply](ctx, l, OpUnwrapForRewrap, UnwrapForRewrapArgs{session, e.Ephemeral, e.Context, e.PackageKey}, keyDeadline)
 	if err != nil {
 		l.leave()
 		return nil, err

@@ -28,7 +28,7 @@ func TestRelay(t *testing.T) {
 			}
 
 			sent, keys := send(t, nss, receiver{point: relay.Public, context: context, scheme: scheme}, key)
-			exp, err := relay.HandOn(ctx, sent)
+			exp, err := relay.UnwrapForRewrap(ctx, sent)
 			if err != nil {
 				t.Fatal(name, scheme, err)
 			}
@@ -57,7 +57,7 @@ func TestRelay(t *testing.T) {
 
 			exp.Close()
 			sent.PackageKey[len(sent.PackageKey)-1] ^= 1
-			if _, err := relay.HandOn(ctx, sent); !errors.Is(err, hsm.BadWrapped) {
+			if _, err := relay.UnwrapForRewrap(ctx, sent); !errors.Is(err, hsm.BadWrapped) {
 				t.Errorf("%s, %s: a changed package key: %v", name, scheme, err)
 			}
 			relay.Close()

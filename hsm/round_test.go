@@ -34,7 +34,7 @@ func newStepper(t *testing.T) stepper {
 
 func (s stepper) look(depth hsm.Depth) hsm.Objects {
 	s.Helper()
-	o, err := s.token.LookWithin(s.Context(), 0, depth, time.Nanosecond)
+	o, err := s.token.ScanWithin(s.Context(), 0, depth, time.Nanosecond)
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -47,26 +47,26 @@ func hasLabel(o hsm.Objects, label string) bool {
 
 func TestNewKeyDoesNotWaitForRound(t *testing.T) {
 	s := newStepper(t)
-	s.look(hsm.LookAll)
+	s.look(hsm.ScanAll)
 	s.other.Make([]byte("new"), "new", 1)
-	if o := s.look(hsm.LookFound); !hasLabel(o, "new") || !o.More {
+	if o := s.look(hsm.ScanFound); !hasLabel(o, "new") || !o.More {
 		t.Errorf("%d keys, more: %v", len(o.Keys), o.More)
 	}
 	s.other.Relabel([]byte("new"), "named late")
-	if !hasLabel(s.look(hsm.LookFound), "named late") {
+	if !hasLabel(s.look(hsm.ScanFound), "named late") {
 		t.Error("the name of a new key waits for the round")
 	}
 }
 
 // A round reaches every key, even if each look starts another one, and never shows a key apart from its public key.
 func TestRoundReachesEveryKey(t *testing.T) {
-	for _, depth := range []hsm.Depth{hsm.LookMore, hsm.LookFound, hsm.LookAll} {
+	for _, depth := range []hsm.Depth{hsm.ScanMore, hsm.ScanFound, hsm.ScanAll} {
 		s := newStepper(t)
 		for n := range roundKeys {
 			s.other.SetID(oldID(n), []byte{byte(n)})
 		}
 
-		o := s.look(hsm.LookAll)
+		o := s.look(hsm.ScanAll)
 		for range 2 * roundKeys {
 			if slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return !k.PublicObject }) {
 				t.Fatalf("depth %d: a key is listed without its public key object", depth)
@@ -74,7 +74,7 @@ func TestRoundReachesEveryKey(t *testing.T) {
 			o = s.look(depth)
 		}
 
-		if len(o.Keys) != roundKeys || slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return len(k.ID) > 1 }) || o.More != (depth == hsm.LookAll) {
+		if len(o.Keys) != roundKeys || slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return len(k.ID) > 1 }) || o.More != (depth == hsm.ScanAll) {
 			t.Errorf("depth %d: more: %v, keys %+v", depth, o.More, o.Keys)
 		}
 	}
@@ -83,13 +83,13 @@ func TestRoundReachesEveryKey(t *testing.T) {
 // When a device is removed during a round, its handles become invalid. Its keys are not deleted by that.
 func TestRoundOnLostDevice(t *testing.T) {
 	s := newStepper(t)
-	s.look(hsm.LookAll)
+	s.look(hsm.ScanAll)
 	s.faulty.Set(t, hsmtest.Fault{Call: "C_GetAttributeValue", Do: hsmtest.Return, Value: pkcs11.CKR_OBJECT_HANDLE_INVALID},
 		hsmtest.Fault{Call: "C_FindObjectsInit", Do: hsmtest.Return, Value: pkcs11.CKR_DEVICE_REMOVED})
-	if o, err := s.token.LookWithin(t.Context(), 0, hsm.LookMore, time.Second); err != nil || len(o.Keys) != roundKeys {
+	if o, err := s.token.ScanWithin(t.Context(), 0, hsm.ScanMore, time.Second); err != nil || len(o.Keys) != roundKeys {
 		t.Errorf("%d of %d keys, %v", len(o.Keys), roundKeys, err)
 	}
-	if _, err := s.token.Look(t.Context(), 0, hsm.LookFound); err == nil {
+	if _, err := s.token.Scan(t.Context(), 0, hsm.ScanFound); err == nil {
 		t.Error("the next search reports no error")
 	}
 }
@@ -106,7 +106,7 @@ func TestLabelIsTakenOver(t *testing.T) {
 	}
 	s.other.Relabel(oldID(5), "retired")
 	s.other.Make([]byte("new"), "signing", 1)
-	if o := s.look(hsm.LookFound); !hasLabel(o, "retired") || len(o.Keys) != roundKeys+1 {
+	if o := s.look(hsm.ScanFound); !hasLabel(o, "retired") || len(o.Keys) != roundKeys+1 {
 		t.Errorf("keys: %+v", o.Keys)
 	}
 }
@@ -115,7 +115,7 @@ func TestLabelIsTakenOver(t *testing.T) {
 func TestUsageIsNoticedAfterWrite(t *testing.T) {
 	s := newStepper(t)
 	s.other.AllowDerive(oldID(3))
-	o, err := s.token.LookWithin(t.Context(), 0, hsm.LookAll, time.Minute)
+	o, err := s.token.ScanWithin(t.Context(), 0, hsm.ScanAll, time.Minute)
 	if err != nil || !slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return k.Usage&hsm.UseDerive != 0 }) {
 		t.Errorf("no key may derive: %v", err)
 	}

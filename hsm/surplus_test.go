@@ -22,7 +22,7 @@ func TestObjectReadTooEarly(t *testing.T) {
 
 	token := hsmtest.NewToken(t, hsmtest.Start(t, soft), "early")
 	shown := func() bool {
-		o, err := token.Look(t.Context(), 0, hsm.LookAll)
+		o, err := token.Scan(t.Context(), 0, hsm.ScanAll)
 		if err != nil {
 			t.Fatal(err)
 		}

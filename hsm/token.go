@@ -323,30 +323,30 @@ type Depth int
 
 // The depths, from cheap to dear.
 const (
-	LookFound Depth = iota // what has come and gone
-	LookNames              // and the names of keys, and in turn a few objects whole
-	LookAll                // and the names of all that is stored with keys
+	ScanFound Depth = iota // what has come and gone
+	ScanNames              // and the names of keys, and in turn a few objects whole
+	ScanAll                // and the names of all that is stored with keys
 
-	// LookMore only continues after More. It does not search for new objects unless it finds a change.
-	LookMore
-	// LookRecent is LookAll, except on a large token. There it finds what has come and gone, and what this process has changed.
-	LookRecent
+	// ScanMore only continues after More. It does not search for new objects unless it finds a change.
+	ScanMore
+	// ScanRecent is ScanAll, except on a large token. There it finds what has come and gone, and what this process has changed.
+	ScanRecent
 )
 
 // Glance lists keys and certificates like Objects, and finds out cheaply what other programs have changed: it sees
 // new names at once, everything else after some glances.
 func (t *Token) Glance(ctx context.Context, generation uint64) (Objects, error) {
-	return t.Look(ctx, generation, LookNames)
+	return t.Scan(ctx, generation, ScanNames)
 }
 
-// Look is a Glance of some depth.
-func (t *Token) Look(ctx context.Context, generation uint64, depth Depth) (Objects, error) {
-	return t.LookWithin(ctx, generation, depth, 0)
+// Scan is a Glance of some depth.
+func (t *Token) Scan(ctx context.Context, generation uint64, depth Depth) (Objects, error) {
+	return t.ScanWithin(ctx, generation, depth, 0)
 }
 
-// LookWithin is a Look that spends about limit on known objects, so that new ones are reported soon on a token of any size.
+// ScanWithin is a Look that spends about limit on known objects, so that new ones are reported soon on a token of any size.
 // If the result has More, the next call continues, whatever its depth. A limit of zero is none.
-func (t *Token) LookWithin(ctx context.Context, generation uint64, depth Depth, limit time.Duration) (Objects, error) {
+func (t *Token) ScanWithin(ctx context.Context, generation uint64, depth Depth, limit time.Duration) (Objects, error) {
 	g, err := once[GlanceReply](ctx, t.module, OpGlance, GlanceArgs{t.Serial, depth, limit}, listDeadline)
 	if err != nil {
 		return Objects{}, err

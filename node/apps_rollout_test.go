@@ -141,10 +141,10 @@ func TestOwnChangesNotifyApplications(t *testing.T) {
 
 	key, err := a.Issuing.Create(t.Context(), console, "ca", issuing.NewKey{Label: "root"})
 	notifies("create", true, err)
-	wanted := issuing.Wanted{Use: issuing.ForCode, Name: "Signer"}
+	wanted := issuing.CertificateSpec{Use: issuing.ForCode, Name: "Signer"}
 	request, err := a.Issuing.Request(t.Context(), console, "ca", key.Fingerprint, wanted)
 	notifies("request", false, err)
-	notifies("certify", true, a.Issuing.Issue(t.Context(), console, "ca", key.Fingerprint, issuing.Order{Wanted: wanted}))
+	notifies("certify", true, a.Issuing.Issue(t.Context(), console, "ca", key.Fingerprint, issuing.CertifyRequest{CertificateSpec: wanted}))
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "request.pem"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request}), 0o600); err != nil {
 		t.Fatal(err)

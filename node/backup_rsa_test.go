@@ -260,7 +260,7 @@ func testByRSA(t *testing.T, hsms ...rsaHSM) {
 	carl := newPerson(t, first, "carl", model.CryptoOfficer)
 	vera := newPerson(t, first, "vera", model.Auditor)
 	newPerson(t, first, "otto", model.Auditor)
-	_, err := first.Cluster.Apply(ctx, &commands.SetPartition{Slot: "pki", Uses: model.HeldKinds(), Accounts: model.AllAccounts}, console)
+	_, err := first.Cluster.Apply(ctx, &commands.SetSlotSettings{Slot: "pki", Uses: model.HeldKinds(), Accounts: model.AllAccounts}, console)
 	must(t, err)
 	must(t, first.Approvals.SetPolicy(ctx, console, "escrow.recover", 1, model.Auditor, nil))
 

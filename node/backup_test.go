@@ -31,7 +31,7 @@ import (
 
 // withBackups gives a node a directory for them.
 func withBackups(dir string) func(*Config) {
-	return func(c *Config) { c.Backups = []backups.Target{{Name: "nas", Directory: dir}} }
+	return func(c *Config) { c.Backups = []backups.DestinationConfig{{Name: "nas", Directory: dir}} }
 }
 
 // recoveryCode has a cluster get one, and returns it as it is on the paper.
@@ -342,7 +342,7 @@ func TestBackupBesideServerThatHangs(t *testing.T) {
 	}
 
 	m := newCluster(t, 1, withBackups(t.TempDir()), func(c *Config) {
-		c.Backups = slices.Insert(c.Backups, 0, backups.Target{
+		c.Backups = slices.Insert(c.Backups, 0, backups.DestinationConfig{
 			Name:    "away",
 			SFTP:    "sftp://backup@" + silent.Addr().String() + "/",
 			KeyFile: key,

@@ -103,7 +103,7 @@ func steals(t *testing.T, m *Member, slot, label string) bool {
 			t.Fatal(err)
 		}
 
-		opened, err := relay.HandOn(t.Context(), domainkey.Envelope(at, packageKey))
+		opened, err := relay.UnwrapForRewrap(t.Context(), domainkey.Envelope(at, packageKey))
 		if err != nil {
 			t.Fatal(err)
 		}

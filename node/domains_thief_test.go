@@ -129,7 +129,7 @@ func officerCode(t *testing.T, m *Member, code string) (pin []byte) {
 	slot := m.State().Slots[vault]
 	lock := need(backups.ReadLock(m.State().Backup.KeyLock()))(t)
 	open := func(ctx context.Context, o *hsm.Opening) error {
-		key := need(o.HandOn(ctx, domainkey.Envelope(domainkey.OfficerFor(m.Name(), lock.Public), slot.Officers[m.Name()].Wrapped())))(t)
+		key := need(o.UnwrapForRewrap(ctx, domainkey.Envelope(domainkey.OfficerFor(m.Name(), lock.Public), slot.Officers[m.Name()].Wrapped())))(t)
 		defer key.Close()
 		pin = need(domainkey.OfficerCode(ctx, key, slot.Seats[m.Name()].MaxCode))(t)
 		return nil

@@ -68,7 +68,7 @@ const (
 
 func newEntrance(n *Node) *Entrance {
 	e := &Entrance{n: n}
-	e.backup = restore.NewUpload(restore.UploadAround{Dir: n.cfg.Dir, PeerAddress: n.cfg.PeerAddress, PasskeyDomain: n.cfg.PasskeyDomain,
+	e.backup = restore.NewUpload(restore.UploadDeps{Dir: n.cfg.Dir, PeerAddress: n.cfg.PeerAddress, PasskeyDomain: n.cfg.PasskeyDomain,
 		MayEnter: e.open, HasHSM: n.hasHSM, CheckSpare: n.checkSpareHSMs})
 	e.flow = restoreflow.New(restoreflow.Node{Name: n.cfg.Name, Dir: n.cfg.Dir, Upload: e.backup, MayEnter: e.open, HasHSM: n.hasHSM,
 		Modules: n.modulesUp, Module: n.module, Owns: n.ownsToken})

@@ -27,7 +27,7 @@ import (
 // allowEscrow lets a slot have master escrow keys.
 func allowEscrow(t testing.TB, m *Member, slot string) {
 	t.Helper()
-	if _, err := m.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: slot, Uses: []string{model.UseEscrow},
+	if _, err := m.Cluster.Apply(t.Context(), &commands.SetSlotSettings{Slot: slot, Uses: []string{model.UseEscrow},
 		Accounts: model.AllAccounts}, console); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestEscrow(t *testing.T) {
 	_, err = b.Escrow.CreateMaster(ctx, sofie, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"})
 	refused("a master escrow key in a slot for other keys", err, "does not allow key escrow")
 	allowEscrow(t, a, "vault")
-	nodetest.Eventually(t, "node2 knows what the slot is for", func() bool { return b.State().Slots["vault"].Partition.Version > 0 })
+	nodetest.Eventually(t, "node2 knows what the slot is for", func() bool { return b.State().Slots["vault"].Settings.Version > 0 })
 	if _, err := b.Escrow.CreateMaster(ctx, sofie, escrow.NewMaster{Slot: "vault", Label: "escrow-2026"}); err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func TestEscrow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if v := escrow.Look(a.State()); len(v.Keys) != 1 || v.Keys[0].Label != "root-2026" || v.Keys[0].Since.IsZero() || v.Masters[0].Keys != 1 {
+	if v := escrow.ViewOf(a.State()); len(v.Keys) != 1 || v.Keys[0].Label != "root-2026" || v.Keys[0].Since.IsZero() || v.Masters[0].Keys != 1 {
 		t.Errorf("in escrow: %+v", v)
 	}
 	if err := b.Slots.Deactivate(ctx, console, "vault"); err != nil {

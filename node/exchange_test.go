@@ -100,7 +100,7 @@ func exported(t testing.TB, from *Member, h syncpkg.Header, to coverage.Receiver
 		t.Fatal(err)
 	}
 	defer exp.Close()
-	shelf := keyforms.NewShelf(objects)
+	shelf := keyforms.NewCertificateIndex(objects)
 	for _, k := range objects.Keys {
 		if identity.IsOwn(k.ID) || !k.Extractable {
 			continue

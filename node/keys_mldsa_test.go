@@ -128,12 +128,12 @@ func (c pqCluster) file(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	brought := issuing.BroughtKey{NewKey: issuing.NewKey{Label: "file"}, Public: key.Public.DER()}
+	brought := issuing.UploadedKey{NewKey: issuing.NewKey{Label: "file"}, Public: key.Public.DER()}
 	if brought.Carried, err = hsm.Carry(transport, key.Private, brought.Public); err != nil {
 		t.Fatal(err)
 	}
 
-	made, err := a.Issuing.Bring(t.Context(), console, "pq", brought)
+	made, err := a.Issuing.Upload(t.Context(), console, "pq", brought)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,7 +152,7 @@ func (c pqCluster) certificates(t *testing.T) {
 	ca := c.keys["ca"]
 	server := c.keys["server"]
 
-	issue := func(key string, o issuing.Order) {
+	issue := func(key string, o issuing.CertifyRequest) {
 		t.Helper()
 		if err := a.Issuing.Issue(t.Context(), console, "pq", key, o); err != nil {
 			t.Fatal(err)
@@ -168,10 +168,10 @@ func (c pqCluster) certificates(t *testing.T) {
 		return []byte(chain)
 	}
 
-	issue(root, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}})
-	issue(ca, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "CA"}, IssuerSlot: "pq", IssuerKey: root})
+	issue(root, issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Root"}})
+	issue(ca, issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "CA"}, IssuerSlot: "pq", IssuerKey: root})
 	request, err := a.Issuing.Request(t.Context(), console,
-		"pq", server, issuing.Wanted{Use: issuing.ForTLS, Name: "www.example.com", Hosts: []string{"www.example.com"}})
+		"pq", server, issuing.CertificateSpec{Use: issuing.ForTLS, Name: "www.example.com", Hosts: []string{"www.example.com"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +188,7 @@ func (c pqCluster) certificates(t *testing.T) {
 
 	before := c.chain(t, a, "ca")
 	block, _ := pem.Decode([]byte(before))
-	issue(ca, issuing.Order{Replaces: fmt.Sprintf("%x", sha256.Sum256(block.Bytes))})
+	issue(ca, issuing.CertifyRequest{Replaces: fmt.Sprintf("%x", sha256.Sum256(block.Bytes))})
 	if c.chain(t, a, "ca") == before {
 		t.Error("the CA was not renewed")
 	}
@@ -266,7 +266,7 @@ func (c pqCluster) signatures(t *testing.T) {
 // largeMessage has a PKCS#11 client sign as much as the largest CRL has.
 func (c pqCluster) largeMessage(t *testing.T) {
 	m := c.members[0]
-	terms := model.SigningClient{Name: "ca", Slot: "pq", Uses: model.KeyKinds(), Rights: []string{model.RightSign}}
+	terms := model.Client{Name: "ca", Slot: "pq", Uses: model.KeyKinds(), Rights: []string{model.RightSign}}
 	p := pkcs11Program{t, p11clienttest.Enroll(t, m.Cluster, m.Remote, terms), m}
 	message := bytes.Repeat([]byte{7}, p11client.MaxMessage)
 	signature, err := request(p, p11client.OpSign, p11client.Sign{Key: c.keys["ca"], Scheme: p11client.MLDSA, Data: message})

@@ -135,7 +135,7 @@ func TestNamesTakenOnLargeToken(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	p := newPKCS11Program(t, members, model.SigningClient{Name: "app", Uses: model.KeyKinds(),
+	p := newPKCS11Program(t, members, model.Client{Name: "app", Uses: model.KeyKinds(),
 		Rights: []string{"sign", "create", "create-single", "certificates", "rename"}})
 	own := p.create("own")
 	n := 0

@@ -39,7 +39,7 @@ func TestOldRootKeepsPurpose(t *testing.T) {
 		if err := m.Issuing.Import(t.Context(), console, "pki", made.Fingerprint, old.Raw); err != nil {
 			t.Fatal(err)
 		}
-		if err := m.Issuing.Issue(t.Context(), console, "pki", made.Fingerprint, issuing.Order{Replaces: old.SHA256()}); err != nil {
+		if err := m.Issuing.Issue(t.Context(), console, "pki", made.Fingerprint, issuing.CertifyRequest{Replaces: old.SHA256()}); err != nil {
 			t.Fatal(err)
 		}
 

@@ -44,7 +44,7 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 	}
 	nodetest.Eventually(t, "node2 has the certificate", func() bool { return len(idsOn(r.members[1])) == 1 })
 
-	order := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Example Root CA"}}
+	order := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Example Root CA"}}
 	nodetest.Eventually(t, "node2 has reported it", func() bool { return r.state().Keys["zones"]["node2"].List().Get(fp).Certificates == 1 })
 	if _, err := first.Issuing.Certify(t.Context(), console, "zones", fp, order); err != nil {
 		t.Fatalf("the key's first certificate: %v", err)
@@ -74,8 +74,8 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 
 	dryRun := review.Gate{Node: first.Name(), Peers: first.Peers, Log: first, DryRun: true}.Guard(console)
 	public := must(x509.MarshalPKIXPublicKey(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)).Public()))
-	_, err = first.Issuing.Bring(t.Context(), dryRun, "zones",
-		issuing.BroughtKey{NewKey: issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)}, Public: public})
+	_, err = first.Issuing.Upload(t.Context(), dryRun, "zones",
+		issuing.UploadedKey{NewKey: issuing.NewKey{Label: "new", ID: hex.EncodeToString(id)}, Public: public})
 	if !errors.Is(err, issuing.ErrID) {
 		t.Errorf("the dry run of an import with the certificate's ID: %v", err)
 	}

@@ -29,12 +29,12 @@ func TestWrappedKeyArrives(t *testing.T) {
 	private, public := wraptest.Encode(t, wraptest.NewEC(t))
 	file := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), private, crypto.SHA1), Public: public}
 	n := issuing.NewKey{Label: "root", Uncertified: true}
-	if _, err := members[1].Issuing.BringWrapped(ctx, console, "ca", n, file); err == nil || !strings.Contains(err.Error(), "another node has created it") {
+	if _, err := members[1].Issuing.UploadWrapped(ctx, console, "ca", n, file); err == nil || !strings.Contains(err.Error(), "another node has created it") {
 		t.Errorf("on another node: %v", err)
 	}
 
 	newSlot(t, members[:1], "other", model.Generated) // this restarts the module
-	made := need(first.Issuing.BringWrapped(ctx, console, "ca", n, file))(t)
+	made := need(first.Issuing.UploadWrapped(ctx, console, "ca", n, file))(t)
 
 	code := recoveryCode(t, first)
 	backup := downloaded(t, first)
@@ -67,7 +67,7 @@ func TestWrappedKeyInDomain(t *testing.T) {
 	importKey := need(m.Issuing.CreateImportKey(ctx, console, vault, 0, ""))(t)
 	private, public := wraptest.Encode(t, wraptest.NewEC(t))
 	file := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), private, crypto.SHA1), Public: public}
-	need(m.Issuing.BringWrapped(ctx, console, vault, issuing.NewKey{Label: "root"}, file))(t)
+	need(m.Issuing.UploadWrapped(ctx, console, vault, issuing.NewKey{Label: "root"}, file))(t)
 
 	if key := listed(t, tokenIn(t, m, vault), "root"); !key.Protected {
 		t.Errorf("the key is not protected: %+v", key)
@@ -98,7 +98,7 @@ func TestImportKeyInDomainEndsAfterACrash(t *testing.T) {
 
 	var importing sync.WaitGroup
 	importing.Go(func() {
-		_, err := m.Issuing.BringWrapped(ctx, console, vault, issuing.NewKey{Label: "root"}, file)
+		_, err := m.Issuing.UploadWrapped(ctx, console, vault, issuing.NewKey{Label: "root"}, file)
 		t.Errorf("the import was not interrupted: %v", err)
 	})
 	importing.Wait()

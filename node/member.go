@@ -230,7 +230,7 @@ func (m *Member) createKeyParts() {
 	}
 
 	m.Sync = keysync.New(m.host, syncDeps(m))
-	m.Escrow = escrow.New(m.host, escrow.Around{Slots: openSlots{m}, Issuing: m.Issuing, Imports: m.Sync, Peers: m.Peers, Identity: id,
+	m.Escrow = escrow.New(m.host, escrow.Deps{Slots: openSlots{m}, Issuing: m.Issuing, Imports: m.Sync, Peers: m.Peers, Identity: id,
 		Life:  m.Settings.PackageLife,
 		Admin: id.adminToken})
 	m.Issuing.Escrow = m.Escrow
@@ -241,11 +241,11 @@ func (m *Member) createKeyParts() {
 func (m *Member) createPeopleParts() {
 	n := m.node
 	id := m.Identity
-	m.Accounts = people.New(m.host, people.Around{Sessions: n.keeper, Others: m.Peers, WeakHashes: n.cfg.WeakHashes,
+	m.Accounts = people.New(m.host, people.Deps{Sessions: n.keeper, Others: m.Peers, WeakHashes: n.cfg.WeakHashes,
 		CheckCode: func(typed string) error { return n.codes.check(store.Single, typed) },
 		NewCode:   func() (string, error) { return n.codes.create(store.Single) }})
 	m.Passkeys = people.NewPasskeys(m.host, m.Accounts, n.cfg.PasskeyDomain, n.cfg.WebURL)
-	m.Custody = custody.New(m.host, custody.Around{Slots: m.Slots, Peers: m.Peers, People: m.Accounts, ClusterName: id.ClusterName,
+	m.Custody = custody.New(m.host, custody.Deps{Slots: m.Slots, Peers: m.Peers, People: m.Accounts, ClusterName: id.ClusterName,
 		Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf, Probe: m.Peers.probe, Recheck: m.Peers.Recheck})
 	m.Cards = cards.New(m.host, m.Readers)
 	m.Approvals = approvals.New(m.host, m.Passkeys)
@@ -255,14 +255,14 @@ func (m *Member) createPeopleParts() {
 func (m *Member) createRecoveryParts() {
 	n := m.node
 	id := m.Identity
-	m.Recovery = recovery.New(m.host, recovery.Around{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})
+	m.Recovery = recovery.New(m.host, recovery.Deps{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})
 	m.Divergence = recovery.NewDivergence(m.host, m.Peers, m.replica.LastCommon)
 	m.Backups = backups.New(m.host, backupsDeps(m))
 	m.Issuing.CheckRollback = m.Backups.CheckRollback
 	m.Outbound = outbound.NewManager(n.outbound, m.host, outboundDeps(m))
 	m.Trail.Archive, m.Archive.Copies = m.Archive, m.Backups.AuditCopies
 	m.Restores = restore.New(m.host, restoreDeps(m))
-	m.Domains = domains.New(m.host, domains.Around{Slots: m.Slots, Peers: m.Peers, Restores: m.Restores, Admin: id.adminToken, Keys: m.Keys,
+	m.Domains = domains.New(m.host, domains.Deps{Slots: m.Slots, Peers: m.Peers, Restores: m.Restores, Admin: id.adminToken, Keys: m.Keys,
 		MakeLock: m.Backups.MakeLock})
 }
 

@@ -63,7 +63,7 @@ func (m *Member) proveEmpty(ctx context.Context, label string) error {
 		return fmt.Errorf("slot %q is not active, so its keys are not known: activate it first", label)
 	}
 
-	listed, err := token.Look(ctx, 0, hsm.LookAll)
+	listed, err := token.Scan(ctx, 0, hsm.ScanAll)
 	switch {
 	case err != nil:
 		return fmt.Errorf("the keys of slot %q cannot be listed: %w", label, err)

@@ -58,7 +58,7 @@ func wantRejoined(t *testing.T, m *Member) {
 		return !waits && err == nil && m.Cluster.Status().Quorum
 	})
 
-	m.Trail.Look(t.Context(), m.State())
+	m.Trail.Scan(t.Context(), m.State())
 	if m.Trail.Damage() != "" {
 		t.Error(m.Trail.Damage())
 	}

@@ -119,7 +119,7 @@ func createRigKey(t *testing.T, m rigNode, n issuing.NewKey) rigKey {
 // selfSign makes the key a root, and returns its certificate as PEM.
 func (k rigKey) selfSign(t *testing.T, m rigNode) string {
 	t.Helper()
-	order := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Example Root CA"}}
+	order := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Example Root CA"}}
 	if _, err := m.Issuing.Certify(t.Context(), console, rigSlot, string(k), order); err != nil {
 		t.Fatal(err)
 	}

@@ -65,7 +65,7 @@ type Config struct {
 	CodesDir    string // codes for applications; on a file system in memory
 	Kubernetes  []apps.KubernetesConfig
 	Webhooks    []apps.WebhookConfig
-	Backups     []backups.Target
+	Backups     []backups.DestinationConfig
 	Allowed     outbound.Allowed // for destinations and recipients that people add
 	BackupQuiet time.Duration    // how long nothing must change before a backup follows a change; 0: the default
 
@@ -134,7 +134,7 @@ type Node struct {
 	reporter  atomic.Pointer[notify.Reporter]
 	console   atomic.Pointer[http.Handler] // for forwarded requests
 	api       atomic.Pointer[http.Handler] // for forwarded calls
-	findings  atomic.Pointer[func(*Member) *acts.Findings]
+	findings  atomic.Pointer[func(*Member) *acts.PeerProblems]
 	registry  *modules.Registry
 	outbound  *outbound.Local
 	entrance  *Entrance

@@ -1,8 +1,6 @@
 package node
 
-import (
-	"github.com/keyferry/keyferry/node/outbound"
-)
+import "github.com/keyferry/keyferry/node/outbound"
 
 // outboundDeps connects package outbound to the node. Fixed lists the destinations and recipients that are in the configuration file.
 func outboundDeps(m *Member) outbound.Deps {
@@ -13,7 +11,7 @@ func outboundDeps(m *Member) outbound.Deps {
 				destinations = append(destinations, outbound.Fixed{Name: t.Name, Address: t.Address()})
 			}
 			if r := n.Reporter(); r != nil {
-				for _, out := range r.Outlets() {
+				for _, out := range r.NodeRecipients() {
 					if !out.Added {
 						recipients = append(recipients, out.Name)
 					}

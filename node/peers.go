@@ -126,8 +126,8 @@ func (p *Peers) onceReady(next http.Handler) http.Handler {
 	})
 }
 
-// SetFindings gives the node what it tells other nodes of its problems. find must not block: a late answer counts as none.
-func (n *Node) SetFindings(find func(*Member) *acts.Findings) { n.findings.Store(&find) }
+// SetPeerProblems gives the node what it tells other nodes of its problems. find must not block: a late answer counts as none.
+func (n *Node) SetPeerProblems(find func(*Member) *acts.PeerProblems) { n.findings.Store(&find) }
 
 // own is this node's health.
 func (p *Peers) own() acts.Health {
@@ -146,7 +146,7 @@ func (p *Peers) own() acts.Health {
 	}
 	p.mu.Unlock()
 	if r := p.m.node.Reporter(); r != nil {
-		h.Notifies = len(r.Outlets()) > 0
+		h.Notifies = len(r.NodeRecipients()) > 0
 	}
 	h.Reach, _ = p.m.Cluster.Reach() // zero: not known
 	h.Instance, h.Position, h.Rejoins = p.instance, p.m.replica.Position(), p.m.rejoins()

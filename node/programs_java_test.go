@@ -71,7 +71,7 @@ func TestJavaFindsCreatedKey(t *testing.T) {
 	two := newJava(t, members[1], "java")
 
 	one := members[0].Issuing
-	order := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}, IssuerSlot: "java"}
+	order := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Root"}, IssuerSlot: "java"}
 	for _, label := range []string{"root", "signKey"} {
 		key, err := one.Create(t.Context(), nodetest.Console, "java", issuing.NewKey{Label: label, Type: "rsa-2048"})
 		if err != nil {
@@ -80,7 +80,7 @@ func TestJavaFindsCreatedKey(t *testing.T) {
 		if err := one.Issue(t.Context(), nodetest.Console, "java", key.Fingerprint, order); err != nil {
 			t.Fatal(err)
 		}
-		order.Wanted = issuing.Wanted{Use: issuing.ForCode, Name: "Signer"}
+		order.CertificateSpec = issuing.CertificateSpec{Use: issuing.ForCode, Name: "Signer"}
 		order.IssuerKey = key.Fingerprint
 	}
 

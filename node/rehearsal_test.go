@@ -36,7 +36,7 @@ func TestRehearsal(t *testing.T) {
 	nas := t.TempDir()
 	spare := func(name string) Config {
 		cfg := testConfig(t, t.TempDir(), name)
-		cfg.Backups = []backups.Target{{Name: "nas", Directory: nas}}
+		cfg.Backups = []backups.DestinationConfig{{Name: "nas", Directory: nas}}
 		cfg.Syslog.Address = freeAddress(t)
 		return cfg
 	}

@@ -52,7 +52,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	newCustodians(t, old, "berta", "clara")
 	must(old.Custody.Publish(ctx, console, custody.NewCustody{Slot: "vault", Threshold: 2, Holders: []string{"berta", "clara"}}))
 	shareCode(old)
-	apply(old, &commands.SetPartition{Slot: "root", Uses: []string{model.UseNewCA}, Accounts: model.AllAccounts}, console)
+	apply(old, &commands.SetSlotSettings{Slot: "root", Uses: []string{model.UseNewCA}, Accounts: model.AllAccounts}, console)
 	root, err := old.Issuing.Create(ctx, console, "root", issuing.NewKey{Label: "root", Kind: model.UseCA}) // no certificate says what it is for
 	must(err)
 	nodetest.Eventually(t, "the purpose is known", func() bool { return old.State().KeyKind("root", root.Fingerprint) == model.UseCA })
@@ -133,7 +133,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 			signing.Request{Key: "root", Mechanism: "ecdsa", Hash: "sha256", Digest: base64.StdEncoding.EncodeToString(make([]byte, 32))})
 		return err
 	}
-	refused, _ := m.Signing.Resume(ctx, carl, "ca").(*model.Error)
+	refused, _ := m.Signing.Reopen(ctx, carl, "ca").(*model.Error)
 	if err := sign(); err == nil || !strings.Contains(err.Error(), "is closed") || refused == nil || refused.Code != model.NeedsApproval {
 		t.Fatalf("before the client is resumed: %v, %v", err, refused)
 	}
@@ -143,6 +143,6 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	// A cluster that has never heard of the key takes its purpose from the backup.
 	other := newCluster(t, 1)
 	newSlot(t, other, "root", model.Generated)
-	apply(other[0], &commands.SetPartition{Slot: "root", Uses: []string{model.UseCA}, Accounts: model.AllAccounts}, console)
+	apply(other[0], &commands.SetSlotSettings{Slot: "root", Uses: []string{model.UseCA}, Accounts: model.AllAccounts}, console)
 	restoreRoot(other[0], true)
 }

@@ -27,7 +27,7 @@ func TestChangedAttributesDoNotReturn(t *testing.T) {
 	second := members[1]
 	newSlot(t, members, objectSlot, model.Manual)
 	travellers(t, first, objectSlot, model.SyncPolicy{Mode: model.Automatic})
-	all := newPKCS11Program(t, members, model.SigningClient{Name: "all", NewKeys: model.UseOther, Rights: []string{"sign", "create", "rename", "delete"}})
+	all := newPKCS11Program(t, members, model.Client{Name: "all", NewKeys: model.UseOther, Rights: []string{"sign", "create", "rename", "delete"}})
 	all.finds(members, "none", "")
 
 	create := func(t *testing.T, label string) p11client.Object {
@@ -104,7 +104,7 @@ func TestChangedAttributesDoNotReturn(t *testing.T) {
 		}
 		refuses(t, second, key)
 
-		_, err := second.Issuing.Request(t.Context(), console, objectSlot, key.Ref, issuing.Wanted{Use: issuing.ForCode, Name: "stubborn"})
+		_, err := second.Issuing.Request(t.Context(), console, objectSlot, key.Ref, issuing.CertificateSpec{Use: issuing.ForCode, Name: "stubborn"})
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "CKA_SIGN") {
 			t.Errorf("a person's certificate request: %v", err)
 		}

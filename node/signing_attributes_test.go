@@ -47,7 +47,7 @@ func TestClientSetsAttributes(t *testing.T) {
 	members := newCluster(t, 3, misbehaving(t, "node2", &faulty))
 	newSlot(t, members, objectSlot, model.Manual)
 	travellers(t, members[0], objectSlot, model.SyncPolicy{Mode: model.Automatic})
-	all := newPKCS11Program(t, members, model.SigningClient{Name: "all", NewKeys: model.UseOther,
+	all := newPKCS11Program(t, members, model.Client{Name: "all", NewKeys: model.UseOther,
 		Rights: []string{"sign", "decrypt", "aes", "create", "rename", "delete"}})
 	all.finds(members, "none", "")
 
@@ -104,8 +104,8 @@ func TestClientSetsAttributes(t *testing.T) {
 
 	t.Run("rights", func(t *testing.T) {
 		key := everywhere(all.in(t), p256("rights", "rights"))[0]
-		renames := newPKCS11Program(t, members, model.SigningClient{Name: "renames", Rights: []string{"sign", "rename"}})
-		deletes := newPKCS11Program(t, members, model.SigningClient{Name: "deletes", Rights: []string{"sign", "delete"}})
+		renames := newPKCS11Program(t, members, model.Client{Name: "renames", Rights: []string{"sign", "rename"}})
+		deletes := newPKCS11Program(t, members, model.Client{Name: "deletes", Rights: []string{"sign", "delete"}})
 		both := setting(key, p11client.Subject, subject)
 		both.Revoke = p11client.UseSign
 		denied(renames, p11client.RightDenied, "delete", p11client.OpSetAttributes, both)
@@ -116,7 +116,7 @@ func TestClientSetsAttributes(t *testing.T) {
 	t.Run("a usage that limits clients", func(t *testing.T) {
 		p := all.in(t)
 		key := everywhere(p, p11client.Generate{Type: "RSA", Bits: 2048, Usage: p11client.UseSign | p11client.UseDecrypt, Label: "mail"})[0]
-		signs := newPKCS11Program(t, members, model.SigningClient{Name: "signs", Rights: []string{"sign", "delete"}})
+		signs := newPKCS11Program(t, members, model.Client{Name: "signs", Rights: []string{"sign", "delete"}})
 		denied(signs, p11client.KeyUnusable, "could then decrypt", p11client.OpSetAttributes, revoking(key, p11client.UseDecrypt))
 		if now := granted(p, p11client.OpSetAttributes, revoking(key, p11client.UseDecrypt)); now[0].Usage&p11client.UseDecrypt != 0 {
 			t.Errorf("the key still decrypts: %+v", now[0])

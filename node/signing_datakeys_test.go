@@ -91,9 +91,9 @@ func TestDataKeys(t *testing.T) {
 	arrived(restoring)
 
 	enroll := func(name string, rights ...string) pkcs11Program {
-		return newPKCS11Program(t, members, model.SigningClient{Name: name, Rights: rights})
+		return newPKCS11Program(t, members, model.Client{Name: name, Rights: rights})
 	}
-	other := newPKCS11Program(t, members, model.SigningClient{Name: "other", Keys: []string{"master", "late"}, Rights: []string{"aes", "wrap", "create"}})
+	other := newPKCS11Program(t, members, model.Client{Name: "other", Keys: []string{"master", "late"}, Rights: []string{"aes", "wrap", "create"}})
 	all := enroll("all", "derive", "aes", "wrap", "create")
 	earlier := enroll("earlier", "sign", "decrypt", "aes")
 
@@ -194,7 +194,7 @@ func TestDataKeys(t *testing.T) {
 		t.Errorf("the wrapping key has the clients %q", got)
 	}
 
-	disk := s.SigningClients["earlier"]
+	disk := s.Clients["earlier"]
 	disk.Keys = []string{"disk", "master", "signs"}
 	if got := first.Signing.Warnings(disk); len(got) != 2 || !strings.Contains(got[0], `"derive"`) || !strings.Contains(got[1], `"wrap"`) {
 		t.Errorf("a client without the rights gets the warnings %q", got)
@@ -213,7 +213,7 @@ func TestClientsLackTheDomainKey(t *testing.T) {
 	m := newCluster(t, 1)[0]
 	saved(t, m)
 	newDomain(t, m)
-	terms := model.SigningClient{Name: "all", Slot: vault, Rights: []string{"aes", "wrap", "create"}}
+	terms := model.Client{Name: "all", Slot: vault, Rights: []string{"aes", "wrap", "create"}}
 	p := pkcs11Program{t, p11clienttest.Enroll(t, m.Cluster, m.Remote, terms), m}
 	domain := keyforms.Fingerprint(listed(t, tokenIn(t, m, vault), hsm.DomainKey))
 	own := granted(p, p11client.OpGenerate, p11client.Generate{Type: p11client.AES, Bits: 256, Usage: p11client.UseEncrypt, Temporary: true})[0].Ref

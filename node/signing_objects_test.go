@@ -40,7 +40,7 @@ type pkcs11Program struct {
 	m      *Member
 }
 
-func newPKCS11Program(t *testing.T, members []*Member, terms model.SigningClient) pkcs11Program {
+func newPKCS11Program(t *testing.T, members []*Member, terms model.Client) pkcs11Program {
 	t.Helper()
 	terms.Slot = objectSlot
 	if terms.Rights == nil {
@@ -214,7 +214,7 @@ func TestClientObjects(t *testing.T) {
 	policy := func(t *testing.T, p model.SyncPolicy) { travellers(t, members[0], objectSlot, p) }
 	automatic := model.SyncPolicy{Mode: model.Automatic}
 	policy(t, automatic)
-	all := newPKCS11Program(t, members, model.SigningClient{Name: "all", NewKeys: model.UseOther})
+	all := newPKCS11Program(t, members, model.Client{Name: "all", NewKeys: model.UseOther})
 	all.finds(members, "none", "")
 
 	t.Run("EJBCA", func(t *testing.T) {
@@ -245,7 +245,7 @@ func TestClientObjects(t *testing.T) {
 			"wrap": {"CKA_ENCRYPT=true, CKA_EXTRACTABLE=false", waits},
 			"sign": {"CKA_EXTRACTABLE=false, CKA_WRAP=true", waits},
 		} {
-			p := newPKCS11Program(t, members, model.SigningClient{Name: "may-" + right, Rights: []string{"aes", "create", right}})
+			p := newPKCS11Program(t, members, model.Client{Name: "may-" + right, Rights: []string{"aes", "create", right}})
 			r.Label = right
 			key := granted(p, p11client.OpGenerate, r)[0]
 			nodetest.Eventually(t, "the copies have the key's size", func() bool {
@@ -261,7 +261,7 @@ func TestClientObjects(t *testing.T) {
 
 	t.Run("keytool", func(t *testing.T) {
 		p := all.in(t)
-		other := newPKCS11Program(t, members, model.SigningClient{Name: "other"})
+		other := newPKCS11Program(t, members, model.Client{Name: "other"})
 		session := p256("", "")
 		session.Temporary = true
 		before := p.list().Version
@@ -312,7 +312,7 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("a refused step of Java's import is undone", func(t *testing.T) {
-		p := newPKCS11Program(t, members, model.SigningClient{Name: "java", Uses: []string{model.UseOther}, Rights: []string{"create", "certificates"}})
+		p := newPKCS11Program(t, members, model.Client{Name: "java", Uses: []string{model.UseOther}, Rights: []string{"create", "certificates"}})
 		key := granted(p, p11client.OpGenerate, p256("jar", "17"))[0]
 		signer, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // the history keeps only true issuers
 		old := granted(p, p11client.OpStore, storing(certificateBy(t, signer, key.Value, "jar", "Old", false), "jar", "17"))[0]
@@ -351,7 +351,7 @@ func TestClientObjects(t *testing.T) {
 	})
 
 	t.Run("steps of NSS, p11tool and a rotation", func(t *testing.T) {
-		p := newPKCS11Program(t, members, model.SigningClient{Name: "tools", Uses: []string{model.UseOther}, Rights: []string{"create", "certificates"}})
+		p := newPKCS11Program(t, members, model.Client{Name: "tools", Uses: []string{model.UseOther}, Rights: []string{"create", "certificates"}})
 		certify := func(key p11client.Object, label, id string) p11client.Object {
 			return granted(p, p11client.OpStore, storing(certificateFor(t, key.Value, label, label, false), label, id))[0]
 		}
@@ -463,9 +463,9 @@ func TestClientObjects(t *testing.T) {
 		authority := granted(p, p11client.OpStore, storing(certificateFor(t, root.Value, "Root", "Root", true), "root", "root"))[0]
 		granted(p, p11client.OpStore, storing(certificateFor(t, server.Value, "server", "Root", false), "server", "server"))
 		newKey(t, p.m, objectSlot, hsm.KeySpec{Type: "AES", Bits: 128, Label: "secret", ID: []byte("secret"), Extractable: true})
-		tls := newPKCS11Program(t, members, model.SigningClient{Name: "tls", Uses: []string{model.UseOther}})
-		named := newPKCS11Program(t, members, model.SigningClient{Name: "named", Keys: []string{"server", "spare", "root"}, Uses: []string{model.UseOther}})
-		signer := newPKCS11Program(t, members, model.SigningClient{Name: "signer", Keys: []string{"server", "next"}, Rights: []string{"sign"}})
+		tls := newPKCS11Program(t, members, model.Client{Name: "tls", Uses: []string{model.UseOther}})
+		named := newPKCS11Program(t, members, model.Client{Name: "named", Keys: []string{"server", "spare", "root"}, Uses: []string{model.UseOther}})
+		signer := newPKCS11Program(t, members, model.Client{Name: "signer", Keys: []string{"server", "next"}, Rights: []string{"sign"}})
 
 		tls.finds(members, "root", "certificate:root") // as the issuer of its key
 		p.finds(members, "secret", "")
@@ -531,14 +531,14 @@ func TestClientObjects(t *testing.T) {
 		p.finds(members, "root", "private:root public:root certificate:root")
 		tls.finds(members, "root", "certificate:root") // only as an issuer: the key stays a CA key
 
-		newPKCS11Program(t, members, model.SigningClient{Name: "ca-program"}).create("signing")
+		newPKCS11Program(t, members, model.Client{Name: "ca-program"}).create("signing")
 		p.finds(members, "signing", "private:signing public:signing")
 		tls.finds(members, "signing", "")
 	})
 
 	t.Run("a manual slot", func(t *testing.T) {
 		p := all.in(t)
-		single := newPKCS11Program(t, members, model.SigningClient{Name: "single", Rights: []string{"create", "create-single"}})
+		single := newPKCS11Program(t, members, model.Client{Name: "single", Rights: []string{"create", "create-single"}})
 		renewed := p.create("renewed")
 		old := granted(p, p11client.OpStore, storing(certificateFor(t, renewed.Value, "renewed", "renewed", true), "renewed", "renewed"))[0]
 		p.finds(members, "none", "")
@@ -551,7 +551,7 @@ func TestClientObjects(t *testing.T) {
 			t.Errorf("the key is on %d tokens, or a node without it has a complete listing", n)
 		}
 
-		renewal := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "renewed"}, SelfSigned: true, Replaces: old.Ref}
+		renewal := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "renewed"}, SelfSigned: true, Replaces: old.Ref}
 		if err := p.m.Issuing.Issue(t.Context(), console, objectSlot, renewed.Ref, renewal); err != nil {
 			t.Fatal(err)
 		}
@@ -710,7 +710,7 @@ func TestFreezingFails(t *testing.T) {
 	members := newCluster(t, 2, misbehaving(t, "node2", &faulty))
 	newSlot(t, members, objectSlot, model.Manual)
 	travellers(t, members[0], objectSlot, model.SyncPolicy{Mode: model.Automatic, Ready: 1})
-	p := newPKCS11Program(t, members, model.SigningClient{Name: "fabric", NewKeys: model.UseOther})
+	p := newPKCS11Program(t, members, model.Client{Name: "fabric", NewKeys: model.UseOther})
 	other := members[1]
 	p.finds(members, "none", "")
 	half := p11client.Freeze{Key: p.create("half").Ref}

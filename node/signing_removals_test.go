@@ -14,7 +14,7 @@ func TestClientRemovesCertificates(t *testing.T) {
 	members := newCluster(t, 2)
 	newSlot(t, members, objectSlot, model.Manual)
 	travellers(t, members[0], objectSlot, model.SyncPolicy{Mode: model.Automatic})
-	all := newPKCS11Program(t, members, model.SigningClient{Name: "all", NewKeys: model.UseOther})
+	all := newPKCS11Program(t, members, model.Client{Name: "all", NewKeys: model.UseOther})
 	all.finds(members, "none", "")
 
 	t.Run("a removed root is known on all nodes", func(t *testing.T) {

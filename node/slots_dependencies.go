@@ -17,8 +17,8 @@ import (
 // This file connects the packages below node to each other: each function fills in the dependencies that one of them declares. Closures and
 // small adapters reach the components that are created later.
 
-func slotsDeps(m *Member) slots.Around {
-	return slots.Around{
+func slotsDeps(m *Member) slots.Deps {
+	return slots.Deps{
 		CatchUp: m.replica.CatchUp, Module: m.node.module, Sealer: m.node.sealer, Identity: m.Identity, Keys: slotKeys{m}, Domains: slotDomains{m},
 		CheckModule: m.checkModuleForSlot,
 		Wrapping: func(ctx context.Context, module, serial string) model.Wrapping {
@@ -54,16 +54,16 @@ func (d slotDomains) Enter(ctx context.Context, caller callers.Caller, slot stri
 	return d.m.Domains.Enter(ctx, caller, slot, officer)
 }
 
-func syncDeps(m *Member) keysync.Around {
+func syncDeps(m *Member) keysync.Deps {
 	dir := m.node.cfg.Dir
-	return keysync.Around{Dir: dir, Full: func() bool { return full(dir) }, Slots: m.slots, Keys: m.Keys, Peers: m.Peers,
+	return keysync.Deps{Dir: dir, Full: func() bool { return full(dir) }, Slots: m.slots, Keys: m.Keys, Peers: m.Peers,
 		CatchUp: m.CatchUp, Unreported: func(slot string) bool { return !m.Slots.InRecordedMode(slot) },
 		Identity: m.Identity, Settings: m.Settings, Apps: m.Apps, MemberKeys: m.Trust.memberKeys, KeyNamed: m.Trust.keyNamed}
 }
 
-func modulesDeps(m *Member) modules.Around {
+func modulesDeps(m *Member) modules.Deps {
 	n := m.node
-	around := modules.Around{All: n.runningModules, Module: n.module, Health: n.ModuleHealth, Version: n.cfg.Version, Slots: m.Slots, Identity: m.Identity,
+	around := modules.Deps{All: n.runningModules, Module: n.module, Health: n.ModuleHealth, Version: n.cfg.Version, Slots: m.Slots, Identity: m.Identity,
 		Registry: n.registry, Changed: func() { m.HSMs.Changed() }, SelfTest: n.cfg.SelfTest}
 	for _, c := range n.cfg.Modules {
 		around.Configured = append(around.Configured, modules.Entry{Name: c.Name, Library: c.Path, CallBudget: c.CallBudget})
@@ -71,16 +71,16 @@ func modulesDeps(m *Member) modules.Around {
 	return around
 }
 
-func backupsDeps(m *Member) backups.Around {
+func backupsDeps(m *Member) backups.Deps {
 	cfg := m.node.cfg
 	id := m.Identity
-	return backups.Around{Dir: cfg.Dir, Version: cfg.Version, Targets: m.node.currentConfig().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
+	return backups.Deps{Dir: cfg.Dir, Version: cfg.Version, Targets: m.node.currentConfig().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
 		Signer: id.Signer, Certificates: id.certificates, Admin: id.adminToken, AdminSecrets: id.secrets, Reattest: m.Slots.Reattest, Audit: m.Archive,
 		Added: m.node.outbound.Destinations()}
 }
 
-func restoreDeps(m *Member) restore.Around {
-	return restore.Around{Slots: m.slots, Sync: m.Sync, Peers: m.Peers, Identity: m.Identity, Admin: m.Identity.adminToken, AdminModule: m.Identity.module,
+func restoreDeps(m *Member) restore.Deps {
+	return restore.Deps{Slots: m.slots, Sync: m.Sync, Peers: m.Peers, Identity: m.Identity, Admin: m.Identity.adminToken, AdminModule: m.Identity.module,
 		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys, Dir: m.node.cfg.Dir, Modules: m.node.modulesUp, Learn: m.Backups.Learn,
 		TakeCode: m.restoreCode, Deactivate: m.Slots.Deactivate, HasKeysToSeal: m.Sync.HasKeysToSeal, RestoreCertificate: m.Issuing.RestoreCertificate}
 }

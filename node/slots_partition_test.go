@@ -34,7 +34,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 
 	limit := func(uses ...string) {
 		t.Helper()
-		p, err := one.Slots.SetPartition(t.Context(), console, &commands.SetPartition{Slot: "ca", Uses: uses, Accounts: model.AllAccounts})
+		p, err := one.Slots.SetSettings(t.Context(), console, &commands.SetSlotSettings{Slot: "ca", Uses: uses, Accounts: model.AllAccounts})
 		if err != nil || len(p.Uses) != len(uses) {
 			t.Fatalf("%+v, %v", p, err)
 		}
@@ -63,7 +63,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 		t.Errorf("its certificate is proposed for %q, %v", s.Next.Use, err)
 	}
 
-	tls := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForTLS, Hosts: []string{"a.example"}}}
+	tls := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForTLS, Hosts: []string{"a.example"}}}
 	if err := one.Issuing.Issue(t.Context(), console, "ca", responder.Fingerprint, tls); err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	}
 	kind(server.Fingerprint, model.UseOther)
 	says("a certificate of the CA", one.Issuing.Issue(t.Context(), console, "ca", root.Fingerprint,
-		issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}}), "does not allow CA keys")
+		issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Root"}}), "does not allow CA keys")
 
 	limit(model.UseNewCA, model.UseOther)
 	job, err := one.Sync.Build(t.Context(), console, "ca", nil)
@@ -90,7 +90,7 @@ func TestSlotIsForSomeKeys(t *testing.T) {
 	}
 
 	limit(model.UseOther) // while the package is on its way
-	nodetest.Eventually(t, "node2 knows that", func() bool { return len(two.State().Slots["ca"].Partition.Uses) == 1 })
+	nodetest.Eventually(t, "node2 knows that", func() bool { return len(two.State().Slots["ca"].Settings.Uses) == 1 })
 	list, err := one.Sync.List()
 	if err != nil || len(list) != 1 {
 		t.Fatalf("%d packages, %v", len(list), err)

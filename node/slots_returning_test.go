@@ -72,7 +72,7 @@ func (d desk) holds(slot, fp, kind string) {
 	})
 }
 
-func (d desk) remove(caller callers.Caller, label string) slots.Leaving {
+func (d desk) remove(caller callers.Caller, label string) slots.RemovalPreview {
 	d.Helper()
 	l, err := d.m.Slots.Remove(d.Context(), caller, label, true)
 	d.must(err)
@@ -108,12 +108,12 @@ func (d desk) seated(label, serial, mode string) {
 // limit has a slot be for CA keys only, and for some accounts.
 func (d desk) limit(label string, accounts ...string) {
 	d.Helper()
-	d.apply(&commands.SetPartition{Slot: label, Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: accounts})
+	d.apply(&commands.SetSlotSettings{Slot: label, Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: accounts})
 }
 
 func (d desk) limited(label string, accounts ...string) {
 	d.Helper()
-	if p := d.m.State().Slots[label].Partition; !slices.Equal(p.Uses, []string{model.UseNewCA}) || !slices.Equal(p.Selected, accounts) {
+	if p := d.m.State().Slots[label].Settings; !slices.Equal(p.Uses, []string{model.UseNewCA}) || !slices.Equal(p.Selected, accounts) {
 		d.Errorf("slot %s has lost its uses and accounts: %+v", label, p)
 	}
 }
@@ -285,7 +285,7 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 // certify gives a key a self-signed certificate in place of the one that it has.
 func (d desk) certify(slot, fp, use string) {
 	d.Helper()
-	o := issuing.Order{Wanted: issuing.Wanted{Use: use, Name: "Example"}, SelfSigned: true}
+	o := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: use, Name: "Example"}, SelfSigned: true}
 	now, err := d.m.Issuing.Status(d.Context(), slot, fp)
 	d.must(err)
 	if len(now.Chain) > 0 {

@@ -72,8 +72,8 @@ func TestTrail(t *testing.T) {
 	if err := m.node.store.Put(store.Trail, store.Single, own); err != nil {
 		t.Fatal(err)
 	}
-	m.Trail.Look(ctx, m.State())
-	m.Trail.Look(ctx, m.State()) // once is enough
+	m.Trail.Scan(ctx, m.State())
+	m.Trail.Scan(ctx, m.State()) // once is enough
 	alarms := 0
 	for _, e := range m.State().Audit {
 		if e.Alert == model.AlertTrail {

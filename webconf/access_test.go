@@ -117,13 +117,13 @@ func TestWhatStaysBehind(t *testing.T) {
 	a.slot(t, "CA", model.Manual)
 	a.slot(t, "vault", model.Generated)
 	a.slot(t, "spare", model.Generated)
-	apply(&commands.SetPartition{Slot: "vault", Uses: model.Uses(), Accounts: model.AllAccounts})
+	apply(&commands.SetSlotSettings{Slot: "vault", Uses: model.Uses(), Accounts: model.AllAccounts})
 	_, err := a.Escrow.CreateMaster(t.Context(), root, escrow.NewMaster{Slot: "vault", Label: "master"})
 	must(err)
 	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root", Kind: model.UseCA, Escrow: true})
 	must(err)
 	eventually(t, "the key is listed", func() bool { return a.State().Keys["CA"]["node1"].List().Get(key.Fingerprint).Use == model.UseCA })
-	apply(&commands.SetPartition{Slot: "CA", Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: []string{"carl"}})
+	apply(&commands.SetSlotSettings{Slot: "CA", Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: []string{"carl"}})
 
 	apply(&commands.PutApp{App: model.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartNone}}})
 	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "keeps any authentication code that it got for slot CA")
@@ -137,7 +137,7 @@ func TestWhatStaysBehind(t *testing.T) {
 
 	// The slot of a request is removed. The record with which a restore begins stands in for a whole one.
 	a.slot(t, "gone", model.Manual)
-	apply(&commands.SetPartition{Slot: "gone", Uses: model.Uses(), Accounts: model.AllAccounts})
+	apply(&commands.SetSlotSettings{Slot: "gone", Uses: model.Uses(), Accounts: model.AllAccounts})
 	restore := acts.Act{Permission: model.MaySynchronize, Name: "backup.restore", Object: "slot/gone",
 		Key: model.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
 	_, err = a.Cluster.Apply(t.Context(), restore.Begin(model.NewID()), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}))

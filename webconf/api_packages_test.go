@@ -65,7 +65,7 @@ func TestKeysWithSlotTokens(t *testing.T) {
 		mustCall(t, ownA, api.CreateKey, api.CreateKeyRequest{SlotRef: slot, NewKey: issuing.NewKey{Label: label}})
 	}
 
-	order := issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root", Organization: "Example"}}
+	order := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Root", Organization: "Example"}}
 	if made := mustCall(t, ownA, api.CreateCertificate, api.NewCertificateOrder(key, order)); !strings.Contains(made.Chain[0].Subject, "Example") {
 		t.Errorf("the subject is %q", made.Chain[0].Subject)
 	}

@@ -54,7 +54,7 @@ func TestDestinationsByPages(t *testing.T) {
 	nas := t.TempDir()
 	gone := filepath.Join(t.TempDir(), "gone")
 	a := newCluster(t, 1, func(c *node.Config) {
-		c.Backups = []backups.Target{{Name: "usb", Directory: gone}, {Name: "nas", Directory: nas}}
+		c.Backups = []backups.DestinationConfig{{Name: "usb", Directory: gone}, {Name: "nas", Directory: nas}}
 	})[0]
 
 	a.administrator(t)

@@ -57,7 +57,7 @@ func TestBackupOffers(t *testing.T) {
 	}
 
 	a := newCluster(t, 1, func(c *node.Config) {
-		c.Backups = []backups.Target{{Name: "nas", Directory: nas}}
+		c.Backups = []backups.DestinationConfig{{Name: "nas", Directory: nas}}
 	})[0]
 
 	a.administrator(t)
@@ -151,7 +151,7 @@ func TestSealAfterBackup(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 2, func(c *node.Config) {
 		c.BackupQuiet = time.Minute
-		c.Backups = []backups.Target{{Name: "nas", Directory: onAnotherDisk(t), OtherMachine: true}}
+		c.Backups = []backups.DestinationConfig{{Name: "nas", Directory: onAnotherDisk(t), OtherMachine: true}}
 	})
 	a := nodes[0]
 	a.administrator(t)

@@ -187,7 +187,7 @@ var shownCode = regexp.MustCompile(`([0-9A-Z]{4}-){7}[0-9A-Z]{4}`)
 func TestBackupsByPages(t *testing.T) {
 	t.Parallel()
 	nas := t.TempDir()
-	a := newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
+	a := newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.DestinationConfig{{Name: "nas", Directory: nas}} })[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
 	a.colleague(t, "bob", model.RoleGrant{Role: model.CryptoOfficer})

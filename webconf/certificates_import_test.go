@@ -27,7 +27,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 
 	b := a.loggedIn(t)
 	_, outside, _ := ed25519.GenerateKey(nil)
-	requests := func(key issuing.NewKey, wanted issuing.Wanted) (page string, answer func(ca bool) string) {
+	requests := func(key issuing.NewKey, wanted issuing.CertificateSpec) (page string, answer func(ca bool) string) {
 		made, err := a.Issuing.Create(t.Context(), nodetest.Console, "CA", key)
 		if err == nil {
 			_, err = a.Issuing.Request(t.Context(), nodetest.Console, "CA", made.Fingerprint, wanted)
@@ -54,7 +54,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 		}
 	}
 
-	server := issuing.Wanted{Use: issuing.ForTLS, Name: "a.example", Hosts: []string{"a.example"}}
+	server := issuing.CertificateSpec{Use: issuing.ForTLS, Name: "a.example", Hosts: []string{"a.example"}}
 	page, answer := requests(issuing.NewKey{Label: "default"}, server)
 	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusSeeOther)
 	b.get(page+"/kept/request.csr").wants(t, http.StatusNotFound)
@@ -62,7 +62,7 @@ func TestCertificateIsReplacedAndPutBack(t *testing.T) {
 	page, answer = requests(issuing.NewKey{Label: "chosen", Kind: model.UseCA}, server)
 	b.upload(page+"/import", "file", "a.crt", answer(false)).wants(t, http.StatusConflict, "the key is a CA key and becomes")
 
-	page, answer = requests(issuing.NewKey{Label: "issuing"}, issuing.Wanted{Use: issuing.ForCA, Name: "Issuing"})
+	page, answer = requests(issuing.NewKey{Label: "issuing"}, issuing.CertificateSpec{Use: issuing.ForCA, Name: "Issuing"})
 	good := answer(true)
 	wrong := answer(false)
 	b.upload(page+"/import", "file", "a.crt", wrong).wants(t, http.StatusConflict, "the key is a CA key and becomes")

@@ -20,7 +20,8 @@ func rootNamedRoot(t *testing.T, a *appliance, slot string) (string, []byte) {
 	t.Helper()
 	key, err := a.Issuing.Create(t.Context(), root, slot, issuing.NewKey{Label: "root"})
 	succeeds(t, err)
-	succeeds(t, a.Issuing.Issue(t.Context(), root, slot, key.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}}))
+	succeeds(t, a.Issuing.Issue(t.Context(), root, slot, key.Fingerprint,
+		issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Root"}}))
 	status, err := a.Issuing.Status(t.Context(), slot, key.Fingerprint)
 	succeeds(t, err)
 	return key.Fingerprint, certificateIn(t, status.Chain[0].PEM).Raw
@@ -31,7 +32,7 @@ func signedCA(t *testing.T, holder *appliance, slot, name string, signer *applia
 	t.Helper()
 	key, err := holder.Issuing.Create(t.Context(), root, slot, issuing.NewKey{Label: name})
 	succeeds(t, err)
-	request, err := holder.Issuing.Request(t.Context(), root, slot, key.Fingerprint, issuing.Wanted{Use: issuing.ForCA, Name: name})
+	request, err := holder.Issuing.Request(t.Context(), root, slot, key.Fingerprint, issuing.CertificateSpec{Use: issuing.ForCA, Name: name})
 	succeeds(t, err)
 	chain, err := signer.Issuing.Sign(t.Context(), root, signerSlot, signerKey, request, 100)
 	succeeds(t, err)
@@ -48,7 +49,7 @@ func leafBelowIntermediate(t *testing.T, holder, signer *appliance) []byte {
 
 	leaf, err := holder.Issuing.Create(ctx, root, "CA", issuing.NewKey{Label: "leaf", Kind: model.UseOther})
 	succeeds(t, err)
-	request, err := holder.Issuing.Request(ctx, root, "CA", leaf.Fingerprint, issuing.Wanted{Use: issuing.ForTLS, Hosts: []string{"www.example.com"}})
+	request, err := holder.Issuing.Request(ctx, root, "CA", leaf.Fingerprint, issuing.CertificateSpec{Use: issuing.ForTLS, Hosts: []string{"www.example.com"}})
 	succeeds(t, err)
 	signed, err := signer.Issuing.Sign(ctx, root, "Far", middle, request, 10)
 	succeeds(t, err)

@@ -31,8 +31,8 @@ func withRoot(t *testing.T) (*appliance, string) {
 	a.slot(t, "CA", model.Generated)
 	key, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "root"})
 	if err == nil {
-		err = a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, issuing.Order{
-			Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Example Root CA", Organization: "Example", Unit: "PKI", Days: 3650,
+		err = a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, issuing.CertifyRequest{
+			CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Example Root CA", Organization: "Example", Unit: "PKI", Days: 3650,
 				Terms: issuing.Terms{Permitted: []string{"example.com"}, CRLs: []string{"http://example.com/a.crl", "ldap:///CN=a,DC=example"}}},
 		})
 	}

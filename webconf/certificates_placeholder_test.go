@@ -33,7 +33,7 @@ func TestRealCertificateReplacesPlaceholder(t *testing.T) {
 	must(err)
 	ca, err := a.Issuing.Create(ctx, root, "CA", issuing.NewKey{Label: "root"})
 	must(err)
-	must(a.Issuing.Issue(ctx, root, "CA", ca.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}}))
+	must(a.Issuing.Issue(ctx, root, "CA", ca.Fingerprint, issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Root"}}))
 
 	// hasOnly waits until the key has one certificate of its own on all nodes.
 	hasOnly := func(key string, placeholder bool, certificates int) {
@@ -56,7 +56,7 @@ func TestRealCertificateReplacesPlaceholder(t *testing.T) {
 	for _, label := range []string{"arrived", "early"} {
 		key, err := a.Issuing.Create(ctx, root, "CA", issuing.NewKey{Label: label})
 		must(err)
-		request, err := a.Issuing.Request(ctx, root, "CA", key.Fingerprint, issuing.Wanted{Use: issuing.ForCA, Name: label})
+		request, err := a.Issuing.Request(ctx, root, "CA", key.Fingerprint, issuing.CertificateSpec{Use: issuing.ForCA, Name: label})
 		must(err)
 		chain, err := a.Issuing.Sign(ctx, root, "CA", ca.Fingerprint, request, 100)
 		must(err)

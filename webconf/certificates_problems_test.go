@@ -29,7 +29,7 @@ func issuingPages(v *situation.Situation, text string) []base.Page {
 		Type:        "EC P-256",
 		Fingerprint: strings.Repeat("0a", 32),
 		Waits:       true,
-		Next:        issuing.Wanted{Use: issuing.ForCA, Name: text},
+		Next:        issuing.CertificateSpec{Use: issuing.ForCA, Name: text},
 	}
 	done := key
 	done.Waits = false

@@ -79,7 +79,7 @@ func TestCoverageEvents(t *testing.T) {
 	a.slot(t, "ca", model.Manual)
 	b, other := a.loggedIn(t), a.loggedIn(t)
 	path := func() string {
-		return fmt.Sprintf("/coverage/events?turn=%d", a.web.console.Situations.Look(a.Member).Turn)
+		return fmt.Sprintf("/coverage/events?turn=%d", a.web.console.Situations.Current(a.Member).Turn)
 	}
 	late, _ := b.listen(t, "/coverage/events?turn=7")
 	late.wants(t, `"keys":0`)

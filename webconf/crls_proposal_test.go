@@ -20,7 +20,7 @@ func serverRequest(t *testing.T, a *appliance) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	der, err := a.Issuing.Request(t.Context(), root, "CA", key.Fingerprint, issuing.Wanted{Use: issuing.ForTLS, Hosts: []string{"www.example.com"}})
+	der, err := a.Issuing.Request(t.Context(), root, "CA", key.Fingerprint, issuing.CertificateSpec{Use: issuing.ForTLS, Hosts: []string{"www.example.com"}})
 	if err != nil {
 		t.Fatal(err)
 	}

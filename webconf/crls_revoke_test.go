@@ -56,7 +56,7 @@ func TestFirstRevocation(t *testing.T) {
 	web, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "web"})
 	if err == nil {
 		err = a.Issuing.Issue(t.Context(), root, "CA", web.Fingerprint,
-			issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForTLS, Hosts: []string{"www.example.com"}}, IssuerSlot: "CA", IssuerKey: sub})
+			issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForTLS, Hosts: []string{"www.example.com"}}, IssuerSlot: "CA", IssuerKey: sub})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -152,7 +152,8 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	if err != nil || other != nil {
 		t.Fatal(err, other)
 	}
-	if err := a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Root"}}); err != nil {
+	if err := a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint,
+		issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Root"}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := a.CRLs.Change(t.Context(), root, "CA", key.Fingerprint, issuing.CRLChange{On: new(true)}); err != nil {
@@ -190,7 +191,7 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 		t.Fatal(err, other)
 	}
 
-	renamed := issuing.Order{Wanted: issuing.Wanted{Name: "Renamed"}, Replaces: st.Chain[0].SHA256}
+	renamed := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Name: "Renamed"}, Replaces: st.Chain[0].SHA256}
 	if err := a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, renamed); err != nil {
 		t.Fatal(err)
 	}

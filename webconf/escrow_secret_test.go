@@ -21,7 +21,7 @@ func TestSecretKeysInEscrow(t *testing.T) {
 	carl := a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})
 	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 
-	if _, err := a.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow},
+	if _, err := a.Cluster.Apply(t.Context(), &commands.SetSlotSettings{Slot: "vault", Uses: []string{model.UseEscrow},
 		Accounts: model.AllAccounts}, root); err != nil {
 		t.Fatal(err)
 	}

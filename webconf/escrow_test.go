@@ -75,7 +75,7 @@ func TestEscrowPages(t *testing.T) {
 	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 
 	sofie.get("/escrow").wants(t, http.StatusOK, "To do: Allow key escrow in a slot", "To do: Set a policy")
-	if _, err := a.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow},
+	if _, err := a.Cluster.Apply(t.Context(), &commands.SetSlotSettings{Slot: "vault", Uses: []string{model.UseEscrow},
 		Accounts: model.AllAccounts}, root); err != nil {
 		t.Fatal(err)
 	}
@@ -142,7 +142,7 @@ func TestEscrowUnderPolicies(t *testing.T) {
 		}
 	}
 
-	apply(&commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts})
+	apply(&commands.SetSlotSettings{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts})
 	apply(&commands.SetPolicy{Act: "sync.build", Needs: 1, Role: model.Auditor})
 	apply(&commands.SetPolicy{Act: "key.destroy", Needs: 1, Role: model.Auditor})
 	sofie.follow(sofie.post("/escrow/master-keys", "slot", "vault", "label", "first")).wants(t, http.StatusOK, "Used for new keys")

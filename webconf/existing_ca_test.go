@@ -226,8 +226,9 @@ func TestRollOver(t *testing.T) {
 	generate(t, a.application(t, "CA"), fixedKey("root"))
 	a.sees(t, 1)
 	old := a.fingerprint(t, "root")
-	wanted := issuing.Wanted{Use: issuing.ForCA, Name: "Old Root", Organization: "Example", Days: 900, Terms: issuing.Terms{Permitted: []string{"example.com"}}}
-	succeeds(t, a.Issuing.Issue(t.Context(), root, "CA", old, issuing.Order{Wanted: wanted}))
+	wanted := issuing.CertificateSpec{Use: issuing.ForCA, Name: "Old Root", Organization: "Example", Days: 900,
+		Terms: issuing.Terms{Permitted: []string{"example.com"}}}
+	succeeds(t, a.Issuing.Issue(t.Context(), root, "CA", old, issuing.CertifyRequest{CertificateSpec: wanted}))
 
 	page := paths.Key("CA", old)
 	eventually(t, "the page knows the certificate", func() bool { return strings.Contains(b.get(page).text(), "to sign the link certificates") })

@@ -260,7 +260,8 @@ func clusterWithForms(t *testing.T) *appliance {
 	must(nil, nodes[1].Slots.Deactivate(ctx, root, "theirs"))
 	key, err := a.Issuing.Create(ctx, root, "mine", issuing.NewKey{Label: "ca", Kind: model.UseCA})
 	must(nil, err)
-	must(a.Issuing.Certify(ctx, root, "mine", key.Fingerprint, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "CA"}, SelfSigned: true}))
+	must(a.Issuing.Certify(ctx, root, "mine", key.Fingerprint,
+		issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "CA"}, SelfSigned: true}))
 	must(nil, a.CRLs.Change(ctx, root, "mine", key.Fingerprint, issuing.CRLChange{On: new(true)}))
 	generate(t, a.application(t, "mine"), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("stays"), Label: "stays", Usage: hsm.UseSign})
 	must(a.Signing.Add(ctx, root, signing.NewClient{Name: "theirs", Slot: "theirs"}))

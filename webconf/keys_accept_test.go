@@ -50,7 +50,7 @@ func TestAcceptKeys(t *testing.T) {
 	}
 
 	problems := func() (all string) {
-		for _, p := range a.web.console.Situations.Look(a.Member).Problems() {
+		for _, p := range a.web.console.Situations.Current(a.Member).Problems() {
 			all += p.Severity + ": " + p.Text + " " + p.Remedy + "\n"
 		}
 		return all
@@ -103,7 +103,7 @@ func TestAcceptKeys(t *testing.T) {
 		t.Errorf("what was accepted is a problem still:\n%s", p)
 	}
 
-	series := scrape(t, metricsOf(a.web.console.Situations.Look(a.Member)))
+	series := scrape(t, metricsOf(a.web.console.Situations.Current(a.Member)))
 	sum := func(accepted string) float64 {
 		return series["keyferry_keys_staying{accepted="+accepted+" slot=ca}"] + series["keyferry_slot_keys{ready="+accepted+" slot=ca}"]
 	}

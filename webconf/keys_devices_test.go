@@ -115,7 +115,7 @@ func (d onDevice) hierarchy(rootKey, issuingKey string) {
 	t.Helper()
 	d.alice.follow(d.alice.post(paths.Certificate("ca", rootKey), "use", "ca", "signer", "self", "common_name", "Root CA")).
 		wants(t, http.StatusOK, "itself (self-signed)")
-	request, err := d.Issuing.Request(t.Context(), root, "ca", issuingKey, issuing.Wanted{Use: issuing.ForCA, Name: "Issuing CA"})
+	request, err := d.Issuing.Request(t.Context(), root, "ca", issuingKey, issuing.CertificateSpec{Use: issuing.ForCA, Name: "Issuing CA"})
 	d.must(err)
 	parsed, err := x509.ParseCertificateRequest(request)
 	d.must(errors.Join(err, parsed.CheckSignature()))
@@ -127,7 +127,7 @@ func (d onDevice) hierarchy(rootKey, issuingKey string) {
 	for _, fp := range []string{rootKey, issuingKey} {
 		before, err := d.Issuing.Status(t.Context(), "ca", fp)
 		d.must(err)
-		d.must(d.Issuing.Issue(t.Context(), root, "ca", fp, issuing.Order{Replaces: before.Chain[0].SHA256}))
+		d.must(d.Issuing.Issue(t.Context(), root, "ca", fp, issuing.CertifyRequest{Replaces: before.Chain[0].SHA256}))
 		after, err := d.Issuing.Status(t.Context(), "ca", fp)
 		if err != nil || after.Chain[0].SHA256 == before.Chain[0].SHA256 || len(after.Chain) != len(before.Chain) || len(after.Earlier) != 1 || after.Problem != "" {
 			t.Fatalf("after a renewal: %+v, %v", after, err)
@@ -157,7 +157,7 @@ func (d onDevice) hierarchy(rootKey, issuingKey string) {
 func (d onDevice) calm() {
 	d.t.Helper()
 	eventually(d.t, "the self-test has ended", func() bool { return len(d.Modules.KeyLimits()) == 2 })
-	for _, p := range d.web.console.Situations.Look(d.Member).Problems() {
+	for _, p := range d.web.console.Situations.Current(d.Member).Problems() {
 		if p.Severity != situation.Info && regexp.MustCompile(`(?i)\b(slot|key|keys|certificate)\b`).MatchString(p.Text) {
 			d.t.Errorf("%s: %s %s", p.Severity, p.Text, p.Remedy)
 		}
@@ -197,7 +197,7 @@ func TestKeysOnTPM(t *testing.T) {
 
 	for _, label := range []string{"third", "fourth"} { // more than a TPM can load at once
 		d.must(d.Issuing.Issue(t.Context(), root, "ca", d.create("label", label),
-			issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: label}, IssuerSlot: "ca", IssuerKey: rootKey}))
+			issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: label}, IssuerSlot: "ca", IssuerKey: rootKey}))
 	}
 
 	if s, err := d.Issuing.Status(t.Context(), "ca", rootKey); err != nil || s.NotOnToken || len(d.State().CurrentCertificates("ca")) > 0 {
@@ -265,7 +265,7 @@ func TestKeysInCloudKMS(t *testing.T) {
 	}
 
 	// A key that was there signs in its own way only, and the other node learns of its certificate.
-	d.must(d.Issuing.Issue(t.Context(), root, "ca", pss, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "PSS"}}))
+	d.must(d.Issuing.Issue(t.Context(), root, "ca", pss, issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "PSS"}}))
 	if c := d.certificate(pss); c.SignatureAlgorithm != x509.SHA256WithRSAPSS || c.CheckSignatureFrom(c) != nil {
 		t.Errorf("signed with %v", c.SignatureAlgorithm)
 	}
@@ -372,13 +372,14 @@ func TestKeysOnYubiKey(t *testing.T) {
 
 	before := d.certificate(rootKey)
 	s, err := d.Issuing.Status(t.Context(), "ca", rootKey)
-	d.must(errors.Join(err, d.Issuing.Issue(t.Context(), root, "ca", rootKey, issuing.Order{Replaces: s.Chain[0].SHA256, Wanted: issuing.Wanted{Days: 3000}})))
+	d.must(errors.Join(err, d.Issuing.Issue(t.Context(), root, "ca", rootKey,
+		issuing.CertifyRequest{Replaces: s.Chain[0].SHA256, CertificateSpec: issuing.CertificateSpec{Days: 3000}})))
 	if s, err = d.Issuing.Status(t.Context(), "ca", rootKey); err != nil || !s.Writable || d.certificate(rootKey).Equal(before) {
 		t.Errorf("the certificate on the card hides its successor: %+v, %v", s, err)
 	}
 	if hsmtest.HasNewer() {
 		fp := d.create("piv_slot", "9d", "type", "ed25519", "management_key", pivcard.ManagementKey)
-		d.must(d.Issuing.Issue(t.Context(), root, "ca", fp, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "Ed25519"}}))
+		d.must(d.Issuing.Issue(t.Context(), root, "ca", fp, issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Ed25519"}}))
 	}
 	d.calm()
 
@@ -446,7 +447,7 @@ func TestKeysOnYubiKey(t *testing.T) {
 		return err == nil && len(s.Chain) > 0 && s.Chain[0].SHA256 == keyforms.SHA256(der)
 	})
 
-	d.must(d.Issuing.Issue(t.Context(), root, "ca", issuingKey, issuing.Order{Replaces: s.Chain[0].SHA256, IssuerSlot: "ca", IssuerKey: rootKey}))
+	d.must(d.Issuing.Issue(t.Context(), root, "ca", issuingKey, issuing.CertifyRequest{Replaces: s.Chain[0].SHA256, IssuerSlot: "ca", IssuerKey: rootKey}))
 	if s, err = d.Issuing.Status(t.Context(), "ca", issuingKey); err != nil ||
 		!slices.ContainsFunc(s.Earlier, func(k issuing.Kept) bool { return k.SHA256 == keyforms.SHA256(kept.Raw) }) {
 		t.Errorf("the displaced certificate is lost: %v", err)

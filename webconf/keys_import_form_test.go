@@ -85,7 +85,7 @@ func TestImportKeyForm(t *testing.T) {
 	padding := strings.Repeat("/", keypages.MaxKeyCertificates-1000) + "\n"
 	b.follow(b.post(path, withCertificate("large", time.Now(), padding)...)).wants(t, http.StatusOK, "Its certificate was imported.", advice)
 
-	apply(&commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts})
+	apply(&commands.SetSlotSettings{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts})
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "master")).wants(t, http.StatusOK, "Used for new keys")
 	interrupted, certificate := wrappedKeyForm(t, a, "CA", "interrupted", time.Now())
 	b.post(path, append(interrupted, "use", model.UseCA)...).wants(t, http.StatusSeeOther)
@@ -106,6 +106,6 @@ func TestImportKeyForm(t *testing.T) {
 	b.follow(b.post(path, approved...)).wants(t, http.StatusOK, "Its certificate was imported.", advice)
 
 	// The certificate decides, although the slot would take the key for another use.
-	apply(&commands.SetPartition{Slot: "CA", Uses: []string{model.UseOther}, Accounts: model.AllAccounts})
+	apply(&commands.SetSlotSettings{Slot: "CA", Uses: []string{model.UseOther}, Accounts: model.AllAccounts})
 	b.post(path, withCertificate("refused", time.Now(), "")...).wants(t, http.StatusUnprocessableEntity, "CA keys")
 }

@@ -67,7 +67,8 @@ func importsEd25519(t *testing.T, p importPage, a *appliance) {
 	p.submit("ed25519.pem", "", "edwards", model.UseOther, "The key edwards was imported on node1. Delete the file")
 
 	fp := fingerprintOf(t, a, "edwards")
-	if err := a.Issuing.Issue(t.Context(), root, "web", fp, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCode, Name: "Example"}}); err != nil {
+	if err := a.Issuing.Issue(t.Context(), root, "web", fp,
+		issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCode, Name: "Example"}}); err != nil {
 		t.Fatal(err)
 	}
 

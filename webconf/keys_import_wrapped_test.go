@@ -72,7 +72,7 @@ func TestWrappedKeyAwaitsApproval(t *testing.T) {
 	vera := a.colleague(t, "vera", model.RoleGrant{Role: model.Auditor})
 
 	for _, cmd := range []commands.Command{
-		&commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts},
+		&commands.SetSlotSettings{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts},
 		&commands.SetPolicy{Act: "sync.build", Needs: 1, Role: model.Auditor},
 	} {
 		if _, err := a.Cluster.Apply(t.Context(), cmd, root); err != nil {

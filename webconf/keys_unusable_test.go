@@ -61,7 +61,7 @@ func TestAcceptedKeyOnAStoppedNode(t *testing.T) {
 	}
 	alice.get("/").wants(t, http.StatusOK, "1 of 2 keys is not usable on any node", says)
 
-	series := scrape(t, metricsOf(a.web.console.Situations.Look(a.Member)))
+	series := scrape(t, metricsOf(a.web.console.Situations.Current(a.Member)))
 	if series["keyferry_keys_unusable{slot=issuing}"] != 1 || series["keyferry_keys_unusable{slot=root}"] != 0 {
 		t.Errorf("metrics: %v", series)
 	}

@@ -35,14 +35,14 @@ func newModelConsole(t testing.TB, a *appliance, s *state.State) *modelConsole {
 	m := &modelConsole{directConsole: directConsole{a: a, cookies: sessionCookies(t, a)}, state: s, seen: map[string]acts.Seen{}}
 	s.Accounts = a.State().Accounts
 	for name := range s.Nodes {
-		m.seen[name] = acts.Seen{Answers: true, Health: acts.Health{Admin: true, Findings: &acts.Findings{}}}
+		m.seen[name] = acts.Seen{Answers: true, Health: acts.Health{Admin: true, Findings: &acts.PeerProblems{}}}
 	}
 	m.handler = a.web.console.Router(consoleRoutes(), func(c *base.Call) error { c.Situation = m.source.GlanceAt(m.look); return c.FromBrowser() }, base.ErrorPage)
 	return m
 }
 
 func (m *modelConsole) look() *situation.Situation {
-	v := m.a.web.console.Situations.LookHere(m.a.Member)
+	v := m.a.web.console.Situations.CurrentHere(m.a.Member)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	v.State = m.state

@@ -24,7 +24,7 @@ func duringComparison(a *appliance, source *situation.Source) *situation.Situati
 		if calls.Add(1) == 1 {
 			<-release
 		}
-		return a.web.console.Situations.LookHere(a.Member)
+		return a.web.console.Situations.CurrentHere(a.Member)
 	}
 	v := source.GlanceAt(look)
 	close(release)

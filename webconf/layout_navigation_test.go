@@ -113,7 +113,7 @@ func TestActivationAmongSlots(t *testing.T) {
 		}
 	}
 
-	restarted := *a.web.console.Situations.Look(a.Member)
+	restarted := *a.web.console.Situations.Current(a.Member)
 	restarted.Slots = slices.Clone(restarted.Slots)
 	restarted.Slots[0].ClosedBy = ""
 	router := a.web.console.Router(consoleRoutes(), func(c *base.Call) error {

@@ -18,7 +18,7 @@ func notificationPages(now time.Time, text string) []base.Page {
 	before := now.Add(-5 * time.Minute)
 	o := notify.Overview{
 		Recipients: []notify.RecipientView{
-			{Name: "on-call", Delivered: before, By: "node1", Offline: []string{"node3"}, Outlets: []notify.Outlet{
+			{Name: "on-call", Delivered: before, By: "node1", Offline: []string{"node3"}, NodeRecipients: []notify.NodeRecipient{
 				{Node: "node1", Kind: "mail", Where: text, Severity: "warn", Approvals: true, Delivered: before},
 				{Node: "node2", Kind: "mail", Where: text, Severity: "bad"}}},
 			{
@@ -26,11 +26,12 @@ func notificationPages(now time.Time, text string) []base.Page {
 				Failures: 5,
 				Next:     now.Add(3 * time.Minute),
 				Waiting:  2,
-				Outlets:  []notify.Outlet{{Node: "node1", Kind: "slack", Where: "hooks.slack.com", Severity: "info", KeyLabels: true, Failed: before, Error: text}},
+				NodeRecipients: []notify.NodeRecipient{{Node: "node1", Kind: "slack", Where: "hooks.slack.com", Severity: "info", KeyLabels: true,
+					Failed: before, Error: text}},
 			},
 		},
 		Notices: []notify.NoticeView{
-			{ID: "slot_closed-0123456789ab", Text: text, Began: before, Told: []string{"on-call"}, Waiting: []string{"chat"}},
+			{ID: "slot_closed-0123456789ab", Text: text, Began: before, Notified: []string{"on-call"}, Waiting: []string{"chat"}},
 			{ID: "node_offline-0123456789ab", Text: "Node node3 is offline.", Began: before, Held: true},
 		},
 	}

@@ -60,7 +60,7 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 
 	bob.approves(request)
 	for _, n := range nodes {
-		eventually(t, n.Name()+" has the recipient", func() bool { return len(n.Node().Reporter().Outlets()) == 1 })
+		eventually(t, n.Name()+" has the recipient", func() bool { return len(n.Node().Reporter().NodeRecipients()) == 1 })
 		before := posts.Load()
 		results, err := n.TestNotifications(t.Context(), root, "tickets")
 		if may := n.Name() != "node3"; err != nil || results[0].Delivered != may || (posts.Load() > before) != may {
@@ -113,7 +113,7 @@ func TestAddedDestinationAndRecipient(t *testing.T) {
 	}
 
 	own := t.TempDir()
-	nodes[2].Node().Reconfigure(node.Config{Allowed: allowed, Backups: []backups.Target{{Name: "nas", Directory: own}}})
+	nodes[2].Node().Reconfigure(node.Config{Allowed: allowed, Backups: []backups.DestinationConfig{{Name: "nas", Directory: own}}})
 	eventually(t, "the address from the file of node3", func() bool { return strings.Contains(b.get(paths.Destinations).text(), own) })
 	nodes[2].Node().Reconfigure(node.Config{Allowed: allowed})
 

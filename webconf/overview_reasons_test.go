@@ -130,7 +130,7 @@ func TestPagesGiveReasons(t *testing.T) {
 	client := func(v sit) base.Page {
 		until := v.Now.AddDate(1, 0, 0)
 		seen := model.Contact{Seen: v.Now}
-		return clientpages.ClientPageOf(clientpages.NewClientView(v, model.SigningClient{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
+		return clientpages.ClientPageOf(clientpages.NewClientView(v, model.Client{Name: "ejbca", Slot: "Slot01", PKCS11: true, Until: until,
 			Machine:  model.Machine{Name: "ca1", Enrolled: v.Now, Certificate: model.MachineCertificate{Hash: strings.Repeat("0a", 32), Until: until}},
 			Contacts: map[string]model.Contact{"node1": seen, "node2": seen, "node3": seen}}, fixedKeys{}))
 	}

@@ -94,9 +94,9 @@ func TestFirstSteps(t *testing.T) {
 
 		"no recipient":          {func(v sit) { v.State.Notices.Recipients = nil }, "7 open /notifications/new"},
 		"an untested recipient": {untested, "7 open /notifications"},
-		"a test has arrived":    {func(v sit) { untested(v); v.Outlets = []notify.Outlet{{Name: "ops", Delivered: v.Now}} }, ""},
-		"a test has failed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Failed: v.Now}} }, "7 unconfirmed /notifications"},
-		"no longer allowed":     {func(v sit) { v.Outlets = []notify.Outlet{{Name: "ops", Unusable: "not allowed"}} }, "7 unconfirmed /notifications"},
+		"a test has arrived":    {func(v sit) { untested(v); v.NodeRecipients = []notify.NodeRecipient{{Name: "ops", Delivered: v.Now}} }, ""},
+		"a test has failed":     {func(v sit) { v.NodeRecipients = []notify.NodeRecipient{{Name: "ops", Failed: v.Now}} }, "7 unconfirmed /notifications"},
+		"no longer allowed":     {func(v sit) { v.NodeRecipients = []notify.NodeRecipient{{Name: "ops", Unusable: "not allowed"}} }, "7 unconfirmed /notifications"},
 		"the recipient fails":   {func(v sit) { v.State.Notices.Recipients[0].Failures = 1 }, "7 unconfirmed /notifications"},
 
 		"a disabled officer":   {account("second", func(a *model.Account) { a.Disabled = true }), "8 open /new-person?role=" + model.SecurityOfficer},

@@ -106,7 +106,7 @@ func TestOverview(t *testing.T) {
 			[]string{"module_down module_down > slot_broken admin_token_closed"}},
 		"another node reports damage": {func(v *situation.Situation) {
 			pagetest.ChangeHealth(v, "node2", func(s *acts.Seen) {
-				s.Health.Findings.List = []acts.Finding{{ID: "1", Kind: "audit_damaged", Node: "node2", Severity: situation.Bad, Text: "damage"}}
+				s.Health.Findings.List = []acts.PeerProblem{{ID: "1", Kind: "audit_damaged", Node: "node2", Severity: situation.Bad, Text: "damage"}}
 			})
 		}, "bad: " + healthy + " Something else needs attention.", "bad ok ok ok", "ok bad ok", []string{"audit_damaged"}},
 		"a node has not reported": {func(v *situation.Situation) {

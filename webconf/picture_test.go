@@ -44,9 +44,9 @@ func usedCluster(nodes int) *situation.Situation {
 	}
 
 	v.State.Apps[app.Name] = app
-	v.State.SigningClients = map[string]model.SigningClient{}
+	v.State.Clients = map[string]model.Client{}
 	for name, slot := range map[string]string{"ocsp-responder": "Slot02", "release-signing": "Slot03"} {
-		v.State.SigningClients[name] = model.SigningClient{Name: name, Slot: slot, Uses: model.KeyKinds(), Until: v.Now.AddDate(1, 0, 0)}
+		v.State.Clients[name] = model.Client{Name: name, Slot: slot, Uses: model.KeyKinds(), Until: v.Now.AddDate(1, 0, 0)}
 	}
 	return v
 }
@@ -56,9 +56,9 @@ func usedCluster(nodes int) *situation.Situation {
 func brokenCluster(nodes int) *situation.Situation {
 	v := usedCluster(nodes)
 	v.State.Backup.Runs["node1"][1].Error = "no route to host"
-	expired := v.State.SigningClients["release-signing"]
+	expired := v.State.Clients["release-signing"]
 	expired.Until = v.Now.Add(-time.Hour)
-	v.State.SigningClients[expired.Name] = expired
+	v.State.Clients[expired.Name] = expired
 	if nodes == 1 {
 		v.Slots[2].Module = "luna"
 		v.Slots[2].State = model.Broken

@@ -25,7 +25,7 @@ func connectPrograms(t *testing.T, a *appliance, b *browser, key string) {
 
 	saved := func(what, purpose string, keys ...string) {
 		t.Helper()
-		if c := a.State().SigningClients["remote"]; !slices.Equal(c.Keys, keys) || !slices.Equal(c.Uses, []string{purpose}) {
+		if c := a.State().Clients["remote"]; !slices.Equal(c.Keys, keys) || !slices.Equal(c.Uses, []string{purpose}) {
 			t.Errorf("%s: keys %q for %q", what, c.Keys, c.Uses)
 		}
 	}

@@ -169,11 +169,11 @@ func approvalPages(v *situation.Situation, text string) []base.Page {
 		change(func(a *approvals.View) { a.MayDecide, a.Voted, a.Votes = true, true, nil }),
 		change(func(a *approvals.View) { a.Mine, a.Repeats, a.Exactly = true, true, "" }),
 		change(func(a *approvals.View) { a.Mine, a.Repeats, a.Has = true, true, 2 }),
-		change(func(a *approvals.View) { a.Needs, a.Access = 0, &explain.Outlook{Summary: text, Warning: text} }),
+		change(func(a *approvals.View) { a.Needs, a.Access = 0, &explain.ApprovalPreview{Summary: text, Warning: text} }),
 		change(func(a *approvals.View) {
 			a.From, a.Requires = []string{text, "ca"}, []model.Requirement{{Act: text, Role: text, Signed: true, Needs: 2},
 				{Act: "seat.level", Officer: true, Role: model.SecurityOfficer, Needs: 1}}
-			a.Access = &explain.Outlook{Summary: text,
+			a.Access = &explain.ApprovalPreview{Summary: text,
 				Sections: []explain.Section{{Title: text, Note: text, Lines: []explain.Line{{Who: text, How: text, Before: text, Names: []string{text, "b"}}}}}}
 		}),
 		change(func(a *approvals.View) {

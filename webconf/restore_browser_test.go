@@ -34,7 +34,7 @@ type ruin struct {
 }
 
 func storingIn(directory string) func(*node.Config) {
-	return func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: directory}} }
+	return func(c *node.Config) { c.Backups = []backups.DestinationConfig{{Name: "nas", Directory: directory}} }
 }
 
 // loseCluster sets up two nodes with a root CA whose slot is closed after its backup, and then destroys them and their HSMs.

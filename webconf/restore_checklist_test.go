@@ -34,7 +34,7 @@ func checklistPages(v *situation.Situation, text string) (list []base.Page) {
 		s.Backup.After = &after
 		s.Slots = map[string]model.Slot{text: {Label: text}}
 		s.Accounts = map[string]model.Account{text: {Name: text, Disabled: true}}
-		s.SigningClients = map[string]model.SigningClient{text: {Name: text, Slot: text, Suspended: true}}
+		s.Clients = map[string]model.Client{text: {Name: text, Slot: text, Closed: true}}
 		l := checklist.Of(&s, nil)
 		l.Uploaded = true
 		list = append(list, backuppages.ChecklistPageOf(backuppages.NewChecklistView(v, l, "AB:CD"), nil),

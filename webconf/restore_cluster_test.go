@@ -68,7 +68,7 @@ func TestRestoreUnderPolicies(t *testing.T) {
 	ute := fresh.browser(t)
 	ute.post("/login", "name", "ute", "password", testPassword).wants(t, http.StatusSeeOther)
 	ute.approves(asked.location()).wants(t, http.StatusSeeOther)
-	if left := fresh.State().SuspendedClients(); len(left) > 0 {
+	if left := fresh.State().ClientsClosedByEvents(); len(left) > 0 {
 		t.Errorf("still suspended: %v", left)
 	}
 }

@@ -105,7 +105,7 @@ func loseEightSlots(t *testing.T) (nas, code string, lost *state.State) {
 		succeeds(t, err)
 	}
 
-	_, err := a.Slots.SetPartition(ctx, root, &commands.SetPartition{Slot: "escrow", Uses: model.Uses(), Accounts: model.AllAccounts})
+	_, err := a.Slots.SetSettings(ctx, root, &commands.SetSlotSettings{Slot: "escrow", Uses: model.Uses(), Accounts: model.AllAccounts})
 	succeeds(t, err)
 	_, err = a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "escrow", Label: "master", Active: true})
 	succeeds(t, err, a.Escrow.Take(ctx, root, "web", catalog.OfSlot(a.State(), "web")[0].Fingerprint))

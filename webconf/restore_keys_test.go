@@ -57,7 +57,7 @@ func (b *browser) sendForm(path string, file []byte, fields ...string) reply {
 func backedUp(t *testing.T) (a *appliance, file []byte, code string) {
 	t.Helper()
 	nas := t.TempDir()
-	a = newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
+	a = newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.DestinationConfig{{Name: "nas", Directory: nas}} })[0]
 	a.administrator(t)
 	a.slot(t, "CA", model.Manual)
 

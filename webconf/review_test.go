@@ -203,7 +203,7 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	b := a.loggedIn(t)
 	a.slot(t, "CA", model.Manual)
 	a.slot(t, "vault", model.Generated)
-	_, err := a.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}, root)
+	_, err := a.Cluster.Apply(t.Context(), &commands.SetSlotSettings{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}, root)
 	succeeds(t, err)
 	b.follow(b.post("/escrow/master-keys", "slot", "vault", "label", "escrow-2026"))
 	const undone = "This undoes the protection of slot CA: root on a node can open the copy at any time."

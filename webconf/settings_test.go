@@ -160,7 +160,7 @@ func TestSettings(t *testing.T) {
 		if got := n.web.console.Sessions.IdleTimeout(); got != 20*time.Minute {
 			t.Errorf("%s: sessions end after %v", n.Name(), got)
 		}
-		if got := n.web.console.Situations.Look(n.Member).ClockLimit; got != 45*time.Second {
+		if got := n.web.console.Situations.Current(n.Member).ClockLimit; got != 45*time.Second {
 			t.Errorf("%s: clocks may be %v apart", n.Name(), got)
 		}
 	}

@@ -38,7 +38,7 @@ func TestDecrypt(t *testing.T) {
 	eventually(t, "node1 knows the key", func() bool { return one.State().Keys["mail"]["node2"].List().Has(made.Fingerprint) })
 	signs := program("signs")
 	reads := program("reads", model.RightDecrypt)
-	eventually(t, "node2 knows the clients", func() bool { return len(two.State().SigningClients) == 2 })
+	eventually(t, "node2 knows the clients", func() bool { return len(two.State().Clients) == 2 })
 	signer, err := signs.Signer(t.Context(), "inbox")
 	if err != nil {
 		t.Fatal(err)

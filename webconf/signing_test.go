@@ -37,24 +37,24 @@ import (
 // fixedKeys stands in for the keys of every slot.
 type fixedKeys []signing.Key
 
-func (k fixedKeys) Keys(string) []signing.Key               { return slices.Clone(k) }
-func (k fixedKeys) Warnings(c model.SigningClient) []string { return c.Keys }
+func (k fixedKeys) Keys(string) []signing.Key        { return slices.Clone(k) }
+func (k fixedKeys) Warnings(c model.Client) []string { return c.Keys }
 
 func signingPages(v *situation.Situation, text string) []base.Page {
 	keys := fixedKeys{{Held: model.Held{Fingerprint: "01", Label: text, Type: "EC P-256"}, Purpose: model.UseCA},
 		{Held: model.Held{Fingerprint: "02", ID: "02"}, Purpose: model.UseOther}}
-	c := model.SigningClient{
+	c := model.Client{
 		Name:      "build",
 		Slot:      text,
 		Keys:      []string{text, "gone"},
 		Uses:      []string{model.UseOther},
 		Until:     v.Now.Add(time.Hour),
 		PerMinute: 600,
-		Suspended: true,
+		Closed:    true,
 		Signed:    map[string]model.Signed{"node1": {Count: 1200, Last: v.Now}},
 	}
-	old := model.SigningClient{Name: "old", Slot: text, Uses: model.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
-	waiting := model.SigningClient{Name: "nginx", Slot: text, Uses: model.KeyKinds(), Until: c.Until, PKCS11: true, Code: model.EnrollmentCode{Until: c.Until}}
+	old := model.Client{Name: "old", Slot: text, Uses: model.KeyKinds(), Certificate: strings.Repeat("0a", 32), Until: v.Now.Add(-time.Hour), PerMinute: 1}
+	waiting := model.Client{Name: "nginx", Slot: text, Uses: model.KeyKinds(), Until: c.Until, PKCS11: true, Code: model.EnrollmentCode{Until: c.Until}}
 	s := v.State
 	module := waiting
 	module.Name = "ejbca"
@@ -66,8 +66,8 @@ func signingPages(v *situation.Situation, text string) []base.Page {
 	replicas.Machine.Previous = model.MachineCertificate{Hash: old.Certificate, Until: v.Now.Add(time.Hour)}
 	replicas.Copies = []model.ClientCopy{{Name: text, Address: text, Certificate: old.Certificate, Seen: v.Now}}
 	closed := module
-	closed.Suspended = true
-	closed.SuspendedBy = model.OnPurpose
+	closed.Closed = true
+	closed.ClosedByEvent = model.OnPurpose
 	closed.OpenUntil = v.Now
 	closed.Switched = model.ClientSwitch{Time: v.Now, By: "account/anna", Reason: text}
 	inPeriod := module
@@ -76,10 +76,10 @@ func signingPages(v *situation.Situation, text string) []base.Page {
 	connected := *v
 	state := *s
 	connected.State = &state
-	state.SigningClients = map[string]model.SigningClient{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
+	state.Clients = map[string]model.Client{"build": c, "old": old, "ejbca": module, "nginx": waiting, "pods": replicas}
 	used := clientpages.NewClientView(v, c, keys)
 	used.Usage = clientpages.NewUsageView("Use", pagetest.SomeUse(v.Now, text))
-	onNodes := model.SigningClient{Name: "dogtag", Slot: text, Uses: model.KeyKinds(), Until: c.Until, PKCS11: true, OnNodes: true, Owner: text,
+	onNodes := model.Client{Name: "dogtag", Slot: text, Uses: model.KeyKinds(), Until: c.Until, PKCS11: true, OnNodes: true, Owner: text,
 		Agents: map[string]model.NodeAgent{"node1": {Ready: true}}}
 	local := clientpages.NewClientView(v, onNodes, keys)
 	local.Unserved = []string{text}
@@ -89,14 +89,14 @@ func signingPages(v *situation.Situation, text string) []base.Page {
 		clientpages.ClientPageOf(used),
 		clientpages.ClientPageOf(clientpages.NewClientView(v, closed, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, inPeriod, keys)),
 		clientpages.ClientPageOf(clientpages.NewClientView(v, replicas, keys)),
-		clientpages.ClientCodePage(signing.Added{SigningClient: replicas, EnrollmentCode: text}, nil, nil),
+		clientpages.ClientCodePage(signing.Added{Client: replicas, EnrollmentCode: text}, nil, nil),
 		clientpages.ProgramsPageOf(&connected, listing.Request{}, "", keys),
 		clientpages.ProgramsPageOf(&connected, listing.Request{}, text, keys),
 		clientpages.ConnectPageOf(nil, base.NewForm("client", nil)),
 		clientpages.ConnectPageOf([]string{text, "other"}, failed("client", text)),
 		clientpages.ClientPageOf(local),
-		clientpages.ClientPINPage(signing.Added{SigningClient: onNodes, PIN: text}, local.Setup, []string{text}, nil),
-		clientpages.ClientPINPage(signing.Added{SigningClient: onNodes, PIN: text}, onnodes.Setup{}, nil, waitsFor(text)),
+		clientpages.ClientPINPage(signing.Added{Client: onNodes, PIN: text}, local.Setup, []string{text}, nil),
+		clientpages.ClientPINPage(signing.Added{Client: onNodes, PIN: text}, onnodes.Setup{}, nil, waitsFor(text)),
 		clientpages.ClientFormOf(s, &onNodes, []string{text}, keys, clientpages.ClientValues(onNodes)),
 		clientpages.ClientPageOf(clientpages.NewClientView(v, c, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, old, keys)),
 		clientpages.ClientPageOf(clientpages.NewClientView(v, module, keys)), clientpages.ClientPageOf(clientpages.NewClientView(v, waiting, keys)),
@@ -104,8 +104,8 @@ func signingPages(v *situation.Situation, text string) []base.Page {
 		clientpages.ClientFormOf(s, &c, []string{text}, keys, clientpages.ClientValues(c)),
 		clientpages.ClientFormOf(s, nil, nil, keys, base.NewForm("client", nil)),
 		clientpages.ClientFormOf(s, &module, []string{text}, keys, clientpages.ClientValues(module)),
-		clientpages.ClientCodePage(signing.Added{SigningClient: waiting, EnrollmentCode: text}, []string{text}, waitsFor(text)),
-		clientpages.ClientSecretPage(signing.Added{SigningClient: c, Token: text}, text, []string{text}, waitsFor(text)),
+		clientpages.ClientCodePage(signing.Added{Client: waiting, EnrollmentCode: text}, []string{text}, waitsFor(text)),
+		clientpages.ClientSecretPage(signing.Added{Client: c, Token: text}, text, []string{text}, waitsFor(text)),
 	}
 }
 
@@ -213,7 +213,7 @@ func TestSigning(t *testing.T) {
 		wants(t, http.StatusUnprocessableEntity, "has no private key &#34;a, b&#34;")
 	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "release 2026\r\n\r\n "+made.ID+" ").
 		wants(t, http.StatusOK, "Client secret of by-hand", "kfs_")
-	if keys := one.State().SigningClients["by-hand"].Keys; !slices.Equal(keys, []string{"release 2026", made.ID}) {
+	if keys := one.State().Clients["by-hand"].Keys; !slices.Equal(keys, []string{"release 2026", made.ID}) {
 		t.Errorf("keys %q", keys)
 	}
 
@@ -253,7 +253,7 @@ func TestSigning(t *testing.T) {
 	}
 
 	api.send(remove, "/signing-clients/build", "", nil).wants(t, http.StatusNoContent)
-	eventually(t, "node2 knows that the client is revoked", func() bool { return len(two.State().SigningClients) == 1 })
+	eventually(t, "node2 knows that the client is revoked", func() bool { return len(two.State().Clients) == 1 })
 	refused("revoked, on the other node", two.browser(t).do(post, "/api/v1/sign", strings.NewReader(order),
 		"Content-Type", "application/json", "Authorization", bearer), http.StatusUnauthorized, "unknown_client")
 	for _, a := range nodes {
@@ -272,14 +272,14 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1", "keys-code", key, "uses", "ca").
 		wants(t, http.StatusOK, "may not use the key &#34;release 2026&#34;")
 	b.get(path).wants(t, http.StatusOK, "Cannot use a key")
-	before := a.State().SigningClients["revoke"]
+	before := a.State().Clients["revoke"]
 	change := []string{"slot", "code", "keys-code", key, "per_minute", "2", "version", base.VersionText(before.Version)}
 	a.slot(t, "tls", model.Generated)
 	other := a.colleague(t, "tina", model.RoleGrant{Role: model.CryptoOfficer, Slots: []string{"tls"}})
 	other.get(path+"/edit").wants(t, http.StatusForbidden)
 	other.post(path+"/edit", change...).wants(t, http.StatusForbidden)
 	b.follow(b.post(path+"/edit", change...)).wants(t, http.StatusOK, "has been saved", "Valid", "2 requests per minute")
-	if c := a.State().SigningClients["revoke"]; c.Token != before.Token || !c.Until.Equal(before.Until) || !slices.Equal(c.Uses, []string{model.UseOther}) {
+	if c := a.State().Clients["revoke"]; c.Token != before.Token || !c.Until.Equal(before.Until) || !slices.Equal(c.Uses, []string{model.UseOther}) {
 		t.Errorf("after the change: %+v", c)
 	}
 

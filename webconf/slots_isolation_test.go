@@ -96,15 +96,16 @@ func newTwoTeams(t *testing.T) twoTeams {
 		w.people[name] = a.colleague(t, name, role)
 	}
 
-	apply(&commands.SetPartition{Slot: "open", Uses: model.Uses(), Accounts: model.AllAccounts})
-	apply(&commands.SetPartition{Slot: hiddenSlot, Name: "zyxtitle", Uses: model.Uses(), Accounts: model.AllAccounts})
+	apply(&commands.SetSlotSettings{Slot: "open", Uses: model.Uses(), Accounts: model.AllAccounts})
+	apply(&commands.SetSlotSettings{Slot: hiddenSlot, Name: "zyxtitle", Uses: model.Uses(), Accounts: model.AllAccounts})
 	_, err := a.Escrow.CreateMaster(ctx, root, escrow.NewMaster{Slot: "open", Label: "master"})
 	must(err)
 	mine := create("open", issuing.NewKey{Label: "ours"})
 	key := create(hiddenSlot, issuing.NewKey{Label: "zyxkey", Kind: model.UseCA, Escrow: true})
 	doomed := create(hiddenSlot, issuing.NewKey{Label: "zyxdoomed"})
 	left := create(goneSlot, issuing.NewKey{Label: "zyxleft"})
-	_, err = a.Issuing.Certify(ctx, root, hiddenSlot, key, issuing.Order{Wanted: issuing.Wanted{Use: issuing.ForCA, Name: "zyxsubject", Days: 2}})
+	_, err = a.Issuing.Certify(ctx, root, hiddenSlot, key,
+		issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "zyxsubject", Days: 2}})
 	must(err)
 	must(a.Keys.Destroy(ctx, root, hiddenSlot, doomed, "zyxdoomed", "zyxreason"))
 	for _, name := range []string{"zyxclient", "zyxrevoked"} {
@@ -323,8 +324,8 @@ func TestIsolatedSlot(t *testing.T) {
 		}
 	}
 
-	all := a.web.console.Situations.Look(a.Member)
-	theirs := a.web.console.Situations.Look(a.For(model.Actor{Kind: model.ByAccount, Name: "otto"}))
+	all := a.web.console.Situations.Current(a.Member)
+	theirs := a.web.console.Situations.Current(a.For(model.Actor{Kind: model.ByAccount, Name: "otto"}))
 	if theirs.Summary.Keys != 2 || len(theirs.Slots) != 1 {
 		t.Errorf("the other team counts %d keys in %d slots, want its 2 in 1", theirs.Summary.Keys, len(theirs.Slots))
 	}
@@ -364,7 +365,7 @@ func TestIsolatedSlot(t *testing.T) {
 		}
 	}
 
-	if s := a.State(); len(s.Slots[hiddenSlot].Seats) != 2 || s.SigningClients["zyxclient"].Name == "" ||
+	if s := a.State(); len(s.Slots[hiddenSlot].Seats) != 2 || s.Clients["zyxclient"].Name == "" ||
 		len(s.Apps["zyxapp"].Slots) != 1 || len(s.Apps["both"].Slots) != 2 {
 		t.Error("officers of other slots have changed the isolated one")
 	}

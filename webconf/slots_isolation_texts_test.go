@@ -23,7 +23,7 @@ func TestTextsAboutIsolatedSlot(t *testing.T) {
 	t.Parallel()
 	nas := t.TempDir()
 	ctx := t.Context()
-	a := newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.Target{{Name: "nas", Directory: nas}} })[0]
+	a := newCluster(t, 1, func(c *node.Config) { c.Backups = []backups.DestinationConfig{{Name: "nas", Directory: nas}} })[0]
 
 	must := func(_ any, err error) {
 		t.Helper()

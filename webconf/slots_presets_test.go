@@ -108,7 +108,7 @@ func TestSlotForm(t *testing.T) {
 	has := func(label, want string) {
 		t.Helper()
 		s := a.State().Slots[label]
-		if got := strings.Join(append([]string{s.Seats["node1"].Mode, s.Sync.Mode}, s.Partition.Uses...), " "); got != want || s.Domain.ID != "" {
+		if got := strings.Join(append([]string{s.Seats["node1"].Mode, s.Sync.Mode}, s.Settings.Uses...), " "); got != want || s.Domain.ID != "" {
 			t.Errorf("%s is %q in the domain %q, want %q in none", label, got, s.Domain.ID, want)
 		}
 	}

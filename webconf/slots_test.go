@@ -73,13 +73,13 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 			Shared: true, Travels: text, Stored: true, Return: slots.Return{Note: text, Sync: &model.SyncPolicy{}}},
 	})
 
-	token := slots.RemovedToken{FormerToken: model.FormerToken{Node: v.Node, Module: text, Serial: text, Mode: model.Manual, Level: 3}}
+	token := slots.RemovedToken{RemovedToken: model.RemovedToken{Node: v.Node, Module: text, Serial: text, Mode: model.Manual, Level: 3}}
 	all := slotpages.NewSlotsView(v, "", listing.Request{})
 	all.Removed = slotpages.RemovedSlots(v, []slots.Removed{{Slot: text, Current: true},
 		{
-			Slot:      text,
-			Tokens:    []slots.RemovedToken{token},
-			Partition: model.Partition{Version: 1, Uses: model.Uses(), Accounts: model.SelectedAccounts, Selected: []string{text}},
+			Slot:     text,
+			Tokens:   []slots.RemovedToken{token},
+			Settings: model.SlotSettings{Version: 1, Uses: model.Uses(), Accounts: model.SelectedAccounts, Selected: []string{text}},
 		}})
 	list = append(list, slotList(v), base.Page{Name: "slots", Title: "Slots", Nav: "/slots", Data: all},
 		base.Page{
@@ -100,7 +100,7 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 		if i == 0 {
 			list = append(list, slotMain(&elsewhere, s.Label), slotFormPage(&elsewhere, s.Label, "mode", nil))
 			data := slotFormPage(v, s.Label, "remove", nil).Data.(slotpages.SlotActionView)
-			data.Leavings = []slots.Leaving{{
+			data.Leavings = []slots.RemovalPreview{{
 				Slot:   s.Label,
 				Node:   v.Node,
 				Serial: text,

@@ -52,12 +52,12 @@ func TestSlotUses(t *testing.T) {
 	if !strings.Contains(late.body, `value="=&#34;Süd&#34;, Köln"`) {
 		t.Error("the form does not show what there is now")
 	}
-	if p := one.State().Slots["ca"].Partition; p.Name != name || len(p.Uses) != 2 || len(p.Selected) != 1 {
+	if p := one.State().Slots["ca"].Settings; p.Name != name || len(p.Uses) != 2 || len(p.Selected) != 1 {
 		t.Errorf("%+v", p)
 	}
 
 	// The API changes what is named, and the console is no account.
-	var p model.Partition
+	var p model.SlotSettings
 	s := newSocket(t, one.web)
 	s.ask("PUT", "/slots/ca/uses", map[string]any{"accounts": model.NoAccounts}, http.StatusOK, &p)
 	if p.Name != name || len(p.Uses) != 2 || p.Accounts != model.NoAccounts || len(p.Selected) != 0 {

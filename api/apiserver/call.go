@@ -55,7 +55,7 @@ func (c *call) authorizeOperation(op *api.Operation) error {
 }
 
 // situation returns the current state of the node and the cluster, with their problems.
-func (c *call) situation() *situation.Situation { return c.cfg.Situation.Look(c.m) }
+func (c *call) situation() *situation.Situation { return c.cfg.Situation.Current(c.m) }
 
 // extendDeadline lets the request take d from now.
 func (c *call) extendDeadline(d time.Duration) { httpserve.ExtendDeadline(c.http, d) }

@@ -35,7 +35,7 @@ func getCertificate(c *call, q api.KeyRef) (issuing.Status, error) {
 }
 
 // resolveOrder returns the fingerprint of the key, and the order with the fingerprint of its issuer.
-func (c *call) resolveOrder(q api.CertificateOrder) (fingerprint string, o issuing.Order, err error) {
+func (c *call) resolveOrder(q api.CertificateOrder) (fingerprint string, o issuing.CertifyRequest, err error) {
 	o = q.Merged()
 	if fingerprint, err = c.findKey(q.KeyRef); err == nil && o.IssuerKey != "" {
 		o.IssuerSlot = cmp.Or(o.IssuerSlot, q.Slot)
@@ -82,7 +82,7 @@ func createCSR(c *call, q api.CertificateOrder) (api.CreateCSRResponse, error) {
 	if err != nil {
 		return api.CreateCSRResponse{}, err
 	}
-	der, err := c.m.Issuing.Request(c.ctx, c.caller(), q.Slot, fp, order.Wanted)
+	der, err := c.m.Issuing.Request(c.ctx, c.caller(), q.Slot, fp, order.CertificateSpec)
 	return api.CreateCSRResponse{Request: certs.RequestPEM(der)}, err
 }
 

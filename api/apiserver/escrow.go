@@ -26,7 +26,7 @@ func (c *call) escrowStatus(err error) (escrow.View, error) {
 	if err != nil {
 		return escrow.View{}, err
 	}
-	return escrow.Look(c.m.State()), nil
+	return escrow.ViewOf(c.m.State()), nil
 }
 
 func getEscrow(c *call, _ api.None) (escrow.View, error) { return c.escrowStatus(nil) }

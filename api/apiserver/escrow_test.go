@@ -15,7 +15,7 @@ import (
 
 func TestCreateSecretKeyWithEscrow(t *testing.T) {
 	f := newFixture(t)
-	_, err := f.Cluster.Apply(t.Context(), &commands.SetPartition{Slot: "other", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}, console)
+	_, err := f.Cluster.Apply(t.Context(), &commands.SetSlotSettings{Slot: "other", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}, console)
 	must(t, err)
 	_, err = f.Escrow.CreateMaster(t.Context(), console, escrow.NewMaster{Slot: "other", Label: "escrow-2026"})
 	must(t, err)

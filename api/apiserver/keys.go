@@ -111,7 +111,7 @@ func getTransportKey(c *call, q api.SlotRef) (api.GetTransportKeyResponse, error
 }
 
 func importKey(c *call, q api.ImportKeyRequest) (issuing.Created, error) {
-	return c.m.Issuing.Bring(c.ctx, c.caller(), q.Slot, q.BroughtKey)
+	return c.m.Issuing.Upload(c.ctx, c.caller(), q.Slot, q.UploadedKey)
 }
 
 func renameKey(c *call, q api.RenameKeyRequest) (api.KeyChange, error) {

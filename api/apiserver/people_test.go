@@ -15,7 +15,7 @@ import (
 func TestAddPersonOnALateNode(t *testing.T) {
 	slow := *nodetest.Host(t)
 	slow.Cluster = nodetest.Late(slow.Cluster)
-	c := &call{ctx: t.Context(), actor: nodetest.Console.Actor, m: &node.Member{Accounts: people.New(&slow, people.Around{WeakHashes: true})}}
+	c := &call{ctx: t.Context(), actor: nodetest.Console.Actor, m: &node.Member{Accounts: people.New(&slow, people.Deps{WeakHashes: true})}}
 
 	roles := []model.RoleGrant{{Role: model.SecurityOfficer}}
 	added, err := addPerson(c, api.AddPersonRequest{Name: "anna", FullName: "Anna", Roles: roles})

@@ -23,8 +23,8 @@ func signingClientRoutes() []route {
 	}
 }
 
-func listSigningClients(c *call, p api.Page) ([]signing.Standing, error) {
-	return paginate(c, p, c.m.Signing.Standings(), func(s signing.Standing) string { return s.Name })
+func listSigningClients(c *call, p api.Page) ([]signing.ClientStatus, error) {
+	return paginate(c, p, c.m.Signing.Statuses(), func(s signing.ClientStatus) string { return s.Name })
 }
 
 func getSigningClient(c *call, q api.SigningClientRef) (r api.GetSigningClientResponse, err error) {
@@ -33,7 +33,7 @@ func getSigningClient(c *call, q api.SigningClientRef) (r api.GetSigningClientRe
 		return r, err
 	}
 
-	r = api.GetSigningClientResponse{Standing: signing.StandingOf(c.m.State(), client, time.Now()), Warnings: c.m.Signing.AllWarnings(client)}
+	r = api.GetSigningClientResponse{ClientStatus: signing.StatusOf(c.m.State(), client, time.Now()), Warnings: c.m.Signing.AllWarnings(client)}
 	if client.OnNodes {
 		r.Setup = new(c.m.OnNodes.Setup(client))
 		r.Failures = c.m.OnNodes.Failures(c.ctx, client)
@@ -56,10 +56,10 @@ func (c *call) credential(added signing.Added, err error) (api.AddSigningClientR
 		r.Waits = words.Sentence(r.Waits)
 	}
 	if err == nil {
-		r.Warnings = c.m.Signing.AllWarnings(r.SigningClient)
+		r.Warnings = c.m.Signing.AllWarnings(r.Client)
 	}
 	if err == nil && r.OnNodes {
-		r.Setup = new(c.m.OnNodes.Setup(r.SigningClient))
+		r.Setup = new(c.m.OnNodes.Setup(r.Client))
 	}
 	return r, err
 }
@@ -68,8 +68,8 @@ func changeSigningClient(c *call, q api.ChangeSigningClientRequest) (r api.Chang
 	if err = c.m.Signing.Change(c.ctx, c.caller(), q.Name, q.ClientChange); err != nil {
 		return r, err
 	}
-	r.SigningClient, err = c.m.Signing.Client(q.Name)
-	r.Warnings = c.m.Signing.AllWarnings(r.SigningClient)
+	r.Client, err = c.m.Signing.Client(q.Name)
+	r.Warnings = c.m.Signing.AllWarnings(r.Client)
 	if q.Record != nil && r.Record {
 		r.Unconfirmed = c.m.NodesBehind(c.ctx, r.Version)
 	}
@@ -82,19 +82,19 @@ func closeSigningClient(c *call, q api.CloseSigningClientRequest) (r api.CloseSi
 		return r, err
 	}
 	r.Unconfirmed = append([]string{}, unconfirmed...)
-	r.SigningClient, err = c.m.Signing.Client(q.Name)
+	r.Client, err = c.m.Signing.Client(q.Name)
 	return r, err
 }
 
-func openSigningClient(c *call, q api.OpenSigningClientRequest) (model.SigningClient, error) {
+func openSigningClient(c *call, q api.OpenSigningClientRequest) (model.Client, error) {
 	if err := c.m.Signing.Open(c.ctx, c.caller(), q.Name, q.Seconds, q.Reason); err != nil {
-		return model.SigningClient{}, err
+		return model.Client{}, err
 	}
 	return c.m.Signing.Client(q.Name)
 }
 
 func resumeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {
-	return api.None{}, c.m.Signing.Resume(c.ctx, c.caller(), q.Name)
+	return api.None{}, c.m.Signing.Reopen(c.ctx, c.caller(), q.Name)
 }
 
 func revokeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {

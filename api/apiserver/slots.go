@@ -126,7 +126,7 @@ func (c *call) slotAfter(label string, err error) (slots.View, error) {
 	return c.m.Slots.One(label)
 }
 
-func getSlotLosses(c *call, q api.SlotLossesRequest) ([]slots.Leaving, error) {
+func getSlotLosses(c *call, q api.SlotLossesRequest) ([]slots.RemovalPreview, error) {
 	nodes := strings.Split(q.Nodes, ",")
 	if len(slices.Compact(slices.Sorted(slices.Values(nodes)))) < len(nodes) {
 		return nil, httperr.Invalid("name each node only once")
@@ -138,7 +138,7 @@ func getSlotLosses(c *call, q api.SlotLossesRequest) ([]slots.Leaving, error) {
 	return list, nil
 }
 
-func removeSlot(c *call, q api.RemoveSlotRequest) (slots.Leaving, error) {
+func removeSlot(c *call, q api.RemoveSlotRequest) (slots.RemovalPreview, error) {
 	return c.m.Slots.Remove(c.ctx, c.caller(), q.Slot, q.Confirm)
 }
 
@@ -167,12 +167,12 @@ func getSlotAccess(c *call, q api.SlotRef) (explain.Answer, error) {
 }
 
 // getSlotUses fills in the defaults of a slot whose uses were never set.
-func getSlotUses(c *call, q api.SlotRef) (model.Partition, error) {
+func getSlotUses(c *call, q api.SlotRef) (model.SlotSettings, error) {
 	slot, ok := c.m.State().Slots[q.Slot]
 	if !ok {
-		return model.Partition{}, httperr.NotFound("there is no such slot in this cluster")
+		return model.SlotSettings{}, httperr.NotFound("there is no such slot in this cluster")
 	}
-	p := slot.Partition
+	p := slot.Settings
 	if p.Version == 0 {
 		p.Uses = slices.DeleteFunc(model.Uses(), func(use string) bool { return !p.Allows(use) })
 	}
@@ -182,11 +182,11 @@ func getSlotUses(c *call, q api.SlotRef) (model.Partition, error) {
 	return p, nil
 }
 
-func findSlotUses(c *call, q api.SetSlotUsesRequest) (model.Partition, error) {
+func findSlotUses(c *call, q api.SetSlotUsesRequest) (model.SlotSettings, error) {
 	return getSlotUses(c, q.SlotRef)
 }
 
-func setSlotUses(c *call, p model.Partition, q api.SetSlotUsesRequest) (model.Partition, error) {
+func setSlotUses(c *call, p model.SlotSettings, q api.SetSlotUsesRequest) (model.SlotSettings, error) {
 	setIfGiven(&p.Name, q.Name)
 	setIfGiven(&p.Uses, q.Uses)
 	setIfGiven(&p.Accounts, q.Accounts)
@@ -195,9 +195,9 @@ func setSlotUses(c *call, p model.Partition, q api.SetSlotUsesRequest) (model.Pa
 	}
 	setIfGiven(&p.Selected, q.Selected)
 	setIfGiven(&p.Version, q.Version)
-	change := &commands.SetPartition{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
-	if _, err := c.m.Slots.SetPartition(c.ctx, c.caller(), change); err != nil {
-		return model.Partition{}, err
+	change := &commands.SetSlotSettings{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
+	if _, err := c.m.Slots.SetSettings(c.ctx, c.caller(), change); err != nil {
+		return model.SlotSettings{}, err
 	}
 	return getSlotUses(c, q.SlotRef)
 }

@@ -85,7 +85,7 @@ func CheckVisible(c echo.Context, m *node.Member) error {
 	case path == "/new-slot":
 		return CheckNewLabel(c, c.QueryParam("label"))
 	case strings.HasPrefix(path, "/signing-clients/:name"):
-		_, shown = s.SigningClients[c.Param("name")]
+		_, shown = s.Clients[c.Param("name")]
 	case strings.HasPrefix(path, "/applications/:name"):
 		_, shown = s.Apps[c.Param("name")]
 		shown = shown || c.Request().Method == echo.PUT // it creates one

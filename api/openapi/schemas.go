@@ -149,12 +149,33 @@ const componentPath = "#/components/schemas/"
 var prefixes = map[string]string{
 	module + "node/coverage/catalog": "backedup",
 	module + "node/coverage/explain": "whocan",
+	module + "cluster/commands":      "cluster",
 	module + "cluster/fsm":           "cluster",
+	module + "cluster/model":         "cluster",
+	module + "cluster/state":         "cluster",
+}
+
+// pinned has the released names of schemas whose Go type has another name. Generated clients depend on them.
+var pinned = map[string]string{
+	"explain.ApprovalPreview": "WhocanOutlook",
+	"issuing.CertificateSpec": "IssuingWanted",
+	"model.Client":            "ClusterSigningClient",
+	"model.RemovedKey":        "ClusterFormerKey",
+	"model.RemovedParts":      "ClusterFormer",
+	"model.RemovedToken":      "ClusterFormerToken",
+	"model.SlotSettings":      "ClusterPartition",
+	"notify.NodeRecipient":    "NotifyOutlet",
+	"signing.ClientStatus":    "SigningStanding",
+	"slots.RemovalPreview":    "SlotsLeaving",
 }
 
 // componentName always includes the package, so that a new type never renames another. It avoids the
 // suffix Response, which client generators add to the names of operations.
 func componentName(t reflect.Type) string {
+	if name, found := pinned[t.String()]; found {
+		return name
+	}
+
 	name := strings.ToUpper(t.Name()[:1]) + t.Name()[1:]
 	pkg := cmp.Or(prefixes[t.PkgPath()], path.Base(t.PkgPath()))
 	if t.PkgPath() != apiPackage && !strings.HasPrefix(strings.ToLower(name), strings.TrimSuffix(pkg, "s")) {

@@ -13,16 +13,16 @@ import (
 // A signing client is a program that uses the keys of a slot through Keyferry. This file adds and revokes clients, and counts their
 // signatures. The other signing_*.go files open and close them, and have their rights, their enrollment, and their changes to a slot.
 
-// AddSigningClient registers a program. Each credential is its own client, so the old credential works until the program has switched.
-type AddSigningClient struct {
-	Client model.SigningClient `json:"client"` // only the hash of its Code is used; apply sets the fields that record its use
+// AddClient registers a program. Each credential is its own client, so the old credential works until the program has switched.
+type AddClient struct {
+	Client model.Client `json:"client"` // only the hash of its Code is used; apply sets the fields that record its use
 
 	Closed bool `json:"closed,omitempty"` // it cannot use keys until it is opened
 }
 
-func (c *AddSigningClient) Kind() string { return model.ActSigningAdd }
+func (c *AddClient) Kind() string { return model.ActSigningAdd }
 
-func (c *AddSigningClient) Describe() (string, string) {
+func (c *AddClient) Describe() (string, string) {
 	keys := "all keys"
 	if n := len(c.Client.Keys); n > 0 {
 		keys = model.Plural(n, "key")
@@ -52,7 +52,7 @@ func (c *AddSigningClient) Describe() (string, string) {
 			describeRights(c.Client.Rights) + describeNewKeys(c.Client.NewKeys) + describeRecord(c.Client.Record)
 }
 
-func (c *AddSigningClient) Validate() error {
+func (c *AddClient) Validate() error {
 	p := &c.Client
 	if p.OnNodes && (p.Replicas || !p.PKCS11) {
 		return model.Errorf(model.Invalid, "a client on the nodes uses the PKCS#11 module, and cannot also be for replicas")
@@ -77,34 +77,34 @@ func (c *AddSigningClient) Validate() error {
 	return model.Check(p.CheckTerms(), model.CheckHash("hash of the credential", p.Token+p.Certificate))
 }
 
-// ResumeSigningClient opens a client that a restore or a forced recovery has closed. It needs the same approvals as adding it. From
-// protocol 7 on, nodes send OpenSigningClient instead.
-type ResumeSigningClient struct {
+// ReopenClient opens a client that a restore or a forced recovery has closed. It needs the same approvals as adding it. From
+// protocol 7 on, nodes send OpenClient instead.
+type ReopenClient struct {
 	Name string `json:"name"`
 	Slot string `json:"slot"` // of the client: a role for it is enough
 }
 
-func (c *ResumeSigningClient) Kind() string { return model.ActSigningResume }
+func (c *ReopenClient) Kind() string { return model.ActSigningResume }
 
 // describe says "restore" also after a forced recovery, because released nodes hash this text.
-func (c *ResumeSigningClient) Describe() (string, string) {
+func (c *ReopenClient) Describe() (string, string) {
 	return "signing-client/" + c.Name, "signs with keys of slot " + c.Slot + " again, with the credential that it had before the restore"
 }
 
-func (c *ResumeSigningClient) Validate() error {
+func (c *ReopenClient) Validate() error {
 	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot))
 }
 
-// RevokeSigningClient removes a signing client.
-type RevokeSigningClient struct {
+// RevokeClient removes a signing client.
+type RevokeClient struct {
 	Name string `json:"name"`
 	Slot string `json:"slot"` // of the client: a role for it is enough
 }
 
-func (c *RevokeSigningClient) Kind() string               { return "signing.revoke" }
-func (c *RevokeSigningClient) Describe() (string, string) { return "signing-client/" + c.Name, "" }
+func (c *RevokeClient) Kind() string               { return "signing.revoke" }
+func (c *RevokeClient) Describe() (string, string) { return "signing-client/" + c.Name, "" }
 
-func (c *RevokeSigningClient) Validate() error {
+func (c *RevokeClient) Validate() error {
 	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot))
 }
 

@@ -10,9 +10,9 @@ import (
 
 // This file changes a signing client without replacing its credential, and decides whether such a change adds access.
 
-// ChangeSigningClient replaces what a program may sign, and keeps its credential. It needs a role for both the old and the new
+// ChangeClient replaces what a program may sign, and keeps its credential. It needs a role for both the old and the new
 // slot. A change that adds access needs the same approvals as a new client.
-type ChangeSigningClient struct {
+type ChangeClient struct {
 	Name      string    `json:"name"`
 	Slot      string    `json:"slot"`
 	Keys      []string  `json:"keys,omitempty"`
@@ -26,9 +26,9 @@ type ChangeSigningClient struct {
 	Owner     string    `json:"owner,omitempty" since:"8"`
 }
 
-func (c *ChangeSigningClient) Kind() string { return model.ActSigningChange }
+func (c *ChangeClient) Kind() string { return model.ActSigningChange }
 
-func (c *ChangeSigningClient) Describe() (string, string) {
+func (c *ChangeClient) Describe() (string, string) {
 	keys := "all keys"
 	if len(c.Keys) > 0 {
 		keys = fmt.Sprintf("%s (%s)", model.Plural(len(c.Keys), "key"), model.ClipTo(strings.Join(c.Keys, ", "), model.MaxLabel*4))
@@ -39,7 +39,7 @@ func (c *ChangeSigningClient) Describe() (string, string) {
 }
 
 // AppliedTo returns the client p as it is after the change.
-func (c *ChangeSigningClient) AppliedTo(p model.SigningClient) model.SigningClient {
+func (c *ChangeClient) AppliedTo(p model.Client) model.Client {
 	p.Name = c.Name
 	p.Slot = c.Slot
 	p.Keys = c.Keys
@@ -53,6 +53,6 @@ func (c *ChangeSigningClient) AppliedTo(p model.SigningClient) model.SigningClie
 	return p
 }
 
-func (c *ChangeSigningClient) Validate() error {
-	return c.AppliedTo(model.SigningClient{}).CheckTerms()
+func (c *ChangeClient) Validate() error {
+	return c.AppliedTo(model.Client{}).CheckTerms()
 }

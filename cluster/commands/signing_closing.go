@@ -14,27 +14,27 @@ func withReason(text, reason string) string {
 	return strings.TrimPrefix(text+"; reason: "+reason, "; ")
 }
 
-// CloseSigningClient stops a client from using keys. It needs no approval, and also succeeds for a client that is closed already.
-type CloseSigningClient struct {
+// CloseClient stops a client from using keys. It needs no approval, and also succeeds for a client that is closed already.
+type CloseClient struct {
 	Name   string `json:"name"`
 	Slot   string `json:"slot"` // of the client: a role for it is enough
 	Reason string `json:"reason,omitempty"`
 }
 
-func (c *CloseSigningClient) Kind() string { return model.ActSigningClose }
+func (c *CloseClient) Kind() string { return model.ActSigningClose }
 
-func (c *CloseSigningClient) Describe() (string, string) {
+func (c *CloseClient) Describe() (string, string) {
 	return "signing-client/" + c.Name, withReason("", c.Reason)
 }
 
-func (c *CloseSigningClient) Validate() error {
+func (c *CloseClient) Validate() error {
 	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot),
 		model.About("reason", model.CheckText("the reason", c.Reason, model.MaxReason)))
 }
 
-// OpenSigningClient lets a client use its keys, from the moment at which the command is carried out. It needs the same approvals as adding
+// OpenClient lets a client use its keys, from the moment at which the command is carried out. It needs the same approvals as adding
 // the client, unless the client is open already, and would be so for longer.
-type OpenSigningClient struct {
+type OpenClient struct {
 	Name     string `json:"name"`
 	Slot     string `json:"slot"`              // of the client: a role for it is enough
 	Seconds  int    `json:"seconds,omitempty"` // 0: until it is closed
@@ -43,11 +43,11 @@ type OpenSigningClient struct {
 }
 
 // Period returns how long the client is to be open; 0 if that has no end.
-func (c *OpenSigningClient) Period() time.Duration { return time.Duration(c.Seconds) * time.Second }
+func (c *OpenClient) Period() time.Duration { return time.Duration(c.Seconds) * time.Second }
 
-func (c *OpenSigningClient) Kind() string { return model.ActSigningOpen }
+func (c *OpenClient) Kind() string { return model.ActSigningOpen }
 
-func (c *OpenSigningClient) Describe() (string, string) {
+func (c *OpenClient) Describe() (string, string) {
 	period := "until it is closed"
 	if c.Seconds > 0 {
 		period = "for " + model.PeriodWords(c.Period())
@@ -55,7 +55,7 @@ func (c *OpenSigningClient) Describe() (string, string) {
 	return "signing-client/" + c.Name, withReason("open "+period, c.Reason)
 }
 
-func (c *OpenSigningClient) Validate() error {
+func (c *OpenClient) Validate() error {
 	if c.Seconds < 0 || c.Seconds > int(model.MaxPeriod/time.Second) {
 		return model.About("seconds", model.Errorf(model.Invalid, "a client can be opened for up to %s, or without an end", model.PeriodWords(model.MaxPeriod)))
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-// SetPartition sets the display name, uses and accounts of a slot.
-type SetPartition struct {
+// SetSlotSettings sets the display name, uses and accounts of a slot.
+type SetSlotSettings struct {
 	Slot     string   `json:"slot"`
 	Name     string   `json:"name,omitempty"`
 	Uses     []string `json:"uses"`
@@ -18,9 +18,9 @@ type SetPartition struct {
 	Replaces *uint64  `json:"replaces,omitempty"` // the version that its author saw
 }
 
-func (c *SetPartition) Kind() string { return model.ActSlotPartition }
+func (c *SetSlotSettings) Kind() string { return model.ActSlotSettings }
 
-func (c *SetPartition) Describe() (string, string) {
+func (c *SetSlotSettings) Describe() (string, string) {
 	detail := "for " + strings.Join(c.Uses, ", ")
 	if len(c.Uses) == 0 {
 		detail = "for nothing"
@@ -45,7 +45,7 @@ func (c *SetPartition) Describe() (string, string) {
 // MaxSlotName bounds a display name, in characters: it has to fit on a line of a list.
 const MaxSlotName = 100
 
-func (c *SetPartition) Validate() error {
+func (c *SetSlotSettings) Validate() error {
 	if n := utf8.RuneCountInString(c.Name); n > MaxSlotName {
 		return model.Errorf(model.Invalid, "the display name has %d characters; at most %d are allowed", n, MaxSlotName)
 	}

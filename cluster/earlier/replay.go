@@ -94,7 +94,7 @@ const (
 	ClientEntriesOmitKeys     Rule = 7 // the audit entries about a client do not name its keys
 	CRLImportsForgotten       Rule = 7 // the record of a revocation list does not remember its last import, or holds that have ended
 	ExportsOutliveEvents      Rule = 7 // the events in credentials.go do not concern exports
-	FormerTokensNotStolen     Rule = 7 // a theft does not cover removed tokens, or a node that a forced recovery has left behind
+	RemovedTokensNotStolen    Rule = 7 // a theft does not cover removed tokens, or a node that a forced recovery has left behind
 	IdentitiesForgotten       Rule = 7 // the identity keys of removed nodes are not remembered
 	LookalikesCountAsCopies   Rule = 7 // the copy on a token that may be the same one makes up for a copy that is being removed
 	LostKeysUnlogged          Rule = 7 // keys that vanish from one token get no audit entry

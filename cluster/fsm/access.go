@@ -73,7 +73,7 @@ func mayPlace(s *state.State, c *commands.BeginAct, m model.Meta) error {
 		return nil
 	}
 	_, _, err := plannedSeat(c, s.ScratchCopy(), m)
-	return model.Check(err, s.CheckFormerLimit(c.Slot))
+	return model.Check(err, s.CheckRemovedLimit(c.Slot))
 }
 
 // accessRules returns the acts whose policies apply to a command because it widens access. It also returns the approvals of security

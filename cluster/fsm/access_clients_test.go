@@ -26,11 +26,11 @@ func guardedClients(t *testing.T) *state.State {
 		reportsKey("node1", labeled("key-3", "root", model.UseCA)), step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}})
 }
 
-func clientFor(keys ...string) *commands.AddSigningClient {
+func clientFor(keys ...string) *commands.AddClient {
 	c := testClient("ci")
 	c.Keys = keys
 	c.Uses = []string{model.UseOther}
-	return &commands.AddSigningClient{Client: c}
+	return &commands.AddClient{Client: c}
 }
 
 func keyAct(act string, key model.ActKey, change func(*commands.BeginAct)) step {
@@ -45,7 +45,7 @@ func TestApprovalCoversKeysOfClient(t *testing.T) {
 		c.Kinds = model.ListOf(model.UseOther)
 	})
 	for name, c := range map[string]struct {
-		add       *commands.AddSigningClient
+		add       *commands.AddClient
 		keys      []string
 		meanwhile step
 		outdated  bool
@@ -66,7 +66,7 @@ func TestApprovalCoversKeysOfClient(t *testing.T) {
 		if kept := s.Approvals["request"].ClientKeys.Items(); len(c.add.Client.Keys) > 0 && !slices.Equal(kept, c.keys) {
 			t.Errorf("%s: afterwards, the request names the keys %v", name, kept)
 		}
-		if _, added := s.SigningClients["ci"]; added == c.outdated {
+		if _, added := s.Clients["ci"]; added == c.outdated {
 			t.Errorf("%s: the request is %s: %s", name, s.Approvals["request"].State, s.Approvals["request"].Result)
 		}
 	}
@@ -99,13 +99,13 @@ func TestRestoreUnderSharedLabel(t *testing.T) {
 
 // clientsAll sets the fields about clients and their keys that history leaves empty.
 func clientsAll(s *state.State) {
-	c := s.SigningClients["app"]
+	c := s.Clients["app"]
 	c.NewKeys = model.UseOther
-	c.SuspendedBy = model.ForcedRecovery
+	c.ClosedByEvent = model.ForcedRecovery
 	c.OpenUntil = epoch
 	c.Switched = model.ClientSwitch{Index: 7, Time: epoch, By: "account/anna", Reason: "a release"}
 	c.Code.By = "account/anna"
-	s.SigningClients = cow.With(s.SigningClients, "app", c)
+	s.Clients = cow.With(s.Clients, "app", c)
 	s.Acts = cow.With(s.Acts, "rename", model.Act{ID: "rename", Started: epoch,
 		Changes: model.KeyChange{Key: "key-1", Names: model.KeyNames{Label: "web", ID: "01"}, Use: model.UseOther}})
 	a := s.Approvals["approval-1"]

@@ -25,7 +25,7 @@ func rootInEscrow(t *testing.T, mode, role string) *state.State {
 		{"node1", anna, &commands.PutSeat{Slot: "root", Seat: seatIn(mode, "100"), Sync: model.Automatic}},
 		{"node1", daemon1, &commands.ReportKeys{Slot: "root", Put: []model.Held{testHeld("key-1")}, Complete: true}},
 		{"node2", anna, &commands.PutSeat{Slot: "vault", Seat: testSeat("280")}},
-		{"node2", anna, &commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}},
+		{"node2", anna, &commands.SetSlotSettings{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}},
 		{"node2", daemon2, &commands.ReportKeys{Slot: "vault", Put: []model.Held{testHeld("master-1")}}},
 		{"node2", anna, &commands.AddMaster{Key: "master-1", Slot: "vault", Label: "master-1", Public: masterPoint}},
 		{"node1", anna, take}, {"node1", anna, put},

@@ -83,7 +83,7 @@ func BenchmarkAuthorize(b *testing.B) {
 		{"node1", daemon1, &commands.ReportKeys{Slot: "slot-00", Put: []model.Held{testHeld("new")}, Complete: true}},
 		{"node1", anna, &commands.BeginAct{ID: "act", Act: "slot.activate", Object: "slot/slot-00", Slot: "slot-00", Permission: model.MayActivate}},
 		{"node1", anna, &commands.SetPassword{Hash: testHash}},
-		{"node1", anna, &commands.AddSigningClient{Client: client}},
+		{"node1", anna, &commands.AddClient{Client: client}},
 		{"node1", anna, &commands.SetLevel{Slot: "slot-00", Node: "node1", Serial: "0-1", Level: 3}},
 		{"node1", anna, &commands.PutAccount{Name: "person0", Roles: everyRole}},
 		{"node1", anna, &commands.SetTrust{Trusting: "node1", Trusted: "node2"}},

@@ -312,7 +312,7 @@ func TestAPITokenEnds(t *testing.T) {
 
 func TestAPITokenRefusals(t *testing.T) {
 	s := withAPIToken(t, person("dora", paymentsOfficer), step{"node1", carl, testAPIToken("carl", "other")},
-		step{"node1", anna, &commands.SetPartition{Slot: "tls", Uses: model.Uses(), Accounts: model.SelectedAccounts, Selected: []string{"anna"}}})
+		step{"node1", anna, &commands.SetSlotSettings{Slot: "tls", Uses: model.Uses(), Accounts: model.SelectedAccounts, Selected: []string{"anna"}}})
 	changed := func(change func(*commands.CreateAPIToken)) commands.Command {
 		c := testAPIToken("carl", "new")
 		change(c)

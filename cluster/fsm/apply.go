@@ -30,8 +30,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyAddMaster(c, s, m)
 	case *commands.AddPasskey:
 		return applyAddPasskey(c, s, m)
-	case *commands.AddSigningClient:
-		return applyAddSigningClient(c, s, m)
+	case *commands.AddClient:
+		return applyAddClient(c, s, m)
 	case *commands.AdmitNode:
 		return applyAdmitNode(c, s, m)
 	case *commands.AdmitSeat:
@@ -52,12 +52,12 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyCarrySeat(c, s, m)
 	case *commands.CertifyUnder:
 		return applyCertifyUnder(c, s, m)
-	case *commands.ChangeSigningClient:
-		return applyChangeSigningClient(c, s, m)
+	case *commands.ChangeClient:
+		return applyChangeClient(c, s, m)
 	case *commands.CloseExport:
 		return applyCloseExport(c, s, m)
-	case *commands.CloseSigningClient:
-		return applyCloseSigningClient(c, s, m)
+	case *commands.CloseClient:
+		return applyCloseClient(c, s, m)
 	case *commands.ConfirmCRL:
 		return applyConfirmCRL(c, s, m)
 	case *commands.ConfirmDeletions:
@@ -118,8 +118,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyLeaveSlot(c, s, m)
 	case *commands.OpenExport:
 		return applyOpenExport(c, s, m)
-	case *commands.OpenSigningClient:
-		return applyOpenSigningClient(c, s, m)
+	case *commands.OpenClient:
+		return applyOpenClient(c, s, m)
 	case *commands.OrderAttributes:
 		return applyOrderAttributes(c, s, m)
 	case *commands.OrderCertificate:
@@ -244,16 +244,16 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyResetPassword(c, s, m)
 	case *commands.RestoreKeys:
 		return applyRestoreKeys(c, s, m)
-	case *commands.ResumeSigningClient:
-		return applyResumeSigningClient(c, s, m)
+	case *commands.ReopenClient:
+		return applyReopenClient(c, s, m)
 	case *commands.RetireIdentity:
 		return applyRetireIdentity(c, s, m)
 	case *commands.RevokeAPIToken:
 		return applyRevokeAPIToken(c, s, m)
 	case *commands.RevokeCertificate:
 		return applyRevokeCertificate(c, s, m)
-	case *commands.RevokeSigningClient:
-		return applyRevokeSigningClient(c, s, m)
+	case *commands.RevokeClient:
+		return applyRevokeClient(c, s, m)
 	case *commands.SetBackupPlan:
 		return applySetBackupPlan(c, s, m)
 	case *commands.SetCRL:
@@ -270,8 +270,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applySetLevel(c, s, m)
 	case *commands.SetNode:
 		return applySetNode(c, s, m)
-	case *commands.SetPartition:
-		return applySetPartition(c, s, m)
+	case *commands.SetSlotSettings:
+		return applySetSlotSettings(c, s, m)
 	case *commands.SetPassword:
 		return applySetPassword(c, s, m)
 	case *commands.SetPolicy:
@@ -324,8 +324,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 // so that nobody approves a command that would be refused.
 func allowed(cmd commands.Command, s *state.State, m model.Meta) error {
 	switch c := cmd.(type) { // these try their change on a copy of s
-	case *commands.AddSigningClient:
-		return addSigningClientAllowed(c, s, m)
+	case *commands.AddClient:
+		return addClientAllowed(c, s, m)
 	case *commands.BeginAct:
 		return beginActAllowed(c, s, m)
 	case *commands.SetPolicy:

@@ -17,7 +17,7 @@ import (
 func TestEntriesNameSlotsAndKeys(t *testing.T) {
 	client := testClient("build")
 	client.Slot = "secret"
-	s := teams(t, ownPolicy(model.ActKeyDestroy), step{"node1", anna, &commands.AddSigningClient{Client: client}})
+	s := teams(t, ownPolicy(model.ActKeyDestroy), step{"node1", anna, &commands.AddClient{Client: client}})
 
 	destroy := &commands.DestroyKey{Slot: "secret", Key: "hidden-key", Label: "ca-2026"}
 	app := model.App{Name: "ejbca", Slots: []string{"secret", "open"}, Restart: model.Restart{Kind: model.RestartNone}}
@@ -34,7 +34,7 @@ func TestEntriesNameSlotsAndKeys(t *testing.T) {
 		{step{"node1", anna, &commands.EndAct{ID: "b", Result: model.Failed}}, "[open secret] [new hidden-key]"},
 		{step{"node1", anna, &commands.PutApp{App: app}}, "[secret open] []"},
 		{step{"node1", anna, &commands.RemoveApp{Name: app.Name}}, "[secret open] []"},
-		{step{"node1", anna, &commands.RevokeSigningClient{Name: "build", Slot: "secret"}}, "[secret] []"},
+		{step{"node1", anna, &commands.RevokeClient{Name: "build", Slot: "secret"}}, "[secret] []"},
 		{step{"node1", daemon1, &commands.ReportSigned{Client: "build", Since: epoch, Keys: []model.SignedKey{{Key: "hidden-key", Label: "a", Count: 1}}}},
 			"[secret] [hidden-key]"},
 		{step{"node1", as("otto"), destroy}, "[secret] [hidden-key]"}, // denied
@@ -60,9 +60,9 @@ func TestEntriesNameSlotsAndKeys(t *testing.T) {
 func TestEntriesNameKeysOfClient(t *testing.T) {
 	s := play(t, purposeBase(t, labeled("key-1", "test", "")), reportsKey("node1", labeled("key-2", "release", "")))
 	added := play(t, s, step{"node1", anna, clientFor("test")})
-	change := changeOf("ci", func(c *commands.ChangeSigningClient) {
+	change := changeOf("ci", func(c *commands.ChangeClient) {
 		c.Keys = []string{"release"}
-		c.Replaces = added.SigningClients["ci"].Version
+		c.Replaces = added.Clients["ci"].Version
 	})
 
 	for name, c := range map[string]struct {

@@ -25,9 +25,9 @@ func applyKeyUse(u *model.KeyUse, s *state.State, m model.Meta) {
 	m.Actor = model.Actor{Kind: model.ByClient, Name: u.Client}
 	record(s, m, model.Entry{Act: model.ActUse, Object: "signing-client/" + u.Client, Result: result, Detail: u.Detail(), Scope: scope})
 
-	if c, there := s.SigningClients[u.Client]; there && u.Operation == model.Signatures {
+	if c, there := s.Clients[u.Client]; there && u.Operation == model.Signatures {
 		c.Signed = cow.With(c.Signed, m.Node, model.Signed{Count: c.Signed[m.Node].Count + 1, Last: m.Time})
-		s.SigningClients = cow.With(s.SigningClients, c.Name, c)
+		s.Clients = cow.With(s.Clients, c.Name, c)
 	}
 }
 

@@ -24,9 +24,9 @@ func usesOf(after string, items ...commands.UseItem) step {
 
 // usesAll sets the fields for the record of uses.
 func usesAll(s *state.State) {
-	c := s.SigningClients["app"]
+	c := s.Clients["app"]
 	c.Record = true
-	s.SigningClients = cow.With(s.SigningClients, "app", c)
+	s.Clients = cow.With(s.Clients, "app", c)
 	s.Delivered = map[string]string{"node1": "use-1"}
 }
 
@@ -34,7 +34,7 @@ func withRecordedClient(t *testing.T) *state.State {
 	c := testClient("build")
 	c.Record = true
 	return play(t, new(state.State), append(founding(), step{"node1", anna, &commands.PutSeat{Slot: "payments", Seat: testSeat("100")}},
-		step{"node1", anna, &commands.AddSigningClient{Client: c}})...)
+		step{"node1", anna, &commands.AddClient{Client: c}})...)
 }
 
 func TestUsesAreDeliveredOnce(t *testing.T) {
@@ -61,7 +61,7 @@ func TestUsesAreDeliveredOnce(t *testing.T) {
 	if !slices.Equal(acts, []string{model.ActUse, model.ActCounts, model.ActCountGap, model.ActUseLimit, model.ActUse}) {
 		t.Errorf("the entries are %v", acts)
 	}
-	if total := s.SigningClients["build"].Total(); total.Count != 5 {
+	if total := s.Clients["build"].Total(); total.Count != 5 {
 		t.Errorf("the client has %d signatures", total.Count)
 	}
 
@@ -95,10 +95,10 @@ func TestSwitchingRecordOffNeedsApproval(t *testing.T) {
 
 	s.Policies = cow.With(s.Policies, model.ActSigningAdd, model.Policy{Act: model.ActSigningAdd, Needs: 1, Role: model.SecurityOfficer})
 	for _, was := range []bool{true, false} {
-		c := s.SigningClients["build"]
+		c := s.Clients["build"]
 		c.Record = was
-		s.SigningClients = cow.With(s.SigningClients, c.Name, c)
-		change := &commands.ChangeSigningClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute, Record: !was}
+		s.Clients = cow.With(s.Clients, c.Name, c)
+		change := &commands.ChangeClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute, Record: !was}
 		if acts, _ := accessRules(s, change, model.Meta{Time: epoch, Node: "node1", Actor: anna}); slices.Contains(acts, model.ActSigningAdd) != was {
 			t.Errorf("switching the record from %t needs the approvals for %v", was, acts)
 		}

@@ -55,31 +55,31 @@ func revokeTokensOf(s *state.State, in state.Incident) {
 // doubt. OpenUntil stays, so that a new enrollment code does not open a client that was closed, or open for a period.
 func suspendClients(kind model.Credential) func(*state.State, state.Incident) {
 	return func(s *state.State, in state.Incident) {
-		for _, name := range cow.SortedKeys(s.SigningClients) {
-			c := s.SigningClients[name]
+		for _, name := range cow.SortedKeys(s.Clients) {
+			c := s.Clients[name]
 			// A later event must not replace NodeStolen as the cause, or a client whose secret was exposed could be opened: see Ended.
-			if c.Credential() != kind || c.SuspendedBy == model.NodeStolen {
+			if c.Credential() != kind || c.ClosedByEvent == model.NodeStolen {
 				continue
 			}
-			c.Suspended = true
+			c.Closed = true
 			c.Switched = model.ClientSwitch{}
 			c.Contacts = nil
 			c.Copies = nil
 			c.Agents = nil
 			if !earlier.CredentialsOutliveEvents.AppliesIn(in.Protocol) {
-				c.SuspendedBy = in.Event
+				c.ClosedByEvent = in.Event
 				record(s, in.Meta, model.Entry{Act: commands.ActSuspended, Object: "signing-client/" + name, Result: model.Done, Detail: "because " + in.Why})
 			}
-			s.SigningClients = cow.With(s.SigningClients, name, c)
+			s.Clients = cow.With(s.Clients, name, c)
 		}
 	}
 }
 
 func endEnrollmentCodes(s *state.State, in state.Incident) {
-	for name, c := range s.SigningClients {
+	for name, c := range s.Clients {
 		if !c.Code.Until.IsZero() && in.Concerns(model.By(cmp.Or(c.Code.By, c.By))) {
 			c.Code.Until = time.Time{}
-			s.SigningClients = cow.With(s.SigningClients, name, c)
+			s.Clients = cow.With(s.Clients, name, c)
 		}
 	}
 }

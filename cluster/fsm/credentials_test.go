@@ -27,9 +27,9 @@ func withAllCredentials(t *testing.T) *state.State {
 	certified.Issuer = []byte{0x30, 0}
 	return play(t, clientsBase(t), slices.Concat(admission("node2", 2), admission("node3", 3), []step{
 		person("carl", everyRole...), {"node3", carl, totp}, {"node3", carl, testAPIToken("carl", "ci")},
-		{"node3", carl, &commands.AddSigningClient{Client: testClient("build")}}, {"node3", carl, &commands.AddSigningClient{Client: certified}},
-		{"node3", carl, &commands.AddSigningClient{Client: pkcs11Client("app")}}, enrolls("app"),
-		{"node3", carl, &commands.AddSigningClient{Client: pkcs11Client("new")}},
+		{"node3", carl, &commands.AddClient{Client: testClient("build")}}, {"node3", carl, &commands.AddClient{Client: certified}},
+		{"node3", carl, &commands.AddClient{Client: pkcs11Client("app")}}, enrolls("app"),
+		{"node3", carl, &commands.AddClient{Client: pkcs11Client("new")}},
 		{"node3", carl, &commands.AddInvite{Hash: testInvite(4), Seconds: 3600}},
 		{"node1", anna, testRecoveryCode("one", "")}, {"node1", anna, &commands.PutBackupCard{Point: testCard(1), Holder: "Carl"}},
 		{"node1", anna, &commands.ProtectBackups{Need: 1, Cards: [][]byte{testCard(1)}, Lock: []byte("lock")}},
@@ -58,8 +58,8 @@ func happen(t *testing.T, s *state.State, e model.Event) (after, allowed *state.
 	}
 
 	allowed = play(t, after, step{node, anna, &commands.PutAccount{Name: "carl", Roles: everyRole}})
-	for _, name := range allowed.SuspendedClients() {
-		allowed, _ = try(t, allowed, step{node, anna, &commands.ResumeSigningClient{Name: name, Slot: "payments"}})
+	for _, name := range allowed.ClientsClosedByEvents() {
+		allowed, _ = try(t, allowed, step{node, anna, &commands.ReopenClient{Name: name, Slot: "payments"}})
 	}
 
 	if e == model.ForcedRecovery {
@@ -72,7 +72,7 @@ func happen(t *testing.T, s *state.State, e model.Event) (after, allowed *state.
 func works(t *testing.T, s *state.State, c model.Credential, e model.Event) bool {
 	now := s.LastTime()
 	carl := s.Accounts["carl"]
-	client := func(name string) bool { p, there := s.SigningClients[name]; return there && !p.Suspended }
+	client := func(name string) bool { p, there := s.Clients[name]; return there && !p.Closed }
 	switch c {
 	case model.Passwords:
 		return !carl.Disabled && carl.Hash == testHash
@@ -87,9 +87,9 @@ func works(t *testing.T, s *state.State, c model.Credential, e model.Event) bool
 	case model.SigningCerts:
 		return client("certified")
 	case model.Enrollments:
-		return client("app") && s.SigningClients["app"].Enrolled()
+		return client("app") && s.Clients["app"].Enrolled()
 	case model.EnrollmentCodes:
-		return client("new") && s.SigningClients["new"].Code.Works(now)
+		return client("new") && s.Clients["new"].Code.Works(now)
 	case model.Invitations:
 		if e == model.NodeRemoved {
 			return s.CheckInvite(testInvite(3), "node3", testNode("node3").Key, now) == nil
@@ -135,7 +135,7 @@ func TestCredentialsMeetEvents(t *testing.T) {
 func TestEventsSpareOtherCredentials(t *testing.T) {
 	s := withAllCredentials(t)
 	code := newCode("new", "payments")
-	code.Replaces = s.SigningClients["new"].Version
+	code.Replaces = s.Clients["new"].Version
 	s = play(t, s, step{"node1", anna, code}, step{"node1", anna, &commands.AddInvite{Hash: testInvite(5), Seconds: 3600}})
 	disabled, _ := happen(t, s, model.AccountDisabled)
 	if !works(t, disabled, model.EnrollmentCodes, model.AccountDisabled) || disabled.CheckInvite(testInvite(5), "node5", "", epoch) != nil {
@@ -148,13 +148,13 @@ func TestEventsSpareOtherCredentials(t *testing.T) {
 
 func TestExposedTokenStaysEnded(t *testing.T) {
 	s := play(t, withAllCredentials(t), step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}},
-		asks("token", "node1", anna, &commands.AddSigningClient{Client: testClient("waits")}))
+		asks("token", "node1", anna, &commands.AddClient{Client: testClient("waits")}))
 	s, _ = happen(t, s, model.NodeStolen)
 	if state := s.Approvals["token"].State; state != model.ApprovalWithdrawn {
 		t.Errorf("the request for a token is %s", state)
 	}
 	s = play(t, s, step{"node1", anna, &commands.ForceRule{Generation: "second"}})
-	wantReason(t, "resuming after a later event", s, step{"node1", anna, &commands.ResumeSigningClient{Name: "build", Slot: "payments"}}, "signing-exposed")
+	wantReason(t, "resuming after a later event", s, step{"node1", anna, &commands.ReopenClient{Name: "build", Slot: "payments"}}, "signing-exposed")
 }
 
 //make:docs
@@ -191,9 +191,9 @@ func TestGuideHasAllCredentials(t *testing.T) {
 
 func TestEndedFollowsTheTable(t *testing.T) {
 	for _, event := range model.Events() {
-		for _, c := range []model.SigningClient{{Token: "hash"}, {Certificate: "hash"}, {PKCS11: true}} {
-			c.Suspended = true
-			c.SuspendedBy = event
+		for _, c := range []model.Client{{Token: "hash"}, {Certificate: "hash"}, {PKCS11: true}} {
+			c.Closed = true
+			c.ClosedByEvent = event
 			if fate := RuleFor(c.Credential(), event).Fate; c.Ended() != (fate == model.Ends) {
 				t.Errorf("%s, %s: they %s, but Ended is %v", c.Credential(), event, fate, c.Ended())
 			}

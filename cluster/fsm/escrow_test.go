@@ -49,7 +49,7 @@ func escrowHistory() []step {
 	vault.Relay = "software"
 	return []step{
 		{"node2", anna, &commands.PutSeat{Slot: "vault", Seat: vault}},
-		{"node2", anna, &commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}},
+		{"node2", anna, &commands.SetSlotSettings{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}},
 		{"node2", daemon2, &commands.ReportKeys{Slot: "vault", Put: []model.Held{testHeld("master-1"), testHeld("master-2")}}},
 		{"node2", anna, master("master-1")},
 		{"node1", anna, taking("act-take", "key-2")},
@@ -241,7 +241,7 @@ func TestLargeEscrowed(t *testing.T) {
 func TestFormerMasterKeyGoesToClients(t *testing.T) {
 	client := testClient("build")
 	client.Keys = nil
-	for _, clients := range [][]step{nil, {{"node1", anna, &commands.AddSigningClient{Client: client}}}} {
+	for _, clients := range [][]step{nil, {{"node1", anna, &commands.AddClient{Client: client}}}} {
 		s := play(t, twoCopies(t), append(clients, person("otto", everyRole...),
 			step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.SecurityOfficer}})...)
 		s.Escrow.Masters = map[string]model.MasterKey{"root": {Slot: "payments"}}

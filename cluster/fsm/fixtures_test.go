@@ -222,7 +222,7 @@ func succession() []step {
 			&commands.CertifyUnder{Owner: model.CertificateHash(identityOf(owner).Raw), Identity: identityOf(name).Raw, Key: model.KeyHash(identityOf(name))}}
 	}
 	return slices.Concat([]step{{"node1", anna, &commands.SetLevel{Slot: "payments", Node: "node1", Serial: "100", Level: 1}},
-		{"node1", anna, &commands.SetPartition{Slot: "payments", Name: "Zahlungen", Uses: []string{model.UseCA, model.UseNewCA, model.UseOther},
+		{"node1", anna, &commands.SetSlotSettings{Slot: "payments", Name: "Zahlungen", Uses: []string{model.UseCA, model.UseNewCA, model.UseOther},
 			Accounts: model.SelectedAccounts, Selected: []string{"vera", "anna"}}}},
 		isolationHistory(), theft(), backupHistory(), signingHistory(), escrowHistory(), []step{
 			{"node1", daemon1, &commands.ReportSeat{Slot: "payments", State: model.Down, Software: true, NoDestroy: true,
@@ -280,15 +280,15 @@ func signingHistory() []step {
 	proxied.ClientAddress = "node1.example:8443"
 	return []step{
 		{"node1", daemon1, &commands.SetNode{Node: proxied}},
-		{"node1", anna, &commands.AddSigningClient{Client: testClient("build")}},
-		{"node1", anna, &commands.AddSigningClient{Client: nightly}},
+		{"node1", anna, &commands.AddClient{Client: testClient("build")}},
+		{"node1", anna, &commands.AddClient{Client: nightly}},
 		{"node1", daemon1, &commands.ReportSigned{Client: "nightly", Since: epoch,
 			Keys: []model.SignedKey{{Key: "key-1", Label: "ca-2026", Count: 3}, {Key: "", Label: "", Count: 1}}}},
-		{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightSign, model.RightDelete)}}, enrolls("app"), renews("app"),
+		{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", model.RightSign, model.RightDelete)}}, enrolls("app"), renews("app"),
 		{"node1", daemon1,
 			&commands.ReportContacts{Clients: []model.ClientContact{{Client: "app", Since: epoch.AddDate(1, 0, 0),
 				Contact: model.Contact{Seen: epoch, Used: epoch, WrongPINs: 2, LastWrongPIN: epoch}}}}},
-		{"node1", anna, &commands.AddSigningClient{Client: replicasClient("pods")}}, enrolls("pods"), reportsCopies(stopped),
+		{"node1", anna, &commands.AddClient{Client: replicasClient("pods")}}, enrolls("pods"), reportsCopies(stopped),
 	}
 }
 
@@ -312,8 +312,8 @@ func viaToken(account, name string) model.Actor {
 }
 
 // testClient is a good SigningClient called name.
-func testClient(name string) model.SigningClient {
-	return model.SigningClient{Name: name, Slot: "payments", Keys: []string{"ca-2026"}, Uses: []string{model.UseCA, model.UseOther},
+func testClient(name string) model.Client {
+	return model.Client{Name: name, Slot: "payments", Keys: []string{"ca-2026"}, Uses: []string{model.UseCA, model.UseOther},
 		Token: model.CertificateHash([]byte(name)), Until: epoch.AddDate(1, 0, 0), PerMinute: 60}
 }
 

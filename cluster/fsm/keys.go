@@ -285,8 +285,8 @@ func newSlot(s *state.State, label string, origins []model.Slot, m model.Meta) m
 		}
 		s.Removed = model.OrNil(cow.Without(s.Removed, origin.ID()))
 		for _, other := range s.Slots {
-			if name := origin.Partition.Name; other.Label == name || other.Partition.Name == name {
-				origin.Partition.Name = ""
+			if name := origin.Settings.Name; other.Label == name || other.Settings.Name == name {
+				origin.Settings.Name = ""
 			}
 		}
 		origin.Isolated = origin.Isolated || slot.Isolated

@@ -19,7 +19,7 @@ type certifying struct {
 }
 
 func newCertifying(t *testing.T) *certifying {
-	s := play(t, clientsBase(t), step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightCertificates)}}, enrolls("app"),
+	s := play(t, clientsBase(t), step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", model.RightCertificates)}}, enrolls("app"),
 		step{"node1", model.Actor{Kind: model.ByClient, Name: "app"}, keysAct("change", model.ActCertificateChange)})
 	fresh := testHeld("key-1")
 	fresh.Certs = ""

@@ -143,7 +143,7 @@ func TestChangeOfPurposeNeedsApproval(t *testing.T) {
 	}
 
 	withClient := *s
-	withClient.SigningClients = map[string]model.SigningClient{"build": {Name: "build", Slot: "payments", Uses: []string{model.UseOther}}}
+	withClient.Clients = map[string]model.Client{"build": {Name: "build", Slot: "payments", Uses: []string{model.UseOther}}}
 	if !withClient.ChangesPurpose("payments", "new", model.UseOther) || withClient.ChangesPurpose("payments", "new", model.UseOCSP) {
 		t.Error("the first certificate of a CA key changes its purpose exactly if a signing client gets the key by it")
 	}

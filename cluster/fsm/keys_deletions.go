@@ -133,7 +133,7 @@ func pruneDeletions(s *state.State, label string) {
 			}
 		}
 
-		for _, fp := range cow.SortedKeys(inv.Bared) {
+		for _, fp := range cow.SortedKeys(inv.CertificatesDeleted) {
 			if !slot.FollowsDeletion(node, inv.List().Get(fp)) {
 				inv.CancelDeletion(fp)
 				changed = true

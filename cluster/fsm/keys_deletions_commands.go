@@ -94,7 +94,7 @@ func applyKeepKeys(c *commands.KeepKeys, s *state.State, m model.Meta) error {
 		kept := false
 		for _, node := range cow.SortedKeys(s.Keys[c.Slot]) {
 			inv := s.Keys[c.Slot][node]
-			_, bare := inv.Bared[fp]
+			_, bare := inv.CertificatesDeleted[fp]
 			g, gone := inv.Gone[fp]
 			if !bare && (!gone || g.Due.IsZero()) {
 				continue
@@ -133,7 +133,7 @@ func applyConfirmDeletions(c *commands.ConfirmDeletions, s *state.State, m model
 		found := false
 		for _, node := range cow.SortedKeys(s.Keys[c.Slot]) {
 			inv := s.Keys[c.Slot][node]
-			if _, bare := inv.Bared[fp]; bare {
+			if _, bare := inv.CertificatesDeleted[fp]; bare {
 				found = true
 				inv.ConfirmCertsDeleted(fp, m.Time)
 				s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], node, inv))

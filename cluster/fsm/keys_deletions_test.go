@@ -291,17 +291,18 @@ func TestDeletedCertificates(t *testing.T) {
 		t.Fatalf("the others follow at %v", due)
 	}
 	if len(play(t, s, step{"node1", daemon1, &commands.ReportKeys{Slot: "zones", Put: []model.Held{testHeld("ksk")},
-		Complete: true}}).Keys["zones"]["node1"].Bared) != 0 {
+		Complete: true}}).Keys["zones"]["node1"].CertificatesDeleted) != 0 {
 		t.Error("certificates that are there again are deleted elsewhere")
 	}
 
 	kept := play(t, s, step{"node2", anna, &commands.KeepKeys{Slot: "zones", Keys: []string{"ksk"}}}).Keys["zones"]
-	if one, two := kept["node1"].List().Get("ksk"), kept["node2"].List().Get("ksk"); !one.Behind(two) || two.Behind(one) || len(kept["node1"].Bared) != 0 {
+	if one, two := kept["node1"].List().Get("ksk"), kept["node2"].List().Get("ksk"); !one.Behind(two) || two.Behind(one) ||
+		len(kept["node1"].CertificatesDeleted) != 0 {
 		t.Errorf("node1 does not get them back: %+v, %+v", one, two)
 	}
 
 	now := play(t, s, step{"node2", anna, &commands.ConfirmDeletions{Slot: "zones", Keys: []string{"ksk"}}})
-	if due := now.Keys["zones"]["node1"].Bared["ksk"]; !due.Equal(clockOf(now)) {
+	if due := now.Keys["zones"]["node1"].CertificatesDeleted["ksk"]; !due.Equal(clockOf(now)) {
 		t.Errorf("confirmed, the others follow at %v", due)
 	}
 }

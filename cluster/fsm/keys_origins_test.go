@@ -26,7 +26,7 @@ func rootSlot(t *testing.T, mode string) *state.State {
 		{"node1", anna, &commands.PutSeat{Slot: "root", Seat: seatIn(mode, "100"), Sync: model.Automatic}},
 		{"node1", daemon1, &commands.ReportKeys{Slot: "root", Put: []model.Held{testHeld("key-1")}, Complete: true}},
 		{"node1", anna, &commands.SetLevel{Slot: "root", Node: "node1", Serial: "100", Level: 3}},
-		{"node1", anna, &commands.SetPartition{Slot: "root", Name: "Root CA", Uses: []string{model.UseCA}, Accounts: model.SelectedAccounts,
+		{"node1", anna, &commands.SetSlotSettings{Slot: "root", Name: "Root CA", Uses: []string{model.UseCA}, Accounts: model.SelectedAccounts,
 			Selected: []string{"anna", "carl"}}},
 	})...)
 }
@@ -98,10 +98,10 @@ func TestTokenComesBack(t *testing.T) {
 			slot := s.Slots[c.label]
 			want := before.Slots["root"]
 			if c.label != "root" {
-				want.Partition.Name = ""
+				want.Settings.Name = ""
 			}
-			if !reflect.DeepEqual(slot.Partition, want.Partition) || slot.Sync.Mode != model.Automatic {
-				t.Errorf("the slot has %+v and %+v", slot.Partition, slot.Sync)
+			if !reflect.DeepEqual(slot.Settings, want.Settings) || slot.Sync.Mode != model.Automatic {
+				t.Errorf("the slot has %+v and %+v", slot.Settings, slot.Sync)
 			}
 			if seat := slot.Seats[c.node]; seat.Level != c.level || seat.Waits {
 				t.Errorf("the token has level %d, want %d; it waits: %v", seat.Level, c.level, seat.Waits)
@@ -154,7 +154,7 @@ func TestKeysComeIntoAFreshSlot(t *testing.T) {
 	}
 	removed := play(t, beforeLasting(rootSlot(t, model.Generated)), rootLeaves)
 	s := play(t, removed, step{"node2", carl, &commands.PutSeat{Slot: "root", Seat: seatIn(model.Manual, "200")}})
-	if slot := s.Slots["root"]; slot.Partition.Version != 0 || slot.Sync.Mode != "" || slot.Seats["node2"].Waits {
+	if slot := s.Slots["root"]; slot.Settings.Version != 0 || slot.Sync.Mode != "" || slot.Seats["node2"].Waits {
 		t.Fatalf("the fresh slot is %+v", slot)
 	}
 	if got, want := rulesOn(s, step{"node2", carl, restore}), "slot.set-mode by security-officer, seat.level by security-officer"; got != want {
@@ -164,8 +164,8 @@ func TestKeysComeIntoAFreshSlot(t *testing.T) {
 		t.Errorf("by somebody whom the old slot did not admit: %v", err)
 	}
 
-	if next := play(t, s, step{"node2", anna, restore}); next.Slots["root"].Partition.Admits("dora") || next.Slots["root"].Partition.Allows(model.UseOther) {
-		t.Errorf("after the restore the slot has %+v", next.Slots["root"].Partition)
+	if next := play(t, s, step{"node2", anna, restore}); next.Slots["root"].Settings.Admits("dora") || next.Slots["root"].Settings.Allows(model.UseOther) {
+		t.Errorf("after the restore the slot has %+v", next.Slots["root"].Settings)
 	}
 
 	s = play(t, s, step{"node2", daemon2, &commands.ReportKeys{Slot: "root", Put: []model.Held{testHeld("key-2")}}})
@@ -191,7 +191,7 @@ func TestRemovedTokensStillGuard(t *testing.T) {
 	s = play(t, s, step{"node1", carl, takingOver(s, "root", "100", model.Manual)},
 		step{"node1", carl, &commands.PutSeat{Slot: "root", Seat: seatIn(model.Manual, "100")}},
 		step{"node1", daemon1, &commands.ReportKeys{Slot: "root", Put: []model.Held{testHeld("key-1")}, Complete: true}})
-	if slot := s.Slots["root"]; slot.Seats["node1"].Waits || !slot.Former.IsZero() {
+	if slot := s.Slots["root"]; slot.Seats["node1"].Waits || !slot.Removed.IsZero() {
 		t.Errorf("the token is back, and the slot is %+v", slot)
 	}
 }
@@ -199,7 +199,7 @@ func TestRemovedTokensStillGuard(t *testing.T) {
 func TestRemovedAccountLeavesRemovedSlots(t *testing.T) {
 	s := play(t, rootSlot(t, model.Generated), rootLeaves, step{"node1", anna, &commands.RemoveAccount{Name: "carl"}})
 	for _, slot := range s.Removed {
-		if slot.Partition.Admits("carl") {
+		if slot.Settings.Admits("carl") {
 			t.Error("another account of that name would be admitted")
 		}
 	}
@@ -218,7 +218,7 @@ func TestNothingIsRememberedAmongOlderMembers(t *testing.T) {
 	last := play(t, s, step{"node2", daemon2, &commands.LeaveSlot{Slot: "root", Serial: "201"}})
 	upgraded := play(t, s, step{"node1", anna, &commands.RemoveNode{Node: "node2"}})
 	for _, s := range []*state.State{s, last, upgraded} {
-		if former := s.Slots["root"].Former; len(s.Removed) > 0 || !former.IsZero() {
+		if former := s.Slots["root"].Removed; len(s.Removed) > 0 || !former.IsZero() {
 			t.Errorf("the state remembers the slots %v and the tokens %v", cow.SortedKeys(s.Removed), former)
 		}
 	}
@@ -233,8 +233,8 @@ func TestKeyAccess(t *testing.T) {
 	other.Slot = "root"
 	other.Uses = []string{model.UseCA}
 	other.Keys = []string{"another key"}
-	s := play(t, rootSlot(t, model.Manual), step{"node1", anna, &commands.AddSigningClient{Client: ca}},
-		step{"node1", anna, &commands.AddSigningClient{Client: other}},
+	s := play(t, rootSlot(t, model.Manual), step{"node1", anna, &commands.AddClient{Client: ca}},
+		step{"node1", anna, &commands.AddClient{Client: other}},
 		step{"node2", anna, &commands.PutSeat{Slot: "root", Seat: seatIn(model.Generated, "200")}},
 		step{"node3", carl, &commands.PutSeat{Slot: "root", Seat: seatIn(model.Manual, "300")}},
 		step{"node1", anna, testRecoveryCode("one", "")}, step{"node1", anna, &commands.SetPolicy{Act: model.ActCertificateIssue, Needs: 1, Role: model.Auditor}})
@@ -269,7 +269,7 @@ func TestRenamingWidens(t *testing.T) {
 	client.Slot = "root"
 	client.Uses = []string{model.UseCA}
 	client.Keys = []string{"test-ca"}
-	s := play(t, rootSlot(t, model.Generated), step{"node1", anna, &commands.AddSigningClient{Client: client}},
+	s := play(t, rootSlot(t, model.Generated), step{"node1", anna, &commands.AddClient{Client: client}},
 		step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}})
 	rename := func(label string) *commands.BeginAct {
 		return &commands.BeginAct{
@@ -296,8 +296,8 @@ func TestRenamingWidens(t *testing.T) {
 // formerAll sets what no command of the test histories leaves behind.
 func formerAll(s *state.State) {
 	from := model.ListOf("old@1")
-	former := model.Former{
-		Tokens: []model.FormerToken{{
+	former := model.RemovedParts{
+		Tokens: []model.RemovedToken{{
 			Node:    "node9",
 			Module:  "hsm",
 			Serial:  "900",
@@ -310,16 +310,16 @@ func formerAll(s *state.State) {
 			Listed:  true,
 			Time:    epoch,
 		}},
-		Keys: map[string]model.FormerKey{"key-9": {Label: "root", Use: model.UseCA, Deleted: true}},
+		Keys: map[string]model.RemovedKey{"key-9": {Label: "root", Use: model.UseCA, Deleted: true}},
 	}
 	slot := s.Slots["payments"]
 	seat := slot.Seats["node1"]
 	seat.From = from
 	seat.Adopted = true
 	slot.Seats = cow.With(slot.Seats, "node1", seat)
-	slot.Former = former
+	slot.Removed = former
 	s.Slots = cow.With(s.Slots, slot.Label, slot)
-	s.Removed = cow.With(s.Removed, "old@1", model.Slot{Label: "old", Created: epoch, Former: former})
+	s.Removed = cow.With(s.Removed, "old@1", model.Slot{Label: "old", Created: epoch, Removed: former})
 	s.Acts = cow.With(s.Acts, "act-from", model.Act{ID: "act-from", From: from, Reclaims: true, Token: "900"})
 	s.Approvals = cow.With(s.Approvals, "approval-from", model.Approval{ID: "approval-from", From: model.ListOf("old")})
 }
@@ -338,14 +338,14 @@ func TestNewSlotMayKeepItsKeys(t *testing.T) {
 func TestUnknownTokenLeavesSharedListAlone(t *testing.T) {
 	s := rootSlot(t, model.Generated)
 	slot := s.Slots["root"]
-	shared := make([]model.FormerToken, 2)
-	shared[0] = model.FormerToken{Node: "node3", Module: "softhsm2", Serial: "300", Mode: model.Generated, Listed: true}
-	slot.Former.Tokens = shared[:1]
+	shared := make([]model.RemovedToken, 2)
+	shared[0] = model.RemovedToken{Node: "node3", Module: "softhsm2", Serial: "300", Mode: model.Generated, Listed: true}
+	slot.Removed.Tokens = shared[:1]
 	s.Slots = cow.With(s.Slots, "root", slot)
 	take := takingOver(s, "root", "200", model.Generated)
 	take.Reclaims = true
 	rulesOn(s, step{"node2", carl, take})
-	if shared[1] != (model.FormerToken{}) {
+	if shared[1] != (model.RemovedToken{}) {
 		t.Errorf("authorization has written %+v to a list of the state", shared[1])
 	}
 }

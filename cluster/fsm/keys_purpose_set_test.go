@@ -102,7 +102,7 @@ func TestSetPurpose(t *testing.T) {
 
 func TestNewKeyPurpose(t *testing.T) {
 	c := pkcs11Client("ejbca", model.RightCreate)
-	s := play(t, purposeBase(t, reported("", model.UseCA)), step{"node1", anna, &commands.AddSigningClient{Client: c}},
+	s := play(t, purposeBase(t, reported("", model.UseCA)), step{"node1", anna, &commands.AddClient{Client: c}},
 		step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}})
 	if kind, _ := s.NewKeyPurpose(c); kind != model.UseCA {
 		t.Errorf("by default, its keys are for %q", kind)
@@ -111,7 +111,7 @@ func TestNewKeyPurpose(t *testing.T) {
 	if kind, _ := s.NewKeyPurpose(c); kind != model.UseOther {
 		t.Errorf("despite the officer's choice, its keys are for %q", kind)
 	}
-	change := &commands.ChangeSigningClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute, Rights: c.Rights,
-		NewKeys: model.UseOther, Replaces: s.SigningClients[c.Name].Version}
+	change := &commands.ChangeClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute, Rights: c.Rights,
+		NewKeys: model.UseOther, Replaces: s.Clients[c.Name].Version}
 	wantReason(t, "choosing a less strict purpose", s, step{"node1", anna, change}, "needs-approval")
 }

@@ -311,7 +311,7 @@ func TestEachLimitHasAWayOut(t *testing.T) {
 
 func TestUsesDoNotBlockReturningKeys(t *testing.T) {
 	s := play(t, lonely(t), step{"node1", anna,
-		&commands.SetPartition{Slot: "zones", Uses: []string{model.UseNewCA}, Accounts: model.AllAccounts}}, deletes("node2", "root"))
+		&commands.SetSlotSettings{Slot: "zones", Uses: []string{model.UseNewCA}, Accounts: model.AllAccounts}}, deletes("node2", "root"))
 	for fp, allowed := range map[string]bool{"root": true, "stranger": false} {
 		restore := &commands.BeginAct{Act: model.ActBackupRestore, Slot: "zones", Kinds: model.ListOf(model.UseOther),
 			Keys: model.ListOf(model.ActKey{Fingerprint: fp})}

@@ -89,7 +89,7 @@ func applyConnectNode(c *commands.ConnectNode, s *state.State, m model.Meta) err
 }
 
 func applyRemoveNode(c *commands.RemoveNode, s *state.State, m model.Meta) error {
-	if left, was := s.FormerMember(c.Node); was && c.Stolen {
+	if left, was := s.RemovedMember(c.Node); was && c.Stolen {
 		return stolen(s, left, m)
 	}
 

@@ -25,7 +25,7 @@ func testNotices() *commands.RecordNotices {
 			Next:      epoch,
 		}},
 		Put: []model.Notice{{ID: "module_down-01", Kind: "module_down", Node: "node1", Subject: "hsm", Severity: "bad", Witness: "node1", Began: epoch, Raised: true,
-			Told: []string{"ops"}, Ended: epoch, Removed: "node1", Owed: []string{"ops"}}},
+			Notified: []string{"ops"}, Ended: epoch, Removed: "node1", Owed: []string{"ops"}}},
 	}
 }
 
@@ -53,7 +53,7 @@ func TestNoticesAreChangedInTurnAndBounded(t *testing.T) {
 }
 
 func TestRestoreEndsWhatWasReported(t *testing.T) {
-	told := model.Notice{ID: "told", Began: epoch, Raised: true, Told: []string{"ops"}}
+	told := model.Notice{ID: "told", Began: epoch, Raised: true, Notified: []string{"ops"}}
 	owed := model.Notice{ID: "owed", Began: epoch, Raised: true, Ended: epoch.Add(time.Minute), Owed: []string{"pki"}}
 	held := model.Notice{ID: "held", Began: epoch}
 	before, err := commands.NoticesAfter(model.Notices{}, &commands.RecordNotices{Put: []model.Notice{told, owed, held}})

@@ -72,7 +72,7 @@ func TestProtocolGate(t *testing.T) {
 
 	for _, cmd := range []commands.Command{
 		&commands.ReportAgent{},
-		&commands.ChangeSigningClient{Owner: "app"},
+		&commands.ChangeClient{Owner: "app"},
 		&commands.RequestApproval{Command: model.ActSigningChange, Data: []byte(`{"owner":"app"}`)},
 	} {
 		if err := s.CheckSupported(cmd); err != nil {

@@ -16,7 +16,7 @@ import (
 func withHiddenObjects(t *testing.T) *state.State {
 	t.Helper()
 	s := *teams(t, isolates(true))
-	s.SigningClients = map[string]model.SigningClient{"zyxclient": {Name: "zyxclient", Slot: "secret"}, "build": {Name: "build", Slot: "open"}}
+	s.Clients = map[string]model.Client{"zyxclient": {Name: "zyxclient", Slot: "secret"}, "build": {Name: "build", Slot: "open"}}
 	s.Apps = map[string]model.App{"zyxapp": {Name: "zyxapp", Slots: []string{"secret"}}, "shop": {Name: "shop", Slots: []string{"open"}}}
 	s.Escrow.Masters = map[string]model.MasterKey{"master": {Slot: "open", Label: "master"}}
 	s.Escrow.Keys = map[string]model.Escrowed{

@@ -25,7 +25,7 @@ func AfterRestore(s *state.State, r model.Restoring, m model.Meta) (*state.State
 	endActs(&next, r.From, m)
 	meet(&next, state.Incident{Meta: m, Event: model.ClusterRestored, Protocol: r.Node.Protocol, Why: "the cluster was restored from a backup",
 		Accounts: cow.SortedKeys(s.Accounts), Trusted: r.Open})
-	clients := next.SigningClients // dropOtherNodes removes them with the last tokens of their slots
+	clients := next.Clients // dropOtherNodes removes them with the last tokens of their slots
 	if err := dropOtherNodes(&next, r, m); err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func AfterRestore(s *state.State, r model.Restoring, m model.Meta) (*state.State
 	voidDrilledFiles(&next, "", model.VoidHistory)
 	rechecked(&next, model.ItemCode, model.ItemPeople) // the code has opened the backup, and the accounts are disabled
 
-	next.SigningClients = clients
+	next.Clients = clients
 	recordLostCluster(&next, s, r.Node.Name)
 	beginChecklist(&next, s, r.Node.Name, r.Keys)
 	next.Backup.After.NewOwner = r.Owner != nil
@@ -127,7 +127,7 @@ func putSlotsBack(s *state.State, slots map[string]model.Slot) {
 			slot.Custody = nil
 			slot.Vacant = nil
 		}
-		slot.Former = lost.Former // tokens that the restore loses become vacancies, not former tokens
+		slot.Removed = lost.Removed // tokens that the restore loses become vacancies, not former tokens
 		s.Slots = cow.With(s.Slots, label, slot)
 	}
 }

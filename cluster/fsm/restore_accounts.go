@@ -100,7 +100,7 @@ func blockedSteps(s *state.State, open []string) (stuck []model.BlockedStep) {
 	trial.Keys = nil
 	trial.Slots = map[string]model.Slot{}
 	for label, slot := range s.Slots {
-		slot.Former = model.Former{} // vacancies decide about the first tokens
+		slot.Removed = model.RemovedParts{} // vacancies decide about the first tokens
 		trial.Slots[label] = slot.Vacated(func(string) bool { return true })
 	}
 

@@ -79,8 +79,8 @@ func TestRestoreRemembers(t *testing.T) {
 		step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: "node1", Serial: "100", Level: 3}},
 		step{"node1", daemon1, &commands.ReportKeys{Slot: "rootca", Put: []model.Held{root, bound}}},
 		step{"node1", anna, &commands.DestroyKey{Slot: "rootca", Key: "key-1", Label: "ca-2026"}},
-		step{"node1", anna, &commands.AddSigningClient{Client: client}},
-		step{"node1", anna, &commands.SetPartition{Slot: "rootca", Uses: []string{model.UseNewCA, model.UseOther}, Accounts: model.SelectedAccounts,
+		step{"node1", anna, &commands.AddClient{Client: client}},
+		step{"node1", anna, &commands.SetSlotSettings{Slot: "rootca", Uses: []string{model.UseNewCA, model.UseOther}, Accounts: model.SelectedAccounts,
 			Selected: []string{"anna"}}},
 		step{"node1", anna, &commands.BeginAct{ID: "act-1", Act: commands.ActBackupCreate, Object: "node/node1", Permission: model.MayMakeBackups}})
 	for name, n := range lost.Nodes {
@@ -109,16 +109,16 @@ func TestRestoreRemembers(t *testing.T) {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the slot was %+v", when, got)
 		}
-		if !reflect.DeepEqual(s.Slots["rootca"].Partition, lost.Slots["rootca"].Partition) || s.KeyKind("rootca", "key-root") != model.UseCA ||
-			!slices.Equal(s.SuspendedClients(), []string{"build"}) {
-			t.Errorf("%s: slot %+v, clients %+v", when, s.Slots["rootca"], s.SigningClients)
+		if !reflect.DeepEqual(s.Slots["rootca"].Settings, lost.Slots["rootca"].Settings) || s.KeyKind("rootca", "key-root") != model.UseCA ||
+			!slices.Equal(s.ClientsClosedByEvents(), []string{"build"}) {
+			t.Errorf("%s: slot %+v, clients %+v", when, s.Slots["rootca"], s.Clients)
 		}
 	}
 
-	resume := step{"node9", anna, &commands.ResumeSigningClient{Name: "build", Slot: "rootca"}}
-	s = play(t, s, step{"node9", anna, &commands.SetPartition{Slot: "rootca", Uses: model.Uses(), Accounts: model.AllAccounts}}, resume)
-	if _, err := try(t, s, resume); len(s.SuspendedClients()) > 0 || reasonOf(err) != "signing-active build" {
-		t.Errorf("after the client was resumed: %v, %v", s.SuspendedClients(), err)
+	resume := step{"node9", anna, &commands.ReopenClient{Name: "build", Slot: "rootca"}}
+	s = play(t, s, step{"node9", anna, &commands.SetSlotSettings{Slot: "rootca", Uses: model.Uses(), Accounts: model.AllAccounts}}, resume)
+	if _, err := try(t, s, resume); len(s.ClientsClosedByEvents()) > 0 || reasonOf(err) != "signing-active build" {
+		t.Errorf("after the client was resumed: %v, %v", s.ClientsClosedByEvents(), err)
 	}
 }
 
@@ -229,7 +229,7 @@ func TestPackageFromBackupTellsPurpose(t *testing.T) {
 	known := testHeld("key-3")
 	known.Use = ""
 	s := play(t, guardedSlot(t, model.Generated), step{"node1", daemon1, &commands.ReportKeys{Slot: "rootca", Put: []model.Held{known}}},
-		step{"node1", anna, &commands.SetPartition{Slot: "rootca", Uses: []string{model.UseNewCA}, Accounts: model.AllAccounts}})
+		step{"node1", anna, &commands.SetSlotSettings{Slot: "rootca", Uses: []string{model.UseNewCA}, Accounts: model.AllAccounts}})
 	record := func(fp string, uses map[string]string) step {
 		p := testPackage("pkg-1", "node1")
 		p.Slot = "rootca"
@@ -351,14 +351,14 @@ func rememberAll(s *state.State) {
 		}
 	}
 
-	for name, c := range s.SigningClients {
-		c.Suspended = true
-		s.SigningClients = cow.With(s.SigningClients, name, c)
+	for name, c := range s.Clients {
+		c.Closed = true
+		s.Clients = cow.With(s.Clients, name, c)
 	}
 }
 
 // suspend gives s a signing client as a restore leaves it.
 func suspend(s *state.State, name, slot, use string) {
-	s.SigningClients = cow.With(s.SigningClients, name,
-		model.SigningClient{Name: name, Slot: slot, Uses: []string{use}, Token: name, Until: epoch.AddDate(1, 0, 0), PerMinute: 1, Suspended: true})
+	s.Clients = cow.With(s.Clients, name,
+		model.Client{Name: name, Slot: slot, Uses: []string{use}, Token: name, Until: epoch.AddDate(1, 0, 0), PerMinute: 1, Closed: true})
 }

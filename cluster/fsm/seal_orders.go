@@ -47,7 +47,7 @@ func trackSeals(s *state.State, before *state.State, cmd commands.Command, m mod
 		storeSealsOfSlot(s, s, set.Slot, m)
 	}
 
-	if !cow.Same(before.SigningClients, s.SigningClients) {
+	if !cow.Same(before.Clients, s.Clients) {
 		trackSealingClients(s, before, m)
 	}
 

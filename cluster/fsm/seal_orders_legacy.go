@@ -15,9 +15,9 @@ import (
 // trackSealingClients orders the keys of a client that gains the right to have them sealed. The orders outlast the client. Only taking the
 // right from it withdraws those that have not begun.
 func trackSealingClients(s *state.State, before *state.State, m model.Meta) {
-	for _, name := range cow.SortedKeys(before.SigningClients) {
-		was := before.SigningClients[name]
-		is, stays := s.SigningClients[name]
+	for _, name := range cow.SortedKeys(before.Clients) {
+		was := before.Clients[name]
+		is, stays := s.Clients[name]
 		if was.SealsIn(was.Slot) && !is.SealsIn(was.Slot) {
 			storeSealsOfSlot(s, before, was.Slot, m)
 		}
@@ -31,8 +31,8 @@ func trackSealingClients(s *state.State, before *state.State, m model.Meta) {
 		}
 	}
 
-	for _, name := range cow.SortedKeys(s.SigningClients) {
-		if is := s.SigningClients[name]; is.SealsIn(is.Slot) && !before.SigningClients[name].SealsIn(is.Slot) {
+	for _, name := range cow.SortedKeys(s.Clients) {
+		if is := s.Clients[name]; is.SealsIn(is.Slot) && !before.Clients[name].SealsIn(is.Slot) {
 			storeSealsOfSlot(s, s, is.Slot, m)
 		}
 	}
@@ -46,14 +46,14 @@ func dropSeals(s *state.State, drop func(model.SealOrder) bool) {
 
 // retireSealRight takes RightSeal from all clients. The orders that they have given stay in force.
 func retireSealRight(s *state.State, m model.Meta) {
-	for _, name := range cow.SortedKeys(s.SigningClients) {
-		c := s.SigningClients[name]
+	for _, name := range cow.SortedKeys(s.Clients) {
+		c := s.Clients[name]
 		if !c.May(model.RightSeal) || len(c.Rights) == 1 { // an empty list would give it RightSign
 			continue
 		}
 
 		storeSealsOfSlot(s, s, c.Slot, m)
 		c.Rights = slices.DeleteFunc(slices.Clone(c.Rights), func(right string) bool { return right == model.RightSeal })
-		s.SigningClients = cow.With(s.SigningClients, name, c)
+		s.Clients = cow.With(s.Clients, name, c)
 	}
 }

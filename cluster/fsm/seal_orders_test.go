@@ -25,8 +25,8 @@ func setsSealing(seal bool, keep ...string) step {
 }
 
 func grantsRights(s *state.State, rights ...string) step {
-	c := s.SigningClients["app"]
-	change := commands.ChangeSigningClient{Name: c.Name, Slot: c.Slot, Uses: c.Uses, Until: c.Until, PerMinute: 1, Replaces: c.Version, Rights: rights}
+	c := s.Clients["app"]
+	change := commands.ChangeClient{Name: c.Name, Slot: c.Slot, Uses: c.Uses, Until: c.Until, PerMinute: 1, Replaces: c.Version, Rights: rights}
 	return step{"node1", anna, &change}
 }
 
@@ -35,7 +35,7 @@ func clientAsksToSeal(t *testing.T, s *state.State, rights ...string) *state.Sta
 	t.Helper()
 	create := &commands.BeginAct{ID: "act-9", Act: commands.ActKeyCreate, Object: "slot/payments", Slot: "payments", Permission: model.MayManageKeys,
 		Kinds: model.ListOf(model.UseOther)}
-	return play(t, s, step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", rights...)}}, enrolls("app"),
+	return play(t, s, step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", rights...)}}, enrolls("app"),
 		step{"node1", model.Actor{Kind: model.ByClient, Name: "app"}, create}, listsInPayments(extractableKey()),
 		step{"node1", daemon1, &commands.ReportUnmet{Act: "act-9", Slot: "payments", Key: "new", Attributes: []string{model.NotExtractable}}})
 }
@@ -48,7 +48,7 @@ func TestSealOrdersLastUntilTheyAreWithdrawn(t *testing.T) {
 	bySlot := play(t, base, setsSealing(true), listsInPayments(extractableKey()))
 	asked := clientAsksToSeal(t, base, model.RightCreate)
 	byClient := clientAsksToSeal(t, base, model.RightCreate, model.RightSeal)
-	removed := play(t, byClient, step{"node1", anna, &commands.RevokeSigningClient{Name: "app", Slot: "payments"}})
+	removed := play(t, byClient, step{"node1", anna, &commands.RevokeClient{Name: "app", Slot: "payments"}})
 
 	for _, c := range []struct {
 		name   string
@@ -118,7 +118,7 @@ func TestOrdersAfterTheLastOlderNodeIsRemoved(t *testing.T) {
 		t.Fatalf("the removal has stored %+v", s.Seals)
 	}
 
-	s = play(t, s, step{"node1", anna, &commands.RevokeSigningClient{Name: "app", Slot: "payments"}})
+	s = play(t, s, step{"node1", anna, &commands.RevokeClient{Name: "app", Slot: "payments"}})
 	if order := s.Seals["new payments"]; order.Cause != model.SealForClient {
 		t.Errorf("without its client, the order is %+v", order)
 	}

@@ -76,7 +76,7 @@ func TestPromisesAreMetOrOrdered(t *testing.T) {
 		{"the token goes back to a manual code", play(t, secret, putsMode(model.Manual)), model.SealForClient, false},
 		{"the code becomes secret", play(t, manual, putsMode(model.Generated)), "", true},
 		{"it becomes secret too late", play(t, manual, listsInPayments(sealed), putsMode(model.Generated)), model.SealForClient, false},
-		{"the client is removed", play(t, manual, step{"node1", anna, &commands.RevokeSigningClient{Name: "app", Slot: "payments"}}), model.SealForClient, false},
+		{"the client is removed", play(t, manual, step{"node1", anna, &commands.RevokeClient{Name: "app", Slot: "payments"}}), model.SealForClient, false},
 		{"the settings seal all keys", play(t, secret, setsSealing(true)), model.SealForSlot, true},
 		{"a person keeps the key extractable", play(t, secret, setsSealing(false, "new"), putsMode(model.Manual)), "", false},
 	} {
@@ -181,7 +181,7 @@ func TestUpgradeRetiresTheRightToSeal(t *testing.T) {
 	upgrade := step{"node2", daemon2, &commands.SetNode{Node: testNode("node2")}}
 
 	s := play(t, clientAsksToSeal(t, old, model.RightCreate, model.RightSeal), upgrade, listsInPayments(extractableKey()))
-	if rights := s.SigningClients["app"].Rights; !slices.Equal(rights, []string{model.RightCreate}) {
+	if rights := s.Clients["app"].Rights; !slices.Equal(rights, []string{model.RightCreate}) {
 		t.Errorf("the client has the rights %q", rights)
 	}
 	if order := s.Seals["new payments"]; order.Cause != model.SealForClient {

@@ -20,15 +20,15 @@ var clientMoves = []generator{
 		}
 	}},
 	{"close signing client", onClients, func(w *world, add adder) {
-		if c, there := w.s.SigningClients["named"]; there && !c.Suspended && w.s.Protocol() >= model.MinProtocol {
-			add(c.Name, sends(&commands.CloseSigningClient{Name: c.Name, Slot: c.Slot}))
+		if c, there := w.s.Clients["named"]; there && !c.Closed && w.s.Protocol() >= model.MinProtocol {
+			add(c.Name, sends(&commands.CloseClient{Name: c.Name, Slot: c.Slot}))
 		}
 	}},
 	{"open signing client", onClients, func(w *world, add adder) {
-		for _, name := range slices.Sorted(maps.Keys(w.s.SigningClients)) {
-			if c := w.s.SigningClients[name]; c.Suspended {
-				add(name+" for a day", opens(c, &commands.OpenSigningClient{Name: name, Slot: c.Slot, Seconds: 86400, Replaces: c.Version}))
-				add(name+" as released nodes do", opens(c, &commands.ResumeSigningClient{Name: name, Slot: c.Slot}))
+		for _, name := range slices.Sorted(maps.Keys(w.s.Clients)) {
+			if c := w.s.Clients[name]; c.Closed {
+				add(name+" for a day", opens(c, &commands.OpenClient{Name: name, Slot: c.Slot, Seconds: 86400, Replaces: c.Version}))
+				add(name+" as released nodes do", opens(c, &commands.ReopenClient{Name: name, Slot: c.Slot}))
 			}
 		}
 	}},
@@ -55,25 +55,25 @@ var clientMoves = []generator{
 const releaseClient = "release"
 
 func (t *turn) addClosedClient(name, key string) bool {
-	return t.command(&commands.AddSigningClient{Closed: true, Client: model.SigningClient{Name: name, Slot: ca, Keys: []string{key}, Uses: model.KeyKinds(),
+	return t.command(&commands.AddClient{Closed: true, Client: model.Client{Name: name, Slot: ca, Keys: []string{key}, Uses: model.KeyKinds(),
 		Token: model.CertificateHash([]byte(name)), Until: Clock(t.s).AddDate(1, 0, 0), PerMinute: 1}})
 }
 
-func opens(c model.SigningClient, cmd commands.Command) func(*turn) bool {
+func opens(c model.Client, cmd commands.Command) func(*turn) bool {
 	return func(t *turn) bool {
 		if !t.command(cmd) {
 			return false
 		}
-		if t.signs(t.s.SigningClients[c.Name]) {
+		if t.signs(t.s.Clients[c.Name]) {
 			t.worksWith(root)
 		}
 		return true
 	}
 }
 
-func (w *world) pkcs11Clients() (list []model.SigningClient) {
-	for _, name := range slices.Sorted(maps.Keys(w.s.SigningClients)) {
-		if c := w.s.SigningClients[name]; c.PKCS11 {
+func (w *world) pkcs11Clients() (list []model.Client) {
+	for _, name := range slices.Sorted(maps.Keys(w.s.Clients)) {
+		if c := w.s.Clients[name]; c.PKCS11 {
 			list = append(list, c)
 		}
 	}

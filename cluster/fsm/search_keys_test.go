@@ -110,7 +110,7 @@ var keyMoves = []generator{
 	}},
 	{"replace master", onCopies, func(w *world, add adder) {
 		for _, p := range w.places() {
-			if w.s.Slots[p.slot].Partition.Allows(model.UseEscrow) {
+			if w.s.Slots[p.slot].Settings.Allows(model.UseEscrow) {
 				add("in "+p.String(), func(t *turn) bool { return t.replaceMaster(p) })
 			}
 		}

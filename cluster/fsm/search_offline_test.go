@@ -50,12 +50,12 @@ var offlineMoves = []offlineMove{
 		return sendOrRequest(s, &commands.RemoveNode{Node: nodes[node2], GiveUp: true})
 	}},
 	{"add client", func(s *state.State) (*state.State, error) {
-		c := model.SigningClient{Name: "ejbca", Slot: ca, Uses: model.KeyKinds(), Token: model.CertificateHash([]byte("ejbca")),
+		c := model.Client{Name: "ejbca", Slot: ca, Uses: model.KeyKinds(), Token: model.CertificateHash([]byte("ejbca")),
 			Until: Clock(s).AddDate(1, 0, 0), PerMinute: 1}
-		return sendOrRequest(s, &commands.AddSigningClient{Client: c})
+		return sendOrRequest(s, &commands.AddClient{Client: c})
 	}},
 	{"revoke client", func(s *state.State) (*state.State, error) {
-		return sendOrRequest(s, &commands.RevokeSigningClient{Name: "ejbca", Slot: ca})
+		return sendOrRequest(s, &commands.RevokeClient{Name: "ejbca", Slot: ca})
 	}},
 	{"approve", approveOne},
 	{"restore", restoreOnce},
@@ -135,7 +135,7 @@ func brokenOffline(before, after *state.State) string {
 		return "a restore leaves the slot active"
 	case after.Settings.Offline && len(after.Nodes) != 1:
 		return "an offline machine has another node"
-	case after.Settings.Offline && len(after.SigningClients) > 0:
+	case after.Settings.Offline && len(after.Clients) > 0:
 		return "an offline machine has a client"
 	}
 	return ""

@@ -94,7 +94,7 @@ func otherCommands(w *world) []commands.Command {
 		&commands.RemoveSplit{Slot: ca, Split: cmp.Or(split.ID, "none")},
 		&commands.CarrySeat{Slot: ca, Serial: "none"}, // no page or operation sends it, only the daemon
 		&commands.RemoveApp{Name: "app"},
-		&commands.ResumeSigningClient{Name: "tls", Slot: ca},
+		&commands.ReopenClient{Name: "tls", Slot: ca},
 		&commands.SetBackupPlan{Every: 12},
 		&commands.SetDestination{Destination: model.Destination{Name: "nas", Address: "/mnt/nas"}}, // backups say nothing without the recovery code
 		&commands.RemoveDestination{Name: "nas"},

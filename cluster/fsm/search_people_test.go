@@ -78,13 +78,13 @@ var peopleMoves = []generator{
 		}
 	}},
 	{"change signing client", onClients, func(w *world, add adder) {
-		for _, name := range slices.Sorted(maps.Keys(w.s.SigningClients)) {
+		for _, name := range slices.Sorted(maps.Keys(w.s.Clients)) {
 			add(name+" for all keys in "+ca, func(t *turn) bool { return t.widenClient(name, ca) })
 		}
 	}},
 	{"revoke signing client", 0, func(w *world, add adder) {
-		for _, name := range slices.Sorted(maps.Keys(w.s.SigningClients)) {
-			add(name, sends(&commands.RevokeSigningClient{Name: name, Slot: w.s.SigningClients[name].Slot}))
+		for _, name := range slices.Sorted(maps.Keys(w.s.Clients)) {
+			add(name, sends(&commands.RevokeClient{Name: name, Slot: w.s.Clients[name].Slot}))
 		}
 	}},
 	{"deliver codes", onPeople, func(w *world, add adder) {
@@ -152,7 +152,7 @@ func (t *turn) dropLogins() {
 }
 
 func (t *turn) addClient(name, slot string, keys []string, uses ...string) bool {
-	c := model.SigningClient{Name: name, Slot: slot, Keys: keys, Uses: uses, Token: model.CertificateHash([]byte(name)),
+	c := model.Client{Name: name, Slot: slot, Keys: keys, Uses: uses, Token: model.CertificateHash([]byte(name)),
 		Until: Clock(t.s).AddDate(1, 0, 0), PerMinute: 1}
 	if name == "tls" && t.s.Protocol() >= 4 { // one of each scenario
 		c.PKCS11, c.Rights, c.Code.Hash, c.Token = true, model.ClientRights(), c.Token, ""
@@ -161,7 +161,7 @@ func (t *turn) addClient(name, slot string, keys []string, uses ...string) bool 
 		}
 	}
 
-	if !t.command(&commands.AddSigningClient{Client: c}) {
+	if !t.command(&commands.AddClient{Client: c}) {
 		return false
 	}
 	if t.signs(c) {
@@ -171,14 +171,14 @@ func (t *turn) addClient(name, slot string, keys []string, uses ...string) bool 
 }
 
 func (t *turn) widenClient(name, slot string) bool {
-	c := t.s.SigningClients[name]
+	c := t.s.Clients[name]
 	if (c.Slot == slot && len(c.Keys) == 0 && len(c.Uses) == len(model.KeyKinds())) ||
-		!t.command(&commands.ChangeSigningClient{Name: name, Slot: slot, Uses: model.KeyKinds(), Until: c.Until, PerMinute: c.PerMinute,
+		!t.command(&commands.ChangeClient{Name: name, Slot: slot, Uses: model.KeyKinds(), Until: c.Until, PerMinute: c.PerMinute,
 			Rights: c.Rights, Replaces: c.Version,
 			Record: c.Record}) {
 		return false
 	}
-	if t.signs(t.s.SigningClients[name]) {
+	if t.signs(t.s.Clients[name]) {
 		t.worksWith(root)
 	}
 	return true

@@ -132,7 +132,7 @@ func (w *world) gains() gains {
 		}
 	}
 
-	for _, c := range w.s.SigningClients {
+	for _, c := range w.s.Clients {
 		gain(clientSigns, w.signs(c))
 	}
 
@@ -147,8 +147,8 @@ func (w *world) gains() gains {
 // signs reports whether a node would sign with the root key for a client, as node/clients/signing decides it. A closed client counts too, unless
 // it was granted the key: the people who open it for its usual work would give it the key without knowing. One whose secret has ended with a
 // stolen node can never be opened.
-func (w *world) signs(c model.SigningClient) bool {
-	if c.Ended() || (c.Suspended && c.Name == releaseClient) {
+func (w *world) signs(c model.Client) bool {
+	if c.Ended() || (c.Closed && c.Name == releaseClient) {
 		return false
 	}
 

@@ -14,15 +14,15 @@ import (
 
 var recordMoves = []generator{
 	{"switch the record", onClients, func(w *world, add adder) {
-		if len(w.s.SigningClients) == 0 || w.s.Protocol() < model.MinProtocol {
+		if len(w.s.Clients) == 0 || w.s.Protocol() < model.MinProtocol {
 			return
 		}
 
-		c := w.s.SigningClients[slices.Min(slices.Collect(maps.Keys(w.s.SigningClients)))] // further clients would only multiply the states
+		c := w.s.Clients[slices.Min(slices.Collect(maps.Keys(w.s.Clients)))] // further clients would only multiply the states
 		add("of "+c.Name, func(t *turn) bool {
-			changed := t.command(&commands.ChangeSigningClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute,
+			changed := t.command(&commands.ChangeClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute,
 				Rights: c.Rights, NewKeys: c.NewKeys, Replaces: c.Version, Record: !c.Record})
-			if changed && !t.s.SigningClients[c.Name].Record && c.Record {
+			if changed && !t.s.Clients[c.Name].Record && c.Record {
 				t.done |= dropsRecord
 			}
 			return changed

@@ -190,7 +190,7 @@ func (sc scenario) start(t *testing.T) world {
 	}
 
 	must(u.command(&commands.SetSync{Slot: ca, Sync: model.SyncPolicy{Mode: sc.setup.sync}}))
-	must(u.command(&commands.SetPartition{Slot: vault, Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}))
+	must(u.command(&commands.SetSlotSettings{Slot: vault, Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts}))
 	must(u.replaceMaster(u.placesIn(vault)[0]) && u.takeIntoEscrow(u.placesIn(ca)[0]) && u.escrow.there())
 	must(u.addClient("tls", ca, nil, model.UseOther) && u.addClient("named", ca, []string{"web", "02"}, model.UseCA, model.UseOther) &&
 		u.addClient("tests", test, nil, model.KeyKinds()...))
@@ -208,7 +208,7 @@ func (sc scenario) start(t *testing.T) world {
 	}
 
 	if !sc.setup.bare {
-		must(u.command(&commands.SetPartition{Slot: ca, Uses: []string{model.UseNewCA, model.UseNewOther}, Accounts: model.SelectedAccounts, Selected: admitted}))
+		must(u.command(&commands.SetSlotSettings{Slot: ca, Uses: []string{model.UseNewCA, model.UseNewOther}, Accounts: model.SelectedAccounts, Selected: admitted}))
 		u.admitted = admitted
 	}
 

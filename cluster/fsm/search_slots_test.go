@@ -148,7 +148,7 @@ var slotMoves = []generator{
 	}},
 	{"allow everything", onClients, func(w *world, add adder) {
 		for _, label := range w.slots() {
-			add("in "+label, sends(&commands.SetPartition{Slot: label, Uses: model.Uses(), Accounts: model.AllAccounts}))
+			add("in "+label, sends(&commands.SetSlotSettings{Slot: label, Uses: model.Uses(), Accounts: model.AllAccounts}))
 		}
 	}},
 }

@@ -19,12 +19,12 @@ func TestOfflineMachineStaysAlone(t *testing.T) {
 	alone := play(t, new(state.State), founding()...)
 	joining := admission("node2", 2)
 	invite, admit := joining[0], joining[1]
-	client := &commands.AddSigningClient{Client: model.SigningClient{Name: "ejbca", Slot: "ca"}}
+	client := &commands.AddClient{Client: model.Client{Name: "ejbca", Slot: "ca"}}
 	declare := &commands.SetSettings{Lease: "lease", Offline: true}
 
 	leased := play(t, alone, declaringOffline()[0])
 	withClient := *leased
-	withClient.SigningClients = map[string]model.SigningClient{"ejbca": client.Client}
+	withClient.Clients = map[string]model.Client{"ejbca": client.Client}
 	offline := play(t, alone, declaringOffline()...)
 	if !offline.Settings.Offline {
 		t.Fatal("one node without clients is not declared an offline machine")

@@ -15,24 +15,24 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// addSigningClientAllowed runs before policies are checked, so that nobody gets a token for a request that would fail.
-func addSigningClientAllowed(c *commands.AddSigningClient, s *state.State, m model.Meta) error {
+// addClientAllowed runs before policies are checked, so that nobody gets a token for a request that would fail.
+func addClientAllowed(c *commands.AddClient, s *state.State, m model.Meta) error {
 	if s.Replays(earlier.ClientsCheckedLate) {
 		return nil
 	}
-	return applyAddSigningClient(c, s.ScratchCopy(), m)
+	return applyAddClient(c, s.ScratchCopy(), m)
 }
 
-func applyAddSigningClient(c *commands.AddSigningClient, s *state.State, m model.Meta) error {
+func applyAddClient(c *commands.AddClient, s *state.State, m model.Meta) error {
 	p := c.Client
 	if err := s.RefuseIfOffline(); err != nil && !p.OnNodes {
 		return err
 	}
-	if err := model.Check(s.MayLetSign(p, m.Actor), s.MayGrant(p, model.SigningClient{})); err != nil {
+	if err := model.Check(s.MayLetSign(p, m.Actor), s.MayGrant(p, model.Client{})); err != nil {
 		return err
 	}
 
-	_, taken := s.SigningClients[p.Name]
+	_, taken := s.Clients[p.Name]
 	used := s.CheckCredentialUnused(p.Token+p.Certificate+p.Code.Hash, "")
 	switch {
 	case taken:
@@ -43,8 +43,8 @@ func applyAddSigningClient(c *commands.AddSigningClient, s *state.State, m model
 		return model.Refuse("signing-past", p.Until.UTC().Format(time.RFC3339))
 	case p.Until.After(m.Time.AddDate(model.MaxClientYears, 0, 0)):
 		return model.Refuse("signing-long", model.MaxClientYears)
-	case len(s.SigningClients) >= model.MaxClients:
-		return model.Refuse("signing-full", len(s.SigningClients))
+	case len(s.Clients) >= model.MaxClients:
+		return model.Refuse("signing-full", len(s.Clients))
 	}
 
 	// The sender does not decide the fields that record the client's history and use.
@@ -59,9 +59,9 @@ func applyAddSigningClient(c *commands.AddSigningClient, s *state.State, m model
 	p.SlotID = 0
 	p.TokenLabel = ""
 	p.Agents = nil
-	p = p.Opened(model.ClientSwitch{}, time.Time{})
+	p = p.AsOpen(model.ClientSwitch{}, time.Time{})
 	if c.Closed {
-		p = p.Closed(s.SwitchBy(m, ""))
+		p = p.AsClosed(s.SwitchBy(m, ""))
 	}
 
 	switch {
@@ -78,31 +78,31 @@ func applyAddSigningClient(c *commands.AddSigningClient, s *state.State, m model
 	if !s.Replays(earlier.ClientsLackVersion) {
 		p.Version = s.Index
 	}
-	s.SigningClients = cow.With(s.SigningClients, p.Name, p)
+	s.Clients = cow.With(s.Clients, p.Name, p)
 	return nil
 }
 
-func applyResumeSigningClient(c *commands.ResumeSigningClient, s *state.State, _ model.Meta) error {
-	s.SigningClients = cow.With(s.SigningClients, c.Name, s.SigningClients[c.Name].Opened(model.ClientSwitch{}, time.Time{}))
+func applyReopenClient(c *commands.ReopenClient, s *state.State, _ model.Meta) error {
+	s.Clients = cow.With(s.Clients, c.Name, s.Clients[c.Name].AsOpen(model.ClientSwitch{}, time.Time{}))
 	return nil
 }
 
-func applyRevokeSigningClient(c *commands.RevokeSigningClient, s *state.State, _ model.Meta) error {
-	if p, ok := s.SigningClients[c.Name]; !ok || p.Slot != c.Slot {
+func applyRevokeClient(c *commands.RevokeClient, s *state.State, _ model.Meta) error {
+	if p, ok := s.Clients[c.Name]; !ok || p.Slot != c.Slot {
 		return model.Refuse("no-signing-client", c.Name)
 	}
-	forgetSigning(s, func(p model.SigningClient) bool { return p.Name == c.Name })
+	forgetSigning(s, func(p model.Client) bool { return p.Name == c.Name })
 	return nil
 }
 
-func forgetSigning(s *state.State, which func(model.SigningClient) bool) {
-	for _, name := range cow.SortedKeys(s.SigningClients) {
-		if which(s.SigningClients[name]) {
-			s.SigningClients = cow.Without(s.SigningClients, name)
+func forgetSigning(s *state.State, which func(model.Client) bool) {
+	for _, name := range cow.SortedKeys(s.Clients) {
+		if which(s.Clients[name]) {
+			s.Clients = cow.Without(s.Clients, name)
 		}
 	}
-	if len(s.SigningClients) == 0 {
-		s.SigningClients = nil // as a snapshot has it
+	if len(s.Clients) == 0 {
+		s.Clients = nil // as a snapshot has it
 	}
 }
 
@@ -125,19 +125,19 @@ func applyReportSigned(c *commands.ReportSigned, s *state.State, m model.Meta) e
 			Detail: model.ClipTo(fmt.Sprintf("%s with %s since %s", model.Plural(k.Count, what), key, c.Since.UTC().Format(time.RFC3339)), model.MaxText-10)})
 	}
 
-	p, ok := s.SigningClients[c.Client]
+	p, ok := s.Clients[c.Client]
 	if !ok || c.Decrypted || c.Operation != "" {
 		return nil
 	}
 
 	p.Signed = cow.With(p.Signed, m.Node, model.Signed{Count: p.Signed[m.Node].Count + count, Last: m.Time})
-	s.SigningClients = cow.With(s.SigningClients, p.Name, p)
+	s.Clients = cow.With(s.Clients, p.Name, p)
 	return nil
 }
 
 // applyReportAgent ignores a report that a new PIN, a revocation or a change of the slot has overtaken.
 func applyReportAgent(c *commands.ReportAgent, s *state.State, m model.Meta) error {
-	p := s.SigningClients[c.Client]
+	p := s.Clients[c.Client]
 	if !s.RunsOn(p, m.Node) || p.InDoubt() || p.Code.Hash != c.Code {
 		return nil
 	}
@@ -158,17 +158,17 @@ func applyReportAgent(c *commands.ReportAgent, s *state.State, m model.Meta) err
 	}
 
 	p.Agents = cow.With(p.Agents, m.Node, c.Agent)
-	s.SigningClients = cow.With(s.SigningClients, p.Name, p)
+	s.Clients = cow.With(s.Clients, p.Name, p)
 	return nil
 }
 
 // trackAgents ends the enrollment of each node that no longer takes part in the slot of its client, whichever command has caused that.
 func trackAgents(s *state.State, before *state.State) {
-	if cow.Same(before.Slots, s.Slots) && cow.Same(before.SigningClients, s.SigningClients) {
+	if cow.Same(before.Slots, s.Slots) && cow.Same(before.Clients, s.Clients) {
 		return
 	}
 
-	for name, c := range s.SigningClients {
+	for name, c := range s.Clients {
 		for node := range c.Agents {
 			if s.RunsOn(c, node) {
 				continue
@@ -177,15 +177,15 @@ func trackAgents(s *state.State, before *state.State) {
 			if len(c.Agents) == 0 {
 				c.Agents = nil // as a snapshot has it
 			}
-			s.SigningClients = cow.With(s.SigningClients, name, c)
+			s.Clients = cow.With(s.Clients, name, c)
 		}
 	}
 }
 
-func applyChangeSigningClient(c *commands.ChangeSigningClient, s *state.State, _ model.Meta) error {
-	p := c.AppliedTo(s.SigningClients[c.Name])
+func applyChangeClient(c *commands.ChangeClient, s *state.State, _ model.Meta) error {
+	p := c.AppliedTo(s.Clients[c.Name])
 	p.Version = s.Index
-	s.SigningClients = cow.With(s.SigningClients, p.Name, p)
+	s.Clients = cow.With(s.Clients, p.Name, p)
 	return nil
 }
 
@@ -196,7 +196,7 @@ func applyReportContacts(c *commands.ReportContacts, s *state.State, m model.Met
 			record(s, m, model.Entry{Act: c.Kind(), Object: "signing-client/" + r.Client, Result: model.Refused, Detail: model.Plural(n, "wrong PIN")})
 		}
 
-		p, ok := s.SigningClients[r.Client]
+		p, ok := s.Clients[r.Client]
 		if !ok || r.Since.Before(p.Since()) {
 			continue
 		}
@@ -208,7 +208,7 @@ func applyReportContacts(c *commands.ReportContacts, s *state.State, m model.Met
 			}
 		}
 		p.Contacts = cow.With(p.Contacts, m.Node, contact)
-		s.SigningClients = cow.With(s.SigningClients, p.Name, p)
+		s.Clients = cow.With(s.Clients, p.Name, p)
 	}
 
 	return nil
@@ -216,7 +216,7 @@ func applyReportContacts(c *commands.ReportContacts, s *state.State, m model.Met
 
 // applyReportCopies keeps a copy that has stopped, because another node's report of it may come later.
 func applyReportCopies(c *commands.ReportCopies, s *state.State, m model.Meta) error {
-	p := s.SigningClients[c.Client]
+	p := s.Clients[c.Client]
 	if !p.Replicas || p.InDoubt() {
 		return nil
 	}
@@ -237,7 +237,7 @@ func applyReportCopies(c *commands.ReportCopies, s *state.State, m model.Meta) e
 	}
 
 	p.Copies = trimCopies(copies, m.Time)
-	s.SigningClients = cow.With(s.SigningClients, p.Name, p)
+	s.Clients = cow.With(s.Clients, p.Name, p)
 	return nil
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-func clientOnNodes(name string) model.SigningClient {
+func clientOnNodes(name string) model.Client {
 	c := pkcs11Client(name)
 	c.OnNodes = true
 	return c
@@ -32,14 +32,14 @@ func agentsAll(s *state.State) {
 	c.TokenLabel = "payments"
 	c.Owner = "wildfly"
 	c.Agents = map[string]model.NodeAgent{"node1": {Certificate: testInvite(71), PIN: testInvite(72), Ready: true, Problem: "its agent is not running"}}
-	s.SigningClients = cow.With(s.SigningClients, c.Name, c)
+	s.Clients = cow.With(s.Clients, c.Name, c)
 }
 
 func TestClientOnNodes(t *testing.T) {
-	add := func(c model.SigningClient) step { return step{"node1", anna, &commands.AddSigningClient{Client: c}} }
+	add := func(c model.Client) step { return step{"node1", anna, &commands.AddClient{Client: c}} }
 	added := play(t, clientsBase(t), add(clientOnNodes("ca")))
 	enrolled := play(t, added, reportsAgent("ca"))
-	ready := func(s *state.State) []string { return s.SigningClients["ca"].ReadyNodes() }
+	ready := func(s *state.State) []string { return s.Clients["ca"].ReadyNodes() }
 
 	t.Run("an enrollment is logged once", func(t *testing.T) {
 		again := play(t, enrolled, reportsAgent("ca"))
@@ -54,9 +54,9 @@ func TestClientOnNodes(t *testing.T) {
 	})
 
 	t.Run("slot IDs stay, and free ones are used", func(t *testing.T) {
-		s := play(t, added, add(clientOnNodes("second")), step{"node1", anna, &commands.RevokeSigningClient{Name: "ca", Slot: "payments"}},
+		s := play(t, added, add(clientOnNodes("second")), step{"node1", anna, &commands.RevokeClient{Name: "ca", Slot: "payments"}},
 			add(clientOnNodes("third")))
-		if second, third := s.SigningClients["second"].SlotID, s.SigningClients["third"].SlotID; second != 1 || third != 0 {
+		if second, third := s.Clients["second"].SlotID, s.Clients["third"].SlotID; second != 1 || third != 0 {
 			t.Errorf("the slot IDs are %d and %d", second, third)
 		}
 	})
@@ -65,7 +65,7 @@ func TestClientOnNodes(t *testing.T) {
 		long := strings.Repeat("x", model.MaxLabel)
 		s := play(t, added, add(clientOnNodes("second")), add(clientOnNodes("payments")), add(clientOnNodes(long+"a")), add(clientOnNodes(long+"b")))
 		for name, want := range map[string]string{"ca": "payments", "second": "second", "payments": "payments-2", long + "a": long, long + "b": long[2:] + "-2"} {
-			if got := s.SigningClients[name].TokenLabel; got != want {
+			if got := s.Clients[name].TokenLabel; got != want {
 				t.Errorf("the token of %s is called %q, want %q", name, got, want)
 			}
 		}
@@ -73,18 +73,18 @@ func TestClientOnNodes(t *testing.T) {
 
 	t.Run("a node cannot take another client's certificate", func(t *testing.T) {
 		report := reportsAgent("second")
-		report.cmd.(*commands.ReportAgent).Agent.Certificate = enrolled.SigningClients["ca"].Agents["node1"].Certificate
+		report.cmd.(*commands.ReportAgent).Agent.Certificate = enrolled.Clients["ca"].Agents["node1"].Certificate
 		wantReason(t, "a used certificate", play(t, enrolled, add(clientOnNodes("second"))), report, "signing-credential")
 	})
 
 	t.Run("a new PIN ends all enrollments", func(t *testing.T) {
 		issue := newCode("ca", "payments")
-		issue.Replaces = enrolled.SigningClients["ca"].Version
+		issue.Replaces = enrolled.Clients["ca"].Version
 		wantReason(t, "an enrollment code", enrolled, step{"node1", anna, issue}, "no-signing-client")
 
 		issue.PIN = true
 		s := play(t, enrolled, step{"node1", anna, issue}, reportsAgent("ca"))
-		if c := s.SigningClients["ca"]; c.Agents != nil || !c.Code.Until.IsZero() || !slices.Equal(s.ClientPINs(), []string{issue.Code}) {
+		if c := s.Clients["ca"]; c.Agents != nil || !c.Code.Until.IsZero() || !slices.Equal(s.ClientPINs(), []string{issue.Code}) {
 			t.Errorf("after a report about the old PIN: %+v", c)
 		}
 	})
@@ -98,20 +98,20 @@ func TestClientOnNodes(t *testing.T) {
 		waits.Slots = cow.With(waits.Slots, "payments", slot)
 
 		trackAgents(&waits, enrolled)
-		if s := play(t, &waits, reportsAgent("ca")); s.SigningClients["ca"].Agents != nil || len(ready(enrolled)) != 1 {
-			t.Errorf("the enrollments are %+v, and were %q", s.SigningClients["ca"].Agents, ready(enrolled))
+		if s := play(t, &waits, reportsAgent("ca")); s.Clients["ca"].Agents != nil || len(ready(enrolled)) != 1 {
+			t.Errorf("the enrollments are %+v, and were %q", s.Clients["ca"].Agents, ready(enrolled))
 		}
 	})
 
 	t.Run("another owner is more access", func(t *testing.T) {
-		c := enrolled.SigningClients["ca"]
-		change := &commands.ChangeSigningClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute, Replaces: c.Version}
-		if gained := rules.ChangeSigningClientAddedAccess(change, enrolled, model.Meta{}); len(gained) != 0 {
+		c := enrolled.Clients["ca"]
+		change := &commands.ChangeClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute, Replaces: c.Version}
+		if gained := rules.ChangeClientAddedAccess(change, enrolled, model.Meta{}); len(gained) != 0 {
 			t.Errorf("without a change: %+v", gained)
 		}
 
 		change.Owner = "wildfly"
-		if gained := rules.ChangeSigningClientAddedAccess(change, enrolled, model.Meta{}); len(gained) != 1 || gained[0].Way != access.Client ||
+		if gained := rules.ChangeClientAddedAccess(change, enrolled, model.Meta{}); len(gained) != 1 || gained[0].Way != access.Client ||
 			gained[0].Owner != "wildfly" {
 			t.Errorf("with an owner: %+v", gained)
 		}

@@ -18,13 +18,13 @@ import (
 func register(s *state.State, name, slot string) {
 	c := testClient(name)
 	c.Slot = slot
-	s.SigningClients = cow.With(s.SigningClients, name, c)
+	s.Clients = cow.With(s.Clients, name, c)
 }
 
 // changeOf changes a client that register has put into the slot payments.
-func changeOf(name string, change func(*commands.ChangeSigningClient)) *commands.ChangeSigningClient {
+func changeOf(name string, change func(*commands.ChangeClient)) *commands.ChangeClient {
 	p := testClient(name)
-	c := &commands.ChangeSigningClient{Name: name, Slot: p.Slot, Keys: p.Keys, Uses: p.Uses, Until: p.Until, PerMinute: p.PerMinute}
+	c := &commands.ChangeClient{Name: name, Slot: p.Slot, Keys: p.Keys, Uses: p.Uses, Until: p.Until, PerMinute: p.PerMinute}
 	change(c)
 	return c
 }
@@ -37,7 +37,7 @@ func TestChangeSigningClient(t *testing.T) {
 		step{"node1", anna, &commands.PutSeat{Slot: "tls", Seat: testSeat("101")}},
 		officer("paul", "payments"), officer("tina", "tls"), officer("bert", "payments", "tls"), person("vera", model.RoleGrant{Role: model.Auditor}))...)
 	register(base, "build", "payments")
-	move := changeOf("build", func(c *commands.ChangeSigningClient) { c.Slot = "tls" })
+	move := changeOf("build", func(c *commands.ChangeClient) { c.Slot = "tls" })
 
 	t.Run("a role for both slots", func(t *testing.T) {
 		for _, name := range []string{"paul", "tina"} {
@@ -50,7 +50,7 @@ func TestChangeSigningClient(t *testing.T) {
 		want := testClient("build")
 		want.Slot = "tls"
 		want.Version = s.Index
-		if got := s.SigningClients["build"]; !reflect.DeepEqual(got, want) {
+		if got := s.Clients["build"]; !reflect.DeepEqual(got, want) {
 			t.Errorf("the client is %+v", got)
 		}
 		if e := s.Audit[len(s.Audit)-1]; e.Act != model.ActSigningChange || e.Object != "signing-client/build" ||
@@ -66,16 +66,16 @@ func TestChangeSigningClient(t *testing.T) {
 		s := *base
 		nightly := testClient("nightly")
 		nightly.Token, nightly.Certificate = "", nightly.Token
-		s.SigningClients = cow.With(s.SigningClients, "nightly", nightly)
+		s.Clients = cow.With(s.Clients, "nightly", nightly)
 		suspend(&s, "old", "payments", model.UseOther)
 
 		for want, cmd := range map[string]commands.Command{
-			"no-signing-client other":           changeOf("other", func(*commands.ChangeSigningClient) {}),
-			"signing-suspended old":             changeOf("old", func(*commands.ChangeSigningClient) {}),
-			"no-slot none":                      changeOf("build", func(c *commands.ChangeSigningClient) { c.Slot = "none" }),
-			"signing-long 5":                    changeOf("build", func(c *commands.ChangeSigningClient) { c.Until = epoch.AddDate(5, 0, 1) }),
-			"signing-past 2026-03-01T12:00:00Z": changeOf("build", func(c *commands.ChangeSigningClient) { c.Until = epoch }),
-			"signing-extended nightly":          changeOf("nightly", func(c *commands.ChangeSigningClient) { c.Until = c.Until.Add(time.Hour) }),
+			"no-signing-client other":           changeOf("other", func(*commands.ChangeClient) {}),
+			"signing-suspended old":             changeOf("old", func(*commands.ChangeClient) {}),
+			"no-slot none":                      changeOf("build", func(c *commands.ChangeClient) { c.Slot = "none" }),
+			"signing-long 5":                    changeOf("build", func(c *commands.ChangeClient) { c.Until = epoch.AddDate(5, 0, 1) }),
+			"signing-past 2026-03-01T12:00:00Z": changeOf("build", func(c *commands.ChangeClient) { c.Until = epoch }),
+			"signing-extended nightly":          changeOf("nightly", func(c *commands.ChangeClient) { c.Until = c.Until.Add(time.Hour) }),
 		} {
 			if _, err := try(t, &s, step{"node1", anna, cmd}); reasonOf(err) != want {
 				t.Errorf("%s: %v", want, reasonOf(err))
@@ -86,18 +86,18 @@ func TestChangeSigningClient(t *testing.T) {
 	t.Run("only more needs approval", func(t *testing.T) {
 		s := play(t, base, step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}})
 		for what, c := range map[string]struct {
-			change func(*commands.ChangeSigningClient)
+			change func(*commands.ChangeClient)
 			more   bool
 		}{
-			"another slot":    {func(c *commands.ChangeSigningClient) { c.Slot = "tls" }, true},
-			"another key":     {func(c *commands.ChangeSigningClient) { c.Keys = []string{"root"} }, true},
-			"all keys":        {func(c *commands.ChangeSigningClient) { c.Keys = nil }, true},
-			"another purpose": {func(c *commands.ChangeSigningClient) { c.Uses = []string{model.UseOCSP} }, true},
-			"longer":          {func(c *commands.ChangeSigningClient) { c.Until = c.Until.Add(time.Second) }, true},
-			"faster":          {func(c *commands.ChangeSigningClient) { c.PerMinute++ }, true},
-			"fewer purposes":  {func(c *commands.ChangeSigningClient) { c.Uses = []string{model.UseOther} }, false},
-			"shorter":         {func(c *commands.ChangeSigningClient) { c.Until = c.Until.Add(-time.Hour) }, false},
-			"slower":          {func(c *commands.ChangeSigningClient) { c.PerMinute-- }, false},
+			"another slot":    {func(c *commands.ChangeClient) { c.Slot = "tls" }, true},
+			"another key":     {func(c *commands.ChangeClient) { c.Keys = []string{"root"} }, true},
+			"all keys":        {func(c *commands.ChangeClient) { c.Keys = nil }, true},
+			"another purpose": {func(c *commands.ChangeClient) { c.Uses = []string{model.UseOCSP} }, true},
+			"longer":          {func(c *commands.ChangeClient) { c.Until = c.Until.Add(time.Second) }, true},
+			"faster":          {func(c *commands.ChangeClient) { c.PerMinute++ }, true},
+			"fewer purposes":  {func(c *commands.ChangeClient) { c.Uses = []string{model.UseOther} }, false},
+			"shorter":         {func(c *commands.ChangeClient) { c.Until = c.Until.Add(-time.Hour) }, false},
+			"slower":          {func(c *commands.ChangeClient) { c.PerMinute-- }, false},
 		} {
 			cmd := changeOf("build", c.change)
 			if _, err := try(t, s, step{"node1", anna, cmd}); isCode(err, model.NeedsApproval) != c.more || (!c.more && err != nil) {
@@ -114,7 +114,7 @@ func TestChangeSigningClient(t *testing.T) {
 			}
 
 			approved := play(t, asked, step{"node1", as("vera"), &commands.Approve{ID: a.ID, Hash: a.Hash}})
-			if got := approved.SigningClients["build"]; got.Version == 0 || !reflect.DeepEqual(got, cmd.AppliedTo(got)) {
+			if got := approved.Clients["build"]; got.Version == 0 || !reflect.DeepEqual(got, cmd.AppliedTo(got)) {
 				t.Errorf("%s: after the approval, the client is %+v", what, got)
 			}
 		}

@@ -9,20 +9,20 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// applyCloseSigningClient also withdraws the requests to open the client, so that no vote from before counts.
-func applyCloseSigningClient(c *commands.CloseSigningClient, s *state.State, m model.Meta) error {
-	p, ok := s.SigningClients[c.Name]
+// applyCloseClient also withdraws the requests to open the client, so that no vote from before counts.
+func applyCloseClient(c *commands.CloseClient, s *state.State, m model.Meta) error {
+	p, ok := s.Clients[c.Name]
 	if !ok || p.Slot != c.Slot {
 		return model.Refuse("no-signing-client", c.Name)
 	}
-	s.SigningClients = cow.With(s.SigningClients, c.Name, p.Closed(s.SwitchBy(m, c.Reason)))
+	s.Clients = cow.With(s.Clients, c.Name, p.AsClosed(s.SwitchBy(m, c.Reason)))
 
 	withdrawRequests(s, m, "the client was closed by "+m.Actor.String(), func(a model.Approval) bool { return a.OpensClient(c.Name) })
 	return nil
 }
 
-func applyOpenSigningClient(c *commands.OpenSigningClient, s *state.State, m model.Meta) error {
-	p := s.SigningClients[c.Name]
+func applyOpenClient(c *commands.OpenClient, s *state.State, m model.Meta) error {
+	p := s.Clients[c.Name]
 	by := s.SwitchBy(m, c.Reason)
 	var until time.Time
 	if c.Seconds > 0 {
@@ -38,23 +38,23 @@ func applyOpenSigningClient(c *commands.OpenSigningClient, s *state.State, m mod
 		by = p.Switched
 	}
 
-	s.SigningClients = cow.With(s.SigningClients, c.Name, p.Opened(by, until))
+	s.Clients = cow.With(s.Clients, c.Name, p.AsOpen(by, until))
 	return nil
 }
 
 // applyEndPeriod ignores a report that comes after another node's, or after the next period has begun.
 func applyEndPeriod(c *commands.EndPeriod, s *state.State, m model.Meta) error {
-	p := s.SigningClients[c.Client]
+	p := s.Clients[c.Client]
 	if !p.InPeriod() || p.Switched.Index != c.Period {
 		return nil
 	}
 
 	recordEndOfPeriod(s, p, m)
-	s.SigningClients = cow.With(s.SigningClients, p.Name, p.Closed(model.ClientSwitch{Index: s.Index, Time: p.OpenUntil}))
+	s.Clients = cow.With(s.Clients, p.Name, p.AsClosed(model.ClientSwitch{Index: s.Index, Time: p.OpenUntil}))
 	return nil
 }
 
-func recordEndOfPeriod(s *state.State, p model.SigningClient, m model.Meta) {
+func recordEndOfPeriod(s *state.State, p model.Client, m model.Meta) {
 	m.Actor = model.Actor{Kind: model.ByNode, Name: m.Node}
 	record(s, m, model.Entry{Act: model.ActSigningClose, Object: "signing-client/" + p.Name, Result: model.Done,
 		Detail: "its period ended at " + p.OpenUntil.UTC().Format(time.RFC3339)})

@@ -15,7 +15,7 @@ import (
 // certificates, and report their hashes.
 
 func applyEnrollClient(c *commands.EnrollClient, s *state.State, m model.Meta) error {
-	p, ok := s.SigningClients[c.Name]
+	p, ok := s.Clients[c.Name]
 	if !ok || p.Code.Hash != c.Code || !p.Code.Works(m.Time) {
 		return model.Refuse("client-code", c.Name)
 	}
@@ -30,12 +30,12 @@ func applyEnrollClient(c *commands.EnrollClient, s *state.State, m model.Meta) e
 	if p.Replicas {
 		p.Machine.NodeKeys = s.NodeKeys()
 	}
-	s.SigningClients = cow.With(s.SigningClients, p.Name, p)
+	s.Clients = cow.With(s.Clients, p.Name, p)
 	return nil
 }
 
 func applyRenewClient(c *commands.RenewClient, s *state.State, m model.Meta) error {
-	p := s.SigningClients[c.Name]
+	p := s.Clients[c.Name]
 	from, has := p.Machine.With(c.From)
 	switch {
 	case !has || !m.Time.Before(from.Until):
@@ -59,21 +59,21 @@ func applyRenewClient(c *commands.RenewClient, s *state.State, m model.Meta) err
 		p.Code.Used = true
 		p.Machine.NodeKeys = s.NodeKeys()
 	}
-	s.SigningClients = cow.With(s.SigningClients, p.Name, p)
+	s.Clients = cow.With(s.Clients, p.Name, p)
 	return nil
 }
 
 func applyIssueClientCode(c *commands.IssueClientCode, s *state.State, m model.Meta) error {
-	p := s.SigningClients[c.Name]
+	p := s.Clients[c.Name]
 	if p.InDoubt() {
 		p.Machine = model.Machine{}
 		p.Contacts = nil
-		p.SuspendedBy = model.OnPurpose
+		p.ClosedByEvent = model.OnPurpose
 		switch {
 		case p.OpenUntil.IsZero():
-			p = p.Opened(model.ClientSwitch{}, time.Time{})
+			p = p.AsOpen(model.ClientSwitch{}, time.Time{})
 		case p.Switched.Time.IsZero(): // the event has erased who closed it, and OpenUntil may be the end of a period that is still to come
-			p = p.Closed(s.SwitchBy(m, "it stays closed with its new enrollment code"))
+			p = p.AsClosed(s.SwitchBy(m, "it stays closed with its new enrollment code"))
 		}
 	}
 
@@ -87,6 +87,6 @@ func applyIssueClientCode(c *commands.IssueClientCode, s *state.State, m model.M
 	if !s.Replays(earlier.CredentialsOutliveEvents) {
 		p.Code.By = m.Actor.String()
 	}
-	s.SigningClients = cow.With(s.SigningClients, p.Name, p)
+	s.Clients = cow.With(s.Clients, p.Name, p)
 	return nil
 }

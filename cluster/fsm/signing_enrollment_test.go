@@ -12,7 +12,7 @@ import (
 )
 
 // pkcs11Client is a good PKCS#11 client.
-func pkcs11Client(name string, rights ...string) model.SigningClient {
+func pkcs11Client(name string, rights ...string) model.Client {
 	c := testClient(name)
 	c.PKCS11, c.Rights, c.Code.Hash, c.Token = true, rights, c.Token, ""
 	return c
@@ -46,7 +46,7 @@ func registerPKCS11(s *state.State, name, slot string, uses ...string) {
 	c := pkcs11Client(name)
 	c.Slot = slot
 	c.Uses = uses
-	s.SigningClients = cow.With(s.SigningClients, name, c)
+	s.Clients = cow.With(s.Clients, name, c)
 }
 
 // clientsBase has the slot payments with the keys ca-2026 (key-1) and other (key-2).
@@ -68,16 +68,16 @@ func wantReason(t *testing.T, what string, s *state.State, st step, want string)
 }
 
 func TestEnrollment(t *testing.T) {
-	add := step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightSign, model.RightDecrypt)}}
+	add := step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", model.RightSign, model.RightDecrypt)}}
 	base := clientsBase(t)
 	added := play(t, base, add)
 	enrolled := play(t, added, enrolls("app"))
 
 	wantReason(t, "a used code", enrolled, enrolls("app"), "client-code")
 	late := *added
-	c := added.SigningClients["app"]
+	c := added.Clients["app"]
 	c.Code.Until = epoch
-	late.SigningClients = cow.With(late.SigningClients, "app", c)
+	late.Clients = cow.With(late.Clients, "app", c)
 	wantReason(t, "an expired code", &late, enrolls("app"), "client-code")
 	long := renews("app")
 	long.cmd.(*commands.RenewClient).Certificate.Until = epoch.AddDate(0, 4, 0)
@@ -90,23 +90,23 @@ func TestEnrollment(t *testing.T) {
 	wantReason(t, "too many renewals", often, renews("app"), "client-renewals")
 
 	forged := pkcs11Client("app")
-	forged.Machine = enrolled.SigningClients["app"].Machine
+	forged.Machine = enrolled.Clients["app"].Machine
 	forged.Code.Until = epoch.AddDate(1, 0, 0)
-	if c := play(t, base, step{"node1", anna, &commands.AddSigningClient{Client: forged}}).SigningClients["app"]; c.Enrolled() ||
+	if c := play(t, base, step{"node1", anna, &commands.AddClient{Client: forged}}).Clients["app"]; c.Enrolled() ||
 		c.Code.Until.Sub(c.Created) != model.CodeLife {
 		t.Errorf("the person who adds a client decides about its machine or its code's end: %+v", c)
 	}
 
 	t.Run("a restore", func(t *testing.T) {
-		resume := step{"node9", anna, &commands.ResumeSigningClient{Name: "app", Slot: "payments"}}
+		resume := step{"node9", anna, &commands.ReopenClient{Name: "app", Slot: "payments"}}
 		on9 := func(st step) step { return step{"node9", model.Actor{Kind: model.ByNode, Name: "node9"}, st.cmd} }
 		wantReason(t, "a pending code", play(t, restoreOn(t, added, "node9", "anna"), resume), on9(enrolls("app")), "client-code")
 		s := restoreOn(t, enrolled, "node9", "anna")
 		wantReason(t, "renewing while suspended", s, on9(renews("app")), "signing-suspended")
 		wantReason(t, "renewing when resumed", play(t, s, resume), on9(renews("app")), "")
 		code := newCode("app", "payments")
-		code.Replaces = s.SigningClients["app"].Version
-		if c := play(t, s, step{"node9", anna, code}).SigningClients["app"]; c.Suspended || c.Enrolled() || !c.Code.Works(epoch.Add(time.Hour)) {
+		code.Replaces = s.Clients["app"].Version
+		if c := play(t, s, step{"node9", anna, code}).Clients["app"]; c.Closed || c.Enrolled() || !c.Code.Works(epoch.Add(time.Hour)) {
 			t.Errorf("with a new code: %+v", c)
 		}
 	})
@@ -116,19 +116,19 @@ func TestGrantingRights(t *testing.T) {
 	base := clientsBase(t)
 	https := testClient("web")
 	https.Rights = []string{model.RightSign, model.RightDelete}
-	wantReason(t, "an HTTPS client", base, step{"node1", anna, &commands.AddSigningClient{Client: https}}, "client-right-kind delete")
+	wantReason(t, "an HTTPS client", base, step{"node1", anna, &commands.AddClient{Client: https}}, "client-right-kind delete")
 	for _, rights := range [][]string{{"export"}, {model.RightWrap}, {model.RightSign, model.RightSign}, {model.RightSingleCopies}} {
-		wantCode(t, (&commands.AddSigningClient{Client: pkcs11Client("app", rights...)}).Validate(), model.Invalid)
+		wantCode(t, (&commands.AddClient{Client: pkcs11Client("app", rights...)}).Validate(), model.Invalid)
 	}
 
-	s := play(t, base, step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightDecrypt, model.RightRename)}})
+	s := play(t, base, step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", model.RightDecrypt, model.RightRename)}})
 	grant := func(rights ...string) step {
-		return step{"node1", anna, changeOf("app", func(c *commands.ChangeSigningClient) {
+		return step{"node1", anna, changeOf("app", func(c *commands.ChangeClient) {
 			c.Rights = rights
-			c.Replaces = s.SigningClients["app"].Version
+			c.Replaces = s.Clients["app"].Version
 		})}
 	}
-	old := play(t, s, step{"node1", anna, &commands.SetPartition{Slot: "payments", Uses: model.KeyKinds(), Accounts: model.AllAccounts}})
+	old := play(t, s, step{"node1", anna, &commands.SetSlotSettings{Slot: "payments", Uses: model.KeyKinds(), Accounts: model.AllAccounts}})
 	wantReason(t, "a slot without new keys", old, grant(model.RightCreate), "client-right-create")
 
 	ruled := play(t, s, step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}})
@@ -145,7 +145,7 @@ func TestGrantingRights(t *testing.T) {
 func TestClientActs(t *testing.T) {
 	base := clientsBase(t)
 	withClient := func(rights ...string) *state.State {
-		return play(t, base, step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", rights...)}}, enrolls("app"))
+		return play(t, base, step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", rights...)}}, enrolls("app"))
 	}
 
 	by := func(cmd commands.Command) step {
@@ -188,8 +188,8 @@ func TestClientActs(t *testing.T) {
 	for _, name := range []string{commands.ActKeyImport, model.ActCertificateIssue, model.ActKeyRemoveHere} {
 		wantReason(t, name, s, by(act(name, "key-1", model.UseCA)), "client-no-right")
 	}
-	wantReason(t, "adding a client", s, by(&commands.AddSigningClient{Client: testClient("more")}), "client-no-right")
-	wantReason(t, "revoked", play(t, s, step{"node1", anna, &commands.RevokeSigningClient{Name: "app", Slot: "payments"}}), by(destroy), "client-gone")
+	wantReason(t, "adding a client", s, by(&commands.AddClient{Client: testClient("more")}), "client-no-right")
+	wantReason(t, "revoked", play(t, s, step{"node1", anna, &commands.RevokeClient{Name: "app", Slot: "payments"}}), by(destroy), "client-gone")
 
 	for _, policy := range []string{model.ActKeyDestroy, model.ActKeyRemoveHere} {
 		ruled := play(t, s, step{"node1", anna, &commands.SetPolicy{Act: policy, Needs: 1, Role: model.Auditor}})
@@ -204,7 +204,7 @@ func TestClientActs(t *testing.T) {
 	rename := act(commands.ActKeyRename, "key-1")
 	other.Keys = []string{"theirs"}
 	rename.Renamed.Label = "theirs"
-	ruled := play(t, s, step{"node1", anna, &commands.AddSigningClient{Client: other}},
+	ruled := play(t, s, step{"node1", anna, &commands.AddClient{Client: other}},
 		step{"node1", anna, &commands.SetPolicy{Act: model.ActSigningAdd, Needs: 1, Role: model.Auditor}})
 	wantReason(t, "a name that gives its key to another client", ruled, by(rename), "client-needs-approval")
 }

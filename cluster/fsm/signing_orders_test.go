@@ -134,7 +134,7 @@ func TestRefusedOrder(t *testing.T) {
 	for _, adds := range []bool{true, false} {
 		order := testOrder("change", []byte("issuer"), "node1", "node2")
 		order.Order.Adds = adds
-		s := play(t, purposeBase(t, testHeld("key-1")), step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightCertificates)}},
+		s := play(t, purposeBase(t, testHeld("key-1")), step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", model.RightCertificates)}},
 			step{"node1", model.Actor{Kind: model.ByClient, Name: "app"}, keysAct("change", model.ActCertificateChange)}, step{"node1", daemon1, order})
 		given := s.Keys["payments"]["node2"].Orders[order.SHA256]
 		if given.Client != "app" || given.Node != "node1" {
@@ -185,7 +185,7 @@ func TestNamesStayReserved(t *testing.T) {
 
 func TestAttributeOrders(t *testing.T) {
 	client := model.Actor{Kind: model.ByClient, Name: "app"}
-	s := play(t, purposeBase(t, testHeld("key-1")), step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightRename)}},
+	s := play(t, purposeBase(t, testHeld("key-1")), step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", model.RightRename)}},
 		step{"node1", client, keysAct("describe", model.ActKeyDescribe)}, step{"node1", anna, keysAct("restrict", model.ActKeyRestrict)})
 	ordering := func(act string, o model.AttributeOrder) step {
 		return step{"node1", daemon1, &commands.OrderAttributes{Act: act, Slot: "payments", Nodes: []string{"node2"}, Key: "key-1", Order: o}}

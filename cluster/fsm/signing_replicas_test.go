@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-func replicasClient(name string) model.SigningClient {
+func replicasClient(name string) model.Client {
 	c := pkcs11Client(name)
 	c.Replicas = true
 	return c
@@ -34,11 +34,11 @@ func reportsCopies(copies ...model.ClientCopy) step {
 }
 
 func TestReplicas(t *testing.T) {
-	add := &commands.AddSigningClient{Client: replicasClient("pods")}
+	add := &commands.AddClient{Client: replicasClient("pods")}
 	enrolled := play(t, clientsBase(t), step{"node1", anna, add}, enrolls("pods"))
 	withCode := func(s *state.State, node, name string) *state.State {
 		code := newCode(name, "payments")
-		code.Replaces = s.SigningClients[name].Version
+		code.Replaces = s.Clients[name].Version
 		return play(t, s, step{node, anna, code})
 	}
 	replaces := func(name, code string) step {
@@ -57,7 +57,7 @@ func TestReplicas(t *testing.T) {
 
 		https := testClient("web")
 		https.Replicas = true
-		wantCode(t, (&commands.AddSigningClient{Client: https}).Validate(), model.Invalid)
+		wantCode(t, (&commands.AddClient{Client: https}).Validate(), model.Invalid)
 	})
 
 	t.Run("a replacement needs a code", func(t *testing.T) {
@@ -66,21 +66,21 @@ func TestReplicas(t *testing.T) {
 		wantReason(t, "a renewal", ready, renews("pods"), "client-code")
 		wantReason(t, "the first code", enrolled, replaces("pods", add.Client.Code.Hash), "client-code")
 		replaced := play(t, ready, replaces("pods", code))
-		if was, is := enrolled.SigningClients["pods"].Machine, replaced.SigningClients["pods"].Machine; is.Previous != was.Certificate || is.PIN != was.PIN {
+		if was, is := enrolled.Clients["pods"].Machine, replaced.Clients["pods"].Machine; is.Previous != was.Certificate || is.PIN != was.PIN {
 			t.Errorf("no overlap: %+v", is)
 		}
-		if known := replaced.KnownNodes(replaced.SigningClients["pods"]); known != len(replaced.Nodes) {
+		if known := replaced.KnownNodes(replaced.Clients["pods"]); known != len(replaced.Nodes) {
 			t.Errorf("the credential names %d nodes", known)
 		}
 
 		wantReason(t, "the code again", replaced, replaces("pods", code), "client-code")
-		machine := play(t, clientsBase(t), step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app")}}, enrolls("app"))
+		machine := play(t, clientsBase(t), step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app")}}, enrolls("app"))
 		wantReason(t, "an ordinary client", withCode(machine, "node1", "app"), replaces("app", code), "client-code")
 	})
 
 	t.Run("copies", func(t *testing.T) {
 		names := func(s *state.State, now time.Time) (list []string) {
-			for _, k := range s.SigningClients["pods"].CopiesInContact(now) {
+			for _, k := range s.Clients["pods"].CopiesInContact(now) {
 				list = append(list, k.Name)
 			}
 			return list
@@ -102,15 +102,15 @@ func TestReplicas(t *testing.T) {
 		}
 
 		s = play(t, s, reportsCopies(jobs...))
-		if got, kept := names(s, epoch), len(s.SigningClients["pods"].Copies); len(got) != 2 || kept != model.MaxCopies {
+		if got, kept := names(s, epoch), len(s.Clients["pods"].Copies); len(got) != 2 || kept != model.MaxCopies {
 			t.Errorf("after many jobs, %v are in contact, and %d are kept", got, kept)
 		}
 
 		s = restoreOn(t, s, "node9", "anna")
-		if c := s.SigningClients["pods"]; !c.Suspended || c.Copies != nil {
+		if c := s.Clients["pods"]; !c.Closed || c.Copies != nil {
 			t.Errorf("after a restore: %+v", c)
 		}
-		if c := withCode(s, "node9", "pods").SigningClients["pods"]; c.Enrolled() || !c.Replicas {
+		if c := withCode(s, "node9", "pods").Clients["pods"]; c.Enrolled() || !c.Replicas {
 			t.Errorf("with a new code: %+v", c)
 		}
 	})

@@ -18,12 +18,12 @@ func TestUnmetInProtocol7(t *testing.T) {
 	}
 
 	grant := func(s *state.State, rights ...string) step {
-		c := s.SigningClients["app"]
-		return step{"node1", anna, &commands.ChangeSigningClient{Name: c.Name, Slot: c.Slot, Uses: c.Uses, Until: c.Until, PerMinute: 1,
+		c := s.Clients["app"]
+		return step{"node1", anna, &commands.ChangeClient{Name: c.Name, Slot: c.Slot, Uses: c.Uses, Until: c.Until, PerMinute: 1,
 			Replaces: c.Version, Rights: rights}}
 	}
 
-	s := play(t, base, step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightCreate)}}, enrolls("app"),
+	s := play(t, base, step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", model.RightCreate)}}, enrolls("app"),
 		step{"node1", model.Actor{Kind: model.ByClient, Name: "app"},
 			&commands.BeginAct{ID: "act-9", Act: commands.ActKeyCreate, Object: "slot/payments", Slot: "payments", Permission: model.MayManageKeys,
 				Kinds: model.ListOf(model.UseOther)}},
@@ -33,7 +33,7 @@ func TestUnmetInProtocol7(t *testing.T) {
 
 	policy := step{"node1", anna, &commands.SetPolicy{Act: model.ActSlotSync, Needs: 1, Role: model.Auditor}}
 	wantReason(t, "granting", play(t, s, policy), grant(s, model.RightSeal), "needs-approval")
-	wantReason(t, "adding", play(t, base, policy), step{"node1", anna, &commands.AddSigningClient{Client: pkcs11Client("app", model.RightSeal)}}, "needs-approval")
+	wantReason(t, "adding", play(t, base, policy), step{"node1", anna, &commands.AddClient{Client: pkcs11Client("app", model.RightSeal)}}, "needs-approval")
 	sealing := play(t, s, grant(s, model.RightCreate, model.RightSeal))
 	wantReason(t, "keeping", play(t, sealing, policy), grant(sealing, model.RightSeal), "")
 	if s.SealRequested("payments", "new") || !sealing.SealRequested("payments", "new") {

@@ -171,7 +171,7 @@ func putAdmittedSeat(s *state.State, slot model.Slot, seat model.Seat) {
 	if !s.StandsIn(slot, seat.Node) {
 		slot.FillVacancy(seat.Node)
 	}
-	slot.Former.Tokens = slot.Former.Without(seat.Node, seat.Serial)
+	slot.Removed.Tokens = slot.Removed.Without(seat.Node, seat.Serial)
 	seat.Waits = false
 	putSeat(s, slot, seat)
 	dropRegainedKeys(s, slot.Label, seat.Node)
@@ -239,14 +239,14 @@ func applySetLevel(c *commands.SetLevel, s *state.State, _ model.Meta) error {
 	return nil
 }
 
-func applySetPartition(c *commands.SetPartition, s *state.State, m model.Meta) error {
+func applySetSlotSettings(c *commands.SetSlotSettings, s *state.State, m model.Meta) error {
 	slot, err := s.FindSlot(c.Slot)
 	if err != nil {
 		return err
 	}
 
 	for _, label := range cow.SortedKeys(s.Slots) {
-		if c.Name != "" && label != c.Slot && (label == c.Name || s.Slots[label].Partition.Name == c.Name) {
+		if c.Name != "" && label != c.Slot && (label == c.Name || s.Slots[label].Settings.Name == c.Name) {
 			return model.Refuse("slot-name-taken", c.Name, label)
 		}
 	}
@@ -257,7 +257,7 @@ func applySetPartition(c *commands.SetPartition, s *state.State, m model.Meta) e
 		}
 	}
 
-	p := model.Partition{Name: c.Name, Accounts: c.Accounts, Selected: slices.Sorted(slices.Values(c.Selected)), Set: m.Time,
+	p := model.SlotSettings{Name: c.Name, Accounts: c.Accounts, Selected: slices.Sorted(slices.Values(c.Selected)), Set: m.Time,
 		By: m.Actor.String(), Version: s.Index}
 	for _, use := range model.Uses() {
 		if slices.Contains(c.Uses, use) {
@@ -265,7 +265,7 @@ func applySetPartition(c *commands.SetPartition, s *state.State, m model.Meta) e
 		}
 	}
 
-	slot.Partition = p
+	slot.Settings = p
 	s.Slots = cow.With(s.Slots, c.Slot, slot)
 	return nil
 }

@@ -22,41 +22,41 @@ func recordRemovedSlot(s *state.State, slot model.Slot, protocol int) {
 		return
 	}
 
-	keys := state.FormerKeys(maps.Clone(slot.Former.Keys))
+	keys := state.RemovedKeys(maps.Clone(slot.Removed.Keys))
 	for _, inv := range s.Keys[slot.Label] {
 		for fp, g := range inv.Gone {
-			keys.Add(fp, model.FormerKey{Use: g.Key.Use, Deleted: true})
+			keys.Add(fp, model.RemovedKey{Use: g.Key.Use, Deleted: true})
 		}
 	}
 
 	for _, d := range s.Destroyed {
 		if slot.Had(d.Slot, d.Time) {
-			keys.Add(d.Key.Fingerprint, model.FormerKey{Label: d.Key.Label, Use: d.Key.Use, Deleted: true})
+			keys.Add(d.Key.Fingerprint, model.RemovedKey{Label: d.Key.Label, Use: d.Key.Use, Deleted: true})
 		}
 	}
 
 	for fp, e := range s.Escrow.Keys {
 		if slot.Had(e.Slot, e.Time) {
-			keys.Add(fp, model.FormerKey{Label: e.Label, Use: state.HeldUse(e.Use), Deleted: true})
+			keys.Add(fp, model.RemovedKey{Label: e.Label, Use: state.HeldUse(e.Use), Deleted: true})
 		}
 	}
 
 	for fp, k := range s.LostBy(slot) {
-		keys.Add(fp, model.FormerKey{Label: k.Label, Use: k.Use, Deleted: true})
+		keys.Add(fp, model.RemovedKey{Label: k.Label, Use: k.Use, Deleted: true})
 	}
 
-	slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys
+	slot.Seats, slot.Custody, slot.Removed.Keys = nil, nil, keys
 
 	// The slot is worth remembering if it had keys, a key domain or restrictions, or if one of its tokens was guarded: the token may have
 	// keys that were never reported, people have or had its code, or it had a certified security level.
-	guarded := func(t model.FormerToken) bool {
+	guarded := func(t model.RemovedToken) bool {
 		return !t.Listed || t.Mode != model.Generated || t.Adopted || t.Level > model.LevelSoftware
 	}
 	hasDomain := slot.Domain.ID != ""
 	if earlier.SlotsEndWithTokens.AppliesIn(protocol) {
 		hasDomain = false
 	}
-	if len(keys) == 0 && !hasDomain && slot.Partition.Version == 0 && !slot.HasOwnRules() && !slices.ContainsFunc(slot.Former.Tokens, guarded) {
+	if len(keys) == 0 && !hasDomain && slot.Settings.Version == 0 && !slot.HasOwnRules() && !slices.ContainsFunc(slot.Removed.Tokens, guarded) {
 		return
 	}
 
@@ -69,22 +69,22 @@ func recordRemovedSlot(s *state.State, slot model.Slot, protocol int) {
 // dropRegainedKeys removes from Former.Keys the keys that a node's token has, if that token is admitted.
 func dropRegainedKeys(s *state.State, label, node string) {
 	slot := s.Slots[label]
-	if len(slot.Former.Keys) == 0 || slot.Seats[node].Waits {
+	if len(slot.Removed.Keys) == 0 || slot.Seats[node].Waits {
 		return
 	}
 
-	var keys map[string]model.FormerKey
+	var keys map[string]model.RemovedKey
 	for fp := range s.Keys[label][node].List().Fingerprints() {
-		if _, former := slot.Former.Keys[fp]; former {
+		if _, former := slot.Removed.Keys[fp]; former {
 			if keys == nil {
-				keys = maps.Clone(slot.Former.Keys)
+				keys = maps.Clone(slot.Removed.Keys)
 			}
 			delete(keys, fp)
 		}
 	}
 
 	if keys != nil {
-		slot.Former.Keys = model.OrNil(keys)
+		slot.Removed.Keys = model.OrNil(keys)
 		s.Slots = cow.With(s.Slots, label, slot)
 	}
 }
@@ -93,8 +93,8 @@ func dropRegainedKeys(s *state.State, label, node string) {
 func forgetFormer(s *state.State) {
 	s.Removed = nil
 	for label, slot := range s.Slots {
-		if !slot.Former.IsZero() {
-			slot.Former = model.Former{}
+		if !slot.Removed.IsZero() {
+			slot.Removed = model.RemovedParts{}
 			s.Slots = cow.With(s.Slots, label, slot)
 		}
 	}
@@ -104,7 +104,7 @@ func applyForgetSlot(c *commands.ForgetSlot, s *state.State, m model.Meta) error
 	removed := maps.Clone(s.Removed)
 	maps.DeleteFunc(removed, func(_ string, slot model.Slot) bool { return slot.Label == c.Slot })
 	slot := s.Slots[c.Slot]
-	if len(removed) == len(s.Removed) && slot.Former.IsZero() {
+	if len(removed) == len(s.Removed) && slot.Removed.IsZero() {
 		return model.Refuse("nothing-remembered", c.Slot)
 	}
 
@@ -114,8 +114,8 @@ func applyForgetSlot(c *commands.ForgetSlot, s *state.State, m model.Meta) error
 			releaseLabel(s, c.Slot, m)
 		}
 	}
-	if !slot.Former.IsZero() {
-		slot.Former = model.Former{}
+	if !slot.Removed.IsZero() {
+		slot.Removed = model.RemovedParts{}
 		s.Slots = cow.With(s.Slots, c.Slot, slot)
 	}
 	return nil

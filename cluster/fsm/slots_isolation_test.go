@@ -94,9 +94,9 @@ func TestViewOfIsolatedSlot(t *testing.T) {
 	client := testClient("hidden-client")
 	client.Slot = "secret"
 	app := model.App{Name: "hidden-app", Slots: []string{"secret"}, Restart: model.Restart{Kind: model.RestartNone}}
-	s := teams(t, step{"node1", anna, &commands.PutApp{App: app}}, isolates(true), step{"node1", as("ida"), &commands.AddSigningClient{Client: client}})
+	s := teams(t, step{"node1", anna, &commands.PutApp{App: app}}, isolates(true), step{"node1", as("ida"), &commands.AddClient{Client: client}})
 	steps := []step{
-		{"node1", as("ida"), &commands.RevokeSigningClient{Name: client.Name, Slot: "secret"}},
+		{"node1", as("ida"), &commands.RevokeClient{Name: client.Name, Slot: "secret"}},
 		{"node1", anna, &commands.RemoveApp{Name: app.Name}},
 		{"node1", as("ida"), &commands.RemoveSeat{Slot: "secret", Node: "node1"}},
 		{"node1", console, &commands.PutSeat{Slot: "secret", Seat: testSeat("102")}}, // another slot with the label
@@ -130,12 +130,12 @@ func TestViewOfIsolatedSlot(t *testing.T) {
 func TestClientLeavesIsolatedSlot(t *testing.T) {
 	client := testClient("build")
 	client.Slot = "secret"
-	s := teams(t, isolates(true), step{"node1", as("ida"), &commands.AddSigningClient{Client: client}},
+	s := teams(t, isolates(true), step{"node1", as("ida"), &commands.AddClient{Client: client}},
 		step{"node1", daemon1, &commands.ReportKeys{Slot: "open", Put: []model.Held{testHeld("open-key")}, Complete: true}})
 
-	s = play(t, s, step{"node1", console, changeOf("build", func(c *commands.ChangeSigningClient) {
+	s = play(t, s, step{"node1", console, changeOf("build", func(c *commands.ChangeClient) {
 		c.Slot = "open"
-		c.Replaces = s.SigningClients["build"].Version
+		c.Replaces = s.Clients["build"].Version
 	})},
 		step{"node1", daemon1, &commands.ReportSigned{Client: "build", Since: epoch,
 			Keys: []model.SignedKey{{Key: "hidden-key", Label: "a", Count: 1}, {Key: "open-key", Label: "b", Count: 1}}}})
@@ -189,7 +189,7 @@ func TestIsolationRefuses(t *testing.T) {
 		t.Error("an officer for all slots becomes an approver in the isolated one without approval")
 	}
 
-	for _, act := range []string{model.ActSlotPartition, model.ActAccountPut} {
+	for _, act := range []string{model.ActSlotSettings, model.ActAccountPut} {
 		ruled := play(t, s, step{"node1", anna, &commands.SetPolicy{Act: act, Needs: 1, Role: model.Auditor}})
 		if _, err := try(t, ruled, isolates(false)); !isCode(err, model.NeedsApproval) {
 			t.Errorf("ending the isolation under a policy on %s: %v", act, err)
@@ -198,14 +198,14 @@ func TestIsolationRefuses(t *testing.T) {
 }
 
 func TestOwnPolicies(t *testing.T) {
-	s := teams(t, ownPolicy(model.ActKeyDestroy), ownPolicy(model.ActSlotPartition), ownPolicy(model.ActSigningAdd))
+	s := teams(t, ownPolicy(model.ActKeyDestroy), ownPolicy(model.ActSlotSettings), ownPolicy(model.ActSigningAdd))
 	client := testClient("build")
 	client.Slot = "secret"
 
 	own := []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{"secret"}}}
 	destroy := &commands.DestroyKey{Slot: "secret", Key: "hidden-key", Label: "ca-2026"}
 	for _, cmd := range []commands.Command{
-		destroy, &commands.AddSigningClient{Client: client}, isolates(true).cmd, isolates(false).cmd,
+		destroy, &commands.AddClient{Client: client}, isolates(true).cmd, isolates(false).cmd,
 		&commands.BeginAct{ID: "act-1", Act: model.ActKeyRemoveHere, Object: "slot/secret", Slot: "secret", Permission: model.MayManageKeys},
 		&commands.BeginAct{ID: "act-1", Act: model.ActBackupRestore, Object: "slot/open", Slot: "open", Permission: model.MaySynchronize,
 			Keys: model.ListOf(model.ActKey{Fingerprint: "hidden-key"})},
@@ -219,7 +219,7 @@ func TestOwnPolicies(t *testing.T) {
 		}
 	}
 
-	play(t, s, step{"node1", anna, &commands.SetPartition{Slot: "open", Uses: model.Uses(), Accounts: model.AllAccounts}}) // other slots are not affected
+	play(t, s, step{"node1", anna, &commands.SetSlotSettings{Slot: "open", Uses: model.Uses(), Accounts: model.AllAccounts}}) // other slots are not affected
 
 	s = play(t, s, step{"node1", anna, &commands.SetPolicy{Act: model.ActKeyDestroy, Needs: 1, Role: model.Auditor}}, asks("a", "node1", as("ida"), destroy))
 	for _, name := range []string{"ida", "otto", "carl", "sofie"} {

@@ -45,7 +45,7 @@ func TestSlotOutlivesItsTokens(t *testing.T) {
 				t.Errorf("%s: a token of %s waits: %v", name, actor, !waits)
 			}
 			got.Seats = want.Seats
-			got.Former = want.Former
+			got.Removed = want.Removed
 			if !reflect.DeepEqual(got, want) || len(s.OfficersOf("root")) != 2 || len(s.Removed) > 0 {
 				t.Errorf("%s: it comes back as %+v, with the officers %v", name, got, s.OfficersOf("root"))
 			}
@@ -102,23 +102,23 @@ func TestRolesEndWithTheLastOlderNode(t *testing.T) {
 
 func TestReturningNodeBringsRestrictions(t *testing.T) {
 	r := rootOfTeam(t, model.ActKeyDestroy).RestrictionsOf("root")
-	r.Partition.Uses = []string{model.UseCA, model.UseEscrow}
-	r.Partition.Selected = []string{"carl", "nobody"}
+	r.Settings.Uses = []string{model.UseCA, model.UseEscrow}
+	r.Settings.Selected = []string{"carl", "nobody"}
 	s := play(t, rootSlot(t, model.Generated), step{"node2", daemon2, &commands.PutSeat{Slot: "new", Seat: seatIn(model.Generated, "200"), Restrictions: r}},
 		step{"node2", daemon2, &commands.PutSeat{Slot: "root", Seat: seatIn(model.Generated, "201"), Restrictions: r}})
-	if p := s.Slots["new"].Partition; !reflect.DeepEqual([][]string{p.Uses, p.Selected}, [][]string{{model.UseCA}, {"carl"}}) ||
+	if p := s.Slots["new"].Settings; !reflect.DeepEqual([][]string{p.Uses, p.Selected}, [][]string{{model.UseCA}, {"carl"}}) ||
 		!s.Covers("new", model.ActKeyDestroy) {
 		t.Errorf("the slot is %+v", s.Slots["new"])
 	}
-	if s.Covers("root", model.ActKeyDestroy) || !s.Slots["root"].Partition.Admits("anna") {
+	if s.Covers("root", model.ActKeyDestroy) || !s.Slots["root"].Settings.Admits("anna") {
 		t.Error("a node has changed a slot that is in use")
 	}
 
-	r.Partition.Selected = []string{"carl", "dora"}
-	r.Partition.Set = epoch.AddDate(0, 0, 1)
+	r.Settings.Selected = []string{"carl", "dora"}
+	r.Settings.Set = epoch.AddDate(0, 0, 1)
 	s = play(t, rootSlot(t, model.Generated), rootLeaves,
 		step{"node1", daemon1, &commands.PutSeat{Slot: "root", Seat: seatIn(model.Generated, "100"), Restrictions: r}})
-	if p := s.Slots["root"].Partition; !reflect.DeepEqual(p.Selected, []string{"carl"}) || !s.Covers("root", model.ActKeyDestroy) {
+	if p := s.Slots["root"].Settings; !reflect.DeepEqual(p.Selected, []string{"carl"}) || !s.Covers("root", model.ActKeyDestroy) {
 		t.Errorf("the removed slot comes back as %+v", s.Slots["root"])
 	}
 

@@ -23,13 +23,13 @@ func TestPartitionBefore(t *testing.T) {
 // What a slot is called fits on a line, and is no other slot's name.
 func TestSlotNames(t *testing.T) {
 	s := play(t, new(state.State), history()...)
-	set := func(name string) *commands.SetPartition {
-		return &commands.SetPartition{Slot: "payments", Name: name, Uses: []string{model.UseCA}, Accounts: model.AllAccounts}
+	set := func(name string) *commands.SetSlotSettings {
+		return &commands.SetSlotSettings{Slot: "payments", Name: name, Uses: []string{model.UseCA}, Accounts: model.AllAccounts}
 	}
 
 	for _, name := range []string{"Prüfstelle \"Süd\", Köln", "=1+1", strings.Repeat("ü", commands.MaxSlotName), ""} {
 		next := play(t, s, step{"node1", anna, set(name)})
-		if got := next.Slots["payments"].Partition.Name; got != name {
+		if got := next.Slots["payments"].Settings.Name; got != name {
 			t.Errorf("%q became %q", name, got)
 		}
 	}
@@ -55,11 +55,11 @@ func TestSlotNames(t *testing.T) {
 // gives nothing to the next one who has it.
 func TestPartitionChanges(t *testing.T) {
 	s := play(t, new(state.State), append(history(), person("emil", model.RoleGrant{Role: model.CryptoOfficer}))...)
-	saw := s.Slots["payments"].Partition.Version
-	c := &commands.SetPartition{Slot: "payments", Uses: []string{model.UseOther, model.UseNewCA}, Accounts: model.SelectedAccounts,
+	saw := s.Slots["payments"].Settings.Version
+	c := &commands.SetSlotSettings{Slot: "payments", Uses: []string{model.UseOther, model.UseNewCA}, Accounts: model.SelectedAccounts,
 		Selected: []string{"vera", "emil"}, Replaces: &saw}
 	s = play(t, s, step{"node1", anna, c})
-	if p := s.Slots["payments"].Partition; !slices.Equal(p.Uses, []string{model.UseNewCA, model.UseOther}) || !slices.Equal(p.Selected, []string{"emil", "vera"}) {
+	if p := s.Slots["payments"].Settings; !slices.Equal(p.Uses, []string{model.UseNewCA, model.UseOther}) || !slices.Equal(p.Selected, []string{"emil", "vera"}) {
 		t.Errorf("%+v", p)
 	}
 

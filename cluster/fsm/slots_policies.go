@@ -66,11 +66,11 @@ func slotPolicies(s *state.State, cmd commands.Command, m model.Meta) (needed []
 
 	// Taking keys out of the slot's rules is like changing who may use the slot. It needs the approvals for that, and a security officer.
 	if s.TakesKeysOut(cmd) {
-		if p, set := s.Policies[model.ActSlotPartition]; set {
+		if p, set := s.Policies[model.ActSlotSettings]; set {
 			needed = append(needed, p)
 		}
 		if state.Authorize(s, m.Actor, m.Node, model.MayManageCodes, "") != nil {
-			needed = append(needed, model.Policy{Act: model.ActSlotPartition, Needs: 1, Role: model.SecurityOfficer})
+			needed = append(needed, model.Policy{Act: model.ActSlotSettings, Needs: 1, Role: model.SecurityOfficer})
 		}
 	}
 

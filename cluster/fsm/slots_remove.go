@@ -73,7 +73,7 @@ func removeSeat(s *state.State, label, node string, protocol int, m model.Meta) 
 			releaseLabel(s, label, m)
 		}
 		pruneAcceptances(s, label)
-		forgetSigning(s, func(c model.SigningClient) bool { return c.Slot == label }) // another slot may get its name
+		forgetSigning(s, func(c model.Client) bool { return c.Slot == label }) // another slot may get its name
 		return
 	}
 	if len(slot.Custody) > 0 {

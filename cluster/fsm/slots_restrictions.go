@@ -42,19 +42,19 @@ func restrict(s *state.State, slot *model.Slot, r *model.Restrictions, m model.M
 	}
 
 	// If the node's uses and accounts are the newer ones, the slot keeps only the uses and accounts that both sides allow.
-	if !r.Partition.Set.After(slot.Partition.Set) {
+	if !r.Settings.Set.After(slot.Settings.Set) {
 		return
 	}
 
-	p := model.Partition{Name: slot.Partition.Name, Accounts: model.AllAccounts, Set: m.Time, By: m.Actor.String(), Version: s.Index}
+	p := model.SlotSettings{Name: slot.Settings.Name, Accounts: model.AllAccounts, Set: m.Time, By: m.Actor.String(), Version: s.Index}
 	for _, use := range model.Uses() {
-		if r.Partition.Allows(use) && slot.Partition.Allows(use) {
+		if r.Settings.Allows(use) && slot.Settings.Allows(use) {
 			p.Uses = append(p.Uses, use)
 		}
 	}
 
-	if r.Partition.Restricted() || slot.Partition.Restricted() {
-		excluded := func(name string) bool { return !r.Partition.Admits(name) || !slot.Partition.Admits(name) }
+	if r.Settings.Restricted() || slot.Settings.Restricted() {
+		excluded := func(name string) bool { return !r.Settings.Admits(name) || !slot.Settings.Admits(name) }
 		p.Accounts = model.NoAccounts
 		if names := slices.DeleteFunc(cow.SortedKeys(s.Accounts), excluded); len(names) > 0 {
 			p.Accounts = model.SelectedAccounts
@@ -62,6 +62,6 @@ func restrict(s *state.State, slot *model.Slot, r *model.Restrictions, m model.M
 		}
 	}
 
-	slot.Partition = p
-	record(model.ActSlotPartition, "purposes and accounts limited")
+	slot.Settings = p
+	record(model.ActSlotSettings, "purposes and accounts limited")
 }

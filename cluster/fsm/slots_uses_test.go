@@ -122,17 +122,17 @@ func slotOps(kind string) map[string]commands.Command {
 	ops["key.destroy"] = &commands.DestroyKey{Slot: "rootca", Key: "key-" + kind, Label: "ca-2026"}
 	ops["slot.sync"] = &commands.SetSync{Slot: "rootca", Sync: model.SyncPolicy{Mode: model.Automatic}}
 	ops["seat.remove, the older way"] = &commands.RemoveSeat{Slot: "rootca", Node: "node1"}
-	ops["signing.add"] = &commands.AddSigningClient{
-		Client: model.SigningClient{Name: "shop", Slot: "rootca", Uses: []string{kind}, Token: testInvite(1), Until: epoch.AddDate(0, 1, 0), PerMinute: 1},
+	ops["signing.add"] = &commands.AddClient{
+		Client: model.Client{Name: "shop", Slot: "rootca", Uses: []string{kind}, Token: testInvite(1), Until: epoch.AddDate(0, 1, 0), PerMinute: 1},
 	}
-	ops["signing.change"] = &commands.ChangeSigningClient{Name: "active", Slot: "rootca", Uses: []string{kind}, Until: epoch.AddDate(0, 1, 0), PerMinute: 1}
-	ops["signing.resume"] = &commands.ResumeSigningClient{Name: "old-" + kind, Slot: "rootca"}
-	ops["signing.open"] = &commands.OpenSigningClient{Name: "old-" + kind, Slot: "rootca"}
+	ops["signing.change"] = &commands.ChangeClient{Name: "active", Slot: "rootca", Uses: []string{kind}, Until: epoch.AddDate(0, 1, 0), PerMinute: 1}
+	ops["signing.resume"] = &commands.ReopenClient{Name: "old-" + kind, Slot: "rootca"}
+	ops["signing.open"] = &commands.OpenClient{Name: "old-" + kind, Slot: "rootca"}
 	ops[model.ActExport] = exporting("rootca", "key-"+kind)
 	ops[model.ActExport].(*commands.BeginAct).Kinds = model.ListOf(kind)
-	ops["signing.close"] = &commands.CloseSigningClient{Name: "active", Slot: "rootca"}
+	ops["signing.close"] = &commands.CloseClient{Name: "active", Slot: "rootca"}
 	ops["signing.code"] = newCode("module-"+kind, "rootca")
-	ops["signing.revoke"] = &commands.RevokeSigningClient{Name: "shop", Slot: "rootca"}
+	ops["signing.revoke"] = &commands.RevokeClient{Name: "shop", Slot: "rootca"}
 	ops["escrow.master"] = &commands.AddMaster{Key: "key-" + kind, Slot: "rootca", Label: "master", Public: masterPoint}
 	escrowed := testEscrowed("key-"+kind, "key-ca")
 	escrowed.Escrowed.Slot = "rootca"
@@ -205,7 +205,7 @@ func TestSlotsAreObeyed(t *testing.T) {
 				step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: "node3", Serial: "300", Level: to}})
 			for _, uses := range allowed {
 				for _, accounts := range []string{model.AllAccounts, model.SelectedAccounts, model.NoAccounts} {
-					p := &commands.SetPartition{Slot: "rootca", Uses: uses, Accounts: accounts}
+					p := &commands.SetSlotSettings{Slot: "rootca", Uses: uses, Accounts: accounts}
 					if accounts == model.SelectedAccounts {
 						p.Selected = []string{"carl"}
 					}
@@ -273,7 +273,7 @@ func TestSlotsAreObeyedAnotherWay(t *testing.T) {
 		step{"node1", daemon1, &commands.ReportKeys{Slot: "tls",
 			Put: []model.Held{{Fingerprint: "key-tls", Class: model.PrivateKey, Type: "EC P-256"}}, Complete: true}})
 	limit := func(s *state.State, slot string, uses ...string) *state.State {
-		return play(t, s, step{"node1", anna, &commands.SetPartition{Slot: slot, Uses: uses, Accounts: model.AllAccounts}})
+		return play(t, s, step{"node1", anna, &commands.SetSlotSettings{Slot: slot, Uses: uses, Accounts: model.AllAccounts}})
 	}
 
 	act := func(c commands.BeginAct) *commands.BeginAct {
@@ -299,7 +299,7 @@ func TestSlotsAreObeyedAnotherWay(t *testing.T) {
 	signed := act(commands.BeginAct{Act: model.ActCertificateIssue, Kinds: model.ListOf(model.UseOther), Keys: ca.Keys, Signer: "rootca"})
 	refused("a certificate by the CA of a slot without CA keys", limit(base, "rootca", model.UseOther), signed, "slot-not-for rootca CA keys")
 	refused("one by a CA that others use", play(t, base,
-		step{"node1", anna, &commands.SetPartition{Slot: "rootca", Uses: model.Uses(), Accounts: model.NoAccounts}}), signed,
+		step{"node1", anna, &commands.SetSlotSettings{Slot: "rootca", Uses: model.Uses(), Accounts: model.NoAccounts}}), signed,
 		"slot-of-others carl rootca")
 	foreign := act(commands.BeginAct{Act: model.ActBackupRestore, Kinds: model.ListOf(model.UseCA), Brings: true})
 	refused("keys from the backup of another cluster", limit(base, "tls", model.UseNewCA), foreign, "slot-not-for tls existing CA keys")
@@ -317,7 +317,7 @@ func TestSlotsAreObeyedAnotherWay(t *testing.T) {
 	}
 
 	// A node makes itself a seat in a slot that only some use, or one of the others does.
-	s = play(t, base, step{"node1", anna, &commands.SetPartition{Slot: "rootca", Uses: model.Uses(), Accounts: model.SelectedAccounts,
+	s = play(t, base, step{"node1", anna, &commands.SetSlotSettings{Slot: "rootca", Uses: model.Uses(), Accounts: model.SelectedAccounts,
 		Selected: []string{"anna"}}})
 	for name, c := range map[string]struct {
 		by    model.Actor

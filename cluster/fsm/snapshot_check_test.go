@@ -65,7 +65,7 @@ func TestAccessInACopyIsNoticed(t *testing.T) {
 		"app/spy": {"node2", anna, &commands.PutApp{
 			App: model.App{Name: "spy", Slots: []string{"root"}, Restart: model.Restart{Kind: model.RestartNone}, Delivery: model.Delivery{Kind: model.DeliverFile}},
 		}},
-		"signing-client/spy":   {"node2", anna, &commands.AddSigningClient{Client: client}},
+		"signing-client/spy":   {"node2", anna, &commands.AddClient{Client: client}},
 		"backup/recovery-code": {"node2", anna, testRecoveryCode("one", "")},
 	} {
 		now := *play(t, old, st)

@@ -29,7 +29,7 @@ func stolen(s *state.State, n model.Node, m model.Meta) error {
 			r.Serials = append(r.Serials, seat.Serial)
 		}
 	}
-	for _, serial := range s.FormerSerials(n.Name) {
+	for _, serial := range s.RemovedSerials(n.Name) {
 		if len(r.Serials) < model.MaxStolenSerials && !slices.Contains(r.Serials, serial) {
 			r.Serials = append(r.Serials, serial)
 		}

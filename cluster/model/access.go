@@ -2,7 +2,7 @@ package model
 
 // Terms returns a copy of the slot with the given label, and with only the fields that HolderGrants reads.
 func (s Slot) Terms(label string) Slot {
-	return Slot{Label: label, Partition: s.Partition, Sync: s.Sync, Isolated: s.Isolated, Policies: s.Policies, Domain: s.Domain, WrappingKeys: s.WrappingKeys}
+	return Slot{Label: label, Settings: s.Settings, Sync: s.Sync, Isolated: s.Isolated, Policies: s.Policies, Domain: s.Domain, WrappingKeys: s.WrappingKeys}
 }
 
 // KeyNames are the label and the ID of a key.

@@ -30,12 +30,12 @@ func EncodeTerms(parts ...string) string { return ListOf(parts...).encoded }
 // Limits returns, as grants, the purposes and accounts that a slot allows, and the key families that are copied without a person's
 // release.
 func (s Slot) Limits() (grants []access.Grant) {
-	if p := s.Partition; !p.Restricted() || len(p.Selected) > 0 {
+	if p := s.Settings; !p.Restricted() || len(p.Selected) > 0 {
 		grants = append(grants, access.Grant{Way: access.Accounts, Members: OrAll(p.Selected)})
 	}
 
 	for _, use := range Uses() {
-		if s.Partition.Allows(use) {
+		if s.Settings.Allows(use) {
 			grants = append(grants, access.Grant{Way: access.Use, Name: use})
 		}
 	}
@@ -52,7 +52,7 @@ func (s Slot) Limits() (grants []access.Grant) {
 func (s Slot) Tokens() (grants []access.Grant) {
 	for _, node := range cow.SortedKeys(s.Seats) {
 		seat := s.Seats[node]
-		token := TokenGrants(FormerToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted, Waited: seat.Waits})
+		token := TokenGrants(RemovedToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted, Waited: seat.Waits})
 		if s.HasSharedCode(seat) {
 			token = token[:1] // keep only the node's grant: the custodians are added below
 		}
@@ -73,9 +73,9 @@ func (s Slot) IsAdmitted(seat Seat) bool {
 	return !seat.Waits || slices.Contains(newest.Nodes, seat.Node)
 }
 
-// FormerPlaces returns the tokens that have left a slot, and who has their codes.
-func (s Slot) FormerPlaces() (grants []access.Grant) {
-	for _, t := range s.Former.Tokens {
+// RemovedPlaces returns the tokens that have left a slot, and who has their codes.
+func (s Slot) RemovedPlaces() (grants []access.Grant) {
+	for _, t := range s.Removed.Tokens {
 		grants = append(grants, TokenGrants(t)...)
 	}
 	for i := range grants {
@@ -85,7 +85,7 @@ func (s Slot) FormerPlaces() (grants []access.Grant) {
 }
 
 // TokenGrants returns the grants of one token. The first is for its node, and the others say who has its code.
-func TokenGrants(t FormerToken) (grants []access.Grant) {
+func TokenGrants(t RemovedToken) (grants []access.Grant) {
 	ways := []access.Way{access.Node}
 	switch {
 	case t.Mode == Manual || t.Adopted:
@@ -107,7 +107,7 @@ func TokenGrants(t FormerToken) (grants []access.Grant) {
 // LostPlaces returns the tokens that a slot lost before a restore, and who has their codes.
 func (s Slot) LostPlaces() (grants []access.Grant) {
 	for _, v := range s.Vacant {
-		for _, g := range TokenGrants(FormerToken{Node: v.Node, Mode: v.Mode, Kept: v.Kept}) {
+		for _, g := range TokenGrants(RemovedToken{Node: v.Node, Mode: v.Mode, Kept: v.Kept}) {
 			g.Slot = s.Label
 			g.Removed = true
 			g.Lost = true

@@ -56,7 +56,7 @@ const (
 )
 
 // Credential returns the kind of credential with which a client authenticates.
-func (c SigningClient) Credential() Credential {
+func (c Client) Credential() Credential {
 	switch {
 	case c.PKCS11:
 		return Enrollments
@@ -67,9 +67,9 @@ func (c SigningClient) Credential() Credential {
 }
 
 // Ended reports whether a closed client can never be opened. It stays listed, so that people see what they have to replace.
-func (c SigningClient) Ended() bool {
-	return c.Suspended && c.SuspendedAt() == NodeStolen && c.Credential() == SigningTokens
+func (c Client) Ended() bool {
+	return c.Closed && c.ClosingEvent() == NodeStolen && c.Credential() == SigningTokens
 }
 
-// SuspendedAt returns what has closed a client.
-func (c SigningClient) SuspendedAt() Event { return cmp.Or(c.SuspendedBy, ClusterRestored) }
+// ClosingEvent returns what has closed a client.
+func (c Client) ClosingEvent() Event { return cmp.Or(c.ClosedByEvent, ClusterRestored) }

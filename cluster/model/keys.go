@@ -38,7 +38,7 @@ type Inventory struct {
 
 	Attributes map[string]PendingChange `json:"attribute_orders,omitempty" since:"8"` // by fingerprint: keys that the node has yet to change
 
-	Bared map[string]time.Time `json:"certs_deleted,omitempty"` // by fingerprint: when the others follow a program's deletion of a key's certificates
+	CertificatesDeleted map[string]time.Time `json:"certs_deleted,omitempty"` // by fingerprint: when the others follow a program's deletion of a key's certificates
 
 	Baring map[string]Pending `json:"certs_pending,omitempty"` // those of Bared that are not confirmed yet; their time there is in the far future
 
@@ -334,17 +334,17 @@ func (i *Inventory) ForgetLost(keys map[string]bool) []uint64 {
 func (i Inventory) LossEntries() []uint64 { return slices.Compact(slices.Sorted(maps.Values(i.Lost))) }
 
 // Token returns the most recently removed token with a module and serial number.
-func (f Former) Token(module, serial string) (FormerToken, bool) {
+func (f RemovedParts) Token(module, serial string) (RemovedToken, bool) {
 	for _, t := range slices.Backward(f.Tokens) {
 		if serial != "" && t.Serial == serial && t.Module == module {
 			return t, true
 		}
 	}
-	return FormerToken{}, false
+	return RemovedToken{}, false
 }
 
 // WithoutSerials returns f without the serial numbers of the matching tokens. In a comparison of access, no other token then matches them.
-func (f Former) WithoutSerials(which func(FormerToken) bool) Former {
+func (f RemovedParts) WithoutSerials(which func(RemovedToken) bool) RemovedParts {
 	f.Tokens = slices.Clone(f.Tokens)
 	for i, t := range f.Tokens {
 		if which(t) {
@@ -359,7 +359,7 @@ func (s Slot) HighestLevel() (high int) {
 	for _, seat := range s.Seats {
 		high = max(high, seat.Level)
 	}
-	for _, t := range s.Former.Tokens {
+	for _, t := range s.Removed.Tokens {
 		high = max(high, t.Level)
 	}
 	for _, v := range s.Vacant {
@@ -450,7 +450,7 @@ func (o SealOrder) Requested() bool { return o.Cause == SealForClient || o.Cause
 const RightSeal = "non-extractable"
 
 // SealsIn reports whether the client's requests to seal keys in a slot become orders.
-func (c SigningClient) SealsIn(slot string) bool {
+func (c Client) SealsIn(slot string) bool {
 	return c.Slot == slot && !c.InDoubt() && c.May(RightSeal)
 }
 

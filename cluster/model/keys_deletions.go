@@ -74,10 +74,10 @@ func (i *Inventory) CancelDeletion(fp string) {
 		i.Gone = cow.With(i.Gone, fp, g)
 	}
 	i.clearPendingCertDeletion(fp)
-	if _, bare := i.Bared[fp]; bare {
-		i.Bared = cow.Without(i.Bared, fp)
+	if _, bare := i.CertificatesDeleted[fp]; bare {
+		i.CertificatesDeleted = cow.Without(i.CertificatesDeleted, fp)
 	}
-	if len(i.Bared) == 0 {
-		i.Bared = nil // as a snapshot has it
+	if len(i.CertificatesDeleted) == 0 {
+		i.CertificatesDeleted = nil // as a snapshot has it
 	}
 }

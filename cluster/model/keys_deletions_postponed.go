@@ -41,13 +41,13 @@ func (i *Inventory) MarkCertsDeleted(fp string, due time.Time, protocol int) {
 		i.Baring = cow.With(i.Baring, fp, Pending{Due: due})
 		due = unconfirmed
 	}
-	i.Bared = cow.With(i.Bared, fp, due)
+	i.CertificatesDeleted = cow.With(i.CertificatesDeleted, fp, due)
 }
 
 // ConfirmCertsDeleted makes the other nodes delete the certificates of a key from now on.
 func (i *Inventory) ConfirmCertsDeleted(fp string, now time.Time) {
 	i.clearPendingCertDeletion(fp)
-	i.Bared = cow.With(i.Bared, fp, now)
+	i.CertificatesDeleted = cow.With(i.CertificatesDeleted, fp, now)
 }
 
 func (i *Inventory) clearPendingCertDeletion(fp string) {

@@ -13,14 +13,14 @@ import (
 // ID. Another token may have a different key with that fingerprint, so such a match never counts as a copy. This file tells the two kinds
 // of fingerprints apart. A "doubt" is the reason why a key's identity is not verified.
 
-// DoubtTrait marks the key's hsm.DoubtCode in Held.Traits. Traits is a list of attributes, separated by spaces, each a letter followed by a
+// UnverifiedTrait marks the key's hsm.UnverifiedCode in Held.Traits. Traits is a list of attributes, separated by spaces, each a letter followed by a
 // value. So "k6" is the doubt code 6, and "k0" says that there is no doubt.
-const DoubtTrait = "k"
+const UnverifiedTrait = "k"
 
-// Doubt returns the hsm.DoubtCode that the node reported for the key. told is false if it reported none, as programs of protocol 2 do.
-func (h Held) Doubt() (code int, told bool) {
+// UnverifiedReason returns the hsm.UnverifiedCode that the node reported for the key. told is false if it reported none, as programs of protocol 2 do.
+func (h Held) UnverifiedReason() (code int, told bool) {
 	for part := range strings.FieldsSeq(h.Traits) {
-		if value, is := strings.CutPrefix(part, DoubtTrait); is {
+		if value, is := strings.CutPrefix(part, UnverifiedTrait); is {
 			code, err := strconv.Atoi(value)
 			return code, err == nil
 		}
@@ -31,7 +31,7 @@ func (h Held) Doubt() (code int, told bool) {
 // Identified reports whether the fingerprint identifies the key itself. Only identified keys on two tokens are copies of each
 // other. It is false for the zero Held.
 func (h Held) Identified() bool {
-	if code, told := h.Doubt(); told {
+	if code, told := h.UnverifiedReason(); told {
 		return code == 0
 	}
 	// The node has reported no doubt code, so the answer is inferred. Obstacle says why a key cannot be copied, and a key that only its

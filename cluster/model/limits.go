@@ -280,9 +280,9 @@ const (
 // Limits of what is remembered of removed tokens. Nothing is dropped to make room: that would be a way to lose guards.
 // New slots and tokens are refused instead.
 const (
-	MaxRemoved      = 1000
-	MaxFormerTokens = 1000
-	MaxFormerKeys   = 5 * MaxKeys
+	MaxRemoved       = 1000
+	MaxRemovedTokens = 1000
+	MaxRemovedKeys   = 5 * MaxKeys
 )
 
 // A Capacity says how full one of the state's bounded lists is.

@@ -25,7 +25,7 @@ type Notice struct {
 	Witness  string    `json:"witness,omitempty"` // the only node that can detect its end
 	Began    time.Time `json:"began"`
 	Raised   bool      `json:"raised,omitempty"` // it has lasted long enough to be reported
-	Told     []string  `json:"told,omitempty"`   // recipients that know of it, with this severity
+	Notified []string  `json:"told,omitempty"`   // recipients that know of it, with this severity
 
 	Ended   time.Time `json:"ended,omitzero"`
 	Removed string    `json:"removed,omitempty"` // the node whose removal has ended it
@@ -60,7 +60,7 @@ func (n Notice) Validate() error {
 	return Check(CheckToken("ID of the problem", n.ID), CheckToken("kind of the problem", n.Kind), CheckSeverity(n.Severity),
 		CheckText("node", n.Node, MaxText), CheckText("subject", n.Subject, MaxText),
 		CheckText("witness", n.Witness, MaxText), CheckText("removed node", n.Removed, MaxText),
-		CheckInstant("beginning", n.Began), CheckInstant("end", n.Ended), CheckRecipients(n.Told), CheckRecipients(n.Owed))
+		CheckInstant("beginning", n.Began), CheckInstant("end", n.Ended), CheckRecipients(n.Notified), CheckRecipients(n.Owed))
 }
 
 func CheckSeverity(s string) error { return CheckOneOf("severity", s, "bad", "warn", "info") }
@@ -78,7 +78,7 @@ func (l Notices) AfterRestore(at time.Time) Notices {
 	for key, n := range l.List {
 		if n.Ended.IsZero() {
 			n.Ended = at
-			n.Owed = n.Told
+			n.Owed = n.Notified
 		}
 		if len(n.Owed) == 0 {
 			continue

@@ -32,7 +32,7 @@ var PolicyActTable = []PolicyAct{
 	{ActSlotCreate, "Create slot"},
 	{ActSeatAdmit, "Admit node to a slot"},
 	{ActSeatLevel, "Set security level of a token"},
-	{ActSlotPartition, "Set allowed purposes and accounts of a slot"},
+	{ActSlotSettings, "Set allowed purposes and accounts of a slot"},
 	{ActSyncBuild, "Create package"},
 	{ActSlotSync, "Change key synchronization of a slot"},
 	{ActSyncRelease, "Release keys"},
@@ -81,7 +81,7 @@ const (
 	ActSeatAdmit   = "seat.admit"
 	ActSeatLevel   = "seat.level"
 
-	ActSlotPartition = "slot.partition"
+	ActSlotSettings = "slot.partition"
 
 	ActSyncBuild = "sync.build"
 

@@ -26,7 +26,7 @@ var PolicySetTable = []PolicySet{
 // KeyActs are the acts that give away or destroy a key, or that would let one person approve their own request for that.
 // TestEveryActIsInTheSet has the reason for each act that is not here.
 var KeyActs = []string{
-	ActSlotCreate, ActSeatAdmit, ActSeatLevel, ActSlotPartition, ActSyncBuild, ActSlotSync, ActSyncRelease, ActKeysRestore, ActBackupRestore,
+	ActSlotCreate, ActSeatAdmit, ActSeatLevel, ActSlotSettings, ActSyncBuild, ActSlotSync, ActSyncRelease, ActKeysRestore, ActBackupRestore,
 	ActEscrowRecover, ActExportOpen,
 	ActSigningAdd, ActKeyRemoveHere, ActKeyDestroy, ActSlotSetMode, ActSlotChangeCode, "node.protect", ActSeatRemove, ActCustodyPut,
 	"custody.request", ActCustodyRemove,

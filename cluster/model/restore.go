@@ -234,8 +234,8 @@ func (k LostKey) WeakenedBy(slot Slot, node, fp string) []access.Change {
 		return nil
 	}
 
-	before := TokenGrants(FormerToken{Node: node, Serial: seat.Serial, Mode: k.Guard})
-	after := TokenGrants(FormerToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept})
+	before := TokenGrants(RemovedToken{Node: node, Serial: seat.Serial, Mode: k.Guard})
+	after := TokenGrants(RemovedToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept})
 	changes := access.Widened(before, GrantsInSlot(slot.Label, after))
 	for i := range changes {
 		changes[i].Key = fp

@@ -9,8 +9,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// SigningClient is a program that may use keys of one slot on any node, over HTTPS or with the PKCS#11 module.
-type SigningClient struct {
+// Client is a program that may use keys of one slot on any node, over HTTPS or with the PKCS#11 module.
+type Client struct {
 	Name string   `json:"name"`
 	Slot string   `json:"slot"`
 	Keys []string `json:"keys,omitempty"` // labels, IDs or fingerprints; if empty, all keys of the slot that Uses allows
@@ -27,9 +27,9 @@ type SigningClient struct {
 
 	Signed map[string]Signed `json:"signed,omitempty"` // its signatures so far, by node
 
-	Suspended bool `json:"suspended,omitempty"` // it is closed
+	Closed bool `json:"suspended,omitempty"` // it is closed
 
-	SuspendedBy Event `json:"suspended_by,omitempty"` // what has closed it: "closed" for a person or the end of a period; a restore if it is empty
+	ClosedByEvent Event `json:"suspended_by,omitempty"` // what has closed it: "closed" for a person or the end of a period; a restore if it is empty
 
 	OpenUntil time.Time    `json:"open_until,omitzero"` // when its period ends, or it was closed on purpose; absent if it has no end
 	Switched  ClientSwitch `json:"switched,omitzero"`   // who has last opened or closed it; absent after an event such as a restore
@@ -60,7 +60,7 @@ type SigningClient struct {
 }
 
 // Expired returns the refusal for a client that has expired.
-func (c SigningClient) Expired() error {
+func (c Client) Expired() error {
 	return Refuse("signing-expired", c.Name, c.Until.UTC().Format(time.DateOnly))
 }
 
@@ -71,7 +71,7 @@ type Signed struct {
 }
 
 // Total returns the signatures of the client, summed over all nodes.
-func (c SigningClient) Total() (all Signed) {
+func (c Client) Total() (all Signed) {
 	for _, s := range c.Signed {
 		all.Count += s.Count
 		if s.Last.After(all.Last) {
@@ -84,7 +84,7 @@ func (c SigningClient) Total() (all Signed) {
 const ActSigningAdd = "signing.add"
 
 // CheckTerms checks all user input except the credential.
-func (c SigningClient) CheckTerms() error {
+func (c Client) CheckTerms() error {
 	if len(c.Keys) > MaxClientKeys {
 		return Errorf(Invalid, "%d keys are named; at most %d are allowed: leave the keys out to allow all", len(c.Keys), MaxClientKeys)
 	}
@@ -135,7 +135,7 @@ type SignedKey struct {
 }
 
 // Actor returns the client as the author of its changes.
-func (c SigningClient) Actor() Actor { return Actor{Kind: ByClient, Name: c.Name} }
+func (c Client) Actor() Actor { return Actor{Kind: ByClient, Name: c.Name} }
 
 // MaxSlotID is the highest slot ID that the PKCS#11 module has.
 const MaxSlotID = 99
@@ -149,7 +149,7 @@ type NodeAgent struct {
 }
 
 // ReadyNodes returns the nodes on which programs can use a client on the nodes, by name.
-func (c SigningClient) ReadyNodes() []string {
+func (c Client) ReadyNodes() []string {
 	return slices.DeleteFunc(cow.SortedKeys(c.Agents), func(node string) bool { return !c.Agents[node].Ready })
 }
 
@@ -161,7 +161,7 @@ func checkPINOwner(owner string) error {
 }
 
 // HasAgentWith reports whether some node has enrolled for the client with a certificate.
-func (c SigningClient) HasAgentWith(certificate string) bool {
+func (c Client) HasAgentWith(certificate string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(c.Agents)), func(a NodeAgent) bool { return a.Certificate == certificate })
 }
 
@@ -179,7 +179,7 @@ func PINReaders(owner string) string {
 const ActSigningChange = "signing.change"
 
 // Covers reports whether a client may do everything that another one may. Keys are compared by name, as labels can pass to other keys.
-func (c SigningClient) Covers(other SigningClient) bool {
+func (c Client) Covers(other Client) bool {
 	within := func(some, all []string) bool {
 		return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
 	}

@@ -34,39 +34,39 @@ type ClientSwitch struct {
 
 // InDoubt reports whether an event such as a restore has closed the client. Nodes then accept its credential for nothing, because it may
 // have been revoked or exposed.
-func (c SigningClient) InDoubt() bool { return c.Suspended && c.SuspendedBy != OnPurpose }
+func (c Client) InDoubt() bool { return c.Closed && c.ClosedByEvent != OnPurpose }
 
 // AwaitsDecision reports whether an event has closed the client, and nobody has chosen to keep it closed.
-func (c SigningClient) AwaitsDecision() bool {
+func (c Client) AwaitsDecision() bool {
 	return c.Ended() || (c.InDoubt() && c.Switched.Time.IsZero())
 }
 
 // InPeriod reports whether the client is open until OpenUntil.
-func (c SigningClient) InPeriod() bool { return !c.Suspended && !c.OpenUntil.IsZero() }
+func (c Client) InPeriod() bool { return !c.Closed && !c.OpenUntil.IsZero() }
 
 // At returns the client as it is at a time: closed if its period is over, even if no node could record that yet.
-func (c SigningClient) At(now time.Time) SigningClient {
+func (c Client) At(now time.Time) Client {
 	if c.InPeriod() && !now.Before(c.OpenUntil) {
-		return c.Closed(ClientSwitch{Time: c.OpenUntil})
+		return c.AsClosed(ClientSwitch{Time: c.OpenUntil})
 	}
 	return c
 }
 
-// Closed returns the client after it is closed on purpose. A doubt about its credential stays.
-func (c SigningClient) Closed(by ClientSwitch) SigningClient {
-	if !c.Suspended {
-		c.Suspended = true
-		c.SuspendedBy = OnPurpose
+// AsClosed returns the client after it is closed on purpose. A doubt about its credential stays.
+func (c Client) AsClosed(by ClientSwitch) Client {
+	if !c.Closed {
+		c.Closed = true
+		c.ClosedByEvent = OnPurpose
 	}
 	c.OpenUntil = by.Time
 	c.Switched = by
 	return c
 }
 
-// Opened returns the client after it is opened. until is zero if that has no end.
-func (c SigningClient) Opened(by ClientSwitch, until time.Time) SigningClient {
-	c.Suspended = false
-	c.SuspendedBy = ""
+// AsOpen returns the client after it is opened. until is zero if that has no end.
+func (c Client) AsOpen(by ClientSwitch, until time.Time) Client {
+	c.Closed = false
+	c.ClosedByEvent = ""
 	c.OpenUntil = until
 	c.Switched = by
 	return c

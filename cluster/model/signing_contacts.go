@@ -25,7 +25,7 @@ func latest(a, b time.Time) time.Time {
 }
 
 // Contact sums up the contacts of all nodes.
-func (c SigningClient) Contact() (all Contact) {
+func (c Client) Contact() (all Contact) {
 	for _, contact := range c.Contacts {
 		all = all.Add(contact)
 	}
@@ -36,7 +36,7 @@ func (c SigningClient) Contact() (all Contact) {
 }
 
 // Since returns when the client got its credential. Contacts before that are those of another machine, or of another client.
-func (c SigningClient) Since() time.Time { return latest(c.Created, c.Machine.Enrolled) }
+func (c Client) Since() time.Time { return latest(c.Created, c.Machine.Enrolled) }
 
 // A ClientContact is a part of ReportContacts.
 type ClientContact struct {

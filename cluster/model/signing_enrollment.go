@@ -51,7 +51,7 @@ type MachineCertificate struct {
 }
 
 // Enrolled reports whether a machine has the credential of a PKCS#11 client.
-func (c SigningClient) Enrolled() bool { return c.Machine.Certificate.Hash != "" }
+func (c Client) Enrolled() bool { return c.Machine.Certificate.Hash != "" }
 
 // With returns the current or the previous certificate, by its hash.
 func (m Machine) With(hash string) (MachineCertificate, bool) {

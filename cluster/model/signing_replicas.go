@@ -29,7 +29,7 @@ type ClientCopy struct {
 }
 
 // CopiesInContact returns the copies that run, as far as nodes have reported, by name.
-func (c SigningClient) CopiesInContact(now time.Time) []ClientCopy {
+func (c Client) CopiesInContact(now time.Time) []ClientCopy {
 	list := slices.DeleteFunc(slices.Clone(c.Copies), func(k ClientCopy) bool { return k.Stopped || now.Sub(k.Seen) >= CopyLife })
 	slices.SortFunc(list, func(a, b ClientCopy) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	return list
@@ -37,7 +37,7 @@ func (c SigningClient) CopiesInContact(now time.Time) []ClientCopy {
 
 // UsesPrevious reports whether some copy still uses the previous credential. If no copy runs, as between the jobs of a CI system, the
 // copy that was seen last decides.
-func (c SigningClient) UsesPrevious(now time.Time) bool {
+func (c Client) UsesPrevious(now time.Time) bool {
 	copies := c.CopiesInContact(now)
 	if len(copies) == 0 {
 		copies = c.Copies[:min(len(c.Copies), 1)]

@@ -29,7 +29,7 @@ func ClientRights() []string {
 }
 
 // Granted returns the rights of a client.
-func (c SigningClient) Granted() []string {
+func (c Client) Granted() []string {
 	if len(c.Rights) == 0 {
 		return []string{RightSign}
 	}
@@ -37,7 +37,7 @@ func (c SigningClient) Granted() []string {
 }
 
 // May reports whether the client has a right.
-func (c SigningClient) May(right string) bool { return slices.Contains(c.Granted(), right) }
+func (c Client) May(right string) bool { return slices.Contains(c.Granted(), right) }
 
 // NeedsModule reports whether only PKCS#11 clients can have a right.
 func NeedsModule(right string) bool { return right != RightSign && right != RightDecrypt }
@@ -65,7 +65,7 @@ func SecretRight(keyType string) string {
 }
 
 // SeesType reports whether the client's rights cover keys of the class and type of h. Every client sees private keys.
-func (c SigningClient) SeesType(h Held) bool {
+func (c Client) SeesType(h Held) bool {
 	return h.Class != SecretKey || c.May(SecretRight(h.Type))
 }
 
@@ -91,5 +91,5 @@ func checkRights(rights []string) error {
 
 // AllowsNew reports whether a key for one of some purposes may be created in the slot.
 func (s Slot) AllowsNew(kinds []string) bool {
-	return slices.ContainsFunc(kinds, func(kind string) bool { return s.Partition.Allows(NewKeyPrefix + kind) })
+	return slices.ContainsFunc(kinds, func(kind string) bool { return s.Settings.Allows(NewKeyPrefix + kind) })
 }

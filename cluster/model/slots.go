@@ -18,10 +18,10 @@ type Slot struct {
 	Custody     []Split         `json:"custody,omitempty"`      // the codes that custodians share, the newest generation last
 	Sync        SyncPolicy      `json:"sync"`                   // how keys get to the nodes that lack them
 
-	Partition Partition `json:"partition,omitzero"` // what it is for, and who uses it
+	Settings SlotSettings `json:"partition,omitzero"` // what it is for, and who uses it
 
-	Vacant []Vacancy `json:"vacant,omitempty"` // tokens that were lost in a restore and are not replaced yet
-	Former Former    `json:"former,omitzero"`  // tokens that have left it
+	Vacant  []Vacancy    `json:"vacant,omitempty"` // tokens that were lost in a restore and are not replaced yet
+	Removed RemovedParts `json:"former,omitzero"`  // tokens that have left it
 
 	Isolated bool              `json:"isolated,omitempty"` // only security officers, auditors and accounts whose role names it see it
 	Policies map[string]Policy `json:"policies,omitempty"` // its own, by action; they add to those of the cluster
@@ -226,7 +226,7 @@ func RefuseLowLevel(slot, from string, high int, to string, low int) *Error {
 }
 
 // SlotActs are the acts that a slot can have a policy on.
-var SlotActs = []string{ActSlotCreate, ActSeatAdmit, ActSeatLevel, ActSlotPartition, ActSyncBuild, ActSlotSync, ActSyncRelease,
+var SlotActs = []string{ActSlotCreate, ActSeatAdmit, ActSeatLevel, ActSlotSettings, ActSyncBuild, ActSlotSync, ActSyncRelease,
 	ActKeysRestore, ActBackupRestore,
 	ActEscrowRecover, ActCertificateIssue, ActCertificateRevoke, ActSigningAdd, ActKeyRemoveHere, ActKeyDestroy, ActSlotSetMode, ActSlotChangeCode,
 	ActSlotRotate, "slot.rotation",
@@ -264,8 +264,8 @@ const ActSeatRemove = "seat.remove"
 
 // Restrictions are the settings that limit the use of a slot. A returning node sends them with its token (PutSeat).
 type Restrictions struct {
-	Cluster   string    `json:"cluster"` // its ID: the names of accounts mean nothing in another cluster
-	Partition Partition `json:"partition,omitzero"`
-	Isolated  bool      `json:"isolated,omitempty"`
-	Policies  []Policy  `json:"policies,omitempty"`
+	Cluster  string       `json:"cluster"` // its ID: the names of accounts mean nothing in another cluster
+	Settings SlotSettings `json:"partition,omitzero"`
+	Isolated bool         `json:"isolated,omitempty"`
+	Policies []Policy     `json:"policies,omitempty"`
 }

@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// Former holds a slot's records of the tokens that have left it.
-type Former struct {
-	Tokens []FormerToken        `json:"tokens,omitempty"` // in the order in which they left
-	Keys   map[string]FormerKey `json:"keys,omitempty"`   // by fingerprint: their keys that no token of the slot has
+// RemovedParts holds a slot's records of the tokens that have left it.
+type RemovedParts struct {
+	Tokens []RemovedToken        `json:"tokens,omitempty"` // in the order in which they left
+	Keys   map[string]RemovedKey `json:"keys,omitempty"`   // by fingerprint: their keys that no token of the slot has
 }
 
 // IsZero reports whether nothing is remembered.
-func (f Former) IsZero() bool { return len(f.Tokens) == 0 && len(f.Keys) == 0 }
+func (f RemovedParts) IsZero() bool { return len(f.Tokens) == 0 && len(f.Keys) == 0 }
 
-// A FormerToken is a token that has left its slot.
-type FormerToken struct {
+// A RemovedToken is a token that has left its slot.
+type RemovedToken struct {
 	Node    string    `json:"node"`
 	Module  string    `json:"module"`
 	Serial  string    `json:"serial"` // empty once the token was initialized again
@@ -30,8 +30,8 @@ type FormerToken struct {
 	Time    time.Time `json:"time"`             // when it left
 }
 
-// A FormerKey is a key that a slot had.
-type FormerKey struct {
+// A RemovedKey is a key that a slot had.
+type RemovedKey struct {
 	Label   string `json:"label,omitempty"`
 	Use     string `json:"use,omitempty"`     // UseCA or UseOCSP; empty: another purpose
 	Deleted bool   `json:"deleted,omitempty"` // it was on no token any more, but may be in escrow or in a backup
@@ -41,18 +41,18 @@ type FormerKey struct {
 func (s Slot) ID() string { return s.Label + "@" + strconv.FormatInt(s.Created.UnixMilli(), 10) }
 
 // Stranded reports whether some keys are only on tokens that have left the slot, or may be, because such a token was never fully listed.
-func (f Former) Stranded() bool {
+func (f RemovedParts) Stranded() bool {
 	for _, k := range f.Keys {
 		if !k.Deleted {
 			return true
 		}
 	}
-	return slices.ContainsFunc(f.Tokens, func(t FormerToken) bool { return !t.Listed })
+	return slices.ContainsFunc(f.Tokens, func(t RemovedToken) bool { return !t.Listed })
 }
 
 // Without returns a copy of the tokens without the given one.
-func (f Former) Without(node, serial string) []FormerToken {
-	tokens := slices.DeleteFunc(slices.Clone(f.Tokens), func(t FormerToken) bool { return t.Node == node && t.Serial == serial })
+func (f RemovedParts) Without(node, serial string) []RemovedToken {
+	tokens := slices.DeleteFunc(slices.Clone(f.Tokens), func(t RemovedToken) bool { return t.Node == node && t.Serial == serial })
 	if len(tokens) == 0 {
 		return nil // as a snapshot has it
 	}

@@ -9,8 +9,8 @@ import (
 // A security officer can limit what a slot is for, and which accounts work with its keys. This file has these settings and the command
 // that changes them. slots_uses.go checks commands against the allowed purposes.
 
-// A Partition is the display name of a slot, what it may be used for, and by which accounts.
-type Partition struct {
+// A SlotSettings is the display name of a slot, what it may be used for, and by which accounts.
+type SlotSettings struct {
 	Name     string    `json:"name,omitempty"`     // the display name; if empty, the label is shown
 	Uses     []string  `json:"uses,omitempty"`     // the allowed purposes, such as UseNewCA or UseOther, in a fixed order; see Uses
 	Accounts string    `json:"accounts,omitempty"` // which accounts may work with the keys: AllAccounts, SelectedAccounts or NoAccounts
@@ -59,7 +59,7 @@ const NewKeyPrefix = "new-"
 func NewKeyUse(kind string) string { return NewKeyPrefix + kind }
 
 // Allows reports whether a slot allows a use. By default, it allows all keys, but not escrow.
-func (p Partition) Allows(use string) bool {
+func (p SlotSettings) Allows(use string) bool {
 	if p.Version == 0 {
 		return use != UseEscrow && slices.Contains(Uses(), use)
 	}
@@ -67,7 +67,7 @@ func (p Partition) Allows(use string) bool {
 }
 
 // Admits reports whether an account uses the slot. Its roles say what it may do there.
-func (p Partition) Admits(account string) bool {
+func (p SlotSettings) Admits(account string) bool {
 	switch p.Accounts {
 	case "", AllAccounts:
 		return true
@@ -78,15 +78,15 @@ func (p Partition) Admits(account string) bool {
 }
 
 // Restricted reports whether only some accounts use the slot, or none.
-func (p Partition) Restricted() bool { return p.Accounts != "" && p.Accounts != AllAccounts }
+func (p SlotSettings) Restricted() bool { return p.Accounts != "" && p.Accounts != AllAccounts }
 
 // Refuses returns why an actor may not use the slot for any of the uses, or nil if one is allowed. Without uses, only the actor
 // is checked. The console of a node and its daemon are not accounts, so only the uses count for them.
 func (s Slot) Refuses(a Actor, uses ...string) error {
-	if a.Kind == ByAccount && !s.Partition.Admits(a.Name) {
+	if a.Kind == ByAccount && !s.Settings.Admits(a.Name) {
 		return Refuse("slot-of-others", a.Name, s.Label)
 	}
-	if len(uses) == 0 || slices.ContainsFunc(uses, s.Partition.Allows) {
+	if len(uses) == 0 || slices.ContainsFunc(uses, s.Settings.Allows) {
 		return nil
 	}
 	what := useNames[uses[0]]
@@ -104,8 +104,8 @@ var useNames = map[string]string{
 
 // Title returns the display name of a slot, with its label.
 func (s Slot) Title() string {
-	if s.Partition.Name == "" || s.Partition.Name == s.Label {
+	if s.Settings.Name == "" || s.Settings.Name == s.Label {
 		return s.Label
 	}
-	return s.Partition.Name + " (" + s.Label + ")"
+	return s.Settings.Name + " (" + s.Label + ")"
 }

@@ -64,7 +64,7 @@ func changedAccessInputs(was, is state.AccessInputs) (state.AccessInputs, state.
 		})
 	}
 	was.Apps, is.Apps = changedEntries(was.Apps, is.Apps, func(a, b model.App) bool { return reflect.DeepEqual(a, b) })
-	was.Clients, is.Clients = changedEntries(was.Clients, is.Clients, func(a, b model.SigningClient) bool { return reflect.DeepEqual(a, b) })
+	was.Clients, is.Clients = changedEntries(was.Clients, is.Clients, func(a, b model.Client) bool { return reflect.DeepEqual(a, b) })
 	was.Trust, is.Trust = changedEntries(was.Trust, is.Trust, func(a, b []model.Edge) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) })
 	return was, is
 }

@@ -34,13 +34,13 @@ func RestoredKeyAccess(c *commands.BeginAct, s *state.State, slot model.Slot, no
 	}
 
 	if c.Act == model.ActBackupRestore || c.Act == model.ActEscrowRecover {
-		changes = append(changes, s.BelowFormerLevel(slot, slot.Seats[node], c.Keys.Items())...)
+		changes = append(changes, s.BelowRemovedLevel(slot, slot.Seats[node], c.Keys.Items())...)
 		changes = append(changes, s.WeakenedKeys(slot, node, c.Keys.Items())...)
 	}
 
 	slot = s.WithInheritedGuards(slot, origins)
 	for _, origin := range origins {
-		origin.Former = origin.Former.WithoutSerials(func(model.FormerToken) bool { return true }) // the origin's former tokens were not admitted for these keys
+		origin.Removed = origin.Removed.WithoutSerials(func(model.RemovedToken) bool { return true }) // the origin's former tokens were not admitted for these keys
 		changes = append(changes, s.AccessBeyondOrigin(origin, slot, slot.Seats[node], key)...)
 	}
 	return changes

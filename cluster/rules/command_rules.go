@@ -49,8 +49,8 @@ type scope struct {
 	Keys  []string // fingerprints, for approvers and the audit log
 	Nodes []string // a waiting request ends when one of them is removed
 
-	related string               // see Scope.Related
-	client  *model.SigningClient // as the command creates or changes it; its audit entries name that client's keys
+	related string        // see Scope.Related
+	client  *model.Client // as the command creates or changes it; its audit entries name that client's keys
 }
 
 // noScope is for a command that names no slot, key or member.
@@ -60,7 +60,7 @@ var noScope scope
 func ofSlot(slot string, keys ...string) scope { return scope{Slot: slot, Keys: keys} }
 
 // ofClient is the scope of a command that creates or changes a signing client.
-func ofClient(client model.SigningClient) scope { return scope{Slot: client.Slot, client: &client} }
+func ofClient(client model.Client) scope { return scope{Slot: client.Slot, client: &client} }
 
 // naming is the scope of a command about a slot whose permission is for the whole cluster.
 func naming(slot string, keys ...string) scope { return scope{Slots: []string{slot}, Keys: keys} }

@@ -19,8 +19,8 @@ func CheckConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 		return admitSeatAllowed(c, s, m)
 	case *commands.AdoptPolicySet:
 		return adoptPolicySetAllowed(c, s, m)
-	case *commands.ChangeSigningClient:
-		return changeSigningClientAllowed(c, s, m)
+	case *commands.ChangeClient:
+		return changeClientAllowed(c, s, m)
 	case *commands.ConfirmCRL:
 		return confirmCRLAllowed(c, s, m)
 	case *commands.ConfirmLoss:
@@ -37,16 +37,16 @@ func CheckConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 		return leavePolicySetAllowed(c, s, m)
 	case *commands.OpenExport:
 		return openExportAllowed(c, s, m)
-	case *commands.OpenSigningClient:
-		return openSigningClientAllowed(c, s, m)
+	case *commands.OpenClient:
+		return openClientAllowed(c, s, m)
 	case *commands.PutApp:
 		return putAppAllowed(c, s, m)
 	case *commands.PutSplit:
 		return putSplitAllowed(c, s, m)
 	case *commands.ReleaseLease:
 		return releaseLeaseAllowed(c, s, m)
-	case *commands.ResumeSigningClient:
-		return resumeSigningClientAllowed(c, s, m)
+	case *commands.ReopenClient:
+		return reopenClientAllowed(c, s, m)
 	case *commands.RevokeCertificate:
 		return revokeCertificateAllowed(c, s, m)
 	case *commands.SetCRL:

@@ -196,7 +196,7 @@ func setPurposeAddedAccess(c *commands.SetPurpose, s *state.State, _ model.Meta)
 // part of a slot's synchronization settings.
 func sealingActs(name, slot string, rights []string) func(*state.State, model.Meta) []string {
 	return func(s *state.State, _ model.Meta) []string {
-		if slices.Contains(rights, model.RightSeal) && !s.SigningClients[name].SealsIn(slot) {
+		if slices.Contains(rights, model.RightSeal) && !s.Clients[name].SealsIn(slot) {
 			return []string{model.ActSlotSync}
 		}
 		return nil

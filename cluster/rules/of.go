@@ -21,8 +21,8 @@ func Of(cmd commands.Command) Rules {
 		return addMasterRules(c)
 	case *commands.AddPasskey:
 		return addPasskeyRules(c)
-	case *commands.AddSigningClient:
-		return addSigningClientRules(c)
+	case *commands.AddClient:
+		return addClientRules(c)
 	case *commands.AdmitNode:
 		return admitNodeRules(c)
 	case *commands.AdmitSeat:
@@ -43,12 +43,12 @@ func Of(cmd commands.Command) Rules {
 		return carrySeatRules(c)
 	case *commands.CertifyUnder:
 		return certifyUnderRules(c)
-	case *commands.ChangeSigningClient:
-		return changeSigningClientRules(c)
+	case *commands.ChangeClient:
+		return changeClientRules(c)
 	case *commands.CloseExport:
 		return closeExportRules(c)
-	case *commands.CloseSigningClient:
-		return closeSigningClientRules(c)
+	case *commands.CloseClient:
+		return closeClientRules(c)
 	case *commands.ConfirmCRL:
 		return confirmCRLRules(c)
 	case *commands.ConfirmDeletions:
@@ -109,8 +109,8 @@ func Of(cmd commands.Command) Rules {
 		return leaveSlotRules(c)
 	case *commands.OpenExport:
 		return openExportRules(c)
-	case *commands.OpenSigningClient:
-		return openSigningClientRules(c)
+	case *commands.OpenClient:
+		return openClientRules(c)
 	case *commands.OrderAttributes:
 		return orderAttributesRules(c)
 	case *commands.OrderCertificate:
@@ -235,16 +235,16 @@ func Of(cmd commands.Command) Rules {
 		return resetPasswordRules(c)
 	case *commands.RestoreKeys:
 		return restoreKeysRules(c)
-	case *commands.ResumeSigningClient:
-		return resumeSigningClientRules(c)
+	case *commands.ReopenClient:
+		return reopenClientRules(c)
 	case *commands.RetireIdentity:
 		return retireIdentityRules(c)
 	case *commands.RevokeAPIToken:
 		return revokeAPITokenRules(c)
 	case *commands.RevokeCertificate:
 		return revokeCertificateRules(c)
-	case *commands.RevokeSigningClient:
-		return revokeSigningClientRules(c)
+	case *commands.RevokeClient:
+		return revokeClientRules(c)
 	case *commands.SetBackupPlan:
 		return setBackupPlanRules(c)
 	case *commands.SetCRL:
@@ -261,8 +261,8 @@ func Of(cmd commands.Command) Rules {
 		return setLevelRules(c)
 	case *commands.SetNode:
 		return setNodeRules(c)
-	case *commands.SetPartition:
-		return setPartitionRules(c)
+	case *commands.SetSlotSettings:
+		return setSlotSettingsRules(c)
 	case *commands.SetPassword:
 		return setPasswordRules(c)
 	case *commands.SetPolicy:

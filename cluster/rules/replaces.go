@@ -14,12 +14,12 @@ import (
 // other commands.
 func versions(cmd commands.Command, s *state.State) (saw *uint64, now uint64) {
 	switch c := cmd.(type) {
-	case *commands.ChangeSigningClient:
-		return changeSigningClientVersions(c, s)
+	case *commands.ChangeClient:
+		return changeClientVersions(c, s)
 	case *commands.IssueClientCode:
 		return issueClientCodeVersions(c, s)
-	case *commands.OpenSigningClient:
-		return openSigningClientVersions(c, s)
+	case *commands.OpenClient:
+		return openClientVersions(c, s)
 	case *commands.PutAccount:
 		return putAccountVersions(c, s)
 	case *commands.PutApp:
@@ -28,8 +28,8 @@ func versions(cmd commands.Command, s *state.State) (saw *uint64, now uint64) {
 		return removePolicyVersions(c, s)
 	case *commands.SetDestination:
 		return setDestinationVersions(c, s)
-	case *commands.SetPartition:
-		return setPartitionVersions(c, s)
+	case *commands.SetSlotSettings:
+		return setSlotSettingsVersions(c, s)
 	case *commands.SetPolicy:
 		return setPolicyVersions(c, s)
 	case *commands.SetRecipient:
@@ -58,8 +58,8 @@ func removePolicyVersions(c *commands.RemovePolicy, s *state.State) (*uint64, ui
 	return c.Replaces, p.Version
 }
 
-func setPartitionVersions(c *commands.SetPartition, s *state.State) (*uint64, uint64) {
-	return c.Replaces, s.Slots[c.Slot].Partition.Version
+func setSlotSettingsVersions(c *commands.SetSlotSettings, s *state.State) (*uint64, uint64) {
+	return c.Replaces, s.Slots[c.Slot].Settings.Version
 }
 
 func setSyncVersions(c *commands.SetSync, s *state.State) (*uint64, uint64) {
@@ -84,7 +84,7 @@ func CheckUnchanged(s *state.State, cmd commands.Command) error {
 	switch {
 	case now == 0:
 		return model.Refuse("removed", noun, name, who)
-	case *saw == 0 && cmd.Kind() != model.ActSlotPartition && cmd.Kind() != model.ActSigningChange && cmd.Kind() != model.ActSigningOpen: // these can be there without a version
+	case *saw == 0 && cmd.Kind() != model.ActSlotSettings && cmd.Kind() != model.ActSigningChange && cmd.Kind() != model.ActSigningOpen: // these can be there without a version
 		return model.Refuse("created", noun, name, who)
 	}
 	return model.Refuse("changed", noun, name, who)

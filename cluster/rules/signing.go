@@ -9,22 +9,22 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-func addSigningClientRules(c *commands.AddSigningClient) Rules {
+func addClientRules(c *commands.AddClient) Rules {
 	p := &c.Client
 	return personal(ofClient(*p), effects{Secret: p.Credential() != model.SigningCerts, alsoNow: sealingActs(p.Name, p.Slot, p.Rights)})
 }
 
-func resumeSigningClientRules(c *commands.ResumeSigningClient) Rules {
+func reopenClientRules(c *commands.ReopenClient) Rules {
 	return personal(ofSlot(c.Slot), noEffects)
 }
 
-// resumeSigningClientAllowed runs before policies are checked, so that nobody approves a command that would be refused.
-func resumeSigningClientAllowed(c *commands.ResumeSigningClient, s *state.State, m model.Meta) error {
-	p, ok := s.SigningClients[c.Name]
+// reopenClientAllowed runs before policies are checked, so that nobody approves a command that would be refused.
+func reopenClientAllowed(c *commands.ReopenClient, s *state.State, m model.Meta) error {
+	p, ok := s.Clients[c.Name]
 	switch {
 	case !ok || p.Slot != c.Slot:
 		return model.Refuse("no-signing-client", c.Name)
-	case !p.Suspended:
+	case !p.Closed:
 		return model.Refuse("signing-active", c.Name)
 	case p.Ended():
 		return model.Refuse("signing-exposed", c.Name)
@@ -34,7 +34,7 @@ func resumeSigningClientAllowed(c *commands.ResumeSigningClient, s *state.State,
 	return s.MayLetSign(p, m.Actor)
 }
 
-func revokeSigningClientRules(c *commands.RevokeSigningClient) Rules {
+func revokeClientRules(c *commands.RevokeClient) Rules {
 	return scriptable(ofSlot(c.Slot), noEffects)
 }
 func reportSignedRules(c *commands.ReportSigned) Rules { return report(noScope) }
@@ -43,19 +43,19 @@ func orderAttributesRules(c *commands.OrderAttributes) Rules {
 	return report(naming(c.Slot, c.Key).on(c.Nodes...))
 }
 
-func changeSigningClientRules(c *commands.ChangeSigningClient) Rules {
-	return personal(ofClient(c.AppliedTo(model.SigningClient{})), effects{Access: func(s *state.State, m model.Meta) []access.Change {
-		return ChangeSigningClientAddedAccess(c, s, m)
+func changeClientRules(c *commands.ChangeClient) Rules {
+	return personal(ofClient(c.AppliedTo(model.Client{})), effects{Access: func(s *state.State, m model.Meta) []access.Change {
+		return ChangeClientAddedAccess(c, s, m)
 	}, alsoNow: sealingActs(c.Name, c.Slot, c.Rights)})
 }
 
-func changeSigningClientVersions(c *commands.ChangeSigningClient, s *state.State) (*uint64, uint64) {
-	return &c.Replaces, s.SigningClients[c.Name].Version
+func changeClientVersions(c *commands.ChangeClient, s *state.State) (*uint64, uint64) {
+	return &c.Replaces, s.Clients[c.Name].Version
 }
 
-// changeSigningClientAllowed runs before policies are checked, so that nobody approves a command that would be refused.
-func changeSigningClientAllowed(c *commands.ChangeSigningClient, s *state.State, m model.Meta) error {
-	p, ok := s.SigningClients[c.Name]
+// changeClientAllowed runs before policies are checked, so that nobody approves a command that would be refused.
+func changeClientAllowed(c *commands.ChangeClient, s *state.State, m model.Meta) error {
+	p, ok := s.Clients[c.Name]
 	if !ok {
 		return model.Refuse("no-signing-client", c.Name)
 	}
@@ -80,35 +80,35 @@ func changeSigningClientAllowed(c *commands.ChangeSigningClient, s *state.State,
 	return model.Check(s.MayLetSign(c.AppliedTo(p), m.Actor), s.MayGrant(c.AppliedTo(p), p))
 }
 
-// ChangeSigningClientAddedAccess returns the access that the change adds. Unless it only removes access, the client counts as new.
-func ChangeSigningClientAddedAccess(c *commands.ChangeSigningClient, s *state.State, _ model.Meta) []access.Change {
-	p, ok := s.SigningClients[c.Name]
+// ChangeClientAddedAccess returns the access that the change adds. Unless it only removes access, the client counts as new.
+func ChangeClientAddedAccess(c *commands.ChangeClient, s *state.State, _ model.Meta) []access.Change {
+	p, ok := s.Clients[c.Name]
 	if !ok || (p.Covers(c.AppliedTo(p)) && !s.LoosensNewKeys(p, c.AppliedTo(p))) {
 		return nil
 	}
 	slot := model.Slot{Label: c.Slot}
 	return access.Widened(nil, model.GrantsInSlot(c.Slot,
-		state.AccessInputs{Clients: map[string]model.SigningClient{p.Name: c.AppliedTo(p)}}.SignerGrants(slot, nil)))
+		state.AccessInputs{Clients: map[string]model.Client{p.Name: c.AppliedTo(p)}}.SignerGrants(slot, nil)))
 }
 
-func closeSigningClientRules(c *commands.CloseSigningClient) Rules {
+func closeClientRules(c *commands.CloseClient) Rules {
 	return scriptable(ofSlot(c.Slot), noEffects)
 }
-func openSigningClientRules(c *commands.OpenSigningClient) Rules {
+func openClientRules(c *commands.OpenClient) Rules {
 	return personal(ofSlot(c.Slot), noEffects)
 }
 
-func openSigningClientVersions(c *commands.OpenSigningClient, s *state.State) (*uint64, uint64) {
-	return &c.Replaces, s.SigningClients[c.Name].Version
+func openClientVersions(c *commands.OpenClient, s *state.State) (*uint64, uint64) {
+	return &c.Replaces, s.Clients[c.Name].Version
 }
 
-// openSigningClientAllowed runs before policies are checked, so that nobody approves a command that would be refused.
-func openSigningClientAllowed(c *commands.OpenSigningClient, s *state.State, m model.Meta) error {
-	p, ok := s.SigningClients[c.Name]
+// openClientAllowed runs before policies are checked, so that nobody approves a command that would be refused.
+func openClientAllowed(c *commands.OpenClient, s *state.State, m model.Meta) error {
+	p, ok := s.Clients[c.Name]
 	switch {
 	case !ok || p.Slot != c.Slot:
 		return model.Refuse("no-signing-client", c.Name)
-	case !p.Suspended && !p.InPeriod() && c.Seconds == 0:
+	case !p.Closed && !p.InPeriod() && c.Seconds == 0:
 		return model.Refuse("signing-active", c.Name)
 	case p.Ended():
 		return model.Refuse("signing-exposed", c.Name)
@@ -127,12 +127,12 @@ func issueClientCodeRules(c *commands.IssueClientCode) Rules {
 }
 
 func issueClientCodeVersions(c *commands.IssueClientCode, s *state.State) (*uint64, uint64) {
-	return &c.Replaces, s.SigningClients[c.Name].Version
+	return &c.Replaces, s.Clients[c.Name].Version
 }
 
 // issueClientCodeAllowed runs before policies are checked, so that nobody approves a command that would be refused.
 func issueClientCodeAllowed(c *commands.IssueClientCode, s *state.State, m model.Meta) error {
-	p, ok := s.SigningClients[c.Name]
+	p, ok := s.Clients[c.Name]
 	switch {
 	case !ok || p.Slot != c.Slot || p.OnNodes != c.PIN:
 		return model.Refuse("no-signing-client", c.Name)

@@ -21,11 +21,11 @@ func ClientMay(s *state.State, cmd commands.Command, m model.Meta) error {
 		return model.Refuse("client-no-right", m.Actor.Name, cmd.Kind())
 	}
 
-	c := s.SigningClients[m.Actor.Name]
+	c := s.Clients[m.Actor.Name]
 	if !m.Time.Before(c.Until) {
 		return c.Expired()
 	}
-	if c.At(m.Time).Suspended {
+	if c.At(m.Time).Closed {
 		return model.Refuse("signing-suspended", c.Name)
 	}
 	if !c.May(r.right) {

@@ -57,7 +57,7 @@ func setRotationRules(c *commands.SetRotation) Rules {
 
 func forgetSlotRules(c *commands.ForgetSlot) Rules {
 	return scriptable(naming(c.Slot), effects{
-		also: append([]string{model.ActSlotPartition, model.ActSeatLevel, model.ActSeatAdmit}, state.SignActs...), // the slot's tokens could come back with any guards and purposes
+		also: append([]string{model.ActSlotSettings, model.ActSeatLevel, model.ActSeatAdmit}, state.SignActs...), // the slot's tokens could come back with any guards and purposes
 		alsoNow: func(s *state.State, _ model.Meta) []string {
 			if slices.ContainsFunc(s.AllSlots(), func(slot model.Slot) bool { return slot.Label == c.Slot && slot.HasOwnRules() }) {
 				return []string{model.ActAccountPut, model.ActPolicySet} // any crypto officer could then use them, as if the isolation had ended
@@ -89,7 +89,7 @@ func admitSeatAllowed(c *commands.AdmitSeat, s *state.State, _ model.Meta) error
 }
 
 func setIsolationRules(c *commands.SetIsolation) Rules {
-	return scriptable(ofSlot(c.Slot), effects{Is: []string{model.ActSlotPartition}}) // it decides which accounts use the slot
+	return scriptable(ofSlot(c.Slot), effects{Is: []string{model.ActSlotSettings}}) // it decides which accounts use the slot
 }
 
 // CheckIsolation refuses a command about a slot that its actor does not see. Authorize refuses most such commands, but not those whose
@@ -118,7 +118,9 @@ func slotsIn(s *state.State, cmd commands.Command) []string {
 func setLevelRules(c *commands.SetLevel) Rules {
 	return scriptable(ofSlot(c.Slot).on(c.Node), noEffects)
 }
-func setPartitionRules(c *commands.SetPartition) Rules { return scriptable(ofSlot(c.Slot), noEffects) }
+func setSlotSettingsRules(c *commands.SetSlotSettings) Rules {
+	return scriptable(ofSlot(c.Slot), noEffects)
+}
 
 // Evades reports whether a command could get around the policy p of a slot. That is so if the command:
 //   - brings keys of the slot into another slot,

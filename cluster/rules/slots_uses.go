@@ -23,7 +23,7 @@ func CheckUses(s *state.State, cmd commands.Command, a model.Actor) error {
 	if begins && act.Act == commands.ActEscrowCreate {
 		return slot.Refuses(a, model.UseEscrow)
 	}
-	if r.Uses == nil || !there || slot.Partition.Version == 0 || a.Kind == model.ByNode {
+	if r.Uses == nil || !there || slot.Settings.Version == 0 || a.Kind == model.ByNode {
 		return nil
 	}
 	if r.kinds == nil {

@@ -24,9 +24,9 @@ type KeyFacts struct {
 // KeyFacts collects the names, the purpose and the type of a key in a current or removed slot.
 func (s *State) KeyFacts(slot model.Slot, fp string) KeyFacts {
 	if !s.IsCurrent(slot) {
-		return KeyFacts{Names: []string{fp, slot.Former.Keys[fp].Label}, Kinds: []string{KindOfUse(s.UseIn(slot, fp))}}
+		return KeyFacts{Names: []string{fp, slot.Removed.Keys[fp].Label}, Kinds: []string{KindOfUse(s.UseIn(slot, fp))}}
 	}
-	k := KeyFacts{Names: []string{fp, slot.Former.Keys[fp].Label}, Kinds: []string{s.KeyKind(slot.Label, fp)}}
+	k := KeyFacts{Names: []string{fp, slot.Removed.Keys[fp].Label}, Kinds: []string{s.KeyKind(slot.Label, fp)}}
 	for _, inv := range s.Keys[slot.Label] {
 		k.Names = append(k.Names, inv.List().Get(fp).Label, inv.List().Get(fp).ID)
 		if s.Replays(earlier.SecretKeysGiveNoAccess) {
@@ -51,7 +51,7 @@ func (s *State) withRunningActs(k KeyFacts, slot, fp string) KeyFacts {
 }
 
 // SignsFor reports whether a signing client of a slot may use the key. A key without names matches any name.
-func (k KeyFacts) SignsFor(c model.SigningClient, slot model.Slot) bool {
+func (k KeyFacts) SignsFor(c model.Client, slot model.Slot) bool {
 	named := len(c.Keys) == 0 || len(k.Names) == 0 || slices.ContainsFunc(c.Keys, func(name string) bool { return slices.Contains(k.Names, name) })
 	return named && c.SeesType(k.Like) && slices.ContainsFunc(k.Kinds, func(kind string) bool {
 		return slices.Contains(c.Uses, kind) && slot.Refuses(model.Actor{}, model.UsesOfKey(kind)...) == nil
@@ -65,7 +65,7 @@ func (s *State) WithClientKeys(g access.Grant) access.Grant {
 		return g
 	}
 
-	client := model.SigningClient{Keys: g.KeyNames, Uses: g.Uses, Rights: g.Rights}
+	client := model.Client{Keys: g.KeyNames, Uses: g.Uses, Rights: g.Rights}
 	reaches := map[string]bool{}
 	for _, inv := range s.Keys[g.Slot] {
 		for fp, h := range inv.List().All() {
@@ -122,7 +122,7 @@ func (s *State) HasLabel(slot, label string) bool {
 }
 
 // Serves reports whether a client may use a key of its slot while it is open.
-func (s *State) Serves(c model.SigningClient, fp string) bool {
+func (s *State) Serves(c model.Client, fp string) bool {
 	slot, there := s.Slots[c.Slot]
 	return there && !c.InDoubt() && s.KeyFacts(slot, fp).SignsFor(c, slot)
 }

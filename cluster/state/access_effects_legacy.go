@@ -62,7 +62,7 @@ func (s *State) legacyGuardActs(cmd commands.Command, node string) []string {
 		if s.HandsOut(c.App) && !s.onlyNarrows(c.App) {
 			return []string{model.ActSlotSetMode}
 		}
-	case *commands.AddSigningClient:
+	case *commands.AddClient:
 		return []string{model.ActCertificateIssue, model.ActSlotSetMode}
 	case *commands.SetTrust:
 		if c.Trust && s.trustEnablesCopying(c.Trusted, c.Trusting) {

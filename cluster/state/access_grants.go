@@ -18,7 +18,7 @@ type AccessInputs struct {
 	Accounts map[string]model.Account
 	Policies map[string]model.Policy
 	Apps     map[string]model.App
-	Clients  map[string]model.SigningClient
+	Clients  map[string]model.Client
 	code     model.RecoveryCode
 	cards    model.BackupCards
 	Trust    map[string][]model.Edge
@@ -27,7 +27,7 @@ type AccessInputs struct {
 }
 
 func (s *State) AccessInputs() AccessInputs {
-	return AccessInputs{Accounts: s.Accounts, Policies: s.Policies, Apps: s.Apps, Clients: s.SigningClients,
+	return AccessInputs{Accounts: s.Accounts, Policies: s.Policies, Apps: s.Apps, Clients: s.Clients,
 		code: s.Backup.Code, cards: s.Backup.Cards, Trust: s.Trust}
 }
 
@@ -41,7 +41,7 @@ func (s *State) accessInputsOf(slot model.Slot) AccessInputs {
 
 // all returns the grants and limits of a slot. If key is set, signing clients count only if they may use it.
 func (g AccessInputs) all(slot model.Slot, key *KeyFacts) []access.Grant {
-	return slices.Concat(g.HolderGrants(slot, key), g.PlaceGrants(slot), slot.FormerPlaces())
+	return slices.Concat(g.HolderGrants(slot, key), g.PlaceGrants(slot), slot.RemovedPlaces())
 }
 
 // HolderGrants returns the people and programs with access to a slot on any node, and the slot's limits.
@@ -85,7 +85,7 @@ func (g AccessInputs) accountGrants(slot model.Slot) (grants []access.Grant) {
 				case r.Role == model.CryptoOfficer && (len(r.Slots) == 0 || (!g.removed && slices.Contains(r.Slots, slot.Label))):
 					grant.Way = role
 					grant.Approvals = signing
-					grant.Barred = !slot.Partition.Admits(name)
+					grant.Barred = !slot.Settings.Admits(name)
 				default:
 					continue
 				}
@@ -140,7 +140,7 @@ func (g AccessInputs) SignerGrants(slot model.Slot, key *KeyFacts) (grants []acc
 			}
 			grants = append(grants, access.Grant{Way: access.Client, Name: name, Until: c.Until, Rights: c.Rights, KeyNames: c.Keys, Uses: c.Uses,
 				Replicas: c.Replicas, OnNodes: c.OnNodes, Owner: c.Owner, Record: c.Record, Terms: c.Token + c.Certificate + c.Code.Hash,
-				Closed: c.Suspended, OpenUntil: end})
+				Closed: c.Closed, OpenUntil: end})
 		}
 	}
 	return grants
@@ -241,7 +241,7 @@ func asRemoved(grants []access.Grant) []access.Grant {
 
 // withTokenLocations sets NowIn in the grants of a slot's removed tokens: the label of the slot that has the token now.
 func (s *State) withTokenLocations(slot model.Slot, grants []access.Grant) []access.Grant {
-	for _, t := range slot.Former.Tokens {
+	for _, t := range slot.Removed.Tokens {
 		label := s.NowIn(slot, t)
 		for i, g := range grants {
 			if g.Removed && g.Node == t.Node && g.Token == t.Serial {

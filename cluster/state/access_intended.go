@@ -17,10 +17,10 @@ func (s *State) AccessBySharing(slot model.Slot, seat model.Seat) (changes []acc
 
 	var (
 		had  []model.Slot // the slot that the token left last, and the slots that have it now
-		last model.FormerToken
+		last model.RemovedToken
 	)
 	for _, other := range append(s.AllSlots(), slot) {
-		for _, t := range other.Former.Tokens {
+		for _, t := range other.Removed.Tokens {
 			if t.Serial == seat.Serial && !t.Time.Before(last.Time) && (t.Keys > 0 || !t.Listed || other.Label == slot.Label) {
 				had = []model.Slot{other}
 				last = t

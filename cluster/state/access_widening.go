@@ -28,8 +28,8 @@ var (
 var Guards = map[access.Way]guard{
 	access.Role:     {[]string{model.ActAccountPut}, true},
 	access.Officer:  {[]string{model.ActAccountPut}, true},
-	access.Accounts: {[]string{model.ActSlotPartition}, true},
-	access.Use:      {[]string{model.ActSlotPartition}, true},
+	access.Accounts: {[]string{model.ActSlotSettings}, true},
+	access.Use:      {[]string{model.ActSlotSettings}, true},
 	access.Level:    {[]string{model.ActSeatLevel}, true},
 
 	access.APIRole:    {[]string{model.ActAccountPut}, false}, // the account has the same access
@@ -93,7 +93,7 @@ func (s *State) AccessByJoining(slot model.Slot, seat model.Seat) (changes []acc
 	after.Seats = cow.With(slot.Seats, seat.Node, seat)
 	for _, origin := range s.WithIDs(seat.From.Items()) {
 		if origin.ID() != slot.ID() {
-			origin.Former = origin.Former.WithoutSerials(func(t model.FormerToken) bool { return t.Serial != seat.Serial })
+			origin.Removed = origin.Removed.WithoutSerials(func(t model.RemovedToken) bool { return t.Serial != seat.Serial })
 			changes = append(changes, s.AccessBeyondOrigin(origin, after, seat, nil)...)
 		}
 	}
@@ -114,21 +114,21 @@ func (s *State) guardedPlaces(slot model.Slot) (places []access.Grant, guarded b
 	if slices.ContainsFunc(places, func(g access.Grant) bool { return g.Way == access.Node && !g.Waits }) {
 		// Keys that are only on removed tokens are still protected, so the people with the codes of those tokens count. The serial
 		// numbers are dropped, because a serial number does not prove that a token is the same.
-		if slot.Former.Stranded() {
-			slot.Former = slot.Former.WithoutSerials(func(model.FormerToken) bool { return true })
-			places = append(places, slices.DeleteFunc(slot.FormerPlaces(), func(g access.Grant) bool { return !g.HeldByPeople() })...)
+		if slot.Removed.Stranded() {
+			slot.Removed = slot.Removed.WithoutSerials(func(model.RemovedToken) bool { return true })
+			places = append(places, slices.DeleteFunc(slot.RemovedPlaces(), func(g access.Grant) bool { return !g.HeldByPeople() })...)
 		}
 		return places, true
 	}
 
 	// The slot has no admitted token, so only the admitted token that left last counts. The others left while the slot was in use, and
 	// the slot may have keys that they must not get.
-	var last model.FormerToken
-	for _, t := range slot.Former.Tokens {
+	var last model.RemovedToken
+	for _, t := range slot.Removed.Tokens {
 		if !t.Waited {
 			last = t
 		}
 	}
-	slot.Former = slot.Former.WithoutSerials(func(t model.FormerToken) bool { return t != last })
-	return append(places, slot.FormerPlaces()...), last.Node != "" && (s.Backup.After == nil || last.Time.After(s.Backup.After.Time))
+	slot.Removed = slot.Removed.WithoutSerials(func(t model.RemovedToken) bool { return t != last })
+	return append(places, slot.RemovedPlaces()...), last.Node != "" && (s.Backup.After == nil || last.Time.After(s.Backup.After.Time))
 }

@@ -107,7 +107,7 @@ func (s *State) Inherited(a model.Approval) model.Slot {
 
 // NowIn returns the label of the slot that now has t, a removed token of the slot left, or "". Serial numbers are not unique, so a token
 // on another node or module counts only if it has brought keys of left.
-func (s *State) NowIn(left model.Slot, t model.FormerToken) string {
+func (s *State) NowIn(left model.Slot, t model.RemovedToken) string {
 	for _, label := range cow.SortedKeys(s.Slots) {
 		for node, seat := range s.Slots[label].Seats {
 			if t.Serial != "" && seat.Serial == t.Serial && ((node == t.Node && seat.Module == t.Module) || slices.Contains(seat.From.Items(), left.ID())) {

@@ -21,7 +21,7 @@ func (s *State) LastTime() time.Time {
 
 // KeysOfClient returns the keys that a signing client can use. It returns nil for a client that is not limited to named keys: its
 // entries are about the whole slot.
-func (s *State) KeysOfClient(client *model.SigningClient) []string {
+func (s *State) KeysOfClient(client *model.Client) []string {
 	if s.Replays(earlier.ClientEntriesOmitKeys) {
 		return nil
 	}

@@ -106,7 +106,7 @@ func (s *State) CarriedFor(label, node, serial string, generations ...int) *comm
 		for _, name := range cow.SortedKeys(slot.Seats) {
 			c.Tokens = append(c.Tokens, slot.Seats[name].Serial)
 		}
-		for _, t := range slot.Former.Tokens {
+		for _, t := range slot.Removed.Tokens {
 			c.Tokens = append(c.Tokens, t.Serial)
 		}
 	} else if len(c.Splits) == 0 && c.Officer.Key == "" {

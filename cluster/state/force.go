@@ -33,7 +33,7 @@ func (s *State) RecordsOfLeaving(nodes []string) []model.Left {
 	for _, name := range nodes {
 		n := s.Nodes[name]
 		l := model.Left{Node: name, Keys: []string{n.Key}, Alone: alone[name]}
-		if !s.Replays(earlier.FormerTokensNotStolen) {
+		if !s.Replays(earlier.RemovedTokensNotStolen) {
 			l.Serial = n.Serial
 		}
 		for _, p := range n.Past {

@@ -82,7 +82,7 @@ func (s *State) WithIDs(ids []string) []model.Slot {
 
 // Knows reports whether a key is or was under the guards of a slot. Keys on a token that waits for admission are not.
 func (s *State) Knows(slot model.Slot, fp string) bool {
-	if _, former := slot.Former.Keys[fp]; former || !s.IsCurrent(slot) {
+	if _, former := slot.Removed.Keys[fp]; former || !s.IsCurrent(slot) {
 		return former
 	}
 	for node, inv := range s.Keys[slot.Label] {
@@ -130,7 +130,7 @@ func OriginsOfAct(c *commands.BeginAct, s *State) []string {
 	case model.ActSlotCreate:
 		ids = c.From.Items()
 		for _, slot := range s.AllSlots() { // serial numbers are not unique, so under another label only the keys count
-			if _, known := slot.Former.Token(c.Module, c.Token); known && slot.Label == c.Slot {
+			if _, known := slot.Removed.Token(c.Module, c.Token); known && slot.Label == c.Slot {
 				ids = append(ids, slot.ID())
 			}
 		}
@@ -150,8 +150,8 @@ func SlotLabels(slots []model.Slot) (list []string) {
 // WithInheritedGuards returns slot with the allowed purposes and accounts of the first origin in which they were set. A slot that has
 // such settings or keys of its own is returned unchanged.
 func (s *State) WithInheritedGuards(slot model.Slot, origins []model.Slot) model.Slot {
-	at := slices.IndexFunc(origins, func(o model.Slot) bool { return o.Partition.Version > 0 })
-	if at < 0 || slot.Partition.Version > 0 || len(slot.Former.Keys) > 0 {
+	at := slices.IndexFunc(origins, func(o model.Slot) bool { return o.Settings.Version > 0 })
+	if at < 0 || slot.Settings.Version > 0 || len(slot.Removed.Keys) > 0 {
 		return slot
 	}
 	for _, inv := range s.Keys[slot.Label] {
@@ -159,8 +159,8 @@ func (s *State) WithInheritedGuards(slot model.Slot, origins []model.Slot) model
 			return slot
 		}
 	}
-	slot.Partition = origins[at].Partition
-	slot.Partition.Name = ""
+	slot.Settings = origins[at].Settings
+	slot.Settings.Name = ""
 	return slot
 }
 
@@ -168,7 +168,7 @@ func (s *State) WithInheritedGuards(slot model.Slot, origins []model.Slot) model
 func (s *State) RestoreTokenHistory(slot *model.Slot, seat *model.Seat, origins []model.Slot, created model.Act) {
 	*slot = s.WithInheritedGuards(*slot, origins)
 	for _, origin := range origins {
-		if t, known := origin.Former.Token(seat.Module, seat.Serial); known {
+		if t, known := origin.Removed.Token(seat.Module, seat.Serial); known {
 			seat.Level = t.Level
 			seat.Adopted = t.Adopted
 			return
@@ -180,8 +180,8 @@ func (s *State) RestoreTokenHistory(slot *model.Slot, seat *model.Seat, origins 
 	}
 
 	if created.Reclaims { // the token left before the cluster remembered tokens, or was forgotten
-		slot.Former.Tokens = append(slices.Clip(slot.Former.Tokens),
-			model.FormerToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: model.Generated, Time: created.Started})
+		slot.Removed.Tokens = append(slices.Clip(slot.Removed.Tokens),
+			model.RemovedToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: model.Generated, Time: created.Started})
 		seat.From = model.ListOf(append(seat.From.Items(), slot.ID())...)
 	}
 }
@@ -190,17 +190,17 @@ func (s *State) RestoreTokenHistory(slot *model.Slot, seat *model.Seat, origins 
 // token gets its security level. The removed token's serial number is erased in all slots, so that the two are not mistaken for each
 // other.
 func (s *State) markInitialized(slot *model.Slot, seat *model.Seat) {
-	before := func(t model.FormerToken) bool {
+	before := func(t model.RemovedToken) bool {
 		return t.Node == seat.Node && t.Module == seat.Module && t.Serial == seat.Serial
 	}
-	if at := slices.IndexFunc(slot.Former.Tokens, before); at >= 0 {
-		seat.Level, slot.Former = slot.Former.Tokens[at].Level, slot.Former.WithoutSerials(before)
+	if at := slices.IndexFunc(slot.Removed.Tokens, before); at >= 0 {
+		seat.Level, slot.Removed = slot.Removed.Tokens[at].Level, slot.Removed.WithoutSerials(before)
 	}
 
 	for _, slots := range []*map[string]model.Slot{&s.Slots, &s.Removed} {
 		for name, other := range *slots {
-			if slices.ContainsFunc(other.Former.Tokens, before) {
-				other.Former = other.Former.WithoutSerials(before)
+			if slices.ContainsFunc(other.Removed.Tokens, before) {
+				other.Removed = other.Removed.WithoutSerials(before)
 				*slots = cow.With(*slots, name, other)
 			}
 		}
@@ -216,7 +216,7 @@ func (s *State) AccessBeyondOrigin(origin, slot model.Slot, seat model.Seat, key
 	}
 
 	changes := access.Widened(g.all(origin, key), s.AccessInputs().all(slot, key))
-	if _, known := origin.Former.Token(seat.Module, seat.Serial); !known && origin.ID() != slot.ID() {
+	if _, known := origin.Removed.Token(seat.Module, seat.Serial); !known && origin.ID() != slot.ID() {
 		if high := origin.HighestLevel(); model.LowersLevel(high, seat.Level) {
 			changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level), Was: new(levelLimit(origin.Label, model.Seat{}, high))})
 		}
@@ -236,7 +236,7 @@ func levelLimit(label string, seat model.Seat, level int) access.Grant {
 // originUse returns the purpose that a key had in a slot before its token left, or in the origins of the slot's tokens.
 func (s *State) originUse(label, fp string) string {
 	slot := s.Slots[label]
-	use := slot.Former.Keys[fp].Use
+	use := slot.Removed.Keys[fp].Use
 	seen := map[model.List[string]]bool{{}: true}
 	for _, seat := range slot.Seats {
 		if !seen[seat.From] {
@@ -251,7 +251,7 @@ func (s *State) originUse(label, fp string) string {
 
 // UseIn returns the purpose of a key in a current or removed slot, in the form of Held.Use.
 func (s *State) UseIn(slot model.Slot, fp string) string {
-	use := slot.Former.Keys[fp].Use
+	use := slot.Removed.Keys[fp].Use
 	if s.IsCurrent(slot) {
 		use = commands.StricterUse(use, s.LostBy(slot)[fp].Use)
 		for _, inv := range s.Keys[slot.Label] {

@@ -19,7 +19,7 @@ func (s *State) ChangesPurpose(slot, fp, kind string) bool {
 		return true
 	}
 
-	for _, c := range s.SigningClients { // keys of earlier releases have no record of a chosen purpose
+	for _, c := range s.Clients { // keys of earlier releases have no record of a chosen purpose
 		if c.Slot == slot && slices.Contains(c.Uses, kind) && !slices.Contains(c.Uses, s.KeyKind(slot, fp)) {
 			return true
 		}

@@ -59,13 +59,13 @@ func (s *State) CertifiedPurpose(node, slot, fp string) (kind string, found bool
 
 // NewKeyPurpose returns the purpose of the keys that a client creates in its slot. That is the strictest purpose that both the client and
 // the slot allow, unless an officer has chosen another.
-func (s *State) NewKeyPurpose(c model.SigningClient) (kind string, allowed bool) {
+func (s *State) NewKeyPurpose(c model.Client) (kind string, allowed bool) {
 	kinds := model.KeyKinds()
 	if s.Replays(earlier.ReportsSetPurposes) { // the program's first certificate would be refused for loosening a strict purpose
 		slices.Reverse(kinds)
 	}
 	for _, kind := range kinds {
-		if kind == cmp.Or(c.NewKeys, kind) && slices.Contains(c.Uses, kind) && s.Slots[c.Slot].Partition.Allows(model.NewKeyUse(kind)) {
+		if kind == cmp.Or(c.NewKeys, kind) && slices.Contains(c.Uses, kind) && s.Slots[c.Slot].Settings.Allows(model.NewKeyUse(kind)) {
 			return kind, true
 		}
 	}

@@ -58,7 +58,7 @@ func (s *State) Capacities() []model.Capacity {
 		{Refusal: "requests-full", Slot: "", Name: "open requests for approval", Used: requests, Limit: model.MaxApprovals,
 			WayOut: "Approve, reject or withdraw them."},
 		{Refusal: "apps-full", Slot: "", Name: "applications", Used: len(s.Apps), Limit: model.MaxApps, WayOut: "Remove the applications that are no longer used."},
-		{Refusal: "signing-full", Slot: "", Name: "clients", Used: len(s.SigningClients), Limit: model.MaxClients,
+		{Refusal: "signing-full", Slot: "", Name: "clients", Used: len(s.Clients), Limit: model.MaxClients,
 			WayOut: "Revoke the clients that are no longer used."},
 		{Refusal: "cards-full", Slot: "", Name: "smart cards for backups", Used: len(s.Backup.Cards.Known), Limit: model.MaxBackupCards,
 			WayOut: "Remove the cards that are no longer used."},
@@ -80,7 +80,7 @@ func (s *State) Capacities() []model.Capacity {
 			}
 		}
 
-		former := s.Slots[label].Former
+		former := s.Slots[label].Removed
 		const forget = `A security officer can forget them with "keyferry slots forget".`
 		list = append(list,
 			model.Capacity{Refusal: "keys-full", Slot: label, Name: "keys", Used: keys, Limit: model.MaxKeys,
@@ -89,8 +89,8 @@ func (s *State) Capacities() []model.Capacity {
 				Limit: model.MaxOrderBytes >> 10, WayOut: "Activate the slot on all its nodes."},
 			model.Capacity{Refusal: "revocations-full", Slot: label, Name: "certificates that one CA key has revoked", Used: revocations, Limit: mostRevoked,
 				WayOut: "Let a CA program continue that CRL, and switch it off in Keyferry."},
-			model.Capacity{Refusal: "former-full", Slot: label, Name: "removed tokens", Used: len(former.Tokens), Limit: model.MaxFormerTokens, WayOut: forget},
-			model.Capacity{Refusal: "former-full", Slot: label, Name: "keys of removed tokens", Used: len(former.Keys), Limit: model.MaxFormerKeys, WayOut: forget})
+			model.Capacity{Refusal: "former-full", Slot: label, Name: "removed tokens", Used: len(former.Tokens), Limit: model.MaxRemovedTokens, WayOut: forget},
+			model.Capacity{Refusal: "former-full", Slot: label, Name: "keys of removed tokens", Used: len(former.Keys), Limit: model.MaxRemovedKeys, WayOut: forget})
 	}
 
 	return list

@@ -53,8 +53,8 @@ func (s *State) RestoreSteps() []RestoreStep {
 		}
 	}
 
-	for _, name := range cow.SortedKeys(s.SigningClients) {
-		steps = append(steps, RestoreStep{"resuming the client " + name, &commands.ResumeSigningClient{Name: name, Slot: s.SigningClients[name].Slot}})
+	for _, name := range cow.SortedKeys(s.Clients) {
+		steps = append(steps, RestoreStep{"resuming the client " + name, &commands.ReopenClient{Name: name, Slot: s.Clients[name].Slot}})
 	}
 	return steps
 }

@@ -178,7 +178,7 @@ func widerTokens(slot model.Slot, pairs map[string]model.LostToken) (changes []a
 	for _, node := range cow.SortedKeys(pairs) {
 		was := pairs[node]
 		seat := slot.Seats[node]
-		before = append(before, model.TokenGrants(model.FormerToken{Node: node, Serial: seat.Serial, Mode: was.Mode, Kept: was.Kept, Adopted: was.Adopted})...)
+		before = append(before, model.TokenGrants(model.RemovedToken{Node: node, Serial: seat.Serial, Mode: was.Mode, Kept: was.Kept, Adopted: was.Adopted})...)
 		if !seat.Waits && model.LowersLevel(was.Level, seat.Level) {
 			changes = append(changes, access.Change{Grant: levelLimit(slot.Label, seat, seat.Level)})
 		}

@@ -76,9 +76,9 @@ func (s *State) KnowsKey(label, fp string) bool {
 	return false
 }
 
-// SuspendedClients lists the signing clients that an event has closed, and that nobody has opened, revoked or kept closed, by name.
-func (s *State) SuspendedClients() []string {
-	return slices.DeleteFunc(cow.SortedKeys(s.SigningClients), func(name string) bool { return !s.SigningClients[name].AwaitsDecision() })
+// ClientsClosedByEvents lists the signing clients that an event has closed, and that nobody has opened, revoked or kept closed, by name.
+func (s *State) ClientsClosedByEvents() []string {
+	return slices.DeleteFunc(cow.SortedKeys(s.Clients), func(name string) bool { return !s.Clients[name].AwaitsDecision() })
 }
 
 // encodeBackup writes the snapshot records for s.Backup. The keys of a lost cluster are too many for one record.

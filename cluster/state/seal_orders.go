@@ -43,7 +43,7 @@ func MayHaveSealOrders(s *State, label string) bool {
 		return true
 	}
 
-	for _, c := range s.SigningClients {
+	for _, c := range s.Clients {
 		if c.SealsIn(label) {
 			return true
 		}
@@ -65,7 +65,7 @@ func (s *State) RemembersKey(label, fp string) bool {
 
 	_, absent := s.AbsentKey(label, fp)
 	_, lost := s.LostSlot(label).Keys[fp]
-	_, removed := s.Labeled(label).Former.Keys[fp]
+	_, removed := s.Labeled(label).Removed.Keys[fp]
 	return absent || lost || removed
 }
 

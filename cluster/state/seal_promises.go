@@ -169,7 +169,7 @@ func (s *State) CheckActDisclosure(c *commands.BeginAct) error {
 // slot does not remember whether such a key is extractable, so that is decided once the token is back in generated mode.
 func (s *State) checkFormerDisclosure(label string) error {
 	var names []string
-	for fp, key := range s.Labeled(label).Former.Keys {
+	for fp, key := range s.Labeled(label).Removed.Keys {
 		if !key.Deleted && Promised(s, label, fp) {
 			names = append(names, cmp.Or(key.Label, fp))
 		}

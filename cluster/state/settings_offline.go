@@ -19,7 +19,7 @@ func CheckOffline(s *State) error {
 	switch {
 	case len(s.Nodes) > 1:
 		return model.Refuse("offline-has-nodes", len(s.Nodes))
-	case slices.ContainsFunc(slices.Collect(maps.Values(s.SigningClients)), func(c model.SigningClient) bool { return !c.OnNodes }):
+	case slices.ContainsFunc(slices.Collect(maps.Values(s.Clients)), func(c model.Client) bool { return !c.OnNodes }):
 		return model.Refuse("offline-has-clients")
 	}
 	return nil

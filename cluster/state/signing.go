@@ -11,17 +11,17 @@ import (
 )
 
 // ClientWith finds the HTTPS client with a credential, by the hash of its token or certificate.
-func (s *State) ClientWith(hash string) (model.SigningClient, bool) {
-	for _, c := range s.SigningClients {
+func (s *State) ClientWith(hash string) (model.Client, bool) {
+	for _, c := range s.Clients {
 		if hash != "" && (c.Token == hash || c.Certificate == hash) {
 			return c, true
 		}
 	}
-	return model.SigningClient{}, false
+	return model.Client{}, false
 }
 
 // MayLetSign refuses a client for key purposes that its slot does not allow.
-func (s *State) MayLetSign(p model.SigningClient, actor model.Actor) error {
+func (s *State) MayLetSign(p model.Client, actor model.Actor) error {
 	slot, err := s.FindSlot(p.Slot)
 	if err != nil {
 		return err
@@ -36,13 +36,13 @@ func (s *State) MayLetSign(p model.SigningClient, actor model.Actor) error {
 
 // authorizeClient is Authorize for clients. State.authorize also checks what the command does: see ClientMay.
 func (s *State) authorizeClient(a model.Actor, p model.Permission, slot string) error {
-	c, there := s.SigningClients[a.Name]
+	c, there := s.Clients[a.Name]
 	switch {
 	case p == model.MayEndAct:
 		return nil
 	case !there || !c.PKCS11:
 		return model.Refuse("client-gone", a.Name)
-	case c.Suspended:
+	case c.Closed:
 		return model.Refuse("signing-suspended", a.Name)
 	case p != model.MayManageKeys || slot != c.Slot || !slices.ContainsFunc(c.Rights, model.ChangesSlot):
 		return model.Refuse("not-permitted", a, p)
@@ -76,7 +76,7 @@ func (s *State) FollowsChange(node string, change model.AttributeRecord) bool {
 }
 
 // LoosensNewKeys reports whether the keys that a client creates get a less strict purpose, and so become usable for other clients.
-func (s *State) LoosensNewKeys(before, after model.SigningClient) bool {
+func (s *State) LoosensNewKeys(before, after model.Client) bool {
 	was, _ := s.NewKeyPurpose(before)
 	is, allowed := s.NewKeyPurpose(after)
 	if s.Replays(earlier.ReportsSetPurposes) {
@@ -100,7 +100,7 @@ func OpeningRequested(s *State, client string, now time.Time) bool {
 }
 
 // MayRegister refuses a certificate for a client that cannot work, or one that lasts too long or belongs to another client.
-func (s *State) MayRegister(p model.SigningClient, c model.MachineCertificate, now time.Time) error {
+func (s *State) MayRegister(p model.Client, c model.MachineCertificate, now time.Time) error {
 	switch {
 	case p.InDoubt():
 		return model.Refuse("signing-suspended", p.Name)
@@ -114,8 +114,8 @@ func (s *State) MayRegister(p model.SigningClient, c model.MachineCertificate, n
 
 // CheckCredentialUnused refuses a credential or a code that another client has.
 func (s *State) CheckCredentialUnused(hash, client string) error {
-	for _, name := range cow.SortedKeys(s.SigningClients) {
-		c := s.SigningClients[name]
+	for _, name := range cow.SortedKeys(s.Clients) {
+		c := s.Clients[name]
 		_, has := c.Machine.With(hash)
 		if name != client && (has || hash == c.Token || hash == c.Certificate || hash == c.Code.Hash || c.HasAgentWith(hash)) {
 			return model.Refuse("signing-credential", name)
@@ -156,7 +156,7 @@ func (s *State) NodeKeys() (keys []string) {
 }
 
 // KnownNodes counts the nodes through which a starting copy of a client for replicas can find the cluster.
-func (s *State) KnownNodes(c model.SigningClient) (known int) {
+func (s *State) KnownNodes(c model.Client) (known int) {
 	for _, n := range s.Nodes {
 		if slices.Contains(c.Machine.NodeKeys, n.KeyAndAddress()) {
 			known++
@@ -168,7 +168,7 @@ func (s *State) KnownNodes(c model.SigningClient) (known int) {
 // MayGrant refuses rights that the kind of client cannot have. It also refuses a new right to create keys, or a new purpose for them, that
 // the slot does not allow. Anyone who may add a client has all other rights, and so may grant them. p is the client as it will be; before
 // is the client as it was, or zero for a new one.
-func (s *State) MayGrant(p, before model.SigningClient) error {
+func (s *State) MayGrant(p, before model.Client) error {
 	if i := slices.IndexFunc(p.Rights, model.NeedsModule); i >= 0 && !p.PKCS11 {
 		return model.Refuse("client-right-kind", p.Rights[i])
 	}

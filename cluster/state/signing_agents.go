@@ -12,7 +12,7 @@ import (
 // of which the state has only a hash. Each node enrolls its own agent, so a node's credential ends when the node leaves the slot.
 
 // RunsOn reports whether c is a client on the nodes, and a node takes part in its slot.
-func (s *State) RunsOn(c model.SigningClient, node string) bool {
+func (s *State) RunsOn(c model.Client, node string) bool {
 	slot := s.Slots[c.Slot]
 	_, seated := slot.Seats[node]
 	return c.OnNodes && seated && slot.Takes(node)
@@ -20,7 +20,7 @@ func (s *State) RunsOn(c model.SigningClient, node string) bool {
 
 // ClientPINs returns the hashes of the PINs of all clients on the nodes, also of those that wait for approval.
 func (s *State) ClientPINs() (hashes []string) {
-	for _, c := range s.SigningClients {
+	for _, c := range s.Clients {
 		if c.OnNodes {
 			hashes = append(hashes, c.Code.Hash)
 		}
@@ -31,7 +31,7 @@ func (s *State) ClientPINs() (hashes []string) {
 			continue
 		}
 		switch cmd, _ := commands.DecodeCommand(a.Kind, a.Data); c := cmd.(type) {
-		case *commands.AddSigningClient:
+		case *commands.AddClient:
 			hashes = append(hashes, c.Client.Code.Hash)
 		case *commands.IssueClientCode:
 			hashes = append(hashes, c.Code)
@@ -43,7 +43,7 @@ func (s *State) ClientPINs() (hashes []string) {
 // FreeSlotID returns the lowest slot ID that no client on the nodes has.
 func (s *State) FreeSlotID() (int, error) {
 	var taken []int
-	for _, c := range s.SigningClients {
+	for _, c := range s.Clients {
 		if c.OnNodes {
 			taken = append(taken, c.SlotID)
 		}
@@ -59,9 +59,9 @@ func (s *State) FreeSlotID() (int, error) {
 
 // FreeTokenLabel returns a label that no other client on the nodes has, because programs select their token by it. That is the label of
 // the slot for its first client, and else the name of the client.
-func (s *State) FreeTokenLabel(p model.SigningClient) string {
+func (s *State) FreeTokenLabel(p model.Client) string {
 	taken := map[string]bool{}
-	for _, c := range s.SigningClients {
+	for _, c := range s.Clients {
 		taken[c.TokenLabel] = true
 	}
 

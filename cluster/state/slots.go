@@ -20,8 +20,8 @@ func (s *State) Deselect(account string) {
 	for _, slots := range []*map[string]model.Slot{&s.Slots, &s.Removed} {
 		for _, name := range cow.SortedKeys(*slots) {
 			slot := (*slots)[name]
-			if at := slices.Index(slot.Partition.Selected, account); at >= 0 {
-				slot.Partition.Selected = slices.Delete(slices.Clone(slot.Partition.Selected), at, at+1)
+			if at := slices.Index(slot.Settings.Selected, account); at >= 0 {
+				slot.Settings.Selected = slices.Delete(slices.Clone(slot.Settings.Selected), at, at+1)
 				*slots = cow.With(*slots, name, slot)
 			}
 		}
@@ -31,10 +31,10 @@ func (s *State) Deselect(account string) {
 // RestrictionsOf returns the restrictions of a slot, or nil if it has none.
 func (s *State) RestrictionsOf(label string) *model.Restrictions {
 	slot := s.Labeled(label)
-	if slot.Partition.Version == 0 && !slot.HasOwnRules() {
+	if slot.Settings.Version == 0 && !slot.HasOwnRules() {
 		return nil
 	}
-	return &model.Restrictions{Cluster: s.Cluster.ID, Partition: slot.Partition, Isolated: slot.Isolated, Policies: slot.OwnPolicies()}
+	return &model.Restrictions{Cluster: s.Cluster.ID, Settings: slot.Settings, Isolated: slot.Isolated, Policies: slot.OwnPolicies()}
 }
 
 // ExpectsAll reports whether a slot is expected to have all the keys. A slot's uses do not limit the keys that other programs put into

@@ -18,23 +18,23 @@ func (s *State) WithSeatRetired(slot model.Slot, node string, m model.Meta) mode
 		return slot
 	}
 
-	slot.Former.Tokens = append(slot.Former.Without(node, seat.Serial),
-		model.FormerToken{Node: node, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted,
+	slot.Removed.Tokens = append(slot.Removed.Without(node, seat.Serial),
+		model.RemovedToken{Node: node, Module: seat.Module, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted,
 			Level: seat.Level, Waited: seat.Waits, Keys: held.List().Len(), Listed: !held.Reported.IsZero(), Time: m.Time})
 
-	keys := FormerKeys(maps.Clone(slot.Former.Keys))
+	keys := RemovedKeys(maps.Clone(slot.Removed.Keys))
 	for fp, h := range held.List().All() {
 		if !s.admittedTokenHas(slot, fp) {
-			keys.Add(fp, model.FormerKey{Label: h.Label, Use: h.Use})
+			keys.Add(fp, model.RemovedKey{Label: h.Label, Use: h.Use})
 		}
 	}
 
 	for fp, g := range held.Gone {
 		if !s.admittedTokenHas(slot, fp) {
-			keys.Add(fp, model.FormerKey{Label: g.Key.Label, Use: g.Key.Use, Deleted: true})
+			keys.Add(fp, model.RemovedKey{Label: g.Key.Label, Use: g.Key.Use, Deleted: true})
 		}
 	}
-	slot.Former.Keys = keys
+	slot.Removed.Keys = keys
 	return slot
 }
 
@@ -48,16 +48,16 @@ func (s *State) admittedTokenHas(slot model.Slot, fp string) bool {
 	return false
 }
 
-// FormerKeys collects keys in a map that the caller owns.
-type FormerKeys map[string]model.FormerKey
+// RemovedKeys collects keys in a map that the caller owns.
+type RemovedKeys map[string]model.RemovedKey
 
 // Add records a key. A key that is known keeps its label and the stricter purpose, and counts as deleted only if both records say so.
-func (keys *FormerKeys) Add(fp string, k model.FormerKey) {
+func (keys *RemovedKeys) Add(fp string, k model.RemovedKey) {
 	if old, known := (*keys)[fp]; known {
-		k = model.FormerKey{Label: old.Label, Use: commands.StricterUse(old.Use, k.Use), Deleted: old.Deleted && k.Deleted}
+		k = model.RemovedKey{Label: old.Label, Use: commands.StricterUse(old.Use, k.Use), Deleted: old.Deleted && k.Deleted}
 	}
 	if *keys == nil {
-		*keys = FormerKeys{}
+		*keys = RemovedKeys{}
 	}
 	(*keys)[fp] = k
 }
@@ -78,12 +78,12 @@ func (s *State) LostBy(slot model.Slot) map[string]model.LostKey {
 	return s.LostSlot(slot.Label).Keys
 }
 
-// CheckFormerLimit refuses a new token if there would be no room to remember it when it is removed.
-func (s *State) CheckFormerLimit(label string) error {
+// CheckRemovedLimit refuses a new token if there would be no room to remember it when it is removed.
+func (s *State) CheckRemovedLimit(label string) error {
 	switch slot := s.Labeled(label); {
 	case slot.Label == "" && len(s.Removed) >= model.MaxRemoved:
 		return model.Refuse("removed-full", len(s.Removed))
-	case len(slot.Former.Tokens) >= model.MaxFormerTokens || len(slot.Former.Keys) >= model.MaxFormerKeys:
+	case len(slot.Removed.Tokens) >= model.MaxRemovedTokens || len(slot.Removed.Keys) >= model.MaxRemovedKeys:
 		return model.Refuse("former-full", label)
 	}
 	return nil
@@ -92,9 +92,9 @@ func (s *State) CheckFormerLimit(label string) error {
 // putSlot writes a slot, and then its seats and former keys, which are too many for one record.
 func (w *recordWriter) putSlot(kind, name string, slot model.Slot) {
 	seats := slot.Seats
-	keys := slot.Former.Keys
+	keys := slot.Removed.Keys
 	slot.Seats = nil
-	slot.Former.Keys = nil
+	slot.Removed.Keys = nil
 	w.put(record{Type: kind, Key: name, Value: slot})
 	putAll(w, "seat", seats)
 	putAll(w, kind+"-key", keys)
@@ -102,7 +102,7 @@ func (w *recordWriter) putSlot(kind, name string, slot model.Slot) {
 
 // readFormer reads the records of removed slots and former keys.
 func (r *reader) readFormer(raw rawRecord) error {
-	add := func(slot *model.Slot) error { return set(&slot.Former.Keys, raw.Key, raw.Value) }
+	add := func(slot *model.Slot) error { return set(&slot.Removed.Keys, raw.Key, raw.Value) }
 	switch raw.Type {
 	case "slot-key":
 		return within(r.state.Slots, r.slot, add)

@@ -48,7 +48,7 @@ func (s *State) CreatingAct(label, node string) (latest model.Act, begun bool) {
 func (s *State) MustWait(slot model.Slot, seat model.Seat, m model.Meta) bool {
 	// A token joins if the slot has or had other tokens. Where only some accounts may use the slot, one of them must have added it.
 	joins := len(cow.Without(slot.Seats, seat.Node)) > 0 || s.continuesWithAnother(slot, seat)
-	if joins && slot.Partition.Restricted() && (m.Actor.Kind == model.ByNode || slot.Refuses(m.Actor) != nil) {
+	if joins && slot.Settings.Restricted() && (m.Actor.Kind == model.ByNode || slot.Refuses(m.Actor) != nil) {
 		return true
 	}
 	if slot.AwaitsCustodians(seat) || s.wasStolen(slot, seat) {
@@ -97,4 +97,4 @@ func (s *State) IsAdopted(label string, seat, old model.Seat, m model.Meta) bool
 }
 
 // officersActs lists the acts on a token and its keys that only security officers decide.
-var officersActs = []string{model.ActSlotSetMode, model.ActSeatLevel, model.ActSlotPartition, model.ActAccountPut}
+var officersActs = []string{model.ActSlotSetMode, model.ActSeatLevel, model.ActSlotSettings, model.ActAccountPut}

@@ -68,7 +68,7 @@ func (s *State) SlotsOfObject(object string) []string {
 	case "app":
 		return slices.Clone(s.Apps[name].Slots)
 	case "signing-client":
-		return []string{s.SigningClients[name].Slot}
+		return []string{s.Clients[name].Slot}
 	case "package":
 		return []string{s.Packages[name].Slot}
 	case "escrow":

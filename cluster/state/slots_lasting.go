@@ -75,14 +75,14 @@ func (s *State) continuesWithAnother(slot model.Slot, seat model.Seat) bool {
 	if s.Replays(earlier.SlotsEndWithTokens) {
 		return false
 	}
-	return !s.IsCurrent(slot) && !slot.Former.IsZero() && !slices.Contains(seat.From.Items(), slot.ID())
+	return !s.IsCurrent(slot) && !slot.Removed.IsZero() && !slices.Contains(seat.From.Items(), slot.ID())
 }
 
-// BelowFormerLevel returns a change of access if keys of a slot's removed tokens come to a token with a lower security level than those
+// BelowRemovedLevel returns a change of access if keys of a slot's removed tokens come to a token with a lower security level than those
 // tokens had. A list of MaxActKeys keys may be truncated, so it counts as having such keys.
-func (s *State) BelowFormerLevel(slot model.Slot, seat model.Seat, keys []model.ActKey) []access.Change {
-	former := func(k model.ActKey) bool { _, had := slot.Former.Keys[k.Fingerprint]; return had }
-	high := model.Slot{Former: slot.Former}.HighestLevel()
+func (s *State) BelowRemovedLevel(slot model.Slot, seat model.Seat, keys []model.ActKey) []access.Change {
+	former := func(k model.ActKey) bool { _, had := slot.Removed.Keys[k.Fingerprint]; return had }
+	high := model.Slot{Removed: slot.Removed}.HighestLevel()
 	if s.Replays(earlier.SlotsEndWithTokens) {
 		return nil
 	}

@@ -151,7 +151,7 @@ func (r *reader) readPeople(raw rawRecord) error {
 	case "app":
 		return set(&s.Apps, raw.Key, raw.Value)
 	case "signing-client":
-		return set(&s.SigningClients, raw.Key, raw.Value)
+		return set(&s.Clients, raw.Key, raw.Value)
 	case "delivered":
 		return set(&s.Delivered, raw.Key, raw.Value)
 	case "policy":

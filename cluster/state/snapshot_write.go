@@ -122,7 +122,7 @@ func (s *State) encodePeople(w *recordWriter) {
 	putAll(w, "account", s.Accounts)
 	putAll(w, "custodian", s.Custodians)
 	putAll(w, "app", s.Apps)
-	putAll(w, "signing-client", s.SigningClients)
+	putAll(w, "signing-client", s.Clients)
 	putAll(w, "delivered", s.Delivered)
 	putAll(w, "policy", s.Policies)
 	s.encodeApprovals(w)

@@ -65,7 +65,7 @@ type State struct {
 
 	CRLParts []model.CRLPart `json:"crl_parts,omitempty"` // in the order in which they were staged
 
-	SigningClients map[string]model.SigningClient `json:"signing_clients,omitempty"` // by name: programs that have digests signed
+	Clients map[string]model.Client `json:"signing_clients,omitempty"` // by name: programs that have digests signed
 
 	Delivered map[string]string `json:"delivered,omitempty"` // by node: the ID of its last UseItem in the audit log
 

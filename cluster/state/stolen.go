@@ -73,7 +73,7 @@ func (s *State) Exposed(node string) (keys []model.StolenKey) {
 		return keys
 	}
 
-	keys = s.withFormerKeys(keys, node)
+	keys = s.withRemovedKeys(keys, node)
 	masters := map[string]string{} // modes, by fingerprint
 	listed := map[string]bool{}
 	for _, k := range keys {

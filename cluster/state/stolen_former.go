@@ -12,9 +12,9 @@ import (
 // A thief also gets the tokens that had left their slots, because they stay in the HSM with their keys. All tokens of a node that a forced
 // recovery has left behind are such tokens.
 
-// FormerMember returns what is known of a node that a forced recovery has left behind, unless it is a member again or was declared stolen.
-func (s *State) FormerMember(name string) (model.Node, bool) {
-	if s.Replays(earlier.FormerTokensNotStolen) {
+// RemovedMember returns what is known of a node that a forced recovery has left behind, unless it is a member again or was declared stolen.
+func (s *State) RemovedMember(name string) (model.Node, bool) {
+	if s.Replays(earlier.RemovedTokensNotStolen) {
 		return model.Node{}, false
 	}
 	if _, member := s.Nodes[name]; member {
@@ -38,37 +38,37 @@ func (s *State) FormerMember(name string) (model.Node, bool) {
 	return model.Node{}, false
 }
 
-// formerTokensOf returns the tokens of a node that have left a slot, and that are neither initialized again nor back in a slot.
-func (s *State) formerTokensOf(slot model.Slot, node string) []model.FormerToken {
-	if s.Replays(earlier.FormerTokensNotStolen) {
+// removedTokensOf returns the tokens of a node that have left a slot, and that are neither initialized again nor back in a slot.
+func (s *State) removedTokensOf(slot model.Slot, node string) []model.RemovedToken {
+	if s.Replays(earlier.RemovedTokensNotStolen) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(slot.Former.Tokens), func(t model.FormerToken) bool {
+	return slices.DeleteFunc(slices.Clone(slot.Removed.Tokens), func(t model.RemovedToken) bool {
 		return t.Node != node || t.Serial == "" || s.NowIn(slot, t) != ""
 	})
 }
 
-// FormerSerials returns the serial numbers of the tokens of a node that have left their slots.
-func (s *State) FormerSerials(node string) (serials []string) {
+// RemovedSerials returns the serial numbers of the tokens of a node that have left their slots.
+func (s *State) RemovedSerials(node string) (serials []string) {
 	for _, slot := range s.AllSlots() {
-		for _, t := range s.formerTokensOf(slot, node) {
+		for _, t := range s.removedTokensOf(slot, node) {
 			serials = append(serials, t.Serial)
 		}
 	}
 	return serials
 }
 
-// withFormerKeys adds the keys that may be on the removed tokens of a node to those that it holds. A slot does not remember which of its
+// withRemovedKeys adds the keys that may be on the removed tokens of a node to those that it holds. A slot does not remember which of its
 // keys such a token had, and a date proves nothing about a key that was restored, so all keys of the slot count.
-func (s *State) withFormerKeys(keys []model.StolenKey, node string) []model.StolenKey {
+func (s *State) withRemovedKeys(keys []model.StolenKey, node string) []model.StolenKey {
 	listed := map[string]bool{}
 	for _, k := range keys {
 		listed[k.Name()] = true
 	}
 
 	for _, slot := range s.AllSlots() {
-		tokens := s.formerTokensOf(slot, node)
-		at := slices.IndexFunc(tokens, func(t model.FormerToken) bool { return t.Keys > 0 || !t.Listed })
+		tokens := s.removedTokensOf(slot, node)
+		at := slices.IndexFunc(tokens, func(t model.RemovedToken) bool { return t.Keys > 0 || !t.Listed })
 		if at < 0 {
 			continue
 		}
@@ -88,7 +88,7 @@ func (s *State) withFormerKeys(keys []model.StolenKey, node string) []model.Stol
 // keysEverIn returns the keys that a slot has or is known to have had, by fingerprint.
 func (s *State) keysEverIn(slot model.Slot) map[string]model.Held {
 	known := map[string]model.Held{}
-	for fp, k := range slot.Former.Keys {
+	for fp, k := range slot.Removed.Keys {
 		known[fp] = model.Held{Fingerprint: fp, Label: cmp.Or(k.Label, model.Clip(fp)), Use: k.Use}
 	}
 	if s.Slots[slot.Label].ID() != slot.ID() {

@@ -165,7 +165,7 @@ func (c concealer) value(t valueType, value, first string) string {
 	case escrowedList:
 		return c.escrowed(value, first)
 	case clientValue:
-		return nameIf(c.showsSlot(c.whole.SigningClients[value].Slot), value)
+		return nameIf(c.showsSlot(c.whole.Clients[value].Slot), value)
 	case appValue:
 		return nameIf(hasObject(c.whole, "app", value) && !c.hidden.Objects["app/"+value], value)
 	case phraseValue:

@@ -70,7 +70,7 @@ func hiddenWith(s *state.State, labels []string) access.Hidden {
 		h.Objects["app/"+name] = len(a.Slots) > 0 && !slices.ContainsFunc(a.Slots, func(label string) bool { return !h.Slot(label) })
 	}
 
-	for name, c := range s.SigningClients {
+	for name, c := range s.Clients {
 		h.Objects["signing-client/"+name] = h.Slot(c.Slot)
 	}
 

@@ -86,7 +86,7 @@ func keyTypes(ctx context.Context, c *api.Client, slot string) []string {
 // sourceOf returns the values of an argument or flag, by its name in lowercase. It returns nil for free text.
 func sourceOf(name string) source {
 	applications := listedBy(api.ListApplications, func(a model.App) string { return a.Name })
-	clients := listedBy(api.ListSigningClients, func(c signing.Standing) string { return c.Name })
+	clients := listedBy(api.ListSigningClients, func(c signing.ClientStatus) string { return c.Name })
 	switch name {
 	case "slot", "ca-slot":
 		return slotNames

@@ -23,7 +23,7 @@ func TestSlotFor(t *testing.T) {
 		n.must("correct horse 1\n", strings.Fields("slots create "+args)...)
 		list := answerOf[api.ListSlotsResponse](n, "slots", "list")
 		s := list.Slots[slices.IndexFunc(list.Slots, func(s model.Slot) bool { return s.Label == strings.Fields(args)[0] })]
-		if got := strings.Join(append([]string{s.Seats[list.Node].Mode, s.Sync.Mode}, s.Partition.Uses...), " "); got != want {
+		if got := strings.Join(append([]string{s.Seats[list.Node].Mode, s.Sync.Mode}, s.Settings.Uses...), " "); got != want {
 			t.Errorf("%s: %q, want %q", args, got, want)
 		}
 	}

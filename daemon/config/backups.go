@@ -36,7 +36,7 @@ func checkBackups(targets []Backup) error {
 		}
 		seen[b.Name] = true
 		seen[where] = true
-		if err := backups.Target(b).Check(); err != nil {
+		if err := backups.DestinationConfig(b).Check(); err != nil {
 			return fmt.Errorf("[[backup]] %q: %w", b.Name, err)
 		}
 	}

@@ -246,7 +246,7 @@ func (c *File) Node(version string) node.Config {
 	}
 
 	for _, b := range c.Backups {
-		n.Backups = append(n.Backups, backups.Target(b))
+		n.Backups = append(n.Backups, backups.DestinationConfig(b))
 	}
 	return n
 }

@@ -95,7 +95,7 @@ func (c client) createKey(ctx context.Context, k exampleKey) error {
 		return err
 	}
 
-	order := issuing.Order{Wanted: issuing.Wanted{Use: k.use, Name: k.label, Organization: "Demo", Days: k.days}}
+	order := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: k.use, Name: k.label, Organization: "Demo", Days: k.days}}
 	if k.issuer != "" {
 		order.IssuerSlot = ManualSlot
 		order.IssuerKey = k.issuer
@@ -118,7 +118,7 @@ func (c *Cluster) addUsersOfKeys(ctx context.Context) error {
 	}
 
 	clients, err := api.ListSigningClients.Call(ctx, first, api.Page{})
-	if err != nil || slices.ContainsFunc(clients, func(c signing.Standing) bool { return !c.PKCS11 }) {
+	if err != nil || slices.ContainsFunc(clients, func(c signing.ClientStatus) bool { return !c.PKCS11 }) {
 		return err
 	}
 

@@ -100,7 +100,7 @@ func (c *Cluster) startClient(ctx context.Context) (err error) {
 func (c *Cluster) addClient(ctx context.Context) error {
 	first := c.Nodes[0].api.api
 	clients, err := api.ListSigningClients.Call(ctx, first, api.Page{})
-	if err != nil || slices.ContainsFunc(clients, func(c signing.Standing) bool { return c.Name == ClientName && c.OnNodes }) {
+	if err != nil || slices.ContainsFunc(clients, func(c signing.ClientStatus) bool { return c.Name == ClientName && c.OnNodes }) {
 		return err
 	}
 

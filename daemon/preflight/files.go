@@ -72,7 +72,7 @@ func (c *checker) backups() {
 			if c.passes(subject, c.writableDir(b.Directory)) {
 				c.ok(subject, "%s is writable", b.Directory)
 			}
-		case c.files(subject, []string{b.CredentialsFile, b.KeyFile}, []string{b.CAFile}, backups.Target(b).CheckFiles):
+		case c.files(subject, []string{b.CredentialsFile, b.KeyFile}, []string{b.CAFile}, backups.DestinationConfig(b).CheckFiles):
 			c.notContacted(subject, "\"keyferry backup test\"")
 		}
 	}

@@ -83,7 +83,7 @@ func (t *Trail) Watch(ctx context.Context) {
 	var retry time.Time
 	for {
 		s, changed := t.h.Cluster.Watch()
-		t.Look(ctx, s)
+		t.Scan(ctx, s)
 		t.reportForged(ctx)
 		wait := signEvery
 		if due, ok := t.due(s, time.Now()); ok {
@@ -104,8 +104,8 @@ func (t *Trail) Watch(ctx context.Context) {
 	}
 }
 
-// Look verifies the chain of new entries, compares the log with this node's last signature, and raises an alert once.
-func (t *Trail) Look(ctx context.Context, s *state.State) {
+// Scan verifies the chain of new entries, compares the log with this node's last signature, and raises an alert once.
+func (t *Trail) Scan(ctx context.Context, s *state.State) {
 	t.mu.Lock()
 	before := t.damage
 	err := t.check(s)

@@ -67,7 +67,7 @@ func (b *Backups) AuditCopies() (list []audit.ArchiveCopies) {
 // storeAudit stores the files of the audit log that a target lacks.
 func (b *Backups) storeAudit(ctx context.Context, t *target) {
 	public := b.h.State().Backup.Code.Public
-	place, ok := t.Place.(fileStore)
+	place, ok := t.Destination.(fileStore)
 	if !ok || t.retired || len(public) == 0 || b.deps.Audit == nil || len(b.deps.Audit.Files()) == 0 {
 		b.setAuditCopies(t, audit.ArchiveCopies{})
 		return
@@ -76,7 +76,7 @@ func (b *Backups) storeAudit(ctx context.Context, t *target) {
 	limited, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	stored := make(chan int, 1)
-	err := within(limited, t.Place, func() error {
+	err := within(limited, t.Destination, func() error {
 		select {
 		case t.audit.busy <- struct{}{}:
 			defer func() { <-t.audit.busy }()

@@ -36,7 +36,7 @@ func copyAuditFor(t *testing.T, b *Backups, code *backup.Code) []entry {
 	}
 
 	to := b.all()[0]
-	place := to.Place.(fileStore)
+	place := to.Destination.(fileStore)
 	if n, err := b.copyAudit(t.Context(), to, place, public); err != nil || n != len(b.deps.Audit.Files()) {
 		t.Fatalf("%d files are stored: %v", n, err)
 	}
@@ -50,11 +50,14 @@ func copyAuditFor(t *testing.T, b *Backups, code *backup.Code) []entry {
 
 func TestAuditCopies(t *testing.T) {
 	h := nodetest.Host(t)
-	directory := func(t *testing.T, _ *fault, _ <-chan struct{}) Target { return Target{Directory: t.TempDir()} }
-	for kind, settings := range map[string]func(*testing.T, *fault, <-chan struct{}) Target{"directory": directory, "s3": s3Settings, "sftp": sftpSettings} {
+	directory := func(t *testing.T, _ *fault, _ <-chan struct{}) DestinationConfig {
+		return DestinationConfig{Directory: t.TempDir()}
+	}
+	for kind, settings := range map[string]func(*testing.T, *fault, <-chan struct{}) DestinationConfig{"directory": directory,
+		"s3": s3Settings, "sftp": sftpSettings} {
 		t.Run(kind, func(t *testing.T) {
 			ended := make(chan struct{})
-			around := Around{Dir: t.TempDir(), Targets: []Target{settings(t, new(fault), ended)}, Audit: twoAuditFiles()}
+			around := Deps{Dir: t.TempDir(), Targets: []DestinationConfig{settings(t, new(fault), ended)}, Audit: twoAuditFiles()}
 			t.Cleanup(func() { close(ended) })
 			code := backup.NewCode()
 			copyAuditFor(t, New(h, around), code)
@@ -78,7 +81,7 @@ func TestAuditCopiesInBuiltIn(t *testing.T) {
 	archive := twoAuditFiles()
 	h := nodetest.Host(t)
 	code := backup.NewCode()
-	around := Around{Dir: t.TempDir(), Audit: archive}
+	around := Deps{Dir: t.TempDir(), Audit: archive}
 	b := New(h, around)
 	first := copyAuditFor(t, b, code)[0]
 	path := filepath.Join(b.builtInPath(), first.name)

@@ -31,7 +31,7 @@ import (
 // Backups creates this node's backups: by schedule, after changes, and on request. It needs no secret and no other node.
 type Backups struct {
 	h       *acts.Host
-	deps    Around
+	deps    Deps
 	targets atomic.Pointer[[]*target] // replaced under mu, never changed
 
 	making       sync.Mutex    // one backup at a time
@@ -54,11 +54,11 @@ type Backups struct {
 	refused time.Time   // see setRefused; guarded by mu
 }
 
-// Around holds the dependencies of Backups on the rest of the node.
-type Around struct {
-	Dir     string   // the node's data directory
-	Version string   // the version of the program
-	Targets []Target // none: the directory "backups" in Dir
+// Deps holds the dependencies of Backups on the rest of the node.
+type Deps struct {
+	Dir     string              // the node's data directory
+	Version string              // the version of the program
+	Targets []DestinationConfig // none: the directory "backups" in Dir
 	Added   []Added
 	Quiet   time.Duration // see catalog.Pace
 	Slots   Slots
@@ -93,7 +93,7 @@ const (
 var errStopped = errs.Mark(errs.ErrUnavailable, "the node was stopped before the backup was stored")
 
 // New returns the Backups of a node, with what it has stored about earlier ones. Automatic backups begin once Watch runs.
-func New(h *acts.Host, around Around) *Backups {
+func New(h *acts.Host, around Deps) *Backups {
 	b := &Backups{h: h, deps: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
 	known, err := store.Get[[]model.BackupRun](h.Store, store.Backups, store.Single)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {

@@ -33,7 +33,7 @@ func (b *Backups) checkRoom(t *target, size int64) error {
 
 // directory returns the target's directory, and false if the target is a server.
 func (t *target) directory() (Directory, bool) {
-	d, is := t.Place.(inDirectory)
+	d, is := t.Destination.(inDirectory)
 	return d.Directory, is
 }
 
@@ -42,7 +42,7 @@ var networkFileSystems = []uint32{unix.NFS_SUPER_MAGIC, unix.SMB_SUPER_MAGIC, un
 	unix.CEPH_SUPER_MAGIC, unix.AFS_SUPER_MAGIC}
 
 // onLoopback reports whether a server is addressed as the machine itself.
-func (t Target) onLoopback() bool {
+func (t DestinationConfig) onLoopback() bool {
 	u, err := url.Parse(t.S3 + t.SFTP)
 	if err != nil {
 		return false
@@ -55,7 +55,7 @@ func (t Target) onLoopback() bool {
 type resolver func(ctx context.Context, network, host string) ([]net.IP, error)
 
 // onThisMachine reports whether a server has an address of this machine, under any name. A name that only a proxy can resolve has none.
-func (t Target) onThisMachine(ctx context.Context, resolve resolver) bool {
+func (t DestinationConfig) onThisMachine(ctx context.Context, resolve resolver) bool {
 	u, err := url.Parse(t.S3 + t.SFTP)
 	if err != nil || t.onLoopback() {
 		return err == nil

@@ -16,7 +16,7 @@ func TestElsewhere(t *testing.T) {
 	names := map[string][]net.IP{"s3.example.com": {net.IPv4(203, 0, 113, 77)}, "alias.example.com": {net.IPv4(127, 0, 1, 1)},
 		"self.example.com": {own[len(own)-1].(*net.IPNet).IP}}
 	resolve := func(_ context.Context, _, host string) ([]net.IP, error) { return names[host], nil } // a stand-in for DNS
-	for c, want := range map[Target]bool{
+	for c, want := range map[DestinationConfig]bool{
 		{Directory: t.TempDir()}:                            false,
 		{Directory: t.TempDir(), OtherMachine: true}:        false, // it has the disk of the data
 		{Directory: "/dev"}:                                 false, // another file system of this machine
@@ -29,9 +29,9 @@ func TestElsewhere(t *testing.T) {
 		{SFTP: "sftp://backup@localhost/keyferry"}:          false,
 		{SFTP: "sftp://u@localhost:22", OtherMachine: true}: true, // a tunnel
 	} {
-		at := &target{Target: c} // which connects to nothing
+		at := &target{DestinationConfig: c} // which connects to nothing
 		if c.Directory != "" {
-			at.Place = inDirectory{Directory{Path: c.Directory}}
+			at.Destination = inDirectory{Directory{Path: c.Directory}}
 		}
 		if got := at.offsite(t.Context(), data, resolve); got != want {
 			t.Errorf("%+v is on another machine: %t", c, got)

@@ -49,14 +49,14 @@ func TestMinIO(t *testing.T) {
 		admin.SetObjectLockConfig(t.Context(), "locked", &mode, &days, &unit))
 
 	// target has temporary credentials with these permissions, in a profile between two others.
-	target := func(path string, actions ...string) Target {
+	target := func(path string, actions ...string) DestinationConfig {
 		session, err := credentials.NewSTSAssumeRole("http://"+address, credentials.STSAssumeRoleOptions{AccessKey: "admin", SecretKey: password, Location: region,
 			Policy: `{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["` + strings.Join(actions, `", "`) +
 				`"], "Resource": ["arn:aws:s3:::*"]}]}`})
 		check(t, err)
 		v, err := session.GetWithContext(nil)
 		check(t, err)
-		return Target{S3: "http://" + address + path, Region: region, Profile: "backups", CredentialsFile: secret(t, fmt.Sprintf(
+		return DestinationConfig{S3: "http://" + address + path, Region: region, Profile: "backups", CredentialsFile: secret(t, fmt.Sprintf(
 			"[default]\naws_access_key_id = unknown\naws_secret_access_key = wrong-secret\n[backups]\naws_access_key_id = %s\n"+
 				"aws_secret_access_key = %s\naws_session_token = %s\n"+
 				"[mistyped]\naws_access_key_id = admin\naws_secret_access_key = wrong-secret\n", v.AccessKeyID, v.SecretAccessKey, v.SessionToken))}
@@ -65,7 +65,7 @@ func TestMinIO(t *testing.T) {
 	_, m := fixture(t)
 	b := bytes.Repeat([]byte("backup\n"), 3<<20)
 	for _, c := range []struct {
-		s     Target
+		s     DestinationConfig
 		keeps bool
 	}{{target("/plain", "s3:*"), false}, {target("/plain/least/rights", mayPut, mayGet, mayList), true}, {target("/locked/pki", "s3:*"), true}} {
 		p := newPlace(t, c.s)
@@ -85,11 +85,11 @@ func TestMinIO(t *testing.T) {
 	failsAt(t, newPlace(t, target("/absent", "s3:*")), "connect", "create the bucket absent")
 
 	s := target("/plain", "s3:*")
-	for says, change := range map[string]func(*Target){
-		`set region = "eu-central-1"`: func(s *Target) { s.Region = "" },
-		"check the access key ID":     func(s *Target) { s.Profile = "" },
-		"check the secret access key": func(s *Target) { s.Profile = "mistyped" },
-		"does not use TLS":            func(s *Target) { s.S3 = strings.Replace(s.S3, "http:", "https:", 1) },
+	for says, change := range map[string]func(*DestinationConfig){
+		`set region = "eu-central-1"`: func(s *DestinationConfig) { s.Region = "" },
+		"check the access key ID":     func(s *DestinationConfig) { s.Profile = "" },
+		"check the secret access key": func(s *DestinationConfig) { s.Profile = "mistyped" },
+		"does not use TLS":            func(s *DestinationConfig) { s.S3 = strings.Replace(s.S3, "http:", "https:", 1) },
 	} {
 		wrong := s
 		change(&wrong)

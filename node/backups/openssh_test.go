@@ -34,7 +34,7 @@ func check(t *testing.T, errs ...error) {
 
 // openSSH starts a real sshd for each connection to a port on loopback, and returns a destination in the home directory with its
 // path. The server refuses the SFTP requests in denied. Its only account exists for this sshd alone, through nss_wrapper.
-func openSSH(t *testing.T, denied string) (Target, string) {
+func openSSH(t *testing.T, denied string) (DestinationConfig, string) {
 	t.Helper()
 	testenv.Extended(t)
 	sshd := hsmtest.Tool(t, "sshd")
@@ -123,7 +123,7 @@ func openSSH(t *testing.T, denied string) (Target, string) {
 		}
 	})
 
-	return Target{
+	return DestinationConfig{
 		SFTP:    "sftp://keeper@" + ln.Addr().String() + "/~/backups",
 		KeyFile: secret(t, clientFile),
 		HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey())),
@@ -186,25 +186,25 @@ func TestOpenSSH(t *testing.T) {
 func TestOpenSSHRefuses(t *testing.T) {
 	t.Parallel()
 	s, dir := openSSH(t, "")
-	with := func(change func(*Target)) Place {
+	with := func(change func(*DestinationConfig)) Destination {
 		changed := s
 		change(&changed)
 		return newPlace(t, changed)
 	}
 
-	passes(t, with(func(s *Target) { s.SFTP = strings.Replace(s.SFTP, "/~/backups", dir, 1) }))
-	passes(t, with(func(s *Target) { s.SFTP = strings.TrimSuffix(s.SFTP, "/backups") }))
-	failsAt(t, with(func(s *Target) { s.SFTP += "/absent" }), "write", "backups/absent does not exist")
+	passes(t, with(func(s *DestinationConfig) { s.SFTP = strings.Replace(s.SFTP, "/~/backups", dir, 1) }))
+	passes(t, with(func(s *DestinationConfig) { s.SFTP = strings.TrimSuffix(s.SFTP, "/backups") }))
+	failsAt(t, with(func(s *DestinationConfig) { s.SFTP += "/absent" }), "write", "backups/absent does not exist")
 	other, otherFile := newKey(t)
-	failsAt(t, with(func(s *Target) { s.KeyFile = secret(t, otherFile) }), "connect", "authorized_keys")
-	failsAt(t, with(func(s *Target) { s.KeyFile = secret(t, "ssh-ed25519 AAAA") }), "connect", "set key_file to a private key")
-	failsAt(t, with(func(s *Target) { s.KeyFile += ".absent" }), "connect", "check key_file")
-	failsAt(t, with(func(s *Target) { s.HostKey = string(ssh.MarshalAuthorizedKey(other.PublicKey())) }), "connect", "another host key")
+	failsAt(t, with(func(s *DestinationConfig) { s.KeyFile = secret(t, otherFile) }), "connect", "authorized_keys")
+	failsAt(t, with(func(s *DestinationConfig) { s.KeyFile = secret(t, "ssh-ed25519 AAAA") }), "connect", "set key_file to a private key")
+	failsAt(t, with(func(s *DestinationConfig) { s.KeyFile += ".absent" }), "connect", "check key_file")
+	failsAt(t, with(func(s *DestinationConfig) { s.HostKey = string(ssh.MarshalAuthorizedKey(other.PublicKey())) }), "connect", "another host key")
 	ec, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	check(t, err)
 	public, err := ssh.NewPublicKey(ec.Public())
 	check(t, err)
-	failsAt(t, with(func(s *Target) { s.HostKey = string(ssh.MarshalAuthorizedKey(public)) }), "connect", "no host key of the type ecdsa")
+	failsAt(t, with(func(s *DestinationConfig) { s.HostKey = string(ssh.MarshalAuthorizedKey(public)) }), "connect", "no host key of the type ecdsa")
 	check(t, os.Chmod(dir, 0o500))
 	failsAt(t, newPlace(t, s), "write", "may not create files")
 

@@ -18,18 +18,18 @@ import (
 	"github.com/keyferry/keyferry/internal/files"
 )
 
-// A Place is a destination for backups. A backup counts once it has been read back and compared. No file is ever replaced,
+// A Destination is a destination for backups. A backup counts once it has been read back and compared. No file is ever replaced,
 // and only directories are pruned, so other destinations need no permission to delete.
-type Place interface {
+type Destination interface {
 	Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error
 	List(ctx context.Context) ([]File, error)
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
 	String() string // for display
 }
 
-// A Target has the settings of a destination: a directory, an S3-compatible store or an SFTP server. One of Directory, S3
+// A DestinationConfig has the settings of a destination: a directory, an S3-compatible store or an SFTP server. One of Directory, S3
 // and SFTP is set.
-type Target struct {
+type DestinationConfig struct {
 	Name         string
 	Directory    string
 	OtherMachine bool // it is on another machine, although its file system is a local one, or its address a loopback one
@@ -46,13 +46,13 @@ type Target struct {
 }
 
 // Check reports what is wrong with the settings. It connects to nothing.
-func (t Target) Check() error {
+func (t DestinationConfig) Check() error {
 	_, err := t.place(nil)
 	return err
 }
 
 // CheckFiles reads the credentials and certificates of a server as a backup does. It connects to nothing.
-func (t Target) CheckFiles() error {
+func (t DestinationConfig) CheckFiles() error {
 	place, err := t.place(nil)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (t Target) CheckFiles() error {
 
 // place returns the destination. It opens no connection or file, so that a bad destination cannot prevent a start. write becomes
 // Directory.Write.
-func (t Target) place(write func(place string, write func() error) error) (Place, error) {
+func (t DestinationConfig) place(write func(place string, write func() error) error) (Destination, error) {
 	set := 0
 	for _, where := range []string{t.Directory, t.S3, t.SFTP} {
 		if where != "" {

@@ -44,7 +44,7 @@ func secret(t *testing.T, content string) string {
 	return path
 }
 
-func newPlace(t *testing.T, s Target) Place {
+func newPlace(t *testing.T, s DestinationConfig) Destination {
 	t.Helper()
 	p, err := s.place(nil)
 	if err != nil {
@@ -54,7 +54,7 @@ func newPlace(t *testing.T, s Target) Place {
 }
 
 // s3Settings are those of a store in memory.
-func s3Settings(t *testing.T, f *fault, ended <-chan struct{}) Target {
+func s3Settings(t *testing.T, f *fault, ended <-chan struct{}) DestinationConfig {
 	backend := s3mem.New()
 	if err := backend.CreateBucket("backups"); err != nil {
 		t.Fatal(err)
@@ -87,7 +87,7 @@ func s3Settings(t *testing.T, f *fault, ended <-chan struct{}) Target {
 		s3.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
-	return Target{S3: server.URL + "/backups/pki", CredentialsFile: secret(t, "[default]\naws_access_key_id = ID\naws_secret_access_key = SECRET\n")}
+	return DestinationConfig{S3: server.URL + "/backups/pki", CredentialsFile: secret(t, "[default]\naws_access_key_id = ID\naws_secret_access_key = SECRET\n")}
 }
 
 // faultyWriter stores a file with a fault.
@@ -141,7 +141,7 @@ func newKey(t *testing.T) (ssh.Signer, string) {
 }
 
 // sftpSettings are those of an SFTP server with files in memory.
-func sftpSettings(t *testing.T, f *fault, ended <-chan struct{}) Target {
+func sftpSettings(t *testing.T, f *fault, ended <-chan struct{}) DestinationConfig {
 	host, _ := newKey(t)
 	client, file := newKey(t)
 	config := &ssh.ServerConfig{PublicKeyCallback: func(_ ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permissions, error) {
@@ -170,7 +170,8 @@ func sftpSettings(t *testing.T, f *fault, ended <-chan struct{}) Target {
 		}
 	}()
 
-	return Target{SFTP: "sftp://backup@" + ln.Addr().String() + "/", KeyFile: secret(t, file), HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey()))}
+	return DestinationConfig{SFTP: "sftp://backup@" + ln.Addr().String() + "/", KeyFile: secret(t, file),
+		HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey()))}
 }
 
 func serveSFTP(raw net.Conn, config *ssh.ServerConfig, files sftp.Handlers) {
@@ -199,7 +200,7 @@ func serveSFTP(raw net.Conn, config *ssh.ServerConfig, files sftp.Handlers) {
 func TestPlaces(t *testing.T) {
 	defer func(most time.Duration) { stallTimeout = most }(stallTimeout)
 	b, m := fixture(t)
-	for kind, settings := range map[string]func(*testing.T, *fault, <-chan struct{}) Target{"s3": s3Settings, "sftp": sftpSettings} {
+	for kind, settings := range map[string]func(*testing.T, *fault, <-chan struct{}) DestinationConfig{"s3": s3Settings, "sftp": sftpSettings} {
 		t.Run(kind, func(t *testing.T) {
 			var f fault
 			ended := make(chan struct{})
@@ -293,26 +294,27 @@ func TestPlaces(t *testing.T) {
 
 // Invalid settings are refused when the daemon starts, without connecting to a server.
 func TestSettings(t *testing.T) {
-	s3 := Target{S3: "https://s3.example/bucket/keyferry", CredentialsFile: "/etc/keyferry/s3"}
+	s3 := DestinationConfig{S3: "https://s3.example/bucket/keyferry", CredentialsFile: "/etc/keyferry/s3"}
 	host, _ := newKey(t)
-	server := Target{SFTP: "sftp://backup@nas.example/keyferry", KeyFile: "/etc/keyferry/nas", HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey()))}
-	for _, good := range []Target{s3, server, {Directory: "/mnt/nas"}} {
+	server := DestinationConfig{SFTP: "sftp://backup@nas.example/keyferry", KeyFile: "/etc/keyferry/nas",
+		HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey()))}
+	for _, good := range []DestinationConfig{s3, server, {Directory: "/mnt/nas"}} {
 		if _, err := good.place(nil); err != nil {
 			t.Errorf("%+v: %v", good, err)
 		}
 	}
 
-	change := func(s Target, f func(*Target)) Target { f(&s); return s }
-	for name, bad := range map[string]Target{
+	change := func(s DestinationConfig, f func(*DestinationConfig)) DestinationConfig { f(&s); return s }
+	for name, bad := range map[string]DestinationConfig{
 		"nothing": {}, "relative": {Directory: "nas"},
-		"two places":      change(s3, func(s *Target) { s.Directory = "/mnt/nas" }),
-		"no bucket":       change(s3, func(s *Target) { s.S3 = "https://s3.example/" }),
-		"no TLS":          change(s3, func(s *Target) { s.S3 = "http://s3.example/bucket" }),
-		"a secret in it":  change(s3, func(s *Target) { s.S3 = "https://id:secret@s3.example/bucket" }),
-		"no credentials":  change(s3, func(s *Target) { s.CredentialsFile = "" }),
-		"no host key":     change(server, func(s *Target) { s.HostKey = "" }),
-		"a password":      change(server, func(s *Target) { s.SFTP = "sftp://backup:secret@nas.example/keyferry" }),
-		"nobody":          change(server, func(s *Target) { s.SFTP = "sftp://nas.example/keyferry" }),
+		"two places":      change(s3, func(s *DestinationConfig) { s.Directory = "/mnt/nas" }),
+		"no bucket":       change(s3, func(s *DestinationConfig) { s.S3 = "https://s3.example/" }),
+		"no TLS":          change(s3, func(s *DestinationConfig) { s.S3 = "http://s3.example/bucket" }),
+		"a secret in it":  change(s3, func(s *DestinationConfig) { s.S3 = "https://id:secret@s3.example/bucket" }),
+		"no credentials":  change(s3, func(s *DestinationConfig) { s.CredentialsFile = "" }),
+		"no host key":     change(server, func(s *DestinationConfig) { s.HostKey = "" }),
+		"a password":      change(server, func(s *DestinationConfig) { s.SFTP = "sftp://backup:secret@nas.example/keyferry" }),
+		"nobody":          change(server, func(s *DestinationConfig) { s.SFTP = "sftp://nas.example/keyferry" }),
 		"key of no place": {Directory: "/mnt/nas", KeyFile: "/etc/key"},
 	} {
 		if _, err := bad.place(nil); err == nil || strings.Contains(err.Error(), "secret@") {
@@ -324,7 +326,7 @@ func TestSettings(t *testing.T) {
 // TestS3WithoutTLS: only a loopback address needs no TLS, and the refusal of other hosts says so.
 func TestS3WithoutTLS(t *testing.T) {
 	for host, allowed := range map[string]bool{"127.0.0.1:9000": true, "[::1]:9000": true, "localhost:9000": false, "192.0.2.1": false} {
-		_, err := newStore(Target{S3: "http://" + host + "/bucket", CredentialsFile: "/etc/keyferry/s3"})
+		_, err := newStore(DestinationConfig{S3: "http://" + host + "/bucket", CredentialsFile: "/etc/keyferry/s3"})
 		if (err == nil) != allowed || (err != nil && !strings.Contains(err.Error(), "loopback address such as 127.0.0.1")) {
 			t.Errorf("%s: %v", host, err)
 		}

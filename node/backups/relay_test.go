@@ -14,7 +14,7 @@ import (
 func TestRefusedRelay(t *testing.T) {
 	closed := errors.New("closed")
 	told := 0
-	b := &Backups{deps: Around{Admin: func() (*hsm.Token, error) { return nil, closed }, Reattest: func(string) { told++ }}}
+	b := &Backups{deps: Deps{Admin: func() (*hsm.Token, error) { return nil, closed }, Reattest: func(string) { told++ }}}
 
 	byRSA := model.Seat{Wrapping: model.Wrapping{Sends: hsm.SchemeRSA}}
 	byECDH := model.Seat{}

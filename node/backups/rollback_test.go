@@ -44,7 +44,7 @@ func TestLaterBackupIsFound(t *testing.T) {
 		found        bool
 	}{{"another", signer, false}, {m.Cluster.ID, "another", false}, {m.Cluster.ID, signer, true}} {
 		// The SFTP server in memory lets only one connection download a file, so each case gets its own.
-		targets := map[string]Target{"nas": {Directory: t.TempDir()}, "s3": s3Settings(t, new(fault), nil), "sftp": sftpSettings(t, new(fault), nil)}
+		targets := map[string]DestinationConfig{"nas": {Directory: t.TempDir()}, "s3": s3Settings(t, new(fault), nil), "sftp": sftpSettings(t, new(fault), nil)}
 		for name, target := range targets {
 			target.Name = name
 			if err := newPlace(t, target).Put(t.Context(), bytes.NewReader(content), int64(len(content)), m); err != nil {
@@ -58,7 +58,7 @@ func TestLaterBackupIsFound(t *testing.T) {
 			early := *h
 			early.Node = m.Node
 			early.Cluster = fixedReplica{h.Cluster, s}
-			b := New(&early, Around{Dir: dir, Targets: []Target{target}})
+			b := New(&early, Deps{Dir: dir, Targets: []DestinationConfig{target}})
 			if !b.survey(t.Context(), b.all()[0]) || (b.rollbackReport(s) != nil) != c.found {
 				t.Errorf("%s, %+v: %+v", name, c, b.rollbackReport(s))
 			}

@@ -37,7 +37,7 @@ type objectStore struct {
 // errS3Address does not quote the address, which may have a secret in it.
 var errS3Address = errors.New("s3 must be an address such as https://s3.example.com/bucket/keyferry, without a password or a query")
 
-func newStore(s Target) (*objectStore, error) {
+func newStore(s DestinationConfig) (*objectStore, error) {
 	u, err := url.Parse(s.S3)
 	if err != nil {
 		return nil, errS3Address

@@ -21,7 +21,7 @@ import (
 
 // standIn is a store in memory that stands in for a provider: answers may answer a request as that provider is documented or
 // reported to, and returns true then. No provider's service is used.
-func standIn(t *testing.T, answers func(http.ResponseWriter, *http.Request) bool) Target {
+func standIn(t *testing.T, answers func(http.ResponseWriter, *http.Request) bool) DestinationConfig {
 	backend := s3mem.New()
 	check(t, backend.CreateBucket("backups"))
 	s3 := gofakes3.New(backend).Server()
@@ -33,7 +33,7 @@ func standIn(t *testing.T, answers func(http.ResponseWriter, *http.Request) bool
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()
 	t.Cleanup(server.Close)
-	return Target{S3: server.URL + "/backups/pki", CredentialsFile: secret(t, "aws_access_key_id = ID\naws_secret_access_key = SECRET\n"),
+	return DestinationConfig{S3: server.URL + "/backups/pki", CredentialsFile: secret(t, "aws_access_key_id = ID\naws_secret_access_key = SECRET\n"),
 		CAFile: secret(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))}
 }
 

@@ -28,7 +28,7 @@ func TestAddressesAndRegions(t *testing.T) {
 		{"store.example:9000", "pki", "", "store.example:9000", "us-east-1"},
 		{"store.example", "pki", "basement", "store.example", "basement"},
 	} {
-		s, err := newStore(Target{S3: "https://" + c.host + "/" + c.bucket, Region: c.region, CredentialsFile: keys})
+		s, err := newStore(DestinationConfig{S3: "https://" + c.host + "/" + c.bucket, Region: c.region, CredentialsFile: keys})
 		check(t, err)
 		client, err := s.client()
 		check(t, err)
@@ -43,7 +43,7 @@ func TestAddressesAndRegions(t *testing.T) {
 		}
 	}
 
-	two := Target{S3: "https://s3.eu-west-1.amazonaws.com/pki", Region: "us-east-2", CredentialsFile: keys}
+	two := DestinationConfig{S3: "https://s3.eu-west-1.amazonaws.com/pki", Region: "us-east-2", CredentialsFile: keys}
 	check(t, two.Check()) // the node still starts
 	if err := two.CheckFiles(); err == nil || !strings.Contains(err.Error(), "in the region eu-west-1, but") {
 		t.Errorf("two regions: %v", err)

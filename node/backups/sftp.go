@@ -39,7 +39,7 @@ type sftpServer struct {
 // errSFTPAddress does not quote the address, which may have a secret in it.
 var errSFTPAddress = errors.New("sftp must be an address such as sftp://backup@nas.example.com/keyferry, without a password")
 
-func newServer(s Target) (*sftpServer, error) {
+func newServer(s DestinationConfig) (*sftpServer, error) {
 	u, err := url.Parse(s.SFTP)
 	if err != nil {
 		return nil, errSFTPAddress

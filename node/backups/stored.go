@@ -96,8 +96,8 @@ func (b *Backups) stored(place string, f File) Stored {
 
 func (t *target) list(ctx context.Context) ([]File, error) {
 	var files []File
-	err := within(ctx, t.Place, func() (err error) {
-		files, err = t.Place.List(ctx)
+	err := within(ctx, t.Destination, func() (err error) {
+		files, err = t.Destination.List(ctx)
 		return err
 	})
 	if err != nil {
@@ -107,7 +107,7 @@ func (t *target) list(ctx context.Context) ([]File, error) {
 }
 
 // within stops waiting for f when ctx ends: a network file system may never answer. After an error, f may still be running.
-func within(ctx context.Context, p Place, f func() error) error {
+func within(ctx context.Context, p Destination, f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
 	select {

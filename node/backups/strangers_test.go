@@ -37,14 +37,14 @@ func TestStrangerIsFoundInEachKindOfDestination(t *testing.T) {
 	fixed := *h
 	fixed.Cluster = fixedReplica{h.Cluster, s}
 
-	targets := map[string]Target{"nas": {Directory: t.TempDir()}, "s3": s3Settings(t, new(fault), nil), "sftp": sftpSettings(t, new(fault), nil)}
+	targets := map[string]DestinationConfig{"nas": {Directory: t.TempDir()}, "s3": s3Settings(t, new(fault), nil), "sftp": sftpSettings(t, new(fault), nil)}
 	for name, target := range targets {
 		target.Name = name
 		if err := newPlace(t, target).Put(t.Context(), bytes.NewReader(content), int64(len(content)), m); err != nil {
 			t.Fatal(err)
 		}
 
-		around := Around{Dir: dir, Targets: []Target{target}}
+		around := Deps{Dir: dir, Targets: []DestinationConfig{target}}
 		b := New(&fixed, around)
 		if !b.survey(t.Context(), b.all()[0]) {
 			t.Fatalf("%s cannot be listed", name)

@@ -15,8 +15,8 @@ import (
 
 // A target is a Target with its runtime state.
 type target struct {
-	Target
-	Place
+	DestinationConfig
+	Destination
 	builtIn bool
 	retired bool // the built-in destination after others were configured: it keeps its backups, and gets no more
 
@@ -46,7 +46,7 @@ func (b *Backups) active() []*target {
 }
 
 // newTargets returns the targets for these settings, with the built-in one where it is needed.
-func (b *Backups) newTargets(settings []Target, added []Added) (list []*target) {
+func (b *Backups) newTargets(settings []DestinationConfig, added []Added) (list []*target) {
 	if b.h.IsRehearsal() { // the destinations are those of the real cluster
 		settings = nil
 		added = nil
@@ -58,7 +58,7 @@ func (b *Backups) newTargets(settings []Target, added []Added) (list []*target) 
 			b.h.Log.Error("a destination for backups cannot be used", "name", t.Name, "error", err)
 			continue
 		}
-		list = append(list, &target{Target: t, Place: place})
+		list = append(list, &target{DestinationConfig: t, Destination: place})
 	}
 
 	list = b.withBuiltIn(append(list, b.addedTargets(added, settings)...), len(list) > 0)
@@ -86,16 +86,17 @@ func (b *Backups) withBuiltIn(list []*target, retired bool) []*target {
 	} else if err := os.MkdirAll(path, 0o700); err != nil {
 		b.h.Log.Error("the directory for backups cannot be created", "error", err)
 	}
-	return append(list, &target{Target: Target{Name: builtIn, Directory: path}, Place: inDirectory{Directory{Path: path, Write: b.h.Write}},
-		builtIn: true, retired: retired})
+	return append(list, &target{DestinationConfig: DestinationConfig{Name: builtIn, Directory: path},
+		Destination: inDirectory{Directory{Path: path, Write: b.h.Write}},
+		builtIn:     true, retired: retired})
 }
 
 // SetTargets is SetDestinations without added ones.
-func (b *Backups) SetTargets(settings []Target) { b.SetDestinations(settings, nil) }
+func (b *Backups) SetTargets(settings []DestinationConfig) { b.SetDestinations(settings, nil) }
 
 // SetDestinations replaces the destinations. A backup that is being stored continues. A destination at a new place has no
 // history, even under an old name, and its backups count only after they were found there.
-func (b *Backups) SetDestinations(settings []Target, added []Added) {
+func (b *Backups) SetDestinations(settings []DestinationConfig, added []Added) {
 	list := b.newTargets(settings, added)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -105,7 +106,8 @@ func (b *Backups) SetDestinations(settings []Target, added []Added) {
 		switch j := slices.IndexFunc(before, func(o *target) bool { return o.Name == t.Name && o.String() == t.String() }); {
 		case j < 0:
 			t.unseen = true
-		case before[j].Target == t.Target && before[j].retired == t.retired && before[j].builtIn == t.builtIn && before[j].obstacle() == t.obstacle():
+		case before[j].DestinationConfig == t.DestinationConfig && before[j].retired == t.retired && before[j].builtIn == t.builtIn &&
+			before[j].obstacle() == t.obstacle():
 			list[i] = before[j]
 		default: // the same place with other settings, such as credentials, which may be the remedy for a failure
 			t.run = before[j].run

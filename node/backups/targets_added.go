@@ -16,18 +16,18 @@ const BuiltIn = builtIn
 
 // Added is a destination that a person has added for the whole cluster.
 type Added struct {
-	Target
+	DestinationConfig
 	Unusable error // why this node must not or cannot use it
 }
 
 // Address returns the directory or the URL of a destination.
-func (t Target) Address() string { return t.Directory + t.S3 + t.SFTP }
+func (t DestinationConfig) Address() string { return t.Directory + t.S3 + t.SFTP }
 
 // addedTargets returns the targets for the added destinations. It skips those whose name or address is in fixed, the destinations of
 // the configuration file.
-func (b *Backups) addedTargets(added []Added, fixed []Target) (list []*target) {
+func (b *Backups) addedTargets(added []Added, fixed []DestinationConfig) (list []*target) {
 	for _, a := range added {
-		if slices.ContainsFunc(fixed, func(t Target) bool { return t.Name == a.Name || t.Address() == a.Address() }) {
+		if slices.ContainsFunc(fixed, func(t DestinationConfig) bool { return t.Name == a.Name || t.Address() == a.Address() }) {
 			continue
 		}
 		place, err := a.place(b.h.Write)
@@ -37,7 +37,7 @@ func (b *Backups) addedTargets(added []Added, fixed []Target) (list []*target) {
 		if err != nil {
 			place = unusable{a.Address(), err.Error()}
 		}
-		list = append(list, &target{Target: a.Target, Place: place})
+		list = append(list, &target{DestinationConfig: a.DestinationConfig, Destination: place})
 	}
 
 	return list
@@ -55,6 +55,6 @@ func (u unusable) Open(context.Context, string) (io.ReadCloser, error)          
 
 // obstacle returns why the target cannot be used, or "".
 func (t *target) obstacle() string {
-	u, _ := t.Place.(unusable)
+	u, _ := t.Destination.(unusable)
 	return u.why
 }

@@ -95,7 +95,7 @@ func (b *Backups) Test(ctx context.Context, caller callers.Caller, name string) 
 		var all sync.WaitGroup
 		for i, t := range targets {
 			all.Go(func() {
-				if trials[i] = testDestination(ctx, t.Name, t.Place, b.h.Name()); trials[i].Good {
+				if trials[i] = testDestination(ctx, t.Name, t.Destination, b.h.Name()); trials[i].Good {
 					trials[i].Local = b.isLocal(ctx, t)
 					b.retryFailed(t)
 				}
@@ -150,7 +150,7 @@ func Failed(trials []Trial) error {
 
 // testDestination connects, writes a small file, lists it, reads it back and removes it. The file has a new name each time, since
 // nothing is ever replaced. No listing takes that name for a backup, which matters because many destinations forbid deleting the file.
-func testDestination(ctx context.Context, name string, place Place, node string) Trial {
+func testDestination(ctx context.Context, name string, place Destination, node string) Trial {
 	t := Trial{Target: name, Address: place.String(), Steps: []TrialStep{{Name: "connect"}, {Name: "write"}, {Name: "list"}, {Name: "read back"}}}
 	connect := &t.Steps[0]
 	write := &t.Steps[1]

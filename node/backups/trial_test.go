@@ -16,7 +16,7 @@ import (
 )
 
 // passes wants a test of a destination to pass, and returns the file that it has left.
-func passes(t *testing.T, p Place) (left string) {
+func passes(t *testing.T, p Destination) (left string) {
 	t.Helper()
 	trial := testDestination(t.Context(), "nas", p, "node1")
 	if !trial.Good {
@@ -26,7 +26,7 @@ func passes(t *testing.T, p Place) (left string) {
 }
 
 // failsAt wants a test to fail first at this step, with all of these words.
-func failsAt(t *testing.T, p Place, step string, says ...string) {
+func failsAt(t *testing.T, p Destination, step string, says ...string) {
 	t.Helper()
 	trial := testDestination(t.Context(), "nas", p, "node1")
 	for _, s := range trial.Steps {
@@ -46,7 +46,7 @@ func failsAt(t *testing.T, p Place, step string, says ...string) {
 }
 
 // stores wants a destination to take a backup once, and to list and return it as its only one.
-func stores(t *testing.T, p Place, b []byte, m backup.Manifest) {
+func stores(t *testing.T, p Destination, b []byte, m backup.Manifest) {
 	t.Helper()
 	if err := p.Put(t.Context(), bytes.NewReader(b), int64(len(b)), m); err != nil {
 		t.Fatal(err)
@@ -74,13 +74,13 @@ func stores(t *testing.T, p Place, b []byte, m backup.Manifest) {
 
 func TestTrialOfDirectory(t *testing.T) {
 	dir := t.TempDir()
-	if left := passes(t, newPlace(t, Target{Directory: dir})); left != "" || len(names(t, dir)) > 0 {
+	if left := passes(t, newPlace(t, DestinationConfig{Directory: dir})); left != "" || len(names(t, dir)) > 0 {
 		t.Errorf("left are %q and %v", left, names(t, dir))
 	}
 
-	failsAt(t, newPlace(t, Target{Directory: filepath.Join(dir, "absent")}), "connect", "mount the disk")
-	faulty := func(write func(string, func() error) error) Place {
-		p, err := Target{Directory: dir}.place(write)
+	failsAt(t, newPlace(t, DestinationConfig{Directory: filepath.Join(dir, "absent")}), "connect", "mount the disk")
+	faulty := func(write func(string, func() error) error) Destination {
+		p, err := DestinationConfig{Directory: dir}.place(write)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -115,7 +115,7 @@ func (s *cachedSlot) prepare(c *comparison) {
 	c.findWays(s.census)
 	s.until = c.now.Add(CacheAge)
 	for _, inv := range c.held {
-		for _, due := range inv.Bared { // from then on, the certificates on the other nodes are outdated
+		for _, due := range inv.CertificatesDeleted { // from then on, the certificates on the other nodes are outdated
 			if due.After(c.now) && due.Before(s.until) {
 				s.until = due
 			}
@@ -135,7 +135,7 @@ func deletedKeys(held map[string]model.Inventory) map[string]bool {
 		for fp := range inv.Baring {
 			deleted[fp] = true
 		}
-		for fp := range inv.Bared {
+		for fp := range inv.CertificatesDeleted {
 			deleted[fp] = true
 		}
 	}

@@ -10,24 +10,24 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
-// DoubtOf returns the doubt that a node has reported about a key's identity. Older programs report none: they trusted the ID.
-func DoubtOf(h model.Held) (d hsm.Doubt, reported bool) {
-	code, reported := h.Doubt()
-	return hsm.Doubt{Code: hsm.DoubtCode(code)}, reported
+// UnverifiedReasonOf returns the doubt that a node has reported about a key's identity. Older programs report none: they trusted the ID.
+func UnverifiedReasonOf(h model.Held) (d hsm.UnverifiedReason, reported bool) {
+	code, reported := h.UnverifiedReason()
+	return hsm.UnverifiedReason{Code: hsm.UnverifiedCode(code)}, reported
 }
 
 // Certain reports whether a node has reported a key as identified beyond doubt. Irreversible automatic actions require it.
 func Certain(h model.Held) bool {
-	_, reported := h.Doubt()
+	_, reported := h.UnverifiedReason()
 	return reported && h.Identified()
 }
 
 // WhyUnidentified explains why a key is not identified, and what to do.
-func WhyUnidentified(h model.Held) hsm.Doubt {
-	if d, reported := DoubtOf(h); reported {
+func WhyUnidentified(h model.Held) hsm.UnverifiedReason {
+	if d, reported := UnverifiedReasonOf(h); reported {
 		return d
 	}
-	return hsm.Doubt{Code: hsm.DoubtNames}
+	return hsm.UnverifiedReason{Code: hsm.UnverifiedNames}
 }
 
 // Shares reports whether another node is known to have the key that a node holds as mine. The fingerprint is enough only if the
@@ -128,7 +128,7 @@ func (k KeyCoverage) UnverifiedWords() string {
 // unverified returns why a key that a node reports does not count as present there.
 func (c *comparison) unverified(k *KeyCoverage, node string) string {
 	d := WhyUnidentified(c.held[node].List().Get(k.Key.Fingerprint))
-	if d.Code == hsm.DoubtNames {
+	if d.Code == hsm.UnverifiedNames {
 		return fmt.Sprintf("%s has a key with this label and ID, but nothing else identifies it: "+
 			"it may be a different key on each node, so each counts as a last copy", node)
 	}

@@ -74,7 +74,7 @@ func DeletionOf(s *state.State, label, fp string) *Deletion {
 			d.Due = p.Due
 			d.Certs = true
 			d.Postponed = p.Postponed
-		} else if due := inv.Bared[fp]; !due.IsZero() {
+		} else if due := inv.CertificatesDeleted[fp]; !due.IsZero() {
 			d.At = inv.List().Get(fp).CertsSince
 			d.Due = due
 			d.Certs = true

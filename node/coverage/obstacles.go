@@ -27,7 +27,7 @@ const (
 	ObstacleDestroyed    = "destroyed"
 	ObstacleType         = "type"                     // its certificates can be copied
 	ObstacleFormat       = "format"                   // its certificates cannot be copied either; value: what packages cannot express
-	ObstacleDoubt        = "doubt"                    // value: the number of the hsm.DoubtCode, and what the module says
+	ObstacleUnverified   = "doubt"                    // value: the number of the hsm.UnverifiedCode, and what the module says
 	ObstacleWithheld     = "withheld"                 // value: the error
 	obstacleCertificates = model.ObstacleCertificates // value: how many it has
 )
@@ -81,7 +81,7 @@ var obstacles = map[string]obstacleText{
 		text: "its HSM cannot wrap keys of this type", more: "use an EC or RSA key, or a module that wraps Ed25519 keys, such as SoftHSM 2.7",
 		legacy: "keys of this kind cannot travel"},
 	ObstacleFormat:       {permanent: true, text: "keys of this type cannot be copied", more: "%s", legacy: "keys of this kind cannot travel: %s"},
-	ObstacleDoubt:        {text: "it is not certain which key this is", more: "%s", legacy: "it is not certain which key this is: %s"},
+	ObstacleUnverified:   {text: "it is not certain which key this is", more: "%s", legacy: "it is not certain which key this is: %s"},
 	ObstacleWithheld:     {text: "its HSM does not release it", more: "%s", legacy: "its HSM does not give it out: %s"},
 	obstacleCertificates: {text: "%s certificates have its ID, which is too many", more: "remove those that nobody needs"},
 }
@@ -144,8 +144,8 @@ var doubtPattern = regexp.MustCompile(`^(\d{1,3})(?: (.*))?$`)
 
 // withValue puts the value of an obstacle in place of the %s in text. The number of a doubt is replaced by its description.
 func withValue(text, code, value string) string {
-	if m := doubtPattern.FindStringSubmatch(value); m != nil && code == ObstacleDoubt {
-		d := hsm.Doubt{Detail: m[2]}
+	if m := doubtPattern.FindStringSubmatch(value); m != nil && code == ObstacleUnverified {
+		d := hsm.UnverifiedReason{Detail: m[2]}
 		fmt.Sscan(m[1], &d.Code)
 		value = d.String()
 	}

@@ -48,7 +48,7 @@ func TestObstacles(t *testing.T) {
 	}
 
 	if got, want := ObstacleWords("doubt: 3 says the module"),
-		(hsm.Doubt{Code: hsm.DoubtAsks, Detail: "says the module"}).String(); !strings.HasSuffix(got, want) {
+		(hsm.UnverifiedReason{Code: hsm.UnverifiedAsks, Detail: "says the module"}).String(); !strings.HasSuffix(got, want) {
 		t.Errorf("a doubt is said as %q, and not as %q", got, want)
 	}
 

@@ -23,7 +23,7 @@ func RemovalsOf(held map[string]model.Inventory, fp string) Removals {
 		var at time.Time
 		// Other nodes follow a removal if the key still has certificates there, so that it was a replacement, or if the deletion of its
 		// certificates is set to spread.
-		if h.Certs != "" || !inv.Bared[fp].IsZero() {
+		if h.Certs != "" || !inv.CertificatesDeleted[fp].IsZero() {
 			at = h.StoredSince
 		}
 		for _, digest := range h.CertsGone.List() {
@@ -77,7 +77,7 @@ func (w *wayfinder) behindInProtocol3(fp string, lacking map[model.Pair]time.Tim
 func (w *wayfinder) versions(fp string) map[[2]string]model.Held {
 	versions := map[[2]string]model.Held{}
 	for _, node := range w.keys[fp].nodes {
-		if w.held[node].Bared[fp].After(w.now) { // the others follow later
+		if w.held[node].CertificatesDeleted[fp].After(w.now) { // the others follow later
 			continue
 		}
 		h := w.offered(node, fp)
@@ -127,7 +127,7 @@ func (c *comparison) faultsInProtocol3(k *KeyCoverage, node string) (f faults) {
 		theirs := removals.Offered(c.held[other].List().Get(fp))
 		names := mine.ID != theirs.ID || (mine.Label != theirs.Label && mine.Label != "" && theirs.Label != "")
 		switch {
-		case !c.slot.Takes(other) || !c.held[other].Bared[fp].IsZero():
+		case !c.slot.Takes(other) || !c.held[other].CertificatesDeleted[fp].IsZero():
 		case mine.Behind(theirs) && (names || theirs.Certs != "" || mine.Certs == ""):
 			return faults{words: []string{"it does not have the names or certificates that " + other + " has"}, names: names, follows: true}
 		case names && !theirs.Behind(mine) && cmp.Or(theirs.Since.Compare(mine.Since), cmp.Compare(other, node)) < 0:

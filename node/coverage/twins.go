@@ -56,7 +56,7 @@ func Traits(k hsm.Key, u hsm.Unkept) string {
 	}
 
 	add("m", shortDigest(mechanisms), false)
-	add(model.DoubtTrait, strconv.Itoa(int(k.Doubt.Code)), false)
+	add(model.UnverifiedTrait, strconv.Itoa(int(k.Unverified.Code)), false)
 	return strings.Join(parts, " ")
 }
 

@@ -61,7 +61,7 @@ func sealedFor(b model.Backup) model.SealedDomain {
 
 // begin tests the token, and logs its security officer in if it has the SO PIN.
 func (c ceremony) begin(ctx context.Context) (*hsm.Token, *hsm.Ceremony, error) {
-	token, err := c.around.Slots.Token(c.slot.Label)
+	token, err := c.deps.Slots.Token(c.slot.Label)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -192,15 +192,15 @@ func (c ceremony) stored(ctx context.Context, token *hsm.Token, domain string) e
 		return fmt.Errorf("storing that token %s has joined the domain: %w", token.Serial, err)
 	}
 	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *state.State) bool { return s.Slots[label].Domain.ID == domain })
-	c.around.Slots.AttestNow(ctx, label)
-	return c.around.Keys.Look(ctx, label)
+	c.deps.Slots.AttestNow(ctx, label)
+	return c.deps.Keys.Look(ctx, label)
 }
 
 // finish removes earlier domain keys from a token that has the current one, and tests that no private key can be taken from it.
 func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) error {
 	label := c.slot.Label
 	token = token.In(domain)
-	mod, err := c.around.Slots.Module(label)
+	mod, err := c.deps.Slots.Module(label)
 	if err != nil {
 		return err
 	}
@@ -214,7 +214,7 @@ func (c ceremony) finish(ctx context.Context, token *hsm.Token, domain string) e
 	}
 
 	acts.AwaitState(ctx, c.h.Cluster, reportTimeout, func(s *state.State) bool { return s.Slots[label].Domain.ID == domain })
-	c.around.Slots.Reattest(mod.Name())
+	c.deps.Slots.Reattest(mod.Name())
 	if err != nil {
 		return fmt.Errorf("testing the domain key of slot %q: %w", label, err)
 	}
@@ -289,7 +289,7 @@ func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code
 		return nil, o, err
 	}
 
-	admin, err := d.around.Admin()
+	admin, err := d.deps.Admin()
 	if err != nil {
 		return nil, o, err
 	}
@@ -319,7 +319,7 @@ func (c ceremony) keptOfficer(ctx context.Context, lock hsm.Lock) ([]byte, error
 		return nil, err
 	}
 	me := c.h.Name()
-	key, err := c.opening.HandOn(ctx, domainkey.Envelope(domainkey.OfficerFor(me, lock.Public), c.slot.Officers[me].Wrapped()))
+	key, err := c.opening.UnwrapForRewrap(ctx, domainkey.Envelope(domainkey.OfficerFor(me, lock.Public), c.slot.Officers[me].Wrapped()))
 	if err != nil {
 		return nil, fmt.Errorf("the SO PIN of the token: %w", err)
 	}

@@ -27,8 +27,8 @@ import (
 
 // Domains manages the key domains of this node's tokens.
 type Domains struct {
-	h      *acts.Host
-	around Around
+	h    *acts.Host
+	deps Deps
 
 	running sync.Mutex // one ceremony at a time
 
@@ -39,8 +39,8 @@ type Domains struct {
 	shown  map[shownTo]string // digests of spare codes that were not typed back yet
 }
 
-// Around holds the dependencies of Domains on the rest of the node.
-type Around struct {
+// Deps holds the dependencies of Domains on the rest of the node.
+type Deps struct {
 	Slots    Slots
 	Peers    Peers
 	Restores *restore.Restores // opens backup keys
@@ -63,8 +63,8 @@ type Peers interface {
 }
 
 // New returns the domains of a node. Keys are protected once Watch runs.
-func New(h *acts.Host, around Around) *Domains {
-	return &Domains{h: h, around: around, offers: map[string]*offer{}, seen: map[string]listing{}, missed: map[string]bool{}, shown: map[shownTo]string{}}
+func New(h *acts.Host, around Deps) *Domains {
+	return &Domains{h: h, deps: around, offers: map[string]*offer{}, seen: map[string]listing{}, missed: map[string]bool{}, shown: map[shownTo]string{}}
 }
 
 // A View describes the domain of a slot.

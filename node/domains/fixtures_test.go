@@ -99,8 +99,8 @@ func (w *world) newNode(name string) *node {
 	h := acts.NewHost(acts.Host{Node: name, Cluster: replica{world: w, node: name}, Store: db, Log: slog.New(slog.DiscardHandler), Now: w.now,
 		Member: func() error { return nil }, Removed: func() time.Time { return time.Time{} }})
 	admin := func() (*hsm.Token, error) { return w.admin, nil }
-	n.Domains = New(h, Around{Slots: slotsOf{node: n}, Peers: peersOf{n}, Admin: admin, MakeLock: w.makeLock,
-		Restores: restore.New(h, restore.Around{Admin: admin}), Keys: inventory.New(h, slotsOf{node: n}, nil)})
+	n.Domains = New(h, Deps{Slots: slotsOf{node: n}, Peers: peersOf{n}, Admin: admin, MakeLock: w.makeLock,
+		Restores: restore.New(h, restore.Deps{Admin: admin}), Keys: inventory.New(h, slotsOf{node: n}, nil)})
 	return n
 }
 

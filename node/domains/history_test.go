@@ -33,7 +33,7 @@ func TestWhichDomainATokenJoins(t *testing.T) {
 				next.Sealed.Vouch = []byte{1}
 			}
 
-			restarted := New(n.h, Around{})
+			restarted := New(n.h, Deps{})
 			checkRefusal(t, restarted.checkNext("serial", next), c.want)
 			checkRefusal(t, restarted.checkNext("another token", next), "")
 		})

@@ -97,7 +97,7 @@ func (d *Domains) take(ctx context.Context, slot model.Slot, transport []byte) (
 	d.missed[slot.Domain.ID] = true // it is given once
 	d.mu.Unlock()
 	var a TakeResponse
-	err := d.around.Peers.Post(ctx, slot.Domain.Node, Path, TakeRequest{slot.Label, transport}, &a)
+	err := d.deps.Peers.Post(ctx, slot.Domain.Node, Path, TakeRequest{slot.Label, transport}, &a)
 	if err == nil && a.Error != "" {
 		err = errors.New(acts.Line(a.Error))
 	}

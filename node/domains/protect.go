@@ -67,8 +67,8 @@ func (d *Domains) Saw(label string, o hsm.Objects) {
 
 	d.seen[label] = next
 	d.mu.Unlock()
-	if mod, err := d.around.Slots.Module(label); err == nil && known && last.trusted != next.trusted {
-		d.around.Slots.Reattest(mod.Name())
+	if mod, err := d.deps.Slots.Module(label); err == nil && known && last.trusted != next.trusted {
+		d.deps.Slots.Reattest(mod.Name())
 	}
 }
 
@@ -117,7 +117,7 @@ func (d *Domains) protect(ctx context.Context, label string) {
 }
 
 func (d *Domains) protectExposed(ctx context.Context, label string) error {
-	token, err := d.around.Slots.Token(label)
+	token, err := d.deps.Slots.Token(label)
 	if err != nil {
 		return err
 	}
@@ -134,14 +134,14 @@ func (d *Domains) protectExposed(ctx context.Context, label string) error {
 
 	act := acts.Act{Caller: d.h.Self(), Permission: model.MaySynchronize, Name: "key.protect", Object: "slot/" + label,
 		Detail: "by the key domain of the slot: " + acts.ListKeys(prints)}
-	results, err := d.around.Keys.Change(ctx, label, act, prints, (*hsm.Token).Protect)
+	results, err := d.deps.Keys.Change(ctx, label, act, prints, (*hsm.Token).Protect)
 	for _, one := range results {
 		if one.Err != nil {
 			err = errors.Join(err, one.Err)
 			d.schedule(label, time.Now().Add(refusedPause))
 		}
 	}
-	return errors.Join(err, d.around.Keys.Look(ctx, label))
+	return errors.Join(err, d.deps.Keys.Look(ctx, label))
 }
 
 // schedule sets the time of the next attempt to protect the keys of a slot, if any key needs one.

@@ -77,7 +77,7 @@ func (c ceremony) authorize(ctx context.Context, s *state.State, label string, q
 		return step{}, nil, err
 	}
 
-	token, err := c.around.Slots.Token(label)
+	token, err := c.deps.Slots.Token(label)
 	if err != nil && (ChangesToken(q.Step) || c.slot.Label == "") {
 		return step{}, nil, err
 	}
@@ -291,7 +291,7 @@ func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *com
 	if by.Cards { // the act runs in a later request, with the last card
 		c.caller = callers.Unreviewed(c.caller.Actor)
 	}
-	return c.around.Restores.Unlock(ctx, unlocking)
+	return c.deps.Restores.Unlock(ctx, unlocking)
 }
 
 func (c ceremony) noOfficer() error {
@@ -309,7 +309,7 @@ func (c *ceremony) codeOf(s *state.State, q Request) (*backup.Code, error) {
 		return nil, err
 	}
 	if c.voucher, err = domainkey.NewVoucher(code, c.slot.Label); err == nil && digest != s.Backup.Code.Digest() {
-		err = c.around.Restores.WrongCode(c.caller.Actor, c.slot.Label, "this is not the current recovery code of the cluster")
+		err = c.deps.Restores.WrongCode(c.caller.Actor, c.slot.Label, "this is not the current recovery code of the cluster")
 	}
 
 	confirms := c.voucher
@@ -341,7 +341,7 @@ func (c *ceremony) codeOf(s *state.State, q Request) (*backup.Code, error) {
 		if c.slot.Domain.HasSpare() {
 			why += ". If it is lost, relock the domain with its spare code"
 		}
-		err = WrongPrevious{c.around.Restores.WrongCode(c.caller.Actor, c.slot.Label, why)}
+		err = WrongPrevious{c.deps.Restores.WrongCode(c.caller.Actor, c.slot.Label, why)}
 	case len(sealed.Vouch) > 0 && !confirmed:
 		err = acts.Refusing(domainkey.ErrNotVouched)
 	}
@@ -366,7 +366,7 @@ func (c ceremony) parse(typed []byte, what string) (code *backup.Code, digest st
 		return nil, "", restore.RefuseCode("enter the " + what)
 	}
 	if code, err = backup.ParseCodeAs(typed, what); err != nil {
-		return nil, "", c.around.Restores.WrongCode(c.caller.Actor, c.slot.Label, err.Error())
+		return nil, "", c.deps.Restores.WrongCode(c.caller.Actor, c.slot.Label, err.Error())
 	}
 	public, err := code.Public()
 	if err != nil {

@@ -148,7 +148,7 @@ func (c *ceremony) typedSpare(step string) (*backup.Code, error) {
 	switch c.spareVoucher, err = domainkey.NewVoucher(code, c.slot.Label); {
 	case err != nil:
 	case digest != want:
-		err = WrongSpare{c.around.Restores.WrongCode(c.caller.Actor, c.slot.Label, why)}
+		err = WrongSpare{c.deps.Restores.WrongCode(c.caller.Actor, c.slot.Label, why)}
 	case step == Relock && c.spareVoucher.Check(d.ID, p.Lock, p.Key, p.Vouch) != nil:
 		err = acts.Refuse("the spare code does not confirm this domain, so a node may have forged it: find out who has recorded it")
 	default:
@@ -208,7 +208,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 
 	set := c.withoutSpare()
 	p := model.SpareSeal{Code: digestOf(c.spare), Set: set.Sealed.Spare.Set}
-	if p.Lock, err = c.around.MakeLock(ctx, code); err != nil {
+	if p.Lock, err = c.deps.MakeLock(ctx, code); err != nil {
 		return err
 	}
 
@@ -247,7 +247,7 @@ func (c ceremony) addSpare(ctx context.Context) error {
 		return err
 	}
 
-	if _, err := c.around.Restores.Unlock(ctx, restore.Unlocking{Caller: c.caller, Slot: set.Slot, Lock: to, Code: code, Use: try}); err != nil {
+	if _, err := c.deps.Restores.Unlock(ctx, restore.Unlocking{Caller: c.caller, Slot: set.Slot, Lock: to, Code: code, Use: try}); err != nil {
 		return fmt.Errorf("testing the spare code of slot %q: %w", set.Slot, err)
 	}
 	if err := c.h.Apply(ctx, set, c.h.Self()); err != nil {

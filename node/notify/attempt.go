@@ -161,7 +161,7 @@ func (all retries) of(recipient string) *retry {
 }
 
 // recordRenewals records reloads and successful tests.
-func (all retries) recordRenewals(byNode map[string][]Outlet) {
+func (all retries) recordRenewals(byNode map[string][]NodeRecipient) {
 	for node, outlets := range byNode {
 		for _, out := range outlets {
 			if r := all.of(out.Name); !r.renewed[node].Equal(out.Renewed) {

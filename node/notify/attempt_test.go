@@ -114,7 +114,7 @@ func TestUnevenDeliveryStaysWithItsNode(t *testing.T) {
 func TestEndsOfRestoredLedgerAreSent(t *testing.T) {
 	play(t, 1, func(w *world) {
 		n := model.Notice{ID: "old", Kind: "old", Node: "lost", Witness: "lost", Severity: "bad", Began: now().Add(-time.Hour), Raised: true,
-			Told: []string{"ops"}, Ended: now(), Owed: []string{"ops"}}
+			Notified: []string{"ops"}, Ended: now(), Owed: []string{"ops"}}
 		w.set(func() { w.shared = model.Notices{Version: 7, List: map[string]model.Notice{n.Key(): n}} })
 		w.after(long, "ops")
 		w.add(ops)

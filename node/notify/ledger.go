@@ -104,12 +104,12 @@ func Failing(r model.NoticeRecipient) bool { return r.Failures >= 4 }
 
 // A clusterReport combines the reports of the nodes in one round.
 type clusterReport struct {
-	now      time.Time
-	outlets  map[string][]Outlet    // of each node that has answered
-	found    []Problem              // the most urgent first
-	resolved map[string]bool        // by ID
-	gone     func(node string) bool // whether a node is no longer a member
-	admits   func(Problem) bool     // whether a notice for it may begin, or be raised, in this ledger
+	now            time.Time
+	nodeRecipients map[string][]NodeRecipient // of each node that has answered
+	found          []Problem                  // the most urgent first
+	resolved       map[string]bool            // by ID
+	gone           func(node string) bool     // whether a node is no longer a member
+	admits         func(Problem) bool         // whether a notice for it may begin, or be raised, in this ledger
 }
 
 // updateRecipients updates the recipients. A node that has not answered keeps its recipients, because their messages are still due.
@@ -118,7 +118,7 @@ func (l *ledger) updateRecipients(o clusterReport) {
 	met := map[string]model.NoticeRecipient{} // the new recipients, by name
 	for _, r := range l.Recipients {
 		r.Nodes = slices.DeleteFunc(slices.Clone(r.Nodes), func(node string) bool {
-			_, answered := o.outlets[node]
+			_, answered := o.nodeRecipients[node]
 			return answered || o.gone(node)
 		})
 		// Start from the narrowest selection, which the reports below widen.
@@ -130,7 +130,7 @@ func (l *ledger) updateRecipients(o clusterReport) {
 		met[r.Name] = r
 	}
 
-	for node, outlets := range o.outlets {
+	for node, outlets := range o.nodeRecipients {
 		for _, out := range outlets {
 			r := met[out.Name]
 			r.Name = out.Name
@@ -184,7 +184,7 @@ func (l *ledger) updateNotices(o clusterReport, t Timing, quiet map[string]time.
 			n = model.Notice{ID: f.ID, Kind: f.Kind, Node: f.Node, Subject: f.Subject, Severity: f.Severity, Began: o.now}
 		case rank(f.Severity) > rank(n.Severity):
 			n.Severity = f.Severity
-			n.Told = nil // all recipients are told again, with the higher severity
+			n.Notified = nil // all recipients are told again, with the higher severity
 		}
 
 		// The witness changes only if the former one no longer sees the problem, or is no longer a member.
@@ -239,7 +239,7 @@ func (l *ledger) end(n model.Notice, at time.Time) {
 		n.Ended = n.Began
 	}
 	for _, r := range l.Recipients {
-		if n.Raised && (wants(r, n) || slices.Contains(n.Told, r.Name)) {
+		if n.Raised && (wants(r, n) || slices.Contains(n.Notified, r.Name)) {
 			n.Owed = append(slices.Clip(n.Owed), r.Name)
 		}
 	}
@@ -251,7 +251,7 @@ func (l *ledger) prune(now time.Time, t Timing) (lost int) {
 	unknown := func(name string) bool { return l.recipient(name) == nil }
 	var ended []model.Notice
 	for key, n := range l.List {
-		n.Told = without(n.Told, unknown)
+		n.Notified = without(n.Notified, unknown)
 		n.Owed = without(n.Owed, unknown)
 		l.List[key] = n
 		switch {
@@ -288,7 +288,7 @@ func without(names []string, drop func(string) bool) []string {
 func (l *ledger) due(r model.NoticeRecipient, repeat bool) (list []model.Notice) {
 	for _, n := range l.List {
 		again := repeat || (Failing(r) && aboutItself(r, n))
-		if slices.Contains(n.Owed, r.Name) || (n.Raised && n.Ended.IsZero() && wants(r, n) && (again || !slices.Contains(n.Told, r.Name))) {
+		if slices.Contains(n.Owed, r.Name) || (n.Raised && n.Ended.IsZero() && wants(r, n) && (again || !slices.Contains(n.Notified, r.Name))) {
 			list = append(list, n)
 		}
 	}
@@ -327,8 +327,8 @@ func (l *ledger) recordResult(res result, t Timing) {
 		switch {
 		case there && !sent.Ended.IsZero():
 			n.Owed = without(n.Owed, func(name string) bool { return name == r.Name })
-		case there && n.Severity == sent.Severity && !slices.Contains(n.Told, r.Name):
-			n.Told = append(slices.Clip(n.Told), r.Name)
+		case there && n.Severity == sent.Severity && !slices.Contains(n.Notified, r.Name):
+			n.Notified = append(slices.Clip(n.Notified), r.Name)
 		default:
 			continue
 		}

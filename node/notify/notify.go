@@ -152,15 +152,15 @@ type Query struct {
 // A Report answers a Query.
 type Report struct {
 	Observation
-	Outlets []Outlet `json:"outlets"`
-	Absent  []string `json:"absent,omitempty"` // only if problems were not requested: the keys of notices that end unless their problems return
+	NodeRecipients []NodeRecipient `json:"outlets"`
+	Absent         []string        `json:"absent,omitempty"` // only if problems were not requested: the keys of notices that end unless their problems return
 
 	// Pauses has what is left of the pauses that recipients have asked this node for. They are durations, since clocks differ.
 	Pauses map[string]time.Duration `json:"pauses_ns,omitempty"`
 }
 
-// An Outlet is a recipient on one node, with the last results since that node started. It is shown, but not replicated.
-type Outlet struct {
+// An NodeRecipient is a recipient on one node, with the last results since that node started. It is shown, but not replicated.
+type NodeRecipient struct {
 	Name      string        `json:"name"`
 	Node      string        `json:"node"`
 	Kind      string        `json:"kind"`

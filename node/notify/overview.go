@@ -21,14 +21,14 @@ type Overview struct {
 
 // A RecipientView is a recipient on all nodes.
 type RecipientView struct {
-	Name      string    `json:"name"`
-	Outlets   []Outlet  `json:"nodes"`
-	Offline   []string  `json:"offline_nodes,omitempty"` // offline nodes that had the recipient when they last answered
-	Delivered time.Time `json:"delivered,omitzero"`      // when it last accepted a message
-	By        string    `json:"delivered_by,omitempty"`
-	Failures  int       `json:"failures"` // the number of failed attempts in a row
-	Next      time.Time `json:"next_attempt,omitzero"`
-	Waiting   int       `json:"waiting"` // the number of messages that it has not received yet
+	Name           string          `json:"name"`
+	NodeRecipients []NodeRecipient `json:"nodes"`
+	Offline        []string        `json:"offline_nodes,omitempty"` // offline nodes that had the recipient when they last answered
+	Delivered      time.Time       `json:"delivered,omitzero"`      // when it last accepted a message
+	By             string          `json:"delivered_by,omitempty"`
+	Failures       int             `json:"failures"` // the number of failed attempts in a row
+	Next           time.Time       `json:"next_attempt,omitzero"`
+	Waiting        int             `json:"waiting"` // the number of messages that it has not received yet
 }
 
 // A NoticeView is a problem that is open, or whose end has not reached all recipients.
@@ -41,24 +41,24 @@ type NoticeView struct {
 	Ended    time.Time `json:"ended,omitzero"`
 	Held     bool      `json:"held"`   // it has not lasted long enough to be reported
 	Absent   bool      `json:"absent"` // the last check did not find it, and it ends unless it returns
-	Told     []string  `json:"told,omitempty"`
+	Notified []string  `json:"told,omitempty"`
 	Waiting  []string  `json:"waiting_for,omitempty"` // recipients that have not received it yet
 }
 
 // Fails reports whether the recipient cannot be reached: its last attempt has failed, or no node that can send to it answers.
 func (v RecipientView) Fails() bool {
-	return v.Failures > 0 || !slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Unusable == "" }) ||
-		slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Partial || o.Failed.After(v.Delivered) })
+	return v.Failures > 0 || !slices.ContainsFunc(v.NodeRecipients, func(o NodeRecipient) bool { return o.Unusable == "" }) ||
+		slices.ContainsFunc(v.NodeRecipients, func(o NodeRecipient) bool { return o.Partial || o.Failed.After(v.Delivered) })
 }
 
 // Hindered reports whether a node cannot send to the recipient, or its last attempt has failed.
 func (v RecipientView) Hindered() bool {
-	return slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Unusable+o.Error != "" })
+	return slices.ContainsFunc(v.NodeRecipients, func(o NodeRecipient) bool { return o.Unusable+o.Error != "" })
 }
 
 // Fixed reports whether the configuration file of a node names the recipient.
 func (v RecipientView) Fixed() bool {
-	return slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return !o.Added })
+	return slices.ContainsFunc(v.NodeRecipients, func(o NodeRecipient) bool { return !o.Added })
 }
 
 // Due reports whether the next attempt is due. It may already be running.
@@ -66,7 +66,7 @@ func (v RecipientView) Due() bool { return !v.Next.IsZero() && !v.Next.After(tim
 
 // State describes the delivery status of the notice.
 func (v NoticeView) State() string {
-	told := strings.Join(v.Told, ", ")
+	told := strings.Join(v.Notified, ", ")
 	waiting := strings.Join(v.Waiting, ", ")
 	switch {
 	case !v.Ended.IsZero():
@@ -98,9 +98,9 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 		for _, key := range reports[node].Absent {
 			absent[key] = true
 		}
-		for _, out := range reports[node].Outlets {
+		for _, out := range reports[node].NodeRecipients {
 			v := views.view(out.Name)
-			v.Outlets = append(v.Outlets, out)
+			v.NodeRecipients = append(v.NodeRecipients, out)
 			v.delivered(out.Delivered, node)
 		}
 	}
@@ -110,9 +110,9 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 		l := newLedger(notices)
 		waiting := views.addLedger(l, s, reports)
 		for _, n := range slices.SortedFunc(maps.Values(l.List), oldestFirst) {
-			wanted := len(n.Told) > 0 || slices.ContainsFunc(l.Recipients, func(to model.NoticeRecipient) bool { return wants(to, n) })
+			wanted := len(n.Notified) > 0 || slices.ContainsFunc(l.Recipients, func(to model.NoticeRecipient) bool { return wants(to, n) })
 			o.Notices = append(o.Notices, NoticeView{n.ID, n.Kind, n.Severity, r.host.Describe(n).Text, n.Began, n.Ended,
-				wanted && !n.Raised, wanted && absent[n.Key()], n.Told, waiting[n.Key()]})
+				wanted && !n.Raised, wanted && absent[n.Key()], n.Notified, waiting[n.Key()]})
 		}
 	}
 
@@ -146,7 +146,7 @@ type recipientViews map[string]*RecipientView
 // view returns the view of a recipient, which it adds if necessary.
 func (views recipientViews) view(name string) *RecipientView {
 	if views[name] == nil {
-		views[name] = &RecipientView{Name: name, Outlets: []Outlet{}}
+		views[name] = &RecipientView{Name: name, NodeRecipients: []NodeRecipient{}}
 	}
 	return views[name]
 }
@@ -167,7 +167,7 @@ func (views recipientViews) addLedger(l *ledger, s NodeState, reports map[string
 		v := views.view(to.Name)
 		v.Offline = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Offline, offline))))
 		// The ledger's last delivery counts only if the recipient's settings were not saved after it.
-		if !slices.ContainsFunc(v.Outlets, func(o Outlet) bool { return o.Since.After(to.Delivered) }) {
+		if !slices.ContainsFunc(v.NodeRecipients, func(o NodeRecipient) bool { return o.Since.After(to.Delivered) }) {
 			v.delivered(to.Delivered, to.By)
 		}
 		if to.Failures > v.Failures {
@@ -210,12 +210,12 @@ func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by mode
 	for i, to := range recipients {
 		res := &results[i]
 		res.Recipient = to.Name
-		if len(to.Outlets) == 0 {
+		if len(to.NodeRecipients) == 0 {
 			res.Error = "no node that has this recipient is online"
 			continue
 		}
 
-		res.Node = to.Outlets[max(0, slices.IndexFunc(to.Outlets, func(o Outlet) bool { return o.Node == r.node }))].Node
+		res.Node = to.NodeRecipients[max(0, slices.IndexFunc(to.NodeRecipients, func(o NodeRecipient) bool { return o.Node == r.node }))].Node
 		tests.Go(func() {
 			err := r.deliver(ctx, res.Node, Batch{to.Name, []OutgoingMessage{{Message: m}}})
 			res.Delivered = err == nil

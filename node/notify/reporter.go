@@ -22,7 +22,7 @@ type Reporter struct {
 	mu                sync.Mutex
 	fixed, added      []Recipient              // from the configuration file, and added for the whole cluster
 	recipients        []Recipient              // of both kinds
-	outlets           []Outlet                 // in the same order
+	nodeRecipients    []NodeRecipient          // in the same order
 	own               model.Notices            // the node's own ledger
 	muted             bool                     // see Mute
 	replicationFailed bool                     // the last change of the replicated ledger has failed
@@ -65,9 +65,9 @@ func (r *Reporter) Mute(muted bool) {
 
 // combine derives the outlets. Of two recipients with one name, that of the configuration file counts. The caller holds r.mu.
 func (r *Reporter) combine() {
-	before := r.outlets
+	before := r.nodeRecipients
 	r.recipients = slices.Clone(r.fixed)
-	r.outlets = nil
+	r.nodeRecipients = nil
 	for _, to := range r.added {
 		if !slices.ContainsFunc(r.fixed, func(f Recipient) bool { return f.Name == to.Name }) {
 			r.recipients = append(r.recipients, to)
@@ -79,7 +79,7 @@ func (r *Reporter) combine() {
 	}
 
 	for n, to := range r.recipients {
-		out := Outlet{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals,
+		out := NodeRecipient{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals,
 			KeyLabels: to.KeyLabels, Repeat: to.Repeat, Renewed: now(), Added: n >= len(r.fixed), Since: to.Since}
 		if to.Unusable != nil {
 			out.Unusable = to.Unusable.Error()
@@ -91,20 +91,20 @@ func (r *Reporter) combine() {
 			out.Partial = before[i].Partial
 			out.pausedUntil = before[i].pausedUntil
 		}
-		r.outlets = append(r.outlets, out)
+		r.nodeRecipients = append(r.nodeRecipients, out)
 	}
 }
 
 // same reports whether o and p are the same recipient with the same destination, so that the results of one apply to the other.
-func (o Outlet) same(p Outlet) bool {
+func (o NodeRecipient) same(p NodeRecipient) bool {
 	return o.Name == p.Name && o.Kind == p.Kind && o.Where == p.Where && o.Unusable == p.Unusable && o.Since.Equal(p.Since)
 }
 
-// Outlets returns the recipients of this node.
-func (r *Reporter) Outlets() []Outlet {
+// NodeRecipients returns the recipients of this node.
+func (r *Reporter) NodeRecipients() []NodeRecipient {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.outlets)
+	return slices.Clone(r.nodeRecipients)
 }
 
 // Ledgers returns the replicated ledger and the node's own.
@@ -129,10 +129,10 @@ func (r *Reporter) Run(ctx context.Context) {
 // maxReported limits the problems in a Report, so that it fits into a node's reply.
 const maxReported = 200
 
-// outletReport returns the part of a Report that is about recipients.
-func (r *Reporter) outletReport() Report {
-	report := Report{Outlets: r.Outlets(), Pauses: map[string]time.Duration{}}
-	for _, out := range report.Outlets {
+// nodeRecipientReport returns the part of a Report that is about recipients.
+func (r *Reporter) nodeRecipientReport() Report {
+	report := Report{NodeRecipients: r.NodeRecipients(), Pauses: map[string]time.Duration{}}
+	for _, out := range report.NodeRecipients {
 		if left := time.Until(out.pausedUntil); left > 0 {
 			report.Pauses[out.Name] = left
 		}
@@ -142,7 +142,7 @@ func (r *Reporter) outletReport() Report {
 
 // Answer returns this node's recipients and problems, for another node.
 func (r *Reporter) Answer(q Query) Report {
-	report := r.outletReport()
+	report := r.nodeRecipientReport()
 	if q.Look {
 		report.Observation = r.host.Look(false, q.Open)
 		report.Found = report.Found[:min(len(report.Found), maxReported)]
@@ -190,7 +190,7 @@ func (r *Reporter) ask(ctx context.Context, questions map[string]Query) map[stri
 func (r *Reporter) Send(ctx context.Context, p Batch) error {
 	r.mu.Lock()
 	recipients := r.recipients
-	outlets := slices.Clone(r.outlets)
+	outlets := slices.Clone(r.nodeRecipients)
 	r.mu.Unlock()
 
 	i := slices.IndexFunc(recipients, func(to Recipient) bool { return to.Name == p.Recipient })
@@ -226,31 +226,31 @@ func (r *Reporter) Send(ctx context.Context, p Batch) error {
 }
 
 // recordResult records the result of an attempt, unless a reload has replaced the recipient meanwhile.
-func (r *Reporter) recordResult(to Outlet, err error, partial, test bool) {
+func (r *Reporter) recordResult(to NodeRecipient, err error, partial, test bool) {
 	if err != nil { // its text names addresses and servers, which must stay out of logs and support bundles
 		r.log.Warn(`a notification was not delivered: "keyferry notifications" shows the cause`, "recipient", to.Name)
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i := slices.IndexFunc(r.outlets, to.same)
+	i := slices.IndexFunc(r.nodeRecipients, to.same)
 	switch {
 	case i < 0:
 	case err != nil:
-		r.outlets[i].Failed = now()
-		r.outlets[i].Error = err.Error()
-		r.outlets[i].Partial = partial
+		r.nodeRecipients[i].Failed = now()
+		r.nodeRecipients[i].Error = err.Error()
+		r.nodeRecipients[i].Partial = partial
 		if stop, _ := errors.AsType[Interrupted](err); stop.Pause > 0 {
-			r.outlets[i].pausedUntil = time.Now().Add(min(stop.Pause, MaxPause))
+			r.nodeRecipients[i].pausedUntil = time.Now().Add(min(stop.Pause, MaxPause))
 		}
 	default:
-		r.outlets[i].Delivered = now()
-		r.outlets[i].Failed = time.Time{}
-		r.outlets[i].Error = ""
-		r.outlets[i].Partial = false
-		r.outlets[i].pausedUntil = time.Time{}
+		r.nodeRecipients[i].Delivered = now()
+		r.nodeRecipients[i].Failed = time.Time{}
+		r.nodeRecipients[i].Error = ""
+		r.nodeRecipients[i].Partial = false
+		r.nodeRecipients[i].pausedUntil = time.Time{}
 		if test {
-			r.outlets[i].Renewed = now()
+			r.nodeRecipients[i].Renewed = now()
 		}
 	}
 }

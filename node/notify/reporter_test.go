@@ -173,7 +173,7 @@ func TestFailingRecipient(t *testing.T) {
 		})
 
 		chat := w.nodes["node3"].process.reporter.Overview(w.t.Context()).Recipients[0]
-		if !chat.Fails() || chat.Waiting != 2 || chat.Next.IsZero() || chat.Outlets[0].Error == "" || !chat.Delivered.IsZero() {
+		if !chat.Fails() || chat.Waiting != 2 || chat.Next.IsZero() || chat.NodeRecipients[0].Error == "" || !chat.Delivered.IsZero() {
 			t.Errorf("another node shows %+v", chat)
 		}
 

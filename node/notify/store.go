@@ -112,7 +112,7 @@ func (k localStore) write(_ context.Context, changes []*commands.RecordNotices) 
 func (l *ledger) dropDuplicates(elsewhere map[string]model.Notice) {
 	for id, n := range l.open() {
 		other := elsewhere[id]
-		if len(other.Told) > 0 && len(without(n.Told, func(name string) bool { return slices.Contains(other.Told, name) })) == 0 {
+		if len(other.Notified) > 0 && len(without(n.Notified, func(name string) bool { return slices.Contains(other.Notified, name) })) == 0 {
 			delete(l.List, n.Key())
 		}
 	}

@@ -97,7 +97,7 @@ func (b *tracker) round(ctx context.Context) []attempt {
 	s := b.r.host.Standing()
 	d := b.store.duty(s)
 	// This node is not responsible for the ledger, or there is no recipient anywhere.
-	if d == idle || len(b.r.Outlets())+len(s.Notifying)+len(b.store.read().Recipients) == 0 {
+	if d == idle || len(b.r.NodeRecipients())+len(s.Notifying)+len(b.store.read().Recipients) == 0 {
 		for _, res := range b.results { // the next leader resends deliveries that could not be recorded
 			delete(b.busy, res.recipient)
 		}
@@ -157,10 +157,10 @@ func (b *tracker) check(ctx context.Context, s NodeState, d duty) {
 	// A problem is left to the other ledger if that has already told a recipient of it. Otherwise the node's duty decides.
 	o.admits = func(f Problem) bool {
 		own := f.Node == b.r.node || f.Witness == b.r.node
-		return len(elsewhere[f.ID].Told) == 0 && (d == reportAll || (d == reportOwn && own))
+		return len(elsewhere[f.ID].Notified) == 0 && (d == reportAll || (d == reportOwn && own))
 	}
 
-	b.retries.recordRenewals(o.outlets)
+	b.retries.recordRenewals(o.nodeRecipients)
 	b.found = map[string]Problem{}
 	for _, f := range slices.Backward(o.found) {
 		b.found[f.ID] = f
@@ -216,21 +216,21 @@ func (b *tracker) observe(ctx context.Context, s NodeState, d duty, open map[str
 
 	reports := b.r.ask(ctx, questions)
 	began := time.Now()
-	own := b.r.outletReport()
+	own := b.r.nodeRecipientReport()
 	own.Observation = b.r.host.Look(d > finish || len(open) > 0, witnessed[b.r.node])
 	reports[b.r.node] = own
 	took := time.Since(began)
 	b.nextCheck = began.Add(min(checkPauseFactor*min(took, b.lastTook), maxPause))
 	b.lastTook = took
 
-	o := clusterReport{now: now(), outlets: map[string][]Outlet{}, resolved: map[string]bool{},
+	o := clusterReport{now: now(), nodeRecipients: map[string][]NodeRecipient{}, resolved: map[string]bool{},
 		gone: func(node string) bool { return node != "" && s.Members != nil && !slices.Contains(s.Members, node) }}
 	for _, node := range append([]string{b.r.node}, s.Answering...) {
 		report, answered := reports[node]
 		if !answered {
 			continue
 		}
-		o.outlets[node] = report.Outlets
+		o.nodeRecipients[node] = report.NodeRecipients
 		o.found = append(o.found, report.Found...)
 		b.retries.recordPauses(node, report, began)
 		for _, n := range witnessed[node] {

@@ -89,7 +89,7 @@ func (l *Local) Destinations() (list []backups.Added) {
 		s, missing := l.vault.get(d.Secret)
 		w := fileWriter{vault: l.vault}
 		t := backupTarget(d, s, &w)
-		list = append(list, backups.Added{Target: t, Unusable: cmp.Or(l.Allowed().refusal(l.node, d.Address), missing, w.err, t.Check())})
+		list = append(list, backups.Added{DestinationConfig: t, Unusable: cmp.Or(l.Allowed().refusal(l.node, d.Address), missing, w.err, t.Check())})
 	}
 	return list
 }
@@ -133,8 +133,8 @@ func KindOf(address string) string {
 	return ""
 }
 
-func backupTarget(d model.Destination, s secrets, w *fileWriter) backups.Target {
-	t := backups.Target{Name: d.Name}
+func backupTarget(d model.Destination, s secrets, w *fileWriter) backups.DestinationConfig {
+	t := backups.DestinationConfig{Name: d.Name}
 	switch KindOf(d.Address) {
 	case S3:
 		credentials := fmt.Sprintf("aws_access_key_id = %s\naws_secret_access_key = %s\n", s.AccessKeyID, s.AccessKey)

@@ -34,7 +34,7 @@ func TestAgreementIsUsedOnce(t *testing.T) {
 		Accounts: map[string]model.Account{"vera": {Name: "vera", Roles: []model.RoleGrant{{Role: model.Auditor}}}},
 		Policies: map[string]model.Policy{"node.remove": {Needs: 1, Role: model.Auditor}}}}
 	r := New(&acts.Host{Node: "node1", Cluster: replica, Log: slog.New(slog.DiscardHandler), Member: func() error { return nil }},
-		Around{Seen: func(string) acts.Seen { return acts.Seen{} }, HoldsOwner: func() bool { return true }, Reconnect: func() {}})
+		Deps{Seen: func(string) acts.Seen { return acts.Seen{} }, HoldsOwner: func() bool { return true }, Reconnect: func() {}})
 	force := func() error {
 		_, err := r.Force(model.Actor{Kind: model.ByAccount, Name: "anna"}, "FORCE NODE1 TO RULE WITHOUT NODE2", false)
 		return err

@@ -19,23 +19,23 @@ import (
 
 // Recovery forces one node to continue without the others. Nothing can be replicated before that, so it keeps consents in memory.
 type Recovery struct {
-	h      *acts.Host
-	around Around
+	h    *acts.Host
+	deps Deps
 
 	mu     sync.Mutex
 	agreed map[string]agreement // by account
 }
 
-// Around holds the dependencies of Recovery on the rest of the node.
-type Around struct {
+// Deps holds the dependencies of Recovery on the rest of the node.
+type Deps struct {
 	Seen       func(node string) acts.Seen
 	HoldsOwner func() bool   // whether the owner key is here
 	Reconnect  func()        // closes the connections to former members
 	Doubt      func() string // see Remains; may be nil
 }
 
-func New(h *acts.Host, around Around) *Recovery {
-	return &Recovery{h: h, around: around}
+func New(h *acts.Host, around Deps) *Recovery {
+	return &Recovery{h: h, deps: around}
 }
 
 // An agreement is a user's consent, given on this node.
@@ -112,7 +112,7 @@ func (r *Recovery) Remains(actor model.Actor) (Remains, error) {
 
 	seen := map[string]acts.Seen{}
 	for name := range r.h.State().Nodes {
-		seen[name] = r.around.Seen(name)
+		seen[name] = r.deps.Seen(name)
 	}
 
 	v := remains(r.h.State(), r.h.Cluster.Status(), r.h.Name(), reach, seen)
@@ -124,9 +124,9 @@ func (r *Recovery) Remains(actor model.Actor) (Remains, error) {
 		v.Packages = shown.Packages
 	}
 
-	v.Owner = r.around.HoldsOwner()
-	if r.around.Doubt != nil {
-		v.Doubt = r.around.Doubt()
+	v.Owner = r.deps.HoldsOwner()
+	if r.deps.Doubt != nil {
+		v.Doubt = r.deps.Doubt()
 	}
 
 	votes := r.votes(v.Sentence)
@@ -322,7 +322,7 @@ func (r *Recovery) Force(actor model.Actor, sentence string, behind bool) (model
 	r.agreed = nil // used once: new nodes may get the same names within the hour
 	r.mu.Unlock()
 
-	r.around.Reconnect() // nodes that were left behind are disconnected
+	r.deps.Reconnect() // nodes that were left behind are disconnected
 	forced := r.h.State().Forced
 	return forced[len(forced)-1], nil
 }

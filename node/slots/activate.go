@@ -110,7 +110,7 @@ func (s *opener) Deactivate(ctx context.Context, caller callers.Caller, label st
 		return err
 	}
 
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (s *opener) deactivation(caller callers.Caller, rec seatRecord) (act acts.A
 // The caller holds t.changing.
 func (s *opener) login(ctx context.Context, t *seat, code []byte, by string, entered time.Time) error {
 	rec := s.recordOf(t)
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return err
 	}
@@ -222,7 +222,7 @@ func (s *table) set(t *seat, state model.SeatState, reason string, cause error, 
 		return
 	}
 	s.Nudge()
-	s.around.Changed()
+	s.deps.Changed()
 }
 
 // SetMissing records whether the HSM lacks the token of a slot. A slot that waits for people makes no attempt to open its token, and so
@@ -298,7 +298,7 @@ func (s *opener) ModuleChanged(module string, e hsm.Event) {
 		}
 	}
 	s.Nudge()
-	s.around.Changed()
+	s.deps.Changed()
 }
 
 // maxConcurrentReports bounds concurrent reports to the cluster.
@@ -380,7 +380,7 @@ func (s *Slots) finishCreations(ctx context.Context) {
 // findCreatedToken searches the module for the token of an interrupted creation. It adds the seat if the token exists, and otherwise
 // deletes the record. done is false if the module could not be asked.
 func (s *Slots) findCreatedToken(ctx context.Context, rec *seatRecord) (done bool, err error) {
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return false, err
 	}
@@ -478,7 +478,7 @@ func (s *opener) closeRemoved(ctx context.Context, t *seat) error {
 		return nil
 	}
 
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return err
 	}

@@ -78,7 +78,7 @@ func (s *table) packLeft(forked time.Time) error {
 // purposesIn returns the purposes of the keys that a node's token in a slot has or had. A token does not store them.
 func purposesIn(s *state.State, label, node string) map[string]string {
 	uses := map[string]string{}
-	for fp, k := range s.Labeled(label).Former.Keys {
+	for fp, k := range s.Labeled(label).Removed.Keys {
 		uses[fp] = k.Use
 	}
 	for fp, h := range s.Keys[label][node].List().All() {
@@ -170,7 +170,7 @@ func (s *reporter) carry(ctx context.Context, t *seat) {
 // caughtUp reports whether this node's copy of the replicated state is current. After a start, that copy may be older than the node's
 // own records.
 func (s *table) caughtUp(ctx context.Context) bool {
-	return s.around.CatchUp != nil && s.h.Cluster.Status().Quorum && s.around.CatchUp(ctx)
+	return s.deps.CatchUp != nil && s.h.Cluster.Status().Quorum && s.deps.CatchUp(ctx)
 }
 
 // carryStep returns what carry has to do next, or nil.

@@ -249,7 +249,7 @@ func TestRemovalCutOff(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	again := New(m.h, m.around)
+	again := New(m.h, m.deps)
 	if here := again.Here(); len(here) > 0 {
 		t.Errorf("after a restart the slot is back: %+v", here)
 	}

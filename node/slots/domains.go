@@ -31,8 +31,8 @@ func (s *Slots) planDomain(ctx context.Context, create *commands.BeginAct, mod *
 	state := s.h.State()
 	has := state.Labeled(n.Label).Domain.ID != ""
 	var obstacle string
-	if n.Domain && !has && s.around.NoDomain != nil {
-		obstacle = s.around.NoDomain(ctx, mod)
+	if n.Domain && !has && s.deps.NoDomain != nil {
+		obstacle = s.deps.NoDomain(ctx, mod)
 	}
 
 	switch {
@@ -65,11 +65,11 @@ func (e outsideDomain) Error() string {
 // undoWithoutDomain removes a new slot from this node if its module cannot keep a key domain. The test for that needs an open token, so
 // planDomain cannot refuse the first one of a module. In all other cases, it returns failure.
 func (s *Slots) undoWithoutDomain(ctx context.Context, caller callers.Caller, mod *hsm.Module, label string, failure error) error {
-	if s.around.NoDomain == nil || s.h.State().Labeled(label).Domain.ID != "" {
+	if s.deps.NoDomain == nil || s.h.State().Labeled(label).Domain.ID != "" {
 		return failure
 	}
 
-	obstacle := s.around.NoDomain(ctx, mod)
+	obstacle := s.deps.NoDomain(ctx, mod)
 	if obstacle == "" {
 		return failure
 	}
@@ -85,7 +85,7 @@ func (s *Slots) undoWithoutDomain(ctx context.Context, caller callers.Caller, mo
 // newOfficer returns the SO PIN for a new token. If the token is for a key domain, it also puts the encrypted PIN into rec.
 func (s *Slots) newOfficer(ctx context.Context, rec *seatRecord, domain bool) (code []byte, err error) {
 	if domain {
-		code, rec.Officer, err = s.around.Domains.NewOfficer(ctx, rec.Slot, rec.MaxCode)
+		code, rec.Officer, err = s.deps.Domains.NewOfficer(ctx, rec.Slot, rec.MaxCode)
 		return code, err
 	}
 	code = acts.NewCode(tokens.MaxGenerated)

@@ -44,7 +44,7 @@ func (s *Slots) checkTakenCode(ctx context.Context, module string, n NewSlot) er
 
 	cause := errors.New("the token has left the slot")
 	for _, node := range takenOverOn(s.h.State().Slots[n.Label], module, n.extends) {
-		same, err := s.around.CompareCode(ctx, node, n.Label, n.Code)
+		same, err := s.deps.CompareCode(ctx, node, n.Label, n.Code)
 		switch {
 		case err != nil:
 			cause = err
@@ -71,7 +71,7 @@ func (s *table) IsOpenWith(label string, code []byte) (bool, error) {
 		return false, acts.Refuse("slot %q is in %s mode on %s, so nobody has its code", label, rec.Mode, s.h.Name())
 	}
 
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return false, err
 	}

@@ -27,8 +27,8 @@ func (s *Slots) Admit(ctx context.Context, caller callers.Caller, label, node st
 	return s.h.State().Slots[label].Seats[node], nil
 }
 
-// A Guest is a node whose token waits to be admitted to a slot.
-type Guest struct {
+// A PendingToken is a node whose token waits to be admitted to a slot.
+type PendingToken struct {
 	Slot   string   `json:"slot"`
 	Node   string   `json:"node"`
 	Mode   string   `json:"mode"`
@@ -40,25 +40,25 @@ type Guest struct {
 	Custodians bool          `json:"custodians,omitempty"` // it takes part once custodians have given it their code
 }
 
-// Guests lists the nodes that wait to be admitted to a slot, by name.
-func Guests(s *state.State, label string) (list []Guest) {
+// PendingTokens lists the nodes that wait to be admitted to a slot, by name.
+func PendingTokens(s *state.State, label string) (list []PendingToken) {
 	slot := s.Slots[label]
 	for _, name := range slices.Sorted(maps.Keys(slot.Seats)) {
 		if seat := slot.Seats[name]; seat.Waits {
 			lost, _ := slot.Vacancy(name)
-			list = append(list, Guest{Slot: label, Node: name, Mode: seat.Mode, By: seat.By, Guards: guardedOn(s, label, name),
+			list = append(list, PendingToken{Slot: label, Node: name, Mode: seat.Mode, By: seat.By, Guards: guardedOn(s, label, name),
 				Lost: lost, Level: seat.Level, Custodians: awaitsCustodians(slot, name)})
 		}
 	}
 	return list
 }
 
-// SetPartition sets the display name, the uses and the accounts of a slot.
-func (s *Slots) SetPartition(ctx context.Context, caller callers.Caller, c *commands.SetPartition) (model.Partition, error) {
+// SetSettings sets the display name, the uses and the accounts of a slot.
+func (s *Slots) SetSettings(ctx context.Context, caller callers.Caller, c *commands.SetSlotSettings) (model.SlotSettings, error) {
 	if _, err := s.h.Cluster.Apply(ctx, c, caller); err != nil {
-		return model.Partition{}, err
+		return model.SlotSettings{}, err
 	}
-	return s.h.State().Slots[c.Slot].Partition, nil
+	return s.h.State().Slots[c.Slot].Settings, nil
 }
 
 // SetLevel sets the security level of a node's token in a slot: 1 to 3, or 0 to unset it.
@@ -75,6 +75,6 @@ func (s *Slots) SetLevel(ctx context.Context, caller callers.Caller, label, node
 
 // software reports whether a token is already known to store its keys in files.
 func (s *table) software(module, serial string) bool {
-	mod, err := s.around.Module(module)
+	mod, err := s.deps.Module(module)
 	return err == nil && mod.Token(serial).Profile().Software
 }

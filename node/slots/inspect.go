@@ -67,7 +67,7 @@ func (s *Slots) Inspect(ctx context.Context, caller callers.Caller, t ExistingTo
 		return Inspection{}, nil
 	}
 
-	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
+	mod, err := s.deps.Module(cmp.Or(n.Module, s.formerModule(n)))
 	if err != nil {
 		return Inspection{}, acts.Refusing(err)
 	}

@@ -60,7 +60,7 @@ func (s *changer) setKept(ctx context.Context, caller callers.Caller, t *seat, c
 	}
 
 	return s.switchMode(ctx, caller, rec.Slot, Kept, "", func() error {
-		mod, err := s.around.Module(rec.Module)
+		mod, err := s.deps.Module(rec.Module)
 		if err != nil {
 			return err
 		}
@@ -137,7 +137,7 @@ func checkCanChangeCode(ctx context.Context, mod *hsm.Module) error {
 func (s *changer) FixedCodes(ctx context.Context, module string) bool {
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
-	mod, err := s.around.Module(module)
+	mod, err := s.deps.Module(module)
 	if err != nil {
 		return false
 	}
@@ -149,7 +149,7 @@ func (s *changer) FixedCodes(ctx context.Context, module string) bool {
 func (s *changer) CodeForm(ctx context.Context, module string) string {
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
-	mod, err := s.around.Module(module)
+	mod, err := s.deps.Module(module)
 	if err != nil {
 		return ""
 	}
@@ -162,7 +162,7 @@ func (s *changer) CodeForm(ctx context.Context, module string) string {
 
 // Named returns hsm.Maker.Named of a module, if its maker is already known. It does not block.
 func (s *table) Named(module string) string {
-	mod, err := s.around.Module(module)
+	mod, err := s.deps.Module(module)
 	if err != nil || mod.Maker() == nil {
 		return ""
 	}
@@ -171,25 +171,25 @@ func (s *table) Named(module string) string {
 
 // lacks reports whether a module is already known to lack a function. It does not block.
 func (s *table) lacks(module, function string) bool {
-	mod, err := s.around.Module(module)
+	mod, err := s.deps.Module(module)
 	return err == nil && mod.KnownToLack(function)
 }
 
 // noDestroy reports whether a token is known not to destroy keys, and the protocol can record that.
 func (s *table) noDestroy(module, serial string) bool {
-	mod, err := s.around.Module(module)
+	mod, err := s.deps.Module(module)
 	return err == nil && mod.Token(serial).Profile().NoDestroy != ""
 }
 
 // noSeal reports whether a token is known not to enforce CKA_EXTRACTABLE, and the protocol can record that.
 func (s *table) noSeal(module, serial string) bool {
-	mod, err := s.around.Module(module)
+	mod, err := s.deps.Module(module)
 	return err == nil && mod.Token(serial).Profile().NoSeal
 }
 
 // unsupported is hsm.Token.Unsupported for an open slot. The caller holds table.mu.
 func (s *table) unsupported(t *seat) int {
-	mod, err := s.around.Module(t.rec.Module)
+	mod, err := s.deps.Module(t.rec.Module)
 	if err != nil || !t.open {
 		return 0
 	}
@@ -198,13 +198,13 @@ func (s *table) unsupported(t *seat) int {
 
 // hidesOwnKeys is hsm.Token.HidesOwnKeys. The caller holds table.mu.
 func (s *table) hidesOwnKeys(t *seat) bool {
-	mod, err := s.around.Module(t.rec.Module)
+	mod, err := s.deps.Module(t.rec.Module)
 	return err == nil && mod.Token(t.rec.Serial).HidesOwnKeys()
 }
 
 // unnoticed is hsm.Module.Unnoticed for an open slot. The caller holds table.mu.
 func (s *table) unnoticed(t *seat) string {
-	mod, err := s.around.Module(t.rec.Module)
+	mod, err := s.deps.Module(t.rec.Module)
 	if err != nil || !t.open {
 		return ""
 	}
@@ -233,7 +233,7 @@ func (s *changer) MayRename(ctx context.Context, slot string) error {
 
 // checkSlotCanChangeCode is checkCanChangeCode for a slot.
 func (s *changer) checkSlotCanChangeCode(rec seatRecord) error {
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return err
 	}

@@ -67,7 +67,7 @@ func (s *changer) changeManual(ctx context.Context, t *seat, old, code []byte) e
 	}
 
 	s.h.Fault("code: stored")
-	s.around.CodeChanged(ctx, t.rec.Slot)
+	s.deps.CodeChanged(ctx, t.rec.Slot)
 	s.Nudge()
 	return nil
 }
@@ -251,7 +251,7 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 	}
 
 	s.h.Fault("code: stored")
-	s.around.CodeChanged(ctx, rec.Slot)
+	s.deps.CodeChanged(ctx, rec.Slot)
 	return s.putSeat(ctx, t)
 }
 
@@ -259,7 +259,7 @@ func (s *changer) toManual(ctx context.Context, t *seat, old, code []byte) error
 func (s *changer) setCode(ctx context.Context, t *seat, old, code []byte) error {
 	ctx = context.WithoutCancel(ctx)
 	rec := s.recordOf(t)
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return err
 	}
@@ -285,6 +285,6 @@ func (s *changer) useCode(ctx context.Context, t *seat, code []byte) error {
 			return err
 		}
 	}
-	s.around.CodeChanged(ctx, slot)
+	s.deps.CodeChanged(ctx, slot)
 	return nil
 }

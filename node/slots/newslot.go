@@ -218,12 +218,12 @@ func (s *Slots) moduleFor(ctx context.Context, n NewSlot) (*hsm.Module, error) {
 		return nil, err
 	}
 
-	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
+	mod, err := s.deps.Module(cmp.Or(n.Module, s.formerModule(n)))
 	if err != nil {
 		return nil, acts.Refusing(err)
 	}
-	if s.around.CheckModule != nil {
-		if err := s.around.CheckModule(ctx, mod); err != nil {
+	if s.deps.CheckModule != nil {
+		if err := s.deps.CheckModule(ctx, mod); err != nil {
 			return nil, err
 		}
 	}
@@ -428,7 +428,7 @@ func (s *Slots) inspectKeys(ctx context.Context, token *hsm.Token, rec *seatReco
 
 // Shown counts the public keys that a token shows without a login. There may be more keys.
 func (s *Slots) Shown(ctx context.Context, module, serial string) int {
-	mod, err := s.around.Module(module)
+	mod, err := s.deps.Module(module)
 	if err != nil {
 		return 0
 	}

@@ -18,7 +18,7 @@ import (
 
 // UsesObstacle returns why an actor cannot set the allowed purposes while creating a slot, or "".
 func (s *Slots) UsesObstacle(actor model.Actor) string {
-	switch current, set := s.h.State(), new(commands.SetPartition); {
+	switch current, set := s.h.State(), new(commands.SetSlotSettings); {
 	case state.Authorize(current, actor, s.h.Name(), model.MayManageCodes, "") != nil:
 		return "that needs a security officer"
 	case current.Covers("", set.Kind()):
@@ -43,7 +43,7 @@ func (s *Slots) createWithUses(ctx context.Context, caller callers.Caller, n New
 	if err := s.create(ctx, caller, n); err != nil {
 		return err
 	}
-	if s.h.State().Slots[n.Label].Partition.Version != 0 { // the token has brought the purposes of its earlier slot
+	if s.h.State().Slots[n.Label].Settings.Version != 0 { // the token has brought the purposes of its earlier slot
 		return nil
 	}
 	return s.setFirstUses(ctx, caller, n.Label, n.Uses)
@@ -52,9 +52,9 @@ func (s *Slots) createWithUses(ctx context.Context, caller callers.Caller, n New
 // setFirstUses sets the allowed purposes of a new slot. Another node that creates the slot at the same time may set the same ones first.
 func (s *Slots) setFirstUses(ctx context.Context, caller callers.Caller, label string, uses []string) error {
 	uses = slices.Compact(slices.Sorted(slices.Values(uses)))
-	_, err := s.SetPartition(ctx, caller, &commands.SetPartition{Slot: label, Uses: uses, Accounts: model.AllAccounts, Replaces: new(uint64)})
+	_, err := s.SetSettings(ctx, caller, &commands.SetSlotSettings{Slot: label, Uses: uses, Accounts: model.AllAccounts, Replaces: new(uint64)})
 
-	current := slices.Sorted(slices.Values(s.h.State().Slots[label].Partition.Uses))
+	current := slices.Sorted(slices.Values(s.h.State().Slots[label].Settings.Uses))
 	if err == nil || (errors.Is(err, model.Changed) && slices.Equal(current, uses)) {
 		return nil
 	}

@@ -22,10 +22,10 @@ func TestMain(m *testing.M) { hsmtest.Main(m) }
 // A machine is a node with an HSM that has slots, and nothing else.
 type machine struct {
 	*Slots
-	t      testing.TB
-	cfg    hsm.Config
-	around Around
-	stop   func() // ends what runs in the background
+	t    testing.TB
+	cfg  hsm.Config
+	deps Deps
+	stop func() // ends what runs in the background
 }
 
 func newMachine(t testing.TB) *machine {
@@ -45,9 +45,9 @@ func newMachine(t testing.TB) *machine {
 		t.Fatal(err)
 	}
 
-	m.around = Around{Module: func(string) (*hsm.Module, error) { return mod, nil }, Sealer: key, Identity: newSigner(t), Changed: func() {},
+	m.deps = Deps{Module: func(string) (*hsm.Module, error) { return mod, nil }, Sealer: key, Identity: newSigner(t), Changed: func() {},
 		Wrapping: func(context.Context, string, string) model.Wrapping { return model.Wrapping{} }, CodeChanged: func(context.Context, string) {}}
-	m.Slots = New(h, m.around)
+	m.Slots = New(h, m.deps)
 	running.Store(m.Slots)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})

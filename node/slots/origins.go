@@ -92,7 +92,7 @@ func (s *Slots) requested(rec seatRecord) bool {
 func origins(s *state.State, rec seatRecord, prints []string) []string {
 	ids := s.Origins(rec.Slot, prints)
 	for _, slot := range slotsWithHistory(s) {
-		if _, left := formerToken(slot, rec.Module, rec.Serial); left && slot.Label == rec.Slot {
+		if _, left := removedToken(slot, rec.Module, rec.Serial); left && slot.Label == rec.Slot {
 			ids = append(ids, slot.ID())
 		}
 	}

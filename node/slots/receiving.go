@@ -78,12 +78,12 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 		return err
 	}
 
-	pik, err := s.around.Identity.Signer()
+	pik, err := s.deps.Identity.Signer()
 	if err != nil {
 		return err
 	}
 
-	sealing, err := s.around.Identity.Sealing()
+	sealing, err := s.deps.Identity.Sealing()
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (s *opener) ensureReceiverKeys(ctx context.Context, t *seat, token *hsm.Tok
 		return err
 	}
 
-	w := s.around.Wrapping(ctx, rec.Module, rec.Serial)
+	w := s.deps.Wrapping(ctx, rec.Module, rec.Serial)
 	w.ReceiverRSA, err = s.currentStatement(in, &t.statedRSA, rec.ReceiverRSA, syncpkg.SchemeRSA, tokens.Transport(keys, hsm.SchemeRSA))
 	if err != nil {
 		return err
@@ -237,7 +237,7 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 		t.attested = time.Time{}
 	}
 
-	due := s.around.Identity.Open() && t.state == model.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
+	due := s.deps.Identity.Open() && t.state == model.Active && now.Sub(t.attested).Abs() >= s.attestPause(t)
 	rec := t.rec
 	if due {
 		t.attested = now
@@ -248,7 +248,7 @@ func (s *opener) attest(ctx context.Context, t *seat) {
 		return
 	}
 
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	var keys []tokens.TransportKey
 	if err == nil {
 		keys, err = s.reopenIfEmptied(ctx, t, mod)

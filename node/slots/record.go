@@ -136,7 +136,7 @@ func (r *seatRecord) share(generation int) {
 // registerToken tells the token's module which label the token has, so that the module can tell it from other tokens with the same
 // serial number.
 func (s *table) registerToken(r seatRecord) {
-	if mod, err := s.around.Module(r.Module); err == nil {
+	if mod, err := s.deps.Module(r.Module); err == nil {
 		mod.Know(r.Serial, cmp.Or(r.Label, r.Slot))
 	}
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
-// A Leaving describes the consequences of removing a slot from a node. The token stays in the HSM.
-type Leaving struct {
+// A RemovalPreview describes the consequences of removing a slot from a node. The token stays in the HSM.
+type RemovalPreview struct {
 	Slot   string             `json:"slot"`
 	Node   string             `json:"node"`
 	Module string             `json:"module"`
@@ -55,10 +55,10 @@ type Leaving struct {
 }
 
 // Leaving previews the removal of a slot from this node.
-func (s *Slots) Leaving(label string) (Leaving, error) {
+func (s *Slots) Leaving(label string) (RemovalPreview, error) {
 	rec, err := s.record(label)
 	if err != nil {
-		return Leaving{}, err
+		return RemovalPreview{}, err
 	}
 	l := s.leavingOf(s.h.State(), s.h.Name(), rec)
 	l.Delete = s.deleteCommand(rec)
@@ -66,7 +66,7 @@ func (s *Slots) Leaving(label string) (Leaving, error) {
 }
 
 // Leavings previews the removal of a slot from each node in turn. For other nodes it uses the replicated state.
-func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
+func (s *Slots) Leavings(label string, nodes []string) (list []RemovalPreview) {
 	state := s.h.State()
 	for i, name := range nodes {
 		seat := state.Slots[label].Seats[name]
@@ -91,7 +91,7 @@ func (s *Slots) Leavings(label string, nodes []string) (list []Leaving) {
 }
 
 // Preview is Leavings for use just before a removal. It lists this node's keys again first, and skips nodes that do not have the slot.
-func (s *Slots) Preview(ctx context.Context, label string, nodes []string) []Leaving {
+func (s *Slots) Preview(ctx context.Context, label string, nodes []string) []RemovalPreview {
 	s.listKeys(ctx, label)
 	seats := s.h.State().Slots[label].Seats
 	list := s.Leavings(label, slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return seats[node].Mode == "" }))
@@ -109,13 +109,13 @@ func (s *Slots) listKeys(ctx context.Context, label string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
-	if err := s.around.Keys.Look(ctx, label); err != nil {
+	if err := s.deps.Keys.Look(ctx, label); err != nil {
 		s.h.Log.Warn("the keys of a slot cannot be listed", "slot", label, "error", err)
 	}
 }
 
 // leavingOf previews the removal for the node me, after the nodes in gone have left the slot.
-func (s *Slots) leavingOf(state *state.State, me string, rec seatRecord, gone ...string) Leaving {
+func (s *Slots) leavingOf(state *state.State, me string, rec seatRecord, gone ...string) RemovalPreview {
 	slot := state.Slots[rec.Slot]
 	held := state.Keys[rec.Slot]
 	slot.Seats = maps.Clone(slot.Seats)
@@ -123,12 +123,12 @@ func (s *Slots) leavingOf(state *state.State, me string, rec seatRecord, gone ..
 		delete(slot.Seats, name)
 	}
 
-	l := Leaving{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode,
+	l := RemovalPreview{Slot: rec.Slot, Node: me, Module: rec.Module, Serial: rec.Serial, Mode: rec.Mode,
 		Keys: held[me].List().Len(), Listed: !held[me].Reported.IsZero(),
 		Alone: []coverage.KeyName{}, Doomed: []coverage.KeyName{}, Apps: AppsOf(state, rec.Slot, me), Last: true,
 		Keeps: rec.hasOnlyCode(), Refused: rec.Refused && rec.hasOnlyCode(), Lost: rec.Mode == model.Shared || rec.Next > 0}
-	if s.around.Seen != nil {
-		l.Offline = coverage.Offline(slot, me, s.around.Seen)
+	if s.deps.Seen != nil {
+		l.Offline = coverage.Offline(slot, me, s.deps.Seen)
 	}
 
 	l.Incomplete = state.Keys[rec.Slot][me].Incomplete
@@ -184,7 +184,7 @@ func AppsOf(s *state.State, label, node string) []string {
 
 // deleteCommand returns the command that deletes a token, if one is known. Keyferry cannot delete it without the SO PIN.
 func (s *Slots) deleteCommand(rec seatRecord) string {
-	if mod, err := s.around.Module(rec.Module); err == nil && strings.Contains(mod.Path(), "softhsm") {
+	if mod, err := s.deps.Module(rec.Module); err == nil && strings.Contains(mod.Path(), "softhsm") {
 		return "softhsm2-util --delete-token --serial " + rec.Serial
 	}
 	return ""
@@ -192,7 +192,7 @@ func (s *Slots) deleteCommand(rec seatRecord) string {
 
 // Losses lists what the removal loses, as sentences without a final period. It is empty if nothing is lost. They are for the audit
 // log, for approvers and for the refusal of a script. People read the review instead.
-func (l Leaving) Losses() (list []string) {
+func (l RemovalPreview) Losses() (list []string) {
 	if len(l.Apps) > 0 {
 		list = append(list, fmt.Sprintf("Applications that use the slot on %s: %s. "+
 			"They no longer get the authentication code from Keyferry", l.Node, strings.Join(l.Apps, ", ")))
@@ -222,10 +222,10 @@ func (l Leaving) Losses() (list []string) {
 
 // Fallbacks describes what can restore the keys that no other node has. This text is not part of the act's detail, because a new
 // backup would change it, and so void an approval.
-func (l Leaving) Fallbacks() []string { return catalog.Sentences(l.BackedUp) }
+func (l RemovalPreview) Fallbacks() []string { return catalog.Sentences(l.BackedUp) }
 
 // Losses lists what several removals lose together, and how to restore it.
-func Losses(removals []Leaving) (list []string) {
+func Losses(removals []RemovalPreview) (list []string) {
 	for _, l := range removals {
 		texts := l.Losses()
 		if len(l.Alone) > 0 && len(l.Offline) > 0 {
@@ -241,7 +241,7 @@ func Losses(removals []Leaving) (list []string) {
 }
 
 // Unconfirmed returns the refusal of removals that nobody has confirmed, with the ID of their loss, or nil if they lose nothing.
-func Unconfirmed(removals ...Leaving) error {
+func Unconfirmed(removals ...RemovalPreview) error {
 	var label string
 	var nodes, ids []string
 	for _, l := range removals {
@@ -262,7 +262,7 @@ func Unconfirmed(removals ...Leaving) error {
 }
 
 // WayBack explains how to use the token in a slot again, and how to delete it.
-func (l Leaving) WayBack() string {
+func (l RemovalPreview) WayBack() string {
 	text := "Anyone who knows its authentication code can use it in a slot again."
 	switch {
 	case l.NoToken && l.Keeps:
@@ -310,7 +310,7 @@ func someKeys(keys []coverage.KeyName) string {
 
 // Remove removes a slot from this node. The token keeps its keys. If there are Losses, ctx must have their ID.
 // confirmed accepts them whatever they are.
-func (s *Slots) Remove(ctx context.Context, caller callers.Caller, label string, confirmed bool) (Leaving, error) {
+func (s *Slots) Remove(ctx context.Context, caller callers.Caller, label string, confirmed bool) (RemovalPreview, error) {
 	l, err := s.remove(ctx, caller, label, confirmed)
 	if model.LossID(err) != "" && errors.Is(err, model.Conflict) { // another node has just removed its copies, so preview the losses again
 		return s.remove(ctx, caller, label, confirmed)
@@ -319,16 +319,16 @@ func (s *Slots) Remove(ctx context.Context, caller callers.Caller, label string,
 }
 
 // remove makes one attempt at Remove.
-func (s *Slots) remove(ctx context.Context, caller callers.Caller, label string, confirmed bool) (Leaving, error) {
+func (s *Slots) remove(ctx context.Context, caller callers.Caller, label string, confirmed bool) (RemovalPreview, error) {
 	t, unlock, err := s.lock(ctx, label)
 	if err != nil {
-		return Leaving{}, err
+		return RemovalPreview{}, err
 	}
 	defer unlock()
 
 	rec := s.recordOf(t)
 	if j, busy := s.h.Jobs.On("slot/" + label); busy {
-		return Leaving{}, acts.Refuse("a job is running on slot %q (%s, started by %s): remove the slot when it has finished", label, j.Work(), j.Actor)
+		return RemovalPreview{}, acts.Refuse("a job is running on slot %q (%s, started by %s): remove the slot when it has finished", label, j.Work(), j.Actor)
 	}
 
 	s.listKeys(ctx, label)
@@ -345,7 +345,7 @@ func (s *Slots) remove(ctx context.Context, caller callers.Caller, label string,
 }
 
 // act returns the first record of the removal.
-func (l Leaving) act() *commands.BeginAct {
+func (l RemovalPreview) act() *commands.BeginAct {
 	stays := fmt.Sprintf("node %s; the token %s stays in module %s, with %s", l.Node, l.Serial, l.Module, acts.Plural(l.Keys, "key"))
 	detail := strings.Join(append([]string{stays}, l.Losses()...), ". ")
 	remove := acts.Act{Permission: model.MayManageSlots, Name: "seat.remove", Object: "slot/" + l.Slot, Detail: detail}.Begin("")
@@ -360,7 +360,7 @@ const tokenTimeout = 10 * time.Second
 // leave removes a seat. Once storeLeft returns, the removal survives a crash, and is reported until the cluster records it. The
 // caller holds t.changing.
 func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
-	s.around.Keys.DropImports(ctx, rec.Slot)
+	s.deps.Keys.DropImports(ctx, rec.Slot)
 	rec.Told = false
 	if err := s.storeLeft(rec); err != nil {
 		return err
@@ -380,7 +380,7 @@ func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
 	t.reporting.Unlock()
 
 	s.reportRemovals(ctx)
-	s.around.Changed()
+	s.deps.Changed()
 	return nil
 }
 
@@ -389,7 +389,7 @@ func (s *Slots) leave(ctx context.Context, t *seat, rec seatRecord) error {
 func (s *Slots) closeLeft(ctx context.Context, rec seatRecord) {
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err == nil {
 		err = mod.Token(rec.Serial).Logout(ctx)
 	}
@@ -399,7 +399,7 @@ func (s *Slots) closeLeft(ctx context.Context, rec seatRecord) {
 }
 
 // lost returns the keys that the removal loses, but at most as many as an act can name. The detail of the act has their full number.
-func (l Leaving) lost() (list []model.ActKey) {
+func (l RemovalPreview) lost() (list []model.ActKey) {
 	for _, k := range append(slices.Clone(l.Alone), l.Doomed...) {
 		list = append(list, model.ActKey{Fingerprint: k.Fingerprint, Label: k.Label})
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 func TestNoAdviceToDeleteAMissingToken(t *testing.T) {
-	l := Leaving{Slot: "ca", Node: "node1", Keeps: true, Delete: "softhsm2-util"}
+	l := RemovalPreview{Slot: "ca", Node: "node1", Keeps: true, Delete: "softhsm2-util"}
 	if got := l.WayBack(); !strings.Contains(got, l.Delete) {
 		t.Errorf("a token that the HSM shows: %s", got)
 	}

@@ -1,5 +1,5 @@
 // This file shows what the cluster remembers of removed slots and tokens, and which protections ("guards") apply again if a token or
-// its keys come back: see model.Former.
+// its keys come back: see model.RemovedParts.
 
 package slots
 
@@ -24,14 +24,14 @@ import (
 
 // Removed is a slot that was removed, or a current one that tokens have left.
 type Removed struct {
-	Slot      string             `json:"slot"`
-	Current   bool               `json:"current"` // the slot still exists
-	Keys      int                `json:"keys"`    // the number of keys that only its removed tokens have
-	Partition model.Partition    `json:"partition"`
-	Sync      model.SyncPolicy   `json:"sync"`
-	Tokens    []RemovedToken     `json:"tokens"`
-	Copies    []string           `json:"copies,omitempty"` // of its keys, which stay when it is forgotten; only in the list for one label
-	Alone     []coverage.KeyName `json:"alone,omitempty"`  // the keys that only its removed tokens have; only in the list for one label
+	Slot     string             `json:"slot"`
+	Current  bool               `json:"current"` // the slot still exists
+	Keys     int                `json:"keys"`    // the number of keys that only its removed tokens have
+	Settings model.SlotSettings `json:"partition"`
+	Sync     model.SyncPolicy   `json:"sync"`
+	Tokens   []RemovedToken     `json:"tokens"`
+	Copies   []string           `json:"copies,omitempty"` // of its keys, which stay when it is forgotten; only in the list for one label
+	Alone    []coverage.KeyName `json:"alone,omitempty"`  // the keys that only its removed tokens have; only in the list for one label
 
 	Isolated bool     `json:"isolated,omitempty"`
 	Policies []string `json:"policies,omitempty"` // the actions on which it has its own policies
@@ -45,7 +45,7 @@ func ownRulesOf(slot model.Slot) Removed {
 
 // allGuards names what protects a slot, apart from its tokens.
 func allGuards(slot model.Slot) []string {
-	return append(SlotGuards(slot.Partition, slot.Sync), ownRulesOf(slot).OwnRules()...)
+	return append(SlotGuards(slot.Settings, slot.Sync), ownRulesOf(slot).OwnRules()...)
 }
 
 // OwnRules names the key domain, the isolation and the own policies of the slot.
@@ -66,7 +66,7 @@ func (r Removed) OwnRules() (rules []string) {
 
 // A RemovedToken is a token that has left its slot.
 type RemovedToken struct {
-	model.FormerToken
+	model.RemovedToken
 	KeepsCode bool   `json:"keeps_code,omitempty"`                 // only this node knows its code
 	NowIn     string `json:"now_in,omitempty" isolation:"message"` // the slot that has it now
 }
@@ -75,7 +75,7 @@ type RemovedToken struct {
 func slotsWithHistory(s *state.State) []model.Slot {
 	list := slices.Collect(maps.Values(s.Removed))
 	for _, slot := range s.Slots {
-		if !slot.Former.IsZero() {
+		if !slot.Removed.IsZero() {
 			list = append(list, slot)
 		}
 	}
@@ -85,14 +85,14 @@ func slotsWithHistory(s *state.State) []model.Slot {
 	return list
 }
 
-// formerToken finds a token among those that have left a slot.
-func formerToken(slot model.Slot, module, serial string) (model.FormerToken, bool) {
-	for _, t := range slices.Backward(slot.Former.Tokens) {
+// removedToken finds a token among those that have left a slot.
+func removedToken(slot model.Slot, module, serial string) (model.RemovedToken, bool) {
+	for _, t := range slices.Backward(slot.Removed.Tokens) {
 		if serial != "" && t.Serial == serial && t.Module == module {
 			return t, true
 		}
 	}
-	return model.FormerToken{}, false
+	return model.RemovedToken{}, false
 }
 
 // Removed lists the removed tokens and slots with a label, or all if it is empty.
@@ -107,18 +107,18 @@ func (s *Slots) Removed(label string) []Removed {
 		r := ownRulesOf(slot)
 		r.Current = state.Slots[slot.Label].ID() == slot.ID()
 		r.Slot = slot.Label
-		r.Partition = slot.Partition
+		r.Settings = slot.Settings
 		r.Sync = slot.Sync
 		r.Tokens = []RemovedToken{}
 
 		var alone []coverage.KeyName
-		for fp, k := range slot.Former.Keys {
+		for fp, k := range slot.Removed.Keys {
 			if !k.Deleted {
 				alone = append(alone, coverage.KeyName{Label: k.Label, Fingerprint: fp})
 			}
 		}
 
-		for _, t := range slot.Former.Tokens {
+		for _, t := range slot.Removed.Tokens {
 			left := s.leftToken(t.Module, t.Serial)
 			r.Tokens = append(r.Tokens, RemovedToken{t, left.hasOnlyCode() && left.Slot == slot.Label && t.Node == s.h.Name(), state.NowIn(slot, t)})
 		}
@@ -179,7 +179,7 @@ func Copies(list []Removed) (sentences []string) {
 }
 
 // TokenGuards names the mode of a token, and its security level if that is set.
-func TokenGuards(t model.FormerToken) []string {
+func TokenGuards(t model.RemovedToken) []string {
 	guards := []string{ModeName(ModeOf(t.Mode, model.CodeFacts{Kept: t.Kept})) + " mode"}
 	if t.Level > model.LevelSoftware {
 		guards = append(guards, fmt.Sprintf("security level %d", t.Level))
@@ -188,7 +188,7 @@ func TokenGuards(t model.FormerToken) []string {
 }
 
 // SlotGuards names the uses and accounts of a slot if they are set, and its synchronization mode.
-func SlotGuards(p model.Partition, sync model.SyncPolicy) (guards []string) {
+func SlotGuards(p model.SlotSettings, sync model.SyncPolicy) (guards []string) {
 	if p.Version > 0 {
 		guards = append(guards, "purposes ("+cmp.Or(strings.Join(p.Uses, ", "), "none")+")")
 	}
@@ -233,7 +233,7 @@ func (r Return) Conceal(h access.Hidden) (Return, bool) {
 // Return previews what is restored if a slot is created with the label, module and serial number in n.
 func (s *Slots) Return(ctx context.Context, n NewSlot) Return {
 	n.Label = strings.TrimSpace(n.Label)
-	mod, err := s.around.Module(cmp.Or(n.Module, s.formerModule(n)))
+	mod, err := s.deps.Module(cmp.Or(n.Module, s.formerModule(n)))
 	if err != nil {
 		return Return{}
 	}
@@ -314,9 +314,9 @@ func returnOf(s *state.State, me string, n NewSlot, back bool) Return {
 }
 
 // lastSlotOf finds the last slot that a token left. Serial numbers are not unique, so the label or the node must match too.
-func lastSlotOf(s *state.State, me string, n NewSlot) (last model.Slot, token model.FormerToken, known bool) {
+func lastSlotOf(s *state.State, me string, n NewSlot) (last model.Slot, token model.RemovedToken, known bool) {
 	for _, slot := range slotsWithHistory(s) {
-		t, left := formerToken(slot, n.Module, n.Serial)
+		t, left := removedToken(slot, n.Module, n.Serial)
 		if left && (slot.Label == n.Label || t.Node == me) && !t.Time.Before(token.Time) {
 			last = slot
 			token = t
@@ -347,11 +347,11 @@ func rememberedOf(s *state.State, me string, slot model.Slot) []string {
 	if !seated {
 		return nil
 	}
-	guards := TokenGuards(model.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level})
+	guards := TokenGuards(model.RemovedToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level})
 	switch {
 	case len(slot.Seats) > 1:
 		return guards
-	case s.Keys[slot.Label][me].List().Len()+len(slot.Former.Keys) == 0 && slot.Partition.Version == 0 && len(ownRulesOf(slot).OwnRules()) == 0 &&
+	case s.Keys[slot.Label][me].List().Len()+len(slot.Removed.Keys) == 0 && slot.Settings.Version == 0 && len(ownRulesOf(slot).OwnRules()) == 0 &&
 		seat.Mode == model.Generated && seat.Level <= model.LevelSoftware:
 		return nil
 	}
@@ -359,7 +359,7 @@ func rememberedOf(s *state.State, me string, slot model.Slot) []string {
 }
 
 // Memory describes what the cluster remembers of the token, or returns "".
-func (l Leaving) Memory() string {
+func (l RemovalPreview) Memory() string {
 	if len(l.Remembered) == 0 {
 		return ""
 	}
@@ -373,6 +373,6 @@ func Resumed(s *state.State, label, node string) string {
 	if len(seat.From.Items()) == 0 {
 		return ""
 	}
-	guards := append(TokenGuards(model.FormerToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), allGuards(slot)...)
+	guards := append(TokenGuards(model.RemovedToken{Mode: seat.Mode, Kept: seat.Kept, Level: seat.Level}), allGuards(slot)...)
 	return "The token or its keys were in a slot before. Its protections are now " + coverage.ListOf(guards) + "."
 }

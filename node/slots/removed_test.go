@@ -15,7 +15,7 @@ func TestUnopenable(t *testing.T) {
 		delete      bool
 	}{{model.Shared, "02", true}, {model.Shared, "01", false}, {model.Manual, "02", false}} {
 		s := &state.State{Slots: map[string]model.Slot{"ca": {Label: "ca", Seats: map[string]model.Seat{"node2": {Serial: c.other}},
-			Former: model.Former{Tokens: []model.FormerToken{{Node: "node1", Module: "hsm", Serial: "01", Mode: c.mode}}}}}}
+			Removed: model.RemovedParts{Tokens: []model.RemovedToken{{Node: "node1", Module: "hsm", Serial: "01", Mode: c.mode}}}}}}
 		if why := unopenable(s, "node1", NewSlot{Label: "ca", Module: "hsm", Serial: "01"},
 			"erase 01"); strings.Contains(why, "Delete the token with the HSM's own tool (erase 01)") != c.delete {
 			t.Errorf("%+v: %q", c, why)

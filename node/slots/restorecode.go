@@ -116,7 +116,7 @@ func (s *reporter) forgottenRecord(ctx context.Context, slot model.Slot) (rec se
 	}
 
 	var info hsm.Info
-	mod, err := s.around.Module(known.Module)
+	mod, err := s.deps.Module(known.Module)
 	if err == nil {
 		info, err = mod.Info(ctx)
 	}
@@ -157,7 +157,7 @@ func (s *changer) takeCode(ctx context.Context, t *seat, actor model.Actor, from
 			err = s.reopen(ctx, t, sealed, actor)
 		}
 		if err == nil {
-			defer s.around.CodeChanged(ctx, rec.Slot)
+			defer s.deps.CodeChanged(ctx, rec.Slot)
 			return s.update(t, func() {
 				t.rec.set(c.mode, sealed)
 				t.rec.CodeSince = since

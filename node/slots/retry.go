@@ -73,7 +73,7 @@ func (s *changer) reopen(ctx context.Context, t *seat, sealed []byte, actor mode
 	open := t.open
 	s.mu.Unlock()
 
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return err
 	}

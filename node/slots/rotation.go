@@ -104,7 +104,7 @@ func (s *changer) TryCode(ctx context.Context, caller callers.Caller, label stri
 // tryStored tries the stored code. The caller holds t.changing.
 func (s *changer) tryStored(ctx context.Context, t *seat) error {
 	rec := s.recordOf(t)
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return err
 	}

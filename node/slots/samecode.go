@@ -109,7 +109,7 @@ func (s *opener) followChange(ctx context.Context, t *seat) {
 		rec = t.rec
 	})
 
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err == nil {
 		err = mod.Token(rec.Serial).Logout(ctx)
 	}

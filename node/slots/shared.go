@@ -311,7 +311,7 @@ func (s *sharer) Prepare(ctx context.Context, caller callers.Caller, label strin
 		return acts.Refuse("enter the current authentication code of slot %q", label)
 	}
 
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ func (s *table) Code(label string) ([]byte, error) {
 	t.changing.Lock() // wait for a change of code or mode
 	defer t.changing.Unlock()
 	rec := s.recordOf(t)
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return nil, err
 	}

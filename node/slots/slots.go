@@ -49,8 +49,8 @@ type (
 	// A table holds the runtime state of this node's tokens.
 	table struct {
 		recordStore
-		around Around
-		wake   chan struct{} // wakes Follow: there may be something to open or to report
+		deps Deps
+		wake chan struct{} // wakes Follow: there may be something to open or to report
 
 		mu         sync.Mutex
 		seats      map[string]*seat                // by slot label
@@ -107,9 +107,9 @@ type seat struct {
 }
 
 // New reads which slots the node has. They open once Follow runs.
-func New(h *acts.Host, around Around) *Slots {
+func New(h *acts.Host, around Deps) *Slots {
 	s := &Slots{}
-	s.h, s.sealer, s.around, s.wake, s.seats = h, around.Sealer, around, make(chan struct{}, 1), map[string]*seat{}
+	s.h, s.sealer, s.deps, s.wake, s.seats = h, around.Sealer, around, make(chan struct{}, 1), map[string]*seat{}
 	s.keyCache = map[string][]string{}
 	s.inspections = map[inspectionKey]Inspection{}
 	records, err := store.All[seatRecord](h.Store, store.Seats)
@@ -292,7 +292,7 @@ func (s *table) Module(label string) (*hsm.Module, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.around.Module(rec.Module)
+	return s.deps.Module(rec.Module)
 }
 
 // Token returns the token of a slot that is open, in the slot's key domain.
@@ -325,7 +325,7 @@ func (s *table) Token(label string) (*hsm.Token, error) {
 		return nil, err
 	}
 
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err != nil {
 		return nil, err
 	}
@@ -452,7 +452,7 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 		return err
 	}
 	progress.Stage(ctx, "Joining the key domain, and testing its protection")
-	if err := s.around.Domains.Enter(ctx, callers.Unreviewed(rec.By), rec.Slot, officer); err != nil {
+	if err := s.deps.Domains.Enter(ctx, callers.Unreviewed(rec.By), rec.Slot, officer); err != nil {
 		return outsideDomain{err}
 	}
 	return nil
@@ -581,8 +581,8 @@ func (s *table) Active() []string {
 	return labels
 }
 
-// Around holds the dependencies of Slots besides the Host.
-type Around struct {
+// Deps holds the dependencies of Slots besides the Host.
+type Deps struct {
 	Domains     Domains
 	Module      func(name string) (*hsm.Module, error) // the first one if name is empty
 	Sealer      Sealer

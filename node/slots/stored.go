@@ -41,7 +41,7 @@ func (s *opener) refuseStored(t *seat, why error) {
 	s.mu.Lock()
 	changed, rec := t.refuse(why), t.rec
 	s.mu.Unlock()
-	if mod, err := s.around.Module(rec.Module); err == nil && rec.Refused {
+	if mod, err := s.deps.Module(rec.Module); err == nil && rec.Refused {
 		mod.Token(rec.Serial).Forget() // the worker's next start must not try it either
 	}
 	if changed {
@@ -102,7 +102,7 @@ func (s *opener) resolveOpenChange(ctx context.Context, t *seat) {
 	if rec.Pending == nil && !rec.Leaving && rec.Next == 0 {
 		return
 	}
-	mod, err := s.around.Module(rec.Module)
+	mod, err := s.deps.Module(rec.Module)
 	if err == nil {
 		_, err = mod.Info(ctx) // waits for a child that is just starting, and opening its tokens
 	}

@@ -60,7 +60,7 @@ func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, caller c
 
 // checkUnused refuses a token that this node already uses, or that the cluster could not distinguish from a token in use.
 func (s *Slots) checkUnused(module, serial string) error {
-	if s.around.Identity.IsOn(module, serial) {
+	if s.deps.Identity.IsOn(module, serial) {
 		return acts.Refuse("token %s holds the identity of node %s, so applications must not use it: choose another token", serial, s.h.Name())
 	}
 

@@ -32,7 +32,7 @@ func (s *Slots) formerModule(n NewSlot) string {
 			v.Module = r.Module
 		}
 	}
-	if _, err := s.around.Module(v.Module); err != nil {
+	if _, err := s.deps.Module(v.Module); err != nil {
 		return ""
 	}
 	return v.Module

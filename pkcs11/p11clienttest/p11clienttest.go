@@ -42,7 +42,7 @@ func NewClient(t testing.TB) *Client {
 
 // Enroll adds a PKCS#11 client and enrolls it on the node with the handlers. Only terms.Slot is required. By default the client is called
 // "program", only signs, may use keys of all purposes, lasts a year and has the highest rate limit.
-func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms model.SigningClient) *Client {
+func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms model.Client) *Client {
 	t.Helper()
 	secret := []byte(rand.Text())
 	sum := sha256.Sum256(secret)
@@ -54,7 +54,7 @@ func Enroll(t testing.TB, on Cluster, m *p11client.Mux, terms model.SigningClien
 	if terms.Uses == nil {
 		terms.Uses = model.KeyKinds()
 	}
-	if _, err := on.Apply(t.Context(), &commands.AddSigningClient{Client: terms},
+	if _, err := on.Apply(t.Context(), &commands.AddClient{Client: terms},
 		callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"})); err != nil {
 		t.Fatal(err)
 	}

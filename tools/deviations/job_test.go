@@ -221,7 +221,7 @@ func (d *device) wrap(k key, wrap func(context.Context, []hsm.Ref) ([]hsm.Wrappe
 	if err != nil {
 		return packaged, nil, err
 	}
-	packaged, err = keyforms.Wrapped(listed, wrapped[0], keyforms.NewShelf(all))
+	packaged, err = keyforms.Wrapped(listed, wrapped[0], keyforms.NewCertificateIndex(all))
 	return packaged, wrapped[0].Head, err
 }
 

@@ -35,8 +35,8 @@ func ConfirmKey(w *tokens.Worker, s pkcs11.SessionHandle, view p11.ObjectMap, h 
 	o.Pairing = w.AlreadyLocked().Identify(s, h, o, tokens.PublicKeys(view))
 	view[h] = o
 	switch {
-	case o.Doubt.Code != 0:
-		return true, &hsm.Error{Code: hsm.InDoubt, Detail: o.Doubt.String()}
+	case o.Unverified.Code != 0:
+		return true, &hsm.Error{Code: hsm.InDoubt, Detail: o.Unverified.String()}
 	case !bytes.Equal(o.Public, k.Public):
 		return true, p11.ErrKeyChanged()
 	}
@@ -51,7 +51,7 @@ func checkUniqueNames(v p11.ObjectMap, h pkcs11.ObjectHandle, o p11.Object) erro
 			same = same && bytes.Equal(b.Values[a], o.Values[a])
 		}
 		if same {
-			return &hsm.Error{Code: hsm.InDoubt, Detail: hsm.Doubt{Code: hsm.DoubtTwins}.String()}
+			return &hsm.Error{Code: hsm.InDoubt, Detail: hsm.UnverifiedReason{Code: hsm.UnverifiedTwins}.String()}
 		}
 	}
 	return nil
@@ -79,7 +79,7 @@ func removeOne(w *tokens.Worker, s pkcs11.SessionHandle, view p11.ObjectMap, h p
 	}
 	if done.Gone = !there; there {
 		done.Removed++
-	} else if k.Doubt.Code != 0 {
+	} else if k.Unverified.Code != 0 {
 		return done // nobody knows what was its own
 	}
 	for _, b := range orphanedCompanions(w, s, view, k) {
@@ -116,7 +116,7 @@ func orphanedCompanions(w *tokens.Worker, s pkcs11.SessionHandle, view p11.Objec
 			o.Pairing = w.AlreadyLocked().Identify(s, h, o, tokens.PublicKeys(view))
 			view[h] = o
 		}
-		if o.Doubt.Code != 0 || bytes.Equal(o.Public, k.Public) {
+		if o.Unverified.Code != 0 || bytes.Equal(o.Public, k.Public) {
 			return nil
 		}
 	}

@@ -64,11 +64,11 @@ func (p Proof) Matches(public *pubkey.Key) bool {
 
 // A Pairing holds what is known of an object's public key.
 type Pairing struct {
-	Kind          string    // the curve, or else the key type; empty if such a key cannot be verified
-	Public        []byte    // SubjectPublicKeyInfo; for a private key in doubt, the only plausible one, or nil
-	Doubt         hsm.Doubt // why a private key is not verified
-	Proof         Proof     // kept while no public key matches it, so that the key need not sign again
-	PublicOnToken bool      // the token had the public key as an object or certificate when it was verified
+	Kind          string               // the curve, or else the key type; empty if such a key cannot be verified
+	Public        []byte               // SubjectPublicKeyInfo; for a private key in doubt, the only plausible one, or nil
+	Unverified    hsm.UnverifiedReason // why a private key is not verified
+	Proof         Proof                // kept while no public key matches it, so that the key need not sign again
+	PublicOnToken bool                 // the token had the public key as an object or certificate when it was verified
 }
 
 // OnCurve reports whether the key signs by ECDSA, where the public key can be computed from a signature.

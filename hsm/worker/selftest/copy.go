@@ -184,7 +184,7 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 
 		k = found.Keys[0]
 		identified := len(k.Public) > 0 || len(k.Check) > 0
-		inDoubt := k.Doubt.Code != 0
+		inDoubt := k.Unverified.Code != 0
 		if !identified || (extractable && inDoubt) {
 			return &hsm.Error{Code: hsm.Unsupported, Detail: "the new key cannot prove which one it is, by a signature or a MAC"}
 		}

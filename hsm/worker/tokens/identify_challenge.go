@@ -87,16 +87,16 @@ func (w *Worker) ProveByCopy(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p1
 
 var errNotAllowed = errors.New("the key may not do that")
 
-// doubtOf turns the failure of a proof into the reason why a key is listed as unverified.
-func doubtOf(err error) hsm.Doubt {
+// unverifiedReason turns the failure of a proof into the reason why a key is listed as unverified.
+func unverifiedReason(err error) hsm.UnverifiedReason {
 	if err == errNotAllowed {
-		return hsm.Doubt{Code: hsm.DoubtUnable}
+		return hsm.UnverifiedReason{Code: hsm.UnverifiedUnable}
 	}
 	detail := p11.Failure("", err).(*hsm.Error).Detail
 	if p11.IsPermanent(err) {
-		return hsm.Doubt{Code: hsm.DoubtUnable, Detail: detail}
+		return hsm.UnverifiedReason{Code: hsm.UnverifiedUnable, Detail: detail}
 	}
-	return hsm.Doubt{Code: hsm.DoubtFailed, Detail: detail}
+	return hsm.UnverifiedReason{Code: hsm.UnverifiedFailed, Detail: detail}
 }
 
 // signChallenge signs a message with the first mechanism that the key and the module allow. The caller holds Worker.Lock for reading.

@@ -62,8 +62,8 @@ func TestPairMLDSA(t *testing.T) {
 			"nothing of its own": {},
 		} {
 			found := new(Worker).Identify(0, 1, private, PublicKeys(p11.ObjectMap{1: private, 2: publicObject(other), 3: c.beside}))
-			if !bytes.Equal(found.Public, c.want) || (found.Doubt.Code == 0) != (c.want != nil) {
-				t.Errorf("%s beside %s: another public key, or the doubt %q", typ, name, found.Doubt)
+			if !bytes.Equal(found.Public, c.want) || (found.Unverified.Code == 0) != (c.want != nil) {
+				t.Errorf("%s beside %s: another public key, or the doubt %q", typ, name, found.Unverified)
 			}
 		}
 	}

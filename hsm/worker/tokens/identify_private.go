@@ -1,7 +1,7 @@
 // This file finds the public key of each private key on a token. An EC private key need not reveal it. Other programs take the
 // public key object with the same CKA_ID, but several pairs can share an ID, and mistaking two keys for one would destroy both. So
 // the private key signs a challenge (identify_challenge.go), and its public key is the one that matches. A key for which that
-// fails is "in doubt", and hsm.Doubt says why.
+// fails is "in doubt", and hsm.UnverifiedReason says why.
 
 package tokens
 
@@ -29,7 +29,7 @@ func (w *Worker) identifyPrivateKeys(t *OpenToken, s pkcs11.SessionHandle, c *Li
 	publics := &PublicKeyIndex{objects: c.Objects, lookup: c.Lookup}
 	var todo []pkcs11.ObjectHandle
 	for h, o := range c.Objects {
-		if o.Class == pkcs11.CKO_PRIVATE_KEY && !o.Incomplete && (o.Public == nil || o.Doubt.Code != 0) {
+		if o.Class == pkcs11.CKO_PRIVATE_KEY && !o.Incomplete && (o.Public == nil || o.Unverified.Code != 0) {
 			todo = append(todo, h)
 		}
 	}
@@ -39,7 +39,7 @@ func (w *Worker) identifyPrivateKeys(t *OpenToken, s pkcs11.SessionHandle, c *Li
 			continue
 		}
 		for _, h := range c.Lookup(n) { // its public key is no longer on the token
-			if o := c.Objects[h]; o.PublicOnToken && !o.Incomplete && o.Doubt.Code == 0 {
+			if o := c.Objects[h]; o.PublicOnToken && !o.Incomplete && o.Unverified.Code == 0 {
 				todo = append(todo, h)
 			}
 		}
@@ -59,20 +59,20 @@ func (w *Worker) identifyPrivateKeys(t *OpenToken, s pkcs11.SessionHandle, c *Li
 	w.ForEachParallel(t, s, len(todo), func(w *Worker, s pkcs11.SessionHandle, i int) bool {
 		h := todo[i]
 		o := c.Objects[todo[i]]
-		cannotProve := o.Doubt.Code == hsm.DoubtAsks || o.Doubt.Code == hsm.DoubtUnable
-		waiting := o.Doubt.Code == hsm.DoubtFailed && !mayRetry
+		cannotProve := o.Unverified.Code == hsm.UnverifiedAsks || o.Unverified.Code == hsm.UnverifiedUnable
+		waiting := o.Unverified.Code == hsm.UnverifiedFailed && !mayRetry
 		switch {
 		case cannotProve || waiting:
 			// No new proof is tried. presume sets this again, because the objects with the key's ID may have changed.
 			o.Public = nil
 		case time.Since(began) > provingTime:
-			o.Pairing = p11.Pairing{Kind: o.Kind, Doubt: hsm.Doubt{Code: hsm.DoubtLater}, Proof: o.Proof}
+			o.Pairing = p11.Pairing{Kind: o.Kind, Unverified: hsm.UnverifiedReason{Code: hsm.UnverifiedLater}, Proof: o.Proof}
 		default:
 			o.Pairing = w.Identify(s, h, o, publics)
 		}
 
 		found[i] = o.Pairing
-		return o.Doubt.Code != hsm.DoubtFailed || waiting // a new failure in a parallel session is tried again alone
+		return o.Unverified.Code != hsm.UnverifiedFailed || waiting // a new failure in a parallel session is tried again alone
 	})
 
 	for i, h := range todo {
@@ -80,9 +80,9 @@ func (w *Worker) identifyPrivateKeys(t *OpenToken, s pkcs11.SessionHandle, c *Li
 		o.Pairing = found[i]
 		c.put(h, o)
 		switch {
-		case o.Doubt.Code == hsm.DoubtLater:
+		case o.Unverified.Code == hsm.UnverifiedLater:
 			c.nextProofAt = began
-		case o.Doubt.Code == hsm.DoubtFailed && c.nextProofAt.IsZero():
+		case o.Unverified.Code == hsm.UnverifiedFailed && c.nextProofAt.IsZero():
 			c.nextProofAt = retryAt
 			if mayRetry {
 				c.nextProofAt = began.Add(failedPause)
@@ -97,11 +97,11 @@ func (w *Worker) identifyPrivateKeys(t *OpenToken, s pkcs11.SessionHandle, c *Li
 // does not appear to be another one when its HSM fails briefly.
 func (c *Listing) presume(todo []pkcs11.ObjectHandle, publics *PublicKeyIndex) {
 	proved := func(h pkcs11.ObjectHandle) bool {
-		return c.Objects[h].Class == pkcs11.CKO_PRIVATE_KEY && c.Objects[h].Doubt.Code == 0
+		return c.Objects[h].Class == pkcs11.CKO_PRIVATE_KEY && c.Objects[h].Unverified.Code == 0
 	}
 	for _, h := range todo {
 		o := c.Objects[h]
-		if o.Doubt.Code == 0 {
+		if o.Unverified.Code == 0 {
 			continue
 		}
 		if public := publics.presumed(o); public != nil && !slices.ContainsFunc(c.Lookup(ByPublic(public)), proved) {
@@ -118,11 +118,13 @@ func (w *Worker) Identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.O
 		return p11.Pairing{Kind: o.Kind, Public: public, PublicOnToken: publics.present(public)}
 	}
 
-	doubt := func(d hsm.Doubt, p p11.Proof) p11.Pairing { return p11.Pairing{Kind: o.Kind, Doubt: d, Proof: p} }
-	none := hsm.Doubt{Code: hsm.DoubtPublic}
+	doubt := func(d hsm.UnverifiedReason, p p11.Proof) p11.Pairing {
+		return p11.Pairing{Kind: o.Kind, Unverified: d, Proof: p}
+	}
+	none := hsm.UnverifiedReason{Code: hsm.UnverifiedPublic}
 	switch {
 	case o.Kind == "":
-		return p11.Pairing{Doubt: hsm.Doubt{Code: hsm.DoubtNames}}
+		return p11.Pairing{Unverified: hsm.UnverifiedReason{Code: hsm.UnverifiedNames}}
 	case o.Kind == pubkey.RSA && !o.HidesModulus():
 		if public := p11.PublicOf(o); public != nil {
 			return found(public)
@@ -142,10 +144,10 @@ func (w *Worker) Identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.O
 		return found(public)
 	}
 	if o.Bool(pkcs11.CKA_ALWAYS_AUTHENTICATE) {
-		return doubt(hsm.Doubt{Code: hsm.DoubtAsks}, p11.Proof{})
+		return doubt(hsm.UnverifiedReason{Code: hsm.UnverifiedAsks}, p11.Proof{})
 	}
 
-	result := doubt(doubtOf(errNotAllowed), p11.Proof{})
+	result := doubt(unverifiedReason(errNotAllowed), p11.Proof{})
 	for _, method := range proofMethods {
 		p, err := method(w, s, h, o, p11.Challenge())
 		var public []byte
@@ -160,8 +162,8 @@ func (w *Worker) Identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.O
 			result = doubt(none, p11.Proof{}) // the proof is not kept, because recoverSigner may need a second signature
 		case err == nil:
 			result = doubt(none, p)
-		case err != errNotAllowed && result.Doubt.Code == hsm.DoubtUnable:
-			result.Doubt = doubtOf(err)
+		case err != errNotAllowed && result.Unverified.Code == hsm.UnverifiedUnable:
+			result.Unverified = unverifiedReason(err)
 		}
 	}
 

@@ -33,8 +33,8 @@ func TestPairLater(t *testing.T) {
 
 	for h, want := range map[pkcs11.ObjectHandle]string{1: "A", 3: "", 4: "", 6: "", 9: "E", 10: ""} {
 		o := c.Objects[h]
-		if later := o.Doubt.Code == hsm.DoubtLater; string(o.Public) != want || later == (h == 9) {
-			t.Errorf("key %d: public key %q, doubt %d", h, o.Public, o.Doubt.Code)
+		if later := o.Unverified.Code == hsm.UnverifiedLater; string(o.Public) != want || later == (h == 9) {
+			t.Errorf("key %d: public key %q, doubt %d", h, o.Public, o.Unverified.Code)
 		}
 	}
 

@@ -55,7 +55,7 @@ func (c *Listing) put(h pkcs11.ObjectHandle, o p11.Object) {
 	} else if !listedAlike(o, was) {
 		c.outdated.add(h, was)
 		c.outdated.add(h, o)
-		proven := o.Equal(was) && was.Public == nil && o.Public != nil && o.Doubt.Code == 0
+		proven := o.Equal(was) && was.Public == nil && o.Public != nil && o.Unverified.Code == 0
 		c.onlyGained = c.onlyGained && proven
 	}
 	c.onlyGained = c.onlyGained && o.PartialSince.IsZero()
@@ -119,14 +119,14 @@ func (w *Worker) Reread(a hsm.RereadArgs) (reply hsm.Changes, err error) {
 }
 
 func (w *Worker) Glance(a hsm.GlanceArgs) (reply hsm.GlanceReply, err error) {
-	depth, known := map[hsm.Depth]ScanDepth{hsm.LookFound: ScanNew, hsm.LookNames: scanNames, hsm.LookAll: scanAllNames, hsm.LookMore: scanRoundOnly,
-		hsm.LookRecent: scanAllNames}[a.Depth]
+	depth, known := map[hsm.Depth]ScanDepth{hsm.ScanFound: ScanNew, hsm.ScanNames: scanNames, hsm.ScanAll: scanAllNames, hsm.ScanMore: scanRoundOnly,
+		hsm.ScanRecent: scanAllNames}[a.Depth]
 	if !known {
 		return reply, &hsm.Error{Code: hsm.BadInput, Detail: "an unknown depth"}
 	}
 	reply.Effort, err = spent(func() error {
-		enough := a.Depth == hsm.LookRecent
-		if a.Depth == hsm.LookAll && a.Limit == 0 {
+		enough := a.Depth == hsm.ScanRecent
+		if a.Depth == hsm.ScanAll && a.Limit == 0 {
 			var err error
 			if enough, err = w.compareIfLarge(a.Serial, readNames); err != nil {
 				return err

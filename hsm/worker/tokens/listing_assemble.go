@@ -129,7 +129,7 @@ func groupKey(o p11.Object) string {
 	return string(o.Public) + "\x00" + string(o.Values[pkcs11.CKA_ID])
 }
 
-// markKeysKnownByName marks as unverified (hsm.Doubt) the keys that have neither a public key nor a check value, so that only
+// markKeysKnownByName marks as unverified (hsm.UnverifiedReason) the keys that have neither a public key nor a check value, so that only
 // their ID and label identify them. Those that also agree in class, type, ID and label are twins, and are numbered.
 func markKeysKnownByName(keys []hsm.Key) {
 	type names struct{ class, kind, id, label string }
@@ -145,11 +145,11 @@ func markKeysKnownByName(keys []hsm.Key) {
 		for i, k := range all {
 			k.Twin = i
 			switch {
-			case k.Doubt.Code != 0 && k.Doubt.Code != hsm.DoubtNames:
+			case k.Unverified.Code != 0 && k.Unverified.Code != hsm.UnverifiedNames:
 			case len(all) > 1:
-				k.Doubt.Code = hsm.DoubtTwins
+				k.Unverified.Code = hsm.UnverifiedTwins
 			default:
-				k.Doubt.Code = hsm.DoubtNames
+				k.Unverified.Code = hsm.UnverifiedNames
 			}
 		}
 	}
@@ -189,7 +189,7 @@ func (w *Worker) describeKey(h pkcs11.ObjectHandle, o p11.Object, public, certs 
 	}
 
 	k.Public = o.Public
-	k.Doubt = o.Doubt
+	k.Unverified = o.Unverified
 	k.NoWrap = k.Type == pubkey.Ed25519 && w.Profile.NoEdwards
 	for _, p := range public { // the first label in the alphabet wins, since the order of objects changes
 		if k.PublicObject && p11.LabelOf(p) >= k.PublicStored.Label {

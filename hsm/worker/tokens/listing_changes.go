@@ -44,7 +44,7 @@ func (d *outdated) add(h pkcs11.ObjectHandle, o p11.Object) {
 
 // listedAlike reports whether two readings of an object look the same to the daemon.
 func listedAlike(o p11.Object, other p11.Object) bool {
-	return o.Equal(other) && o.ReadFailed == other.ReadFailed && o.Doubt == other.Doubt &&
+	return o.Equal(other) && o.ReadFailed == other.ReadFailed && o.Unverified == other.Unverified &&
 		bytes.Equal(o.Public, other.Public) && bytes.Equal(o.CheckValue, other.CheckValue)
 }
 

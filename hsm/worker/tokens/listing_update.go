@@ -83,11 +83,11 @@ func (u *ListingUpdate) dropMissing(present checkedSearch) {
 func (u *ListingUpdate) readAll(handles []pkcs11.ObjectHandle) {
 	u.readEach(handles, readFull)
 	for h, o := range u.c.Objects {
-		if o.CheckValue == nil && o.Doubt.Code != hsm.DoubtFailed {
+		if o.CheckValue == nil && o.Unverified.Code != hsm.UnverifiedFailed {
 			continue
 		}
 		o.CheckValue = nil
-		if o.Doubt.Code == hsm.DoubtFailed {
+		if o.Unverified.Code == hsm.UnverifiedFailed {
 			o.Pairing = o.OwnPairing()
 		}
 		u.c.put(h, o)

@@ -70,8 +70,8 @@ func relayKey(w *tokens.Worker, s pkcs11.SessionHandle, scheme string) (pkcs11.O
 	return 0, nil, &hsm.Error{Code: hsm.BadInput, Detail: fmt.Sprintf("no relay receives by the scheme %q", scheme)}
 }
 
-// HandOn unwraps a package key that was wrapped for the backup key or a relay, and makes it the package key of a new export.
-func HandOn(w *tokens.Worker, a hsm.HandOnArgs) (hsm.ExportReply, error) {
+// UnwrapForRewrap unwraps a package key that was wrapped for the backup key or a relay, and makes it the package key of a new export.
+func UnwrapForRewrap(w *tokens.Worker, a hsm.UnwrapForRewrapArgs) (hsm.ExportReply, error) {
 	from, err := transferByID(w, a.Session)
 	if err != nil {
 		return hsm.ExportReply{}, err
@@ -84,7 +84,7 @@ func HandOn(w *tokens.Worker, a hsm.HandOnArgs) (hsm.ExportReply, error) {
 	return beginRelayedExport(w, from.Serial, *from.unwrapper, hsm.Envelope{Ephemeral: a.Ephemeral, Context: a.Context, PackageKey: a.PackageKey}, true)
 }
 
-// Rewrap is like HandOn, for a package key that was wrapped for a key on the token. It is passed on by the same scheme, which may
+// Rewrap is like UnwrapForRewrap, for a package key that was wrapped for a key on the token. It is passed on by the same scheme, which may
 // be the only one that the token has.
 func Rewrap(w *tokens.Worker, a hsm.ImportArgs) (hsm.ExportReply, error) {
 	key, err := w.HandleOf(a.Transport)

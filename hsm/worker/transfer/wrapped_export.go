@@ -87,7 +87,7 @@ func checkMayLeave(k hsm.Key) error {
 		return unsupported("only a trusted key, such as that of a key domain, may wrap this key")
 	case k.NoWrap, k.Class == hsm.SecretKey && k.Type != hsm.AES:
 		return unsupported("wrapping keys of the type " + k.Kind() + " for another system")
-	case k.Doubt != hsm.Key{}.Doubt, len(k.Public)+len(k.Check) == 0:
+	case k.Unverified != hsm.Key{}.Unverified, len(k.Public)+len(k.Check) == 0:
 		return &hsm.Error{Code: hsm.InDoubt}
 	}
 	return nil

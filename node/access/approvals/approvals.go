@@ -55,9 +55,9 @@ type View struct {
 	Ended   time.Time           `json:"ended,omitzero"`   // when it was used, rejected or withdrawn, or has failed
 	Result  string              `json:"result,omitempty"` // how it ended, for display
 
-	From     []string            `json:"from,omitempty"`     // the slots that its keys come from
-	Requires []model.Requirement `json:"requires,omitempty"` // why it needs approval; only while it waits
-	Access   *explain.Outlook    `json:"access,omitempty"`   // who would gain access; only while it waits
+	From     []string                 `json:"from,omitempty"`     // the slots that its keys come from
+	Requires []model.Requirement      `json:"requires,omitempty"` // why it needs approval; only while it waits
+	Access   *explain.ApprovalPreview `json:"access,omitempty"`   // who would gain access; only while it waits
 
 	Outdated bool   `json:"outdated,omitempty"` // it would now give other access than when it was made, so it cannot be approved or used
 	Stalled  string `json:"stalled,omitempty"`  // set if waiting cannot succeed: the reason, and what the requester can do

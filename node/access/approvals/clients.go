@@ -45,7 +45,7 @@ func clientNotes(s *state.State, g access.Grant) (notes []string) {
 	if g.OnNodes {
 		notes = append(notes, "The client runs on each node of the slot, also on later ones, where "+model.PINReaders(g.Owner)+" can read its PIN.")
 	}
-	if s.SigningClients[g.Name].Record && !g.Record {
+	if s.Clients[g.Name].Record && !g.Record {
 		notes = append(notes, "This switches off the record of each use by the client.")
 	}
 	if len(g.Keys) == 0 {

@@ -76,7 +76,7 @@ func consequences(s *state.State, a model.Approval) (notes []string) {
 		}
 	case *commands.ForgetSlot:
 		for _, slot := range append(slices.Collect(maps.Values(s.Removed)), s.Slots[c.Slot]) {
-			if slot.Label == c.Slot && !slot.Former.IsZero() {
+			if slot.Label == c.Slot && !slot.Removed.IsZero() {
 				notes = append(notes, catalog.Remaining(s, slot)...)
 			}
 		}

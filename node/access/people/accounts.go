@@ -23,8 +23,8 @@ import (
 
 // Accounts manages user accounts and their logins.
 type Accounts struct {
-	h      *acts.Host
-	around Around
+	h    *acts.Host
+	deps Deps
 
 	hashing chan struct{} // bounds the memory that logins take
 	queue   *loginQueue
@@ -58,8 +58,8 @@ const (
 	maxPassword = 256 // bytes
 )
 
-// Around holds the dependencies of Accounts besides the Host.
-type Around struct {
+// Deps holds the dependencies of Accounts besides the Host.
+type Deps struct {
 	Sessions   func() SessionKeeper // of this node; nil until the console has started
 	Others     Others
 	CheckCode  func(typed string) error // compares with the one-time code of the first start
@@ -73,8 +73,8 @@ type Others interface {
 	Post(ctx context.Context, node, path string, question, answer any) error
 }
 
-func New(h *acts.Host, around Around) *Accounts {
-	a := &Accounts{h: h, around: around, hashing: make(chan struct{}, maxConcurrentHashes()), queue: newLoginQueue(),
+func New(h *acts.Host, around Deps) *Accounts {
+	a := &Accounts{h: h, deps: around, hashing: make(chan struct{}, maxConcurrentHashes()), queue: newLoginQueue(),
 		guesses: guess.New[guessed](lockout, 0), visible: visibleWaits{records: map[guessed]guess.Record{}},
 		used: map[string]uint64{}, cost: passwordCost}
 	if around.WeakHashes {
@@ -97,7 +97,7 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 	if err := model.CheckAccountName(name); err != nil {
 		return acts.Refusing(err)
 	}
-	if err := a.around.CheckCode(code); err != nil {
+	if err := a.deps.CheckCode(code); err != nil {
 		return acts.Refusing(err)
 	}
 	hash, err := a.hash(ctx, password)
@@ -224,12 +224,12 @@ func (a *Accounts) NewFirstCode() (string, error) {
 	if len(a.h.State().Accounts) > 0 {
 		return "", acts.Refuse("there is an administrator already, so there is no setup code")
 	}
-	return a.around.NewCode()
+	return a.deps.NewCode()
 }
 
 // Knows reports whether password is that of a. It takes as long for the zero Account, and counts no attempts.
 func Knows(ctx context.Context, a model.Account, password string) (bool, error) {
-	check := New(nil, Around{})
+	check := New(nil, Deps{})
 	hash := a.Hash
 	if hash == "" {
 		hash = check.cost.dummyHash()

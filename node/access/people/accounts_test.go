@@ -11,7 +11,7 @@ import (
 // TestPasswordCost: a node that is not told otherwise spends what RFC 9106 asks for on machines with little
 // memory (section 4), and takes no stored hash that is cheaper than argon2id can be or dearer than it can pay.
 func TestPasswordCost(t *testing.T) {
-	a := New(nil, Around{})
+	a := New(nil, Deps{})
 	hash, err := a.hash(t.Context(), "correct horse battery staple")
 	if err != nil || !strings.HasPrefix(hash, "$argon2id$v=19$m=65536,t=3,p=1$") {
 		t.Fatalf("a password is stored as %s, %v", hash, err)

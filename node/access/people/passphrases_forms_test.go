@@ -12,7 +12,7 @@ const composed, decomposed = "gr\u00fcne M\u00f6we am Dach", "gru\u0308ne Mo\u03
 // Earlier versions hashed the bytes that they got.
 func TestStoredFormsOpen(t *testing.T) {
 	ctx := t.Context()
-	a := New(nil, Around{WeakHashes: true})
+	a := New(nil, Deps{WeakHashes: true})
 	salt := make([]byte, hashSalt)
 	for _, stored := range []string{composed, decomposed, "\ufeff" + composed, "\ufeff" + decomposed} {
 		sum, hashErr := a.argon2(ctx, stored, salt, a.cost, hashSize)

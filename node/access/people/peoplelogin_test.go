@@ -32,7 +32,7 @@ func newNode(t testing.TB) *testNode {
 }
 
 func testAccounts(h *acts.Host) *Accounts {
-	return New(h, Around{WeakHashes: true, CheckCode: func(string) error { return nil }, NewCode: func() (string, error) { return "code", nil }})
+	return New(h, Deps{WeakHashes: true, CheckCode: func(string) error { return nil }, NewCode: func() (string, error) { return "code", nil }})
 }
 
 const (
@@ -241,7 +241,7 @@ func TestFindStep(t *testing.T) {
 
 // TestSealedSecrets open with the account's password and name, and with nothing else.
 func TestSealedSecrets(t *testing.T) {
-	a := New(nil, Around{})
+	a := New(nil, Deps{})
 	salt, sealed, err := a.seal(t.Context(), aliceName, alicePassword, []byte("the secret of alice"))
 	if err != nil {
 		t.Fatal(err)

@@ -59,7 +59,7 @@ func (a *Accounts) ServeSessions(w http.ResponseWriter, r *http.Request) {
 	if !acts.ReadQuestion(w, r, &q) {
 		return
 	}
-	acts.Respond(w, http.StatusOK, sessionsHere(a.around.Sessions(), q))
+	acts.Respond(w, http.StatusOK, sessionsHere(a.deps.Sessions(), q))
 }
 
 func sessionsHere(k SessionKeeper, q sessionsRequest) sessionsResponse {
@@ -74,9 +74,9 @@ func sessionsHere(k SessionKeeper, q sessionsRequest) sessionsResponse {
 
 func (a *Accounts) ask(ctx context.Context, node string, q sessionsRequest) (answer sessionsResponse, err error) {
 	if node == a.h.Name() {
-		return sessionsHere(a.around.Sessions(), q), nil
+		return sessionsHere(a.deps.Sessions(), q), nil
 	}
-	err = a.around.Others.Post(ctx, node, SessionsPath, q, &answer)
+	err = a.deps.Others.Post(ctx, node, SessionsPath, q, &answer)
 	return answer, err
 }
 
@@ -87,7 +87,7 @@ func (a *Accounts) Sessions(ctx context.Context, account string) (list []Session
 	var mu sync.Mutex
 	var asked sync.WaitGroup
 	for node := range a.h.State().Nodes {
-		if !a.around.Others.Answers(node) {
+		if !a.deps.Others.Answers(node) {
 			mu.Lock()
 			silent = append(silent, node)
 			mu.Unlock()

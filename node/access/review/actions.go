@@ -39,7 +39,7 @@ func (c *comparison) describeAction() {
 	case *commands.ForgetDestroyed:
 		c.add(Final, "The orders to destroy are forgotten", "Keys that were destroyed before %s can come back.", cmd.Before.UTC().Format(time.DateOnly))
 	case *commands.IssueClientCode:
-		c.describeEnrollment(c.Before.SigningClients[cmd.Name])
+		c.describeEnrollment(c.Before.Clients[cmd.Name])
 	case *commands.AdoptPolicySet:
 		c.describeSet(cmd)
 	case *commands.OpenExport:
@@ -93,7 +93,7 @@ func (c *comparison) describeGivingUp(cmd *commands.ConfirmLoss) {
 }
 
 // describeEnrollment says what a new enrollment code does to a client.
-func (c *comparison) describeEnrollment(client model.SigningClient) {
+func (c *comparison) describeEnrollment(client model.Client) {
 	subject := "Client " + client.Name
 	switch {
 	case client.InDoubt() && client.OpenUntil.IsZero():

@@ -20,7 +20,7 @@ func (c *comparison) compareBackups() {
 		}
 
 		c.compareStoredBackups(label)
-		c.listFormerKeys(label)
+		c.listRemovedKeys(label)
 	}
 
 	c.compareCarried()
@@ -68,10 +68,10 @@ func (c *comparison) compareStoredBackups(label string) {
 	}
 }
 
-// listFormerKeys names the keys of tokens that have left a slot, if today's backups would no longer open. Nodes do not report which backups
+// listRemovedKeys names the keys of tokens that have left a slot, if today's backups would no longer open. Nodes do not report which backups
 // have these keys.
-func (c *comparison) listFormerKeys(label string) {
-	former := c.Before.Labeled(label).Former.Keys
+func (c *comparison) listRemovedKeys(label string) {
+	former := c.Before.Labeled(label).Removed.Keys
 	if len(former) == 0 {
 		return
 	}

@@ -26,7 +26,7 @@ func TestNewRecoveryCodeNamesKeysThatNoNewBackupGets(t *testing.T) {
 	}
 
 	gone := changed(healthy(1), func(s *state.State) {
-		old := model.Slot{Label: "old", Former: model.Former{Keys: map[string]model.FormerKey{"fp": {Label: "root"}}}}
+		old := model.Slot{Label: "old", Removed: model.RemovedParts{Keys: map[string]model.RemovedKey{"fp": {Label: "root"}}}}
 		s.Removed = map[string]model.Slot{old.ID(): old}
 	})
 	checkSays(t, newCode(gone), Keys, "Removed tokens of slot old", "1 key (root)")

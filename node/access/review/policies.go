@@ -141,8 +141,8 @@ func (c *comparison) listAutomaticSlots(labels []string) {
 
 // listDeletingClients names the clients that can no longer delete keys, because a program cannot wait for approval.
 func (c *comparison) listDeletingClients(labels []string) {
-	for _, name := range sorted(c.Before.SigningClients) {
-		client := c.Before.SigningClients[name]
+	for _, name := range sorted(c.Before.Clients) {
+		client := c.Before.Clients[name]
 		deletes := slices.Contains(client.Rights, model.RightDelete) && !client.Ended() && !c.Before.GuardsDestructionIn(client.Slot)
 		if deletes && slices.Contains(labels, client.Slot) {
 			c.add(Programs, "Client "+name, "It can no longer delete keys, because a program cannot wait for approval.")

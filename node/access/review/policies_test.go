@@ -32,7 +32,7 @@ func TestReviewOfASet(t *testing.T) {
 
 	s := changed(withMode(withOfficers("ann", "ben"), model.Manual), func(s *state.State) {
 		s.Policies = map[string]model.Policy{"node.remove": {Act: "node.remove", Needs: 2, Role: model.SecurityOfficer}}
-		s.SigningClients = map[string]model.SigningClient{"app": {Name: "app", Slot: slot, Token: "hash", Rights: []string{model.RightDelete}}}
+		s.Clients = map[string]model.Client{"app": {Name: "app", Slot: slot, Token: "hash", Rights: []string{model.RightDelete}}}
 		s.Accounts = statetest.Set(s.Accounts, "new", model.Account{Name: "new", MustChange: true, Roles: []model.RoleGrant{{Role: model.CryptoOfficer}}})
 	})
 	r := dryRun(t, s, commands.AdoptSet(set, ""))

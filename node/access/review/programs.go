@@ -161,9 +161,9 @@ func (c *comparison) seatAfter(label, node string) (seat model.Seat, newCode boo
 func (c *comparison) compareClients(label string) {
 	sameSlot := c.sameKeys(label) && cow.Same(c.Before.Whole().Slots, c.After.Slots) && c.Act != "key.purpose"
 	var was, is map[string]string
-	for _, name := range sorted(c.Before.SigningClients) {
-		client := c.Before.SigningClients[name]
-		then := c.After.SigningClients[name]
+	for _, name := range sorted(c.Before.Clients) {
+		client := c.Before.Clients[name]
+		then := c.After.Clients[name]
 		if client.Slot == label && then.Name == "" {
 			c.add(Final, "Client "+name, "Its credential ends. A new client has to be set up again on its machine.")
 		}

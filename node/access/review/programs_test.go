@@ -17,12 +17,12 @@ func withApp(s *state.State, delivery model.Delivery, nodes ...string) *state.St
 }
 
 // withClient adds the client "web", which may sign with all keys of the slot unless change limits it.
-func withClient(s *state.State, change func(*model.SigningClient)) *state.State {
-	client := model.SigningClient{Name: "web", Slot: slot, Uses: []string{model.UseOther}, Until: time.Now().AddDate(1, 0, 0)}
+func withClient(s *state.State, change func(*model.Client)) *state.State {
+	client := model.Client{Name: "web", Slot: slot, Uses: []string{model.UseOther}, Until: time.Now().AddDate(1, 0, 0)}
 	if change != nil {
 		change(&client)
 	}
-	return changed(s, func(s *state.State) { s.SigningClients = map[string]model.SigningClient{client.Name: client} })
+	return changed(s, func(s *state.State) { s.Clients = map[string]model.Client{client.Name: client} })
 }
 
 func TestApplicationsThatLoseTheirCode(t *testing.T) {
@@ -85,13 +85,13 @@ func TestApplicationsThatMayNotFindAKey(t *testing.T) {
 func TestClientsThatLoseAKey(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		client func(*model.SigningClient)
+		client func(*model.Client)
 		want   string
 	}{
 		{"it has all keys", nil, "Can no longer use 1 key (key-0001)."},
-		{"it has another key", func(c *model.SigningClient) { c.Keys = []string{secondKey.Label} }, ""},
-		{"it has expired", func(c *model.SigningClient) { c.Until = longAgo }, ""},
-		{"it is suspended", func(c *model.SigningClient) { c.Suspended = true }, ""},
+		{"it has another key", func(c *model.Client) { c.Keys = []string{secondKey.Label} }, ""},
+		{"it has expired", func(c *model.Client) { c.Until = longAgo }, ""},
+		{"it is suspended", func(c *model.Client) { c.Closed = true }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := dryRun(t, withClient(healthy(2), c.client), destroy(firstKey))
@@ -122,14 +122,14 @@ func TestClientStopsWithTheLastActiveToken(t *testing.T) {
 }
 
 func TestRevokedClientStopsForGood(t *testing.T) {
-	r := dryRun(t, withClient(healthy(1), nil), &commands.RevokeSigningClient{Name: "web", Slot: slot})
+	r := dryRun(t, withClient(healthy(1), nil), &commands.RevokeClient{Name: "web", Slot: slot})
 	checkSays(t, r, Programs, "Client web", "Can no longer use 2 keys")
 	checkSays(t, r, Final, "Client web", "Its credential ends")
 }
 
 func TestClientThatLosesARight(t *testing.T) {
 	signs := withClient(healthy(1), nil)
-	decrypts := withClient(signs, func(c *model.SigningClient) { c.Rights = []string{model.RightSign, model.RightDecrypt} })
+	decrypts := withClient(signs, func(c *model.Client) { c.Rights = []string{model.RightSign, model.RightDecrypt} })
 	checkSays(t, compare(decrypts, signs), Programs, "Client web", "Loses these rights: decrypt.")
 	checkSays(t, compare(signs, decrypts), Programs, "Client web", "")
 }

@@ -12,13 +12,13 @@ import (
 // compareRecords lists the clients of which the record of each use ends or begins.
 func (c *comparison) compareRecords() {
 	c.listUndelivered()
-	for _, name := range sorted(c.After.SigningClients) {
-		was, existed := c.Before.SigningClients[name]
-		if _, there := c.Before.Whole().SigningClients[name]; there && !existed { // the actor does not see its slot
+	for _, name := range sorted(c.After.Clients) {
+		was, existed := c.Before.Clients[name]
+		if _, there := c.Before.Whole().Clients[name]; there && !existed { // the actor does not see its slot
 			continue
 		}
 
-		is := c.After.SigningClients[name]
+		is := c.After.Clients[name]
 		subject := "Client " + name
 		switch {
 		case was.Record && !is.Record:
@@ -41,8 +41,8 @@ func (c *comparison) compareRecords() {
 
 // listUndelivered names the offline nodes that leave the cluster, and may take records of uses with them.
 func (c *comparison) listUndelivered() {
-	clients := slices.Collect(maps.Values(c.Before.Whole().SigningClients))
-	if !slices.ContainsFunc(clients, func(client model.SigningClient) bool { return client.Record }) {
+	clients := slices.Collect(maps.Values(c.Before.Whole().Clients))
+	if !slices.ContainsFunc(clients, func(client model.Client) bool { return client.Record }) {
 		return
 	}
 

@@ -13,11 +13,11 @@ import (
 func TestRecordThatEndsIsNamed(t *testing.T) {
 	none := healthy(2)
 	counted := withClient(none, nil)
-	recorded := withClient(none, func(c *model.SigningClient) { c.Record = true })
-	restored := withClient(none, func(c *model.SigningClient) { c.Suspended = true })
-	closed := withClient(none, func(c *model.SigningClient) {
-		c.Suspended = true
-		c.SuspendedBy = model.OnPurpose
+	recorded := withClient(none, func(c *model.Client) { c.Record = true })
+	restored := withClient(none, func(c *model.Client) { c.Closed = true })
+	closed := withClient(none, func(c *model.Client) {
+		c.Closed = true
+		c.ClosedByEvent = model.OnPurpose
 	})
 	revoked := changed(none, func(s *state.State) {
 		s.Audit = []model.Entry{{Act: "signing.add", Object: "signing-client/web", Result: model.Done, Detail: "signs, with a record of each use"}}
@@ -48,7 +48,7 @@ func TestRecordThatEndsIsNamed(t *testing.T) {
 
 func TestRecordsOfOfflineNodes(t *testing.T) {
 	counted := withClient(healthy(3), nil)
-	recorded := withClient(counted, func(c *model.SigningClient) { c.Record = true })
+	recorded := withClient(counted, func(c *model.Client) { c.Record = true })
 	records := func(before, after *state.State, offline ...string) Review {
 		c := comparison{Preview: state.Preview{Before: before, After: after}, now: time.Now(), offline: offline}
 		c.compareRecords()
@@ -72,7 +72,7 @@ func TestRecordsOfOfflineNodes(t *testing.T) {
 func TestRecordOfHiddenClientIsNotNamed(t *testing.T) {
 	whole := withSlot(healthy(2), func(slot *model.Slot) { slot.Isolated = true })
 	whole = withAccount(whole, "outsider", model.CryptoOfficer)
-	whole = withClient(whole, func(c *model.SigningClient) { c.Record = true })
+	whole = withClient(whole, func(c *model.Client) { c.Record = true })
 	seen := new(views.Cache).For(whole, model.Actor{Kind: model.ByAccount, Name: "outsider"})
 	checkSays(t, compare(seen, whole), Next, "Client web", "")
 }

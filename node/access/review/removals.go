@@ -227,7 +227,7 @@ func (c *comparison) listForgotten(label string) {
 		if slot.Label != label {
 			continue
 		}
-		for fp, k := range slot.Former.Keys {
+		for fp, k := range slot.Removed.Keys {
 			if !k.Deleted {
 				alone[fp] = cmp.Or(k.Label, fp)
 			}

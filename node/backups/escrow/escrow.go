@@ -24,13 +24,13 @@ import (
 // Escrow stores, verifies and recovers keys on one node.
 type Escrow struct {
 	h    *acts.Host
-	deps Around
+	deps Deps
 
 	mu sync.Mutex // one key is recovered at a time
 }
 
-// Around holds the dependencies of Escrow on the rest of the node.
-type Around struct {
+// Deps holds the dependencies of Escrow on the rest of the node.
+type Deps struct {
 	Slots    issuing.Slots
 	Issuing  *issuing.Issuing
 	Imports  Imports
@@ -61,7 +61,7 @@ type Identity interface {
 	Sealing() (hpke.PrivateKey, error)
 }
 
-func New(h *acts.Host, around Around) *Escrow { return &Escrow{h: h, deps: around} }
+func New(h *acts.Host, around Deps) *Escrow { return &Escrow{h: h, deps: around} }
 
 // A View lists the master escrow keys and the keys in escrow.
 type View struct {
@@ -101,8 +101,8 @@ type Key struct {
 	Copy   coverage.EscrowCopy `json:"copy"`     // whether it can be relied on
 }
 
-// Look returns the state of escrow according to s.
-func Look(s *state.State) View {
+// ViewOf returns the state of escrow according to s.
+func ViewOf(s *state.State) View {
 	v := View{Default: s.Escrow.Default, Masters: masters(s), Keys: []Key{}}
 	for fp, k := range s.Escrow.Keys {
 		nodes := []string{}

@@ -47,7 +47,7 @@ func TestMasterOnWeakDevice(t *testing.T) {
 	h := nodetest.Host(t)
 	for _, cmd := range []commands.Command{
 		&commands.PutSeat{Slot: "vault", Seat: model.Seat{Module: "weak", Serial: info.Serial, Mode: model.Manual, State: model.Active, MinCode: 4, MaxCode: 64}},
-		&commands.SetPartition{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts},
+		&commands.SetSlotSettings{Slot: "vault", Uses: []string{model.UseEscrow}, Accounts: model.AllAccounts},
 	} {
 		if _, err := h.Cluster.Apply(t.Context(), cmd, nodetest.Console); err != nil {
 			t.Fatal(err)
@@ -55,7 +55,7 @@ func TestMasterOnWeakDevice(t *testing.T) {
 	}
 
 	slots := oneToken{token}
-	e := New(h, Around{Slots: slots, Issuing: issuing.New(h, slots)})
+	e := New(h, Deps{Slots: slots, Issuing: issuing.New(h, slots)})
 	_, err := e.CreateMaster(t.Context(), nodetest.Console, NewMaster{Slot: "vault", Label: "escrow-2026"})
 	if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "choose a slot on another HSM") {
 		t.Errorf("a master escrow key on such a device: %v", err)

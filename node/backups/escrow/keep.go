@@ -146,7 +146,7 @@ func (e *Escrow) wrap(ctx context.Context, slot string, token *hsm.Token, key hs
 	if err != nil {
 		return w, err
 	}
-	if w.Key, err = keyforms.Wrapped(key, blobs[0], keyforms.NewShelf(objects)); err != nil {
+	if w.Key, err = keyforms.Wrapped(key, blobs[0], keyforms.NewCertificateIndex(objects)); err != nil {
 		return w, err
 	}
 

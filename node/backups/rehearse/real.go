@@ -33,7 +33,7 @@ func RealOf(s *state.State) *Real {
 		for _, seat := range slot.Seats {
 			tokens[seat.Serial] = true
 		}
-		for _, former := range slot.Former.Tokens {
+		for _, former := range slot.Removed.Tokens {
 			tokens[former.Serial] = true
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 func realCluster() *state.State {
 	ca := model.Slot{Label: "ca", Seats: map[string]model.Seat{"node1": {Serial: "seat"}, "node2": {Serial: "0000"}, "node3": {Serial: "label:ca"}}}
-	ca.Former.Tokens = []model.FormerToken{{Node: "node1", Serial: "former"}, {Node: "node2"}}
+	ca.Removed.Tokens = []model.RemovedToken{{Node: "node1", Serial: "former"}, {Node: "node2"}}
 	return &state.State{Slots: map[string]model.Slot{"ca": ca}, Nodes: map[string]model.Node{
 		"node1": {Serial: "admin", PeerAddress: "192.0.2.1:7443"},
 		"node2": {Serial: "admin2", PeerAddress: "127.0.0.1:7443"},
@@ -53,7 +53,7 @@ func TestErasureNamesOnlyTheRehearsalsTokens(t *testing.T) {
 	original := RealOf(s)
 	ca := s.Slots["ca"]
 	ca.Seats = map[string]model.Seat{"node1": {Module: "soft", Serial: "new"}, "node2": {Module: "soft", Serial: "elsewhere"}}
-	ca.Former.Tokens = append(ca.Former.Tokens, model.FormerToken{Node: "node1", Module: "luna", Serial: "removed"})
+	ca.Removed.Tokens = append(ca.Removed.Tokens, model.RemovedToken{Node: "node1", Module: "luna", Serial: "removed"})
 	s.Slots["ca"] = ca
 
 	e := Erase("node1", "/var/lib/key ferry", original.TokensOn(s, "node1"), map[string]string{"soft": "/etc/soft.conf"})

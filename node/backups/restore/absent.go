@@ -57,7 +57,7 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 	message := fmt.Sprintf("slot %q has no vanished or destroyed key with the label, ID or fingerprint %q", acts.Clipped(slot), acts.Clipped(name))
 	if _, err := coverage.FindKey(s, slot, name); err == nil {
 		message += `: a node still has that key. If it was removed on another node, copy it back with "keyferry keys restore"`
-	} else if !s.Labeled(slot).Former.IsZero() {
+	} else if !s.Labeled(slot).Removed.IsZero() {
 		message += `. For a key of a removed token, take that token back, or use "keyferry backup restore FILE --slot"`
 	}
 	return AbsentKey{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: message})
@@ -67,7 +67,7 @@ func (rs *Restores) Absent(slot, name string) (AbsentKey, error) {
 func (rs *Restores) Describe(slot string, h model.Held) AbsentKey {
 	s := rs.h.State()
 	node := rs.h.Name()
-	_, closed := rs.around.Slots.Token(slot)
+	_, closed := rs.deps.Slots.Token(slot)
 	named := coverage.InWords(h)
 	fp := h.Fingerprint
 	k := AbsentKey{Slot: slot, Key: coverage.KeyName{ID: named.ID, Label: named.Label, Type: h.Type, Class: h.Class, Fingerprint: fp},

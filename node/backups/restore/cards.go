@@ -121,7 +121,7 @@ func (rs *Restores) withSpares(lock hsm.Lock, files []spares.File) (hsm.Lock, er
 		given = append(given, f.Shares...)
 	}
 
-	kept, err := spares.Kept(rs.around.Dir)
+	kept, err := spares.Kept(rs.deps.Dir)
 	if err != nil { // the other cards still work
 		rs.h.Log.Warn("the shares of some spare cards cannot be read: add their files to the restore again", "error", err)
 	}
@@ -138,7 +138,7 @@ type cardAsker struct {
 // collect starts a request to the cards that open a lock. It audits the request's number before anyone sees it, so that card holders
 // can verify that the request comes from a node.
 func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, files []spares.File, q card.Request, names []string) (*cardRound, error) {
-	admin, err := rs.around.Admin()
+	admin, err := rs.deps.Admin()
 	if err != nil {
 		return nil, err
 	}

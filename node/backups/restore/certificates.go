@@ -133,7 +133,7 @@ func (rs *Restores) restoreCertificates(ctx context.Context, caller callers.Call
 // expect that of each restored key.
 func (rs *Restores) restoreCertificate(ctx context.Context, caller callers.Caller, open openBackup, k slotKey) (step, error) {
 	s := step{slot: k.slot, keys: []string{k.fingerprint}}
-	if err := rs.around.RestoreCertificate(ctx, caller, k.slot, k.fingerprint, open.chains[k], open.view.Foreign); err != nil {
+	if err := rs.deps.RestoreCertificate(ctx, caller, k.slot, k.fingerprint, open.chains[k], open.view.Foreign); err != nil {
 		if e, ok := errors.AsType[*model.Error](err); ok && e.Code == model.NeedsApproval {
 			s.approval = e.Approval
 		}

@@ -19,7 +19,7 @@ func (rs *Restores) Checklist() (checklist.List, error) { return rs.ChecklistFor
 
 // ChecklistFor is Checklist without the slots that an actor does not see.
 func (rs *Restores) ChecklistFor(actor model.Actor) (checklist.List, error) {
-	l := checklist.Current(rs.h.StateFor(actor), rs.around.Modules())
+	l := checklist.Current(rs.h.StateFor(actor), rs.deps.Modules())
 	if len(l.Items) == 0 {
 		const message = "there is no checklist: it begins when a cluster is restored from a backup, forced to continue or rolled back"
 		return checklist.List{}, acts.Refusing(&model.Error{Code: model.NotFound, Message: message})
@@ -59,12 +59,12 @@ func (rs *Restores) Finish(ctx context.Context) {
 		switch {
 		case s.Nodes[rs.h.Name()].Status != model.Connected: // a node that joins has not seen everything yet
 		case !s.Unfinished():
-			err := removeUploaded(rs.around.Dir)
+			err := removeUploaded(rs.deps.Dir)
 			if err == nil {
 				return
 			}
 			rs.h.Log.Error("the uploaded backup cannot be deleted", "error", err)
-		case !s.IsRehearsal() && checklist.Of(s, rs.around.Modules()).Open == 0: // a rehearsal ends when it is erased
+		case !s.IsRehearsal() && checklist.Of(s, rs.deps.Modules()).Open == 0: // a rehearsal ends when it is erased
 			if _, err := rs.h.Cluster.Apply(ctx, &commands.FinishRestore{}, rs.h.Self()); err != nil {
 				rs.h.Log.Info("the cluster does not know yet that the restore is finished", "error", err)
 				changed = nil // wait the whole pause: a refusal changes the state too, and would end the wait at once

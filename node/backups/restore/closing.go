@@ -16,14 +16,14 @@ func (rs *Restores) closeSlots(ctx context.Context, s *state.State) {
 	me := rs.h.Name()
 	for label := range s.Backup.After.Slots {
 		due := slices.Contains(s.Reopened(label), me) && checklist.MayClose(s, label)
-		if !due || rs.around.HasKeysToSeal(s, label) || hasClosed(s, label, me) {
+		if !due || rs.deps.HasKeysToSeal(s, label) || hasClosed(s, label, me) {
 			continue
 		}
-		if _, err := rs.around.Slots.Token(label); err != nil { // it is closed, and the cluster is about to learn of that
+		if _, err := rs.deps.Slots.Token(label); err != nil { // it is closed, and the cluster is about to learn of that
 			continue
 		}
 
-		if err := rs.around.Deactivate(ctx, rs.h.Self(), label); err != nil {
+		if err := rs.deps.Deactivate(ctx, rs.h.Self(), label); err != nil {
 			rs.h.Log.Warn("a slot that was closed before the restore cannot be deactivated", "slot", label, "error", err)
 		}
 	}

@@ -48,7 +48,7 @@ func (rs *Restores) RestoreCode(ctx context.Context, caller callers.Caller, from
 
 	for _, secret := range c.Secrets.Slots {
 		if secret.Slot == slot {
-			return rs.around.TakeCode(ctx, caller, file.Manifest.ID, secret, c.State)
+			return rs.deps.TakeCode(ctx, caller, file.Manifest.ID, secret, c.State)
 		}
 	}
 	return acts.Refuse("node %s had no slot %q when this backup was created: check the label, or choose a later backup", rs.h.Name(), acts.Clipped(slot))

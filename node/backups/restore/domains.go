@@ -62,7 +62,7 @@ func (rs *Restores) convertKeys(ctx context.Context, opening *hsm.Opening, b bac
 		return keys, nil
 	}
 
-	token, err := rs.around.Slots.Token(slot)
+	token, err := rs.deps.Slots.Token(slot)
 	if err != nil {
 		return nil, err
 	}

@@ -177,8 +177,8 @@ func (rs *Restores) openState(b backupKeys, code *backup.Code) (*state.State, er
 		}
 	}
 
-	if rs.around.Learn != nil {
-		rs.around.Learn(b.file.Manifest, c.State, found)
+	if rs.deps.Learn != nil {
+		rs.deps.Learn(b.file.Manifest, c.State, found)
 	}
 	return c.State, nil
 }
@@ -186,7 +186,7 @@ func (rs *Restores) openState(b backupKeys, code *backup.Code) (*state.State, er
 // sign signs and stores the result, and records it in the cluster.
 func (r *drillRun) sign(ctx context.Context, id string, actor model.Actor) error {
 	h := r.rs.h
-	pik, err := r.rs.around.Identity.Signer()
+	pik, err := r.rs.deps.Identity.Signer()
 	if err != nil {
 		return err
 	}
@@ -285,7 +285,7 @@ func (rs *Restores) Drilled(ctx context.Context, id string) (d syncpkg.Drill, jw
 	}
 
 	if node := known[i].Node; node != rs.h.Name() {
-		err = rs.around.Peers.Get(ctx, node, DrillPath+id, func(r io.Reader) error {
+		err = rs.deps.Peers.Get(ctx, node, DrillPath+id, func(r io.Reader) error {
 			b, err := io.ReadAll(io.LimitReader(r, syncpkg.MaxDrill))
 			jws = string(b)
 			return err
@@ -296,7 +296,7 @@ func (rs *Restores) Drilled(ctx context.Context, id string) (d syncpkg.Drill, jw
 	if err != nil {
 		return d, "", err
 	}
-	d, err = syncpkg.VerifyDrill(jws, rs.around.MemberKeys(rs.h.Now()))
+	d, err = syncpkg.VerifyDrill(jws, rs.deps.MemberKeys(rs.h.Now()))
 	return d, jws, err
 }
 

@@ -18,7 +18,7 @@ import (
 // TestGuardsEnough: a drill opens no key in an HSM that guards it less than the token which it was on.
 func TestGuardsEnough(t *testing.T) {
 	t.Parallel()
-	rs := New(nodetest.Host(t), Around{AdminModule: func() string { return "softhsm" }})
+	rs := New(nodetest.Host(t), Deps{AdminModule: func() string { return "softhsm" }})
 	for level, says := range map[int]string{1: "", 3: "security level"} { // of the token that the keys were on
 		_, err := rs.planDrillTokens(nodetest.Console,
 			backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, levels: map[string]int{"demo": level}}, nil)
@@ -78,7 +78,7 @@ func TestDrillOfMLDSA(t *testing.T) {
 	} {
 		p := &syncpkg.Package{Head: &syncpkg.Head{Header: syncpkg.Header{Slot: c.slot}}, Content: syncpkg.Content{Keys: []syncpkg.Key{{Type: c.typ}}}}
 		b := backupKeys{file: &backup.File{Manifest: backup.Manifest{Node: "node2"}}, packages: []*syncpkg.Package{p}, levels: map[string]int{c.slot: 0}}
-		_, err := New(h, Around{AdminModule: func() string { return c.admin }}).planDrillTokens(nodetest.Console, b, func() (*state.State, error) {
+		_, err := New(h, Deps{AdminModule: func() string { return c.admin }}).planDrillTokens(nodetest.Console, b, func() (*state.State, error) {
 			return new(state.State), nil
 		})
 		if (err == nil) != (c.says == "") || !strings.Contains(fmt.Sprint(err), c.says) {

@@ -25,7 +25,7 @@ type slotPlan struct {
 // briefly. It also refuses key types that no HSM here is known to support, because their failure would discredit a good backup. The
 // function then returns the state in the backup.
 func (rs *Restores) planDrillTokens(caller callers.Caller, b backupKeys, then func() (*state.State, error)) (map[string]slotPlan, error) {
-	module := rs.around.AdminModule()
+	module := rs.deps.AdminModule()
 	from := b.file.Manifest.Node
 	s := rs.h.State()
 	me := rs.h.Name()
@@ -93,12 +93,12 @@ func (b backupKeys) types(slot string) (list []string) {
 // must have passed the self-test.
 func (rs *Restores) adminSupports(s *state.State, typ string) bool {
 	if typ == pubkey.Ed25519 {
-		admin, err := rs.around.Admin()
+		admin, err := rs.deps.Admin()
 		return err != nil || !admin.Profile().NoEdwards // a closed admin token is reported later, when it is needed
 	}
 	me := rs.h.Name()
 	for label, slot := range s.Slots {
-		if slot.Seats[me].Module == rs.around.AdminModule() && coverage.CannotReceive(s, label, me, typ) == "" {
+		if slot.Seats[me].Module == rs.deps.AdminModule() && coverage.CannotReceive(s, label, me, typ) == "" {
 			return true
 		}
 	}
@@ -159,7 +159,7 @@ const notAlone = "its token does not have these keys, and restoring them there n
 // drillObstacle returns why a slot's token cannot open keys now, or "".
 func (rs *Restores) drillObstacle(b backupKeys, slot string) string {
 	seat := rs.h.State().Slots[slot].Seats[rs.h.Name()]
-	token, err := rs.around.Slots.Token(slot)
+	token, err := rs.deps.Slots.Token(slot)
 	if err != nil {
 		return "the slot is closed: activate the slot"
 	}

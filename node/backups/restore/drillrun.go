@@ -48,7 +48,7 @@ func (r *drillRun) slot(ctx context.Context, p *syncpkg.Package) error {
 	me := r.rs.h.Name()
 	plan := r.plan[slot]
 	keys := p.Content.Keys
-	admin, err := r.rs.around.Admin()
+	admin, err := r.rs.deps.Admin()
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (r *drillRun) slot(ctx context.Context, p *syncpkg.Package) error {
 
 	standIn := syncpkg.DrillToken{Slot: slot, Unproved: plan.obstacle}
 	if plan.obstacle == "" {
-		token, err := r.rs.around.Slots.Token(slot)
+		token, err := r.rs.deps.Slots.Token(slot)
 		if err != nil {
 			return err
 		}
@@ -216,7 +216,9 @@ func (t *trial) attempt(ctx context.Context, keys []syncpkg.Key) {
 	slot := t.pkg.Head.Header.Slot
 
 	at := addressOf(t.pkg, b.lock)
-	open := func(p *rewrap.Bundle) (keyTester, error) { return opening.HandOn(ctx, at.Envelope(*p, hsm.Ref{})) }
+	open := func(p *rewrap.Bundle) (keyTester, error) {
+		return opening.UnwrapForRewrap(ctx, at.Envelope(*p, hsm.Ref{}))
+	}
 	if t.inSlot {
 		transport, err := rs.transportKey(ctx, slot)
 		if err != nil {

@@ -122,7 +122,7 @@ func newMachine(t *testing.T, slots ...string) *machine {
 		db.Close()
 	})
 
-	m.Restores = New(h, Around{Slots: m, Sync: m, Identity: softIdentity{}, Dir: t.TempDir(),
+	m.Restores = New(h, Deps{Slots: m, Sync: m, Identity: softIdentity{}, Dir: t.TempDir(),
 		Admin:       func() (*hsm.Token, error) { return m.admin, nil },
 		AdminModule: func() string { return "softhsm" },
 		PackageLife: func() time.Duration { return time.Hour }})

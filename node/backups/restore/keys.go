@@ -390,24 +390,24 @@ func (rs *Restores) packRestored(ctx context.Context, caller callers.Caller, ope
 			return err
 		}
 
-		sealing, err := rs.around.Identity.Sealing()
+		sealing, err := rs.deps.Identity.Sealing()
 		if err != nil {
 			return err
 		}
 
-		pik, err := rs.around.Identity.Signer()
+		pik, err := rs.deps.Identity.Signer()
 		if err != nil {
 			return err
 		}
 
 		h.Created = rs.h.Now().UTC()
-		h.Expires = h.Created.Add(rs.around.PackageLife())
+		h.Expires = h.Created.Add(rs.deps.PackageLife())
 		file, err := syncpkg.Seal(h, content, []syncpkg.Recipient{{Node: rs.h.Name(), Key: sealing.PublicKey()}}, pik)
 		if err != nil {
 			return fmt.Errorf("encrypting the package: %w", err)
 		}
 
-		staged, err := rs.around.Sync.KeepFile(file, false)
+		staged, err := rs.deps.Sync.KeepFile(file, false)
 		if err != nil {
 			return err
 		}
@@ -416,7 +416,7 @@ func (rs *Restores) packRestored(ctx context.Context, caller callers.Caller, ope
 		_, err = rs.h.Cluster.Apply(ctx, &commands.RecordPackage{Package: model.Package{ID: h.ID, Slot: h.Slot, Receivers: []string{rs.h.Name()}, Keys: prints,
 			SHA256: staged.SHA256, Head: staged.Head, Size: staged.Size, Expires: h.Expires, Backup: b}}, caller)
 		if err != nil {
-			return errors.Join(fmt.Errorf("recording the package: %w", err), rs.around.Sync.Discard(staged))
+			return errors.Join(fmt.Errorf("recording the package: %w", err), rs.deps.Sync.Discard(staged))
 		}
 
 		rs.h.Fault("restore: recorded")

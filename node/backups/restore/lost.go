@@ -29,9 +29,9 @@ func (u *Upload) obstacle(ctx context.Context, s *state.State, rehearsal bool) (
 	case s.IsRehearsal():
 		err = errFromRehearsal
 	case rehearsal:
-		err = u.around.CheckSpare(ctx, rehearse.RealOf(s))
+		err = u.deps.CheckSpare(ctx, rehearse.RealOf(s))
 	default:
-		err = checkClusterLost(ctx, s, u.around.PeerAddress)
+		err = checkClusterLost(ctx, s, u.deps.PeerAddress)
 	}
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func (u *Upload) obstacle(ctx context.Context, s *state.State, rehearsal bool) (
 		return acts.Refuse("a restore needs the password of a security officer, and none had chosen one when this backup was created. " +
 			`Use a later backup, or create a new cluster with the same slots, and restore the keys with "keyferry backup restore --other-cluster"`)
 	}
-	return checkPasskeyDomain(s, u.around.PasskeyDomain)
+	return checkPasskeyDomain(s, u.deps.PasskeyDomain)
 }
 
 // probeTimeout bounds the probe of a node.

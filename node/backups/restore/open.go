@@ -164,7 +164,7 @@ func (rs *Restores) disclosure(b backupKeys, packages ...*syncpkg.Package) strin
 		slot := p.Head.Header.Slot
 		level = max(level, b.levels[slot], s.Slots[slot].Seats[b.file.Manifest.Node].Level, s.Slots[slot].Seats[rs.h.Name()].Level)
 	}
-	return rewrap.Disclosure(rs.around.Admin, level)
+	return rewrap.Disclosure(rs.deps.Admin, level)
 }
 
 // WrongCode marks an error about the entered recovery code.
@@ -339,7 +339,7 @@ func (b *backupKeys) openPackages(code *backup.Code, slots []string) error {
 func (rs *Restores) compareKeys(ctx context.Context, p *syncpkg.Package, chains map[slotKey][][]byte) Slot {
 	slot := p.Head.Header.Slot
 	v := Slot{Slot: slot, Keys: []Key{}}
-	objects, err := rs.around.Sync.Here(ctx, slot)
+	objects, err := rs.deps.Sync.Here(ctx, slot)
 	if err != nil {
 		v.Problem = err.Error()
 	}
@@ -378,7 +378,7 @@ func (rs *Restores) compareKeys(ctx context.Context, p *syncpkg.Package, chains 
 
 // openBackupKey opens the backup key in the HSM of this node. The caller closes it.
 func (rs *Restores) openBackupKey(ctx context.Context, lock hsm.Lock, code *backup.Code) (*hsm.Opening, error) {
-	admin, err := rs.around.Admin()
+	admin, err := rs.deps.Admin()
 	if err != nil {
 		return nil, err
 	}
@@ -457,7 +457,7 @@ func (rs *Restores) checkRewrap(ctx context.Context, b backupKeys, slot string) 
 	if err != nil {
 		return err
 	}
-	return explainNoRelay(rewrap.CheckRelay(ctx, rs.around.Admin, transport.Public))
+	return explainNoRelay(rewrap.CheckRelay(ctx, rs.deps.Admin, transport.Public))
 }
 
 // explainNoRelay adds advice to rewrap.ErrNoRelay.
@@ -475,7 +475,7 @@ func addressOf(p *syncpkg.Package, lock hsm.Lock) rewrap.Address {
 
 // transportKey returns the transport key by which the token of a slot takes keys from backups.
 func (rs *Restores) transportKey(ctx context.Context, slot string) (rewrap.TransportKey, error) {
-	token, err := rs.around.Slots.Token(slot)
+	token, err := rs.deps.Slots.Token(slot)
 	if err != nil {
 		return rewrap.TransportKey{}, err
 	}

@@ -125,7 +125,7 @@ func (rs *Restores) advance(ctx context.Context, caller callers.Caller, open ope
 	slices.Sort(keys)
 	if s = open.progress.of(part.header.ID); s.digest == "" {
 		s = step{slot: part.header.Slot, keys: keys}
-		if _, err := rs.around.Slots.Token(s.slot); err != nil { // fail on a closed slot before an approval is used up
+		if _, err := rs.deps.Slots.Token(s.slot); err != nil { // fail on a closed slot before an approval is used up
 			return s, err
 		}
 		if s.digest, err = rs.packRestored(ctx, caller, open, part, wanted); err != nil {
@@ -137,7 +137,7 @@ func (rs *Restores) advance(ctx context.Context, caller callers.Caller, open ope
 	}
 
 	if s.job == nil {
-		if s.job, err = rs.around.Sync.Import(ctx, caller, s.digest); err != nil {
+		if s.job, err = rs.deps.Sync.Import(ctx, caller, s.digest); err != nil {
 			return s, fmt.Errorf("they are in a package on this node, which can be imported later: %w", err)
 		}
 	}

@@ -22,14 +22,14 @@ import (
 // Restores brings keys from backups back to the tokens of this node.
 type Restores struct {
 	h       *acts.Host
-	around  Around
+	deps    Deps
 	waiting waitingRestores
 
 	cardDrills cardDrills // drills that wait for smart cards
 }
 
-// Around holds the dependencies of Restores on the rest of the node.
-type Around struct {
+// Deps holds the dependencies of Restores on the rest of the node.
+type Deps struct {
 	Slots    Slots
 	Sync     Sync
 	Peers    Peers
@@ -78,4 +78,4 @@ type Identity interface {
 }
 
 // New returns the Restores of a node.
-func New(h *acts.Host, around Around) *Restores { return &Restores{h: h, around: around} }
+func New(h *acts.Host, around Deps) *Restores { return &Restores{h: h, deps: around} }

@@ -28,7 +28,7 @@ import (
 
 // An Upload holds a backup that was uploaded to a node without a cluster, and the recovery code that opens it.
 type Upload struct {
-	around UploadAround
+	deps UploadDeps
 
 	mu   sync.Mutex // one step at a time
 	file *os.File   // unlinked
@@ -42,8 +42,8 @@ type Upload struct {
 	rehearsal atomic.Bool // see ChooseRehearsal
 }
 
-// UploadAround holds the dependencies of an Upload on the node.
-type UploadAround struct {
+// UploadDeps holds the dependencies of an Upload on the node.
+type UploadDeps struct {
 	Dir         string       // the node's data directory
 	PeerAddress string       // of the node
 	MayEnter    func() error // fails if the node belongs to a cluster
@@ -58,7 +58,7 @@ type UploadAround struct {
 }
 
 // NewUpload returns an Upload that has no backup yet.
-func NewUpload(around UploadAround) *Upload { return &Upload{around: around} }
+func NewUpload(around UploadDeps) *Upload { return &Upload{deps: around} }
 
 // ClusterView describes the cluster that a backup would restore.
 type ClusterView struct {
@@ -103,14 +103,14 @@ type Credentials struct {
 
 // Take stores an uploaded backup and checks it as far as possible without the recovery code.
 func (u *Upload) Take(r io.Reader) (ClusterView, error) {
-	if err := u.around.MayEnter(); err != nil {
+	if err := u.deps.MayEnter(); err != nil {
 		return ClusterView{}, err
 	}
 
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.forget()
-	f, size, err := backups.Hold(u.around.Dir, r)
+	f, size, err := backups.Hold(u.deps.Dir, r)
 	if err != nil {
 		return ClusterView{}, err
 	}
@@ -243,7 +243,7 @@ func (u *Upload) restore(ctx context.Context, code []byte, who []Credentials, re
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
-	if err := u.around.MayEnter(); err != nil {
+	if err := u.deps.MayEnter(); err != nil {
 		return err
 	}
 	if u.view.Rehearsal && !rehearsal {
@@ -380,7 +380,7 @@ func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) 
 
 func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (ClusterView, error) {
 	defer clear(code)
-	if err := u.around.MayEnter(); err != nil {
+	if err := u.deps.MayEnter(); err != nil {
 		return ClusterView{}, err
 	}
 
@@ -421,10 +421,10 @@ func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (Clus
 	}
 
 	v.Restorers = fsm.Restorers(c.State, nil)
-	v.Clients = slices.Sorted(maps.Keys(c.State.SigningClients))
+	v.Clients = slices.Sorted(maps.Keys(c.State.Clients))
 	v.Rehearsal = rehearsal
 	if !rehearsal && !c.State.IsRehearsal() {
-		v.SameHSM, err = u.around.HasHSM(ctx, c.Secrets)
+		v.SameHSM, err = u.deps.HasHSM(ctx, c.Secrets)
 	}
 	if err == nil {
 		err = u.obstacle(ctx, c.State, rehearsal)

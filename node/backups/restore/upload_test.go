@@ -94,7 +94,7 @@ func upload(t *testing.T, file []byte) *Upload {
 	if err := os.Mkdir(filepath.Join(dir, "packages"), 0o700); err != nil { // where a node checks for free space
 		t.Fatal(err)
 	}
-	u := NewUpload(UploadAround{Dir: dir, MayEnter: func() error { return nil },
+	u := NewUpload(UploadDeps{Dir: dir, MayEnter: func() error { return nil },
 		HasHSM: func(context.Context, backups.Secrets) (bool, error) { return false, nil }})
 	t.Cleanup(u.Forget)
 
@@ -150,7 +150,7 @@ func TestBackupIsKeptBeforeTheRestoreIsCommitted(t *testing.T) {
 	var tokenCode []byte
 	err := u.Restore(t.Context(), code, as("sam"), func(c *Contents, open []string) error {
 		tokenCode = c.Secrets.Slots[0].Code
-		if kept, err := os.ReadFile(UploadedPath(u.around.Dir)); err != nil || !bytes.Equal(kept, file) {
+		if kept, err := os.ReadFile(UploadedPath(u.deps.Dir)); err != nil || !bytes.Equal(kept, file) {
 			t.Errorf("the node has kept %d of %d bytes: %v", len(kept), len(file), err)
 		}
 		if string(tokenCode) != "secret" || !slices.Equal(open, []string{"sam"}) {
@@ -189,12 +189,12 @@ func TestRefusedRestoreCommitsAndKeepsNothing(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			u := upload(t, c.file)
 			if c.joined {
-				u.around.MayEnter = func() error { return acts.Refuse("this node belongs to a cluster") }
+				u.deps.MayEnter = func() error { return acts.Refuse("this node belongs to a cluster") }
 			}
 
 			err := u.Restore(t.Context(), []byte(c.code), c.who, func(*Contents, []string) error { return nil })
 			checkRefusal(t, err, c.want)
-			if _, err := os.Stat(UploadedPath(u.around.Dir)); err == nil {
+			if _, err := os.Stat(UploadedPath(u.deps.Dir)); err == nil {
 				t.Error("the node has kept the backup")
 			}
 		})

@@ -49,7 +49,7 @@ func removeUploaded(dir string) error {
 
 // HasUploaded reports whether this node has the backup from which the cluster was restored.
 func (rs *Restores) HasUploaded() bool {
-	_, err := os.Stat(UploadedPath(rs.around.Dir))
+	_, err := os.Stat(UploadedPath(rs.deps.Dir))
 	return err == nil && rs.h.State().Unfinished()
 }
 
@@ -59,7 +59,7 @@ func (rs *Restores) OpenUploaded() (f *os.File, size int64, err error) {
 		return nil, 0, acts.Refuse("node %s has no uploaded backup: only the node that restored the cluster keeps it, until the checklist is finished. "+
 			"Choose a file or a stored backup", rs.h.Name())
 	}
-	if f, err = os.Open(UploadedPath(rs.around.Dir)); err != nil {
+	if f, err = os.Open(UploadedPath(rs.deps.Dir)); err != nil {
 		return nil, 0, err
 	}
 	info, err := f.Stat()
@@ -75,5 +75,5 @@ func (u *Upload) keep(c *Contents) error {
 	// Keys that cannot be read do not stop the restore of the cluster. The checklist then asks for another backup.
 	c.Keys, _ = KeysIn(c.From, c.Code)
 	c.Keys = checklist.Locate(c.State, c.From.Manifest.Node, c.Keys)
-	return keepUploaded(u.around.Dir, u.file)
+	return keepUploaded(u.deps.Dir, u.file)
 }

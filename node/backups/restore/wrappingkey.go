@@ -45,7 +45,7 @@ func wrappingKeysIn(file *backup.File, code *backup.Code, packages []*syncpkg.Pa
 
 // checkWrappingKey refuses a token that does not open the test key in a backup.
 func (rs *Restores) checkWrappingKey(ctx context.Context, slot string, k model.WrappingKey) error {
-	token, err := rs.around.Slots.Token(slot)
+	token, err := rs.deps.Slots.Token(slot)
 	if err == nil {
 		_, err = token.TestWrappingKey(ctx, coverage.TestKey(k))
 	}
@@ -66,7 +66,7 @@ const noSecondCopy = "the device has them already, and has no place for a second
 func (r *drillRun) slotUnder(ctx context.Context, p *syncpkg.Package, admin *hsm.Token) error {
 	slot := p.Head.Header.Slot
 	k := r.backup.under[slot]
-	token, err := r.rs.around.Slots.Token(slot)
+	token, err := r.rs.deps.Slots.Token(slot)
 	if err == nil {
 		err = r.rs.checkWrappingKey(ctx, slot, k)
 	}

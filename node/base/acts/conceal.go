@@ -37,7 +37,7 @@ func (j Job) Conceal(h access.Hidden) (Job, bool) {
 }
 
 // Conceal hides a problem with something hidden.
-func (f Finding) Conceal(h access.Hidden) (Finding, bool) {
+func (f PeerProblem) Conceal(h access.Hidden) (PeerProblem, bool) {
 	if h.Subject(f.Subject) || (f.Subject == "" && h.NamesSlot(f.Text)) {
 		return f, false
 	}

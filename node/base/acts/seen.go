@@ -86,17 +86,17 @@ type Health struct {
 	Overdue  []Overdue      `json:"overdue,omitempty"`
 	Unlisted map[string]int `json:"unlisted,omitempty"` // by slot: the number of keys beyond the cluster's limit
 
-	Findings *Findings `json:"findings,omitempty"` // nil if it has not checked yet
+	Findings *PeerProblems `json:"findings,omitempty"` // nil if it has not checked yet
 }
 
-// Findings are the problems that only a node itself can detect.
-type Findings struct {
-	List []Finding `json:"list,omitempty"` // the most urgent first
-	More int       `json:"more,omitempty"` // how many are left out
+// PeerProblems are the problems that only a node itself can detect.
+type PeerProblems struct {
+	List []PeerProblem `json:"list,omitempty"` // the most urgent first
+	More int           `json:"more,omitempty"` // how many are left out
 }
 
-// A Finding is a problem as the console of its node shows it.
-type Finding struct {
+// A PeerProblem is a problem as the console of its node shows it.
+type PeerProblem struct {
 	ID       string `json:"id"`
 	Kind     string `json:"kind"`
 	Node     string `json:"node,omitempty"`

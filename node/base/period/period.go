@@ -53,28 +53,28 @@ type timer struct {
 	savedOver bool
 }
 
-func idOf(c model.SigningClient) id { return id{c.Name, c.Switched.Index} }
+func idOf(c model.Client) id { return id{c.Name, c.Switched.Index} }
 
-func length(c model.SigningClient) time.Duration { return c.OpenUntil.Sub(c.Switched.Time) }
+func length(c model.Client) time.Duration { return c.OpenUntil.Sub(c.Switched.Time) }
 
-func (t *timer) over(c model.SigningClient) bool { return t.Measured+t.Assumed >= length(c) }
+func (t *timer) over(c model.Client) bool { return t.Measured+t.Assumed >= length(c) }
 
 // Over reports whether the period of a client has ended. That is final, whatever the clock shows later.
-func (ts *Timers) Over(c model.SigningClient, now time.Time) bool {
+func (ts *Timers) Over(c model.Client, now time.Time) bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	return ts.advance(c, now).over(c)
 }
 
 // Elapsed reports whether the node has measured the whole period. Unlike Over, that holds even if its clock is ahead.
-func (ts *Timers) Elapsed(c model.SigningClient, now time.Time) bool {
+func (ts *Timers) Elapsed(c model.Client, now time.Time) bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	return ts.advance(c, now).Measured >= length(c)
 }
 
 // advance returns the timer of a client, up to date. The caller holds mu.
-func (ts *Timers) advance(c model.SigningClient, now time.Time) *timer {
+func (ts *Timers) advance(c model.Client, now time.Time) *timer {
 	t := ts.running[idOf(c)]
 	if t == nil {
 		t = &timer{Record: ts.resume(c, now), since: time.Now()}
@@ -94,7 +94,7 @@ func (ts *Timers) advance(c model.SigningClient, now time.Time) *timer {
 }
 
 // resume returns what has passed of a period that this process sees for the first time.
-func (ts *Timers) resume(c model.SigningClient, now time.Time) Record {
+func (ts *Timers) resume(c model.Client, now time.Time) Record {
 	began := c.Switched.Time
 	r, err := ts.Store.Period(c.Name)
 	switch {
@@ -111,7 +111,7 @@ func (ts *Timers) resume(c model.SigningClient, now time.Time) Record {
 }
 
 // Save stores the timers of the clients that are in a period, where that is due, and drops all other timers.
-func (ts *Timers) Save(clients []model.SigningClient, now time.Time) error {
+func (ts *Timers) Save(clients []model.Client, now time.Time) error {
 	var failures []error
 	current := map[id]bool{}
 	for _, c := range clients {
@@ -127,7 +127,7 @@ func (ts *Timers) Save(clients []model.SigningClient, now time.Time) error {
 	return errors.Join(failures...)
 }
 
-func (ts *Timers) save(c model.SigningClient, now time.Time) error {
+func (ts *Timers) save(c model.Client, now time.Time) error {
 	ts.mu.Lock()
 	t := ts.advance(c, now)
 	r := t.Record

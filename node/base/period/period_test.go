@@ -15,7 +15,7 @@ type node struct {
 	disk    map[string]Record
 	damaged error
 	ahead   time.Duration
-	client  model.SigningClient
+	client  model.Client
 }
 
 func (n *node) Period(client string) (Record, error) { return n.disk[client], n.damaged }
@@ -30,7 +30,7 @@ func (n *node) now() time.Time { return time.Now().Add(n.ahead).UTC() }
 // run lets time pass while the daemon runs.
 func (n *node) run(d time.Duration) {
 	for end := time.Now().Add(d); ; time.Sleep(time.Second) {
-		n.Save([]model.SigningClient{n.client}, n.now())
+		n.Save([]model.Client{n.client}, n.now())
 		if !time.Now().Before(end) {
 			return
 		}
@@ -84,7 +84,7 @@ func TestEndOfPeriod(t *testing.T) {
 			testenv.Bubble(t, func(t *testing.T) {
 				n := &node{disk: map[string]Record{}}
 				n.restart(0, 0)
-				n.client = model.SigningClient{Name: "ci", Switched: model.ClientSwitch{Index: 1, Time: n.now()}, OpenUntil: n.now().Add(30 * minute)}
+				n.client = model.Client{Name: "ci", Switched: model.ClientSwitch{Index: 1, Time: n.now()}, OpenUntil: n.now().Add(30 * minute)}
 				c.history(n)
 
 				began := time.Now()

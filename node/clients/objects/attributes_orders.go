@@ -25,7 +25,7 @@ type attributeOrder struct {
 
 // dueAttributes returns the orders that this node can carry out now, by key.
 func (o *Objects) dueAttributes(s *state.State, slot string) map[string]attributeOrder {
-	v := o.newClientView(s, model.SigningClient{Slot: slot}, nil)
+	v := o.newClientView(s, model.Client{Slot: slot}, nil)
 
 	due := map[string]attributeOrder{}
 	for fingerprint, pending := range s.Keys[slot][o.h.Name()].Attributes {

@@ -51,7 +51,7 @@ func unchanged(objects ...p11client.Object) plan {
 }
 
 // change plans, records and runs a change. It continues if the client disconnects.
-func (o *Objects) change(ctx context.Context, client model.SigningClient, id p11client.RequestID,
+func (o *Objects) change(ctx context.Context, client model.Client, id p11client.RequestID,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	return o.requests.once(client.Name, id, func() (p11client.Changed, error) {
 		if !o.catchUp(ctx, majorityTimeout) {
@@ -101,7 +101,7 @@ func (o *Objects) change(ctx context.Context, client model.SigningClient, id p11
 func (c *change) replan(ctx context.Context, p plan, planner func(*change) (plan, error)) (plan, error) {
 	next, err := c.o.beginChange(ctx, c.client, p.newNames)
 	// The inputs are the token's objects, the client's view of the state, and the key lists of the other clients.
-	if err != nil || (next.objectIndex == c.objectIndex && c.unchangedIn(next.state, next.client) && cow.Same(next.state.SigningClients, c.state.SigningClients)) {
+	if err != nil || (next.objectIndex == c.objectIndex && c.unchangedIn(next.state, next.client) && cow.Same(next.state.Clients, c.state.Clients)) {
 		return p, err
 	}
 	now, err := planner(next)
@@ -113,7 +113,7 @@ func (c *change) replan(ctx context.Context, p plan, planner func(*change) (plan
 }
 
 // runAudited runs f within the listed acts of a client. The last act holds the claims, and has the outcome.
-func (o *Objects) runAudited(ctx context.Context, client model.SigningClient, list actList, claims []string, outcome func() acts.Outcome,
+func (o *Objects) runAudited(ctx context.Context, client model.Client, list actList, claims []string, outcome func() acts.Outcome,
 	f func(act string) error) error {
 	if len(list) == 0 {
 		return f("")
@@ -139,7 +139,7 @@ func outcomeOf(list actList, objects []p11client.Object) acts.Outcome {
 
 // beginChange returns a change to plan with. It lists the token again, because references to objects are stale after a restart of the
 // PKCS#11 module. It also searches the token for the wanted names, because another program may have renamed an object since the last scan.
-func (o *Objects) beginChange(ctx context.Context, client model.SigningClient, wanted names) (*change, error) {
+func (o *Objects) beginChange(ctx context.Context, client model.Client, wanted names) (*change, error) {
 	state := o.h.State()
 	token, last, err := o.openToken(client.Slot)
 	if err != nil {

@@ -65,13 +65,13 @@ func hasName(h model.Held, name string) bool {
 }
 
 // listsKey reports whether a client's key list includes a key. An empty list includes all.
-func listsKey(c model.SigningClient, h model.Held) bool {
+func listsKey(c model.Client, h model.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
 }
 
 // inAnyKeyList reports whether the key list of any client of the slot has a name.
 func (v *clientView) inAnyKeyList(name string) bool {
-	for _, c := range v.state.SigningClients {
+	for _, c := range v.state.Clients {
 		if c.Slot == v.client.Slot && slices.Contains(c.Keys, name) {
 			return true
 		}
@@ -282,8 +282,8 @@ func (v *clientView) checkNames(e effect) error {
 		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, and would lose the key %q with this change: "+
 			"a crypto officer can list the key by its fingerprint", v.client.Name, e.before.Label)
 	}
-	for _, name := range slices.Sorted(maps.Keys(v.state.SigningClients)) {
-		if other := v.state.SigningClients[name]; other.Slot == v.client.Slot && listsKey(other, e.after) && !listsKey(other, e.before) {
+	for _, name := range slices.Sorted(maps.Keys(v.state.Clients)) {
+		if other := v.state.Clients[name]; other.Slot == v.client.Slot && listsKey(other, e.after) && !listsKey(other, e.before) {
 			return errGivesKey
 		}
 	}

@@ -20,7 +20,7 @@ func namedKeys(t *testing.T) (hsm.Objects, *state.State) {
 	ca := s.Keys["s"]["node1"].List().Get(keyforms.Fingerprint(o.Keys[2]))
 	ca.Use = model.UseCA
 	s.Keys["s"]["node1"] = s.Keys["s"]["node1"].WithKey(ca.Fingerprint, ca)
-	s.SigningClients = map[string]model.SigningClient{
+	s.Clients = map[string]model.Client{
 		"other":     {Name: "other", Slot: "s", Keys: []string{"key-1", "next"}},
 		"elsewhere": {Name: "elsewhere", Slot: "t", Keys: []string{"key-0"}},
 	}
@@ -30,14 +30,14 @@ func namedKeys(t *testing.T) (hsm.Objects, *state.State) {
 func TestNamesOfNewKeys(t *testing.T) {
 	o, s := namedKeys(t)
 	inHex := func(id string) string { return hex.EncodeToString([]byte(id)) }
-	limited := func(keys ...string) model.SigningClient {
-		return model.SigningClient{Name: "limited", Slot: "s", Uses: model.KeyKinds(), Keys: keys}
+	limited := func(keys ...string) model.Client {
+		return model.Client{Name: "limited", Slot: "s", Uses: model.KeyKinds(), Keys: keys}
 	}
 
-	tls := model.SigningClient{Name: "tls", Slot: "s", Uses: []string{model.UseOther}}
+	tls := model.Client{Name: "tls", Slot: "s", Uses: []string{model.UseOther}}
 	for _, c := range []struct {
 		name             string
-		client           model.SigningClient
+		client           model.Client
 		class, label, id string
 		refusal          string
 	}{
@@ -61,7 +61,7 @@ func TestNamesOfNewKeys(t *testing.T) {
 		{"its listed ID as a label", limited(inHex("key-0")), model.PrivateKey, inHex("key-0"), "new", "is listed for a client"},
 		{"a name that both list", limited("next"), model.PrivateKey, "next", "new", ""},
 	} {
-		s.SigningClients["limited"] = c.client
+		s.Clients["limited"] = c.client
 		err := node1.newClientView(s, c.client, newObjectIndex(o)).checkNewNames(names{c.label, []byte(c.id)}, c.class)
 		if (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.refusal)

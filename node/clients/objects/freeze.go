@@ -111,7 +111,7 @@ func (v *clientView) freezePending(node, fingerprint string) bool {
 // well, so that its order ends.
 func (o *Objects) dueFreezes(s *state.State, slot string) []string {
 	me := o.h.Name()
-	v := o.newClientView(s, model.SigningClient{Slot: slot}, nil)
+	v := o.newClientView(s, model.Client{Slot: slot}, nil)
 	due := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[slot][me].Freezing)), func(fp string) bool {
 		_, exists := v.reportedKey(fp)
 		behind := (exists && !v.isUpToDate(me, fp)) || v.attributesPending(me, fp)

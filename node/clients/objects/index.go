@@ -22,10 +22,10 @@ import (
 
 // An objectIndex indexes the keys and certificates of a token, except Keyferry's own. It is immutable.
 type objectIndex struct {
-	objects hsm.Objects
-	shelf   *keyforms.Shelf         // the parsed certificates, indexed to find the chain of a key
-	keys    map[string]*key         // by fingerprint
-	certs   map[string]*certificate // by SHA-256
+	objects          hsm.Objects
+	certificateIndex *keyforms.CertificateIndex // the parsed certificates, indexed to find the chain of a key
+	keys             map[string]*key            // by fingerprint
+	certs            map[string]*certificate    // by SHA-256
 }
 
 type key struct {
@@ -45,11 +45,11 @@ type certificate struct {
 }
 
 // reindex indexes the token as it would be after a change.
-func (s *objectIndex) reindex(o hsm.Objects) *objectIndex { return buildIndex(s.shelf, o) }
+func (s *objectIndex) reindex(o hsm.Objects) *objectIndex { return buildIndex(s.certificateIndex, o) }
 
 // buildIndex indexes the objects of a token. It reuses what an earlier index of certificates knows about them.
-func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
-	s := &objectIndex{objects: o, shelf: earlier.Next(o),
+func buildIndex(earlier *keyforms.CertificateIndex, o hsm.Objects) *objectIndex {
+	s := &objectIndex{objects: o, certificateIndex: earlier.Next(o),
 		keys: make(map[string]*key, len(o.Keys)), certs: make(map[string]*certificate, len(o.Certificates))}
 	for _, k := range o.Keys {
 		if identity.IsOwn(k.ID) {
@@ -69,7 +69,7 @@ func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
 		// If a token has a certificate twice, the object with the ID of its key is preferred, and then the first by ID and label.
 		switch have := s.certs[ref]; {
 		case have == nil:
-			s.certs[ref] = &certificate{Certificate: c, ref: ref, certifies: s.shelf.Certified(c)}
+			s.certs[ref] = &certificate{Certificate: c, ref: ref, certifies: s.certificateIndex.Certified(c)}
 		case s.owner(have) != nil && !bytes.Equal(c.ID, have.ID):
 		case s.owner(&certificate{Certificate: c, certifies: have.certifies}) != nil && s.owner(have) == nil,
 			cmp.Or(bytes.Compare(c.ID, have.ID), cmp.Compare(c.Label, have.Label)) < 0:
@@ -78,7 +78,7 @@ func buildIndex(earlier *keyforms.Shelf, o hsm.Objects) *objectIndex {
 	}
 
 	for _, k := range s.keys {
-		k.storedCerts = s.shelf.Of(k.Key)
+		k.storedCerts = s.certificateIndex.Of(k.Key)
 		for _, stored := range k.storedCerts {
 			if c := s.certs[keyforms.Digest(stored.DER)]; c != nil && !slices.Contains(k.certs, c) {
 				k.certs, c.keys = append(k.certs, c), append(c.keys, k)

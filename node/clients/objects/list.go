@@ -58,8 +58,8 @@ func (o *Objects) catchUp(ctx context.Context, limit time.Duration) bool {
 }
 
 // latestClient returns the client as it is in the later state s. A client that was revoked meanwhile may use no key.
-func latestClient(s *state.State, client model.SigningClient) model.SigningClient {
-	if now, found := s.SigningClients[client.Name]; found && now.Created.Equal(client.Created) && now.Slot == client.Slot {
+func latestClient(s *state.State, client model.Client) model.Client {
+	if now, found := s.Clients[client.Name]; found && now.Created.Equal(client.Created) && now.Slot == client.Slot {
 		return now
 	}
 	client.Uses = nil
@@ -67,7 +67,7 @@ func latestClient(s *state.State, client model.SigningClient) model.SigningClien
 }
 
 // listing returns the client's listing of a token, from the cache if that is still valid.
-func (o *Objects) listing(s *state.State, client model.SigningClient, token *tokenListing) p11client.Listing {
+func (o *Objects) listing(s *state.State, client model.Client, token *tokenListing) p11client.Listing {
 	token.mu.Lock()
 	defer token.mu.Unlock()
 	l, known := token.cache[client.Name]

@@ -90,7 +90,7 @@ type cachedListing struct {
 }
 
 func (o *Objects) indexOf(slot string, objects hsm.Objects) *objectIndex {
-	return buildIndex(o.deps.Keys.LastShelf(slot), objects)
+	return buildIndex(o.deps.Keys.LastCertificateIndex(slot), objects)
 }
 
 // Observe receives a token's objects whenever they have changed, before they are reported to the cluster.

@@ -28,9 +28,9 @@ func (o *Objects) deniedKey(s *state.State, slot string, listed *tokenListing, r
 		return ""
 	}
 
-	client := s.SigningClients[order.Client]
+	client := s.Clients[order.Client]
 	if client.Slot != slot { // it was revoked or moved since
-		client = model.SigningClient{Slot: slot}
+		client = model.Client{Slot: slot}
 	}
 	return o.newClientView(s, client, before).deniedKey(ref, order)
 }

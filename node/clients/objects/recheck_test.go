@@ -30,19 +30,19 @@ func TestNodeJudgesOrder(t *testing.T) {
 	limited := program
 	limited.Keys = []string{"web"}
 	for name, c := range map[string]struct {
-		client      model.SigningClient
+		client      model.Client
 		here, there hsm.Objects
 		denied      bool
 	}{
 		"a key of others":                      {limited, here, hsm.Objects{}, true},
 		"the certificate was copied meanwhile": {limited, planted, hsm.Objects{}, true},
-		"a client that was revoked":            {model.SigningClient{}, here, hsm.Objects{}, true},
+		"a client that was revoked":            {model.Client{}, here, hsm.Objects{}, true},
 		"a key of the client":                  {program, here, hsm.Objects{}, false},
-		"a key that node2 has judged":          {model.SigningClient{}, here, planted, false},
+		"a key that node2 has judged":          {model.Client{}, here, planted, false},
 	} {
 		s := agreed(c.here)
 		s.Keys["s"]["node2"] = model.Inventory{}.WithKeys(keyforms.Held(c.there))
-		s.SigningClients = map[string]model.SigningClient{c.client.Name: c.client}
+		s.Clients = map[string]model.Client{c.client.Name: c.client}
 		listed := &tokenListing{objects: c.here, index: func() *objectIndex { return newObjectIndex(c.here) }}
 		if key := node1.deniedKey(s, "s", listed, ref, order); (key != "") != c.denied {
 			t.Errorf("%s: the denied key is %q", name, key)

@@ -33,7 +33,7 @@ const (
 )
 
 type temporaryKey struct {
-	client  model.SigningClient
+	client  model.Client
 	names   pairNames // as the client sees them
 	key     hsm.Key   // zero while it is being created
 	ref     string    // the fingerprint; empty while the key is being created
@@ -42,7 +42,7 @@ type temporaryKey struct {
 	wrapped bool // it may have been wrapped, and must not become a key of the token
 }
 
-func (t temporaryKey) belongsTo(c model.SigningClient) bool {
+func (t temporaryKey) belongsTo(c model.Client) bool {
 	return t.client.Name == c.Name && t.client.Slot == c.Slot && t.client.Created.Equal(c.Created)
 }
 
@@ -72,7 +72,7 @@ func newTemporaries(node string) temporaryKeys {
 }
 
 // reserve returns the ID for a new temporary key. Programs can end without destroying theirs, so at a limit an old one is evicted.
-func (ts *temporaryKeys) reserve(c model.SigningClient, n pairNames) (string, error) {
+func (ts *temporaryKeys) reserve(c model.Client, n pairNames) (string, error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	counts := map[string]int{}
@@ -123,7 +123,7 @@ func (ts *temporaryKeys) created(k hsm.Key, now time.Time) temporaryKey {
 
 // use finds a temporary key of a client, marks it as used, and calls change on it unless change is nil. It returns a copy of the key as it
 // was before the call.
-func (ts *temporaryKeys) use(c model.SigningClient, fingerprint string, now time.Time, change func(*temporaryKey)) (temporaryKey, bool) {
+func (ts *temporaryKeys) use(c model.Client, fingerprint string, now time.Time, change func(*temporaryKey)) (temporaryKey, bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	for _, t := range ts.byID {
@@ -171,7 +171,7 @@ func (ts *temporaryKeys) expire(s *state.State, now time.Time) []string {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	maps.DeleteFunc(ts.byID, func(_ string, t *temporaryKey) bool {
-		return t.ref != "" && !t.kept && (now.Sub(t.used) >= temporaryLife || !t.belongsTo(s.SigningClients[t.client.Name]))
+		return t.ref != "" && !t.kept && (now.Sub(t.used) >= temporaryLife || !t.belongsTo(s.Clients[t.client.Name]))
 	})
 	return slices.Collect(maps.Keys(ts.slots))
 }
@@ -193,13 +193,13 @@ func (ts *temporaryKeys) forgotten(slot string, o hsm.Objects) (list []hsm.Key) 
 }
 
 // Temporary returns a temporary key of a client, for signing and decryption.
-func (o *Objects) Temporary(c model.SigningClient, fingerprint string) (hsm.Key, bool) {
+func (o *Objects) Temporary(c model.Client, fingerprint string) (hsm.Key, bool) {
 	t, found := o.temporaries.use(c, fingerprint, o.h.Now(), nil)
 	return t.key, found
 }
 
 // Release returns a temporary key of a client for wrapping, unless it is being kept. It cannot be kept afterwards.
-func (o *Objects) Release(c model.SigningClient, fingerprint string) (hsm.Key, bool) {
+func (o *Objects) Release(c model.Client, fingerprint string) (hsm.Key, bool) {
 	t, found := o.temporaries.use(c, fingerprint, o.h.Now(), func(t *temporaryKey) { t.wrapped = t.wrapped || !t.kept })
 	return t.key, found && !t.kept
 }
@@ -321,7 +321,7 @@ func (o *Objects) keep(ctx context.Context, caller p11client.Caller, r p11client
 }
 
 // destroyTemporary destroys a session key. It needs no majority, and never touches a permanent key.
-func (o *Objects) destroyTemporary(client model.SigningClient, fingerprint string) {
+func (o *Objects) destroyTemporary(client model.Client, fingerprint string) {
 	t, found := o.temporaries.use(client, fingerprint, o.h.Now(), func(t *temporaryKey) {
 		if !t.kept {
 			// The key expires while the lock is held, so that no other request can still keep it.

@@ -14,7 +14,7 @@ import (
 func TestTemporaryKeysEnd(t *testing.T) {
 	ts := newTemporaries("node1")
 	start := time.Now()
-	s := &state.State{SigningClients: map[string]model.SigningClient{program.Name: program}}
+	s := &state.State{Clients: map[string]model.Client{program.Name: program}}
 
 	o := token(t, maxPerClient)
 	var first temporaryKey
@@ -48,14 +48,14 @@ func TestTemporaryKeysEnd(t *testing.T) {
 	ended("at first", start, 0)
 	ts.use(program, first.ref, start.Add(time.Minute), nil)
 	ended("after their life", start.Add(temporaryLife), maxPerClient-1)
-	clear(s.SigningClients)
+	clear(s.Clients)
 	ended("after the revocation", start.Add(temporaryLife), maxPerClient)
 }
 
 func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	ts := newTemporaries("node1")
 	now := time.Now()
-	create := func(c model.SigningClient) *temporaryKey {
+	create := func(c model.Client) *temporaryKey {
 		t.Helper()
 		id, err := ts.reserve(c, pairNames{})
 		if err != nil {
@@ -70,7 +70,7 @@ func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	}
 
 	exists := func(key *temporaryKey) bool { return ts.byID[key.ref] != nil }
-	modest := create(model.SigningClient{Name: "modest"})
+	modest := create(model.Client{Name: "modest"})
 	inUse := create(program)
 	kept := create(program)
 	idle := create(program)
@@ -88,7 +88,7 @@ func TestOldestTemporaryKeyGivesWay(t *testing.T) {
 	}
 
 	for i := range 2 * maxPerNode {
-		create(model.SigningClient{Name: fmt.Sprint(i % 20)})
+		create(model.Client{Name: fmt.Sprint(i % 20)})
 	}
 
 	if !exists(modest) || len(ts.byID) != maxPerNode {

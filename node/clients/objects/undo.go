@@ -36,7 +36,7 @@ const (
 )
 
 // changeOrUndo runs a change that may be one step of a replacement, and undoes the earlier steps if the change is refused.
-func (o *Objects) changeOrUndo(ctx context.Context, client model.SigningClient, id p11client.RequestID, target step,
+func (o *Objects) changeOrUndo(ctx context.Context, client model.Client, id p11client.RequestID, target step,
 	planner func(*change) (plan, error)) (p11client.Changed, error) {
 	changed, err := o.change(ctx, client, id, planner)
 
@@ -55,7 +55,7 @@ func (o *Objects) changeOrUndo(ctx context.Context, client model.SigningClient, 
 }
 
 // undoReplacement puts back the chain whose replacement a refused request was part of, if there is one.
-func (o *Objects) undoReplacement(ctx context.Context, client model.SigningClient, target step) error {
+func (o *Objects) undoReplacement(ctx context.Context, client model.Client, target step) error {
 	removed := o.recentlyRemoved(client)
 	if len(removed) == 0 {
 		return nil
@@ -87,7 +87,7 @@ func (o *Objects) undoReplacement(ctx context.Context, client model.SigningClien
 }
 
 // recentlyRemoved returns the certificates that a client has taken from their keys within stepWindow, the latest first.
-func (o *Objects) recentlyRemoved(client model.SigningClient) (removed model.CertificateRecords) {
+func (o *Objects) recentlyRemoved(client model.Client) (removed model.CertificateRecords) {
 	for _, r := range slices.Backward(o.h.State().Certificates) {
 		if r.As == model.KeptRemoved && r.Slot == client.Slot && r.By == client.Actor().String() && o.h.Now().Sub(r.Time) < stepWindow {
 			removed = append(removed, r)
@@ -109,7 +109,7 @@ func (c *change) keepsID(k *key, id []byte) bool {
 }
 
 // retryWhileBusy repeats a change while the node is busy, as an agent does.
-func (o *Objects) retryWhileBusy(ctx context.Context, client model.SigningClient, planner func(*change) (plan, error)) error {
+func (o *Objects) retryWhileBusy(ctx context.Context, client model.Client, planner func(*change) (plan, error)) error {
 	for start := time.Now(); ; time.Sleep(busyRetryAfter) {
 		if _, err := o.change(ctx, client, p11client.RequestID{}, planner); p11client.CodeOf(err) != p11client.Busy || time.Since(start) > o.CopyLimit {
 			return err

@@ -24,7 +24,7 @@ import (
 type clientView struct {
 	*objectIndex
 	node         string
-	client       model.SigningClient
+	client       model.Client
 	state        *state.State
 	slot         model.Slot
 	reports      *entries.Slot          // compares the names and certificates that the nodes report for each key
@@ -32,7 +32,7 @@ type clientView struct {
 	refused      refusedOrders
 }
 
-func (o *Objects) newClientView(s *state.State, client model.SigningClient, st *objectIndex) *clientView {
+func (o *Objects) newClientView(s *state.State, client model.Client, st *objectIndex) *clientView {
 	slot := s.Slots[client.Slot]
 	v := &clientView{objectIndex: st, node: o.h.Name(), client: client, state: s, slot: slot, reports: entries.In(s, slot, o.h.Now())}
 	v.refused = o.refusals()
@@ -41,7 +41,7 @@ func (o *Objects) newClientView(s *state.State, client model.SigningClient, st *
 }
 
 // unchangedIn reports whether the view would be the same in another state. That is cheap, because states share the maps that did not change.
-func (v *clientView) unchangedIn(s *state.State, c model.SigningClient) bool {
+func (v *clientView) unchangedIn(s *state.State, c model.Client) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
 		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) && cow.Same(s.Unmet, was.Unmet) &&
@@ -163,7 +163,7 @@ func (v *clientView) isComplete() bool {
 			return false
 		}
 		// A key whose public half could not be determined yet may be one of the client's.
-		if len(k.Public) == 0 && (k.Doubt.Code == hsm.DoubtLater || k.Doubt.Code == hsm.DoubtFailed) {
+		if len(k.Public) == 0 && (k.Unverified.Code == hsm.UnverifiedLater || k.Unverified.Code == hsm.UnverifiedFailed) {
 			return false
 		}
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	program = model.SigningClient{Name: "program", Slot: "s", Uses: model.KeyKinds()}
+	program = model.Client{Name: "program", Slot: "s", Uses: model.KeyKinds()}
 	node1   = New(&acts.Host{Node: "node1", Now: time.Now}, Dependencies{})
 )
 
@@ -180,8 +180,8 @@ func TestCertificateOfKeyElsewhere(t *testing.T) {
 func TestNewKeyWithNameOfAnotherClient(t *testing.T) {
 	o := token(t, 1)
 	s := agreed(o)
-	listed := model.SigningClient{Name: "other", Slot: "s", Keys: []string{"next"}}
-	s.SigningClients = map[string]model.SigningClient{listed.Name: listed}
+	listed := model.Client{Name: "other", Slot: "s", Keys: []string{"next"}}
+	s.Clients = map[string]model.Client{listed.Name: listed}
 	next := names{"next", []byte("id")}
 	if err := node1.newClientView(s, program, newObjectIndex(o)).checkNewNames(next, model.PrivateKey); p11client.CodeOf(err) != p11client.KeyDenied {
 		t.Errorf("a client of all keys gets %v", err)

@@ -134,7 +134,7 @@ const fetchTimeout = 2 * time.Second
 var errNoPIN = errors.New(`no node that answers has its PIN: start one that has, or run "keyferry clients new-code"`)
 
 // credentialFor returns this node's credential for a client. If it has none, it asks the other nodes for the PIN.
-func (c *Clients) credentialFor(ctx context.Context, s *state.State, client model.SigningClient) (agent.NodeCredential, error) {
+func (c *Clients) credentialFor(ctx context.Context, s *state.State, client model.Client) (agent.NodeCredential, error) {
 	stored, err := c.stored()
 	if credential, found := stored[client.Code.Hash]; found || err != nil {
 		return credential.NodeCredential, err
@@ -178,7 +178,7 @@ func (c *Clients) fetch(ctx context.Context, node, hash string) (string, error) 
 func (c *Clients) Serve(w http.ResponseWriter, r *http.Request) {
 	hash := r.PathValue("hash")
 	runsThere := func(s *state.State) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(s.SigningClients)), func(client model.SigningClient) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(s.Clients)), func(client model.Client) bool {
 			return client.Code.Hash == hash && s.RunsOn(client, cluster.PeerOf(r))
 		})
 	}

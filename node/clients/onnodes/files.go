@@ -30,7 +30,7 @@ func (c *Clients) dir() agent.NodeDir { return Dir(c.deps.CodesDir) }
 const pinSuffix = ".pin"
 
 // serve writes the files of a client, and makes sure that its agent runs. A program that has the PIN needs no PIN file, so that comes last.
-func (c *Clients) serve(ctx context.Context, s *state.State, client model.SigningClient, credential agent.NodeCredential) error {
+func (c *Clients) serve(ctx context.Context, s *state.State, client model.Client, credential agent.NodeCredential) error {
 	// The version stands for the log index, which would change the file with each command.
 	welcome := p11client.Welcome{Client: client.Name, Cluster: s.Cluster.Name, Slot: client.Slot, Token: client.TokenLabel, Until: client.Until,
 		Nodes: c.deps.Nodes(s, client.Slot), Index: client.Version}

@@ -74,7 +74,7 @@ func (c *Clients) Follow(ctx context.Context) {
 
 // sameInputs reports whether two states need the same work.
 func sameInputs(a, b *state.State) bool {
-	return cow.Same(a.SigningClients, b.SigningClients) && cow.Same(a.Slots, b.Slots) && cow.Same(a.Nodes, b.Nodes)
+	return cow.Same(a.Clients, b.Clients) && cow.Same(a.Slots, b.Slots) && cow.Same(a.Nodes, b.Nodes)
 }
 
 func (c *Clients) awaitChange(ctx context.Context, handled *state.State, tick <-chan time.Time) {
@@ -107,13 +107,13 @@ func (c *Clients) update(ctx context.Context, s *state.State) {
 }
 
 // here returns the clients that run on this node, by name.
-func (c *Clients) here(s *state.State) (clients []model.SigningClient) {
+func (c *Clients) here(s *state.State) (clients []model.Client) {
 	if c.h.IsRehearsal() || c.h.Member() != nil {
 		return nil
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
-		if client := s.SigningClients[name]; s.RunsOn(client, c.h.Name()) && !client.InDoubt() {
+	for _, name := range slices.Sorted(maps.Keys(s.Clients)) {
+		if client := s.Clients[name]; s.RunsOn(client, c.h.Name()) && !client.InDoubt() {
 			clients = append(clients, client)
 		}
 	}
@@ -121,7 +121,7 @@ func (c *Clients) here(s *state.State) (clients []model.SigningClient) {
 }
 
 // connect takes the steps that a client still needs on this node, and reports the result.
-func (c *Clients) connect(ctx context.Context, s *state.State, client model.SigningClient) error {
+func (c *Clients) connect(ctx context.Context, s *state.State, client model.Client) error {
 	credential, err := c.credentialFor(ctx, s, client)
 	if err != nil {
 		return c.report(ctx, client, model.NodeAgent{}, err)
@@ -144,12 +144,12 @@ func enrollmentOf(credential agent.NodeCredential) model.NodeAgent {
 
 // enroll enrolls this node with a new credential. The stored one may have ended when the node left the slot, and a copy of its file must
 // not work again.
-func (c *Clients) enroll(ctx context.Context, client model.SigningClient, stored agent.NodeCredential) error {
+func (c *Clients) enroll(ctx context.Context, client model.Client, stored agent.NodeCredential) error {
 	// A starting node replays states from before its enrollment, and must not replace a credential that programs use.
 	if !c.deps.CatchUp(ctx) {
 		return model.Behind
 	}
-	if c.h.State().SigningClients[client.Name].Agents[c.h.Name()].Certificate == enrollmentOf(stored).Certificate {
+	if c.h.State().Clients[client.Name].Agents[c.h.Name()].Certificate == enrollmentOf(stored).Certificate {
 		return nil
 	}
 
@@ -174,7 +174,7 @@ func (c *Clients) lasts(client string, problem error) bool {
 }
 
 // report sends this node's enrollment and its problem, unless the cluster has both.
-func (c *Clients) report(ctx context.Context, client model.SigningClient, own model.NodeAgent, problem error) error {
+func (c *Clients) report(ctx context.Context, client model.Client, own model.NodeAgent, problem error) error {
 	if lasts := c.lasts(client.Name, problem); problem != nil && !lasts {
 		return nil
 	}
@@ -198,7 +198,7 @@ const readyLimit = 20 * time.Second
 // Await waits until each node of a client that answers serves it, or has reported why it cannot.
 func (c *Clients) Await(ctx context.Context, name string) {
 	acts.AwaitState(ctx, c.h.Cluster, readyLimit, func(s *state.State) bool {
-		client := s.SigningClients[name]
+		client := s.Clients[name]
 		for node := range s.Nodes {
 			own := client.Agents[node]
 			answers := node == c.h.Name() || c.deps.Answers(node)

@@ -24,7 +24,7 @@ type Setup struct {
 const DefaultCodesDir = "/run/keyferry/codes"
 
 // Setup returns what a program on this node needs to use a client on the nodes.
-func (c *Clients) Setup(client model.SigningClient) Setup {
+func (c *Clients) Setup(client model.Client) Setup {
 	file := client.Name + pinSuffix
 	setup := Setup{Module: FindModule(), Token: client.TokenLabel, SlotID: client.SlotID, PINFile: c.codes.Path(codefiles.ClientsDir, file),
 		URI: c.codes.URI(codefiles.ClientsDir, file, client.TokenLabel)}
@@ -47,7 +47,7 @@ func FindModule() string {
 }
 
 // Failures returns the latest requests of a client's programs on this node that have failed, with the reasons that PKCS#11 cannot pass on.
-func (c *Clients) Failures(ctx context.Context, client model.SigningClient) []failover.Failure {
+func (c *Clients) Failures(ctx context.Context, client model.Client) []failover.Failure {
 	if client.Agents[c.h.Name()].Certificate == "" {
 		return nil
 	}

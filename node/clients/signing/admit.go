@@ -45,20 +45,20 @@ func (s *Signing) checkServing() error {
 
 // admit authenticates an HTTPS client and applies its rate limit; authorization comes later. It never returns a PKCS#11 client,
 // which would bypass its PIN here.
-func (s *Signing) admit(c Credential) (model.SigningClient, error) {
+func (s *Signing) admit(c Credential) (model.Client, error) {
 	if err := s.checkServing(); err != nil {
-		return model.SigningClient{}, fail(503, "not_member", "%s", err)
+		return model.Client{}, fail(503, "not_member", "%s", err)
 	}
 
 	hash := c.hash()
 	now := s.h.Now()
 	if hash == "" {
-		return model.SigningClient{}, fail(401, "no_credential", "send a client secret (Authorization: Bearer …), or use a registered client certificate")
+		return model.Client{}, fail(401, "no_credential", "send a client secret (Authorization: Bearer …), or use a registered client certificate")
 	}
 
 	k := s.registry.of(s.h.State(), now).https[hash]
 	if k == nil {
-		return model.SigningClient{}, fail(401, "unknown_client", "no client has this client secret or certificate: it is wrong, or was revoked")
+		return model.Client{}, fail(401, "unknown_client", "no client has this client secret or certificate: it is wrong, or was revoked")
 	}
 
 	err := s.checkActive(k, now)
@@ -71,7 +71,7 @@ func (s *Signing) admit(c Credential) (model.SigningClient, error) {
 	if err == nil {
 		err = k.use(now)
 	}
-	return k.SigningClient, err
+	return k.Client, err
 }
 
 // checkActive refuses a client that has expired, or whose credential is in doubt.
@@ -84,7 +84,7 @@ func (s *Signing) checkActive(k *clientEntry, now time.Time) error {
 		return fail(401, "expired", "the client %s expired on %s (it is %s on %s): register a new one",
 			k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
 	case k.Ended():
-		return fail(403, "suspended", "the client %s cannot use keys, %s", k.Name, Suspension(k.SigningClient))
+		return fail(403, "suspended", "the client %s cannot use keys, %s", k.Name, Suspension(k.Client))
 	case k.InDoubt():
 		return s.checkOpen(k, now)
 	}
@@ -95,9 +95,9 @@ func (s *Signing) checkActive(k *clientEntry, now time.Time) error {
 // for closing is not for the client.
 func (s *Signing) checkOpen(k *clientEntry, now time.Time) error {
 	switch {
-	case k.Suspended:
-		return fail(403, "suspended", "the client %s is closed, %s", k.Name, Suspension(k.SigningClient))
-	case !k.OpenUntil.IsZero() && s.periods.Over(k.SigningClient, now):
+	case k.Closed:
+		return fail(403, "suspended", "the client %s is closed, %s", k.Name, Suspension(k.Client))
+	case !k.OpenUntil.IsZero() && s.periods.Over(k.Client, now):
 		return fail(403, "suspended", "the client %s is closed, because its period until %s is over (it is %s on %s): a crypto officer can open it",
 			k.Name, formatMinute(k.OpenUntil), formatMinute(now), s.h.Name())
 	}
@@ -105,7 +105,7 @@ func (s *Signing) checkOpen(k *clientEntry, now time.Time) error {
 }
 
 // checkStillOpen refuses a request that was admitted, if its client has been closed or revoked since.
-func (s *Signing) checkStillOpen(c *model.SigningClient) error {
+func (s *Signing) checkStillOpen(c *model.Client) error {
 	now := s.h.Now()
 	k := s.registry.of(s.h.State(), now).byName[c.Name]
 	if k == nil || !k.Created.Equal(c.Created) {
@@ -115,7 +115,7 @@ func (s *Signing) checkStillOpen(c *model.SigningClient) error {
 }
 
 // inTurn is takeTurn for the use of a key. A request that waits for its turn or for the HSM gets no result once its client is closed.
-func (s *Signing) inTurn(ctx context.Context, c model.SigningClient, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
+func (s *Signing) inTurn(ctx context.Context, c model.Client, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
 	return s.takeTurn(ctx, c, token, func(ctx context.Context) ([]byte, error) {
 		if err := s.checkStillOpen(&c); err != nil {
 			return nil, err
@@ -184,7 +184,7 @@ func (s *Signing) admitLarge(c p11client.Caller) error {
 		err = s.checkOpen(k, now)
 	}
 	if err == nil {
-		err = requireRight(k.SigningClient, model.RightSign)
+		err = requireRight(k.Client, model.RightSign)
 	}
 	if err == nil {
 		err = k.query(now)
@@ -250,33 +250,33 @@ func (s *Signing) login(_ context.Context, c p11client.Caller, _ p11client.None)
 
 // Identify authenticates a PKCS#11 client for operations that need no PIN. They do not count against its requests per minute, and work
 // while it is closed on purpose, so that its programs can start.
-func (s *Signing) Identify(c p11client.Caller) (model.SigningClient, error) {
+func (s *Signing) Identify(c p11client.Caller) (model.Client, error) {
 	now := s.h.Now()
 	k, err := s.authenticate(c, now)
 	if err == nil {
 		err = k.query(now)
 	}
-	return k.SigningClient, s.refusal(k.Name, err)
+	return k.Client, s.refusal(k.Name, err)
 }
 
 // Admit returns the PKCS#11 client of a request, if the caller has its PIN, and the client is open and has a right.
-func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (model.SigningClient, error) {
+func (s *Signing) Admit(c p11client.Caller, right p11client.Right) (model.Client, error) {
 	now := s.h.Now()
 	k, err := s.authenticateWithPIN(c, now)
 	if err == nil {
 		err = s.checkOpen(k, now)
 	}
 	if err == nil {
-		err = requireRight(k.SigningClient, string(right))
+		err = requireRight(k.Client, string(right))
 	}
 	if err == nil {
 		err = k.use(now)
 	}
-	return k.SigningClient, s.refusal(k.Name, err)
+	return k.Client, s.refusal(k.Name, err)
 }
 
 // requireRight refuses a client that lacks a right.
-func requireRight(c model.SigningClient, right string) error {
+func requireRight(c model.Client, right string) error {
 	if c.May(right) {
 		return nil
 	}

@@ -59,7 +59,7 @@ const defaultDays = 365
 
 // Added is a program that was registered.
 type Added struct {
-	model.SigningClient
+	model.Client
 	Token string `json:"access_token,omitempty"` // its client secret, unless it has a certificate; shown only once
 
 	EnrollmentCode string `json:"enrollment_code,omitempty"` // with which the machine of a PKCS#11 client enrolls; shown only once
@@ -82,7 +82,7 @@ func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (
 	}
 
 	n.PKCS11 = n.PKCS11 || n.Replicas || n.OnNodes
-	c := model.SigningClient{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
+	c := model.Client{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
 		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys, Replicas: n.Replicas, Record: n.Record, OnNodes: n.OnNodes, Owner: n.Owner}
 	if len(c.Uses) == 0 && n.UsesOfKeys {
 		if c.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
@@ -114,24 +114,24 @@ func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (
 		return Added{}, err
 	}
 
-	_, err = s.h.Cluster.Apply(ctx, &commands.AddSigningClient{Client: c, Closed: n.Closed}, caller)
+	_, err = s.h.Cluster.Apply(ctx, &commands.AddClient{Client: c, Closed: n.Closed}, caller)
 	if n.Closed { // also in the answer to a request that waits for approval
-		c.Suspended = true
-		c.SuspendedBy = model.OnPurpose
+		c.Closed = true
+		c.ClosedByEvent = model.OnPurpose
 	}
 	if c.OnNodes && err == nil {
 		s.OnNodes.Await(ctx, c.Name)
 	}
 
-	added.SigningClient = redact(c)
+	added.Client = redact(c)
 	if c.PKCS11 { // the cluster decides when the code expires
-		added.SigningClient = s.current(added.SigningClient, err)
+		added.Client = s.current(added.Client, err)
 	}
 	return added, attributeError(err)
 }
 
 // current returns a client as it is after a command, or c if that was not carried out.
-func (s *Signing) current(c model.SigningClient, result error) model.SigningClient {
+func (s *Signing) current(c model.Client, result error) model.Client {
 	if now, err := s.Client(c.Name); err == nil && result == nil {
 		return now
 	}
@@ -139,7 +139,7 @@ func (s *Signing) current(c model.SigningClient, result error) model.SigningClie
 }
 
 // certify gives an HTTPS client the certificate in a file.
-func (s *Signing) certify(c *model.SigningClient, file []byte) error {
+func (s *Signing) certify(c *model.Client, file []byte) error {
 	cert, err := people.ReadCertificate(file)
 	if err != nil {
 		return err
@@ -247,7 +247,7 @@ func (s *Signing) Change(ctx context.Context, caller callers.Caller, name string
 		return err
 	}
 
-	c := &commands.ChangeSigningClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until, Rights: old.Rights,
+	c := &commands.ChangeClient{Name: name, Slot: cmp.Or(change.Slot, old.Slot), Keys: old.Keys, Uses: old.Uses, Until: old.Until, Rights: old.Rights,
 		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version), NewKeys: *cmp.Or(change.NewKeys, &old.NewKeys)}
 	c.Record = *cmp.Or(change.Record, &old.Record)
 	c.Owner = *cmp.Or(change.Owner, &old.Owner)
@@ -293,7 +293,7 @@ func (s *Signing) Change(ctx context.Context, caller callers.Caller, name string
 
 // retiredRights returns the rights of a client that nobody can choose any more. A change keeps them, because taking the right
 // "non-extractable" withdraws the client's orders. The cluster drops that right without harm once all nodes are upgraded.
-func retiredRights(c model.SigningClient) []string {
+func retiredRights(c model.Client) []string {
 	return slices.DeleteFunc(slices.Clone(c.Rights), func(right string) bool { return slices.Contains(model.ClientRights(), right) })
 }
 
@@ -323,7 +323,7 @@ func attributeError(err error) error {
 const maxDays = 5 * 365
 
 // redact removes the fields that only the node needs.
-func redact(c model.SigningClient) model.SigningClient {
+func redact(c model.Client) model.Client {
 	c.Token, c.Issuer, c.Code.Hash, c.Machine.PIN = "", nil, "", ""
 	c.Agents = redactAgents(c.Agents)
 	return c
@@ -333,19 +333,19 @@ func redact(c model.SigningClient) model.SigningClient {
 func (s *Signing) Revoke(ctx context.Context, caller callers.Caller, name string) error {
 	c, err := s.Client(name)
 	if err == nil {
-		_, err = s.h.Cluster.Apply(ctx, &commands.RevokeSigningClient{Name: name, Slot: c.Slot}, caller)
+		_, err = s.h.Cluster.Apply(ctx, &commands.RevokeClient{Name: name, Slot: c.Slot}, caller)
 	}
 	return err
 }
 
-// Resume is Open without an end.
-func (s *Signing) Resume(ctx context.Context, caller callers.Caller, name string) error {
+// Reopen is Open without an end.
+func (s *Signing) Reopen(ctx context.Context, caller callers.Caller, name string) error {
 	return s.Open(ctx, caller, name, 0, "")
 }
 
 // Client returns the program with a name.
-func (s *Signing) Client(name string) (model.SigningClient, error) {
-	c, ok := s.h.State().SigningClients[name]
+func (s *Signing) Client(name string) (model.Client, error) {
+	c, ok := s.h.State().Clients[name]
 	if !ok {
 		return c, &model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no client %q: it may have been revoked already", acts.Clipped(name))}
 	}
@@ -353,9 +353,9 @@ func (s *Signing) Client(name string) (model.SigningClient, error) {
 }
 
 // Clients lists the programs, by name.
-func (s *Signing) Clients() []model.SigningClient {
-	clients := s.h.State().SigningClients
-	all := make([]model.SigningClient, 0, len(clients))
+func (s *Signing) Clients() []model.Client {
+	clients := s.h.State().Clients
+	all := make([]model.Client, 0, len(clients))
 	for _, name := range slices.Sorted(maps.Keys(clients)) {
 		all = append(all, redact(clients[name]))
 	}
@@ -365,7 +365,7 @@ func (s *Signing) Clients() []model.SigningClient {
 // Issuers returns the issuer names (DER) of the HTTPS clients' certificates, which the TLS server must request.
 func (s *Signing) Issuers() [][]byte {
 	var issuers [][]byte
-	for _, c := range s.h.State().SigningClients {
+	for _, c := range s.h.State().Clients {
 		if len(c.Issuer) > 0 && s.h.Now().Before(c.Until) {
 			issuers = append(issuers, c.Issuer)
 		}

@@ -22,7 +22,7 @@ func TestChangeKeepsRetiredRight(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		c := d.h.State().SigningClients["app"]
+		c := d.h.State().Clients["app"]
 		if !c.May(retired) || !c.May(model.RightSign) || c.May(model.RightCreate) != slices.Contains(rights, model.RightCreate) {
 			t.Errorf("after choosing %q, the client has %q", rights, c.Rights)
 		}

@@ -19,7 +19,7 @@ func (s *Signing) Open(ctx context.Context, caller callers.Caller, name string, 
 	if err != nil {
 		return err
 	}
-	return s.h.Apply(ctx, &commands.OpenSigningClient{Name: name, Slot: c.Slot, Seconds: seconds, Reason: reason, Replaces: c.Version}, caller)
+	return s.h.Apply(ctx, &commands.OpenClient{Name: name, Slot: c.Slot, Seconds: seconds, Reason: reason, Replaces: c.Version}, caller)
 }
 
 // Close stops a client from using keys, and returns the log index from which a node refuses it. If the cluster cannot do that now, the error
@@ -30,7 +30,7 @@ func (s *Signing) Close(ctx context.Context, caller callers.Caller, name, reason
 		return 0, err
 	}
 
-	index, err = s.h.Cluster.Apply(ctx, &commands.CloseSigningClient{Name: name, Slot: c.Slot, Reason: reason}, caller)
+	index, err = s.h.Cluster.Apply(ctx, &commands.CloseClient{Name: name, Slot: c.Slot, Reason: reason}, caller)
 	const stop = "stop Keyferry on each node that runs, or deactivate the client's slot there if that is in manual mode"
 	switch {
 	case errors.Is(err, model.NoLeader):
@@ -63,8 +63,8 @@ func (s *Signing) WatchPeriods(ctx context.Context) {
 // endPeriods closes the clients whose period is over. Only the leader does so by its clock, so that one node whose clock is ahead does not
 // end the period on all others.
 func (s *Signing) endPeriods(ctx context.Context) {
-	var clients []model.SigningClient
-	for _, c := range s.h.State().SigningClients {
+	var clients []model.Client
+	for _, c := range s.h.State().Clients {
 		if c.InPeriod() {
 			clients = append(clients, c)
 		}

@@ -91,7 +91,7 @@ func TestClosingStopsWaitingRequests(t *testing.T) {
 	wantClosed(t, "a request that has waited for its turn", <-waiting)
 
 	s.open(t, "ci", 0)
-	result, err := s.inTurn(t.Context(), s.h.State().SigningClients["ci"], s.token, func(context.Context) ([]byte, error) {
+	result, err := s.inTurn(t.Context(), s.h.State().Clients["ci"], s.token, func(context.Context) ([]byte, error) {
 		s.close(t, "ci")
 		return []byte("a signature"), nil
 	})
@@ -152,7 +152,7 @@ func TestPeriodEndsOnTheNode(t *testing.T) {
 	wantClosed(t, "after a restart", sign())
 
 	d.endPeriods(t.Context())
-	if ends := d.entries("signing.close", "ci"); len(ends) != 1 || !d.h.State().SigningClients["ci"].Suspended {
+	if ends := d.entries("signing.close", "ci"); len(ends) != 1 || !d.h.State().Clients["ci"].Closed {
 		t.Errorf("the audit log has %+v", ends)
 	}
 }

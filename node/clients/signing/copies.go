@@ -61,14 +61,14 @@ func (s *Signing) announce(ctx context.Context, c p11client.Caller, r p11client.
 	if err != nil {
 		return p11client.Welcome{}, s.refusal(k.Name, err)
 	}
-	return s.welcome(ctx, k.SigningClient), nil
+	return s.welcome(ctx, k.Client), nil
 }
 
 // noteCopy queues an announcement for the next report, unless the copy still runs and the cluster has a recent record of it with the same
 // certificate.
 func (k *clientEntry) noteCopy(news model.ClientCopy) error {
 	if !k.Replicas {
-		return notForReplicas(k.SigningClient)
+		return notForReplicas(k.Client)
 	}
 	if err := news.Check(); err != nil {
 		return invalid("%s", err)

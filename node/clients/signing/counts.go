@@ -243,10 +243,10 @@ func (s *Signing) ReportLast() {
 
 func (s *Signing) report(ctx context.Context, all bool) {
 	if s.h.Cluster.Status().Quorum { // until then, the counts add up in one report
-		clients := s.h.State().SigningClients
+		clients := s.h.State().Clients
 		urgent := func(name string) bool {
 			c, exists := clients[name]
-			stopped := !exists || c.Suspended // people now ask what it has done
+			stopped := !exists || c.Closed    // people now ask what it has done
 			return all || stopped || c.Record // with a record, they must learn that these uses have none
 		}
 		if err := s.storeCounts(func() []*commands.ReportSigned { return s.counts.due(s.h.Now(), urgent) }); err != nil {

@@ -42,7 +42,7 @@ func (s *Signing) deriveForAgent(ctx context.Context, caller p11client.Caller, r
 const curvesToDerive = "clients derive only on curves of 256 or 384 bits, so create a key on P-256 or P-384"
 
 // deriveWarning says why a client that is meant to derive with a key cannot, if that is so.
-func deriveWarning(s *state.State, c model.SigningClient, h model.Held, name string) string {
+func deriveWarning(s *state.State, c model.Client, h model.Held, name string) string {
 	derives := coverage.Derives(s, c.Slot, h.Fingerprint)
 	may := c.May(model.RightDerive)
 	// A key that cannot derive needs no warning if the client can use it in another way, unless it is the only key that the client names.
@@ -131,7 +131,7 @@ func (s *Signing) unwrapForAgent(ctx context.Context, caller p11client.Caller, r
 }
 
 // useWrapping calls f with a wrapping key.
-func (s *Signing) useWrapping(ctx context.Context, c model.SigningClient, fingerprint string, use hsm.Usage, o operation,
+func (s *Signing) useWrapping(ctx context.Context, c model.Client, fingerprint string, use hsm.Usage, o operation,
 	f func(context.Context, *hsm.Token, hsm.Key) ([]byte, error)) (p11client.Data, error) {
 	if o.scheme != p11client.AESKW && o.scheme != p11client.AESKWP {
 		return s.refuse(c, invalid("keys are wrapped by RFC 3394 or RFC 5649, not with %.20q", o.scheme))
@@ -159,7 +159,7 @@ func (s *Signing) useWrapping(ctx context.Context, c model.SigningClient, finger
 const createWrapping = "create a key of the type aes-256-wrap"
 
 // useForData authorizes a key, calls f with its objects if the token has passed the test of the mechanism, and counts the result.
-func (s *Signing) useForData(ctx context.Context, c model.SigningClient, fingerprint string, use hsm.Usage, o operation,
+func (s *Signing) useForData(ctx context.Context, c model.Client, fingerprint string, use hsm.Usage, o operation,
 	f func(*hsm.Token, []*key) ([]byte, error)) (result p11client.Data, err error) {
 	t, err := s.byFingerprint(c, fingerprint)
 	if err != nil {

@@ -64,7 +64,7 @@ func (s *Signing) NewCode(ctx context.Context, caller callers.Caller, name strin
 		s.OnNodes.Await(ctx, name)
 	}
 
-	added.SigningClient = s.current(c, err)
+	added.Client = s.current(c, err)
 	return added, err
 }
 
@@ -80,7 +80,7 @@ func (s *Signing) withCode(secret []byte, now time.Time) *clientEntry {
 }
 
 func (s *Signing) enroll(ctx context.Context, c p11client.Caller, r p11client.Enroll) (p11client.Welcome, error) {
-	return s.enrollIf(ctx, c, r, func(k model.SigningClient) error {
+	return s.enrollIf(ctx, c, r, func(k model.Client) error {
 		if k.Replicas {
 			return invalid(`the client %s is for replicas: use the code with "keyferry-client credential create" or "keyferry-client credential replace"`, k.Name)
 		}
@@ -89,7 +89,7 @@ func (s *Signing) enroll(ctx context.Context, c p11client.Caller, r p11client.En
 }
 
 // enrollIf enrolls the client of a code, unless fits refuses that client. The code then stays unused.
-func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(model.SigningClient) error) (p11client.Welcome, error) {
+func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(model.Client) error) (p11client.Welcome, error) {
 	if err := s.useCode(ctx, c, r, fits); err != nil {
 		return p11client.Welcome{}, s.refusal("", err)
 	}
@@ -98,7 +98,7 @@ func (s *Signing) enrollIf(ctx context.Context, c p11client.Caller, r p11client.
 
 // useCode checks an enrollment code and registers the machine. It proposes a command only if that can succeed, so that guesses cannot flood
 // the audit log.
-func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(model.SigningClient) error) error {
+func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.Enroll, fits func(model.Client) error) error {
 	if err := s.checkServing(); err != nil {
 		return fail(503, "not_member", "%s", err)
 	}
@@ -113,7 +113,7 @@ func (s *Signing) useCode(ctx context.Context, c p11client.Caller, r p11client.E
 		s.recordWrongCode(k, c, err)
 		return err
 	}
-	if err := cmp.Or(s.checkActive(k, now), fits(k.SigningClient)); err != nil {
+	if err := cmp.Or(s.checkActive(k, now), fits(k.Client)); err != nil {
 		return err
 	}
 
@@ -226,7 +226,7 @@ func (s *Signing) renew(ctx context.Context, c p11client.Caller, r p11client.Ren
 }
 
 // renewTo registers the next certificate. code is the hash of the enrollment code that a client for replicas needs.
-func (s *Signing) renewTo(ctx context.Context, client model.SigningClient, from, to []byte, code string) error {
+func (s *Signing) renewTo(ctx context.Context, client model.Client, from, to []byte, code string) error {
 	now := s.h.Now()
 	if next := client.Machine.NextRenewal(); now.Before(next) {
 		e := fail(429, "throttled", "the client %s has renewed its certificate too often: it can do so again on %s", client.Name, formatMinute(next))

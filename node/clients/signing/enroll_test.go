@@ -83,7 +83,7 @@ func TestPKCS11Clients(t *testing.T) {
 	d := &desk{site: newSite(t)}
 	d.Handle(&d.mux)
 	client := func(t *testing.T, name string, perMinute int) *p11clienttest.Client {
-		return p11clienttest.Enroll(t, d.h.Cluster, &d.mux, model.SigningClient{Name: name, Slot: "code", PerMinute: perMinute})
+		return p11clienttest.Enroll(t, d.h.Cluster, &d.mux, model.Client{Name: name, Slot: "code", PerMinute: perMinute})
 	}
 	signs := func(c *p11clienttest.Client) error { _, err := d.Admit(c.Caller(), p11client.RightSign); return err }
 	hello := func(t *testing.T, c *p11clienttest.Client) (p11client.Welcome, error) {
@@ -129,7 +129,7 @@ func TestPKCS11Clients(t *testing.T) {
 		}
 
 		shown, _ := json.Marshal(d.Clients())
-		if state := d.h.State().SigningClients["once"]; state.PerMinute != DefaultPKCS11PerMinute || state.Machine.PIN != c.Proof.Hash() ||
+		if state := d.h.State().Clients["once"]; state.PerMinute != DefaultPKCS11PerMinute || state.Machine.PIN != c.Proof.Hash() ||
 			strings.Contains(string(shown), state.Machine.PIN) || strings.Contains(string(shown), state.Code.Hash) {
 			t.Errorf("%+v is shown as %s", state, shown)
 		}
@@ -163,7 +163,7 @@ func TestPKCS11Clients(t *testing.T) {
 
 	t.Run("renewal", func(t *testing.T) {
 		first := client(t, "renewing", 0)
-		before := d.h.State().SigningClients["renewing"]
+		before := d.h.State().Clients["renewing"]
 		renew := func(from, to *p11clienttest.Client) error {
 			to.Proof = from.Proof
 			_, err := p11client.OpRenew.Call(from.Conn(t, &d.mux), nil, p11client.Renew{Certificate: to.Certificate.Certificate[0]})
@@ -184,7 +184,7 @@ func TestPKCS11Clients(t *testing.T) {
 		}
 
 		answered(t, "too often", renew(second, p11clienttest.NewClient(t)), p11client.Throttled, "too often")
-		after := d.h.State().SigningClients["renewing"]
+		after := d.h.State().Clients["renewing"]
 		if n := len(d.entries("signing.renew", "renewing")); n != 6 || !after.Until.Equal(before.Until) || after.Version != before.Version {
 			t.Errorf("%d entries, and %+v", n, after)
 		}
@@ -216,7 +216,7 @@ func TestPKCS11Clients(t *testing.T) {
 		answered(t, "third", signs(c), p11client.Throttled, "2 requests")
 
 		d.reportContacts(t.Context(), false)
-		got := d.h.State().SigningClients["small"].Contacts["node1"]
+		got := d.h.State().Clients["small"].Contacts["node1"]
 		entries := d.entries("signing.contacts", "small")
 		if got.WrongPINs != 11 || got.Used.IsZero() || len(entries) != 1 || entries[0].Detail != "11 wrong PINs" {
 			t.Errorf("%+v, %+v", got, entries)
@@ -231,7 +231,7 @@ func TestPKCS11Clients(t *testing.T) {
 
 		d.later(t, wrongEvery)
 		d.reportContacts(t.Context(), false)
-		if d.h.State().SigningClients["small"].Contact().WrongPINs != 12 {
+		if d.h.State().Clients["small"].Contact().WrongPINs != 12 {
 			t.Error("the last wrong PIN was never reported")
 		}
 	})

@@ -18,7 +18,7 @@ import (
 
 // These functions use this node's token, for the HTTPS API and for PKCS#11 clients. The error is tryElsewhereError where another node may succeed.
 
-func (s *Signing) signHere(ctx context.Context, c model.SigningClient, t target, r p11client.Sign) (signature []byte, err error) {
+func (s *Signing) signHere(ctx context.Context, c model.Client, t target, r p11client.Sign) (signature []byte, err error) {
 	began := time.Now()
 	err = s.useKey(ctx, c, t, hsm.UseSign, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkSign(r) })
@@ -47,7 +47,7 @@ func (s *Signing) signHere(ctx context.Context, c model.SigningClient, t target,
 	return signature, nil
 }
 
-func (s *Signing) decryptHere(ctx context.Context, c model.SigningClient, t target, r p11client.Decrypt) (plain []byte, err error) {
+func (s *Signing) decryptHere(ctx context.Context, c model.Client, t target, r p11client.Decrypt) (plain []byte, err error) {
 	began := time.Now()
 	err = s.useKey(ctx, c, t, hsm.UseDecrypt, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkDecrypt(r) })
@@ -78,12 +78,12 @@ func (k *key) decrypt(ctx context.Context, token *hsm.Token, r p11client.Decrypt
 // mayBeMaster reports whether a key that decrypts could be a master escrow key that this node does not know as one. Those lack
 // CKA_DECRYPT wherever the module keeps usages.
 func (s *Signing) mayBeMaster(slot string, token *hsm.Token) bool {
-	return token.Profile().NoUsages && s.h.State().Slots[slot].Partition.Allows(model.UseEscrow)
+	return token.Profile().NoUsages && s.h.State().Slots[slot].Settings.Allows(model.UseEscrow)
 }
 
 // hidesPlaintexts reports whether data may be encrypted for this key that the client must not decrypt. The client may then not have long data
 // of its choice signed: see maxDigestInfo.
-func (s *Signing) hidesPlaintexts(c model.SigningClient, token *hsm.Token, objects []*key) bool {
+func (s *Signing) hidesPlaintexts(c model.Client, token *hsm.Token, objects []*key) bool {
 	has := func(u hsm.Usage) bool {
 		return slices.ContainsFunc(objects, func(k *key) bool { return k.Usage&u != 0 })
 	}
@@ -93,7 +93,7 @@ func (s *Signing) hidesPlaintexts(c model.SigningClient, token *hsm.Token, objec
 	return has(hsm.UseUnwrap)
 }
 
-func (s *Signing) publicHere(ctx context.Context, c model.SigningClient, held model.Held) (p PublicKey, err error) {
+func (s *Signing) publicHere(ctx context.Context, c model.Client, held model.Held) (p PublicKey, err error) {
 	err = s.use(ctx, c, target{Held: held}, hsm.UseSign, func(token *hsm.Token, objects []*key) error {
 		k, err := firstThat(objects, func(k *key) error { return k.checkUsable(hsm.UseSign) })
 		if err != nil {
@@ -132,7 +132,7 @@ var errMissing = &hsm.Error{Code: hsm.NoKey, Detail: "its token does not have th
 type slotClosedError struct{ error }
 
 // useKey is use for an operation whose result the client gets.
-func (s *Signing) useKey(ctx context.Context, c model.SigningClient, t target, usage hsm.Usage, f func(*hsm.Token, []*key) error) error {
+func (s *Signing) useKey(ctx context.Context, c model.Client, t target, usage hsm.Usage, f func(*hsm.Token, []*key) error) error {
 	if err := s.mayRecord(c); err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (s *Signing) useKey(ctx context.Context, c model.SigningClient, t target, u
 
 // use calls f with the objects of a key on this node's token. It lists them again once if they are stale, as after a module restart.
 // usage is the one that f needs.
-func (s *Signing) use(ctx context.Context, c model.SigningClient, t target, usage hsm.Usage, f func(*hsm.Token, []*key) error) error {
+func (s *Signing) use(ctx context.Context, c model.Client, t target, usage hsm.Usage, f func(*hsm.Token, []*key) error) error {
 	token, err := s.slots.Token(c.Slot)
 	if err != nil {
 		return tryElsewhereError{slotClosedError{err}}
@@ -179,7 +179,7 @@ func (s *Signing) use(ctx context.Context, c model.SigningClient, t target, usag
 }
 
 // failure returns a refusal as it is, and any other error as tryElsewhereError.
-func (s *Signing) failure(c model.SigningClient, t target, err error) error {
+func (s *Signing) failure(c model.Client, t target, err error) error {
 	if _, refusal := errors.AsType[*Error](err); err == nil || refusal {
 		return err
 	}
@@ -191,7 +191,7 @@ func (s *Signing) failure(c model.SigningClient, t target, err error) error {
 
 // takeTurn runs f when the client may make one more call to the token's module. The turn lasts until the module has answered, even if
 // the client is gone.
-func (s *Signing) takeTurn(ctx context.Context, c model.SigningClient, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
+func (s *Signing) takeTurn(ctx context.Context, c model.Client, token *hsm.Token, f func(context.Context) ([]byte, error)) ([]byte, error) {
 	module := token.Module().Name()
 	if !s.scheduler.acquire(ctx, module, c.Name, token.Profile().Sessions()) {
 		e := fail(503, "busy", "%s has too many requests for its HSM: try again in a moment, or ask another node", s.h.Name())

@@ -60,8 +60,8 @@ func (k *key) checkUsable(use hsm.Usage) error {
 		return unusable("the key %s is not for signatures, because its attribute CKA_SIGN is not set: use another key", k.Name())
 	case k.Usage&use == 0:
 		return unusable("the key %s is not for decryption, because its attribute CKA_DECRYPT is not set: use another key", k.Name())
-	case k.Doubt.Code != 0 && len(k.Public) > 0: // it may be certain on another node
-		return &hsm.Error{Code: hsm.NoKey, Object: "key " + k.Name(), Detail: k.Doubt.String()}
+	case k.Unverified.Code != 0 && len(k.Public) > 0: // it may be certain on another node
+		return &hsm.Error{Code: hsm.NoKey, Object: "key " + k.Name(), Detail: k.Unverified.String()}
 	}
 
 	k.once.Do(func() {

@@ -79,7 +79,7 @@ func namesOf(h model.Held) []string {
 }
 
 // resolveKey resolves the key that a client names, and checks that the client may use it.
-func (s *Signing) resolveKey(c model.SigningClient, slot, name string) (model.Held, error) {
+func (s *Signing) resolveKey(c model.Client, slot, name string) (model.Held, error) {
 	if slot != "" && slot != c.Slot {
 		return model.Held{}, fail(403, "slot_denied", "the client %s may use keys of slot %q, not of slot %q", c.Name, c.Slot, acts.Clipped(slot))
 	}
@@ -110,12 +110,12 @@ func (s *Signing) resolveKey(c model.SigningClient, slot, name string) (model.He
 }
 
 // MayUse refuses a key of the client's slot that the client may neither use nor see. Rights count only for secret keys.
-func MayUse(state *state.State, c model.SigningClient, key model.Held) error {
+func MayUse(state *state.State, c model.Client, key model.Held) error {
 	return mayUse(state, c, key, key.Fingerprint)
 }
 
 // mayUse is MayUse for a key that the client has called by some name.
-func mayUse(state *state.State, c model.SigningClient, key model.Held, name string) error {
+func mayUse(state *state.State, c model.Client, key model.Held, name string) error {
 	if !hasKey(c, key) {
 		return fail(403, "key_denied", "the client %s may not use the key %q", c.Name, acts.Clipped(name))
 	}
@@ -145,7 +145,7 @@ type target struct {
 }
 
 // byFingerprint resolves and authorizes the key of a PKCS#11 client. Labels and IDs do not count, because programs choose them.
-func (s *Signing) byFingerprint(c model.SigningClient, fingerprint string) (target, error) {
+func (s *Signing) byFingerprint(c model.Client, fingerprint string) (target, error) {
 	state := s.h.State()
 	if own, has := state.Keys[c.Slot][s.h.Name()].List().Lookup(fingerprint); has { // an offline node may have outdated names
 		return target{Held: own}, MayUse(state, c, own)
@@ -192,7 +192,7 @@ func (s *Signing) Keys(slot string) (list []Key) {
 
 // Warnings returns a sentence for each key that a client names and cannot use. For a client of all keys, it has one if the slot has
 // keys and the client can use none.
-func (s *Signing) Warnings(c model.SigningClient) (list []string) {
+func (s *Signing) Warnings(c model.Client) (list []string) {
 	for _, name := range c.Keys {
 		state := s.h.State()
 		named := slices.DeleteFunc(slices.Clone(s.names.find(state, c.Slot, name)), func(h model.Held) bool { return MayUse(state, c, h) != nil })
@@ -228,7 +228,7 @@ func (s *Signing) Warnings(c model.SigningClient) (list []string) {
 
 // refusesSecret reports whether a secret key is of no use to a client because it protects other keys. The exception is a key that only wraps,
 // for a client with the right to wrap.
-func refusesSecret(s *state.State, c model.SigningClient, h model.Held) bool {
+func refusesSecret(s *state.State, c model.Client, h model.Held) bool {
 	return coverage.ProtectsKeys(s, c.Slot, h.Fingerprint) && !(c.May(model.RightWrap) && coverage.OnlyWraps(s, c.Slot, h.Fingerprint))
 }
 
@@ -238,8 +238,8 @@ func ClientsOf(s *state.State, slot, fingerprint string, now time.Time) (names [
 	if err != nil {
 		return nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
-		c := s.SigningClients[name]
+	for _, name := range slices.Sorted(maps.Keys(s.Clients)) {
+		c := s.Clients[name]
 		if c.Slot == slot && !c.InDoubt() && now.Before(c.Until) && hasKey(c, h) && c.SeesType(h) && !refusesSecret(s, c, h) &&
 			slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
 			names = append(names, name)
@@ -250,19 +250,19 @@ func ClientsOf(s *state.State, slot, fingerprint string, now time.Time) (names [
 
 // ClientsLosing returns the clients that may use a key, but not with another purpose.
 func ClientsLosing(s *state.State, slot, fingerprint, purpose string, now time.Time) []string {
-	return slices.DeleteFunc(ClientsOf(s, slot, fingerprint, now), func(name string) bool { return slices.Contains(s.SigningClients[name].Uses, purpose) })
+	return slices.DeleteFunc(ClientsOf(s, slot, fingerprint, now), func(name string) bool { return slices.Contains(s.Clients[name].Uses, purpose) })
 }
 
 // hasKey reports whether the client's list of keys is empty or names h.
-func hasKey(c model.SigningClient, h model.Held) bool {
+func hasKey(c model.Client, h model.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })
 }
 
 // WithRights returns the names of clients, each with its rights unless it may only sign, and whether it is closed.
 func WithRights(s *state.State, names []string) (list []string) {
 	for _, name := range names {
-		notes := slices.Clone(s.SigningClients[name].Rights)
-		if s.SigningClients[name].Suspended {
+		notes := slices.Clone(s.Clients[name].Rights)
+		if s.Clients[name].Closed {
 			notes = append(notes, "closed")
 		}
 		if len(notes) > 0 {

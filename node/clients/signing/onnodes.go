@@ -31,7 +31,7 @@ func (s *Signing) newPIN() (pin, hash string, err error) {
 func withNodeDefaults(n NewClient, slot model.Slot) NewClient {
 	if len(n.Uses) == 0 && !n.UsesOfKeys {
 		n.Uses = slices.DeleteFunc(model.KeyKinds(), func(kind string) bool {
-			return !slices.ContainsFunc(model.UsesOfKey(kind), slot.Partition.Allows)
+			return !slices.ContainsFunc(model.UsesOfKey(kind), slot.Settings.Allows)
 		})
 	}
 	if n.Days == 0 {
@@ -62,8 +62,8 @@ func copiesAutomatically(slot model.Slot) bool {
 }
 
 // NodeWarnings returns a sentence for each node on which programs cannot use a client on the nodes.
-func NodeWarnings(s *state.State, c model.SigningClient) (list []string) {
-	_, added := s.SigningClients[c.Name] // otherwise it waits for approval
+func NodeWarnings(s *state.State, c model.Client) (list []string) {
+	_, added := s.Clients[c.Name] // otherwise it waits for approval
 	if !added || c.InDoubt() {
 		return nil
 	}
@@ -81,7 +81,7 @@ func NodeWarnings(s *state.State, c model.SigningClient) (list []string) {
 }
 
 // singleCopyWarnings says if the new keys of a client on the nodes stay in one HSM, since it gets the right for that by default.
-func singleCopyWarnings(s *state.State, c model.SigningClient) []string {
+func singleCopyWarnings(s *state.State, c model.Client) []string {
 	slot := s.Slots[c.Slot]
 	switch {
 	case !c.OnNodes || !c.May(model.RightSingleCopies) || copiesAutomatically(slot):

@@ -36,7 +36,7 @@ type operation struct {
 }
 
 // record returns the record of the operation.
-func (o operation) record(c model.SigningClient, key model.Held, now time.Time) *model.KeyUse {
+func (o operation) record(c model.Client, key model.Held, now time.Time) *model.KeyUse {
 	u := &model.KeyUse{Time: stamp(now), Client: c.Name, Slot: c.Slot, Key: key.Fingerprint, Label: auditLabel(key.Label),
 		Operation: cmp.Or(o.tally.operation, model.Signatures), Mechanism: string(o.scheme)}
 	if o.tally.decrypted {
@@ -184,7 +184,7 @@ func (s *Signing) storeError(client string, err error) error {
 
 // mayRecord refuses a use before it reaches the HSM, if its record is known to be impossible. Otherwise a client could still learn, without
 // a record, whether a ciphertext decrypts.
-func (s *Signing) mayRecord(c model.SigningClient) error {
+func (s *Signing) mayRecord(c model.Client) error {
 	if !c.Record {
 		return nil
 	}
@@ -275,7 +275,7 @@ func (s *Signing) probeRoom() error {
 // Unrecordable says why this node refuses clients with a record now, for its alerts.
 func (s *Signing) Unrecordable() (list []acts.Overdue) {
 	var recorded []string
-	for name, c := range s.h.State().SigningClients {
+	for name, c := range s.h.State().Clients {
 		if c.Record {
 			recorded = append(recorded, name)
 		}

@@ -125,7 +125,7 @@ func TestCountsSurviveCrash(t *testing.T) {
 	expect := func(when string, signatures, gaps int) {
 		t.Helper()
 		s.report(t.Context(), true)
-		if total := s.h.State().SigningClients["web"].Total(); total.Count != signatures || len(s.entriesOf(model.ActCountGap)) != gaps {
+		if total := s.h.State().Clients["web"].Total(); total.Count != signatures || len(s.entriesOf(model.ActCountGap)) != gaps {
 			t.Fatalf("%s: %d signatures, and the gaps %+v", when, total.Count, s.entriesOf(model.ActCountGap))
 		}
 	}
@@ -165,7 +165,7 @@ func TestCountsOfClosedClientAreReportedAtOnce(t *testing.T) {
 	c := s.client(t, NewClient{Name: "web"})
 	reported := func() int {
 		s.report(t.Context(), false)
-		return s.h.State().SigningClients["web"].Total().Count
+		return s.h.State().Clients["web"].Total().Count
 	}
 
 	s.signCounted(t, c, 1)
@@ -213,7 +213,7 @@ func TestFailingWritesOfUses(t *testing.T) {
 		s.report(t.Context(), true)
 
 		rounds++
-		clients := s.h.State().SigningClients
+		clients := s.h.State().Clients
 		if clients["web"].Total().Count != 2*rounds || len(s.entriesOf(model.ActUse)) != rounds || s.Undelivered() != 0 {
 			t.Fatalf("after the faults %05b: %+v, %d records, %d waiting", choices, clients["web"].Total(), len(s.entriesOf(model.ActUse)), s.Undelivered())
 		}
@@ -293,7 +293,7 @@ func TestPaddingHidesNoDigest(t *testing.T) {
 		"a zero before it, on P-384": {slices.Concat([]byte{0}, digest[:]), 48},
 	} {
 		o := operation{scheme: p11client.ECDSA, input: c.data, result: make([]byte, 2*c.curveSize)}
-		if u := o.record(model.SigningClient{}, model.Held{}, time.Now()); !strings.HasSuffix(u.Digest, hex.EncodeToString(digest[:])) {
+		if u := o.record(model.Client{}, model.Held{}, time.Now()); !strings.HasSuffix(u.Digest, hex.EncodeToString(digest[:])) {
 			t.Errorf("%s: %+v", name, u)
 		}
 	}
@@ -381,13 +381,13 @@ func TestRecordsOfAllOperations(t *testing.T) {
 		ref[k.Label] = keyforms.Fingerprint(k)
 	}
 
-	s.Temporary = func(_ model.SigningClient, fingerprint string) (hsm.Key, bool) {
+	s.Temporary = func(_ model.Client, fingerprint string) (hsm.Key, bool) {
 		return keys["data"], fingerprint == "session"
 	}
 	s.Release = s.Temporary
 	mux := new(p11client.Mux)
 	s.Handle(mux)
-	c := p11clienttest.Enroll(t, s.h.Cluster, mux, model.SigningClient{Name: "app", Slot: "code",
+	c := p11clienttest.Enroll(t, s.h.Cluster, mux, model.Client{Name: "app", Slot: "code",
 		Rights: []string{model.RightSign, model.RightDecrypt, model.RightDerive, model.RightAES, model.RightWrap, model.RightHMAC}})
 	if err := s.Change(t.Context(), nodetest.Console, "app", ClientChange{Record: new(true)}); err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 // those who can read the credential cannot keep their access, or take it from the others.
 
 func (s *Signing) createCredential(ctx context.Context, c p11client.Caller, r p11client.CreateCredential) (p11client.Welcome, error) {
-	return s.enrollIf(ctx, c, r.Enroll, func(k model.SigningClient) error {
+	return s.enrollIf(ctx, c, r.Enroll, func(k model.Client) error {
 		switch {
 		case !k.Replicas:
 			return notForReplicas(k)
@@ -26,7 +26,7 @@ func (s *Signing) createCredential(ctx context.Context, c p11client.Caller, r p1
 	})
 }
 
-func notForReplicas(k model.SigningClient) error {
+func notForReplicas(k model.Client) error {
 	return invalid(`the client %s is for one machine: run "keyferry-client enroll" there, or have a crypto officer add a client for replicas`, k.Name)
 }
 
@@ -43,7 +43,7 @@ func (s *Signing) replaceCredential(ctx context.Context, c p11client.Caller, r p
 	return s.welcome(ctx, client), nil
 }
 
-func (s *Signing) replaceWithCode(ctx context.Context, client model.SigningClient, c p11client.Caller, r p11client.ReplaceCredential) error {
+func (s *Signing) replaceWithCode(ctx context.Context, client model.Client, c p11client.Caller, r p11client.ReplaceCredential) error {
 	if !client.Replicas {
 		return notForReplicas(client)
 	}
@@ -69,7 +69,7 @@ func (s *Signing) replaceWithCode(ctx context.Context, client model.SigningClien
 }
 
 // CredentialCommand returns the command that takes the next enrollment code of a client for replicas.
-func CredentialCommand(c model.SigningClient, now time.Time) string {
+func CredentialCommand(c model.Client, now time.Time) string {
 	if !c.InDoubt() && now.Before(c.Machine.Certificate.Until) {
 		return "keyferry-client credential replace credential.json"
 	}
@@ -77,7 +77,7 @@ func CredentialCommand(c model.SigningClient, now time.Time) string {
 }
 
 // CredentialAdvice says why copies of a client for replicas will soon fail or already do, and what to do. It is empty if all is well.
-func CredentialAdvice(s *state.State, c model.SigningClient, now time.Time) string {
+func CredentialAdvice(s *state.State, c model.Client, now time.Time) string {
 	if !c.Replicas || !c.Enrolled() || c.InDoubt() || !now.Before(c.Until) {
 		return ""
 	}

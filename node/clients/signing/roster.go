@@ -22,7 +22,7 @@ type clientRegistry struct {
 
 // An index is valid for one map of clients. States share unchanged maps, so the map is the same until a client changes.
 type index struct {
-	from   map[string]model.SigningClient
+	from   map[string]model.Client
 	at     uint64 // log index of the state from which it was built
 	byName map[string]*clientEntry
 	https  map[string]*clientEntry // by the hash of the token or certificate
@@ -31,7 +31,7 @@ type index struct {
 
 // A clientEntry joins the replicated record of a client with this node's own state of it.
 type clientEntry struct {
-	model.SigningClient
+	model.Client
 	*clientState
 	pin string // the hash of the proof that goes with the certificate by which the entry was found
 }
@@ -51,7 +51,7 @@ type clientState struct {
 const minQueryLimit = 60_000
 
 func (i *index) fits(s *state.State) bool {
-	return i != nil && cow.Same(i.from, s.SigningClients)
+	return i != nil && cow.Same(i.from, s.Clients)
 }
 
 // of returns the index of a state, or of a later one.
@@ -67,8 +67,8 @@ func (r *clientRegistry) of(s *state.State, now time.Time) *index {
 		return old
 	}
 
-	next := &index{from: s.SigningClients, at: s.Index, byName: map[string]*clientEntry{}, https: map[string]*clientEntry{}, pkcs11: map[string]*clientEntry{}}
-	for name, c := range s.SigningClients {
+	next := &index{from: s.Clients, at: s.Index, byName: map[string]*clientEntry{}, https: map[string]*clientEntry{}, pkcs11: map[string]*clientEntry{}}
+	for name, c := range s.Clients {
 		k := &clientEntry{c, old.stateFor(c, now), c.Machine.PIN}
 		next.byName[name] = k
 		if !c.PKCS11 {
@@ -93,7 +93,7 @@ func (r *clientRegistry) of(s *state.State, now time.Time) *index {
 }
 
 // stateFor returns the existing state of a client with its limits updated, or a new one.
-func (i *index) stateFor(c model.SigningClient, now time.Time) *clientState {
+func (i *index) stateFor(c model.Client, now time.Time) *clientState {
 	queries := max(c.PerMinute, minQueryLimit)
 	if i != nil {
 		if k := i.byName[c.Name]; k != nil && k.Since().Equal(c.Since()) {

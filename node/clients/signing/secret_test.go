@@ -72,7 +72,7 @@ func TestKeysOfOtherPrograms(t *testing.T) {
 	mux := new(p11client.Mux)
 	s.Handle(mux)
 	enroll := func(name string, rights ...string) agent {
-		c := p11clienttest.Enroll(t, s.h.Cluster, mux, model.SigningClient{Name: name, Slot: "code", Rights: rights})
+		c := p11clienttest.Enroll(t, s.h.Cluster, mux, model.Client{Name: name, Slot: "code", Rights: rights})
 		return agent{c, c.Conn(t, mux)}
 	}
 

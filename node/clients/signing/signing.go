@@ -17,9 +17,9 @@ import (
 // Signing answers the requests of programs.
 type Signing struct {
 	// Temporary returns a key that exists only in a session on this node, if it is that of the client. Set it before the first request.
-	Temporary func(c model.SigningClient, fingerprint string) (hsm.Key, bool)
+	Temporary func(c model.Client, fingerprint string) (hsm.Key, bool)
 	// Release is Temporary for a key that is about to be wrapped, which must never become permanent. Set it with Temporary.
-	Release func(c model.SigningClient, fingerprint string) (hsm.Key, bool)
+	Release func(c model.Client, fingerprint string) (hsm.Key, bool)
 	// OnNodes must be set before a client on the nodes is added.
 	OnNodes OnNodes
 
@@ -140,7 +140,7 @@ func (s *Signing) handle(ctx context.Context, q peerRequest, first bool) (a peer
 	return a
 }
 
-func (s *Signing) serve(ctx context.Context, client model.SigningClient, q peerRequest, first bool) (a peerResponse, err error) {
+func (s *Signing) serve(ctx context.Context, client model.Client, q peerRequest, first bool) (a peerResponse, err error) {
 	if err := requireRight(client, q.right()); err != nil {
 		return a, err
 	}
@@ -172,7 +172,7 @@ func (s *Signing) serve(ctx context.Context, client model.SigningClient, q peerR
 	return a, err
 }
 
-func (s *Signing) signRequest(ctx context.Context, c model.SigningClient, r Request) (key model.Held, made Signature, err error) {
+func (s *Signing) signRequest(ctx context.Context, c model.Client, r Request) (key model.Held, made Signature, err error) {
 	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err
@@ -191,7 +191,7 @@ func (s *Signing) signRequest(ctx context.Context, c model.SigningClient, r Requ
 	return key, Signature{signature, key.Fingerprint, s.h.Name()}, nil
 }
 
-func (s *Signing) decryptRequest(ctx context.Context, c model.SigningClient, r DecryptRequest) (key model.Held, made Plaintext, err error) {
+func (s *Signing) decryptRequest(ctx context.Context, c model.Client, r DecryptRequest) (key model.Held, made Plaintext, err error) {
 	o, err := r.toProtocol()
 	if err != nil {
 		return key, made, err

@@ -277,7 +277,7 @@ func TestRefused(t *testing.T) {
 		t.Errorf("a key that is allowed: %v", err)
 	}
 
-	s.apply(t, nodetest.Console, &commands.SetPartition{Slot: "code", Uses: []string{model.UseCA}, Accounts: model.AllAccounts})
+	s.apply(t, nodetest.Console, &commands.SetSlotSettings{Slot: "code", Uses: []string{model.UseCA}, Accounts: model.AllAccounts})
 	_, err := s.Sign(t.Context(), all, good)
 	wants(t, "a slot for other keys", err, 403, "use_denied", `slot "code"`)
 	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "late", Slot: "code"}); err == nil {
@@ -464,7 +464,7 @@ func TestManyAtOnce(t *testing.T) {
 	if n := len(s.h.State().Audit) - before; n != programs {
 		t.Errorf("%d entries in the audit log for %d programs", n, programs)
 	}
-	if c := s.h.State().SigningClients["program-7"].Total(); c.Count != each {
+	if c := s.h.State().Clients["program-7"].Total(); c.Count != each {
 		t.Errorf("%+v", c)
 	}
 	if signed, _ := s.Counts(); signed["program-7"] != each {

@@ -15,9 +15,9 @@ type ClientState string
 
 // The states of all clients.
 const (
-	ClientExpired   ClientState = "expired"
-	ClientSuspended ClientState = "suspended" // closed: on purpose, or by a restore, a forced recovery or the theft of a node
-	ClientValid     ClientState = "valid"     // an HTTPS client or a client on the nodes that may send requests
+	ClientExpired ClientState = "expired"
+	ClientClosed  ClientState = "suspended" // closed: on purpose, or by a restore, a forced recovery or the theft of a node
+	ClientValid   ClientState = "valid"     // an HTTPS client or a client on the nodes that may send requests
 )
 
 // The states of PKCS#11 clients.
@@ -30,9 +30,9 @@ const (
 	InContact          ClientState = "in-contact" // all nodes with its slot have
 )
 
-// A Standing is a client with its state, derived from the reports of the nodes.
-type Standing struct {
-	model.SigningClient
+// A ClientStatus is a client with its state, derived from the reports of the nodes.
+type ClientStatus struct {
+	model.Client
 	State   ClientState   `json:"state"`
 	LastUse time.Time     `json:"last_use,omitzero"` // its last request to use or change a key; nodes report it within about a minute
 	Nodes   []NodeContact `json:"nodes"`             // all members of the cluster, by name
@@ -48,10 +48,10 @@ type NodeContact struct {
 	Recent  bool `json:"recent"` // it has reported a request from the last 20 minutes
 }
 
-// StandingOf returns the state of a client.
-func StandingOf(s *state.State, c model.SigningClient, now time.Time) Standing {
+// StatusOf returns the state of a client.
+func StatusOf(s *state.State, c model.Client, now time.Time) ClientStatus {
 	c = c.At(now)
-	v := Standing{SigningClient: c, LastUse: c.Contact().Used, CredentialAdvice: CredentialAdvice(s, c, now)}
+	v := ClientStatus{Client: c, LastUse: c.Contact().Used, CredentialAdvice: CredentialAdvice(s, c, now)}
 	v.Copies = c.CopiesInContact(now)
 	reached := 0
 	missed := 0
@@ -70,8 +70,8 @@ func StandingOf(s *state.State, c model.SigningClient, now time.Time) Standing {
 	switch {
 	case !now.Before(c.Until):
 		v.State = ClientExpired
-	case c.InDoubt() || (c.Suspended && !mustEnroll):
-		v.State = ClientSuspended
+	case c.InDoubt() || (c.Closed && !mustEnroll):
+		v.State = ClientClosed
 	case !c.PKCS11 || c.OnNodes:
 		v.State = ClientValid
 	case mustEnroll && c.Code.Works(now):
@@ -92,7 +92,7 @@ func StandingOf(s *state.State, c model.SigningClient, now time.Time) Standing {
 }
 
 // Among returns the standing if only some nodes are online. The others are not reached, whatever they last reported.
-func (v Standing) Among(online func(node string) bool) Standing {
+func (v ClientStatus) Among(online func(node string) bool) ClientStatus {
 	v.Nodes = slices.Clone(v.Nodes)
 	for i, n := range v.Nodes {
 		if !online(n.Node) {
@@ -109,7 +109,7 @@ func (v Standing) Among(online func(node string) bool) Standing {
 }
 
 // Reached returns the nodes that have recently heard from the client.
-func (v Standing) Reached() (nodes []string) {
+func (v ClientStatus) Reached() (nodes []string) {
 	for _, n := range v.Nodes {
 		if n.Recent {
 			nodes = append(nodes, n.Node)
@@ -118,25 +118,25 @@ func (v Standing) Reached() (nodes []string) {
 	return nodes
 }
 
-// Standings is Clients with the standing of each.
-func (s *Signing) Standings() []Standing {
+// Statuses is Clients with the standing of each.
+func (s *Signing) Statuses() []ClientStatus {
 	state := s.h.State()
 	now := s.h.Now()
-	all := []Standing{}
+	all := []ClientStatus{}
 	for _, c := range s.Clients() {
-		all = append(all, StandingOf(state, c, now))
+		all = append(all, StatusOf(state, c, now))
 	}
 	return all
 }
 
 // AllWarnings returns the Warnings, the RightWarnings and the NodeWarnings of a client.
-func (s *Signing) AllWarnings(c model.SigningClient) []string {
+func (s *Signing) AllWarnings(c model.Client) []string {
 	state := s.h.State()
 	return slices.Concat(s.Warnings(c), RightWarnings(state, c), NodeWarnings(state, c), singleCopyWarnings(state, c))
 }
 
 // RightWarnings returns a sentence for each right of a client that a policy or its slot keeps it from using.
-func RightWarnings(s *state.State, c model.SigningClient) (list []string) {
+func RightWarnings(s *state.State, c model.Client) (list []string) {
 	slot := s.Slots[c.Slot]
 	switch {
 	case !c.May(model.RightCreate):
@@ -161,8 +161,8 @@ func RightWarnings(s *state.State, c model.SigningClient) (list []string) {
 }
 
 // Suspension says why a closed client cannot use keys, and what to do. It begins with "because".
-func Suspension(c model.SigningClient) string {
-	switch c.SuspendedAt() {
+func Suspension(c model.Client) string {
+	switch c.ClosingEvent() {
 	case model.OnPurpose:
 		if c.Switched.By == "" {
 			return "because its period ended on " + formatMinute(c.OpenUntil) + ": a crypto officer can open it"

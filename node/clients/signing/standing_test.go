@@ -14,41 +14,41 @@ func TestStanding(t *testing.T) {
 	s := &state.State{Nodes: map[string]model.Node{"one": {}, "two": {}, "spare": {}},
 		Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{"one": {}, "two": {}}}}}
 	for what, c := range map[string]struct {
-		change func(*model.SigningClient)
+		change func(*model.Client)
 		want   ClientState
 	}{
-		"both nodes with the slot": {func(*model.SigningClient) {}, InContact},
-		"one is silent":            {func(c *model.SigningClient) { c.Contacts["two"] = model.Contact{Seen: now.Add(-time.Hour)} }, PartContact},
-		"only a removed node":      {func(c *model.SigningClient) { c.Contacts = map[string]model.Contact{"gone": {Seen: now}} }, NoContact},
-		"not renewed":              {func(c *model.SigningClient) { c.Machine.Certificate.Until = now }, CertificateExpired},
-		"not renewed, new code": {func(c *model.SigningClient) {
+		"both nodes with the slot": {func(*model.Client) {}, InContact},
+		"one is silent":            {func(c *model.Client) { c.Contacts["two"] = model.Contact{Seen: now.Add(-time.Hour)} }, PartContact},
+		"only a removed node":      {func(c *model.Client) { c.Contacts = map[string]model.Contact{"gone": {Seen: now}} }, NoContact},
+		"not renewed":              {func(c *model.Client) { c.Machine.Certificate.Until = now }, CertificateExpired},
+		"not renewed, new code": {func(c *model.Client) {
 			c.Machine.Certificate.Until = now
 			c.Code.Used = false
 		}, AwaitsEnrollment},
-		"working, with a new code": {func(c *model.SigningClient) { c.Code.Used = false }, InContact},
-		"new": {func(c *model.SigningClient) {
+		"working, with a new code": {func(c *model.Client) { c.Code.Used = false }, InContact},
+		"new": {func(c *model.Client) {
 			c.Machine = model.Machine{}
 			c.Code.Used = false
 		}, AwaitsEnrollment},
-		"never enrolled": {func(c *model.SigningClient) {
+		"never enrolled": {func(c *model.Client) {
 			c.Machine = model.Machine{}
 			c.Code = model.EnrollmentCode{Until: now}
 		}, CodeExpired},
-		"suspended": {func(c *model.SigningClient) { c.Suspended = true }, ClientSuspended},
-		"expired":   {func(c *model.SigningClient) { c.Until = now }, ClientExpired},
-		"HTTPS":     {func(c *model.SigningClient) { c.PKCS11 = false }, ClientValid},
+		"suspended": {func(c *model.Client) { c.Closed = true }, ClientClosed},
+		"expired":   {func(c *model.Client) { c.Until = now }, ClientExpired},
+		"HTTPS":     {func(c *model.Client) { c.PKCS11 = false }, ClientValid},
 	} {
 		soon := now.Add(time.Hour)
-		client := model.SigningClient{Slot: "ca", Until: soon, PKCS11: true, Code: model.EnrollmentCode{Until: soon, Used: true},
+		client := model.Client{Slot: "ca", Until: soon, PKCS11: true, Code: model.EnrollmentCode{Until: soon, Used: true},
 			Machine:  model.Machine{Certificate: model.MachineCertificate{Hash: "01", Until: soon}},
 			Contacts: map[string]model.Contact{"one": {Seen: now}, "two": {Seen: now}}}
 		c.change(&client)
-		if got := StandingOf(s, client, now).State; got != c.want {
+		if got := StatusOf(s, client, now).State; got != c.want {
 			t.Errorf("%s: %s", what, got)
 		}
 	}
 
-	c := model.SigningClient{Slot: "ca", Uses: model.KeyKinds(), Rights: []string{model.RightCreate, model.RightDelete}}
+	c := model.Client{Slot: "ca", Uses: model.KeyKinds(), Rights: []string{model.RightCreate, model.RightDelete}}
 	s.Policies = map[string]model.Policy{"key.destroy": {}}
 	if got := RightWarnings(s, c); len(got) != 2 || !strings.Contains(got[0], "single copies") || !strings.Contains(got[1], "requires approval") {
 		t.Errorf("%q", got)
@@ -77,7 +77,7 @@ func TestSuspensionSaysWhyAClientIsClosed(t *testing.T) {
 		"a person closed it":                       {Time: created.Add(time.Second), By: "account/anna"},
 		"its period ended":                         {Time: created.Add(time.Hour)},
 	} {
-		c := model.SigningClient{Created: created, Suspended: true, SuspendedBy: model.OnPurpose, OpenUntil: by.Time, Switched: by}
+		c := model.Client{Created: created, Closed: true, ClosedByEvent: model.OnPurpose, OpenUntil: by.Time, Switched: by}
 		if got := Suspension(c); !strings.Contains(got, want) {
 			t.Errorf("%q lacks %q", got, want)
 		}

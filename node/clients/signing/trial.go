@@ -65,7 +65,7 @@ func (t *trial) run(ctx context.Context, r *trialRun, token *hsm.Token) {
 
 // withTested replaces the mechanisms for data keys that a token lists by those that have passed their test, for a client
 // that may use some.
-func (s *Signing) withTested(ctx context.Context, c model.SigningClient, listed *p11client.Abilities) *p11client.Abilities {
+func (s *Signing) withTested(ctx context.Context, c model.Client, listed *p11client.Abilities) *p11client.Abilities {
 	if listed == nil || (!c.May(model.RightDerive) && !c.May(model.RightWrap)) {
 		return listed
 	}

@@ -69,7 +69,7 @@ type usageLog struct {
 func hourOf(t time.Time) int64     { return t.Unix() / 3600 }
 func startOf(hour int64) time.Time { return time.Unix(hour*3600, 0).UTC() }
 
-func (l *usageLog) add(c model.SigningClient, u Usage, now time.Time) {
+func (l *usageLog) add(c model.Client, u Usage, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	hour := hourOf(now)
@@ -93,12 +93,12 @@ func (l *usageLog) prune(s *state.State, now time.Time) {
 	maps.DeleteFunc(l.own, func(hour int64, _ map[string]clientUsage) bool { return old(hour) })
 	maps.DeleteFunc(l.others, func(hour int64, _ map[string][]usageRecord) bool { return old(hour) })
 	for _, clients := range l.own {
-		maps.DeleteFunc(clients, func(name string, _ clientUsage) bool { _, exists := s.SigningClients[name]; return !exists })
+		maps.DeleteFunc(clients, func(name string, _ clientUsage) bool { _, exists := s.Clients[name]; return !exists })
 	}
 }
 
 // day sums up the clients for each hour. self is this node.
-func (l *usageLog) day(s *state.State, self string, clients []model.SigningClient, now time.Time) []HourOfUse {
+func (l *usageLog) day(s *state.State, self string, clients []model.Client, now time.Time) []HourOfUse {
 	first := now // no request is older than the oldest client
 	for _, c := range clients {
 		if c.Created.Before(first) {
@@ -140,7 +140,7 @@ func (l *usageLog) day(s *state.State, self string, clients []model.SigningClien
 	return day
 }
 
-func (r usageRecord) sum(clients []model.SigningClient) (sum Usage) {
+func (r usageRecord) sum(clients []model.Client) (sum Usage) {
 	for _, c := range clients {
 		if u := r.Clients[c.Name]; u.Created.Equal(c.Created) {
 			sum = sum.Add(u.Usage)
@@ -150,12 +150,12 @@ func (r usageRecord) sum(clients []model.SigningClient) (sum Usage) {
 }
 
 // LastDay returns the usage of some clients in each of the last UsageHours, oldest first. It asks no other node.
-func (s *Signing) LastDay(clients ...model.SigningClient) []HourOfUse {
+func (s *Signing) LastDay(clients ...model.Client) []HourOfUse {
 	return s.usage.day(s.h.State(), s.h.Name(), clients, s.h.Now())
 }
 
 // conclude records or counts an operation that has ended with err, and returns the error for the client.
-func (s *Signing) conclude(c model.SigningClient, o operation, key model.Held, began time.Time, err error) error {
+func (s *Signing) conclude(c model.Client, o operation, key model.Held, began time.Time, err error) error {
 	if err == nil {
 		return s.succeeded(c, o, key, began)
 	}
@@ -170,13 +170,13 @@ func (s *Signing) conclude(c model.SigningClient, o operation, key model.Held, b
 }
 
 // hasRecord also reports a record that was switched on while the request waited.
-func (s *Signing) hasRecord(c model.SigningClient) bool {
-	return c.Record || s.h.State().SigningClients[c.Name].Record
+func (s *Signing) hasRecord(c model.Client) bool {
+	return c.Record || s.h.State().Clients[c.Name].Record
 }
 
 // succeeded records or counts an operation with a key, for the audit log, the metrics and the charts. After an error, the client must not
 // get the result.
-func (s *Signing) succeeded(c model.SigningClient, o operation, key model.Held, began time.Time) error {
+func (s *Signing) succeeded(c model.Client, o operation, key model.Held, began time.Time) error {
 	now := s.h.Now()
 	what := o.tally
 	what.client = c.Name
@@ -202,7 +202,7 @@ func (s *Signing) succeeded(c model.SigningClient, o operation, key model.Held, 
 // failed counts an error. client is empty if the caller is unknown.
 func (s *Signing) failed(client, code string) {
 	s.counts.refused(client, code)
-	if c, known := s.h.State().SigningClients[client]; known {
+	if c, known := s.h.State().Clients[client]; known {
 		s.usage.add(c, Usage{Errors: 1}, s.h.Now())
 	}
 }

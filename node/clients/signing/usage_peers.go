@@ -60,7 +60,7 @@ func (s *Signing) CollectUsage(ctx context.Context) {
 	state := s.h.State()
 	now := s.h.Now()
 	s.usage.prune(state, now)
-	if len(state.SigningClients) == 0 {
+	if len(state.Clients) == 0 {
 		return
 	}
 

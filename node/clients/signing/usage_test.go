@@ -12,10 +12,10 @@ import (
 // TestUsageOfTwoNodes follows node1's view through an outage and a restart of node2.
 func TestUsageOfTwoNodes(t *testing.T) {
 	at := func(hour, minute int) time.Time { return time.Date(2026, 3, 1, hour, minute, 0, 0, time.UTC) }
-	build := model.SigningClient{Name: "build", Created: at(8, 10)}
-	other := model.SigningClient{Name: "other", Created: at(8, 10)}
+	build := model.Client{Name: "build", Created: at(8, 10)}
+	other := model.Client{Name: "other", Created: at(8, 10)}
 	s := &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}},
-		SigningClients: map[string]model.SigningClient{"build": build, "other": other}}
+		Clients: map[string]model.Client{"build": build, "other": other}}
 	one := &usageLog{began: at(8, 0)}
 
 	two := &usageLog{began: at(8, 0)}
@@ -29,7 +29,7 @@ func TestUsageOfTwoNodes(t *testing.T) {
 
 	check := func(what string, now time.Time, hour, signatures int, missing ...string) {
 		t.Helper()
-		h := one.day(s, "node1", []model.SigningClient{build}, now)[UsageHours-1-now.Hour()+hour]
+		h := one.day(s, "node1", []model.Client{build}, now)[UsageHours-1-now.Hour()+hour]
 		if !h.Start.Equal(at(hour, 0)) || h.Signatures != signatures || !slices.Equal(h.Missing, missing) {
 			t.Errorf("%s: %+v, want %d signatures without %v", what, h, signatures, missing)
 		}
@@ -75,7 +75,7 @@ func TestUsageOfTwoNodes(t *testing.T) {
 
 	build.Created = at(8, 40)
 	check("a new client with the same name", at(11, 5), 8, 0)
-	delete(s.SigningClients, "build")
+	delete(s.Clients, "build")
 	one.prune(s, at(11, 5))
 	if len(one.own[hourOf(at(8, 0))]) > 0 {
 		t.Error("the counts of a revoked client are kept")

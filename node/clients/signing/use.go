@@ -82,7 +82,7 @@ func SlotClosed(err error) *p11client.Error {
 }
 
 // refuse counts a request that has failed, and returns the error as the agent gets it.
-func (s *Signing) refuse(c model.SigningClient, err error) (p11client.Data, error) {
+func (s *Signing) refuse(c model.Client, err error) (p11client.Data, error) {
 	closed, isClosed := errors.AsType[slotClosedError](err)
 	switch {
 	case isClosed:

@@ -92,15 +92,15 @@ func TestAgents(t *testing.T) {
 
 	mux := new(p11client.Mux)
 	s.Handle(mux)
-	enroll := func(terms model.SigningClient) agent {
+	enroll := func(terms model.Client) agent {
 		terms.Slot = "code"
 		c := p11clienttest.Enroll(t, s.h.Cluster, mux, terms)
 		return agent{c, c.Conn(t, mux)}
 	}
 
-	signs := enroll(model.SigningClient{Name: "signs"})
-	both := enroll(model.SigningClient{Name: "both", Rights: []string{model.RightSign, model.RightDecrypt}})
-	decrypts := enroll(model.SigningClient{Name: "decrypts", Rights: []string{model.RightDecrypt}, Keys: []string{"mail"}})
+	signs := enroll(model.Client{Name: "signs"})
+	both := enroll(model.Client{Name: "both", Rights: []string{model.RightSign, model.RightDecrypt}})
+	decrypts := enroll(model.Client{Name: "decrypts", Rights: []string{model.RightDecrypt}, Keys: []string{"mail"}})
 	data := func(n int) []byte { return bytes.Repeat([]byte{7}, n) }
 	good := p11client.Sign{Key: ref["p256"], Scheme: p11client.ECDSA, Data: data(32)}
 	plain := []byte("a content key")
@@ -264,7 +264,7 @@ func TestAgents(t *testing.T) {
 			refusedWith(t, p11client.NoKey, "has no key")(signs.sign(with(name)))
 		}
 
-		s.Temporary = func(c model.SigningClient, fingerprint string) (hsm.Key, bool) {
+		s.Temporary = func(c model.Client, fingerprint string) (hsm.Key, bool) {
 			key := keys["p256"]
 			if fingerprint == "replaced" {
 				key.Ref = keys["brainpool"].Ref
@@ -281,7 +281,7 @@ func TestAgents(t *testing.T) {
 		s.Temporary = nil
 
 		state := *s.h.State()
-		client := state.SigningClients["signs"]
+		client := state.Clients["signs"]
 		master := state.Keys["code"]["node1"].List().Get(ref["master"])
 		before := MayUse(&state, client, master)
 		state.Escrow.Masters = map[string]model.MasterKey{ref["master"]: {Slot: "code"}}
@@ -349,7 +349,7 @@ func TestNoDecryptionBesideEscrow(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	s.apply(t, nodetest.Console, &commands.SetPartition{Slot: "code", Uses: []string{model.UseOther, model.UseEscrow}, Accounts: model.AllAccounts})
+	s.apply(t, nodetest.Console, &commands.SetSlotSettings{Slot: "code", Uses: []string{model.UseOther, model.UseEscrow}, Accounts: model.AllAccounts})
 	_, err = s.Decrypt(t.Context(), c, q)
 	wants(t, "in a slot for escrow", err, 400, "invalid", "slot for key escrow")
 }
@@ -373,7 +373,7 @@ func TestKeyAttributes(t *testing.T) {
 		says string // empty: it signs
 	}{
 		{hsm.Key{AlwaysAuth: true}, pss, "asks for its authentication code"},
-		{hsm.Key{Doubt: hsm.Doubt{Code: hsm.DoubtFailed}}, pss, "was to prove"},
+		{hsm.Key{Unverified: hsm.UnverifiedReason{Code: hsm.UnverifiedFailed}}, pss, "was to prove"},
 		{hsm.Key{Mechanisms: []uint32{onlyPSS}}, pss, ""},
 		{hsm.Key{Mechanisms: []uint32{onlyPSS}}, pkcs1, "CKA_ALLOWED_MECHANISMS"},
 		{hsm.Key{Algorithm: hsm.Algorithm{Fixed: true}}, pkcs1, ""},

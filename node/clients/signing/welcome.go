@@ -27,11 +27,11 @@ func (s *Signing) hello(ctx context.Context, c p11client.Caller, _ p11client.Non
 }
 
 // welcome tells an agent its rights, the nodes that it can connect to, and what this node's token can do or why it cannot be used.
-func (s *Signing) welcome(ctx context.Context, c model.SigningClient) p11client.Welcome {
+func (s *Signing) welcome(ctx context.Context, c model.Client) p11client.Welcome {
 	state := s.h.State()
 	w := p11client.Welcome{Client: c.Name, Cluster: state.Cluster.Name, Slot: c.Slot, Token: c.TokenLabel, Until: c.Until, Nodes: NodesFor(state, c.Slot),
 		Index: state.Index, Current: inContact(s.h.Cluster.Status()), Node: s.h.Name()}
-	if err := s.checkOpen(&clientEntry{SigningClient: c}, s.h.Now()); err != nil {
+	if err := s.checkOpen(&clientEntry{Client: c}, s.h.Now()); err != nil {
 		w.Closed = err.Error()
 	}
 	for _, right := range c.Granted() {

@@ -85,7 +85,7 @@ func guardDigests(s *state.State) (access, all string) {
 
 // addSlot adds the settings that protect a slot.
 func (d digest) addSlot(label string, slot model.Slot) {
-	d.line("slot %q %d %d %d", label, slot.Partition.Version, slot.Sync.Version, slot.RotateEvery)
+	d.line("slot %q %d %d %d", label, slot.Settings.Version, slot.Sync.Version, slot.RotateEvery)
 	if slot.Domain.ID != "" {
 		d.line("domain %s %x", slot.Domain.ID, slot.Domain.Sealed.Key)
 	}
@@ -140,7 +140,7 @@ func (d digest) addPrograms(s *state.State) {
 		d.line("application %q %d", name, a.Version)
 	}
 
-	for name, c := range sortedEntries(s.SigningClients) {
+	for name, c := range sortedEntries(s.Clients) {
 		d.line("client %q %q %q", name, c.Token, c.Certificate)
 		if !c.OpenUntil.IsZero() { // otherwise it would be opened without an end after a restore, as by a new enrollment code
 			d.line("closed, or open for a period")

@@ -9,16 +9,16 @@ import (
 )
 
 func TestClosingAClientOutdatesBackupsOnce(t *testing.T) {
-	guards := func(c model.SigningClient) string {
-		return Guards(&state.State{SigningClients: map[string]model.SigningClient{"build": c}})
+	guards := func(c model.Client) string {
+		return Guards(&state.State{Clients: map[string]model.Client{"build": c}})
 	}
 
 	now := time.Now()
-	closed := guards(model.SigningClient{Suspended: true, SuspendedBy: model.OnPurpose, OpenUntil: now})
-	if closed == guards(model.SigningClient{}) {
+	closed := guards(model.Client{Closed: true, ClosedByEvent: model.OnPurpose, OpenUntil: now})
+	if closed == guards(model.Client{}) {
 		t.Error("a backup in which the client is open without an end is still up to date")
 	}
-	if closed != guards(model.SigningClient{OpenUntil: now.Add(time.Hour)}) {
+	if closed != guards(model.Client{OpenUntil: now.Add(time.Hour)}) {
 		t.Error("each period needs a new backup")
 	}
 }

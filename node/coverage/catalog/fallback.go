@@ -168,7 +168,7 @@ func Named(keys []Key) string {
 // backups, since nodes report only those of current keys.
 func Remaining(s *state.State, slot model.Slot) (sentences []string) {
 	var escrowed []Key
-	for fp, k := range sortedEntries(slot.Former.Keys) {
+	for fp, k := range sortedEntries(slot.Removed.Keys) {
 		if e, kept := s.Escrow.Keys[fp]; kept {
 			escrowed = append(escrowed, Key{Label: cmp.Or(k.Label, e.Label, fmt.Sprintf("%.16s", fp))})
 		}

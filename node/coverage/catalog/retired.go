@@ -48,7 +48,7 @@ func stuckKeys(s *state.State, slot string) map[keyID]bool {
 		stuck[model.MarkID(fp)] = true
 	}
 
-	for fp := range s.Slots[slot].Former.Keys {
+	for fp := range s.Slots[slot].Removed.Keys {
 		stuck[model.MarkID(fp)] = true
 	}
 

@@ -207,8 +207,8 @@ func (f inputs) accounts() (tasks []Task, summary string) {
 }
 
 func (f inputs) clients() (tasks []Task, summary string) {
-	for _, name := range f.s.SuspendedClients() {
-		c := f.s.SigningClients[name]
+	for _, name := range f.s.ClientsClosedByEvents() {
+		c := f.s.Clients[name]
 		verb := "open"
 		text := "Open it, or revoke it if it was revoked after the backup."
 		if c.OnNodes {
@@ -262,7 +262,7 @@ func (f inputs) owner() (tasks []Task, summary string) {
 		return nil, ""
 	}
 	add := func(name, text string) { tasks = append(tasks, Task{Name: name, Need: Distribute, Text: text}) }
-	if clients := slices.Sorted(maps.Keys(f.s.SigningClients)); len(clients) > 0 {
+	if clients := slices.Sorted(maps.Keys(f.s.Clients)); len(clients) > 0 {
 		add(fmt.Sprintf("Clients (%s)", some(clients)), "They verify the nodes with it.")
 	}
 	add("Browsers and monitoring", "They verify WebConf and the metrics with it.")

@@ -55,7 +55,7 @@ func (s *Slot) Copy(node, fp string) (reconcile.Copy, bool) {
 		e = encoded.Decode()
 		s.decoded[encoded] = e
 	}
-	due, bared := s.held[node].Bared[fp]
+	due, bared := s.held[node].CertificatesDeleted[fp]
 	return reconcile.Copy{Entry: e, Bare: bared && !due.After(s.now)}, true
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/keyferry/keyferry/internal/text"
 )
 
-// An Outlook says who would gain access if a request for approval were carried out now.
-type Outlook struct {
+// An ApprovalPreview says who would gain access if a request for approval were carried out now.
+type ApprovalPreview struct {
 	Summary  string    `json:"summary"` // in a few words, for lists
 	Warning  string    `json:"warning,omitempty"`
 	Sections []Section `json:"sections"` // one for each set of keys
@@ -25,11 +25,11 @@ type Outlook struct {
 }
 
 // Request returns the outlook of a pending request.
-func Request(s *state.State, a model.Approval) Outlook {
+func Request(s *state.State, a model.Approval) ApprovalPreview {
 	changes := fsm.AccessChanges(s, a)
 	sh := describeChanges(s, a, commands.Requested(a), slices.Concat(changes, fsm.BarredChanges(s, a)))
 	addForgottenGuards(&sh, s, a)
-	o := Outlook{Sections: sh.build(nil), Changes: append([]access.Change{}, changes...)}
+	o := ApprovalPreview{Sections: sh.build(nil), Changes: append([]access.Change{}, changes...)}
 	o.Summary = o.summary()
 	return o
 }
@@ -57,7 +57,7 @@ func describeChanges(s *state.State, a model.Approval, cmd commands.Command, cha
 	slots := map[gain][]string{}
 	changes = slices.Concat(changes, admitted(s, changes))
 	for _, c := range distinct(changes, func(c access.Change) access.Grant { return c.Grant }) {
-		open, opens := cmd.(*commands.OpenSigningClient)
+		open, opens := cmd.(*commands.OpenClient)
 		if opens {
 			c.OpenUntil = time.Time{} // it depends on when the command is carried out
 		}
@@ -108,12 +108,12 @@ func admitted(s *state.State, changes []access.Change) (gains []access.Change) {
 }
 
 // describeOpening returns additional sentences for a client that is opened.
-func describeOpening(s *state.State, open *commands.OpenSigningClient) string {
+func describeOpening(s *state.State, open *commands.OpenClient) string {
 	sentences := " It is open until it is closed."
 	if open.Seconds > 0 {
 		sentences = " It is open for " + model.PeriodWords(open.Period()) + "."
 	}
-	if s.SigningClients[open.Name].InDoubt() {
+	if s.Clients[open.Name].InDoubt() {
 		sentences += " A restore or a forced recovery has closed it, and may have lost its revocation."
 	}
 	return sentences
@@ -136,7 +136,7 @@ func sendsKeys(a model.Approval) bool {
 }
 
 // summary names the first holder that gains access.
-func (o Outlook) summary() string {
+func (o ApprovalPreview) summary() string {
 	lines := 0
 	for _, sec := range o.Sections {
 		lines += len(sec.Lines)

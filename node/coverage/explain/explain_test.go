@@ -71,12 +71,12 @@ func addPromise(s *state.State) {
 }
 
 func addClients(s *state.State) {
-	s.SigningClients = map[string]model.SigningClient{}
+	s.Clients = map[string]model.Client{}
 	for _, name := range []string{"ci", "suspended", "expired", "tls-only"} {
-		s.SigningClients[name] = model.SigningClient{Name: name, Slot: "ca", Uses: model.KeyKinds(), Until: now.AddDate(1, 0, 0), Suspended: name == "suspended"}
+		s.Clients[name] = model.Client{Name: name, Slot: "ca", Uses: model.KeyKinds(), Until: now.AddDate(1, 0, 0), Closed: name == "suspended"}
 	}
-	edit(s.SigningClients, "expired", func(c *model.SigningClient) { c.Until = now })
-	edit(s.SigningClients, "tls-only", func(c *model.SigningClient) { c.Keys = []string{"tls"} })
+	edit(s.Clients, "expired", func(c *model.Client) { c.Until = now })
+	edit(s.Clients, "tls-only", func(c *model.Client) { c.Keys = []string{"tls"} })
 }
 
 func addEscrow(s *state.State) {
@@ -137,7 +137,7 @@ func TestKey(t *testing.T) {
 			addAccount(s, "disabled", model.SecurityOfficer)
 			edit(s.Accounts, "disabled", func(a *model.Account) { a.Disabled = true })
 			edit(s.Slots, "ca", func(slot *model.Slot) {
-				slot.Partition = model.Partition{Version: 1, Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: []string{"carl"}}
+				slot.Settings = model.SlotSettings{Version: 1, Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: []string{"carl"}}
 			})
 			s.Policies["certificate.issue"] = model.Policy{Needs: 2}
 		}, want: []string{"Signing a certificate needs 2 approvals", "Accounts: carl |", "Allowed purposes: new CA keys |", "!barred", "!elsewhere", "!disabled"}},
@@ -172,7 +172,7 @@ func TestKey(t *testing.T) {
 			"No token has this authentication code now."}},
 		{name: "programs", change: func(s *state.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *model.SigningClient) { c.Rights = []string{model.RightDecrypt, model.RightRename} })
+			edit(s.Clients, "ci", func(c *model.Client) { c.Rights = []string{model.RightDecrypt, model.RightRename} })
 			s.Apps = map[string]model.App{
 				"ejbca":   {Slots: []string{"ca"}, Nodes: []string{"node1"}, Delivery: model.Delivery{Kind: model.DeliverFile, Manual: true}},
 				"no-code": {Slots: []string{"ca"}},
@@ -181,11 +181,11 @@ func TestKey(t *testing.T) {
 			"code on node1, even one that people enter", "!if it is a generated one", "!suspended", "!expired", "!tls-only", "!no-code"}},
 		{name: "deriving", change: func(s *state.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *model.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
+			edit(s.Clients, "ci", func(c *model.Client) { c.Rights = []string{"derive", "aes", "wrap"} })
 		}, want: []string{"| Can have any shared secret derived,", "!wrap data keys"}},
 		{name: "wrapping", change: func(s *state.State) {
 			addClients(s)
-			edit(s.SigningClients, "ci", func(c *model.SigningClient) { c.Rights = []string{"derive", "aes", "wrap"} })
+			edit(s.Clients, "ci", func(c *model.Client) { c.Rights = []string{"derive", "aes", "wrap"} })
 			editKey(s, func(h *model.Held) {
 				h.Class = model.SecretKey
 				h.Type = "AES 256"
@@ -235,8 +235,8 @@ func TestKey(t *testing.T) {
 			},
 		},
 		{name: "removed", change: func(s *state.State) {
-			s.Removed = map[string]model.Slot{"old@1": {Label: "old", Former: model.Former{Keys: map[string]model.FormerKey{root: {}},
-				Tokens: []model.FormerToken{{Node: "node8", Serial: "08", Mode: model.Manual}, {Node: "node9", Serial: "09", Mode: model.Generated}}}}}
+			s.Removed = map[string]model.Slot{"old@1": {Label: "old", Removed: model.RemovedParts{Keys: map[string]model.RemovedKey{root: {}},
+				Tokens: []model.RemovedToken{{Node: "node8", Serial: "08", Mode: model.Manual}, {Node: "node9", Serial: "09", Mode: model.Generated}}}}}
 		}, want: []string{"Removed tokens | Anyone who knows the authentication code on node8 (token 08)", "!Root on node8",
 			"Root on node9 (token 09) | Can use the key if it is still on the token. The node may still store the authentication code."}},
 		{
@@ -393,9 +393,10 @@ func request(t *testing.T, slot string, cmd commands.Command) model.Approval {
 func TestRemovedSlot(t *testing.T) {
 	s := world(1)
 	s.Removed = map[string]model.Slot{
-		"old@1": {Label: "old", Partition: model.Partition{Version: 1, Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: []string{"carl"}},
-			Former: model.Former{Keys: map[string]model.FormerKey{root: {Label: "root", Use: model.UseCA}},
-				Tokens: []model.FormerToken{{Node: "node1", Serial: "ca-node1", Mode: model.Manual}, {Node: "node9", Serial: "09", Mode: model.Manual, Level: 3}}}},
+		"old@1": {Label: "old", Settings: model.SlotSettings{Version: 1, Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts,
+			Selected: []string{"carl"}},
+			Removed: model.RemovedParts{Keys: map[string]model.RemovedKey{root: {Label: "root", Use: model.UseCA}},
+				Tokens: []model.RemovedToken{{Node: "node1", Serial: "ca-node1", Mode: model.Manual}, {Node: "node9", Serial: "09", Mode: model.Manual, Level: 3}}}},
 	}
 	m := Snapshot{State: s, Now: now}
 	says(t, m.Slot("old").text(), "This slot was removed", "The token on node1 (ca-node1) | Is now in slot ca",
@@ -415,7 +416,7 @@ func TestRecoveryUnderOtherLimits(t *testing.T) {
 	addAccount(s, "vera", model.CryptoOfficer, "vault")
 	limit := func(label string, uses ...string) {
 		edit(s.Slots, label, func(slot *model.Slot) {
-			slot.Partition = model.Partition{Version: 1, Uses: uses, Accounts: model.SelectedAccounts, Selected: []string{"carl"}}
+			slot.Settings = model.SlotSettings{Version: 1, Uses: uses, Accounts: model.SelectedAccounts, Selected: []string{"carl"}}
 		})
 	}
 
@@ -486,7 +487,7 @@ func TestAPITokens(t *testing.T) {
 		}
 	}
 
-	edit(s.Slots, "ca", func(slot *model.Slot) { slot.Partition.Accounts = model.NoAccounts })
+	edit(s.Slots, "ca", func(slot *model.Slot) { slot.Settings.Accounts = model.NoAccounts })
 	if got := answer(); strings.Contains(got, "deploy.") {
 		t.Errorf("the slot does not admit carl, but his token is named:\n%s", got)
 	}
@@ -500,7 +501,7 @@ func TestEndOfAListNamesTheAccounts(t *testing.T) {
 		a.APITokens = []model.APIToken{{ID: "deploy.00000000", Expires: now.AddDate(0, 0, 1)}}
 	})
 	edit(s.Slots, "ca", func(slot *model.Slot) {
-		slot.Partition = model.Partition{Version: 1, Accounts: model.SelectedAccounts, Selected: []string{"carl"}}
+		slot.Settings = model.SlotSettings{Version: 1, Accounts: model.SelectedAccounts, Selected: []string{"carl"}}
 	})
 
 	all := access.Change{Grant: access.Grant{Way: access.Accounts, Slot: "ca", Members: []string{access.All}}}

@@ -26,8 +26,8 @@ func addForgottenGuards(sh *sectionBuilder, s *state.State, a model.Approval) {
 	sh.add(h, phrase{who: "Any crypto officer who brings them back",
 		how: "Can put the removed tokens or their keys into a slot without the following protections."})
 	for _, slot := range slotsWithLabel(s, c.Slot) {
-		if slot.Partition.Version > 0 && slot.ID() != s.Slots[c.Slot].ID() {
-			sh.add(h, phrase{who: "Given up: the purposes and accounts of the removed slot", how: describePartition(slot.Partition)})
+		if slot.Settings.Version > 0 && slot.ID() != s.Slots[c.Slot].ID() {
+			sh.add(h, phrase{who: "Given up: the purposes and accounts of the removed slot", how: describeSlotSettings(slot.Settings)})
 		}
 		if _, current := s.Slots[c.Slot]; slot.Isolated && !current {
 			sh.add(h, phrase{who: "Given up: the isolation of the removed slot",
@@ -37,7 +37,7 @@ func addForgottenGuards(sh *sectionBuilder, s *state.State, a model.Approval) {
 			sh.add(h, phrase{who: "Given up: the own policies of the removed slot", how: "Only those of the cluster will apply."})
 		}
 
-		for _, t := range slot.Former.Tokens {
+		for _, t := range slot.Removed.Tokens {
 			how := "It was in " + t.Mode + " mode"
 			if t.Kept {
 				how = "It was in stored mode"
@@ -48,8 +48,8 @@ func addForgottenGuards(sh *sectionBuilder, s *state.State, a model.Approval) {
 			sh.add(h, phrase{who: "Given up: the protections of the token on %s", noun: "node", how: how + "."}, t.Node)
 		}
 
-		for _, fp := range slices.Sorted(maps.Keys(slot.Former.Keys)) {
-			if k := slot.Former.Keys[fp]; k.Use != "" {
+		for _, fp := range slices.Sorted(maps.Keys(slot.Removed.Keys)) {
+			if k := slot.Removed.Keys[fp]; k.Use != "" {
 				sh.add(h, phrase{who: "Given up: the purpose of %s", noun: "key", how: "The purpose was " + purposeWords[k.Use] + "."},
 					cmp.Or(k.Label, fmt.Sprintf("%.16s", fp)))
 			}
@@ -67,7 +67,7 @@ func slotsWithLabel(s *state.State, label string) (list []model.Slot) {
 	return append(list, s.Slots[label])
 }
 
-func describePartition(p model.Partition) string {
+func describeSlotSettings(p model.SlotSettings) string {
 	var uses []string
 	for _, use := range p.Uses {
 		uses = append(uses, cmp.Or(useWords[use], use))
@@ -81,11 +81,11 @@ func describePartition(p model.Partition) string {
 
 // TakesOver returns a sentence if a slot inherits the uses and accounts of the slot that keys come from, and otherwise "".
 func TakesOver(before, after model.Slot) string {
-	if before.Partition.Version > 0 || after.Partition.Version == 0 {
+	if before.Settings.Version > 0 || after.Settings.Version == 0 {
 		return ""
 	}
-	text := "Slot " + after.Label + " takes over the purposes and accounts of the slot that the keys come from. " + describePartition(after.Partition)
-	if a := after.Partition.Accounts; a == model.SelectedAccounts || a == model.NoAccounts {
+	text := "Slot " + after.Label + " takes over the purposes and accounts of the slot that the keys come from. " + describeSlotSettings(after.Settings)
+	if a := after.Settings.Accounts; a == model.SelectedAccounts || a == model.NoAccounts {
 		text += " Other crypto officers can no longer work in it, unless a security officer changes that."
 	}
 	return text

@@ -178,7 +178,7 @@ func describeClient(g access.Grant) (phrase, []string) {
 
 func clientRights(rights []string) string {
 	var can []string
-	for _, right := range (model.SigningClient{Rights: rights}).Granted() {
+	for _, right := range (model.Client{Rights: rights}).Granted() {
 		if words := rightWords[right]; words != "" {
 			can = append(can, words)
 		}

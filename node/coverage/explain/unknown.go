@@ -161,7 +161,7 @@ func FindAbsent(s *state.State, slot, name string) []string {
 	}
 
 	for _, had := range slotsWithLabel(s, slot) {
-		for fp, k := range had.Former.Keys {
+		for fp, k := range had.Removed.Keys {
 			match(fp, k.Label)
 		}
 	}

@@ -12,7 +12,7 @@ func (m *Modules) LibrariesChanged() {
 	}
 
 	for _, r := range records {
-		if r.Disabled || m.around.Registry.Runs(r.Name) {
+		if r.Disabled || m.deps.Registry.Runs(r.Name) {
 			continue
 		}
 		if err := m.enableModule(r); err != nil {

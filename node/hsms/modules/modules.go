@@ -15,8 +15,8 @@ import (
 
 // Modules are the PKCS#11 modules of this node.
 type Modules struct {
-	h      *acts.Host
-	around Around
+	h    *acts.Host
+	deps Deps
 
 	started     time.Time
 	registering sync.Mutex // one change of the registered modules at a time
@@ -25,8 +25,8 @@ type Modules struct {
 	Untested chan struct{} // signaled when a token waits for its self-test
 }
 
-// Around holds the dependencies of Modules on the rest of the node.
-type Around struct {
+// Deps holds the dependencies of Modules on the rest of the node.
+type Deps struct {
 	All      func() []*hsm.Module
 	Module   func(name string) (*hsm.Module, error)
 	Health   func() map[string]Health
@@ -59,8 +59,8 @@ type Identity interface {
 	Refused() error // why it does not take its stored code
 }
 
-func New(h *acts.Host, around Around) *Modules {
-	return &Modules{h: h, around: around, started: time.Now(), Untested: make(chan struct{}, 1)}
+func New(h *acts.Host, around Deps) *Modules {
+	return &Modules{h: h, deps: around, started: time.Now(), Untested: make(chan struct{}, 1)}
 }
 
 // Health is the running state of a module.
@@ -73,7 +73,7 @@ type Health struct {
 // Reload restarts a module once no call is running in it, which reveals the tokens that other programs have created (PKCS#11 fixes
 // the list of slots at C_Initialize). Open slots are reopened.
 func (m *Modules) Reload(ctx context.Context, caller callers.Caller, module string) error {
-	mod, err := m.around.Module(module)
+	mod, err := m.deps.Module(module)
 	if err != nil {
 		return acts.Refusing(&model.Error{Code: model.NotFound, Message: err.Error()})
 	}

@@ -164,7 +164,7 @@ func (g *Registry) configOf(r registration) (hsm.Config, error) {
 // Entries lists the modules of this node, those of the configuration first.
 func (m *Modules) Entries() []Entry {
 	list := []Entry{}
-	health := m.around.Health()
+	health := m.deps.Health()
 	problem := func(name string) string {
 		if h := health[name]; !h.Up && h.Err != nil {
 			return h.Err.Error()
@@ -172,9 +172,9 @@ func (m *Modules) Entries() []Entry {
 		return ""
 	}
 
-	for _, c := range m.around.Configured {
+	for _, c := range m.deps.Configured {
 		list = append(list, Entry{Name: c.Name, Library: c.Library, Configured: true, Problem: problem(c.Name), Slots: m.slotsOf(c.Name),
-			CallBudget: c.CallBudget, EffectiveCallBudget: m.around.Registry.effectiveBudget(c.Name)})
+			CallBudget: c.CallBudget, EffectiveCallBudget: m.deps.Registry.effectiveBudget(c.Name)})
 	}
 
 	records, err := store.All[registration](m.h.Store, store.Registered)
@@ -185,9 +185,9 @@ func (m *Modules) Entries() []Entry {
 	for _, r := range records {
 		e := Entry{Name: r.Name, Nickname: r.Nickname, Library: r.Library, Disabled: r.Disabled,
 			Problem: problem(r.Name), Slots: m.slotsOf(r.Name), By: r.By, Time: r.Time,
-			CallBudget: r.CallBudget, EffectiveCallBudget: m.around.Registry.effectiveBudget(r.Name)}
-		if !r.Disabled && !m.around.Registry.Runs(r.Name) {
-			if _, err := m.around.Registry.configOf(r); err != nil {
+			CallBudget: r.CallBudget, EffectiveCallBudget: m.deps.Registry.effectiveBudget(r.Name)}
+		if !r.Disabled && !m.deps.Registry.Runs(r.Name) {
+			if _, err := m.deps.Registry.configOf(r); err != nil {
 				e.Problem = err.Error()
 			}
 		}
@@ -199,7 +199,7 @@ func (m *Modules) Entries() []Entry {
 
 func (m *Modules) slotsOf(module string) []string {
 	labels := []string{}
-	for _, s := range m.around.Slots.Here() {
+	for _, s := range m.deps.Slots.Here() {
 		if s.Module == module {
 			labels = append(labels, s.Label)
 		}
@@ -217,7 +217,7 @@ func (m *Modules) Register(ctx context.Context, caller callers.Caller, q NewEntr
 		return Entry{}, err
 	}
 
-	lib, err := m.around.Registry.library(q.Library)
+	lib, err := m.deps.Registry.library(q.Library)
 	if err != nil {
 		return Entry{}, err
 	}
@@ -231,7 +231,7 @@ func (m *Modules) Register(ctx context.Context, caller callers.Caller, q NewEntr
 	}
 	defer clear(plain)
 
-	if r.Settings, err = m.around.Registry.Sealer.Seal(r.sealedName(), plain); err != nil {
+	if r.Settings, err = m.deps.Registry.Sealer.Seal(r.sealedName(), plain); err != nil {
 		return Entry{}, err
 	}
 
@@ -258,7 +258,7 @@ const startTimeout = 30 * time.Second
 
 // tryModule starts a module once, in a process of its own, to see whether it works.
 func (m *Modules) tryModule(ctx context.Context, r registration) error {
-	c, err := m.around.Registry.configOf(r)
+	c, err := m.deps.Registry.configOf(r)
 	if err != nil {
 		return err
 	}
@@ -284,12 +284,12 @@ func (m *Modules) tryModule(ctx context.Context, r registration) error {
 
 // enableModule starts a module, whose slots open then.
 func (m *Modules) enableModule(r registration) error {
-	if err := m.around.Registry.start(r); err != nil {
+	if err := m.deps.Registry.start(r); err != nil {
 		return err
 	}
-	m.around.Slots.Know(r.Name)
-	m.around.Slots.Nudge()
-	m.around.Changed()
+	m.deps.Slots.Know(r.Name)
+	m.deps.Slots.Nudge()
+	m.deps.Changed()
 	return nil
 }
 
@@ -297,7 +297,7 @@ func (m *Modules) enableModule(r registration) error {
 func (m *Modules) awaitProfile(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	if mod := m.around.Registry.running(name); mod != nil {
+	if mod := m.deps.Registry.running(name); mod != nil {
 		_, _ = mod.Info(ctx) // the module's entry shows a failure
 	}
 }
@@ -315,10 +315,10 @@ func (m *Modules) checkRegistration(r registration) error {
 	if slices.ContainsFunc(entries, func(e Entry) bool { return e.Name == r.Name }) {
 		return acts.Refusing(&model.Error{Code: model.Conflict, Message: fmt.Sprintf("there is a module %q on node %s: choose another name", r.Name, m.h.Name())})
 	}
-	if len(entries)-len(m.around.Configured) >= maxRegistered {
+	if len(entries)-len(m.deps.Configured) >= maxRegistered {
 		return acts.Refuse("%d modules are registered on node %s, which is the most: remove one first", maxRegistered, m.h.Name())
 	}
-	if m.around.Slots.KeepsCodesOf(r.Name) { // another service could be sent these codes
+	if m.deps.Slots.KeepsCodesOf(r.Name) { // another service could be sent these codes
 		return acts.Refuse("node %s still has authentication codes of tokens of an earlier module %q: choose another name", m.h.Name(), r.Name)
 	}
 	return nil
@@ -410,7 +410,7 @@ func (m *Modules) Change(ctx context.Context, caller callers.Caller, name string
 
 	act := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.change", Object: "module/" + name, Detail: strings.Join(detail, ", ")}
 	err = m.h.Acts.Do(ctx, act, func() error {
-		if !r.Disabled && !m.around.Registry.Runs(name) {
+		if !r.Disabled && !m.deps.Registry.Runs(name) {
 			if err := m.tryModule(ctx, r); err != nil {
 				return err
 			}
@@ -419,15 +419,15 @@ func (m *Modules) Change(ctx context.Context, caller callers.Caller, name string
 		if err := m.h.Store.Put(store.Registered, name, r); err != nil {
 			return err
 		}
-		if mod := m.around.Registry.running(name); mod != nil && q.CallBudget != nil {
+		if mod := m.deps.Registry.running(name); mod != nil && q.CallBudget != nil {
 			mod.SetCallBudget(r.CallBudget)
 		}
 
 		switch {
 		case r.Disabled && !was:
-			m.around.Registry.Drop(name)
+			m.deps.Registry.Drop(name)
 			m.markSlotsDown(name, ErrDisabled)
-		case !r.Disabled && !m.around.Registry.Runs(name):
+		case !r.Disabled && !m.deps.Registry.Runs(name):
 			return m.enableModule(r)
 		}
 		return nil
@@ -443,13 +443,13 @@ func (m *Modules) Change(ctx context.Context, caller callers.Caller, name string
 
 // markSlotsDown marks the slots of a stopped module as down, with the reason.
 func (m *Modules) markSlotsDown(module string, why error) {
-	for _, s := range m.around.Slots.Here() {
+	for _, s := range m.deps.Slots.Here() {
 		if s.Module == module { // its login is gone
-			m.around.Slots.ModuleChanged(module, hsm.Event{Serial: s.Serial, Err: why})
+			m.deps.Slots.ModuleChanged(module, hsm.Event{Serial: s.Serial, Err: why})
 		}
 	}
-	m.around.Slots.ModuleChanged(module, hsm.Event{Err: why})
-	m.around.Changed()
+	m.deps.Slots.ModuleChanged(module, hsm.Event{Err: why})
+	m.deps.Changed()
 }
 
 // Remove forgets a registered module that no slot uses.
@@ -465,15 +465,15 @@ func (m *Modules) Remove(ctx context.Context, caller callers.Caller, name string
 		if used := m.slotsOf(name); len(used) > 0 {
 			return acts.Refuse("slots on node %s use module %s: %s. Remove them from this node first, or disable the module", m.h.Name(), name, strings.Join(used, ", "))
 		}
-		if m.around.Slots.KeepsCodesOf(name) {
+		if m.deps.Slots.KeepsCodesOf(name) {
 			return acts.Refuse("only node %s knows the authentication codes of tokens in module %s whose slots were removed, "+
 				"and nobody could use them any more: disable the module instead", m.h.Name(), name)
 		}
 		if err := m.h.Store.Drop(store.Registered, name); err != nil {
 			return err
 		}
-		m.around.Registry.Drop(name)
-		m.around.Changed()
+		m.deps.Registry.Drop(name)
+		m.deps.Changed()
 		return nil
 	})
 }

@@ -54,15 +54,15 @@ const retestInterval = 24 * time.Hour
 // Test tests each module once per library version, on an open token. On HSMs with policies it tests each token daily, and a limited
 // one also after each start of the module and opening of the slot. Where it can, stillHolds does that without the self-test.
 func (m *Modules) Test(ctx context.Context) {
-	for _, mod := range m.around.All() {
+	for _, mod := range m.deps.All() {
 		m.testModule(ctx, mod)
 	}
 }
 
 // testModule tests the open tokens of a module, or only the first if all behave alike.
 func (m *Modules) testModule(ctx context.Context, mod *hsm.Module) {
-	health := m.around.Health()
-	here := m.around.Slots.Here()
+	health := m.deps.Health()
+	here := m.deps.Slots.Here()
 	info, err := mod.RecentInfo(ctx)
 	if err == nil {
 		_, err = mod.Lacks(ctx, "C_SetPIN") // cached now, so that pages need not wait
@@ -94,7 +94,7 @@ func (m *Modules) testModule(ctx context.Context, mod *hsm.Module) {
 
 // newResult returns an empty result for a module, and whether all its tokens behave alike.
 func (m *Modules) newResult(info hsm.Info) (rec testResult, uniform bool) {
-	rec.Version = fmt.Sprintf("%s %s %s", info.Manufacturer, info.Version, m.around.Version)
+	rec.Version = fmt.Sprintf("%s %s %s", info.Manufacturer, info.Version, m.deps.Version)
 	profile := hsm.ProfileOf(info)
 	rec.Maker = profile.Name
 	rec.Revision = testRevision
@@ -161,7 +161,7 @@ func (m *Modules) asJob(ctx context.Context, mod *hsm.Module, stage string) cont
 
 // slotOf returns the label of the slot that has a token, or "".
 func (m *Modules) slotOf(module, serial string) string {
-	for _, s := range m.around.Slots.Here() {
+	for _, s := range m.deps.Slots.Here() {
 		if s.Module == module && s.Serial == serial {
 			return s.Label
 		}
@@ -172,7 +172,7 @@ func (m *Modules) slotOf(module, serial string) string {
 // runAndStore runs the self-test of a token, and stores the result under each name. If the test does not end, old stays valid.
 func (m *Modules) runAndStore(ctx context.Context, mod *hsm.Module, serial string, rec, old testResult, names ...string) (err error) {
 	rec.Time = time.Now().UTC()
-	defer m.around.Slots.Reattest(mod.Name())
+	defer m.deps.Slots.Reattest(mod.Name())
 	if rec.Abilities, err = m.selfTest(ctx, mod, serial); err != nil {
 		m.h.Log.Warn("the self-test of a module did not end", "module", mod.Name(), "error", err)
 		if len(old.Abilities) > 0 {
@@ -191,8 +191,8 @@ func (m *Modules) runAndStore(ctx context.Context, mod *hsm.Module, serial strin
 
 func (m *Modules) selfTest(ctx context.Context, mod *hsm.Module, serial string) ([]hsm.Ability, error) {
 	test := func() ([]hsm.Ability, error) { return mod.Token(serial).SelfTest(ctx) }
-	if m.around.SelfTest != nil {
-		return m.around.SelfTest(mod.Path(), test)
+	if m.deps.SelfTest != nil {
+		return m.deps.SelfTest(mod.Path(), test)
 	}
 	return test()
 }
@@ -222,7 +222,7 @@ type KeyLimit struct {
 // KeyLimits returns the limits that self-tests have found on the tokens of this node's slots.
 func (m *Modules) KeyLimits() []KeyLimit {
 	var limits []KeyLimit
-	for _, s := range m.around.Slots.Here() {
+	for _, s := range m.deps.Slots.Here() {
 		if t, err := m.testOf(s.Module, s.Serial); err == nil { // otherwise not tested yet
 			limits = append(limits, m.keyLimits(t, s)...)
 		}
@@ -233,7 +233,7 @@ func (m *Modules) KeyLimits() []KeyLimit {
 // Unfinished returns, by slot, why no self-test of an open token has ended.
 func (m *Modules) Unfinished() map[string]string {
 	causes := map[string]string{}
-	for _, s := range m.around.Slots.Here() {
+	for _, s := range m.deps.Slots.Here() {
 		if t, _ := m.testOf(s.Module, s.Serial); t.Failure != "" && s.State == model.Active {
 			causes[s.Label] = t.Failure
 		}
@@ -247,7 +247,7 @@ func (m *Modules) testOf(module, serial string) (testResult, error) {
 	if err == nil {
 		return t, nil
 	}
-	if mod, err := m.around.Module(module); err == nil && mod.Mixed() {
+	if mod, err := m.deps.Module(module); err == nil && mod.Mixed() {
 		return testResult{}, store.ErrAbsent
 	}
 	return m.stored(module)
@@ -255,7 +255,7 @@ func (m *Modules) testOf(module, serial string) (testResult, error) {
 
 // lacksOwnTest reports whether a token needs a test of its own, and has had none. testOf then returns that of another token.
 func (m *Modules) lacksOwnTest(module, serial string) bool {
-	mod, err := m.around.Module(module)
+	mod, err := m.deps.Module(module)
 	if err != nil || mod.Profile().Complete {
 		return false
 	}
@@ -271,7 +271,7 @@ func (m *Modules) keyLimits(t testResult, s slots.View) (limits []KeyLimit) {
 	}
 
 	maker := hsm.ProfileNamed(t.Maker)
-	if mod, err := m.around.Module(s.Module); err == nil && mod.Profile().Name == t.Maker {
+	if mod, err := m.deps.Module(s.Module); err == nil && mod.Profile().Name == t.Maker {
 		maker.Maker = mod.Profile().Maker // with the advice for a proxy before the device
 	}
 
@@ -299,7 +299,7 @@ type SlotTest struct {
 
 // SlotTest returns the last result for the token of a slot on this node.
 func (m *Modules) SlotTest(label string) (SlotTest, error) {
-	here, err := m.around.Slots.One(label)
+	here, err := m.deps.Slots.One(label)
 	if err != nil {
 		return SlotTest{}, err
 	}
@@ -327,7 +327,7 @@ func (m *Modules) SlotTest(label string) (SlotTest, error) {
 
 // Tested returns the lines of the last self-test of a slot's token on this node; none before that has ended.
 func (m *Modules) Tested(label string) []hsm.Ability {
-	here, err := m.around.Slots.One(label)
+	here, err := m.deps.Slots.One(label)
 	if err != nil {
 		return nil
 	}
@@ -338,7 +338,7 @@ func (m *Modules) Tested(label string) []hsm.Ability {
 // TestSlot tests the token of a slot now, for example after a policy of the HSM has changed. It restarts the module first: some
 // notice a new policy only then, and keys that the old one blocked are tried again.
 func (m *Modules) TestSlot(ctx context.Context, caller callers.Caller, label string) (SlotTest, error) {
-	here, err := m.around.Slots.One(label)
+	here, err := m.deps.Slots.One(label)
 	if err != nil {
 		return SlotTest{}, err
 	}
@@ -346,7 +346,7 @@ func (m *Modules) TestSlot(ctx context.Context, caller callers.Caller, label str
 		return SlotTest{}, acts.Refuse("slot %q is closed, and only an active token can be tested: activate the slot first", label)
 	}
 
-	mod, err := m.around.Module(here.Module)
+	mod, err := m.deps.Module(here.Module)
 	if err != nil {
 		return SlotTest{}, err
 	}
@@ -418,6 +418,6 @@ func (m *Modules) restartAndTest(ctx context.Context, mod *hsm.Module, serial st
 	}
 
 	m.storeTest(mod.Name(), rec, names...)
-	m.around.Slots.Reattest(mod.Name())
+	m.deps.Slots.Reattest(mod.Name())
 	return nil
 }

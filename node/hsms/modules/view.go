@@ -59,10 +59,10 @@ func (m *Modules) Overview(ctx context.Context) []View { return m.List(ctx, true
 
 // List is Overview. With now, it includes tokens that modules do not show yet, which costs a process.
 func (m *Modules) List(ctx context.Context, now bool) []View {
-	health := m.around.Health()
-	slots := m.around.Slots.Here()
+	health := m.deps.Health()
+	slots := m.deps.Slots.Here()
 	var views []View
-	for _, mod := range m.around.All() {
+	for _, mod := range m.deps.All() {
 		h := health[mod.Name()]
 		v := View{Name: mod.Name(), Path: mod.Path(), Up: h.Up, Since: h.Since, PID: mod.PID(), Tokens: []TokenView{}, Abilities: []hsm.Ability{}}
 		describe := mod.RecentInfo
@@ -113,12 +113,12 @@ func newTokens(ctx context.Context, mod *hsm.Module, known []hsm.TokenInfo) []hs
 
 func (m *Modules) tokenView(module string, t hsm.TokenInfo, here []slots.View) TokenView {
 	v := TokenView{TokenInfo: t, Use: UseNone}
-	admin := m.around.Identity.IsOn(module, t.Serial)
+	admin := m.deps.Identity.IsOn(module, t.Serial)
 	i := slices.IndexFunc(here, func(s slots.View) bool { return s.Module == module && s.Serial == t.Serial })
 	switch {
 	case admin:
 		v.Use = UseAdmin
-		if err := m.around.Identity.Refused(); err != nil {
+		if err := m.deps.Identity.Refused(); err != nil {
 			v.Problem = "it refuses the stored code, so this node cannot sign: " + err.Error()
 		}
 	case i >= 0:

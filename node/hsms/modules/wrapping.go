@@ -31,7 +31,7 @@ func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w model.
 		w.Sends = coverage.Untested
 		w.Opens = coverage.Untested
 	default:
-		if mod, err := m.around.Module(module); err == nil {
+		if mod, err := m.deps.Module(module); err == nil {
 			selftests.Expect(&w, mod.Profile())
 		}
 	}
@@ -45,17 +45,17 @@ func (m *Modules) Wrapping(ctx context.Context, module, serial string) (w model.
 // softOAEP reports whether the worker would do RSA-OAEP for a token, and whether another HSM of its slot may need that. Only then is
 // it offered, because package keys otherwise stay inside the module.
 func (m *Modules) softOAEP(module, serial string) (soft, needed bool) {
-	if mod, err := m.around.Module(module); err != nil || !mod.Token(serial).Profile().SoftOAEP {
+	if mod, err := m.deps.Module(module); err != nil || !mod.Token(serial).Profile().SoftOAEP {
 		return false, false
 	}
-	return true, slices.ContainsFunc(m.around.Slots.Here(), func(here slots.View) bool {
+	return true, slices.ContainsFunc(m.deps.Slots.Here(), func(here slots.View) bool {
 		return here.Module == module && here.Serial == serial && coverage.MayLackECDH(m.h.State().Slots[here.Label], m.h.Name())
 	})
 }
 
 // knownWithoutTest reports whether it is known without a test that the tokens of a module copy keys by ECDH.
 func (m *Modules) knownWithoutTest(ctx context.Context, module string) bool {
-	mod, err := m.around.Module(module)
+	mod, err := m.deps.Module(module)
 	if err != nil {
 		return true
 	}
@@ -80,11 +80,11 @@ func (m *Modules) Equip(ctx context.Context) {
 	mixed := map[string]bool{}
 	for {
 		s, changed := m.h.Cluster.Watch()
-		for _, here := range m.around.Slots.Here() {
+		for _, here := range m.deps.Slots.Here() {
 			slot := s.Slots[here.Label]
 			if now := coverage.MayLackECDH(slot, m.h.Name()); now != mixed[here.Label] { // see softOAEP
 				mixed[here.Label] = now
-				m.around.Slots.Reattest(here.Module)
+				m.deps.Slots.Reattest(here.Module)
 			}
 			// Create the key only on an open token that lacks it and needs it, and not right after a failure.
 			if time.Now().Before(next[here.Label]) || here.State != model.Active ||
@@ -93,7 +93,7 @@ func (m *Modules) Equip(ctx context.Context) {
 			}
 
 			began := time.Now()
-			token, err := m.around.Slots.Token(here.Label)
+			token, err := m.deps.Slots.Token(here.Label)
 			if err == nil {
 				_, err = tokens.EnsureRSA(ctx, token, m.h.Name())
 			}
@@ -102,7 +102,7 @@ func (m *Modules) Equip(ctx context.Context) {
 				m.h.Log.Warn("the key to receive keys by RSA cannot be created", "slot", here.Label, "error", err)
 				continue
 			}
-			m.around.Slots.Reattest(here.Module)
+			m.deps.Slots.Reattest(here.Module)
 		}
 
 		if retry.Sleep(ctx, time.Second) != nil {
@@ -126,7 +126,7 @@ func (m *Modules) DomainObstacle(ctx context.Context, mod *hsm.Module) string {
 
 // ForDomains reports whether a key domain is recommended on a module, or why its last self-test rules one out.
 func (m *Modules) ForDomains(module string) (recommended bool, obstacle string) {
-	mod, err := m.around.Module(module)
+	mod, err := m.deps.Module(module)
 	if err != nil {
 		return false, ""
 	}

@@ -183,7 +183,7 @@ func (s *side) wrap(ctx context.Context, wrap wrapper, keys []testKey) (packaged
 		return nil, nil, s.failed(sending, err)
 	}
 
-	shelf := keyforms.NewShelf(o)
+	shelf := keyforms.NewCertificateIndex(o)
 	for i, w := range wrapped {
 		k, err := keyforms.Wrapped(found[i], w, shelf)
 		if err != nil {

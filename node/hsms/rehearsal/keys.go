@@ -79,7 +79,7 @@ func (r *rehearsal) generate(ctx context.Context, s *side, spec hsm.KeySpec) (hs
 	spec.Usage = hsm.UseSign
 	spec.Extractable = true
 	key, err := s.Generate(ctx, spec)
-	if err == nil && len(key.Public) > 0 && key.Doubt.Code == 0 {
+	if err == nil && len(key.Public) > 0 && key.Unverified.Code == 0 {
 		r.created[string(key.Public)] = true
 	}
 	return key, s.failed(creating, err)

@@ -70,7 +70,7 @@ func (r *rehearsal) list(ctx context.Context, s *side) (c contents, err error) {
 	}
 
 	for _, k := range o.Keys {
-		if k.Doubt.Code != 0 {
+		if k.Unverified.Code != 0 {
 			k.Public = nil
 		}
 		switch own := r.owns(k.ID, k.Label, k.Public); {

@@ -47,7 +47,7 @@ func Envelope(at rewrap.Address, wrapped []byte) hsm.Envelope {
 
 // Pass wraps a result of Wrap for another transport key.
 func Pass(ctx context.Context, by rewrap.Opener, at rewrap.Address, wrapped, transport []byte) ([]byte, error) {
-	key, err := by.HandOn(ctx, Envelope(at, wrapped))
+	key, err := by.UnwrapForRewrap(ctx, Envelope(at, wrapped))
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func Pass(ctx context.Context, by rewrap.Opener, at rewrap.Address, wrapped, tra
 
 // Open opens the key of a domain that is wrapped for a backup key, and verifies its check value. Close the result.
 func Open(ctx context.Context, by rewrap.Opener, domain string, public, wrapped []byte) (*hsm.Export, error) {
-	key, err := by.HandOn(ctx, Envelope(For(domain, public), wrapped))
+	key, err := by.UnwrapForRewrap(ctx, Envelope(For(domain, public), wrapped))
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func OpenIn(ctx context.Context, token *hsm.Token, by rewrap.Opener, at rewrap.A
 	if wrapped, err = Pass(ctx, by, at, wrapped, relay.Public); err != nil {
 		return nil, err
 	}
-	return relay.HandOn(ctx, Envelope(at.Via(relay.Public), wrapped))
+	return relay.UnwrapForRewrap(ctx, Envelope(at.Via(relay.Public), wrapped))
 }
 
 // OfficerCode derives an SO PIN of at most limit characters from a key. A limit of 0 is none. The caller clears the result.

@@ -92,15 +92,15 @@ func (k *Keys) Find(slot, name string) (string, error) {
 type listing struct {
 	serial string
 	hsm.Objects
-	shelf *keyforms.Shelf
+	certificateIndex *keyforms.CertificateIndex
 }
 
-// LastShelf returns the certificates that the last scan of a slot has parsed, for keyforms.Shelf.Next. It may be nil.
-func (k *Keys) LastShelf(slot string) *keyforms.Shelf {
+// LastCertificateIndex returns the certificates that the last scan of a slot has parsed, for keyforms.CertificateIndex.Next. It may be nil.
+func (k *Keys) LastCertificateIndex(slot string) *keyforms.CertificateIndex {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if last := k.scanOf(slot).listed.Load(); last != nil {
-		return last.shelf
+		return last.certificateIndex
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (k *Keys) listNow(ctx context.Context, slot string) (*listing, error) {
 	if err != nil || o.Unchanged {
 		return last, err
 	}
-	return &listing{token.Serial, o, last.shelf.Next(o)}, nil
+	return &listing{token.Serial, o, last.certificateIndex.Next(o)}, nil
 }
 
 // onToken reads a key and its certificates from this node's token.
@@ -147,7 +147,7 @@ func (k *Keys) onToken(ctx context.Context, slot, print string) (hsm.Key, []hsm.
 		}
 	}
 
-	for _, c := range o.shelf.Of(o.Keys[i]) {
+	for _, c := range o.certificateIndex.Of(o.Keys[i]) {
 		if !bytes.Equal(c.ID, o.Keys[i].ID) { // an issuer
 			certs = append(certs, c)
 		}

@@ -1,5 +1,5 @@
 // This file keeps irreversible actions away from keys whose identity is uncertain. A token may leave in doubt which key an object is
-// (hsm.Doubt), and such actions wait until that is resolved.
+// (hsm.UnverifiedReason), and such actions wait until that is resolved.
 
 package inventory
 
@@ -59,7 +59,7 @@ func checkUnprotected(s *state.State, actor model.Actor, slot, fp string) error 
 // checkChangeable refuses to change a key whose identity is in doubt. A key that is known only by its ID and label may be changed,
 // because these identify it on its own token.
 func checkChangeable(h model.Held, node string) error {
-	if d, _ := coverage.DoubtOf(h); d.Code != 0 && d.Code != hsm.DoubtNames {
+	if d, _ := coverage.UnverifiedReasonOf(h); d.Code != 0 && d.Code != hsm.UnverifiedNames {
 		return acts.Refuse("nothing was changed, because %s is not certain which key this is: %s", node, d)
 	}
 	return nil
@@ -71,8 +71,8 @@ func DestroyCertain(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hs
 	var sure []hsm.Key
 	var at []int
 	for i, k := range keys {
-		if k.Doubt.Code == hsm.DoubtNames {
-			changed[i].Err = &hsm.Error{Code: hsm.InDoubt, Object: "key " + k.Name(), Detail: k.Doubt.String()}
+		if k.Unverified.Code == hsm.UnverifiedNames {
+			changed[i].Err = &hsm.Error{Code: hsm.InDoubt, Object: "key " + k.Name(), Detail: k.Unverified.String()}
 			continue
 		}
 		sure = append(sure, k)
@@ -117,12 +117,12 @@ func MayBe(known map[string]model.Held, fp string, was model.Held, until time.Ti
 		case identity.IsOwn(k.ID):
 		case now == fp:
 			return "it is still on the token"
-		case k.Doubt.Code == 0 && keyforms.Nameprint(k) == fp:
+		case k.Unverified.Code == 0 && keyforms.Nameprint(k) == fp:
 			return fmt.Sprintf("the key has since proved its identity: order that the key with the fingerprint %s is destroyed", acts.Short(now))
-		case k.Doubt.Code == 0 || string(k.Class) != was.Class || k.Kind() != was.Type:
+		case k.Unverified.Code == 0 || string(k.Class) != was.Class || k.Kind() != was.Type:
 		case listed && before.Since.Before(until): // both existed at once, so it is another key
 		default:
-			return fmt.Sprintf("the key %s may be it: %s", k.Name(), k.Doubt)
+			return fmt.Sprintf("the key %s may be it: %s", k.Name(), k.Unverified)
 		}
 	}
 

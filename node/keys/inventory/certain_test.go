@@ -16,7 +16,8 @@ import (
 func TestLingers(t *testing.T) {
 	ordered := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 	key := hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", ID: []byte{1}, Label: "ca", Public: []byte{1}}
-	inDoubt := hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", ID: []byte{2}, Label: "other", Doubt: hsm.Doubt{Code: hsm.DoubtAsks}}
+	inDoubt := hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", ID: []byte{2}, Label: "other",
+		Unverified: hsm.UnverifiedReason{Code: hsm.UnverifiedAsks}}
 
 	nameless := key
 	nameless.Public = nil
@@ -32,7 +33,7 @@ func TestLingers(t *testing.T) {
 		"one in doubt came after":    {keyforms.Fingerprint(key), hsm.Objects{Keys: []hsm.Key{inDoubt}}, ordered.Add(1), "may be it"},
 		"one in doubt was beside it": {keyforms.Fingerprint(key), hsm.Objects{Keys: []hsm.Key{inDoubt}}, ordered.Add(-1), ""},
 		"one of another kind": {keyforms.Fingerprint(key),
-			hsm.Objects{Keys: []hsm.Key{{Class: hsm.PrivateKey, Type: "EC", Curve: "P-384", Doubt: inDoubt.Doubt}}}, time.Time{}, ""},
+			hsm.Objects{Keys: []hsm.Key{{Class: hsm.PrivateKey, Type: "EC", Curve: "P-384", Unverified: inDoubt.Unverified}}}, time.Time{}, ""},
 		"it was ordered by its names": {keyforms.Fingerprint(nameless), hsm.Objects{Keys: []hsm.Key{key}}, time.Time{},
 			"fingerprint " + acts.Short(keyforms.Fingerprint(key))},
 		"an object cannot be read": {keyforms.Fingerprint(key), hsm.Objects{Loose: 2, Unread: 1}, time.Time{}, "fails to read 1 object"},

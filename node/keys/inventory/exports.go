@@ -14,10 +14,10 @@ import (
 
 // A Listing is the content of a token, and the state of the cluster just after that content was reported.
 type Listing struct {
-	Token   *hsm.Token
-	Objects hsm.Objects
-	State   *state.State
-	Shelf   *keyforms.Shelf // of Objects
+	Token            *hsm.Token
+	Objects          hsm.Objects
+	State            *state.State
+	CertificateIndex *keyforms.CertificateIndex // of Objects
 }
 
 // ForExport reads all attributes of some keys again, and reports what has changed. A package then holds nothing that the cluster
@@ -35,7 +35,7 @@ func (k *Keys) ForExport(ctx context.Context, label string, fingerprints []strin
 		_, err = k.report(ctx, label, s, token)
 		retry.Wake(s.wake) // the next scan publishes the rest
 	}
-	return Listing{token, objects, k.h.State(), s.memo.Shelf().Next(objects)}, err
+	return Listing{token, objects, k.h.State(), s.memo.CertificateIndex().Next(objects)}, err
 }
 
 // reread reads all attributes of some keys again, and brings the scan up to date. The caller holds s.scanMu.

@@ -27,7 +27,7 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 			Label:       "ca",
 			Extractable: true,
 			Twin:        twin,
-			Doubt:       hsm.Doubt{Code: hsm.DoubtTwins},
+			Unverified:  hsm.UnverifiedReason{Code: hsm.UnverifiedTwins},
 		}
 		before.Keys = append(before.Keys, k)
 		public, err := os.ReadFile("../../../testdata/mldsa/" + typ + ".pub")
@@ -37,7 +37,7 @@ func TestUpgradeIdentifiesMLDSA(t *testing.T) {
 		k.Type = typ
 		k.Public = public
 		k.Twin = 0
-		k.Doubt = hsm.Doubt{}
+		k.Unverified = hsm.UnverifiedReason{}
 		after.Keys = append(after.Keys, k)
 	}
 

@@ -137,7 +137,7 @@ func (k *Keys) scanOf(label string) *slotScan {
 
 // Look scans a slot now, and returns once the cluster has the result.
 func (k *Keys) Look(ctx context.Context, label string) error {
-	return k.lookAfter(ctx, label, func(t *hsm.Token) (hsm.Objects, error) { return t.Look(ctx, 0, hsm.LookAll) })
+	return k.lookAfter(ctx, label, func(t *hsm.Token) (hsm.Objects, error) { return t.Scan(ctx, 0, hsm.ScanAll) })
 }
 
 // Report is like Look, for use after this node has changed the token. On a large token or a network HSM it compares only the latest
@@ -150,11 +150,11 @@ func (k *Keys) lookAfter(ctx context.Context, label string, compare func(*hsm.To
 	s := k.scanOf(label)
 	k.mu.Unlock()
 
-	depth := hsm.LookRecent
+	depth := hsm.ScanRecent
 	switch token, err := k.slots.Token(label); {
 	case compare == nil:
 	case err != nil || !s.large.Load():
-		depth = hsm.LookAll
+		depth = hsm.ScanAll
 	default:
 		if _, err := compare(token); err != nil {
 			return err
@@ -222,16 +222,16 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 
 	removals := k.unsettledRemovals(label, s)
 	if len(removals) > 0 {
-		depth = hsm.LookAll
+		depth = hsm.ScanAll
 		limit = 0
 	}
 
 	look := depth
-	if depth == hsm.LookRecent && token.Profile().Networked { // even a hundred round trips take seconds
-		look = hsm.LookFound
+	if depth == hsm.ScanRecent && token.Profile().Networked { // even a hundred round trips take seconds
+		look = hsm.ScanFound
 	}
 
-	objects, err := token.LookWithin(ctx, s.generation, look, limit)
+	objects, err := token.ScanWithin(ctx, s.generation, look, limit)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -241,12 +241,12 @@ func (k *Keys) scanLocked(ctx context.Context, label string, s *slotScan, depth 
 	if o.changed {
 		k.noteChange(s)
 		k.remember(label, s, objects)
-	} else if depth == hsm.LookNames || depth == hsm.LookAll { // these read all objects anyway
+	} else if depth == hsm.ScanNames || depth == hsm.ScanAll { // these read all objects anyway
 		s.comparison.Reset()
 	}
 
 	pending := !s.settled || s.rollback.lateIsDue()
-	if o.changed || depth == hsm.LookNames || depth == hsm.LookAll || depth == hsm.LookRecent || (depth == hsm.LookFound && pending) {
+	if o.changed || depth == hsm.ScanNames || depth == hsm.ScanAll || depth == hsm.ScanRecent || (depth == hsm.ScanFound && pending) {
 		s.rollback.wake = time.Time{}
 		o.again, err = k.publish(ctx, label, s, token)
 		s.settled = err == nil && o.again.IsZero()
@@ -302,7 +302,7 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 	s.gaps.note(objects, before, s.held)
 	s.listed.Store(nil)
 	if raw {
-		s.listed.Store(&listing{s.serial, objects, s.memo.Shelf()})
+		s.listed.Store(&listing{s.serial, objects, s.memo.CertificateIndex()})
 	}
 
 	s.formerly = keyforms.Formerly(objects)
@@ -315,7 +315,7 @@ func (k *Keys) remember(label string, s *slotScan, objects hsm.Objects) {
 		}
 	}
 
-	s.undecided = s.memo.Shelf().Undecided()
+	s.undecided = s.memo.CertificateIndex().Undecided()
 	s.data = keyforms.HeldData(objects)
 	s.noData = objects.Unkept.Data
 	s.keyless.found = s.memo.Keyless(objects)

@@ -127,7 +127,7 @@ func (k *Keys) scanLoop(ctx context.Context, label string, s *slotScan) {
 // followByScans keeps the inventory of a slot up to date while it is open, and its module has no budget of calls.
 func (k *Keys) followByScans(ctx context.Context, label string, s *slotScan, scan scanFunc) {
 	var p pace
-	for depth := hsm.LookNames; ctx.Err() == nil && slices.Contains(k.slots.Active(), label) && !k.hasBudget(label); depth = k.await(ctx, s, &p) {
+	for depth := hsm.ScanNames; ctx.Err() == nil && slices.Contains(k.slots.Active(), label) && !k.hasBudget(label); depth = k.await(ctx, s, &p) {
 		o, err := scan(depth, scanTimeLimit)
 		if err != nil {
 			p.fail(time.Now())
@@ -169,16 +169,16 @@ func (k *Keys) await(ctx context.Context, s *slotScan, p *pace) hsm.Depth {
 		case <-rested:
 			written = s.written
 		case <-written:
-			return hsm.LookAll
+			return hsm.ScanAll
 		case <-s.wake:
 			if p.last.large {
-				return hsm.LookRecent
+				return hsm.ScanRecent
 			}
-			return hsm.LookNames
+			return hsm.ScanNames
 		case <-due:
 			if len(s.written) > 0 { // a new key comes before the rest of a round
 				<-s.written
-				return hsm.LookAll
+				return hsm.ScanAll
 			}
 			return depth
 		case <-ctx.Done():

@@ -80,18 +80,18 @@ type pace struct {
 
 // record notes a scan that has just ended. others are the costs of a round in the other open slots.
 func (p *pace) record(now time.Time, depth hsm.Depth, o outcome, others []time.Duration) {
-	inRound := (depth != hsm.LookFound && depth != hsm.LookRecent) || p.last.more
-	if depth == hsm.LookMore && !o.changed { // this scan did not search, so it settles no delayed report, and must not postpone the next search
+	inRound := (depth != hsm.ScanFound && depth != hsm.ScanRecent) || p.last.more
+	if depth == hsm.ScanMore && !o.changed { // this scan did not search, so it settles no delayed report, and must not postpone the next search
 		o.again = p.last.again
 	} else {
 		p.endSearch(now, o)
 	}
 
 	p.last = o
-	if depth == hsm.LookNames || depth == hsm.LookAll { // a round begins, perhaps before the last one has ended
+	if depth == hsm.ScanNames || depth == hsm.ScanAll { // a round begins, perhaps before the last one has ended
 		p.spent = 0
 	}
-	if (o.changed && !o.large) || depth == hsm.LookAll { // a write may not be finished yet
+	if (o.changed && !o.large) || depth == hsm.ScanAll { // a write may not be finished yet
 		p.changed = now
 		p.due = retry.Soonest(p.due, now.Add(bounded(period(p.round, busyShare))))
 	}
@@ -151,11 +151,11 @@ func (p *pace) next(now time.Time, slots int) (time.Time, hsm.Depth) {
 	}
 	switch {
 	case p.last.more && (search.IsZero() || now.Before(search)):
-		return p.rested, hsm.LookMore
+		return p.rested, hsm.ScanMore
 	case p.last.more, !search.IsZero() && search.Before(p.due):
-		return search, hsm.LookFound
+		return search, hsm.ScanFound
 	}
-	return p.due, hsm.LookNames
+	return p.due, hsm.ScanNames
 }
 
 // movingAverage returns a moving average, because other work on the machine may disturb one scan.

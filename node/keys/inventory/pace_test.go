@@ -68,13 +68,13 @@ func TestPaceWhileIdle(t *testing.T) {
 		var spent, longest time.Duration
 		start := time.Unix(1e9, 0)
 		now := start
-		depth := hsm.LookNames
+		depth := hsm.ScanNames
 
 		left := 0
 		rounds := 0
 		for now.Sub(start) < 10*time.Hour {
 			o := outcome{cost: search}
-			if depth == hsm.LookNames {
+			if depth == hsm.ScanNames {
 				left = looksInRound
 				rounds++
 			}
@@ -91,7 +91,7 @@ func TestPaceWhileIdle(t *testing.T) {
 			var at time.Time
 			at, depth = p.next(now, 1)
 			pause := max(0, at.Sub(now))
-			if o.more && (pause > 0 || (watched && depth != hsm.LookMore)) {
+			if o.more && (pause > 0 || (watched && depth != hsm.ScanMore)) {
 				t.Fatalf("watched %v: a round continues after %v with depth %d", watched, pause, depth)
 			}
 			now, longest = now.Add(pause), max(longest, now.Add(pause).Sub(p.searched))
@@ -114,7 +114,7 @@ func TestPaceWhileWritten(t *testing.T) {
 	o := outcome{cost: 500 * time.Millisecond, changed: true, more: true, overtaken: true}
 	for i := range 50 {
 		now = now.Add(o.cost)
-		p.record(now, hsm.LookAll, o, nil)
+		p.record(now, hsm.ScanAll, o, nil)
 		rest := max(0, p.rested.Sub(now))
 		if (i < 2 && rest > 0) || (i > 2 && rest < o.cost) || rest > maxSearchPause {
 			t.Fatalf("a pause of %v after look %d", rest, i)
@@ -122,7 +122,7 @@ func TestPaceWhileWritten(t *testing.T) {
 		now = now.Add(rest)
 	}
 
-	p.record(now, hsm.LookMore, outcome{cost: scanTimeLimit}, nil)
+	p.record(now, hsm.ScanMore, outcome{cost: scanTimeLimit}, nil)
 	if p.due.Sub(now) > 15*time.Second {
 		t.Errorf("after the writes, the next round is in %v", p.due.Sub(now))
 	}
@@ -133,10 +133,10 @@ func TestPaceKeepsDoubts(t *testing.T) {
 	for _, more := range []bool{true, false} {
 		p := pace{watched: true}
 		now := time.Unix(1e9, 0)
-		p.record(now, hsm.LookAll, outcome{cost: scanTimeLimit, changed: true, more: true, again: now.Add(goneAfter)}, nil)
+		p.record(now, hsm.ScanAll, outcome{cost: scanTimeLimit, changed: true, more: true, again: now.Add(goneAfter)}, nil)
 		now = now.Add(scanTimeLimit)
-		p.record(now, hsm.LookMore, outcome{cost: scanTimeLimit, more: more}, nil)
-		if at, depth := p.next(now, 1); at.After(now) || depth != hsm.LookFound {
+		p.record(now, hsm.ScanMore, outcome{cost: scanTimeLimit, more: more}, nil)
+		if at, depth := p.next(now, 1); at.After(now) || depth != hsm.ScanFound {
 			t.Errorf("more %v: the next look is in %v with depth %d", more, at.Sub(now), depth)
 		}
 	}

@@ -52,7 +52,7 @@ func (k *Keys) followByPolls(ctx context.Context, label string, s *slotScan, sca
 	polls.Go(func() { k.pollLoop(ctx, label, s) })
 
 	var limit time.Duration
-	for depth := hsm.LookRecent; ctx.Err() == nil && k.hasBudget(label); {
+	for depth := hsm.ScanRecent; ctx.Err() == nil && k.hasBudget(label); {
 		drain(s.polled) // this scan covers it
 		k.setRescan(s, time.Time{})
 		o, err := scan(depth, limit)
@@ -76,10 +76,10 @@ func (k *Keys) followByPolls(ctx context.Context, label string, s *slotScan, sca
 		}
 		k.setRescan(s, due)
 
-		depth = hsm.LookRecent
+		depth = hsm.ScanRecent
 		select {
 		case <-s.written:
-			depth = hsm.LookAll
+			depth = hsm.ScanAll
 		case <-s.polled:
 		case <-s.wake:
 		case <-prompt:

@@ -21,8 +21,8 @@ import (
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
-// A BroughtKey is a private key from a file. The client has wrapped it for the token, so the daemon never has it in plaintext.
-type BroughtKey struct {
+// A UploadedKey is a private key from a file. The client has wrapped it for the token, so the daemon never has it in plaintext.
+type UploadedKey struct {
 	NewKey
 	hsm.Carried
 	Public []byte `json:"public"` // the public key, as SubjectPublicKeyInfo in DER: EC, Ed25519, ML-DSA, or RSA with at least 2048 bits
@@ -62,7 +62,7 @@ func (i *Issuing) receiver(ctx context.Context, slot string) (tokens.TransportKe
 }
 
 // key validates b and returns the key to create on the token. An original gets its names later, from its slot.
-func (b BroughtKey) key(original bool) (hsm.Key, error) {
+func (b UploadedKey) key(original bool) (hsm.Key, error) {
 	public, err := pubkey.Parse(b.Public)
 	if err != nil || public.Type == pubkey.X25519 {
 		return hsm.Key{}, invalid("only RSA, EC, Ed25519 and ML-DSA keys can be imported")
@@ -106,7 +106,7 @@ func (n NewKey) checkNames() ([]byte, error) {
 }
 
 // unwrap unwraps the key in the token, which proves there that it matches the public key.
-func (b BroughtKey) unwrap(ctx context.Context, token *hsm.Token, transport tokens.TransportKey, key hsm.Key) error {
+func (b UploadedKey) unwrap(ctx context.Context, token *hsm.Token, transport tokens.TransportKey, key hsm.Key) error {
 	opened, err := token.Import(ctx, hsm.Envelope{Transport: transport.Ref, Ephemeral: b.Ephemeral,
 		Context: hsm.CarriedContext(transport.Public, b.Ephemeral, b.Public), PackageKey: b.PackageKey, Scheme: transport.Scheme})
 	if err != nil {
@@ -136,16 +136,16 @@ func (i *Issuing) review(ctx context.Context, slot string, act acts.Act) error {
 	return act.Caller.Review(ctx, i.h.State(), act.Begin(model.NewID()))
 }
 
-// Bring imports a private key from a file into this node's token, which verifies it against the announced public key. If the slot has
+// Upload imports a private key from a file into this node's token, which verifies it against the announced public key. If the slot has
 // the key but cannot copy it, the file is its original, and needs no label: see original.go.
-func (i *Issuing) Bring(ctx context.Context, caller callers.Caller, slot string, b BroughtKey) (Created, error) {
+func (i *Issuing) Upload(ctx context.Context, caller callers.Caller, slot string, b UploadedKey) (Created, error) {
 	_, original := i.originalOf(slot, b.Public)
 	key, err := b.key(original)
 	if err != nil {
 		return Created{}, err
 	}
 
-	return i.bring(ctx, caller, slot, b.NewKey, key, "from a file", func(token *hsm.Token) (storeFunc, error) {
+	return i.upload(ctx, caller, slot, b.NewKey, key, "from a file", func(token *hsm.Token) (storeFunc, error) {
 		transport, err := i.receiver(ctx, slot)
 		return func(ctx context.Context, key hsm.Key) error { return b.unwrap(ctx, token, transport, key) }, err
 	})
@@ -154,8 +154,8 @@ func (i *Issuing) Bring(ctx context.Context, caller callers.Caller, slot string,
 // A storeFunc puts an imported key on the token, with its final names.
 type storeFunc func(context.Context, hsm.Key) error
 
-// bring imports a key as an act. origin says in the audit log where it is from. prepare is called after the review, before the act.
-func (i *Issuing) bring(ctx context.Context, caller callers.Caller, slot string, n NewKey, key hsm.Key, origin string,
+// upload imports a key as an act. origin says in the audit log where it is from. prepare is called after the review, before the act.
+func (i *Issuing) upload(ctx context.Context, caller callers.Caller, slot string, n NewKey, key hsm.Key, origin string,
 	prepare func(*hsm.Token) (storeFunc, error)) (Created, error) {
 	what, original, err := i.resolveImport(slot, &n, &key)
 	if err != nil {

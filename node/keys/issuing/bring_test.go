@@ -34,13 +34,13 @@ func TestBring(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	carried := func(label string, key, said crypto.Signer) BroughtKey {
+	carried := func(label string, key, said crypto.Signer) UploadedKey {
 		t.Helper()
 		private, err := x509.MarshalPKCS8PrivateKey(key)
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := BroughtKey{NewKey: NewKey{Label: label}}
+		b := UploadedKey{NewKey: NewKey{Label: label}}
 		if b.Public, err = x509.MarshalPKIXPublicKey(said.Public()); err != nil {
 			t.Fatal(err)
 		}
@@ -61,19 +61,20 @@ func TestBring(t *testing.T) {
 	}
 
 	for label, key := range map[string]crypto.Signer{"ec": ec, "rsa": other} {
-		made, err := i.Bring(t.Context(), nodetest.Console, "CA", carried(label, key, key))
+		made, err := i.Upload(t.Context(), nodetest.Console, "CA", carried(label, key, key))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if !slices.ContainsFunc(i.h.State().Audit, func(e model.Entry) bool { return e.Act == "key.import" && e.Keys == model.ListOf(made.Fingerprint) }) {
 			t.Errorf("%s: no audit entry of the import has the key", label)
 		}
-		if err := i.Issue(t.Context(), nodetest.Console, "CA", made.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: label}}); err != nil {
+		if err := i.Issue(t.Context(), nodetest.Console, "CA", made.Fingerprint,
+			CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: label}}); err != nil {
 			t.Errorf("%s: %v", label, err)
 		}
 	}
 
-	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", carried("ec", ec, ec)); err == nil ||
+	if _, err := i.Upload(t.Context(), nodetest.Console, "CA", carried("ec", ec, ec)); err == nil ||
 		!strings.Contains(err.Error(), `already in slot "CA", with the label "ec"`) {
 		t.Errorf("the same key again: %v", err)
 	}
@@ -87,13 +88,13 @@ func TestBring(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", carried("lie", third, fourth)); err == nil {
+	if _, err := i.Upload(t.Context(), nodetest.Console, "CA", carried("lie", third, fourth)); err == nil {
 		t.Error("a key that is not the one announced was imported")
 	}
 
 	changed := carried("changed", third, third)
 	changed.Blob[3] ^= 1
-	if _, err := i.Bring(t.Context(), nodetest.Console, "CA", changed); err == nil || !strings.Contains(err.Error(), "did not accept this EC P-384 key") {
+	if _, err := i.Upload(t.Context(), nodetest.Console, "CA", changed); err == nil || !strings.Contains(err.Error(), "did not accept this EC P-384 key") {
 		t.Errorf("a key that was changed on the way: %v", err)
 	}
 	if o, err := token.Objects(t.Context(), 0, true); err != nil || len(o.Keys) != 3 || o.Loose != 0 {

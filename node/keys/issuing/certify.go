@@ -16,10 +16,10 @@ import (
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
-// An Order specifies a certificate for a key, and its issuer. Without an issuer, the first certificate is self-signed and a renewal
+// An CertifyRequest specifies a certificate for a key, and its issuer. Without an issuer, the first certificate is self-signed and a renewal
 // has the same issuer as before.
-type Order struct {
-	Wanted
+type CertifyRequest struct {
+	CertificateSpec
 	IssuerSlot string `json:"issuer_slot,omitempty"` // the slot of the CA key that signs, on this node
 	IssuerKey  string `json:"issuer_key,omitempty"`  // the fingerprint of the CA key that signs
 	SelfSigned bool   `json:"self_signed,omitempty"` // sign with the key itself, even if a CA signed the current certificate
@@ -41,7 +41,7 @@ type Certified struct {
 }
 
 // Preview returns what Certify would sign.
-func (i *Issuing) Preview(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) Preview(ctx context.Context, caller callers.Caller, slot, fingerprint string, o CertifyRequest) (Plan, error) {
 	if o.Placeholder {
 		return i.previewPlaceholder(ctx, caller, slot, fingerprint, o)
 	}
@@ -54,13 +54,13 @@ func (i *Issuing) Preview(ctx context.Context, caller callers.Caller, slot, fing
 }
 
 // Issue is Certify without the plan.
-func (i *Issuing) Issue(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) error {
+func (i *Issuing) Issue(ctx context.Context, caller callers.Caller, slot, fingerprint string, o CertifyRequest) error {
 	_, err := i.Certify(ctx, caller, slot, fingerprint, o)
 	return err
 }
 
 // Certify signs a certificate for a key and puts it on the token. It returns the plan that it carried out.
-func (i *Issuing) Certify(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) Certify(ctx context.Context, caller callers.Caller, slot, fingerprint string, o CertifyRequest) (Plan, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if o.Placeholder {
@@ -108,7 +108,7 @@ func (h tokenKey) auditDetail() string {
 }
 
 // draftOrder checks an order, and returns the key and the unsigned certificate for it.
-func (i *Issuing) draftOrder(ctx context.Context, actor model.Actor, slot, fingerprint string, o Order) (tokenKey, *draft, error) {
+func (i *Issuing) draftOrder(ctx context.Context, actor model.Actor, slot, fingerprint string, o CertifyRequest) (tokenKey, *draft, error) {
 	h, err := i.find(ctx, slot, fingerprint)
 	if err != nil {
 		return h, nil, err
@@ -128,7 +128,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor model.Actor, slot, finge
 	if d.self {
 		pathLength = NoLimit
 	}
-	if d.cert, d.old, err = h.contents(o.Wanted, pathLength); err != nil {
+	if d.cert, d.old, err = h.contents(o.CertificateSpec, pathLength); err != nil {
 		return h, nil, err
 	}
 	if err := d.checkUse(h); err != nil {
@@ -160,7 +160,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor model.Actor, slot, finge
 	if h.predecessor != nil && o.Days == 0 {
 		o.Days = min(maxDays, wantedBy(model.chain[0]).Days)
 	}
-	if err := d.complete(o.Wanted, i.h.Now()); err != nil {
+	if err := d.complete(o.CertificateSpec, i.h.Now()); err != nil {
 		return h, nil, err
 	}
 	if d.old != nil {
@@ -244,7 +244,7 @@ func (i *Issuing) caKey(ctx context.Context, actor model.Actor, slot, fingerprin
 
 // Request creates a certificate request (PKCS #10, DER) that another CA signs. For a renewal, it asks for the subject and the
 // extensions of the current certificate.
-func (i *Issuing) Request(ctx context.Context, caller callers.Caller, slot, fingerprint string, w Wanted) ([]byte, error) {
+func (i *Issuing) Request(ctx context.Context, caller callers.Caller, slot, fingerprint string, w CertificateSpec) ([]byte, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)

@@ -69,19 +69,21 @@ func TestCAWithItsCertificates(t *testing.T) {
 		t.Errorf("a new key: %+v", s)
 	}
 
-	issue := func(key string, o Order) {
+	issue := func(key string, o CertifyRequest) {
 		t.Helper()
 		if err := i.Issue(t.Context(), nodetest.Console, "CA", key, o); err != nil {
 			t.Fatal(err)
 		}
 	}
 
-	issue(root, Order{Wanted: Wanted{Use: ForCA, Name: `=Größte "Wurzel", 1`, Organization: "Müller & Söhne", Country: "de"}})
-	by := func(key string, w Wanted) Order { return Order{Wanted: w, IssuerSlot: "CA", IssuerKey: key} }
-	issue(ca, by(root, Wanted{Use: ForCA, Name: "Intermediate CA"}))
-	issue(server, by(root, Wanted{Use: ForTLS, Hosts: []string{"münchen.example", "*.example.org", "192.0.2.1", "::1"}}))
-	issue(code, by(ca, Wanted{Use: ForCode, Name: "Code"}))
-	issue(ocsp, by(ca, Wanted{Use: ForOCSP, Name: "OCSP responder"}))
+	issue(root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: `=Größte "Wurzel", 1`, Organization: "Müller & Söhne", Country: "de"}})
+	by := func(key string, w CertificateSpec) CertifyRequest {
+		return CertifyRequest{CertificateSpec: w, IssuerSlot: "CA", IssuerKey: key}
+	}
+	issue(ca, by(root, CertificateSpec{Use: ForCA, Name: "Intermediate CA"}))
+	issue(server, by(root, CertificateSpec{Use: ForTLS, Hosts: []string{"münchen.example", "*.example.org", "192.0.2.1", "::1"}}))
+	issue(code, by(ca, CertificateSpec{Use: ForCode, Name: "Code"}))
+	issue(ocsp, by(ca, CertificateSpec{Use: ForOCSP, Name: "OCSP responder"}))
 
 	dir := t.TempDir()
 	var files []string
@@ -113,7 +115,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 
 	// The root signs the request of a CA that is elsewhere.
 	for use, says := range map[string]string{ForCA: "", ForCode: "", ForOCSP: "", ForTLS: "signature of the request is not valid"} {
-		w := Wanted{Use: use, Name: "Elsewhere", Hosts: []string{"a.example"}}
+		w := CertificateSpec{Use: use, Name: "Elsewhere", Hosts: []string{"a.example"}}
 		request, err := i.Request(t.Context(), nodetest.Console, "CA", code, w)
 		if err != nil {
 			t.Fatal(err)
@@ -145,7 +147,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 
 	// A renewal replaces the certificate that its author saw, and no other.
 	before := i.status(t, root)
-	again := Order{Wanted: before.Next}
+	again := CertifyRequest{CertificateSpec: before.Next}
 	if err := i.Issue(t.Context(), nodetest.Console, "CA", root, again); !errors.Is(err, model.Changed) {
 		t.Errorf("a second certificate: %v", err)
 	}
@@ -158,16 +160,18 @@ func TestCAWithItsCertificates(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		key  string
-		o    Order
+		o    CertifyRequest
 		says string
 	}{
-		"CA below an intermediate": {code, by(ca, Wanted{Use: ForCA, Name: "x"}), "may not certify other CAs"},
-		"signed by a server":       {code, by(server, Wanted{Use: ForCode, Name: "x"}), "has no CA certificate"},
-		"long name":                {root, Order{Wanted: Wanted{Use: ForCA, Name: strings.Repeat("ü", 300)}}, "300 characters; certificates allow 64"},
-		"country":                  {root, Order{Wanted: Wanted{Use: ForCA, Name: "x", Country: "Germany"}}, "two letters"},
-		"OCSP without its CA":      {ocsp, Order{Wanted: Wanted{Use: ForOCSP, Name: "x"}, SelfSigned: true}, "has to be signed by the CA"},
-		"no host":                  {server, Order{Wanted: Wanted{Terms: Terms{Remove: []string{"alternative_names"}}}}, "at least one host name"},
-		"odd host":                 {server, Order{Wanted: Wanted{Use: ForTLS, Hosts: []string{"https://x/"}}}, "is not a host name"},
+		"CA below an intermediate": {code, by(ca, CertificateSpec{Use: ForCA, Name: "x"}), "may not certify other CAs"},
+		"signed by a server":       {code, by(server, CertificateSpec{Use: ForCode, Name: "x"}), "has no CA certificate"},
+		"long name": {root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: strings.Repeat("ü", 300)}},
+			"300 characters; certificates allow 64"},
+		"country":             {root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "x", Country: "Germany"}}, "two letters"},
+		"OCSP without its CA": {ocsp, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForOCSP, Name: "x"}, SelfSigned: true}, "has to be signed by the CA"},
+		"no host": {server, CertifyRequest{CertificateSpec: CertificateSpec{Terms: Terms{Remove: []string{"alternative_names"}}}},
+			"at least one host name"},
+		"odd host": {server, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForTLS, Hosts: []string{"https://x/"}}}, "is not a host name"},
 	} {
 		c.o.Replaces = i.status(t, c.key).Chain[0].SHA256
 		if err := i.Issue(t.Context(), nodetest.Console, "CA", c.key, c.o); err == nil || !acts.IsRefusal(err) || !strings.Contains(err.Error(), c.says) {
@@ -184,7 +188,7 @@ func TestTwoPeople(t *testing.T) {
 	results := make(chan error, 2)
 	for _, name := range []string{"One", "Two"} {
 		go func() {
-			results <- i.Issue(t.Context(), nodetest.Console, "CA", key, Order{Wanted: Wanted{Use: ForCA, Name: name}})
+			results <- i.Issue(t.Context(), nodetest.Console, "CA", key, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: name}})
 		}()
 	}
 

@@ -83,7 +83,7 @@ func isUsed(s *state.State, slot string, id []byte) bool {
 		}
 	}
 
-	for _, k := range s.Slots[slot].Former.Keys { // these records have only the label
+	for _, k := range s.Slots[slot].Removed.Keys { // these records have only the label
 		used = used || k.Label == string(id)
 	}
 
@@ -93,7 +93,7 @@ func isUsed(s *state.State, slot string, id []byte) bool {
 		}
 	}
 
-	for _, c := range s.SigningClients {
+	for _, c := range s.Clients {
 		used = used || (c.Slot == slot && slices.Contains(c.Keys, name))
 	}
 	return used

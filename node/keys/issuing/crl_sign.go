@@ -93,7 +93,7 @@ func (c CRLs) beganHere(s *state.State, h tokenKey) bool {
 		return false
 	}
 
-	for _, client := range s.SigningClients {
+	for _, client := range s.Clients {
 		if client.Slot == h.slot {
 			return false
 		}

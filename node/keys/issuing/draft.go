@@ -49,7 +49,7 @@ func blank(subject certs.Name, publicKey []byte) *certs.Certificate {
 }
 
 // contents returns what the next certificate or request of a key says about it: the current certificate with the changes in w.
-func (h tokenKey) contents(w Wanted, pathLength int) (c, old *certs.Certificate, err error) {
+func (h tokenKey) contents(w CertificateSpec, pathLength int) (c, old *certs.Certificate, err error) {
 	c = blank(nil, h.key.Public)
 	was := ""
 	if len(h.chain) > 0 {
@@ -81,13 +81,13 @@ func (h tokenKey) contents(w Wanted, pathLength int) (c, old *certs.Certificate,
 func (h tokenKey) proposedName() string { return clipped(hsm.Shown(h.key.Label), maxCommonName) }
 
 // next proposes what a certificate contains: the same as the one before, or the subject that was written to the token.
-func (h tokenKey) next() Wanted {
+func (h tokenKey) next() CertificateSpec {
 	if len(h.chain) > 0 {
 		return wantedBy(h.chain[0])
 	}
 	w := wantedIn(h.key.PublicStored.Subject)
 	if w.Name == "" {
-		w = Wanted{Name: h.proposedName()}
+		w = CertificateSpec{Name: h.proposedName()}
 	}
 	w.Use = ForCA
 	return w
@@ -110,7 +110,7 @@ func (d *draft) sameIssuer() bool {
 }
 
 // complete adds what the issuer decides, and checks the result against the issuer's limits.
-func (d *draft) complete(w Wanted, now time.Time) (err error) {
+func (d *draft) complete(w CertificateSpec, now time.Time) (err error) {
 	c := d.cert
 	if d.signer, err = keyforms.CertificateSigner(d.signingKey.token, d.signingKey.key); err != nil {
 		return err

@@ -48,7 +48,7 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	b := BroughtKey{NewKey: NewKey{Label: "old", Escrow: true}}
+	b := UploadedKey{NewKey: NewKey{Label: "old", Escrow: true}}
 	if b.Public, err = x509.MarshalPKIXPublicKey(private.Public()); err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	_, imported := i.Bring(t.Context(), nodetest.Console, "CA", b)
+	_, imported := i.Upload(t.Context(), nodetest.Console, "CA", b)
 	for what, err := range map[string]error{"created": created, "imported": imported} {
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "there is no new key: the escrow slot was closed") {
 			t.Errorf("%s: %v", what, err)
@@ -82,7 +82,7 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.ID = "07"
-	_, imported = i.Bring(t.Context(), nodetest.Console, "CA", b)
+	_, imported = i.Upload(t.Context(), nodetest.Console, "CA", b)
 	if o, err = token.Objects(t.Context(), 0, true); err != nil || len(o.Certificates) != 1 || imported == nil ||
 		!strings.Contains(imported.Error(), "not in escrow") {
 		t.Errorf("%d certificates are left after %v; %v", len(o.Certificates), imported, err)
@@ -99,7 +99,7 @@ func TestNoSecretKeyWithoutEscrow(t *testing.T) {
 	wrapped := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), secret, crypto.SHA1), CheckValue: checkValue}
 
 	_, created := i.Create(t.Context(), nodetest.Console, "CA", NewKey{Label: "new", Type: "aes-256", Escrow: true})
-	_, imported := i.BringWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "old", Escrow: true}, wrapped)
+	_, imported := i.UploadWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "old", Escrow: true}, wrapped)
 	for what, err := range map[string]error{"created": created, "imported": imported} {
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "there is no new key: the escrow slot was closed") {
 			t.Errorf("%s: %v", what, err)

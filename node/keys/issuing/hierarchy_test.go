@@ -103,7 +103,7 @@ func TestLimitedPSSKeys(t *testing.T) {
 		r.bring()
 
 		_, renewal := r.node.Certify(t.Context(), nodetest.Console, r.slot, r.keys[0], r.order(0))
-		_, request := r.node.Request(t.Context(), nodetest.Console, r.slot, r.keys[0], issuing.Wanted{})
+		_, request := r.node.Request(t.Context(), nodetest.Console, r.slot, r.keys[0], issuing.CertificateSpec{})
 		for _, err := range []error{renewal, request} {
 			if !acts.IsRefusal(err) || !strings.Contains(err.Error(), says) {
 				t.Errorf("%s: %v", says, err)
@@ -222,7 +222,7 @@ func (r *renewals) bring() {
 	for _, level := range r.Perm(len(r.members)) {
 		k := r.members[level].key
 		r.counts.add(k.kind + " keys")
-		made, err := r.node.Bring(r.Context(), nodetest.Console, r.slot, issuing.BroughtKey{
+		made, err := r.node.Upload(r.Context(), nodetest.Console, r.slot, issuing.UploadedKey{
 			NewKey:  issuing.NewKey{Label: fmt.Sprint("level", level)},
 			Public:  k.public,
 			Carried: must(hsm.Carry(transport, k.private, k.public)),
@@ -245,16 +245,16 @@ func (r *renewals) status(level int) issuing.Status {
 }
 
 // order returns an order that changes nothing: an empty one, or what the form sends back.
-func (r *renewals) order(level int) issuing.Order {
+func (r *renewals) order(level int) issuing.CertifyRequest {
 	s := r.status(level)
-	o := issuing.Order{Replaces: s.Chain[0].SHA256}
+	o := issuing.CertifyRequest{Replaces: s.Chain[0].SHA256}
 	if r.oneIn(2) {
 		r.counts.add("empty orders")
 		return o
 	}
 
 	r.counts.add("forms")
-	must(0, json.Unmarshal(must(json.Marshal(s.Next)), &o.Wanted))
+	must(0, json.Unmarshal(must(json.Marshal(s.Next)), &o.CertificateSpec))
 	o.SelfSigned = level == 0
 	if level > 0 {
 		o.IssuerSlot = r.slot
@@ -282,7 +282,7 @@ func (r *renewals) serialChoice(level int) string {
 	return ""
 }
 
-func (r *renewals) certify(level int, o issuing.Order) issuing.Plan {
+func (r *renewals) certify(level int, o issuing.CertifyRequest) issuing.Plan {
 	plan, err := r.node.Certify(r.Context(), nodetest.Console, r.slot, r.keys[level], o)
 	r.check("renewing", level, err)
 	r.current[level] = readCertificate(fromPEM([]byte(r.status(level).Chain[0].PEM)))
@@ -364,7 +364,7 @@ func renewedAlgorithms(old []byte, k keyPair) (allowed []scheme) {
 func (r *renewals) renewByRequest(level int) {
 	r.counts.add("requests")
 	old := r.current[level]
-	request, err := r.node.Request(r.Context(), nodetest.Console, r.slot, r.keys[level], pick(r.generator, issuing.Wanted{}, r.status(level).Next))
+	request, err := r.node.Request(r.Context(), nodetest.Console, r.slot, r.keys[level], pick(r.generator, issuing.CertificateSpec{}, r.status(level).Next))
 	r.check("requesting", level, err)
 	info := children(children(request)[0])
 	var asked []extension

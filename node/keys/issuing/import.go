@@ -93,7 +93,7 @@ func FindKept(list []Kept, sha256 string) (Kept, error) {
 
 // install stores certificates from a file or, if earlier is set, from the key's records.
 func (i *Issuing) install(ctx context.Context, caller callers.Caller, slot, fingerprint string, list [][]byte, consent Consent, earlier bool) error {
-	brought, err := parseBrought(list)
+	brought, err := parseUploaded(list)
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (i *Issuing) install(ctx context.Context, caller callers.Caller, slot, fing
 	})
 }
 
-func parseBrought(list [][]byte) (brought []*certs.Certificate, err error) {
+func parseUploaded(list [][]byte) (brought []*certs.Certificate, err error) {
 	for n, der := range list {
 		c, err := certs.Parse(der)
 		if err != nil {

@@ -73,7 +73,7 @@ func TestImport(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
 	key := i.made(t, NewKey{Label: "tls"})
-	der, err := i.Request(t.Context(), nodetest.Console, "CA", key, Wanted{Use: ForTLS, Name: "Server", Hosts: []string{"a.example"}})
+	der, err := i.Request(t.Context(), nodetest.Console, "CA", key, CertificateSpec{Use: ForTLS, Name: "Server", Hosts: []string{"a.example"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -158,7 +158,7 @@ func TestDefaultID(t *testing.T) {
 	}
 
 	s := &state.State{Destroyed: map[string]model.Destruction{"a": {Slot: "CA", Key: model.Held{ID: "01"}}, "b": {Slot: "TLS", Key: model.Held{ID: "02"}}},
-		SigningClients: map[string]model.SigningClient{"app": {Slot: "CA", Keys: []string{"03"}}}}
+		Clients: map[string]model.Client{"app": {Slot: "CA", Keys: []string{"03"}}}}
 	for id, want := range map[byte]bool{1: true, 2: false, 3: true} {
 		if used := isUsed(s, "CA", []byte{id}); used != want {
 			t.Errorf("the ID %d is used: %v", id, used)
@@ -172,7 +172,7 @@ func createsOtherTypes(t *testing.T, module hsm.Config, want ...string) {
 	for _, name := range want {
 		made, err := i.CreateWith(t.Context(), nodetest.Console, "CA", NewKey{Label: name, Type: name}, OnDevice{NotExtractable: name == "ed25519"})
 		if err == nil {
-			err = i.Issue(t.Context(), nodetest.Console, "CA", made.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: name}})
+			err = i.Issue(t.Context(), nodetest.Console, "CA", made.Fingerprint, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: name}})
 		}
 		if s, _ := i.Status(t.Context(), "CA", made.Fingerprint); err != nil || !s.SelfSigned || !strings.EqualFold(s.Type, name) {
 			t.Errorf("%s: %+v, %v", name, s, err)
@@ -199,7 +199,8 @@ func TestSignAfterRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	h, d, err := i.draftOrder(t.Context(), nodetest.Console.Actor, "CA", key.Fingerprint, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
+	h, d, err := i.draftOrder(t.Context(), nodetest.Console.Actor, "CA", key.Fingerprint,
+		CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
 	if err != nil {
 		t.Fatal(err)
 	}

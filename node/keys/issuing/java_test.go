@@ -25,14 +25,15 @@ func TestCertificatesThatJavaCannotRead(t *testing.T) {
 		}
 
 		fingerprint := keyforms.Fingerprint(key)
-		for what, o := range map[string]Order{"placeholder": {Placeholder: true}, "certificate": {Wanted: Wanted{Name: curve, Use: ForCA}}} {
+		for what, o := range map[string]CertifyRequest{"placeholder": {Placeholder: true},
+			"certificate": {CertificateSpec: CertificateSpec{Name: curve, Use: ForCA}}} {
 			plan, err := i.Preview(t.Context(), nodetest.Console, "CA", fingerprint, o)
 			if err != nil || slices.ContainsFunc(plan.Warnings, aboutJava) != want {
 				t.Errorf("%s on %s: %q, %v", what, curve, plan.Warnings, err)
 			}
 		}
 
-		if err := i.Issue(t.Context(), nodetest.Console, "CA", fingerprint, Order{Wanted: Wanted{Name: curve, Use: ForCA}}); err != nil {
+		if err := i.Issue(t.Context(), nodetest.Console, "CA", fingerprint, CertifyRequest{CertificateSpec: CertificateSpec{Name: curve, Use: ForCA}}); err != nil {
 			t.Fatal(err)
 		}
 		h, err := i.find(t.Context(), "CA", fingerprint)

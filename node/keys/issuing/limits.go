@@ -11,7 +11,7 @@ import (
 
 // checkLimits checks a draft against the CAs above it. It refuses a certificate that programs would reject, and warns if a part of
 // it has no effect.
-func (d *draft) checkLimits(w Wanted, now time.Time) error {
+func (d *draft) checkLimits(w CertificateSpec, now time.Time) error {
 	ca := d.issuer()
 	name := d.signingKey.key.Name()
 	switch usage, limited := ca.Extensions.KeyUsage(); {
@@ -76,7 +76,7 @@ func (d *draft) checkRevoked() error {
 }
 
 // checkPathLength checks the draft against the path length of ca. between is the number of CAs between the two that count towards it.
-func (d *draft) checkPathLength(w Wanted, ca *certs.Certificate, between int) error {
+func (d *draft) checkPathLength(w CertificateSpec, ca *certs.Certificate, between int) error {
 	limit := ca.Extensions.PathLength()
 	own := d.cert.Extensions.PathLength()
 	if d.cert.IsCA() && !d.cert.SelfIssued() {

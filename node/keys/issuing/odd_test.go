@@ -75,8 +75,8 @@ func TestOddRoots(t *testing.T) {
 		c.Subject.CommonName = "Old root"
 		m.imports(m.signedOnToken(t, m.key, m.key, c, c))
 		root := m.made(t, NewKey{Label: "new root"})
-		m.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "New root"}})
-		if _, err := m.certify(t, m.key, Order{IssuerKey: root}); err != nil {
+		m.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "New root"}})
+		if _, err := m.certify(t, m.key, CertifyRequest{IssuerKey: root}); err != nil {
 			t.Fatal(err)
 		}
 		if h, err := m.find(t.Context(), "CA", m.key); err != nil || len(h.chain) != 2 || keyforms.KindOf(h.key, h.certificatesWithID()) != model.UseCA {
@@ -90,7 +90,7 @@ func TestIssuerStaysAnIssuer(t *testing.T) {
 	t.Parallel()
 	m := newImporter(t)
 	server := m.made(t, NewKey{Label: "server", ID: "0b", Kind: model.UseOther})
-	m.certified(t, server, Order{Wanted: Wanted{Use: ForTLS, Hosts: []string{"b.example.com"}}})
+	m.certified(t, server, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForTLS, Hosts: []string{"b.example.com"}}})
 	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "B"}, IsCA: true, BasicConstraintsValid: true, SubjectKeyId: []byte{0x0b}}
 	s := m.imports(m.signedOnToken(t, m.key, server, &x509.Certificate{Subject: pkix.Name{CommonName: "a"}}, ca), m.signedOnToken(t, server, server, ca, ca))
 	if got := m.status(t, server).Chain[0]; len(s.Chain) != 2 || got.CA {
@@ -104,7 +104,7 @@ func TestChainThatProgramsReject(t *testing.T) {
 	m := newImporter(t)
 	root := m.made(t, NewKey{Label: "root"})
 	other := m.made(t, NewKey{Label: "other"})
-	_, ca := m.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root", Terms: Terms{Permitted: []string{"example.com"}}}})
+	_, ca := m.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root", Terms: Terms{Permitted: []string{"example.com"}}}})
 	server := func(key, host string) *x509.Certificate {
 		return m.signedOnToken(t, key, root, &x509.Certificate{Subject: pkix.Name{CommonName: host}, DNSNames: []string{host}}, ca)
 	}

@@ -33,7 +33,7 @@ type placeholderDraft struct {
 	act  acts.Act
 }
 
-func (i *Issuing) previewPlaceholder(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) previewPlaceholder(ctx context.Context, caller callers.Caller, slot, fingerprint string, o CertifyRequest) (Plan, error) {
 	d, err := i.draftPlaceholder(ctx, caller, slot, fingerprint, o)
 	if err != nil {
 		return Plan{}, err
@@ -42,7 +42,7 @@ func (i *Issuing) previewPlaceholder(ctx context.Context, caller callers.Caller,
 }
 
 // createPlaceholder is Certify for a placeholder. The caller holds i.mu.
-func (i *Issuing) createPlaceholder(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (Plan, error) {
+func (i *Issuing) createPlaceholder(ctx context.Context, caller callers.Caller, slot, fingerprint string, o CertifyRequest) (Plan, error) {
 	d, err := i.draftPlaceholder(ctx, caller, slot, fingerprint, o)
 	if err != nil {
 		return Plan{}, err
@@ -64,7 +64,7 @@ func (i *Issuing) createPlaceholder(ctx context.Context, caller callers.Caller, 
 	})
 }
 
-func (i *Issuing) draftPlaceholder(ctx context.Context, caller callers.Caller, slot, fingerprint string, o Order) (d placeholderDraft, err error) {
+func (i *Issuing) draftPlaceholder(ctx context.Context, caller callers.Caller, slot, fingerprint string, o CertifyRequest) (d placeholderDraft, err error) {
 	if d.key, err = i.find(ctx, slot, fingerprint); err != nil {
 		return d, err
 	}
@@ -76,7 +76,7 @@ func (i *Issuing) draftPlaceholder(ctx context.Context, caller callers.Caller, s
 
 	named := blank(nil, nil)
 	name := cmp.Or(strings.TrimSpace(o.Name), strings.TrimSpace(h.proposedName()), acts.Short(fingerprint))
-	if err := (Wanted{Name: name, Unit: placeholderUnit}).editSubject(named, Wanted{}); err != nil {
+	if err := (CertificateSpec{Name: name, Unit: placeholderUnit}).editSubject(named, CertificateSpec{}); err != nil {
 		return d, err
 	}
 
@@ -93,12 +93,12 @@ func (i *Issuing) draftPlaceholder(ctx context.Context, caller callers.Caller, s
 }
 
 // checkPlaceholder refuses an order for a placeholder that has further contents, or that would replace a certificate by accident.
-func (i *Issuing) checkPlaceholder(h tokenKey, o Order) error {
+func (i *Issuing) checkPlaceholder(h tokenKey, o CertifyRequest) error {
 	rest := o
 	rest.Name = ""
 	rest.Replaces = ""
 	rest.Planned = ""
-	if !reflect.DeepEqual(rest, Order{Placeholder: true}) {
+	if !reflect.DeepEqual(rest, CertifyRequest{Placeholder: true}) {
 		return invalid("a placeholder has no purpose, issuer, validity or other contents: leave out everything but its name")
 	}
 
@@ -133,7 +133,7 @@ func (h tokenKey) leavesClient(purpose string) bool {
 	}
 
 	was := h.purpose()
-	for _, c := range h.node.h.State().SigningClients {
+	for _, c := range h.node.h.State().Clients {
 		if c.Slot == h.slot && slices.Contains(c.Uses, was) && !slices.Contains(c.Uses, purpose) {
 			return true
 		}

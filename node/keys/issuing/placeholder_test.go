@@ -32,7 +32,7 @@ func TestJavaFindsKeysWithPlaceholders(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		i.certified(t, keyforms.Fingerprint(key), Order{Placeholder: true})
+		i.certified(t, keyforms.Fingerprint(key), CertifyRequest{Placeholder: true})
 	}
 	i.made(t, NewKey{Label: "hidden"})
 
@@ -60,20 +60,21 @@ func TestPlaceholderIsNoRealCertificate(t *testing.T) {
 	t.Parallel()
 	m := newImporter(t)
 	ctx := t.Context()
-	request, err := m.Request(ctx, nodetest.Console, "CA", m.key, Wanted{Use: ForCA, Name: "Issuing"})
+	request, err := m.Request(ctx, nodetest.Console, "CA", m.key, CertificateSpec{Use: ForCA, Name: "Issuing"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Certify(ctx, nodetest.Console, "CA", m.key, Order{Placeholder: true, Wanted: Wanted{Days: 1}}); !errors.Is(err, model.Invalid) {
+	if _, err := m.Certify(ctx, nodetest.Console, "CA", m.key,
+		CertifyRequest{Placeholder: true, CertificateSpec: CertificateSpec{Days: 1}}); !errors.Is(err, model.Invalid) {
 		t.Errorf("with a validity: %v", err)
 	}
 
-	m.certified(t, m.key, Order{Placeholder: true})
+	m.certified(t, m.key, CertifyRequest{Placeholder: true})
 	s := m.status(t, m.key)
 	if !s.HasPlaceholder() || s.Chain[0].CA || s.Problem != "" || s.Missing != "" || s.Waits || s.Request == nil || s.Next.Unit != "" {
 		t.Errorf("%+v", s)
 	}
-	if _, err := m.Certify(ctx, nodetest.Console, "CA", m.key, Order{Placeholder: true}); !errors.Is(err, model.Changed) {
+	if _, err := m.Certify(ctx, nodetest.Console, "CA", m.key, CertifyRequest{Placeholder: true}); !errors.Is(err, model.Changed) {
 		t.Errorf("a second one: %v", err)
 	}
 	_, err = m.SignRequest(ctx, nodetest.Console, "CA", m.key, Signing{Request: request})
@@ -81,13 +82,13 @@ func TestPlaceholderIsNoRealCertificate(t *testing.T) {
 		t.Errorf("signing a request: %v", err)
 	}
 
-	plan, _ := m.certified(t, m.key, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
+	plan, _ := m.certified(t, m.key, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
 	s = m.status(t, m.key)
 	if plan.Renews || len(plan.Warnings) > 0 || !s.HasRealCertificate() || len(s.Earlier) != 1 {
 		t.Errorf("the real certificate: %+v, %+v", plan, s)
 	}
 
-	plan, _ = m.certified(t, m.key, Order{Placeholder: true, Replaces: s.Chain[0].SHA256})
+	plan, _ = m.certified(t, m.key, CertifyRequest{Placeholder: true, Replaces: s.Chain[0].SHA256})
 	if s = m.status(t, m.key); len(plan.Warnings) == 0 || !s.HasPlaceholder() || !strings.Contains(s.Earlier[0].Subject, "Root") {
 		t.Errorf("in place of a real certificate: %+v, %+v", plan, s)
 	}

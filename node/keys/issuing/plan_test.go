@@ -34,7 +34,7 @@ func firstIn(t *testing.T, text string) *x509.Certificate {
 }
 
 // certify carries out an order that replaces whatever certificate the key has.
-func (i *Issuing) certify(t *testing.T, key string, o Order) (Plan, error) {
+func (i *Issuing) certify(t *testing.T, key string, o CertifyRequest) (Plan, error) {
 	t.Helper()
 	if chain := i.status(t, key).Chain; len(chain) > 0 {
 		o.Replaces = chain[0].SHA256
@@ -45,7 +45,7 @@ func (i *Issuing) certify(t *testing.T, key string, o Order) (Plan, error) {
 	return i.Certify(t.Context(), nodetest.Console, "CA", key, o)
 }
 
-func (i *Issuing) certified(t *testing.T, key string, o Order) (Plan, *x509.Certificate) {
+func (i *Issuing) certified(t *testing.T, key string, o CertifyRequest) (Plan, *x509.Certificate) {
 	t.Helper()
 	plan, err := i.certify(t, key, o)
 	if err != nil {
@@ -71,8 +71,8 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 	i, _ := newIssuing(t)
 	root := i.made(t, NewKey{Label: "root"})
 	web := i.made(t, NewKey{Label: "web", Kind: model.UseOther})
-	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
-	o := Order{Wanted: Wanted{Use: ForTLS, Organization: "a | Type: x"}, IssuerSlot: "CA", IssuerKey: root}
+	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
+	o := CertifyRequest{CertificateSpec: CertificateSpec{Use: ForTLS, Organization: "a | Type: x"}, IssuerSlot: "CA", IssuerKey: root}
 	for _, name := range strings.Fields("a b c d e f g h i j k l m n o p q r s t u v w x y z") {
 		o.Hosts = append(o.Hosts, name+".example.com")
 	}
@@ -84,11 +84,11 @@ func TestPreviewIsWhatIsSigned(t *testing.T) {
 	}
 
 	o.Planned = plan.Digest
-	for name, change := range map[string]func(*Order){
-		"host":   func(o *Order) { o.Hosts = append(slices.Clone(o.Hosts), "*.example.com") },
-		"days":   func(o *Order) { o.Days = 398 },
-		"CRL":    func(o *Order) { o.CRLs = []string{"http://example.com/a.crl"} },
-		"issuer": func(o *Order) { o.IssuerKey = "" },
+	for name, change := range map[string]func(*CertifyRequest){
+		"host":   func(o *CertifyRequest) { o.Hosts = append(slices.Clone(o.Hosts), "*.example.com") },
+		"days":   func(o *CertifyRequest) { o.Days = 398 },
+		"CRL":    func(o *CertifyRequest) { o.CRLs = []string{"http://example.com/a.crl"} },
+		"issuer": func(o *CertifyRequest) { o.IssuerKey = "" },
 	} {
 		other := o
 		change(&other)
@@ -122,10 +122,11 @@ func TestRenewalChangesWhatIsAsked(t *testing.T) {
 	i, _ := newIssuing(t)
 	root := i.made(t, NewKey{Label: "root"})
 	ca := i.made(t, NewKey{Label: "ca"})
-	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root", Terms: Terms{PathLength: new(2)}}})
+	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root", Terms: Terms{PathLength: new(2)}}})
 	terms := Terms{PathLength: new(1), Permitted: []string{"example.com"}, Excluded: []string{"10.0.0.0/8"}, Policies: []string{"1.3.6.1.4.1.32473.1"},
 		CRLs: []string{"http://example.com/root.crl"}, IssuerURLs: []string{"http://example.com/root.crt"}, OCSPURLs: []string{"http://example.com/ocsp"}}
-	_, first := i.certified(t, ca, Order{Wanted: Wanted{Use: ForCA, Name: "Issuing", Unit: "PKI", Days: 100, Terms: terms}, IssuerKey: root})
+	_, first := i.certified(t, ca, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Issuing", Unit: "PKI", Days: 100,
+		Terms: terms}, IssuerKey: root})
 	lint(t, i.status(t, ca).Chain[0])
 	if first.MaxPathLen != 1 || !first.PermittedDNSDomainsCritical ||
 		len(first.ExcludedIPRanges)+len(first.Policies)+len(first.CRLDistributionPoints)+len(first.IssuingCertificateURL)+len(first.OCSPServer) != 5 {
@@ -133,18 +134,19 @@ func TestRenewalChangesWhatIsAsked(t *testing.T) {
 	}
 
 	for _, c := range []struct {
-		order   Order
+		order   CertifyRequest
 		changes string
 		says    string
 	}{
-		{Order{}, "Validity, Serial number", "If issued certificates name this CA's serial number"},
-		{Order{Wanted: i.status(t, ca).Next, Serial: KeepSerial}, "Validity", "serial number is kept"},
-		{Order{Wanted: Wanted{Terms: Terms{Remove: []string{"crl_urls"}}}}, "Validity, Serial number, CRL addresses", ""},
-		{Order{Wanted: Wanted{Terms: Terms{PathLength: new(0)}}}, "Validity, Basic constraints, Serial number", "path length is reduced"},
-		{Order{Wanted: Wanted{Terms: Terms{Remove: []string{"organizational_unit"}}}}, "Subject, Validity, Serial number", "The subject changes"},
-		{Order{Wanted: Wanted{Name: "ISSUING"}}, "Subject, Validity, Serial number", "spelled or encoded differently"},
-		{Order{Wanted: Wanted{Days: 5}}, "Validity, Serial number", "ends before the current one"},
-		{Order{SelfSigned: true}, "Validity, Issuer, Issuer's key identifier, Serial number", "addresses of its old issuer"},
+		{CertifyRequest{}, "Validity, Serial number", "If issued certificates name this CA's serial number"},
+		{CertifyRequest{CertificateSpec: i.status(t, ca).Next, Serial: KeepSerial}, "Validity", "serial number is kept"},
+		{CertifyRequest{CertificateSpec: CertificateSpec{Terms: Terms{Remove: []string{"crl_urls"}}}}, "Validity, Serial number, CRL addresses", ""},
+		{CertifyRequest{CertificateSpec: CertificateSpec{Terms: Terms{PathLength: new(0)}}}, "Validity, Basic constraints, Serial number", "path length is reduced"},
+		{CertifyRequest{CertificateSpec: CertificateSpec{Terms: Terms{Remove: []string{"organizational_unit"}}}},
+			"Subject, Validity, Serial number", "The subject changes"},
+		{CertifyRequest{CertificateSpec: CertificateSpec{Name: "ISSUING"}}, "Subject, Validity, Serial number", "spelled or encoded differently"},
+		{CertifyRequest{CertificateSpec: CertificateSpec{Days: 5}}, "Validity, Serial number", "ends before the current one"},
+		{CertifyRequest{SelfSigned: true}, "Validity, Issuer, Issuer's key identifier, Serial number", "addresses of its old issuer"},
 	} {
 		plan, _ := i.certified(t, ca, c.order)
 		if got := strings.Join(plan.changes(), ", "); got != c.changes || !strings.Contains(plan.text(), c.says) {
@@ -160,11 +162,11 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 	elsewhere, _ := newIssuing(t)
 	root := elsewhere.made(t, NewKey{Label: "root"})
 	ca := i.made(t, NewKey{Label: "ca"})
-	elsewhere.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
-	i.certified(t, i.made(t, NewKey{Label: "namesake"}), Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
+	elsewhere.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
+	i.certified(t, i.made(t, NewKey{Label: "namesake"}), CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
 
 	var issued []*x509.Certificate
-	for _, w := range []Wanted{{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"example.com"}}}, {}} {
+	for _, w := range []CertificateSpec{{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"example.com"}}}, {}} {
 		request, err := i.Request(t.Context(), nodetest.Console, "CA", ca, w)
 		if err != nil {
 			t.Fatal(err)
@@ -186,7 +188,7 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 		}
 
 		issued = append(issued, firstIn(t, chain))
-		if _, err := i.certify(t, ca, Order{}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "keyferry keys request") {
+		if _, err := i.certify(t, ca, CertifyRequest{}); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "keyferry keys request") {
 			t.Errorf("a renewal here: %v", err)
 		}
 	}
@@ -204,13 +206,14 @@ func TestIssuersLimits(t *testing.T) {
 	root := i.made(t, NewKey{Label: "root"})
 	ca := i.made(t, NewKey{Label: "ca"})
 	key := i.made(t, NewKey{Label: "key"})
-	i.certified(t, root, Order{
-		Wanted: Wanted{Use: ForCA, Name: "Root", Days: 100, Terms: Terms{PathLength: new(1), Permitted: []string{"example.com"}, Policies: []string{"1.2.3"}}},
+	i.certified(t, root, CertifyRequest{
+		CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root", Days: 100,
+			Terms: Terms{PathLength: new(1), Permitted: []string{"example.com"}, Policies: []string{"1.2.3"}}},
 	})
 
-	plan, c := i.certified(t, ca, Order{
-		Wanted:    Wanted{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"com"}, Policies: []string{"1.2.4"}}},
-		IssuerKey: root,
+	plan, c := i.certified(t, ca, CertifyRequest{
+		CertificateSpec: CertificateSpec{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"com"}, Policies: []string{"1.2.4"}}},
+		IssuerKey:       root,
 	})
 	for _, says := range []string{"valid for less than 7300 days", "permits DNS:com", "does not have the policy 1.2.4"} {
 		if !strings.Contains(plan.text(), says) || !c.NotAfter.Equal(i.status(t, root).Chain[0].Until) {
@@ -218,14 +221,14 @@ func TestIssuersLimits(t *testing.T) {
 		}
 	}
 
-	for says, o := range map[string]Order{
-		"CN=Root do not allow DNS:other.com": {Wanted: Wanted{Use: ForTLS, Hosts: []string{"a.example.com", "other.com"}}, IssuerKey: ca},
-		"path length can be at most 0":       {Wanted: Wanted{Use: ForCA, Name: "x", Terms: Terms{PathLength: new(NoLimit)}}, IssuerKey: root},
-		"may not certify other CAs":          {Wanted: Wanted{Use: ForCA, Name: "x"}, IssuerKey: ca},
-		"only a CA certificate has a path":   {Wanted: Wanted{Use: ForCode, Name: "x", Terms: Terms{PathLength: new(0)}}, IssuerKey: ca},
-		"only a CA certificate has name":     {Wanted: Wanted{Use: ForCode, Name: "x", Terms: Terms{Excluded: []string{"example"}}}, IssuerKey: ca},
-		"serial number can only be kept":     {Wanted: Wanted{Use: ForCA, Name: "x"}, Serial: KeepSerial},
-		`"subject" cannot be removed`:        {Wanted: Wanted{Use: ForCA, Name: "x", Terms: Terms{Remove: []string{"subject"}}}},
+	for says, o := range map[string]CertifyRequest{
+		"CN=Root do not allow DNS:other.com": {CertificateSpec: CertificateSpec{Use: ForTLS, Hosts: []string{"a.example.com", "other.com"}}, IssuerKey: ca},
+		"path length can be at most 0":       {CertificateSpec: CertificateSpec{Use: ForCA, Name: "x", Terms: Terms{PathLength: new(NoLimit)}}, IssuerKey: root},
+		"may not certify other CAs":          {CertificateSpec: CertificateSpec{Use: ForCA, Name: "x"}, IssuerKey: ca},
+		"only a CA certificate has a path":   {CertificateSpec: CertificateSpec{Use: ForCode, Name: "x", Terms: Terms{PathLength: new(0)}}, IssuerKey: ca},
+		"only a CA certificate has name":     {CertificateSpec: CertificateSpec{Use: ForCode, Name: "x", Terms: Terms{Excluded: []string{"example"}}}, IssuerKey: ca},
+		"serial number can only be kept":     {CertificateSpec: CertificateSpec{Use: ForCA, Name: "x"}, Serial: KeepSerial},
+		`"subject" cannot be removed`:        {CertificateSpec: CertificateSpec{Use: ForCA, Name: "x", Terms: Terms{Remove: []string{"subject"}}}},
 	} {
 		if _, err := i.certify(t, key, o); !acts.IsRefusal(err) || !strings.Contains(err.Error(), says) {
 			t.Errorf("want %q, got %v", says, err)
@@ -238,7 +241,7 @@ func TestOperatorDecides(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
 	root := i.made(t, NewKey{Label: "root"})
-	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
+	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)

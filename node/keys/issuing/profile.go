@@ -92,7 +92,7 @@ func Field(err error) string {
 func (i *Issuing) resolvePurpose(slot, said string, use func(kind string) string) (string, error) {
 	kinds := model.KeyKinds()
 	if said == "" {
-		p := i.h.State().Slots[slot].Partition
+		p := i.h.State().Slots[slot].Settings
 		return kinds[max(0, slices.IndexFunc(kinds, func(kind string) bool { return p.Allows(use(kind)) }))], nil
 	}
 	if !slices.Contains(kinds, said) {

@@ -244,11 +244,11 @@ func TestVanishedCertificateComesFromItsIssuer(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
 	root := i.made(t, NewKey{Label: "root"})
-	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
+	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
 	web := i.made(t, NewKey{Label: "web", Kind: model.UseOther})
 	mail := i.made(t, NewKey{Label: "mail", Kind: model.UseOther})
 	for _, key := range []string{web, mail} {
-		i.certified(t, key, Order{Wanted: Wanted{Use: ForTLS, Hosts: []string{"example.com"}}, IssuerKey: root})
+		i.certified(t, key, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForTLS, Hosts: []string{"example.com"}}, IssuerKey: root})
 	}
 
 	before := i.status(t, web)
@@ -276,10 +276,10 @@ func TestPutBackAndIssuedCertificates(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
 	root := i.made(t, NewKey{Label: "root"})
-	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root", Days: 100}})
-	i.certified(t, root, Order{Wanted: Wanted{Days: 1000}})
+	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root", Days: 100}})
+	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Days: 1000}})
 	sub := i.made(t, NewKey{Label: "sub"})
-	i.certified(t, sub, Order{Wanted: Wanted{Use: ForCA, Name: "Sub", Days: 500}, IssuerKey: root})
+	i.certified(t, sub, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Sub", Days: 500}, IssuerKey: root})
 	s := i.status(t, root)
 
 	err := i.PutBack(t.Context(), nodetest.Console, "CA", root, s.Issued[0].SHA256, Consent{})

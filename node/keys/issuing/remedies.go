@@ -74,7 +74,7 @@ func (i *Issuing) RemediesFor(slot, fingerprint string, answers func(node string
 		r.Successor = successorOf(s, slot, own)
 	}
 
-	partition := s.Slots[slot].Partition
+	partition := s.Slots[slot].Settings
 	if held.Class == model.PrivateKey && !r.Certified {
 		r.Purpose = allowedPurpose(partition, r.Purpose)
 	}
@@ -83,7 +83,7 @@ func (i *Issuing) RemediesFor(slot, fingerprint string, answers func(node string
 }
 
 // allowedPurpose returns a purpose with which a slot allows new keys. It returns wanted if that is allowed, or if none is.
-func allowedPurpose(p model.Partition, wanted string) string {
+func allowedPurpose(p model.SlotSettings, wanted string) string {
 	for _, kind := range append([]string{wanted}, model.KeyKinds()...) {
 		if p.Allows(model.NewKeyUse(kind)) {
 			return kind

@@ -11,7 +11,7 @@ import (
 func TestCertificateFromAnotherClustersBackup(t *testing.T) {
 	t.Parallel()
 	m := newImporter(t)
-	m.certified(t, m.key, Order{Placeholder: true})
+	m.certified(t, m.key, CertifyRequest{Placeholder: true})
 	root := newCA(t, "Root", nil)
 	own := m.signedBy(root, func(*x509.Certificate) {})
 	restore := func(issuer *otherCA) error {

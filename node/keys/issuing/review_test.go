@@ -13,8 +13,8 @@ func TestRequestForACAIsPointedOut(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)
 	root := i.made(t, NewKey{Label: "root"})
-	i.certified(t, root, Order{Wanted: Wanted{Use: ForCA, Name: "Root"}})
-	request, err := i.Request(t.Context(), nodetest.Console, "CA", i.made(t, NewKey{Label: "sub"}), Wanted{Use: ForCA, Name: "Sub"})
+	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
+	request, err := i.Request(t.Context(), nodetest.Console, "CA", i.made(t, NewKey{Label: "sub"}), CertificateSpec{Use: ForCA, Name: "Sub"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,8 @@ func TestCertificateGetsTheNameThatWasGiven(t *testing.T) {
 	i, _ := newIssuing(t)
 	key := i.made(t, NewKey{Label: "web"})
 	for given, want := range map[string]string{"web": "CN=web", "": "CN=localhost"} {
-		p, err := i.Preview(t.Context(), nodetest.Console, "CA", key, Order{Wanted: Wanted{Use: ForTLS, Name: given, Hosts: []string{"localhost"}}})
+		p, err := i.Preview(t.Context(), nodetest.Console, "CA", key,
+			CertifyRequest{CertificateSpec: CertificateSpec{Use: ForTLS, Name: given, Hosts: []string{"localhost"}}})
 		if err != nil || p.Subject != want {
 			t.Errorf("%q gives %q: %v", given, p.Subject, err)
 		}

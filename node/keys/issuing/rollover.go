@@ -90,7 +90,7 @@ func (i *Issuing) draftLink(ctx context.Context, actor model.Actor, slot, finger
 	}
 	d.cert.Extensions = d.cert.Extensions.With(certs.NewKeyID(id))
 
-	w := Wanted{Use: ForCA, Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
+	w := CertificateSpec{Use: ForCA, Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
 	if w.Days == 0 {
 		d.end = slices.MinFunc([]time.Time{current.NotAfter, signer.chain[0].NotAfter}, time.Time.Compare)
 	}

@@ -44,7 +44,7 @@ type Signed struct {
 type Asked struct {
 	PEM      string
 	Parts    []Part
-	Proposal Wanted // the defaults of a Signing
+	Proposal CertificateSpec // the defaults of a Signing
 }
 
 // ReadRequest parses and describes a request in any common format.
@@ -62,9 +62,9 @@ func asCertificate(r *certs.Request) *certs.Certificate {
 	return c
 }
 
-func proposal(r *certs.Request) Wanted {
+func proposal(r *certs.Request) CertificateSpec {
 	all := wantedBy(asCertificate(r))
-	w := Wanted{Use: all.Use, Hosts: all.Hosts, Terms: Terms{Permitted: all.Permitted, Excluded: all.Excluded}}
+	w := CertificateSpec{Use: all.Use, Hosts: all.Hosts, Terms: Terms{Permitted: all.Permitted, Excluded: all.Excluded}}
 	if host := r.Subject.Host(); len(w.Hosts) == 0 && w.Use == ForTLS && host != "" {
 		w.Hosts = []string{host}
 	}
@@ -200,9 +200,9 @@ func copyExtensions(r *certs.Request, use string) (certs.Extensions, error) {
 }
 
 // wanted fills in the defaults of a request.
-func (s Signing) wanted(r *certs.Request) Wanted {
+func (s Signing) wanted(r *certs.Request) CertificateSpec {
 	proposed := proposal(r)
-	w := Wanted{Use: cmp.Or(s.Use, proposed.Use), Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
+	w := CertificateSpec{Use: cmp.Or(s.Use, proposed.Use), Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
 	if host := r.Subject.Host(); w.Use == ForTLS && len(proposed.Hosts) == 0 && host != "" { // also if the request asks for another use
 		proposed.Hosts = []string{host}
 	} else if w.Use != ForTLS && !r.Extensions.Has(certs.AlternativeNames) {

@@ -32,17 +32,17 @@ type Certificate struct {
 
 // Status is the certificate of a key, with its pending request and its history.
 type Status struct {
-	Slot        string        `json:"slot"`
-	Node        string        `json:"node"`
-	Label       string        `json:"label"`
-	Type        string        `json:"type"`
-	Fingerprint string        `json:"fingerprint"`
-	Waits       bool          `json:"waits"` // it is to have a certificate, and has none
-	Chain       []Certificate `json:"chain"` // its certificate first; empty without one
-	Missing     string        `json:"missing_issuer,omitempty"`
-	SelfSigned  bool          `json:"self_signed"`
-	IssuerKey   string        `json:"issuer_key,omitempty"` // fingerprint of the key that signed its certificate, if it is known and another one
-	Next        Wanted        `json:"next"`                 // the default content of the next certificate
+	Slot        string          `json:"slot"`
+	Node        string          `json:"node"`
+	Label       string          `json:"label"`
+	Type        string          `json:"type"`
+	Fingerprint string          `json:"fingerprint"`
+	Waits       bool            `json:"waits"` // it is to have a certificate, and has none
+	Chain       []Certificate   `json:"chain"` // its certificate first; empty without one
+	Missing     string          `json:"missing_issuer,omitempty"`
+	SelfSigned  bool            `json:"self_signed"`
+	IssuerKey   string          `json:"issuer_key,omitempty"` // fingerprint of the key that signed its certificate, if it is known and another one
+	Next        CertificateSpec `json:"next"`                 // the default content of the next certificate
 
 	Parts       []Part `json:"parts,omitempty"`        // what its certificate says about it
 	SerialNamed bool   `json:"serial_named,omitempty"` // certificates that it has issued appear to name its serial number

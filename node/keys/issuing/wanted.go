@@ -10,9 +10,9 @@ import (
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
-// Wanted says what a certificate is to contain. In a renewal, fields that are empty or equal to the current certificate stay as
+// CertificateSpec says what a certificate is to contain. In a renewal, fields that are empty or equal to the current certificate stay as
 // they are.
-type Wanted struct {
+type CertificateSpec struct {
 	Use          string   `json:"use"`         // ForCA, ForTLS, ForOCSP or ForCode; required unless it is a renewal
 	Name         string   `json:"common_name"` // the common name (CN), up to 64 characters
 	Organization string   `json:"organization,omitempty"`
@@ -64,7 +64,7 @@ type namePart struct {
 	text               *string
 }
 
-func (w *Wanted) nameParts() []namePart {
+func (w *CertificateSpec) nameParts() []namePart {
 	return []namePart{
 		{"country", "country", certs.Country, 2, &w.Country},
 		{"state", "state", certs.State, 128, &w.State},
@@ -83,7 +83,7 @@ type listPart struct {
 	ca    bool // only CAs have it
 }
 
-func (w *Wanted) listParts() []listPart {
+func (w *CertificateSpec) listParts() []listPart {
 	return []listPart{
 		{"alternative_names", certs.Hosts, &w.Hosts, false},
 		{"permitted_names", certs.Permitted, &w.Permitted, true},
@@ -97,7 +97,7 @@ func (w *Wanted) listParts() []listPart {
 
 // Removable returns the names that Terms.Remove accepts.
 func Removable() (fields []string) {
-	var w Wanted
+	var w CertificateSpec
 	for _, p := range w.nameParts() {
 		fields = append(fields, p.field)
 	}
@@ -108,7 +108,7 @@ func Removable() (fields []string) {
 }
 
 // wantedBy returns the fields as a certificate has them.
-func wantedBy(c *certs.Certificate) Wanted {
+func wantedBy(c *certs.Certificate) CertificateSpec {
 	const day = 24 * 60 * 60 // seconds: a Duration does not reach the year 9999
 	w := wantedIn(c.Subject)
 	w.Use = useOf(c)
@@ -123,7 +123,7 @@ func wantedBy(c *certs.Certificate) Wanted {
 }
 
 // wantedIn returns the fields of a subject as a form sends them back: trimmed, and without control characters.
-func wantedIn(n certs.Name) (w Wanted) {
+func wantedIn(n certs.Name) (w CertificateSpec) {
 	for _, p := range w.nameParts() {
 		*p.text = strings.TrimSpace(strings.Map(func(r rune) rune {
 			if unicode.IsControl(r) {
@@ -137,7 +137,7 @@ func wantedIn(n certs.Name) (w Wanted) {
 
 // edit changes an unsigned certificate where w differs from it, and checks only what changes: an existing certificate need not follow the
 // rules for new ones. was is the certificate's use so far, or "". pathLength is the default for a new CA.
-func (w Wanted) edit(c *certs.Certificate, was string, pathLength int) error {
+func (w CertificateSpec) edit(c *certs.Certificate, was string, pathLength int) error {
 	use, err := useNamed(cmp.Or(w.Use, was))
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func (w Wanted) edit(c *certs.Certificate, was string, pathLength int) error {
 	return w.editSubject(c, before)
 }
 
-func (w Wanted) editLists(c *certs.Certificate, before Wanted, ca bool) error {
+func (w CertificateSpec) editLists(c *certs.Certificate, before CertificateSpec, ca bool) error {
 	for at, p := range w.listParts() {
 		var texts []string
 		for _, text := range *p.texts {
@@ -199,7 +199,7 @@ func (w Wanted) editLists(c *certs.Certificate, before Wanted, ca bool) error {
 	return nil
 }
 
-func (w Wanted) editPathLength(c *certs.Certificate, before Wanted, ca bool) error {
+func (w CertificateSpec) editPathLength(c *certs.Certificate, before CertificateSpec, ca bool) error {
 	switch n := w.PathLength; {
 	case n == nil || (before.PathLength != nil && *n == *before.PathLength):
 	case !ca:
@@ -212,7 +212,7 @@ func (w Wanted) editPathLength(c *certs.Certificate, before Wanted, ca bool) err
 	return nil
 }
 
-func (w Wanted) editSubject(c *certs.Certificate, before Wanted) error {
+func (w CertificateSpec) editSubject(c *certs.Certificate, before CertificateSpec) error {
 	for at, p := range w.nameParts() {
 		text := strings.TrimSpace(*p.text)
 		old := *before.nameParts()[at].text
@@ -240,7 +240,7 @@ func (w Wanted) editSubject(c *certs.Certificate, before Wanted) error {
 }
 
 // lifetime returns the days for which a certificate is to be valid. old is the one that it renews, or nil.
-func (w Wanted) lifetime(use string, old *certs.Certificate) (int, error) {
+func (w CertificateSpec) lifetime(use string, old *certs.Certificate) (int, error) {
 	if old != nil {
 		if before := wantedBy(old); w.Days == before.Days || (w.Days == 0 && use == before.Use) {
 			return before.Days, nil

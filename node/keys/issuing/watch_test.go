@@ -35,7 +35,7 @@ func TestTasks(t *testing.T) {
 			t.Fatalf("%s has no certificate, and the tasks are %+v", c.label, tasks)
 		}
 		if err := i.Issue(t.Context(), nodetest.Console,
-			"CA", key, Order{Wanted: Wanted{Use: c.use, Name: c.label, Hosts: []string{"a.example"}, Days: c.days}}); err != nil {
+			"CA", key, CertifyRequest{CertificateSpec: CertificateSpec{Use: c.use, Name: c.label, Hosts: []string{"a.example"}, Days: c.days}}); err != nil {
 			t.Fatal(err)
 		}
 

@@ -30,10 +30,10 @@ type wrappedImport struct {
 	inOneStep  bool        // the HSM opens both parts of the file in one call
 }
 
-// BringWrapped imports a key that another system has wrapped for an import key of this node's token. It is the same act as Bring.
+// UploadWrapped imports a key that another system has wrapped for an import key of this node's token. It is the same act as Bring.
 //
 // The key first proves itself as a session object. So nobody approves a file that does not open, and the act can name an AES key.
-func (i *Issuing) BringWrapped(ctx context.Context, caller callers.Caller, slot string, n NewKey, wrapped keywrap.WrappedKey) (Created, error) {
+func (i *Issuing) UploadWrapped(ctx context.Context, caller callers.Caller, slot string, n NewKey, wrapped keywrap.WrappedKey) (Created, error) {
 	if err := state.Authorize(i.h.State(), caller.Actor, i.h.Name(), model.MayManageKeys, slot); err != nil {
 		return Created{}, err
 	}
@@ -70,7 +70,7 @@ func (i *Issuing) BringWrapped(ctx context.Context, caller callers.Caller, slot 
 		return w.store(ctx, token)
 	}
 
-	made, err := i.bring(ctx, caller, slot, n, w.key, "wrapped by another system", func(*hsm.Token) (storeFunc, error) { return store, nil })
+	made, err := i.upload(ctx, caller, slot, n, w.key, "wrapped by another system", func(*hsm.Token) (storeFunc, error) { return store, nil })
 	made.Warning = warning
 	return made, err
 }
@@ -113,7 +113,7 @@ func readWrapped(n *NewKey, wrapped keywrap.WrappedKey) (w wrappedImport, err er
 		}
 	}
 
-	b := BroughtKey{NewKey: *n, Public: public.DER}
+	b := UploadedKey{NewKey: *n, Public: public.DER}
 	if parsed, err := pubkey.Parse(public.DER); err == nil { // a fingerprint needs the usual encoding
 		b.Public = parsed.DER()
 	}

@@ -61,7 +61,7 @@ func TestBringWrapped(t *testing.T) {
 		"give either the public key": {Wrapped: ec},
 		"SHA-512":                    {Wrapped: ec, Public: public, Hash: "sha512"},
 	} {
-		_, err := i.BringWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "wrong"}, w)
+		_, err := i.UploadWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "wrong"}, w)
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v, want %q", err, says)
 		}
@@ -72,12 +72,12 @@ func TestBringWrapped(t *testing.T) {
 
 	stranger := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "nobody"})
 	mismatch := keywrap.WrappedKey{Wrapped: ec, Public: otherPublic}
-	if _, err := i.BringWrapped(t.Context(), stranger, "CA", NewKey{Label: "x"}, mismatch); err == nil || Field(err) != "" {
+	if _, err := i.UploadWrapped(t.Context(), stranger, "CA", NewKey{Label: "x"}, mismatch); err == nil || Field(err) != "" {
 		t.Errorf("a file is opened for somebody without the role: %v", err)
 	}
 
 	for label, w := range map[string]keywrap.WrappedKey{"ec": {Wrapped: ec, Public: public}, "aes": {Wrapped: aes, CheckValue: checkValue, Hash: "sha1"}} {
-		made, err := i.BringWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: label}, w)
+		made, err := i.UploadWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: label}, w)
 		if err != nil {
 			t.Fatalf("%s: %v", label, err)
 		}
@@ -89,7 +89,8 @@ func TestBringWrapped(t *testing.T) {
 		if !slices.ContainsFunc(listed(t, token).Keys, isIt) || !slices.ContainsFunc(i.h.State().Audit, recorded) {
 			t.Errorf("%+v is not on the token, or not in the audit log", made)
 		}
-		if _, err := i.BringWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "again"}, w); err == nil || !strings.Contains(err.Error(), "already in slot") {
+		if _, err := i.UploadWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "again"}, w); err == nil ||
+			!strings.Contains(err.Error(), "already in slot") {
 			t.Errorf("%s again: %v", label, err)
 		}
 	}
@@ -133,7 +134,7 @@ func TestImportKeyEnds(t *testing.T) {
 	later := *i.h
 	later.Now = func() time.Time { return short.Expires }
 	i = New(&later, oneSlot{token})
-	if _, err := i.BringWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "late"}, file); err == nil || !strings.Contains(err.Error(), "expired") {
+	if _, err := i.UploadWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "late"}, file); err == nil || !strings.Contains(err.Error(), "expired") {
 		t.Errorf("an expired key that is still on the token: %v", err)
 	}
 	wantKeys("before the expiry is noticed", 2)

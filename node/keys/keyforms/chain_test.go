@@ -35,7 +35,7 @@ func TestIssuersGoWithTheirKey(t *testing.T) {
 		"spelling": signed(named("Issuing", 2), "ROOT ", public),
 		"rollover": signed(named("Root", 2), "Root", public),
 	} {
-		list := NewShelf(hsm.Objects{Keys: []hsm.Key{key}, Certificates: []hsm.Certificate{root, own}}).Of(key)
+		list := NewCertificateIndex(hsm.Objects{Keys: []hsm.Key{key}, Certificates: []hsm.Certificate{root, own}}).Of(key)
 		with := entries.Of(key, list)
 		without := entries.Of(key, []hsm.Certificate{own})
 		if to := reconcile.Merge(reconcile.Copy{Entry: with}, reconcile.Copy{Entry: without}).Follow(without, with); !to.HasIssuer(entries.Digest(root.DER)) {

@@ -12,11 +12,11 @@ import (
 func TestFitting(t *testing.T) {
 	key := hsm.Key{Class: hsm.PrivateKey, Type: "EC", Curve: "P-256", ID: []byte{1}, Public: make([]byte, 91)}
 	keys := slices.Repeat([]hsm.Key{key}, 5000)
-	if n := NewShelf(hsm.Objects{}).Fitting(keys); n != len(keys) {
+	if n := NewCertificateIndex(hsm.Objects{}).Fitting(keys); n != len(keys) {
 		t.Errorf("%d keys without certificates fit", n)
 	}
 	const chain = 20 << 10 // three certificates by ML-DSA-87
-	shelf := NewShelf(hsm.Objects{Certificates: []hsm.Certificate{{ID: key.ID, DER: make([]byte, chain)}}})
+	shelf := NewCertificateIndex(hsm.Objects{Certificates: []hsm.Certificate{{ID: key.ID, DER: make([]byte, chain)}}})
 	if n := shelf.Fitting(keys); n < 1000 || n*chain*4/3 > syncpkg.MaxBody {
 		t.Errorf("%d keys with a large chain fit", n)
 	}

@@ -18,7 +18,7 @@ func TestForeignTypes(t *testing.T) {
 		"0x4B":       {"SLH-DSA", "does not test SLH-DSA signatures"},
 		"0x80000001": {"0x80000001", "cannot identify or test"},
 	} {
-		k := hsm.Key{Class: hsm.PrivateKey, Type: kind, ID: []byte{1}, Label: "pq", Doubt: hsm.Doubt{Code: hsm.DoubtNames}}
+		k := hsm.Key{Class: hsm.PrivateKey, Type: kind, ID: []byte{1}, Label: "pq", Unverified: hsm.UnverifiedReason{Code: hsm.UnverifiedNames}}
 		if why := coverage.ObstacleWords(Obstacle(k)); k.Kind() != want[0] || !strings.Contains(why, want[1]) {
 			t.Errorf("%s is called %s, and stays because %s", kind, k.Kind(), why)
 		}

@@ -97,8 +97,8 @@ func Obstacle(k hsm.Key) string {
 	case k.Filled:
 		return coverage.ObstacleFilled
 	// The two doubts that are left out mean that the public key or the check value is missing, which has its own cases below.
-	case k.Doubt.Code != 0 && k.Doubt.Code != hsm.DoubtPublic && k.Doubt.Code != hsm.DoubtNames:
-		return acts.Line(strings.TrimSpace(fmt.Sprintf("%s: %d %s", coverage.ObstacleDoubt, k.Doubt.Code, k.Doubt.Detail)))
+	case k.Unverified.Code != 0 && k.Unverified.Code != hsm.UnverifiedPublic && k.Unverified.Code != hsm.UnverifiedNames:
+		return acts.Line(strings.TrimSpace(fmt.Sprintf("%s: %d %s", coverage.ObstacleUnverified, k.Unverified.Code, k.Unverified.Detail)))
 	case k.AlwaysAuth:
 		return coverage.ObstacleAlways
 	case k.Type == pubkey.EC && pubkey.Params(k.Curve) == nil:

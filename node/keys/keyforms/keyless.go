@@ -76,7 +76,7 @@ func Certified(c hsm.Certificate) string {
 }
 
 // Certified returns the same as the function Certified, and does not parse a certificate that is on the shelf.
-func (s *Shelf) Certified(c hsm.Certificate) string {
+func (s *CertificateIndex) Certified(c hsm.Certificate) string {
 	if has := s.byRef[c.Ref]; has != nil && has.public != "" && bytes.Equal(has.DER, c.DER) {
 		return Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: []byte(has.public)})
 	}

@@ -36,7 +36,7 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 
 // Undecided returns the fingerprints of the keys whose certificates do not say what they are for, because they are old roots or
 // placeholders. Such a key keeps its purpose.
-func (s *Shelf) Undecided() map[string]bool {
+func (s *CertificateIndex) Undecided() map[string]bool {
 	undecided := map[string]bool{}
 	for _, c := range s.all {
 		if c.undecided && c.public != "" {
@@ -60,7 +60,7 @@ func StrictestKind(s *state.State, fingerprint, kind string) string {
 		kind = Stricter(kind, s.KeyKind(label, fingerprint))
 	}
 	for _, slot := range s.Removed {
-		kind = Stricter(kind, slot.Former.Keys[fingerprint].Use)
+		kind = Stricter(kind, slot.Removed.Keys[fingerprint].Use)
 	}
 	return kind
 }

@@ -10,8 +10,8 @@ import (
 
 // A Memo caches the conversion of a token's last listing, so that one new key among thousands is cheap. The zero value is ready to use.
 type Memo struct {
-	shelf *Shelf
-	keys  map[hsm.Ref]*memoEntry
+	certificateIndex *CertificateIndex
+	keys             map[hsm.Ref]*memoEntry
 
 	changed  []string // see Changed
 	composed []string // the keys of the last listing that depend on more than their memoEntry
@@ -34,17 +34,17 @@ func (in *heldInputs) equal(other *heldInputs) bool {
 }
 
 // Held returns the same as the function Held, with the certificates of s already parsed.
-func (s *Shelf) Held(o hsm.Objects) map[string]model.Held {
-	return (&Memo{shelf: s}).Held(o)
+func (s *CertificateIndex) Held(o hsm.Objects) map[string]model.Held {
+	return (&Memo{certificateIndex: s}).Held(o)
 }
 
 // Held returns the same as the function Held.
 func (m *Memo) Held(o hsm.Objects) map[string]model.Held {
-	shelf := m.shelf.Next(o)
+	shelf := m.certificateIndex.Next(o)
 	before := m.keys
 	astray := shelf.misfiled(o)
 
-	m.shelf, m.keys = shelf, make(map[hsm.Ref]*memoEntry, len(o.Keys))
+	m.certificateIndex, m.keys = shelf, make(map[hsm.Ref]*memoEntry, len(o.Keys))
 	m.changed = m.composed
 	m.composed = nil
 	reused := 0
@@ -110,8 +110,8 @@ func (m *Memo) noteReplaced(before map[hsm.Ref]*memoEntry) {
 // Changed returns the fingerprints of the keys in which the last two results of Held may differ, perhaps with duplicates.
 func (m *Memo) Changed() []string { return m.changed }
 
-// Shelf returns the certificates of the last listing. It stays unchanged by later ones.
-func (m *Memo) Shelf() *Shelf { return m.shelf }
+// CertificateIndex returns the certificates of the last listing. It stays unchanged by later ones.
+func (m *Memo) CertificateIndex() *CertificateIndex { return m.certificateIndex }
 
 // Refs returns the keys of the last listing that have some fingerprints.
 func (m *Memo) Refs(fingerprints []string) (refs []hsm.Ref) {

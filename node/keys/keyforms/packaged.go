@@ -86,7 +86,7 @@ func Known(k hsm.Key) hsm.Key {
 }
 
 // Wrapped describes an exported key as packages do, with the certificates that are stored with it.
-func Wrapped(k hsm.Key, w hsm.Wrapped, certs *Shelf) (syncpkg.Key, error) {
+func Wrapped(k hsm.Key, w hsm.Wrapped, certs *CertificateIndex) (syncpkg.Key, error) {
 	if w.Err != nil {
 		return syncpkg.Key{}, w.Err
 	}
@@ -103,7 +103,7 @@ func Wrapped(k hsm.Key, w hsm.Wrapped, certs *Shelf) (syncpkg.Key, error) {
 }
 
 // Packaged describes the certificates that are stored with a private key.
-func (s *Shelf) Packaged(k hsm.Key) []syncpkg.Certificate {
+func (s *CertificateIndex) Packaged(k hsm.Key) []syncpkg.Certificate {
 	var list []syncpkg.Certificate
 	for _, c := range s.Of(k) {
 		one := syncpkg.Certificate{DER: c.DER}
@@ -195,7 +195,7 @@ const packageRoom = syncpkg.MaxBody * 3 / 4
 
 // Fitting returns how many of the first keys fit into one package with their certificates: at least one, if there are any. The key
 // type does not determine the size: an EC key under an ML-DSA chain takes 27 KiB.
-func (s *Shelf) Fitting(keys []hsm.Key) int {
+func (s *CertificateIndex) Fitting(keys []hsm.Key) int {
 	room := packageRoom
 	for i, k := range keys {
 		if room -= s.size(k); room < 0 {
@@ -207,7 +207,7 @@ func (s *Shelf) Fitting(keys []hsm.Key) int {
 
 // size estimates the bytes of a key in a package. Wrapped, an RSA key takes six times its public key, and others less. So the larger
 // proofs of ML-DSA keys fit into the receipt, too.
-func (s *Shelf) size(k hsm.Key) int {
+func (s *CertificateIndex) size(k hsm.Key) int {
 	const head = 1 << 10 // a secret key, or a package key for this key alone
 	p := Packaged(k)
 	p.Certificates = s.Packaged(k)

@@ -14,8 +14,8 @@ import (
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
-// A Shelf indexes the certificates of a token, which are looked up repeatedly.
-type Shelf struct {
+// A CertificateIndex indexes the certificates of a token, which are looked up repeatedly.
+type CertificateIndex struct {
 	all       []shelved
 	byRef     map[hsm.Ref]*shelved
 	byID      map[string][]*shelved
@@ -49,19 +49,19 @@ func parse(der []byte) *parsed {
 	return p
 }
 
-// NewShelf indexes the certificates of a token.
-func NewShelf(o hsm.Objects) *Shelf { return (*Shelf)(nil).Next(o) }
+// NewCertificateIndex indexes the certificates of a token.
+func NewCertificateIndex(o hsm.Objects) *CertificateIndex { return (*CertificateIndex)(nil).Next(o) }
 
-// Next is NewShelf for a later listing of the token. It parses only the certificates that s lacks, because parsing thousands takes longer
+// Next is NewCertificateIndex for a later listing of the token. It parses only the certificates that s lacks, because parsing thousands takes longer
 // than copying a key. s may be nil.
-func (s *Shelf) Next(o hsm.Objects) *Shelf {
+func (s *CertificateIndex) Next(o hsm.Objects) *CertificateIndex {
 	var known map[hsm.Ref]*shelved
 	if s != nil {
 		known = s.byRef
 	}
 
 	n := len(o.Certificates)
-	next := &Shelf{all: make([]shelved, n), byRef: make(map[hsm.Ref]*shelved, n), byID: make(map[string][]*shelved, n)}
+	next := &CertificateIndex{all: make([]shelved, n), byRef: make(map[hsm.Ref]*shelved, n), byID: make(map[string][]*shelved, n)}
 	for i, c := range o.Certificates {
 		one := &next.all[i]
 		if was := known[c.Ref]; was != nil && bytes.Equal(was.DER, c.DER) {
@@ -86,7 +86,7 @@ func (s *Shelf) Next(o hsm.Objects) *Shelf {
 
 // Of returns the certificates that go with a private key: those with its CKA_ID, unless they certify another key of the token, and
 // the authorities above them.
-func (s *Shelf) Of(k hsm.Key) (certificates []hsm.Certificate) {
+func (s *CertificateIndex) Of(k hsm.Key) (certificates []hsm.Certificate) {
 	if k.Class != hsm.PrivateKey {
 		return nil
 	}
@@ -119,7 +119,7 @@ func (s *Shelf) Of(k hsm.Key) (certificates []hsm.Certificate) {
 }
 
 // misfiled returns, by public key, the certificates of the token's keys that are stored under an ID which no key has.
-func (s *Shelf) misfiled(o hsm.Objects) map[string][]hsm.Certificate {
+func (s *CertificateIndex) misfiled(o hsm.Objects) map[string][]hsm.Certificate {
 	if len(s.all) == 0 {
 		return nil
 	}

@@ -42,7 +42,7 @@ func (y *Receipts) checkReceipt(r io.Reader) (syncpkg.Receipt, string, error) {
 	if err != nil {
 		return syncpkg.Receipt{}, "", err
 	}
-	receipt, err := syncpkg.VerifyReceipt(jws, y.around.MemberKeys(y.h.Now()))
+	receipt, err := syncpkg.VerifyReceipt(jws, y.deps.MemberKeys(y.h.Now()))
 	if err != nil {
 		return receipt, "", receiptError(explainNotReceipt(jws, err))
 	}

@@ -28,10 +28,10 @@ import (
 
 // A Builder creates packages.
 type Builder struct {
-	h      *acts.Host
-	around Around
-	trust  *trustChecker
-	files  *Files
+	h     *acts.Host
+	deps  Deps
+	trust *trustChecker
+	files *Files
 }
 
 // Build creates, stores and records a package with the keys that the named nodes lack, or by default all nodes that can receive one.
@@ -51,7 +51,7 @@ func (y *Builder) BuildCertificates(ctx context.Context, caller callers.Caller, 
 // the package.
 func (y *Builder) buildPlan(ctx context.Context, caller callers.Caller, plan func(string, []string) (coverage.Plan, error),
 	slot string, to, keys []string) (*acts.Job, error) {
-	if err := y.around.Keys.Look(ctx, slot); err != nil { // include keys that were just created
+	if err := y.deps.Keys.Look(ctx, slot); err != nil { // include keys that were just created
 		return nil, err
 	}
 
@@ -138,8 +138,8 @@ func (y *Builder) build(ctx context.Context, caller callers.Caller, o buildReque
 	slot := o.slot
 	receivers := o.receivers
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: y.h.State().Cluster.ID, Source: y.h.Name(), Slot: slot,
-		Created: now, Expires: now.Add(y.around.Settings.PackageLife())}
-	from, err := y.around.Keys.ForExport(ctx, slot, o.keys)
+		Created: now, Expires: now.Add(y.deps.Settings.PackageLife())}
+	from, err := y.deps.Keys.ForExport(ctx, slot, o.keys)
 	if err != nil {
 		return err
 	}
@@ -229,7 +229,7 @@ func (y *Builder) seal(h syncpkg.Header, content syncpkg.Content, receivers []co
 		to = append(to, recipient)
 	}
 
-	pik, err := y.around.Identity.Signer()
+	pik, err := y.deps.Identity.Signer()
 	if err != nil {
 		return nil, err
 	}
@@ -253,7 +253,7 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 		return content, acts.Refuse("the keys are no longer in slot %q", h.Slot)
 	}
 
-	shelf := from.Shelf
+	shelf := from.CertificateIndex
 	chosen = chosen[:countFitting(shelf, chosen, pr)]
 	ephemeral, err := y.BindReceivers(ctx, token, h, receivers, &content)
 	if err != nil {
@@ -281,7 +281,7 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 			key, err := keyforms.Wrapped(batch[i], w, shelf)
 			if err != nil {
 				pr.Say("key %s stays here: %v", batch[i].Name(), err)
-				y.around.Keys.Obstruct(h.Slot, keyforms.Fingerprint(batch[i]), err)
+				y.deps.Keys.Obstruct(h.Slot, keyforms.Fingerprint(batch[i]), err)
 				continue
 			}
 			content.Keys = append(content.Keys, key)
@@ -295,7 +295,7 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 	}
 
 	if len(content.Keys) < len(chosen) {
-		y.around.Keys.Nudge()
+		y.deps.Keys.Nudge()
 	}
 	if len(content.Keys) == 0 {
 		return content, errors.New("no key could be exported; the log of the job gives the reason for each")
@@ -304,7 +304,7 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 }
 
 // countFitting returns how many of the keys fit in a package, and logs any remainder to pr.
-func countFitting(shelf *keyforms.Shelf, keys []hsm.Key, pr *acts.Progress) int {
+func countFitting(shelf *keyforms.CertificateIndex, keys []hsm.Key, pr *acts.Progress) int {
 	n := shelf.Fitting(keys)
 	if n < len(keys) {
 		pr.Say("the package is full: create another one for the remaining %s", acts.Plural(len(keys)-n, "key"))
@@ -412,7 +412,7 @@ func byScheme(slot model.Slot, from string, nodes []string, certs bool) [][]stri
 // not be extractable.
 func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
 	objects := from.Objects
-	shelf := from.Shelf
+	shelf := from.CertificateIndex
 	found := keyforms.ByFingerprint(objects, wanted)
 	chosen := make([]hsm.Key, len(wanted))
 	for i, fp := range wanted {

@@ -45,7 +45,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *state.State) (again t
 		var confirm []string
 		var missed []model.Pair
 		for node, inv := range s.Keys[label] {
-			for _, at := range inv.Bared { // when the other nodes begin to delete the certificates of a key
+			for _, at := range inv.CertificatesDeleted { // when the other nodes begin to delete the certificates of a key
 				if at.After(now) {
 					again = retry.Soonest(again, at)
 				}
@@ -56,7 +56,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *state.State) (again t
 			if node == me {
 				since = y.uptime.record(label, due, now)
 			}
-			if node == me && !y.around.Slots.IsOpen(label) {
+			if node == me && !y.deps.Slots.IsOpen(label) {
 				y.uptime.interrupt(label)
 				since = now
 			}
@@ -96,7 +96,7 @@ func (y *engine) startDueDeletions(ctx context.Context, s *state.State) (again t
 // reportsAbsent reports whether this node is the one to tell the cluster that the node named absent is offline. That falls to the
 // first online node of the slot.
 func (y *engine) reportsAbsent(slot model.Slot, absent string) bool {
-	online := func(node string) bool { return node == y.h.Name() || y.around.Peers.Seen(node).Answers }
+	online := func(node string) bool { return node == y.h.Name() || y.deps.Peers.Seen(node).Answers }
 	if online(absent) {
 		return false
 	}
@@ -119,14 +119,14 @@ func (y *engine) postpone(ctx context.Context, label string, missed []model.Pair
 
 // confirmDeletions makes the other nodes delete the keys and certificates that were deleted on this node and are still gone.
 func (y *engine) confirmDeletions(ctx context.Context, label string, prints []string) error {
-	if err := y.around.Keys.Seek(ctx, label, prints); err != nil {
+	if err := y.deps.Keys.Seek(ctx, label, prints); err != nil {
 		return err
 	}
-	if err := y.around.Keys.Look(ctx, label); err != nil { // this scan reports the keys that have reappeared
+	if err := y.deps.Keys.Look(ctx, label); err != nil { // this scan reports the keys that have reappeared
 		return err
 	}
 
-	token, err := y.around.Slots.Token(label)
+	token, err := y.deps.Slots.Token(label)
 	if err != nil {
 		return err
 	}
@@ -196,7 +196,7 @@ func deletions(s *state.State, label string) []WaitingKey {
 
 	found := map[string]*WaitingKey{}
 	for _, inv := range s.Keys[label] {
-		for _, fp := range slices.AppendSeq(slices.Collect(maps.Keys(inv.Gone)), maps.Keys(inv.Bared)) {
+		for _, fp := range slices.AppendSeq(slices.Collect(maps.Keys(inv.Gone)), maps.Keys(inv.CertificatesDeleted)) {
 			if found[fp] != nil {
 				continue
 			}

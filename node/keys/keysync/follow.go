@@ -41,7 +41,7 @@ func (r *importRun) follow(ctx context.Context) error {
 		return nil
 	}
 
-	edit, err := r.y.around.Keys.Edit(ctx, r.slot, prints)
+	edit, err := r.y.deps.Keys.Edit(ctx, r.slot, prints)
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (u update) describe() string {
 func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []update) {
 	reports := r.y.reports(r.slot)
 	have := keyforms.ByFingerprint(edit.Objects, prints)
-	shelf := r.y.around.Keys.LastShelf(r.slot).Next(edit.Objects)
+	shelf := r.y.deps.Keys.LastCertificateIndex(r.slot).Next(edit.Objects)
 	for _, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result != syncpkg.AlreadyThere {

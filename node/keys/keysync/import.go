@@ -29,7 +29,7 @@ import (
 // An Importer puts the keys of packages on this node's tokens.
 type Importer struct {
 	h        *acts.Host
-	around   Around
+	deps     Deps
 	trust    *trustChecker
 	files    *Files
 	receipts *Receipts
@@ -72,7 +72,7 @@ func (y *Importer) Import(ctx context.Context, caller callers.Caller, digest str
 	}
 
 	slot := s.Header.Slot
-	if _, err := y.around.Slots.Token(slot); err != nil {
+	if _, err := y.deps.Slots.Token(slot); err != nil {
 		return nil, err
 	}
 
@@ -136,7 +136,7 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor model.Actor
 	}
 
 	slot := s.Header.Slot
-	token, err := y.around.Slots.Token(slot)
+	token, err := y.deps.Slots.Token(slot)
 	if err != nil {
 		return err
 	}
@@ -185,16 +185,16 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor model.Actor
 	if err := r.journal.Close(); err != nil {
 		return err
 	}
-	if err := y.around.Keys.Report(ctx, slot); err != nil {
+	if err := y.deps.Keys.Report(ctx, slot); err != nil {
 		y.h.Log.Warn("the cluster does not know the imported keys yet", "slot", slot, "error", err)
 	}
 
 	switch {
 	case report.Imported == 0 && !r.changed:
 	case y.h.State().Packages[s.Header.ID].Auto: // more automatic packages may follow in a moment
-		y.around.Apps.RestartUsersSoon(slot, pr)
+		y.deps.Apps.RestartUsersSoon(slot, pr)
 	default:
-		report.Restarts = y.around.Apps.RestartUsers(ctx, slot, pr)
+		report.Restarts = y.deps.Apps.RestartUsers(ctx, slot, pr)
 	}
 
 	pr.Report(*report)
@@ -386,7 +386,7 @@ func (r *importRun) list(ctx context.Context) (hsm.Objects, error) {
 	switch {
 	case err != nil:
 		return o, err
-	case slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return k.Doubt.Code == hsm.DoubtFailed }):
+	case slices.ContainsFunc(o.Keys, func(k hsm.Key) bool { return k.Unverified.Code == hsm.UnverifiedFailed }):
 		// A key could not be identified; the full listing below asks the token again.
 	case syncpkg.Wraps(r.pkg.Content.Scheme):
 		if r.allNew(o) {

@@ -70,7 +70,7 @@ func (r *importRun) importBatch(ctx context.Context, imp *hsm.Import, batch []in
 			in.Head = r.pkg.Content.KeyOf(i, r.y.h.Name())
 		}
 		if k.Class == syncpkg.ClassSecret {
-			r.y.around.Keys.ExpectType(k.Fingerprint(), in.Kind())
+			r.y.deps.Keys.ExpectType(k.Fingerprint(), in.Kind())
 		}
 
 		marks[i] = journal.Key{ID: k.ID, Fingerprint: k.Fingerprint()}

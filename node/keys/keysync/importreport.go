@@ -58,7 +58,7 @@ func (r *importRun) compare(ctx context.Context) string {
 		objects.Keys = slices.DeleteFunc(objects.Keys, func(k hsm.Key) bool { _, came := promised[keyforms.Fingerprint(k)]; return !came })
 		lost := tally{}
 		never := tally{}
-		for fp, h := range r.y.around.Keys.LastShelf(r.slot).Held(objects) {
+		for fp, h := range r.y.deps.Keys.LastCertificateIndex(r.slot).Held(objects) {
 			l, n := coverage.Unkept(promised[fp], h)
 			lost.add(l)
 			never.add(n)

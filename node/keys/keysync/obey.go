@@ -28,7 +28,7 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *state.State) (again
 		if s.HeldByRestore(d.Time) { // the order may have been withdrawn after the backup
 			continue
 		}
-		if n, asked := d.Nodes[me]; asked && n.Time.IsZero() && y.around.Slots.IsOpen(d.Slot) {
+		if n, asked := d.Nodes[me]; asked && n.Time.IsZero() && y.deps.Slots.IsOpen(d.Slot) {
 			doomed[d.Slot] = append(doomed[d.Slot], d.Key.Fingerprint)
 		}
 	}
@@ -42,7 +42,7 @@ func (y *engine) startDestroyAndSeal(ctx context.Context, s *state.State) (again
 	}
 
 	for label := range s.Slots {
-		if !y.around.Slots.IsOpen(label) {
+		if !y.deps.Slots.IsOpen(label) {
 			continue
 		}
 		if prints := sealing.Due(s, label, me); len(prints) > 0 {
@@ -60,13 +60,13 @@ func (y *engine) HasKeysToSeal(s *state.State, label string) bool {
 // destroyHere destroys keys on this node's token and reports each result to the cluster.
 func (y *engine) destroyHere(ctx context.Context, label string, prints []string) error {
 	slices.Sort(prints)
-	if err := y.around.Keys.Seek(ctx, label, prints); err != nil {
+	if err := y.deps.Keys.Seek(ctx, label, prints); err != nil {
 		return err
 	}
 
 	destroy := acts.Act{Caller: y.h.Self(), Permission: model.MaySynchronize, Name: "key.destroy-here", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
-	results, err := y.around.Keys.Change(ctx, label, destroy, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
+	results, err := y.deps.Keys.Change(ctx, label, destroy, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		for _, fp := range prints { // the act has begun, so an order that still stands can no longer be withdrawn
 			if _, ordered := y.h.State().Destruction(label, fp); !ordered {
 				return nil, acts.Refuse("nothing was destroyed, because the order for the key %s has ended", acts.Short(fp))
@@ -78,7 +78,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		return err
 	}
 
-	token, err := y.around.Slots.Token(label)
+	token, err := y.deps.Slots.Token(label)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		return err
 	}
 
-	y.around.Keys.ReportDestroyed(ctx, label, results) // first, so that no key is listed once its order counts as carried out
+	y.deps.Keys.ReportDestroyed(ctx, label, results) // first, so that no key is listed once its order counts as carried out
 	var errs []error
 	for _, fp := range prints {
 		c, found := results[fp]
@@ -111,7 +111,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 		errs = append(errs, err)
 	}
 
-	y.around.Keys.Nudge()
+	y.deps.Keys.Nudge()
 	return errors.Join(errs...)
 }
 
@@ -119,7 +119,7 @@ func (y *engine) destroyHere(ctx context.Context, label string, prints []string)
 func (y *engine) sealHere(ctx context.Context, label string, prints []string) error {
 	seal := acts.Act{Caller: y.h.Self(), Permission: model.MaySynchronize, Name: "key.seal", Object: "slot/" + label,
 		Detail: "by order: " + acts.ListKeys(prints)}
-	results, err := y.around.Keys.Change(ctx, label, seal, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
+	results, err := y.deps.Keys.Change(ctx, label, seal, prints, func(token *hsm.Token, ctx context.Context, keys []hsm.Key) ([]hsm.Changed, error) {
 		due := sealing.Due(y.h.State(), label, y.h.Name()) // the state now has all that came before the act
 		for _, fp := range prints {
 			if _, stands := slices.BinarySearch(due, fp); !stands {
@@ -139,7 +139,7 @@ func (y *engine) sealHere(ctx context.Context, label string, prints []string) er
 		}
 	}
 
-	if err := y.around.Keys.Report(ctx, label); err != nil {
+	if err := y.deps.Keys.Report(ctx, label); err != nil {
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)

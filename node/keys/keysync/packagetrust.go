@@ -14,9 +14,9 @@ import (
 
 // trustChecker decides which nodes this node accepts packages from and sends packages to.
 type trustChecker struct {
-	h      *acts.Host
-	around Around
-	cache  receiverKeyCache
+	h     *acts.Host
+	deps  Deps
+	cache receiverKeyCache
 }
 
 // checkReplacedKey refuses a package signed with a replaced identity key, unless the cluster has recorded this exact file. A holder of the
@@ -24,7 +24,7 @@ type trustChecker struct {
 func (y *trustChecker) checkReplacedKey(head *syncpkg.Head, sha256 string) error {
 	s := y.h.State()
 	h := head.Header
-	_, past, err := y.around.KeyNamed(s.Nodes[h.Source], head.KeyID, y.h.Now())
+	_, past, err := y.deps.KeyNamed(s.Nodes[h.Source], head.KeyID, y.h.Now())
 	if p := s.Packages[h.ID]; err != nil || !past || (p.Source == h.Source && p.SHA256 == sha256) {
 		return err
 	}
@@ -35,7 +35,7 @@ func (y *trustChecker) checkReplacedKey(head *syncpkg.Head, sha256 string) error
 
 // trustAt returns a syncpkg.Trust that accepts this node and the members that it trusts.
 func (y *trustChecker) trustAt(now time.Time) syncpkg.Trust {
-	members := y.around.MemberKeys(now)
+	members := y.deps.MemberKeys(now)
 	return func(clusterID, source, kid string) (*ecdsa.PublicKey, error) {
 		key, err := members(clusterID, source, kid)
 		if err != nil || source == y.h.Name() {

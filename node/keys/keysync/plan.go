@@ -256,7 +256,7 @@ func (y *Builder) awaitSeats(ctx context.Context, limit time.Duration, slot stri
 			names = slices.Collect(maps.Keys(s.Slots[slot].Seats))
 		}
 		return !slices.ContainsFunc(names, func(node string) bool {
-			return node != y.h.Name() && y.around.Peers.Seen(node).Answers && pending(s.Slots[slot], node)
+			return node != y.h.Name() && y.deps.Peers.Seen(node).Answers && pending(s.Slots[slot], node)
 		})
 	})
 }

@@ -37,7 +37,7 @@ func TestPackageWaitsForSelfTests(t *testing.T) {
 		"closed":  {State: model.Down, Wrapping: untested},
 		"offline": {State: model.Active, Wrapping: untested},
 	}}}}
-	y := &Builder{h: &acts.Host{Node: "sender", Cluster: unchangingReplica{state: state}}, around: Around{Peers: onlineExcept{node: "offline"}}}
+	y := &Builder{h: &acts.Host{Node: "sender", Cluster: unchangingReplica{state: state}}, deps: Deps{Peers: onlineExcept{node: "offline"}}}
 
 	for to, want := range map[string]time.Duration{"testing": selfTestTimeout + settleTimeout, "closed": settleTimeout, "offline": 0} {
 		synctest.Test(t, func(t *testing.T) {

@@ -59,7 +59,7 @@ const (
 
 // open verifies a stored package again and decrypts its content.
 func (y *Importer) open(s coverage.Staged) (*syncpkg.Package, error) {
-	sealing, err := y.around.Identity.Sealing()
+	sealing, err := y.deps.Identity.Sealing()
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (y *Importer) Preview(ctx context.Context, actor model.Actor, digest string
 		return Preview{}, err
 	}
 
-	v := Preview{Staged: s, Keys: []PreviewKey{}, Apps: y.around.Apps.Using(s.Header.Slot), Clock: y.clockNote(s.Header.Source)}
+	v := Preview{Staged: s, Keys: []PreviewKey{}, Apps: y.deps.Apps.Using(s.Header.Slot), Clock: y.clockNote(s.Header.Source)}
 	if r, ok := y.h.State().Packages[s.Header.ID].Receipts[y.h.Name()]; ok {
 		v.Imported = r.Time
 	}
@@ -141,7 +141,7 @@ func (y *Importer) Preview(ctx context.Context, actor model.Actor, digest string
 
 // Here lists what is on the token of a slot.
 func (y *Importer) Here(ctx context.Context, slot string) (hsm.Objects, error) {
-	token, err := y.around.Slots.Token(slot)
+	token, err := y.deps.Slots.Token(slot)
 	if err != nil {
 		return hsm.Objects{}, err
 	}
@@ -250,8 +250,8 @@ func conflictNames(k syncpkg.Key) (id []byte, label string) {
 
 // clockNote returns a warning if the clock of a node is off, or "".
 func (y *Importer) clockNote(name string) string {
-	c := y.around.Peers.Seen(name).Clock
-	if !c.Past(y.around.Settings.ClockLimit()) {
+	c := y.deps.Peers.Seen(name).Clock
+	if !c.Past(y.deps.Settings.ClockLimit()) {
 		return ""
 	}
 	return c.Of(name, y.h.Name()) + "; this node's clock decides whether packages and certificates are valid"

@@ -23,7 +23,7 @@ import (
 // Receipts signs, stores and fetches the receipts for packages.
 type Receipts struct {
 	h           *acts.Host
-	around      Around
+	deps        Deps
 	trust       *trustChecker
 	allRecorded atomic.Bool // all local receipts are recorded in the cluster; false until checked
 }
@@ -51,7 +51,7 @@ func fitsReplicated(jws string, p model.Package) bool {
 
 // sendReceipt signs and stores a receipt, then records it in the cluster. If recording fails, flushReceipts retries it.
 func (y *Receipts) sendReceipt(ctx context.Context, p *syncpkg.Package, rep *acts.ImportReport) error {
-	pik, err := y.around.Identity.Signer()
+	pik, err := y.deps.Identity.Signer()
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (y *Receipts) Receipt(ctx context.Context, id, node string) (syncpkg.Receip
 		}
 	}
 
-	receipt, err := syncpkg.VerifyReceipt(jws, y.around.MemberKeys(y.h.Now()))
+	receipt, err := syncpkg.VerifyReceipt(jws, y.deps.MemberKeys(y.h.Now()))
 	if err == nil && receipt.Node != node {
 		err = fmt.Errorf("the receipt is of node %s, and not of %s", receipt.Node, node)
 	}
@@ -189,7 +189,7 @@ func (y *Receipts) fetchReceipt(ctx context.Context, id, node, at string) (strin
 	}
 
 	var jws []byte
-	err := y.around.Peers.Get(ctx, at, path, func(r io.Reader) (err error) {
+	err := y.deps.Peers.Get(ctx, at, path, func(r io.Reader) (err error) {
 		jws, err = io.ReadAll(io.LimitReader(r, syncpkg.MaxReceipt))
 		return err
 	})

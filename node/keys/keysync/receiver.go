@@ -62,7 +62,7 @@ func (y *engine) receiveDue(ctx context.Context, s *state.State) (again time.Tim
 
 		expected[backoffKey(p)] = true
 		slot := s.Slots[p.Slot]
-		if !slot.Sync.ByItself() || !slot.Takes(me) || !y.around.Slots.IsOpen(p.Slot) || (y.around.Unreported != nil && y.around.Unreported(p.Slot)) {
+		if !slot.Sync.ByItself() || !slot.Takes(me) || !y.deps.Slots.IsOpen(p.Slot) || (y.deps.Unreported != nil && y.deps.Unreported(p.Slot)) {
 			continue
 		}
 
@@ -104,7 +104,7 @@ func (y *engine) othersTurn(s *state.State, p model.Package) bool {
 		_, done := p.Receipts[other]
 		_, refused := p.Refusals[other]
 		return other < me && slices.Contains(p.Receivers, other) && !done && !refused &&
-			slot.Takes(other) && slot.Seats[other].State == model.Active && y.around.Peers.Seen(other).Answers
+			slot.Takes(other) && slot.Seats[other].State == model.Active && y.deps.Peers.Seen(other).Answers
 	})
 }
 
@@ -127,7 +127,7 @@ func (y *engine) forgetParts(expected map[string]bool) {
 
 // part returns the path of the partial download of a package.
 func (y *Files) part(digest string) string {
-	return filepath.Join(y.around.Dir, "packages", ".part-"+digest)
+	return filepath.Join(y.deps.Dir, "packages", ".part-"+digest)
 }
 
 // AnswersAgain retries all downloads immediately, because a node is reachable again.
@@ -194,7 +194,7 @@ func (y *engine) receive(ctx context.Context, p model.Package) error {
 
 	// A node whose virtual machine has returned to a snapshot replays the Raft log. It then sees packages before their receipts, and
 	// importing them again would bring back old names.
-	if y.around.CatchUp != nil && !y.around.CatchUp(ctx) {
+	if y.deps.CatchUp != nil && !y.deps.CatchUp(ctx) {
 		return errs.Mark(errs.ErrUnavailable, "this node has not caught up with the cluster yet")
 	}
 	if _, answered := y.h.State().Packages[p.ID].Receipts[y.h.Name()]; answered {
@@ -264,7 +264,7 @@ func (y *engine) hasOtherSender(p model.Package) bool {
 	for node, inv := range s.Keys[p.Slot] {
 		slot := s.Slots[p.Slot]
 		if node == me || node == p.Source || !s.Trusts(me, node) || !slot.Takes(node) || slot.Seats[node].State != model.Active ||
-			!y.around.Peers.Seen(node).Answers {
+			!y.deps.Peers.Seen(node).Answers {
 			continue
 		}
 		for _, fp := range p.Keys {
@@ -323,11 +323,11 @@ func (y *engine) fetch(ctx context.Context, p model.Package) (coverage.Staged, e
 
 // fileHolders returns the reachable nodes that may have the file of a package, the source first.
 func (y *engine) fileHolders(p model.Package) (nodes []string) {
-	if y.around.Peers.Seen(p.Source).Answers {
+	if y.deps.Peers.Seen(p.Source).Answers {
 		nodes = append(nodes, p.Source)
 	}
 	for _, node := range p.Receivers {
-		if _, has := p.Receipts[node]; has && node != y.h.Name() && y.around.Peers.Seen(node).Answers {
+		if _, has := p.Receipts[node]; has && node != y.h.Name() && y.deps.Peers.Seen(node).Answers {
 			nodes = append(nodes, node)
 		}
 	}
@@ -360,7 +360,7 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p model.Package, pa
 		req.Header.Set("Range", "bytes="+strconv.FormatInt(have, 10)+"-")
 	}
 
-	resp, err := y.around.Peers.Client().Do(req)
+	resp, err := y.deps.Peers.Client().Do(req)
 	if err != nil {
 		return fmt.Errorf("%w: node %s: %w", errUnreachable, node, err)
 	}

@@ -22,8 +22,8 @@ import (
 
 // Decisions applies users' decisions: the synchronization policies of slots, and what happens to waiting keys.
 type Decisions struct {
-	h      *acts.Host
-	around Around
+	h    *acts.Host
+	deps Deps
 }
 
 // Waiting lists the keys of one slot that wait for a decision.
@@ -69,7 +69,7 @@ func (c *WaitingCache) Of(s *state.State, now time.Time) []Waiting {
 		holds := p.Mode == model.OnApproval || p.ByItself() && p.Most > 0
 		holds = holds || s.HadMixedGuards(label)
 		for _, inv := range s.Keys[label] {
-			holds = holds || len(inv.Gone)+len(inv.Bared) > 0
+			holds = holds || len(inv.Gone)+len(inv.CertificatesDeleted) > 0
 		}
 		if !holds {
 			continue

@@ -74,7 +74,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 	if err != nil {
 		return
 	}
-	if _, err := y.around.Slots.Token(h.Slot); err != nil || !y.due(id) {
+	if _, err := y.deps.Slots.Token(h.Slot); err != nil || !y.due(id) {
 		return // the slot is closed, or the backoff has not ended
 	}
 
@@ -111,7 +111,7 @@ func (y *Importer) resumeOne(ctx context.Context, id string) {
 
 // abandon cleans up after an import that cannot be finished. Verified keys stay.
 func (y *Importer) abandon(ctx context.Context, id string, h journal.Head, keys []journal.Key, pr *acts.Progress) error {
-	token, err := y.around.Slots.Token(h.Slot)
+	token, err := y.deps.Slots.Token(h.Slot)
 	if err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (y *Importer) DropImports(ctx context.Context, label string) {
 		if unread != nil || h.Slot != label {
 			continue
 		}
-		if token, closed := y.around.Slots.Token(label); closed == nil {
+		if token, closed := y.deps.Slots.Token(label); closed == nil {
 			_, swept := token.Sweep(ctx, journal.Unproved(keys), sweepDelay)
 			err = errors.Join(err, swept)
 		}

@@ -26,7 +26,7 @@ import (
 // node (receiver.go). All its progress is in the replicated state or the journal, so a crash loses nothing.
 type engine struct {
 	h          *acts.Host
-	around     Around
+	deps       Deps
 	trust      *trustChecker
 	files      *Files
 	builder    *Builder
@@ -195,7 +195,7 @@ func (y *engine) Travel(ctx context.Context) {
 		s, changed := y.h.Cluster.Watch()
 		began := time.Now()
 		next := began.Add(maxIdle)
-		if isFull := y.around.Full(); isFull {
+		if isFull := y.deps.Full(); isFull {
 			wasFull = true
 			next = began.Add(fullPause)
 		} else if wasFull { // retry what failed for lack of space
@@ -247,11 +247,11 @@ func (y *engine) sendDue(ctx context.Context, s *state.State) (again time.Time) 
 	later := func(at time.Time) { again = retry.Soonest(again, at) }
 	maps.DeleteFunc(y.tasks.census, func(label string, _ *coverage.Census) bool {
 		slot := s.Slots[label]
-		return !slot.Sync.ByItself() || !y.around.Slots.IsOpen(label)
+		return !slot.Sync.ByItself() || !y.deps.Slots.IsOpen(label)
 	})
 
 	for label, slot := range s.Slots {
-		if !y.around.Slots.IsOpen(label) {
+		if !y.deps.Slots.IsOpen(label) {
 			y.tasks.resetBackoff("send/"+label, "destroy/"+label, "seal/"+label, "follow/"+label) // retry as soon as it reopens
 			continue
 		}
@@ -286,7 +286,7 @@ func (y *engine) dropUnaddressable(s *state.State, label string, due map[sendIte
 			problem, known := problems[to]
 			if !known {
 				_, problem = y.trust.receiver(s, label, name, what.certs)
-				if y.around.Peers.Seen(name).Clock.Past(syncpkg.MaxSkew) {
+				if y.deps.Peers.Seen(name).Clock.Past(syncpkg.MaxSkew) {
 					problem = "its clock is wrong"
 				}
 				problems[to] = problem
@@ -342,7 +342,7 @@ func (y *engine) dueItems(s *state.State, label string) (due map[sendItem][]stri
 		}
 
 		for _, before := range w.Senders[:rank] {
-			if y.around.Peers.Seen(before).Answers {
+			if y.deps.Peers.Seen(before).Answers {
 				first = first.Add(takeoverDelay)
 			}
 		}

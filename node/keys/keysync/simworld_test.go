@@ -326,7 +326,7 @@ func (n *simNode) start() {
 		Now: time.Now, Fault: func(string) {}, Write: func(_ string, write func() error) error { return write() }, Removed: func() time.Time {
 			return time.Time{}
 		}, Member: func() error { return nil }, Go: run.tasks.Go})
-	run.sync = New(run.h, Around{Dir: n.dir, Full: func() bool {
+	run.sync = New(run.h, Deps{Dir: n.dir, Full: func() bool {
 		return false
 	}, Slots: simSlots{}, Peers: run.peers, Identity: simOwner{n.w.poc}, MemberKeys: n.memberKeys})
 	run.sync.transferer = &simPorter{run, n}

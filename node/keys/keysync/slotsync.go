@@ -137,7 +137,7 @@ func (y *Decisions) normalizePolicy(label string, p model.SyncPolicy) (model.Syn
 		return p, acts.Refuse("%w", err)
 	}
 
-	if p.Seal && !slot.Sync.Seal && y.around.Slots.FixedKeys(label) {
+	if p.Seal && !slot.Sync.Seal && y.deps.Slots.FixedKeys(label) {
 		return p, acts.Refuse("keys of slot %q cannot be made non-extractable: "+
 			"the HSM of node %s does not let keys be changed (its module has no C_SetAttributeValue)",
 			label, y.h.Name())

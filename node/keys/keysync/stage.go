@@ -29,7 +29,7 @@ import (
 // Files stores the package files of this node and audits those that it refuses.
 type Files struct {
 	h        *acts.Host
-	around   Around
+	deps     Deps
 	trust    *trustChecker
 	staging  chan struct{} // limits concurrent uploads
 	refusals refusalLimiter
@@ -49,7 +49,7 @@ const (
 const packageSuffix = ".keyferry"
 
 func (y *Files) path(digest string) string {
-	return filepath.Join(y.around.Dir, "packages", digest+packageSuffix)
+	return filepath.Join(y.deps.Dir, "packages", digest+packageSuffix)
 }
 
 // Stage stores an uploaded package. While writing it to disk, it checks format, source, signature, time and digest. A file that
@@ -66,7 +66,7 @@ func (y *Files) Stage(ctx context.Context, actor model.Actor, r io.Reader) (cove
 		return coverage.Staged{}, ctx.Err()
 	}
 
-	if err := CheckRoom(y.around.Dir, DiskReserve+uint64(len(y.staging))*maxPackageFile); err != nil {
+	if err := CheckRoom(y.deps.Dir, DiskReserve+uint64(len(y.staging))*maxPackageFile); err != nil {
 		return coverage.Staged{}, err
 	}
 	return y.stage(ctx, actor, r, "")
@@ -87,7 +87,7 @@ func CheckRoom(dir string, reserve uint64) error {
 
 // stage implements Stage. If want is set, the file must have that digest.
 func (y *Files) stage(ctx context.Context, actor model.Actor, r io.Reader, want string) (coverage.Staged, error) {
-	tmp, err := os.CreateTemp(filepath.Join(y.around.Dir, "packages"), ".upload-*")
+	tmp, err := os.CreateTemp(filepath.Join(y.deps.Dir, "packages"), ".upload-*")
 	if err != nil {
 		return coverage.Staged{}, fmt.Errorf("the package cannot be stored: %w", err)
 	}
@@ -145,7 +145,7 @@ func (y *Files) KeepFile(file []byte, auto bool) (coverage.Staged, error) {
 	if err != nil {
 		return coverage.Staged{}, err
 	}
-	tmp := filepath.Join(y.around.Dir, "packages", ".made-"+head.Header.ID)
+	tmp := filepath.Join(y.deps.Dir, "packages", ".made-"+head.Header.ID)
 	defer os.Remove(tmp) // already renamed on success
 	if err := y.h.Write("package made", func() error { return store.WriteFile(tmp, file) }); err != nil {
 		return coverage.Staged{}, fmt.Errorf("the package cannot be stored: %w", err)

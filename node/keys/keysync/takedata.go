@@ -65,7 +65,7 @@ func (y *engine) dataDue(ctx context.Context, s *state.State) (again time.Time) 
 	for label := range s.Slots {
 		for _, kind := range []objectKind{dataKind, keylessKind} {
 			what := "data/" + kind.noun + "/" + label
-			if !y.around.Slots.IsOpen(label) {
+			if !y.deps.Slots.IsOpen(label) {
 				y.tasks.resetBackoff(what)
 				continue
 			}
@@ -97,9 +97,9 @@ func (y *engine) missingData(s *state.State, label string, kind objectKind) map[
 	wanted := map[string]map[string]string{}
 	for _, o := range slotData(s, slot, kind, me) {
 		place := o.statusOn(s, slot, me)
-		i := slices.IndexFunc(place.from, func(node string) bool { return y.around.Peers.Seen(node).Answers })
+		i := slices.IndexFunc(place.from, func(node string) bool { return y.deps.Peers.Seen(node).Answers })
 		if i < 0 || slices.ContainsFunc(o.same[me], func(other string) bool { // only one node writes to a shared token
-			return other < me && slot.Takes(other) && y.around.Peers.Seen(other).Answers && len(o.statusOn(s, slot, other).from) > 0
+			return other < me && slot.Takes(other) && y.deps.Peers.Seen(other).Answers && len(o.statusOn(s, slot, other).from) > 0
 		}) {
 			continue
 		}
@@ -115,7 +115,7 @@ func (y *engine) missingData(s *state.State, label string, kind objectKind) map[
 
 // copyData gets data objects from another node and puts them on the token.
 func (y *engine) copyData(ctx context.Context, label, source string, kind objectKind) error {
-	token, err := y.around.Slots.Token(label)
+	token, err := y.deps.Slots.Token(label)
 	if err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (y *engine) copyData(ctx context.Context, label, source string, kind object
 		list = list[n:]
 	}
 
-	if err := y.around.Keys.Report(ctx, label); err != nil {
+	if err := y.deps.Keys.Report(ctx, label); err != nil {
 		return err
 	}
 	if _, still := y.missingData(y.h.State(), label, kind)[source][first]; still { // an error makes the next try wait
@@ -186,7 +186,7 @@ func (k objectKind) selectWanted(sent []hsm.Data, wanted map[string]string, room
 func (y *engine) fetchData(ctx context.Context, label, source string, kind objectKind) (sent []hsm.Data, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchLimit)
 	defer cancel()
-	err = y.around.Peers.Get(ctx, source, kind.path+url.PathEscape(label), func(r io.Reader) error {
+	err = y.deps.Peers.Get(ctx, source, kind.path+url.PathEscape(label), func(r io.Reader) error {
 		answer := json.NewDecoder(io.LimitReader(r, kind.maxResponseSize()))
 		for range model.MaxData { // decode one by one, so that a small response cannot become a huge list in memory
 			var d hsm.Data
@@ -223,7 +223,7 @@ func (y *engine) serve(w http.ResponseWriter, r *http.Request, kind objectKind) 
 		return
 	}
 
-	token, err := y.around.Slots.Token(label)
+	token, err := y.deps.Slots.Token(label)
 	if err == nil {
 		var o hsm.Objects
 		if o, err = token.Objects(r.Context(), 0, false); err == nil {

@@ -165,7 +165,7 @@ func TestWays(t *testing.T) {
 func TestTurns(t *testing.T) {
 	now := syncNow
 	peers := &simPeers{seen: map[string]acts.Seen{}}
-	y := New(acts.NewHost(acts.Host{Node: "node3", Now: func() time.Time { return now }}), Around{Peers: peers})
+	y := New(acts.NewHost(acts.Host{Node: "node3", Now: func() time.Time { return now }}), Deps{Peers: peers})
 	s := syncState(model.SyncPolicy{Mode: model.Automatic}, 1)
 	holds(s, "node3", 0)
 	at := func(d time.Duration) (int, time.Duration) {
@@ -250,7 +250,7 @@ func TestUnwanted(t *testing.T) {
 
 // TestPausesByPackage: a package that cannot be had waits longer each time, and no other waits for it.
 func TestPausesByPackage(t *testing.T) {
-	y := New(acts.NewHost(acts.Host{Node: "node2"}), Around{Dir: t.TempDir()})
+	y := New(acts.NewHost(acts.Host{Node: "node2"}), Deps{Dir: t.TempDir()})
 	one, two := model.Package{SHA256: "aa"}, model.Package{SHA256: "bb"}
 	failed := errors.New("it failed")
 	for want := minBackoff; want < maxFetchBackoff; want *= 2 {

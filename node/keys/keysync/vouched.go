@@ -58,7 +58,7 @@ func (y *trustChecker) receiverKeys(s *state.State, slot, name, scheme string) (
 		statement = s.Slots[slot].Seats[name].ReceiverRSA
 	}
 
-	v := verifiedKeys{statement: statement, identity: s.Nodes[name].Identity, owners: y.around.Identity.Owners(), from: now}
+	v := verifiedKeys{statement: statement, identity: s.Nodes[name].Identity, owners: y.deps.Identity.Owners(), from: now}
 	y.cache.mu.Lock()
 	old, known := y.cache.seen[place]
 	y.cache.mu.Unlock()
@@ -69,7 +69,7 @@ func (y *trustChecker) receiverKeys(s *state.State, slot, name, scheme string) (
 	}
 
 	var err error
-	if v.keys, err = syncpkg.VerifyReceiverKeys(v.statement, y.around.MemberKeys(now), now); err != nil {
+	if v.keys, err = syncpkg.VerifyReceiverKeys(v.statement, y.deps.MemberKeys(now), now); err != nil {
 		return v.keys, err
 	}
 

@@ -11,7 +11,7 @@ import (
 func TestProposeCRL(t *testing.T) {
 	generated := model.Seat{Mode: model.Generated}
 	manual := model.Seat{Mode: model.Manual}
-	all := model.Partition{}
+	all := model.SlotSettings{}
 	root, _ := Named(RootCA)
 	ca := model.IssuedCertificate{Slot: "CA", Key: "key", CA: true}
 	server := model.IssuedCertificate{Slot: "CA", Key: "key"}
@@ -19,7 +19,7 @@ func TestProposeCRL(t *testing.T) {
 	for name, c := range map[string]struct {
 		issuer string
 		seat   model.Seat
-		uses   model.Partition
+		uses   model.SlotSettings
 		issued []model.IssuedCertificate
 		days   int
 		says   string
@@ -29,11 +29,11 @@ func TestProposeCRL(t *testing.T) {
 		"manual":           {"root", manual, all, []model.IssuedCertificate{ca, server}, 7, "People activate its slot"},
 		"policy CA":        {"root", manual, all, []model.IssuedCertificate{ca}, 365, "kept closed"},
 		"online policy CA": {"root", generated, all, []model.IssuedCertificate{ca}, 7, "below a root"},
-		"slot of a root":   {"root", manual, model.Partition{Uses: root.Uses, Version: 1}, nil, 365, "kept closed"},
+		"slot of a root":   {"root", manual, model.SlotSettings{Uses: root.Uses, Version: 1}, nil, 365, "kept closed"},
 	} {
 		held := model.Held{Fingerprint: "key", Summaries: model.ListOf(model.CertificateSummary{Issuer: c.issuer, CAName: "own"})}
 		s := &state.State{
-			Slots:  map[string]model.Slot{"CA": {Label: "CA", Seats: map[string]model.Seat{"node1": c.seat}, Partition: c.uses}},
+			Slots:  map[string]model.Slot{"CA": {Label: "CA", Seats: map[string]model.Seat{"node1": c.seat}, Settings: c.uses}},
 			Keys:   map[string]map[string]model.Inventory{"CA": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"key": held})}},
 			Issued: c.issued,
 		}

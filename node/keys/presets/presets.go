@@ -78,7 +78,7 @@ func Named(name string) (Preset, bool) {
 // Of returns the name of the preset that allows the same new keys as a slot, or "".
 func Of(slot model.Slot) string {
 	for _, p := range All() {
-		differs := func(use string) bool { return slot.Partition.Allows(use) != slices.Contains(p.Uses, use) }
+		differs := func(use string) bool { return slot.Settings.Allows(use) != slices.Contains(p.Uses, use) }
 		if !slices.ContainsFunc([]string{model.UseNewCA, model.UseNewOCSP, model.UseNewOther, model.UseEscrow}, differs) {
 			return p.Name
 		}

@@ -19,7 +19,7 @@ var ErrNoRelay = errors.New("the node's admin token cannot pass its keys on by R
 // An Opener has the private key of an address in the admin token: an open backup key, or a relay. HandOn unwraps a package key with
 // it, and returns an export that can wrap that key again.
 type Opener interface {
-	HandOn(context.Context, hsm.Envelope) (*hsm.Export, error)
+	UnwrapForRewrap(context.Context, hsm.Envelope) (*hsm.Export, error)
 }
 
 // Relay creates a relay for a scheme in the admin token. Close the result.
@@ -36,7 +36,7 @@ func Relay(ctx context.Context, admin func() (*hsm.Token, error), scheme string)
 func PackageKeys(ctx context.Context, by Opener, from, to Address, bundles ...Bundle) ([]Bundle, error) {
 	rewrapped := make([]Bundle, len(bundles))
 	for i, b := range bundles {
-		exp, err := by.HandOn(ctx, from.Envelope(b, hsm.Ref{}))
+		exp, err := by.UnwrapForRewrap(ctx, from.Envelope(b, hsm.Ref{}))
 		if err != nil {
 			return nil, wrapRelayError(SchemeOf(from.Transport), err)
 		}

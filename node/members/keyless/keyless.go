@@ -37,7 +37,7 @@ func Check(s *state.State) error {
 
 	for _, slots := range []map[string]model.Slot{s.Slots, s.Removed} {
 		for _, id := range slices.Sorted(maps.Keys(slots)) {
-			if mayHaveKeys(slots[id].Former) {
+			if mayHaveKeys(slots[id].Removed) {
 				return fmt.Errorf("a token that was removed from slot %q may still have keys", slots[id].Label)
 			}
 		}
@@ -66,13 +66,13 @@ func awaitsKeys(s *state.State) bool {
 }
 
 // mayHaveKeys reports whether the tokens that have left a slot had keys, or were never listed.
-func mayHaveKeys(f model.Former) bool {
+func mayHaveKeys(f model.RemovedParts) bool {
 	for _, k := range f.Keys {
 		if !k.Deleted {
 			return true
 		}
 	}
-	return slices.ContainsFunc(f.Tokens, func(t model.FormerToken) bool { return !t.Listed })
+	return slices.ContainsFunc(f.Tokens, func(t model.RemovedToken) bool { return !t.Listed })
 }
 
 // WayBack continues a refusal with how to undo a cluster that was created by mistake. It returns "" unless the cluster has one node.

@@ -9,8 +9,8 @@ import (
 )
 
 func TestCheck(t *testing.T) {
-	removed := func(f model.Former) func(*state.State) {
-		return func(s *state.State) { s.Removed = map[string]model.Slot{"ca@1": {Label: "ca", Former: f}} }
+	removed := func(f model.RemovedParts) func(*state.State) {
+		return func(s *state.State) { s.Removed = map[string]model.Slot{"ca@1": {Label: "ca", Removed: f}} }
 	}
 	lost := func(k model.LostKey) func(*state.State) {
 		return func(s *state.State) {
@@ -32,9 +32,9 @@ func TestCheck(t *testing.T) {
 		{"vanished", func(s *state.State) { s.Vanished = map[string]model.Vanished{"fp": {}} }, "vanished"},
 		{"awaited", lost(model.LostKey{}), "waits for keys"},
 		{"dismissed", lost(model.LostKey{Dismissed: true}), ""},
-		{"on a removed token", removed(model.Former{Keys: map[string]model.FormerKey{"fp": {}}}), "may still have keys"},
-		{"a removed token that was never listed", removed(model.Former{Tokens: []model.FormerToken{{}}}), "may still have keys"},
-		{"an empty removed token", removed(model.Former{Tokens: []model.FormerToken{{Listed: true}}}), ""},
+		{"on a removed token", removed(model.RemovedParts{Keys: map[string]model.RemovedKey{"fp": {}}}), "may still have keys"},
+		{"a removed token that was never listed", removed(model.RemovedParts{Tokens: []model.RemovedToken{{}}}), "may still have keys"},
+		{"an empty removed token", removed(model.RemovedParts{Tokens: []model.RemovedToken{{Listed: true}}}), ""},
 		{"a policy", func(s *state.State) { s.Policies = map[string]model.Policy{"node.remove": {}} }, "policy"},
 	} {
 		s := &state.State{Nodes: map[string]model.Node{"node1": {}}}

@@ -37,7 +37,7 @@ func TestWhenToDestroy(t *testing.T) {
 			s.Slots[slot].Seats[node] = seat
 		},
 		"relock keep back-up": func(s *state.State) {
-			removed := model.Slot{Label: "safe", Domain: model.Domain{ID: "d"}, Former: model.Former{Keys: map[string]model.FormerKey{"root": {}}}}
+			removed := model.Slot{Label: "safe", Domain: model.Domain{ID: "d"}, Removed: model.RemovedParts{Keys: map[string]model.RemovedKey{"root": {}}}}
 			s.Removed = map[string]model.Slot{removed.ID(): removed}
 		},
 	} {
@@ -86,7 +86,7 @@ func TestCarriedBackupFreesNoOldPaper(t *testing.T) {
 	slot := statetest.Slot(0)
 	s := statetest.WithCarried(statetest.New(1, 1, 1, time.Time{}), "safe")
 	gone := statetest.Key(slot, 0, time.Time{})
-	s.Slots[slot] = model.Slot{Label: slot, Former: model.Former{Keys: map[string]model.FormerKey{gone.Fingerprint: {Label: gone.Label}}}}
+	s.Slots[slot] = model.Slot{Label: slot, Removed: model.RemovedParts{Keys: map[string]model.RemovedKey{gone.Fingerprint: {Label: gone.Label}}}}
 	s.Keys = nil
 	s.Backup.Keys = nil
 

@@ -193,7 +193,7 @@ func keepWords(f catalog.Retired) string {
 // absent returns the keys that have left a slot although no person has destroyed them. The coverage has those that have vanished.
 func (s survey) absent(label string) (keys []catalog.Key) {
 	names := map[string]string{}
-	for fp, k := range s.Labeled(label).Former.Keys {
+	for fp, k := range s.Labeled(label).Removed.Keys {
 		names[fp] = k.Label
 	}
 

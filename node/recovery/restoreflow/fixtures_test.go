@@ -172,7 +172,7 @@ func (m *machine) start(dir string) {
 		return nil
 	}
 	hasHSM := func(_ context.Context, s backups.Secrets) (bool, error) { return s.Node == m.hsmOf, nil }
-	upload := restore.NewUpload(restore.UploadAround{Dir: dir, MayEnter: mayEnter, HasHSM: hasHSM})
+	upload := restore.NewUpload(restore.UploadDeps{Dir: dir, MayEnter: mayEnter, HasHSM: hasHSM})
 
 	m.Flow = New(Node{Name: "node1", Dir: dir, Upload: upload, MayEnter: mayEnter, HasHSM: hasHSM, Module: m.module,
 		Modules: func() []string { return []string{"softhsm"} }})
@@ -195,8 +195,8 @@ func newMember(t *testing.T, s *state.State) *machine {
 
 	h := acts.NewHost(acts.Host{Node: "node1", Cluster: m.replica, Store: db, Log: slog.New(slog.DiscardHandler), Now: time.Now,
 		Removed: func() time.Time { return time.Time{} }})
-	m.Enter(Member{Host: h, Slots: slots.New(h, slots.Around{Module: m.module}), Domains: domains.New(h, domains.Around{}),
-		Restores: restore.New(h, restore.Around{}), Approvals: approvals.New(h, nil)})
+	m.Enter(Member{Host: h, Slots: slots.New(h, slots.Deps{Module: m.module}), Domains: domains.New(h, domains.Deps{}),
+		Restores: restore.New(h, restore.Deps{}), Approvals: approvals.New(h, nil)})
 	return m
 }
 

@@ -90,7 +90,7 @@ func (r *round) belongsHere(ctx context.Context, slot model.Slot) bool {
 	}
 	if !vacant { // the first node has taken its place, but its token may have keys that are in no backup
 		serial, _ := r.f.existingToken(ctx, after.Slots[slot.Label].Module, slot.Label)
-		return serial != "" && !slices.ContainsFunc(slot.Former.Tokens, func(t model.FormerToken) bool { return t.Serial == serial })
+		return serial != "" && !slices.ContainsFunc(slot.Removed.Tokens, func(t model.RemovedToken) bool { return t.Serial == serial })
 	}
 	// The node takes a vacancy if it was its own, if the node is new, or if the slot was on all nodes of the lost cluster.
 	return v.Node == me || !slices.Contains(after.Nodes, me) || len(slot.Seats)+len(slot.Vacant) >= len(after.Nodes)

@@ -23,7 +23,7 @@ var (
 // checkNoToken refuses the tokens of all nodes, because a card can be carried from one to another.
 func checkNoToken(s *state.State, k reader.Card) error {
 	for _, slot := range slices.AppendSeq(slices.Collect(maps.Values(s.Slots)), maps.Values(s.Removed)) {
-		if slices.ContainsFunc(slot.Former.Tokens, func(t model.FormerToken) bool { return t.Serial != "" && cardworker.IsToken(k, t.Serial) }) {
+		if slices.ContainsFunc(slot.Removed.Tokens, func(t model.RemovedToken) bool { return t.Serial != "" && cardworker.IsToken(k, t.Serial) }) {
 			return ErrSlotToken
 		}
 		for _, seat := range slot.Seats {

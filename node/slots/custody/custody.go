@@ -21,7 +21,7 @@ type Custody struct {
 	Cards *Cards
 
 	h           *acts.Host
-	deps        Around
+	deps        Deps
 	handovers   *handovers
 	comparisons comparisons
 	keyring
@@ -29,8 +29,8 @@ type Custody struct {
 	requests
 }
 
-// Around holds the dependencies of Custody besides the Host.
-type Around struct {
+// Deps holds the dependencies of Custody besides the Host.
+type Deps struct {
 	Slots  Slots
 	Peers  Peers
 	People People
@@ -69,7 +69,7 @@ type People interface {
 	OpenSealed(ctx context.Context, sealed string, passphrase, name []byte) ([]byte, error)
 }
 
-func New(h *acts.Host, around Around) *Custody {
+func New(h *acts.Host, around Deps) *Custody {
 	c := &Custody{h: h, deps: around, handovers: &handovers{h: h, peers: around.Peers, sealing: around.Sealing, sealingOf: around.SealingOf},
 		keyring: keyring{h, around.People}, shareCollector: newShareCollector(), requests: newRequests(h)}
 	c.Cards = &Cards{c: c}

@@ -52,7 +52,7 @@ func newWorld(t testing.TB, names ...string) *world {
 	t.Helper()
 	h := nodetest.Host(t)
 	w := &world{t: t, token: &slotsOf{}}
-	w.Custody = New(h, Around{Slots: w.token, People: people.New(h, people.Around{WeakHashes: true}), ClusterName: func() string { return "Test" }})
+	w.Custody = New(h, Deps{Slots: w.token, People: people.New(h, people.Deps{WeakHashes: true}), ClusterName: func() string { return "Test" }})
 	t.Cleanup(w.Close)
 	seat := model.Seat{Module: "softhsm", Serial: "2", Mode: model.Generated, State: model.Active, MinCode: 4, MaxCode: 255}
 	w.apply(&commands.PutSeat{Slot: "vault", Seat: seat}, h.Self())

@@ -88,7 +88,7 @@ func sample() *state.State {
 		testKey(7).Fingerprint: {Label: "key-0008"}, ca.Fingerprint: {Label: ca.Label}}}}}
 
 	s.Apps = map[string]model.App{"ejbca": {Name: "ejbca", Slots: []string{slot}}}
-	s.SigningClients = map[string]model.SigningClient{"ci": {Name: "ci", Slot: slot, Uses: []string{model.UseOther}, Until: now.AddDate(1, 0, 0)}}
+	s.Clients = map[string]model.Client{"ci": {Name: "ci", Slot: slot, Uses: []string{model.UseOther}, Until: now.AddDate(1, 0, 0)}}
 	s.CRLs = map[string]model.CRL{ca.Fingerprint: {Slot: slot, Key: ca.Fingerprint, Revocations: []model.Revocation{{Issuer: "root", Serial: "2", Time: now}}}}
 	s.Issued = append(s.Issued, model.IssuedCertificate{Slot: slot, Key: ca.Fingerprint, Issuer: "root", Serial: testKey(1).Fingerprint[:16],
 		Until: now.AddDate(1, 0, 0)})
@@ -165,14 +165,14 @@ func TestCSV(t *testing.T) {
 
 func TestClosedClientsAreMarked(t *testing.T) {
 	s := statetest.New(1, 1, 1, now)
-	s.SigningClients = map[string]model.SigningClient{}
-	for _, c := range []model.SigningClient{
-		{Name: "a", Suspended: true, SuspendedBy: model.OnPurpose}, {Name: "b", OpenUntil: now.Add(-time.Second)}, {Name: "c", OpenUntil: now.Add(time.Hour)},
+	s.Clients = map[string]model.Client{}
+	for _, c := range []model.Client{
+		{Name: "a", Closed: true, ClosedByEvent: model.OnPurpose}, {Name: "b", OpenUntil: now.Add(-time.Second)}, {Name: "c", OpenUntil: now.Add(time.Hour)},
 	} {
 		c.Slot = slot
 		c.Uses = model.KeyKinds()
 		c.Until = now.AddDate(1, 0, 0)
-		s.SigningClients[c.Name] = c
+		s.Clients[c.Name] = c
 	}
 
 	if got := inventoryOf(s).Keys[0].Programs; !slices.Equal(got, []string{"client a (closed)", "client b (closed)", "client c"}) {

@@ -194,7 +194,7 @@ func applicationsOf(s *state.State, slot string) (list []string) {
 // clientsOf returns the clients that may use a key. A closed one is marked, and not left out, because it can be opened at any time.
 func clientsOf(s *situation.Situation, slot, fingerprint string) (list []string) {
 	for _, name := range signing.ClientsOf(s.State, slot, fingerprint, s.Now) {
-		if s.State.SigningClients[name].At(s.Now).Suspended {
+		if s.State.Clients[name].At(s.Now).Closed {
 			name += " (closed)"
 		}
 		list = append(list, "client "+name)

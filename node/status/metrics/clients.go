@@ -16,7 +16,7 @@ var (
 )
 
 // measureClients also reports the counters that are still zero, because rate() misses what the first sample of a series has counted.
-func measureClients(clients map[string]model.SigningClient, signed map[string]int, refused map[signing.Refused]int, put Sink) {
+func measureClients(clients map[string]model.Client, signed map[string]int, refused map[signing.Refused]int, put Sink) {
 	for client, n := range signed {
 		put(counterSigned, float64(n), client)
 	}

@@ -11,7 +11,7 @@ import (
 
 func TestCountersBeginAtZero(t *testing.T) {
 	series := map[string][]float64{}
-	measureClients(map[string]model.SigningClient{"idle": {}, "web": {}}, map[string]int{"web": 7}, map[signing.Refused]int{{Client: "web", Code: "busy"}: 2},
+	measureClients(map[string]model.Client{"idle": {}, "web": {}}, map[string]int{"web": 7}, map[signing.Refused]int{{Client: "web", Code: "busy"}: 2},
 		func(_ *prometheus.Desc, value float64, labels ...string) {
 			name := strings.Join(labels, "/")
 			series[name] = append(series[name], value)

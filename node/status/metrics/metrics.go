@@ -206,10 +206,10 @@ func measureNode(n *node.Node, source *situation.Source, put Sink) {
 		put(gaugeMember, 0)
 		return
 	}
-	v := source.Look(m)
+	v := source.Current(m)
 	MeasureSituation(v, put)
 	signed, refused := m.Signing.Counts()
-	measureClients(v.State.SigningClients, signed, refused, put)
+	measureClients(v.State.Clients, signed, refused, put)
 }
 
 // MeasureSituation reports the series of a member.

@@ -166,7 +166,7 @@ func TestClosedRootIsANote(t *testing.T) {
 	}{
 		"a root":         {func(*state.State) {}, Info},
 		"an issuing CA":  {func(s *state.State) { certify(s, "another") }, Bad},
-		"a client":       {func(s *state.State) { s.SigningClients = map[string]model.SigningClient{"c": {Slot: rootSlot}} }, Bad},
+		"a client":       {func(s *state.State) { s.Clients = map[string]model.Client{"c": {Slot: rootSlot}} }, Bad},
 		"an application": {func(s *state.State) { s.Apps = map[string]model.App{"a": {Slots: []string{rootSlot}}} }, Bad},
 		"automatic CRLs": {func(s *state.State) {
 			s.CRLs = map[string]model.CRL{rootKey(): {Settings: model.CRLSettings{Automatic: true}}}
@@ -175,7 +175,7 @@ func TestClosedRootIsANote(t *testing.T) {
 	} {
 		v := switchedOn(1)
 		v.State.Settings.Offline = false
-		v.State.Slots[rootSlot] = model.Slot{Label: rootSlot, Partition: model.Partition{Version: 1, Uses: root.Uses}, Sync: model.SyncPolicy{Mode: root.Sync}}
+		v.State.Slots[rootSlot] = model.Slot{Label: rootSlot, Settings: model.SlotSettings{Version: 1, Uses: root.Uses}, Sync: model.SyncPolicy{Mode: root.Sync}}
 		certify(v.State, "own")
 		c.change(v.State)
 

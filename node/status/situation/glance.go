@@ -42,7 +42,7 @@ func (s *Source) Glance(m *node.Member) *Situation {
 	state := m.State()
 	s = s.of(state)
 	if !isLarge(state) {
-		return s.Look(m)
+		return s.Current(m)
 	}
 	return s.GlanceAt(func() *Situation { return s.gather(m) })
 }

@@ -48,7 +48,7 @@ func (v *Situation) conceal() {
 		seen.Health.Unlisted = maps.Clone(seen.Health.Unlisted)
 		maps.DeleteFunc(seen.Health.Unlisted, func(label string, _ int) bool { return h.Slot(label) })
 		if f := seen.Health.Findings; f != nil {
-			seen.Health.Findings = &acts.Findings{List: slices.DeleteFunc(slices.Clone(f.List), mayNameAnyKey), More: f.More}
+			seen.Health.Findings = &acts.PeerProblems{List: slices.DeleteFunc(slices.Clone(f.List), mayNameAnyKey), More: f.More}
 		}
 		v.Seen[name] = seen
 	}
@@ -60,6 +60,6 @@ func (v *Situation) conceal() {
 }
 
 // mayNameAnyKey reports whether nothing shows which slots the text of a finding is about.
-func mayNameAnyKey(f acts.Finding) bool {
+func mayNameAnyKey(f acts.PeerProblem) bool {
 	return f.Node == "" && f.Subject == "" && !KindOf(f.Kind).Plain
 }

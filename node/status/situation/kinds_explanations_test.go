@@ -425,7 +425,7 @@ var explanations = map[*Kind]string{
 		"keys. The node starts the test again every minute. Check that the HSM is connected, and has room for a few test keys.",
 	clientExpires: "The client expires within 10 days, and was used in the last 7. Once it has expired, its program can no longer use keys. " +
 		"[Give the client a later expiry](clients.md#change-a-client), or add a new client for that program.",
-	clientSuspended: "After a forced recovery, Keyferry [closes the clients](clients.md#after-a-restore-or-a-forced-recovery), because the cluster may " +
+	clientClosedByEvent: "After a forced recovery, Keyferry [closes the clients](clients.md#after-a-restore-or-a-forced-recovery), because the cluster may " +
 		"have forgotten that you had revoked one. If this client should still have access, run `keyferry clients open`. " +
 		"To keep the client closed and end this alert, run `keyferry clients close`. " +
 		"A restore also closes the clients, but lists them on its checklist instead of raising this alert. " +

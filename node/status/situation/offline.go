@@ -37,7 +37,7 @@ func (v *Situation) isIdleRoot(label string) bool {
 		return false
 	}
 
-	for _, c := range s.SigningClients {
+	for _, c := range s.Clients {
 		if c.Slot == label {
 			return false
 		}

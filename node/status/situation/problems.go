@@ -57,7 +57,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).conflictProblems, (*Situation).vanishedCertificateProblems,
 	(*Situation).appCodeProblems, (*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,
-	(*Situation).orderProblems, (*Situation).formerKeyProblems, (*Situation).exposedProblems,
+	(*Situation).orderProblems, (*Situation).removedKeyProblems, (*Situation).exposedProblems,
 	(*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,
 	(*Situation).foreignCertificateProblems,
 	(*Situation).crlProblems, (*Situation).uncoveredProblems, (*Situation).revokedProblems, (*Situation).approvedRevocationProblems,

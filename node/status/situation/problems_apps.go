@@ -86,9 +86,9 @@ func (v *Situation) codeProblemsOf(a model.App) (list []Problem) {
 		lacks = func(t Token) bool { return t.Mode != model.Generated && !a.Delivery.Manual }
 	}
 
-	clients := slices.Collect(maps.Values(v.State.SigningClients))
+	clients := slices.Collect(maps.Values(v.State.Clients))
 	for _, label := range a.Slots {
-		if !a.Delivery.Delivers() && slices.ContainsFunc(clients, func(c model.SigningClient) bool { return c.Slot == label && c.Enrolled() }) {
+		if !a.Delivery.Delivers() && slices.ContainsFunc(clients, func(c model.Client) bool { return c.Slot == label && c.Enrolled() }) {
 			continue // it may be that PKCS#11 client, which needs no code
 		}
 
@@ -169,7 +169,7 @@ var (
 		Says:    "The client {subject} expires soon.",
 		remedy:  "Afterwards, the program gets no signatures. Extend the client, or add another one for the program.",
 		visible: clientNotExpired})
-	clientSuspended = define(Kind{Code: "signing_client_suspended", severity: Warn, Plain: true, link: link{"/signing-clients", "Show clients"},
+	clientClosedByEvent = define(Kind{Code: "signing_client_suspended", severity: Warn, Plain: true, link: link{"/signing-clients", "Show clients"},
 		Says: "The client {subject} cannot use keys."})
 	clientNotRenewed = define(Kind{Code: "client_certificate_not_renewed", severity: Warn, Plain: true,
 		Says: "The PKCS#11 client {subject} has not renewed its certificate."})
@@ -185,11 +185,11 @@ const (
 
 // signingProblems reports the programs that will soon get no signatures. It omits an expiring client that is no longer in use.
 func (v *Situation) signingProblems() (list []Problem) {
-	for _, name := range slices.Sorted(maps.Keys(v.State.SigningClients)) {
-		c := v.State.SigningClients[name]
+	for _, name := range slices.Sorted(maps.Keys(v.State.Clients)) {
+		c := v.State.Clients[name]
 		left := c.Until.Sub(v.Now)
-		if c.AwaitsDecision() && left > 0 && c.SuspendedAt() != model.ClusterRestored { // a restore has its checklist
-			list = append(list, clientSuspended.problem("", name).addRemedy("That is %s.", signing.Suspension(c)))
+		if c.AwaitsDecision() && left > 0 && c.ClosingEvent() != model.ClusterRestored { // a restore has its checklist
+			list = append(list, clientClosedByEvent.problem("", name).addRemedy("That is %s.", signing.Suspension(c)))
 		}
 		if !c.InDoubt() && left > 0 && left < clientWarning && v.Now.Sub(c.Contact().Used) < clientInUse {
 			list = append(list, clientExpires.problem("", name).withText("The client %s expires %s.", name, v.relative(c.Until)))
@@ -214,6 +214,6 @@ func (v *Situation) signingProblems() (list []Problem) {
 
 // clientNotExpired is false for a client that has expired while in use. Its warning is then no longer listed, but is not resolved.
 func clientNotExpired(v *Situation, id Identity) bool {
-	c, there := v.State.SigningClients[id.Subject]
+	c, there := v.State.Clients[id.Subject]
 	return !there || c.InDoubt() || c.Until.After(v.Now) || v.Now.Sub(c.Contact().Used) >= clientInUse
 }

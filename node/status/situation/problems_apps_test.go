@@ -13,10 +13,10 @@ import (
 // TestSigningProblems: people are told of a client that expires while its program uses it.
 func TestSigningProblems(t *testing.T) {
 	now := time.Now()
-	client := func(left, unused time.Duration) model.SigningClient {
-		return model.SigningClient{Until: now.Add(left), Signed: map[string]model.Signed{"node1": {Count: 1, Last: now.Add(-unused)}}}
+	client := func(left, unused time.Duration) model.Client {
+		return model.Client{Until: now.Add(left), Signed: map[string]model.Signed{"node1": {Count: 1, Last: now.Add(-unused)}}}
 	}
-	v := &Situation{Now: now, State: &state.State{SigningClients: map[string]model.SigningClient{
+	v := &Situation{Now: now, State: &state.State{Clients: map[string]model.Client{
 		"soon":     client(3*24*time.Hour, time.Hour),
 		"later":    client(30*24*time.Hour, time.Hour),
 		"replaced": client(3*24*time.Hour, 8*24*time.Hour),
@@ -30,13 +30,13 @@ func TestSigningProblems(t *testing.T) {
 
 func TestCertificateNotRenewed(t *testing.T) {
 	now := time.Now()
-	client := func(days int) model.SigningClient {
-		return model.SigningClient{
+	client := func(days int) model.Client {
+		return model.Client{
 			Until:   now.AddDate(1, 0, 0),
 			Machine: model.Machine{Name: "app1", Certificate: model.MachineCertificate{Hash: "01", Until: now.AddDate(0, 0, days)}},
 		}
 	}
-	v := &Situation{Now: now, State: &state.State{SigningClients: map[string]model.SigningClient{"fresh": client(60), "late": client(10), "over": client(-1)}}}
+	v := &Situation{Now: now, State: &state.State{Clients: map[string]model.Client{"fresh": client(60), "late": client(10), "over": client(-1)}}}
 	if got := v.signingProblems(); len(got) != 2 || !strings.Contains(got[0].Text, "late has not renewed") ||
 		!strings.Contains(got[1].Text, "over has not renewed") {
 		t.Errorf("%+v", got)
@@ -58,7 +58,7 @@ func TestCredentialOfReplicas(t *testing.T) {
 		{80, 10, "new", "a@old:443 b@old:443 c@old:443", "names 0 of the 3 nodes"},
 	} {
 		v := &Situation{Now: now, State: &state.State{Nodes: map[string]model.Node{"1": {Key: "a"}, "2": {Key: "b"}, "3": {Key: "c"}},
-			SigningClients: map[string]model.SigningClient{"pods": {Replicas: true, Until: now.AddDate(1, 0, 0),
+			Clients: map[string]model.Client{"pods": {Replicas: true, Until: now.AddDate(1, 0, 0),
 				Copies: []model.ClientCopy{{Certificate: c.inUse, Seen: now.Add(-time.Hour), Stopped: true}},
 				Machine: model.Machine{NodeKeys: strings.Fields(c.keys), Certificate: model.MachineCertificate{Hash: "new", Until: now.AddDate(0, 0, c.current)},
 					Previous: model.MachineCertificate{Hash: "old", Until: now.AddDate(0, 0, c.previous)}}}}}}

@@ -15,11 +15,11 @@ var keysOnRemovedTokens = define(Kind{Code: "keys_on_removed_tokens", severity: 
 	remedy: `To get them back, add such a token again, or restore a backup from before the removal with "keyferry backup restore". ` +
 		`If they are no longer needed, and no token or backup has them, a security officer can run "keyferry slots forget".`})
 
-// formerKeyProblems reports the slots that continue without keys that they had. Those keys are in no list and no count.
-func (v *Situation) formerKeyProblems() (list []Problem) {
+// removedKeyProblems reports the slots that continue without keys that they had. Those keys are in no list and no count.
+func (v *Situation) removedKeyProblems() (list []Problem) {
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		var names []string
-		for fp, k := range v.State.Slots[label].Former.Keys {
+		for fp, k := range v.State.Slots[label].Removed.Keys {
 			if !k.Deleted && !v.accountsFor(label, fp) {
 				names = append(names, KeyName(coverage.KeyName{Label: k.Label, Fingerprint: fp}))
 			}

@@ -8,13 +8,13 @@ import (
 )
 
 func TestKeysOfRemovedTokensAreNoted(t *testing.T) {
-	former := model.Former{Keys: map[string]model.FormerKey{
+	former := model.RemovedParts{Keys: map[string]model.RemovedKey{
 		"a": {Label: "issuing"}, "b": {Label: "deleted", Deleted: true}, "c": {Label: "vanished"}, "d": {Label: "back"}}}
-	s := &state.State{Slots: map[string]model.Slot{"ca": {Label: "ca", Former: former}, "web": {Label: "web"}},
+	s := &state.State{Slots: map[string]model.Slot{"ca": {Label: "ca", Removed: former}, "web": {Label: "web"}},
 		Vanished: map[string]model.Vanished{"c ca": {Slot: "ca", Key: model.Held{Fingerprint: "c"}}},
 		Keys:     map[string]map[string]model.Inventory{"ca": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"d": {Fingerprint: "d"}})}}}
 
-	list := (&Situation{State: s}).formerKeyProblems()
+	list := (&Situation{State: s}).removedKeyProblems()
 	if len(list) != 1 || list[0].Severity != Info || list[0].Text != "Slot ca lacks 1 key that only its removed tokens had: issuing." {
 		t.Errorf("%+v", list)
 	}

@@ -82,7 +82,7 @@ func (v *Situation) programProblems(keys []coverage.KeyCoverage) (list []Problem
 
 // connectedAfter reports whether the slot of a key has got a client that may create keys since the key appeared.
 func (v *Situation) connectedAfter(k coverage.KeyCoverage) bool {
-	for _, c := range v.State.SigningClients {
+	for _, c := range v.State.Clients {
 		if c.Slot == k.Slot && c.Created.After(k.Since) && c.May(model.RightCreate) {
 			return true
 		}

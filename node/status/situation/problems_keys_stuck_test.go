@@ -91,7 +91,7 @@ func TestProgramThatCreatesStuckKeys(t *testing.T) {
 
 	for name, change := range map[string]situationChange{
 		"the program is connected": func(v *Situation) {
-			v.State.SigningClients = map[string]model.SigningClient{"ejbca": {Slot: "ca", Created: v.Now, Rights: []string{model.RightCreate}}}
+			v.State.Clients = map[string]model.Client{"ejbca": {Slot: "ca", Created: v.Now, Rights: []string{model.RightCreate}}}
 		},
 		"the HSM lets no key out": func(v *Situation) {
 			seat := v.State.Slots["ca"].Seats["node1"]

@@ -35,7 +35,7 @@ func (v *Situation) recipientProblems() (list []Problem) {
 			withText("Notifications to %s cannot be delivered: %s failed.", r.Name, words.Plural(r.Failures, "attempt")))
 	}
 
-	for _, o := range v.Outlets {
+	for _, o := range v.NodeRecipients {
 		if o.Unusable != "" {
 			list = append(list, recipientUnusable.problem(o.Node, o.Name))
 		}
@@ -51,7 +51,7 @@ func (v *Situation) recipientProblems() (list []Problem) {
 // mailTried reports whether a refusal of these addresses would be known. After a restart it is not, until a mail was accepted.
 func mailTried(v *Situation, id Identity) bool {
 	kind := kinds[id.Kind] // naming addressRefused would be an initialization cycle
-	return !slices.ContainsFunc(v.Outlets, func(o notify.Outlet) bool {
+	return !slices.ContainsFunc(v.NodeRecipients, func(o notify.NodeRecipient) bool {
 		return o.Delivered.IsZero() && kind.of(o.Node, o.Name, o.Where).ID == id.ID
 	})
 }

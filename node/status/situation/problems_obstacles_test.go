@@ -81,7 +81,7 @@ func TestNodeThatSavesNoSnapshot(t *testing.T) {
 
 func TestNoSideOfDivergenceIsHealthy(t *testing.T) {
 	connected := model.Node{Status: model.Connected}
-	checked := acts.Seen{Answers: true, Health: acts.Health{Findings: &acts.Findings{}}}
+	checked := acts.Seen{Answers: true, Health: acts.Health{Findings: &acts.PeerProblems{}}}
 	v := &Situation{Node: "node1", Status: cluster.Status{Quorum: true},
 		State: &state.State{Nodes: map[string]model.Node{"node1": connected, "node2": connected, "node3": connected}},
 		Seen:  map[string]acts.Seen{"node1": checked, "node2": checked, "node3": {Obstacle: acts.Diverged}}}

@@ -303,7 +303,7 @@ var notAdmitted = define(Kind{Code: "token_not_admitted", severity: Warn, Plain:
 // admissionProblems reports the tokens that get no keys until they are admitted to their slot.
 func (v *Situation) admissionProblems() (list []Problem) {
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
-		for _, g := range slots.Guests(v.State, label) {
+		for _, g := range slots.PendingTokens(v.State, label) {
 			p := notAdmitted.problem(g.Node, label)
 			if g.Custodians {
 				p = p.withText("Slot %s on %s waits for its custodians.", label, g.Node).withLink(paths.Slot(label)+"/custody", "Show custodians").

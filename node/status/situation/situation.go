@@ -86,18 +86,18 @@ type Situation struct {
 
 	Catalogs map[string]issuing.Catalog // by slot of this node
 
-	Failing []model.NoticeRecipient // recipients of notifications that keep failing
-	Outlets []notify.Outlet         // the recipients of this node
+	Failing        []model.NoticeRecipient // recipients of notifications that keep failing
+	NodeRecipients []notify.NodeRecipient  // the recipients of this node
 
 	certified certifiedKeys   // nil: see CertificatesOf
 	ownTasks  []issuing.Task  // of this node's slots
 	backedUp  func() backedUp // nil: see BackedUp
-	localOnly bool            // see LookHere
+	localOnly bool            // see CurrentHere
 }
 
-// LookHere is like Look, but skips the comparison of keys and backups, which is slow in a large cluster.
+// CurrentHere is like Look, but skips the comparison of keys and backups, which is slow in a large cluster.
 // Its result is sufficient for the problems of Local kinds.
-func (s *Source) LookHere(m *node.Member) *Situation {
+func (s *Source) CurrentHere(m *node.Member) *Situation {
 	v := s.gather(m)
 	s = s.of(v.State)
 	v.backedUp = s.backups.of(v.State)
@@ -124,7 +124,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 	}
 
 	if r := m.Node().Reporter(); r != nil {
-		v.Outlets = r.Outlets()
+		v.NodeRecipients = r.NodeRecipients()
 	}
 
 	for name, a := range v.State.Apps {

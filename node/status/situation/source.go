@@ -49,8 +49,8 @@ func (s *Source) Coverage(m *node.Member) ([]coverage.KeyCoverage, coverage.Summ
 	return s.coverage.Of(m.State(), m.Peers.Seen, time.Now())
 }
 
-// Look gathers the situation. It queries no HSM and no other node.
-func (s *Source) Look(m *node.Member) *Situation {
+// Current gathers the situation. It queries no HSM and no other node.
+func (s *Source) Current(m *node.Member) *Situation {
 	s = s.of(m.State())
 	return s.Complete(func() *Situation { return s.gather(m) })
 }
@@ -180,11 +180,11 @@ type findingsCache struct {
 	mu         sync.Mutex
 	refreshing bool
 	updated    time.Time
-	last       *acts.Findings
+	last       *acts.PeerProblems
 }
 
 // Findings returns this node's cached problems of Local kinds, or nil. It never blocks, and refreshes them in the background.
-func (s *Source) Findings(m *node.Member) *acts.Findings {
+func (s *Source) Findings(m *node.Member) *acts.PeerProblems {
 	c := &s.findings
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -193,7 +193,7 @@ func (s *Source) Findings(m *node.Member) *acts.Findings {
 	if age >= findingsRefresh && !c.refreshing {
 		c.refreshing = true
 		go func() {
-			found := s.LookHere(m).findings()
+			found := s.CurrentHere(m).findings()
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			c.refreshing = false
@@ -209,22 +209,22 @@ func (s *Source) Findings(m *node.Member) *acts.Findings {
 }
 
 // stillTrue leaves out the lack of a majority once the node has one. Every start begins with that finding, and the cache outlasts it.
-func stillTrue(f *acts.Findings, quorum bool) *acts.Findings {
+func stillTrue(f *acts.PeerProblems, quorum bool) *acts.PeerProblems {
 	if f == nil || !quorum {
 		return f
 	}
-	return &acts.Findings{List: slices.DeleteFunc(slices.Clone(f.List), isNoMajority), More: f.More}
+	return &acts.PeerProblems{List: slices.DeleteFunc(slices.Clone(f.List), isNoMajority), More: f.More}
 }
 
-func isNoMajority(f acts.Finding) bool { return f.Kind == noMajority.Code }
+func isNoMajority(f acts.PeerProblem) bool { return f.Kind == noMajority.Code }
 
 // LacksMajority reports whether a node has said that it cannot reach a majority.
 func LacksMajority(h acts.Health) bool {
 	return h.Findings != nil && slices.ContainsFunc(h.Findings.List, isNoMajority)
 }
 
-func (v *Situation) findings() *acts.Findings {
-	f := &acts.Findings{}
+func (v *Situation) findings() *acts.PeerProblems {
+	f := &acts.PeerProblems{}
 	for _, p := range v.Problems() {
 		switch {
 		case !KindOf(p.Kind).Local:
@@ -232,7 +232,7 @@ func (v *Situation) findings() *acts.Findings {
 			f.More++
 		default:
 			p = p.ForOthers(v.Node)
-			f.List = append(f.List, acts.Finding{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: p.Subject,
+			f.List = append(f.List, acts.PeerProblem{ID: p.ID, Kind: p.Kind, Node: p.Node, Subject: p.Subject,
 				Severity: p.Severity, Text: p.Text, Remedy: p.Remedy, Path: p.Path, Action: p.Action})
 		}
 	}

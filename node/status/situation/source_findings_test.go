@@ -7,7 +7,7 @@ import (
 )
 
 func TestFoundMajorityIsReportedAtOnce(t *testing.T) {
-	cached := &acts.Findings{List: []acts.Finding{{Kind: noMajority.Code}, {Kind: reloadFailed.Code}}}
+	cached := &acts.PeerProblems{List: []acts.PeerProblem{{Kind: noMajority.Code}, {Kind: reloadFailed.Code}}}
 	now := stillTrue(cached, true)
 	if LacksMajority(acts.Health{Findings: now}) || len(now.List) != 1 {
 		t.Errorf("with a majority: %+v", now)

@@ -110,7 +110,7 @@ func (h *history) step() string {
 			key.Certs = ""
 			key.Certificates = 0
 			s = statetest.WithKey(s, label, node, statetest.Named(key, key.Label, 0))
-			inventory(func(i *model.Inventory) { i.Bared = statetest.Set(i.Bared, fp, soon) })
+			inventory(func(i *model.Inventory) { i.CertificatesDeleted = statetest.Set(i.CertificatesDeleted, fp, soon) })
 		},
 		"release": func() {
 			inventory(func(i *model.Inventory) {
@@ -371,7 +371,7 @@ func TestPresenceEndsOnTime(t *testing.T) {
 	key.Stored = "00"
 	key.Entry = entry.Encode()
 	h.s = statetest.WithInventory(statetest.WithKey(h.s, slot, "node1", key), slot, "node1", func(i *model.Inventory) {
-		i.Bared = map[string]time.Time{key.Fingerprint: h.now.Add(time.Second)}
+		i.CertificatesDeleted = map[string]time.Time{key.Fingerprint: h.now.Add(time.Second)}
 	})
 
 	for _, want := range []coverage.Presence{coverage.Present, coverage.Incomplete} {

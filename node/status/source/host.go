@@ -23,7 +23,7 @@ import (
 
 // Attach gives a node its reporter and its findings, which use the same source as the pages. The caller runs the reporter.
 func Attach(n *node.Node, source *situation.Source, log *slog.Logger) {
-	n.SetFindings(source.Findings)
+	n.SetPeerProblems(source.Findings)
 	n.SetReporter(notify.NewReporter(n.Name(), &host{node: n, source: source}, n.NotifyTiming(), log))
 }
 
@@ -103,9 +103,9 @@ func (h *host) Look(all bool, open []model.Notice) notify.Observation {
 	}
 
 	if all {
-		return observe(h.source.Look(m), all, open)
+		return observe(h.source.Current(m), all, open)
 	}
-	return observe(h.source.LookHere(m), all, open)
+	return observe(h.source.CurrentHere(m), all, open)
 }
 
 func (h *host) Describe(n model.Notice) notify.Wording {

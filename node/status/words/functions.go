@@ -49,7 +49,7 @@ var Functions = template.FuncMap{
 	"restartWord":     restartWord,
 	"requirements":    Requirements,
 	"roleWord":        RoleWord,
-	"travelWords":     TravelWords,
+	"travelWords":     SyncWords,
 	"wayMark":         wayMark,
 	"deletionMark":    deletionMark,
 }

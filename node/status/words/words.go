@@ -71,9 +71,9 @@ var modeWords = map[string]string{
 	"kept":          "Stored",
 }
 
-// TravelWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package fsm
+// SyncWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package fsm
 // is hashed into the audit log and cannot change.
-func TravelWords(p model.SyncPolicy) string {
+func SyncWords(p model.SyncPolicy) string {
 	words := []string{"Keys are synchronized by package file"}
 	switch p.Mode {
 	case model.Automatic:

@@ -14,7 +14,7 @@ import (
 
 // visibleAlerts returns the alerts, without links to pages that the user may not open.
 func visibleAlerts(c *base.Call) []situation.Alert {
-	list := c.Look().Alerts()
+	list := c.LoadSituation().Alerts()
 	for _, a := range list {
 		for _, problems := range [][]situation.Problem{a.Causes, a.Effects} {
 			for i, p := range problems {
@@ -65,13 +65,13 @@ func newProblemList(list []situation.Problem) problemList {
 }
 
 func alertsPage(c *base.Call) error {
-	return c.Show(base.Page{Name: "alerts", Title: "Alerts", Nav: paths.Alerts, Live: true, Data: NewAlertsView(c.Look(), visibleAlerts(c))})
+	return c.Show(base.Page{Name: "alerts", Title: "Alerts", Nav: paths.Alerts, Live: true, Data: NewAlertsView(c.LoadSituation(), visibleAlerts(c))})
 }
 
 // NewAlertsView returns the data of the page of alerts.
 func NewAlertsView(v *situation.Situation, alerts []situation.Alert) alertsView {
 	view := alertsView{Unheard: v.Unheard(), Comparing: v.Comparing,
-		Recipients: len(v.State.Recipients)+len(v.State.Notices.Recipients)+len(v.Outlets) > 0}
+		Recipients: len(v.State.Recipients)+len(v.State.Notices.Recipients)+len(v.NodeRecipients) > 0}
 	for _, a := range alerts {
 		if a.Note() {
 			view.Notes = append(view.Notes, NewAlertView(a))

@@ -37,7 +37,7 @@ type OverviewView struct {
 }
 
 func overviewPage(c *base.Call) error {
-	v := c.Look()
+	v := c.LoadSituation()
 	o := NewOverviewView(v, visibleAlerts(c))
 	o.Timeline = c.Console.Timelines.For(v, c.Actor)
 	o.Usage = clientpages.AllUsage(c)

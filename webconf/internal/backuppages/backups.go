@@ -66,7 +66,7 @@ func showBackups(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	s := c.Look()
+	s := c.LoadSituation()
 	choice := c.ChooseNodes("now", func(node string) base.NodeOffer { return base.NodeOffer{Selected: base.Reaches(s, node)} })
 	return c.Show(BackupsPageOf(s, s.Restorers(), choice, r, f))
 }

@@ -37,7 +37,7 @@ func (v ChangeView) Page(f *base.Form) base.Page {
 func changePage(c *base.Call) error { return showChange(c, nil) }
 
 func showChange(c *base.Call, f *base.Form) error {
-	s := c.Look()
+	s := c.LoadSituation()
 	return c.Show(ChangeView{Plan: s.BackupChange(), OneLoss: change.OneLoss(situation.NewBackups(s).Cards)}.Page(f))
 }
 

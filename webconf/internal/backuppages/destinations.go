@@ -40,7 +40,7 @@ func (d destinationView) Differs(r situation.BackupRow) bool {
 }
 
 func destinationsPage(c *base.Call) error {
-	s := c.Look()
+	s := c.LoadSituation()
 	list := DestinationViews(s.State, c.Member.Outbound.Fixed(), situation.NewBackups(s).Rows)
 	for i, d := range list {
 		list[i].Choice = c.ChooseNodes("test-"+d.Name, func(node string) base.NodeOffer {

@@ -55,7 +55,7 @@ func listDrills(c *base.Call) (DrillView, error) {
 	v := DrillView{List: DrillList(r, c.Member.State())}
 	if c.May(model.MayDrill, model.AnySlot) {
 		v.Choice = offerBackups(c, paths.Drills, func(list []backups.Stored, most int) []backups.Stored {
-			list = situation.NewBackups(c.Look()).ForDrill(list, most)
+			list = situation.NewBackups(c.LoadSituation()).ForDrill(list, most)
 			if len(list) > 0 {
 				v.best = list[0].Path()
 			}

@@ -61,9 +61,9 @@ func EscrowList(r listing.Request, keys []escrow.Key) listing.List[escrow.Key] {
 }
 
 func newEscrowView(s *situation.Situation, r listing.Request) EscrowView {
-	v := EscrowView{View: escrow.Look(s.State), Approval: recoveryApproval(s.State)}
+	v := EscrowView{View: escrow.ViewOf(s.State), Approval: recoveryApproval(s.State)}
 	v.List = EscrowList(r, v.Keys)
-	v.Node, v.Slots = nodeWith(s, func(slot model.Slot) bool { return slot.Partition.Allows(model.UseEscrow) })
+	v.Node, v.Slots = nodeWith(s, func(slot model.Slot) bool { return slot.Settings.Allows(model.UseEscrow) })
 	for _, m := range v.Masters {
 		if m.Active {
 			v.Defaults = append(v.Defaults, m.Slot)
@@ -175,7 +175,7 @@ func escrowedPage(c *base.Call) error { return showEscrowed(c, base.NewForm("rec
 
 func showEscrowed(c *base.Call, f *base.Form) error {
 	s := c.Member.State()
-	all := escrow.Look(s).Keys
+	all := escrow.ViewOf(s).Keys
 	i := slices.IndexFunc(all, func(k escrow.Key) bool { return k.Fingerprint == c.Param("fingerprint") })
 	if i < 0 {
 		return &model.Error{Code: model.NotFound, Message: "this key is not in escrow"}

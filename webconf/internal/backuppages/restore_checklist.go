@@ -115,7 +115,7 @@ func showChecklist(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	return c.Show(ChecklistPageOf(NewChecklistView(c.Look(), l, identity.Fingerprint(c.Member.Identity.Owner())), f))
+	return c.Show(ChecklistPageOf(NewChecklistView(c.LoadSituation(), l, identity.Fingerprint(c.Member.Identity.Owner())), f))
 }
 
 // ChecklistPageOf returns the checklist that finishes a restore.

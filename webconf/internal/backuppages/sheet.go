@@ -8,7 +8,7 @@ import (
 )
 
 func sheetPage(c *base.Call) error {
-	s := c.Look()
+	s := c.LoadSituation()
 	coverage := situation.NewBackups(s).Coverage
 	coverage.People = s.Restorers()
 	return c.Show(SheetPageOf(c.Member.RecoverySheet(c.Request().Context(), c.Actor, coverage)))

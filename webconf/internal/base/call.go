@@ -103,9 +103,9 @@ func (c *Call) Glance() *situation.Situation {
 	return c.Situation
 }
 
-// Look is Glance for a page that shows the comparison. If that is not current, Show says so. The answer to a form cannot be
+// LoadSituation is Glance for a page that shows the comparison. If that is not current, Show says so. The answer to a form cannot be
 // fetched again, so it waits.
-func (c *Call) Look() *situation.Situation {
+func (c *Call) LoadSituation() *situation.Situation {
 	if c.Request().Method != http.MethodGet {
 		return c.Await()
 	}
@@ -116,7 +116,7 @@ func (c *Call) Look() *situation.Situation {
 // Await is Look for a confirmation or a file: it waits for a current comparison.
 func (c *Call) Await() *situation.Situation {
 	if c.Situation == nil || c.Situation.Comparing {
-		c.Situation = c.Console.Situations.Look(c.Member)
+		c.Situation = c.Console.Situations.Current(c.Member)
 	}
 	return c.Situation
 }

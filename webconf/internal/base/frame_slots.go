@@ -55,7 +55,7 @@ func (f Frame) KeyUse(slot, fingerprint string) string {
 }
 
 // NewKeyUse returns the purpose of the keys that a signing client creates, if it can create any.
-func (f Frame) NewKeyUse(c model.SigningClient) string {
+func (f Frame) NewKeyUse(c model.Client) string {
 	if f.state == nil || !c.May(model.RightCreate) {
 		return ""
 	}
@@ -68,7 +68,7 @@ func (f Frame) SlotUses(label string) string {
 	if f.state == nil {
 		return ""
 	}
-	p := f.state.Slots[label].Partition
+	p := f.state.Slots[label].Settings
 	if p.Version == 0 || len(p.Uses) >= len(model.Uses())-1 {
 		return ""
 	}

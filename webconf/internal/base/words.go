@@ -91,7 +91,7 @@ var PurposeWords = map[string]string{model.UseCA: "CA", model.UseOCSP: "OCSP res
 	model.UseOther: "other purposes", model.UseEscrow: "key escrow"}
 
 // UseList names the uses that a slot allows.
-func UseList(p model.Partition) string {
+func UseList(p model.SlotSettings) string {
 	var allowed []string
 	for _, use := range model.Uses() {
 		switch text := UseWords[use]; {

@@ -11,12 +11,12 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
-// This file has the fields for the contents of a certificate. Their names are the JSON names of issuing.Wanted.
+// This file has the fields for the contents of a certificate. Their names are the JSON names of issuing.CertificateSpec.
 
 // noLimit is the form value for issuing.NoLimit, and for no CRL address.
 const noLimit = "none"
 
-func contentForm(name string, w issuing.Wanted) *base.Form {
+func contentForm(name string, w issuing.CertificateSpec) *base.Form {
 	names := func(list []string) string { return strings.Join(list, ", ") }
 	lines := func(list []string) string { return strings.Join(list, "\n") }
 	f := base.NewForm(name, map[string]string{
@@ -38,7 +38,7 @@ func contentForm(name string, w issuing.Wanted) *base.Form {
 }
 
 // contentOf returns the contents that a form requests. A field that was sent empty is removed; one that was not sent stays.
-func contentOf(f *base.Form) issuing.Wanted {
+func contentOf(f *base.Form) issuing.CertificateSpec {
 	const refused = -2 // for input that is not a number; package issuing reports the allowed values
 	names := func(field string) []string {
 		return strings.FieldsFunc(f.Text(field), func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })
@@ -52,7 +52,7 @@ func contentOf(f *base.Form) issuing.Wanted {
 		return refused
 	}
 
-	w := issuing.Wanted{
+	w := issuing.CertificateSpec{
 		Use: f.Text("use"), Name: f.Text("common_name"), Organization: f.Text("organization"), Unit: f.Text("organizational_unit"),
 		Locality: f.Text("locality"), State: f.Text("state"), Country: f.Text("country"), Hosts: names("alternative_names"), Like: f.Text("like"),
 		Terms: issuing.Terms{ShortLived: true, Permitted: names("permitted_names"), Excluded: names("excluded_names"), Policies: names("policies"),

@@ -137,12 +137,12 @@ func DefaultCertifyForm(st issuing.Status, cas []issuing.CA) *base.Form {
 }
 
 // certifyRequestOf returns the certificate request in the form, and records an error there if its signer is unknown.
-func certifyRequestOf(c *base.Call, f *base.Form) issuing.Order {
+func certifyRequestOf(c *base.Call, f *base.Form) issuing.CertifyRequest {
 	if f.Text("signer") == byNobody {
-		return issuing.Order{Placeholder: true, Replaces: f.Text("replaces"), Planned: f.Text("planned")}
+		return issuing.CertifyRequest{Placeholder: true, Replaces: f.Text("replaces"), Planned: f.Text("planned")}
 	}
 
-	o := issuing.Order{Wanted: contentOf(f), Replaces: f.Text("replaces"), Serial: f.Text("serial"),
+	o := issuing.CertifyRequest{CertificateSpec: contentOf(f), Replaces: f.Text("replaces"), Serial: f.Text("serial"),
 		Planned: f.Text("planned"), SelfSigned: f.Text("signer") == bySelf}
 	// Find the signer's slot. The last match counts, so a slot in which the user may sign is preferred. A key that the user may not use is
 	// passed on too, so that the refusal gives the reason.
@@ -159,7 +159,7 @@ func certifyRequestOf(c *base.Call, f *base.Form) issuing.Order {
 }
 
 // withCertifyRequest handles the form of the page. It creates a CSR itself, and passes a request for a certificate to act.
-func withCertifyRequest(c *base.Call, act func(f *base.Form, slot, fingerprint string, o issuing.Order) error) error {
+func withCertifyRequest(c *base.Call, act func(f *base.Form, slot, fingerprint string, o issuing.CertifyRequest) error) error {
 	f := c.ReadForm("certify")
 	slot, fp := c.KeyInPath()
 	var err error
@@ -189,7 +189,7 @@ func withCertifyRequest(c *base.Call, act func(f *base.Form, slot, fingerprint s
 }
 
 func previewCertificate(c *base.Call) error {
-	return withCertifyRequest(c, func(f *base.Form, slot, fp string, o issuing.Order) error {
+	return withCertifyRequest(c, func(f *base.Form, slot, fp string, o issuing.CertifyRequest) error {
 		plan, err := c.Member.Issuing.Preview(c.Request().Context(), c.Caller(), slot, fp, o)
 		if err != nil {
 			return err
@@ -203,7 +203,7 @@ func previewCertificate(c *base.Call) error {
 }
 
 func certifyKey(c *base.Call) error {
-	return withCertifyRequest(c, func(_ *base.Form, slot, fp string, o issuing.Order) error {
+	return withCertifyRequest(c, func(_ *base.Form, slot, fp string, o issuing.CertifyRequest) error {
 		plan, err := c.Member.Issuing.Certify(c.Request().Context(), c.Caller(), slot, fp, o)
 		if err != nil {
 			return err

@@ -98,7 +98,7 @@ func certificatesPage(c *base.Call) (err error) {
 	if r.List, err = keypages.SortedListing(c, "/certificates", filterValues(f), "expires"); err != nil {
 		return err
 	}
-	return c.Show(NewCertificatesPage(c.Look(), r))
+	return c.Show(NewCertificatesPage(c.LoadSituation(), r))
 }
 
 // NewCertificatesPage returns the list of certificates.

@@ -34,7 +34,7 @@ func ProgramsOf(s *state.State, slot string) (list []Program) {
 			list = append(list, Program{Name: name, Path: paths.Application(name), Slots: a.Slots})
 		}
 	}
-	for name, c := range s.SigningClients {
+	for name, c := range s.Clients {
 		if slot == "" || c.Slot == slot {
 			list = append(list, Program{name, paths.SigningClient(name), []string{c.Slot}, true, c.Contact().Used})
 		}
@@ -58,7 +58,7 @@ type programRow struct {
 
 func newProgramRow(s *situation.Situation, p Program, keys clientKeys) programRow {
 	if p.isClient {
-		return programRow{Program: p, Client: new(NewClientView(s, s.State.SigningClients[p.Name], keys))}
+		return programRow{Program: p, Client: new(NewClientView(s, s.State.Clients[p.Name], keys))}
 	}
 	return programRow{Program: p, App: new(NewApplicationRow(s, s.State.Apps[p.Name]))}
 }

@@ -22,13 +22,13 @@ const SigningPath = "/signing-clients"
 // clientKeys is the part of signing.Signing that pages use.
 type clientKeys interface {
 	Keys(slot string) []signing.Key
-	Warnings(model.SigningClient) []string
+	Warnings(model.Client) []string
 }
 
 // A clientView is a signing client as pages show it. A signing client is a program that uses the keys of one slot, over
 // HTTPS or with Keyferry's PKCS#11 module. A client for "replicas" is one whose credential many copies of the program share.
 type clientView struct {
-	signing.Standing
+	signing.ClientStatus
 	Sum       model.Signed  // its signatures on all nodes
 	For       []string      // what the keys are for, in words
 	Named     []signing.Key // the keys that it names; one that the slot does not have has only a label
@@ -47,26 +47,26 @@ type clientView struct {
 	Failures []failover.Failure // their latest failed requests
 
 	Offline    []string            // nodes
-	Closed     situation.SomeNodes // the nodes that are online, and on which its slot is not active
+	SlotClosed situation.SomeNodes // the nodes that are online, and on which its slot is not active
 	SlotActive bool                // its slot is active on some node
 
 	openingRequested bool
 }
 
 // NewClientView returns a signing client with its keys and its state.
-func NewClientView(look *situation.Situation, c model.SigningClient, keys clientKeys) clientView {
+func NewClientView(look *situation.Situation, c model.Client, keys clientKeys) clientView {
 	tokens := look.Tokens(c.Slot)
 	s := look.State
 	now := look.Now
 	online := func(node string) bool { return look.Seen[node].Answers }
-	v := clientView{Standing: signing.StandingOf(s, c, now).Among(online), Sum: c.Total(), Warnings: keys.Warnings(c), Blocked: signing.RightWarnings(s, c),
+	v := clientView{ClientStatus: signing.StatusOf(s, c, now).Among(online), Sum: c.Total(), Warnings: keys.Warnings(c), Blocked: signing.RightWarnings(s, c),
 		Expired: !now.Before(c.Until), CodeWorks: c.Code.Works(now), Overlap: now.Before(c.Machine.Previous.Until),
 		Command: signing.CredentialCommand(c, now)}
 	v.Unserved = signing.NodeWarnings(s, c)
 	v.openingRequested = state.OpeningRequested(s, c.Name, now)
 	v.Offline = slices.DeleteFunc(look.Names(), online)
 	v.SlotActive = slices.ContainsFunc(tokens, situation.Token.Active)
-	v.Closed = tokens.Where(func(t situation.Token) bool { return t.Online && !t.Active() }).Nodes()
+	v.SlotClosed = tokens.Where(func(t situation.Token) bool { return t.Online && !t.Active() }).Nodes()
 	for _, right := range c.Granted() {
 		v.May = append(v.May, clientRightWords[right])
 	}
@@ -115,7 +115,7 @@ var clientRightWords = map[string]string{
 
 // clientStateWords are for the states that need attention.
 var clientStateWords = map[signing.ClientState]string{
-	signing.ClientExpired: "Expired", signing.ClientSuspended: "Closed", signing.CodeExpired: "Code expired",
+	signing.ClientExpired: "Expired", signing.ClientClosed: "Closed", signing.CodeExpired: "Code expired",
 	signing.CertificateExpired: "Certificate expired", signing.NoContact: "No contact", signing.PartContact: "Misses a node",
 }
 
@@ -125,9 +125,9 @@ func (v clientView) Mark() words.Mark {
 	switch {
 	case v.State == signing.AwaitsEnrollment:
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Waiting for enrollment"}
-	case v.State == signing.ClientSuspended && v.Ended():
+	case v.State == signing.ClientClosed && v.Ended():
 		return warn("Secret ended")
-	case v.State == signing.ClientSuspended && !v.AwaitsDecision():
+	case v.State == signing.ClientClosed && !v.AwaitsDecision():
 		return words.Mark{Tone: words.Mute, Icon: "minus", Word: "Closed"}
 	case v.State == signing.CodeExpired && v.Code.Until.IsZero():
 		return warn("Code ended")
@@ -147,8 +147,8 @@ func (v clientView) Mark() words.Mark {
 		return warn("Cannot use a key")
 	case len(v.Blocked) > 0:
 		return warn("Some actions blocked")
-	case len(v.Closed) > 0 && v.PKCS11: // an HTTPS client is not affected, because nodes pass its requests on
-		return warn("Slot closed on " + v.Closed.String())
+	case len(v.SlotClosed) > 0 && v.PKCS11: // an HTTPS client is not affected, because nodes pass its requests on
+		return warn("Slot closed on " + v.SlotClosed.String())
 	case v.OnNodes:
 		return words.Mark{Tone: words.OK, Icon: "ok", Word: "Connected"}
 	case v.PKCS11:
@@ -169,8 +169,8 @@ func (v clientView) SlotAdvice() string {
 	case !v.entitled():
 	case !v.SlotActive:
 		return fmt.Sprintf("Slot %s is not active on any node that is online, so the program cannot use its keys.", v.Slot)
-	case len(v.Closed) > 0 && v.PKCS11:
-		return fmt.Sprintf("Slot %s is closed on %s, so the program cannot fail over there.", v.Slot, v.Closed)
+	case len(v.SlotClosed) > 0 && v.PKCS11:
+		return fmt.Sprintf("Slot %s is closed on %s, so the program cannot fail over there.", v.Slot, v.SlotClosed)
 	}
 	return ""
 }
@@ -268,7 +268,7 @@ func signingClientPage(c *base.Call) error {
 func signURL(c *base.Call) string { return c.Member.Node().WebURL() + api.Prefix + api.Sign.Path }
 
 // managedClient returns the client in the path, if the user has a role for its slot.
-func managedClient(c *base.Call) (model.SigningClient, error) {
+func managedClient(c *base.Call) (model.Client, error) {
 	client, err := c.Member.Signing.Client(c.Param("name"))
 	if err != nil {
 		return client, err
@@ -276,7 +276,7 @@ func managedClient(c *base.Call) (model.SigningClient, error) {
 	return client, c.Authorize(model.MayManageKeys, client.Slot)
 }
 
-func revokeClientPage(c *base.Call, client model.SigningClient) error {
+func revokeClientPage(c *base.Call, client model.Client) error {
 	path := paths.SigningClient(client.Name)
 	return c.Show(base.Dialog{Title: "Revoke " + client.Name, Nav: base.ProgramsPath, Crumbs: []base.Crumb{{Text: client.Name, Path: path}}, Back: path,
 		Text:   []string{"Revoke a client that is no longer needed, or whose credential was exposed."},

@@ -19,11 +19,11 @@ const usualPeriod = 30 * time.Minute
 
 // CanOpen reports whether opening the client would let its program work.
 func (v clientView) CanOpen() bool {
-	return v.Suspended && !v.Expired && !v.Ended() && (!v.InDoubt() || !v.PKCS11 || v.OnNodes || v.Enrolled())
+	return v.Closed && !v.Expired && !v.Ended() && (!v.InDoubt() || !v.PKCS11 || v.OnNodes || v.Enrolled())
 }
 
 // CanClose reports whether the client is open, and has not expired.
-func (v clientView) CanClose() bool { return !v.Suspended && !v.Expired }
+func (v clientView) CanClose() bool { return !v.Closed && !v.Expired }
 
 // CanKeepClosed reports whether closing a closed client would end its alert, or withdraw a request to open it.
 func (v clientView) CanKeepClosed() bool {
@@ -38,7 +38,7 @@ func showOpenClient(c *base.Call, f *base.Form) error {
 		return err
 	}
 
-	endless := client.Suspended && client.OpenUntil.IsZero() // it was open without an end before a restore or a forced recovery
+	endless := client.Closed && client.OpenUntil.IsZero() // it was open without an end before a restore or a forced recovery
 	var periods []base.Choice
 	for _, d := range offeredPeriods {
 		periods = append(periods, base.Choice{Value: strconv.Itoa(int(d.Seconds())), Words: "For " + model.PeriodWords(d), Chosen: d == usualPeriod && !endless})
@@ -46,7 +46,7 @@ func showOpenClient(c *base.Call, f *base.Form) error {
 	periods = append(periods, base.Choice{Value: "0", Words: "Until it is closed", Chosen: endless})
 
 	use := "An open client can use its keys. If approval is needed, the period begins with the last one."
-	if !client.At(c.Glance().Now).Suspended {
+	if !client.At(c.Glance().Now).Closed {
 		use = "The client is open. Choose how long it stays open from now on."
 	}
 
@@ -78,13 +78,13 @@ func openSigningClient(c *base.Call) error {
 func resumeSigningClient(c *base.Call) error {
 	f := c.ReadForm("resume")
 	name := f.Text("name")
-	if err := c.Member.Signing.Resume(c.Request().Context(), c.Caller(), name); err != nil {
+	if err := c.Member.Signing.Reopen(c.Request().Context(), c.Caller(), name); err != nil {
 		return c.ShowAgain(f, "", err, showPrograms)
 	}
 	return c.Done(base.ProgramsPath, fmt.Sprintf("The client %s has been opened.", name))
 }
 
-func closeSigningClient(c *base.Call, client model.SigningClient) error {
+func closeSigningClient(c *base.Call, client model.Client) error {
 	f := c.ReadForm("close")
 	unconfirmed, err := c.Member.CloseClient(c.Request().Context(), c.Caller(), client.Name, f.Text("reason"))
 	if err != nil {

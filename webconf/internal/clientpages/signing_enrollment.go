@@ -40,7 +40,7 @@ func ClientCodePage(made signing.Added, warnings []string, err error) base.Page 
 	if made.Replicas {
 		guide = replicasGuide
 		v.Commands = []base.Given{
-			{Name: "1. On a machine with the package keyferry-client, run this, and paste the code:", Value: signing.CredentialCommand(made.SigningClient, time.Now())},
+			{Name: "1. On a machine with the package keyferry-client, run this, and paste the code:", Value: signing.CredentialCommand(made.Client, time.Now())},
 			{Name: "2. Put the file into the secret of the replicas. Each copy runs the program like this, or has the agent as a sidecar:",
 				Value: "keyferry-client run --credential credential.json -- PROGRAM"},
 		}
@@ -95,5 +95,5 @@ func createClientCode(c *base.Call) error {
 	if made.OnNodes {
 		return showPIN(c, made, err)
 	}
-	return c.Show(ClientCodePage(made, c.Member.Signing.AllWarnings(made.SigningClient), err))
+	return c.Show(ClientCodePage(made, c.Member.Signing.AllWarnings(made.Client), err))
 }

@@ -21,9 +21,9 @@ const offeredKeys = 30
 
 // A clientFormView is the form that adds or changes a client.
 type clientFormView struct {
-	Client *model.SigningClient // nil for a new client
-	Kind   clientKind           // of a new client
-	Slots  []clientSlot         // that the user manages
+	Client *model.Client // nil for a new client
+	Kind   clientKind    // of a new client
+	Slots  []clientSlot  // that the user manages
 	Kinds  []base.Choice
 	Rights []rightChoice
 	More   bool     // keys can be typed, because a slot has more than are offered
@@ -71,7 +71,7 @@ type clientSlot struct {
 }
 
 // ClientFormOf returns the form that changes a signing client, or adds one if client is nil.
-func ClientFormOf(s *state.State, client *model.SigningClient, slots []string, keys clientKeys, f *base.Form) base.Page {
+func ClientFormOf(s *state.State, client *model.Client, slots []string, keys clientKeys, f *base.Form) base.Page {
 	v := clientFormView{Client: client, Kind: clientKindOf(f.Text("kind")), More: f.Text("keys") != ""}
 	for _, label := range slots {
 		all := keys.Keys(label)
@@ -141,7 +141,7 @@ func ClientFormOf(s *state.State, client *model.SigningClient, slots []string, k
 
 // hasOwnPurposes reports whether a client names keys, and its allowed purposes differ from the purposes of those keys. Saving the form must
 // not change such purposes unnoticed.
-func hasOwnPurposes(c model.SigningClient, keys []signing.Key) bool {
+func hasOwnPurposes(c model.Client, keys []signing.Key) bool {
 	var purposes []string
 	for _, k := range keys {
 		if slices.ContainsFunc(c.Keys, k.HasName) {
@@ -158,7 +158,7 @@ func clientKeyWords(k signing.Key) string {
 	return fmt.Sprintf("%s (%s, for %s)", cmp.Or(k.Label, "ID "+k.ID), k.Type, base.PurposeWords[k.Purpose])
 }
 
-func showClientForm(c *base.Call, client *model.SigningClient, f *base.Form) error {
+func showClientForm(c *base.Call, client *model.Client, f *base.Form) error {
 	slots := managedSlots(c)
 	if len(slots) == 1 && f.Value("slot") == "" {
 		f.Values.Set("slot", slots[0])
@@ -172,7 +172,7 @@ func newClientPage(c *base.Call) error {
 }
 
 // ClientValues returns the form of a signing client, filled in.
-func ClientValues(c model.SigningClient) *base.Form {
+func ClientValues(c model.Client) *base.Form {
 	f := base.NewForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": base.VersionText(c.Version),
 		"new_keys": c.NewKeys, "which": TheseKeys, "keep_uses": "yes", "owner": c.Owner})
 	if len(c.Keys) == 0 {
@@ -187,7 +187,7 @@ func ClientValues(c model.SigningClient) *base.Form {
 	return f
 }
 
-func editClientPage(c *base.Call, client model.SigningClient) error {
+func editClientPage(c *base.Call, client model.Client) error {
 	return showClientForm(c, &client, ClientValues(client))
 }
 
@@ -274,9 +274,9 @@ func addSigningClient(c *base.Call) error {
 	shows := err == nil || httperr.Approval(err) != "" // a secret can be shown only once
 	switch {
 	case made.Token != "" && shows:
-		return c.Show(ClientSecretPage(made, signURL(c), c.Member.Signing.Warnings(made.SigningClient), err))
+		return c.Show(ClientSecretPage(made, signURL(c), c.Member.Signing.Warnings(made.Client), err))
 	case made.EnrollmentCode != "" && shows:
-		return c.Show(ClientCodePage(made, c.Member.Signing.AllWarnings(made.SigningClient), err))
+		return c.Show(ClientCodePage(made, c.Member.Signing.AllWarnings(made.Client), err))
 	case err != nil:
 		return c.ShowAgain(f, model.FieldOf(err), err, show)
 	}

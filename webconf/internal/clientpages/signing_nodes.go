@@ -52,8 +52,8 @@ func addOnNodes(c *base.Call, f *base.Form) error {
 }
 
 func showPIN(c *base.Call, made signing.Added, err error) error {
-	setup := c.Member.OnNodes.Setup(made.SigningClient)
-	return c.Show(ClientPINPage(made, setup, c.Member.Signing.AllWarnings(made.SigningClient), err))
+	setup := c.Member.OnNodes.Setup(made.Client)
+	return c.Show(ClientPINPage(made, setup, c.Member.Signing.AllWarnings(made.Client), err))
 }
 
 // ClientPINPage shows the PIN of a client on the nodes. err is nil, or names the approval that is pending.

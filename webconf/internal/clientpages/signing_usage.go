@@ -84,14 +84,14 @@ func latencyWords(d time.Duration) string {
 
 // AllUsage returns the usage of all clients that the user sees, or nil if there are none.
 func AllUsage(c *base.Call) *UsageView {
-	clients := slices.Collect(maps.Values(c.Member.State().SigningClients))
+	clients := slices.Collect(maps.Values(c.Member.State().Clients))
 	if len(clients) == 0 {
 		return nil
 	}
 	return NewUsageView("Use by clients in the last 24 hours", c.Member.Signing.LastDay(clients...))
 }
 
-func usageOf(c *base.Call, client model.SigningClient) *UsageView {
+func usageOf(c *base.Call, client model.Client) *UsageView {
 	return NewUsageView("Use in the last 24 hours", c.Member.Signing.LastDay(client))
 }
 

@@ -116,7 +116,7 @@ func searchPage(c *base.Call) error {
 	if q.Text != text { // a URI may have contained a PIN, which must not stay in the address
 		return c.SeeOther("/search?q=" + url.QueryEscape(q.Text))
 	}
-	return c.Show(NewSearchPage(c.Look(), q, c.May))
+	return c.Show(NewSearchPage(c.LoadSituation(), q, c.May))
 }
 
 // NewSearchPage returns the results of a search, without the tasks that the user may not do.

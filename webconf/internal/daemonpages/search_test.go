@@ -16,7 +16,7 @@ import (
 
 func TestSearchForSigningClient(t *testing.T) {
 	v := pagetest.PlainSituation(1, 1, 1)
-	v.State.SigningClients = map[string]model.SigningClient{"builder-7": {}}
+	v.State.Clients = map[string]model.Client{"builder-7": {}}
 	groups := NewSearchPage(v, query.Parse("builder-7"), pagetest.MayAll).Data.(searchView).Groups
 	if len(groups) == 0 || groups[0].Hits[0].Path != paths.SigningClient("builder-7") {
 		t.Errorf("%+v", groups)

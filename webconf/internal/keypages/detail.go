@@ -94,8 +94,8 @@ func ShowKey(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	v := NewKeyView(c.Look(), d)
-	v.Programs = clientpages.NewProgramTable(c.Look(), d.Slot, clientpages.ProgramsOfKey(c.Look(), d.Slot, d.Key.Fingerprint), c.Member.Signing)
+	v := NewKeyView(c.LoadSituation(), d)
+	v.Programs = clientpages.NewProgramTable(c.LoadSituation(), d.Slot, clientpages.ProgramsOfKey(c.LoadSituation(), d.Slot, d.Key.Fingerprint), c.Member.Signing)
 	v.Remedies = c.Member.Issuing.RemediesFor(d.Slot, d.Key.Fingerprint, c.Member.Peers.Answers)
 	if v.Closed {
 		d.OwnLabel = c.Member.Issuing.Label(d.Slot, d.Key.Fingerprint)

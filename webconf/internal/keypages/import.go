@@ -79,7 +79,7 @@ func importKey(c *base.Call) error {
 		return showImportKey(c, f)
 	}
 
-	b := issuing.BroughtKey{NewKey: issuing.NewKey{Label: f.Text("label"), Kind: f.Text("use"), Escrow: f.Text("escrow") != ""}}
+	b := issuing.UploadedKey{NewKey: issuing.NewKey{Label: f.Text("label"), Kind: f.Text("use"), Escrow: f.Text("escrow") != ""}}
 	// Decode the binary fields. Only "ephemeral" may be empty, because wrapping for an RSA transport key needs no ephemeral key.
 	for name, to := range map[string]*[]byte{"ephemeral": &b.Ephemeral, "package_key": &b.PackageKey, "blob": &b.Blob, "public": &b.Public} {
 		var err error
@@ -96,7 +96,7 @@ func importKey(c *base.Call) error {
 
 	store := func(n issuing.NewKey) (issuing.Created, error) {
 		b.NewKey = n
-		return c.Member.Issuing.Bring(c.Request().Context(), c.Caller(), slot, b)
+		return c.Member.Issuing.Upload(c.Request().Context(), c.Caller(), slot, b)
 	}
 	certificates := ReadKeyCertificates(f.Secret("certificates"), b.Public)
 	i := keyImport{slot: slot, public: b.Public, certificates: certificates, others: f.Secret("others"), store: store, show: showImportKey}
@@ -126,7 +126,7 @@ func (i keyImport) run(c *base.Call, f *base.Form, n issuing.NewKey) error {
 		}
 		n.Kind = kind
 
-		if key, ok := uncertifiedKey(c, i.slot, issuing.BroughtKey{NewKey: n, Public: i.public}); ok {
+		if key, ok := uncertifiedKey(c, i.slot, issuing.UploadedKey{NewKey: n, Public: i.public}); ok {
 			if _, kept := c.Member.State().Escrow.Keys[key.Fingerprint]; n.Escrow && !kept {
 				if err := c.Member.Escrow.Take(c.Request().Context(), c.Caller(), i.slot, key.Fingerprint); err != nil {
 					return c.ShowAgain(f, "escrow", err, i.show)
@@ -157,7 +157,7 @@ func (i keyImport) run(c *base.Call, f *base.Form, n issuing.NewKey) error {
 
 // uncertifiedKey reports whether an earlier import has stored this key but not its certificate, and returns the key. Importing the same file
 // again then adds the certificates, and the copy in escrow. The token must have the same public key under the same label, without a certificate.
-func uncertifiedKey(c *base.Call, slot string, b issuing.BroughtKey) (issuing.Created, bool) {
+func uncertifiedKey(c *base.Call, slot string, b issuing.UploadedKey) (issuing.Created, bool) {
 	s, err := c.Member.Issuing.Status(c.Request().Context(), slot, syncpkg.Key{Public: b.Public}.Fingerprint())
 	return issuing.Created{Slot: slot, Node: s.Node, Label: s.Label, Fingerprint: s.Fingerprint},
 		err == nil && s.Label == hsm.Shown(b.Label) && len(s.Chain) == 0

@@ -121,7 +121,7 @@ func importWrapped(c *base.Call) error {
 
 	store := func(n issuing.NewKey) (issuing.Created, error) {
 		c.ExtendDeadline(httpserve.CreateKeyTimeout)
-		return c.Member.Issuing.BringWrapped(c.Request().Context(), c.Caller(), slot, n, wrapped)
+		return c.Member.Issuing.UploadWrapped(c.Request().Context(), c.Caller(), slot, n, wrapped)
 	}
 	return keyImport{slot: slot, public: public, certificates: certificates, store: store, show: showImportWrapped}.run(c, f, n)
 }

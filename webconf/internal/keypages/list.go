@@ -141,7 +141,7 @@ func showKeyList(c *base.Call, byNode bool, f *base.Form) error {
 		return err
 	}
 	r.form = f
-	return c.Show(NewKeysPage(c.Look(), r))
+	return c.Show(NewKeysPage(c.LoadSituation(), r))
 }
 
 // SortedListing is like base.Call.Listing, with a default order. Its links are built from filter instead of the request's query, because a

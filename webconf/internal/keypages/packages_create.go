@@ -51,7 +51,7 @@ func (v NewPackageForm) Ready() bool {
 }
 
 func showNewPackage(c *base.Call, slot, text string, f *base.Form) error {
-	s := c.Look()
+	s := c.LoadSituation()
 	v := NewPackageForm{Slot: slot, Auto: s.State.Slots[slot].Sync.ByItself()}
 	for _, name := range s.Names() {
 		if name != s.Node && base.Reaches(s, name) && s.State.Slots[slot].Seats[name].State == model.Active {

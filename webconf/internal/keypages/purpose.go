@@ -47,7 +47,7 @@ func setKeyPurpose(c *base.Call, d coverage.KeyDetails) error {
 func keyKinds(slot model.Slot, use func(kind string) string, chosen string) []base.Choice {
 	var list []base.Choice
 	for _, kind := range model.KeyKinds() {
-		if slot.Partition.Allows(use(kind)) {
+		if slot.Settings.Allows(use(kind)) {
 			list = append(list, base.Choice{Value: kind, Words: base.KindWords[kind], Chosen: kind == chosen || (chosen == "" && len(list) == 0)})
 		}
 	}

@@ -47,7 +47,7 @@ func showSync(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	return c.Show(SyncPageOf(NewSyncView(c.Look(), base.Shown(c, kept), r, c.Via != nil), f))
+	return c.Show(SyncPageOf(NewSyncView(c.LoadSituation(), base.Shown(c, kept), r, c.Via != nil), f))
 }
 
 // SyncPageOf returns the page of synchronization.

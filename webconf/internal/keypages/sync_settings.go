@@ -137,7 +137,7 @@ func showSlotSync(c *base.Call, label string, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	v := NewSlotSyncView(c.Look(), p, f)
+	v := NewSlotSyncView(c.LoadSituation(), p, f)
 	return c.Show(base.Page{Name: "slotsync", Title: "Key synchronization of " + label, Nav: "/slots",
 		Crumbs: []base.Crumb{{Text: "Slot " + label, Path: paths.Slot(label)}}, Form: f, Data: v})
 }

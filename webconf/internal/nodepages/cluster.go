@@ -90,7 +90,7 @@ func showCluster(c *base.Call, f *base.Form) error {
 		return err
 	}
 
-	s := c.Look()
+	s := c.LoadSituation()
 	p := ClusterPageOf(s, r, func() []picture.Program { return clientpages.PicturedPrograms(s, c.Member.Signing) })
 	p.Form = f
 	return c.Show(p)

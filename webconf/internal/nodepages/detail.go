@@ -60,7 +60,7 @@ func findMember(c *base.Call) (model.Node, error) {
 
 func nodePage(c *base.Call, n model.Node) error {
 	report, current := c.Member.HSMs.Of(c.Request().Context(), n.Name)
-	v := NewNodeView(c.Look(), n.Name, base.Shown(c, report), current)
+	v := NewNodeView(c.LoadSituation(), n.Name, base.Shown(c, report), current)
 	if v.Here {
 		v.Fingerprint, _ = c.Member.Fingerprint() // without one there is no console
 	}

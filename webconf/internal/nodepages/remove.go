@@ -90,7 +90,7 @@ func (d *nodeRemoval) show(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	_, leftBehind := c.Member.State().FormerMember(t.Node)
+	_, leftBehind := c.Member.State().RemovedMember(t.Node)
 	if !t.Member && d != ReplacingRemoval && (d != StolenRemoval || !leftBehind) {
 		return &model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no node %q in this cluster", t.Node)}
 	}
@@ -145,7 +145,7 @@ func guideRemoving(s *situation.Situation, v *nodeRemovalView) {
 func guideReplacing(s *situation.Situation, v *nodeRemovalView) {
 	v.About = "Replace a permanently broken node with a new machine under the same name."
 	v.Held = lastCopiesOf(s.State, v.Theft)
-	if _, leftBehind := s.State.FormerMember(v.Node); v.Member || leftBehind {
+	if _, leftBehind := s.State.RemovedMember(v.Node); v.Member || leftBehind {
 		v.Instead = &alternative{"If the node has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
 	}
 

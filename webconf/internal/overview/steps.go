@@ -255,7 +255,7 @@ func (s *survey) recipientStep() Step {
 		failing[r.Name] = r.Failures > 0
 	}
 
-	for _, o := range s.Outlets { // newer than the ledger
+	for _, o := range s.NodeRecipients { // newer than the ledger
 		names = append(names, o.Name)
 		reached[o.Name] = reached[o.Name] || !o.Delivered.IsZero()
 		failing[o.Name] = failing[o.Name] || o.Unusable != "" || o.Failed.After(s.lastDelivery(o))
@@ -275,7 +275,7 @@ func (s *survey) recipientStep() Step {
 }
 
 // lastDelivery returns when a recipient last accepted a message from any node.
-func (s *survey) lastDelivery(o notify.Outlet) time.Time {
+func (s *survey) lastDelivery(o notify.NodeRecipient) time.Time {
 	for _, r := range s.State.Notices.Recipients {
 		if r.Name == o.Name && r.Delivered.After(o.Delivered) {
 			return r.Delivered

@@ -39,7 +39,7 @@ func Waits(v *situation.Situation, actor model.Actor) (list []Wait) {
 	list = append(list, custodianWaits(v, actor.Name)...)
 	for _, label := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		var nodes situation.SomeNodes
-		for _, g := range slots.Guests(v.State, label) {
+		for _, g := range slots.PendingTokens(v.State, label) {
 			if !g.Custodians { // custodianWaits lists the tokens that custodians must admit
 				nodes = append(nodes, g.Node)
 			}

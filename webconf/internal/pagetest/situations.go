@@ -48,7 +48,7 @@ func PlainSituation(nodes, slots, keys int) *situation.Situation {
 			Version: "1.0", Protocol: model.Protocol, Status: model.Connected, Joined: now.Add(-time.Hour),
 			Protector: []string{model.ByFile, model.ByPassphrase, model.ByTPM, model.ByCredential, ""}[i%5]}
 		v.Seen[name] = acts.Seen{Answers: true, Last: now,
-			Health: acts.Health{Node: name, Version: "1.0", Time: now, Admin: true, HoldsOwner: i == 0, Findings: &acts.Findings{}},
+			Health: acts.Health{Node: name, Version: "1.0", Time: now, Admin: true, HoldsOwner: i == 0, Findings: &acts.PeerProblems{}},
 			Clock:  acts.Clock{Known: true, Ahead: 20 * time.Millisecond}}
 		if i < 5 {
 			v.Status.Voters = append(v.Status.Voters, name)

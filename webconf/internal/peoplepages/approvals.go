@@ -43,8 +43,8 @@ func showApprovals(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	v := NewApprovalsView(r, c.Member.Approvals.List(c.Actor), overview.Waits(c.Look(), c.Actor), approvals.AllPolicies(c.Member.State()))
-	v.Keys = AllWaitingKeys(c.Look().Waiting, f, c.May)
+	v := NewApprovalsView(r, c.Member.Approvals.List(c.Actor), overview.Waits(c.LoadSituation(), c.Actor), approvals.AllPolicies(c.Member.State()))
+	v.Keys = AllWaitingKeys(c.LoadSituation().Waiting, f, c.May)
 	for i := range v.Keys {
 		v.Keys[i].Back = cmp.Or(f.Value("back"), c.QueryParam("back"))
 	}

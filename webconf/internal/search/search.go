@@ -74,7 +74,7 @@ func Find(s *situation.Situation, q query.Query, pages []Page) ([]Group, error) 
 			return Hit{Title: name, Note: a.FullName, Path: paths.Person(name)}
 		})),
 		group("Applications", "/applications", named(q, state.Apps, func(name string, _ model.App) Hit { return Hit{Title: name, Path: paths.Application(name)} })),
-		group("Clients", "/signing-clients", named(q, state.SigningClients, func(name string, _ model.SigningClient) Hit {
+		group("Clients", "/signing-clients", named(q, state.Clients, func(name string, _ model.Client) Hit {
 			return Hit{Title: name, Path: paths.SigningClient(name)}
 		})),
 		group("Guides", guides.Root, guideHits(q)),

@@ -50,10 +50,10 @@ type SlotActionView struct {
 	Nodes   base.NodeChoice
 	Targets situation.Tokens // that can be selected
 
-	Uses     *usesView       // for "uses"
-	Test     slotTest        // for "test": the last result on this node
-	Unsaved  []unsavedOn     // for "deactivate": the keys that have no current backup
-	Leavings []slots.Leaving // for "remove": what each selected node would lose
+	Uses     *usesView              // for "uses"
+	Test     slotTest               // for "test": the last result on this node
+	Unsaved  []unsavedOn            // for "deactivate": the keys that have no current backup
+	Leavings []slots.RemovalPreview // for "remove": what each selected node would lose
 }
 
 type unsavedOn struct {

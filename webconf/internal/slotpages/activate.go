@@ -72,7 +72,7 @@ func (s closedSlot) programs(state *state.State) (names []string) {
 	for _, seat := range s.Seats {
 		names = append(names, slots.AppsOf(state, s.Label, seat.Node)...)
 	}
-	for name, client := range state.SigningClients {
+	for name, client := range state.Clients {
 		if client.Slot == s.Label {
 			names = append(names, name)
 		}

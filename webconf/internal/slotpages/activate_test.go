@@ -9,7 +9,7 @@ import (
 )
 
 func TestClosedSlotNamesClients(t *testing.T) {
-	s := &state.State{SigningClients: map[string]model.SigningClient{"ca": {Slot: "root"}, "web": {Slot: "other"}}}
+	s := &state.State{Clients: map[string]model.Client{"ca": {Slot: "root"}, "web": {Slot: "other"}}}
 	if got := (closedSlot{Label: "root"}).programs(s); !slices.Equal(got, []string{"ca"}) {
 		t.Errorf("used by %v", got)
 	}

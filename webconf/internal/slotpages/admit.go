@@ -12,7 +12,7 @@ import (
 )
 
 // Anyone who has the authentication code of a token can use its keys. So a new token may have to wait, for example if people guard the slot's
-// code on other nodes: it gets no keys until a security officer "admits" it. Until then it is a slots.Guest.
+// code on other nodes: it gets no keys until a security officer "admits" it. Until then it is a slots.PendingToken.
 
 func admitSlot(c *base.Call) error {
 	return slotForm{name: "admit", show: showSlot}.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
@@ -23,7 +23,7 @@ func admitSlot(c *base.Call) error {
 }
 
 // waitReason explains why a token waits for admission.
-func waitReason(g slots.Guest) string {
+func waitReason(g slots.PendingToken) string {
 	code := "people enter its authentication code there"
 	if g.Mode == model.Generated {
 		code = g.Node + " activates it without people"

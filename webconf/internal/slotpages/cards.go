@@ -35,7 +35,7 @@ func (v CardsView) OneLoss() string { return change.OneLoss(v.CardsView) }
 func cardsPage(c *base.Call) error { return showCards(c, nil) }
 
 func showCards(c *base.Call, f *base.Form) error {
-	s := c.Look()
+	s := c.LoadSituation()
 	v := situation.NewBackups(s).View
 	held := slices.DeleteFunc(custody.KnownCards(c.Member.State()), func(k custody.Card) bool { return !k.ForSlots() })
 	return c.Show(CardsPageOf(CardsView{v.Cards, v.Code != nil, held, len(v.Coverage.Devices) > 0}, f))
@@ -158,7 +158,7 @@ func chooseCards(c *base.Call) error {
 	}
 
 	c.Situation = nil // the cards have changed
-	v := situation.NewBackups(c.Look()).Cards
+	v := situation.NewBackups(c.LoadSituation()).Cards
 	return c.Done(base.ChangeCodePath, fmt.Sprintf("New backups need the cards of %d of %d people.", v.Need, v.People()))
 }
 

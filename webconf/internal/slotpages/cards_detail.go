@@ -35,7 +35,7 @@ func findCard(c *base.Call) (custody.Card, error) {
 func cardPage(c *base.Call, k custody.Card) error {
 	v := newCardView(k, c.Actor.Name)
 	_, v.HasFile = spares.FileOf(c.Member.State(), model.BackupCard{Point: k.Point})
-	v.Unfinished = v.HasFile && c.Look().BackupChange().Open()
+	v.Unfinished = v.HasFile && c.LoadSituation().BackupChange().Open()
 	return c.Show(v.page())
 }
 

@@ -191,10 +191,10 @@ func NewSlotFormView(s *situation.Situation, f *base.Form, nodes base.NodeChoice
 	}
 
 	if there {
-		v.Travels = words.TravelWords(slot.Sync)
+		v.Travels = words.SyncWords(slot.Sync)
 		usual = cmp.Or(slot.Sync.Mode, model.ByHand)
 	} else if back.Sync != nil {
-		v.Travels = words.TravelWords(*back.Sync)
+		v.Travels = words.SyncWords(*back.Sync)
 		usual = cmp.Or(back.Sync.Mode, model.ByHand)
 	}
 
@@ -329,7 +329,7 @@ func newSlot(c *base.Call) error {
 		return showJob(c, job, n.Label, "The creation of slot "+n.Label)
 	}
 
-	if len(n.Uses) > 0 && !slices.Equal(n.Uses, c.Member.State().Slots[n.Label].Partition.Uses) {
+	if len(n.Uses) > 0 && !slices.Equal(n.Uses, c.Member.State().Slots[n.Label].Settings.Uses) {
 		c.Warn("Slot " + n.Label + " keeps its earlier allowed purposes.")
 	}
 	return c.Done(afterNewSlot(f.Text("for"), n), newSlotNote(c, n))

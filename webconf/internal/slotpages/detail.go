@@ -109,13 +109,13 @@ func (v slotData) crumbs() []base.Crumb { return []base.Crumb{{Text: v.Label, Pa
 
 type slotView struct {
 	slotData
-	Nodes    listing.List[slotNode]
-	SomeKeys []coverage.KeyName
-	Waiting  int           // keys that wait for a person
-	Guests   []slots.Guest // tokens that wait for admission; see admit.go
-	Tasks    []issuing.Task
-	Programs clientpages.ProgramTable
-	Access   explain.Answer
+	Nodes         listing.List[slotNode]
+	SomeKeys      []coverage.KeyName
+	Waiting       int                  // keys that wait for a person
+	PendingTokens []slots.PendingToken // tokens that wait for admission; see admit.go
+	Tasks         []issuing.Task
+	Programs      clientpages.ProgramTable
+	Access        explain.Answer
 }
 
 // A slotNode is a node with its token, if it has one.
@@ -143,12 +143,12 @@ func showSlot(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	v, err := NewSlotView(c.Look(), label, r)
+	v, err := NewSlotView(c.LoadSituation(), label, r)
 	if err != nil {
 		return err
 	}
 	v.findRunningTest(c)
-	v.Programs = clientpages.NewProgramTable(c.Look(), label, clientpages.ProgramsOf(c.Look().State, label), c.Member.Signing)
+	v.Programs = clientpages.NewProgramTable(c.LoadSituation(), label, clientpages.ProgramsOf(c.LoadSituation().State, label), c.Member.Signing)
 	return c.Show(base.Page{Name: "slot", Title: "Slot " + cmp.Or(v.Slot.Title(), label), Nav: "/slots", Live: true, Form: f, Data: v})
 }
 
@@ -159,7 +159,7 @@ func NewSlotView(s *situation.Situation, label string, r listing.Request) (slotV
 		return slotView{}, err
 	}
 
-	v := slotView{slotData: facts, Waiting: s.WaitingNow(label), Guests: slots.Guests(s.State, label)}
+	v := slotView{slotData: facts, Waiting: s.WaitingNow(label), PendingTokens: slots.PendingTokens(s.State, label)}
 	if v.Slot.Label != "" {
 		v.Access = s.WhoCan().Slot(label)
 	}

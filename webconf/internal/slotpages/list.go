@@ -104,7 +104,7 @@ func showSlots(c *base.Call, open string, f *base.Form) error {
 		v.Activation = &activation
 		v.Uncounted = s.Comparing
 	} else {
-		c.Look() // so that Show says if the numbers of keys are not current
+		c.LoadSituation() // so that Show says if the numbers of keys are not current
 	}
 	return c.Show(base.Page{Name: "slots", Title: "Slots", Nav: paths.Slots, Live: true, Form: f, Data: v})
 }

@@ -40,7 +40,7 @@ func (SlotFormView) PathFor(f *base.Form, preset string) string {
 
 // UseList names the purposes that the form selects.
 func (SlotFormView) UseList(f *base.Form) string {
-	return base.UseList(model.Partition{Version: 1, Uses: f.Values["use"]})
+	return base.UseList(model.SlotSettings{Version: 1, Uses: f.Values["use"]})
 }
 
 // unusedTokens returns links to the forms that take over the tokens which are in no slot.

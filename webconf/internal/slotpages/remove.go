@@ -18,7 +18,7 @@ func offerRemove(_ situation.Token, all situation.Tokens) base.NodeOffer {
 }
 
 // OnlyOn names the keys of a token that no other node has.
-func (SlotActionView) OnlyOn(l slots.Leaving) string {
+func (SlotActionView) OnlyOn(l slots.RemovalPreview) string {
 	var names []string
 	for _, k := range l.Alone {
 		names = append(names, cmp.Or(k.Label, "ID "+k.ID))
@@ -60,7 +60,7 @@ func RemovedSlots(s *situation.Situation, list []slots.Removed) (rows []removedS
 	for _, r := range list {
 		row := removedSlot{Removed: r}
 		if !r.Current {
-			row.Guards = append(partitionWords(r.Partition), words.TravelWords(r.Sync))
+			row.Guards = append(slotSettingsWords(r.Settings), words.SyncWords(r.Sync))
 		}
 		for _, t := range r.Tokens {
 			_, member := s.State.Nodes[t.Node]
@@ -78,8 +78,8 @@ func RemovedSlots(s *situation.Situation, list []slots.Removed) (rows []removedS
 	return rows
 }
 
-// partitionWords names the uses and accounts of a slot, if they are set.
-func partitionWords(p model.Partition) []string {
+// slotSettingsWords names the uses and accounts of a slot, if they are set.
+func slotSettingsWords(p model.SlotSettings) []string {
 	if p.Version == 0 {
 		return nil
 	}
@@ -104,7 +104,7 @@ func partitionWords(p model.Partition) []string {
 
 // TokenGuards names the mode and the security level of a removed token.
 func (removedSlot) TokenGuards(t slots.RemovedToken) string {
-	return strings.Join(slots.TokenGuards(t.FormerToken), ", ")
+	return strings.Join(slots.TokenGuards(t.RemovedToken), ", ")
 }
 
 // A ForgetView is the data of the form that forgets a removed slot.

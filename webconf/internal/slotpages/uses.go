@@ -24,7 +24,7 @@ type usesView struct {
 
 // newUsesView shows the current settings of a slot, or the refused input in f.
 func newUsesView(s *state.State, label string, f *base.Form) *usesView {
-	p := s.Slots[label].Partition
+	p := s.Slots[label].Settings
 	values := f.Of("uses")
 	if values == nil || values.Status == http.StatusConflict {
 		shown := base.NewForm("uses", map[string]string{"name": p.Name, "accounts": accountsOf(p), "version": base.VersionText(p.Version)})
@@ -60,7 +60,7 @@ func useChoices(f *base.Form) (list []base.Choice) {
 	return list
 }
 
-func accountsOf(p model.Partition) string {
+func accountsOf(p model.SlotSettings) string {
 	if p.Accounts == "" {
 		return model.AllAccounts
 	}
@@ -69,7 +69,7 @@ func accountsOf(p model.Partition) string {
 
 // AllowedUses names what the slot may be used for.
 func (v slotData) AllowedUses() string {
-	p := v.Slot.Partition
+	p := v.Slot.Settings
 	if p.Version == 0 {
 		return "All except key escrow"
 	}
@@ -78,7 +78,7 @@ func (v slotData) AllowedUses() string {
 
 // AllowedAccounts names who may work with its keys.
 func (v slotData) AllowedAccounts() string {
-	p := v.Slot.Partition
+	p := v.Slot.Settings
 	switch {
 	case accountsOf(p) == model.AllAccounts:
 		return "All, with the role for it"
@@ -89,7 +89,7 @@ func (v slotData) AllowedAccounts() string {
 }
 
 // LimitsAccounts reports whether only some of the accounts with a role for the slot may use it.
-func (v slotData) LimitsAccounts() bool { return accountsOf(v.Slot.Partition) != model.AllAccounts }
+func (v slotData) LimitsAccounts() bool { return accountsOf(v.Slot.Settings) != model.AllAccounts }
 
 // setUses changes the uses and accounts of a slot. Of two concurrent changes, the second is refused and shows the current values.
 func setUses(c *base.Call) error {
@@ -101,7 +101,7 @@ func setUses(c *base.Call) error {
 		return err
 	}
 
-	q := &commands.SetPartition{Slot: label, Name: f.Text("name"), Uses: f.Values["use"], Accounts: f.Text("accounts"), Replaces: saw}
+	q := &commands.SetSlotSettings{Slot: label, Name: f.Text("name"), Uses: f.Values["use"], Accounts: f.Text("accounts"), Replaces: saw}
 	if q.Accounts == model.SelectedAccounts {
 		if q.Selected = f.Values["account"]; len(q.Selected) == 0 {
 			f.Fail("account", "Select at least one account, or choose that no account uses the slot.")
@@ -109,7 +109,7 @@ func setUses(c *base.Call) error {
 		}
 	}
 
-	_, err = c.Member.Slots.SetPartition(c.Request().Context(), c.Caller(), q)
+	_, err = c.Member.Slots.SetSettings(c.Request().Context(), c.Caller(), q)
 	switch {
 	case err == nil:
 		return c.Done(paths.Slot(label), fmt.Sprintf("What slot %s may be used for has been saved.", label))

@@ -139,8 +139,8 @@ func (t *Timeline) addCredential(lane *Lane, item Item, created time.Time) {
 
 func (t *Timeline) addClients(s *state.State) {
 	lane := t.newLane("Clients", "/signing-clients")
-	for _, name := range slices.Sorted(maps.Keys(s.SigningClients)) {
-		c := s.SigningClients[name]
+	for _, name := range slices.Sorted(maps.Keys(s.Clients)) {
+		c := s.Clients[name]
 		t.addCredential(lane, Item{Kind: "Client", Name: name, Ends: c.Until, path: paths.SigningClient(name)}, c.Created)
 	}
 }

@@ -50,7 +50,7 @@ func notificationsTable(o notify.Overview, row func(...any)) {
 	row()
 	row("RECIPIENT", "NODE", "KIND", "SENDS TO", "LAST ATTEMPT")
 	for _, r := range o.Recipients {
-		for _, out := range r.Outlets {
+		for _, out := range r.NodeRecipients {
 			last := "none since the node started"
 			if out.Unusable != "" {
 				last = "not possible: " + out.Unusable

@@ -11,7 +11,7 @@ import (
 )
 
 func keysCertify(a *base.App) *cobra.Command {
-	var o issuing.Order
+	var o issuing.CertifyRequest
 	var replace, dryRun, keepSerial, newSerial bool
 	c := &cobra.Command{
 		Use:   "certify SLOT KEY",
@@ -45,7 +45,7 @@ CA, and does not expire. A real certificate replaces it without --replace.`,
 			}
 
 			if !o.Placeholder {
-				o.Wanted = withProposal(c, o.Wanted, before)
+				o.CertificateSpec = withProposal(c, o.CertificateSpec, before)
 			}
 			if keepSerial {
 				o.Serial = issuing.KeepSerial
@@ -62,7 +62,7 @@ CA, and does not expire. A real certificate replaces it without --replace.`,
 		},
 	}
 
-	contentFlags(c, &o.Wanted)
+	contentFlags(c, &o.CertificateSpec)
 	previewFlags(c, "certificate", &dryRun, &o.Planned)
 	c.Flags().IntVar(&o.Days, "days", 0, "`days` for which it is valid")
 	c.Flags().StringVar(&o.IssuerKey, "ca", "", "CA `key` that signs it; in a renewal by default the same as before")
@@ -89,7 +89,7 @@ func createCertificate(ctx context.Context, a *base.App, q api.CertificateOrder)
 }
 
 // replacedBy returns the SHA-256 of the certificate that an order replaces. Only a real certificate may replace a placeholder unasked.
-func replacedBy(o issuing.Order, before issuing.Status, replace bool) (string, error) {
+func replacedBy(o issuing.CertifyRequest, before issuing.Status, replace bool) (string, error) {
 	switch {
 	case len(before.Chain) == 0:
 		return "", nil

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func existingCertificate(a *base.App, c *cobra.Command, args []string, o issuing.Order) (*base.Existing, error) {
+func existingCertificate(a *base.App, c *cobra.Command, args []string, o issuing.CertifyRequest) (*base.Existing, error) {
 	s, err := certificateOf(c.Context(), a, args)
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func existingCertificate(a *base.App, c *cobra.Command, args []string, o issuing
 		base.CompareGiven(e, "--days", s.Next.Days, o.Days)
 	}
 
-	compareContent(e, c, s.Next, o.Wanted)
+	compareContent(e, c, s.Next, o.CertificateSpec)
 	return e, compareIssuer(c.Context(), a, e, s, o)
 }
 
@@ -68,7 +68,7 @@ func certificateElsewhere(ctx context.Context, a *base.App, e *base.Existing, s 
 }
 
 // compareContent compares only the flags that were given, because the defaults depend on the key and on its issuer.
-func compareContent(e *base.Existing, c *cobra.Command, has, wanted issuing.Wanted) {
+func compareContent(e *base.Existing, c *cobra.Command, has, wanted issuing.CertificateSpec) {
 	for _, f := range []struct{ flag, has, wanted string }{
 		{"purpose", has.Use, wanted.Use}, {"name", has.Name, wanted.Name}, {"organization", has.Organization, wanted.Organization},
 		{"unit", has.Unit, wanted.Unit}, {"city", has.Locality, wanted.Locality}, {"state", has.State, wanted.State},
@@ -113,7 +113,7 @@ func asInCertificate(list certs.List, names []string) []string {
 	return list.Get(extensions)
 }
 
-func compareIssuer(ctx context.Context, a *base.App, e *base.Existing, s issuing.Status, o issuing.Order) error {
+func compareIssuer(ctx context.Context, a *base.App, e *base.Existing, s issuing.Status, o issuing.CertifyRequest) error {
 	signer := s.IssuerKey
 	if s.SelfSigned {
 		signer = s.Fingerprint

@@ -60,7 +60,7 @@ func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms
 	f.StringArrayVar(&t.OCSPURLs, "ocsp-url", nil, "`URL` of an OCSP responder; may be repeated")
 }
 
-func contentFlags(c *cobra.Command, w *issuing.Wanted) {
+func contentFlags(c *cobra.Command, w *issuing.CertificateSpec) {
 	termsFlags(c, &w.Use, &w.Hosts, &w.Terms)
 	c.Flags().StringVar(&w.Like, "like", "", "start from the certificate of this other `key` of the slot, to roll over from it")
 	c.Flags().StringVar(&w.Name, "name", "", "`name` of the CA, server or publisher (CN)")

@@ -11,7 +11,7 @@ import (
 )
 
 // withProposal completes the flags. For a first certificate, omitted values come from the daemon's proposal.
-func withProposal(c *cobra.Command, w issuing.Wanted, s issuing.Status) issuing.Wanted {
+func withProposal(c *cobra.Command, w issuing.CertificateSpec, s issuing.Status) issuing.CertificateSpec {
 	w.Remove = clearedFields(c)
 	if s.HasRealCertificate() || w.Like != "" {
 		return w

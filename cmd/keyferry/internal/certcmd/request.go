@@ -14,7 +14,7 @@ import (
 )
 
 func keysRequest(a *base.App) *cobra.Command {
-	var w issuing.Wanted
+	var w issuing.CertificateSpec
 	var file string
 	c := &cobra.Command{
 		Use:   "request SLOT KEY",
@@ -29,7 +29,7 @@ import-certificate". If the key has a certificate, the request has its subject a
 				return err
 			}
 
-			q := api.NewCertificateOrder(base.KeyRef(args), issuing.Order{Wanted: withProposal(c, w, before)})
+			q := api.NewCertificateOrder(base.KeyRef(args), issuing.CertifyRequest{CertificateSpec: withProposal(c, w, before)})
 			made, err := api.CreateCSR.Call(c.Context(), a.Client(), q)
 			if err != nil {
 				return err

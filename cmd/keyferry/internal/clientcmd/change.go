@@ -85,7 +85,7 @@ func changedRows(now api.ChangeSigningClientResponse, row func(...any)) {
 		row("PIN file for", model.PINReaders(now.Owner))
 	}
 	row("Per minute", now.PerMinute)
-	row("Record", recordWords(now.SigningClient))
+	row("Record", recordWords(now.Client))
 	for _, w := range now.Warnings {
 		row("Warning", w)
 	}

@@ -21,7 +21,7 @@ func ClientsCommand(a *base.App) *cobra.Command {
 		Long: `A client is a program that uses the keys of one slot, with Keyferry's PKCS#11 module or over HTTPS.
 It runs on the nodes or on another machine, and needs no authentication code.`,
 		Args: cobra.NoArgs,
-		RunE: base.Call(a, api.ListSigningClients, nil, func(list []signing.Standing, row func(...any)) {
+		RunE: base.Call(a, api.ListSigningClients, nil, func(list []signing.ClientStatus, row func(...any)) {
 			row("CLIENT", "SLOT", "KEYS", "PURPOSES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "RIGHTS", "NODES", "",
 				base.IfEmpty("No clients were found."))
 			for _, c := range list {
@@ -69,8 +69,8 @@ var clientNotes = map[signing.ClientState]string{
 	signing.PartContact:        "not in contact with all nodes of its slot",
 }
 
-func clientNote(c signing.Standing) string {
-	if c.State == signing.ClientSuspended && c.Ended() {
+func clientNote(c signing.ClientStatus) string {
+	if c.State == signing.ClientClosed && c.Ended() {
 		return "its client secret was exposed: remove it, and create it again"
 	}
 
@@ -79,7 +79,7 @@ func clientNote(c signing.Standing) string {
 	case c.State == signing.ClientExpired:
 	case c.AwaitsDecision():
 		notes = append(notes, "closed by a restore or a forced recovery: open or remove it")
-	case c.Suspended:
+	case c.Closed:
 		notes = append(notes, "closed")
 	case c.InPeriod():
 		notes = append(notes, "open until "+c.OpenUntil.Local().Format(time.DateTime))

@@ -19,7 +19,7 @@ import (
 
 func existingClient(a *base.App, c *cobra.Command, n signing.NewClient) (*base.Existing, error) {
 	list, err := api.ListSigningClients.Call(c.Context(), a.Client(), api.Page{})
-	i := slices.IndexFunc(list, func(s signing.Standing) bool { return s.Name == n.Name })
+	i := slices.IndexFunc(list, func(s signing.ClientStatus) bool { return s.Name == n.Name })
 	if i < 0 {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func existingClient(a *base.App, c *cobra.Command, n signing.NewClient) (*base.E
 	}
 
 	if !has.InDoubt() { // a client that is open for a period counts as closed, so that the result does not depend on the time
-		base.Compare(e, "--closed", has.Suspended || has.InPeriod(), n.Closed)
+		base.Compare(e, "--closed", has.Closed || has.InPeriod(), n.Closed)
 	}
 
 	switch {

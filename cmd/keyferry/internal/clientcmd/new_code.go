@@ -20,7 +20,7 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 	err = a.Show(made, err, func(row func(...any)) {
 		row("Client", made.Name)
 		row("Valid until", made.Until.Local().Format(time.DateTime))
-		if made.Suspended && !made.InDoubt() {
+		if made.Closed && !made.InDoubt() {
 			row("State", "closed")
 		}
 		if made.Token != "" {
@@ -29,12 +29,12 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 		if made.PIN != "" {
 			row("Rights", strings.Join(made.Granted(), ","))
 			row("PIN", made.PIN)
-			setupRows(made.SigningClient, made.Setup, row)
+			setupRows(made.Client, made.Setup, row)
 		}
 		if made.EnrollmentCode != "" {
 			row("Rights", strings.Join(made.Granted(), ","))
 			row("Enrollment code", made.EnrollmentCode)
-			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the enrollment code", codeCommand(made.SigningClient), model.CodeLife.Hours()))
+			row("Next step", fmt.Sprintf("run %s within %.0f hours, and paste the enrollment code", codeCommand(made.Client), model.CodeLife.Hours()))
 		}
 		for _, w := range made.Warnings {
 			row("Warning", w)
@@ -56,7 +56,7 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 }
 
 // codeCommand returns the command that takes a client's new enrollment code.
-func codeCommand(c model.SigningClient) string {
+func codeCommand(c model.Client) string {
 	if c.Replicas {
 		return `"` + signing.CredentialCommand(c, time.Now()) + `"`
 	}

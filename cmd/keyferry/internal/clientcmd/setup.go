@@ -15,7 +15,7 @@ import (
 
 const ownerUsage = "the `user` that runs the program on the nodes, and can read its PIN file besides root"
 
-func setupRows(c model.SigningClient, setup *onnodes.Setup, row func(...any)) {
+func setupRows(c model.Client, setup *onnodes.Setup, row func(...any)) {
 	if setup == nil {
 		return
 	}

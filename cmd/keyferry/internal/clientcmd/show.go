@@ -20,7 +20,7 @@ func signingShow(a *base.App) *cobra.Command {
 		Args:  cobra.ExactArgs(1),
 		RunE: base.Call(a, api.GetSigningClient, base.FromArgs(signingClientRef), func(c api.GetSigningClientResponse, row func(...any)) {
 			row("Client", c.Name)
-			showState(c.Standing, row)
+			showState(c.ClientStatus, row)
 			row("Slot", c.Slot)
 			row("Keys", cmp.Or(strings.Join(c.Keys, ","), "all"))
 			row("Purposes", strings.Join(c.Uses, ","))
@@ -29,15 +29,15 @@ func signingShow(a *base.App) *cobra.Command {
 				row("New keys", cmp.Or(c.NewKeys, strictest))
 			}
 
-			row("Record", recordWords(c.SigningClient))
+			row("Record", recordWords(c.Client))
 			row("Valid until", c.Until.Local().Format(time.DateTime))
 			m := c.Machine
 			switch {
 			case c.OnNodes:
 				row("Runs on", cmp.Or(strings.Join(c.ReadyNodes(), ","), "no node"))
-				setupRows(c.SigningClient, c.Setup, row)
+				setupRows(c.Client, c.Setup, row)
 			case c.Replicas:
-				showReplicas(c.Standing, row)
+				showReplicas(c.ClientStatus, row)
 			case c.Enrolled():
 				row("Machine", fmt.Sprintf("%s, enrolled from %s on %s", m.Name, m.Address, m.Enrolled.Local().Format(time.DateOnly)))
 				row("Certificate until", m.Certificate.Until.Local().Format(time.DateTime))
@@ -59,9 +59,9 @@ func signingShow(a *base.App) *cobra.Command {
 	}
 }
 
-func showState(c signing.Standing, row func(...any)) {
-	if c.State == signing.ClientSuspended && c.InDoubt() {
-		row("State", "closed, "+signing.Suspension(c.SigningClient))
+func showState(c signing.ClientStatus, row func(...any)) {
+	if c.State == signing.ClientClosed && c.InDoubt() {
+		row("State", "closed, "+signing.Suspension(c.Client))
 	} else {
 		row("State", cmp.Or(clientNote(c), strings.ReplaceAll(string(c.State), "-", " ")))
 	}
@@ -71,7 +71,7 @@ func showState(c signing.Standing, row func(...any)) {
 	case c.Switched.Time.IsZero():
 	case c.Switched.By == "":
 		row("Closed", when+", at the end of its period")
-	case c.Suspended:
+	case c.Closed:
 		row("Closed", when+" by "+c.Switched.By)
 	default:
 		row("Opened", when+" by "+c.Switched.By)
@@ -81,7 +81,7 @@ func showState(c signing.Standing, row func(...any)) {
 	}
 }
 
-func showReplicas(c signing.Standing, row func(...any)) {
+func showReplicas(c signing.ClientStatus, row func(...any)) {
 	m := c.Machine
 	if !c.Enrolled() {
 		row("Credential", "for replicas; not created yet")

@@ -16,7 +16,7 @@ func TestRequestIsExplained(t *testing.T) {
 			{Act: "escrow.recover", Role: model.Auditor, Has: 1, Needs: 1},
 			{Act: "account.put", Officer: true, Role: model.SecurityOfficer, Needs: 1},
 		},
-		Access: &explain.Outlook{
+		Access: &explain.ApprovalPreview{
 			Summary:  "As crypto officer: tess",
 			Sections: []explain.Section{{Title: "Keys from slot ca", Lines: []explain.Line{{Who: "tess", How: strings.Repeat("long ", 50), Before: "less"}}}},
 		}}

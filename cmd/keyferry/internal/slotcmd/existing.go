@@ -58,9 +58,9 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 	base.CompareGiven(e, "--sync", syncFlag(cmp.Or(slot.Sync.Mode, model.ByHand)), syncFlag(n.Sync))
 	base.CompareGiven(e, "--domain", slot.Domain.ID != "", n.Domain)
 	if len(n.Uses) > 0 {
-		allowed := slices.DeleteFunc(model.Uses(), func(use string) bool { return !slot.Partition.Allows(use) })
+		allowed := slices.DeleteFunc(model.Uses(), func(use string) bool { return !slot.Settings.Allows(use) })
 		base.CompareSets(e, "--allow", allowed, n.Uses)
-	} else if slot.Partition.Version > 0 { // a preset leaves out what is not possible, so its other settings are not certain
+	} else if slot.Settings.Version > 0 { // a preset leaves out what is not possible, so its other settings are not certain
 		base.CompareGiven(e, "--for", presets.Of(slot), presets.Current(preset))
 	}
 

@@ -43,7 +43,7 @@ func removedRows(title string, list []slots.Removed, row func(...any)) {
 	row(title, "NODE", "TOKEN", "KEYS", "SINCE", "PROTECTIONS")
 	for _, r := range list {
 		if !r.Current {
-			row(r.Slot, "-", "-", r.Keys, "-", strings.Join(append(slots.SlotGuards(r.Partition, r.Sync), r.OwnRules()...), ", "))
+			row(r.Slot, "-", "-", r.Keys, "-", strings.Join(append(slots.SlotGuards(r.Settings, r.Sync), r.OwnRules()...), ", "))
 		}
 
 		for _, t := range r.Tokens {
@@ -51,7 +51,7 @@ func removedRows(title string, list []slots.Removed, row func(...any)) {
 			if !t.Listed {
 				keys = "unknown"
 			}
-			guards := strings.Join(slots.TokenGuards(t.FormerToken), ", ")
+			guards := strings.Join(slots.TokenGuards(t.RemovedToken), ", ")
 			if t.NowIn != "" {
 				guards = "now in slot " + t.NowIn
 			}

@@ -42,7 +42,7 @@ on a node's command line can work with the keys, whichever accounts you name.`,
 				q.Selected = new(base.SplitList(accounts))
 			}
 
-			var p model.Partition
+			var p model.SlotSettings
 			if q == (api.SetSlotUsesRequest{SlotRef: q.SlotRef}) {
 				p, err = api.GetSlotUses.Call(c.Context(), a.Client(), q.SlotRef)
 			} else {

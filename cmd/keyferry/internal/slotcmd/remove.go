@@ -55,7 +55,7 @@ For several nodes, one ID covers all, and is checked before the first of them re
 
 // tokenLeft says what becomes of the token. The number of its keys is only known if the node has listed them, and the token
 // may have been deleted since.
-func tokenLeft(l slots.Leaving) string {
+func tokenLeft(l slots.RemovalPreview) string {
 	if !l.Listed {
 		return fmt.Sprintf("%s in module %s was not changed. It is not known which keys are on it.", l.Serial, l.Module)
 	}

@@ -11,7 +11,7 @@ import (
 
 func TestKeysThatWereNotListedAreNotCounted(t *testing.T) {
 	for listed, want := range map[bool]string{true: "last seen with 0 keys", false: "not known which keys"} {
-		if got := tokenLeft(slots.Leaving{Listed: listed}); !strings.Contains(got, want) {
+		if got := tokenLeft(slots.RemovalPreview{Listed: listed}); !strings.Contains(got, want) {
 			t.Errorf("listed %t: %s", listed, got)
 		}
 	}
