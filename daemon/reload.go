@@ -16,7 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/members/memberfile"
+	"github.com/keyferry/keyferry/node/base/store"
 	"golang.org/x/sys/unix"
 )
 
@@ -56,7 +56,7 @@ func (d *daemon) reload(ctx context.Context, caller callers.Caller, r *node.Relo
 	}
 
 	if _, err := d.node.Member(); !errors.Is(err, node.ErrNotMember) && file.DataDir == d.cfg.DataDir { // also a sealed member
-		if err := memberfile.CheckName(file.DataDir, d.cfg.Name, file.Name); err != nil {
+		if err := store.CheckMemberName(file.DataDir, d.cfg.Name, file.Name); err != nil {
 			return err
 		}
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/node/slots/seatcheck"
+	"github.com/keyferry/keyferry/node/base/tokens"
 )
 
 // A stand-in in front of SoftHSM says odd things about its token.
@@ -42,7 +42,7 @@ func TestTokenFactsAreInRange(t *testing.T) {
 			if token.MinCode != c.wantMin || token.MaxCode != c.wantMax {
 				t.Errorf("codes have %d to %d bytes, want %d to %d", token.MinCode, token.MaxCode, c.wantMin, c.wantMax)
 			}
-			if err := seatcheck.Check("odd", "faulty", token); err != nil {
+			if err := tokens.CheckRecordable("odd", "faulty", token); err != nil {
 				t.Error(err)
 			}
 			if _, err := info.Find(token.Serial, "odd"); err != nil {
@@ -51,7 +51,7 @@ func TestTokenFactsAreInRange(t *testing.T) {
 		})
 	}
 
-	if seatcheck.Check("odd", "faulty", hsm.TokenInfo{Serial: "1", MinCode: 8}) == nil {
+	if tokens.CheckRecordable("odd", "faulty", hsm.TokenInfo{Serial: "1", MinCode: 8}) == nil {
 		t.Error("the check accepts lengths that the cluster refuses")
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
-	"github.com/keyferry/keyferry/node/members/memberfile"
 )
 
 // Leave lets a node that was removed or left behind begin anew, as one that was never in a cluster, when its daemon starts
@@ -78,7 +77,7 @@ func (n *Node) startOver(rec *identityRecord) error {
 			return fmt.Errorf("setting the data of the cluster aside: %w", err)
 		}
 	}
-	if err := errors.Join(os.RemoveAll(n.clusterDir()), memberfile.Remove(n.cfg.Dir), n.outbound.Forget(), spares.Forget(n.cfg.Dir)); err != nil {
+	if err := errors.Join(os.RemoveAll(n.clusterDir()), store.RemoveMemberFile(n.cfg.Dir), n.outbound.Forget(), spares.Forget(n.cfg.Dir)); err != nil {
 		return fmt.Errorf("forgetting the cluster: %w", err)
 	}
 	for _, bucket := range [][]byte{store.Trail, store.SyslogCursor} { // of another trail

@@ -10,8 +10,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/members/memberfile"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -65,7 +65,7 @@ func TestIdentityEnded(t *testing.T) {
 	}
 	b.node.Close()
 	left := open(t, b.node.cfg)
-	if note, err := memberfile.Read(left.cfg.Dir); err != nil || note.Name != "" {
+	if note, err := store.ReadMemberFile(left.cfg.Dir); err != nil || note.Name != "" {
 		t.Errorf("a node that has left is still bound to its name: %+v, %v", note, err)
 	}
 	b = joinAnew(t, a, left)

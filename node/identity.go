@@ -24,7 +24,7 @@ import (
 	"github.com/keyferry/keyferry/node/backups/rehearse"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/members/datadir"
-	"github.com/keyferry/keyferry/node/members/lineage"
+	"github.com/keyferry/keyferry/node/members/peers"
 )
 
 // An identityRecord is what a node stores of who it is. It grows step by step while a node founds or
@@ -68,7 +68,7 @@ type identityRecord struct {
 	OwnerKey    string // CKA_ID of the owner certificate, and key; empty: identity.OwnerID
 	Unsettled   bool   // the admin token still has what was replaced
 
-	Lineage []byte `json:",omitempty"` // in which each earlier identity key names the next; see package lineage
+	Lineage []byte `json:",omitempty"` // in which each earlier identity key names the next; see peers.ExtendLineage
 
 	Next         []byte // owner certificate of the owner that replaces Owner, DER
 	NextIdentity []byte // identity certificate that it has made, DER; used once Next is the owner
@@ -329,7 +329,7 @@ func (id *Identity) makeLeaf(rec identityRecord, pic *x509.Certificate, pik *ide
 		return nil, err
 	}
 	uri := id.node.leafURI(rec.Cluster, pic)
-	return identity.LeafWith(lineage.Extensions(rec.Lineage), uri, id.node.cfg.Name, id.node.hostsUnder(pic), key.(crypto.Signer).Public(), pic, pik, now)
+	return identity.LeafWith(peers.LineageExtensions(rec.Lineage), uri, id.node.cfg.Name, id.node.hostsUnder(pic), key.(crypto.Signer).Public(), pic, pik, now)
 }
 
 func sameHosts(c *x509.Certificate, hosts []string) bool {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/node/members/lineage"
+	"github.com/keyferry/keyferry/node/members/peers"
 )
 
 // A node that was away may have missed that another got a new identity key, and learns of it only from a node that it admits. So while it
@@ -36,7 +36,7 @@ func (m *Member) isVouchedFor(name string, pic, leaf *x509.Certificate) bool {
 	}
 
 	registered, err := x509.ParseCertificate(n.Identity)
-	return err == nil && lineage.Leads(leaf, registered, pic, m.lineagePosition(name))
+	return err == nil && peers.LineageLeads(leaf, registered, pic, m.lineagePosition(name))
 }
 
 // mayBeNewKey reports whether this node may have missed that n got the key of pic. The current owner must have certified it in that name.
@@ -49,11 +49,11 @@ func (m *Member) mayBeNewKey(n model.Node, pic *x509.Certificate) bool {
 }
 
 // lineagePosition returns how far this node knows the history of the cluster, for the lineage of the member name.
-func (m *Member) lineagePosition(name string) lineage.Position {
+func (m *Member) lineagePosition(name string) peers.Position {
 	s := m.State()
 	m.Identity.mu.Lock()
 	defer m.Identity.mu.Unlock()
-	at := lineage.Position{Cluster: m.Identity.rec.Cluster, Node: name, Era: s.Era(), Index: s.Index}
+	at := peers.Position{Cluster: m.Identity.rec.Cluster, Node: name, Era: s.Era(), Index: s.Index}
 	if m.behind.Load() { // it knows the members of a later state; see nodes
 		at.Index = max(at.Index, m.Identity.rec.MembersAt)
 	}
@@ -67,7 +67,7 @@ func (rn *renewal) vouch(old crypto.Signer, next *x509.Certificate) []byte {
 	earlier := rn.m.Identity.rec.Lineage
 	rn.m.Identity.mu.Unlock()
 
-	extended, err := lineage.Extend(earlier, old, next, rn.m.lineagePosition(rn.m.Name()))
+	extended, err := peers.ExtendLineage(earlier, old, next, rn.m.lineagePosition(rn.m.Name()))
 	if err != nil {
 		rn.m.log.Warn("a node that is offline will accept the new identity key only if its certificate is later than the old one", "error", err)
 		return earlier

@@ -4,7 +4,6 @@ import (
 	"crypto/x509"
 
 	"github.com/keyferry/keyferry/node/base/store"
-	"github.com/keyferry/keyferry/node/members/memberfile"
 )
 
 // checkName refuses a data directory whose identity certificate names another node than the configuration does. A record that cannot
@@ -18,18 +17,18 @@ func checkName(s *store.Store, cfg Config) error {
 	if err != nil {
 		return nil
 	}
-	return memberfile.CheckName(cfg.Dir, certificate.Subject.CommonName, cfg.Name)
+	return store.CheckMemberName(cfg.Dir, certificate.Subject.CommonName, cfg.Name)
 }
 
 // recordName writes the member file in the data directory. The file has the node's name and addresses, which from then on no longer
 // follow the host name, and the module, serial number and PKCS#11 library of its admin token. A failure is only logged, because a full
 // disk must not prevent a start.
 func (n *Node) recordName(rec identityRecord) {
-	note := memberfile.Note{Name: n.cfg.Name, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL, Module: rec.Module, Token: rec.Serial}
+	note := store.MemberFile{Name: n.cfg.Name, PeerAddress: n.cfg.PeerAddress, WebURL: n.cfg.WebURL, Module: rec.Module, Token: rec.Serial}
 	if m, err := n.module(rec.Module); err == nil {
 		note.Library = m.Path()
 	}
-	if err := memberfile.Write(n.cfg.Dir, note); err != nil {
+	if err := store.WriteMemberFile(n.cfg.Dir, note); err != nil {
 		n.log.Warn("the name and addresses of this node cannot be recorded in its data directory", "error", err)
 	}
 }

@@ -30,8 +30,7 @@ import (
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/members/forward"
-	"github.com/keyferry/keyferry/node/members/locate"
-	"github.com/keyferry/keyferry/node/members/twins"
+	"github.com/keyferry/keyferry/node/members/peers"
 	"github.com/keyferry/keyferry/node/outbound"
 	"github.com/keyferry/keyferry/node/recovery"
 	"github.com/keyferry/keyferry/node/slots/custody"
@@ -43,14 +42,14 @@ import (
 type Peers struct {
 	m        *Member
 	instance string // tells this process from others with the same identity
-	book     *locate.Book
+	book     *peers.AddressBook
 	locating sync.Mutex // guards the stored addresses of located nodes
 
 	mu        sync.Mutex
 	seen      map[string]acts.Seen
 	diagnosed map[string]time.Time // when the obstacle of a node was last confirmed
 	asked     map[string]time.Time // when the check began whose answer is in seen
-	twins     []twins.Twin         // replaced, never changed
+	twins     []peers.Twin         // replaced, never changed
 }
 
 const (
@@ -63,7 +62,7 @@ const (
 )
 
 func newPeers(m *Member) *Peers {
-	p := &Peers{m: m, instance: model.NewID(), book: locate.New(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{},
+	p := &Peers{m: m, instance: model.NewID(), book: peers.NewAddressBook(silence), seen: map[string]acts.Seen{}, diagnosed: map[string]time.Time{},
 		asked: map[string]time.Time{}}
 	if err := m.node.store.EachAddress(p.book.Found); err != nil {
 		m.log.Warn("the addresses of located nodes cannot be read", "error", err)

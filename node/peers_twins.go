@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/retry"
-	"github.com/keyferry/keyferry/node/members/twins"
+	"github.com/keyferry/keyferry/node/members/peers"
 )
 
 // Twins returns the nodes of another cluster with the same ID that have answered this node lately.
-func (p *Peers) Twins() []twins.Twin {
+func (p *Peers) Twins() []peers.Twin {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.twins
@@ -24,12 +24,12 @@ func (p *Peers) watchTwins(ctx context.Context) {
 		s := p.m.State()
 		before := p.Twins()
 		apart := slices.DeleteFunc(slices.Collect(maps.Keys(s.Nodes)), func(name string) bool { return name == p.m.Name() || !p.Seen(name).Apart })
-		if (len(apart) == 0 || len(before) > 0) && time.Since(sought) < twins.Pause(s, before, p.m.node.cfg.Now()) {
+		if (len(apart) == 0 || len(before) > 0) && time.Since(sought) < peers.TwinPause(s, before, p.m.node.cfg.Now()) {
 			continue
 		}
 
 		sought = time.Now()
-		found := twins.Find(ctx, s, apart, p.m.Identity.lostAddresses(), p.m.link.Twin)
+		found := peers.FindTwins(ctx, s, apart, p.m.Identity.lostAddresses(), p.m.link.Twin)
 		for _, t := range found {
 			if !slices.Contains(before, t) {
 				p.m.log.Warn("a node of another cluster with the same ID is running", "node", t.Node, "address", t.Address)
@@ -44,7 +44,7 @@ func (p *Peers) watchTwins(ctx context.Context) {
 
 // displaced reports whether another cluster answers at the address of a member.
 func (p *Peers) displaced(name string) bool {
-	return slices.ContainsFunc(p.Twins(), func(t twins.Twin) bool { return t.Member == name })
+	return slices.ContainsFunc(p.Twins(), func(t peers.Twin) bool { return t.Member == name })
 }
 
 // lostAddresses returns where the nodes of the lost cluster were, if this node has restored it.

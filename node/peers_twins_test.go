@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	foreign "github.com/keyferry/keyferry/node/backups/strangers"
-	"github.com/keyferry/keyferry/node/members/twins"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/members/peers"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -18,7 +18,7 @@ func TestTwoClustersNoticeEachOther(t *testing.T) {
 	nas := t.TempDir()
 	old := newCluster(t, 2, withBackups(nas))
 	// surveyed stores a backup, which includes a survey, and returns the name of that file and what the survey has found.
-	surveyed := func(m *Member) (string, []foreign.Backup) {
+	surveyed := func(m *Member) (string, []backups.ForeignBackup) {
 		t.Helper()
 		made, err := m.Backups.Run(t.Context(), console)
 		if err != nil {
@@ -56,13 +56,13 @@ func TestTwoClustersNoticeEachOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "the restored node finds the old one", func() bool {
-		return slices.Equal(restored.Peers.Twins(), []twins.Twin{{Node: "node2", Address: back.node.cfg.PeerAddress}})
+		return slices.Equal(restored.Peers.Twins(), []peers.Twin{{Node: "node2", Address: back.node.cfg.PeerAddress}})
 	})
 	nodetest.Eventually(t, "the old node finds the restored one", func() bool {
-		return slices.Equal(back.Peers.Twins(), []twins.Twin{{Node: "spare", Address: cfg.PeerAddress, Member: "node1"}})
+		return slices.Equal(back.Peers.Twins(), []peers.Twin{{Node: "spare", Address: cfg.PeerAddress, Member: "node1"}})
 	})
 	nodetest.Eventually(t, "the old node finds the backup of the restored one", func() bool {
-		return slices.ContainsFunc(back.Backups.Strangers()["nas"], func(b foreign.Backup) bool { return b.Name == copied })
+		return slices.ContainsFunc(back.Backups.Strangers()["nas"], func(b backups.ForeignBackup) bool { return b.Name == copied })
 	})
 	back.node.Close()
 

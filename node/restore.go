@@ -21,7 +21,7 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/base/tokens"
-	"github.com/keyferry/keyferry/node/members/twins"
+	"github.com/keyferry/keyferry/node/members/peers"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -133,7 +133,7 @@ func (n *Node) commitRestore(ctx context.Context, actor model.Actor, rec identit
 		rec.Rehearsal = rehearse.RealOf(s)
 	}
 	rec.Cluster, rec.ClusterName, rec.Generation, rec.Complete, rec.Restoring = s.Cluster.ID, s.Cluster.Name, r.Generation, true, &left
-	rec.Lost = twins.Addresses(s)
+	rec.Lost = peers.TwinAddresses(s)
 	if err := n.software(&rec); err != nil { // saves it
 		return err
 	}

@@ -2,7 +2,7 @@ package node
 
 import (
 	"github.com/keyferry/keyferry/node/base/store"
-	"github.com/keyferry/keyferry/node/members/sealedprobe"
+	"github.com/keyferry/keyferry/node/members/peers"
 )
 
 // startSealedProbe makes a sealed member answer probes at its peer address, so that its cluster is not restored from a backup. The
@@ -18,7 +18,7 @@ func (n *Node) startSealedProbe() {
 		return
 	}
 	n.entrance.sealed = ln
-	n.entrance.tasks.Go(func() { sealedprobe.Answer(ln, rec.Cluster) })
+	n.entrance.tasks.Go(func() { peers.AnswerSealed(ln, rec.Cluster) })
 }
 
 // stopSealedProbe closes the probe listener. It is idempotent.

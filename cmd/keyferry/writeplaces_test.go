@@ -209,10 +209,10 @@ var writing = map[string]string{
 	"node writeOwners":             "written again at each start, where it differs",
 	"node Certificate":             "before there is a cluster: another one is made",
 
-	"node/members/memberfile Write": "written again at each start, where it differs",
-	"daemon/configure writeFile":    "keyferry configure: whole or not at all, and the command says so",
-	"daemon/configure save":         "as above",
-	"daemon/configure prepare":      "as above",
+	"node/base/store WriteMemberFile": "written again at each start, where it differs",
+	"daemon/configure writeFile":      "keyferry configure: whole or not at all, and the command says so",
+	"daemon/configure save":           "as above",
+	"daemon/configure prepare":        "as above",
 
 	"node/outbound write": "whole or not at all; what is missing is fetched again, or raises an alert",
 

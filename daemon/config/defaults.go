@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/clients/onnodes"
-	"github.com/keyferry/keyferry/node/members/memberfile"
 )
 
 const (
@@ -125,7 +125,7 @@ func (c *File) fillDefaults(m machine) error {
 		return nil
 	}
 
-	was, err := memberfile.Read(c.DataDir)
+	was, err := store.ReadMemberFile(c.DataDir)
 	if err != nil {
 		return fmt.Errorf("name, peer.address or webconf.url is not set, and the node's own record of them cannot be read: %w. "+
 			"Set all three, or run \"keyferry repair\"", err)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/node/members/memberfile"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 const onlyModule = "[[module]]\nname = \"hsm\"\npath = \"/usr/lib/hsm.so\"\n"
@@ -67,7 +67,7 @@ func TestDefaultsFromTheHostName(t *testing.T) {
 
 func TestMemberKeepsItsName(t *testing.T) {
 	dir := t.TempDir()
-	if err := memberfile.Write(dir, memberfile.Note{Name: "node1", PeerAddress: "node1.example:7443", WebURL: "https://pki.example"}); err != nil {
+	if err := store.WriteMemberFile(dir, store.MemberFile{Name: "node1", PeerAddress: "node1.example:7443", WebURL: "https://pki.example"}); err != nil {
 		t.Fatal(err)
 	}
 

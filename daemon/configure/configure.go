@@ -12,7 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/daemon/systemd"
-	"github.com/keyferry/keyferry/node/members/memberfile"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // ErrNoneInstalled means that there is no module to choose.
@@ -46,7 +46,7 @@ type change struct {
 	path    string
 	used    bool // the node is or was a member, so its tokens have keys
 	first   bool // the file gets its first module
-	member  memberfile.Note
+	member  store.MemberFile
 	softHSM *softHSM
 	notes   []string
 }
@@ -91,7 +91,7 @@ func (c *change) readMembership() error {
 
 	c.used = true
 	var err error
-	if c.member, err = memberfile.Read(c.DataDir()); err != nil || c.member.Name != "" {
+	if c.member, err = store.ReadMemberFile(c.DataDir()); err != nil || c.member.Name != "" {
 		return err
 	}
 

@@ -13,8 +13,8 @@ import (
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
+	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/hsms/libraries"
-	"github.com/keyferry/keyferry/node/members/memberfile"
 )
 
 func TestMain(m *testing.M) { hsmtest.Main(m) }
@@ -125,7 +125,7 @@ func TestMember(t *testing.T) {
 	n.refuses(Choice{Name: "node2"}, "cannot be renamed") // with the data of a version that wrote no note
 	n.refuses(Choice{Module: n.two}, "would lose access to its tokens")
 
-	n.must(memberfile.Write(n.data, memberfile.Note{
+	n.must(store.WriteMemberFile(n.data, store.MemberFile{
 		Name:        "node1",
 		PeerAddress: "node1.example:7443",
 		WebURL:      "https://node1.example",

@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/daemon/systemd"
 	"github.com/keyferry/keyferry/internal/text"
-	"github.com/keyferry/keyferry/node/members/memberfile"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // A Result is the outcome of one check.
@@ -64,7 +64,7 @@ type request struct {
 type checker struct {
 	request
 	cfg       config.File
-	member    memberfile.Note
+	member    store.MemberFile
 	ownDaemon bool     // Daemon has this data directory
 	onCards   []string // modules whose tokens are in card readers
 	findings  []Finding
@@ -134,8 +134,8 @@ func (c *checker) configuration() bool {
 		return false
 	}
 
-	c.member, _ = memberfile.Read(c.cfg.DataDir) // dataDir reports an error
-	if c.passes(subject, memberfile.CheckName(c.cfg.DataDir, c.member.Name, c.cfg.Name)) {
+	c.member, _ = store.ReadMemberFile(c.cfg.DataDir) // dataDir reports an error
+	if c.passes(subject, store.CheckMemberName(c.cfg.DataDir, c.member.Name, c.cfg.Name)) {
 		c.ok(subject, "%s is valid, for node %s", c.Path, c.cfg.Name)
 	}
 	if info, err := os.Stat(c.Path); err == nil && info.Mode()&0o002 != 0 {

@@ -20,7 +20,7 @@ import (
 	"github.com/keyferry/keyferry/daemon/systemd"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/internal/testenv"
-	"github.com/keyferry/keyferry/node/members/memberfile"
+	"github.com/keyferry/keyferry/node/base/store"
 )
 
 func TestMain(m *testing.M) {
@@ -243,8 +243,8 @@ func TestFaults(t *testing.T) {
 	}
 
 	set := func(name, text string) func(*testNode) { return func(n *testNode) { n.text[name] = text } }
-	member := func(note memberfile.Note) func(*testNode) {
-		return func(n *testNode) { n.must(memberfile.Write(n.dir+"/data", note)) }
+	member := func(note store.MemberFile) func(*testNode) {
+		return func(n *testNode) { n.must(store.WriteMemberFile(n.dir+"/data", note)) }
 	}
 
 	const sftp = "[[backup]]\nname = \"s\"\nsftp = \"sftp://u@127.0.0.1/b\"\nkey_file = \"DIR/key\"\n" +
@@ -252,14 +252,14 @@ func TestFaults(t *testing.T) {
 	for want, fault := range map[string]func(*testNode){
 		"failed configuration:...keyferry configure": set("[module]", ""),
 		"unchecked node:": set("typo", "nmae = 1"),
-		"failed configuration:...belongs to node old":             member(memberfile.Note{Name: "old"}),
+		"failed configuration:...belongs to node old":             member(store.MemberFile{Name: "old"}),
 		"failed data_dir:...DIR/data/cluster/raft.db...chown -R":  file("data/cluster/raft.db", 0o400, ""),
 		"failed socket:...is not a socket":                        file("run/k.sock", 0o600, ""),
 		"failed module soft:...DIR/softhsm2.conf":                 closed("softhsm2.conf"),
 		"failed module soft:...cannot write to DIR/tokens":        closed("tokens"),
 		"failed module soft:...DIR/tokens/1/token.object...chown": file("tokens/1/token.object", 0, ""),
-		"failed module soft:...does not show the token 1234":      member(memberfile.Note{Name: "node1", Module: "soft", Token: "1234"}),
-		"failed module luna:...is not in the configuration":       member(memberfile.Note{Name: "node1", Module: "luna"}),
+		"failed module soft:...does not show the token 1234":      member(store.MemberFile{Name: "node1", Module: "soft", Token: "1234"}),
+		"failed module luna:...is not in the configuration":       member(store.MemberFile{Name: "node1", Module: "luna"}),
 		"failed module a:...DIR/a.so does not exist":              set("[module]", "[[module]]\nname = \"a\"\npath = \"DIR/a.so\""),
 		"failed module a:...cannot be loaded":                     file("a.so", 0o644, "[[module]]\nname = \"a\"\npath = \"DIR/a.so\""),
 		"failed codes_dir:...can be changed by others":            func(n *testNode) { n.must(os.Chmod(n.codes, 0o777)) },

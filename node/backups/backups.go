@@ -19,7 +19,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
-	"github.com/keyferry/keyferry/node/backups/strangers"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -48,7 +47,7 @@ type Backups struct {
 	reporting sync.Mutex    // held during a report, so that an earlier report never overtakes a later one
 	wake      chan struct{} // a task of Watch has ended
 
-	strangers map[string]strangers.Record // by destination; guarded by mu
+	strangers map[string]ForeignRecord // by destination; guarded by mu
 
 	noRelay atomic.Bool // see relayed
 	refused time.Time   // see setRefused; guarded by mu

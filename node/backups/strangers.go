@@ -1,4 +1,4 @@
-// This file looks for backups that another cluster with the same ID has stored in a destination. Package strangers has the rules.
+// This file looks for backups that another cluster with the same ID has stored in a destination. The rules are in strangers_rules.go.
 
 package backups
 
@@ -14,31 +14,30 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/node/backups/strangers"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
-// strangersKey is the record in store.Backups that has a strangers.Record for each destination.
+// strangersKey is the record in store.Backups that has a backups.ForeignRecord for each destination.
 const strangersKey = "strangers"
 
 func (b *Backups) loadStrangers() {
-	records, err := store.Get[map[string]strangers.Record](b.h.Store, store.Backups, strangersKey)
+	records, err := store.Get[map[string]ForeignRecord](b.h.Store, store.Backups, strangersKey)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		b.h.Log.Error("it is not known which backups in the destinations are of another cluster", "error", err)
 	}
-	b.strangers = map[string]strangers.Record{}
+	b.strangers = map[string]ForeignRecord{}
 	maps.Copy(b.strangers, records)
 }
 
 // Strangers returns the backups of another cluster with the same ID, by the name of their destination.
-func (b *Backups) Strangers() map[string][]strangers.Backup {
+func (b *Backups) Strangers() map[string][]ForeignBackup {
 	s := b.h.State()
 	majority := b.h.Cluster.Status().Quorum
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	found := map[string][]strangers.Backup{}
+	found := map[string][]ForeignBackup{}
 	for _, t := range b.all() {
 		r := b.strangers[t.Name]
 		if list := r.Current(s, majority, b.h.Now()); len(list) > 0 && r.Address == t.Address() {
@@ -61,8 +60,8 @@ func (b *Backups) findStrangers(ctx context.Context, t *target, files []File) {
 	unexplained := b.unexplained(s, t, files)
 	r := before.For(s, t.Address(), namesOf(unexplained))
 	listed := namesOf(files)
-	r.Found = slices.DeleteFunc(slices.Clone(r.Found), func(f strangers.Backup) bool {
-		return !slices.Contains(listed, f.Name) || !strangers.Foreign(s, f.Point)
+	r.Found = slices.DeleteFunc(slices.Clone(r.Found), func(f ForeignBackup) bool {
+		return !slices.Contains(listed, f.Name) || !IsForeign(s, f.Point)
 	})
 
 	unknown := slices.DeleteFunc(unexplained, func(f File) bool { return r.Knows(f.Name) })
@@ -70,9 +69,9 @@ func (b *Backups) findStrangers(ctx context.Context, t *target, files []File) {
 		p, read := b.pointOf(ctx, s, t, file)
 		if !read {
 			listed = slices.DeleteFunc(listed, func(name string) bool { return name == file.Name }) // so that the next survey tries again
-		} else if p.ID != "" && strangers.Foreign(s, p) {
+		} else if p.ID != "" && IsForeign(s, p) {
 			b.h.Log.Warn("a destination has a backup with the ID of this cluster that no member has created", "file", p.File, "node", p.Node)
-			r.Found = append(r.Found, strangers.Backup{Name: file.Name, Point: p, Found: b.h.Now().UTC()})
+			r.Found = append(r.Found, ForeignBackup{Name: file.Name, Point: p, Found: b.h.Now().UTC()})
 		}
 	}
 
@@ -112,7 +111,7 @@ func (b *Backups) mayBeForeign(s *state.State, t *target, files []File) []File {
 	if _, near := t.directory(); near {
 		return slices.DeleteFunc(files, func(f File) bool {
 			signer, err := x509.ParseCertificate(f.Manifest.Identity)
-			return f.Err != nil || err != nil || !strangers.Foreign(s, catalog.PointOf(f.Manifest, model.KeyHash(signer)))
+			return f.Err != nil || err != nil || !IsForeign(s, catalog.PointOf(f.Manifest, model.KeyHash(signer)))
 		})
 	}
 

@@ -28,7 +28,6 @@ import (
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/slots/seatcheck"
 )
 
 // Slots manages this node's tokens. It creates and removes slots itself, and embeds the layers below, each of which uses only those
@@ -357,7 +356,7 @@ func (s *Slots) resolveToken(ctx context.Context, caller callers.Caller, mod *hs
 		if err := s.checkUnused(mod.Name(), t.Serial); err != nil {
 			return err
 		}
-		if err := seatcheck.Check(n.Label, mod.Name(), t); err != nil {
+		if err := tokens.CheckRecordable(n.Label, mod.Name(), t); err != nil {
 			return acts.Refusing(err)
 		}
 

@@ -18,7 +18,7 @@ import (
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/backups/rehearse"
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/members/sealedprobe"
+	"github.com/keyferry/keyferry/node/members/peers"
 )
 
 var errFromRehearsal = acts.Refuse("this backup is from a rehearsal, so no cluster is restored from it: use the backups of the real cluster")
@@ -69,7 +69,7 @@ func checkClusterLost(ctx context.Context, s *state.State, here string) error {
 			continue // this machine has taken over the address
 		}
 		asked.Go(func() {
-			if sealedprobe.At(asking, other.PeerAddress, s.Cluster.ID) {
+			if peers.SealedAt(asking, other.PeerAddress, s.Cluster.ID) {
 				found(&sealed, other)
 			}
 		})

@@ -8,14 +8,14 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/node/members/sealedprobe"
+	"github.com/keyferry/keyferry/node/members/peers"
 )
 
 // startSealedNode returns the address of a listener that answers like a sealed node of a cluster.
 func startSealedNode(t *testing.T, clusterID string) string {
 	ln := must(net.Listen("tcp", "127.0.0.1:0"))
 	t.Cleanup(func() { ln.Close() })
-	go sealedprobe.Answer(ln, clusterID)
+	go peers.AnswerSealed(ln, clusterID)
 	return ln.Addr().String()
 }
 

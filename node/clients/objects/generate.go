@@ -16,8 +16,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
-	"github.com/keyferry/keyferry/node/keys/newkeys"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
@@ -240,7 +240,7 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 	like := model.Held{Class: model.PrivateKey, Type: spec.Kind(), Extractable: spec.Extractable}
 	if spec.Secret() {
 		like.Class = model.SecretKey
-	} else if err := newkeys.Check(c.state, c.client.Slot, c.node); err != nil {
+	} else if err := issuing.CheckDomainAllowsKeys(c.state, c.client.Slot, c.node); err != nil {
 		return plan{}, err
 	}
 

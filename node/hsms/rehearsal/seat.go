@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node/slots/seatcheck"
+	"github.com/keyferry/keyferry/node/base/tokens"
 )
 
 var describing = activity{"checking the serial number and limits", "If the device is connected, " + tellProject}
@@ -21,5 +21,5 @@ func (s *side) checkSeat(ctx context.Context) error {
 	if i < 0 {
 		return s.failed(describing, &hsm.Error{Code: hsm.NoToken, Detail: "the module no longer shows it under the same serial number"})
 	}
-	return s.failed(describing, seatcheck.Check("slot", "module", info.Tokens[i]))
+	return s.failed(describing, tokens.CheckRecordable("slot", "module", info.Tokens[i]))
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
-	"github.com/keyferry/keyferry/node/keys/newkeys"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -214,7 +213,7 @@ func (i *Issuing) Generate(ctx context.Context, slot string, act acts.Act, spec 
 // and again within it, when no other act can take them. public is the public key of a pair that is imported.
 func (i *Issuing) add(ctx context.Context, token *hsm.Token, slot, what string, act acts.Act, spec hsm.KeySpec, public []byte,
 	f func(context.Context) error) error {
-	if err := newkeys.Check(i.h.State(), slot, i.h.Name()); err != nil && !spec.Secret() {
+	if err := CheckDomainAllowsKeys(i.h.State(), slot, i.h.Name()); err != nil && !spec.Secret() {
 		return err
 	}
 	if err := i.checkNamesFree(ctx, token, slot, spec, public); err != nil {

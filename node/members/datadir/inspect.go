@@ -20,7 +20,6 @@ import (
 	"github.com/keyferry/keyferry/internal/boltfile"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/base/store"
-	"github.com/keyferry/keyferry/node/members/memberfile"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 )
 
@@ -226,7 +225,7 @@ func (in *inspector) notes() {
 
 	path := in.path(memberFile)
 	_, err := files.ReadSmall(path)
-	if note, unreadable := memberfile.Read(in.Dir); err == nil && (unreadable != nil || note.Name == "") {
+	if note, unreadable := store.ReadMemberFile(in.Dir); err == nil && (unreadable != nil || note.Name == "") {
 		err = errors.New("is damaged")
 	}
 	if missed(err) {

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/keyferry/keyferry/node/backups/strangers"
-	"github.com/keyferry/keyferry/node/members/twins"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/members/peers"
 )
 
 // These problems show that two clusters have one ID: one was restored from a backup of the other, and both run.
@@ -51,7 +51,7 @@ func (v *Situation) displaced(name string) bool {
 	if v.Apart != nil && v.Apart.Node == name && v.Status.Quorum {
 		return true
 	}
-	return slices.ContainsFunc(v.Twins, func(t twins.Twin) bool { return t.Member == name })
+	return slices.ContainsFunc(v.Twins, func(t peers.Twin) bool { return t.Member == name })
 }
 
 // strangerProblems reports each destination that has backups of another cluster with the same ID.
@@ -65,7 +65,7 @@ func (v *Situation) strangerProblems() (list []Problem) {
 	return list
 }
 
-func fileNames(found []strangers.Backup) (names []string) {
+func fileNames(found []backups.ForeignBackup) (names []string) {
 	for _, b := range found {
 		names = append(names, b.Name)
 	}

@@ -11,14 +11,14 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/audit"
-	"github.com/keyferry/keyferry/node/backups/strangers"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keysync"
-	"github.com/keyferry/keyferry/node/members/twins"
+	"github.com/keyferry/keyferry/node/members/peers"
 	"github.com/keyferry/keyferry/node/members/webcert"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/slots"
@@ -44,8 +44,8 @@ type Situation struct {
 
 	Audit audit.AuditStatus
 
-	Twins     []twins.Twin                  // running nodes of another cluster with the same ID
-	Strangers map[string][]strangers.Backup // by destination: the backups of such a cluster
+	Twins     []peers.Twin                       // running nodes of another cluster with the same ID
+	Strangers map[string][]backups.ForeignBackup // by destination: the backups of such a cluster
 
 	Removed         time.Time        // since when this node knows that it was removed; zero: it is a member
 	Left            *node.LeftBehind // set if the cluster was forced to continue without this node

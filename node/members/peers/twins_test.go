@@ -1,4 +1,4 @@
-package twins
+package peers
 
 import (
 	"context"
@@ -27,18 +27,18 @@ func TestFind(t *testing.T) {
 	apart := []string{"replaced", "forced"}
 	lost := []string{"c", "old", "silent"}
 	want := []Twin{{Node: "at-a", Address: "a", Member: "replaced"}, {Node: "at-old", Address: "old"}}
-	if got := Find(t.Context(), s, apart, lost, probe); !slices.Equal(got, want) {
+	if got := FindTwins(t.Context(), s, apart, lost, probe); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 
 	s.Backup.After = &model.Restored{}
 	s.Forced = []model.Forced{{Time: time.Now(), Left: []model.Left{{Keys: []string{model.KeyHash(other)}}}}}
-	if got := Find(t.Context(), s, nil, lost, probe); len(got) > 0 {
+	if got := FindTwins(t.Context(), s, nil, lost, probe); len(got) > 0 {
 		t.Errorf("a node that was left behind after the restore counts as an old one: %v", got)
 	}
 
 	s.Backup.After = &model.Restored{Rehearsal: true}
-	if got := Find(t.Context(), s, apart, lost, probe); len(got) > 0 {
+	if got := FindTwins(t.Context(), s, apart, lost, probe); len(got) > 0 {
 		t.Errorf("a rehearsal has found %v", got)
 	}
 }
@@ -48,12 +48,12 @@ func TestPause(t *testing.T) {
 	late := restored.Add(2 * aftermath)
 	s := new(state.State)
 	s.Backup.After = &model.Restored{Time: restored, Nodes: []string{"node1"}}
-	if Pause(s, nil, late) != often {
+	if TwinPause(s, nil, late) != often {
 		t.Error("the search slows down while the checklist is open")
 	}
 
 	s.Backup.After.Finished = restored
-	if Pause(s, nil, restored) != often || Pause(s, []Twin{{}}, late) != often || Pause(s, nil, late) != seldom {
+	if TwinPause(s, nil, restored) != often || TwinPause(s, []Twin{{}}, late) != often || TwinPause(s, nil, late) != seldom {
 		t.Error("the search must slow down only long after the restore, and while nothing answers")
 	}
 }

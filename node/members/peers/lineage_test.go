@@ -1,4 +1,4 @@
-package lineage
+package peers
 
 import (
 	"crypto/ecdsa"
@@ -16,7 +16,7 @@ type testKey struct {
 // certificate returns a certificate of key that shows a lineage.
 func certificate(t *testing.T, key *ecdsa.PrivateKey, lineage []byte) *x509.Certificate {
 	t.Helper()
-	template := &x509.Certificate{ExtraExtensions: Extensions(lineage)}
+	template := &x509.Certificate{ExtraExtensions: LineageExtensions(lineage)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +47,7 @@ func at(index uint64) Position {
 
 func extend(t *testing.T, lineage []byte, old, next testKey, index uint64) []byte {
 	t.Helper()
-	longer, err := Extend(lineage, old, next.cert, at(index))
+	longer, err := ExtendLineage(lineage, old, next.cert, at(index))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestLeads(t *testing.T) {
 		{"another node", once, first, second, Position{Cluster: "c1", Node: "node3", Era: "first"}, false},
 	} {
 		leaf := certificate(t, c.shown.PrivateKey, c.lineage)
-		if got := Leads(leaf, c.known.cert, c.shown.cert, c.at); got != c.want {
+		if got := LineageLeads(leaf, c.known.cert, c.shown.cert, c.at); got != c.want {
 			t.Errorf("%s: got %t", c.name, got)
 		}
 	}
@@ -107,7 +107,7 @@ func TestOldestStatementsAreDropped(t *testing.T) {
 
 	last := keys[len(keys)-1]
 	leaf := certificate(t, last.PrivateKey, lineage)
-	if Leads(leaf, keys[0].cert, last.cert, at(0)) || !Leads(leaf, keys[1].cert, last.cert, at(1)) {
+	if LineageLeads(leaf, keys[0].cert, last.cert, at(0)) || !LineageLeads(leaf, keys[1].cert, last.cert, at(1)) {
 		t.Errorf("the lineage does not have exactly the last %d statements", maxStatements)
 	}
 }

@@ -1,4 +1,4 @@
-package strangers
+package backups
 
 import (
 	"testing"
@@ -25,13 +25,13 @@ func TestWhichBackupsCount(t *testing.T) {
 	}{
 		{"a restored copy", copied, 0, true, true},
 		{"a restored copy, without a majority", copied, 0, false, true},
-		{"found long ago", copied, 2 * Lasts, true, false},
+		{"found long ago", copied, 2 * ForeignLasts, true, false},
 		{"a member's earlier key", model.BackupPoint{Key: "old", Seq: 3}, 0, true, false},
 		{"a removed node", model.BackupPoint{Key: "other", Seq: 1, Hash: "one"}, 0, true, false},
 		{"a new node of cloned machines", model.BackupPoint{Key: "other", Seq: 3}, 0, true, true},
 		{"a new node that this one may have missed", model.BackupPoint{Key: "other", Seq: 3}, 0, false, false},
 	} {
-		r := Record{Cluster: "id", Found: []Backup{{Point: c.point, Found: now.Add(-c.age)}}}
+		r := ForeignRecord{Cluster: "id", Found: []ForeignBackup{{Point: c.point, Found: now.Add(-c.age)}}}
 		if got := r.Current(cluster(), c.majority, now); (len(got) == 1) != c.counts {
 			t.Errorf("%s: %v", c.name, got)
 		}
@@ -39,14 +39,14 @@ func TestWhichBackupsCount(t *testing.T) {
 
 	s := cluster()
 	s.Backup.After = &model.Restored{Rehearsal: true}
-	if got := (Record{Cluster: "id", Found: []Backup{{Point: copied, Found: now}}}).Current(s, true, now); len(got) > 0 {
+	if got := (ForeignRecord{Cluster: "id", Found: []ForeignBackup{{Point: copied, Found: now}}}).Current(s, true, now); len(got) > 0 {
 		t.Errorf("a rehearsal: %v", got)
 	}
 }
 
 func TestOnlyTheFirstListingOfAnEraIsLeftBehind(t *testing.T) {
 	s := cluster()
-	r := Record{}.For(s, "/nas", []string{"a"})
+	r := ForeignRecord{}.For(s, "/nas", []string{"a"})
 	if r.Knows("a") {
 		t.Error("a cluster that was never restored has left a file behind")
 	}

@@ -1,4 +1,4 @@
-package locate
+package peers
 
 import (
 	"strings"
@@ -24,7 +24,7 @@ func TestCallers(t *testing.T) {
 		{"the clone restarts after the original has gone", "aA abA abA abA abA b c c c c", "c", ""},
 		{"somebody has chosen the clone", "aA abA abA abA abA abB abB abB abB", "", "a"},
 	} {
-		b := New(6 * time.Second)
+		b := NewAddressBook(6 * time.Second)
 		now := time.Unix(1e9, 0)
 		for round := range strings.FieldsSeq(c.script) {
 			now = now.Add(2 * time.Second)
@@ -44,7 +44,7 @@ func TestCallers(t *testing.T) {
 }
 
 func TestFoundUntilRecorded(t *testing.T) {
-	b := New(time.Second)
+	b := NewAddressBook(time.Second)
 	b.Found("node2", "old", "new")
 	for _, c := range [][2]string{{"old", "new"}, {"newer", "newer"}, {"old", "old"}} {
 		if got := b.Address("node2", c[0]); got != c[1] {
@@ -54,7 +54,7 @@ func TestFoundUntilRecorded(t *testing.T) {
 }
 
 func TestCallersAreBounded(t *testing.T) {
-	b := New(time.Second)
+	b := NewAddressBook(time.Second)
 	for i := range 100 {
 		b.Called("node2", strings.Repeat("x", i), "", time.Unix(int64(i), 0))
 	}

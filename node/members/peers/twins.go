@@ -1,8 +1,9 @@
-// Package twins finds nodes of another cluster with the same ID. There is one if a cluster was restored, and its old nodes run again.
+// This file finds nodes of another cluster with the same ID. There is one if a cluster was restored, and its old nodes run again.
 //
 // The restored side asks at the addresses of the lost nodes. The old side finds a stranger at the address of one of its members. An
 // answer is not verified, because the two sides have different owners. So it raises an alert, and decides nothing.
-package twins
+
+package peers
 
 import (
 	"cmp"
@@ -31,11 +32,11 @@ type Twin struct {
 	Member  string // the member of this cluster that has the address; empty at the address of a lost node
 }
 
-// A Probe reports whether a node of another generation of the cluster answers at an address. See link.Link.Twin.
-type Probe func(ctx context.Context, address string) (node string, identity *x509.Certificate, found bool)
+// A TwinProbe reports whether a node of another generation of the cluster answers at an address. See link.Link.Twin.
+type TwinProbe func(ctx context.Context, address string) (node string, identity *x509.Certificate, found bool)
 
-// Addresses returns the sorted addresses of the members.
-func Addresses(s *state.State) (list []string) {
+// TwinAddresses returns the sorted addresses of the members.
+func TwinAddresses(s *state.State) (list []string) {
 	for _, n := range s.Nodes {
 		list = append(list, n.PeerAddress)
 	}
@@ -43,9 +44,9 @@ func Addresses(s *state.State) (list []string) {
 	return list
 }
 
-// Find asks at the addresses of the members in apart, whose health checks have met another generation, and at the addresses in lost
+// FindTwins asks at the addresses of the members in apart, whose health checks have met another generation, and at the addresses in lost
 // that no member has. A rehearsal asks nobody: the real cluster is expected to run.
-func Find(ctx context.Context, s *state.State, apart, lost []string, probe Probe) []Twin {
+func FindTwins(ctx context.Context, s *state.State, apart, lost []string, probe TwinProbe) []Twin {
 	if s.IsRehearsal() {
 		return nil
 	}
@@ -55,7 +56,7 @@ func Find(ctx context.Context, s *state.State, apart, lost []string, probe Probe
 		places = append(places, Twin{Address: s.Nodes[name].PeerAddress, Member: name})
 	}
 
-	taken := Addresses(s)
+	taken := TwinAddresses(s)
 	for _, address := range lost {
 		if !slices.Contains(taken, address) {
 			places = append(places, Twin{Address: address})
@@ -86,9 +87,9 @@ func wasMemberSinceRestore(s *state.State, member, key string) bool {
 	return s.Nodes[member].Had(key) || (left && s.Backup.After != nil && f.Time.After(s.Backup.After.Time))
 }
 
-// Pause returns how long to wait until the lost nodes are sought again. Their addresses may belong to other machines one day, which
+// TwinPause returns how long to wait until the lost nodes are sought again. Their addresses may belong to other machines one day, which
 // should not get a connection every few seconds.
-func Pause(s *state.State, found []Twin, now time.Time) time.Duration {
+func TwinPause(s *state.State, found []Twin, now time.Time) time.Duration {
 	if after := s.Backup.After; len(found) > 0 || after == nil || s.Unfinished() || now.Sub(after.Time) < aftermath {
 		return often
 	}

@@ -1,5 +1,6 @@
-// Package seatcheck checks whether the cluster can record a token, before anything is done to that token.
-package seatcheck
+// This file checks whether the cluster can record a token, before anything is done to that token.
+
+package tokens
 
 import (
 	"fmt"
@@ -9,8 +10,8 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 )
 
-// Check builds the record that a node sends for a token in a slot, and validates it as the cluster does.
-func Check(slot, module string, token hsm.TokenInfo) error {
+// CheckRecordable builds the record that a node sends for a token in a slot, and validates it as the cluster does.
+func CheckRecordable(slot, module string, token hsm.TokenInfo) error {
 	put := commands.PutSeat{Slot: slot, Seat: model.Seat{
 		Module:  module,
 		Serial:  token.Serial,

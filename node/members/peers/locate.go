@@ -1,9 +1,10 @@
-// Package locate finds nodes that have moved to another address, and tells them from clones.
+// This file finds nodes that have moved to another address, and tells them from clones.
 //
 // A node can record its new address only through the leader, which it knows only once the leader has reached it. So each node
 // names its address when it checks the health of the others. They follow it there if it no longer answers at the old one.
 // A process that calls while another one answers under the same name is a clone, and is never followed.
-package locate
+
+package peers
 
 import (
 	"slices"
@@ -19,9 +20,9 @@ const (
 	cloneCalls = 3
 )
 
-// A Book holds what this node has found out about the addresses of the others. It is in memory: the node stores only those that a
+// A AddressBook holds what this node has found out about the addresses of the others. It is in memory: the node stores only those that a
 // person has given it.
-type Book struct {
+type AddressBook struct {
 	quiet time.Duration // a process that has not called for so long counts as gone
 
 	mu    sync.Mutex
@@ -48,11 +49,13 @@ type caller struct {
 
 func (c *caller) clone() bool { return c.overlaps >= cloneCalls }
 
-// New returns a Book in which a node counts as gone after it was quiet for so long.
-func New(quiet time.Duration) *Book { return &Book{quiet: quiet, nodes: map[string]*node{}} }
+// NewAddressBook returns a Book in which a node counts as gone after it was quiet for so long.
+func NewAddressBook(quiet time.Duration) *AddressBook {
+	return &AddressBook{quiet: quiet, nodes: map[string]*node{}}
+}
 
 // node returns the record of a node. The caller holds b.mu.
-func (b *Book) node(name string) *node {
+func (b *AddressBook) node(name string) *node {
 	if b.nodes[name] == nil {
 		b.nodes[name] = new(node)
 	}
@@ -60,7 +63,7 @@ func (b *Book) node(name string) *node {
 }
 
 // Called records that a process of a node has called, and has named its address.
-func (b *Book) Called(name, instance, address string, now time.Time) {
+func (b *AddressBook) Called(name, instance, address string, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.node(name)
@@ -84,7 +87,7 @@ func (b *Book) Called(name, instance, address string, now time.Time) {
 }
 
 // Answered records that a process of a node has answered a check that began at a time.
-func (b *Book) Answered(name, instance string, asked time.Time) {
+func (b *AddressBook) Answered(name, instance string, asked time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.node(name)
@@ -98,18 +101,18 @@ func (b *Book) Answered(name, instance string, asked time.Time) {
 }
 
 // Calling returns the address of a node that keeps calling, but has not answered meanwhile. It is empty otherwise.
-func (b *Book) Calling(name string, now time.Time) string {
+func (b *AddressBook) Calling(name string, now time.Time) string {
 	return b.find(name, now, func(n *node, c *caller) bool {
 		return !c.clone() && c.last.Sub(c.first) >= b.quiet && c.last.Sub(n.asked) >= b.quiet
 	})
 }
 
 // Clone returns the address that a second machine with the identity of a node names, or "".
-func (b *Book) Clone(name string, now time.Time) string {
+func (b *AddressBook) Clone(name string, now time.Time) string {
 	return b.find(name, now, func(_ *node, c *caller) bool { return c.clone() })
 }
 
-func (b *Book) find(name string, now time.Time, is func(*node, *caller) bool) string {
+func (b *AddressBook) find(name string, now time.Time, is func(*node, *caller) bool) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.node(name)
@@ -122,7 +125,7 @@ func (b *Book) find(name string, now time.Time, is func(*node, *caller) bool) st
 }
 
 // Found records that a node answers at an address other than the recorded one.
-func (b *Book) Found(name, recorded, address string) {
+func (b *AddressBook) Found(name, recorded, address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.node(name)
@@ -131,7 +134,7 @@ func (b *Book) Found(name, recorded, address string) {
 }
 
 // Address returns where to reach a node for which the cluster has recorded an address.
-func (b *Book) Address(name, recorded string) string {
+func (b *AddressBook) Address(name, recorded string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.node(name)

@@ -1,9 +1,10 @@
-// Package sealedprobe lets a sealed node show that it runs. It cannot connect to other nodes, since its TLS key is sealed too, and a
+// This file lets a sealed node show that it runs. It cannot connect to other nodes, since its TLS key is sealed too, and a
 // restore must not consider it lost.
 //
 // The exchange is one line in each direction, in the clear. The node answers only a caller that names its cluster. An answer proves
 // nothing, and can only make a restore refuse.
-package sealedprobe
+
+package peers
 
 import (
 	"context"
@@ -20,8 +21,8 @@ const (
 
 func question(cluster string) string { return "keyferry sealed? " + cluster + "\n" }
 
-// Answer responds to probes for the cluster with this ID, until ln is closed.
-func Answer(ln net.Listener, cluster string) {
+// AnswerSealed responds to probes for the cluster with this ID, until ln is closed.
+func AnswerSealed(ln net.Listener, cluster string) {
 	for {
 		c, err := ln.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -42,8 +43,8 @@ func Answer(ln net.Listener, cluster string) {
 	}
 }
 
-// At reports whether a sealed node of the cluster with this ID answers at an address.
-func At(ctx context.Context, address, cluster string) bool {
+// SealedAt reports whether a sealed node of the cluster with this ID answers at an address.
+func SealedAt(ctx context.Context, address, cluster string) bool {
 	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return false

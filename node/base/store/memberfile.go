@@ -1,6 +1,7 @@
-// Package memberfile records a member's name, addresses and identity token in the data directory. Unlike the node's database, the file
+// This file records a member's name, addresses and identity token in the data directory. Unlike the node's database, the file
 // can be read while the daemon runs.
-package memberfile
+
+package store
 
 import (
 	"encoding/json"
@@ -12,12 +13,10 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
-
-	"github.com/keyferry/keyferry/node/base/store"
 )
 
-// A Note holds the settings with which a member last started.
-type Note struct {
+// A MemberFile holds the settings with which a member last started.
+type MemberFile struct {
 	Name        string `json:"name"`
 	PeerAddress string `json:"peer_address"`
 	WebURL      string `json:"webconf_url"`
@@ -30,9 +29,9 @@ type Note struct {
 
 func pathIn(dataDir string) string { return filepath.Join(dataDir, "member.json") }
 
-// Read returns the note in a data directory, or the zero Note if there is none.
-func Read(dataDir string) (Note, error) {
-	var n Note
+// ReadMemberFile returns the note in a data directory, or the zero Note if there is none.
+func ReadMemberFile(dataDir string) (MemberFile, error) {
+	var n MemberFile
 	f, err := os.OpenFile(pathIn(dataDir), os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0) // root reads what the daemon's user can replace
 	if errors.Is(err, fs.ErrNotExist) {
 		return n, nil
@@ -44,33 +43,33 @@ func Read(dataDir string) (Note, error) {
 
 	f.SetReadDeadline(time.Now().Add(time.Second)) // has an effect only on a named pipe
 	if err := json.NewDecoder(io.LimitReader(f, 64<<10)).Decode(&n); err != nil {
-		return Note{}, fmt.Errorf("%s is damaged: %w", pathIn(dataDir), err)
+		return MemberFile{}, fmt.Errorf("%s is damaged: %w", pathIn(dataDir), err)
 	}
 	return n, nil
 }
 
-// Write stores the note, unless it is there already.
-func Write(dataDir string, n Note) error {
-	if old, err := Read(dataDir); err == nil && old == n {
+// WriteMemberFile stores the note, unless it is there already.
+func WriteMemberFile(dataDir string, n MemberFile) error {
+	if old, err := ReadMemberFile(dataDir); err == nil && old == n {
 		return nil
 	}
 	b, err := json.Marshal(n)
 	if err != nil {
 		return err
 	}
-	return store.WriteFile(pathIn(dataDir), append(b, '\n'))
+	return WriteFile(pathIn(dataDir), append(b, '\n'))
 }
 
-// Remove deletes the note of a node that has left its cluster.
-func Remove(dataDir string) error {
+// RemoveMemberFile deletes the note of a node that has left its cluster.
+func RemoveMemberFile(dataDir string) error {
 	if err := os.Remove(pathIn(dataDir)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
 }
 
-// CheckName returns an error if a member is configured with another name than its own.
-func CheckName(dataDir, member, configured string) error {
+// CheckMemberName returns an error if a member is configured with another name than its own.
+func CheckMemberName(dataDir, member, configured string) error {
 	if member == "" || member == configured {
 		return nil
 	}

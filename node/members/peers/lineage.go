@@ -1,9 +1,10 @@
-// Package lineage proves to a node that was away that a member's new identity key has replaced the one that it knows.
+// This file proves to a node that was away that a member's new identity key has replaced the one that it knows.
 //
 // Dates cannot prove that: clocks differ, and an offline owner may sign a certificate long before it is used. So before a node destroys its
 // old identity key, that key signs a statement that names the new one. A lineage is a node's last statements, oldest first, in DER. The node
 // shows it in its TLS certificate.
-package lineage
+
+package peers
 
 import (
 	"bytes"
@@ -62,8 +63,8 @@ func parse(lineage []byte) []statement {
 	return list
 }
 
-// Extend returns a lineage with one more statement, in which old names the key of next. The state at that position must have registered next.
-func Extend(lineage []byte, old crypto.Signer, next *x509.Certificate, at Position) ([]byte, error) {
+// ExtendLineage returns a lineage with one more statement, in which old names the key of next. The state at that position must have registered next.
+func ExtendLineage(lineage []byte, old crypto.Signer, next *x509.Certificate, at Position) ([]byte, error) {
 	s := statement{Key: next.RawSubjectPublicKeyInfo, Index: int64(at.Index)}
 	signature, err := old.Sign(rand.Reader, s.digest(at), crypto.SHA512)
 	if err != nil {
@@ -75,20 +76,20 @@ func Extend(lineage []byte, old crypto.Signer, next *x509.Certificate, at Positi
 	return asn1.Marshal(list[max(0, len(list)-maxStatements):])
 }
 
-// Extensions returns the extensions with which a TLS certificate shows a lineage. They are not critical, so older versions ignore them.
-func Extensions(lineage []byte) []pkix.Extension {
+// LineageExtensions returns the extensions with which a TLS certificate shows a lineage. They are not critical, so older versions ignore them.
+func LineageExtensions(lineage []byte) []pkix.Extension {
 	if len(lineage) == 0 {
 		return nil
 	}
 	return []pkix.Extension{{Id: oid, Value: lineage}}
 }
 
-// Leads reports whether the lineage in leaf leads from the key of known to that of shown. known is what the reader's state at that position
+// LineageLeads reports whether the lineage in leaf leads from the key of known to that of shown. known is what the reader's state at that position
 // has registered.
 //
 // Only statements from after that position count. If the reader has passed a statement's index and still has the old key, the change
 // belongs to a history that the cluster has lost, even if nobody has noticed the loss.
-func Leads(leaf, known, shown *x509.Certificate, at Position) bool {
+func LineageLeads(leaf, known, shown *x509.Certificate, at Position) bool {
 	i := slices.IndexFunc(leaf.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(oid) })
 	if i < 0 {
 		return false
