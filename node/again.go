@@ -38,7 +38,7 @@ func (m *Member) LeaveAs(ctx context.Context, caller callers.Caller) error {
 	if len(s.Escrow.Keys) > 0 && m.standing.sharesHistory(ctx, s) {
 		leave.Keys = model.List[model.ActKey]{}
 	}
-	if err := fsm.ReviewAsFormer(s, ctx, leave, caller, m.Name()); err != nil {
+	if err := fsm.ReviewAsFormer(ctx, s, leave, caller, m.Name()); err != nil {
 		return err
 	}
 	if _, err := fsm.CheckLoss(s, leave, caller, m.Name()); err != nil {

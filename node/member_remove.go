@@ -40,7 +40,7 @@ func (m *Member) Remove(ctx context.Context, caller callers.Caller, node string,
 	}
 
 	remove := &commands.RemoveNode{Node: node, GiveUp: giveUp}
-	caller, err := fsm.CheckLossForOlder(m.State(), ctx, remove, caller, m.Name())
+	caller, err := fsm.CheckLossForOlder(ctx, m.State(), remove, caller, m.Name())
 	if err != nil {
 		return err
 	}

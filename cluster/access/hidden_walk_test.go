@@ -45,7 +45,7 @@ func textsOf(t reflect.Type, within ...reflect.Type) (list []text) {
 	}
 
 	switch kind := t.Kind(); {
-	case strings.HasPrefix(t.String(), "fsm.List["):
+	case strings.HasPrefix(t.String(), "model.List["):
 		items, _ := t.MethodByName("Items")
 		return inside(items.Type.Out(0), setList)
 	case kind == reflect.Interface || (marshals(t) && !strings.HasPrefix(t.String(), "api.Either[")): // that one sends one of its fields

@@ -1,3 +1,4 @@
+// Package callers carries what one request asks for, besides its actor: an accepted loss, and a review.
 package callers
 
 import (

@@ -64,7 +64,7 @@ func (c *BeginAct) Kind() string               { return "act.begin" }
 func (c *BeginAct) Describe() (string, string) { return c.Object, c.Detail }
 
 func (c *BeginAct) Validate() error {
-	if g := model.Permissions[c.Permission]; len(g.Roles) == 0 && c.Permission != model.MayKeepAccount || c.Permission == model.MayCreateCluster ||
+	if g := model.Permissions[c.Permission]; (len(g.Roles) == 0 && c.Permission != model.MayKeepAccount) || c.Permission == model.MayCreateCluster ||
 		c.Permission == model.MayEndAct {
 		return model.Errorf(model.Invalid, "permission %q is not one for an act", model.Clip(string(c.Permission)))
 	}

@@ -1,8 +1,9 @@
+// Package earlier lists the rules of the state machine that releases have replaced.
+//
+// The log stores commands, and apply computes the hashed audit entries from them. So a replaced rule is part of the stored data: an
+// entry must meet the rule of its time whenever it is replayed. These are the rules from before model.MinProtocol. They never change,
+// and no new command meets them, except those that complete an upgrade: see state.CheckProtocol.
 package earlier
-
-// The log stores commands, and apply computes the hashed audit entries from them. So a rule that a release has replaced is part of the
-// stored data: an entry must meet the rule of its time whenever it is replayed. This file lists the rules from before MinProtocol.
-// They never change, and no new command meets them, except those that complete an upgrade: see CheckProtocol.
 
 // An Rule is a rule that has been replaced. Its value is the first protocol without it.
 type Rule int

@@ -435,7 +435,7 @@ func manualSeat(serial string) model.Seat {
 func begunActs(t *testing.T) []string {
 	t.Helper()
 	var files []string
-	for _, top := range []string{"../../api", "../../cmd", "../../daemon", "../../node", "../../webconf"} {
+	for _, top := range []string{"../../api", "../../cluster", "../../cmd", "../../daemon", "../../node", "../../webconf"} {
 		if err := filepath.WalkDir(top, func(path string, _ fs.DirEntry, err error) error {
 			if strings.HasSuffix(path, ".go") {
 				files = append(files, path)

@@ -1,8 +1,8 @@
 package fsm
 
 import (
+	"fmt"
 	"os"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -110,24 +110,37 @@ func TestActsAreDeclared(t *testing.T) {
 
 // A type switch over commands is a list that the next command is missing from. A literal of rules could leave out an answer.
 func TestNoListsOfCommands(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	pattern := regexp.MustCompile(`(cmd|command|Asks\(\))\.\(type\)|\brules\{`)
+	pattern := regexp.MustCompile(`(cmd|command|Requested\(\w+\))\.\(type\)|\bRules\{`)
 	var found []string
-	for _, f := range files {
+	for _, f := range sourceFiles(t) {
 		source, err := os.ReadFile(f)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !strings.HasSuffix(f, "_test.go") && pattern.Match(source) {
+		if pattern.Match(source) {
 			found = append(found, f)
 		}
 	}
 
-	if want := []string{"access_effects_legacy.go", "command_rules.go", "outbound.go", "protocol.go", "signing_agents.go"}; !slices.Equal(found, want) {
+	want := []string{"../state/access_effects_legacy.go", "../state/backup.go", "../state/protocol.go", "../state/signing_agents.go",
+		"../rules/command_rules.go", "../rules/conditions.go", "../rules/of.go", "../rules/replaces.go", "../fsm/apply.go"}
+	if !slices.Equal(found, want) {
 		t.Errorf("commands are classified in %q, want only %q: declare it with personal, scriptable or report", found, want)
+	}
+}
+
+// The switches that choose a command's functions are not checked by the compiler. Both panic for a command that they lack.
+func TestEachCommandHasRulesAndAnEffect(t *testing.T) {
+	for _, file := range []string{"../rules/of.go", "apply.go"} {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for name, kind := range commands.Kinds {
+			if !strings.Contains(string(source), fmt.Sprintf("\tcase %T:\n", kind.Make())) {
+				t.Errorf("%s lacks the command %s", file, name)
+			}
+		}
 	}
 }

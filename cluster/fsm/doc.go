@@ -1,9 +1,9 @@
-// Package fsm is the state machine that all Keyferry nodes share: the State, the commands that change it, the rules that
-// authorize them, the audit log, and the encoding of log entries and snapshots.
+// Package fsm applies commands: Next authorizes a log entry, checks its policies, makes the next State and writes the audit entry. The
+// result depends only on the State and the entry, so nodes that apply the same entries have the same State. Package cluster brings
+// them those entries.
 //
-// State is an immutable value, and Next applies a Command to it. The result depends only on the State and the log entry, so
-// nodes that apply the same entries have the same State. Package cluster brings them those entries.
+// The package also answers what takes a trial on a copy of the State, such as which approvals a command needs, and what it would lose.
 //
-// The package uses no Raft, files or network, and knows no PKCS#11, package format or web pages. Plaintext keys and
-// authentication codes never enter it. DESIGN.md lists the files by topic, and gives the reasons for the design.
+// It is the top layer of the state machine, which uses no Raft, files or network. Plaintext keys and authentication codes never enter
+// it. DESIGN.md lists the layers and their files, and gives the reasons for the design.
 package fsm

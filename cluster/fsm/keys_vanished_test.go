@@ -292,7 +292,7 @@ func TestEachLimitHasAWayOut(t *testing.T) {
 		generations-full released-full client-renewals escrow-masters-full custodian-cards-full share-cards-full key-history-full reserved crl-too-long
 		too-many-destinations too-many-recipients carried-full carried-places-full exports-full client-nodes-full`)
 	reported := []string{"data-full", "notices-full"} // nodes stay below these limits, and say so
-	source, err := os.ReadFile("refusals_table.go")
+	source, err := os.ReadFile("../model/refusals_table.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -103,7 +103,7 @@ func LostByRequest(s *state.State, a model.Approval, now time.Time) []model.KeyL
 }
 
 // CheckLossForOlder is CheckLoss for the removal of a node, while apply does not check that. It first shows the command to the review.
-func CheckLossForOlder(s *state.State, ctx context.Context, cmd *commands.RemoveNode, caller callers.Caller, node string) (callers.Caller, error) {
+func CheckLossForOlder(ctx context.Context, s *state.State, cmd *commands.RemoveNode, caller callers.Caller, node string) (callers.Caller, error) {
 	if !s.NeedsUpgrade() {
 		return caller, nil
 	}

@@ -126,7 +126,7 @@ func giveUpEscrow(s *state.State, act *commands.BeginAct) {
 }
 
 // ReviewAsFormer is Review on a node that may have applied its own removal. A review tries the command, which only a member can send.
-func ReviewAsFormer(s *state.State, ctx context.Context, cmd commands.Command, caller callers.Caller, node string) error {
+func ReviewAsFormer(ctx context.Context, s *state.State, cmd commands.Command, caller callers.Caller, node string) error {
 	s = s.Whole()
 	if _, member := s.Nodes[node]; !member {
 		s = s.ScratchCopy()

@@ -38,7 +38,7 @@ func TestRemovingANodeNeedsTheIDOfAFinalLoss(t *testing.T) {
 			node.Protocol = lastOf(earlier.NodeLossesUnchecked)
 			older.Nodes = cow.With(s.Nodes, "node1", node)
 			play(t, &older, step{"node1", anna, remove}) // as the released protocol does
-			if _, refusal := CheckLossForOlder(&older, t.Context(), remove, callers.Unreviewed(anna), "node1"); model.LossID(refusal) != model.LossID(err) {
+			if _, refusal := CheckLossForOlder(t.Context(), &older, remove, callers.Unreviewed(anna), "node1"); model.LossID(refusal) != model.LossID(err) {
 				t.Errorf("on the proposing node: %v", refusal)
 			}
 		})

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"path"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -43,7 +44,7 @@ func fields(of reflect.Type, since int, within []reflect.Type) (list []string) {
 	for of.Kind() == reflect.Pointer || of.Kind() == reflect.Slice || of.Kind() == reflect.Map {
 		of = of.Elem()
 	}
-	if of.Kind() != reflect.Struct || of.PkgPath() != reflect.TypeFor[state.State]().PkgPath() || slices.Contains(within, of) {
+	if of.Kind() != reflect.Struct || path.Dir(of.PkgPath()) != path.Dir(reflect.TypeFor[state.State]().PkgPath()) || slices.Contains(within, of) {
 		return nil
 	}
 	for field := range of.Fields() {
@@ -91,7 +92,7 @@ func TestUnfinishedUpgradeTakesOnlyWhatEndsIt(t *testing.T) {
 		err := s.CheckSupported(commands.Kinds[name].Make())
 		if err == nil {
 			taken = append(taken, name)
-		} else if !isCode(err, model.Upgrade) || !strings.Contains(err.Error(), `"node1"`) {
+		} else if !isCode(err, model.Upgrade) || !strings.Contains(err.Error(), "for node1:") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

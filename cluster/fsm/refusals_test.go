@@ -8,9 +8,9 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -87,13 +87,8 @@ func TestRefusedBefore(t *testing.T) {
 // TestRefusalsAreWorded: each code that refuse gets is in the table, and each of the table is used, with as many values as its
 // sentences name.
 func TestRefusalsAreWorded(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-
 	used := map[string]bool{model.RefusedAfterApproval: true}
-	for _, name := range files {
+	for _, name := range sourceFiles(t) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -101,10 +96,10 @@ func TestRefusalsAreWorded(t *testing.T) {
 
 		ast.Inspect(file, func(n ast.Node) bool {
 			call, ok := n.(*ast.CallExpr)
-			if !ok || strings.HasSuffix(name, "_test.go") {
+			if !ok {
 				return true
 			}
-			if f, ok := call.Fun.(*ast.Ident); !ok || f.Name != "refuse" {
+			if strings.TrimPrefix(types.ExprString(call.Fun), "model.") != "Refuse" {
 				return true
 			}
 

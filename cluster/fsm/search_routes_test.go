@@ -28,38 +28,39 @@ type knownRoute struct {
 
 type replacement struct{ file, old, new string }
 
-var forgetsGuards = replacement{"slots_former_tokens.go", "slot.Seats, slot.Custody, slot.Former.Keys = nil, nil, keys",
-	"slot.Seats, slot.Custody, slot.Former.Keys, slot.Partition = nil, nil, keys, Partition{}"}
+var forgetsGuards = replacement{"slots_former_tokens.go", "slot.Seats, slot.Custody, slot.Removed.Keys = nil, nil, keys",
+	"slot.Seats, slot.Custody, slot.Removed.Keys, slot.Settings = nil, nil, keys, model.SlotSettings{}"}
 
 var knownRoutes = []knownRoute{
 	{"memory of a removed slot", "generated,none,crypto", onLowerLevel, "take back", []replacement{
-		{"slots_former_tokens.go", "s.Removed = with(s.Removed, slot.ID(), slot)", ""}}},
+		{"slots_former_tokens.go", "s.Removed = cow.With(s.Removed, slot.ID(), slot)", ""}}},
 	{"mode on take-back", "generated,none,crypto", knowsCode, "take back", []replacement{
-		{"access_intended.go", "return put.place(s, m)", "if c.Reclaims { put.Seat.Mode = Generated }; return put.place(s, m)"}}},
+		{"access.go", "return placeSeat(&put, s, m)", "if c.Reclaims { put.Seat.Mode = model.Generated }; return placeSeat(&put, s, m)"}}},
 	{"level", "generated,seat.level,admin", onLowerLevel, "take back", []replacement{
-		{"slots_former_tokens.go", "Level: seat.Level, Waited:", "Waited:"}}},
+		{"../state/slots_former_tokens.go", "Level: seat.Level, Waited:", "Waited:"}}},
 	{"uses", "generated,slot.partition,admin", outsideUses, "take back", []replacement{forgetsGuards}},
 	{"accounts", "generated,none,crypto+outsider", outsideAccounts, "take back", []replacement{forgetsGuards}},
 	{"origin in escrow", "generated,none,tester+tester2", knowsCode, "recover", []replacement{
-		{"keys_origins.go", "case backupRestore, escrowRecover:", "case backupRestore:"},
-		{"access_intended.go", "origins = []Slot{{Label: e.Slot}}", ""}}},
+		{"../state/keys_origins.go", "case model.ActBackupRestore, model.ActEscrowRecover:", "case model.ActBackupRestore:"},
+		{"../rules/access_intended.go", "origins = []model.Slot{{Label: e.Slot}}", ""}}},
 	{"purpose by certificate", "generated,guide,crypto", clientSigns, "import certificate", []replacement{
-		{"access_intended.go", "certificateIssue, certificateImport, escrowRecover}", "certificateIssue, escrowRecover}"}}},
+		{"../rules/access_intended.go", "commands.ActCertificateImport, model.ActEscrowRecover}", "model.ActEscrowRecover}"}}},
 	{"rename", "generated,guide,crypto", clientSigns, "rename", []replacement{
-		{"access_intended.go", "after.names = append(slices.Clip(before.names), c.Renamed.Label, c.Renamed.ID)", ""}}},
+		{"../rules/access_intended.go", "after.Names = append(slices.Clip(before.Names), c.Renamed.Label, c.Renamed.ID)", ""}}},
 	{"recovery code", "generated,slot.set-mode,admin", hasRecoveryCode, "replace recovery code", []replacement{
-		{"access_widening.go", "{append([]string{slotSetMode}, wrapActs...), true}", "{wrapActs, true}"}}},
+		{"../state/access_widening.go", "{append([]string{model.ActSlotSetMode}, WrapActs...), true}", "{WrapActs, true}"}}},
 	{"approver creates the requester", "bare,guide,security", clientSigns, "create account", []replacement{
-		{"reach.go", " || s.makesRequester(r, m.Actor, p)", ""}}},
+		{"approvals.go", " || rules.MakesRequester(s, r, m.Actor, p)", ""}}},
 	{"login certificate without roles", "generated,account.reset,security", actsAsAnother, "add login certificate", []replacement{
-		{"accounts.go", `case name != "":`, `case name != "" && other != accountReset:`}}},
+		{"../rules/accounts.go", `case name != "":`, `case name != "" && other != model.ActAccountReset:`}}},
 	{"token that people bring", "bare,none,crypto", knowsCode, "take over", []replacement{
-		{"slots.go", "seat.Adopted = s.adopted(c.Slot, seat, old, m)", ""}}},
+		{"slots.go", "seat.Adopted = s.IsAdopted(c.Slot, seat, old, m)", ""}}},
 	{"one token on two nodes", "known,none,crypto", opensUnattended, "take over", []replacement{withoutSharing}},
 	{"one token in two slots", "bare,signing.add,admin", clientSigns, "take over", []replacement{withoutSharing}},
 }
 
-var withoutSharing = replacement{"access_intended.go", "append(s.joining(slot, seat), s.sharing(slot, seat)...)", "s.joining(slot, seat)"}
+var withoutSharing = replacement{"access.go", "append(s.AccessByJoining(slot, seat), s.AccessBySharing(slot, seat)...)",
+	"s.AccessByJoining(slot, seat)"}
 
 // shortest returns the shortest sequence of this kind that a search has found.
 func (k knownRoute) shortest(s *search) route {
@@ -138,7 +139,7 @@ func (k knownRoute) overlay(t *testing.T) string {
 		if n := strings.Count(string(source), r.old); n != 1 {
 			t.Fatalf("%s has %q %d times, not once: update the replacement that switches this fix off", r.file, r.old, n)
 		}
-		files[original] = filepath.Join(dir, r.file)
+		files[original] = filepath.Join(dir, strings.ReplaceAll(r.file, "/", "-"))
 		must(os.WriteFile(files[original], []byte(strings.Replace(string(source), r.old, r.new, 1)), 0o600))
 	}
 

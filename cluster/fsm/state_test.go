@@ -96,7 +96,7 @@ func wantAllSet(t *testing.T, path string, v reflect.Value) {
 	t.Helper()
 	set := make(map[string]bool)
 	walk(path, v, set)
-	delete(set, "fsm.State.view") // it is not replicated
+	delete(set, "state.State.view") // it is not replicated
 	for field, ok := range set {
 		if !ok {
 			t.Errorf("%s is set nowhere in history() and succession()", field)
@@ -109,7 +109,7 @@ func walk(path string, v reflect.Value, set map[string]bool) {
 		return
 	}
 	if v.Type() == reflect.TypeFor[model.Inventory]() {
-		walk("fsm.Inventory.list", reflect.ValueOf(v.Interface().(model.Inventory).List().Map()), set)
+		walk("model.Inventory.list", reflect.ValueOf(v.Interface().(model.Inventory).List().Map()), set)
 	}
 	set[path] = set[path] || !v.IsZero()
 	switch v.Kind() {

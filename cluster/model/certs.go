@@ -60,7 +60,8 @@ func (c Certs) Validate() error {
 
 // Changed notes what a report changed about the certificates beside a key.
 func (h *Held) Changed(old Held, at time.Time) {
-	if h.CertsSince = old.CertsSince; h.Certs != old.Certs {
+	h.CertsSince = old.CertsSince
+	if h.Certs != old.Certs {
 		h.CertsSince = at
 	}
 	if h.Stored == "" { // as before protocol 3

@@ -107,7 +107,7 @@ func DeleteFrom[T any](list []T, unwanted func(T) bool) (rest []T, found bool) {
 // CheckCount refuses a signature counter that does not go up: two devices then hold the same passkey
 // (WebAuthn, section 6.1.1). An authenticator without a counter says 0 each time.
 func (p *Passkey) CheckCount(count uint32) error {
-	if count > p.Count || count == 0 && p.Count == 0 {
+	if count > p.Count || (count == 0 && p.Count == 0) {
 		return nil
 	}
 	return Refuse("passkey-copied", p.Name, p.Count, count)

@@ -207,7 +207,7 @@ func (n Node) Had(key string) bool {
 // Admits tells whether the node may connect with an identity key: the present one, or the last one while the node
 // changes over.
 func (n Node) Admits(key string) bool {
-	return n.Key == key || n.Changing && n.Past[len(n.Past)-1].Key == key
+	return n.Key == key || (n.Changing && n.Past[len(n.Past)-1].Key == key)
 }
 
 // An Edge is the trust of one node in another: whether it takes key packages from there. A removed edge is

@@ -109,7 +109,7 @@ func leavePolicySetAllowed(c *commands.LeavePolicySet, s *state.State, _ model.M
 func MakesApprover(s *state.State, r Rules, actor model.Actor, role string) bool {
 	if c := r.Account; c != nil {
 		old := s.Accounts[c.Name]
-		return (model.Account{Roles: c.Roles}).Has(role) && (c.New || old.Disabled && !c.Disabled || WidensRole(old, c.Roles, role))
+		return (model.Account{Roles: c.Roles}).Has(role) && (c.New || (old.Disabled && !c.Disabled) || WidensRole(old, c.Roles, role))
 	}
 	return r.opens != nil && s.Accounts[r.opens(actor)].Has(role)
 }

@@ -46,7 +46,7 @@ func (s *State) Eligible(account model.Account, a model.Approval, role string) b
 	return account.IndependentOf(a) && slices.ContainsFunc(account.Roles, func(r model.RoleGrant) bool {
 		lacks := func(label string) bool { return !slices.Contains(r.Slots, label) }
 		return r.Role == role && !s.excludes(r, a) &&
-			(len(r.Slots) == 0 || !slices.ContainsFunc(append(a.From.Items(), a.Slot), lacks) && s.coversSigner(r, a))
+			(len(r.Slots) == 0 || (!slices.ContainsFunc(append(a.From.Items(), a.Slot), lacks) && s.coversSigner(r, a)))
 	})
 }
 

@@ -19,7 +19,7 @@ func Authorize(s *State, a model.Actor, node string, p model.Permission, slot st
 		return model.Refuse("no-permission", model.Clip(string(p)))
 	}
 	if s.Cluster.ID == "" {
-		if p == model.MayCreateCluster && (a.Kind == model.ByConsole || a.Kind == model.ByNode && a.Name == node) {
+		if p == model.MayCreateCluster && (a.Kind == model.ByConsole || (a.Kind == model.ByNode && a.Name == node)) {
 			return nil
 		}
 		return model.Refuse("no-cluster")

@@ -62,7 +62,7 @@ func (s *State) Holds(slot, account string, p model.Split) error {
 // nobody could ever rebuild it. giveUp says that its keys are given up.
 func (s *State) KeepsShared(label, node string, giveUp bool) error {
 	seat, ok := s.Slots[label].Seats[node]
-	if !ok || giveUp || seat.Mode != model.Shared && seat.Next == 0 {
+	if !ok || giveUp || (seat.Mode != model.Shared && seat.Next == 0) {
 		return nil
 	}
 	return model.Refuse("code-with-custodians", node, label)

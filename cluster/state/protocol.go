@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -46,9 +47,10 @@ func CheckProtocol(s *State, cmd commands.Command, actor model.Actor) error {
 	}
 
 	if s.NeedsUpgrade() && !s.servesUpgrade(cmd) {
-		n, _ := s.memberBelow(model.MinProtocol)
-		return model.Errorf(model.Upgrade, "nothing can be changed until the upgrade is complete, because node %q has last run a version before 1.2.0 (%s): "+
-			"upgrade and start that node, or remove it if it is gone for good", n.Name, n.Version)
+		// An upgraded node is among them until a majority has recorded its version, so the message names all.
+		older := slices.DeleteFunc(cow.SortedKeys(s.Nodes), func(name string) bool { return s.Nodes[name].Protocol >= model.MinProtocol })
+		return model.Errorf(model.Upgrade, "nothing can be changed until the upgrade is complete. The last recorded version is before 1.2.0 for %s: "+
+			"upgrade and start all nodes, and remove any that is gone for good", strings.Join(older, ", "))
 	}
 
 	need := max(commands.Protocol(cmd), commands.FieldsSince(reflect.ValueOf(actor)))

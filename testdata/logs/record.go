@@ -14,7 +14,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 const hashLength = 12
@@ -32,7 +35,7 @@ type line struct {
 
 // A position is a state, and the index of the line that has led to it.
 type position struct {
-	state *fsm.State
+	state *state.State
 	index uint64
 }
 
@@ -40,7 +43,7 @@ func main() {
 	after := flag.Uint64("upgrade-after", 0, "keep the entries up to this `index` in their protocol, and upgrade the nodes then")
 	flag.Parse()
 
-	positions := []position{{state: new(fsm.State)}} // by index of the input
+	positions := []position{{state: new(state.State)}} // by index of the input
 	for in := json.NewDecoder(os.Stdin); in.More(); {
 		var l line
 		check(in.Decode(&l))
@@ -49,13 +52,13 @@ func main() {
 
 		switch {
 		case l.Snapshot != "":
-			restored, err := fsm.ReadSnapshot(strings.NewReader(l.Snapshot))
+			restored, err := state.ReadSnapshot(strings.NewReader(l.Snapshot))
 			check(err)
 			at = write(position{restored, at.index + 1}, l)
 		case l.Index <= *after:
 			at = apply(at, l.Entry)
 		default:
-			entry := protocolField.ReplaceAll(l.Entry, fmt.Appendf(nil, `"protocol":%d`, fsm.Protocol))
+			entry := protocolField.ReplaceAll(l.Entry, fmt.Appendf(nil, `"protocol":%d`, model.Protocol))
 			at = apply(upgrade(at, entry), entry)
 		}
 
@@ -65,18 +68,18 @@ func main() {
 
 // upgrade has each older node report the protocol of this release, at the time of the next entry.
 func upgrade(at position, next []byte) position {
-	e, err := fsm.DecodeLogEntry(next)
+	e, err := commands.DecodeLogEntry(next)
 	check(err)
 
 	for _, name := range slices.Sorted(maps.Keys(at.state.Nodes)) {
 		node := at.state.Nodes[name]
-		if node.Protocol == fsm.Protocol {
+		if node.Protocol == model.Protocol {
 			continue
 		}
 
-		node.Protocol = fsm.Protocol
-		meta := fsm.Meta{Time: e.Meta.Time, Node: name, Actor: fsm.Actor{Kind: fsm.ByNode, Name: name}}
-		entry, err := fsm.EncodeLogEntry(&fsm.SetNode{Node: node}, meta)
+		node.Protocol = model.Protocol
+		meta := model.Meta{Time: e.Meta.Time, Node: name, Actor: model.Actor{Kind: model.ByNode, Name: name}}
+		entry, err := commands.EncodeLogEntry(&commands.SetNode{Node: node}, meta)
 		check(err)
 		at = apply(at, entry)
 	}
@@ -85,7 +88,7 @@ func upgrade(at position, next []byte) position {
 }
 
 func apply(at position, entry []byte) position {
-	e, err := fsm.DecodeLogEntry(entry)
+	e, err := commands.DecodeLogEntry(entry)
 	check(err)
 
 	next, _ := fsm.Next(at.state, at.index+1, e) // a refusal is a result like any other

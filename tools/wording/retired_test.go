@@ -95,16 +95,16 @@ var exceptions = []exception{
 	{"node/members/forward/key.go", "keyferry sealing key v1", "is signed"},
 	{"node/coverage/catalog/basis.go", "seat %q", "is hashed"},
 
-	{"cluster/fsm/refusals_legacy.go", "", hashed},
-	{"cluster/fsm/chain.go", "audit trail", hashed},
+	{"cluster/model/refusals_legacy.go", "", hashed},
+	{"cluster/commands/audit.go", "audit trail", hashed},
 	{"node/base/acts/acts.go", "without a quorum", "is in audit entries, which people search for"},
-	{"cluster/fsm/signing_freeze.go", "seals its keys", hashed},
+	{"cluster/state/signing.go", "seals its keys", hashed},
 
 	// words.Detail rewords these where they are shown.
-	{"cluster/fsm/accounts.go", "one-time passwords removed", hashed},
-	{"cluster/fsm/factors.go", "one-time passwords added", hashed},
-	{"cluster/fsm/nodes.go", "console address", hashed},
-	{"cluster/fsm/slots_former_tokens.go", "the guards of its removed tokens", hashed},
-	{"cluster/fsm/sync.go", "sealed once all have them", hashed},
+	{"cluster/commands/accounts.go", "one-time passwords removed", hashed},
+	{"cluster/commands/factors.go", "one-time passwords added", hashed},
+	{"cluster/model/nodes.go", "console address", hashed},
+	{"cluster/commands/slots.go", "the guards of its removed tokens", hashed},
+	{"cluster/model/sync.go", "sealed once all have them", hashed},
 	{"node/status/words/details.go", "", "rewords what is in the hash chain"},
 }

@@ -13,12 +13,12 @@ import (
 	"testing"
 )
 
-// newCallers lists the files that make an callers.Caller instead of passing one on, each with its number of places. Such a caller has no
+// newCallers lists the files that make a Caller instead of passing one on, each with its number of places. Such a caller has no
 // Reviewer, so its commands run even in a dry run. Add a place only if no request can reach it before its first command.
 var newCallers = map[string]int{
 	// The conversion itself, and the start of a request.
-	"cluster/fsm/caller.go":   1,
-	"api/apiserver/server.go": 1,
+	"cluster/callers/callers.go": 1,
+	"api/apiserver/server.go":    1,
 
 	// What a node does in its own name.
 	"cluster/log_lost.go":        1,
@@ -112,11 +112,11 @@ func countNewCallers(tree fs.FS, name string) (int, error) {
 	for node := range ast.Preorder(file) {
 		switch node := node.(type) {
 		case *ast.CallExpr:
-			if method, ok := node.Fun.(*ast.SelectorExpr); ok && method.Sel.Name == "Unreviewed" && len(node.Args) == 0 {
+			if typeName(file, node.Fun) == "callers.Unreviewed" {
 				count++
 			}
 		case *ast.CompositeLit:
-			if typeName(file, node.Type) == "fsm.Caller" {
+			if typeName(file, node.Type) == "callers.Caller" {
 				count++
 			}
 		}
@@ -124,7 +124,7 @@ func countNewCallers(tree fs.FS, name string) (int, error) {
 	return count, nil
 }
 
-// typeName returns the name of a type in a file, with that of its package.
+// typeName returns the name of a type or function in a file, with that of its package.
 func typeName(file *ast.File, e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.Ident:

@@ -20,7 +20,7 @@ const (
 	cloneCalls = 3
 )
 
-// A AddressBook holds what this node has found out about the addresses of the others. It is in memory: the node stores only those that a
+// An AddressBook holds what this node has found out about the addresses of the others. It is in memory: the node stores only those that a
 // person has given it.
 type AddressBook struct {
 	quiet time.Duration // a process that has not called for so long counts as gone
