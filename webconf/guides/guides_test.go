@@ -20,7 +20,7 @@ func TestRender(t *testing.T) {
 		{"links", "[a](b.md#x) [b](../settings.md) [c](#y) [d](https://toml.io)",
 			`<p><a href="/guides/b#x">a</a> <a href="/guides/settings">b</a> <a href="#y">c</a> <a href="https://toml.io">d</a></p>`},
 		{"files that are not served", "[the `x` format](../../backup/FORMAT.md#a), [c](../images/)",
-			`<p>the <code>x</code> format (backup/FORMAT.md in the source), c (docs/images in the source)</p>`},
+			`<p>the <code>x</code> format (<code>backup/FORMAT.md</code> in the source), c (<code>docs/images</code> in the source)</p>`},
 		{"output", "```text\nok\n```", `<pre class="output" tabindex="0">ok</pre>`},
 		{"picture", "![A list](../images/a.png)", `<p><img src="/guides/images/a.png" alt="A list"></p>`},
 		{"code", "```sh\n  a <b> &\nc\n```", `<pre class="cmd" tabindex="0">  a &lt;b&gt; &amp;c</pre>`},

@@ -13,6 +13,7 @@ import (
 	"github.com/yuin/goldmark/ast"
 	"github.com/yuin/goldmark/extension"
 	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/util"
 )
 
 // A document is a parsed Markdown file.
@@ -113,8 +114,12 @@ func (d document) relink(n ast.Node, destination *[]byte) {
 	for n.HasChildren() {
 		parent.InsertBefore(parent, n, n.FirstChild())
 	}
+
 	file, _, _ := strings.Cut(string(*destination), "#")
-	parent.ReplaceChild(parent, n, ast.NewString([]byte(" ("+path.Join("docs", path.Dir(d.file), file)+" in the source)")))
+	name := util.EscapeHTML([]byte(path.Join("docs", path.Dir(d.file), file)))
+	where := ast.NewString(fmt.Appendf(nil, " (<code>%s</code> in the source)", name))
+	where.SetCode(true) // written as it is
+	parent.ReplaceChild(parent, n, where)
 }
 
 // address returns the console's URL for a link destination, and reports whether it can be reached from there.
