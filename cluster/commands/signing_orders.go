@@ -41,6 +41,9 @@ type ReportOrders struct {
 	Done []uint64 `json:"done"` // their indexes
 
 	Refused []model.RefusedOrder `json:"refused,omitempty"`
+
+	// Changed has the indexes of the orders to change attributes, by fingerprint: one report of keys gives several the same index.
+	Changed map[string]uint64 `json:"changed,omitempty" since:"8"`
 }
 
 func (c *ReportOrders) Kind() string               { return "certificate.report" }
@@ -52,7 +55,14 @@ func (c *ReportOrders) Validate() error {
 			return err
 		}
 	}
-	return model.Check(model.CheckLabel(c.Slot), model.CheckRange("number of orders", len(c.Done)+len(c.Refused), 1, model.MaxOrderBytes/model.OrderOverhead))
+	for fingerprint := range c.Changed {
+		if err := model.CheckToken("key fingerprint", fingerprint); err != nil {
+			return err
+		}
+	}
+
+	orders := len(c.Done) + len(c.Refused) + len(c.Changed)
+	return model.Check(model.CheckLabel(c.Slot), model.CheckRange("number of orders", orders, 1, model.MaxOrderBytes/model.OrderOverhead))
 }
 
 // Refusal returns the key because of which an order was refused, or "".

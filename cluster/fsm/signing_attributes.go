@@ -55,7 +55,7 @@ func rememberChange(s *state.State, c *commands.OrderAttributes, source string) 
 	s.AttributeRecords = cow.With(s.AttributeRecords, name, change)
 	if len(s.AttributeRecords) > model.KeptAttributeRecords {
 		maps.DeleteFunc(s.AttributeRecords, func(_ string, r model.AttributeRecord) bool {
-			return r.Slot == c.Slot && !s.RemembersKey(r.Slot, r.Key)
+			return !s.RemembersKey(r.Slot, r.Key)
 		})
 	}
 }

@@ -20,7 +20,8 @@ func TestAttributeChangesAreRepeated(t *testing.T) {
 	ordered := play(t, purposeBase(t, wide), step{"node1", anna, keysAct("restrict", model.ActKeyRestrict)},
 		step{"node1", daemon1, &commands.OrderAttributes{Act: "restrict", Slot: "payments", Nodes: []string{"node2"}, Key: "key-1",
 			Order: model.AttributeOrder{Revoke: 1}}})
-	done := play(t, ordered, reportsKey("node2", narrow), step{"node2", daemon2, &commands.ReportOrders{Slot: "payments", Done: []uint64{pending(ordered)}}})
+	done := play(t, ordered, reportsKey("node2", narrow),
+		step{"node2", daemon2, &commands.ReportOrders{Slot: "payments", Changed: map[string]uint64{"key-1": pending(ordered)}}})
 	if pending(done) != 0 {
 		t.Fatal("the report of the change has caused another order")
 	}
@@ -46,6 +47,26 @@ func TestAttributeChangesAreRepeated(t *testing.T) {
 		if s.ChangedAttributes("payments", "key-1").Revoke != 1 {
 			t.Errorf("%s: the change is forgotten", name)
 		}
+	}
+}
+
+// The keys of one report get orders with the same index. The end of one must not end the others.
+func TestRepeatedChangesEndOneByOne(t *testing.T) {
+	s := *purposeBase(t, testHeld("key-1"))
+	keys := []model.Held{testHeld("key-2"), testHeld("key-3")}
+	for _, key := range keys {
+		record := model.AttributeRecord{Slot: "payments", Key: key.Fingerprint, Order: model.AttributeOrder{Revoke: 1}, Sources: []string{"node2"}}
+		s.AttributeRecords = cow.With(s.AttributeRecords, model.DestructionName("payments", key.Fingerprint), record)
+	}
+
+	ordered := play(t, &s, step{"node2", daemon2, &commands.ReportKeys{Slot: "payments", Put: keys}})
+	if orders := ordered.Keys["payments"]["node2"].Attributes; len(orders) != 2 {
+		t.Fatalf("node2 has the orders %v", orders)
+	}
+
+	after := play(t, ordered, step{"node2", daemon2, &commands.ReportOrders{Slot: "payments", Changed: map[string]uint64{"key-2": ordered.Index}}})
+	if orders := after.Keys["payments"]["node2"].Attributes; len(orders) != 1 || orders["key-3"].Index != ordered.Index {
+		t.Errorf("after the first change, node2 has the orders %v", orders)
 	}
 }
 

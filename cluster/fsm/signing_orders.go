@@ -66,7 +66,7 @@ func applyReportOrders(c *commands.ReportOrders, s *state.State, m model.Meta) e
 
 	orders := inv.Orders
 	inv = inv.WithoutFreezing(c.Done)
-	inv = inv.WithoutAttributeOrders(c.Done)
+	inv = inv.WithoutAttributeOrders(c.Changed)
 	inv.Orders = maps.Clone(inv.Orders)
 	maps.DeleteFunc(inv.Orders, func(_ string, o model.CertificateOrder) bool {
 		return slices.Contains(c.Done, o.Index) || c.Refusal(o) != ""

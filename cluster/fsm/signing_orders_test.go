@@ -200,14 +200,14 @@ func TestAttributeOrders(t *testing.T) {
 	s = play(t, s, ordering("restrict", model.AttributeOrder{Revoke: 1}))
 	first := s.Index
 	s = play(t, s, ordering("describe", model.AttributeOrder{Key: map[string][]byte{"CKA_END_DATE": []byte("20400101")}}),
-		step{"node2", daemon2, &commands.ReportOrders{Slot: "payments", Done: []uint64{first}}})
+		step{"node2", daemon2, &commands.ReportOrders{Slot: "payments", Changed: map[string]uint64{"key-1": first}}})
 	left := s.Keys["payments"]["node2"].Attributes["key-1"]
 	change := s.ChangedAttributes("payments", "key-1")
 	if left.Index <= first || change.Revoke != 1 || string(change.Key["CKA_END_DATE"]) != "20400101" {
 		t.Fatalf("after a report of the first order, node2 has %+v for %+v", left, change)
 	}
 
-	s = play(t, s, step{"node2", daemon2, &commands.ReportOrders{Slot: "payments", Done: []uint64{left.Index}}})
+	s = play(t, s, step{"node2", daemon2, &commands.ReportOrders{Slot: "payments", Changed: map[string]uint64{"key-1": left.Index}}})
 	if orders := s.Keys["payments"]["node2"].Attributes; orders != nil {
 		t.Errorf("node2 still has %+v", orders)
 	}

@@ -2,7 +2,6 @@ package model
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/keyferry/keyferry/internal/cow"
 )
@@ -14,7 +13,7 @@ const (
 	// MaxAttribute bounds the value of an attribute in an order, in bytes.
 	MaxAttribute = 4 << 10
 
-	// KeptAttributeRecords is the size of State.AttributeRecords above which a new record drops those of the keys that its slot no longer knows.
+	// KeptAttributeRecords is the size of State.AttributeRecords above which a new record drops those of the keys that their slots no longer know.
 	KeptAttributeRecords = 10_000
 
 	// attributeOrderBytes is more than a PendingChange takes in an inventory.
@@ -62,10 +61,10 @@ func (o AttributeOrder) MayBeUndone(was, now Held) bool {
 	return now.Traits != was.Traits || now.Extra > was.Extra || (len(o.Public) > 0 && now.Stored != was.Stored)
 }
 
-// WithoutAttributeOrders returns the inventory without the orders to change attributes that have these indexes.
-func (i Inventory) WithoutAttributeOrders(done []uint64) Inventory {
+// WithoutAttributeOrders returns the inventory without the orders to change attributes whose indexes done has, by fingerprint.
+func (i Inventory) WithoutAttributeOrders(done map[string]uint64) Inventory {
 	i.Attributes = maps.Clone(i.Attributes)
-	maps.DeleteFunc(i.Attributes, func(_ string, o PendingChange) bool { return slices.Contains(done, o.Index) })
+	maps.DeleteFunc(i.Attributes, func(fingerprint string, o PendingChange) bool { return done[fingerprint] == o.Index })
 	i.Attributes = OrNil(i.Attributes)
 	return i
 }

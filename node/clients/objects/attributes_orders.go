@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
@@ -56,19 +57,32 @@ func (o *Objects) applyAttributes(ctx context.Context, slot string, token *hsm.T
 			return err
 		}
 
-		var done []uint64
+		done := map[string]uint64{}
 		var failed error
 		for _, fingerprint := range fingerprints {
 			err := o.obeyAttributes(ctx, slot, token, objects, fingerprint, orders[fingerprint])
 			if err == nil {
-				done = append(done, orders[fingerprint].index)
+				done[fingerprint] = orders[fingerprint].index
 			}
 			failed = errors.Join(failed, err)
 		}
 
 		// The worker has read the usages back. A listing could not tell more, since a module need not store the other attributes.
-		return o.reportDone(ctx, slot, failed, func(hsm.Objects) ([]uint64, string) { return done, "" })
+		return errors.Join(failed, o.reportChanged(ctx, slot, done))
 	})
+}
+
+// reportChanged reports the keys of a slot, and then the orders that are done.
+func (o *Objects) reportChanged(ctx context.Context, slot string, done map[string]uint64) error {
+	if err := o.deps.Keys.Report(ctx, slot); err != nil {
+		return err
+	}
+	if len(done) == 0 {
+		return nil
+	}
+
+	_, err := o.h.Cluster.Apply(ctx, &commands.ReportOrders{Slot: slot, Changed: done}, o.h.Self())
+	return err
 }
 
 // obeyAttributes carries out one order for each object of its key: a token can have a key twice.
@@ -96,7 +110,7 @@ func (o *Objects) obeyAttributes(ctx context.Context, slot string, token *hsm.To
 		return err
 	}
 
-	o.rememberRefusal(order.index, refusedOrder{slot: slot, key: fingerprint, cause: acts.Line(refusal.Error())})
+	o.rememberRefusal(orderID{slot: slot, key: fingerprint, index: order.index}, acts.Line(refusal.Error()))
 	return refusal
 }
 

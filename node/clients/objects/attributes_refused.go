@@ -12,15 +12,15 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A refusedOrder has been carried out, except for the usages.
-type refusedOrder struct {
+// An orderID names an order to change attributes. The orders for several keys can have the same index.
+type orderID struct {
 	slot  string
 	key   string // fingerprint
-	cause string
+	index uint64
 }
 
-// refusedOrders has them by index. It is replaced, and never changed.
-type refusedOrders map[uint64]refusedOrder
+// refusedOrders has the cause for each order that has been carried out except for the usages. It is replaced, and never changed.
+type refusedOrders map[orderID]string
 
 // keepsUsages reports whether an error means that another attempt would not clear the usages either: the module has refused the change, or
 // has ignored it without an error of its own.
@@ -41,20 +41,20 @@ func (o *Objects) refusals() refusedOrders {
 // waitingRefusals returns the refused orders that the state still has.
 func (o *Objects) waitingRefusals(s *state.State) refusedOrders {
 	waiting := refusedOrders{}
-	for index, r := range o.refusals() {
-		if s.Keys[r.slot][o.h.Name()].Attributes[r.key].Index == index {
-			waiting[index] = r
+	for id, cause := range o.refusals() {
+		if s.Keys[id.slot][o.h.Name()].Attributes[id.key].Index == id.index {
+			waiting[id] = cause
 		}
 	}
 	return waiting
 }
 
-func (o *Objects) rememberRefusal(index uint64, r refusedOrder) {
+func (o *Objects) rememberRefusal(id orderID, cause string) {
 	o.refusing.Lock()
 	defer o.refusing.Unlock()
 
 	refused := o.waitingRefusals(o.h.State())
-	refused[index] = r
+	refused[id] = cause
 	o.refused.Store(refused)
 }
 
@@ -62,7 +62,7 @@ func (o *Objects) rememberRefusal(index uint64, r refusedOrder) {
 // it with the HSM's own tools, or destroyed the key.
 func (v *clientView) staysRefused(fingerprint string) bool {
 	mine := v.inventories()[v.node]
-	_, refused := v.refused[mine.Attributes[fingerprint].Index]
+	_, refused := v.refused[orderID{slot: v.client.Slot, key: fingerprint, index: mine.Attributes[fingerprint].Index}]
 	return refused && coverage.UsagesOf(mine.List().Get(fingerprint))&coverage.RevokedUsages(v.state, v.client.Slot, fingerprint) != 0
 }
 
@@ -70,7 +70,7 @@ func (v *clientView) staysRefused(fingerprint string) bool {
 // a listing outdated, because the listing leaves them out.
 func (v *clientView) descriptionPending(node, fingerprint string) bool {
 	pending, waits := v.inventories()[node].Attributes[fingerprint]
-	_, refused := v.refused[pending.Index]
+	_, refused := v.refused[orderID{slot: v.client.Slot, key: fingerprint, index: pending.Index}]
 	if !waits || (refused && node == v.node) {
 		return false
 	}

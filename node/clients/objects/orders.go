@@ -119,9 +119,8 @@ func (o *Objects) followSlot(ctx context.Context, slot string) {
 // Failures returns, by slot, why this node keeps failing to carry out its orders.
 func (o *Objects) Failures() map[string]string {
 	causes := map[string]string{}
-	refused := o.waitingRefusals(o.h.State())
-	for _, index := range slices.Sorted(maps.Keys(refused)) {
-		causes[refused[index].slot] = refused[index].cause
+	for id, cause := range o.waitingRefusals(o.h.State()) {
+		causes[id.slot] = max(causes[id.slot], cause) // the same one each time
 	}
 
 	for slot, why := range o.failures.Range {
