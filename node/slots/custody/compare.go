@@ -7,21 +7,20 @@ import (
 	"context"
 	"net/http"
 	"sync"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
-// wrongCodes is how many wrong codes a node compares for a slot. It is strict, because the code of an existing token may be short.
-var wrongCodes = guess.Rule{Burst: 5, Interval: time.Hour}
+// maxWrongCodes is how many wrong codes a node compares for a slot until root restarts it. Time does not renew them, because the code
+// of an existing token may be short.
+const maxWrongCodes = 5
 
 // comparisons limits the wrong codes of each slot.
 type comparisons struct {
-	mu    sync.Mutex // held during a comparison, so that parallel guesses are counted too
-	wrong *guess.Limit[string]
+	mu    sync.Mutex     // held during a comparison, so that parallel guesses are counted too
+	wrong map[string]int // by slot
 }
 
 // A compareAnswer is a node's response to a handover of the kind handCompare.
@@ -66,14 +65,13 @@ func (c *Custody) compare(from, slot string, code []byte) (bool, error) {
 	c.comparisons.mu.Lock()
 	defer c.comparisons.mu.Unlock()
 
-	now := time.Now()
-	if now.Before(c.comparisons.wrong.Record(slot, now).Until) {
-		return false, acts.Refuse("%s has got too many wrong authentication codes for slot %q: try again in an hour", c.h.Name(), slot)
+	if c.comparisons.wrong[slot] >= maxWrongCodes {
+		return false, acts.Refuse("%s has got too many wrong authentication codes for slot %q: restart its daemon, and try again", c.h.Name(), slot)
 	}
 
 	same, err := c.deps.Slots.IsOpenWith(slot, code)
 	if err == nil && !same {
-		c.comparisons.wrong.Allow(slot, now)
+		c.comparisons.wrong[slot]++
 	}
 	return same, err
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -73,7 +72,7 @@ func New(h *acts.Host, around Deps) *Custody {
 	c := &Custody{h: h, deps: around, handovers: &handovers{h: h, peers: around.Peers, sealing: around.Sealing, sealingOf: around.SealingOf},
 		keyring: keyring{h, around.People}, shareCollector: newShareCollector(), requests: newRequests(h)}
 	c.Cards = &Cards{c: c}
-	c.comparisons.wrong = guess.New[string](wrongCodes, 0)
+	c.comparisons.wrong = map[string]int{}
 	c.expired = func(k needKey) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
