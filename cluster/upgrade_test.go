@@ -78,7 +78,7 @@ func TestUpgradeTogether(t *testing.T) {
 
 				invite := &commands.AddInvite{Hash: samples.InviteHash(4), Seconds: 3600}
 				_, err := w.nodes["node2"].Apply(t.Context(), invite, console)
-				if !errors.Is(err, model.Upgrade) || !strings.Contains(err.Error(), `"node3"`) {
+				if !errors.Is(err, model.Upgrade) || !strings.Contains(err.Error(), "for node3:") {
 					t.Errorf("while node3 is missing: %v", err)
 				}
 				if snapshots, err := w.nodes["node2"].snaps.List(); err != nil || len(snapshots) > 0 {

@@ -146,7 +146,7 @@ func (a *Recorder) needsApproval(act Act) bool {
 	return fsm.NeedsApproval(a.h.State(), act.Begin(""), act.Caller.Actor, a.h.Name(), time.Now())
 }
 
-// DoAs is Do for an act with a prepared first record. Fields that a member's program does not know are omitted.
+// DoAs is Do for an act with a prepared first record.
 func (a *Recorder) DoAs(ctx context.Context, caller callers.Caller, begin *commands.BeginAct, f func() error) error {
 	return a.DoWithOutcome(ctx, caller, begin, func() string { return "" }, f)
 }
@@ -247,12 +247,13 @@ func resultOf(err error) string {
 }
 
 // DoLocally is Do for acts that must work without a quorum, such as opening a slot. Without one, the act is authorized
-// against the local state, and recorded in the outbox before it runs.
+// against the local state, and recorded in the outbox before it runs. So it is while the cluster takes no commands because a node
+// has not been upgraded: the other nodes must be able to open and close their slots.
 func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error {
 	if err := a.h.Member(); err != nil {
 		return err
 	}
-	if !a.h.Cluster.Status().Quorum {
+	if !a.h.Cluster.Status().Quorum || a.h.State().NeedsUpgrade() {
 		return a.doAlone(ctx, act, f)
 	}
 
@@ -272,6 +273,15 @@ func (a *Recorder) DoLocally(ctx context.Context, act Act, f func() error) error
 	return a.doAlone(ctx, act, f)
 }
 
+// CheckUpgraded refuses an act while some member has last run a version whose rules this one does not follow.
+func (a *Recorder) CheckUpgraded(act Act) error {
+	s := a.h.State()
+	if !s.NeedsUpgrade() {
+		return nil
+	}
+	return Refusing(state.CheckProtocol(s, act.Begin(""), act.Caller.Actor))
+}
+
 // doAlone is DoLocally without a quorum.
 func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
 	if err := a.h.State().CheckAPIToken(act.Caller.Actor, a.h.Now()); err != nil {
@@ -285,6 +295,9 @@ func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
 		return err
 	}
 	if a.needsApproval(act) {
+		if err := a.CheckUpgraded(act); err != nil {
+			return err
+		}
 		return Refuse("this needs approval, which is not possible while the cluster has no majority: wait until it has")
 	}
 	if err := act.Caller.Review(ctx, a.h.State(), act.Begin("")); err != nil {

@@ -10,6 +10,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -80,5 +82,49 @@ func TestActOnNodeThatWasJustCutOff(t *testing.T) {
 				t.Errorf("the audit log has %v, want %v", results, c.results)
 			}
 		})
+	}
+}
+
+// An upgradingReplica has a quorum, but one of its members has last run a version before 1.2.0.
+type upgradingReplica struct{ acts.Replica }
+
+func (r upgradingReplica) State() *state.State {
+	s := *r.Replica.State()
+	s.Nodes = cow.With(s.Nodes, "old", model.Node{Name: "old", Protocol: model.MinProtocol - 1})
+	return &s
+}
+
+func (r upgradingReplica) Apply(_ context.Context, cmd commands.Command, caller callers.Caller) (uint64, error) {
+	return 0, state.CheckProtocol(r.State(), cmd, caller.Actor)
+}
+
+func TestLocalActDuringUnfinishedUpgrade(t *testing.T) {
+	t.Parallel()
+	h := nodetest.Host(t)
+	upgraded := h.Cluster
+	h.Cluster = upgradingReplica{upgraded}
+
+	ran := false
+	act := acts.Act{Caller: nodetest.Console, Permission: model.MayActivate, Name: "slot.activate", Object: "slot/demo"}
+	err := h.Acts.DoLocally(t.Context(), act, func() error {
+		ran = true
+		return nil
+	})
+	if err != nil || !ran {
+		t.Fatalf("the act has run: %v; %v", ran, err)
+	}
+	if err := h.Acts.CheckUpgraded(act); !errors.Is(err, model.Upgrade) {
+		t.Errorf("CheckUpgraded: %v", err)
+	}
+	if err := h.Acts.FlushOnce(t.Context()); !errors.Is(err, model.Upgrade) {
+		t.Errorf("its records, before the upgrade is complete: %v", err)
+	}
+
+	h.Cluster = upgraded
+	if err := h.Acts.FlushOnce(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if audit := h.State().Audit; audit[len(audit)-1].Act != act.Name || audit[len(audit)-1].Result != model.Done {
+		t.Errorf("the last entry is %+v", audit[len(audit)-1])
 	}
 }

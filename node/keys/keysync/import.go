@@ -78,6 +78,9 @@ func (y *Importer) Import(ctx context.Context, caller callers.Caller, digest str
 
 	detail := fmt.Sprintf("package %s from %s, %s", s.Header.ID, s.Header.Source, acts.Plural(s.Header.Keys, "key"))
 	begin := importAct(y.h.State(), caller, slot, s.Header.ID, detail)
+	if err := y.h.Acts.CheckUpgraded(begin); err != nil { // the state may lack what decides whether a key may come here
+		return nil, err
+	}
 	if caller.Kind != model.ByNode {
 		state := y.h.State()
 		begin.Kinds = keyforms.Kinds(state, slot, pkg.Content.Keys)
