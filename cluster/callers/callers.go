@@ -45,7 +45,7 @@ func (c Caller) AcceptLoss(id string) Caller {
 	return c
 }
 
-// AcceptNoLoss returns a caller who accepts NoLoss, unless c has another ID.
+// AcceptNoLoss returns a caller who accepts model.NoLoss, unless c has another ID.
 func (c Caller) AcceptNoLoss() Caller {
 	if c.HasLossID() {
 		return c
@@ -59,7 +59,8 @@ func (c Caller) LossIDs() string { return c.loss }
 // HasLossID reports whether the caller has given the ID of any loss.
 func (c Caller) HasLossID() bool { return c.loss != "" }
 
-// AcceptedLoss returns the ID of the loss for a log entry. That has room for one, so of several it is the first: CheckLoss chooses the right one.
+// AcceptedLoss returns the ID of the loss for a log entry. That has room for one, so of several it is the first:
+// fsm.CheckLoss chooses the right one.
 func (c Caller) AcceptedLoss() string {
 	id, _, _ := strings.Cut(c.loss, model.LossSeparator)
 	return id

@@ -10,49 +10,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-// DescribeRoles lists roles with their slots.
-func DescribeRoles(roles []model.RoleGrant) string {
-	words := make([]string, len(roles))
-	for i, r := range roles {
-		words[i] = r.String()
-	}
-	return cmp.Or(strings.Join(words, "; "), "no role")
-}
-
-// checkRoles wants known roles, each once, with slots only where a role can have them.
-func checkRoles(roles []model.RoleGrant) error {
-	for i, r := range roles {
-		if err := model.CheckOneOf("role", r.Role, model.Roles()...); err != nil {
-			return err
-		}
-		if slices.ContainsFunc(roles[:i], func(o model.RoleGrant) bool { return o.Role == r.Role }) {
-			return model.Errorf(model.Invalid, "the role %q is given twice: give it once, with all its slots", r.Role)
-		}
-		if len(r.Slots) > 0 && !model.IsSlotRole(r.Role) {
-			return model.Errorf(model.Invalid, "the role %q is for the whole cluster: give it without slots", r.Role)
-		}
-		if len(r.Slots) > model.MaxSlots {
-			return model.Errorf(model.Invalid, "the role %q names %d slots; at most %d are allowed", r.Role, len(r.Slots), model.MaxSlots)
-		}
-		for j, label := range r.Slots {
-			if err := model.CheckLabel(label); err != nil {
-				return err
-			}
-			if slices.Contains(r.Slots[:j], label) {
-				return model.Errorf(model.Invalid, "the role %q names slot %q twice", r.Role, label)
-			}
-		}
-	}
-	return nil
-}
-
-func checkPasswordHash(name, hash string) error {
-	if len(hash) > model.MaxHash || !model.Argon2Pattern.MatchString(hash) { // it may be a password: not for a message
-		return model.Errorf(model.Invalid, "the password hash of account %q is not argon2id in its usual encoding", model.Clip(name))
-	}
-	return nil
-}
-
 // PutAccount makes an account (New), or changes who it is and what it may do. Passwords of accounts that
 // are there have commands of their own, so that a change of one cannot touch the other.
 type PutAccount struct {
@@ -91,8 +48,11 @@ func (c *PutAccount) Validate() error {
 			return err
 		}
 	}
-	return model.Check(model.Optional(c.FullName, model.CheckLine("full name", c.FullName, model.MaxFullName)),
-		model.CheckAccountName(c.Name), checkRoles(c.Roles))
+	return model.Check(
+		model.Optional(c.FullName, model.CheckLine("full name", c.FullName, model.MaxFullName)),
+		model.CheckAccountName(c.Name),
+		checkRoles(c.Roles),
+	)
 }
 
 // SetPassword is a person's new password, for the account that is logged in and no other.
@@ -136,8 +96,6 @@ func (c *RemoveAccount) Kind() string               { return "account.remove" }
 func (c *RemoveAccount) Describe() (string, string) { return "account/" + c.Name, "" }
 func (c *RemoveAccount) Validate() error            { return model.CheckAccountName(c.Name) }
 
-const ActSuspended = "signing.suspend"
-
 // ReportLock says that the node locked an account.
 type ReportLock struct {
 	Name  string    `json:"name"`
@@ -172,3 +130,46 @@ type EndSessions struct {
 func (c *EndSessions) Kind() string               { return "account.end-sessions" }
 func (c *EndSessions) Describe() (string, string) { return "account/" + c.Name, "" }
 func (c *EndSessions) Validate() error            { return model.CheckAccountName(c.Name) }
+
+// DescribeRoles lists roles with their slots.
+func DescribeRoles(roles []model.RoleGrant) string {
+	words := make([]string, len(roles))
+	for i, r := range roles {
+		words[i] = r.String()
+	}
+	return cmp.Or(strings.Join(words, "; "), "no role")
+}
+
+// checkRoles wants known roles, each once, with slots only where a role can have them.
+func checkRoles(roles []model.RoleGrant) error {
+	for i, r := range roles {
+		if err := model.CheckOneOf("role", r.Role, model.Roles()...); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(roles[:i], func(o model.RoleGrant) bool { return o.Role == r.Role }) {
+			return model.Errorf(model.Invalid, "the role %q is given twice: give it once, with all its slots", r.Role)
+		}
+		if len(r.Slots) > 0 && !model.IsSlotRole(r.Role) {
+			return model.Errorf(model.Invalid, "the role %q is for the whole cluster: give it without slots", r.Role)
+		}
+		if len(r.Slots) > model.MaxSlots {
+			return model.Errorf(model.Invalid, "the role %q names %d slots; at most %d are allowed", r.Role, len(r.Slots), model.MaxSlots)
+		}
+		for j, label := range r.Slots {
+			if err := model.CheckLabel(label); err != nil {
+				return err
+			}
+			if slices.Contains(r.Slots[:j], label) {
+				return model.Errorf(model.Invalid, "the role %q names slot %q twice", r.Role, label)
+			}
+		}
+	}
+	return nil
+}
+
+func checkPasswordHash(name, hash string) error {
+	if len(hash) > model.MaxHash || !model.Argon2Pattern.MatchString(hash) { // it may be a password: not for a message
+		return model.Errorf(model.Invalid, "the password hash of account %q is not argon2id in its usual encoding", model.Clip(name))
+	}
+	return nil
+}

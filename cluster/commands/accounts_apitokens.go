@@ -36,12 +36,16 @@ func (c *CreateAPIToken) Validate() error {
 	}
 	for _, r := range c.Roles {
 		if len(r.Slots) > model.MaxAPITokenSlots {
-			return model.About("roles", model.Errorf(model.Invalid, "the role %q names %d slots; a token can name at most %d", model.Clip(r.Role),
-				len(r.Slots), model.MaxAPITokenSlots))
+			return model.About("roles", model.Errorf(model.Invalid, "the role %q names %d slots; a token can name at most %d",
+				model.Clip(r.Role), len(r.Slots), model.MaxAPITokenSlots))
 		}
 	}
-	return model.Check(model.CheckAccountName(c.Account), model.CheckAPITokenID(c.ID), model.About("roles", checkRoles(c.Roles)),
-		model.CheckTime("the expiry", c.Expires))
+	return model.Check(
+		model.CheckAccountName(c.Account),
+		model.CheckAPITokenID(c.ID),
+		model.About("roles", checkRoles(c.Roles)),
+		model.CheckTime("the expiry", c.Expires),
+	)
 }
 
 // RevokeAPIToken revokes a token, even one that waits for approval. Its owner, the token itself and account managers may send it.

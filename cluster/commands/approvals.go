@@ -7,8 +7,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-const ActKeyRename = "key.rename"
-
 // RequestApproval asks people to approve a command that a policy is about. It takes the same permission as
 // the command.
 type RequestApproval struct {
@@ -16,7 +14,7 @@ type RequestApproval struct {
 	Command string          `json:"kind"` // of the command
 	Data    json.RawMessage `json:"data"` // the command
 
-	Once bool `json:"once,omitempty"` // see Caller.Once
+	Once bool `json:"once,omitempty"` // see callers.Caller.Once
 }
 
 func (c *RequestApproval) Kind() string { return "approval.request" }
@@ -54,14 +52,6 @@ func (c *RequestApproval) Validate() error {
 		return model.CheckPolicyAct(cmd.Kind())
 	}
 	return model.Check(model.CheckToken("approval id", c.ID), cmd.Validate())
-}
-
-// ActName is what the trail calls a command or act.
-func ActName(cmd Command) string {
-	if act, ok := cmd.(*BeginAct); ok {
-		return act.Act
-	}
-	return cmd.Kind()
 }
 
 // Requested is the command that a request is about; nil where it was not kept.

@@ -28,9 +28,13 @@ func (c *PutApp) Validate() error {
 			return model.Errorf(model.Invalid, "application %q names slot %q twice", a.Name, label)
 		}
 	}
-	return model.Check(model.About("name", model.CheckName("application name", a.Name)),
-		model.CheckNames("the application", a.Nodes, model.MaxNodes), a.Restart.Validate(),
-		a.Delivery.Validate(a.Restart), a.ValidateAfter())
+	return model.Check(
+		model.About("name", model.CheckName("application name", a.Name)),
+		model.CheckNames("the application", a.Nodes, model.MaxNodes),
+		a.Restart.Validate(),
+		a.Delivery.Validate(a.Restart),
+		a.ValidateAfter(),
+	)
 }
 
 // RemoveApp forgets an application.
@@ -54,10 +58,15 @@ func (c *ReportRun) Describe() (string, string) { return "app/" + c.App, c.Run.D
 
 func (c *ReportRun) Validate() error {
 	r := &c.Run
-	return model.Check(model.CheckName("application name", c.App), model.CheckText("detail", r.Detail, model.MaxText),
+	return model.Check(
+		model.CheckName("application name", c.App),
+		model.CheckText("detail", r.Detail, model.MaxText),
 		model.CheckText("reason", r.Reason, model.MaxText),
-		model.CheckText("what was tried", r.Did, model.MaxText), model.CheckRange("the duration", r.Took, 0, model.MaxRunTook),
-		model.CheckRange("the number of tries", r.Tries, 0, model.MaxRunTries), model.CheckRange("the try", r.Try, 0, r.Tries))
+		model.CheckText("what was tried", r.Did, model.MaxText),
+		model.CheckRange("the duration", r.Took, 0, model.MaxRunTook),
+		model.CheckRange("the number of tries", r.Tries, 0, model.MaxRunTries),
+		model.CheckRange("the try", r.Try, 0, r.Tries),
+	)
 }
 
 // maxTurn is the longest turn, in seconds.
@@ -75,7 +84,9 @@ func (c *TakeTurn) Kind() string               { return "app.turn" }
 func (c *TakeTurn) Describe() (string, string) { return "app/" + c.App, c.Way }
 
 func (c *TakeTurn) Validate() error {
-	return model.Check(model.CheckName("application name", c.App),
+	return model.Check(
+		model.CheckName("application name", c.App),
 		model.CheckOneOf("way to take a turn", c.Way, model.TurnWait, model.TurnSafe, model.TurnNext, model.TurnNow),
-		model.CheckRange("the length of the turn", c.Seconds, 1, maxTurn))
+		model.CheckRange("the length of the turn", c.Seconds, 1, maxTurn),
+	)
 }

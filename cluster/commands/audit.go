@@ -5,142 +5,29 @@ import (
 	"strconv"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// BeginAct authorizes and records an act before it runs. The act may run only after Apply returned
-// without error.
-type BeginAct struct {
-	ID         string           `json:"id"`     // NewID
-	Act        string           `json:"act"`    // "slot.activate", "key.generate"
-	Object     string           `json:"object"` // "slot/payments"
-	Detail     string           `json:"detail,omitempty"`
-	Permission model.Permission `json:"permission"`     // what the actor needs
-	Slot       string           `json:"slot,omitempty"` // label of the slot that the act is about, if it is about one
-	// Digest is the SHA-256 of the whole detail, in hexadecimal, where Detail has only its beginning: an
-	// approval is of all of it.
-	Digest string `json:"digest,omitempty"`
+// The acts of audit entries that follow from other commands.
+const (
+	ActSuspended = "signing.suspend" // an event has closed a client
+	ActVanished  = "key.vanished"    // the last copy of a key is gone
+	ActRestored  = "cluster.restore" // the cluster was restored from a backup
+)
 
-	Whole string `json:"whole,omitempty"` // the whole detail, where Detail has only its beginning, for those who approve the act
-
-	Unabridged bool `json:"unabridged,omitempty"` // the audit trail gets Whole, up to maxUnabridged bytes
-
-	Mode  string                   `json:"mode,omitempty"` // that a token is to have: who will have its code
-	Keys  model.List[model.ActKey] `json:"keys,omitzero"`  // that it is about, where others have to approve it
-	Nodes model.List[string]       `json:"nodes,omitzero"` // that get them
-
-	Kinds  model.List[string] `json:"kinds,omitzero"`   // of the keys that it is about: what they are for after it
-	Brings bool               `json:"brings,omitempty"` // they are from another cluster
-	Signer string             `json:"signer,omitempty"` // label of the slot with whose CA key it signs, where that is not the key itself
-	Escrow string             `json:"escrow,omitempty"` // fingerprint of the master escrow key for which it wraps a key
-
-	// What the act is to achieve, so that authorization can compare who has access then: see access_intended.go.
-	Kept     bool               `json:"kept,omitempty"`     // with Mode Manual: the node keeps the code
-	Module   string             `json:"module,omitempty"`   // of a token that is new to a slot
-	Token    string             `json:"token,omitempty"`    // its serial number, if it exists already
-	Reclaims bool               `json:"reclaims,omitempty"` // only the node knows its code, from an earlier slot
-	From     model.List[string] `json:"from,omitzero"`      // State.Origins of the keys on it
-	Renamed  model.KeyNames     `json:"renamed,omitzero"`   // the names that the key in Keys gets
-
-	// Claims stand for the keys and names that it changes. Acts with a common claim do not overlap, so that two nodes cannot give one
-	// name to two keys.
-	Claims model.List[string] `json:"claims,omitzero"`
-	// Reserves are further claims. No approval covers them, so they may differ when the act is repeated, as a random ID does.
-	Reserves model.List[string] `json:"reserves,omitzero"`
-
-	Last    bool   `json:"last,omitempty"`    // the actor knows that no token will list the key in Keys afterwards
-	Package string `json:"package,omitempty"` // ID of the package from a backup that it imports
-	Domain  bool   `json:"domain,omitempty"`  // its node handles the domain key of the slot
-
-	Scope model.Scope `json:"scope,omitzero"` // what its audit entries name besides; it decides nothing, and no approval covers it
-
-	Offline model.List[string] `json:"offline,omitzero"` // nodes on whose copies a removal does not rely; no approval covers them
-
-	Revokes model.ActRevocation `json:"revokes,omitzero"` // only with ActSignCRL
-
-	Recipient string `json:"recipient,omitempty"` // only with ActExport: the fingerprint of the public key for which it wraps
+// TrailActs lists what apply can write as the act of an audit entry by itself: the kinds of commands, of which the quiet ones stand there
+// when they are denied, the end of what takes several, a theft, and those of notes. Acts on an HSM are named by BeginAct.
+func TrailActs() []string {
+	acts := slices.DeleteFunc(cow.SortedKeys(Kinds), func(kind string) bool { return kind == model.ActKindBeginAct }) // it stands under the act's name
+	acts = append(acts, ActOwnerReplaced, ActStolen, model.ActDeleted, model.ActPostponed, ActVanished, model.ActLoss, ActRestored, ActSuspended)
+	acts = append(acts, model.ActOrderRefused, model.NoteWrongCard, model.ActCountGap, model.ActUseLimit)
+	return slices.Concat(acts, noteActs, HSMNotes, []string{model.ActKeysGone, model.ActKeysBack, model.ActKeysGivenUp})
 }
 
-func (c *BeginAct) Kind() string               { return "act.begin" }
-func (c *BeginAct) Describe() (string, string) { return c.Object, c.Detail }
-
-func (c *BeginAct) Validate() error {
-	if g := model.Permissions[c.Permission]; (len(g.Roles) == 0 && c.Permission != model.MayKeepAccount) || c.Permission == model.MayCreateCluster ||
-		c.Permission == model.MayEndAct {
-		return model.Errorf(model.Invalid, "permission %q is not one for an act", model.Clip(string(c.Permission)))
-	}
-	for _, k := range c.Keys.Items() {
-		if err := model.Check(model.CheckToken("key fingerprint", k.Fingerprint), model.CheckText("label of a key", k.Label, model.MaxKeyLabel),
-			model.CheckBlob("ID of a key", k.ID, model.MaxApprovalData)); err != nil {
-			return err
-		}
-	}
-	if len(c.Nodes.Items()) > 0 {
-		if err := model.CheckNames("the act", c.Nodes.Items(), model.MaxNodes); err != nil {
-			return err
-		}
-	}
-	return model.Check(model.Optional(c.Slot, model.CheckLabel(c.Slot)), model.CheckEach(c.Revocation(), Command.Validate),
-		model.Optional(c.Digest, model.CheckHash("digest of the detail", c.Digest)),
-		model.CheckRange("number of offline nodes", len(c.Offline.Items()), 0, model.MaxNodes), model.CheckEach(c.Offline.Items(), model.CheckNodeName),
-		model.Optional(c.Recipient, model.CheckHash("fingerprint of the recipient", c.Recipient)),
-		model.Optional(c.Signer, model.CheckLabel(c.Signer)),
-		model.Optional(c.Escrow, model.CheckToken("fingerprint of the master escrow key", c.Escrow)),
-		model.CheckEach(c.Kinds.Items(), func(kind string) error { return model.CheckOneOf("kind of keys", kind, model.HeldKinds()...) }),
-		model.CheckToken("act id", c.ID), model.CheckToken("act", c.Act), model.CheckRange("number of keys", len(c.Keys.Items()), 0, model.MaxActKeys),
-		model.CheckText("whole detail", c.Whole, model.MaxApprovalData), model.CheckOneOf("mode", c.Mode, "", model.Generated, model.Manual, model.Shared),
-		model.CheckText("package id", c.Package, model.MaxText), model.CheckText("module name", c.Module, 64),
-		model.CheckText("token serial", c.Token, model.MaxTokenSerial), checkOrigins(c.From), checkClaims(c.AllClaims()),
-		c.Scope.Validate(), model.CheckBlob("new label", c.Renamed.Label, model.MaxKeyLabel), model.CheckBlob("new ID", c.Renamed.ID, model.MaxKeyID),
-		model.CheckLine("object", c.Object, model.MaxText), model.CheckText("detail", c.Detail, model.MaxText))
-}
-
-// EndAct records how an act ended. It comes from the node that runs the act, in the name of who began it
-// or of the node itself (which, after a crash, ends what it finds begun).
-type EndAct struct {
-	ID     string `json:"id"`
-	Result string `json:"result"` // Done, Refused or Failed
-	Detail string `json:"detail,omitempty"`
-	Key    string `json:"key,omitempty"` // fingerprint of the key that the act has created
-}
-
-func (c *EndAct) Kind() string               { return "act.end" }
-func (c *EndAct) Describe() (string, string) { return "act/" + c.ID, c.Detail }
-
-func (c *EndAct) Validate() error {
-	return model.Check(model.CheckToken("act id", c.ID), model.CheckOneOf("result", c.Result, model.Done, model.Refused, model.Failed),
-		model.CheckText("detail", c.Detail, model.MaxText), model.NewScope(nil, c.Key).Validate())
-}
-
-// RecordAct is a node's word on an act that has begun on it, or ended: what was done without a quorum, and
-// how any act ended. It was authorized when it began, so the rights that its actor has now, and policies
-// made meanwhile, cannot make it undone: it is recorded as it was, and where the actor may not do it any
-// more, marked for people to look at. The node vouches for who it was, as with RecordNote.
-type RecordAct struct {
-	Actor model.Actor `json:"actor"` // whom the entry names
-	Begin *BeginAct   `json:"begin,omitempty"`
-	End   *EndAct     `json:"end,omitempty"` // one of the two
-}
-
-func (c *RecordAct) Kind() string { return "act.record" }
-
-func (c *RecordAct) Describe() (string, string) {
-	if c.Begin != nil {
-		return c.Begin.Describe()
-	}
-	if c.End == nil {
-		return "act", "" // not valid
-	}
-	return c.End.Describe()
-}
-
-func (c *RecordAct) Validate() error {
-	if (c.Begin == nil) == (c.End == nil) {
-		return model.Errorf(model.Invalid, "a record of an act has its beginning or its end: one of them")
-	}
-	if c.Begin != nil {
-		return model.Check(c.Actor.Validate(), c.Begin.Validate())
-	}
-	return model.Check(c.Actor.Validate(), c.End.Validate())
+// AuditObject returns the object that the audit log names for cmd, and whether it records cmd when that succeeds.
+func AuditObject(cmd Command) (object string, recorded bool) {
+	object, _ = cmd.Describe()
+	return object, !Kinds[cmd.Kind()].Quiet
 }
 
 // SignAudit is a node's signature under the trail. It carries the statement unread: whoever relies on it
@@ -162,21 +49,30 @@ func (c *SignAudit) Validate() error {
 	if c.Statement == "" || len(c.Statement) > model.MaxCheckpoint {
 		return model.Errorf(model.Invalid, "the signature under the audit trail has %d bytes; 1 to %d are allowed", len(c.Statement), model.MaxCheckpoint)
 	}
-	return model.Check(model.CheckHash("hash", c.Hash), model.CheckHash("hash of the identity certificate", c.Signer),
-		model.CheckBlob("signature", c.Statement, model.MaxCheckpoint))
+	return model.Check(
+		model.CheckHash("hash", c.Hash),
+		model.CheckHash("hash of the identity certificate", c.Signer),
+		model.CheckBlob("signature", c.Statement, model.MaxCheckpoint),
+	)
 }
 
-var HSMNotes = []string{model.NoteTokenErased, model.NoteTokenGone, model.NoteTokenError, model.NoteTokenLocked, model.NoteTokenRefuses,
-	model.NoteTokenFinalTry, model.NoteModuleFailed,
-	model.NoteTokenWorks, model.NoteModuleWorks}
+// HSMNotes are the notes about what happens to an HSM without an order.
+var HSMNotes = []string{
+	model.NoteTokenErased, model.NoteTokenGone, model.NoteTokenError, model.NoteTokenLocked, model.NoteTokenRefuses,
+	model.NoteTokenFinalTry, model.NoteModuleFailed, model.NoteTokenWorks, model.NoteModuleWorks,
+}
 
+// wrongSecretActs can be noted only as refused.
 var wrongSecretActs = []string{model.NoteWrongToOpen, model.NoteWrongToDrill, model.NoteWrongToConfirm, model.NoteWrongCard, model.NoteWrongEnrollment}
 
-var noteActs = []string{model.NoteLogin, model.NoteLogout, model.NoteLoginRefused, model.NoteLocked, model.NoteShareEntered,
-	model.NoteShareRefused, model.NoteShareExpired,
-	model.NoteCodeDiffers, model.NoteAuditDiffers, model.NoteSyslogGap, model.NotePackageRefused, model.NoteStays, model.NoteVoteMoved,
-	model.NoteForged, model.NoteForwarded,
-	model.NoteRestoreFile, model.NoteRestoreCode, model.NoteRestoreStop}
+// noteActs are the notes about all else that happens on a node.
+var noteActs = []string{
+	model.NoteLogin, model.NoteLogout, model.NoteLoginRefused, model.NoteLocked,
+	model.NoteShareEntered, model.NoteShareRefused, model.NoteShareExpired,
+	model.NoteCodeDiffers, model.NoteAuditDiffers, model.NoteSyslogGap, model.NotePackageRefused,
+	model.NoteStays, model.NoteVoteMoved, model.NoteForged, model.NoteForwarded,
+	model.NoteRestoreFile, model.NoteRestoreCode, model.NoteRestoreStop,
+}
 
 // RecordNote writes an entry about something that happened on the reporting node and that no other
 // command tells of. The node vouches for who did it, as it does for the people logged in on it: so a note
@@ -185,7 +81,7 @@ var noteActs = []string{model.NoteLogin, model.NoteLogout, model.NoteLoginRefuse
 // not that of an account, since people type passwords into the wrong field.
 type RecordNote struct {
 	Actor  model.Actor `json:"actor"` // whom the entry names
-	Act    string      `json:"act"`   // one of the notes above
+	Act    string      `json:"act"`   // one of noteActs, HSMNotes or wrongSecretActs
 	Object string      `json:"object"`
 	Result string      `json:"result"` // Done, Refused or Failed
 	Detail string      `json:"detail,omitempty"`
@@ -198,6 +94,10 @@ func (c *RecordNote) Validate() error {
 	if !slices.Contains(noteActs, c.Act) && !slices.Contains(HSMNotes, c.Act) && (!slices.Contains(wrongSecretActs, c.Act) || c.Result != model.Refused) {
 		return model.Errorf(model.Invalid, "there is no note %q", model.Clip(c.Act))
 	}
-	return model.Check(c.Actor.Validate(), model.CheckOneOf("result", c.Result, model.Done, model.Refused, model.Failed),
-		model.CheckLine("object", c.Object, model.MaxText), model.CheckText("detail", c.Detail, model.MaxText))
+	return model.Check(
+		c.Actor.Validate(),
+		model.CheckOneOf("result", c.Result, model.Done, model.Refused, model.Failed),
+		model.CheckLine("object", c.Object, model.MaxText),
+		model.CheckText("detail", c.Detail, model.MaxText),
+	)
 }

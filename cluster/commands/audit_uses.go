@@ -48,16 +48,11 @@ func (c *ReportUses) Kind() string               { return model.ActUse }
 func (c *ReportUses) Describe() (string, string) { return "signing-clients", "" }
 
 func (c *ReportUses) Validate() error {
-	return model.Check(model.CheckRange("the number of items", len(c.Items), 1, model.MaxUseItems), model.CheckEach(c.Items, UseItem.Validate),
-		model.Optional(c.After, model.CheckToken("item id", c.After)))
-}
-
-// describeRecord continues the audit entry that adds or changes a client.
-func describeRecord(record bool) string {
-	if record {
-		return model.RecordWords
-	}
-	return ""
+	return model.Check(
+		model.CheckRange("the number of items", len(c.Items), 1, model.MaxUseItems),
+		model.CheckEach(c.Items, UseItem.Validate),
+		model.Optional(c.After, model.CheckToken("item id", c.After)),
+	)
 }
 
 // LosesUses reports whether records of uses may have been lost with the event of an entry, because a node had not delivered them, or the

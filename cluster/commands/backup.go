@@ -6,6 +6,13 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
+const (
+	ActBackupCarry    = "backup.carry"
+	ActBackupForget   = "backup.carry-end"
+	ActBackupProved   = "backup.proved"
+	ActBackupRollback = "backup.rollback"
+)
+
 // SetRecoveryCode sets the recovery code, replaces it, or lets the same code confirm the current owner of the cluster.
 type SetRecoveryCode struct {
 	Public   []byte `json:"public"`
@@ -32,8 +39,10 @@ func (c *SetRecoveryCode) Validate() error {
 	if len(c.Public) != model.RecoveryKey || len(c.Vouch) != sha256.Size {
 		return model.Errorf(model.Invalid, "the public key of the recovery code or its confirmation has a wrong length")
 	}
-	return model.Check(model.Optional(c.Replaces, model.CheckHash("digest of the recovery code to replace", c.Replaces)),
-		model.CheckHash("hash of the owner certificate", c.Owner))
+	return model.Check(
+		model.Optional(c.Replaces, model.CheckHash("digest of the recovery code to replace", c.Replaces)),
+		model.CheckHash("hash of the owner certificate", c.Owner),
+	)
 }
 
 // SetBackupPlan sets when nodes create backups.
@@ -69,21 +78,25 @@ func (c *ReportBackups) Validate() error {
 		if r.Size < 0 || r.Before < 0 {
 			return model.Errorf(model.Invalid, "the size of a backup is negative")
 		}
-		if err := model.Check(model.CheckName("name of the place for backups", r.Target), model.CheckInstant("the last backup", r.Time),
+		if err := model.Check(
+			model.CheckName("name of the place for backups", r.Target),
+			model.CheckInstant("the last backup", r.Time),
 			model.CheckInstant("the last good backup", r.Good),
-			model.CheckText("why the backup failed", r.Error, model.MaxText), model.CheckText("the file name of the backup", r.File, model.MaxText),
-			model.CheckText("the address of the destination", r.Address, model.MaxText), model.CheckInstant("the last refused key", r.Refused),
-			model.CheckText("the newest backup", r.Newest.File+r.Newest.ID, model.MaxText), model.CheckInstant("the newest backup", r.Newest.Created),
+			model.CheckText("why the backup failed", r.Error, model.MaxText),
+			model.CheckText("the file name of the backup", r.File, model.MaxText),
+			model.CheckText("the address of the destination", r.Address, model.MaxText),
+			model.CheckInstant("the last refused key", r.Refused),
+			model.CheckText("the newest backup", r.Newest.File+r.Newest.ID, model.MaxText),
+			model.CheckInstant("the newest backup", r.Newest.Created),
 			model.CheckText("the digests of the backup", r.Opens+r.Guards+r.Codes, model.MaxText),
-			model.CheckText("why the backups cannot be listed", r.Unlisted, model.MaxText)); err != nil {
+			model.CheckText("why the backups cannot be listed", r.Unlisted, model.MaxText),
+		); err != nil {
 			return err
 		}
 	}
 
 	return nil
 }
-
-const ActBackupRollback = "backup.rollback"
 
 // ReportRollback is a node's report of a verified backup that has changes which the node lacks.
 type ReportRollback struct {
@@ -95,11 +108,15 @@ func (c *ReportRollback) Describe() (string, string) { return "backup/" + c.Late
 
 func (c *ReportRollback) Validate() error {
 	p := c.Later
-	return model.Check(model.CheckToken("id of the backup", p.ID), model.CheckText("the file name of the backup", p.File, model.MaxText),
+	return model.Check(
+		model.CheckToken("id of the backup", p.ID),
+		model.CheckText("the file name of the backup", p.File, model.MaxText),
 		model.CheckName("node of the backup", p.Node),
-		model.CheckHash("hash of the identity key", p.Key), model.CheckInstant("time of the backup", p.Created),
+		model.CheckHash("hash of the identity key", p.Key),
+		model.CheckInstant("time of the backup", p.Created),
 		model.CheckText("generation", p.Generation, model.MaxText),
-		model.CheckHash("hash of the audit entry", p.Hash))
+		model.CheckHash("hash of the audit entry", p.Hash),
+	)
 }
 
 // ReportBackedUp replaces what its node has reported for a slot.
@@ -118,14 +135,21 @@ func (c *ReportBackedUp) Validate() error {
 			return model.Errorf(model.Invalid, "the list of the keys in a backup has %d bytes", len(f.Keys))
 		}
 		marks += len(f.Keys) / model.KeyMarkSize
-		if err := model.Check(model.CheckText("wrapping key", f.Under, model.MaxText),
-			model.CheckName("name of the destination", f.Target), model.CheckText("the file name of the backup", f.File, model.MaxText),
-			model.CheckToken("id of the backup", f.ID), model.CheckInstant("time of the backup", f.Created),
-			model.CheckHash("digest of what opens the backup", f.Opens)); err != nil {
+		if err := model.Check(
+			model.CheckText("wrapping key", f.Under, model.MaxText),
+			model.CheckName("name of the destination", f.Target),
+			model.CheckText("the file name of the backup", f.File, model.MaxText),
+			model.CheckToken("id of the backup", f.ID),
+			model.CheckInstant("time of the backup", f.Created),
+			model.CheckHash("digest of what opens the backup", f.Opens),
+		); err != nil {
 			return err
 		}
 	}
 
-	return model.Check(model.CheckLabel(c.Slot), model.CheckRange("number of backups", len(c.Files), 0, model.MaxStoredFiles),
-		model.CheckRange("number of keys in backups", marks, 0, model.MaxKeyMarks))
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckRange("number of backups", len(c.Files), 0, model.MaxStoredFiles),
+		model.CheckRange("number of keys in backups", marks, 0, model.MaxKeyMarks),
+	)
 }

@@ -6,12 +6,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-const (
-	ActBackupCarry  = "backup.carry"
-	ActBackupForget = "backup.carry-end"
-	ActBackupProved = "backup.proved"
-)
-
 // ReportProved is a node's report of the keys of one slot that a drill has verified in a file. No key has failed in that drill.
 type ReportProved struct {
 	File model.DrilledFile `json:"file"` // Drilled, Void and Places are ignored
@@ -28,11 +22,18 @@ func (c *ReportProved) Validate() error {
 		return model.Errorf(model.Invalid, "the list of the keys in a backup has %d bytes", len(marks))
 	}
 
-	return model.Check(checkFileDigest(f.SHA256), checkFileName(f.Name), model.CheckToken("id of the backup", f.ID), model.CheckName("node of the backup", f.Node),
-		model.CheckInstant("time of the backup", f.Created), model.CheckHash("digest of what opens the backup", f.Opens),
-		model.CheckText("the digests of the backup", f.Guards+f.Signed, model.MaxText), model.CheckLabel(c.Keys.Slot),
+	return model.Check(
+		checkFileDigest(f.SHA256),
+		checkFileName(f.Name),
+		model.CheckToken("id of the backup", f.ID),
+		model.CheckName("node of the backup", f.Node),
+		model.CheckInstant("time of the backup", f.Created),
+		model.CheckHash("digest of what opens the backup", f.Opens),
+		model.CheckText("the digests of the backup", f.Guards+f.Signed, model.MaxText),
+		model.CheckLabel(c.Keys.Slot),
 		model.CheckText("wrapping key", c.Keys.Under, model.MaxText),
-		model.CheckRange("number of keys in the backup", len(marks)/model.KeyMarkSize, 1, model.MaxKeys))
+		model.CheckRange("number of keys in the backup", len(marks)/model.KeyMarkSize, 1, model.MaxKeys),
+	)
 }
 
 func checkFileDigest(sha256 string) error {
@@ -52,7 +53,7 @@ type CarryBackup struct {
 	SHA256 string `json:"sha256"`
 	Name   string `json:"name"`
 	Place  string `json:"place"`
-	Once   bool   `json:"once,omitempty"` // the file must not have the place yet: see Caller.Once
+	Once   bool   `json:"once,omitempty"` // the file must not have the place yet: see callers.Caller.Once
 }
 
 func (c *CarryBackup) Kind() string { return ActBackupCarry }

@@ -2,8 +2,8 @@ package commands
 
 import "github.com/keyferry/keyferry/cluster/model"
 
-// A drill tests whether the keys of a backup can be restored, without restoring them. This file records the result of each drill, and
-// what drills have shown of each key.
+// A drill tests whether the keys of a backup can be restored, without restoring them. Nodes report the result of each drill, and what it
+// has shown of each key.
 
 // RecordDrill is a node's report of a drill.
 type RecordDrill struct {
@@ -20,11 +20,15 @@ func (c *RecordDrill) Validate() error {
 			return err
 		}
 	}
-	return model.Check(model.CheckToken("id of the drill", d.ID), model.CheckLine("who ran the drill", d.By, model.MaxText),
+	return model.Check(
+		model.CheckToken("id of the drill", d.ID),
+		model.CheckLine("who ran the drill", d.By, model.MaxText),
 		model.CheckToken("id of the backup", d.Backup),
-		model.CheckName("node of the backup", d.From), model.CheckInstant("time of the backup", d.Made),
+		model.CheckName("node of the backup", d.From),
+		model.CheckInstant("time of the backup", d.Made),
 		model.CheckText("digest of what opened the backup", d.Opens, model.MaxText),
-		model.Optional(d.SHA256, checkFileDigest(d.SHA256)))
+		model.Optional(d.SHA256, checkFileDigest(d.SHA256)),
+	)
 }
 
 // ReportTested is a node's report of the keys of one slot that had the same result in a drill.
@@ -49,8 +53,12 @@ func (c *ReportTested) Validate() error {
 		}
 		results = append(results, model.TestOpened)
 	}
-	return model.Check(model.CheckLabel(c.Slot), model.CheckHash("digest of what opened the backup", c.Opens), checkFingerprints(c.Keys),
-		model.CheckOneOf("result", c.Result, results...))
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckHash("digest of what opened the backup", c.Opens),
+		checkFingerprints(c.Keys),
+		model.CheckOneOf("result", c.Result, results...),
+	)
 }
 
 // Replaces reports whether the report says at least as much about a key as an earlier result.

@@ -1,15 +1,8 @@
 package commands
 
-import (
-	"reflect"
-	"slices"
-	"strconv"
+import "github.com/keyferry/keyferry/cluster/model"
 
-	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/cow"
-)
-
-// Command is one act that changes the State. The set is closed; kinds lists it.
+// Command is one act that changes the State. The set is closed; Kinds lists it.
 //
 // How commands evolve: a kind never changes what it means, and its existing fields never change. A new
 // meaning is a new kind that KindsSince lists, or a new field with a since tag. The leader proposes a command
@@ -21,6 +14,11 @@ type Command interface {
 	Validate() error
 	// Describe names the object that the audit trail mentions, with a detail where one helps.
 	Describe() (object, detail string)
+}
+
+// Validate checks the form of a command and of its actor. It needs no State.
+func Validate(cmd Command, actor model.Actor) error {
+	return model.Check(actor.Validate(), cmd.Validate())
 }
 
 // Kind is what the package knows about one kind of command.
@@ -73,7 +71,7 @@ var Kinds = map[string]Kind{
 	"certificate.order":    {func() Command { return new(OrderCertificate) }, model.MayReport, true},
 	"certificate.report":   {func() Command { return new(ReportOrders) }, model.MayReport, true},
 	"key.accept":           {func() Command { return new(AcceptKey) }, model.MayManageKeys, false},
-	keyPurpose:             {func() Command { return new(SetPurpose) }, model.MayManageKeys, false},
+	actKeyPurpose:          {func() Command { return new(SetPurpose) }, model.MayManageKeys, false},
 	"key.report-again":     {func() Command { return new(ReportKeyAgain) }, model.MayManageKeys, false},
 	model.ActKeyFollow:     {func() Command { return new(FollowDeletion) }, model.MayReport, true},
 	model.ActKeysKeep:      {func() Command { return new(KeepKeys) }, model.MaySynchronize, false},
@@ -196,69 +194,8 @@ var Kinds = map[string]Kind{
 	"factor.used":          {func() Command { return new(ReportFactor) }, model.MayReport, true},
 }
 
-// TrailActs lists what apply can write as the act of an audit entry by itself: the kinds of commands, of which
-// the quiet ones stand there when they are denied, the end of what takes several, a theft, and those of notes. Acts on an HSM are named by BeginAct.
-func TrailActs() []string {
-	acts := slices.DeleteFunc(cow.SortedKeys(Kinds), func(kind string) bool { return kind == model.ActKindBeginAct }) // it stands under the act's name
-	acts = append(acts, ActOwnerReplaced, ActStolen, model.ActDeleted, model.ActPostponed, ActVanished, model.ActLoss, ActRestored, ActSuspended,
-		model.ActOrderRefused, model.NoteWrongCard)
-	acts = append(acts, model.ActCountGap, model.ActUseLimit)
-	return slices.Concat(acts, noteActs, HSMNotes, []string{model.ActKeysGone, model.ActKeysBack, model.ActKeysGivenUp})
-}
-
-// AuditObject returns the object that the audit log names for cmd, and whether it records cmd when that succeeds.
-func AuditObject(cmd Command) (object string, recorded bool) {
-	object, _ = cmd.Describe()
-	return object, !Kinds[cmd.Kind()].Quiet
-}
-
-// Validate checks the form of a command and of its actor. It needs no State.
-func Validate(cmd Command, actor model.Actor) error {
-	return model.Check(actor.Validate(), cmd.Validate())
-}
-
 // KindsSince has the protocols of the commands that came after MinProtocol.
 var KindsSince = map[string]int{
 	"key.order-change": 8,
 	"signing.agent":    8,
-}
-
-// Protocol returns the protocol that cmd needs, or 0 if MinProtocol is enough.
-func Protocol(cmd Command) int {
-	need := max(KindsSince[cmd.Kind()], FieldsSince(reflect.ValueOf(cmd)))
-	if request, ok := cmd.(*RequestApproval); ok {
-		if asked, err := request.Decode(); err == nil {
-			need = max(need, Protocol(asked))
-		}
-	}
-	return need
-}
-
-// FieldsSince is the highest Protocol that the fields ask for which are set in v. Fields that came after MinProtocol say in a
-// tag since when they are there: since:"8".
-func FieldsSince(v reflect.Value) (since int) {
-	switch v.Kind() {
-	case reflect.Pointer, reflect.Interface:
-		return FieldsSince(v.Elem())
-	case reflect.Struct:
-		for field, value := range v.Fields() {
-			if !field.IsExported() || value.IsZero() {
-				continue
-			}
-			own, _ := strconv.Atoi(field.Tag.Get("since"))
-			since = max(since, own, FieldsSince(value))
-		}
-	case reflect.Map:
-		for _, value := range v.Seq2() {
-			since = max(since, FieldsSince(value))
-		}
-	case reflect.Slice:
-		if v.Type().Elem().Kind() == reflect.Uint8 {
-			return 0
-		}
-		for _, value := range v.Seq2() {
-			since = max(since, FieldsSince(value))
-		}
-	}
-	return since
 }

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"encoding/json"
-	"reflect"
 
 	"github.com/keyferry/keyferry/cluster/model"
 )
@@ -14,11 +13,6 @@ type LogEntry struct {
 	Data json.RawMessage `json:"data"`
 
 	Command Command `json:"-"` // Data, decoded
-}
-
-// ProtocolOf returns the protocol that a program needs to read e, or 0 if MinProtocol is enough.
-func (e *LogEntry) ProtocolOf() int {
-	return max(Protocol(e.Command), FieldsSince(reflect.ValueOf(e.Meta)))
 }
 
 // EncodeLogEntry makes the log entry for cmd.

@@ -1,10 +1,87 @@
 package commands
 
 import (
-	"encoding/hex"
+	"cmp"
 
 	"github.com/keyferry/keyferry/cluster/model"
 )
+
+// People change the record of a revocation list: its settings, its revocations, and the confirmation that it is complete. Nodes report
+// the certificates that its key has issued, and the lists that it signs.
+
+// SetCRL changes the settings of a key's list.
+type SetCRL struct {
+	Of       model.CRLRef      `json:"of"`
+	Settings model.CRLSettings `json:"settings"`
+
+	Replaces *model.CRLSettings `json:"replaces,omitempty"` // the settings that its author saw, so that a late approval undoes no later change
+
+	// Issuer and PublicKey are needed to switch the list on. See model.CRL.
+	Issuer    string `json:"issuer,omitempty"`
+	PublicKey []byte `json:"public_key,omitempty"`
+}
+
+func (c *SetCRL) Kind() string { return model.ActCRLSet }
+
+func (c *SetCRL) Describe() (string, string) {
+	if !c.Settings.On {
+		return c.Of.About("signs no revocation lists")
+	}
+	signed := "signed by people"
+	served := "not public"
+	if c.Settings.Automatic {
+		signed = "renewed automatically, without approval"
+	}
+	if c.Settings.Public {
+		served = "public"
+	}
+	return c.Of.About("revocation lists are valid for %s, %s, and %s", model.Plural(c.Settings.Days, "day"), signed, served)
+}
+
+func (c *SetCRL) Validate() error {
+	if !c.Settings.On {
+		return c.Of.Validate()
+	}
+	return model.Check(
+		c.Of.Validate(),
+		model.About("days", model.CheckRange("the validity of a list in days", c.Settings.Days, 1, model.MaxCRLDays)),
+		model.CheckToken("digest of the issuer", c.Issuer),
+		model.CheckRange("size of the public key", len(c.PublicKey), 1, model.MaxApprovalData/4),
+	)
+}
+
+// RevokeCertificate adds an entry to the next lists of a key, or changes the reason of one. It needs no HSM.
+type RevokeCertificate struct {
+	Of    model.CRLRef     `json:"of"`
+	Entry model.Revocation `json:"entry"` // only its issuer, serial number, reason and subject count
+}
+
+func (c *RevokeCertificate) Kind() string    { return model.ActCertificateRevoke }
+func (c *RevokeCertificate) Validate() error { return model.Check(c.Of.Validate(), c.Entry.Validate()) }
+
+func (c *RevokeCertificate) Describe() (string, string) {
+	reason := ""
+	if c.Entry.Reason >= 0 && c.Entry.Reason < len(model.RevocationReasons) {
+		reason = model.RevocationReasons[c.Entry.Reason]
+	}
+	return c.Of.About("serial number %s, reason %s, subject %s", c.Entry.Serial, reason, cmp.Or(c.Entry.Subject, "not known"))
+}
+
+// ConfirmCRL is a person's statement that no later list of a key exists than the one in its record. See State.Unconfirmed.
+type ConfirmCRL struct {
+	Of         model.CRLRef `json:"of"`
+	Generation string       `json:"generation,omitempty"` // State.Era, so that an approval does not outlast the next recovery
+}
+
+func (c *ConfirmCRL) Kind() string { return model.ActCRLConfirm }
+
+func (c *ConfirmCRL) Describe() (string, string) {
+	return c.Of.About("it has signed no revocation list that the cluster does not know")
+}
+
+func (c *ConfirmCRL) Validate() error {
+	return model.Check(c.Of.Validate(), model.CheckText("generation", c.Generation, model.MaxText))
+}
 
 // RecordIssued adds an IssuedCertificate. A node sends it before it stores or hands out the certificate.
 type RecordIssued struct {
@@ -19,22 +96,12 @@ func (c *RecordIssued) Describe() (string, string) {
 
 func (c *RecordIssued) Validate() error {
 	r := c.Certificate
-	return model.Check(model.CRLRef{Slot: r.Slot, Key: r.Key}.Validate(), model.CheckToken("digest of the issuer", r.Issuer), model.CheckSerial(r.Serial),
-		model.CheckText("subject", r.Subject, model.MaxText))
-}
-
-// Revocation returns the commands that c.Revokes stands for, if any.
-func (c *BeginAct) Revocation() (list []Command) {
-	r := c.Revokes
-	if r == (model.ActRevocation{}) {
-		return nil
-	}
-	of := model.CRLRef{Slot: c.Slot, Key: c.KeyChange().Key}
-	if r.Days != 0 {
-		public, _ := hex.DecodeString(r.PublicKey) // SetCRL refuses an empty key
-		list = append(list, &SetCRL{Of: of, Settings: model.CRLSettings{On: true, Days: r.Days, Automatic: r.Automatic}, Issuer: r.Entry.Issuer, PublicKey: public})
-	}
-	return append(list, &RevokeCertificate{of, r.Entry})
+	return model.Check(
+		model.CRLRef{Slot: r.Slot, Key: r.Key}.Validate(),
+		model.CheckToken("digest of the issuer", r.Issuer),
+		model.CheckSerial(r.Serial),
+		model.CheckText("subject", r.Subject, model.MaxText),
+	)
 }
 
 // ReserveCRL reserves the next CRL number. It is refused if the revocations have changed since Version.

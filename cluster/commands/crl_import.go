@@ -38,9 +38,14 @@ func (c *ImportCRL) Validate() error {
 			return err
 		}
 	}
-	return model.Check(c.Of.Validate(), model.CheckToken("act id", c.Act), model.CheckCRLNumber(c.Highest),
+	return model.Check(
+		c.Of.Validate(),
+		model.CheckToken("act id", c.Act),
+		model.CheckCRLNumber(c.Highest),
 		model.CheckText("digest of the scope", c.Scope, model.MaxText),
-		model.CheckEach(c.Entries, model.Revocation.Validate), model.CheckEach(c.Changes, validateChange))
+		model.CheckEach(c.Entries, model.Revocation.Validate),
+		model.CheckEach(c.Changes, validateChange),
+	)
 }
 
 // validateChange validates an entry of ImportCRL.Changes, which may also have ReasonRelease.

@@ -25,8 +25,12 @@ func (c *StageCRL) Kind() string               { return "crl.stage" }
 func (c *StageCRL) Describe() (string, string) { return c.Of.About("a part of a list") }
 
 func (c *StageCRL) Validate() error {
-	return model.Check(c.Of.Validate(), model.CheckToken("act id", c.Part.Act), model.CheckEach(c.Part.Entries, model.Revocation.Validate),
-		model.CheckEach(c.Part.Changes, validateChange))
+	return model.Check(
+		c.Of.Validate(),
+		model.CheckToken("act id", c.Part.Act),
+		model.CheckEach(c.Part.Entries, model.Revocation.Validate),
+		model.CheckEach(c.Part.Changes, validateChange),
+	)
 }
 
 // splitCRL divides p into commands that stage parts of it, and the rest, which the final command carries.

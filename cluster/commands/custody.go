@@ -81,8 +81,12 @@ func (c *PutSplit) Validate() error {
 		return model.Errorf(model.Invalid, "%d of %d custodians cannot be required: choose a threshold that is not larger than the number of custodians",
 			p.Threshold, len(p.Shares))
 	}
-	if err := model.Check(model.CheckLabel(c.Slot), model.CheckToken("split id", p.ID), model.CheckRange("generation", p.Generation, 1, model.MaxGeneration),
-		model.CheckHash("check value", p.Check)); err != nil {
+	if err := model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckToken("split id", p.ID),
+		model.CheckRange("generation", p.Generation, 1, model.MaxGeneration),
+		model.CheckHash("check value", p.Check),
+	); err != nil {
 		return err
 	}
 	if err := model.Optional(c.Base, model.CheckToken("split id", c.Base)); err != nil {
@@ -97,8 +101,12 @@ func (c *PutSplit) Validate() error {
 func checkShares(shares []model.Share) error {
 	taken := map[int]bool{}
 	for i, share := range shares {
-		if err := model.Check(model.CheckAccountName(share.Account), model.CheckRange("index of a share", share.Index, 1, model.MaxHolders),
-			share.CheckSealed(), model.CheckHash("check value", share.Check)); err != nil {
+		if err := model.Check(
+			model.CheckAccountName(share.Account),
+			model.CheckRange("index of a share", share.Index, 1, model.MaxHolders),
+			share.CheckSealed(),
+			model.CheckHash("check value", share.Check),
+		); err != nil {
 			return err
 		}
 		switch {

@@ -35,8 +35,11 @@ func (c *AddCustodianCard) Validate() error {
 		}
 	}
 	for _, copied := range c.Copies {
-		if err := model.Check(model.CheckLabel(copied.Slot), model.CheckToken("split id", copied.Split),
-			model.CheckCardShares([]model.CardShare{{Point: c.Point, Sealed: copied.Sealed}})); err != nil {
+		if err := model.Check(
+			model.CheckLabel(copied.Slot),
+			model.CheckToken("split id", copied.Split),
+			model.CheckCardShares([]model.CardShare{{Point: c.Point, Sealed: copied.Sealed}}),
+		); err != nil {
 			return err
 		}
 	}
@@ -81,6 +84,10 @@ func (c *HandOverCard) Describe() (string, string) {
 }
 
 func (c *HandOverCard) Validate() error {
-	return model.Check(model.CheckPoint(c.Point), model.CheckAccountName(c.Account), model.CheckText("the former holder", c.From, model.MaxHolder),
-		model.CheckText("the name of the person who has the card", c.Holder, model.MaxHolder))
+	return model.Check(
+		model.CheckPoint(c.Point),
+		model.CheckAccountName(c.Account),
+		model.CheckText("the former holder", c.From, model.MaxHolder),
+		model.CheckText("the name of the person who has the card", c.Holder, model.MaxHolder),
+	)
 }

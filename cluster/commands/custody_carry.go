@@ -14,7 +14,7 @@ import (
 // it back with CarrySeat. This file merges that copy with what the State has.
 //
 // "Carried" is what the returning node brings. The fork is the time from which the node's history and the cluster's differ. A split is one
-// sharing of a code among custodians, and a generation is the number of a code in its slot (custody.go).
+// sharing of a code among custodians, and a generation is the number of a code in its slot (model.Split).
 
 // CarrySeat adds to a slot the shares and wrapped keys that open the sending node's token. It changes the code of no token, and creates
 // no account or role. The node's word proves nothing, so the command needs the approvals of the commands that it stands for.
@@ -47,8 +47,11 @@ func (c *CarrySeat) Describe() (string, string) {
 }
 
 func (c *CarrySeat) Validate() error {
-	errs := []error{model.CheckLabel(c.Slot), model.CheckLine("token serial", c.Serial, model.MaxTokenSerial),
-		model.CheckRange("number of splits", len(c.Splits), 0, model.MaxSplits)}
+	errs := []error{
+		model.CheckLabel(c.Slot),
+		model.CheckLine("token serial", c.Serial, model.MaxTokenSerial),
+		model.CheckRange("number of splits", len(c.Splits), 0, model.MaxSplits),
+	}
 	for _, p := range c.Splits {
 		p.Shares = slices.Clone(p.Shares)
 		for i, share := range p.Shares { // unlike a new share, it has copies for cards that were removed since
@@ -110,7 +113,7 @@ func (c *CarrySeat) MergeSplit(slot *model.Slot, seat *model.Seat, p model.Split
 		return p
 	}
 
-	// Only the custodians of p can open the token. If some of them were replaced, an officer decides first: see HasReplaced.
+	// Only the custodians of p can open the token. If some of them were replaced, an officer decides first: see Slot.HasReplaced.
 	seat.Waits = seat.Waits || p.HasOthersThan(newest)
 	slot.Custody = slices.Insert(slot.Custody, 0, p)
 	return p
@@ -131,4 +134,33 @@ func (c *CarrySeat) KeepSeal(d *model.Domain, node string) {
 		kept.Officers = cow.With(kept.Officers, node, c.Officer)
 	}
 	d.Sealed.Carried = &kept
+}
+
+// MergeSpare decides which spare code a slot has after a node has returned with its own copy of the domain. The later decision wins,
+// whether it has created a spare code or removed one.
+//
+// before is the slot as the cluster had it. slot is the result so far, whose domain is already either the cluster's or the node's.
+func (c *CarrySeat) MergeSpare(slot *model.Slot, before model.Slot, node string) {
+	ours := before.Domain.Sealed.Spare // the cluster's
+	theirs := c.Domain.Sealed.Spare    // the returning node's
+	spare := &slot.Domain.Sealed.Spare // the result
+	switch {
+	case slot.Domain.ID != c.Domain.ID || ours.Set.Equal(theirs.Set): // the node's domain was not taken, or both know the same decision
+	case c.Later(theirs.Set, ours.Set):
+		*spare = theirs
+	case slot.Domain.ID == before.Domain.ID: // ours wins, and is for the slot's domain
+		*spare = ours
+	default: // ours wins, but opens only the domain that was replaced, so no spare code is left
+		*spare = model.SpareSeal{Set: ours.Set}
+	}
+
+	// Either side may have the SO PIN of the node's token as it is wrapped for the spare code that has won.
+	for _, known := range []model.Officer{before.Officers[node], c.Officer} {
+		if o := slot.Officers[node]; o.Serial == known.Serial && spare.Opens(known) && !spare.Opens(o) {
+			o.SpareLock = known.SpareLock
+			o.SpareKey = known.SpareKey
+			slot.Officers = cow.With(slot.Officers, node, o)
+		}
+	}
+	slot.DropStaleSpares()
 }

@@ -22,8 +22,12 @@ func (c *DestroyKey) Describe() (string, string) {
 }
 
 func (c *DestroyKey) Validate() error {
-	return model.Check(model.CheckLabel(c.Slot), model.CheckToken("key fingerprint", c.Key), model.CheckBlob("key label", c.Label, model.MaxKeyLabel),
-		model.CheckText("reason", c.Reason, model.MaxReason))
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckToken("key fingerprint", c.Key),
+		model.CheckBlob("key label", c.Label, model.MaxKeyLabel),
+		model.CheckText("reason", c.Reason, model.MaxReason),
+	)
 }
 
 // ReportDestroyed is a node's word that it has destroyed a key by order, or why it could not.

@@ -7,6 +7,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
+const ActEscrowVerify = "escrow.verify"
+
 // Limits of escrow.
 const (
 	MaxMasters  = 100
@@ -22,7 +24,7 @@ type PutEscrowed struct {
 	Key      string         `json:"key"` // fingerprint
 	Escrowed model.Escrowed `json:"escrowed"`
 
-	Once bool `json:"once,omitempty"` // it must not replace a copy: see Caller.Once
+	Once bool `json:"once,omitempty"` // it must not replace a copy: see callers.Caller.Once
 }
 
 func (c *PutEscrowed) Kind() string { return model.ActEscrowPut }
@@ -37,9 +39,15 @@ func (c *PutEscrowed) Validate() error {
 	if sum := sha256.Sum256(e.Wrapped); len(e.Wrapped) == 0 || hex.EncodeToString(sum[:]) != e.SHA256 {
 		return model.Errorf(model.Invalid, "the SHA-256 of the wrapped key is wrong")
 	}
-	return model.Check(model.CheckToken("key fingerprint", c.Key), model.CheckLabel(e.Slot), model.CheckText("key label", e.Label, model.MaxKeyLabel),
-		model.CheckText("key type", e.Type, model.MaxKeyType), model.CheckOneOf("use of a key", e.Use, model.KeyKinds()...),
-		model.CheckToken("fingerprint of the master escrow key", e.Master), model.CheckRange("size of the wrapped key", len(e.Wrapped), 1, MaxMLDSA))
+	return model.Check(
+		model.CheckToken("key fingerprint", c.Key),
+		model.CheckLabel(e.Slot),
+		model.CheckText("key label", e.Label, model.MaxKeyLabel),
+		model.CheckText("key type", e.Type, model.MaxKeyType),
+		model.CheckOneOf("use of a key", e.Use, model.KeyKinds()...),
+		model.CheckToken("fingerprint of the master escrow key", e.Master),
+		model.CheckRange("size of the wrapped key", len(e.Wrapped), 1, MaxMLDSA),
+	)
 }
 
 // DropEscrowed deletes the copy of a key from escrow.
@@ -58,11 +66,6 @@ func (c *DropEscrowed) Validate() error {
 	return model.Check(model.CheckToken("key fingerprint", c.Key), model.CheckText("key label", c.Label, model.MaxKeyLabel))
 }
 
-const (
-	ActEscrowTake   = "escrow.take"
-	ActEscrowVerify = "escrow.verify"
-)
-
 // ReportEscrowed is a node's report on the copies that it has tried to open in its HSM.
 type ReportEscrowed struct {
 	Results []model.EscrowResult `json:"results"`
@@ -73,8 +76,11 @@ func (c *ReportEscrowed) Describe() (string, string) { return "escrow", "" }
 
 func (c *ReportEscrowed) Validate() error {
 	for _, r := range c.Results {
-		if err := model.Check(model.CheckToken("key fingerprint", r.Key), model.CheckHash("digest of the copy", r.Copy),
-			model.CheckText("problem", r.Problem, model.MaxText)); err != nil {
+		if err := model.Check(
+			model.CheckToken("key fingerprint", r.Key),
+			model.CheckHash("digest of the copy", r.Copy),
+			model.CheckText("problem", r.Problem, model.MaxText),
+		); err != nil {
 			return err
 		}
 	}

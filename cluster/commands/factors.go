@@ -35,9 +35,12 @@ func (c *AddPasskey) Describe() (string, string) {
 }
 
 func (c *AddPasskey) Validate() error {
-	return model.Check(model.CheckAccountName(c.Name), model.CheckRange("the size of a passkey's id", len(c.Passkey.ID), 1, model.MaxCredential),
+	return model.Check(
+		model.CheckAccountName(c.Name),
+		model.CheckRange("the size of a passkey's id", len(c.Passkey.ID), 1, model.MaxCredential),
 		model.CheckRange("the size of a passkey's public key", len(c.Passkey.Key), 1, model.MaxPublicKey),
-		model.CheckLine("the passkey's name", c.Passkey.Name, model.MaxFactorName))
+		model.CheckLine("the passkey's name", c.Passkey.Name, model.MaxFactorName),
+	)
 }
 
 // AddCertificate lets the holder of a TLS certificate's key log in as an account. A certificate belongs
@@ -55,10 +58,14 @@ func (c *AddCertificate) Describe() (string, string) {
 
 func (c *AddCertificate) Validate() error {
 	cert := &c.Certificate
-	return model.Check(model.CheckAccountName(c.Name), model.CheckHash("the certificate's fingerprint", cert.Fingerprint),
+	return model.Check(
+		model.CheckAccountName(c.Name),
+		model.CheckHash("the certificate's fingerprint", cert.Fingerprint),
 		model.CheckText("the certificate's subject", cert.Subject, model.MaxText),
-		model.CheckRange("the size of the issuer's name", len(cert.Issuer), 1, model.MaxIssuer), model.CheckTime("the end of the certificate", cert.NotAfter),
-		model.CheckLine("the certificate's name", cert.Name, model.MaxFactorName))
+		model.CheckRange("the size of the issuer's name", len(cert.Issuer), 1, model.MaxIssuer),
+		model.CheckTime("the end of the certificate", cert.NotAfter),
+		model.CheckLine("the certificate's name", cert.Name, model.MaxFactorName),
+	)
 }
 
 // RemoveFactor takes a factor from an account. ID says which of several: a passkey's id in hexadecimal, or
@@ -79,8 +86,11 @@ func (c *RemoveFactor) Validate() error {
 	if len(c.ID) > 2*model.MaxCredential {
 		return model.Errorf(model.Invalid, "the id of the %s is too long", model.Clip(c.Factor))
 	}
-	return model.Check(model.CheckAccountName(c.Name), model.CheckOneOf("factor", c.Factor, model.FactorTOTP, model.FactorPasskey, model.FactorCertificate),
-		model.CheckMatch("the factor's id", c.ID, model.HexPattern, "it has hexadecimal digits, two for each byte"))
+	return model.Check(
+		model.CheckAccountName(c.Name),
+		model.CheckOneOf("factor", c.Factor, model.FactorTOTP, model.FactorPasskey, model.FactorCertificate),
+		model.CheckMatch("the factor's id", c.ID, model.HexPattern, "it has hexadecimal digits, two for each byte"),
+	)
 }
 
 // ReportFactor says that somebody has just used a factor. Counter is the time step of a one-time password,
@@ -100,6 +110,9 @@ func (c *ReportFactor) Validate() error {
 	if c.Factor == model.FactorPasskey && c.Counter > 1<<32-1 {
 		return model.Errorf(model.Invalid, "a passkey's counter has 32 bits")
 	}
-	return model.Check(model.CheckAccountName(c.Name), model.CheckOneOf("factor", c.Factor, model.FactorTOTP, model.FactorPasskey),
-		model.CheckRange("the size of a passkey's id", len(c.ID), 0, model.MaxCredential))
+	return model.Check(
+		model.CheckAccountName(c.Name),
+		model.CheckOneOf("factor", c.Factor, model.FactorTOTP, model.FactorPasskey),
+		model.CheckRange("the size of a passkey's id", len(c.ID), 0, model.MaxCredential),
+	)
 }

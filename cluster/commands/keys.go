@@ -1,8 +1,6 @@
 package commands
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,31 +8,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/cow"
 )
-
-// ReportData is what changed in the public data objects that a node holds in a slot.
-type ReportData struct {
-	Slot    string                 `json:"slot"`
-	Put     map[string]model.Datum `json:"put,omitempty"` // by the hash of all names
-	Remove  []string               `json:"remove,omitempty"`
-	Problem string                 `json:"problem,omitempty"` // why the token takes no more of them
-
-	Certificates bool `json:"certificates,omitempty"` // it is about certificates without a key instead, each by its SHA-256
-}
-
-func (c *ReportData) Kind() string               { return "data.report" }
-func (c *ReportData) Describe() (string, string) { return "slot/" + c.Slot, "" }
-
-func (c *ReportData) Validate() error {
-	for _, name := range cow.SortedKeys(c.Put) {
-		d := c.Put[name]
-		if err := model.Check(model.CheckHash("name of a data object", name), d.Validate()); err != nil {
-			return err
-		}
-	}
-	return model.Check(model.CheckEach(c.Remove, func(name string) error { return model.CheckHash("name of a data object", name) }),
-		model.CheckLabel(c.Slot), model.CheckText("problem", c.Problem, model.MaxText),
-		model.CheckRange("number of data objects", len(c.Put), 0, model.MaxData), model.CheckRange("number of removed data objects", len(c.Remove), 0, model.MaxData))
-}
 
 // ReportKeys is what changed in what a node holds in a slot since its last report. A first report of many
 // keys goes in parts, the last of them Complete; until then Reported stays as it was, so that nobody
@@ -63,12 +36,6 @@ type ReportKeys struct {
 	Revision uint64 `json:"revision,omitempty"`
 }
 
-// Loses reports whether a removed key is no longer on its token, as opposed to being listed in another way.
-func (c *ReportKeys) Loses(h model.Held) bool {
-	identified := !h.Identified() && slices.Contains(c.Identified, h.Fingerprint)
-	return !identified && !slices.Contains(c.OfDevice, h.Fingerprint)
-}
-
 func (c *ReportKeys) Kind() string               { return "keys.report" }
 func (c *ReportKeys) Describe() (string, string) { return "slot/" + c.Slot, "" }
 
@@ -81,14 +48,23 @@ func (c *ReportKeys) Validate() error {
 			return err
 		}
 	}
-	return model.Check(model.CheckEach(slices.Concat(c.Remove, c.Deleted, c.Identified, c.Wiped, c.OfDevice), model.CheckFingerprint), model.CheckLabel(c.Slot),
-		model.CheckRange("number of wiped keys", len(c.Wiped), 0, model.MaxReport), model.CheckRange("number of device keys", len(c.OfDevice), 0, model.MaxReport),
+	return model.Check(
+		model.CheckEach(slices.Concat(c.Remove, c.Deleted, c.Identified, c.Wiped, c.OfDevice), model.CheckFingerprint),
+		model.CheckLabel(c.Slot),
+		model.CheckRange("number of wiped keys", len(c.Wiped), 0, model.MaxReport),
+		model.CheckRange("number of device keys", len(c.OfDevice), 0, model.MaxReport),
 		model.CheckRange("number of deleted keys", len(c.Deleted), 0, model.MaxReport),
 		model.CheckRange("number of identified keys", len(c.Identified), 0, model.MaxReport),
 		model.CheckRange("number of ended removals", len(c.Survived), 0, model.MaxKeys),
-		model.CheckEach(c.Survived, func(id string) error {
-			return model.CheckToken("act id", id)
-		}), model.CheckRange("number of loose objects", c.Loose, 0, model.MaxLoose))
+		model.CheckEach(c.Survived, func(id string) error { return model.CheckToken("act id", id) }),
+		model.CheckRange("number of loose objects", c.Loose, 0, model.MaxLoose),
+	)
+}
+
+// Loses reports whether a removed key is no longer on its token, as opposed to being listed in another way.
+func (c *ReportKeys) Loses(h model.Held) bool {
+	identified := !h.Identified() && slices.Contains(c.Identified, h.Fingerprint)
+	return !identified && !slices.Contains(c.OfDevice, h.Fingerprint)
 }
 
 // AcceptKey records that a key which cannot be copied stays where it is on purpose.
@@ -121,8 +97,12 @@ func (c *AcceptKey) Validate() error {
 	if c.Backup != "" && !slices.Contains(model.BackupStates, c.Backup) {
 		return model.Errorf(model.Invalid, "%q is not a state of backups", model.Clip(string(c.Backup)))
 	}
-	return model.Check(model.CheckLabel(c.Slot), model.CheckToken("key fingerprint", c.Key), model.CheckBlob("key label", c.Label, model.MaxKeyLabel),
-		model.CheckText("reason", c.Reason, model.MaxReason))
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckToken("key fingerprint", c.Key),
+		model.CheckBlob("key label", c.Label, model.MaxKeyLabel),
+		model.CheckText("reason", c.Reason, model.MaxReason),
+	)
 }
 
 // ReportKeyAgain undoes an AcceptKey.
@@ -141,104 +121,7 @@ func (c *ReportKeyAgain) Validate() error {
 	return model.Check(model.CheckLabel(c.Slot), model.CheckToken("key fingerprint", c.Key))
 }
 
-// KeepCertificate adds a record. A node sends it while it carries out a person's act on a key or its certificate.
-type KeepCertificate struct {
-	Record model.CertificateRecord `json:"record"` // apply sets Node; also Time and By, unless the node had kept the record itself
-}
-
-func (c *KeepCertificate) Kind() string               { return "certificate.keep" }
-func (c *KeepCertificate) Describe() (string, string) { return "slot/" + c.Record.Slot, c.Record.As }
-
-func (c *KeepCertificate) Validate() error {
-	r := c.Record
-	least := 1
-	most := model.MaxKeptChain
-	switch r.As {
-	case model.KeptRequest:
-		least = 0
-		most = 1
-	case model.KeptCurrent:
-		least = 0
-	case model.KeptPurpose:
-		least = 0
-		most = 0
-	}
-
-	if slices.ContainsFunc(r.DER, func(der []byte) bool { return len(der) == 0 }) {
-		return model.Errorf(model.Invalid, "a certificate or request is empty")
-	}
-
-	for _, hash := range []string{r.Follows, r.Next} {
-		if err := model.CheckHash("SHA-256 of the certificate", hash); hash != "" && err != nil {
-			return err
-		}
-	}
-
-	// The refusal lists the kinds, and must read as in earlier protocols.
-	kinds := slices.DeleteFunc(cow.SortedKeys(model.KeptPerKey), func(as string) bool {
-		return as != r.As && (as == model.KeptLatest || as == model.KeptFalseIssuer)
-	})
-
-	return model.Check(model.CheckText("author", r.By, model.MaxText), model.CheckLabel(r.Slot), model.CheckToken("key fingerprint", r.Key),
-		model.CheckOneOf("kind of record", r.As, kinds...),
-		model.CheckRange("number of certificates", len(r.DER), least, most), model.CheckRange("size of the certificates", r.Size(), 0, model.MaxKeptSize))
-}
-
-// checkKeep validates OrderCertificate.Keep.
-func (c *OrderCertificate) checkKeep() error {
-	if c.Keep == nil {
-		return nil
-	}
-	chain := KeepCertificate{model.CertificateRecord{Slot: c.Slot, Key: c.Order.Key, As: model.KeptEarlier, DER: c.Keep.DER}}
-	if err := chain.Validate(); err != nil {
-		return err
-	}
-	if sum := sha256.Sum256(c.Keep.DER[0]); hex.EncodeToString(sum[:]) != c.SHA256 {
-		return model.Errorf(model.Invalid, "the certificate to keep does not have the digest %q", model.Clip(c.SHA256))
-	}
-	return model.CheckRange("size of its label", len(c.Keep.Label), 0, model.MaxKeyLabel)
-}
-
-// AdoptExported adds the records that keys from a backup bring with them. A node sends them during the act of the restore, before it
-// records the package, so that no key arrives without them. Those of a large slot do not fit in one command.
-type AdoptExported struct {
-	Slot     string           `json:"slot"`
-	Exported []model.Exported `json:"exported"`
-}
-
-func (c *AdoptExported) Kind() string               { return model.ActExportAdopt }
-func (c *AdoptExported) Describe() (string, string) { return "slot/" + c.Slot, "" }
-
-func (c *AdoptExported) Validate() error {
-	if slices.ContainsFunc(c.Exported, func(e model.Exported) bool { return e.Slot != c.Slot }) {
-		return model.Errorf(model.Invalid, "the record of an export names another slot than the one that is restored")
-	}
-	return model.Check(model.CheckLabel(c.Slot), model.CheckRange("number of exports", len(c.Exported), 0, model.MaxAdopted),
-		model.CheckEach(c.Exported, model.Exported.Validate))
-}
-
-func checkOrigins(ids model.List[string]) error {
-	return model.Check(model.CheckEach(ids.Items(), func(id string) error { return model.CheckLine("ID of a slot", id, model.MaxText) }),
-		model.CheckRange("number of slots that keys come from", len(ids.Items()), 0, model.MaxSlots+model.MaxRemoved))
-}
-
-const keyPurpose = "key.purpose"
-
-// KeyChange returns what an act does to the names or the purpose of its key.
-func (c *BeginAct) KeyChange() model.KeyChange {
-	keys := c.Keys.Items()
-	kinds := c.Kinds.Items()
-	switch {
-	case len(keys) != 1:
-	case c.Act == model.ActSignCRL || c.Act == model.ActImportCRL:
-		return model.KeyChange{Key: keys[0].Fingerprint}
-	case c.Act == ActKeyRename:
-		return model.KeyChange{Key: keys[0].Fingerprint, Names: c.Renamed}
-	case (c.Act == ActCertificateImport || c.Act == model.ActCertificateIssue) && len(kinds) == 1 && kinds[0] != model.UseEscrow:
-		return model.KeyChange{Key: keys[0].Fingerprint, Use: kinds[0]}
-	}
-	return model.KeyChange{}
-}
+const actKeyPurpose = "key.purpose"
 
 // SetPurpose changes what a key is for. It needs the same approvals as a certificate for that purpose.
 type SetPurpose struct {
@@ -248,20 +131,54 @@ type SetPurpose struct {
 	Use   string `json:"use"`   // one of KeyKinds
 }
 
-func (c *SetPurpose) Kind() string { return keyPurpose }
+func (c *SetPurpose) Kind() string { return actKeyPurpose }
 
 func (c *SetPurpose) Describe() (string, string) {
 	return "slot/" + c.Slot, fmt.Sprintf("key %q (%s) gets the purpose %q", model.Clip(c.Label), c.Key, c.Use)
 }
 
 func (c *SetPurpose) Validate() error {
-	return model.Check(model.CheckLabel(c.Slot), model.CheckToken("key fingerprint", c.Key), model.CheckBlob("key label", c.Label, model.MaxKeyLabel),
-		model.About("use", model.CheckOneOf("purpose", c.Use, model.KeyKinds()...)))
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckToken("key fingerprint", c.Key),
+		model.CheckBlob("key label", c.Label, model.MaxKeyLabel),
+		model.About("use", model.CheckOneOf("purpose", c.Use, model.KeyKinds()...)),
+	)
 }
 
-const (
-	ActVanished = "key.vanished"
+// ReportData is what changed in the public data objects that a node holds in a slot.
+type ReportData struct {
+	Slot    string                 `json:"slot"`
+	Put     map[string]model.Datum `json:"put,omitempty"` // by the hash of all names
+	Remove  []string               `json:"remove,omitempty"`
+	Problem string                 `json:"problem,omitempty"` // why the token takes no more of them
 
-	// MaxVanishedEntries limits the keys that get an audit entry of their own when many vanish at once.
-	MaxVanishedEntries = 20
-)
+	Certificates bool `json:"certificates,omitempty"` // it is about certificates without a key instead, each by its SHA-256
+}
+
+func (c *ReportData) Kind() string               { return "data.report" }
+func (c *ReportData) Describe() (string, string) { return "slot/" + c.Slot, "" }
+
+func (c *ReportData) Validate() error {
+	for _, name := range cow.SortedKeys(c.Put) {
+		d := c.Put[name]
+		if err := model.Check(model.CheckHash("name of a data object", name), d.Validate()); err != nil {
+			return err
+		}
+	}
+	return model.Check(
+		model.CheckEach(c.Remove, func(name string) error { return model.CheckHash("name of a data object", name) }),
+		model.CheckLabel(c.Slot),
+		model.CheckText("problem", c.Problem, model.MaxText),
+		model.CheckRange("number of data objects", len(c.Put), 0, model.MaxData),
+		model.CheckRange("number of removed data objects", len(c.Remove), 0, model.MaxData),
+	)
+}
+
+// checkFingerprints refuses a list of fingerprints that is empty, too long or malformed.
+func checkFingerprints(keys []string) error {
+	if len(keys) == 0 || len(keys) > model.MaxPackageKeys {
+		return model.Errorf(model.Invalid, "%s are named; 1 to %d can be at once", model.Plural(len(keys), "key"), model.MaxPackageKeys)
+	}
+	return model.CheckEach(keys, model.CheckFingerprint)
+}

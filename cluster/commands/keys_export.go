@@ -25,14 +25,9 @@ func (c *OpenExport) Period() time.Duration { return time.Duration(c.Seconds) * 
 func (c *OpenExport) Kind() string { return model.ActExportOpen }
 
 func (c *OpenExport) Describe() (string, string) {
-	detail := model.Plural(len(c.Keys), "key") + " to " + DescribeRecipient(c.Recipient, model.RecipientFingerprint(c.Public)) + ", for " +
-		model.PeriodWords(c.Period())
+	detail := model.Plural(len(c.Keys), "key") + " to " + DescribeRecipient(c.Recipient, model.RecipientFingerprint(c.Public)) +
+		", for " + model.PeriodWords(c.Period())
 	return "slot/" + c.Slot, model.ClipTo(withReason(detail, c.Reason), model.MaxText)
-}
-
-// DescribeRecipient is part of audit entries, so its text must not change.
-func DescribeRecipient(name, fingerprint string) string {
-	return `the recipient "` + name + `" (SHA-256 ` + fingerprint + ")"
 }
 
 func (c *OpenExport) Validate() error {
@@ -42,10 +37,19 @@ func (c *OpenExport) Validate() error {
 	if len(slices.Compact(slices.Sorted(slices.Values(c.Keys)))) < len(c.Keys) {
 		return model.About("keys", model.Errorf(model.Invalid, "the export names a key twice"))
 	}
-	return model.Check(model.CheckLabel(c.Slot), model.About("keys", model.CheckRange("the number of keys", len(c.Keys), 1, model.MaxExportKeys)),
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.About("keys", model.CheckRange("the number of keys", len(c.Keys), 1, model.MaxExportKeys)),
 		model.CheckEach(c.Keys, model.CheckFingerprint),
-		model.About("recipient", model.CheckRecipientName(c.Recipient)), model.About("public_key", checkRecipientKey(c.Public)),
-		model.About("reason", model.CheckText("the reason", c.Reason, model.MaxReason)))
+		model.About("recipient", model.CheckRecipientName(c.Recipient)),
+		model.About("public_key", checkRecipientKey(c.Public)),
+		model.About("reason", model.CheckText("the reason", c.Reason, model.MaxReason)),
+	)
+}
+
+// DescribeRecipient is part of audit entries, so its text must not change.
+func DescribeRecipient(name, fingerprint string) string {
+	return `the recipient "` + name + `" (SHA-256 ` + fingerprint + ")"
 }
 
 func checkRecipientKey(der []byte) error {
@@ -74,4 +78,25 @@ func (c *CloseExport) Describe() (string, string) {
 
 func (c *CloseExport) Validate() error {
 	return model.Check(model.CheckLabel(c.Slot), model.Optional(c.Recipient, model.About("recipient", model.CheckRecipientName(c.Recipient))))
+}
+
+// AdoptExported adds the records that keys from a backup bring with them. A node sends them during the act of the restore, before it
+// records the package, so that no key arrives without them. Those of a large slot do not fit in one command.
+type AdoptExported struct {
+	Slot     string           `json:"slot"`
+	Exported []model.Exported `json:"exported"`
+}
+
+func (c *AdoptExported) Kind() string               { return model.ActExportAdopt }
+func (c *AdoptExported) Describe() (string, string) { return "slot/" + c.Slot, "" }
+
+func (c *AdoptExported) Validate() error {
+	if slices.ContainsFunc(c.Exported, func(e model.Exported) bool { return e.Slot != c.Slot }) {
+		return model.Errorf(model.Invalid, "the record of an export names another slot than the one that is restored")
+	}
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckRange("number of exports", len(c.Exported), 0, model.MaxAdopted),
+		model.CheckEach(c.Exported, model.Exported.Validate),
+	)
 }

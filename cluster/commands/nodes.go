@@ -3,98 +3,16 @@ package commands
 import (
 	"crypto/x509"
 	"strings"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 )
-
-// ForceRule has the node where it is asked for go on without the others. It never goes through Raft, which could not
-// carry it: see Cluster.Force.
-type ForceRule struct {
-	Generation string       `json:"generation"` // NewID
-	Agreed     []model.Vote `json:"agreed"`     // of people who are logged in on that node
-}
-
-func (c *ForceRule) Kind() string { return "cluster.force" }
-
-func (c *ForceRule) Describe() (string, string) {
-	if len(c.Agreed) == 0 {
-		return "generation/" + c.Generation, ""
-	}
-	return "generation/" + c.Generation, model.ClipTo("agreed by "+strings.Join(c.Agreeing(), ", "), model.MaxText)
-}
-
-func (c *ForceRule) Agreeing() []string {
-	var names []string
-	for _, v := range c.Agreed {
-		names = append(names, v.Account)
-	}
-	return names
-}
-
-func (c *ForceRule) Validate() error {
-	if len(c.Agreed) > model.MaxForceVotes {
-		return model.Errorf(model.Invalid, "%d people agree: %d are enough", len(c.Agreed), model.MaxForceVotes)
-	}
-	for _, v := range c.Agreed {
-		if err := model.CheckAccountName(v.Account); err != nil {
-			return err
-		}
-	}
-	return model.CheckToken("generation", c.Generation)
-}
-
-// AddInvite makes a one-time code valid, and clears away those that have expired. Its life begins when the
-// command is applied: with the last approval, where others have to approve it.
-type AddInvite struct {
-	Hash    string `json:"hash"`
-	Node    string `json:"node,omitempty"`
-	Seconds int    `json:"seconds"` // how long the code is good
-}
-
-func (c *AddInvite) Kind() string               { return "invite.add" }
-func (c *AddInvite) Describe() (string, string) { return inviteName(c.Hash), c.Node }
-
-func (c *AddInvite) Validate() error {
-	return model.Check(model.Optional(c.Node, model.CheckName("node name", c.Node)),
-		model.CheckHash("hash of the invitation code", c.Hash), model.CheckRange("the life of the invitation code in seconds", c.Seconds, 1,
-			int(model.MaxInviteLife/time.Second)))
-}
-
-// RemoveInvite makes a one-time code worthless.
-type RemoveInvite struct {
-	Hash string `json:"hash"`
-}
-
-func (c *RemoveInvite) Kind() string               { return "invite.remove" }
-func (c *RemoveInvite) Describe() (string, string) { return inviteName(c.Hash), "" }
-func (c *RemoveInvite) Validate() error {
-	return model.CheckHash("hash of the invitation code", c.Hash)
-}
-
-// AdmitNode lets a node in that proved to a member that it knows a one-time code. Within the life of the
-// code it can be repeated with the same identity key, so that a joiner that crashed can start over.
-type AdmitNode struct {
-	Invite string     `json:"invite"` // HashCode of the code
-	Node   model.Node `json:"node"`   // what keeping names is set by apply
-}
-
-func (c *AdmitNode) Kind() string               { return "node.admit" }
-func (c *AdmitNode) Describe() (string, string) { return "node/" + c.Node.Name, c.Node.PeerAddress }
-
-func (c *AdmitNode) Validate() error {
-	return model.Check(model.CheckHash("hash of the invitation code", c.Invite), c.Node.Validate())
-}
-
-// inviteName shows enough of a hash to tell invites apart.
-func inviteName(hash string) string { return "invite/" + hash[:min(8, len(hash))] }
 
 // CreateCluster makes the cluster, with its first node.
 type CreateCluster struct {
 	ID    string     `json:"id"`    // NewID
 	Name  string     `json:"name"`  // for people
 	Owner []byte     `json:"owner"` // the owner certificate (POC), DER
-	Node  model.Node `json:"node"`  // the first node; what keeping names is set by apply
+	Node  model.Node `json:"node"`  // the first node; what Node.Keeping names is set by apply
 }
 
 func (c *CreateCluster) Kind() string               { return "cluster.create" }
@@ -115,7 +33,7 @@ func (c *CreateCluster) Validate() error {
 
 // SetNode is what a node says about itself, whole. Its identity stays what it was: see ReplaceIdentity.
 type SetNode struct {
-	Node model.Node `json:"node"` // Identity and what keeping names are ignored
+	Node model.Node `json:"node"` // Identity and what Node.Keeping names are ignored
 }
 
 func (c *SetNode) Kind() string               { return "node.set" }
@@ -140,7 +58,7 @@ func (c *ConnectNode) Validate() error {
 type RemoveNode struct {
 	Node   string `json:"node"`
 	GiveUp bool   `json:"give_up,omitempty"` // also where its tokens have codes that custodians share: their keys are lost
-	Stolen bool   `json:"stolen,omitempty"`  // it is in strange hands: it is remembered and never let in again; see Stolen
+	Stolen bool   `json:"stolen,omitempty"`  // it is in strange hands: it is remembered and never let in again; see model.Stolen
 }
 
 func (c *RemoveNode) Kind() string { return "node.remove" }
@@ -213,4 +131,40 @@ func (c *SetTrust) Validate() error {
 		return model.Errorf(model.Invalid, "node %q and the node it trusts are the same", c.Trusted)
 	}
 	return model.Check(model.CheckName("node name", c.Trusting), model.CheckName("node name", c.Trusted))
+}
+
+// ForceRule has the node where it is asked for go on without the others. It never goes through Raft, which could not
+// carry it: see cluster.Cluster.Force.
+type ForceRule struct {
+	Generation string       `json:"generation"` // NewID
+	Agreed     []model.Vote `json:"agreed"`     // of people who are logged in on that node
+}
+
+func (c *ForceRule) Kind() string { return "cluster.force" }
+
+func (c *ForceRule) Describe() (string, string) {
+	if len(c.Agreed) == 0 {
+		return "generation/" + c.Generation, ""
+	}
+	return "generation/" + c.Generation, model.ClipTo("agreed by "+strings.Join(c.Agreeing(), ", "), model.MaxText)
+}
+
+func (c *ForceRule) Validate() error {
+	if len(c.Agreed) > model.MaxForceVotes {
+		return model.Errorf(model.Invalid, "%d people agree: %d are enough", len(c.Agreed), model.MaxForceVotes)
+	}
+	for _, v := range c.Agreed {
+		if err := model.CheckAccountName(v.Account); err != nil {
+			return err
+		}
+	}
+	return model.CheckToken("generation", c.Generation)
+}
+
+func (c *ForceRule) Agreeing() []string {
+	var names []string
+	for _, v := range c.Agreed {
+		names = append(names, v.Account)
+	}
+	return names
 }

@@ -22,15 +22,21 @@ func (c *RecordNotices) Validate() error {
 		return err
 	}
 	for _, r := range c.Recipients {
-		if err := model.Check(model.CheckRecipients([]string{r.Name}), model.CheckNames("nodes of a recipient", r.Nodes, model.MaxNodes),
+		if err := model.Check(
+			model.CheckRecipients([]string{r.Name}),
+			model.CheckNames("nodes of a recipient", r.Nodes, model.MaxNodes),
 			model.CheckSeverity(r.Severity),
-			model.CheckText("sender", r.By, model.MaxText), model.CheckInstant("time of the delivery", r.Delivered),
-			model.CheckInstant("time of the next attempt", r.Next)); err != nil {
+			model.CheckText("sender", r.By, model.MaxText),
+			model.CheckInstant("time of the delivery", r.Delivered),
+			model.CheckInstant("time of the next attempt", r.Next),
+		); err != nil {
 			return err
 		}
 	}
-	return model.Check(model.CheckRange("number of recipients", len(c.Recipients), 0, model.MaxRecipients),
-		model.CheckRange("number of notices", len(c.Put)+len(c.Drop), 0, model.MaxNoticeChanges))
+	return model.Check(
+		model.CheckRange("number of recipients", len(c.Recipients), 0, model.MaxRecipients),
+		model.CheckRange("number of notices", len(c.Put)+len(c.Drop), 0, model.MaxNoticeChanges),
+	)
 }
 
 // NoticesAfter returns the ledger after a change.

@@ -10,8 +10,11 @@ import (
 // Each node keeps their secrets, and decides whether it may reach their addresses.
 
 func checkOutbound(name, address, issuers, secret string) error {
-	err := model.Check(model.About("name", model.CheckName("the name", name)), model.About("address", model.CheckLine("the address", address, model.MaxAddress)),
-		model.About("issuers", model.CheckRange("the size of the CA certificates in bytes", len(issuers), 0, model.MaxIssuersPEM)))
+	err := model.Check(
+		model.About("name", model.CheckName("the name", name)),
+		model.About("address", model.CheckLine("the address", address, model.MaxAddress)),
+		model.About("issuers", model.CheckRange("the size of the CA certificates in bytes", len(issuers), 0, model.MaxIssuersPEM)),
+	)
 	if err == nil && secret != "" {
 		return model.CheckHash("the ID of the secrets", secret)
 	}
@@ -37,8 +40,12 @@ func (c *SetDestination) Describe() (string, string) {
 
 func (c *SetDestination) Validate() error {
 	d := c.Destination
-	return model.Check(checkOutbound(d.Name, d.Address, d.Issuers, d.Secret), model.About("region", model.CheckText("the region", d.Region, model.MaxLabel)),
-		model.About("host_key", model.CheckText("the host key", d.HostKey, model.MaxHostKey)), model.CheckText("the public key", d.PublicKey, model.MaxHostKey))
+	return model.Check(
+		checkOutbound(d.Name, d.Address, d.Issuers, d.Secret),
+		model.About("region", model.CheckText("the region", d.Region, model.MaxLabel)),
+		model.About("host_key", model.CheckText("the host key", d.HostKey, model.MaxHostKey)),
+		model.CheckText("the public key", d.PublicKey, model.MaxHostKey),
+	)
 }
 
 // RemoveDestination removes a destination. The backups in it stay.
@@ -82,12 +89,15 @@ func (c *SetRecipient) Describe() (string, string) {
 func (c *SetRecipient) Validate() error {
 	to := c.Recipient.To.Items()
 	r := c.Recipient
-	checks := []error{checkOutbound(r.Name, r.Address, r.Issuers, r.Secret),
+	checks := []error{
+		checkOutbound(r.Name, r.Address, r.Issuers, r.Secret),
 		model.CheckOneOf("the kind", r.Kind, "mail", "slack", "teams", "alertmanager", "json"),
 		model.About("severity", model.CheckOneOf("the severity", r.Severity, "bad", "warn", "info")),
 		model.About("tls", model.CheckOneOf("the encryption", r.TLS, "", "starttls", "implicit", "none")),
-		model.About("from", model.CheckText("the sender", r.From, model.MaxAddress)), model.About("user", model.CheckText("the user", r.User, model.MaxAddress)),
-		model.About("to", model.CheckRange("the number of mail addresses", len(to), 0, model.MaxMailTo))}
+		model.About("from", model.CheckText("the sender", r.From, model.MaxAddress)),
+		model.About("user", model.CheckText("the user", r.User, model.MaxAddress)),
+		model.About("to", model.CheckRange("the number of mail addresses", len(to), 0, model.MaxMailTo)),
+	}
 	for _, address := range to {
 		checks = append(checks, model.About("to", model.CheckLine("a mail address", address, model.MaxAddress)))
 	}

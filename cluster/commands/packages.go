@@ -50,8 +50,12 @@ func (c *RecordPackage) Validate() error {
 		return err
 	}
 	if b := p.Backup; b != nil {
-		if err := model.Check(model.CheckToken("backup id", b.ID), model.CheckName("node", b.Node), model.CheckInstant("the backup", b.Made),
-			model.CheckRange("security level", b.Level, 0, model.LevelHighest)); err != nil {
+		if err := model.Check(
+			model.CheckToken("backup id", b.ID),
+			model.CheckName("node", b.Node),
+			model.CheckInstant("the backup", b.Made),
+			model.CheckRange("security level", b.Level, 0, model.LevelHighest),
+		); err != nil {
 			return err
 		}
 		for fp, use := range b.Uses {
@@ -65,8 +69,13 @@ func (c *RecordPackage) Validate() error {
 			}
 		}
 	}
-	return model.Check(model.CheckToken("package id", p.ID), model.CheckLabel(p.Slot), model.CheckNames("the package", p.Receivers, model.MaxNodes),
-		model.CheckHash("SHA-256 of the package", p.SHA256), model.CheckTime("expiry of the package", p.Expires))
+	return model.Check(
+		model.CheckToken("package id", p.ID),
+		model.CheckLabel(p.Slot),
+		model.CheckNames("the package", p.Receivers, model.MaxNodes),
+		model.CheckHash("SHA-256 of the package", p.SHA256),
+		model.CheckTime("expiry of the package", p.Expires),
+	)
 }
 
 // RecordReceipt says what came of a package on the node where the actor works. A later receipt replaces
@@ -98,8 +107,12 @@ func (c *RecordReceipt) Validate() error {
 	if err := model.CheckRange("number of keys that are back", len(c.Back.Items()), 0, model.MaxPackageKeys); err != nil {
 		return err
 	}
-	return model.Check(model.CheckToken("package id", c.Package), model.CheckText("reason", r.Why, model.MaxText),
-		model.CheckText("what was not kept", r.Unkept, model.MaxUnkept), model.CheckBlob("receipt", r.Statement, model.MaxStatement))
+	return model.Check(
+		model.CheckToken("package id", c.Package),
+		model.CheckText("reason", r.Why, model.MaxText),
+		model.CheckText("what was not kept", r.Unkept, model.MaxUnkept),
+		model.CheckBlob("receipt", r.Statement, model.MaxStatement),
+	)
 }
 
 // BringReceipt records a receipt that a person has carried here, because the node that signed it cannot reach the
@@ -121,4 +134,18 @@ func (c *BringReceipt) Describe() (string, string) {
 func (c *BringReceipt) Validate() error {
 	told := RecordReceipt{Package: c.Package, Receipt: c.Receipt}
 	return model.Check(told.Validate(), model.CheckLabel(c.Slot), model.CheckName("node name", c.Receipt.Node))
+}
+
+// RefusePackage reports that a node rejects an automatically sent package, or cannot receive it. That frees its keys
+// for another package from any node.
+type RefusePackage struct {
+	Package string `json:"package"` // id
+	Reason  string `json:"reason"`  // for people
+}
+
+func (c *RefusePackage) Kind() string               { return "package.undelivered" }
+func (c *RefusePackage) Describe() (string, string) { return "package/" + c.Package, c.Reason }
+
+func (c *RefusePackage) Validate() error {
+	return model.Check(model.CheckToken("package id", c.Package), model.CheckText("reason", c.Reason, model.MaxText))
 }

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
 )
@@ -31,9 +32,12 @@ func (c *SetPolicy) Describe() (string, string) {
 }
 
 func (c *SetPolicy) Validate() error {
-	return model.Check(model.CheckPolicyAct(c.Act), model.CheckRange("the number of approvals", c.Needs, 1, maxNeeds),
+	return model.Check(
+		model.CheckPolicyAct(c.Act),
+		model.CheckRange("the number of approvals", c.Needs, 1, maxNeeds),
 		model.CheckOneOf("role", c.Role, model.Approvers()...),
-		model.CheckSlotPolicy(c.Slot, c.Act, c.Role))
+		model.CheckSlotPolicy(c.Slot, c.Act, c.Role),
+	)
 }
 
 // RemovePolicy ends a policy: its acts need no approval any more.
@@ -50,18 +54,21 @@ func (c *RemovePolicy) Validate() error {
 	return model.Check(model.CheckPolicyAct(c.Act), model.CheckSlotPolicy(c.Slot, c.Act, model.CryptoOfficer))
 }
 
+// describePolicy returns the object and detail of a command about a policy. For a slot's policy, the object is the slot.
+func describePolicy(label, act, detail string) (string, string) {
+	if label == "" {
+		return "policy/" + act, detail
+	}
+	return "slot/" + label, strings.TrimSpace("its own policy on " + act + " " + detail)
+}
+
 const (
 	ActPolicyAdoptSet = "policy.adopt-set"
 	ActPolicyLeaveSet = "policy.leave-set"
 )
 
-// AdoptSet returns the command that puts the set in force.
-func AdoptSet(set model.PolicySet, label string) *AdoptPolicySet {
-	return &AdoptPolicySet{model.PolicySetChange{Set: set.Name, Slot: label, Acts: set.Acts(label)}}
-}
-
 // AdoptPolicySet gives each act of a set a policy, unless it has one. It never changes a policy, so it cannot weaken any.
-// For a slot, it also gives the cluster a policy on removing nodes: see GuardsNodes.
+// For a slot, it also gives the cluster a policy on removing nodes: see state.GuardsNodes.
 type AdoptPolicySet struct{ model.PolicySetChange }
 
 func (c *AdoptPolicySet) Kind() string               { return ActPolicyAdoptSet }
@@ -72,6 +79,11 @@ func (c *AdoptPolicySet) Validate() error {
 		return model.Errorf(model.Invalid, "these are not the actions of the set %s", c.Set)
 	}
 	return c.PolicySetChange.Validate()
+}
+
+// AdoptSet returns the command that puts the set in force.
+func AdoptSet(set model.PolicySet, label string) *AdoptPolicySet {
+	return &AdoptPolicySet{model.PolicySetChange{Set: set.Name, Slot: label, Acts: set.Acts(label)}}
 }
 
 // LeavePolicySet removes policies of a set. That needs the approvals of each of them.

@@ -6,15 +6,10 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-// The names of a restore and of the creation of a backup in the audit log.
-const (
-	ActRestored     = "cluster.restore"
-	ActBackupCreate = "backup.create"
-)
-
 const (
 	ActRestoreDismiss = "restore.dismiss"
 	ActRestoreFinish  = "restore.finish"
+	ActRestoreExpect  = "restore.expect"
 
 	MaxDismissals = 1000 // all of them are in one record of a snapshot
 )
@@ -32,10 +27,11 @@ func (c *DismissItem) Kind() string               { return ActRestoreDismiss }
 func (c *DismissItem) Describe() (string, string) { return "checklist/" + c.Item, c.Reason }
 
 func (c *DismissItem) Validate() error {
-	if err := model.CheckOneOf("item of the checklist", c.Item, model.ItemModules, model.ItemSlots, model.ItemKeys,
-		model.ItemAccounts, model.ItemClients, model.ItemNodes, model.ItemOwner, model.ItemBackup, model.ItemChanges, model.ItemCode,
-		model.ItemCards, model.ItemPeople,
-		model.ItemProtection, model.ItemDestinations, model.ItemRecipients, model.ItemCRLs, model.ItemAccess, model.ItemClosed); err != nil {
+	if err := model.CheckOneOf("item of the checklist", c.Item,
+		model.ItemModules, model.ItemSlots, model.ItemKeys, model.ItemAccounts, model.ItemClients, model.ItemNodes, model.ItemOwner, model.ItemBackup,
+		model.ItemChanges, model.ItemCode, model.ItemCards, model.ItemPeople,
+		model.ItemProtection, model.ItemDestinations, model.ItemRecipients, model.ItemCRLs, model.ItemAccess, model.ItemClosed,
+	); err != nil {
 		return err
 	}
 
@@ -48,8 +44,12 @@ func (c *DismissItem) Validate() error {
 		return model.CheckText("reason", c.Reason, model.MaxReason)
 	}
 
-	return model.Check(model.CheckEach(c.Keys, model.CheckFingerprint), model.CheckLabel(c.Slot),
-		model.CheckRange("number of keys to dismiss", len(c.Keys), 1, model.MaxPackageKeys), model.CheckText("reason", c.Reason, model.MaxReason))
+	return model.Check(
+		model.CheckEach(c.Keys, model.CheckFingerprint),
+		model.CheckLabel(c.Slot),
+		model.CheckRange("number of keys to dismiss", len(c.Keys), 1, model.MaxPackageKeys),
+		model.CheckText("reason", c.Reason, model.MaxReason),
+	)
 }
 
 // FinishRestore is a node's report that each item of the checklist is done or dismissed. Later changes do not reopen the checklist.
@@ -58,11 +58,3 @@ type FinishRestore struct{}
 func (c *FinishRestore) Kind() string               { return ActRestoreFinish }
 func (c *FinishRestore) Describe() (string, string) { return "checklist/all", "" }
 func (c *FinishRestore) Validate() error            { return nil }
-
-// StricterUse combines two reported purposes of a key: it is a CA key if either says so.
-func StricterUse(a, b string) string {
-	if a == model.UseCA || b == "" {
-		return a
-	}
-	return b
-}

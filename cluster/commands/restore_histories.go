@@ -3,10 +3,8 @@ package commands
 import "github.com/keyferry/keyferry/cluster/model"
 
 // The backups of one cluster can have several histories, for example after a rollback, or after a trial restore. The audit chain says
-// which backup continues which. Dates do not: each history has its own newest file. This file has that rule, and the command with which
-// a node corrects the keys that a restore waits for, once it has read a backup that the restored state does not include.
-
-const ActRestoreExpect = "restore.expect"
+// which backup continues which. Dates do not: each history has its own newest file. A node corrects the keys that a restore waits for,
+// once it has read a backup that the restored state does not include.
 
 // ExpectKeys is a node's report on a verified backup that the restored state does not include. It changes only what the checklist
 // waits for: importing a key still takes a person, and the approvals for that.
@@ -31,14 +29,20 @@ func (c *ExpectKeys) Kind() string               { return ActRestoreExpect }
 func (c *ExpectKeys) Describe() (string, string) { return "slot/" + c.Slot, "" }
 
 func (c *ExpectKeys) Validate() error {
-	return model.Check(model.CheckLabel(c.Slot), c.Access.Validate(), model.CheckText("mode", c.Mode, model.MaxText),
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		c.Access.Validate(),
+		model.CheckText("mode", c.Mode, model.MaxText),
 		model.CheckText("module", c.Module, model.MaxText),
 		model.Optional(c.Hash, model.CheckHash("hash of the audit entry", c.Hash)),
-		model.CheckText("the file name of the backup", c.File, model.MaxText), model.CheckRange("number of keys", len(c.Keys), 0, model.MaxPackageKeys),
-		model.CheckRange("number of exports", len(c.Exported), 0, model.MaxPackageKeys), model.CheckEach(c.Exported, model.Exported.Validate),
+		model.CheckText("the file name of the backup", c.File, model.MaxText),
+		model.CheckRange("number of keys", len(c.Keys), 0, model.MaxPackageKeys),
+		model.CheckRange("number of exports", len(c.Exported), 0, model.MaxPackageKeys),
+		model.CheckEach(c.Exported, model.Exported.Validate),
 		model.CheckEach(c.Keys, func(e model.ExpectedKey) error {
 			return model.Check(model.CheckFingerprint(e.Fingerprint), e.Key.Validate())
-		}))
+		}),
+	)
 }
 
 // Merge returns the record of a key after the report. A report never undoes a dismissal, and never relaxes a key's protections.
@@ -68,4 +72,12 @@ func (c *ExpectKeys) Merge(recorded map[string]model.LostKey, e model.ExpectedKe
 		}
 	}
 	return k
+}
+
+// StricterUse combines two reported purposes of a key: it is a CA key if either says so.
+func StricterUse(a, b string) string {
+	if a == model.UseCA || b == "" {
+		return a
+	}
+	return b
 }

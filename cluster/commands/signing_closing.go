@@ -7,13 +7,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-func withReason(text, reason string) string {
-	if reason == "" {
-		return text
-	}
-	return strings.TrimPrefix(text+"; reason: "+reason, "; ")
-}
-
 // CloseClient stops a client from using keys. It needs no approval, and also succeeds for a client that is closed already.
 type CloseClient struct {
 	Name   string `json:"name"`
@@ -28,8 +21,11 @@ func (c *CloseClient) Describe() (string, string) {
 }
 
 func (c *CloseClient) Validate() error {
-	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot),
-		model.About("reason", model.CheckText("the reason", c.Reason, model.MaxReason)))
+	return model.Check(
+		model.CheckName("name of the client", c.Name),
+		model.CheckLabel(c.Slot),
+		model.About("reason", model.CheckText("the reason", c.Reason, model.MaxReason)),
+	)
 }
 
 // OpenClient lets a client use its keys, from the moment at which the command is carried out. It needs the same approvals as adding
@@ -59,8 +55,11 @@ func (c *OpenClient) Validate() error {
 	if c.Seconds < 0 || c.Seconds > int(model.MaxPeriod/time.Second) {
 		return model.About("seconds", model.Errorf(model.Invalid, "a client can be opened for up to %s, or without an end", model.PeriodWords(model.MaxPeriod)))
 	}
-	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot),
-		model.About("reason", model.CheckText("the reason", c.Reason, model.MaxReason)))
+	return model.Check(
+		model.CheckName("name of the client", c.Name),
+		model.CheckLabel(c.Slot),
+		model.About("reason", model.CheckText("the reason", c.Reason, model.MaxReason)),
+	)
 }
 
 // EndPeriod is a node's report that the period of a client is over. Nodes refuse the client without it: it brings the end into the audit
@@ -73,3 +72,28 @@ type EndPeriod struct {
 func (c *EndPeriod) Kind() string               { return "signing.end-period" }
 func (c *EndPeriod) Describe() (string, string) { return "signing-client/" + c.Client, "" }
 func (c *EndPeriod) Validate() error            { return model.CheckName("name of the client", c.Client) }
+
+// ReopenClient opens a client that a restore or a forced recovery has closed. It needs the same approvals as adding it. From
+// protocol 7 on, nodes send OpenClient instead.
+type ReopenClient struct {
+	Name string `json:"name"`
+	Slot string `json:"slot"` // of the client: a role for it is enough
+}
+
+func (c *ReopenClient) Kind() string { return model.ActSigningResume }
+
+// Describe says "restore" also after a forced recovery, because released nodes hash this text.
+func (c *ReopenClient) Describe() (string, string) {
+	return "signing-client/" + c.Name, "signs with keys of slot " + c.Slot + " again, with the credential that it had before the restore"
+}
+
+func (c *ReopenClient) Validate() error {
+	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot))
+}
+
+func withReason(text, reason string) string {
+	if reason == "" {
+		return text
+	}
+	return strings.TrimPrefix(text+"; reason: "+reason, "; ")
+}

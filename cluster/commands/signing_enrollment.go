@@ -23,8 +23,14 @@ func (c *EnrollClient) Describe() (string, string) {
 }
 
 func (c *EnrollClient) Validate() error {
-	return model.Check(model.CheckName("name of the client", c.Name), model.CheckHash("hash of the code", c.Code), model.CheckHash("hash of the PIN", c.PIN),
-		model.CheckLine("name of the machine", c.Machine, model.MaxMachineName), model.CheckLine("address of the machine", c.Address, 64), c.Certificate.Validate())
+	return model.Check(
+		model.CheckName("name of the client", c.Name),
+		model.CheckHash("hash of the code", c.Code),
+		model.CheckHash("hash of the PIN", c.PIN),
+		model.CheckLine("name of the machine", c.Machine, model.MaxMachineName),
+		model.CheckLine("address of the machine", c.Address, 64),
+		c.Certificate.Validate(),
+	)
 }
 
 // RenewClient registers the next certificate of a PKCS#11 client. Its PIN and its rights stay.
@@ -46,6 +52,8 @@ func (c *RenewClient) Validate() error {
 	return model.Check(model.CheckName("name of the client", c.Name), model.CheckHash("hash of the earlier certificate", c.From), c.Certificate.Validate())
 }
 
+const ActSigningCode = "signing.code"
+
 // IssueClientCode gives a PKCS#11 client a new enrollment code. It needs the same approvals as adding the client. The client's
 // current machine works until the code is used; that of a client in doubt never works again. That ends the doubt, and opens
 // the client if only the event has closed it. A client on the nodes gets a new PIN instead, which ends the old one at once.
@@ -58,8 +66,6 @@ type IssueClientCode struct {
 	PIN bool `json:"pin,omitempty" since:"8"` // the code is the PIN of a client on the nodes
 }
 
-const ActSigningCode = "signing.code"
-
 func (c *IssueClientCode) Kind() string { return ActSigningCode }
 
 func (c *IssueClientCode) Describe() (string, string) {
@@ -71,4 +77,28 @@ func (c *IssueClientCode) Describe() (string, string) {
 
 func (c *IssueClientCode) Validate() error {
 	return model.Check(model.CheckName("name of the client", c.Name), model.CheckLabel(c.Slot), model.CheckHash("hash of the code", c.Code))
+}
+
+// ReportAgent enrolls the sending node for a client on the nodes, and says whether programs there can use it.
+type ReportAgent struct {
+	Client string          `json:"client"`
+	Code   string          `json:"code"` // the hash of the PIN that the report is about
+	Agent  model.NodeAgent `json:"agent"`
+}
+
+func (c *ReportAgent) Kind() string               { return "signing.agent" }
+func (c *ReportAgent) Describe() (string, string) { return "signing-client/" + c.Client, "" }
+
+func (c *ReportAgent) Validate() error {
+	a := c.Agent
+	if a.Certificate != "" || a.PIN != "" || a.Ready {
+		if err := model.Check(model.CheckHash("hash of the certificate", a.Certificate), model.CheckHash("hash of the proof", a.PIN)); err != nil {
+			return err
+		}
+	}
+	return model.Check(
+		model.CheckName("name of the client", c.Client),
+		model.CheckHash("hash of the PIN", c.Code),
+		model.CheckText("problem", a.Problem, model.MaxAgentProblem),
+	)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // OrderCertificate has nodes store, rename or remove a certificate. It replaces earlier orders for the same one.
@@ -27,12 +28,31 @@ func (c *OrderCertificate) Validate() error {
 	if sum := sha256.Sum256(o.DER); len(o.DER) > 0 && hex.EncodeToString(sum[:]) != c.SHA256 {
 		return model.Errorf(model.Invalid, "the certificate does not have the digest %q", model.Clip(c.SHA256))
 	}
-	return model.Check(model.Optional(o.Key, model.CheckToken("key fingerprint", o.Key)),
-		model.CheckToken("act id", c.Act), model.CheckLabel(c.Slot), model.CheckNames("the order", c.Nodes, model.MaxNodes),
+	return model.Check(
+		model.Optional(o.Key, model.CheckToken("key fingerprint", o.Key)),
+		model.CheckToken("act id", c.Act),
+		model.CheckLabel(c.Slot),
+		model.CheckNames("the order", c.Nodes, model.MaxNodes),
 		model.CheckHash("digest of the certificate", c.SHA256),
 		model.CheckRange("size of the certificate", len(o.DER), 0, model.MaxOrdered),
 		model.CheckRange("size of its ID or label", max(len(o.ID), len(o.Label)), 0, model.MaxKeyLabel),
-		c.checkKeep())
+		c.checkKeep(),
+	)
+}
+
+// checkKeep validates OrderCertificate.Keep.
+func (c *OrderCertificate) checkKeep() error {
+	if c.Keep == nil {
+		return nil
+	}
+	chain := KeepCertificate{model.CertificateRecord{Slot: c.Slot, Key: c.Order.Key, As: model.KeptEarlier, DER: c.Keep.DER}}
+	if err := chain.Validate(); err != nil {
+		return err
+	}
+	if sum := sha256.Sum256(c.Keep.DER[0]); hex.EncodeToString(sum[:]) != c.SHA256 {
+		return model.Errorf(model.Invalid, "the certificate to keep does not have the digest %q", model.Clip(c.SHA256))
+	}
+	return model.CheckRange("size of its label", len(c.Keep.Label), 0, model.MaxKeyLabel)
 }
 
 // ReportOrders is a node's report that it has carried out some of its orders.
@@ -88,10 +108,60 @@ func (c *AbandonKey) Validate() error {
 	return model.Check(model.CheckToken("act id", c.Act), model.CheckLabel(c.Slot), model.CheckToken("key fingerprint", c.Key))
 }
 
-// AllClaims returns all claims of the act, whether or not an approval covers them.
-func (c *BeginAct) AllClaims() []string { return slices.Concat(c.Claims.Items(), c.Reserves.Items()) }
+// describingAttributes are the attributes that an order can give a value.
+var describingAttributes = []string{"CKA_SUBJECT", "CKA_START_DATE", "CKA_END_DATE"}
 
-func checkClaims(claims []string) error {
-	return model.Check(model.CheckEach(claims, func(claim string) error { return model.CheckToken("claim", claim) }),
-		model.CheckRange("number of claims", len(claims), 0, model.MaxClaims))
+// OrderAttributes has nodes change attributes of a key. It adds to the AttributeRecord of that key.
+type OrderAttributes struct {
+	Act   string               `json:"act"` // its ID
+	Slot  string               `json:"slot"`
+	Nodes []string             `json:"nodes"`
+	Key   string               `json:"key"` // fingerprint
+	Order model.AttributeOrder `json:"order"`
+}
+
+func (c *OrderAttributes) Kind() string               { return "key.order-change" }
+func (c *OrderAttributes) Describe() (string, string) { return "slot/" + c.Slot, "key " + c.Key }
+
+func (c *OrderAttributes) Validate() error {
+	return model.Check(
+		model.CheckToken("act id", c.Act),
+		model.CheckLabel(c.Slot),
+		model.CheckNames("the order", c.Nodes, model.MaxNodes),
+		model.CheckToken("key fingerprint", c.Key),
+		CheckAttributes(c.Order.Key),
+		CheckAttributes(c.Order.Public),
+	)
+}
+
+func CheckAttributes(values map[string][]byte) error {
+	for _, name := range cow.SortedKeys(values) {
+		if !slices.Contains(describingAttributes, name) {
+			return model.Errorf(model.Invalid, "an order cannot set the attribute %q", model.Clip(name))
+		}
+		if err := model.CheckRange("size of "+name, len(values[name]), 0, model.MaxAttribute); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// FreezeKey orders nodes to replace a key pair by a copy with CKA_MODIFIABLE=false.
+type FreezeKey struct {
+	Act   string   `json:"act"` // its ID
+	Slot  string   `json:"slot"`
+	Nodes []string `json:"nodes"`
+	Key   string   `json:"key"` // fingerprint
+}
+
+func (c *FreezeKey) Kind() string               { return "key.order-freeze" }
+func (c *FreezeKey) Describe() (string, string) { return "slot/" + c.Slot, "key " + c.Key }
+
+func (c *FreezeKey) Validate() error {
+	return model.Check(
+		model.CheckToken("act id", c.Act),
+		model.CheckLabel(c.Slot),
+		model.CheckNames("the order", c.Nodes, model.MaxNodes),
+		model.CheckToken("key fingerprint", c.Key),
+	)
 }

@@ -6,6 +6,11 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
+const (
+	ActSlotForget  = "slot.forget"
+	ActSlotIsolate = "slot.isolate"
+)
+
 // PutSeat gives the node where the actor works a token in a slot, or changes it. The first seat makes
 // the slot.
 type PutSeat struct {
@@ -32,18 +37,49 @@ func (c *PutSeat) Validate() error {
 			return err
 		}
 	}
-	return model.Check(model.CheckLabel(c.Slot), model.CheckLine("module name", seat.Module, 64),
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckLine("module name", seat.Module, 64),
 		model.CheckLine("token serial", seat.Serial, model.MaxTokenSerial),
-		model.CheckOneOf("mode", seat.Mode, model.Generated, model.Manual, model.Shared), checkSeat(seat.State, seat.Reason, seat.Receiver),
-		model.CheckRange("shortest code", seat.MinCode, 0, model.MaxCode), model.CheckRange("longest code", seat.MaxCode, seat.MinCode, model.MaxCode),
-		seat.CodeFacts.Validate(), seat.Wrapping.Validate(), checkOrigins(seat.From),
-		model.CheckRange("generation", seat.Generation, 0, model.MaxGeneration), model.CheckRange("next generation", seat.Next, 0, model.MaxGeneration),
-		validate(c.Restrictions, c.Slot), model.CheckOneOf("way in which keys travel", c.Sync, "", model.Automatic, model.OnApproval, model.ByHand))
+		model.CheckOneOf("mode", seat.Mode, model.Generated, model.Manual, model.Shared),
+		checkSeat(seat.State, seat.Reason, seat.Receiver),
+		model.CheckRange("shortest code", seat.MinCode, 0, model.MaxCode),
+		model.CheckRange("longest code", seat.MaxCode, seat.MinCode, model.MaxCode),
+		seat.CodeFacts.Validate(),
+		seat.Wrapping.Validate(),
+		checkOrigins(seat.From),
+		model.CheckRange("generation", seat.Generation, 0, model.MaxGeneration),
+		model.CheckRange("next generation", seat.Next, 0, model.MaxGeneration),
+		checkRestrictions(c.Restrictions, c.Slot),
+		model.CheckOneOf("way in which keys travel", c.Sync, "", model.Automatic, model.OnApproval, model.ByHand),
+	)
 }
 
 func checkSeat(state model.SeatState, reason, receiver string) error {
-	return model.Check(model.CheckOneOf("state", string(state), string(model.Active), string(model.Down), string(model.Broken)),
-		model.CheckText("reason", reason, model.MaxText), model.CheckBlob("receiver statement", receiver, model.MaxStatement))
+	return model.Check(
+		model.CheckOneOf("state", string(state), string(model.Active), string(model.Down), string(model.Broken)),
+		model.CheckText("reason", reason, model.MaxText),
+		model.CheckBlob("receiver statement", receiver, model.MaxStatement),
+	)
+}
+
+func checkOrigins(ids model.List[string]) error {
+	return model.Check(
+		model.CheckEach(ids.Items(), func(id string) error { return model.CheckLine("ID of a slot", id, model.MaxText) }),
+		model.CheckRange("number of slots that keys come from", len(ids.Items()), 0, model.MaxSlots+model.MaxRemoved),
+	)
+}
+
+func checkRestrictions(r *model.Restrictions, label string) error {
+	if r == nil {
+		return nil
+	}
+	return model.Check(
+		model.CheckRange("number of policies", len(r.Policies), 0, len(model.SlotActs)),
+		model.CheckEach(r.Policies, func(p model.Policy) error {
+			return (&SetPolicy{Slot: label, Act: p.Act, Needs: p.Needs, Role: p.Role}).Validate()
+		}),
+	)
 }
 
 // ReportSeat is a node's word on the state of its token in a slot.
@@ -68,8 +104,13 @@ func (c *ReportSeat) Kind() string               { return "seat.report" }
 func (c *ReportSeat) Describe() (string, string) { return "slot/" + c.Slot, string(c.State) }
 
 func (c *ReportSeat) Validate() error {
-	return model.Check(model.CheckLabel(c.Slot), checkSeat(c.State, c.Reason, c.Receiver), c.CodeFacts.Validate(), c.Wrapping.Validate(),
-		model.CheckRange("next generation", c.Next, 0, model.MaxGeneration))
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		checkSeat(c.State, c.Reason, c.Receiver),
+		c.CodeFacts.Validate(),
+		c.Wrapping.Validate(),
+		model.CheckRange("next generation", c.Next, 0, model.MaxGeneration),
+	)
 }
 
 // SetRotation says after how many days nodes replace the generated codes of a slot.
@@ -91,20 +132,6 @@ func (c *SetRotation) Validate() error {
 	return model.Check(model.CheckLabel(c.Slot), model.CheckRange("days between two changes of a code", c.Days, 0, model.MaxRotation))
 }
 
-const ActSlotForget = "slot.forget"
-
-// ForgetSlot drops what is remembered of the removed slots and tokens with a label. If such a token comes back, it is like any other.
-type ForgetSlot struct {
-	Slot string `json:"slot"`
-}
-
-func (c *ForgetSlot) Kind() string    { return ActSlotForget }
-func (c *ForgetSlot) Validate() error { return model.CheckLabel(c.Slot) }
-
-func (c *ForgetSlot) Describe() (string, string) {
-	return "slot/" + c.Slot, "the guards of its removed tokens"
-}
-
 // AdmitSeat admits a waiting token to its slot.
 type AdmitSeat struct {
 	Slot   string `json:"slot"`
@@ -122,24 +149,6 @@ func (c *AdmitSeat) Validate() error {
 	return model.Check(model.CheckLabel(c.Slot), model.CheckName("node name", c.Node), model.CheckLine("token serial", c.Serial, model.MaxTokenSerial))
 }
 
-const ActSlotIsolate = "slot.isolate"
-
-// SetIsolation isolates a slot, or ends its isolation.
-type SetIsolation struct {
-	Slot     string `json:"slot"`
-	Isolated bool   `json:"isolated"`
-}
-
-func (c *SetIsolation) Kind() string    { return ActSlotIsolate }
-func (c *SetIsolation) Validate() error { return model.CheckLabel(c.Slot) }
-
-func (c *SetIsolation) Describe() (string, string) {
-	if c.Isolated {
-		return "slot/" + c.Slot, "isolated"
-	}
-	return "slot/" + c.Slot, "no longer isolated"
-}
-
 // SetLevel sets the security level of a node's token.
 type SetLevel struct {
 	Slot   string `json:"slot"`
@@ -154,21 +163,17 @@ func (c *SetLevel) Describe() (string, string) {
 	return "slot/" + c.Slot, "node/" + c.Node + ", token " + c.Serial + ": " + formatLevel(c.Level)
 }
 
+func (c *SetLevel) Validate() error {
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckName("node name", c.Node),
+		model.CheckLine("token serial", c.Serial, model.MaxTokenSerial),
+		model.CheckRange("security level", c.Level, 0, model.LevelHighest),
+	)
+}
+
 func formatLevel(level int) string {
 	return [...]string{"none", "level 1", "level 2", "level 3"}[level]
-}
-
-func (c *SetLevel) Validate() error {
-	return model.Check(model.CheckLabel(c.Slot), model.CheckName("node name", c.Node), model.CheckLine("token serial", c.Serial, model.MaxTokenSerial),
-		model.CheckRange("security level", c.Level, 0, model.LevelHighest))
-}
-
-// describePolicy returns the object and detail of a command about a policy. For a slot's policy, the object is the slot.
-func describePolicy(label, act, detail string) (string, string) {
-	if label == "" {
-		return "policy/" + act, detail
-	}
-	return "slot/" + label, strings.TrimSpace("its own policy on " + act + " " + detail)
 }
 
 // LeaveSlot is a node's report that a slot was removed from it. The token is left unchanged, and may still have its keys.
@@ -185,7 +190,7 @@ func (c *LeaveSlot) Validate() error {
 }
 
 // RemoveSeat takes the token of a node out of a slot. The token itself stays as it is, and its guards are remembered:
-// see slots_former_tokens.go.
+// see model.RemovedParts.
 type RemoveSeat struct {
 	Slot   string `json:"slot"`
 	Node   string `json:"node"`
@@ -202,52 +207,14 @@ func (c *RemoveSeat) Validate() error {
 	return model.Check(model.CheckLabel(c.Slot), model.CheckName("node name", c.Node))
 }
 
-func validate(r *model.Restrictions, label string) error {
-	if r == nil {
-		return nil
-	}
-	return model.Check(model.CheckRange("number of policies", len(r.Policies), 0, len(model.SlotActs)), model.CheckEach(r.Policies, func(p model.Policy) error {
-		return (&SetPolicy{Slot: label, Act: p.Act, Needs: p.Needs, Role: p.Role}).Validate()
-	}))
+// ForgetSlot drops what is remembered of the removed slots and tokens with a label. If such a token comes back, it is like any other.
+type ForgetSlot struct {
+	Slot string `json:"slot"`
 }
 
-const (
-	ActKeyCreate          = "key.create"
-	ActKeyImport          = "key.import"
-	ActCertificateImport  = "certificate.import"
-	ActCertificateRequest = "certificate.request"
-	ActSyncImport         = "sync.import"
-	ActEscrowCreate       = "escrow.create"
-)
+func (c *ForgetSlot) Kind() string    { return ActSlotForget }
+func (c *ForgetSlot) Validate() error { return model.CheckLabel(c.Slot) }
 
-const (
-	ActSlotWrappingKey = "slot.wrapping-key"
-	MaxWrappingKeys    = 16
-	maxTestKey         = 4 << 10
-)
-
-// SetWrappingKey chooses the wrapping key of a slot or, without a name, ends its use.
-type SetWrappingKey struct {
-	Slot    string `json:"slot"`
-	Name    string `json:"name,omitempty"`
-	Holders string `json:"holders,omitempty"`
-	Public  []byte `json:"public,omitempty"`
-	Blob    []byte `json:"blob,omitempty"`
-}
-
-func (c *SetWrappingKey) Kind() string { return ActSlotWrappingKey }
-
-func (c *SetWrappingKey) Describe() (string, string) {
-	if c.Name == "" {
-		return "slot/" + c.Slot, "none"
-	}
-	return "slot/" + c.Slot, c.Name + ", with shares held by " + c.Holders
-}
-
-func (c *SetWrappingKey) Validate() error {
-	if c.Name == "" && len(c.Holders)+len(c.Public)+len(c.Blob) == 0 {
-		return model.CheckLabel(c.Slot)
-	}
-	return model.Check(model.CheckLabel(c.Slot), model.CheckLine("name of the wrapping key", c.Name, 64), model.CheckLine("holders of the shares", c.Holders, 200),
-		model.CheckRange("size of the test key", len(c.Blob), 16, maxTestKey), model.CheckRange("size of its public key", len(c.Public), 16, maxTestKey))
+func (c *ForgetSlot) Describe() (string, string) {
+	return "slot/" + c.Slot, "the guards of its removed tokens"
 }

@@ -5,7 +5,7 @@
 // and no new command meets them, except those that complete an upgrade: see state.CheckProtocol.
 package earlier
 
-// An Rule is a rule that has been replaced. Its value is the first protocol without it.
+// A Rule is a rule that has been replaced. Its value is the first protocol without it.
 type Rule int
 
 // None applies in no protocol.
@@ -25,7 +25,7 @@ const (
 	CredentialsLackAuthor   Rule = 3 // a password or a login certificate does not record who has set it
 	LeadersReencodeCommands Rule = 3 // a leader may encode a forwarded command to other bytes than its sender
 	NoFurtherActs           Rule = 3 // a command meets no policy for removing tokens, or for adding one to a slot
-	RefusalsAsSentences     Rule = 3 // a refusal is recorded as its sentence, and not as a code; see refusals_legacy.go
+	RefusalsAsSentences     Rule = 3 // a refusal is recorded as its sentence, and not as a code; see model.LegacySentences
 	RequestsOmitActs        Rule = 3 // a request for approval does not store the act that it is for
 	SendRacesLogged         Rule = 3 // a package that is refused because another node was faster gets an audit entry
 	VotesOutliveNodes       Rule = 3 // votes and requests still count after their node is removed
@@ -33,7 +33,7 @@ const (
 
 // The rules that protocol 4 has replaced.
 const (
-	AccessByList                    Rule = 4 // a fixed list says which commands widen access; see access_effects_legacy.go
+	AccessByList                    Rule = 4 // a fixed list says which commands widen access; see cluster/state/access_effects_legacy.go
 	AdmissionOverwritesNode         Rule = 4 // a repeated admission replaces the record of a connected node
 	ApproversMayCreateRequesters    Rule = 4 // an approver may gain another officer's account without meeting the policy
 	CertificateDeletionsUnconfirmed Rule = 4 // the deletion of a key's certificates is followed without a confirmation
@@ -56,7 +56,7 @@ const (
 	ApprovalsIgnoreClientKeys  Rule = 5 // an approval is not bound to the keys that a client gains
 	ClientCertificatesUnmarked Rule = 5 // the order for a certificate does not say that a client has brought it
 	ClientsCheckedLate         Rule = 5 // a new client is checked only after its approval
-	CredentialsOutliveEvents   Rule = 5 // most credentials stay after the events in credentials.go
+	CredentialsOutliveEvents   Rule = 5 // most credentials stay after the model.Events
 	DestructionsAnonymous      Rule = 5 // an order to destroy a key does not say who gave it, and drops the key's certificate records at once
 	KeptKeysUnmarked           Rule = 5 // a decision to keep keys is not noted for the tokens that are closed
 	ListsLackReserve           Rule = 5 // programs can fill the lists of acts and of destroyed keys, and leave no room for people
@@ -94,8 +94,7 @@ const (
 const (
 	ClientEntriesOmitKeys     Rule = 7 // the audit entries about a client do not name its keys
 	CRLImportsForgotten       Rule = 7 // the record of a revocation list does not remember its last import, or holds that have ended
-	ExportsOutliveEvents      Rule = 7 // the events in credentials.go do not concern exports
-	RemovedTokensNotStolen    Rule = 7 // a theft does not cover removed tokens, or a node that a forced recovery has left behind
+	ExportsOutliveEvents      Rule = 7 // the model.Events do not concern exports
 	IdentitiesForgotten       Rule = 7 // the identity keys of removed nodes are not remembered
 	LookalikesCountAsCopies   Rule = 7 // the copy on a token that may be the same one makes up for a copy that is being removed
 	LostKeysUnlogged          Rule = 7 // keys that vanish from one token get no audit entry
@@ -105,5 +104,6 @@ const (
 	ProtectionsLostInRestore  Rule = 7 // keys and tokens that come back after a restore do not regain their protection or custodians
 	RefusedActsSpendApprovals Rule = 7 // an act that is refused does not return its approval
 	RemovalsCoverAllCopies    Rule = 7 // the removal of a last copy also explains the loss of a copy that was out of reach
+	RemovedTokensNotStolen    Rule = 7 // a theft does not cover removed tokens, or a node that a forced recovery has left behind
 	SealOrdersUnrecorded      Rule = 7 // the orders to make keys non-extractable are not stored
 )

@@ -27,8 +27,8 @@ func OrAll(names []string) []string {
 // EncodeTerms encodes several strings as one, for comparisons such as that of Grant.Terms.
 func EncodeTerms(parts ...string) string { return ListOf(parts...).encoded }
 
-// Limits returns, as grants, the purposes and accounts that a slot allows, and the key families that are copied without a person's
-// release.
+// Limits returns, as grants, the purposes and accounts that a slot allows, and the key families that are copied
+// without a person's release.
 func (s Slot) Limits() (grants []access.Grant) {
 	if p := s.Settings; !p.Restricted() || len(p.Selected) > 0 {
 		grants = append(grants, access.Grant{Way: access.Accounts, Members: OrAll(p.Selected)})
@@ -115,4 +115,15 @@ func (s Slot) LostPlaces() (grants []access.Grant) {
 		}
 	}
 	return grants
+}
+
+// Terms returns a copy of the slot with the given label, and with only the fields that state.AccessInputs.HolderGrants reads.
+func (s Slot) Terms(label string) Slot {
+	return Slot{Label: label, Settings: s.Settings, Sync: s.Sync, Isolated: s.Isolated, Policies: s.Policies, Domain: s.Domain, WrappingKeys: s.WrappingKeys}
+}
+
+// CodeTakes reports whether the code of its token is enough to take a copy of a key.
+func (s Slot) CodeTakes(h Held) bool {
+	protected := h.Protected && s.Domain.ID != ""
+	return h.Extractable && !protected
 }

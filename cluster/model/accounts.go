@@ -16,7 +16,7 @@ type Account struct {
 	Disabled   bool        `json:"disabled,omitempty"` // may not log in, and may do nothing
 	Created    time.Time   `json:"created"`
 	By         string      `json:"by"`
-	Version    uint64      `json:"version"` // of who it is and what it may do: see replacing
+	Version    uint64      `json:"version"` // of who it is and what it may do: see cluster/rules/replaces.go
 
 	Given Given `json:"given,omitzero"` // the last password that somebody else has chosen
 	Factors
@@ -39,6 +39,14 @@ func (r RoleGrant) String() string {
 		return r.Role
 	}
 	return r.Role + " of " + strings.Join(r.Slots, ", ")
+}
+
+// Reaches reports whether the role applies to a slot.
+func (r RoleGrant) Reaches(slot Slot) bool {
+	if len(r.Slots) == 0 {
+		return !slot.Isolated || !IsSlotRole(r.Role)
+	}
+	return slices.Contains(r.Slots, slot.Label)
 }
 
 // IsSlotRole tells whether a role can be for some slots only.

@@ -81,14 +81,6 @@ func (a Account) RolesWith(t APIToken) []RoleGrant {
 	return roles
 }
 
-// InPerson returns an error if the actor uses an API token. It guards actions that only people may take.
-func (a Actor) InPerson() error {
-	if a.Token != "" {
-		return Refuse("api-token-in-person", a.Token)
-	}
-	return nil
-}
-
 // A PendingAPIToken already has a secret, which works once its request is approved.
 type PendingAPIToken struct {
 	APIToken

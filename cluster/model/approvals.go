@@ -5,16 +5,24 @@ import (
 	"time"
 )
 
+const (
+	// ActKindBeginAct is the Kind of a request for an act on an HSM.
+	ActKindBeginAct = "act.begin"
+
+	// RequestedEarlier is the Reason with which a RequestApproval with Once is refused.
+	RequestedEarlier = "requested-earlier"
+)
+
 // Approval is one exact act that waits for people who approve it, or that has ended.
 type Approval struct {
 	ID      string          `json:"id"`
-	Hash    string          `json:"hash"` // of everything that the act is: see ApprovalHash
+	Hash    string          `json:"hash"` // of everything that the act is: see rules.ApprovalHash
 	Kind    string          `json:"kind"` // of the command
 	Act     string          `json:"act"`  // what the policy is about
 	Object  string          `json:"object"`
 	Detail  string          `json:"detail,omitempty"`
 	Slot    string          `json:"slot,omitempty"`
-	Data    json.RawMessage `json:"data,omitempty"` // the command, to be carried out, or the act on an HSM that its requester repeats; none for one that is from before protocol 3
+	Data    json.RawMessage `json:"data,omitempty"` // the command to carry out, or the act on an HSM that its requester repeats; none before protocol 3
 	Node    string          `json:"node"`           // where the requester works
 	Asker   Actor           `json:"asker"`
 	Since   time.Time       `json:"since,omitzero"` // when the account of the asker was made: another of that name is another person
@@ -29,13 +37,13 @@ type Approval struct {
 	Values string `json:"values,omitempty"`
 
 	From  List[string] `json:"from,omitzero"`   // labels of the slots that its keys come from, where they are new to Slot
-	Gains string       `json:"gains,omitempty"` // digest of who gains access by it: see approvals_shown.go
+	Gains string       `json:"gains,omitempty"` // digest of who gains access by it: see cluster/fsm/approvals_shown.go
 
 	ClientKeys List[string] `json:"client_keys,omitzero"` // fingerprints that the key names of its signing client stood for
 
 	Loss string `json:"loss,omitempty"` // ID of the loss that its requester has accepted
 
-	Running string `json:"running,omitempty"` // ID of the act that uses it, until that ends: see approvals_refused.go
+	Running string `json:"running,omitempty"` // ID of the act that uses it, until that ends: see cluster/fsm/approvals_refused.go
 }
 
 // Vote is one person's approval.
@@ -73,7 +81,9 @@ func (a Approval) StateAt(now time.Time) ApprovalState {
 // Repeats tells whether the requester has to do the act again once it is approved.
 func (a Approval) Repeats() bool { return a.Kind == ActKindBeginAct }
 
-const ActKindBeginAct = "act.begin"
+func (a Approval) OpensClient(name string) bool {
+	return (a.Kind == ActSigningOpen || a.Kind == ActSigningResume) && a.Object == "signing-client/"+name
+}
 
 // IndependentOf reports whether an account can be used, and only by somebody else than the requester.
 func (a Account) IndependentOf(r Approval) bool {
@@ -89,9 +99,6 @@ func (a Approval) Needs(p Policy) int {
 	}
 	return n
 }
-
-// RequestedEarlier is the Reason with which a RequestApproval with Once is refused.
-const RequestedEarlier = "requested-earlier"
 
 // A Requirement is one reason why a request needs approval, and how far it is met.
 type Requirement struct {

@@ -31,10 +31,12 @@ func (s *Signature) Validate() error {
 	if s == nil {
 		return nil
 	}
-	return Check(CheckRange("the size of a passkey's id", len(s.Passkey), 1, MaxCredential),
+	return Check(
+		CheckRange("the size of a passkey's id", len(s.Passkey), 1, MaxCredential),
 		CheckRange("the size of the client data", len(s.Client), 1, maxClientData),
 		CheckRange("the size of the authenticator data", len(s.Authenticator), minAuthenticator, maxClientData),
-		CheckRange("the size of a signature", len(s.Signature), 1, MaxPublicKey))
+		CheckRange("the size of a signature", len(s.Signature), 1, MaxPublicKey),
+	)
 }
 
 // Console returns the origin of the page on which it was signed, as the browser reported it.

@@ -14,7 +14,7 @@ type App struct {
 	After    []string       `json:"after,omitempty"`   // applications that must be running before it is restarted
 	Restart  Restart        `json:"restart"`           // how it is restarted when its keys change
 	Delivery Delivery       `json:"delivery,omitzero"` // how it gets the codes of its slots
-	Version  uint64         `json:"version,omitempty"` // increases with each change of its settings; see replacing
+	Version  uint64         `json:"version,omitempty"` // increases with each change of its settings; see cluster/rules/replaces.go
 	Runs     map[string]Run `json:"runs,omitempty"`    // the last restart, by node
 
 	Turns map[string]Turn `json:"turns,omitempty"` // restarts that are due or under way, by node
@@ -22,6 +22,24 @@ type App struct {
 
 // On tells whether the application runs on a node.
 func (a App) On(node string) bool { return len(a.Nodes) == 0 || slices.Contains(a.Nodes, node) }
+
+func (a *App) ValidateAfter() error {
+	if len(a.After) > MaxAfter {
+		return Errorf(Invalid, "application %q starts after %d others; at most %d are allowed", a.Name, len(a.After), MaxAfter)
+	}
+	for i, name := range a.After {
+		if err := CheckName("name of the application before it", name); err != nil {
+			return err
+		}
+		if name == a.Name {
+			return Errorf(Invalid, "application %q cannot start after itself", name)
+		}
+		if slices.Contains(a.After[:i], name) {
+			return Errorf(Invalid, "application %q names %q twice", a.Name, name)
+		}
+	}
+	return nil
+}
 
 // Restart is how a node restarts an application.
 type Restart struct {

@@ -6,10 +6,10 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// Nodes restart an application one after the other, by taking turns. This file decides only what must be atomic: that no other node has
-// the turn, and that no restart has failed. Package node/slots/apps decides all that depends on which nodes answer.
+// Nodes restart an application one after the other, by taking turns. The state machine decides only what must be atomic: that no other
+// node has the turn, and that no restart has failed. Package node/slots/apps decides all that depends on which nodes answer.
 
-// A Turn is a restart of an application that a node has not reported yet; see ReportRun.
+// A Turn is a restart of an application that a node has not reported yet; see commands.ReportRun.
 type Turn struct {
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until,omitzero"` // when the turn expires; zero while the node waits for it

@@ -20,7 +20,7 @@ type Entry struct {
 	Reason string    `json:"reason,omitempty"` // a code for why it was refused; see Sentence
 	Values string    `json:"values,omitempty"` // the values that the message for Reason mentions
 	Scope
-	Hash string `json:"hash"` // the hash of this entry and the one before; see AUDIT.md
+	Hash string `json:"hash"` // the hash of this entry and the one before; see cluster/fsm/AUDIT.md
 }
 
 // Alerts: what breaks a rule, or shows that somebody tried.
@@ -67,16 +67,16 @@ type Act struct {
 	Recovers string `json:"recovers,omitempty"` // fingerprint of the key that it takes from escrow
 
 	From     List[string] `json:"from,omitzero"`      // IDs of the slots whose token or keys it brings
-	Reclaims bool         `json:"reclaims,omitempty"` // see BeginAct
+	Reclaims bool         `json:"reclaims,omitempty"` // see commands.BeginAct
 	Token    string       `json:"token,omitempty"`    // likewise
 
 	Master  string `json:"master,omitempty"`  // fingerprint of the master escrow key for which it may still list a copy
 	Escrows string `json:"escrows,omitempty"` // fingerprint of that key; empty: the one that it creates
 
-	Claims List[string] `json:"claims,omitzero"` // see BeginAct
+	Claims List[string] `json:"claims,omitzero"` // see commands.BeginAct
 
 	Changes KeyChange `json:"changes,omitzero"`
-	Domain  bool      `json:"domain,omitempty"` // see BeginAct
+	Domain  bool      `json:"domain,omitempty"` // see commands.BeginAct
 
 	Scope Scope `json:"scope,omitzero"` // of its first audit entry, for the last
 
@@ -102,6 +102,7 @@ type Scope struct {
 const (
 	RelatedPackage     = "package/"
 	RelatedCertificate = "certificate/"
+	RelatedSignature   = "signature/" // of a recorded signature; its SHA-256 follows
 )
 
 // Every node has MaxAudit entries in memory, and each must fit a syslog message.
@@ -133,41 +134,3 @@ func extended(l List[string], more []string, limit int) List[string] {
 func (sc Scope) Validate() error {
 	return Check(CheckEach(sc.Slots.Items(), CheckLabel), CheckEach(sc.Keys.Items(), CheckFingerprint), CheckText("related object", sc.Related, MaxText))
 }
-
-// Acts of notes: what happens on one node and changes nothing that is replicated. The set is closed, so
-// that the names in the trail stay few enough to filter and to alert on.
-const (
-	NoteLogin        = "session.begin"     // a person logged in
-	NoteLogout       = "session.end"       // a session ended: by its person, by another, by time
-	NoteLoginRefused = "session.refused"   // a wrong password, code or key
-	NoteLocked       = "account.locked"    // too many wrong attempts
-	NoteShareEntered = "share.entered"     // a custodian gave their part of a code
-	NoteShareRefused = "share.refused"     // a wrong passphrase, or a part that does not fit
-	NoteShareExpired = "share.expired"     // too few parts came in time
-	NoteCodeDiffers  = "slot.code-differs" // another program changed the code of a token
-	NoteAuditDiffers = "audit.differs"     // the trail is not the one that this node signed
-	NoteSyslogGap    = "syslog.gap"        // entries were forgotten before the sink took them
-
-	NotePackageRefused = "package.refused" // brought, looked at, or to be imported
-	NoteStays          = "cluster.stay"    // a node that was left behind goes on with its generation of the cluster
-	NoteVoteMoved      = "node.vote-moved" // a node loses its vote: it was away for long, or is being removed
-	NoteForged         = "node.forged"     // the log has a command in a node's name that it did not send
-
-	NoteForwarded = "session.forward" // a person who is logged in on another node sent a form to this one
-)
-
-// The acts in which somebody can enter a wrong secret that no act records.
-const (
-	NoteWrongToOpen     = "backup.open"
-	NoteWrongToDrill    = "backup.drill"
-	NoteWrongToConfirm  = ActRecoveryCode
-	NoteWrongCard       = "card.refused"
-	NoteWrongEnrollment = "signing.enroll"
-)
-
-// The notes about what people give to the restore of a cluster.
-const (
-	NoteRestoreFile = "restore.add-file"
-	NoteRestoreCode = "restore.unlock" // the node keeps a recovery code in memory
-	NoteRestoreStop = "restore.stop"
-)

@@ -7,7 +7,7 @@ import (
 )
 
 // Each node stores on its disk what clients have done with keys, and delivers it to the audit log in order, exactly once. A client with
-// SigningClient.Record gets an entry for each use. The uses of other clients are counted.
+// Client.Record gets an entry for each use. The uses of other clients are counted.
 
 // The acts of the audit entries about the use of keys.
 const (
@@ -17,19 +17,16 @@ const (
 	ActUseLimit = "signing.limit"  // a node refuses recorded uses for the rest of the day
 )
 
-// RelatedSignature begins the Scope.Related of a recorded signature. Its SHA-256 follows.
-const RelatedSignature = "signature/"
-
-// The limits for each node and day in UTC. A node needs 18 days at its limit to displace all other entries from the State.
 const (
+	// The limits for each node and day in UTC. A node needs 18 days at its limit to displace all other entries from the State.
 	MaxClientRecords = 1000 // of one client
 	MaxNodeRecords   = 5000 // of all clients
+
+	// MaxUseItems keeps a ReportUses within MaxCommand: the largest item has MaxSignedKeys labels, which JSON may escape.
+	MaxUseItems = 25
 )
 
-// MaxUseItems keeps a ReportUses within MaxCommand: the largest item has MaxSignedKeys labels, which JSON may escape.
-const MaxUseItems = 25
-
-// Further values of KeyUse.Operation, beside those of ReportSigned.Operation.
+// Further values of KeyUse.Operation, beside those of commands.ReportSigned.Operation.
 const (
 	Signatures  = "signature"
 	Decryptions = "decryption"
@@ -53,11 +50,18 @@ type KeyUse struct {
 }
 
 func (u *KeyUse) Validate() error {
-	return Check(CheckTime("the time of the use", u.Time), CheckName("name of the client", u.Client), CheckLabel(u.Slot), CheckFingerprint(u.Key),
-		CheckText("key label", u.Label, MaxKeyLabel), CheckLine("mechanism", u.Mechanism, MaxKeyType),
+	return Check(
+		CheckTime("the time of the use", u.Time),
+		CheckName("name of the client", u.Client),
+		CheckLabel(u.Slot),
+		CheckFingerprint(u.Key),
+		CheckText("key label", u.Label, MaxKeyLabel),
+		CheckLine("mechanism", u.Mechanism, MaxKeyType),
 		CheckOneOf("operation", u.Operation, Signatures, Decryptions, Encryptions, MACs, Agreements, Wrappings, Unwrappings),
-		Optional(u.Digest, CheckToken("digest", u.Digest)), Optional(u.Input, CheckHash("hash of the input", u.Input)),
-		Optional(u.Result, CheckHash("hash of the result", u.Result)))
+		Optional(u.Digest, CheckToken("digest", u.Digest)),
+		Optional(u.Input, CheckHash("hash of the input", u.Input)),
+		Optional(u.Result, CheckHash("hash of the result", u.Result)),
+	)
 }
 
 // Detail is hashed, and UseTime reads it, so its form is part of the protocol.
@@ -99,6 +103,7 @@ type UseLimit struct {
 	Until  time.Time `json:"until"`
 }
 
+// RecordWords mark a client with Client.Record in the entry that adds or changes it.
 const RecordWords = ", with a record of each use"
 
 // ClientRecords reports whether an entry adds or changes a client, and whether that client then has a record of each use.

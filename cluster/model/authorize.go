@@ -1,64 +1,6 @@
 package model
 
-import (
-	"slices"
-	"strings"
-)
-
-// Actor is who acts: a person with an account, root on the node's command line, a PKCS#11 client, or the node itself.
-// The web layer of the node where the person is logged in vouches for the name.
-type Actor struct {
-	Kind string `json:"kind"` // ByAccount, ByConsole, ByClient or ByNode
-	Name string `json:"name"` // account name, user name on the node, client name, or node name
-
-	Token string `json:"token,omitempty"` // ID of the API token with which a program acts for the account
-}
-
-// Kinds of actors.
-const (
-	ByAccount = "account" // logged in with an account of the cluster
-	ByConsole = "console" // on the Unix socket of a node, where file permissions decide
-	ByNode    = "node"    // the daemon by itself
-	ByClient  = "client"  // a PKCS#11 client
-)
-
-// String is how the actor shows up beside what it made. It leaves out the API token, so it must not be read back to act.
-func (a Actor) String() string { return a.Kind + "/" + a.Name }
-
-// Via returns the words that follow the name of an actor with an API token, with a leading space. It is empty for other actors.
-func (a Actor) Via() string {
-	if a.Token == "" {
-		return ""
-	}
-	return " with API token " + a.Token
-}
-
-// Owner returns the actor without its API token: the person who answers for it.
-func (a Actor) Owner() Actor { return Actor{Kind: a.Kind, Name: a.Name} }
-
-// SpeaksFor reports whether a is the other actor, or the person whose API token that is.
-func (a Actor) SpeaksFor(other Actor) bool { return a == other || a == other.Owner() }
-
-// By reads what String wrote.
-func By(s string) Actor {
-	kind, name, _ := strings.Cut(s, "/")
-	return Actor{Kind: kind, Name: name}
-}
-
-func (a Actor) Validate() error {
-	if a.Token != "" {
-		return Check(CheckOneOf("kind of actor with an API token", a.Kind, ByAccount), CheckAccountName(a.Name), CheckAPITokenID(a.Token))
-	}
-	switch a.Kind {
-	case ByAccount:
-		return CheckAccountName(a.Name)
-	case ByNode:
-		return CheckName("node name", a.Name)
-	case ByClient:
-		return CheckName("name of the client", a.Name)
-	}
-	return Check(CheckOneOf("kind of actor", a.Kind, ByAccount, ByConsole, ByNode), CheckLine("actor name", a.Name, 64))
-}
+import "slices"
 
 // Roles of accounts.
 const (
@@ -157,7 +99,7 @@ var Permissions = map[Permission]PermissionHolders{
 	MayReport:         {Node: true},
 	MayEndAct:         {Everyone: true, Console: true, Node: true},
 
-	MayRevokeTokens: {Everyone: true, Console: true}, // for others', see RevokeAPIToken
+	MayRevokeTokens: {Everyone: true, Console: true}, // for others', see commands.RevokeAPIToken
 
 	MayManagePolicies: {Roles: []string{SecurityOfficer}, Console: true},
 	MayApprove:        {Roles: Approvers(), Some: true, InPerson: true},
@@ -173,7 +115,7 @@ var Permissions = map[Permission]PermissionHolders{
 	MayCloseExports: {Roles: OfficerRoles, Slots: true, Console: true},
 }
 
-// AnySlot asks Authorize whether there is a slot for which the actor has the permission. It is no label.
+// AnySlot asks State.Authorize whether there is a slot for which the actor has the permission. It is no label.
 const AnySlot = "\x00"
 
 // Whose are the roles that give a permission.
@@ -193,13 +135,15 @@ type Right struct {
 	Console    bool // also people at a node's console
 }
 
-// Rights lists the permissions that people can have, in the order of the constants.
+// Rights lists the permissions that people can have, in the order in which people read them.
 func Rights() []Right {
 	var list []Right
-	for _, p := range []Permission{MayView, MayManageAccounts, MayManagePolicies, MayApprove, MayManageNodes, MayManageTrust, MayManageCodes, MayManageSlots,
-		MayTendCodes, MayActivate,
-		MayManageKeys, MaySynchronize, MayManageApps, MayRestartApps, MayExportAudit, MayManageBackups, MayMakeBackups, MayDrill, MayManageEscrow, MayRecover,
-		MayCloseExports, MayWithdraw, MayKeepAccount, MayRevokeTokens} {
+	for _, p := range []Permission{
+		MayView, MayManageAccounts, MayManagePolicies, MayApprove, MayManageNodes, MayManageTrust,
+		MayManageCodes, MayManageSlots, MayTendCodes, MayActivate, MayManageKeys, MaySynchronize, MayManageApps, MayRestartApps,
+		MayExportAudit, MayManageBackups, MayMakeBackups, MayDrill, MayManageEscrow, MayRecover, MayCloseExports,
+		MayWithdraw, MayKeepAccount, MayRevokeTokens,
+	} {
 		g := Permissions[p]
 		list = append(list, Right{p, slices.Clone(g.Whose()), g.Slots, g.Everyone, g.Console})
 	}

@@ -8,6 +8,13 @@ import (
 	"time"
 )
 
+// Limits of the smart cards for backups.
+const (
+	MaxBackupCards = 100
+	MaxCardShares  = 9
+	MaxHolder      = 100
+)
+
 // BackupCards holds the smart cards for backups. Once cards protect the keys in backups, those keys are never again written
 // for the recovery code alone: if a card is lost, the remaining cards get a new backup key.
 type BackupCards struct {
@@ -46,12 +53,11 @@ func (c BackupCards) Find(point []byte) int {
 	return slices.IndexFunc(c.Known, func(k BackupCard) bool { return bytes.Equal(k.Point, point) })
 }
 
-const (
-	ActBackupCards = "backup.cards"
-	MaxBackupCards = 100
-	MaxCardShares  = 9
-	MaxHolder      = 100
-)
+// InUse reports whether a card opens new backups, and is not lost.
+func (c BackupCards) InUse(point []byte) bool {
+	i := c.Find(point)
+	return i >= 0 && c.Known[i].Share > 0 && !c.Known[i].Lost
+}
 
 func CheckPoint(p []byte) error {
 	if n := len(p); (n != 65 && n != 97 && n != 133) || p[0] != 4 {

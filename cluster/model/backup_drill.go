@@ -2,6 +2,9 @@ package model
 
 import "time"
 
+// MaxTestedKeys limits the keys in one ReportTested.
+const MaxTestedKeys = MaxPackageKeys
+
 // A Drill is the result of testing whether the keys of a backup can be restored, without restoring any. The node that ran it
 // keeps the signed result.
 type Drill struct {
@@ -40,7 +43,7 @@ type Tested struct {
 	Opens  string    `json:"opens"`  // see Drill
 	Result string    `json:"result"` // TestVerified, TestOpened, TestFailed or TestMissing
 
-	Failure *DrillFailure `json:"failure,omitempty"` // set once the key has failed: see backup_drill_failures.go
+	Failure *DrillFailure `json:"failure,omitempty"` // set once the key has failed: see cluster/state/backup_drill_failures.go
 }
 
 // Results of a Tested.
@@ -51,5 +54,16 @@ const (
 	TestMissing  = "missing" // the backup lacked it, and no drill had tested it before
 )
 
-// MaxTestedKeys limits the keys in one ReportTested.
-const MaxTestedKeys = MaxPackageKeys
+// A DrillFailure says which backups count for a key that has failed in a drill. It is never changed, only replaced.
+type DrillFailure struct {
+	Nodes map[string]DrilledBackups `json:"nodes"` // by the node that created the backups
+}
+
+// DrilledBackups names two backups of a node by the log index of their states; 0 is none.
+type DrilledBackups struct {
+	Failed   uint64 `json:"failed,omitempty"`   // the newest in which the key has failed
+	Verified uint64 `json:"verified,omitempty"` // a backup in which a later drill has verified the key
+}
+
+// Repaired reports whether later backups can be relied on again. That needs a verified backup that is not older than the failed one.
+func (b DrilledBackups) Repaired() bool { return b.Verified >= b.Failed }

@@ -2,7 +2,7 @@ package model
 
 import "slices"
 
-// Each choice of smart cards creates a new backup key. This file remembers the earlier backup keys, because their backups still count as
+// Each choice of smart cards creates a new backup key. The State remembers the earlier backup keys, because their backups still count as
 // long as the current recovery code and cards open them.
 
 // An EarlierKey says what opens the backups from before a change of the recovery code or the cards.
@@ -11,12 +11,6 @@ type EarlierKey struct {
 	Code  string       `json:"code"`  // the digest of the recovery code
 	Need  int          `json:"need,omitempty"`
 	Cards []BackupCard `json:"cards,omitempty"` // those that had a share
-}
-
-// InUse reports whether a card opens new backups, and is not lost.
-func (c BackupCards) InUse(point []byte) bool {
-	i := c.Find(point)
-	return i >= 0 && c.Known[i].Share > 0 && !c.Known[i].Lost
 }
 
 // StillOpen returns the Opens of the earlier backups that need only the current recovery code and cards in use.

@@ -1,8 +1,6 @@
 package model
 
 import (
-	"crypto/rand"
-	"fmt"
 	"net"
 	"net/url"
 	"regexp"
@@ -55,8 +53,6 @@ func Optional(value string, err error) error {
 	return err
 }
 
-func CheckFingerprint(s string) error { return CheckToken("key fingerprint", s) }
-
 // CheckMatch wants s to match pattern; rule says in words what that means.
 func CheckMatch(what, s string, pattern *regexp.Regexp, rule string) error {
 	if !pattern.MatchString(s) {
@@ -70,6 +66,18 @@ func CheckName(what, s string) error {
 	return CheckMatch(what, s, namePattern, "use 1 to 63 letters a-z, digits and hyphens, with no hyphen at either end")
 }
 
+// CheckClusterName tells whether a cluster can have this name, which is for people.
+func CheckClusterName(name string) error { return CheckLine("cluster name", name, 64) }
+
+// CheckClusterID tells whether a cluster can have this ID.
+func CheckClusterID(id string) error { return CheckName("cluster id", id) }
+
+// CheckNodeName tells whether a node can have this name.
+func CheckNodeName(name string) error { return CheckName("node name", name) }
+
+// CheckFactorName tells whether a passkey or a certificate can have this name.
+func CheckFactorName(name string) error { return CheckLine("the name", name, MaxFactorName) }
+
 func CheckAccountName(s string) error {
 	return CheckMatch("account name", s, accountPattern,
 		"use 1 to 63 letters a-z, digits, hyphens, dots, underscores and @, with a letter or digit at either end")
@@ -79,6 +87,8 @@ func CheckAccountName(s string) error {
 func CheckToken(what, s string) error {
 	return CheckMatch(what, s, tokenPattern, "use 1 to 128 letters, digits and :+/=._-, starting with a letter or digit")
 }
+
+func CheckFingerprint(s string) error { return CheckToken("key fingerprint", s) }
 
 func CheckHash(what, s string) error {
 	return CheckMatch(what, s, HashPattern, "a SHA-256 hash as 64 hexadecimal digits in lower case is needed")
@@ -145,6 +155,14 @@ func CheckTime(what string, t time.Time) error {
 	return nil
 }
 
+// CheckInstant is CheckTime for an instant that may not have been.
+func CheckInstant(what string, t time.Time) error {
+	if t.IsZero() {
+		return nil
+	}
+	return CheckTime(what, t)
+}
+
 // CheckAddress wants "host:port" as other nodes are to dial it.
 func CheckAddress(what, s string) error {
 	host, port, err := net.SplitHostPort(s)
@@ -181,26 +199,4 @@ func CheckNames(what string, names []string, limit int) error {
 		}
 	}
 	return nil
-}
-
-// Clip shortens what a stranger sent, for an error message.
-func Clip(s string) string { return ClipTo(s, 80) }
-
-// ClipTo shortens s to about most bytes.
-func ClipTo(s string, most int) string {
-	if len(s) <= most {
-		return s
-	}
-	return strings.ToValidUTF8(s[:most], "") + "..."
-}
-
-// NewID makes an identifier from 128 random bits, in lower case letters and digits.
-func NewID() string { return strings.ToLower(rand.Text()) }
-
-// Plural counts things for people.
-func Plural(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
 }

@@ -14,6 +14,18 @@ const (
 	MaxImported    = 20_000
 	MaxCRLDays     = 3650
 	MaxCRLs        = 200 // lists that are switched on
+
+	// MaxIssued limits the records of issued certificates, of all keys together.
+	MaxIssued = 20_000
+)
+
+// The acts on a list.
+const (
+	ActCertificateRevoke = "certificate.revoke" // the policy on this act covers every command of a person about a list
+	ActCRLSet            = "crl.set"
+	ActCRLConfirm        = "crl.confirm"
+	ActSignCRL           = "crl.sign"
+	ActImportCRL         = "crl.import"
 )
 
 // CRLSettings say whether and how a key signs revocation lists.
@@ -67,6 +79,12 @@ type Revocation struct {
 var RevocationReasons = [...]string{"unspecified", "key-compromise", "ca-compromise", "affiliation-changed", "superseded",
 	"cessation-of-operation", "certificate-hold", "", "", "privilege-withdrawn", "aa-compromise"}
 
+// Reason codes of RFC 5280, section 5.3.1, that suspend a certificate and end its suspension.
+const (
+	ReasonHold    = 6
+	ReasonRelease = 8 // removeFromCRL
+)
+
 func (r Revocation) Validate() error {
 	if r.Reason < 0 || r.Reason >= len(RevocationReasons) || RevocationReasons[r.Reason] == "" {
 		return Errorf(Invalid, "%d is not the code of a reason for revocation", r.Reason)
@@ -119,12 +137,6 @@ func (l CRL) TooLong() bool {
 // Started reports whether the key is known to have signed a list.
 func (l CRL) Started() bool { return l.Number != "" || len(l.Current.DER) > 0 }
 
-const (
-	ActCertificateRevoke = "certificate.revoke" // the policy on this act covers every command of a person about a list
-	ActCRLSet            = "crl.set"
-	ActCRLConfirm        = "crl.confirm"
-)
-
 // A CRLRef names the key of a list in a command.
 type CRLRef struct {
 	Slot string `json:"slot"`
@@ -139,15 +151,6 @@ func (c CRLRef) Validate() error {
 func (c CRLRef) About(format string, args ...any) (object, detail string) {
 	return "slot/" + c.Slot, ClipTo("CA key "+c.Key+": "+fmt.Sprintf(format, args...), MaxText)
 }
-
-// Reason codes of RFC 5280, section 5.3.1, that suspend a certificate and end its suspension.
-const (
-	ReasonHold    = 6
-	ReasonRelease = 8 // removeFromCRL
-)
-
-// MaxIssued limits the records of issued certificates, of all keys together.
-const MaxIssued = 20_000
 
 // An IssuedCertificate records a certificate that a CA key has signed for another key, so that it can be revoked without its file.
 type IssuedCertificate struct {
@@ -165,14 +168,6 @@ type IssuedCertificate struct {
 
 // ValidCA reports whether c is the certificate of a CA, and has not expired.
 func (c IssuedCertificate) ValidCA(now time.Time) bool { return c.CA && c.Until.After(now) }
-
-// A CRLPart is a piece of a StoreCRL or an ImportCRL. It is kept until its act ends.
-type CRLPart struct {
-	Act     string       `json:"act"` // the ID of the act
-	DER     []byte       `json:"der,omitempty"`
-	Entries []Revocation `json:"entries,omitempty"`
-	Changes []Revocation `json:"changes,omitempty"`
-}
 
 // An ActRevocation is a revocation that is applied at the start of the act that signs a list. Revoking and signing have the same
 // policies, so one request covers both.

@@ -7,15 +7,10 @@ import (
 	"time"
 )
 
-// This file keeps CRL numbers unique across nodes. A node reserves a number (ReserveCRL) before its HSM signs, and stores the signed list
-// afterwards (StoreCRL). A reserved number is never used again, whether or not its list arrives.
+// CRL numbers are unique across nodes. A node reserves a number (commands.ReserveCRL) before its HSM signs, and stores the signed list
+// afterwards (commands.StoreCRL). A reserved number is never used again, whether or not its list arrives.
 
-// The acts on a list.
-const (
-	ActSignCRL   = "crl.sign"
-	ActImportCRL = "crl.import"
-)
-
+// Limits of a signed list.
 const (
 	MaxCRLSize   = 3 << 20   // MaxRevocations entries have at most 2.8 MB
 	MaxInline    = 400 << 10 // of DER in one command or one record of a snapshot
@@ -59,4 +54,12 @@ func CompareNumbers(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b))
 func (l CRL) NextNumber() *big.Int {
 	n, _ := new(big.Int).SetString(cmp.Or(l.Number, "0"), 10) // it was validated
 	return n.Add(n, big.NewInt(1))
+}
+
+// A CRLPart is a piece of a StoreCRL or an ImportCRL. It is kept until its act ends.
+type CRLPart struct {
+	Act     string       `json:"act"` // the ID of the act
+	DER     []byte       `json:"der,omitempty"`
+	Entries []Revocation `json:"entries,omitempty"`
+	Changes []Revocation `json:"changes,omitempty"`
 }

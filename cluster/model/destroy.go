@@ -40,6 +40,9 @@ func (d Destruction) Open() int {
 	return open
 }
 
+// AbandonedReason is the Reason of an order to destroy a key whose creation has failed.
+const AbandonedReason = "its creation was not completed"
+
 // An Ender says who has decided that a key is destroyed or given up.
 type Ender string
 
@@ -68,8 +71,6 @@ func (d Destruction) Ender() Ender {
 	}
 	return EnderOf(By(d.By))
 }
-
-const AbandonedReason = "its creation was not completed"
 
 func EnderOf(a Actor) Ender {
 	switch {

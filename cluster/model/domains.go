@@ -55,8 +55,8 @@ type CarriedSeal struct {
 	Officers map[string]Officer `json:"officers,omitempty"` // of the nodes that have returned
 }
 
-// SealedFor returns the slot with the carried seal in place of its own, if the carried seal is for the recovery code with the digest
-// code.
+// SealedFor returns the slot with the carried seal in place of its own, if the carried seal is for the recovery code
+// with the digest code.
 func (s Slot) SealedFor(code string) Slot {
 	if c := s.Domain.Sealed.Carried; c != nil && c.Code == code {
 		s.Domain.Sealed = SealedDomain{Lock: c.Lock, Key: c.Key, Cards: c.Cards, Code: c.Code, Vouch: c.Vouch, Spare: s.Domain.Sealed.Spare}
@@ -90,14 +90,6 @@ func LockID(lock []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// KeyLock returns the lock of the current backup key, or nil.
-func (b Backup) KeyLock() []byte {
-	if b.Cards.Need > 0 {
-		return b.Cards.Lock
-	}
-	return b.Code.Lock
-}
-
 // Opens reports whether the current backup key opens the domain, and the current recovery code confirms it.
 func (d Domain) Opens(b Backup) bool {
 	return bytes.Equal(d.Sealed.Lock, b.KeyLock()) && d.Sealed.Code == b.Code.Digest()
@@ -124,6 +116,9 @@ func (o Officer) Validate() error {
 			return err
 		}
 	}
-	return Check(CheckLine("token serial", o.Serial, MaxTokenSerial), CheckHash("ID of the lock", o.Lock),
-		CheckRange("size of the wrapped SO PIN", len(o.Wrapped()), WrappedForBackups, WrappedForBackups))
+	return Check(
+		CheckLine("token serial", o.Serial, MaxTokenSerial),
+		CheckHash("ID of the lock", o.Lock),
+		CheckRange("size of the wrapped SO PIN", len(o.Wrapped()), WrappedForBackups, WrappedForBackups),
+	)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // A key domain (domains.go) can have a spare code: a second code on paper, which opens the domain key and the SO PINs if the recovery code
-// or the smart cards are lost. This file keeps these secrets as they are wrapped for the spare code, and decides who may change them.
+// or the smart cards are lost. This file has these secrets as they are wrapped for the spare code.
 //
 // A "lock" here is no mutex, but an encoded hsm.Lock: a public key for which secrets are wrapped, together with its private key in an
 // encrypted form that only a code or smart cards open. The spare code has a lock of its own.
@@ -47,9 +47,13 @@ func (p SpareSeal) Validate() error {
 	if len(p.Code)+len(p.Lock)+len(p.Key)+len(p.Vouch)+len(p.Link) == 0 {
 		return nil
 	}
-	return Check(CheckHash("digest of the spare code", p.Code), CheckRange("size of the lock", len(p.Lock), 1, MaxKeyLock),
+	return Check(
+		CheckHash("digest of the spare code", p.Code),
+		CheckRange("size of the lock", len(p.Lock), 1, MaxKeyLock),
 		CheckRange("size of the wrapped domain key", len(p.Key), WrappedForBackups, WrappedForBackups),
-		CheckRange("size of the confirmation", len(p.Vouch), sha256.Size, sha256.Size), CheckRange("size of the link", len(p.Link), 1, MaxText))
+		CheckRange("size of the confirmation", len(p.Vouch), sha256.Size, sha256.Size),
+		CheckRange("size of the link", len(p.Link), 1, MaxText),
+	)
 }
 
 // DropStaleSpares forgets the SO PINs that are wrapped for an earlier spare code.

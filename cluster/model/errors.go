@@ -61,14 +61,14 @@ func (c Code) Error() string {
 	return fmt.Sprintf("error code %d", int(c))
 }
 
-// Error is what the operations of this package and of package cluster fail with; connections fail with a *DialError or a
-// *FingerprintError. It survives the way from the leader back to the node that asked.
+// Error is what the state machine and package cluster fail with; connections fail with a *link.DialError or a
+// *cluster.FingerprintError. It survives the way from the leader back to the node that asked.
 type Error struct {
 	Code    Code   `json:"code"`
 	Message string `json:"message"` // for people: what was wrong, with which object, what to do
 
 	Approval string `json:"approval,omitempty"` // NeedsApproval: the id of the request, where there is one
-	Loss     string `json:"loss,omitempty"`     // the ID with which the actor can accept a loss; see Caller.AcceptLoss
+	Loss     string `json:"loss,omitempty"`     // the ID with which the actor can accept a loss; see callers.Caller
 
 	Reason string `json:"reason,omitempty"` // code of a refusal by apply; see Sentence
 	Values string `json:"values,omitempty"` // what its sentence names, separated by tabs

@@ -9,6 +9,13 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
+// The acts of escrow.
+const (
+	ActEscrowMaster  = "escrow.master"
+	ActEscrowPut     = "escrow.put"
+	ActEscrowRecover = "escrow.recover"
+)
+
 // Escrow holds copies of keys in case their tokens lose them. Each is wrapped for a master escrow key, so only an HSM with
 // that key can open it, and it is passed on only to an approved token.
 type Escrow struct {
@@ -16,7 +23,7 @@ type Escrow struct {
 	Masters map[string]MasterKey `json:"masters,omitempty"` // by fingerprint
 	Keys    map[string]Escrowed  `json:"keys,omitempty"`    // by fingerprint; State.EscrowVerdict says whether a copy can be relied on
 
-	Replacements map[string]Escrowed `json:"replacements,omitempty"` // new copies that replace failed ones once they are verified; see listCopy
+	Replacements map[string]Escrowed `json:"replacements,omitempty"` // new copies that replace failed ones once they are verified; see fsm.listCopy
 }
 
 // IsZero reports whether there is no escrow.
@@ -59,12 +66,6 @@ type Escrowed struct {
 	Checks map[string]EscrowCheck `json:"checks,omitempty"` // by node; set by ReportEscrowed
 }
 
-const (
-	ActEscrowMaster  = "escrow.master"
-	ActEscrowPut     = "escrow.put"
-	ActEscrowRecover = "escrow.recover"
-)
-
 // ActiveMaster returns the master escrow key that new keys are wrapped for, or "".
 func (e Escrow) ActiveMaster() string {
 	for _, fp := range cow.SortedKeys(e.Masters) {
@@ -85,9 +86,6 @@ func (e Escrow) Needing(master string) (labels []string) {
 	slices.Sort(labels)
 	return labels
 }
-
-// MaxEscrowResults limits the number of copies in one ReportEscrowed.
-const MaxEscrowResults = 100
 
 // An EscrowCheck is the result of a node's attempt to open a copy with the master escrow key.
 type EscrowCheck struct {
@@ -123,6 +121,9 @@ func (e Escrowed) Confirmed() bool {
 	}
 	return false
 }
+
+// MaxEscrowResults limits the number of copies in one ReportEscrowed.
+const MaxEscrowResults = 100
 
 // An EscrowResult is the part of a ReportEscrowed about one copy.
 type EscrowResult struct {

@@ -61,8 +61,10 @@ func (a Account) Settled() error {
 }
 
 func CheckSealed(salt, sealed []byte) error {
-	return Check(CheckRange("the size of a salt", len(salt), MinSalt, maxSalt),
-		CheckRange("the size of an encrypted secret", len(sealed), minSealed, MaxSealed))
+	return Check(
+		CheckRange("the size of a salt", len(salt), MinSalt, maxSalt),
+		CheckRange("the size of an encrypted secret", len(sealed), minSealed, MaxSealed),
+	)
 }
 
 // ResealedTOTP is the secret of the one-time passwords of an account, sealed under its next password. It
@@ -90,18 +92,6 @@ func (t TOTP) Reseal(r *ResealedTOTP) (TOTP, error) {
 	}
 	t.Salt, t.Sealed = r.Salt, r.Sealed
 	return t, nil
-}
-
-// DeleteFrom returns list without what is unwanted; nil when nothing is left, as in a decoded State.
-func DeleteFrom[T any](list []T, unwanted func(T) bool) (rest []T, found bool) {
-	for _, v := range list {
-		if unwanted(v) {
-			found = true
-		} else {
-			rest = append(rest, v)
-		}
-	}
-	return rest, found
 }
 
 // CheckCount refuses a signature counter that does not go up: two devices then hold the same passkey

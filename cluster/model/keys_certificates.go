@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A token stores only the current certificates of a key, and some tokens store none. This file keeps the rest in the State, for all nodes
-// and backups: earlier and issued certificates, pending requests, and the certificates that a token cannot store.
+// A token stores only the current certificates of a key, and some tokens store none. The State has the rest, for all nodes and backups:
+// earlier and issued certificates, pending requests, and the certificates that a token cannot store.
 
 // A CertificateRecord holds certificate data of a key that its tokens do not store. apply does not parse the DER.
 type CertificateRecord struct {

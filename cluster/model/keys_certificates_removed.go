@@ -3,7 +3,6 @@ package model
 import (
 	"bytes"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -30,8 +29,8 @@ var (
 	EvictableLimit = recordLimit{PerKey: 10, count: MaxKept / 4, Size: MaxKeptTotal / 4}
 )
 
-// removedUse measures the KeptRemoved records that are of the same class as r, evictable or permanent. PerKey counts those for the key of
-// r.
+// removedUse measures the KeptRemoved records that are of the same class as r, evictable or permanent. PerKey counts those
+// for the key of r.
 func (list CertificateRecords) removedUse(r CertificateRecord) (use recordLimit) {
 	for _, o := range list {
 		if o.As != KeptRemoved || o.Evictable != r.Evictable {
@@ -111,5 +110,3 @@ func (i Inventory) FromClients(h, old Held) Certs {
 	}
 	return NewCerts(slices.DeleteFunc(digests, func(d string) bool { return !h.Certs.Has(d) && !h.Astray.Has(d) }))
 }
-
-func (c Certs) Has(digest string) bool { return strings.Contains(string(c), digest) }

@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Nodes report the main fields of each key's certificates, so that expiry and revocation are known while the slot is closed.
 
@@ -50,11 +53,23 @@ func (h Held) HasOnlyPlaceholder() bool {
 
 func checkSummaries(list []CertificateSummary) error {
 	for _, c := range list {
-		if err := Check(CheckHash("SHA-256 of a certificate", c.SHA256), CheckText("subject of a certificate", c.Subject, MaxText),
-			CheckText("common name", c.Name, MaxText), CheckText("serial number", c.Serial, MaxSerial),
-			CheckText("digests of the names", c.Issuer+c.CAName+c.KeyID+c.Authority, MaxText)); err != nil {
+		if err := Check(
+			CheckHash("SHA-256 of a certificate", c.SHA256),
+			CheckText("subject of a certificate", c.Subject, MaxText),
+			CheckText("common name", c.Name, MaxText),
+			CheckText("serial number", c.Serial, MaxSerial),
+			CheckText("digests of the names", c.Issuer+c.CAName+c.KeyID+c.Authority, MaxText),
+		); err != nil {
 			return err
 		}
 	}
 	return CheckRange("number of summaries", len(list), 0, MaxSummaries)
+}
+
+// Certified reports whether a copy of a key has a certificate for that key which no pending order removes.
+func (h Held) Certified(orders map[string]CertificateOrder) bool {
+	return h.Certs != "" && (len(h.Summaries.Items()) == 0 || slices.ContainsFunc(h.Summaries.Items(), func(c CertificateSummary) bool {
+		order, ordered := orders[c.SHA256]
+		return !c.Foreign && (!ordered || len(order.DER) > 0)
+	}))
 }

@@ -15,11 +15,8 @@ const (
 	MassLossKeys   = 3
 	MassLossWindow = 10 * time.Minute
 
-	// MaxFollowed limits the finished orders that are kept for followed deletions under OnlyFollowedOrdersPruned.
+	// MaxFollowed limits the finished orders that are kept for followed deletions under earlier.OnlyFollowedOrdersPruned.
 	MaxFollowed = 200
-
-	ActDeleted   = "key.deleted" // by another program
-	ActPostponed = "key.postponed"
 )
 
 // DeletionWords describes what happens to a key that a program deletes on one node.
@@ -74,7 +71,7 @@ func (i *Inventory) CancelDeletion(fp string) {
 		i.Gone = cow.With(i.Gone, fp, g)
 	}
 	i.clearPendingCertDeletion(fp)
-	if _, bare := i.CertificatesDeleted[fp]; bare {
+	if _, deleted := i.CertificatesDeleted[fp]; deleted {
 		i.CertificatesDeleted = cow.Without(i.CertificatesDeleted, fp)
 	}
 	if len(i.CertificatesDeleted) == 0 {

@@ -10,7 +10,7 @@ import (
 // The node where a key or its certificates were deleted must confirm the deletion when the delay ends (keys_deletions.go). If it cannot,
 // the deletion is postponed: the other nodes keep their copies until a person decides, however soon the node is back.
 
-// unconfirmed is the value in Inventory.Bared until the deletion is confirmed, so that no node follows by its clock alone.
+// unconfirmed is the value in Inventory.CertificatesDeleted until the deletion is confirmed, so that no node follows by its clock alone.
 var unconfirmed = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // A Pending is a deletion that the other nodes have not been told to follow yet.

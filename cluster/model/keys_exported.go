@@ -29,9 +29,16 @@ func (e Exported) Name() string { return ExportedName(e.Key, e.Fingerprint) }
 func ExportedName(key, recipient string) string { return key + " " + recipient }
 
 func (e Exported) Validate() error {
-	return Check(CheckFingerprint(e.Key), CheckBlob("key label", e.Label, MaxKeyLabel), CheckLabel(e.Slot), CheckRecipientName(e.Recipient),
-		CheckHash("fingerprint of the recipient", e.Fingerprint), CheckInstant("time of the export", e.Time), CheckText("exporter", e.By, MaxText),
-		CheckOneOf("result of the export", e.Result, ExportResults...))
+	return Check(
+		CheckFingerprint(e.Key),
+		CheckBlob("key label", e.Label, MaxKeyLabel),
+		CheckLabel(e.Slot),
+		CheckRecipientName(e.Recipient),
+		CheckHash("fingerprint of the recipient", e.Fingerprint),
+		CheckInstant("time of the export", e.Time),
+		CheckText("exporter", e.By, MaxText),
+		CheckOneOf("result of the export", e.Result, ExportResults...),
+	)
 }
 
 // In returns the record for a slot that gets the key from a backup. A record of another slot says nothing about that one, which may
@@ -45,27 +52,6 @@ func (e Exported) In(slot string) Exported {
 	return e
 }
 
-// MaxAdopted keeps an AdoptExported within MaxCommand, even if JSON escapes each character of its texts.
-const MaxAdopted = 150
-
-func (e Export) Grant() access.Grant {
-	return access.Grant{Way: access.Export, Name: e.Recipient, Slot: e.Slot, Recipient: e.Fingerprint, Terms: e.Fingerprint, Until: e.Until}
-}
-
 func (e Exported) Grant() access.Grant {
 	return access.Grant{Way: access.Exported, Name: e.Recipient, Slot: e.Slot, Recipient: e.Fingerprint, Unconfirmed: e.Result != Done}
-}
-
-// Conceal hides the record of an export from a hidden slot. If a visible slot has the key too, the record stays, without what it says about
-// the hidden slot.
-func (e Exported) Conceal(h access.Hidden) (Exported, bool) {
-	if !h.Slot(e.Slot) {
-		return e, true
-	}
-
-	hidden, decided := h.Objects["exported/"+e.Name()]
-	e.Slot = ""
-	e.Label = ""
-	e.By = ""
-	return e, decided && !hidden
 }

@@ -120,7 +120,7 @@ func (l KeyList) Get(fp string) (h Held) {
 	return h
 }
 
-// Use returns Held.Use of a key. Like stored, it does not copy the whole Held, because a report reads it for each key and node.
+// Use returns Held.Use of a key. Like Stored, it does not copy the whole Held, because a report reads it for each key and node.
 func (l KeyList) Use(fp string) (use string, has bool) {
 	if k, has := l.keys.Get(fp); has {
 		return k.description.Use, true

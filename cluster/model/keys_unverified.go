@@ -11,14 +11,15 @@ import (
 // A fingerprint normally comes from a key's public key or check value, and so identifies the key on any token. If a node cannot verify
 // which key it has, the fingerprint comes from the key's names (class, type, ID and label), or from an unverified public key with the same
 // ID. Another token may have a different key with that fingerprint, so such a match never counts as a copy. This file tells the two kinds
-// of fingerprints apart. A "doubt" is the reason why a key's identity is not verified.
+// of fingerprints apart.
 
-// UnverifiedTrait marks the key's hsm.UnverifiedCode in Held.Traits. Traits is a list of attributes, separated by spaces, each a letter followed by a
-// value. So "k6" is the doubt code 6, and "k0" says that there is no doubt.
+// UnverifiedTrait marks the key's hsm.UnverifiedCode in Held.Traits. Traits is a list of attributes, separated by spaces, each a letter
+// followed by a value. So "k6" says that the key is unverified for reason 6, and "k0" that it is verified.
 const UnverifiedTrait = "k"
 
-// UnverifiedReason returns the hsm.UnverifiedCode that the node reported for the key. told is false if it reported none, as programs of protocol 2 do.
-func (h Held) UnverifiedReason() (code int, told bool) {
+// UnverifiedReason returns the hsm.UnverifiedCode that the node reported for the key. reported is false if there is none, as with
+// programs of protocol 2.
+func (h Held) UnverifiedReason() (code int, reported bool) {
 	for part := range strings.FieldsSeq(h.Traits) {
 		if value, is := strings.CutPrefix(part, UnverifiedTrait); is {
 			code, err := strconv.Atoi(value)
@@ -31,10 +32,10 @@ func (h Held) UnverifiedReason() (code int, told bool) {
 // Identified reports whether the fingerprint identifies the key itself. Only identified keys on two tokens are copies of each
 // other. It is false for the zero Held.
 func (h Held) Identified() bool {
-	if code, told := h.UnverifiedReason(); told {
+	if code, reported := h.UnverifiedReason(); reported {
 		return code == 0
 	}
-	// The node has reported no doubt code, so the answer is inferred. Obstacle says why a key cannot be copied, and a key that only its
+	// The node has reported no such code, so the answer is inferred. Obstacle says why a key cannot be copied, and a key that only its
 	// names identify always has one.
 	if h.Obstacle == "" {
 		return h.Fingerprint != ""

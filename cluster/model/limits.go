@@ -2,7 +2,7 @@ package model
 
 import "time"
 
-// All limits of the package, each with its reason. The counts are checked when a command is applied, so
+// The general limits of the state machine, each with its reason. The counts are checked when a command is applied, so
 // changing one of those needs a new Protocol; the others are checked before a command is proposed.
 const (
 	// MaxCommand bounds one log entry. Raft sends entries and heartbeats over the same connections, and
@@ -191,7 +191,7 @@ const (
 	// happens twice has other troubles.
 	MaxForced = 16
 
-	// MaxForceVotes bounds those who agree to it: a policy asks for maxNeeds at most, and the console for one more.
+	// MaxForceVotes bounds those who agree to it: a policy asks for ten at most, and the console for one more.
 	MaxForceVotes = MaxNodes
 
 	// MaxStolenKeys bounds the keys that are listed of one of them: 20 slots as planned for (5,000 keys each).
@@ -295,5 +295,5 @@ type Capacity struct {
 	WayOut  string // how to make room
 }
 
-// NearlyFull reports whether four fifths are used. Programs are refused only later: see WithoutReserve.
+// NearlyFull reports whether four fifths are used. Programs are refused only later: see state.WithoutReserve.
 func (c Capacity) NearlyFull() bool { return c.Used*5 >= c.Limit*4 }

@@ -12,9 +12,38 @@ import (
 )
 
 const (
-	ActLoss       = "loss.accept"
-	LossSeparator = "," // see JoinLosses
+	ActLoss = "loss.accept"
+
+	// Acts in which a node gives up its replicated state. The Keys of such an act are the copies in escrow that go with it.
+	ActRejoin = "cluster.rejoin"
+	ActLeave  = "cluster.leave"
 )
+
+// An Availability says how a key, or the keys of a token, can still be reached. More is better.
+type Availability int
+
+const (
+	Unreachable Availability = iota
+	LockedOut                // too few custodians may activate its token; or only the shares of a wrapping key open its backup
+	Stranded                 // its token has failed, but may be repaired
+	Restorable               // a backup or escrow has it
+	Usable                   // it is on a working token that enough people can activate
+)
+
+// A LossOfKey is a key that a command makes less available. If Key is empty, the loss is about an authentication code of the slot instead: too
+// few of the custodians who share the code are left.
+type LossOfKey struct {
+	Slot, Key, Name string       // the slot's label, the key's fingerprint, and the key's label or ID
+	Left            Availability // after the command
+	Word            string       // if only a carried backup restores the key then: who has recorded it
+}
+
+// A KeyLoss is a key that has no usable copy after a command.
+type KeyLoss struct {
+	Slot, Name string
+	Restorable bool   // from a stored backup or from escrow
+	OnWordOf   string // if only a carried backup restores it: who has recorded that
+}
 
 var lossIDPattern = regexp.MustCompile(`^[0-9a-f]{12}-[0-9]{1,9}$`)
 
@@ -71,22 +100,11 @@ func coversLoss(given, needed string) bool {
 	return err == nil && digest == neededDigest && lost <= accepted
 }
 
-// A LossOfKey is a key that a command makes less available. If key is empty, the loss is about an authentication code of the slot instead: too
-// few of the custodians who share the code are left.
-type LossOfKey struct {
-	Slot, Key, Name string       // the slot's label, the key's fingerprint, and the key's label or ID
-	Left            Availability // after the command
-	Word            string       // if only a carried backup restores the key then: who has recorded it
-}
-
-// Acts in which a node gives up its replicated state. The Keys of such an act are the copies in escrow that go with it.
-const (
-	ActRejoin = "cluster.rejoin"
-	ActLeave  = "cluster.leave"
-)
-
 // NoLoss is the ID of the empty loss. A request with it says that a person has seen the consequences, and that no lost key was among them.
 var NoLoss = FormatLossID(SummarizeLosses(nil))
+
+// LossSeparator separates the IDs that JoinLosses joins.
+const LossSeparator = ","
 
 // JoinLosses returns the ID for a request that runs on several nodes in turn, from the ID of the loss on each. It is "" if none has one.
 func JoinLosses(ids ...string) string {

@@ -9,39 +9,20 @@ import (
 	"time"
 )
 
-// Forced records that a node was forced to continue without the others.
-type Forced struct {
-	Generation string    `json:"generation"` // the generation of the cluster that began then
-	Node       string    `json:"node"`       // the node that continued
-	Time       time.Time `json:"time"`
-	By         string    `json:"by"`
-	Agreed     []string  `json:"agreed,omitempty"` // accounts of those who agreed, where a policy asks for them
-	Index      uint64    `json:"index"`            // the position in the log; earlier entries are from the previous generation
-	Left       []Left    `json:"left"`
+// Info is what a cluster is.
+type Info struct {
+	ID      string    `json:"id"`
+	Name    string    `json:"name"`
+	Created time.Time `json:"created,omitzero"`
+	Owner   []byte    `json:"owner"` // the owner certificate (POC), DER: root of all identities
+
+	Generation string `json:"generation,omitempty"` // see ForceRule
+
+	Next   []byte   `json:"next,omitempty"`   // the owner that replaces it, DER: a root, too, while the nodes change over
+	Former [][]byte `json:"former,omitempty"` // owners before, oldest first: only what was signed then is held to them
+
+	Retired []string `json:"retired,omitempty"` // KeyHash of the identity keys that Nodes no longer lists, oldest first
 }
-
-// Left is a node that was left behind.
-type Left struct {
-	Node  string   `json:"node"`
-	Keys  []string `json:"keys"`  // hashes of its current and earlier identity keys; see KeyHash
-	Alone int      `json:"alone"` // how many keys were on nodes left behind only, this one among them
-
-	Serial string `json:"serial,omitempty"` // of its admin token
-}
-
-// Invite lets one node in: whoever knows the one-time code. The code itself is never replicated; having
-// 100 random bits it needs no slow hash.
-type Invite struct {
-	Hash    string    `json:"hash"`           // HashCode of the code
-	Node    string    `json:"node,omitempty"` // the only name it is good for, or "" for any
-	Created time.Time `json:"created"`
-	Expires time.Time `json:"expires"`
-	By      string    `json:"by"`
-	Used    string    `json:"used,omitempty"` // KeyHash of the node that used it
-}
-
-// Open reports whether no node has used the invitation.
-func (i Invite) Open() bool { return i.Used == "" }
 
 // Node is a member of the cluster.
 type Node struct {
@@ -66,7 +47,7 @@ type Node struct {
 	Renewed  []byte         `json:"renewed,omitempty"`  // while the owner is replaced: the certificate (PIC) that the next one has made, DER
 }
 
-// Protectors are the ways to keep the node key that seals a node's stored codes.
+// The ways to keep the node key that seals a node's stored codes.
 const (
 	ByFile       = "file"       // in a file, readable for whoever has the disk
 	ByPassphrase = "passphrase" // somebody enters a passphrase after each start of the daemon
@@ -99,14 +80,21 @@ func CertificateHash(der []byte) string {
 // Validate checks what a node says about itself. Key must be of the certificate: apply compares Key
 // alone, because parsers of certificates differ between versions.
 func (n *Node) Validate() error {
-	if err := Check(CheckName("node name", n.Name), CheckText("serial of the admin token", n.Serial, MaxTokenSerial),
-		CheckAddress("peer address", n.PeerAddress), checkWebURL(n.WebURL), CheckText("version", n.Version, MaxText),
+	if err := Check(
+		CheckName("node name", n.Name),
+		CheckText("serial of the admin token", n.Serial, MaxTokenSerial),
+		CheckAddress("peer address", n.PeerAddress),
+		checkWebURL(n.WebURL),
+		CheckText("version", n.Version, MaxText),
 		CheckRange("protocol", n.Protocol, 1, 1<<16),
-		CheckOneOf("protector of the node key", n.Protector, "", ByFile, ByPassphrase, ByCredential, ByTPM)); err != nil {
+		CheckOneOf("protector of the node key", n.Protector, "", ByFile, ByPassphrase, ByCredential, ByTPM),
+	); err != nil {
 		return err
 	}
-	return Check(Optional(n.ClientAddress, CheckAddress("address for PKCS#11 clients", n.ClientAddress)),
-		CheckIdentity(n.Identity, n.Key))
+	return Check(
+		Optional(n.ClientAddress, CheckAddress("address for PKCS#11 clients", n.ClientAddress)),
+		CheckIdentity(n.Identity, n.Key),
+	)
 }
 
 // CheckPeerAddress returns an error unless other nodes could connect to an address.
@@ -153,45 +141,6 @@ func (n Node) Changes(old Node) string {
 	return strings.Join(changed, ", ")
 }
 
-// Stolen is what the cluster remembers of a node that is in strange hands: who it was, so that it is never let in
-// again, and which keys it held, until people have dealt with each of them.
-type Stolen struct {
-	Node      string               `json:"node"`
-	Time      time.Time            `json:"time"`      // when it was declared stolen
-	By        string               `json:"by"`        // who did
-	Barred    []string             `json:"barred"`    // KeyHash of each identity key that it had
-	Serials   []string             `json:"serials"`   // of its tokens, the admin token first
-	Protector string               `json:"protector"` // what protected its stored codes
-	Keys      map[string]StolenKey `json:"keys"`      // by StolenKey.Name
-	Held      int                  `json:"held"`      // how many keys it held: more than Keys lists, if they were too many
-}
-
-// StolenKey is one key in the hands of a stolen node.
-type StolenKey struct {
-	Slot  string    `json:"slot"`
-	Mode  string    `json:"mode"` // of the seat: who had its code
-	Key   Held      `json:"key"`
-	Dealt time.Time `json:"dealt,omitzero"` // when somebody said that it is dealt with; zero: not yet
-	By    string    `json:"by,omitempty"`   // who did
-
-	Escrow bool `json:"escrow,omitempty"` // the node had the master escrow key that opens it, and not the key itself
-	Former bool `json:"former,omitempty"` // it may be on a token of the node that had left the slot
-}
-
-// Name is the place of the key in Stolen.Keys: one key can be in two slots.
-func (k StolenKey) Name() string { return k.Key.Fingerprint + " " + k.Slot }
-
-// Open is how many keys nobody has dealt with.
-func (r Stolen) Open() int {
-	open := 0
-	for _, k := range r.Keys {
-		if k.Dealt.IsZero() {
-			open++
-		}
-	}
-	return open
-}
-
 // PastIdentity is an identity key that a node had. What it has signed until then stays verifiable.
 type PastIdentity struct {
 	Identity []byte    `json:"identity"` // its last certificate (PIC), DER
@@ -221,3 +170,23 @@ type Edge struct {
 
 // Holds tells whether packages are taken by the edge.
 func (e Edge) Holds() bool { return !e.Since.IsZero() && e.Removed.IsZero() }
+
+// Forced records that a node was forced to continue without the others.
+type Forced struct {
+	Generation string    `json:"generation"` // the generation of the cluster that began then
+	Node       string    `json:"node"`       // the node that continued
+	Time       time.Time `json:"time"`
+	By         string    `json:"by"`
+	Agreed     []string  `json:"agreed,omitempty"` // accounts of those who agreed, where a policy asks for them
+	Index      uint64    `json:"index"`            // the position in the log; earlier entries are from the previous generation
+	Left       []Left    `json:"left"`
+}
+
+// Left is a node that was left behind.
+type Left struct {
+	Node  string   `json:"node"`
+	Keys  []string `json:"keys"`  // hashes of its current and earlier identity keys; see KeyHash
+	Alone int      `json:"alone"` // how many keys were on nodes left behind only, this one among them
+
+	Serial string `json:"serial,omitempty"` // of its admin token
+}

@@ -57,17 +57,28 @@ const (
 )
 
 func (n Notice) Validate() error {
-	return Check(CheckToken("ID of the problem", n.ID), CheckToken("kind of the problem", n.Kind), CheckSeverity(n.Severity),
-		CheckText("node", n.Node, MaxText), CheckText("subject", n.Subject, MaxText),
-		CheckText("witness", n.Witness, MaxText), CheckText("removed node", n.Removed, MaxText),
-		CheckInstant("beginning", n.Began), CheckInstant("end", n.Ended), CheckRecipients(n.Notified), CheckRecipients(n.Owed))
+	return Check(
+		CheckToken("ID of the problem", n.ID),
+		CheckToken("kind of the problem", n.Kind),
+		CheckSeverity(n.Severity),
+		CheckText("node", n.Node, MaxText),
+		CheckText("subject", n.Subject, MaxText),
+		CheckText("witness", n.Witness, MaxText),
+		CheckText("removed node", n.Removed, MaxText),
+		CheckInstant("beginning", n.Began),
+		CheckInstant("end", n.Ended),
+		CheckRecipients(n.Notified),
+		CheckRecipients(n.Owed),
+	)
 }
 
 func CheckSeverity(s string) error { return CheckOneOf("severity", s, "bad", "warn", "info") }
 
 func CheckRecipients(names []string) error {
-	return Check(CheckEach(names, func(name string) error { return CheckName("name of the recipient", name) }),
-		CheckRange("number of recipients", len(names), 0, MaxRecipients))
+	return Check(
+		CheckEach(names, func(name string) error { return CheckName("name of the recipient", name) }),
+		CheckRange("number of recipients", len(names), 0, MaxRecipients),
+	)
 }
 
 // AfterRestore returns the ledger of a restored cluster: only the ends that recipients may still wait for. It is not known which

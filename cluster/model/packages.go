@@ -88,3 +88,10 @@ func (p Package) Awaits(node string) bool {
 	r, known := p.Receipts[node]
 	return slices.Contains(p.Receivers, node) && (!known || r.Brought != "")
 }
+
+// Revives reports whether p is a package from a backup in which a person has asked for the key that d destroys, and the node has yet to
+// report the result of the import.
+func (p Package) Revives(d Destruction) bool {
+	_, answered := p.Receipts[p.Source]
+	return p.Backup != nil && !answered && p.Slot == d.Slot && !p.Created.Before(d.Time) && slices.Contains(p.Backup.Destroyed, d.Key.Fingerprint)
+}

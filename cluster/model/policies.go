@@ -13,7 +13,7 @@ type Policy struct {
 	Set   time.Time `json:"set"`   // when it was last changed
 	By    string    `json:"by"`
 
-	Version uint64 `json:"version"` // increases with each change; see replacing
+	Version uint64 `json:"version"` // increases with each change; see cluster/rules/replaces.go
 
 	Signed bool `json:"signed,omitempty"` // approvals count only with the signature of the person's passkey
 
@@ -73,45 +73,60 @@ var PolicyActTable = []PolicyAct{
 	{ActPolicySet, "Set or remove policy"},
 }
 
+// The names of acts that are shared by several topics. PolicyActTable says which of them can have a policy.
 const (
-	ActPolicySet   = "policy.set" // also for removing one
-	ActSlotSetMode = "slot.set-mode"
-	ActSlotSync    = "slot.sync"
-	ActSlotCreate  = "slot.create"
-	ActSeatAdmit   = "seat.admit"
-	ActSeatLevel   = "seat.level"
+	ActPolicySet = "policy.set" // also for removing one
 
-	ActSlotSettings = "slot.partition"
+	ActSlotCreate     = "slot.create"
+	ActSlotSettings   = "slot.partition"
+	ActSlotSetMode    = "slot.set-mode"
+	ActSlotChangeCode = "slot.change-code"
+	ActSlotRotate     = "slot.rotate"
+	ActSlotSync       = "slot.sync"
 
-	ActSyncBuild = "sync.build"
+	ActSeatAdmit  = "seat.admit"
+	ActSeatLevel  = "seat.level"
+	ActSeatRemove = "seat.remove" // commands.RemoveSeat has the same name, so one policy covers both
 
-	ActFactorPasskey = "factor.passkey"
+	ActCustodyPut    = "custody.put"
+	ActCustodyRemove = "custody.remove"
 
-	ActCertificateIssue = "certificate.issue"
+	ActSyncBuild     = "sync.build"
+	ActSyncRelease   = "sync.release"
+	ActKeysRestore   = "keys.restore"
+	ActBackupRestore = "backup.restore"
 
 	ActKeyRemoveHere = "key.remove-here"
 	ActKeyDestroy    = "key.destroy"
-	ActSyncRelease   = "sync.release"
 	ActKeysKeep      = "keys.keep"
 	ActKeyFollow     = "key.follow"
+	ActDeleted       = "key.deleted" // by another program
+	ActPostponed     = "key.postponed"
 
-	ActKeysRestore     = "keys.restore"
-	ActBackupRestore   = "backup.restore"
-	ActSlotChangeCode  = "slot.change-code"
-	ActSlotRotate      = "slot.rotate"
-	ActCustodyPut      = "custody.put"
-	ActCustodyRemove   = "custody.remove"
+	ActCertificateIssue = "certificate.issue"
+	ActSigningAdd       = "signing.add"
+	ActSigningChange    = "signing.change"
+	ActAppPut           = "app.put"
+
 	ActAccountPut      = "account.put"
 	ActAccountReset    = "account.reset"
+	ActFactorPasskey   = "factor.passkey"
 	ActFactorCertified = "factor.certificate"
-	ActAppPut          = "app.put"
-	ActInviteAdd       = "invite.add"
-	ActTrustSet        = "trust.set"
+
+	ActInviteAdd = "invite.add"
+	ActTrustSet  = "trust.set"
 )
 
 // PolicyActs lists the kinds of acts that people can make a policy about.
 func PolicyActs() []PolicyAct {
 	return slices.Clone(PolicyActTable)
+}
+
+func AllPolicyActs() (acts []string) {
+	for _, p := range PolicyActTable {
+		acts = append(acts, p.Act)
+	}
+	return acts
 }
 
 // PlainAct returns the name by which people know an act that can have a policy. It returns any other act as it is.

@@ -26,19 +26,13 @@ var PolicySetTable = []PolicySet{
 // KeyActs are the acts that give away or destroy a key, or that would let one person approve their own request for that.
 // TestEveryActIsInTheSet has the reason for each act that is not here.
 var KeyActs = []string{
-	ActSlotCreate, ActSeatAdmit, ActSeatLevel, ActSlotSettings, ActSyncBuild, ActSlotSync, ActSyncRelease, ActKeysRestore, ActBackupRestore,
-	ActEscrowRecover, ActExportOpen,
-	ActSigningAdd, ActKeyRemoveHere, ActKeyDestroy, ActSlotSetMode, ActSlotChangeCode, "node.protect", ActSeatRemove, ActCustodyPut,
-	"custody.request", ActCustodyRemove,
-	ActTrustSet, ActInviteAdd, "node.remove", "node.identity", "owner.replace", ActAccountPut, ActAccountReset, "account.remove", ActAppPut,
+	ActSlotCreate, ActSeatAdmit, ActSeatLevel, ActSlotSettings,
+	ActSyncBuild, ActSlotSync, ActSyncRelease, ActKeysRestore, ActBackupRestore, ActEscrowRecover, ActExportOpen,
+	ActSigningAdd, ActKeyRemoveHere, ActKeyDestroy,
+	ActSlotSetMode, ActSlotChangeCode, "node.protect", ActSeatRemove, ActCustodyPut, "custody.request", ActCustodyRemove,
+	ActTrustSet, ActInviteAdd, "node.remove", "node.identity", "owner.replace",
+	ActAccountPut, ActAccountReset, "account.remove", ActAppPut,
 	ActRecoveryCode, ActBackupCards, ActPolicySet,
-}
-
-func AllPolicyActs() (acts []string) {
-	for _, p := range PolicyActTable {
-		acts = append(acts, p.Act)
-	}
-	return acts
 }
 
 // PolicySets lists the sets of policies. Each includes those before it.
@@ -86,9 +80,10 @@ func (c *PolicySetChange) Validate() error {
 	if _, err := PolicySetNamed(c.Set); err != nil {
 		return err
 	}
-	return Check(CheckRange("the number of policies", len(c.Acts), 1, len(PolicyActTable)), CheckEach(c.Acts, func(act string) error {
-		return Check(CheckPolicyAct(act), CheckSlotPolicy(c.Slot, act, CryptoOfficer))
-	}))
+	return Check(
+		CheckRange("the number of policies", len(c.Acts), 1, len(PolicyActTable)),
+		CheckEach(c.Acts, func(act string) error { return Check(CheckPolicyAct(act), CheckSlotPolicy(c.Slot, act, CryptoOfficer)) }),
+	)
 }
 
 // DescribeAs returns the object of the command, and a detail that ends with what happens to the acts.

@@ -7,7 +7,7 @@ import (
 )
 
 // The refusal of a command is written to the audit log, and so must be the same on all nodes. This file builds refusals from codes and
-// values, and turns them into sentences. refusals_table.go has the texts, and refusals_conceal.go the types of values that can name
+// values, and turns them into sentences. refusals_table.go has the texts, and package views knows which values can name
 // something in an isolated slot.
 
 // A refusal is a reason for which apply refuses a command, with its kind of error and its message.
@@ -19,7 +19,7 @@ type refusal struct {
 	Text  string
 }
 
-// Refuse returns the Error for a code in refusals.
+// Refuse returns the Error for a code in Refusals.
 func Refuse(reason string, values ...any) *Error {
 	e := &Error{Code: Refusals[reason].Class, Reason: reason, Recorded: formatLegacy(reason, values)}
 	for i, v := range values {

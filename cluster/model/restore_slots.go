@@ -41,6 +41,35 @@ type LostKey struct {
 	Sealed bool         `json:"sealed,omitempty"` // it was non-extractable, or about to become so for its client; see SealOrder
 }
 
+// maxLatestCopy is far more than the ID of a key and one checksum for each node take.
+const maxLatestCopy = 8192
+
+// Validate limits what a report can store for a key.
+func (k LostKey) Validate() error {
+	return Check(
+		CheckText("purpose", k.Use, MaxText),
+		CheckRange("length of the label", len(k.Label), 0, maxLatestCopy),
+		CheckText("the file name of the backup", k.Stored, MaxText),
+		CheckRange("length of the description of a key", len(k.Latest.ID)+len(k.Latest.Node)+len(k.Latest.Editions)+len(k.Latest.Backup), 0, maxLatestCopy),
+		CheckBlob("key label", k.Latest.Label, MaxKeyLabel),
+		k.Latest.Certs.Validate(),
+		CheckOneOf("mode", k.Guard, "", Manual, Shared),
+		CheckRange("number of nodes", len(k.Only.Items()), 0, MaxNodes),
+		CheckEach(k.Only.Items(), func(node string) error { return CheckName("node name", node) }),
+	)
+}
+
+// Tightens reports whether a report of k would change the protections that are recorded for a key.
+func (k LostKey) Tightens(recorded LostKey) bool {
+	return k.Only != recorded.Only || (k.Sealed && !recorded.Sealed) || k.Strictness() > recorded.Strictness()
+}
+
+// An ExpectedKey is what a backup says about one key.
+type ExpectedKey struct {
+	Fingerprint string  `json:"fingerprint"`
+	Key         LostKey `json:"key"`
+}
+
 // A LatestCopy describes a key as it was when its cluster was lost, so that no older backup restores earlier names or certificates.
 type LatestCopy struct {
 	ID       string `json:"id,omitempty"`       // CKA_ID in hexadecimal

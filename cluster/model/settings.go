@@ -15,11 +15,11 @@ type Settings struct {
 	Notice      string `json:"notice,omitempty"`       // for whoever is about to log in
 
 	RequirePasskey bool `json:"require_passkey,omitempty"` // WebConf wants a passkey or a certificate instead of a password
-	Offline        bool `json:"offline,omitempty"`         // the cluster is an offline machine: see settings_offline.go
+	Offline        bool `json:"offline,omitempty"`         // the cluster is an offline machine: see cluster/state/settings_offline.go
 
 	Set     time.Time `json:"set,omitzero"` // when they were changed last
 	By      string    `json:"by,omitempty"`
-	Version uint64    `json:"version,omitempty"` // see replacing
+	Version uint64    `json:"version,omitempty"` // see cluster/rules/replaces.go
 }
 
 // CheckSettings tells whether a cluster can have these settings.

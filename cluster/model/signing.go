@@ -1,12 +1,9 @@
 package model
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // Client is a program that may use keys of one slot on any node, over HTTPS or with the PKCS#11 module.
@@ -64,24 +61,8 @@ func (c Client) Expired() error {
 	return Refuse("signing-expired", c.Name, c.Until.UTC().Format(time.DateOnly))
 }
 
-// Signed counts the signatures that a node has created for a client.
-type Signed struct {
-	Count int       `json:"count"`
-	Last  time.Time `json:"last"`
-}
-
-// Total returns the signatures of the client, summed over all nodes.
-func (c Client) Total() (all Signed) {
-	for _, s := range c.Signed {
-		all.Count += s.Count
-		if s.Last.After(all.Last) {
-			all.Last = s.Last
-		}
-	}
-	return all
-}
-
-const ActSigningAdd = "signing.add"
+// Actor returns the client as the author of its changes.
+func (c Client) Actor() Actor { return Actor{Kind: ByClient, Name: c.Name} }
 
 // CheckTerms checks all user input except the credential.
 func (c Client) CheckTerms() error {
@@ -114,11 +95,44 @@ func (c Client) CheckTerms() error {
 	if c.NewKeys != "" && !slices.Contains(c.Uses, c.NewKeys) {
 		return About("new_keys", Errorf(Invalid, "the purpose of new keys must be one that the client may use: %s", strings.Join(c.Uses, ", ")))
 	}
-	return Check(About("name", CheckName("name of the client", c.Name)), CheckLabel(c.Slot), CheckTime("the end", c.Until), checkPINOwner(c.Owner),
-		About("rights", checkRights(c.Rights)), About("per_minute", CheckRange("the number of requests per minute", c.PerMinute, 1, maxPerMinute)))
+	return Check(
+		About("name", CheckName("name of the client", c.Name)),
+		CheckLabel(c.Slot),
+		CheckTime("the end", c.Until),
+		checkPINOwner(c.Owner),
+		About("rights", checkRights(c.Rights)),
+		About("per_minute", CheckRange("the number of requests per minute", c.PerMinute, 1, maxPerMinute)),
+	)
 }
 
-// The values of ReportSigned.Operation.
+// Covers reports whether a client may do everything that another one may. Keys are compared by name, as labels can pass to other keys.
+func (c Client) Covers(other Client) bool {
+	within := func(some, all []string) bool {
+		return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
+	}
+	keys := len(c.Keys) == 0 || (len(other.Keys) > 0 && within(other.Keys, c.Keys))
+	return other.Slot == c.Slot && keys && within(other.Uses, c.Uses) && within(other.Granted(), c.Granted()) &&
+		!other.Until.After(c.Until) && other.PerMinute <= c.PerMinute && (other.Record || !c.Record) && (other.Owner == c.Owner || other.Owner == "")
+}
+
+// Signed counts the signatures that a node has created for a client.
+type Signed struct {
+	Count int       `json:"count"`
+	Last  time.Time `json:"last"`
+}
+
+// Total returns the signatures of the client, summed over all nodes.
+func (c Client) Total() (all Signed) {
+	for _, s := range c.Signed {
+		all.Count += s.Count
+		if s.Last.After(all.Last) {
+			all.Last = s.Last
+		}
+	}
+	return all
+}
+
+// The values of commands.ReportSigned.Operation.
 const (
 	Encryptions = "encryption"
 	MACs        = "MAC"
@@ -132,117 +146,4 @@ type SignedKey struct {
 	Key   string `json:"key"`   // fingerprint; empty for several keys that are not listed
 	Label string `json:"label"` // as it was then
 	Count int    `json:"count"`
-}
-
-// Actor returns the client as the author of its changes.
-func (c Client) Actor() Actor { return Actor{Kind: ByClient, Name: c.Name} }
-
-// MaxSlotID is the highest slot ID that the PKCS#11 module has.
-const MaxSlotID = 99
-
-// A NodeAgent is the enrollment of one node for a client on the nodes.
-type NodeAgent struct {
-	Certificate string `json:"certificate,omitempty"` // SHA-256 of the node's certificate for this client; absent while the node lacks the PIN
-	PIN         string `json:"pin,omitempty"`         // SHA-256 of the node's proof of the PIN; not in responses
-	Ready       bool   `json:"ready,omitempty"`       // programs on the node can use the client
-	Problem     string `json:"problem,omitempty"`     // why they cannot
-}
-
-// ReadyNodes returns the nodes on which programs can use a client on the nodes, by name.
-func (c Client) ReadyNodes() []string {
-	return slices.DeleteFunc(cow.SortedKeys(c.Agents), func(node string) bool { return !c.Agents[node].Ready })
-}
-
-func checkPINOwner(owner string) error {
-	if owner == "" {
-		return nil
-	}
-	return About("owner", CheckMatch("owner of the PIN file", owner, principalPattern, "use a user name of the nodes, or a number"))
-}
-
-// HasAgentWith reports whether some node has enrolled for the client with a certificate.
-func (c Client) HasAgentWith(certificate string) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(c.Agents)), func(a NodeAgent) bool { return a.Certificate == certificate })
-}
-
-// MaxAgentProblem bounds NodeAgent.Problem.
-const MaxAgentProblem = 400
-
-// PINReaders names who can read the PIN file of a client on the nodes with an owner, besides the daemon.
-func PINReaders(owner string) string {
-	if owner == "" || owner == "root" {
-		return "root"
-	}
-	return "root and the user " + owner
-}
-
-const ActSigningChange = "signing.change"
-
-// Covers reports whether a client may do everything that another one may. Keys are compared by name, as labels can pass to other keys.
-func (c Client) Covers(other Client) bool {
-	within := func(some, all []string) bool {
-		return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
-	}
-	keys := len(c.Keys) == 0 || (len(other.Keys) > 0 && within(other.Keys, c.Keys))
-	return other.Slot == c.Slot && keys && within(other.Uses, c.Uses) && within(other.Granted(), c.Granted()) &&
-		!other.Until.After(c.Until) && other.PerMinute <= c.PerMinute && (other.Record || !c.Record) && (other.Owner == c.Owner || other.Owner == "")
-}
-
-const (
-	// FreezeWithin limits freezing to new keys. A frozen key cannot be made non-extractable, so a client must not freeze the keys of others.
-	FreezeWithin = 15 * time.Minute
-
-	ActKeyFreeze = "key.freeze"
-	freezeBytes  = 160 // more than an order takes
-)
-
-// WithoutFreezing returns the inventory without the orders to freeze that have these indexes.
-func (i Inventory) WithoutFreezing(done []uint64) Inventory {
-	i.Freezing = maps.Clone(i.Freezing)
-	maps.DeleteFunc(i.Freezing, func(_ string, index uint64) bool { return slices.Contains(done, index) })
-	i.Freezing = OrNil(i.Freezing)
-	return i
-}
-
-// Removes reports whether the node has yet to remove a certificate by order. digest is its SHA-256, or the beginning of that.
-func (i Inventory) Removes(digest string) bool {
-	for sha256, o := range i.Orders {
-		if len(o.DER) == 0 && strings.HasPrefix(sha256, digest) {
-			return true
-		}
-	}
-	return false
-}
-
-const (
-	// MaxUnmet bounds the attributes of an Unmet.
-	MaxUnmet = 32
-
-	// NotExtractable is the one attribute that a key can still get later, by being sealed.
-	NotExtractable = "CKA_EXTRACTABLE=false"
-
-	// KeptUnmet is the size of State.Unmet above which a new record drops those of the keys that its slot no longer knows.
-	KeptUnmet = 10_000
-)
-
-// Unmet records the attributes that a client has asked for, and that its new key did not get. It outlives the key, which may be
-// restored.
-type Unmet struct {
-	Slot       string   `json:"slot"`
-	Key        string   `json:"key"`                // fingerprint
-	Client     string   `json:"client"`             // the client that has created the key
-	Attributes []string `json:"attributes"`         // such as "CKA_EXTRACTABLE=false"
-	Sealable   bool     `json:"sealable,omitempty"` // the key can still be made non-extractable
-
-	// The client has asked for a non-extractable key, so Keyferry lets no person or program take it from a token. That request is met unless
-	// Attributes has it.
-	Promised bool `json:"promised,omitempty" since:"8"`
-
-	// Who has imported the file of a key that was non-extractable on its tokens. The key is then treated as if a client had asked for that.
-	ImportedBy string `json:"imported_by,omitempty" since:"8"`
-}
-
-// MetWithoutSealing reports whether a result of UnmetOf is for an extractable key that no person or program can take.
-func (u Unmet) MetWithoutSealing() bool {
-	return u.Promised && !slices.Contains(u.Attributes, NotExtractable)
 }

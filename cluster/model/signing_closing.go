@@ -1,12 +1,9 @@
 package model
 
-import (
-	"strings"
-	"time"
-)
+import "time"
 
-// A signing client is open or closed: SigningClient.Suspended. This file closes clients, opens them with or without an end, and records the
-// end of a period. Events such as a restore close clients too: see credentials.go.
+// A signing client is open or closed: see Client.Closed. It can be opened with or without an end. Events such as a restore close clients
+// too: see credentials.go.
 //
 // A client that is closed on purpose keeps its grant, marked as closed. So giving it more needs the same approvals as for an open one, and
 // opening it widens that grant.
@@ -19,7 +16,7 @@ const (
 	// MaxPeriod is the longest time for which a client can be opened, unless it is opened without an end.
 	MaxPeriod = 30 * 24 * time.Hour
 
-	// OnPurpose is the SigningClient.SuspendedBy of a client that a person has closed, or whose period has ended. It is not among Events,
+	// OnPurpose is the Client.ClosedByEvent of a client that a person has closed, or whose period has ended. It is not among Events,
 	// because it puts no credential in doubt.
 	OnPurpose Event = "closed"
 )
@@ -70,23 +67,4 @@ func (c Client) AsOpen(by ClientSwitch, until time.Time) Client {
 	c.OpenUntil = until
 	c.Switched = by
 	return c
-}
-
-// PeriodWords returns a period exactly, such as "1 hour 30 minutes". Audit entries have this text, so it must not change.
-func PeriodWords(d time.Duration) string {
-	var parts []string
-	for _, unit := range []struct {
-		length time.Duration
-		name   string
-	}{{24 * time.Hour, "day"}, {time.Hour, "hour"}, {time.Minute, "minute"}, {time.Second, "second"}} {
-		if n := d / unit.length; n > 0 {
-			parts = append(parts, Plural(int(n), unit.name))
-		}
-		d %= unit.length
-	}
-	return strings.Join(parts, " ")
-}
-
-func (a Approval) OpensClient(name string) bool {
-	return (a.Kind == ActSigningOpen || a.Kind == ActSigningResume) && a.Object == "signing-client/"+name
 }

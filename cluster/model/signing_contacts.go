@@ -41,6 +41,6 @@ func (c Client) Since() time.Time { return latest(c.Created, c.Machine.Enrolled)
 // A ClientContact is a part of ReportContacts.
 type ClientContact struct {
 	Client  string    `json:"client"`
-	Since   time.Time `json:"since"` // see SigningClient.Since
+	Since   time.Time `json:"since"` // see Client.Since
 	Contact Contact   `json:"contact"`
 }

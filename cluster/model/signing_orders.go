@@ -1,6 +1,11 @@
 package model
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
 
 const (
 	ActCertificateChange = "certificate.change"
@@ -12,10 +17,21 @@ const (
 	OrderOverhead = 1 << 10 // more than the rest of an order
 
 	MaxClaims = 16
-	// ClaimLife limits how long an act keeps its claims, unless keepsNames applies. The act of a node that has crashed ends only when that node is back.
+
+	// ClaimLife limits how long an act keeps its claims, unless State.keepsNames applies. The act of a node that has crashed ends only
+	// when that node is back.
 	ClaimLife = 2 * time.Minute
+
 	// AbandonWithin limits how long after its start an act can abandon the key that it has created.
 	AbandonWithin = 15 * time.Minute
+)
+
+const (
+	// FreezeWithin limits freezing to new keys. A frozen key cannot be made non-extractable, so a client must not freeze the keys of others.
+	FreezeWithin = 15 * time.Minute
+
+	ActKeyFreeze = "key.freeze"
+	freezeBytes  = 160 // more than an order takes
 )
 
 // A CertificateOrder tells a node to have a certificate under exactly one ID and label, or not at all.
@@ -55,4 +71,22 @@ func (i Inventory) OrderBytes() (size int) {
 		size += OrderOverhead + len(o.DER)
 	}
 	return size + attributeOrderBytes*len(i.Attributes) + freezeBytes*len(i.Freezing)
+}
+
+// Removes reports whether the node has yet to remove a certificate by order. digest is its SHA-256, or the beginning of that.
+func (i Inventory) Removes(digest string) bool {
+	for sha256, o := range i.Orders {
+		if len(o.DER) == 0 && strings.HasPrefix(sha256, digest) {
+			return true
+		}
+	}
+	return false
+}
+
+// WithoutFreezing returns the inventory without the orders to freeze that have these indexes.
+func (i Inventory) WithoutFreezing(done []uint64) Inventory {
+	i.Freezing = maps.Clone(i.Freezing)
+	maps.DeleteFunc(i.Freezing, func(_ string, index uint64) bool { return slices.Contains(done, index) })
+	i.Freezing = OrNil(i.Freezing)
+	return i
 }

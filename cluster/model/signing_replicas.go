@@ -61,6 +61,11 @@ func (n Node) KeyAndAddress() string { return n.Key + "@" + cmp.Or(n.ClientAddre
 
 // Check refuses a copy that cannot be reported.
 func (k ClientCopy) Check() error {
-	return Check(CheckToken("ID of the copy", k.ID), CheckLine("name of the copy", k.Name, MaxMachineName),
-		CheckLine("address of the copy", k.Address, 64), CheckHash("hash of the certificate", k.Certificate), CheckTime("the last contact", k.Seen))
+	return Check(
+		CheckToken("ID of the copy", k.ID),
+		CheckLine("name of the copy", k.Name, MaxMachineName),
+		CheckLine("address of the copy", k.Address, 64),
+		CheckHash("hash of the certificate", k.Certificate),
+		CheckTime("the last contact", k.Seen),
+	)
 }

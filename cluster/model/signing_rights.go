@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A signing client can do only what its rights allow. This file lists the rights, and checks which of them a client can be given.
+// A signing client can do only what its rights allow. This file lists the rights, and checks that those of a client fit together.
 
 // The rights of signing clients. Clients of the HTTPS API can have the first two.
 const (
@@ -20,6 +20,8 @@ const (
 	RightCertificates = "certificates"  // store and remove certificates and public key objects
 	RightRename       = "rename"        // change labels, IDs, subjects and dates
 	RightDelete       = "delete"        // destroy keys, or take usages from them
+
+	RightSeal = "non-extractable" // only stored clients have it
 )
 
 // ClientRights lists the rights in display order.
@@ -72,7 +74,7 @@ func (c Client) SeesType(h Held) bool {
 func checkRights(rights []string) error {
 	for i, right := range rights {
 		err := CheckOneOf("right", right, ClientRights()...)
-		if err != nil && right != RightSeal { // stored clients can have that one; see MayGrant
+		if err != nil && right != RightSeal { // stored clients can have that one; see State.MayGrant
 			return err
 		}
 		if slices.Contains(rights[:i], right) {

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -53,7 +52,7 @@ type Seat struct {
 	Generation int `json:"generation,omitempty"` // the generation of the shared code that the token has
 	Next       int `json:"next,omitempty"`       // the generation that it is getting, or may have got before the node stopped
 
-	Waits bool `json:"waits,omitempty"` // no keys are copied to or from the token until it is admitted: see slots_guards.go
+	Waits bool `json:"waits,omitempty"` // no keys are copied to or from the token until it is admitted: see cluster/state/slots_guards.go
 
 	// Adopted marks a token in generated mode that somebody has brought, until a security officer accepts it. It counts as one whose code
 	// people have: they may have its SO PIN, or a session that is still open.
@@ -65,7 +64,7 @@ type Seat struct {
 	NoDestroy bool `json:"no_destroy,omitempty"` // the node reports that the module cannot destroy keys
 	NoSeal    bool `json:"no_seal,omitempty"`    // the node reports that the module does not enforce CKA_EXTRACTABLE
 
-	From List[string] `json:"from,omitzero"` // IDs of the slots whose keys the token had when it was added: see keys_origins.go
+	From List[string] `json:"from,omitzero"` // IDs of the slots whose keys the token had when it was added: see cluster/state/keys_origins.go
 
 	OldCode bool `json:"old_code,omitempty"` // the manual code was changed on another node, and not here since
 }
@@ -108,26 +107,31 @@ type Wrapping struct {
 }
 
 func (w *Wrapping) Validate() error {
-	return Check(CheckText("domain", w.Domain, MaxText), CheckText("why it is in no domain", w.NoDomain, MaxText),
-		CheckText("family", w.Family, MaxText), CheckText("wrapping key", w.WrappingKey, MaxText), CheckText("why it lacks that", w.NoWrappingKey, MaxText),
-		CheckText("kinds not sent", w.NotSent, MaxText), CheckText("kinds not received", w.NotReceived, MaxText),
+	return Check(
+		CheckText("domain", w.Domain, MaxText),
+		CheckText("why it is in no domain", w.NoDomain, MaxText),
+		CheckText("family", w.Family, MaxText),
+		CheckText("wrapping key", w.WrappingKey, MaxText),
+		CheckText("why it lacks that", w.NoWrappingKey, MaxText),
+		CheckText("kinds not sent", w.NotSent, MaxText),
+		CheckText("kinds not received", w.NotReceived, MaxText),
 		CheckText("kinds not backed up", w.NotBackedUp, MaxText),
-		CheckText("schemes to send", w.Sends, MaxText), CheckText("schemes to receive", w.Opens, MaxText),
-		CheckText("types of ML-DSA keys", w.MLDSA, MaxText), CheckText("relay", w.Relay, MaxText), CheckText("key ring", w.KeyRing, MaxText),
-		CheckBlob("receiver statement for RSA", w.ReceiverRSA, MaxStatement))
+		CheckText("schemes to send", w.Sends, MaxText),
+		CheckText("schemes to receive", w.Opens, MaxText),
+		CheckText("types of ML-DSA keys", w.MLDSA, MaxText),
+		CheckText("relay", w.Relay, MaxText),
+		CheckText("key ring", w.KeyRing, MaxText),
+		CheckBlob("receiver statement for RSA", w.ReceiverRSA, MaxStatement),
+	)
 }
 
 func (f *CodeFacts) Validate() error {
-	return Check(CheckInstant("the last change of the code", f.CodeSince), CheckInstant("the last activation", f.Opened),
-		CheckText("who activated", f.OpenedBy, MaxText), CheckText("who deactivated", f.ClosedBy, MaxText))
-}
-
-// CheckInstant is CheckTime for an instant that may not have been.
-func CheckInstant(what string, t time.Time) error {
-	if t.IsZero() {
-		return nil
-	}
-	return CheckTime(what, t)
+	return Check(
+		CheckInstant("the last change of the code", f.CodeSince),
+		CheckInstant("the last activation", f.Opened),
+		CheckText("who activated", f.OpenedBy, MaxText),
+		CheckText("who deactivated", f.ClosedBy, MaxText),
+	)
 }
 
 // Authentication modes.
@@ -158,16 +162,6 @@ func (s *Slot) MarkOldCodes(changed string) {
 	}
 }
 
-// SameCertificates is SameTokens for certificates. It leaves out the tokens that cannot store certificates: each node of such a token
-// keeps its own, so certificates must be sent to it.
-func (s Slot) SameCertificates() map[string][]string {
-	same := s.SameTokens()
-	maps.DeleteFunc(same, func(_ string, nodes []string) bool {
-		return slices.ContainsFunc(nodes, func(node string) bool { return s.Seats[node].NoCertificates })
-	})
-	return same
-}
-
 // Takes reports whether keys of the slot are copied to and from a node.
 func (s Slot) Takes(node string) bool { return s.Sync.Takes(node) && !s.Seats[node].Waits }
 
@@ -182,90 +176,22 @@ func (s Slot) HasSharedCode(seat Seat) bool {
 	return seat.Mode == Shared && split && slices.Contains(p.Nodes, seat.Node)
 }
 
-// Reaches reports whether the role applies to a slot.
-func (r RoleGrant) Reaches(slot Slot) bool {
-	if len(r.Slots) == 0 {
-		return !slot.Isolated || !IsSlotRole(r.Role)
+// IsDeactivated reports whether a person has deactivated a slot on some node.
+func (s Slot) IsDeactivated() bool {
+	for _, seat := range s.Seats {
+		if seat.ClosedBy != "" {
+			return true
+		}
 	}
-	return slices.Contains(r.Slots, slot.Label)
+	return false
 }
 
-// An Audience says whom the isolation of a slot admits and excludes, whether or not it is isolated now.
-type Audience struct {
-	Slot     string   `json:"slot"`
-	Isolated bool     `json:"isolated"`
-	Members  []string `json:"members"`  // the accounts with a role that names the slot
-	Excluded []string `json:"excluded"` // the accounts that work with the slot only while it is not isolated: their role is for all slots
-}
-
-// Security levels of tokens.
-const (
-	LevelSoftware  = 1
-	LevelCertified = 2
-	LevelHighest   = 3
-)
-
-// Lowers reports whether copying keys from one node's token to another's would lower their security level.
-func (s Slot) Lowers(from, to string) bool {
-	return LowersLevel(s.Seats[from].Level, s.Seats[to].Level)
-}
-
-// LowersLevel reports whether the level to is too low for keys from the level from. 0 is a token without a level.
-func LowersLevel(from, to int) bool { return from > LevelSoftware && to < from }
-
-// TooLow returns the reason why keys are not copied between two nodes for which Lowers is true.
-func (s Slot) TooLow(from, to string) string {
-	return RefuseLowLevel(s.Label, from, s.Seats[from].Level, to, s.Seats[to].Level).Message
-}
-
-func RefuseLowLevel(slot, from string, high int, to string, low int) *Error {
-	if low == 0 {
-		return Refuse("level-missing", slot, from, high, to)
+// IsClosedEverywhere reports whether a person has deactivated a slot, and no admitted token of it is active.
+func (s Slot) IsClosedEverywhere() bool {
+	for _, seat := range s.Seats {
+		if seat.State == Active && !seat.Waits {
+			return false
+		}
 	}
-	return Refuse("level-lower", slot, from, high, to, low)
-}
-
-// SlotActs are the acts that a slot can have a policy on.
-var SlotActs = []string{ActSlotCreate, ActSeatAdmit, ActSeatLevel, ActSlotSettings, ActSyncBuild, ActSlotSync, ActSyncRelease,
-	ActKeysRestore, ActBackupRestore,
-	ActEscrowRecover, ActCertificateIssue, ActCertificateRevoke, ActSigningAdd, ActKeyRemoveHere, ActKeyDestroy, ActSlotSetMode, ActSlotChangeCode,
-	ActSlotRotate, "slot.rotation",
-	ActSeatRemove, ActCustodyPut, "custody.request", ActCustodyRemove, ActExportOpen}
-
-// SlotPolicyActs lists the kinds of acts that a slot can have a policy on.
-func SlotPolicyActs() []PolicyAct {
-	return slices.DeleteFunc(PolicyActs(), func(p PolicyAct) bool { return !slices.Contains(SlotActs, p.Act) })
-}
-
-func CheckSlotPolicy(label, act, role string) error {
-	switch {
-	case label == "":
-		return nil
-	case !slices.Contains(SlotActs, act):
-		return Errorf(Invalid, "only the cluster can have a policy on the action %q, not a slot", Clip(act))
-	case role != CryptoOfficer:
-		return Errorf(Invalid, "the policy of a slot is approved by its own officers, so its role is %s", CryptoOfficer)
-	}
-	return CheckLabel(label)
-}
-
-func (s Slot) OwnPolicies() (list []Policy) {
-	for _, act := range cow.SortedKeys(s.Policies) {
-		list = append(list, s.Policies[act])
-	}
-	return list
-}
-
-// HasOwnRules reports whether a slot is isolated or has policies.
-func (s Slot) HasOwnRules() bool { return s.Isolated || len(s.Policies) > 0 }
-
-// ActSeatRemove is the act of removing a slot from a node. RemoveSeat has the same name, so one policy covers both.
-const ActSeatRemove = "seat.remove"
-
-// Restrictions are the settings that limit the use of a slot. A returning node sends them with its token (PutSeat).
-type Restrictions struct {
-	Cluster  string       `json:"cluster"` // its ID: the names of accounts mean nothing in another cluster
-	Settings SlotSettings `json:"partition,omitzero"`
-	Isolated bool         `json:"isolated,omitempty"`
-	Policies []Policy     `json:"policies,omitempty"`
+	return s.IsDeactivated()
 }

@@ -26,7 +26,7 @@ type SyncPolicy struct {
 
 	Set     time.Time `json:"set,omitzero"` // when it was last changed
 	By      string    `json:"by,omitempty"`
-	Version uint64    `json:"version,omitempty"` // increases with each change; see replacing
+	Version uint64    `json:"version,omitempty"` // increases with each change; see cluster/rules/replaces.go
 }
 
 // Modes of a SyncPolicy.
@@ -123,7 +123,11 @@ func CheckSync(p SyncPolicy) error {
 			return err
 		}
 	}
-	return Check(CheckOneOf("way in which keys travel", p.Mode, Automatic, OnApproval, ByHand, ByDevice), checkDeletions(p),
+	return Check(
+		CheckOneOf("way in which keys travel", p.Mode, Automatic, OnApproval, ByHand, ByDevice),
+		checkDeletions(p),
 		CheckRange("number of kinds of keys", len(p.Types), 0, len(KeyFamilies())),
-		CheckRange("keys that travel at once", p.Most, 0, MaxKeys), CheckRange("nodes that must have a key", p.Ready, 0, MaxNodes))
+		CheckRange("keys that travel at once", p.Most, 0, MaxKeys),
+		CheckRange("nodes that must have a key", p.Ready, 0, MaxNodes),
+	)
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // No node coordinates the copying of keys. This file derives from the recorded packages whether a key is on its way to a node, and how
-// often its transfer has failed. It refuses a second package for a key that is already on its way.
+// often its transfer has failed.
 
 // A Pair is a key, by its fingerprint, and a node that lacks it.
 type Pair struct{ Key, Node string }

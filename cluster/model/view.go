@@ -59,3 +59,17 @@ func (t Stolen) Conceal(h access.Hidden) (Stolen, bool) {
 	t.Keys, t.Held = keys, t.Held-len(t.Keys)+len(keys)
 	return t, true
 }
+
+// Conceal hides the record of an export from a hidden slot. If a visible slot has the key too, the record stays, without what it says about
+// the hidden slot.
+func (e Exported) Conceal(h access.Hidden) (Exported, bool) {
+	if !h.Slot(e.Slot) {
+		return e, true
+	}
+
+	hidden, decided := h.Objects["exported/"+e.Name()]
+	e.Slot = ""
+	e.Label = ""
+	e.By = ""
+	return e, decided && !hidden
+}

@@ -5,17 +5,7 @@ import (
 	"slices"
 )
 
-// WithoutAll returns a copy of m without some keys, or m itself if it has none of them.
-func WithoutAll[V any](m map[string]V, keys map[string]bool) map[string]V {
-	for k := range keys {
-		if _, has := m[k]; has {
-			m = maps.Clone(m)
-			maps.DeleteFunc(m, func(k string, _ V) bool { return keys[k] })
-			break
-		}
-	}
-	return m
-}
+// These functions treat a plain Go map as immutable: they return a changed copy.
 
 // With returns a copy of m in which k has the value v.
 func With[K comparable, V any](m map[K]V, k K, v V) map[K]V {
@@ -32,5 +22,17 @@ func Without[K comparable, V any](m map[K]V, k K) map[K]V {
 	return c
 }
 
-// SortedKeys returns the keys of m in order: nothing that apply does may depend on the order of a map.
+// WithoutAll returns a copy of m without some keys, or m itself if it has none of them.
+func WithoutAll[V any](m map[string]V, keys map[string]bool) map[string]V {
+	for k := range keys {
+		if _, has := m[k]; has {
+			m = maps.Clone(m)
+			maps.DeleteFunc(m, func(k string, _ V) bool { return keys[k] })
+			break
+		}
+	}
+	return m
+}
+
+// SortedKeys returns the keys of m in order, for code whose result must not depend on the order of a map.
 func SortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -5,7 +5,22 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"strings"
+	"time"
 )
+
+// Invite lets one node in: whoever knows the one-time code. The code itself is never replicated; having
+// 100 random bits it needs no slow hash.
+type Invite struct {
+	Hash    string    `json:"hash"`           // HashCode of the code
+	Node    string    `json:"node,omitempty"` // the only name it is good for, or "" for any
+	Created time.Time `json:"created"`
+	Expires time.Time `json:"expires"`
+	By      string    `json:"by"`
+	Used    string    `json:"used,omitempty"` // KeyHash of the node that used it
+}
+
+// Open reports whether no node has used the invitation.
+func (i Invite) Open() bool { return i.Used == "" }
 
 // A one-time code is 20 symbols of Crockford's base 32 (no I, L, O, U): 100 random bits, in groups that a
 // person can read aloud.
@@ -15,7 +30,7 @@ const (
 	codeGroup    = 4
 )
 
-// NewJoinCode makes a one-time code, in five groups, and its hash for AddInvite.
+// NewJoinCode makes a one-time code, in five groups, and its hash for commands.AddInvite.
 func NewJoinCode() (code, hash string) {
 	symbols := make([]byte, codeLength)
 	rand.Read(symbols)

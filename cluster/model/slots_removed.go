@@ -13,7 +13,7 @@ type RemovedParts struct {
 }
 
 // IsZero reports whether nothing is remembered.
-func (f RemovedParts) IsZero() bool { return len(f.Tokens) == 0 && len(f.Keys) == 0 }
+func (r RemovedParts) IsZero() bool { return len(r.Tokens) == 0 && len(r.Keys) == 0 }
 
 // A RemovedToken is a token that has left its slot.
 type RemovedToken struct {
@@ -37,35 +37,48 @@ type RemovedKey struct {
 	Deleted bool   `json:"deleted,omitempty"` // it was on no token any more, but may be in escrow or in a backup
 }
 
-// ID identifies a slot among all that have had its label.
-func (s Slot) ID() string { return s.Label + "@" + strconv.FormatInt(s.Created.UnixMilli(), 10) }
-
 // Stranded reports whether some keys are only on tokens that have left the slot, or may be, because such a token was never fully listed.
-func (f RemovedParts) Stranded() bool {
-	for _, k := range f.Keys {
+func (r RemovedParts) Stranded() bool {
+	for _, k := range r.Keys {
 		if !k.Deleted {
 			return true
 		}
 	}
-	return slices.ContainsFunc(f.Tokens, func(t RemovedToken) bool { return !t.Listed })
+	return slices.ContainsFunc(r.Tokens, func(t RemovedToken) bool { return !t.Listed })
 }
 
 // Without returns a copy of the tokens without the given one.
-func (f RemovedParts) Without(node, serial string) []RemovedToken {
-	tokens := slices.DeleteFunc(slices.Clone(f.Tokens), func(t RemovedToken) bool { return t.Node == node && t.Serial == serial })
+func (r RemovedParts) Without(node, serial string) []RemovedToken {
+	tokens := slices.DeleteFunc(slices.Clone(r.Tokens), func(t RemovedToken) bool { return t.Node == node && t.Serial == serial })
 	if len(tokens) == 0 {
 		return nil // as a snapshot has it
 	}
 	return tokens
 }
 
+// Token returns the most recently removed token with a module and serial number.
+func (r RemovedParts) Token(module, serial string) (RemovedToken, bool) {
+	for _, t := range slices.Backward(r.Tokens) {
+		if serial != "" && t.Serial == serial && t.Module == module {
+			return t, true
+		}
+	}
+	return RemovedToken{}, false
+}
+
+// WithoutSerials returns r without the serial numbers of the matching tokens. In a comparison of access, no other token then matches them.
+func (r RemovedParts) WithoutSerials(which func(RemovedToken) bool) RemovedParts {
+	r.Tokens = slices.Clone(r.Tokens)
+	for i, t := range r.Tokens {
+		if which(t) {
+			r.Tokens[i].Serial = ""
+		}
+	}
+	return r
+}
+
+// ID identifies a slot among all that have had its label.
+func (s Slot) ID() string { return s.Label + "@" + strconv.FormatInt(s.Created.UnixMilli(), 10) }
+
 // Had reports whether a record with the given label and time is about this slot, and not about an earlier slot with the same label.
 func (s Slot) Had(label string, at time.Time) bool { return label == s.Label && !at.Before(s.Created) }
-
-// OrNil returns nil for an empty map, as in a snapshot.
-func OrNil[V any](m map[string]V) map[string]V {
-	if len(m) == 0 {
-		return nil
-	}
-	return m
-}

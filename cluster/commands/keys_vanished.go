@@ -6,14 +6,15 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-// This file has the command with which a person gives up keys that have vanished.
-
-const ActKeysConfirmLoss = "keys.confirm-loss"
-
-// The audit entry of a ConfirmLoss has room for the first keys. The others are in further entries.
 const (
+	ActKeysConfirmLoss = "keys.confirm-loss"
+
+	// The audit entry of a ConfirmLoss has room for the first keys. The others are in further entries.
 	DescribedKeys = 2
 	KeysPerEntry  = 7
+
+	// MaxVanishedEntries limits the keys that get an audit entry of their own when many vanish at once.
+	MaxVanishedEntries = 20
 )
 
 // ConfirmLoss is a person's decision that vanished keys are gone for good. Their backups may then be deleted.
@@ -39,6 +40,10 @@ func (c *ConfirmLoss) Validate() error {
 	if strings.TrimSpace(c.Reason) == "" {
 		return model.Errorf(model.Invalid, "a reason is needed for the audit log")
 	}
-	return model.Check(model.CheckLabel(c.Slot), checkFingerprints(c.Keys), model.CheckRange("number of keys", len(c.Keys), 1, model.MaxConfirmedKeys),
-		model.CheckText("reason", c.Reason, model.MaxReason))
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		checkFingerprints(c.Keys),
+		model.CheckRange("number of keys", len(c.Keys), 1, model.MaxConfirmedKeys),
+		model.CheckText("reason", c.Reason, model.MaxReason),
+	)
 }

@@ -8,6 +8,9 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
+// MaxSlotName bounds a display name, in characters: it has to fit on a line of a list.
+const MaxSlotName = 100
+
 // SetSlotSettings sets the display name, uses and accounts of a slot.
 type SetSlotSettings struct {
 	Slot     string   `json:"slot"`
@@ -42,9 +45,6 @@ func (c *SetSlotSettings) Describe() (string, string) {
 	return "slot/" + c.Slot, model.ClipTo(detail, model.MaxText)
 }
 
-// MaxSlotName bounds a display name, in characters: it has to fit on a line of a list.
-const MaxSlotName = 100
-
 func (c *SetSlotSettings) Validate() error {
 	if n := utf8.RuneCountInString(c.Name); n > MaxSlotName {
 		return model.Errorf(model.Invalid, "the display name has %d characters; at most %d are allowed", n, MaxSlotName)
@@ -75,7 +75,26 @@ func (c *SetSlotSettings) Validate() error {
 		}
 	}
 
-	return model.Check(model.CheckLabel(c.Slot), model.CheckText("the display name", c.Name, 4*MaxSlotName),
+	return model.Check(
+		model.CheckLabel(c.Slot),
+		model.CheckText("the display name", c.Name, 4*MaxSlotName),
 		model.CheckOneOf("accounts", c.Accounts, model.AllAccounts, model.SelectedAccounts, model.NoAccounts),
-		model.CheckRange("the number of accounts", len(c.Selected), 0, model.MaxAccounts))
+		model.CheckRange("the number of accounts", len(c.Selected), 0, model.MaxAccounts),
+	)
+}
+
+// SetIsolation isolates a slot, or ends its isolation.
+type SetIsolation struct {
+	Slot     string `json:"slot"`
+	Isolated bool   `json:"isolated"`
+}
+
+func (c *SetIsolation) Kind() string    { return ActSlotIsolate }
+func (c *SetIsolation) Validate() error { return model.CheckLabel(c.Slot) }
+
+func (c *SetIsolation) Describe() (string, string) {
+	if c.Isolated {
+		return "slot/" + c.Slot, "isolated"
+	}
+	return "slot/" + c.Slot, "no longer isolated"
 }

@@ -56,8 +56,13 @@ func (d *Datum) Validate() error {
 	if (d.Digest == "") == (d.Obstacle == "") {
 		return Errorf(Invalid, "data object %q: either its value is named, or why it cannot travel", Clip(d.Label))
 	}
-	return Check(Optional(d.Digest, CheckHash("digest of a data object", d.Digest)),
-		CheckText("application of a data object", d.Application, MaxDataName), CheckText("label of a data object", d.Label, MaxDataName),
-		CheckText("id of a data object", d.ObjectID, MaxDataName), CheckText("subject of a certificate", d.Subject, MaxDataName),
-		CheckText("obstacle", d.Obstacle, MaxText), CheckRange("size of a data object", d.Size, 0, 1<<20))
+	return Check(
+		Optional(d.Digest, CheckHash("digest of a data object", d.Digest)),
+		CheckText("application of a data object", d.Application, MaxDataName),
+		CheckText("label of a data object", d.Label, MaxDataName),
+		CheckText("id of a data object", d.ObjectID, MaxDataName),
+		CheckText("subject of a certificate", d.Subject, MaxDataName),
+		CheckText("obstacle", d.Obstacle, MaxText),
+		CheckRange("size of a data object", d.Size, 0, 1<<20),
+	)
 }

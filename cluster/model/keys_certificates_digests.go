@@ -33,6 +33,8 @@ func NewCerts(digests []string) Certs {
 // List returns the digests.
 func (c Certs) List() []string { return strings.Fields(string(c)) }
 
+func (c Certs) Has(digest string) bool { return strings.Contains(string(c), digest) }
+
 // without returns what is in c and in none of the others.
 func (c Certs) without(others ...Certs) Certs {
 	return NewCerts(slices.DeleteFunc(c.List(), func(d string) bool {

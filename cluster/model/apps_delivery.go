@@ -66,7 +66,7 @@ func (d Delivery) Validate(r Restart) error {
 	return CheckOneOf("mode of the code file", d.Mode, ModeOwner, ModeGroup)
 }
 
-// describe is for the audit trail: who will be able to read codes.
+// Describe is for the audit trail: who will be able to read codes.
 func (d Delivery) Describe() string {
 	s := ""
 	switch d.Kind {
@@ -93,20 +93,6 @@ func (d Delivery) Filled() Delivery {
 	return d
 }
 
-func (a *App) ValidateAfter() error {
-	if len(a.After) > MaxAfter {
-		return Errorf(Invalid, "application %q starts after %d others; at most %d are allowed", a.Name, len(a.After), MaxAfter)
-	}
-	for i, name := range a.After {
-		if err := CheckName("name of the application before it", name); err != nil {
-			return err
-		}
-		if name == a.Name {
-			return Errorf(Invalid, "application %q cannot start after itself", name)
-		}
-		if slices.Contains(a.After[:i], name) {
-			return Errorf(Invalid, "application %q names %q twice", a.Name, name)
-		}
-	}
-	return nil
+func (a App) GetsCodes(label string) bool {
+	return a.Delivery.Delivers() && slices.Contains(a.Slots, label)
 }

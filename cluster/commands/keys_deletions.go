@@ -13,7 +13,7 @@ type FollowDeletion struct {
 	Key     string `json:"key"`               // fingerprint
 	Problem string `json:"problem,omitempty"` // why that is no longer certain; the key then stays on the other nodes
 
-	Missed string `json:"missed,omitempty"` // the node where it was deleted could not confirm that in time: see keys_deletions_postponed.go
+	Missed string `json:"missed,omitempty"` // the node where it was deleted could not confirm that in time: see cluster/model/keys_deletions_postponed.go
 }
 
 func (c *FollowDeletion) Kind() string { return model.ActKeyFollow }
@@ -23,8 +23,12 @@ func (c *FollowDeletion) Describe() (string, string) {
 }
 
 func (c *FollowDeletion) Validate() error {
-	return model.Check(model.Optional(c.Missed, model.CheckName("node name", c.Missed)),
-		model.CheckLabel(c.Slot), model.CheckToken("key fingerprint", c.Key), model.CheckText("problem", c.Problem, model.MaxText))
+	return model.Check(
+		model.Optional(c.Missed, model.CheckName("node name", c.Missed)),
+		model.CheckLabel(c.Slot),
+		model.CheckToken("key fingerprint", c.Key),
+		model.CheckText("problem", c.Problem, model.MaxText),
+	)
 }
 
 // KeepKeys cancels the pending deletion of keys that a program has deleted on one node. The other nodes keep their copies, and the keys

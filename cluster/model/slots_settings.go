@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A security officer can limit what a slot is for, and which accounts work with its keys. This file has these settings and the command
-// that changes them. slots_uses.go checks commands against the allowed purposes.
+// A security officer can limit what a slot is for, and which accounts work with its keys. Package rules checks commands against these
+// settings.
 
 // A SlotSettings is the display name of a slot, what it may be used for, and by which accounts.
 type SlotSettings struct {
@@ -17,7 +17,7 @@ type SlotSettings struct {
 	Selected []string  `json:"selected,omitempty"` // the names of the accounts, with SelectedAccounts
 	Set      time.Time `json:"set,omitzero"`       // when it was last changed
 	By       string    `json:"by,omitempty"`
-	Version  uint64    `json:"version,omitempty"` // increases with each change, and is 0 before the first; see replacing
+	Version  uint64    `json:"version,omitempty"` // increases with each change, and is 0 before the first; see cluster/rules/replaces.go
 }
 
 // The uses of a slot. A key is of one kind: UseCA, UseOCSP or UseOther. See UsesOfKey.
@@ -29,6 +29,9 @@ const (
 	UseOCSP     = "ocsp"
 	UseOther    = "other"
 	UseEscrow   = "escrow" // hold master escrow keys
+
+	// NewKeyPrefix makes a kind of key into the use of creating such keys.
+	NewKeyPrefix = "new-"
 )
 
 // Which accounts use a slot.
@@ -53,32 +56,30 @@ func HeldKinds() []string { return append(KeyKinds(), UseEscrow) }
 // to allow only one of them.
 func UsesOfKey(kind string) []string { return []string{kind, NewKeyPrefix + kind} }
 
-const NewKeyPrefix = "new-"
-
 // NewKeyUse returns the use that is needed to create a key of a kind.
 func NewKeyUse(kind string) string { return NewKeyPrefix + kind }
 
 // Allows reports whether a slot allows a use. By default, it allows all keys, but not escrow.
-func (p SlotSettings) Allows(use string) bool {
-	if p.Version == 0 {
+func (s SlotSettings) Allows(use string) bool {
+	if s.Version == 0 {
 		return use != UseEscrow && slices.Contains(Uses(), use)
 	}
-	return slices.Contains(p.Uses, use)
+	return slices.Contains(s.Uses, use)
 }
 
 // Admits reports whether an account uses the slot. Its roles say what it may do there.
-func (p SlotSettings) Admits(account string) bool {
-	switch p.Accounts {
+func (s SlotSettings) Admits(account string) bool {
+	switch s.Accounts {
 	case "", AllAccounts:
 		return true
 	case SelectedAccounts:
-		return slices.Contains(p.Selected, account)
+		return slices.Contains(s.Selected, account)
 	}
 	return false
 }
 
 // Restricted reports whether only some accounts use the slot, or none.
-func (p SlotSettings) Restricted() bool { return p.Accounts != "" && p.Accounts != AllAccounts }
+func (s SlotSettings) Restricted() bool { return s.Accounts != "" && s.Accounts != AllAccounts }
 
 // Refuses returns why an actor may not use the slot for any of the uses, or nil if one is allowed. Without uses, only the actor
 // is checked. The console of a node and its daemon are not accounts, so only the uses count for them.

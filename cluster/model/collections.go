@@ -43,3 +43,23 @@ func (l *List[T]) UnmarshalJSON(data []byte) error {
 	*l = ListOf(items...)
 	return nil
 }
+
+// DeleteFrom returns list without what is unwanted; nil when nothing is left, as in a decoded State.
+func DeleteFrom[T any](list []T, unwanted func(T) bool) (rest []T, found bool) {
+	for _, v := range list {
+		if unwanted(v) {
+			found = true
+		} else {
+			rest = append(rest, v)
+		}
+	}
+	return rest, found
+}
+
+// OrNil returns nil for an empty map, as in a snapshot.
+func OrNil[V any](m map[string]V) map[string]V {
+	if len(m) == 0 {
+		return nil
+	}
+	return m
+}
