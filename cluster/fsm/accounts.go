@@ -96,8 +96,21 @@ func applyRemoveAccount(c *commands.RemoveAccount, s *state.State, m model.Meta)
 	before := *s
 	meet(s, s.AccountIncident(c.Name, "the account was removed", m))
 	s.Accounts, s.Custodians = cow.Without(s.Accounts, c.Name), cow.Without(s.Custodians, c.Name)
-	s.Deselect(c.Name)
+	deselectAccount(s, c.Name)
 	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name))
+}
+
+// deselectAccount removes a deleted account from all slots, because a later account with that name is another person.
+func deselectAccount(s *state.State, account string) {
+	for _, slots := range []*map[string]model.Slot{&s.Slots, &s.Removed} {
+		for _, name := range cow.SortedKeys(*slots) {
+			slot := (*slots)[name]
+			if at := slices.Index(slot.Settings.Selected, account); at >= 0 {
+				slot.Settings.Selected = slices.Delete(slices.Clone(slot.Settings.Selected), at, at+1)
+				*slots = cow.With(*slots, name, slot)
+			}
+		}
+	}
 }
 
 // ungrant takes a slot that is gone out of all roles, so that a later slot with its label is not given to

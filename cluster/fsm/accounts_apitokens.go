@@ -69,18 +69,6 @@ func removeAPITokens(s *state.State, account string, m model.Meta, which func(mo
 	return removed
 }
 
-// withdrawRequests withdraws the waiting requests for approval for which the function which is true.
-func withdrawRequests(s *state.State, m model.Meta, why string, which func(model.Approval) bool) {
-	for _, id := range cow.SortedKeys(s.Approvals) {
-		switch a := s.Approvals[id]; {
-		case a.StateAt(m.Time) == model.ApprovalWaiting && which(a):
-			endApproval(s, a, m, model.ApprovalWithdrawn, why)
-		case a.Running != "" && which(a):
-			spendApproval(s, a)
-		}
-	}
-}
-
 // revokeAPITokens removes the matching tokens of an account as a side effect of another command, and records why.
 func revokeAPITokens(s *state.State, account string, m model.Meta, why string, which func(model.APIToken) bool) {
 	for _, t := range removeAPITokens(s, account, m, which) {

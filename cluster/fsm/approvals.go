@@ -1,8 +1,8 @@
 package fsm
 
 import (
-	"bytes"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -55,12 +55,32 @@ func approvers(rules []model.Policy) model.LegacyValue {
 	return model.LegacyValue{Value: strings.Join(roles, ", "), Text: strings.Join(roles, " and ")}
 }
 
+// people is a number of them in words.
+func people(n int) string {
+	if n == 1 {
+		return "1 person"
+	}
+	return strconv.Itoa(n) + " people"
+}
+
 func endApproval(s *state.State, a model.Approval, m model.Meta, state model.ApprovalState, result string) {
 	a.State, a.Ended, a.Result = state, m.Time, model.ClipTo(result, model.MaxText)
 	if len(a.Data) > model.MaxApprovalData && a.Running == "" {
 		a.Data = nil
 	}
 	s.Approvals = cow.With(s.Approvals, a.ID, a)
+}
+
+// withdrawRequests withdraws the waiting requests for approval for which the function which is true.
+func withdrawRequests(s *state.State, m model.Meta, why string, which func(model.Approval) bool) {
+	for _, id := range cow.SortedKeys(s.Approvals) {
+		switch a := s.Approvals[id]; {
+		case a.StateAt(m.Time) == model.ApprovalWaiting && which(a):
+			endApproval(s, a, m, model.ApprovalWithdrawn, why)
+		case a.Running != "" && which(a):
+			spendApproval(s, a)
+		}
+	}
 }
 
 func applyRequestApproval(c *commands.RequestApproval, s *state.State, m model.Meta) error {
@@ -167,28 +187,6 @@ func roomForApproval(s *state.State, m model.Meta) error {
 	return nil
 }
 
-// checkSignature verifies the signature of an account's vote, and stores the counter of its passkey.
-func checkSignature(s *state.State, a model.Approval, account model.Account, signature *model.Signature) error {
-	i := slices.IndexFunc(account.Passkeys, func(p model.Passkey) bool { return bytes.Equal(p.ID, signature.Passkey) })
-	if i < 0 {
-		return model.Refuse("signer-unknown", account.Name)
-	}
-
-	p := account.Passkeys[i]
-	count, err := signature.Verify(p, s.VoteChallenge(a))
-	if err != nil {
-		return err
-	}
-	if err := p.CheckCount(count); err != nil {
-		return err
-	}
-
-	account.Passkeys = slices.Clone(account.Passkeys)
-	account.Passkeys[i].Count = count
-	s.Accounts = cow.With(s.Accounts, account.Name, account)
-	return nil
-}
-
 // policiesOn are the policies that a command has to satisfy, all of them. One that widens access, has the effect of another, or
 // makes one person two answers to those policies too.
 func policiesOn(s *state.State, cmd commands.Command, m model.Meta) []model.Policy {
@@ -222,4 +220,12 @@ func policiesOn(s *state.State, cmd commands.Command, m model.Meta) []model.Poli
 		}
 	}
 	return rules
+}
+
+// ownActs returns the acts whose policies apply to a command in every State.
+func ownActs(cmd commands.Command) []string {
+	if is := rules.Of(cmd).Is; is != nil {
+		return slices.Clip(is)
+	}
+	return []string{commands.ActName(cmd)}
 }

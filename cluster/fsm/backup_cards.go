@@ -89,7 +89,7 @@ func applyProtectBackups(c *commands.ProtectBackups, s *state.State, m model.Met
 		return model.Refuse("cards-of-few", fmt.Sprint(c.Need), fmt.Sprint(len(shares)))
 	}
 
-	s.RetireBackupKey()
+	retireBackupKey(s)
 	s.Backup.Cards = model.BackupCards{Known: known, Need: c.Need, Lock: c.Lock, Set: m.Time, By: m.Actor.String()}
 	s.Backup.Code.Lock = nil // no backup is made for the code alone any more
 	rechecked(s, model.ItemCards)

@@ -1,47 +1,12 @@
 package fsm
 
 import (
-	"slices"
-
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
 )
-
-// authorize tells whether the actor of a command may do it, and knows what it replaces, before policies are asked.
-func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
-	p, r := rules.Permission(cmd), rules.Of(cmd)
-	if _, ok := cmd.(*commands.EndSessions); ok && m.Actor.Token != "" { // it changes no credential, and a token has no sessions of its own
-		p = model.MayManageAccounts
-	}
-	if err := s.CheckAPIToken(m.Actor, m.Time); err != nil && p != model.MayEndAct {
-		return err
-	}
-	if err := state.Authorize(s, m.Actor, m.Node, p, r.Slot); err != nil {
-		return err
-	}
-	if err := rules.CheckIsolation(s, cmd, m); err != nil {
-		return err
-	}
-	_, later := cmd.(*commands.ConfirmLoss) // protocol 5 records its other refusals first, so its method allowed checks this
-	if err := m.Actor.InPerson(); err != nil && !r.Scriptable && !later {
-		return err
-	}
-	if m.Actor.Kind == model.ByNode && r.NodeRefusal != nil {
-		return r.NodeRefusal
-	}
-	if m.Actor.Kind == model.ByClient && commands.Kinds[cmd.Kind()].May != model.MayEndAct {
-		if err := rules.ClientMay(s, cmd, m); err != nil {
-			return err
-		}
-	}
-	if err := allowed(cmd, s, m); err != nil {
-		return err
-	}
-	return model.Check(rules.CheckUses(s, cmd, m.Actor), rules.CheckUnchanged(s, cmd))
-}
 
 // Next returns the State after the entry at index. It returns a new State also when the command is
 // refused: Index moves on, and the audit trail says what was refused and why.
@@ -98,10 +63,45 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 	return &next, nil
 }
 
-// ownActs returns the acts whose policies apply to a command in every State.
-func ownActs(cmd commands.Command) []string {
-	if is := rules.Of(cmd).Is; is != nil {
-		return slices.Clip(is)
+// authorize tells whether the actor of a command may do it, and knows what it replaces, before policies are asked.
+func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
+	p, r := rules.Permission(cmd), rules.Of(cmd)
+	if _, ok := cmd.(*commands.EndSessions); ok && m.Actor.Token != "" { // it changes no credential, and a token has no sessions of its own
+		p = model.MayManageAccounts
 	}
-	return []string{commands.ActName(cmd)}
+	if err := s.CheckAPIToken(m.Actor, m.Time); err != nil && p != model.MayEndAct {
+		return err
+	}
+	if err := state.Authorize(s, m.Actor, m.Node, p, r.Slot); err != nil {
+		return err
+	}
+	if err := rules.CheckIsolation(s, cmd, m); err != nil {
+		return err
+	}
+	_, later := cmd.(*commands.ConfirmLoss) // protocol 5 records its other refusals first, so its method allowed checks this
+	if err := m.Actor.InPerson(); err != nil && !r.Scriptable && !later {
+		return err
+	}
+	if m.Actor.Kind == model.ByNode && r.NodeRefusal != nil {
+		return r.NodeRefusal
+	}
+	if m.Actor.Kind == model.ByClient && commands.Kinds[cmd.Kind()].May != model.MayEndAct {
+		if err := rules.ClientMay(s, cmd, m); err != nil {
+			return err
+		}
+	}
+	if err := allowed(cmd, s, m); err != nil {
+		return err
+	}
+	return model.Check(rules.CheckUses(s, cmd, m.Actor), rules.CheckUnchanged(s, cmd))
+}
+
+// run applies a command to s, which is a copy of before, and refuses it if it causes a loss that nobody has named.
+func run(s *state.State, before *state.State, cmd commands.Command, m model.Meta) error {
+	if err := apply(cmd, s, m); err != nil {
+		return err
+	}
+	accepted, err := rules.CheckLosses(before, s, cmd, m)
+	recordLosses(s, accepted, m)
+	return err
 }

@@ -157,13 +157,3 @@ func applyHandOverCard(c *commands.HandOverCard, s *state.State, m model.Meta) e
 	}
 	return applyPutBackupCard(&commands.PutBackupCard{Point: c.Point, Holder: c.Holder}, s, m)
 }
-
-// Refuses returns why a command would be refused in this state, apart from policies, or nil. It is for commands that people
-// must prepare, such as by presenting a card.
-func Refuses(s *state.State, cmd commands.Command, actor model.Actor, node string) error {
-	m := model.Meta{Time: s.LastTime(), Node: node, Actor: actor}
-	if err := model.Check(cmd.Validate(), s.CheckSupported(cmd), authorize(s, cmd, m)); err != nil {
-		return err
-	}
-	return apply(cmd, s.ScratchCopy(), m)
-}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -38,6 +39,11 @@ func applyRemoveInvite(c *commands.RemoveInvite, s *state.State, m model.Meta) e
 	}
 	s.Invites = cow.Without(s.Invites, c.Hash)
 	return nil
+}
+
+func dropInvites(s *state.State, drop func(model.Invite) bool) {
+	s.Invites = maps.Clone(s.Invites)
+	maps.DeleteFunc(s.Invites, func(_ string, i model.Invite) bool { return drop(i) })
 }
 
 func applyAdmitNode(c *commands.AdmitNode, s *state.State, m model.Meta) error {

@@ -43,6 +43,49 @@ func applyFollowDeletion(c *commands.FollowDeletion, s *state.State, m model.Met
 	return followDeletion(s, c.Slot, c.Key, m.Node, m)
 }
 
+// postponeDeletion leaves the decision on a deletion to users. Any node may report the missed confirmation, because postponing deletes nothing.
+func postponeDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta) error {
+	inv := s.Keys[c.Slot][c.Missed]
+	due, pending := inv.Unconfirmed()[c.Key]
+	switch {
+	case !pending:
+		return model.Refuse("not-followed", model.Clip(c.Key), c.Slot, c.Missed)
+	case m.Time.Before(due):
+		return model.Refuse("deletion-early", due.UTC().Format(time.RFC3339))
+	}
+
+	what := "the certificates of " + inv.List().Get(c.Key).Label
+	if g, gone := inv.Gone[c.Key]; gone {
+		g.Postponed, what = true, "key "+g.Key.Label
+		inv.Gone = cow.With(inv.Gone, c.Key, g)
+	} else {
+		inv.Baring = cow.With(inv.Baring, c.Key, model.Pending{Due: due, Postponed: true})
+	}
+
+	s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], c.Missed, inv))
+	record(s, m, model.Entry{Act: model.ActPostponed, Object: "slot/" + c.Slot, Result: model.Done, Scope: rules.ScopeOf(s, c),
+		Detail: model.ClipTo(fmt.Sprintf("node/%s did not confirm the deletion at %s, so the other nodes keep until somebody decides: %s (%s)",
+			c.Missed, due.UTC().Format(time.RFC3339), what, c.Key), model.MaxText-10)})
+	return nil
+}
+
+// followCertDeletion applies the node's confirmation that the certificates of a key are still gone.
+func followCertDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta) error {
+	inv := s.Keys[c.Slot][m.Node]
+	switch p := inv.Baring[c.Key]; {
+	case p.Postponed:
+		return model.Refuse("not-followed", model.Clip(c.Key), c.Slot, m.Node)
+	case m.Time.Before(p.Due):
+		return model.Refuse("deletion-early", p.Due.UTC().Format(time.RFC3339))
+	}
+	inv.ConfirmCertsDeleted(c.Key, m.Time)
+	s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], m.Node, inv))
+	record(s, m, model.Entry{Act: model.ActKeyFollow, Object: "slot/" + c.Slot, Result: model.Done, Scope: rules.ScopeOf(s, c),
+		Detail: model.ClipTo(fmt.Sprintf("the certificates of %s (%s), which another program has deleted on node/%s, are deleted on the other nodes",
+			inv.List().Get(c.Key).Label, c.Key, m.Node), model.MaxText-10)})
+	return nil
+}
+
 // followDeletion orders the nodes that take part to destroy a key that was deleted on one of them.
 func followDeletion(s *state.State, slot, fp, deletedOn string, m model.Meta) error {
 	g := s.Keys[slot][deletedOn].Gone[fp]

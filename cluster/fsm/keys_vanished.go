@@ -117,3 +117,32 @@ func forgetVanished(s *state.State, slot string, fingerprints iter.Seq[string]) 
 		s.Vanished = model.OrNil(rest)
 	}
 }
+
+func applyConfirmLoss(c *commands.ConfirmLoss, s *state.State, m model.Meta) error {
+	find := s.VanishedKey
+	if c.Certificates {
+		find = s.VanishedCertificate
+	}
+
+	var orders []model.Destruction
+	for _, fp := range c.Keys {
+		v, found := find(c.Slot, fp)
+		if !found {
+			return model.Refuse("not-vanished", model.Clip(fp), c.Slot)
+		}
+		orders = append(orders, model.Destruction{Slot: c.Slot, Key: v.Key, Time: m.Time, By: m.Actor.String(), Reason: c.Reason,
+			DeletedOn: v.Node, DeletedAt: v.Time})
+	}
+
+	for keys := range slices.Chunk(c.Keys[min(len(c.Keys), commands.DescribedKeys):], commands.KeysPerEntry) {
+		further := slices.DeleteFunc(slices.Clone(keys), func(fp string) bool { return slices.Contains(c.Keys[:min(len(c.Keys), model.MaxEntryKeys)], fp) })
+		record(s, m, model.Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope(nil, further...),
+			Detail: model.ClipTo("further keys: "+strings.Join(keys, " "), model.MaxText)})
+	}
+
+	if c.Certificates {
+		confirmUncertified(s, c.Slot, c.Keys)
+		return nil
+	}
+	return destroy(s, model.EndedByLoss, orders...)
+}

@@ -29,16 +29,6 @@ func LossWithNode(s *state.State, node string) (id string, indirect int) {
 	return model.FormatLossID(digest, final), indirect
 }
 
-// run applies a command to s, which is a copy of before, and refuses it if it causes a loss that nobody has named.
-func run(s *state.State, before *state.State, cmd commands.Command, m model.Meta) error {
-	if err := apply(cmd, s, m); err != nil {
-		return err
-	}
-	accepted, err := rules.CheckLosses(before, s, cmd, m)
-	recordLosses(s, accepted, m)
-	return err
-}
-
 // foreseeLosses is CheckLosses for a command that waits for approval. If the command fails for another reason, foreseeLosses returns no
 // error: that refusal comes when the command is carried out.
 func foreseeLosses(s *state.State, cmd commands.Command, m model.Meta) ([]model.LossOfKey, error) {

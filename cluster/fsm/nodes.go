@@ -10,40 +10,6 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// forceAgreed refuses what too few people have agreed to.
-func forceAgreed(c *commands.ForceRule, s *state.State, m model.Meta) error {
-	if has, needs, role := s.Agreement(c.Agreed, m.Actor, m.Node); has < needs {
-		return model.Refuse("force-unapproved", state.LegacyCount(needs, people(needs)), role, has)
-	}
-	return nil
-}
-
-func applyForceRule(c *commands.ForceRule, s *state.State, m model.Meta) error {
-	if err := forceAgreed(c, s, m); err != nil {
-		return err
-	}
-	f := model.Forced{Generation: c.Generation, Node: m.Node, Time: m.Time, By: m.Actor.String(), Agreed: c.Agreeing(), Index: s.Index,
-		Left: s.RecordsOfLeaving(s.MembersExcept(m.Node))}
-	for _, l := range f.Left {
-		if err := applyRemoveNode(&commands.RemoveNode{Node: l.Node, GiveUp: true}, s, m); err != nil {
-			return err
-		}
-		record(s, m, model.Entry{Act: "node.remove", Object: "node/" + l.Node, Result: model.Done,
-			Detail: "left behind; " + model.Plural(l.Alone, "key") + " of it on no node that stays"})
-	}
-	trusted := c.Agreeing()
-	if m.Actor.Kind == model.ByAccount {
-		trusted = append(trusted, m.Actor.Name)
-	}
-	meet(s, state.Incident{Meta: m, Event: model.ForcedRecovery, Protocol: s.Protocol(), Why: "node " + m.Node + " continues alone",
-		Accounts: cow.SortedKeys(s.Accounts), Trusted: trusted})
-	beginRecheck(s, m, false)
-	s.Cluster.Generation = c.Generation
-	s.Forced = append(slices.Clone(s.Forced), f)
-	s.Forced = s.Forced[max(0, len(s.Forced)-model.MaxForced):]
-	return nil
-}
-
 func applyCreateCluster(c *commands.CreateCluster, s *state.State, m model.Meta) error {
 	if s.Cluster.ID != "" {
 		return model.Refuse("in-a-cluster", s.Cluster.Name)

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/earlier"
@@ -33,9 +32,4 @@ func revokeNodeConsent(s *state.State, n model.Node, m model.Meta) {
 		}
 		s.Slots = cow.With(s.Slots, label, slot)
 	}
-}
-
-func dropInvites(s *state.State, drop func(model.Invite) bool) {
-	s.Invites = maps.Clone(s.Invites)
-	maps.DeleteFunc(s.Invites, func(_ string, i model.Invite) bool { return drop(i) })
 }

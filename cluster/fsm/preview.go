@@ -53,6 +53,16 @@ func PreviewOf(s *state.State, cmd commands.Command, actor model.Actor, nodes, o
 	return p, nil
 }
 
+// Refuses returns why a command would be refused in this state, apart from policies, or nil. It is for commands that people
+// must prepare, such as by presenting a card.
+func Refuses(s *state.State, cmd commands.Command, actor model.Actor, node string) error {
+	m := model.Meta{Time: s.LastTime(), Node: node, Actor: actor}
+	if err := model.Check(cmd.Validate(), s.CheckSupported(cmd), authorize(s, cmd, m)); err != nil {
+		return err
+	}
+	return apply(cmd, s.ScratchCopy(), m)
+}
+
 // intendAct applies the expected result of an act to s, which must be a copy. The real State changes only when the node reports that result.
 func intendAct(c *commands.BeginAct, s *state.State, m model.Meta) {
 	giveUpEscrow(s, c)

@@ -18,3 +18,22 @@ func CheckPolicies(s *state.State, cmd commands.Command, m model.Meta) error {
 func CheckForce(s *state.State, cmd *commands.ForceRule, m model.Meta) error {
 	return model.Check(authorize(s, cmd, m), forceAgreed(cmd, s, m))
 }
+
+// NodeRemovedBy returns the node that a command may remove, or "".
+func NodeRemovedBy(s *state.State, cmd commands.Command, m model.Meta) string {
+	asked := cmd
+	if vote, approves := cmd.(*commands.Approve); approves {
+		asked = commands.Requested(s.Approvals[vote.ID])
+	}
+	if remove, removes := asked.(*commands.RemoveNode); removes && authorize(s, cmd, m) == nil {
+		return remove.Node
+	}
+	return ""
+}
+
+// WouldRemove reports whether a command would remove a node now, and is not refused or left waiting for further approvals.
+func WouldRemove(s *state.State, node string, cmd commands.Command, m model.Meta) bool {
+	after, _ := Next(s.ScratchCopy(), s.Index+1, &commands.LogEntry{Kind: cmd.Kind(), Meta: m, Command: cmd})
+	_, stays := after.Nodes[node]
+	return !stays
+}

@@ -183,53 +183,6 @@ func disableAccounts(s *state.State, open []string) (closed []string) {
 	return closed
 }
 
-// applyExpectKeys ignores a backup that is earlier than one which a node has already reported, because nodes can have different files.
-func applyExpectKeys(c *commands.ExpectKeys, s *state.State, m model.Meta) error {
-	if !s.Unfinished() {
-		return model.Refuse("no-checklist")
-	}
-
-	for _, e := range c.Exported { // a key has left, in whichever history that was
-		putExported(s, e)
-	}
-
-	after := *s.Backup.After
-	slot, known := after.Slots[c.Slot]
-	if !known {
-		slot = model.LostSlot{Label: c.Slot, Mode: c.Mode, Module: c.Module, Later: true}
-	}
-	if c.AsOf != 0 && c.AsOf < slot.AsOf {
-		return nil
-	}
-
-	if (c.AsOf != 0 || !known) && len(c.Access.Tokens) > 0 {
-		slot.Access = c.Access
-	}
-
-	slot.Isolated = slot.Isolated || (slot.Later && c.Isolated)
-	if c.AsOf != 0 {
-		slot.AsOf = c.AsOf
-		slot.AsOfHash = c.Hash
-	}
-
-	slot.Keys = maps.Clone(slot.Keys)
-	if slot.Keys == nil && len(c.Keys) > 0 {
-		slot.Keys = map[string]model.LostKey{}
-	}
-	for _, e := range c.Keys {
-		slot.Keys[e.Fingerprint] = c.Merge(slot.Keys, e)
-	}
-
-	orderLostSeals(s, c.Slot, after.Slots[c.Slot].Keys, slot.Keys)
-	after.Slots = cow.With(after.Slots, c.Slot, slot)
-	s.Backup.After = &after
-	if len(c.Keys) > 0 {
-		record(s, m, model.Entry{Act: commands.ActRestoreExpect, Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope([]string{c.Slot}),
-			Detail: model.ClipTo(model.Plural(len(c.Keys), "key")+", according to "+c.File, model.MaxText)})
-	}
-	return nil
-}
-
 // recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node.
 func recordLostCluster(s *state.State, lost *state.State, node string) {
 	after := s.Backup.After

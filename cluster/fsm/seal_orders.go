@@ -154,6 +154,14 @@ func withdrawSeals(s *state.State, label string, prints []string) {
 	putSeals(s, changes)
 }
 
+// neverSeal notes that a key cannot be sealed any more.
+func neverSeal(s *state.State, slot, fp string) {
+	if u := s.Unmet[model.DestructionName(slot, fp)]; u.Sealable {
+		u.Sealable = false
+		s.Unmet = cow.With(s.Unmet, model.DestructionName(slot, fp), u)
+	}
+}
+
 // orderSealsAgain orders keys to be sealed once they are restored. One token suffices, because the cluster may have no other any more.
 func orderSealsAgain(s *state.State, label string, prints []string, by string, now time.Time) {
 	if s.Replays(earlier.SealOrdersUnrecorded) {

@@ -1,11 +1,36 @@
 package fsm
 
 import (
+	"maps"
+	"slices"
+	"time"
+
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 )
+
+func applyReportUnmet(c *commands.ReportUnmet, s *state.State, m model.Meta) error {
+	act, err := s.RunningAct(c.Act, c.Slot, m, commands.ActKeyCreate)
+	if err != nil {
+		return err
+	}
+	if act.Actor.Kind != model.ByClient || !s.HeldOnlySince(c.Slot, c.Key, act.Started) { // otherwise any key could be sealed
+		return model.Refuse("no-action", c.Act)
+	}
+
+	asked := slices.Contains(c.Attributes, model.NotExtractable)
+	u := model.Unmet{Slot: c.Slot, Key: c.Key, Client: act.Actor.Name, Attributes: c.Attributes}
+	u.Promised = asked && s.Protocol() >= model.ProtocolPromises
+	u.Sealable = u.Promised || (asked && !c.NoSeal) // an order knows which tokens cannot seal
+
+	s.Unmet = cow.With(s.Unmet, model.DestructionName(c.Slot, c.Key), u)
+	if len(s.Unmet) > model.KeptUnmet {
+		maps.DeleteFunc(s.Unmet, func(_ string, u model.Unmet) bool { return u.Slot == c.Slot && !s.NeedsUnmet(u) })
+	}
+	return nil
+}
 
 // promiseOriginal gives a non-extractable key a promise when an act begins to import its file, and so before it has an extractable copy.
 func promiseOriginal(s *state.State, c *commands.BeginAct, m model.Meta) {
@@ -34,6 +59,28 @@ func endDeliveries(s *state.State, was, is model.App, m model.Meta) {
 		slot := s.Labeled(label)
 		if slot.Label != "" && was.GetsCodes(label) && !is.GetsCodes(label) {
 			slot.DeliveryEnded = m.Time
+			putLabeled(s, slot)
+		}
+	}
+}
+
+// recallDeliveries sets DeliveryEnded in all slots, if the step from before to s is the one to ProtocolPromises.
+func recallDeliveries(s *state.State, before *state.State) {
+	if before.Protocol() >= model.ProtocolPromises || s.Protocol() < model.ProtocolPromises {
+		return
+	}
+
+	ends := s.PastDeliveries()
+	for _, slot := range s.AllSlots() {
+		var last time.Time
+		for _, end := range ends {
+			if end.Concerns(slot) && end.Time.After(last) {
+				last = end.Time
+			}
+		}
+
+		if last.After(slot.DeliveryEnded) {
+			slot.DeliveryEnded = last
 			putLabeled(s, slot)
 		}
 	}

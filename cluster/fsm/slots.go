@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -80,8 +78,35 @@ func placeSeat(c *commands.PutSeat, s *state.State, m model.Meta) (model.Slot, m
 		resumeInventory(s, c.Slot, m.Node, seat.Serial)
 	}
 	inheritVacancy(s, &slot, &seat)
-	s.RestoreTokenHistory(&slot, &seat, origins, created)
+	restoreTokenHistory(s, &slot, &seat, origins, created)
 	return slot, seat, nil
+}
+
+// newSlot returns the slot that a first token creates. If a removed slot has the label, that slot leaves State.Removed and continues.
+// Otherwise the slot is new, and has the synchronization settings of the token's first origin.
+func newSlot(s *state.State, label string, origins []model.Slot, m model.Meta) model.Slot {
+	if last := s.Labeled(label); last.Label != "" {
+		origins = append([]model.Slot{last}, origins...)
+	}
+
+	slot := model.Slot{Label: label, Created: m.Time, Isolated: s.IsIsolated(label)} // the audit log knows slots only by label
+	slot.DeliveryEnded = s.LastDelivery(origins, m)
+	for _, origin := range slices.Backward(origins) {
+		if origin.Label != label {
+			slot.Sync = origin.Sync
+			continue
+		}
+		s.Removed = model.OrNil(cow.Without(s.Removed, origin.ID()))
+		for _, other := range s.Slots {
+			if name := origin.Settings.Name; other.Label == name || other.Settings.Name == name {
+				origin.Settings.Name = ""
+			}
+		}
+		origin.Isolated = origin.Isolated || slot.Isolated
+		return origin
+	}
+
+	return slot
 }
 
 // putSeat stores seat in slot.
@@ -145,27 +170,6 @@ func applyReportSeat(c *commands.ReportSeat, s *state.State, m model.Meta) error
 	return nil
 }
 
-func applySetRotation(c *commands.SetRotation, s *state.State, m model.Meta) error {
-	slot, err := s.FindSlot(c.Slot)
-	if err != nil {
-		return err
-	}
-	slot.RotateEvery, slot.RotateSince = c.Days, m.Time
-	s.Slots = cow.With(s.Slots, c.Slot, slot)
-	return nil
-}
-
-// dropInventory forgets what a node holds in a slot. A slot that nobody has listed has no entry: a snapshot has none of it, and
-// the hash would be another one after a restart.
-func dropInventory(s *state.State, label, node string) {
-	if held := cow.Without(s.Keys[label], node); len(held) > 0 {
-		s.Keys = cow.With(s.Keys, label, held)
-	} else {
-		s.Keys = cow.Without(s.Keys, label)
-	}
-	pruneAcceptances(s, label)
-}
-
 // putAdmittedSeat stores an admitted token. The token fills a vacancy, if there is one, and is no longer a former token.
 func putAdmittedSeat(s *state.State, slot model.Slot, seat model.Seat) {
 	if !s.StandsIn(slot, seat.Node) {
@@ -193,21 +197,6 @@ func applyAdmitSeat(c *commands.AdmitSeat, s *state.State, _ model.Meta) error {
 	return nil
 }
 
-func applySetIsolation(c *commands.SetIsolation, s *state.State, _ model.Meta) error {
-	slot, err := s.FindSlot(c.Slot)
-	if err != nil {
-		return err
-	}
-	for _, master := range s.Escrow.Masters {
-		if c.Isolated && master.Slot == c.Slot {
-			return model.Refuse("isolated-escrow", c.Slot)
-		}
-	}
-	slot.Isolated = c.Isolated
-	s.Slots = cow.With(s.Slots, c.Slot, slot)
-	return nil
-}
-
 // putLabeled stores a slot that Labeled has returned.
 func putLabeled(s *state.State, slot model.Slot) {
 	if s.IsCurrent(slot) {
@@ -215,87 +204,4 @@ func putLabeled(s *state.State, slot model.Slot) {
 	} else {
 		s.Removed = cow.With(s.Removed, slot.ID(), slot)
 	}
-}
-
-// releaseLabel ends the roles for a label that no longer stands for a slot, because another slot may get it.
-func releaseLabel(s *state.State, label string, m model.Meta) {
-	ungrant(s, label)
-	ungrantAPITokens(s, label, m)
-}
-
-func applySetLevel(c *commands.SetLevel, s *state.State, _ model.Meta) error {
-	slot, seat, err := s.FindSeat(c.Slot, c.Node)
-	if err != nil {
-		return err
-	}
-	switch {
-	case seat.Serial != c.Serial:
-		return model.Refuse("token-replaced", c.Node, c.Slot)
-	case seat.Software && c.Level != model.LevelSoftware:
-		return model.Refuse("level-software", c.Node, c.Slot)
-	}
-	seat.Level = c.Level
-	putSeat(s, slot, seat)
-	return nil
-}
-
-func applySetSlotSettings(c *commands.SetSlotSettings, s *state.State, m model.Meta) error {
-	slot, err := s.FindSlot(c.Slot)
-	if err != nil {
-		return err
-	}
-
-	for _, label := range cow.SortedKeys(s.Slots) {
-		if c.Name != "" && label != c.Slot && (label == c.Name || s.Slots[label].Settings.Name == c.Name) {
-			return model.Refuse("slot-name-taken", c.Name, label)
-		}
-	}
-
-	for _, name := range c.Selected {
-		if _, there := s.Accounts[name]; !there {
-			return model.Refuse("no-account", name)
-		}
-	}
-
-	p := model.SlotSettings{Name: c.Name, Accounts: c.Accounts, Selected: slices.Sorted(slices.Values(c.Selected)), Set: m.Time,
-		By: m.Actor.String(), Version: s.Index}
-	for _, use := range model.Uses() {
-		if slices.Contains(c.Uses, use) {
-			p.Uses = append(p.Uses, use)
-		}
-	}
-
-	slot.Settings = p
-	s.Slots = cow.With(s.Slots, c.Slot, slot)
-	return nil
-}
-
-func applySetWrappingKey(c *commands.SetWrappingKey, s *state.State, m model.Meta) error {
-	slot, err := s.FindSlot(c.Slot)
-	if err != nil {
-		return err
-	}
-
-	id := fmt.Sprintf("%.16x", sha256.Sum256(slices.Concat([]byte(c.Name), c.Public, c.Blob)))
-	var keys []model.WrappingKey
-	for _, k := range slot.WrappingKeys {
-		k.Ended = true
-		if k.ID != id {
-			keys = append(keys, k)
-		}
-	}
-
-	switch {
-	case c.Name == "":
-	case slot.Domain.ID != "":
-		return model.Refuse("wrapping-key-in-domain", c.Slot)
-	case len(keys) >= commands.MaxWrappingKeys:
-		return model.Refuse("wrapping-keys-full", c.Slot, len(keys))
-	default:
-		keys = append(keys, model.WrappingKey{ID: id, Name: c.Name, Holders: c.Holders, Public: c.Public, Blob: c.Blob, Set: m.Time, By: m.Actor.String()})
-	}
-
-	slot.WrappingKeys = keys
-	s.Slots = cow.With(s.Slots, c.Slot, slot)
-	return nil
 }

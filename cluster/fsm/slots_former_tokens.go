@@ -66,6 +66,49 @@ func recordRemovedSlot(s *state.State, slot model.Slot, protocol int) {
 	s.Removed = cow.With(s.Removed, slot.ID(), slot)
 }
 
+// restoreTokenHistory applies what is remembered about a token that is new to a slot. created is the act that adds it, if that is still running.
+func restoreTokenHistory(s *state.State, slot *model.Slot, seat *model.Seat, origins []model.Slot, created model.Act) {
+	*slot = s.WithInheritedGuards(*slot, origins)
+	for _, origin := range origins {
+		if t, known := origin.Removed.Token(seat.Module, seat.Serial); known {
+			seat.Level = t.Level
+			seat.Adopted = t.Adopted
+			return
+		}
+	}
+
+	if created.Token != seat.Serial {
+		markInitialized(s, slot, seat)
+	}
+
+	if created.Reclaims { // the token left before the cluster remembered tokens, or was forgotten
+		slot.Removed.Tokens = append(slices.Clip(slot.Removed.Tokens),
+			model.RemovedToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: model.Generated, Time: created.Started})
+		seat.From = model.ListOf(append(seat.From.Items(), slot.ID())...)
+	}
+}
+
+// markInitialized records that a token was newly initialized. If a removed token had the same node, module and serial number, the new
+// token gets its security level. The removed token's serial number is erased in all slots, so that the two are not mistaken for each
+// other.
+func markInitialized(s *state.State, slot *model.Slot, seat *model.Seat) {
+	before := func(t model.RemovedToken) bool {
+		return t.Node == seat.Node && t.Module == seat.Module && t.Serial == seat.Serial
+	}
+	if at := slices.IndexFunc(slot.Removed.Tokens, before); at >= 0 {
+		seat.Level, slot.Removed = slot.Removed.Tokens[at].Level, slot.Removed.WithoutSerials(before)
+	}
+
+	for _, slots := range []*map[string]model.Slot{&s.Slots, &s.Removed} {
+		for name, other := range *slots {
+			if slices.ContainsFunc(other.Removed.Tokens, before) {
+				other.Removed = other.Removed.WithoutSerials(before)
+				*slots = cow.With(*slots, name, other)
+			}
+		}
+	}
+}
+
 // dropRegainedKeys removes from Former.Keys the keys that a node's token has, if that token is admitted.
 func dropRegainedKeys(s *state.State, label, node string) {
 	slot := s.Slots[label]

@@ -84,6 +84,23 @@ func removeSeat(s *state.State, label, node string, protocol int, m model.Meta) 
 	dropInventory(s, label, node)
 }
 
+// dropInventory forgets what a node holds in a slot. A slot that nobody has listed has no entry: a snapshot has none of it, and
+// the hash would be another one after a restart.
+func dropInventory(s *state.State, label, node string) {
+	if held := cow.Without(s.Keys[label], node); len(held) > 0 {
+		s.Keys = cow.With(s.Keys, label, held)
+	} else {
+		s.Keys = cow.Without(s.Keys, label)
+	}
+	pruneAcceptances(s, label)
+}
+
+// releaseLabel ends the roles for a label that no longer stands for a slot, because another slot may get it.
+func releaseLabel(s *state.State, label string, m model.Meta) {
+	ungrant(s, label)
+	ungrantAPITokens(s, label, m)
+}
+
 // cancelPendingWork ends the packages and destruction orders that wait for the token of a node that has left a slot. A key that
 // appears there later is still destroyed.
 func cancelPendingWork(s *state.State, slot string, m model.Meta) {

@@ -1,8 +1,8 @@
 package fsm
 
 import (
+	"bytes"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -117,6 +117,28 @@ func applyApprove(c *commands.Approve, s *state.State, m model.Meta) error {
 	return nil
 }
 
+// checkSignature verifies the signature of an account's vote, and stores the counter of its passkey.
+func checkSignature(s *state.State, a model.Approval, account model.Account, signature *model.Signature) error {
+	i := slices.IndexFunc(account.Passkeys, func(p model.Passkey) bool { return bytes.Equal(p.ID, signature.Passkey) })
+	if i < 0 {
+		return model.Refuse("signer-unknown", account.Name)
+	}
+
+	p := account.Passkeys[i]
+	count, err := signature.Verify(p, s.VoteChallenge(a))
+	if err != nil {
+		return err
+	}
+	if err := p.CheckCount(count); err != nil {
+		return err
+	}
+
+	account.Passkeys = slices.Clone(account.Passkeys)
+	account.Passkeys[i].Count = count
+	s.Accounts = cow.With(s.Accounts, account.Name, account)
+	return nil
+}
+
 // afterApprove carries out what the last vote allows. It cannot fail: what is not possible any more ends the
 // approval and nothing else.
 func afterApprove(c *commands.Approve, s *state.State, m model.Meta) {
@@ -201,12 +223,4 @@ func applyWithdraw(c *commands.Withdraw, s *state.State, m model.Meta) error {
 	}
 	endApproval(s, a, m, model.ApprovalWithdrawn, "withdrawn by "+m.Actor.String()+m.Actor.Via()+" after "+model.Plural(len(a.Votes), "approval"))
 	return nil
-}
-
-// people is a number of them in words.
-func people(n int) string {
-	if n == 1 {
-		return "1 person"
-	}
-	return strconv.Itoa(n) + " people"
 }

@@ -63,16 +63,6 @@ func closesForGood(c *commands.RemoveAccount, s *state.State) []string {
 	})
 }
 
-// JoinsApprovers reports whether a change of an account makes its owner an approver.
-func JoinsApprovers(s *state.State, c *commands.PutAccount, actor model.Actor) bool {
-	for _, p := range s.AllPolicies() {
-		if (p.Slot == "" && MakesApprover(s, putAccountRules(c), actor, p.Role)) || (p.Slot != "" && makesOfficer(s, putAccountRules(c), actor, p.Slot)) {
-			return true
-		}
-	}
-	return false
-}
-
 func setTOTPRules(c *commands.SetTOTP) Rules { return personal(noScope, noEffects) }
 
 func addPasskeyRules(c *commands.AddPasskey) Rules {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/access"
 	"github.com/keyferry/keyferry/cluster/commands"
-	"github.com/keyferry/keyferry/cluster/earlier"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
@@ -54,96 +53,6 @@ func ReceiverAccess(s *state.State, cmd commands.Command) (changes []access.Chan
 		}
 	}
 	return changes
-}
-
-func setPolicyRules(c *commands.SetPolicy) Rules {
-	return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Act))
-}
-
-// policyChange returns the effects of changing policies. That of a slot leaves the cluster's policy on the same act as it is.
-func policyChange(label string, acts ...string) effects {
-	if label != "" {
-		return effects{Is: []string{model.ActPolicySet}, OwnPolicies: acts}
-	}
-	return effects{Is: append([]string{model.ActPolicySet}, acts...)}
-}
-
-func removePolicyRules(c *commands.RemovePolicy) Rules {
-	return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Act))
-}
-
-func adoptPolicySetRules(c *commands.AdoptPolicySet) Rules {
-	return scriptable(ofSlot(c.Slot), effects{Is: []string{model.ActPolicySet}})
-}
-
-// adoptPolicySetAllowed runs before policies are checked, so that nobody approves a command that would be refused.
-func adoptPolicySetAllowed(c *commands.AdoptPolicySet, s *state.State, _ model.Meta) error {
-	if c.Slot != "" {
-		if _, err := s.FindSlot(c.Slot); err != nil {
-			return err
-		}
-	}
-	return state.CheckPolicySet(s, c.Slot)
-}
-
-func leavePolicySetRules(c *commands.LeavePolicySet) Rules {
-	return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Acts...))
-}
-
-// leavePolicySetAllowed refuses the command if one of its policies was changed or removed while it waited. A stricter one must not end unnoticed.
-// Nor must one that has become necessary in that time.
-func leavePolicySetAllowed(c *commands.LeavePolicySet, s *state.State, _ model.Meta) error {
-	for _, act := range c.Acts {
-		if p, _ := s.Policy(c.Slot, act); !model.AsInSets(p) {
-			return model.Refuse("set-changed", act)
-		}
-		if s.OutlastsSet(c.Slot, act) {
-			return model.Refuse("set-policy-needed", act)
-		}
-	}
-	return nil
-}
-
-// MakesApprover tells whether a command gives a role to an account, or lets its actor log in to one that has it.
-// One person could then approve what they asked for, as somebody else.
-func MakesApprover(s *state.State, r Rules, actor model.Actor, role string) bool {
-	if c := r.Account; c != nil {
-		old := s.Accounts[c.Name]
-		return (model.Account{Roles: c.Roles}).Has(role) && (c.New || (old.Disabled && !c.Disabled) || WidensRole(old, c.Roles, role))
-	}
-	return r.opens != nil && s.Accounts[r.opens(actor)].Has(role)
-}
-
-// MakesRequester reports whether a command lets somebody who approves under p act as another officer. They could then ask in that name, and
-// approve in their own. Enabling an account gives nobody its password.
-func MakesRequester(s *state.State, r Rules, actor model.Actor, p model.Policy) bool {
-	if s.Replays(earlier.ApproversMayCreateRequesters) {
-		return false
-	}
-	if actor.Kind != model.ByAccount || !s.Accounts[actor.Name].Has(p.Role) {
-		return false
-	}
-	return slices.ContainsFunc(model.OfficerRoles, func(role string) bool {
-		if c := r.Account; c != nil {
-			return (model.Account{Roles: c.Roles}).Has(role) && WidensRole(s.Accounts[c.Name], c.Roles, role)
-		}
-		return MakesApprover(s, r, actor, role)
-	})
-}
-
-// WidensRole tells whether an account would have a role where it has not had it.
-func WidensRole(old model.Account, roles []model.RoleGrant, role string) bool {
-	reach := func(list []model.RoleGrant) (all bool, slots []string) {
-		for _, r := range list {
-			if r.Role == role {
-				return len(r.Slots) == 0, r.Slots
-			}
-		}
-		return false, nil
-	}
-	hadAll, had := reach(old.Roles)
-	all, slots := reach(roles)
-	return !hadAll && (all || slices.ContainsFunc(slots, func(l string) bool { return !slices.Contains(had, l) }))
 }
 
 // OfRequest returns the rules of the command that a request is about, if that was kept.

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // An act, such as creating a key, runs outside the state machine, and the one command BeginAct starts every kind of act. So acts cannot
@@ -93,4 +94,30 @@ func keyKindsOfAct(c *commands.BeginAct, s *state.State) []string {
 		return nil
 	}
 	return cmp.Or(c.Kinds, model.ListOf(model.KeyKinds()...)).Items()
+}
+
+// CheckOriginAccess refuses an act that takes keys from a slot in which its actor may not work. It also refuses an act that the target
+// slot would not allow once it has inherited the guards of the origin.
+func CheckOriginAccess(s *state.State, c *commands.BeginAct, m model.Meta) error {
+	origins := s.WithIDs(state.OriginsOfAct(c, s))
+	for _, origin := range origins {
+		if !s.IsCurrent(origin) || origin.Label == c.Slot {
+			continue
+		}
+		if state.Authorize(s, m.Actor, m.Node, c.Permission, origin.Label) != nil || origin.Refuses(m.Actor) != nil {
+			return model.Refuse("origin-of-others", m.Actor.Name, origin.Label)
+		}
+	}
+
+	slot, there := s.Slots[c.Slot]
+	if c.Act == model.ActSlotCreate || !there || len(origins) == 0 {
+		return nil
+	}
+
+	after := *s
+	after.Slots = cow.With(s.Slots, c.Slot, s.WithInheritedGuards(slot, origins))
+	if after.Slots[c.Slot].Refuses(m.Actor) != nil || CheckUses(&after, c, m.Actor) != nil {
+		return model.Refuse("origin-guards", state.JoinClipped(state.SlotLabels(origins)), c.Slot)
+	}
+	return nil
 }

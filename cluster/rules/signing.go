@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
@@ -12,6 +13,17 @@ import (
 func addClientRules(c *commands.AddClient) Rules {
 	p := &c.Client
 	return personal(ofClient(*p), effects{Secret: p.Credential() != model.SigningCerts, alsoNow: sealingActs(p.Name, p.Slot, p.Rights)})
+}
+
+// sealingActs returns a function for effects.alsoNow. Giving a client RightSeal needs the approvals for ActSlotSync, because sealing is a
+// part of a slot's synchronization settings.
+func sealingActs(name, slot string, rights []string) func(*state.State, model.Meta) []string {
+	return func(s *state.State, _ model.Meta) []string {
+		if slices.Contains(rights, model.RightSeal) && !s.Clients[name].SealsIn(slot) {
+			return []string{model.ActSlotSync}
+		}
+		return nil
+	}
 }
 
 func reopenClientRules(c *commands.ReopenClient) Rules {

@@ -106,21 +106,6 @@ func (s *State) KeyAccessAdded(slot model.Slot, fp string, before, after KeyFact
 	return changes
 }
 
-// HasLabel reports whether a key of a slot has a label, and is not being destroyed.
-func (s *State) HasLabel(slot, label string) bool {
-	for _, inv := range s.Keys[slot] {
-		for fp, h := range inv.List().All() {
-			if h.Label != label {
-				continue
-			}
-			if _, ordered := s.Destruction(slot, fp); !ordered {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // Serves reports whether a client may use a key of its slot while it is open.
 func (s *State) Serves(c model.Client, fp string) bool {
 	slot, there := s.Slots[c.Slot]

@@ -287,22 +287,6 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 	return effectiveGrants(append(grants, s.EscrowHolders(e.Master)...), now)
 }
 
-// EscrowHolders returns who can open the copies in escrow for a master escrow key without approval. Anyone with the code of a token that
-// has the master key can unwrap the copies on that token.
-func (s *State) EscrowHolders(master string) (grants []access.Grant) {
-	for _, slot := range s.AllSlots() {
-		if s.Knows(slot, master) {
-			for _, g := range s.accessIn(slot, master) {
-				g.ViaEscrow = true
-				if g.Token != "" || g.Lost || g.Way == access.Custodians || g.Way == access.App || g.Way == access.AppManual {
-					grants = append(grants, g)
-				}
-			}
-		}
-	}
-	return grants
-}
-
 // accessIn returns the grants of a slot as they apply to one key.
 func (s *State) accessIn(slot model.Slot, fp string) []access.Grant {
 	g := s.accessInputsOf(slot)
@@ -321,16 +305,4 @@ func (s *State) accessIn(slot model.Slot, fp string) []access.Grant {
 		}
 	}
 	return slices.DeleteFunc(grants, func(g access.Grant) bool { return g.Waits && g.Lacks })
-}
-
-// EscrowGrant returns who can approve the recovery of a key that is in escrow for a master escrow key.
-func (s *State) EscrowGrant(label, master string) access.Grant {
-	g := access.Grant{Way: access.Escrow, Slot: label, Name: s.Escrow.Masters[master].Label, Terms: master}
-	if p, set := s.Policies[model.ActEscrowRecover]; set {
-		g.Approvals = p.Needs
-		g.Members = slices.DeleteFunc(cow.SortedKeys(s.Accounts), func(name string) bool {
-			return !s.Eligible(s.Accounts[name], model.Approval{Slot: label}, p.Role)
-		})
-	}
-	return g
 }

@@ -76,59 +76,13 @@ func ActsOf(c access.Change) []string {
 	return acts
 }
 
-// ScratchCopy returns a copy of s to which a command can be applied without side effects.
-func (s *State) ScratchCopy() *State {
-	trial := *s
-	// Appending to these slices would write to arrays that the real States share.
-	trial.Audit = nil
-	trial.Checkpoints = nil
-	return &trial
-}
-
-// AccessByJoining returns the access that admitting a token to a slot adds, both to the keys of the slot and to the keys that the token brings.
-func (s *State) AccessByJoining(slot model.Slot, seat model.Seat) (changes []access.Change) {
-	g := s.AccessInputs()
-	after := slot
-	seat.Waits = false
-	after.Seats = cow.With(slot.Seats, seat.Node, seat)
-	for _, origin := range s.WithIDs(seat.From.Items()) {
-		if origin.ID() != slot.ID() {
-			origin.Removed = origin.Removed.WithoutSerials(func(t model.RemovedToken) bool { return t.Serial != seat.Serial })
-			changes = append(changes, s.AccessBeyondOrigin(origin, after, seat, nil)...)
-		}
+// GuardedLabels returns the labels for which access is compared: those of all slots, those that applications name for future slots, and
+// "", which stands for any other label.
+func (s *State) GuardedLabels() []string {
+	list := append(cow.SortedKeys(s.Slots), "")
+	for _, a := range s.Apps {
+		list = append(list, a.Slots...)
 	}
-
-	if slices.Contains(seat.From.Items(), slot.ID()) {
-		changes = append(changes, s.AccessBeyondOrigin(slot, after, seat, nil)...)
-	}
-	if before, guarded := s.guardedPlaces(slot); guarded {
-		changes = append(changes, access.Widened(before, g.PlaceGrants(after))...)
-	}
-	return changes
-}
-
-// guardedPlaces returns the grants of the tokens with which a new token is compared. guarded is false if there is nothing to compare
-// with: for the first token of a slot, and after a restore, where a vacancy takes the place of the lost tokens (restore_vacancies.go).
-func (s *State) guardedPlaces(slot model.Slot) (places []access.Grant, guarded bool) {
-	places = s.AccessInputs().PlaceGrants(slot)
-	if slices.ContainsFunc(places, func(g access.Grant) bool { return g.Way == access.Node && !g.Waits }) {
-		// Keys that are only on removed tokens are still protected, so the people with the codes of those tokens count. The serial
-		// numbers are dropped, because a serial number does not prove that a token is the same.
-		if slot.Removed.Stranded() {
-			slot.Removed = slot.Removed.WithoutSerials(func(model.RemovedToken) bool { return true })
-			places = append(places, slices.DeleteFunc(slot.RemovedPlaces(), func(g access.Grant) bool { return !g.HeldByPeople() })...)
-		}
-		return places, true
-	}
-
-	// The slot has no admitted token, so only the admitted token that left last counts. The others left while the slot was in use, and
-	// the slot may have keys that they must not get.
-	var last model.RemovedToken
-	for _, t := range slot.Removed.Tokens {
-		if !t.Waited {
-			last = t
-		}
-	}
-	slot.Removed = slot.Removed.WithoutSerials(func(t model.RemovedToken) bool { return t != last })
-	return append(places, slot.RemovedPlaces()...), last.Node != "" && (s.Backup.After == nil || last.Time.After(s.Backup.After.Time))
+	slices.Sort(list)
+	return slices.Compact(list)
 }

@@ -1,10 +1,6 @@
 package state
 
 import (
-	"crypto/sha256"
-	"encoding/json"
-	"slices"
-
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -34,56 +30,6 @@ func (s *State) WaitingApproval(hash string, m model.Meta) (model.Approval, bool
 	return model.Approval{}, false
 }
 
-// VoteCounts tells whether the vote of an account counts now for an approval, under a policy: the person still has the account, may
-// use it, has the role, did not ask, and has signed where that is asked for; and the node still vouches for it.
-func (s *State) VoteCounts(v model.Vote, a model.Approval, p model.Policy) bool {
-	account, ok := s.Accounts[v.Account]
-	return ok && account.Created.Equal(v.Since) && s.EligibleUnder(account, a, p) && (v.Signature != nil || !p.Signed) && s.Vouches(v)
-}
-
-// Eligible tells whether somebody may decide about an approval.
-func (s *State) Eligible(account model.Account, a model.Approval, role string) bool {
-	return account.IndependentOf(a) && slices.ContainsFunc(account.Roles, func(r model.RoleGrant) bool {
-		lacks := func(label string) bool { return !slices.Contains(r.Slots, label) }
-		return r.Role == role && !s.excludes(r, a) &&
-			(len(r.Slots) == 0 || (!slices.ContainsFunc(append(a.From.Items(), a.Slot), lacks) && s.coversSigner(r, a)))
-	})
-}
-
-// coversSigner reports whether a role that is limited to some slots includes the one whose CA key is to sign.
-func (s *State) coversSigner(r model.RoleGrant, a model.Approval) bool {
-	if s.Replays(earlier.SignerSlotUnchecked) {
-		return true
-	}
-	if a.Act != model.ActCertificateIssue {
-		return true
-	}
-	act, ok := commands.Requested(a).(*commands.BeginAct)
-	return !ok || act.Signer == "" || slices.Contains(r.Slots, act.Signer)
-}
-
-// MissingVotes is how many votes an approval lacks under the policies as they are now. Where there is no policy,
-// or one that asks for nobody, votes are not enough, however many.
-func (s *State) MissingVotes(a model.Approval, rules []model.Policy) int {
-	most := 0
-	for _, p := range rules {
-		voted := map[string]bool{}
-		for _, v := range a.Votes {
-			if s.VoteCounts(v, a, p) {
-				voted[v.Account] = true
-			}
-		}
-		most = max(most, a.Needs(p)-len(voted))
-		if p.Needs < 1 {
-			most = max(most, 1)
-		}
-	}
-	if len(rules) == 0 {
-		return 1
-	}
-	return most
-}
-
 // ActUsing returns the value of Approval.Running for a command that uses an approval.
 func (s *State) ActUsing(cmd commands.Command) string {
 	if s.Replays(earlier.RefusedActsSpendApprovals) {
@@ -105,19 +51,6 @@ func (s *State) Inherited(a model.Approval) model.Slot {
 	return s.WithInheritedGuards(s.Slots[a.Slot], s.OriginsOfCommand(commands.Requested(a)))
 }
 
-// NowIn returns the label of the slot that now has t, a removed token of the slot left, or "". Serial numbers are not unique, so a token
-// on another node or module counts only if it has brought keys of left.
-func (s *State) NowIn(left model.Slot, t model.RemovedToken) string {
-	for _, label := range cow.SortedKeys(s.Slots) {
-		for node, seat := range s.Slots[label].Seats {
-			if t.Serial != "" && seat.Serial == t.Serial && ((node == t.Node && seat.Module == t.Module) || slices.Contains(seat.From.Items(), left.ID())) {
-				return label
-			}
-		}
-	}
-	return ""
-}
-
 // ReplacedRequest returns the ID of the outdated request that the request id has replaced. That is the request for the same command which
 // was withdrawn at the moment when this one was created.
 func ReplacedRequest(s *State, id string) (earlier string, found bool) {
@@ -128,27 +61,6 @@ func ReplacedRequest(s *State, id string) (earlier string, found bool) {
 		}
 	}
 	return "", false
-}
-
-// VoteChallenge returns the challenge that a passkey signs to approve exactly this request and its act.
-func (s *State) VoteChallenge(a model.Approval) []byte {
-	said, _ := json.Marshal([]string{"keyferry-vote-1", s.Cluster.ID, a.ID, a.Hash}) // strings always marshal
-	sum := sha256.Sum256(said)
-	return sum[:]
-}
-
-// Vouches reports whether the node of a vote is still the same member. A stolen or removed node vouches for nobody, and neither does
-// another machine that got its name. A vote from before protocol 3 does not record when its node joined, so its time is compared
-// instead, which is wrong if the leader's clock was behind.
-func (s *State) Vouches(v model.Vote) bool {
-	if s.Replays(earlier.VotesOutliveNodes) {
-		return true
-	}
-	n, member := s.Nodes[v.Node]
-	if v.Joined.IsZero() {
-		return member && n.Joined.Before(v.Time)
-	}
-	return member && n.Joined.Equal(v.Joined)
 }
 
 // FindOpenRequest finds an approval that still waits.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
@@ -67,9 +69,31 @@ func LastAuditSeq(s *State) uint64 {
 	return 0
 }
 
-func (s *State) encodeNotices(w *recordWriter) {
-	if l := s.Notices; l.Version > 0 {
-		w.put(record{Type: "notices", Value: model.Notices{Version: l.Version, Recipients: l.Recipients}})
-		putAll(w, "notice", l.List)
+// ChangedBy says who changed an object last, as far as the audit trail tells.
+func (s *State) ChangedBy(kind, object string) string {
+	family, _, _ := strings.Cut(kind, ".")
+	for _, e := range slices.Backward(s.Audit) {
+		if e.Object == object && e.Result == model.Done && (e.Act == kind || e.Act == family+".put" || e.Act == family+".set" || e.Act == family+".remove") {
+			return e.Actor.Name
+		}
 	}
+	return ""
+}
+
+// RefusalEntry completes the audit entry of a refused command, in the form of the cluster's protocol.
+func (s *State) RefusalEntry(e model.Entry, why *model.Error) model.Entry {
+	e.Result = model.Refused
+	asSentence := s.Replays(earlier.RefusalsAsSentences)
+	if asSentence || why.Reason == "" {
+		e.Detail = why.LegacySentence()
+		return e
+	}
+	e.Reason = why.Reason
+	e.Values = why.Values
+	return e
+}
+
+// LegacyCount returns a number that protocol 2 recorded with its noun.
+func LegacyCount(n int, before string) model.LegacyValue {
+	return model.LegacyValue{Value: strconv.Itoa(n), Text: before}
 }

@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
 )
@@ -91,6 +92,8 @@ func (s *State) authorizeAccount(name string, p model.Permission, g model.Permis
 	}
 	return model.Refuse("no-role", name, p, roleList(g.Roles))
 }
+
+func roleList(roles []string) string { return strings.Join(roles, ", ") }
 
 // admits refuses an account that may not use the slot. Opening and closing it, and its codes, are for everybody with the role: programs use it.
 func (s *State) admits(account string, p model.Permission, slot string) error {

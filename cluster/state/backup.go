@@ -1,89 +1,13 @@
 package state
 
 import (
-	"cmp"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/keyferry/keyferry/cluster/commands"
-	"github.com/keyferry/keyferry/cluster/earlier"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/cow"
 )
-
-// StillClosed returns the accounts that a restore has disabled and nobody has enabled since, sorted.
-func (s *State) StillClosed() []string {
-	if s.Backup.After == nil {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(s.Backup.After.Closed), func(name string) bool {
-		a, there := s.Accounts[name]
-		return !there || !a.Disabled || !a.Created.Before(s.Backup.After.Time)
-	})
-}
-
-func ProvedName(sha256, slot string) string { return sha256 + " " + slot }
-
-// CarriedFiles returns the files that have a place, the newest first.
-func CarriedFiles(s *State) (files []model.DrilledFile) {
-	for _, f := range s.Backup.Files {
-		if len(f.Places) > 0 {
-			files = append(files, f)
-		}
-	}
-
-	slices.SortFunc(files, func(a, b model.DrilledFile) int {
-		return cmp.Or(cmp.Compare(b.Index, a.Index), b.Created.Compare(a.Created), cmp.Compare(a.SHA256, b.SHA256))
-	})
-	return files
-}
-
-// CarriedBackups returns the carried backups that count for keys of a slot, the newest first. Unlike a stored backup, one from before the
-// last choice of cards does not count, because no node replaces it.
-func CarriedBackups(s *State, slot string) (list []model.CarriedBackup) {
-	files := CarriedFiles(s)
-	if len(files) == 0 {
-		return nil
-	}
-
-	needs := s.BackupNeeds(slot)
-	for _, f := range files {
-		keys, proved := s.Backup.Proved[ProvedName(f.SHA256, slot)]
-		if proved && f.Opens == needs.Current && needs.Counts(model.StoredBackup{Opens: f.Opens, Under: keys.Under}) {
-			list = append(list, model.CarriedBackup{DrilledFile: f, ProvedKeys: keys})
-		}
-	}
-	return list
-}
-
-// Tested returns what drills have shown of a key, or the zero Tested.
-func (s *State) Tested(slot, fp string) model.Tested {
-	if len(s.Backup.Tested) == 0 { // fast path: this is called for every key
-		return model.Tested{}
-	}
-	return s.Backup.Tested[model.DestructionName(slot, fp)]
-}
-
-const maxEarlierKeys = 20 // backups for a forgotten backup key do not count
-
-// RetireBackupKey remembers the recovery code and the cards, before one of them changes.
-func (s *State) RetireBackupKey() {
-	code := s.Backup.Code.Digest()
-	b := &s.Backup
-	if s.Replays(earlier.EarlierBackupKeysForgotten) {
-		return
-	}
-	if code == "" {
-		return
-	}
-	e := model.EarlierKey{Opens: b.Opens(), Code: code, Need: b.Cards.Need}
-	for _, k := range b.Cards.Known {
-		if k.Share > 0 {
-			e.Cards = append(e.Cards, k)
-		}
-	}
-	b.Earlier = append([]model.EarlierKey{e}, b.Earlier[:min(len(b.Earlier), maxEarlierKeys-1)]...)
-}
 
 // BackupNeeds returns what a backup of a slot may need. The slot may have been removed. Without a label, no wrapping key is accepted.
 func (s *State) BackupNeeds(label string) model.BackupNeeds {
@@ -150,33 +74,16 @@ func (s *State) RemovedBackups(slot string) (list []model.BackedUp) {
 	return list
 }
 
-func (s *State) SavedBy(m model.Meta) model.Saved {
-	return model.Saved{By: m.Actor.String(), Node: m.Node, Time: m.Time, Version: s.Index}
+// BackupDueSince returns the time since which a node has had a key in its current form, in an active slot. The three times that it
+// compares are all by the cluster's clock.
+func (s *State) BackupDueSince(slot, node, fingerprint string) time.Time {
+	h := s.Keys[slot][node].List().Get(fingerprint)
+	return slices.MaxFunc([]time.Time{h.Since, h.Touched(), s.Slots[slot].Seats[node].Since}, time.Time.Compare)
 }
 
-// OutboundSecrets returns the IDs of the secrets that destinations and recipients need, also those that wait for approval.
-func (s *State) OutboundSecrets() []string {
-	var ids []string
-	for _, d := range s.Destinations {
-		ids = append(ids, d.Secret)
-	}
-
-	for _, r := range s.Recipients {
-		ids = append(ids, r.Secret)
-	}
-
-	for _, a := range s.Approvals {
-		if a.State != model.ApprovalWaiting || (a.Kind != model.ActDestinationSet && a.Kind != model.ActRecipientSet) {
-			continue
-		}
-		switch cmd, _ := commands.DecodeCommand(a.Kind, a.Data); c := cmd.(type) {
-		case *commands.SetDestination:
-			ids = append(ids, c.Destination.Secret)
-		case *commands.SetRecipient:
-			ids = append(ids, c.Recipient.Secret)
-		}
-	}
-
-	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == "" })
+// BackupRefused reports whether a key that lacks a backup was already due when the HSM of a node refused keys for its last backup.
+func (s *State) BackupRefused(slot, node, fingerprint string) bool {
+	return slices.ContainsFunc(s.Backup.Runs[node], func(r model.BackupRun) bool {
+		return r.Error == "" && !r.Refused.IsZero() && !s.BackupDueSince(slot, node, fingerprint).After(r.Refused)
+	})
 }

@@ -6,6 +6,14 @@ import "github.com/keyferry/keyferry/cluster/model"
 // it. So if a key fails, an HSM is the cause, and the next backup would fail in the same way. Only another drill can show that a backup
 // is different.
 
+// Tested returns what drills have shown of a key, or the zero Tested.
+func (s *State) Tested(slot, fp string) model.Tested {
+	if len(s.Backup.Tested) == 0 { // fast path: this is called for every key
+		return model.Tested{}
+	}
+	return s.Backup.Tested[model.DestructionName(slot, fp)]
+}
+
 // BackupCounts reports whether a backup of a node may be said to restore the key.
 func BackupCounts(t model.Tested, s *State, node string, index uint64) bool {
 	return t.Result != model.TestFailed && CountsDespite(t.Failure, s, node, index)

@@ -178,8 +178,6 @@ func (s *State) JoinedCRL(staged int, last model.CRLPart) (all model.CRLPart, er
 	return all, nil
 }
 
-func highest(numbers ...string) string { return slices.MaxFunc(numbers, model.CompareNumbers) }
-
 // SignableCRL is ActiveCRL, but also refuses if no list may be signed for the actor now. It does not check permissions and policies.
 func (s *State) SignableCRL(slot, fp string, a model.Actor) (model.CRL, error) {
 	l, err := s.ActiveCRL(slot, fp)

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -63,3 +64,5 @@ func MergedCRL(c *commands.ImportCRL, s *State, version uint64, now time.Time) (
 	}
 	return l, nil
 }
+
+func highest(numbers ...string) string { return slices.MaxFunc(numbers, model.CompareNumbers) }

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -18,16 +20,6 @@ func (s *State) CurrentCertificates(slot string) map[string]model.CertificateRec
 		}
 	}
 	return found
-}
-
-// ListsKey reports whether any node has a key in its inventory of a slot.
-func (s *State) ListsKey(slot, fp string) bool {
-	for _, inventory := range s.Keys[slot] {
-		if inventory.List().Has(fp) {
-			return true
-		}
-	}
-	return false
 }
 
 // TrimmedRecords returns the list cut to the limits for all keys together. The oldest records are dropped first, and the records of CA keys
@@ -85,4 +77,16 @@ func (s *State) Recording(node string, r model.CertificateRecord) (latest model.
 		}
 	}
 	return latest, found
+}
+
+// SurplusOfClient reports whether r is a client's certificate that a renewal replaces, and the same renewal has already recorded another
+// certificate. Such a record is kept as evictable. Otherwise a client could store many certificates, and the next renewal would evict the
+// key's earlier certificates to make room for them.
+func (s *State) SurplusOfClient(r model.CertificateRecord) bool {
+	if r.As != model.KeptEarlier {
+		return false
+	}
+	sum := sha256.Sum256(r.DER[0])
+	return s.Keys[r.Slot][r.Node].List().Get(r.Key).FromClients.Has(hex.EncodeToString(sum[:model.CertDigest/2])) &&
+		slices.ContainsFunc(s.Certificates.Of(r.Slot, r.Key, model.KeptEarlier), func(o model.CertificateRecord) bool { return o.Next == r.Next })
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 )
@@ -19,6 +20,22 @@ func (s *State) RemovedOn(slot string, nodes []string, key model.Held) bool {
 		g, gone := inv.Gone[key.Fingerprint]
 		return inv.Removing[key.Fingerprint] != "" || (gone && !g.At.Before(key.Since))
 	})
+}
+
+// IsMassLoss reports whether a token has lost so many keys that it looks damaged.
+func (s *State) IsMassLoss(slot, node string, held *model.Inventory, now time.Time) bool {
+	n := 0
+	for _, g := range held.Gone {
+		if now.Sub(g.At) < model.MassLossWindow {
+			n++
+		}
+	}
+	for _, d := range s.Destroyed { // with a short delay, the first deletions are already destruction orders
+		if d.Slot == slot && d.DeletedOn == node && d.Ender() == model.EndedByDeletion && now.Sub(d.DeletedAt) < model.MassLossWindow {
+			n++
+		}
+	}
+	return (n > model.MassLossKeys && n > held.List().Len()) || (n > 1 && held.List().Len() == 0)
 }
 
 // followsMassLoss reports whether keys are gone together with others for which recordDeletions has raised an alert.

@@ -8,7 +8,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // This file keeps keys from losing their protections (guards) by moving to another slot. Keys that come into a slot on a token, from a
@@ -53,31 +52,6 @@ func (s *State) SlotsWithKeys(slots []model.Slot, prints []string) (ids []string
 		}
 	}
 	return ids
-}
-
-// AllSlots returns the current slots and then the removed ones, each in order.
-func (s *State) AllSlots() []model.Slot {
-	all := make([]model.Slot, 0, len(s.Slots)+len(s.Removed))
-	for _, slots := range []map[string]model.Slot{s.Slots, s.Removed} {
-		for _, name := range cow.SortedKeys(slots) {
-			all = append(all, slots[name])
-		}
-	}
-	return all
-}
-
-// IsCurrent reports whether slot is in State.Slots, and is not a removed slot with the same label.
-func (s *State) IsCurrent(slot model.Slot) bool {
-	now, there := s.Slots[slot.Label]
-	return there && now.Created.Equal(slot.Created)
-}
-
-// WithIDs returns the slots with the given IDs that are still known.
-func (s *State) WithIDs(ids []string) []model.Slot {
-	if len(ids) == 0 {
-		return nil
-	}
-	return slices.DeleteFunc(s.AllSlots(), func(slot model.Slot) bool { return !slices.Contains(ids, slot.ID()) })
 }
 
 // Knows reports whether a key is or was under the guards of a slot. Keys on a token that waits for admission are not.
@@ -139,14 +113,6 @@ func OriginsOfAct(c *commands.BeginAct, s *State) []string {
 	return slices.Compact(slices.Sorted(slices.Values(ids)))
 }
 
-// SlotLabels returns the labels of slots, without duplicates.
-func SlotLabels(slots []model.Slot) (list []string) {
-	for _, slot := range slots {
-		list = append(list, slot.Label)
-	}
-	return slices.Compact(slices.Sorted(slices.Values(list)))
-}
-
 // WithInheritedGuards returns slot with the allowed purposes and accounts of the first origin in which they were set. A slot that has
 // such settings or keys of its own is returned unchanged.
 func (s *State) WithInheritedGuards(slot model.Slot, origins []model.Slot) model.Slot {
@@ -162,49 +128,6 @@ func (s *State) WithInheritedGuards(slot model.Slot, origins []model.Slot) model
 	slot.Settings = origins[at].Settings
 	slot.Settings.Name = ""
 	return slot
-}
-
-// RestoreTokenHistory applies what is remembered about a token that is new to a slot. created is the act that adds it, if that is still running.
-func (s *State) RestoreTokenHistory(slot *model.Slot, seat *model.Seat, origins []model.Slot, created model.Act) {
-	*slot = s.WithInheritedGuards(*slot, origins)
-	for _, origin := range origins {
-		if t, known := origin.Removed.Token(seat.Module, seat.Serial); known {
-			seat.Level = t.Level
-			seat.Adopted = t.Adopted
-			return
-		}
-	}
-
-	if created.Token != seat.Serial {
-		s.markInitialized(slot, seat)
-	}
-
-	if created.Reclaims { // the token left before the cluster remembered tokens, or was forgotten
-		slot.Removed.Tokens = append(slices.Clip(slot.Removed.Tokens),
-			model.RemovedToken{Node: seat.Node, Module: seat.Module, Serial: seat.Serial, Mode: model.Generated, Time: created.Started})
-		seat.From = model.ListOf(append(seat.From.Items(), slot.ID())...)
-	}
-}
-
-// markInitialized records that a token was newly initialized. If a removed token had the same node, module and serial number, the new
-// token gets its security level. The removed token's serial number is erased in all slots, so that the two are not mistaken for each
-// other.
-func (s *State) markInitialized(slot *model.Slot, seat *model.Seat) {
-	before := func(t model.RemovedToken) bool {
-		return t.Node == seat.Node && t.Module == seat.Module && t.Serial == seat.Serial
-	}
-	if at := slices.IndexFunc(slot.Removed.Tokens, before); at >= 0 {
-		seat.Level, slot.Removed = slot.Removed.Tokens[at].Level, slot.Removed.WithoutSerials(before)
-	}
-
-	for _, slots := range []*map[string]model.Slot{&s.Slots, &s.Removed} {
-		for name, other := range *slots {
-			if slices.ContainsFunc(other.Removed.Tokens, before) {
-				other.Removed = other.Removed.WithoutSerials(before)
-				*slots = cow.With(*slots, name, other)
-			}
-		}
-	}
 }
 
 // AccessBeyondOrigin returns the access to keys that is wider in slot than in origin. seat is the token that brings or receives the keys.

@@ -17,6 +17,14 @@ import (
 // KindOfUse converts Held.Use to one of KeyKinds.
 func KindOfUse(use string) string { return cmp.Or(use, model.UseOther) }
 
+// HeldUse converts one of KeyKinds to the form of Held.Use.
+func HeldUse(kind string) string {
+	if kind == model.UseOther {
+		return ""
+	}
+	return kind
+}
+
 // HeldPurpose returns the purpose of a key in a slot, in the form of Held.Use.
 func (s *State) HeldPurpose(slot, fp string) (use string) {
 	if !s.KnowsKey(slot, fp) {
@@ -32,6 +40,26 @@ func (s *State) HeldPurpose(slot, fp string) (use string) {
 	return use
 }
 
+// KeyKind returns the purpose of a key in a slot, as far as any node knows it: one of HeldKinds.
+func (s *State) KeyKind(slot, fingerprint string) string {
+	if _, master := s.Escrow.Masters[fingerprint]; master {
+		return model.UseEscrow
+	}
+	return KindOfUse(s.HeldPurpose(slot, fingerprint))
+}
+
+// KindsOf returns the distinct kinds of the given keys of a slot, in the order of HeldKinds.
+func (s *State) KindsOf(slot string, prints []string) []string {
+	found := map[string]bool{}
+	for _, fp := range prints {
+		found[s.KeyKind(slot, fp)] = true
+		if len(found) == len(model.HeldKinds()) {
+			break
+		}
+	}
+	return slices.DeleteFunc(model.HeldKinds(), func(kind string) bool { return !found[kind] })
+}
+
 // purposeAfterReport returns Held.Use for a key that a node reports as h, and has listed as old.
 func (s *State) purposeAfterReport(slot string, h, old model.Held) string {
 	if s.Replays(earlier.ReportsSetPurposes) {
@@ -41,6 +69,21 @@ func (s *State) purposeAfterReport(slot string, h, old model.Held) string {
 		return h.Use
 	}
 	return commands.StricterUse(s.HeldPurpose(slot, h.Fingerprint), h.NewPurpose(old))
+}
+
+// ReportedPurposes returns the purposes of reported keys that all their copies get, by fingerprint.
+func (s *State) ReportedPurposes(put []model.Held) map[string]string {
+	if s.Replays(earlier.ReportsSetPurposes) {
+		return nil
+	}
+
+	purposes := map[string]string{}
+	for _, h := range put {
+		if h.Use != "" {
+			purposes[h.Fingerprint] = h.Use
+		}
+	}
+	return purposes
 }
 
 // CertifiedPurpose returns the purpose that a person's running act on a node gives a key by a certificate. found is false if there is no

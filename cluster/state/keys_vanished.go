@@ -118,6 +118,12 @@ func (s *State) Expects(slot, fp string) bool {
 	return vanished || (lost && !ordered && !s.KnowsKey(slot, fp))
 }
 
+// ExpectsAll reports whether a slot is expected to have all the keys. A slot's uses do not limit the keys that other programs put into
+// it, so the uses must not keep such keys from being restored.
+func (s *State) ExpectsAll(slot string, keys []string) bool {
+	return len(keys) > 0 && !slices.ContainsFunc(keys, func(fp string) bool { return !s.Expects(slot, fp) })
+}
+
 // ReportedGone returns the keys that a node's report removes.
 func (s *State) ReportedGone(r *commands.ReportKeys, node string) (gone []model.Vanished) {
 	for _, fp := range r.Remove {

@@ -155,3 +155,15 @@ func (c Copies) Best(fp string, holds func(node string) bool) (a model.Availabil
 	}
 	return a
 }
+
+// ofBackup returns the availability of a key in a backup. If the backup needs a wrapping key that no usable token has, the key depends on
+// shares that Keyferry has never seen.
+func (c Copies) ofBackup(f model.StoredBackup) model.Availability {
+	proves := func(node string) bool {
+		return c.Tokens[node] == model.Usable && c.s.Slots[c.slot].HasWrappingKey(node)
+	}
+	if f.Under == "" || slices.ContainsFunc(cow.SortedKeys(c.Tokens), proves) {
+		return model.Restorable
+	}
+	return model.LockedOut
+}

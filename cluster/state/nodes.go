@@ -3,13 +3,21 @@ package state
 import (
 	"crypto/x509"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/earlier"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/cow"
 )
+
+// FindNode finds a member, or says which name is wrong.
+func (s *State) FindNode(name string) (model.Node, error) {
+	n, ok := s.Nodes[name]
+	if !ok {
+		return n, model.Refuse("no-node", name)
+	}
+	return n, nil
+}
 
 // CheckInvite tells whether the code with this hash would let in a node with this name and identity key
 // at the time now. Ask before proposing AdmitNode: the guesses of a stranger do not belong into the log.
@@ -115,34 +123,4 @@ func (s *State) Admits(node string, identity *x509.Certificate) error {
 // Awaited are the nodes that have no certificate of the next owner yet, in order.
 func (s *State) Awaited() []string {
 	return slices.DeleteFunc(cow.SortedKeys(s.Nodes), func(name string) bool { return s.Nodes[name].Renewed != nil })
-}
-
-// Edge is the trust of one node in another, as it is or was; false where there never was any.
-func (s *State) Edge(trusting, trusted string) (model.Edge, bool) {
-	i, found := FindEdge(s.Trust[trusting], trusted)
-	if !found {
-		return model.Edge{}, false
-	}
-	return s.Trust[trusting][i], true
-}
-
-// Trusts tells whether node trusting takes key packages from node trusted.
-func (s *State) Trusts(trusting, trusted string) bool {
-	e, ok := s.Edge(trusting, trusted)
-	return ok && e.Holds()
-}
-
-// TrustedBy are the nodes that node trusting takes key packages from, in order.
-func (s *State) TrustedBy(trusting string) []string {
-	var names []string
-	for _, e := range s.Trust[trusting] {
-		if e.Holds() {
-			names = append(names, e.Node)
-		}
-	}
-	return names
-}
-
-func FindEdge(edges []model.Edge, trusted string) (int, bool) {
-	return slices.BinarySearchFunc(edges, trusted, func(e model.Edge, name string) int { return strings.Compare(e.Node, name) })
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/earlier"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/cow"
 )
@@ -21,6 +22,12 @@ func (s *State) Protocol() int {
 	}
 	return low
 }
+
+// Replays reports whether r applies to the next log entry.
+func (s *State) Replays(r earlier.Rule) bool { return r.AppliesIn(s.Protocol()) }
+
+// KeepsCommandBytes reports whether the next log entry has its command in the bytes that its sender wrote.
+func (s *State) KeepsCommandBytes() bool { return !s.Replays(earlier.LeadersReencodeCommands) }
 
 // Older are the members that an upgrade has not come to yet: others speak a newer Protocol than they.
 func (s *State) Older() []string {

@@ -18,6 +18,16 @@ func (s *State) Approvers(p model.Policy) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return p.Signed && !s.Accounts[name].CanSignApprovals() })
 }
 
+// IsApproverRole reports whether some policy requires approval by the role.
+func (s *State) IsApproverRole(role string) bool {
+	for _, p := range s.Policies {
+		if p.Role == role {
+			return true
+		}
+	}
+	return false
+}
+
 // Holders are the accounts that could use a role now, in order. One that has it for some slots does not
 // count: no policy can be changed with it.
 func (s *State) Holders(role string) []string {

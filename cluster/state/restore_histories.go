@@ -22,9 +22,6 @@ func (s *State) Includes(generation string, seq uint64, hash string) bool {
 	return generation == "" || generation == s.Cluster.Generation || slices.ContainsFunc(s.Forced, began)
 }
 
-// IsRehearsal reports whether the cluster was restored only to rehearse a restore.
-func (s *State) IsRehearsal() bool { return s.Backup.After != nil && s.Backup.After.Rehearsal }
-
 // LostKeysOf returns the keys of a slot, as a restore of s would record them. found says which backups have them.
 func LostKeysOf(s *State, label string, found []model.FoundKey) map[string]model.LostKey {
 	keys := map[string]model.LostKey{}
@@ -48,20 +45,4 @@ func LostKeysOf(s *State, label string, found []model.FoundKey) map[string]model
 
 	s.AddProtections(label, keys)
 	return keys
-}
-
-// KeyRevived reports whether a key is on a token although a later backup says that the lost cluster had given it up, and nobody has
-// decided about that yet.
-func (s *State) KeyRevived(slot, fp string) bool {
-	k := s.LostSlot(slot).Keys[fp]
-	if _, destroyed := s.Destruction(slot, fp); !k.GivenUp || k.Dismissed || destroyed {
-		return false
-	}
-
-	for _, inv := range s.Keys[slot] {
-		if inv.List().Has(fp) {
-			return true
-		}
-	}
-	return false
 }

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"slices"
-
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -52,6 +50,14 @@ func (s *State) LostSlot(label string) model.LostSlot {
 	return s.Backup.After.Slots[label]
 }
 
+// LostBy returns the keys that a slot had before the last restore of the cluster. It is nil if the slot was created later.
+func (s *State) LostBy(slot model.Slot) map[string]model.LostKey {
+	if s.Backup.After == nil || !slot.Had(slot.Label, s.Backup.After.Time) {
+		return nil
+	}
+	return s.LostSlot(slot.Label).Keys
+}
+
 // formerUse returns the purpose of a key that no node knows. It takes the strictest one from the lost cluster, removed tokens, the record
 // of a vanished key, and the backups that the key is being restored from. Empty means neither UseCA nor UseOCSP.
 func (s *State) formerUse(label, fp string) string {
@@ -63,64 +69,4 @@ func (s *State) formerUse(label, fp string) string {
 		}
 	}
 	return use
-}
-
-// KnowsKey reports whether some node has a key in a slot, or remembers that it was removed.
-func (s *State) KnowsKey(label, fp string) bool {
-	for _, inv := range s.Keys[label] {
-		has := inv.List().Has(fp)
-		if _, had := inv.Gone[fp]; has || had {
-			return true
-		}
-	}
-	return false
-}
-
-// ClientsClosedByEvents lists the signing clients that an event has closed, and that nobody has opened, revoked or kept closed, by name.
-func (s *State) ClientsClosedByEvents() []string {
-	return slices.DeleteFunc(cow.SortedKeys(s.Clients), func(name string) bool { return !s.Clients[name].AwaitsDecision() })
-}
-
-// encodeBackup writes the snapshot records for s.Backup. The keys of a lost cluster are too many for one record.
-func (s *State) encodeBackup(w *recordWriter) {
-	if s.Backup.IsZero() {
-		return
-	}
-
-	b := s.Backup
-	var lost map[string]model.LostSlot
-	if b.After != nil {
-		after := *b.After
-		lost = after.Slots
-		after.Slots = nil
-		b.After = &after
-	}
-
-	b.Keys = nil
-	b.Tested = nil
-	b.Proved = nil
-	w.put(record{Type: "backup", Value: b})
-	putAll(w, "backed-up", s.Backup.Keys)
-	putAll(w, "tested", s.Backup.Tested)
-	putAll(w, "proved", s.Backup.Proved)
-
-	for _, label := range cow.SortedKeys(lost) {
-		slot := lost[label]
-		slot.Keys = nil
-		w.put(record{Type: "lost-slot", Key: label, Value: slot})
-		putAll(w, "lost-key", lost[label].Keys)
-	}
-}
-
-// readLost reads the records that encodeBackup writes after the first.
-func (r *reader) readLost(raw rawRecord) error {
-	after := r.state.Backup.After
-	if after == nil {
-		return model.Errorf(model.Internal, "a lost slot without a restore")
-	}
-	if raw.Type == "lost-slot" {
-		r.slot = raw.Key
-		return set(&after.Slots, raw.Key, raw.Value)
-	}
-	return within(after.Slots, r.slot, func(slot *model.LostSlot) error { return set(&slot.Keys, raw.Key, raw.Value) })
 }

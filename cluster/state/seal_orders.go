@@ -94,6 +94,12 @@ func WasSealed(s *State, label, fp string) bool {
 	return !slices.ContainsFunc(holders, func(node string) bool { return s.Keys[label][node].List().Get(fp).Extractable })
 }
 
+// SealRequested reports whether the client that has created a key has asked to seal it, and has that right now. An order outlasts both.
+func (s *State) SealRequested(slot, fp string) bool {
+	u := s.Unmet[model.DestructionName(slot, fp)]
+	return u.Sealable && s.Clients[u.Client].SealsIn(slot)
+}
+
 // sealedForClient reports whether a key is to be sealed because its program has asked for that.
 func (s *State) sealedForClient(label, fp string) bool {
 	return s.Seals[model.DestructionName(label, fp)].Requested() || s.SealRequested(label, fp)

@@ -99,6 +99,11 @@ func OpeningRequested(s *State, client string, now time.Time) bool {
 	return false
 }
 
+// ClientsClosedByEvents lists the signing clients that an event has closed, and that nobody has opened, revoked or kept closed, by name.
+func (s *State) ClientsClosedByEvents() []string {
+	return slices.DeleteFunc(cow.SortedKeys(s.Clients), func(name string) bool { return !s.Clients[name].AwaitsDecision() })
+}
+
 // MayRegister refuses a certificate for a client that cannot work, or one that lasts too long or belongs to another client.
 func (s *State) MayRegister(p model.Client, c model.MachineCertificate, now time.Time) error {
 	switch {

@@ -50,6 +50,11 @@ func (s *State) Claimant(slot string, claims []string, now time.Time) (model.Act
 	return model.Act{}, false
 }
 
+// ReservesNames reports whether a running act holds the names of a key until it ends.
+func (s *State) ReservesNames(act model.Act) bool {
+	return len(act.Claims.Items()) > 0 && s.keepsNames(act)
+}
+
 // keepsNames reports whether an act holds its claims until it ends, however long that takes: its token may already have a key with those
 // names. A PKCS#11 client must be able to repeat its call on another node, so its claims expire.
 func (s *State) keepsNames(act model.Act) bool {

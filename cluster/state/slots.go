@@ -7,25 +7,58 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// KeyKind returns the purpose of a key in a slot, as far as any node knows it: one of HeldKinds.
-func (s *State) KeyKind(slot, fingerprint string) string {
-	if _, master := s.Escrow.Masters[fingerprint]; master {
-		return model.UseEscrow
-	}
-	return KindOfUse(s.HeldPurpose(slot, fingerprint))
-}
-
-// Deselect removes a deleted account from all slots, because a later account with that name is another person.
-func (s *State) Deselect(account string) {
-	for _, slots := range []*map[string]model.Slot{&s.Slots, &s.Removed} {
-		for _, name := range cow.SortedKeys(*slots) {
-			slot := (*slots)[name]
-			if at := slices.Index(slot.Settings.Selected, account); at >= 0 {
-				slot.Settings.Selected = slices.Delete(slices.Clone(slot.Settings.Selected), at, at+1)
-				*slots = cow.With(*slots, name, slot)
-			}
+// AllSlots returns the current slots and then the removed ones, each in order.
+func (s *State) AllSlots() []model.Slot {
+	all := make([]model.Slot, 0, len(s.Slots)+len(s.Removed))
+	for _, slots := range []map[string]model.Slot{s.Slots, s.Removed} {
+		for _, name := range cow.SortedKeys(slots) {
+			all = append(all, slots[name])
 		}
 	}
+	return all
+}
+
+// IsCurrent reports whether slot is in State.Slots, and is not a removed slot with the same label.
+func (s *State) IsCurrent(slot model.Slot) bool {
+	now, there := s.Slots[slot.Label]
+	return there && now.Created.Equal(slot.Created)
+}
+
+// WithIDs returns the slots with the given IDs that are still known.
+func (s *State) WithIDs(ids []string) []model.Slot {
+	if len(ids) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(s.AllSlots(), func(slot model.Slot) bool { return !slices.Contains(ids, slot.ID()) })
+}
+
+// SlotLabels returns the labels of slots, without duplicates.
+func SlotLabels(slots []model.Slot) (list []string) {
+	for _, slot := range slots {
+		list = append(list, slot.Label)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(list)))
+}
+
+func (s *State) FindSlot(label string) (model.Slot, error) {
+	slot, ok := s.Slots[label]
+	if !ok {
+		return slot, model.Refuse("no-slot", label)
+	}
+	return slot, nil
+}
+
+// FindSeat finds what node has in slot label.
+func (s *State) FindSeat(label, node string) (model.Slot, model.Seat, error) {
+	slot, err := s.FindSlot(label)
+	if err != nil {
+		return slot, model.Seat{}, err
+	}
+	seat, ok := slot.Seats[node]
+	if !ok {
+		return slot, seat, model.Refuse("no-token", node, label)
+	}
+	return slot, seat, nil
 }
 
 // RestrictionsOf returns the restrictions of a slot, or nil if it has none.
@@ -35,34 +68,4 @@ func (s *State) RestrictionsOf(label string) *model.Restrictions {
 		return nil
 	}
 	return &model.Restrictions{Cluster: s.Cluster.ID, Settings: slot.Settings, Isolated: slot.Isolated, Policies: slot.OwnPolicies()}
-}
-
-// ExpectsAll reports whether a slot is expected to have all the keys. A slot's uses do not limit the keys that other programs put into
-// it, so the uses must not keep such keys from being restored.
-func (s *State) ExpectsAll(slot string, keys []string) bool {
-	return len(keys) > 0 && !slices.ContainsFunc(keys, func(fp string) bool { return !s.Expects(slot, fp) })
-}
-
-// KindsOf returns the distinct kinds of the given keys of a slot, in the order of HeldKinds.
-func (s *State) KindsOf(slot string, prints []string) []string {
-	found := map[string]bool{}
-	for _, fp := range prints {
-		found[s.KeyKind(slot, fp)] = true
-		if len(found) == len(model.HeldKinds()) {
-			break
-		}
-	}
-	return slices.DeleteFunc(model.HeldKinds(), func(kind string) bool { return !found[kind] })
-}
-
-// ofBackup returns the availability of a key in a backup. If the backup needs a wrapping key that no usable token has, the key depends on
-// shares that Keyferry has never seen.
-func (c Copies) ofBackup(f model.StoredBackup) model.Availability {
-	proves := func(node string) bool {
-		return c.Tokens[node] == model.Usable && c.s.Slots[c.slot].HasWrappingKey(node)
-	}
-	if f.Under == "" || slices.ContainsFunc(cow.SortedKeys(c.Tokens), proves) {
-		return model.Restorable
-	}
-	return model.LockedOut
 }

@@ -2,6 +2,7 @@ package state
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
@@ -62,20 +63,17 @@ func (keys *RemovedKeys) Add(fp string, k model.RemovedKey) {
 	(*keys)[fp] = k
 }
 
-// HeldUse converts one of KeyKinds to the form of Held.Use.
-func HeldUse(kind string) string {
-	if kind == model.UseOther {
-		return ""
+// NowIn returns the label of the slot that now has t, a removed token of the slot left, or "". Serial numbers are not unique, so a token
+// on another node or module counts only if it has brought keys of left.
+func (s *State) NowIn(left model.Slot, t model.RemovedToken) string {
+	for _, label := range cow.SortedKeys(s.Slots) {
+		for node, seat := range s.Slots[label].Seats {
+			if t.Serial != "" && seat.Serial == t.Serial && ((node == t.Node && seat.Module == t.Module) || slices.Contains(seat.From.Items(), left.ID())) {
+				return label
+			}
+		}
 	}
-	return kind
-}
-
-// LostBy returns the keys that a slot had before the last restore of the cluster. It is nil if the slot was created later.
-func (s *State) LostBy(slot model.Slot) map[string]model.LostKey {
-	if s.Backup.After == nil || !slot.Had(slot.Label, s.Backup.After.Time) {
-		return nil
-	}
-	return s.LostSlot(slot.Label).Keys
+	return ""
 }
 
 // CheckRemovedLimit refuses a new token if there would be no room to remember it when it is removed.
@@ -87,28 +85,4 @@ func (s *State) CheckRemovedLimit(label string) error {
 		return model.Refuse("former-full", label)
 	}
 	return nil
-}
-
-// putSlot writes a slot, and then its seats and former keys, which are too many for one record.
-func (w *recordWriter) putSlot(kind, name string, slot model.Slot) {
-	seats := slot.Seats
-	keys := slot.Removed.Keys
-	slot.Seats = nil
-	slot.Removed.Keys = nil
-	w.put(record{Type: kind, Key: name, Value: slot})
-	putAll(w, "seat", seats)
-	putAll(w, kind+"-key", keys)
-}
-
-// readFormer reads the records of removed slots and former keys.
-func (r *reader) readFormer(raw rawRecord) error {
-	add := func(slot *model.Slot) error { return set(&slot.Removed.Keys, raw.Key, raw.Value) }
-	switch raw.Type {
-	case "slot-key":
-		return within(r.state.Slots, r.slot, add)
-	case "removed-key":
-		return within(r.state.Removed, r.slot, add)
-	}
-	r.slot = raw.Key
-	return set(&r.state.Removed, raw.Key, raw.Value)
 }

@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/json"
+	"io"
 	"reflect"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -43,3 +44,9 @@ func (s *State) format() string {
 
 // FieldsProtocol returns the protocol that the fields which are set in s need, or 0 if MinProtocol has them all.
 func FieldsProtocol(s *State) int { return commands.FieldsSince(reflect.ValueOf(s)) }
+
+// ReadBackup reads the State in a backup.
+func ReadBackup(from io.Reader) (*State, error) { return ReadSnapshot(from) }
+
+// WriteBackup writes the State for a backup.
+func (s *State) WriteBackup(to io.Writer) error { return WriteSnapshot(s, to) }

@@ -222,6 +222,19 @@ func (r *reader) readSlots(raw rawRecord) error {
 	return errOtherTopic
 }
 
+// readFormer reads the records of removed slots and former keys.
+func (r *reader) readFormer(raw rawRecord) error {
+	add := func(slot *model.Slot) error { return set(&slot.Removed.Keys, raw.Key, raw.Value) }
+	switch raw.Type {
+	case "slot-key":
+		return within(r.state.Slots, r.slot, add)
+	case "removed-key":
+		return within(r.state.Removed, r.slot, add)
+	}
+	r.slot = raw.Key
+	return set(&r.state.Removed, raw.Key, raw.Value)
+}
+
 // readKeys reads the packages, and what is ordered or remembered about keys.
 func (r *reader) readKeys(raw rawRecord) error {
 	s := r.state
@@ -307,6 +320,19 @@ func (r *reader) readBackups(raw rawRecord) error {
 		return set(&s.Escrow.Replacements, raw.Key, raw.Value)
 	}
 	return errOtherTopic
+}
+
+// readLost reads the records that encodeBackup writes after the first.
+func (r *reader) readLost(raw rawRecord) error {
+	after := r.state.Backup.After
+	if after == nil {
+		return model.Errorf(model.Internal, "a lost slot without a restore")
+	}
+	if raw.Type == "lost-slot" {
+		r.slot = raw.Key
+		return set(&after.Slots, raw.Key, raw.Value)
+	}
+	return within(after.Slots, r.slot, func(slot *model.LostSlot) error { return set(&slot.Keys, raw.Key, raw.Value) })
 }
 
 // beginInventory reads the record of an inventory, which its keys follow.

@@ -148,6 +148,17 @@ func (s *State) encodeSlots(w *recordWriter) {
 	}
 }
 
+// putSlot writes a slot, and then its seats and former keys, which are too many for one record.
+func (w *recordWriter) putSlot(kind, name string, slot model.Slot) {
+	seats := slot.Seats
+	keys := slot.Removed.Keys
+	slot.Seats = nil
+	slot.Removed.Keys = nil
+	w.put(record{Type: kind, Key: name, Value: slot})
+	putAll(w, "seat", seats)
+	putAll(w, kind+"-key", keys)
+}
+
 // encodePackages writes each package, followed by its receipts and refusals.
 func (s *State) encodePackages(w *recordWriter) {
 	for _, id := range cow.SortedKeys(s.Packages) {
@@ -182,6 +193,44 @@ func (s *State) encodeAudit(w *recordWriter) {
 	}
 	for _, c := range s.Checkpoints {
 		w.put(record{Type: "checkpoint", Value: c})
+	}
+}
+
+// encodeBackup writes the snapshot records for s.Backup. The keys of a lost cluster are too many for one record.
+func (s *State) encodeBackup(w *recordWriter) {
+	if s.Backup.IsZero() {
+		return
+	}
+
+	b := s.Backup
+	var lost map[string]model.LostSlot
+	if b.After != nil {
+		after := *b.After
+		lost = after.Slots
+		after.Slots = nil
+		b.After = &after
+	}
+
+	b.Keys = nil
+	b.Tested = nil
+	b.Proved = nil
+	w.put(record{Type: "backup", Value: b})
+	putAll(w, "backed-up", s.Backup.Keys)
+	putAll(w, "tested", s.Backup.Tested)
+	putAll(w, "proved", s.Backup.Proved)
+
+	for _, label := range cow.SortedKeys(lost) {
+		slot := lost[label]
+		slot.Keys = nil
+		w.put(record{Type: "lost-slot", Key: label, Value: slot})
+		putAll(w, "lost-key", lost[label].Keys)
+	}
+}
+
+func (s *State) encodeNotices(w *recordWriter) {
+	if l := s.Notices; l.Version > 0 {
+		w.put(record{Type: "notices", Value: model.Notices{Version: l.Version, Recipients: l.Recipients}})
+		putAll(w, "notice", l.List)
 	}
 }
 

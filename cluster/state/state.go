@@ -89,33 +89,3 @@ func (s *State) Hash() string {
 	}
 	return hex.EncodeToString(h.Sum(nil))
 }
-
-// FindNode finds a member, or says which name is wrong.
-func (s *State) FindNode(name string) (model.Node, error) {
-	n, ok := s.Nodes[name]
-	if !ok {
-		return n, model.Refuse("no-node", name)
-	}
-	return n, nil
-}
-
-func (s *State) FindSlot(label string) (model.Slot, error) {
-	slot, ok := s.Slots[label]
-	if !ok {
-		return slot, model.Refuse("no-slot", label)
-	}
-	return slot, nil
-}
-
-// FindSeat finds what node has in slot label.
-func (s *State) FindSeat(label, node string) (model.Slot, model.Seat, error) {
-	slot, err := s.FindSlot(label)
-	if err != nil {
-		return slot, model.Seat{}, err
-	}
-	seat, ok := slot.Seats[node]
-	if !ok {
-		return slot, seat, model.Refuse("no-token", node, label)
-	}
-	return slot, seat, nil
-}

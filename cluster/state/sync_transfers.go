@@ -8,6 +8,18 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
+// PackageFor finds a package of which node is a receiver.
+func (s *State) PackageFor(id, node string) (model.Package, error) {
+	p, ok := s.Packages[id]
+	if !ok {
+		return p, model.Refuse("no-package", id)
+	}
+	if !slices.Contains(p.Receivers, node) {
+		return p, model.Refuse("package-of-others", id, node)
+	}
+	return p, nil
+}
+
 // Trips finds the packages with the given keys. Its cost is linear in the keys of the slot's recorded packages, not per node.
 func (s *State) Trips(slot string, keys []string, now time.Time) model.Trips {
 	trips := model.Trips{By: map[string][]*model.TrackedPackage{}, Held: s.Keys[slot]}

@@ -1,0 +1,39 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+)
+
+func (s *State) SavedBy(m model.Meta) model.Saved {
+	return model.Saved{By: m.Actor.String(), Node: m.Node, Time: m.Time, Version: s.Index}
+}
+
+// OutboundSecrets returns the IDs of the secrets that destinations and recipients need, also those that wait for approval.
+func (s *State) OutboundSecrets() []string {
+	var ids []string
+	for _, d := range s.Destinations {
+		ids = append(ids, d.Secret)
+	}
+
+	for _, r := range s.Recipients {
+		ids = append(ids, r.Secret)
+	}
+
+	for _, a := range s.Approvals {
+		if a.State != model.ApprovalWaiting || (a.Kind != model.ActDestinationSet && a.Kind != model.ActRecipientSet) {
+			continue
+		}
+		switch cmd, _ := commands.DecodeCommand(a.Kind, a.Data); c := cmd.(type) {
+		case *commands.SetDestination:
+			ids = append(ids, c.Destination.Secret)
+		case *commands.SetRecipient:
+			ids = append(ids, c.Recipient.Secret)
+		}
+	}
+
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == "" })
+}
