@@ -109,7 +109,7 @@ func addedAccess(s *state.State, cmd commands.Command, m model.Meta) []access.Ch
 		return intendedAccess(act, s, m)
 	}
 	if declared := rules.Of(cmd).Access; declared != nil {
-		return declared(s, m)
+		return declared(s)
 	}
 	after := s.ScratchCopy()
 	if apply(cmd, after, m) != nil {

@@ -45,7 +45,7 @@ func applyPutAccount(c *commands.PutAccount, s *state.State, m model.Meta) error
 	before := *s
 	s.Accounts = cow.With(s.Accounts, c.Name, a)
 	if a.Disabled {
-		meet(s, s.AccountIncident(c.Name, "the account was disabled", m))
+		handleIncident(s, s.AccountIncident(c.Name, "the account was disabled", m))
 	}
 	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name))
 }
@@ -94,7 +94,7 @@ func applyRemoveAccount(c *commands.RemoveAccount, s *state.State, m model.Meta)
 		return err
 	}
 	before := *s
-	meet(s, s.AccountIncident(c.Name, "the account was removed", m))
+	handleIncident(s, s.AccountIncident(c.Name, "the account was removed", m))
 	s.Accounts, s.Custodians = cow.Without(s.Accounts, c.Name), cow.Without(s.Custodians, c.Name)
 	deselectAccount(s, c.Name)
 	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name))

@@ -35,7 +35,7 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.AdmitNode:
 		return applyAdmitNode(c, s, m)
 	case *commands.AdmitSeat:
-		return applyAdmitSeat(c, s, m)
+		return applyAdmitSeat(c, s)
 	case *commands.AdoptExported:
 		return applyAdoptExported(c, s, m)
 	case *commands.AdoptPolicySet:
@@ -53,7 +53,7 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.CertifyUnder:
 		return applyCertifyUnder(c, s, m)
 	case *commands.ChangeClient:
-		return applyChangeClient(c, s, m)
+		return applyChangeClient(c, s)
 	case *commands.CloseExport:
 		return applyCloseExport(c, s, m)
 	case *commands.CloseClient:
@@ -75,7 +75,7 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.DismissItem:
 		return applyDismissItem(c, s, m)
 	case *commands.DropEscrowed:
-		return applyDropEscrowed(c, s, m)
+		return applyDropEscrowed(c, s)
 	case *commands.EndAct:
 		return applyEndAct(c, s, m)
 	case *commands.EndPeriod:
@@ -87,17 +87,17 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.ExpectKeys:
 		return applyExpectKeys(c, s, m)
 	case *commands.ExtendLease:
-		return applyExtendLease(c, s, m)
+		return applyExtendLease(s, m)
 	case *commands.FinishRestore:
-		return applyFinishRestore(c, s, m)
+		return applyFinishRestore(s, m)
 	case *commands.FollowDeletion:
 		return applyFollowDeletion(c, s, m)
 	case *commands.ForceRule:
 		return applyForceRule(c, s, m)
 	case *commands.ForgetCarried:
-		return applyForgetCarried(c, s, m)
+		return applyForgetCarried(c, s)
 	case *commands.ForgetDestroyed:
-		return applyForgetDestroyed(c, s, m)
+		return applyForgetDestroyed(c, s)
 	case *commands.ForgetSlot:
 		return applyForgetSlot(c, s, m)
 	case *commands.FreezeKey:
@@ -113,7 +113,7 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.KeepKeys:
 		return applyKeepKeys(c, s, m)
 	case *commands.LeavePolicySet:
-		return applyLeavePolicySet(c, s, m)
+		return applyLeavePolicySet(c, s)
 	case *commands.LeaveSlot:
 		return applyLeaveSlot(c, s, m)
 	case *commands.OpenExport:
@@ -149,7 +149,7 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.RecordNote:
 		return applyRecordNote(c, s, m)
 	case *commands.RecordNotices:
-		return applyRecordNotices(c, s, m)
+		return applyRecordNotices(c, s)
 	case *commands.RecordPackage:
 		return applyRecordPackage(c, s, m)
 	case *commands.RecordReceipt:
@@ -161,39 +161,39 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.ReleaseKeys:
 		return applyReleaseKeys(c, s, m)
 	case *commands.ReleaseLease:
-		return applyReleaseLease(c, s, m)
+		return applyReleaseLease(s, m)
 	case *commands.RemoveAccount:
 		return applyRemoveAccount(c, s, m)
 	case *commands.RemoveApp:
 		return applyRemoveApp(c, s, m)
 	case *commands.RemoveBackupCard:
-		return applyRemoveBackupCard(c, s, m)
+		return applyRemoveBackupCard(c, s)
 	case *commands.RemoveCustodianCard:
 		return applyRemoveCustodianCard(c, s, m)
 	case *commands.RemoveDestination:
-		return applyRemoveDestination(c, s, m)
+		return applyRemoveDestination(c, s)
 	case *commands.RemoveFactor:
 		return applyRemoveFactor(c, s, m)
 	case *commands.RemoveInvite:
-		return applyRemoveInvite(c, s, m)
+		return applyRemoveInvite(c, s)
 	case *commands.RemoveMaster:
-		return applyRemoveMaster(c, s, m)
+		return applyRemoveMaster(c, s)
 	case *commands.RemoveNode:
 		return applyRemoveNode(c, s, m)
 	case *commands.RemovePolicy:
-		return applyRemovePolicy(c, s, m)
+		return applyRemovePolicy(c, s)
 	case *commands.RemoveRecipient:
-		return applyRemoveRecipient(c, s, m)
+		return applyRemoveRecipient(c, s)
 	case *commands.RemoveSeat:
 		return applyRemoveSeat(c, s, m)
 	case *commands.RemoveSplit:
-		return applyRemoveSplit(c, s, m)
+		return applyRemoveSplit(c, s)
 	case *commands.RenewClient:
 		return applyRenewClient(c, s, m)
 	case *commands.ReplaceIdentity:
 		return applyReplaceIdentity(c, s, m)
 	case *commands.ReplaceOwner:
-		return applyReplaceOwner(c, s, m)
+		return applyReplaceOwner(c, s)
 	case *commands.ReportAgent:
 		return applyReportAgent(c, s, m)
 	case *commands.ReportBackedUp:
@@ -211,9 +211,9 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.ReportEscrowed:
 		return applyReportEscrowed(c, s, m)
 	case *commands.ReportFactor:
-		return applyReportFactor(c, s, m)
+		return applyReportFactor(c, s)
 	case *commands.ReportKeyAgain:
-		return applyReportKeyAgain(c, s, m)
+		return applyReportKeyAgain(c, s)
 	case *commands.ReportKeys:
 		return applyReportKeys(c, s, m)
 	case *commands.ReportLock:
@@ -245,7 +245,7 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.RestoreKeys:
 		return applyRestoreKeys(c, s, m)
 	case *commands.ReopenClient:
-		return applyReopenClient(c, s, m)
+		return applyReopenClient(c, s)
 	case *commands.RetireIdentity:
 		return applyRetireIdentity(c, s, m)
 	case *commands.RevokeAPIToken:
@@ -253,11 +253,11 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.RevokeCertificate:
 		return applyRevokeCertificate(c, s, m)
 	case *commands.RevokeClient:
-		return applyRevokeClient(c, s, m)
+		return applyRevokeClient(c, s)
 	case *commands.SetBackupPlan:
-		return applySetBackupPlan(c, s, m)
+		return applySetBackupPlan(c, s)
 	case *commands.SetCRL:
-		return applySetCRL(c, s, m)
+		return applySetCRL(c, s)
 	case *commands.SetDestination:
 		return applySetDestination(c, s, m)
 	case *commands.SetDomain:
@@ -265,9 +265,9 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.SetEscrowSlot:
 		return applySetEscrowSlot(c, s, m)
 	case *commands.SetIsolation:
-		return applySetIsolation(c, s, m)
+		return applySetIsolation(c, s)
 	case *commands.SetLevel:
-		return applySetLevel(c, s, m)
+		return applySetLevel(c, s)
 	case *commands.SetNode:
 		return applySetNode(c, s, m)
 	case *commands.SetSlotSettings:
@@ -293,7 +293,7 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.SetTrust:
 		return applySetTrust(c, s, m)
 	case *commands.SetVote:
-		return applySetVote(c, s, m)
+		return applySetVote(c, s)
 	case *commands.SetWrappingKey:
 		return applySetWrappingKey(c, s, m)
 	case *commands.SettleStolen:
@@ -315,14 +315,14 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.Withdraw:
 		return applyWithdraw(c, s, m)
 	case *commands.WithdrawDestruction:
-		return applyWithdrawDestruction(c, s, m)
+		return applyWithdrawDestruction(c, s)
 	}
 	panic("fsm: the command " + cmd.Kind() + " has no effect")
 }
 
-// allowed refuses a command that takes more than its permission, depending on what it changes. It runs before policies are checked,
+// checkConditions refuses a command that takes more than its permission, depending on what it changes. It runs before policies are checked,
 // so that nobody approves a command that would be refused.
-func allowed(cmd commands.Command, s *state.State, m model.Meta) error {
+func checkConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 	switch c := cmd.(type) { // these try their change on a copy of s
 	case *commands.AddClient:
 		return addClientAllowed(c, s, m)

@@ -31,11 +31,11 @@ func passPolicies(s *state.State, cmd commands.Command, m model.Meta) error {
 		return err
 	}
 	a, asked := s.WaitingApproval(hash, m)
-	if !asked || outdated(s, a, cmd, m) {
+	if !asked || gainsChanged(s, a, cmd, m) {
 		a = model.Approval{Asker: m.Actor, Node: m.Node, Slot: rules.SlotOf(cmd)}
 	}
 	if n := s.MissingVotes(a, r); n > 0 {
-		e := model.Refuse("needs-approval", state.LegacyCount(n, people(n)), approvers(r))
+		e := model.Refuse("needs-approval", state.LegacyCount(n, countPeople(n)), approverRoles(r))
 		e.Approval = a.ID
 		return e
 	}
@@ -44,10 +44,10 @@ func passPolicies(s *state.State, cmd commands.Command, m model.Meta) error {
 	return nil
 }
 
-// approvers are the roles of those who have to approve under some policies.
-func approvers(rules []model.Policy) model.LegacyValue {
+// approverRoles are the roles of those who have to approve under some policies.
+func approverRoles(policies []model.Policy) model.LegacyValue {
 	var roles []string
-	for _, p := range rules {
+	for _, p := range policies {
 		if !slices.Contains(roles, p.Role) {
 			roles = append(roles, p.Role)
 		}
@@ -55,16 +55,16 @@ func approvers(rules []model.Policy) model.LegacyValue {
 	return model.LegacyValue{Value: strings.Join(roles, ", "), Text: strings.Join(roles, " and ")}
 }
 
-// people is a number of them in words.
-func people(n int) string {
+// countPeople is a number of them in words.
+func countPeople(n int) string {
 	if n == 1 {
 		return "1 person"
 	}
 	return strconv.Itoa(n) + " people"
 }
 
-func endApproval(s *state.State, a model.Approval, m model.Meta, state model.ApprovalState, result string) {
-	a.State, a.Ended, a.Result = state, m.Time, model.ClipTo(result, model.MaxText)
+func endApproval(s *state.State, a model.Approval, m model.Meta, end model.ApprovalState, result string) {
+	a.State, a.Ended, a.Result = end, m.Time, model.ClipTo(result, model.MaxText)
 	if len(a.Data) > model.MaxApprovalData && a.Running == "" {
 		a.Data = nil
 	}
@@ -79,6 +79,18 @@ func withdrawRequests(s *state.State, m model.Meta, why string, which func(model
 			endApproval(s, a, m, model.ApprovalWithdrawn, why)
 		case a.Running != "" && which(a):
 			spendApproval(s, a)
+		}
+	}
+}
+
+// withdrawNodeRequests ends the requests that were made on a node that is no longer a member.
+func withdrawNodeRequests(s *state.State, node string, m model.Meta) {
+	if s.Replays(earlier.VotesOutliveNodes) {
+		return
+	}
+	for _, id := range cow.SortedKeys(s.Approvals) {
+		if a := s.Approvals[id]; a.Node == node && a.StateAt(m.Time) == model.ApprovalWaiting {
+			endApproval(s, a, m, model.ApprovalWithdrawn, "it was asked for on node "+node+", which was removed")
 		}
 	}
 }
@@ -104,7 +116,7 @@ func applyRequestApproval(c *commands.RequestApproval, s *state.State, m model.M
 		return err
 	}
 	if a, asked := s.WaitingApproval(hash, m); asked {
-		if !outdated(s, a, cmd, m) {
+		if !gainsChanged(s, a, cmd, m) {
 			return model.Refuse("requested-already", a.ID)
 		}
 		endApproval(s, a, m, model.ApprovalWithdrawn, "replaced by "+c.ID+": the action would now give other access than when it was requested")
@@ -125,9 +137,9 @@ func applyRequestApproval(c *commands.RequestApproval, s *state.State, m model.M
 		_, lost := describeLosses(losses)
 		detail = model.ClipTo(strings.TrimSuffix("accepted loss: "+lost+"; "+detail, "; "), model.MaxText)
 	}
-	a := model.Approval{ID: c.ID, Hash: hash, Kind: c.Command, Act: commands.ActName(cmd), Object: object, Detail: detail, Slot: rules.SlotOf(cmd),
-		Node: m.Node, Asker: m.Actor,
-		Created: m.Time, Expires: m.Time.Add(model.ApprovalLife), State: model.ApprovalWaiting, Gains: gainsDigest(s, cmd, m, m.Time), Loss: m.Loss}
+	a := model.Approval{ID: c.ID, Hash: hash, Kind: c.Command, Act: commands.ActName(cmd), Object: object, Detail: detail,
+		Slot: rules.SlotOf(cmd), Node: m.Node, Asker: m.Actor, Created: m.Time, Expires: m.Time.Add(model.ApprovalLife),
+		State: model.ApprovalWaiting, Gains: gainsDigest(s, cmd, m, m.Time), Loss: m.Loss}
 	a.ClientKeys = model.ListOf(namedClientKeys(s, cmd, m)...)
 	if m.Actor.Kind == model.ByAccount {
 		a.Since = s.Accounts[m.Actor.Name].Created
@@ -153,7 +165,7 @@ func replaceRequests(s *state.State, cmd commands.Command, by string, m model.Me
 	}
 	for _, id := range cow.SortedKeys(s.Approvals) {
 		a := s.Approvals[id]
-		if a.Kind == cmd.Kind() && a.StateAt(m.Time) == model.ApprovalWaiting && s.SameAsker(a, m.Actor, m.Node) && rules.OfRequest(a).Renews == renews {
+		if a.Kind == cmd.Kind() && a.StateAt(m.Time) == model.ApprovalWaiting && s.AskedBy(a, m.Actor, m.Node) && rules.OfRequest(a).Renews == renews {
 			endApproval(s, a, m, model.ApprovalWithdrawn, "withdrawn by "+m.Actor.String()+", who asked anew with "+by)
 		}
 	}
@@ -170,7 +182,7 @@ func roomForApproval(s *state.State, m model.Meta) error {
 			if oldest == "" || a.Created.Before(s.Approvals[oldest].Created) {
 				oldest = id
 			}
-		case s.SameAsker(a, m.Actor.Owner(), m.Node):
+		case s.AskedBy(a, m.Actor.Owner(), m.Node):
 			mine++
 		}
 	}
@@ -207,19 +219,19 @@ func policiesOn(s *state.State, cmd commands.Command, m model.Meta) []model.Poli
 			acts = append(acts, act)
 		}
 	}
-	var rules []model.Policy
+	var policies []model.Policy
 	for i, act := range acts {
 		if p, ok := s.Policies[act]; ok && !slices.Contains(acts[:i], act) {
-			rules = append(rules, p)
+			policies = append(policies, p)
 		}
 	}
-	rules = append(rules, officers...)
+	policies = append(policies, officers...)
 	for _, p := range slotPolicies(s, cmd, m) {
-		if !slices.Contains(rules, p) {
-			rules = append(rules, p)
+		if !slices.Contains(policies, p) {
+			policies = append(policies, p)
 		}
 	}
-	return rules
+	return policies
 }
 
 // ownActs returns the acts whose policies apply to a command in every State.

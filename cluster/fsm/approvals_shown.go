@@ -79,10 +79,10 @@ func gainsDigest(s *state.State, cmd commands.Command, m model.Meta, requested t
 // RequestOutdated reports whether a waiting request would now give other access than when it was made. It can no longer be approved or used.
 func RequestOutdated(s *state.State, a model.Approval) bool {
 	cmd := commands.Requested(a)
-	return a.State == model.ApprovalWaiting && cmd != nil && outdated(s, a, cmd, s.MetaOfRequest(a))
+	return a.State == model.ApprovalWaiting && cmd != nil && gainsChanged(s, a, cmd, s.MetaOfRequest(a))
 }
 
-// outdated reports whether cmd would now give other access than the request a has recorded. A request without a digest is never outdated.
-func outdated(s *state.State, a model.Approval, cmd commands.Command, m model.Meta) bool {
+// gainsChanged reports whether cmd would now give other access than the request a has recorded. A request without a digest is never outdated.
+func gainsChanged(s *state.State, a model.Approval, cmd commands.Command, m model.Meta) bool {
 	return a.Gains != "" && a.Gains != gainsDigest(s, cmd, m, a.Created)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-// record appends to the audit trail. The States of one line share the array: see State.next. Before there
+// record appends to the audit trail. The States of one line share the array: see Next. Before there
 // is a cluster there is no trail: its first entry is bound to the cluster's id.
 func record(s *state.State, m model.Meta, e model.Entry) {
 	if s.Cluster.ID == "" {
@@ -69,7 +69,7 @@ func recordHSMEvent(s *state.State, c *commands.RecordNote, m model.Meta) {
 	record(s, m, e)
 }
 
-func applyRecordNotices(c *commands.RecordNotices, s *state.State, _ model.Meta) (err error) {
+func applyRecordNotices(c *commands.RecordNotices, s *state.State) (err error) {
 	s.Notices, err = commands.NoticesAfter(s.Notices, c)
 	return err
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-func applyKeyUse(u *model.KeyUse, s *state.State, m model.Meta) {
+func recordKeyUse(u *model.KeyUse, s *state.State, m model.Meta) {
 	scope := model.NewScope(s.ExistingSlots([]string{u.Slot}), u.Key)
 	if u.Operation == model.Signatures {
 		scope.Related = model.RelatedSignature + u.Result
@@ -31,7 +31,7 @@ func applyKeyUse(u *model.KeyUse, s *state.State, m model.Meta) {
 	}
 }
 
-func applyUseLimit(l *model.UseLimit, s *state.State, m model.Meta) {
+func recordUseLimit(l *model.UseLimit, s *state.State, m model.Meta) {
 	object := "node/" + m.Node
 	who := "all clients with a record"
 	if l.Client != "" {
@@ -52,9 +52,9 @@ func applyReportUses(c *commands.ReportUses, s *state.State, m model.Meta) error
 	for _, item := range c.Items {
 		switch {
 		case item.Use != nil:
-			applyKeyUse(item.Use, s, m)
+			recordKeyUse(item.Use, s, m)
 		case item.Limit != nil:
-			applyUseLimit(item.Limit, s, m)
+			recordUseLimit(item.Limit, s, m)
 		case item.Counts != nil:
 			if err := applyReportSigned(item.Counts, s, m); err != nil {
 				return err

@@ -33,7 +33,7 @@ func applySetRecoveryCode(c *commands.SetRecoveryCode, s *state.State, m model.M
 	}
 
 	s.Backup.Code = next
-	rechecked(s, model.ItemCode)
+	markRechecked(s, model.ItemCode)
 	return nil
 }
 
@@ -58,7 +58,7 @@ func retireBackupKey(s *state.State) {
 	b.Earlier = append([]model.EarlierKey{e}, b.Earlier[:min(len(b.Earlier), maxEarlierKeys-1)]...)
 }
 
-func applySetBackupPlan(c *commands.SetBackupPlan, s *state.State, _ model.Meta) error {
+func applySetBackupPlan(c *commands.SetBackupPlan, s *state.State) error {
 	s.Backup.Plan = model.BackupPlan(*c)
 	return nil
 }
@@ -87,8 +87,8 @@ func forgetBackups(s *state.State, node string) {
 	}
 }
 
-// applyReportRollback checks the report again. The node may only have been behind, but here the State is certain to have everything that was committed
-// before the backup was found.
+// applyReportRollback checks the report again. The node may only have been behind, but here the State is certain to have everything that
+// was committed before the backup was found.
 func applyReportRollback(c *commands.ReportRollback, s *state.State, m model.Meta) error {
 	if !s.Reveals(c.Later) {
 		return nil

@@ -35,7 +35,7 @@ func applyPutBackupCard(c *commands.PutBackupCard, s *state.State, m model.Meta)
 	return nil
 }
 
-func applyRemoveBackupCard(c *commands.RemoveBackupCard, s *state.State, _ model.Meta) error {
+func applyRemoveBackupCard(c *commands.RemoveBackupCard, s *state.State) error {
 	i := s.Backup.Cards.Find(c.Point)
 	if i < 0 {
 		return model.Refuse("no-card", model.CardCheck(c.Point))
@@ -92,6 +92,6 @@ func applyProtectBackups(c *commands.ProtectBackups, s *state.State, m model.Met
 	retireBackupKey(s)
 	s.Backup.Cards = model.BackupCards{Known: known, Need: c.Need, Lock: c.Lock, Set: m.Time, By: m.Actor.String()}
 	s.Backup.Code.Lock = nil // no backup is made for the code alone any more
-	rechecked(s, model.ItemCards)
+	markRechecked(s, model.ItemCards)
 	return nil
 }

@@ -108,7 +108,7 @@ func setPlaces(s *state.State, f model.DrilledFile, places []model.KeptAt) {
 	s.Backup.Files = cow.With(s.Backup.Files, f.SHA256, f)
 }
 
-func applyForgetCarried(c *commands.ForgetCarried, s *state.State, _ model.Meta) error {
+func applyForgetCarried(c *commands.ForgetCarried, s *state.State) error {
 	f := s.Backup.Files[c.SHA256]
 	if len(f.Places) == 0 || f.Name != c.Name {
 		return model.Refuse("no-carried")

@@ -25,9 +25,9 @@ func applyRecordDrill(c *commands.RecordDrill, s *state.State, m model.Meta) err
 	return nil
 }
 
-// applyReportTested records the result for each key, and drops outdated results, so that there are no more results than keys. A result stays only for a
-// current key, and only if it is for the same recovery code and backup key as this report. A failure is the exception: other secrets do not
-// repair an HSM, so it stays for as long as the key is current or AbsentKey finds it.
+// applyReportTested records the result for each key, and drops outdated results, so that there are no more results than keys. A result
+// stays only for a current key, and only if it is for the same recovery code and backup key as this report. A failure is the exception:
+// other secrets do not repair an HSM, so it stays for as long as the key is current or AbsentKey finds it.
 func applyReportTested(c *commands.ReportTested, s *state.State, m model.Meta) error {
 	stays := func(slot, fp string, t model.Tested) bool {
 		current := s.ListsKey(slot, fp) || s.Expects(slot, fp)

@@ -30,8 +30,8 @@ func beginRecheck(s *state.State, m model.Meta, rolledBack bool) {
 	voidDrilledFiles(s, "", model.VoidHistory)
 }
 
-// rechecked marks items as checked, if they are open.
-func rechecked(s *state.State, items ...string) {
+// markRechecked marks items as checked, if they are open.
+func markRechecked(s *state.State, items ...string) {
 	var open []string
 	for _, item := range s.Backup.Recheck.Open {
 		if !slices.Contains(items, item) {
@@ -47,9 +47,9 @@ func recheckedByDrill(s *state.State, d model.Drill) {
 	if d.Opens != s.Backup.Opens() {
 		return
 	}
-	rechecked(s, model.ItemCode)
+	markRechecked(s, model.ItemCode)
 	if d.Proved > 0 {
-		rechecked(s, model.ItemCards)
+		markRechecked(s, model.ItemCards)
 	}
 }
 
@@ -61,7 +61,7 @@ func confirmItem(s *state.State, c *commands.DismissItem, m model.Meta) error {
 	case c.Item == model.ItemCode:
 		return model.Refuse("code-needs-proof")
 	}
-	rechecked(s, c.Item)
+	markRechecked(s, c.Item)
 	r := &s.Backup.Recheck
 	r.Dismissed = append(slices.Clip(r.Dismissed), model.Dismissal{Item: c.Item, Time: m.Time, By: m.Actor.String(), Reason: c.Reason})
 	record(s, m, model.Entry{Act: commands.ActRestoreDismiss, Object: "checklist/" + c.Item, Result: model.Done, Detail: c.Reason})

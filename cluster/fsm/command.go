@@ -25,7 +25,7 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 		err = passPolicies(&next, e.Command, m)
 	}
 	if err == nil {
-		err = run(&next, s, e.Command, m)
+		err = applyUnlessLoss(&next, s, e.Command, m)
 	}
 	if err == nil {
 		if !commands.Kinds[e.Kind].Quiet {
@@ -78,7 +78,7 @@ func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
 	if err := rules.CheckIsolation(s, cmd, m); err != nil {
 		return err
 	}
-	_, later := cmd.(*commands.ConfirmLoss) // protocol 5 records its other refusals first, so its method allowed checks this
+	_, later := cmd.(*commands.ConfirmLoss) // protocol 5 records its other refusals first, so rules.CheckConditions checks this
 	if err := m.Actor.InPerson(); err != nil && !r.Scriptable && !later {
 		return err
 	}
@@ -90,14 +90,14 @@ func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
 			return err
 		}
 	}
-	if err := allowed(cmd, s, m); err != nil {
+	if err := checkConditions(cmd, s, m); err != nil {
 		return err
 	}
 	return model.Check(rules.CheckUses(s, cmd, m.Actor), rules.CheckUnchanged(s, cmd))
 }
 
-// run applies a command to s, which is a copy of before, and refuses it if it causes a loss that nobody has named.
-func run(s *state.State, before *state.State, cmd commands.Command, m model.Meta) error {
+// applyUnlessLoss applies a command to s, which is a copy of before, and refuses it if it causes a loss that nobody has named.
+func applyUnlessLoss(s, before *state.State, cmd commands.Command, m model.Meta) error {
 	if err := apply(cmd, s, m); err != nil {
 		return err
 	}

@@ -9,8 +9,10 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// beginActAllowed asks for the same right in the slot whose key signs. It refuses to recover a key where that cannot be approved, and to remove one
-// that keys in escrow need.
+// An act, such as creating a key, runs outside the state machine. This file records its beginning and its end.
+
+// beginActAllowed asks for the same right in the slot whose key signs. It refuses to recover a key where that cannot be approved, and to
+// remove one that keys in escrow need.
 func beginActAllowed(c *commands.BeginAct, s *state.State, m model.Meta) error {
 	if c.Signer != "" {
 		if err := state.Authorize(s, m.Actor, m.Node, c.Permission, c.Signer); err != nil {
@@ -80,16 +82,15 @@ func applyBeginAct(c *commands.BeginAct, s *state.State, m model.Meta) error {
 
 // runningActOf is the record of an act that was authorized.
 func runningActOf(c *commands.BeginAct, s *state.State, m model.Meta) model.Act {
-	act := model.Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time, From: model.ListOf(state.OriginsOfAct(c, s)...),
-		Reclaims: c.Reclaims, Token: c.Token,
-		Claims: model.ListOf(c.AllClaims()...), Domain: c.Domain}
+	act := model.Act{ID: c.ID, Node: m.Node, Actor: m.Actor, Act: c.Act, Object: c.Object, Started: m.Time,
+		From: model.ListOf(state.OriginsOfAct(c, s)...), Reclaims: c.Reclaims, Token: c.Token, Claims: model.ListOf(c.AllClaims()...), Domain: c.Domain}
 	if c.Act == model.ActEscrowRecover {
 		act.Recovers = c.Keys.Items()[0].Fingerprint
 	}
 	if !s.Replays(earlier.ActsOmitKeyChanges) {
 		act.Changes = c.KeyChange()
 	}
-	act.Master, act.Escrows = mayList(c, s)
+	act.Master, act.Escrows = escrowCopyOfAct(c, s)
 	return act
 }
 
@@ -119,7 +120,7 @@ func applyEndAct(c *commands.EndAct, s *state.State, m model.Meta) error {
 	if !ok {
 		return model.Refuse("no-action", c.ID)
 	}
-	if m.Node != act.Node || m.Actor != act.Actor && m.Actor.Kind != model.ByNode {
+	if m.Node != act.Node || (m.Actor != act.Actor && m.Actor.Kind != model.ByNode) {
 		return model.Refuse("action-of-others", c.ID, act.Actor, act.Node)
 	}
 	s.Acts = cow.Without(s.Acts, c.ID)

@@ -87,7 +87,7 @@ func TestScopesHaveWhatCommandsName(t *testing.T) {
 	}
 }
 
-// plainActs have no effects beyond those that BeginAct.rules derives from their fields.
+// plainActs have no effects beyond those that rules.Of derives from their fields.
 var plainActs = strings.Fields(`app.deliver app.restart audit.accept-gap audit.export audit.import audit.prune
 	backup.ask-cards backup.create backup.drill backup.open backup.read-card backup.test card.answer card.pin certs.obey certs.take cluster.rejoin
 	cluster.leave custody.ask-card custody.request data.take domain.create domain.join domain.relock domain.remove-spare domain.replace domain.spare
@@ -101,7 +101,7 @@ func TestActsAreDeclared(t *testing.T) {
 	declared := append(cow.SortedKeys(rules.ActEffects), plainActs...)
 	for _, act := range slices.Concat(begun, declared) {
 		if !slices.Contains(declared, act) {
-			t.Errorf("declare the effects of the act %s in actEffects, or list it in plainActs", act)
+			t.Errorf("declare the effects of the act %s in rules.ActEffects, or list it in plainActs", act)
 		} else if !slices.Contains(begun, act) {
 			t.Errorf("nothing begins the act %s", act)
 		}
@@ -122,7 +122,7 @@ func TestNoListsOfCommands(t *testing.T) {
 		}
 	}
 
-	want := []string{"../state/access_effects_legacy.go", "../state/backup.go", "../state/protocol.go", "../state/signing_agents.go",
+	want := []string{"../state/access_effects_legacy.go", "../state/outbound.go", "../state/protocol.go", "../state/signing_agents.go",
 		"../rules/command_rules.go", "../rules/conditions.go", "../rules/of.go", "../rules/replaces.go", "../fsm/apply.go"}
 	if !slices.Equal(found, want) {
 		t.Errorf("commands are classified in %q, want only %q: declare it with personal, scriptable or report", found, want)

@@ -15,13 +15,13 @@ import (
 )
 
 // Some events put credentials in doubt: somebody else may know them, or their revocation may be lost. credentialRules says what
-// becomes of each kind at each event. Commands call meet, and the guide on credentials shows the table.
+// becomes of each kind at each event. Commands call handleIncident, and the guide on credentials shows the table.
 
 // RuleFor returns what an event does to a kind of credentials.
 func RuleFor(c model.Credential, e model.Event) state.CredentialRule { return credentialRules[e][c] }
 
-// meet applies to each kind of credential the rule that credentialRules has for an event.
-func meet(s *state.State, in state.Incident) {
+// handleIncident applies to each kind of credential the rule that credentialRules has for an event.
+func handleIncident(s *state.State, in state.Incident) {
 	for _, c := range model.Credentials() {
 		rule := RuleFor(c, in.Event)
 		if rule.Unless.AppliesIn(in.Protocol) {
@@ -51,7 +51,7 @@ func revokeTokensOf(s *state.State, in state.Incident) {
 	endAPITokens(s, in.Meta, in.Why, in.Accounts...)
 }
 
-// suspendClients returns a CredentialRule.apply that closes the signing clients with one kind of credential, and puts that in
+// suspendClients returns a CredentialRule.Apply that closes the signing clients with one kind of credential, and puts that in
 // doubt. OpenUntil stays, so that a new enrollment code does not open a client that was closed, or open for a period.
 func suspendClients(kind model.Credential) func(*state.State, state.Incident) {
 	return func(s *state.State, in state.Incident) {

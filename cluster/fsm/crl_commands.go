@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-func applySetCRL(c *commands.SetCRL, s *state.State, _ model.Meta) error {
+func applySetCRL(c *commands.SetCRL, s *state.State) error {
 	l, err := s.CRLOf(c.Of.Slot, c.Of.Key)
 	if err != nil {
 		return err

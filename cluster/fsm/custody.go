@@ -77,7 +77,7 @@ func applyPutSplit(c *commands.PutSplit, s *state.State, m model.Meta) error {
 	return nil
 }
 
-func applyRemoveSplit(c *commands.RemoveSplit, s *state.State, m model.Meta) error {
+func applyRemoveSplit(c *commands.RemoveSplit, s *state.State) error {
 	slot, err := s.FindSlot(c.Slot)
 	if err != nil {
 		return err

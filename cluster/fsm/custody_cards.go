@@ -46,7 +46,7 @@ func removeCard(s *state.State, account string, point []byte) {
 	}
 	s.Custodians = cow.With(s.Custodians, account, c)
 	if c.Cards == nil && !c.HasPassphrase() {
-		delete(s.Custodians, account) // with has copied the map
+		delete(s.Custodians, account) // cow.With has copied the map
 	}
 }
 
@@ -118,7 +118,7 @@ func applyHandOverCard(c *commands.HandOverCard, s *state.State, m model.Meta) e
 		return model.Refuse("no-card", model.CardCheck(c.Point))
 	case from != c.From:
 		return model.Refuse("custodian-cards-changed", cmp.Or(from, c.From))
-	// A hand-over needs approvals only for the access that it widens (access_widening.go). Without a share that changes hands it would
+	// A hand-over needs approvals only for the access that it widens (accessRules). Without a share that changes hands it would
 	// need none, although the card gets the account's next shares.
 	case !slices.ContainsFunc(shares, func(share model.SlotShare) bool { return share.Account != c.Account }):
 		return model.Refuse("card-without-shares", model.CardCheck(c.Point))

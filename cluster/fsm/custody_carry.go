@@ -31,7 +31,7 @@ func applyCarrySeat(c *commands.CarrySeat, s *state.State, m model.Meta) error {
 	for _, generation := range []*int{&seat.Generation, &seat.Next} {
 		if i := slices.IndexFunc(c.Splits, func(p model.Split) bool { return p.Generation == *generation }); i >= 0 && c.Cluster == s.Cluster.ID {
 			p := c.MergeSplit(&slot, &seat, c.Splits[i])
-			mergeKeys(c, s, p)
+			mergeCustodianKeys(c, s, p)
 			*generation = p.Generation
 		}
 	}
@@ -41,7 +41,7 @@ func applyCarrySeat(c *commands.CarrySeat, s *state.State, m model.Meta) error {
 	}
 
 	before := slot
-	if hasDomainOf(c, s, slot) {
+	if takesCarriedDomain(c, s, slot) {
 		slot.Domain = c.Domain
 	}
 
@@ -57,9 +57,9 @@ func applyCarrySeat(c *commands.CarrySeat, s *state.State, m model.Meta) error {
 	return nil
 }
 
-// mergeKeys adds the custodian keys for the shares of p. The cluster may have removed a key from before the fork on purpose, so such a
-// key comes back only if the token could not be opened otherwise.
-func mergeKeys(c *commands.CarrySeat, s *state.State, p model.Split) {
+// mergeCustodianKeys adds the custodian keys for the shares of p. The cluster may have removed a key from before the fork on purpose, so
+// such a key comes back only if the token could not be opened otherwise.
+func mergeCustodianKeys(c *commands.CarrySeat, s *state.State, p model.Split) {
 	// The first pass adds only the keys that were created after the fork. The second adds the others, if the split still cannot be opened.
 	for _, necessary := range []bool{false, true} {
 		if necessary && s.SplitAvailability(c.Slot, p) != model.Unreachable {
@@ -92,8 +92,8 @@ func mergeKeys(c *commands.CarrySeat, s *state.State, p model.Split) {
 	}
 }
 
-// hasDomainOf reports whether the carried domain replaces that of a slot. Tokens check for themselves whether they may join it.
-func hasDomainOf(c *commands.CarrySeat, s *state.State, slot model.Slot) bool {
+// takesCarriedDomain reports whether the carried domain replaces that of a slot. Tokens check for themselves whether they may join it.
+func takesCarriedDomain(c *commands.CarrySeat, s *state.State, slot model.Slot) bool {
 	switch d := slot.Domain; {
 	case c.Domain.ID == "":
 		return false

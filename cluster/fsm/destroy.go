@@ -34,11 +34,11 @@ func applyDestroyKey(c *commands.DestroyKey, s *state.State, m model.Meta) error
 	case !called:
 		return model.Refuse("destroy-another", model.Clip(c.Key), c.Slot, model.Clip(d.Key.Label), model.Clip(c.Label))
 	}
-	return destroy(s, model.EnderOf(m.Actor), d)
+	return orderDestruction(s, model.EnderOf(m.Actor), d)
 }
 
-// turnsUp makes a node that shows a destroyed key destroy it. One that others have deleted stays on nodes that take no part.
-func turnsUp(s *state.State, slot, fp, node string) {
+// destroyFoundCopy makes a node that shows a destroyed key destroy it. One that others have deleted stays on nodes that take no part.
+func destroyFoundCopy(s *state.State, slot, fp, node string) {
 	d, ordered := s.Destruction(slot, fp)
 	if !ordered || d.DeletedOn != "" && !s.Slots[slot].Takes(node) || s.Restoring(d, node) {
 		return

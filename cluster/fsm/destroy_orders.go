@@ -16,9 +16,9 @@ import (
 // An order to destroy a key stays in the State, so that copies which appear later are destroyed too. This file records who decided each
 // order, makes room when the list is full, and withdraws or forgets orders.
 
-// destroy stores destruction orders for keys of one slot. It drops the records that wait for a decision about these keys: acceptances,
-// vanished keys, removals and releases.
-func destroy(s *state.State, ender model.Ender, orders ...model.Destruction) error {
+// orderDestruction stores destruction orders for keys of one slot. It drops the records that wait for a decision about these keys:
+// acceptances, vanished keys, removals and releases.
+func orderDestruction(s *state.State, ender model.Ender, orders ...model.Destruction) error {
 	if err := makeRoomForOrders(s, len(orders), ender); err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func makeRoomForOrders(s *state.State, n int, ender model.Ender) error {
 // actDestroyHere is the act in which a node carries out orders.
 const actDestroyHere = "key.destroy-here"
 
-func applyWithdrawDestruction(c *commands.WithdrawDestruction, s *state.State, _ model.Meta) error {
+func applyWithdrawDestruction(c *commands.WithdrawDestruction, s *state.State) error {
 	d, ordered := s.Destruction(c.Slot, c.Key)
 	switch {
 	case !ordered:
@@ -119,7 +119,7 @@ func applyWithdrawDestruction(c *commands.WithdrawDestruction, s *state.State, _
 	return nil
 }
 
-func applyForgetDestroyed(c *commands.ForgetDestroyed, s *state.State, _ model.Meta) error {
+func applyForgetDestroyed(c *commands.ForgetDestroyed, s *state.State) error {
 	rest := maps.Clone(s.Destroyed)
 	maps.DeleteFunc(rest, func(_ string, d model.Destruction) bool { return d.Time.Before(c.Before) && s.CarriedOut(d) })
 	if len(rest) == len(s.Destroyed) {

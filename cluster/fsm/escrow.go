@@ -40,7 +40,7 @@ func applyPutEscrowed(c *commands.PutEscrowed, s *state.State, m model.Meta) err
 	return nil
 }
 
-func applyDropEscrowed(c *commands.DropEscrowed, s *state.State, _ model.Meta) error {
+func applyDropEscrowed(c *commands.DropEscrowed, s *state.State) error {
 	if e, kept := s.Escrow.Keys[c.Key]; !kept || e.Label != c.Label {
 		return model.Refuse("not-in-escrow", model.Clip(c.Label))
 	}

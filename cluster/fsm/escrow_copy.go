@@ -17,9 +17,9 @@ import (
 //
 // To "list" a copy is to add it to the State. The node that has listed a copy is Escrowed.Node.
 
-// mayList returns which copy an act may add to escrow, by its master escrow key and its fingerprint. Both are empty if the act may add
+// escrowCopyOfAct returns which copy an act may add to escrow, by its master escrow key and its fingerprint. Both are empty if the act may add
 // none. The fingerprint is empty if the act has yet to create the key.
-func mayList(c *commands.BeginAct, s *state.State) (master, fingerprint string) {
+func escrowCopyOfAct(c *commands.BeginAct, s *state.State) (master, fingerprint string) {
 	if s.Replays(earlier.EscrowUnverified) {
 		return "", ""
 	}
@@ -81,8 +81,8 @@ func resolveReplacement(s *state.State, fingerprint string, m model.Meta) {
 		detail = "the failed copy of key " + old.Label + " is replaced by the one with SHA-256 " + next.SHA256
 	}
 	dropReplacement(s, fingerprint)
-	record(s, m, model.Entry{Act: commands.ActEscrowVerify, Object: "escrow/" + fingerprint, Result: model.Done, Detail: model.ClipTo(detail, model.MaxText),
-		Scope: model.NewScope(nil, fingerprint)})
+	record(s, m, model.Entry{Act: commands.ActEscrowVerify, Object: "escrow/" + fingerprint, Result: model.Done,
+		Detail: model.ClipTo(detail, model.MaxText), Scope: model.NewScope(nil, fingerprint)})
 }
 
 // applyReportEscrowed ignores outdated and repeated results. A node can retract a failure, since its HSM may have been at fault, but

@@ -69,7 +69,7 @@ func applyActivateMaster(c *commands.ActivateMaster, s *state.State, m model.Met
 	return nil
 }
 
-func applyRemoveMaster(c *commands.RemoveMaster, s *state.State, _ model.Meta) error {
+func applyRemoveMaster(c *commands.RemoveMaster, s *state.State) error {
 	if _, there := s.Escrow.Masters[c.Key]; !there {
 		return model.Refuse("no-master", model.Clip(c.Key))
 	}

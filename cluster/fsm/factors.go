@@ -95,7 +95,7 @@ func applyRemoveFactor(c *commands.RemoveFactor, s *state.State, m model.Meta) e
 	return s.KeepsApprovers(&before, c.Name)
 }
 
-func applyReportFactor(c *commands.ReportFactor, s *state.State, _ model.Meta) error {
+func applyReportFactor(c *commands.ReportFactor, s *state.State) error {
 	a, ok := s.Accounts[c.Name]
 	if !ok {
 		return model.Refuse("no-account", c.Name)

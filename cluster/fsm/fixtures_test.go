@@ -311,7 +311,7 @@ func viaToken(account, name string) model.Actor {
 	return model.Actor{Kind: model.ByAccount, Name: account, Token: name + "." + model.CertificateHash([]byte(account))[:8]}
 }
 
-// testClient is a good SigningClient called name.
+// testClient is a good Client called name.
 func testClient(name string) model.Client {
 	return model.Client{Name: name, Slot: "payments", Keys: []string{"ca-2026"}, Uses: []string{model.UseCA, model.UseOther},
 		Token: model.CertificateHash([]byte(name)), Until: epoch.AddDate(1, 0, 0), PerMinute: 60}

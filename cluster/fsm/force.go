@@ -10,7 +10,7 @@ import (
 )
 
 func applyForceRule(c *commands.ForceRule, s *state.State, m model.Meta) error {
-	if err := forceAgreed(c, s, m); err != nil {
+	if err := checkForceAgreed(c, s, m); err != nil {
 		return err
 	}
 	f := model.Forced{Generation: c.Generation, Node: m.Node, Time: m.Time, By: m.Actor.String(), Agreed: c.Agreeing(), Index: s.Index,
@@ -26,7 +26,7 @@ func applyForceRule(c *commands.ForceRule, s *state.State, m model.Meta) error {
 	if m.Actor.Kind == model.ByAccount {
 		trusted = append(trusted, m.Actor.Name)
 	}
-	meet(s, state.Incident{Meta: m, Event: model.ForcedRecovery, Protocol: s.Protocol(), Why: "node " + m.Node + " continues alone",
+	handleIncident(s, state.Incident{Meta: m, Event: model.ForcedRecovery, Protocol: s.Protocol(), Why: "node " + m.Node + " continues alone",
 		Accounts: cow.SortedKeys(s.Accounts), Trusted: trusted})
 	beginRecheck(s, m, false)
 	s.Cluster.Generation = c.Generation
@@ -35,10 +35,10 @@ func applyForceRule(c *commands.ForceRule, s *state.State, m model.Meta) error {
 	return nil
 }
 
-// forceAgreed refuses what too few people have agreed to.
-func forceAgreed(c *commands.ForceRule, s *state.State, m model.Meta) error {
+// checkForceAgreed refuses what too few people have agreed to.
+func checkForceAgreed(c *commands.ForceRule, s *state.State, m model.Meta) error {
 	if has, needs, role := s.Agreement(c.Agreed, m.Actor, m.Node); has < needs {
-		return model.Refuse("force-unapproved", state.LegacyCount(needs, people(needs)), role, has)
+		return model.Refuse("force-unapproved", state.LegacyCount(needs, countPeople(needs)), role, has)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func applyAddInvite(c *commands.AddInvite, s *state.State, m model.Meta) error {
 	return nil
 }
 
-func applyRemoveInvite(c *commands.RemoveInvite, s *state.State, m model.Meta) error {
+func applyRemoveInvite(c *commands.RemoveInvite, s *state.State) error {
 	if _, ok := s.Invites[c.Hash]; !ok {
 		return model.Refuse("no-code")
 	}

@@ -100,7 +100,7 @@ func notePut(s *state.State, c *commands.ReportKeys, held *model.Inventory, m mo
 		if !was {
 			handleNewKey(s, c.Slot, h.Fingerprint, m)
 		}
-		turnsUp(s, c.Slot, h.Fingerprint, m.Node)
+		destroyFoundCopy(s, c.Slot, h.Fingerprint, m.Node)
 	}
 	return put
 }

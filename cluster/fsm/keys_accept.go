@@ -62,7 +62,7 @@ func applyAcceptKey(c *commands.AcceptKey, s *state.State, m model.Meta) error {
 	return nil
 }
 
-func applyReportKeyAgain(c *commands.ReportKeyAgain, s *state.State, _ model.Meta) error {
+func applyReportKeyAgain(c *commands.ReportKeyAgain, s *state.State) error {
 	if _, accepted := s.Acceptance(c.Slot, c.Key); !accepted {
 		return model.Refuse("not-accepted", model.Clip(c.Key), c.Slot)
 	}

@@ -14,7 +14,7 @@ import (
 // (State.Uncertified), until they have one again or a person confirms the loss.
 
 // trackCertificates records the keys that a command has left without a certificate, and forgets those that have one again or are gone.
-func trackCertificates(s *state.State, before *state.State, cmd commands.Command, m model.Meta) {
+func trackCertificates(s, before *state.State, cmd commands.Command, m model.Meta) {
 	if before.Replays(earlier.LostCertificatesUnrecorded) {
 		return
 	}

@@ -20,7 +20,7 @@ import (
 //
 // The node where the key was deleted has to prove the deletion (node/keys/inventory/marks.go), and confirm it after the delay. So nothing is
 // deleted because a token was exchanged, restored or cannot be read, or because its node is offline when the delay ends
-// (keys_deletions_postponed.go).
+// (postponeDeletion).
 //
 // This file records the deletions that nodes report. keys_deletions_commands.go has the commands that follow or cancel them.
 

@@ -43,7 +43,8 @@ func applyFollowDeletion(c *commands.FollowDeletion, s *state.State, m model.Met
 	return followDeletion(s, c.Slot, c.Key, m.Node, m)
 }
 
-// postponeDeletion leaves the decision on a deletion to users. Any node may report the missed confirmation, because postponing deletes nothing.
+// postponeDeletion leaves the decision on a deletion to users. Any node may report the missed confirmation, because postponing deletes
+// nothing.
 func postponeDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta) error {
 	inv := s.Keys[c.Slot][c.Missed]
 	due, pending := inv.Unconfirmed()[c.Key]
@@ -103,7 +104,7 @@ func followDeletion(s *state.State, slot, fp, deletedOn string, m model.Meta) er
 	if s.Replays(earlier.OnlyFollowedOrdersPruned) {
 		forgetFollowed(s)
 	}
-	if err := destroy(s, model.EndedByDeletion, d); err != nil {
+	if err := orderDestruction(s, model.EndedByDeletion, d); err != nil {
 		return err
 	}
 
@@ -153,7 +154,7 @@ func applyKeepKeys(c *commands.KeepKeys, s *state.State, m model.Meta) error {
 
 			if gone && !slices.ContainsFunc(ownActs(&commands.RestoreKeys{}), func(act string) bool { return s.Covers(c.Slot, act) }) {
 				inv.Gone = cow.Without(inv.Gone, fp)
-				inv.Released = merged(inv.Released, []string{fp}, m.Time)
+				inv.Released = withTimes(inv.Released, []string{fp}, m.Time)
 			}
 			s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], node, inv))
 		}

@@ -8,8 +8,9 @@ import (
 )
 
 func applyOpenExport(c *commands.OpenExport, s *state.State, m model.Meta) error {
-	e := model.Export{Slot: c.Slot, Keys: c.Keys, Recipient: c.Recipient, Fingerprint: model.RecipientFingerprint(c.Public), Public: c.Public, Reason: c.Reason,
-		By: m.Actor.String(), Opened: m.Time, Until: m.Time.Add(c.Period()), Approved: len(policiesOn(s, c, m)) > 0}
+	e := model.Export{Slot: c.Slot, Keys: c.Keys, Recipient: c.Recipient, Fingerprint: model.RecipientFingerprint(c.Public),
+		Public: c.Public, Reason: c.Reason, By: m.Actor.String(), Opened: m.Time, Until: m.Time.Add(c.Period()),
+		Approved: len(policiesOn(s, c, m)) > 0}
 	endExpiredExports(s, m)
 	s.Exports = cow.With(s.Exports, state.ExportName(e.Slot, e.Fingerprint), e)
 	return nil
@@ -71,7 +72,7 @@ func endExpiredExports(s *state.State, m model.Meta) {
 	endExports(s, m, "its slot was removed", func(e model.Export) bool { return s.Slots[e.Slot].Label == "" })
 }
 
-// closeExports is the CredentialRule.apply that closes exports.
+// closeExports is the CredentialRule.Apply that closes exports.
 func closeExports(s *state.State, in state.Incident) {
 	endExports(s, in.Meta, in.Why, func(e model.Export) bool { return in.Concerns(model.By(e.By)) })
 }

@@ -58,7 +58,7 @@ func finishExport(s *state.State, act model.Act, result string) {
 	}
 }
 
-// doubtExports is the CredentialRule.apply for an event that loses a part of the history. It closes the exports, and records that their
+// doubtExports is the CredentialRule.Apply for an event that loses a part of the history. It closes the exports, and records that their
 // keys may have been exported in that part.
 func doubtExports(s *state.State, in state.Incident) {
 	recordOpenExports(s)

@@ -13,7 +13,7 @@ import (
 )
 
 // removalLife limits how long after a person's act the removal of a last copy counts as that person's decision. For the
-// exception, see takeRemoval.
+// exception, see ../state/keys_last_copy.go.
 const removalLife = 10 * time.Minute
 
 // expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed

@@ -83,7 +83,7 @@ func welcomeKeys(s *state.State, slot, node string, keys []model.Held, held *mod
 
 // trackGivenUp forgets the lost keys that can no longer come back, and logs the end of each loss whose last key is among them. It runs after
 // each command, because a key can also be destroyed before its loss is logged.
-func trackGivenUp(s *state.State, before *state.State, m model.Meta) {
+func trackGivenUp(s, before *state.State, m model.Meta) {
 	if before.Replays(earlier.LostKeysUnlogged) {
 		return
 	}
@@ -173,7 +173,7 @@ func endMassLoss(s *state.State, slot, node string) {
 
 // logLastLosses logs the unlogged keys of the tokens that a command has taken out of their slots. It ends their losses, except those that
 // another node can go on watching.
-func logLastLosses(s *state.State, before *state.State, m model.Meta) {
+func logLastLosses(s, before *state.State, m model.Meta) {
 	for _, slot := range cow.SortedKeys(before.Keys) {
 		for _, node := range cow.SortedKeys(before.Keys[slot]) {
 			inv := before.Keys[slot][node]

@@ -16,7 +16,7 @@ import (
 
 // trackKeys records the keys that a command has taken from their last token, and forgets those that are back. It compares the
 // states, so that it also covers commands that remove nodes or tokens indirectly.
-func trackKeys(s *state.State, before *state.State, cmd commands.Command, m model.Meta) {
+func trackKeys(s, before *state.State, cmd commands.Command, m model.Meta) {
 	var gone []model.Vanished
 	report, reports := cmd.(*commands.ReportKeys)
 	_, upgrades := cmd.(*commands.SetNode)
@@ -64,7 +64,7 @@ func welcomeBack(s *state.State, r *commands.ReportKeys, node string) {
 
 // recordVanished adds keys to State.Vanished and to the audit log. It cannot refuse, because they are already gone. If the list is
 // full, only keys with a purpose are added, up to a second limit.
-func recordVanished(s *state.State, before *state.State, keys []model.Vanished, m model.Meta) {
+func recordVanished(s, before *state.State, keys []model.Vanished, m model.Meta) {
 	if len(keys) == 0 {
 		return
 	}
@@ -144,5 +144,5 @@ func applyConfirmLoss(c *commands.ConfirmLoss, s *state.State, m model.Meta) err
 		confirmUncertified(s, c.Slot, c.Keys)
 		return nil
 	}
-	return destroy(s, model.EndedByLoss, orders...)
+	return orderDestruction(s, model.EndedByLoss, orders...)
 }

@@ -271,7 +271,7 @@ func TestOrdersLeaveRoomForPeople(t *testing.T) {
 		}
 
 		if c.refused {
-			if err := applyForgetDestroyed(&commands.ForgetDestroyed{Before: epoch.Add(-100 * time.Hour)}, next, model.Meta{}); err != nil {
+			if err := applyForgetDestroyed(&commands.ForgetDestroyed{Before: epoch.Add(-100 * time.Hour)}, next); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := destroy(next, c.by); err != nil {

@@ -56,7 +56,7 @@ func applyConnectNode(c *commands.ConnectNode, s *state.State, m model.Meta) err
 
 func applyRemoveNode(c *commands.RemoveNode, s *state.State, m model.Meta) error {
 	if left, was := s.RemovedMember(c.Node); was && c.Stolen {
-		return stolen(s, left, m)
+		return recordTheft(s, left, m)
 	}
 
 	n, err := s.FindNode(c.Node)
@@ -75,7 +75,7 @@ func applyRemoveNode(c *commands.RemoveNode, s *state.State, m model.Meta) error
 		if c.Node == m.Node {
 			return model.Refuse("stolen-itself", c.Node)
 		}
-		if err := stolen(s, n, m); err != nil {
+		if err := recordTheft(s, n, m); err != nil {
 			return err
 		}
 	}
@@ -88,7 +88,7 @@ func applyRemoveNode(c *commands.RemoveNode, s *state.State, m model.Meta) error
 // forgetNode drops all that is known of a node, except its identity keys.
 func forgetNode(s *state.State, node string, m model.Meta) {
 	n, protocol := s.Nodes[node], s.Protocol()
-	retire(s, append(slices.Clone(n.Past), model.PastIdentity{Key: n.Key}))
+	retireIdentityKeys(s, append(slices.Clone(n.Past), model.PastIdentity{Key: n.Key}))
 	s.Nodes = cow.Without(s.Nodes, node)
 	withdrawNodeRequests(s, node, m)
 	removeTrust(s, node)
@@ -115,7 +115,7 @@ func forgetNode(s *state.State, node string, m model.Meta) {
 	forgetBackups(s, node)
 }
 
-func applySetVote(c *commands.SetVote, s *state.State, _ model.Meta) error {
+func applySetVote(c *commands.SetVote, s *state.State) error {
 	n, ok := s.Nodes[c.Node]
 	if !ok {
 		return model.Refuse("no-voter", c.Node)

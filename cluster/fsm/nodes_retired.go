@@ -14,8 +14,8 @@ import (
 // maxRetired is 50 keys for each of MaxNodes. They take a third of MaxRecord.
 const maxRetired = 10_000
 
-// retire remembers identity keys that are about to leave Nodes.
-func retire(s *state.State, past []model.PastIdentity) {
+// retireIdentityKeys remembers identity keys that are about to leave Nodes.
+func retireIdentityKeys(s *state.State, past []model.PastIdentity) {
 	if s.Replays(earlier.IdentitiesForgotten) {
 		return
 	}

@@ -19,7 +19,7 @@ func revokeNodeConsent(s *state.State, n model.Node, m model.Meta) {
 		return
 	}
 
-	meet(s, state.Incident{Meta: m, Event: model.NodeRemoved, Protocol: s.Protocol(), Node: n})
+	handleIncident(s, state.Incident{Meta: m, Event: model.NodeRemoved, Protocol: s.Protocol(), Node: n})
 	// Remove the node from all splits, not only from the newest: an earlier split stays while some token has its code.
 	for _, label := range cow.SortedKeys(s.Slots) {
 		slot := s.Slots[label]

@@ -28,7 +28,7 @@ func applySetDestination(c *commands.SetDestination, s *state.State, m model.Met
 	return nil
 }
 
-func applyRemoveDestination(c *commands.RemoveDestination, s *state.State, _ model.Meta) error {
+func applyRemoveDestination(c *commands.RemoveDestination, s *state.State) error {
 	if _, ok := s.Destinations[c.Name]; !ok {
 		return model.Refuse("no-destination", c.Name)
 	}
@@ -64,7 +64,7 @@ func applySetRecipient(c *commands.SetRecipient, s *state.State, m model.Meta) e
 	return nil
 }
 
-func applyRemoveRecipient(c *commands.RemoveRecipient, s *state.State, _ model.Meta) (err error) {
+func applyRemoveRecipient(c *commands.RemoveRecipient, s *state.State) (err error) {
 	if _, ok := s.Recipients[c.Name]; !ok {
 		return model.Refuse("no-recipient", c.Name)
 	}

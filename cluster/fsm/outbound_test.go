@@ -72,7 +72,7 @@ func TestRemovalEndsReports(t *testing.T) {
 		}
 	}
 
-	if err := applyRemoveRecipient(&commands.RemoveRecipient{Name: "pki"}, &s, model.Meta{}); err != nil || len(s.Notices.Recipients) > 0 ||
+	if err := applyRemoveRecipient(&commands.RemoveRecipient{Name: "pki"}, &s); err != nil || len(s.Notices.Recipients) > 0 ||
 		len(s.Backup.Runs["node2"]) != 2 {
 		t.Errorf("%v, %+v, %+v", err, s.Notices, s.Backup.Runs)
 	}

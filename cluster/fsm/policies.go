@@ -46,7 +46,7 @@ func applySetPolicy(c *commands.SetPolicy, s *state.State, m model.Meta) error {
 	return nil
 }
 
-func applyRemovePolicy(c *commands.RemovePolicy, s *state.State, _ model.Meta) error {
+func applyRemovePolicy(c *commands.RemovePolicy, s *state.State) error {
 	if _, ok := s.Policy(c.Slot, c.Act); !ok {
 		return model.Refuse("no-such-policy", c.Act)
 	}
@@ -77,9 +77,9 @@ func ensurePolicy(s *state.State, label, act string, m model.Meta) error {
 	return applySetPolicy(&commands.SetPolicy{Act: act, Needs: p.Needs, Role: p.Role, Slot: label}, s, m)
 }
 
-func applyLeavePolicySet(c *commands.LeavePolicySet, s *state.State, m model.Meta) error {
+func applyLeavePolicySet(c *commands.LeavePolicySet, s *state.State) error {
 	for _, act := range c.Acts {
-		if err := applyRemovePolicy(&commands.RemovePolicy{Act: act, Slot: c.Slot}, s, m); err != nil {
+		if err := applyRemovePolicy(&commands.RemovePolicy{Act: act, Slot: c.Slot}, s); err != nil {
 			return err
 		}
 	}

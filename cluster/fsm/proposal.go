@@ -16,10 +16,10 @@ func CheckPolicies(s *state.State, cmd commands.Command, m model.Meta) error {
 
 // CheckForce checks whether the actor may force a node to continue alone, and whether enough people have agreed.
 func CheckForce(s *state.State, cmd *commands.ForceRule, m model.Meta) error {
-	return model.Check(authorize(s, cmd, m), forceAgreed(cmd, s, m))
+	return model.Check(authorize(s, cmd, m), checkForceAgreed(cmd, s, m))
 }
 
-// NodeRemovedBy returns the node that a command may remove, or "".
+// NodeRemovedBy returns the node that a command may remove, or "". A voter may have to lose its vote before that.
 func NodeRemovedBy(s *state.State, cmd commands.Command, m model.Meta) string {
 	asked := cmd
 	if vote, approves := cmd.(*commands.Approve); approves {

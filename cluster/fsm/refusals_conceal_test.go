@@ -87,7 +87,7 @@ func TestRecordedRefusalsAreConcealed(t *testing.T) {
 	}
 
 	m := model.Meta{Time: epoch, Node: "node1", Actor: anna}
-	fail(s, model.Approval{ID: "a"}, m, model.AsError(err), model.Entry{Act: "key.destroy", Object: "slot/open"})
+	failApproval(s, model.Approval{ID: "a"}, m, model.AsError(err), model.Entry{Act: "key.destroy", Object: "slot/open"})
 	record(s, m, s.RefusalEntry(model.Entry{Act: "key.destroy", Object: "slot/open"}, model.AsError(err)))
 	for _, state := range []*state.State{s, withoutScopes(s)} {
 		view := new(views.Cache).For(state, as("carl"))

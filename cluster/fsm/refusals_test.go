@@ -205,7 +205,7 @@ func TestSentencesAreNotReplicated(t *testing.T) {
 func TestApprovedInVain(t *testing.T) {
 	why := model.Refuse("no-app", "ejbca")
 	s := &state.State{Cluster: model.Info{ID: "c1"}, Nodes: map[string]model.Node{"node1": testNode("node1")}}
-	fail(s, model.Approval{ID: "approval-1"}, model.Meta{Time: epoch, Node: "node1", Actor: anna}, why, model.Entry{Act: "app.remove", Object: "app/ejbca"})
+	failApproval(s, model.Approval{ID: "approval-1"}, model.Meta{Time: epoch, Node: "node1", Actor: anna}, why, model.Entry{Act: "app.remove", Object: "app/ejbca"})
 	if a := s.Approvals["approval-1"]; a.Reason != "no-app" || a.Result != why.Message || a.State != model.ApprovalFailed {
 		t.Errorf("the request ended as %+v", a)
 	}

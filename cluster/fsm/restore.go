@@ -23,7 +23,7 @@ func AfterRestore(s *state.State, r model.Restoring, m model.Meta) (*state.State
 	next := *s
 	next.Index++
 	endActs(&next, r.From, m)
-	meet(&next, state.Incident{Meta: m, Event: model.ClusterRestored, Protocol: r.Node.Protocol, Why: "the cluster was restored from a backup",
+	handleIncident(&next, state.Incident{Meta: m, Event: model.ClusterRestored, Protocol: r.Node.Protocol, Why: "the cluster was restored from a backup",
 		Accounts: cow.SortedKeys(s.Accounts), Trusted: r.Open})
 	clients := next.Clients // dropOtherNodes removes them with the last tokens of their slots
 	if err := dropOtherNodes(&next, r, m); err != nil {
@@ -36,7 +36,7 @@ func AfterRestore(s *state.State, r model.Restoring, m model.Meta) (*state.State
 
 	next.Backup.After = &model.Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
 	voidDrilledFiles(&next, "", model.VoidHistory)
-	rechecked(&next, model.ItemCode, model.ItemPeople) // the code has opened the backup, and the accounts are disabled
+	markRechecked(&next, model.ItemCode, model.ItemPeople) // the code has opened the backup, and the accounts are disabled
 
 	next.Clients = clients
 	recordLostCluster(&next, s, r.Node.Name)
@@ -184,7 +184,7 @@ func disableAccounts(s *state.State, open []string) (closed []string) {
 }
 
 // recordLostCluster records the slots and keys of the lost cluster in s, which is being restored on one node.
-func recordLostCluster(s *state.State, lost *state.State, node string) {
+func recordLostCluster(s, lost *state.State, node string) {
 	after := s.Backup.After
 	after.Nodes = cow.SortedKeys(lost.Nodes)
 	earlier := lost.Backup.After

@@ -123,8 +123,8 @@ func blockedSteps(s *state.State, open []string) (stuck []model.BlockedStep) {
 		stuck = nil
 		closed = slices.DeleteFunc(closed, func(name string) bool {
 			a := s.Accounts[name]
-			if b, is := blocks(&trial, state.RestoreStep{What: "enabling the account " + name,
-				Cmd: &commands.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles}}); is {
+			put := &commands.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles}
+			if b, is := stepBlocked(&trial, state.RestoreStep{What: "enabling the account " + name, Cmd: put}); is {
 				stuck = append(stuck, b)
 				return false
 			}
@@ -134,7 +134,7 @@ func blockedSteps(s *state.State, open []string) (stuck []model.BlockedStep) {
 	}
 
 	for _, step := range trial.RestoreSteps() {
-		if b, is := blocks(&trial, step); is {
+		if b, is := stepBlocked(&trial, step); is {
 			stuck = append(stuck, b)
 		}
 	}
@@ -144,7 +144,8 @@ func blockedSteps(s *state.State, open []string) (stuck []model.BlockedStep) {
 // RootCanEnable reports whether enough people can log in to approve that root on a node enables an account.
 func RootCanEnable(s *state.State, node, name string) bool {
 	a := s.Accounts[name]
-	_, blocked := blocksFor(s, state.RestoreStep{Cmd: &commands.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles}}, node, []model.Actor{rootAsker})
+	put := &commands.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles}
+	_, blocked := stepBlockedFor(s, state.RestoreStep{Cmd: put}, node, []model.Actor{rootAsker})
 	return !blocked
 }
 
@@ -174,19 +175,19 @@ func DisabledApprovers(s *state.State, a model.Approval) (names []string) {
 // rootAsker has every right, but needs one more approval than an account.
 var rootAsker = model.Actor{Kind: model.ByConsole, Name: "root"}
 
-// blocks reports whether a step lacks approvals for every possible requester, even if all who can log in approve.
-func blocks(s *state.State, step state.RestoreStep) (model.BlockedStep, bool) {
+// stepBlocked reports whether a step lacks approvals for every possible requester, even if all who can log in approve.
+func stepBlocked(s *state.State, step state.RestoreStep) (model.BlockedStep, bool) {
 	askers := []model.Actor{rootAsker}
 	for _, name := range cow.SortedKeys(s.Accounts) {
 		if !s.Accounts[name].Disabled {
 			askers = append(askers, model.Actor{Kind: model.ByAccount, Name: name})
 		}
 	}
-	return blocksFor(s, step, state.SimulatedNode, askers)
+	return stepBlockedFor(s, step, state.SimulatedNode, askers)
 }
 
-// blocksFor is blocks for some requesters on a node.
-func blocksFor(s *state.State, step state.RestoreStep, node string, askers []model.Actor) (model.BlockedStep, bool) {
+// stepBlockedFor is stepBlocked for some requesters on a node.
+func stepBlockedFor(s *state.State, step state.RestoreStep, node string, askers []model.Actor) (model.BlockedStep, bool) {
 	var votes []model.Vote
 	for _, name := range cow.SortedKeys(s.Accounts) {
 		a := s.Accounts[name]
@@ -207,12 +208,12 @@ func blocksFor(s *state.State, step state.RestoreStep, node string, askers []mod
 			continue
 		}
 		request := model.Approval{Asker: asker, Node: node, Slot: rules.SlotOf(step.Cmd), Votes: votes}
-		rules := policiesOn(s, step.Cmd, model.Meta{Node: node, Actor: asker})
-		at := slices.IndexFunc(rules, func(p model.Policy) bool { return s.MissingVotes(request, []model.Policy{p}) > 0 })
+		policies := policiesOn(s, step.Cmd, model.Meta{Node: node, Actor: asker})
+		at := slices.IndexFunc(policies, func(p model.Policy) bool { return s.MissingVotes(request, []model.Policy{p}) > 0 })
 		if at < 0 {
 			return model.BlockedStep{}, false
 		}
-		b.Policy = rules[at]
+		b.Policy = policies[at]
 	}
 
 	return b, true

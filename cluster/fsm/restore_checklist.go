@@ -18,7 +18,7 @@ import (
 
 // beginChecklist records which backups have the keys of the lost cluster. It changes the maps of s.Backup.After in place, which is safe
 // because no other State shares them yet.
-func beginChecklist(s *state.State, lost *state.State, node string, found []model.FoundKey) {
+func beginChecklist(s, lost *state.State, node string, found []model.FoundKey) {
 	after := s.Backup.After
 	for label, slot := range after.Slots {
 		for fp, k := range slot.Keys { // some keys are carried over from an earlier restore
@@ -155,7 +155,7 @@ func applyDismissItem(c *commands.DismissItem, s *state.State, m model.Meta) err
 	return nil
 }
 
-func applyFinishRestore(c *commands.FinishRestore, s *state.State, m model.Meta) error {
+func applyFinishRestore(s *state.State, m model.Meta) error {
 	if !s.Unfinished() {
 		return nil // another node was first
 	}

@@ -73,7 +73,7 @@ func endOrders(s *state.State, orders []model.Destruction, back []string, node s
 		if slices.Contains(back, d.Key.Fingerprint) {
 			ended[d.Name()] = true
 		} else if s.Keys[d.Slot][node].List().Has(d.Key.Fingerprint) {
-			turnsUp(s, d.Slot, d.Key.Fingerprint, node)
+			destroyFoundCopy(s, d.Slot, d.Key.Fingerprint, node)
 		}
 	}
 	s.Destroyed = cow.WithoutAll(s.Destroyed, ended)

@@ -19,7 +19,7 @@ import (
 const keptSeals = 10_000
 
 // trackSeals stores the orders that a command has caused, and drops those that it has withdrawn.
-func trackSeals(s *state.State, before *state.State, cmd commands.Command, m model.Meta) {
+func trackSeals(s, before *state.State, cmd commands.Command, m model.Meta) {
 	recallDeliveries(s, before)
 
 	_, upgrades := cmd.(*commands.SetNode)
@@ -70,7 +70,7 @@ func trackSeals(s *state.State, before *state.State, cmd commands.Command, m mod
 }
 
 // trackKnownCodes updates the orders in the slots whose codes have become known or secret.
-func trackKnownCodes(s *state.State, before *state.State, m model.Meta) {
+func trackKnownCodes(s, before *state.State, m model.Meta) {
 	if len(s.Unmet) == 0 {
 		return
 	}
@@ -83,7 +83,7 @@ func trackKnownCodes(s *state.State, before *state.State, m model.Meta) {
 }
 
 // storeSealsOfSlot is storeSeals for each key of a slot that has an order or an extractable copy.
-func storeSealsOfSlot(s *state.State, from *state.State, label string, m model.Meta) {
+func storeSealsOfSlot(s, from *state.State, label string, m model.Meta) {
 	if !state.MayHaveSealOrders(from, label) {
 		return
 	}
@@ -108,7 +108,7 @@ func storeSealsOfSlot(s *state.State, from *state.State, label string, m model.M
 }
 
 // storeSeals stores in s what SealOrderOf says about some keys in the state from.
-func storeSeals(s *state.State, from *state.State, label string, keys []model.Held, m model.Meta) {
+func storeSeals(s, from *state.State, label string, keys []model.Held, m model.Meta) {
 	changes := map[string]model.SealOrder{} // the zero value stands for no order
 	for _, key := range keys {
 		name := model.DestructionName(label, key.Fingerprint)

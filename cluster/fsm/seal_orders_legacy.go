@@ -14,7 +14,7 @@ import (
 
 // trackSealingClients orders the keys of a client that gains the right to have them sealed. The orders outlast the client. Only taking the
 // right from it withdraws those that have not begun.
-func trackSealingClients(s *state.State, before *state.State, m model.Meta) {
+func trackSealingClients(s, before *state.State, m model.Meta) {
 	for _, name := range cow.SortedKeys(before.Clients) {
 		was := before.Clients[name]
 		is, stays := s.Clients[name]

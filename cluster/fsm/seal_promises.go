@@ -65,7 +65,7 @@ func endDeliveries(s *state.State, was, is model.App, m model.Meta) {
 }
 
 // recallDeliveries sets DeliveryEnded in all slots, if the step from before to s is the one to ProtocolPromises.
-func recallDeliveries(s *state.State, before *state.State) {
+func recallDeliveries(s, before *state.State) {
 	if before.Protocol() >= model.ProtocolPromises || s.Protocol() < model.ProtocolPromises {
 		return
 	}

@@ -36,12 +36,12 @@ func applyTakeOverLease(c *commands.TakeOverLease, s *state.State, m model.Meta)
 	return nil
 }
 
-func applyExtendLease(c *commands.ExtendLease, s *state.State, m model.Meta) error {
+func applyExtendLease(s *state.State, m model.Meta) error {
 	s.Lease.Until = m.Time.Add(model.LeaseTime)
 	return nil
 }
 
-func applyReleaseLease(c *commands.ReleaseLease, s *state.State, m model.Meta) error {
+func applyReleaseLease(s *state.State, m model.Meta) error {
 	s.Lease.Until = m.Time
 	return nil
 }

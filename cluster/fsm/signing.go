@@ -77,27 +77,27 @@ func applyAddClient(c *commands.AddClient, s *state.State, m model.Meta) error {
 	return nil
 }
 
-func applyChangeClient(c *commands.ChangeClient, s *state.State, _ model.Meta) error {
+func applyChangeClient(c *commands.ChangeClient, s *state.State) error {
 	p := c.AppliedTo(s.Clients[c.Name])
 	p.Version = s.Index
 	s.Clients = cow.With(s.Clients, p.Name, p)
 	return nil
 }
 
-func applyReopenClient(c *commands.ReopenClient, s *state.State, _ model.Meta) error {
+func applyReopenClient(c *commands.ReopenClient, s *state.State) error {
 	s.Clients = cow.With(s.Clients, c.Name, s.Clients[c.Name].AsOpen(model.ClientSwitch{}, time.Time{}))
 	return nil
 }
 
-func applyRevokeClient(c *commands.RevokeClient, s *state.State, _ model.Meta) error {
+func applyRevokeClient(c *commands.RevokeClient, s *state.State) error {
 	if p, ok := s.Clients[c.Name]; !ok || p.Slot != c.Slot {
 		return model.Refuse("no-signing-client", c.Name)
 	}
-	forgetSigning(s, func(p model.Client) bool { return p.Name == c.Name })
+	forgetClients(s, func(p model.Client) bool { return p.Name == c.Name })
 	return nil
 }
 
-func forgetSigning(s *state.State, which func(model.Client) bool) {
+func forgetClients(s *state.State, which func(model.Client) bool) {
 	for _, name := range cow.SortedKeys(s.Clients) {
 		if which(s.Clients[name]) {
 			s.Clients = cow.Without(s.Clients, name)

@@ -106,12 +106,12 @@ func TestClientOnNodes(t *testing.T) {
 	t.Run("another owner is more access", func(t *testing.T) {
 		c := enrolled.Clients["ca"]
 		change := &commands.ChangeClient{Name: c.Name, Slot: c.Slot, Keys: c.Keys, Uses: c.Uses, Until: c.Until, PerMinute: c.PerMinute, Replaces: c.Version}
-		if gained := rules.ChangeClientAddedAccess(change, enrolled, model.Meta{}); len(gained) != 0 {
+		if gained := rules.Of(change).Access(enrolled); len(gained) != 0 {
 			t.Errorf("without a change: %+v", gained)
 		}
 
 		change.Owner = "wildfly"
-		if gained := rules.ChangeClientAddedAccess(change, enrolled, model.Meta{}); len(gained) != 1 || gained[0].Way != access.Client ||
+		if gained := rules.Of(change).Access(enrolled); len(gained) != 1 || gained[0].Way != access.Client ||
 			gained[0].Owner != "wildfly" {
 			t.Errorf("with an owner: %+v", gained)
 		}

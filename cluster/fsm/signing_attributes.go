@@ -61,7 +61,7 @@ func rememberChange(s *state.State, c *commands.OrderAttributes, source string) 
 }
 
 // trackAttributes repeats the changes that a command may have shown to be undone, and forgets those of destroyed keys.
-func trackAttributes(s *state.State, before *state.State, cmd commands.Command, m model.Meta) {
+func trackAttributes(s, before *state.State, cmd commands.Command, m model.Meta) {
 	if len(s.AttributeRecords) == 0 {
 		return
 	}

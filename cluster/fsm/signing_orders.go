@@ -124,7 +124,7 @@ func applyAbandonKey(c *commands.AbandonKey, s *state.State, m model.Meta) error
 	if err := s.CheckMasterUnused(c.Key); err != nil {
 		return err
 	}
-	return destroy(s, model.EndedByFailure, d)
+	return orderDestruction(s, model.EndedByFailure, d)
 }
 
 // claimForAct refuses an act if another one already holds one of its claims.

@@ -70,7 +70,7 @@ func applyReportAgent(c *commands.ReportAgent, s *state.State, m model.Meta) err
 }
 
 // trackAgents ends the enrollment of each node that no longer takes part in the slot of its client, whichever command has caused that.
-func trackAgents(s *state.State, before *state.State) {
+func trackAgents(s, before *state.State) {
 	if cow.Same(before.Slots, s.Slots) && cow.Same(before.Clients, s.Clients) {
 		return
 	}

@@ -51,7 +51,7 @@ func placeSeat(c *commands.PutSeat, s *state.State, m model.Meta) (model.Slot, m
 	if seated && old.Serial == seat.Serial {
 		seat.Level, seat.From, seat.Adopted = old.Level, old.From, old.Adopted
 		if len(slot.Seats) == 1 {
-			restrict(s, &slot, c.Restrictions, m)
+			restrictSlot(s, &slot, c.Restrictions, m)
 		}
 		return slot, seat, nil
 	}
@@ -61,7 +61,7 @@ func placeSeat(c *commands.PutSeat, s *state.State, m model.Meta) (model.Slot, m
 	if !there {
 		slot = newSlot(s, c.Slot, origins, m)
 		if !slices.ContainsFunc(origins, func(o model.Slot) bool { return o.Label != c.Slot }) { // whose guards it would not inherit then
-			restrict(s, &slot, c.Restrictions, m)
+			restrictSlot(s, &slot, c.Restrictions, m)
 		}
 		narrows := c.Sync == model.ByHand && slot.Sync.Mode != "" && slot.Created.Equal(m.Time) // the policy of an origin with another label
 		free := !s.GuardsTravel() && len(slot.Policies) == 0
@@ -181,7 +181,7 @@ func putAdmittedSeat(s *state.State, slot model.Slot, seat model.Seat) {
 	dropRegainedKeys(s, slot.Label, seat.Node)
 }
 
-func applyAdmitSeat(c *commands.AdmitSeat, s *state.State, _ model.Meta) error {
+func applyAdmitSeat(c *commands.AdmitSeat, s *state.State) error {
 	slot, seat, err := s.FindSeat(c.Slot, c.Node)
 	if err != nil {
 		return err

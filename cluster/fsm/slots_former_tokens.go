@@ -14,7 +14,7 @@ import (
 
 // A token keeps its keys when it leaves a slot. So the slot remembers the token and how its keys were protected (their guards), and
 // removing a token and adding it again is no way around those protections. A slot that loses its last token moves to State.Removed. See
-// slots_lasting.go and keys_origins.go for what happens when the token or its keys come back.
+// ../state/slots_lasting.go and ../state/keys_origins.go for what happens when the token or its keys come back.
 
 // recordRemovedSlot records a slot that has lost its last token in State.Removed, unless it guarded nothing.
 func recordRemovedSlot(s *state.State, slot model.Slot, protocol int) {
@@ -66,7 +66,8 @@ func recordRemovedSlot(s *state.State, slot model.Slot, protocol int) {
 	s.Removed = cow.With(s.Removed, slot.ID(), slot)
 }
 
-// restoreTokenHistory applies what is remembered about a token that is new to a slot. created is the act that adds it, if that is still running.
+// restoreTokenHistory applies what is remembered about a token that is new to a slot. created is the act that adds it, if that is still
+// running.
 func restoreTokenHistory(s *state.State, slot *model.Slot, seat *model.Seat, origins []model.Slot, created model.Act) {
 	*slot = s.WithInheritedGuards(*slot, origins)
 	for _, origin := range origins {
@@ -109,7 +110,7 @@ func markInitialized(s *state.State, slot *model.Slot, seat *model.Seat) {
 	}
 }
 
-// dropRegainedKeys removes from Former.Keys the keys that a node's token has, if that token is admitted.
+// dropRegainedKeys removes from Slot.Removed.Keys the keys that a node's token has, if that token is admitted.
 func dropRegainedKeys(s *state.State, label, node string) {
 	slot := s.Slots[label]
 	if len(slot.Removed.Keys) == 0 || slot.Seats[node].Waits {

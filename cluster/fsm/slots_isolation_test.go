@@ -126,6 +126,17 @@ func TestViewOfIsolatedSlot(t *testing.T) {
 	}
 }
 
+func TestFilterPassesOnlyTheView(t *testing.T) {
+	s := teams(t, isolates(true))
+	view := views.Hiding(s, []string{"secret"})
+	if got, shown := access.Filter(view.Hidden(), view); !shown || got != view {
+		t.Errorf("the view does not pass unchanged: shown is %v", shown)
+	}
+	if _, shown := access.Filter(view.Hidden(), s); shown {
+		t.Error("the whole State passes")
+	}
+}
+
 // The signatures that a client has made in an isolated slot stay hidden when it gets another one.
 func TestClientLeavesIsolatedSlot(t *testing.T) {
 	client := testClient("build")

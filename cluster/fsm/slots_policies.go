@@ -48,7 +48,7 @@ func slotPolicies(s *state.State, cmd commands.Command, m model.Meta) (needed []
 	r := rules.Of(cmd)
 	for _, label := range state.SlotLabels(slices.DeleteFunc(s.AllSlots(), func(slot model.Slot) bool { return len(slot.Policies) == 0 })) {
 		for _, p := range s.BindingPolicies(s.Labeled(label)) {
-			// A policy applies to its own act, and to a command that would get around it (evades). The latter does not hold for a policy
+			// A policy applies to its own act, and to a command that would get around it (Evades). The latter does not hold for a policy
 			// that lacks approvers, or it could never be met again. That happens only after a restore or the removal of the slot: see
 			// KeepsApprovers. Officers whom a person has disabled still count as approvers here (GuardsItself), except for the command that
 			// enables one of them again.

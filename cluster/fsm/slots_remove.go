@@ -13,8 +13,8 @@ import (
 // This file has the two commands that remove a slot from a node. Neither changes the token. slots_former_tokens.go has what the slot
 // remembers about the token afterwards.
 //
-//   - LeaveSlot is the node's own report, sent once it has left the slot in an act named ActSeatRemove. Permissions, policies and the loss of keys
-//     are checked when that act begins: see BeginAct.rules.
+//   - LeaveSlot is the node's own report, sent once it has left the slot in an act named ActSeatRemove. Permissions, policies and the
+//     loss of keys are checked when that act begins: see ../rules/command_acts.go.
 //   - RemoveSeat names the node and needs no act. Permissions and policies are checked for the command itself.
 
 func applyLeaveSlot(c *commands.LeaveSlot, s *state.State, m model.Meta) error {
@@ -67,13 +67,13 @@ func removeSeat(s *state.State, label, node string, protocol int, m model.Meta) 
 	if slot = s.WithSeatRetired(slot, node, m); len(slot.Seats) == 0 {
 		recordRemovedSlot(s, slot, protocol)
 		s.Slots, s.Keys = cow.Without(s.Slots, label), cow.Without(s.Keys, label)
-		// The roles for the label stay as long as the removed slot is remembered: see slots_lasting.go.
+		// The roles for the label stay as long as the removed slot is remembered: see State.Labeled.
 		ends := earlier.SlotsEndWithTokens.AppliesIn(protocol)
 		if ends || s.Labeled(label).Label == "" {
 			releaseLabel(s, label, m)
 		}
 		pruneAcceptances(s, label)
-		forgetSigning(s, func(c model.Client) bool { return c.Slot == label }) // another slot may get its name
+		forgetClients(s, func(c model.Client) bool { return c.Slot == label }) // another slot may get its name
 		return
 	}
 	if len(slot.Custody) > 0 {

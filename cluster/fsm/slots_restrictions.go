@@ -12,10 +12,10 @@ import (
 // A node that returns to the cluster may know restrictions of a slot that the cluster has missed. This file applies them, and never
 // loosens a restriction that the slot already has.
 
-// restrict applies restrictions to a slot that no other node has. They only narrow the slot's use, so the word of a node is enough: the
+// restrictSlot applies restrictions to a slot that no other node has. They only narrow the slot's use, so the word of a node is enough: the
 // node could just as well keep its token closed. If the restrictions exclude custodians, an alert says so, and an officer can admit the
 // custodians again.
-func restrict(s *state.State, slot *model.Slot, r *model.Restrictions, m model.Meta) {
+func restrictSlot(s *state.State, slot *model.Slot, r *model.Restrictions, m model.Meta) {
 	if r == nil || r.Cluster != s.Cluster.ID {
 		return
 	}

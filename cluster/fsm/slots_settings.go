@@ -42,7 +42,7 @@ func applySetSlotSettings(c *commands.SetSlotSettings, s *state.State, m model.M
 	return nil
 }
 
-func applySetIsolation(c *commands.SetIsolation, s *state.State, _ model.Meta) error {
+func applySetIsolation(c *commands.SetIsolation, s *state.State) error {
 	slot, err := s.FindSlot(c.Slot)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func applySetRotation(c *commands.SetRotation, s *state.State, m model.Meta) err
 	return nil
 }
 
-func applySetLevel(c *commands.SetLevel, s *state.State, _ model.Meta) error {
+func applySetLevel(c *commands.SetLevel, s *state.State) error {
 	slot, seat, err := s.FindSeat(c.Slot, c.Node)
 	if err != nil {
 		return err

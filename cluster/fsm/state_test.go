@@ -44,7 +44,7 @@ func TestStateRoundTrip(t *testing.T) {
 	recheckAll(s)
 	drilledFilesAll(s)
 	exportsAll(s)
-	retire(s, []model.PastIdentity{{Key: testNode("node9").Key}})
+	retireIdentityKeys(s, []model.PastIdentity{{Key: testNode("node9").Key}})
 	s.Settings.RequirePasskey = true
 	s.Settings.Offline = true
 	s.Approvals = cow.With(s.Approvals, "running", model.Approval{ID: "running", State: model.ApprovalUsed, Running: "act-1"})

@@ -10,8 +10,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// stolen remembers a node before it is removed, and takes back what could be used in its name.
-func stolen(s *state.State, n model.Node, m model.Meta) error {
+// recordTheft remembers a node before it is removed, and takes back what could be used in its name.
+func recordTheft(s *state.State, n model.Node, m model.Meta) error {
 	if len(s.Stolen) >= model.MaxStolen {
 		return model.Refuse("stolen-full", model.MaxStolen)
 	}
@@ -40,16 +40,16 @@ func stolen(s *state.State, n model.Node, m model.Meta) error {
 		r.Keys[k.Name()] = k
 	}
 	s.Stolen = cow.With(s.Stolen, n.Key, r)
-	meet(s, state.Incident{Meta: m, Event: model.NodeStolen, Protocol: s.Protocol(), Why: "node " + n.Name + " was stolen", Node: n,
+	handleIncident(s, state.Incident{Meta: m, Event: model.NodeStolen, Protocol: s.Protocol(), Why: "node " + n.Name + " was stolen", Node: n,
 		Accounts: cow.SortedKeys(s.Accounts)})
-	withdrawAll(s, n.Name, m)
+	withdrawStolenNode(s, n.Name, m)
 	record(s, m, model.Entry{Act: commands.ActStolen, Object: "node/" + n.Name, Result: model.Done,
 		Detail: "it held " + model.Plural(r.Held, "key") + "; identity key " + n.Key + " and its tokens are barred"})
 	return nil
 }
 
-// withdrawAll withdraws the packages from and for a stolen node, and its place in applications.
-func withdrawAll(s *state.State, node string, m model.Meta) {
+// withdrawStolenNode withdraws the packages from and for a stolen node, and its place in applications.
+func withdrawStolenNode(s *state.State, node string, m model.Meta) {
 	for _, id := range cow.SortedKeys(s.Packages) {
 		p := s.Packages[id]
 		_, done := p.Receipts[node]

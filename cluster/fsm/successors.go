@@ -27,7 +27,7 @@ func applyReplaceIdentity(c *commands.ReplaceIdentity, s *state.State, m model.M
 	default:
 		past := append(slices.Clone(n.Past), model.PastIdentity{Identity: n.Identity, Key: n.Key, Until: m.Time})
 		excess := max(0, len(past)-model.MaxPast)
-		retire(s, past[:excess])
+		retireIdentityKeys(s, past[:excess])
 		n.Past, n.Changing = past[excess:], true
 	}
 	n.Identity, n.Key = c.Identity, c.Key
@@ -52,7 +52,7 @@ func applyRetireIdentity(c *commands.RetireIdentity, s *state.State, m model.Met
 	return nil
 }
 
-func applyReplaceOwner(c *commands.ReplaceOwner, s *state.State, m model.Meta) error {
+func applyReplaceOwner(c *commands.ReplaceOwner, s *state.State) error {
 	is := func(other []byte) bool { return slices.Equal(other, c.Owner) }
 	switch {
 	case is(s.Cluster.Next):
@@ -63,12 +63,12 @@ func applyReplaceOwner(c *commands.ReplaceOwner, s *state.State, m model.Meta) e
 		return model.Refuse("owner-before")
 	}
 	s.Cluster.Next = c.Owner
-	renewed(s, func(n model.Node) model.Node { n.Renewed = nil; return n })
+	updateNodes(s, func(n model.Node) model.Node { n.Renewed = nil; return n })
 	return nil
 }
 
-// renewed changes what is known of all nodes.
-func renewed(s *state.State, f func(model.Node) model.Node) {
+// updateNodes changes what is known of all nodes.
+func updateNodes(s *state.State, f func(model.Node) model.Node) {
 	for _, name := range cow.SortedKeys(s.Nodes) {
 		s.Nodes = cow.With(s.Nodes, name, f(s.Nodes[name]))
 	}
@@ -97,7 +97,7 @@ func finishOwner(s *state.State, m model.Meta) {
 	former := append(slices.Clone(s.Cluster.Former), s.Cluster.Owner)
 	s.Cluster.Former = former[max(0, len(former)-model.MaxPast):]
 	s.Cluster.Owner, s.Cluster.Next = s.Cluster.Next, nil
-	renewed(s, func(n model.Node) model.Node { n.Identity, n.Renewed = n.Renewed, nil; return n })
+	updateNodes(s, func(n model.Node) model.Node { n.Identity, n.Renewed = n.Renewed, nil; return n })
 	for _, id := range cow.SortedKeys(s.Approvals) { // they rest on the owner before, or on a key that is gone with the change
 		a := s.Approvals[id]
 		if (a.Kind == new(commands.ReplaceOwner).Kind() || a.Kind == new(commands.ReplaceIdentity).Kind()) && a.StateAt(m.Time) == model.ApprovalWaiting {

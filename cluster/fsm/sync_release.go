@@ -32,15 +32,15 @@ func applyReleaseKeys(c *commands.ReleaseKeys, s *state.State, m model.Meta) err
 		if len(inv.Released)+len(c.Keys) > model.MaxKeys {
 			return model.Refuse("released-full", len(inv.Released), node)
 		}
-		inv.Released = merged(inv.Released, c.Keys, m.Time)
+		inv.Released = withTimes(inv.Released, c.Keys, m.Time)
 		s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], node, inv))
 	}
 
 	return nil
 }
 
-// merged returns a copy of m in which each of keys has the time at.
-func merged(m map[string]time.Time, keys []string, at time.Time) map[string]time.Time {
+// withTimes returns a copy of m in which each of keys has the time at.
+func withTimes(m map[string]time.Time, keys []string, at time.Time) map[string]time.Time {
 	c := make(map[string]time.Time, len(m)+len(keys))
 	for k, v := range m {
 		c[k] = v
@@ -64,7 +64,7 @@ func applyRestoreKeys(c *commands.RestoreKeys, s *state.State, m model.Meta) err
 		inv.Gone = cow.Without(inv.Gone, fp)
 	}
 
-	inv.Released = merged(inv.Released, c.Keys, m.Time)
+	inv.Released = withTimes(inv.Released, c.Keys, m.Time)
 	s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], c.Node, inv))
 	keepCopies(s, c.Slot, c.Keys...)
 	return nil

@@ -25,8 +25,8 @@ func policiesOfRequest(s *state.State, a model.Approval) []model.Policy {
 	return policiesOn(s, cmd, s.MetaOfRequest(a))
 }
 
-// mayDecide tells whether an actor may approve or reject, now and under the policies as they are.
-func mayDecide(s *state.State, a model.Approval, actor model.Actor) error {
+// MayDecide tells whether an actor may approve or reject, now and under the policies as they are: nil means yes.
+func MayDecide(s *state.State, a model.Approval, actor model.Actor) error {
 	account, ok := s.Accounts[actor.Name]
 	if actor.Kind != model.ByAccount || !ok {
 		return model.Refuse("approver-without-account")
@@ -40,12 +40,12 @@ func mayDecide(s *state.State, a model.Approval, actor model.Actor) error {
 	if account.KnownTo(a.Asker) {
 		return model.Refuse("password-known", a.Asker, actor)
 	}
-	rules := policiesOfRequest(s, a)
-	if len(rules) == 0 {
+	policies := policiesOfRequest(s, a)
+	if len(policies) == 0 {
 		return model.Refuse("approval-needless", a.Asker)
 	}
 	var roles []string
-	for _, p := range rules {
+	for _, p := range policies {
 		if s.EligibleUnder(account, a, p) {
 			return nil
 		}
@@ -61,16 +61,21 @@ func NeedsSignature(s *state.State, a model.Approval) bool {
 
 // Votes counts the approvals that count now, and tells how many are needed.
 func Votes(s *state.State, a model.Approval) (has, needs int) {
-	rules := policiesOfRequest(s, a)
-	for _, p := range rules {
+	policies := policiesOfRequest(s, a)
+	for _, p := range policies {
 		needs = max(needs, a.Needs(p))
 	}
-	return max(0, needs-s.MissingVotes(a, rules)), needs
+	return max(0, needs-s.MissingVotes(a, policies)), needs
 }
 
-// MayDecide tells whether an actor could approve or reject a request now: nil means yes.
-func MayDecide(s *state.State, a model.Approval, actor model.Actor) error {
-	return mayDecide(s, a, actor)
+// VoteCounts reports whether a vote counts now for an approval, under one of the policies that ask for it.
+func VoteCounts(s *state.State, a model.Approval, v model.Vote) bool {
+	for _, p := range policiesOfRequest(s, a) {
+		if s.VoteCounts(v, a, p) {
+			return true
+		}
+	}
+	return false
 }
 
 func applyApprove(c *commands.Approve, s *state.State, m model.Meta) error {
@@ -81,10 +86,10 @@ func applyApprove(c *commands.Approve, s *state.State, m model.Meta) error {
 	if a.Hash != c.Hash {
 		return model.Refuse("another-action", c.ID).Alerting(model.AlertMisuse)
 	}
-	if err := mayDecide(s, a, m.Actor); err != nil {
+	if err := MayDecide(s, a, m.Actor); err != nil {
 		return err
 	}
-	if a.Repeats() && RequestOutdated(s, a) { // for a command, see after
+	if a.Repeats() && RequestOutdated(s, a) { // for a command, see afterApprove
 		return model.Refuse("request-outdated", c.ID)
 	}
 	if c.Signature == nil && NeedsSignature(s, a) {
@@ -162,7 +167,7 @@ func afterApprove(c *commands.Approve, s *state.State, m model.Meta) {
 		err = model.Refuse("request-outdated", a.ID)
 	}
 	if err != nil {
-		fail(s, a, m, model.AsError(err), e)
+		failApproval(s, a, m, model.AsError(err), e)
 		return
 	}
 	*s = trial
@@ -171,8 +176,8 @@ func afterApprove(c *commands.Approve, s *state.State, m model.Meta) {
 	record(s, m, e)
 }
 
-// fail ends an approval of something that has turned out not to be possible.
-func fail(s *state.State, a model.Approval, m model.Meta, why *model.Error, e model.Entry) {
+// failApproval ends an approval of something that has turned out not to be possible.
+func failApproval(s *state.State, a model.Approval, m model.Meta, why *model.Error, e model.Entry) {
 	e.Result = model.Refused
 	asSentence := s.Replays(earlier.RefusalsAsSentences)
 	if asSentence || why.Reason == "" {
@@ -187,14 +192,14 @@ func fail(s *state.State, a model.Approval, m model.Meta, why *model.Error, e mo
 }
 
 // carryOut applies an approved command with the rights that its requester has now.
-func carryOut(s *state.State, trial *state.State, a model.Approval, cmd commands.Command, m model.Meta) error {
-	if !s.SameAsker(a, m.Actor, m.Node) {
+func carryOut(s, trial *state.State, a model.Approval, cmd commands.Command, m model.Meta) error {
+	if !s.AskedBy(a, m.Actor, m.Node) {
 		return model.Refuse("another-requester", m.Actor)
 	}
 	if err := authorize(s, cmd, m); err != nil {
 		return err
 	}
-	return run(trial, s, cmd, m)
+	return applyUnlessLoss(trial, s, cmd, m)
 }
 
 func applyReject(c *commands.Reject, s *state.State, m model.Meta) error {
@@ -202,7 +207,7 @@ func applyReject(c *commands.Reject, s *state.State, m model.Meta) error {
 	if err != nil {
 		return err
 	}
-	if err := mayDecide(s, a, m.Actor); err != nil {
+	if err := MayDecide(s, a, m.Actor); err != nil {
 		return err
 	}
 	why := "rejected by " + m.Actor.String()
@@ -218,7 +223,7 @@ func applyWithdraw(c *commands.Withdraw, s *state.State, m model.Meta) error {
 	if err != nil {
 		return err
 	}
-	if !s.SameAsker(a, m.Actor, m.Node) {
+	if !s.AskedBy(a, m.Actor, m.Node) {
 		return model.Refuse("withdraw-others", a.Asker)
 	}
 	endApproval(s, a, m, model.ApprovalWithdrawn, "withdrawn by "+m.Actor.String()+m.Actor.Via()+" after "+model.Plural(len(a.Votes), "approval"))

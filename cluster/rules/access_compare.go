@@ -10,8 +10,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// This file finds the access that a command adds, by comparing the grants (access_grants.go) of two States. Most commands change few
-// grants or none, so the comparison skips the inputs that are the same in both.
+// This file finds the access that a command adds, by comparing the grants (../state/access_grants.go) of two States. Most commands
+// change few grants or none, so the comparison skips the inputs that are the same in both.
 
 // CompareAccess returns the access that is wider in after than in before, slot by slot. It derives only the grants that can differ.
 func CompareAccess(before, after *state.State) (changes []access.Change) {

@@ -17,7 +17,7 @@ func putAccountRules(c *commands.PutAccount) Rules {
 	return scriptable(ofRoles(c.Roles), effects{Account: c})
 }
 
-func setPasswordRules(c *commands.SetPassword) Rules { return personal(noScope, noEffects) }
+func setPasswordRules() Rules { return personal(noScope, noEffects) }
 
 func resetPasswordRules(c *commands.ResetPassword) Rules {
 	e := takeover(model.ActFactorCertified, func(model.Actor) string { return c.Name })
@@ -41,14 +41,13 @@ func takeover(other string, account func(model.Actor) string) effects {
 }
 
 func removeAccountRules(c *commands.RemoveAccount) Rules {
-	return scriptable(noScope, effects{also: []string{model.ActAccountPut}, AlsoIn: func(s *state.State) []string {
-		return closesForGood(c, s)
-	}, alsoNow: func(s *state.State, _ model.Meta) []string {
+	closingActs := func(s *state.State, _ model.Meta) []string {
 		if len(closesForGood(c, s)) > 0 { // disabling the account shuts the person out without these approvals
 			return append([]string{model.ActCustodyRemove}, destroyActs...)
 		}
 		return nil
-	}})
+	}
+	return scriptable(noScope, effects{also: []string{model.ActAccountPut}, alsoNow: closingActs, AlsoIn: forCommand(c, closesForGood)})
 }
 
 // closesForGood returns the slots with a shared code that nobody can rebuild without the account.
@@ -63,13 +62,12 @@ func closesForGood(c *commands.RemoveAccount, s *state.State) []string {
 	})
 }
 
-func setTOTPRules(c *commands.SetTOTP) Rules { return personal(noScope, noEffects) }
+func setTOTPRules() Rules { return personal(noScope, noEffects) }
 
 func addPasskeyRules(c *commands.AddPasskey) Rules {
 	return personal(noScope, effects{Passkey: c.Name, Renews: c.Name})
 }
 
-// addPasskeyAllowed is asked before policies are, so that nobody requests what they could not do.
 func addPasskeyAllowed(c *commands.AddPasskey, s *state.State, m model.Meta) error {
 	_, err := s.FindOwnAccount(c.Name, m)
 	return err
@@ -84,14 +82,13 @@ func addCertificateRules(c *commands.AddCertificate) Rules {
 	}))
 }
 
-// addCertificateAllowed is asked before policies are, so that nobody requests what they could not do.
 func addCertificateAllowed(c *commands.AddCertificate, s *state.State, m model.Meta) error {
 	_, err := s.FindManagedAccount(c.Name, m)
 	return err
 }
 
-func removeFactorRules(c *commands.RemoveFactor) Rules   { return personal(noScope, noEffects) }
-func reportFactorRules(c *commands.ReportFactor) Rules   { return report(noScope) }
-func reportLockRules(c *commands.ReportLock) Rules       { return report(noScope) }
-func unlockAccountRules(c *commands.UnlockAccount) Rules { return scriptable(noScope, noEffects) }
-func endSessionsRules(c *commands.EndSessions) Rules     { return scriptable(noScope, noEffects) }
+func removeFactorRules() Rules  { return personal(noScope, noEffects) }
+func reportFactorRules() Rules  { return report(noScope) }
+func reportLockRules() Rules    { return report(noScope) }
+func unlockAccountRules() Rules { return scriptable(noScope, noEffects) }
+func endSessionsRules() Rules   { return scriptable(noScope, noEffects) }

@@ -14,7 +14,6 @@ func createAPITokenRules(c *commands.CreateAPIToken) Rules {
 	return personal(ofRoles(c.Roles), effects{Is: []string{model.ActAccountPut, model.ActFactorCertified}, Renews: model.APITokenName(c.ID)})
 }
 
-// createAPITokenAllowed runs before policies are checked, so that nobody approves a command that would be refused.
 func createAPITokenAllowed(c *commands.CreateAPIToken, s *state.State, m model.Meta) error {
 	a, err := s.FindOwnAccount(c.Account, m)
 	if err != nil {
@@ -67,4 +66,4 @@ func createAPITokenAllowed(c *commands.CreateAPIToken, s *state.State, m model.M
 	return nil
 }
 
-func revokeAPITokenRules(c *commands.RevokeAPIToken) Rules { return scriptable(noScope, noEffects) }
+func revokeAPITokenRules() Rules { return scriptable(noScope, noEffects) }

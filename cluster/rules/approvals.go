@@ -68,6 +68,6 @@ func KeysOfRequest(a model.Approval) []string {
 	return slices.Concat(OfRequest(a).Keys, a.ClientKeys.Items())
 }
 
-func approveRules(c *commands.Approve) Rules   { return personal(noScope, effects{Access: addsNoAccess}) }
-func rejectRules(c *commands.Reject) Rules     { return personal(noScope, noEffects) }
-func withdrawRules(c *commands.Withdraw) Rules { return scriptable(noScope, noEffects) }
+func approveRules() Rules  { return personal(noScope, effects{Access: addsNoAccess}) }
+func rejectRules() Rules   { return personal(noScope, noEffects) }
+func withdrawRules() Rules { return scriptable(noScope, noEffects) }

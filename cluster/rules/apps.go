@@ -21,6 +21,6 @@ func putAppAllowed(c *commands.PutApp, s *state.State, m model.Meta) error {
 	return model.CheckEach(c.App.Slots, s.CheckDisclosure)
 }
 
-func removeAppRules(c *commands.RemoveApp) Rules { return scriptable(noScope, noEffects) }
-func reportRunRules(c *commands.ReportRun) Rules { return report(noScope) }
-func takeTurnRules(c *commands.TakeTurn) Rules   { return report(noScope) }
+func removeAppRules() Rules { return scriptable(noScope, noEffects) }
+func reportRunRules() Rules { return report(noScope) }
+func takeTurnRules() Rules  { return report(noScope) }

@@ -10,14 +10,15 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-func endActRules(c *commands.EndAct) Rules               { return scriptable(ofKey(c.Key), noEffects) }
-func recordActRules(c *commands.RecordAct) Rules         { return report(noScope) }
-func reportUsesRules(c *commands.ReportUses) Rules       { return report(noScope) }
-func signAuditRules(c *commands.SignAudit) Rules         { return report(noScope) }
-func recordNoteRules(c *commands.RecordNote) Rules       { return report(noScope) }
-func recordNoticesRules(c *commands.RecordNotices) Rules { return report(noScope) }
+func endActRules(c *commands.EndAct) Rules { return scriptable(ofKey(c.Key), noEffects) }
+func recordActRules() Rules                { return report(noScope) }
+func reportUsesRules() Rules               { return report(noScope) }
+func signAuditRules() Rules                { return report(noScope) }
+func recordNoteRules() Rules               { return report(noScope) }
+func recordNoticesRules() Rules            { return report(noScope) }
 
 // ScopeOf returns the Scope of a command's audit entries. s is the State before the command, so it still has what the command removes.
+// Package views uses the Scope to hide the entries of isolated slots.
 func ScopeOf(s *state.State, cmd commands.Command) model.Scope {
 	r := Of(cmd)
 	slots := slotsIn(s, cmd)

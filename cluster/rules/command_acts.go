@@ -44,8 +44,8 @@ func beginActRules(c *commands.BeginAct) Rules {
 	r.may = c.Permission
 	r.sends = true
 	r.alsoNow = func(s *state.State, m model.Meta) []string { return furtherActsOfAct(c, s, m) }
-	r.kinds = func(s *state.State) []string { return keyKindsOfAct(c, s) }
-	r.Loss = lossRules(c, r.Keys)
+	r.kinds = forCommand(c, keyKindsOfAct)
+	r.Loss = lossRulesOfAct(c, r.Keys)
 	if c.Act == model.ActSeatRemove {
 		r.Removes = seats{slot: c.Slot}
 	}
@@ -84,8 +84,8 @@ func undoesRemoval(c *commands.BeginAct, s *state.State, node string) func(model
 	}
 }
 
-// keyKindsOfAct returns the kinds of keys (KeyKinds) that the slot's uses must allow for an act. An act that names no kind may affect all of them.
-// There is nothing to check for a package from a backup, or for restoring keys that the slot is expected to have.
+// keyKindsOfAct returns the kinds of keys (KeyKinds) that the slot's uses must allow for an act. An act that names no kind may affect all
+// of them. There is nothing to check for a package from a backup, or for restoring keys that the slot is expected to have.
 func keyKindsOfAct(c *commands.BeginAct, s *state.State) []string {
 	switch p := s.Packages[c.Package]; {
 	case c.Act == commands.ActSyncImport && p.Backup != nil && p.Slot == c.Slot: // the package was checked when it was recorded

@@ -21,7 +21,7 @@ import (
 type Rules struct {
 	scope
 	effects
-	may         model.Permission // set if the permission depends on the command's fields; otherwise the table kinds has it
+	may         model.Permission // set if the permission depends on the command's fields; otherwise commands.Kinds has it
 	Scriptable  bool             // an API token may send it
 	NodeRefusal error            // the refusal for a node that has the permission, where a person must decide
 }
@@ -83,7 +83,7 @@ func (s scope) on(nodes ...string) scope {
 	return s
 }
 
-// effects are what a command can do that comparing the access in two States does not show (access_widening.go).
+// effects are what a command can do that comparing the access in two States does not show (CompareAccess).
 type effects struct {
 	Is      []string                                // the acts whose policies apply, instead of its own name
 	also    []string                                // further acts that it amounts to
@@ -93,8 +93,8 @@ type effects struct {
 
 	OwnPolicies []string // the acts of the policies of its slot that it changes
 
-	Access func(*state.State, model.Meta) []access.Change // returns the access that it adds, instead of a comparison of two States
-	sends  bool                                           // keys go to the nodes of its scope
+	Access func(*state.State) []access.Change // returns the access that it adds, instead of a comparison of two States
+	sends  bool                               // keys go to the nodes of its scope
 
 	Loss state.LossRules // how a loss of keys by the command is treated: see loss.go
 
@@ -118,8 +118,13 @@ var noEffects effects
 // destroyActs are the acts whose policies apply to a command that gives up a key for good.
 var destroyActs = []string{model.ActKeyDestroy, model.ActKeyRemoveHere}
 
-// addsNoAccess is an effects.access for a command that never counts as adding access.
-func addsNoAccess(*state.State, model.Meta) []access.Change { return nil }
+// addsNoAccess is an effects.Access for a command that never counts as adding access.
+func addsNoAccess(*state.State) []access.Change { return nil }
+
+// forCommand returns f with c as its first argument, for the effects that depend on the State.
+func forCommand[C commands.Command, T any](c C, f func(C, *state.State) T) func(*state.State) T {
+	return func(s *state.State) T { return f(c, s) }
+}
 
 // seats names the token of a node in one slot, or in all. If node is empty, it is the node that sends the command.
 type seats struct {

@@ -42,10 +42,10 @@ func revokeCertificateRules(c *commands.RevokeCertificate) Rules {
 
 // CheckRevocation returns why the command would be refused for any sender.
 func CheckRevocation(c *commands.RevokeCertificate, s *state.State) error {
-	return model.Check(revokeCertificateAllowed(c, s, model.Meta{}), c.Validate())
+	return model.Check(revokeCertificateAllowed(c, s), c.Validate())
 }
 
-func revokeCertificateAllowed(c *commands.RevokeCertificate, s *state.State, _ model.Meta) error {
+func revokeCertificateAllowed(c *commands.RevokeCertificate, s *state.State) error {
 	l, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
 	_, limit := s.RevocationLimits()
 	switch r, revoked := l.Revocation(c.Entry.Serial); {
@@ -65,7 +65,7 @@ func confirmCRLRules(c *commands.ConfirmCRL) Rules {
 	return scriptable(ofSlot(c.Of.Slot, c.Of.Key), effects{Is: crlActs})
 }
 
-func confirmCRLAllowed(c *commands.ConfirmCRL, s *state.State, _ model.Meta) error {
+func confirmCRLAllowed(c *commands.ConfirmCRL, s *state.State) error {
 	l, err := s.ActiveCRL(c.Of.Slot, c.Of.Key)
 	switch {
 	case err != nil:

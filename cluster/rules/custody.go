@@ -8,7 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-func putCustodianRules(c *commands.PutCustodian) Rules { // no custodian alone destroys what others guard with them
+func putCustodianRules() Rules { // no custodian alone destroys what others guard with them
 	return personal(noScope, effects{Loss: state.LossRules{Refused: true}})
 }
 
@@ -16,19 +16,15 @@ func putSplitRules(c *commands.PutSplit) Rules {
 	return scriptable(naming(c.Slot).on(c.Split.Nodes...), effects{Renews: c.Slot})
 }
 
-func putSplitAllowed(c *commands.PutSplit, s *state.State, _ model.Meta) error {
-	return s.CheckDisclosure(c.Slot)
-}
-
 func removeSplitRules(c *commands.RemoveSplit) Rules { return scriptable(naming(c.Slot), noEffects) }
 
-func addCustodianCardRules(c *commands.AddCustodianCard) Rules { return personal(noScope, noEffects) }
+func addCustodianCardRules() Rules { return personal(noScope, noEffects) }
 
-func removeCustodianCardRules(c *commands.RemoveCustodianCard) Rules {
+func removeCustodianCardRules() Rules {
 	return personal(noScope, effects{Loss: state.LossRules{Names: anyLoss.Names, Confirmed: true}})
 }
 
-func handOverCardRules(c *commands.HandOverCard) Rules { return personal(noScope, noEffects) }
+func handOverCardRules() Rules { return personal(noScope, noEffects) }
 
 func carrySeatRules(c *commands.CarrySeat) Rules {
 	e := effects{Renews: c.Slot, Loss: anyLoss} // replaced custodians stay out, even if their successors have no accounts yet

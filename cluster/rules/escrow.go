@@ -6,7 +6,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/access"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
-	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
@@ -18,7 +17,7 @@ func dropEscrowedRules(c *commands.DropEscrowed) Rules {
 	return scriptable(ofKey(c.Key), effects{also: destroyActs}) // it may be the last copy
 }
 
-func reportEscrowedRules(c *commands.ReportEscrowed) Rules { return report(noScope) }
+func reportEscrowedRules() Rules { return report(noScope) }
 
 func addMasterRules(c *commands.AddMaster) Rules { return scriptable(ofSlot(c.Slot, c.Key), noEffects) }
 
@@ -27,12 +26,12 @@ func activateMasterRules(c *commands.ActivateMaster) Rules {
 }
 
 func removeMasterRules(c *commands.RemoveMaster) Rules {
-	return scriptable(ofKey(c.Key), effects{Access: func(s *state.State, m model.Meta) []access.Change { return removeMasterAddedAccess(c, s, m) }})
+	return scriptable(ofKey(c.Key), effects{Access: forCommand(c, removeMasterAddedAccess)})
 }
 
-// removeMasterAddedAccess returns the clients that gain the key once it has its ordinary purpose. That matters because the key still opens the copies
-// in earlier backups.
-func removeMasterAddedAccess(c *commands.RemoveMaster, s *state.State, m model.Meta) []access.Change {
+// removeMasterAddedAccess returns the clients that gain the key once it has its ordinary purpose. That matters because the key still
+// opens the copies in earlier backups.
+func removeMasterAddedAccess(c *commands.RemoveMaster, s *state.State) []access.Change {
 	slot := s.Escrow.Masters[c.Key].Slot
 	if s.Replays(earlier.FormerMastersGiveNoAccess) {
 		return nil
@@ -41,9 +40,10 @@ func removeMasterAddedAccess(c *commands.RemoveMaster, s *state.State, m model.M
 		return nil
 	}
 	ordinary := commands.SetPurpose{Slot: slot, Key: c.Key, Use: state.KindOfUse(s.HeldPurpose(slot, c.Key))}
-	return slices.DeleteFunc(setPurposeAddedAccess(&ordinary, s, m), func(c access.Change) bool { return c.Way != access.Client })
+	return slices.DeleteFunc(setPurposeAddedAccess(&ordinary, s), func(c access.Change) bool { return c.Way != access.Client })
 }
 
 func setEscrowSlotRules(c *commands.SetEscrowSlot) Rules {
-	return scriptable(naming(c.Slot), effects{Access: func(s *state.State, _ model.Meta) []access.Change { return s.EscrowAccess(s.Slots[c.Slot]) }})
+	opensCopies := func(s *state.State) []access.Change { return s.EscrowAccess(s.Slots[c.Slot]) }
+	return scriptable(naming(c.Slot), effects{Access: opensCopies})
 }

@@ -26,7 +26,7 @@ func withdrawDestructionRules(c *commands.WithdrawDestruction) Rules {
 	return scriptable(ofSlot(c.Slot, c.Key), effects{also: []string{model.ActKeysRestore}}).notByNodes(model.Refuse("keep-by-node"))
 }
 
-func forgetDestroyedRules(c *commands.ForgetDestroyed) Rules {
+func forgetDestroyedRules() Rules {
 	slots := func(s *state.State) (list []string) {
 		for _, d := range s.Destroyed {
 			list = append(list, d.Slot)

@@ -8,13 +8,11 @@ import (
 )
 
 func openExportRules(c *commands.OpenExport) Rules {
-	return personal(ofSlot(c.Slot, c.Keys...), effects{Access: func(s *state.State, m model.Meta) []access.Change {
-		return openExportAddedAccess(c, s, m)
-	}, alsoNow: func(s *state.State, m model.Meta) []string { return openExportFurtherActs(c, s, m) }})
+	return personal(ofSlot(c.Slot, c.Keys...), effects{Access: forCommand(c, openExportAddedAccess), alsoNow: exportActs(c.Slot)})
 }
 
 // openExportAddedAccess returns the recipient, for each key. Opening always widens access, even for a recipient who has had the key before.
-func openExportAddedAccess(c *commands.OpenExport, _ *state.State, _ model.Meta) (changes []access.Change) {
+func openExportAddedAccess(c *commands.OpenExport, _ *state.State) (changes []access.Change) {
 	grant := model.Export{Slot: c.Slot, Recipient: c.Recipient, Fingerprint: model.RecipientFingerprint(c.Public)}.Grant()
 	for _, fp := range c.Keys {
 		changes = append(changes, access.Change{Grant: grant, Key: fp})
@@ -22,15 +20,17 @@ func openExportAddedAccess(c *commands.OpenExport, _ *state.State, _ model.Meta)
 	return changes
 }
 
-// openExportFurtherActs adds the policy on security levels where keys never go to a token without one: nobody has rated the recipient.
-func openExportFurtherActs(c *commands.OpenExport, s *state.State, _ model.Meta) []string {
-	if state.LeavesLevel(s, c.Slot) > 0 {
-		return []string{model.ActSeatLevel}
+// exportActs returns a function for effects.alsoNow. It adds the policy on security levels where keys never go to a token without one:
+// nobody has rated the recipient.
+func exportActs(slot string) func(*state.State, model.Meta) []string {
+	return func(s *state.State, _ model.Meta) []string {
+		if state.LeavesLevel(s, slot) > 0 {
+			return []string{model.ActSeatLevel}
+		}
+		return nil
 	}
-	return nil
 }
 
-// openExportAllowed runs before policies are checked, so that nobody approves a command that would be refused.
 func openExportAllowed(c *commands.OpenExport, s *state.State, m model.Meta) error {
 	if _, err := s.FindSlot(c.Slot); err != nil {
 		return err

@@ -10,10 +10,9 @@ import (
 )
 
 func setPurposeRules(c *commands.SetPurpose) Rules {
-	return scriptable(ofSlot(c.Slot, c.Key), effects{Access: func(s *state.State, m model.Meta) []access.Change { return setPurposeAddedAccess(c, s, m) }})
+	return scriptable(ofSlot(c.Slot, c.Key), effects{Access: forCommand(c, setPurposeAddedAccess)})
 }
 
-// setPurposeAllowed runs before policies are checked, so that nobody approves a command that would be refused.
 func setPurposeAllowed(c *commands.SetPurpose, s *state.State, m model.Meta) error {
 	slot, err := s.FindSlot(c.Slot)
 	if err != nil {
@@ -50,7 +49,7 @@ func setPurposeAllowed(c *commands.SetPurpose, s *state.State, m model.Meta) err
 }
 
 // setPurposeAddedAccess returns the new purpose as a change of access, and the signing clients that gain the key by it.
-func setPurposeAddedAccess(c *commands.SetPurpose, s *state.State, _ model.Meta) []access.Change {
+func setPurposeAddedAccess(c *commands.SetPurpose, s *state.State) []access.Change {
 	slot := s.Slots[c.Slot]
 	before := s.KeyFacts(slot, c.Key)
 	return s.KeyAccessAdded(slot, c.Key, before, state.KeyFacts{Names: before.Names, Kinds: []string{c.Use}, Like: before.Like}, purposeLimit(c.Slot, c.Use))

@@ -14,7 +14,7 @@ var anyLoss = state.LossRules{Names: func(*state.State, model.LossOfKey) bool { 
 
 // CheckLosses compares s with after, the result of cmd. It returns the losses that the request accepts by the ID in m.Loss, or a refusal
 // if that ID is missing or does not match.
-func CheckLosses(s *state.State, after *state.State, cmd commands.Command, m model.Meta) ([]model.LossOfKey, error) {
+func CheckLosses(s, after *state.State, cmd commands.Command, m model.Meta) ([]model.LossOfKey, error) {
 	if s.Replays(earlier.LossesUnchecked) {
 		return nil, nil
 	}
@@ -34,8 +34,8 @@ func CheckLosses(s *state.State, after *state.State, cmd commands.Command, m mod
 	return losses, nil
 }
 
-// lossRules says which losses an act that removes a slot or a key names by its list of keys.
-func lossRules(c *commands.BeginAct, keys []string) state.LossRules {
+// lossRulesOfAct says which losses an act that removes a slot or a key names by its list of keys.
+func lossRulesOfAct(c *commands.BeginAct, keys []string) state.LossRules {
 	switch c.Act {
 	case model.ActRejoin, model.ActLeave:
 		return state.LossRules{Confirmed: true, OnlyFinal: c.Act == model.ActLeave}

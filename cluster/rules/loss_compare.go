@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// This file finds the keys that a command would make harder to reach. It rates each key that may be affected (loss_copies.go) in the
+// This file finds the keys that a command would make harder to reach. It rates each key that may be affected (state.Copies) in the
 // State before the command and in the State after it. loss.go decides whether the command is refused for the difference.
 
 // A survey finds the availability of keys in one State.
@@ -57,6 +57,7 @@ func (v *survey) availability(slot, fp string, holds func(node string) bool) mod
 	return a
 }
 
+// AnyNode lets the copies on all nodes count for Copies.Best.
 func AnyNode(string) bool { return true }
 
 // CompareAvailability returns what is less available after a command than before it, sorted by slot and key. A key with a destruction
@@ -86,7 +87,7 @@ func CompareAvailability(before, after *state.State, offline []string) (losses [
 		losses = append(losses, lostCodes(before, after, slot)...)
 		for node, inv := range before.Keys[slot] {
 			keys := inv.List().Fingerprints()
-			// If the token is still usable, so are its keys, except those that an act has begun to remove (loss_removals.go). The other
+			// If the token is still usable, so are its keys, except those that an act has begun to remove (Inventory.Removing). The other
 			// ways for a key to leave a usable token are never refused as a loss: a destruction order, a node's report, and PutSeat. This
 			// shortcut keeps the cost from growing with the number of keys in a working slot.
 			if is.copies(slot).Tokens[node] == model.Usable {
@@ -134,7 +135,8 @@ func changedSlots(a, b *state.State) (slots []string, fallbacks bool) {
 	// The conditions are, in order: the stored backups that nodes have reported, the copies in escrow, the number of card holders who are
 	// lacking to open backups, the recovery code, the backup key, and which smart cards are lost. The last four decide which of the
 	// stored backups can still be opened (see BackupNeeds).
-	fallbacks = !cow.Same(a.Backup.Keys, b.Backup.Keys) || !cow.Same(a.Escrow.Keys, b.Escrow.Keys) || a.Backup.Cards.Lacking() != b.Backup.Cards.Lacking() ||
+	fallbacks = !cow.Same(a.Backup.Keys, b.Backup.Keys) || !cow.Same(a.Escrow.Keys, b.Escrow.Keys) ||
+		a.Backup.Cards.Lacking() != b.Backup.Cards.Lacking() ||
 		!bytes.Equal(a.Backup.Code.Public, b.Backup.Code.Public) || !bytes.Equal(a.Backup.KeyLock(), b.Backup.KeyLock()) ||
 		!slices.EqualFunc(a.Backup.Cards.Known, b.Backup.Cards.Known, func(x, y model.BackupCard) bool { return x.Lost == y.Lost })
 	fallbacks = fallbacks || !cow.Same(a.Backup.Files, b.Backup.Files)

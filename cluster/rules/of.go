@@ -27,7 +27,7 @@ func Of(cmd commands.Command) Rules {
 	case *commands.AddCertificate:
 		return addCertificateRules(c)
 	case *commands.AddCustodianCard:
-		return addCustodianCardRules(c)
+		return addCustodianCardRules()
 	case *commands.AddInvite:
 		return addInviteRules(c)
 	case *commands.AddMaster:
@@ -37,7 +37,7 @@ func Of(cmd commands.Command) Rules {
 	case *commands.AddClient:
 		return addClientRules(c)
 	case *commands.AdmitNode:
-		return admitNodeRules(c)
+		return admitNodeRules()
 	case *commands.AdmitSeat:
 		return admitSeatRules(c)
 	case *commands.AdoptExported:
@@ -45,17 +45,17 @@ func Of(cmd commands.Command) Rules {
 	case *commands.AdoptPolicySet:
 		return adoptPolicySetRules(c)
 	case *commands.Approve:
-		return approveRules(c)
+		return approveRules()
 	case *commands.BeginAct:
 		return beginActRules(c)
 	case *commands.BringReceipt:
 		return bringReceiptRules(c)
 	case *commands.CarryBackup:
-		return carryBackupRules(c)
+		return carryBackupRules()
 	case *commands.CarrySeat:
 		return carrySeatRules(c)
 	case *commands.CertifyUnder:
-		return certifyUnderRules(c)
+		return certifyUnderRules()
 	case *commands.ChangeClient:
 		return changeClientRules(c)
 	case *commands.CloseExport:
@@ -69,11 +69,11 @@ func Of(cmd commands.Command) Rules {
 	case *commands.ConfirmLoss:
 		return confirmLossRules(c)
 	case *commands.ConnectNode:
-		return connectNodeRules(c)
+		return connectNodeRules()
 	case *commands.CreateAPIToken:
 		return createAPITokenRules(c)
 	case *commands.CreateCluster:
-		return createClusterRules(c)
+		return createClusterRules()
 	case *commands.DestroyKey:
 		return destroyKeyRules(c)
 	case *commands.DismissItem:
@@ -83,31 +83,31 @@ func Of(cmd commands.Command) Rules {
 	case *commands.EndAct:
 		return endActRules(c)
 	case *commands.EndPeriod:
-		return endPeriodRules(c)
+		return endPeriodRules()
 	case *commands.EndSessions:
-		return endSessionsRules(c)
+		return endSessionsRules()
 	case *commands.EnrollClient:
-		return enrollClientRules(c)
+		return enrollClientRules()
 	case *commands.ExpectKeys:
 		return expectKeysRules(c)
 	case *commands.ExtendLease:
-		return extendLeaseRules(c)
+		return extendLeaseRules()
 	case *commands.FinishRestore:
-		return finishRestoreRules(c)
+		return finishRestoreRules()
 	case *commands.FollowDeletion:
 		return followDeletionRules(c)
 	case *commands.ForceRule:
-		return forceRuleRules(c)
+		return forceRuleRules()
 	case *commands.ForgetCarried:
-		return forgetCarriedRules(c)
+		return forgetCarriedRules()
 	case *commands.ForgetDestroyed:
-		return forgetDestroyedRules(c)
+		return forgetDestroyedRules()
 	case *commands.ForgetSlot:
 		return forgetSlotRules(c)
 	case *commands.FreezeKey:
 		return freezeKeyRules(c)
 	case *commands.HandOverCard:
-		return handOverCardRules(c)
+		return handOverCardRules()
 	case *commands.ImportCRL:
 		return importCRLRules(c)
 	case *commands.IssueClientCode:
@@ -135,9 +135,9 @@ func Of(cmd commands.Command) Rules {
 	case *commands.PutApp:
 		return putAppRules(c)
 	case *commands.PutBackupCard:
-		return putBackupCardRules(c)
+		return putBackupCardRules()
 	case *commands.PutCustodian:
-		return putCustodianRules(c)
+		return putCustodianRules()
 	case *commands.PutEscrowed:
 		return putEscrowedRules(c)
 	case *commands.PutSeat:
@@ -145,41 +145,41 @@ func Of(cmd commands.Command) Rules {
 	case *commands.PutSplit:
 		return putSplitRules(c)
 	case *commands.RecordAct:
-		return recordActRules(c)
+		return recordActRules()
 	case *commands.RecordDrill:
-		return recordDrillRules(c)
+		return recordDrillRules()
 	case *commands.RecordIssued:
 		return recordIssuedRules(c)
 	case *commands.RecordNote:
-		return recordNoteRules(c)
+		return recordNoteRules()
 	case *commands.RecordNotices:
-		return recordNoticesRules(c)
+		return recordNoticesRules()
 	case *commands.RecordPackage:
 		return recordPackageRules(c)
 	case *commands.RecordReceipt:
-		return recordReceiptRules(c)
+		return recordReceiptRules()
 	case *commands.RefusePackage:
-		return refusePackageRules(c)
+		return refusePackageRules()
 	case *commands.Reject:
-		return rejectRules(c)
+		return rejectRules()
 	case *commands.ReleaseKeys:
 		return releaseKeysRules(c)
 	case *commands.ReleaseLease:
-		return releaseLeaseRules(c)
+		return releaseLeaseRules()
 	case *commands.RemoveAccount:
 		return removeAccountRules(c)
 	case *commands.RemoveApp:
-		return removeAppRules(c)
+		return removeAppRules()
 	case *commands.RemoveBackupCard:
-		return removeBackupCardRules(c)
+		return removeBackupCardRules()
 	case *commands.RemoveCustodianCard:
-		return removeCustodianCardRules(c)
+		return removeCustodianCardRules()
 	case *commands.RemoveDestination:
-		return removeDestinationRules(c)
+		return removeDestinationRules()
 	case *commands.RemoveFactor:
-		return removeFactorRules(c)
+		return removeFactorRules()
 	case *commands.RemoveInvite:
-		return removeInviteRules(c)
+		return removeInviteRules()
 	case *commands.RemoveMaster:
 		return removeMasterRules(c)
 	case *commands.RemoveNode:
@@ -187,59 +187,59 @@ func Of(cmd commands.Command) Rules {
 	case *commands.RemovePolicy:
 		return removePolicyRules(c)
 	case *commands.RemoveRecipient:
-		return removeRecipientRules(c)
+		return removeRecipientRules()
 	case *commands.RemoveSeat:
 		return removeSeatRules(c)
 	case *commands.RemoveSplit:
 		return removeSplitRules(c)
 	case *commands.RenewClient:
-		return renewClientRules(c)
+		return renewClientRules()
 	case *commands.ReplaceIdentity:
-		return replaceIdentityRules(c)
+		return replaceIdentityRules()
 	case *commands.ReplaceOwner:
-		return replaceOwnerRules(c)
+		return replaceOwnerRules()
 	case *commands.ReportAgent:
-		return reportAgentRules(c)
+		return reportAgentRules()
 	case *commands.ReportBackedUp:
 		return reportBackedUpRules(c)
 	case *commands.ReportBackups:
-		return reportBackupsRules(c)
+		return reportBackupsRules()
 	case *commands.ReportContacts:
-		return reportContactsRules(c)
+		return reportContactsRules()
 	case *commands.ReportCopies:
-		return reportCopiesRules(c)
+		return reportCopiesRules()
 	case *commands.ReportData:
 		return reportDataRules(c)
 	case *commands.ReportDestroyed:
 		return reportDestroyedRules(c)
 	case *commands.ReportEscrowed:
-		return reportEscrowedRules(c)
+		return reportEscrowedRules()
 	case *commands.ReportFactor:
-		return reportFactorRules(c)
+		return reportFactorRules()
 	case *commands.ReportKeyAgain:
 		return reportKeyAgainRules(c)
 	case *commands.ReportKeys:
 		return reportKeysRules(c)
 	case *commands.ReportLock:
-		return reportLockRules(c)
+		return reportLockRules()
 	case *commands.ReportOrders:
 		return reportOrdersRules(c)
 	case *commands.ReportProved:
 		return reportProvedRules(c)
 	case *commands.ReportRollback:
-		return reportRollbackRules(c)
+		return reportRollbackRules()
 	case *commands.ReportRun:
-		return reportRunRules(c)
+		return reportRunRules()
 	case *commands.ReportSeat:
 		return reportSeatRules(c)
 	case *commands.ReportSigned:
-		return reportSignedRules(c)
+		return reportSignedRules()
 	case *commands.ReportTested:
 		return reportTestedRules(c)
 	case *commands.ReportUnmet:
 		return reportUnmetRules(c)
 	case *commands.ReportUses:
-		return reportUsesRules(c)
+		return reportUsesRules()
 	case *commands.RequestApproval:
 		return requestApprovalRules(c)
 	case *commands.ReserveCRL:
@@ -251,19 +251,19 @@ func Of(cmd commands.Command) Rules {
 	case *commands.ReopenClient:
 		return reopenClientRules(c)
 	case *commands.RetireIdentity:
-		return retireIdentityRules(c)
+		return retireIdentityRules()
 	case *commands.RevokeAPIToken:
-		return revokeAPITokenRules(c)
+		return revokeAPITokenRules()
 	case *commands.RevokeCertificate:
 		return revokeCertificateRules(c)
 	case *commands.RevokeClient:
 		return revokeClientRules(c)
 	case *commands.SetBackupPlan:
-		return setBackupPlanRules(c)
+		return setBackupPlanRules()
 	case *commands.SetCRL:
 		return setCRLRules(c)
 	case *commands.SetDestination:
-		return setDestinationRules(c)
+		return setDestinationRules()
 	case *commands.SetDomain:
 		return setDomainRules(c)
 	case *commands.SetEscrowSlot:
@@ -273,27 +273,27 @@ func Of(cmd commands.Command) Rules {
 	case *commands.SetLevel:
 		return setLevelRules(c)
 	case *commands.SetNode:
-		return setNodeRules(c)
+		return setNodeRules()
 	case *commands.SetSlotSettings:
 		return setSlotSettingsRules(c)
 	case *commands.SetPassword:
-		return setPasswordRules(c)
+		return setPasswordRules()
 	case *commands.SetPolicy:
 		return setPolicyRules(c)
 	case *commands.SetPurpose:
 		return setPurposeRules(c)
 	case *commands.SetRecipient:
-		return setRecipientRules(c)
+		return setRecipientRules()
 	case *commands.SetRecoveryCode:
-		return setRecoveryCodeRules(c)
+		return setRecoveryCodeRules()
 	case *commands.SetRotation:
 		return setRotationRules(c)
 	case *commands.SetSettings:
-		return setSettingsRules(c)
+		return setSettingsRules()
 	case *commands.SetSync:
 		return setSyncRules(c)
 	case *commands.SetTOTP:
-		return setTOTPRules(c)
+		return setTOTPRules()
 	case *commands.SetTrust:
 		return setTrustRules(c)
 	case *commands.SetVote:
@@ -303,21 +303,21 @@ func Of(cmd commands.Command) Rules {
 	case *commands.SettleStolen:
 		return settleStolenRules(c)
 	case *commands.SignAudit:
-		return signAuditRules(c)
+		return signAuditRules()
 	case *commands.StageCRL:
 		return stageCRLRules(c)
 	case *commands.StoreCRL:
 		return storeCRLRules(c)
 	case *commands.TakeLease:
-		return takeLeaseRules(c)
+		return takeLeaseRules()
 	case *commands.TakeOverLease:
-		return takeOverLeaseRules(c)
+		return takeOverLeaseRules()
 	case *commands.TakeTurn:
-		return takeTurnRules(c)
+		return takeTurnRules()
 	case *commands.UnlockAccount:
-		return unlockAccountRules(c)
+		return unlockAccountRules()
 	case *commands.Withdraw:
-		return withdrawRules(c)
+		return withdrawRules()
 	case *commands.WithdrawDestruction:
 		return withdrawDestructionRules(c)
 	}

@@ -26,8 +26,7 @@ func adoptPolicySetRules(c *commands.AdoptPolicySet) Rules {
 	return scriptable(ofSlot(c.Slot), effects{Is: []string{model.ActPolicySet}})
 }
 
-// adoptPolicySetAllowed runs before policies are checked, so that nobody approves a command that would be refused.
-func adoptPolicySetAllowed(c *commands.AdoptPolicySet, s *state.State, _ model.Meta) error {
+func adoptPolicySetAllowed(c *commands.AdoptPolicySet, s *state.State) error {
 	if c.Slot != "" {
 		if _, err := s.FindSlot(c.Slot); err != nil {
 			return err
@@ -40,9 +39,9 @@ func leavePolicySetRules(c *commands.LeavePolicySet) Rules {
 	return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Acts...))
 }
 
-// leavePolicySetAllowed refuses the command if one of its policies was changed or removed while it waited. A stricter one must not end unnoticed.
-// Nor must one that has become necessary in that time.
-func leavePolicySetAllowed(c *commands.LeavePolicySet, s *state.State, _ model.Meta) error {
+// leavePolicySetAllowed refuses the command if one of its policies was changed or removed while it waited. A stricter one must not end
+// unnoticed. Nor must one that has become necessary in that time.
+func leavePolicySetAllowed(c *commands.LeavePolicySet, s *state.State) error {
 	for _, act := range c.Acts {
 		if p, _ := s.Policy(c.Slot, act); !model.AsInSets(p) {
 			return model.Refuse("set-changed", act)

@@ -15,55 +15,31 @@ import (
 func versions(cmd commands.Command, s *state.State) (saw *uint64, now uint64) {
 	switch c := cmd.(type) {
 	case *commands.ChangeClient:
-		return changeClientVersions(c, s)
+		return &c.Replaces, s.Clients[c.Name].Version
 	case *commands.IssueClientCode:
-		return issueClientCodeVersions(c, s)
+		return &c.Replaces, s.Clients[c.Name].Version
 	case *commands.OpenClient:
-		return openClientVersions(c, s)
+		return &c.Replaces, s.Clients[c.Name].Version
 	case *commands.PutAccount:
-		return putAccountVersions(c, s)
+		return c.Replaces, s.Accounts[c.Name].Version
 	case *commands.PutApp:
-		return putAppVersions(c, s)
+		return c.Replaces, s.Apps[c.App.Name].Version
 	case *commands.RemovePolicy:
-		return removePolicyVersions(c, s)
+		p, _ := s.Policy(c.Slot, c.Act)
+		return c.Replaces, p.Version
 	case *commands.SetDestination:
-		return setDestinationVersions(c, s)
+		return c.Replaces, s.Destinations[c.Destination.Name].Saved.Version
 	case *commands.SetSlotSettings:
-		return setSlotSettingsVersions(c, s)
+		return c.Replaces, s.Slots[c.Slot].Settings.Version
 	case *commands.SetPolicy:
-		return setPolicyVersions(c, s)
+		p, _ := s.Policy(c.Slot, c.Act)
+		return c.Replaces, p.Version
 	case *commands.SetRecipient:
-		return setRecipientVersions(c, s)
+		return c.Replaces, s.Recipients[c.Recipient.Name].Saved.Version
 	case *commands.SetSync:
-		return setSyncVersions(c, s)
+		return c.Replaces, s.Slots[c.Slot].Sync.Version
 	}
 	return nil, 0
-}
-
-func putAccountVersions(c *commands.PutAccount, s *state.State) (*uint64, uint64) {
-	return c.Replaces, s.Accounts[c.Name].Version
-}
-
-func putAppVersions(c *commands.PutApp, s *state.State) (*uint64, uint64) {
-	return c.Replaces, s.Apps[c.App.Name].Version
-}
-
-func setPolicyVersions(c *commands.SetPolicy, s *state.State) (*uint64, uint64) {
-	p, _ := s.Policy(c.Slot, c.Act)
-	return c.Replaces, p.Version
-}
-
-func removePolicyVersions(c *commands.RemovePolicy, s *state.State) (*uint64, uint64) {
-	p, _ := s.Policy(c.Slot, c.Act)
-	return c.Replaces, p.Version
-}
-
-func setSlotSettingsVersions(c *commands.SetSlotSettings, s *state.State) (*uint64, uint64) {
-	return c.Replaces, s.Slots[c.Slot].Settings.Version
-}
-
-func setSyncVersions(c *commands.SetSync, s *state.State) (*uint64, uint64) {
-	return c.Replaces, s.Slots[c.Slot].Sync.Version
 }
 
 // CheckUnchanged refuses a command whose author saw another version of the object than there is now.
@@ -81,10 +57,11 @@ func CheckUnchanged(s *state.State, cmd commands.Command) error {
 		noun = "policy of slot"
 	}
 	who := Someone(s.ChangedBy(cmd.Kind(), object))
+	mayLackVersion := cmd.Kind() == model.ActSlotSettings || cmd.Kind() == model.ActSigningChange || cmd.Kind() == model.ActSigningOpen
 	switch {
 	case now == 0:
 		return model.Refuse("removed", noun, name, who)
-	case *saw == 0 && cmd.Kind() != model.ActSlotSettings && cmd.Kind() != model.ActSigningChange && cmd.Kind() != model.ActSigningOpen: // these can be there without a version
+	case *saw == 0 && !mayLackVersion:
 		return model.Refuse("created", noun, name, who)
 	}
 	return model.Refuse("changed", noun, name, who)

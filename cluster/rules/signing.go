@@ -30,7 +30,6 @@ func reopenClientRules(c *commands.ReopenClient) Rules {
 	return personal(ofSlot(c.Slot), noEffects)
 }
 
-// reopenClientAllowed runs before policies are checked, so that nobody approves a command that would be refused.
 func reopenClientAllowed(c *commands.ReopenClient, s *state.State, m model.Meta) error {
 	p, ok := s.Clients[c.Name]
 	switch {
@@ -49,23 +48,17 @@ func reopenClientAllowed(c *commands.ReopenClient, s *state.State, m model.Meta)
 func revokeClientRules(c *commands.RevokeClient) Rules {
 	return scriptable(ofSlot(c.Slot), noEffects)
 }
-func reportSignedRules(c *commands.ReportSigned) Rules { return report(noScope) }
-func reportAgentRules(c *commands.ReportAgent) Rules   { return report(noScope) }
+func reportSignedRules() Rules { return report(noScope) }
+func reportAgentRules() Rules  { return report(noScope) }
 func orderAttributesRules(c *commands.OrderAttributes) Rules {
 	return report(naming(c.Slot, c.Key).on(c.Nodes...))
 }
 
 func changeClientRules(c *commands.ChangeClient) Rules {
-	return personal(ofClient(c.AppliedTo(model.Client{})), effects{Access: func(s *state.State, m model.Meta) []access.Change {
-		return ChangeClientAddedAccess(c, s, m)
-	}, alsoNow: sealingActs(c.Name, c.Slot, c.Rights)})
+	e := effects{Access: forCommand(c, changeClientAddedAccess), alsoNow: sealingActs(c.Name, c.Slot, c.Rights)}
+	return personal(ofClient(c.AppliedTo(model.Client{})), e)
 }
 
-func changeClientVersions(c *commands.ChangeClient, s *state.State) (*uint64, uint64) {
-	return &c.Replaces, s.Clients[c.Name].Version
-}
-
-// changeClientAllowed runs before policies are checked, so that nobody approves a command that would be refused.
 func changeClientAllowed(c *commands.ChangeClient, s *state.State, m model.Meta) error {
 	p, ok := s.Clients[c.Name]
 	if !ok {
@@ -92,29 +85,22 @@ func changeClientAllowed(c *commands.ChangeClient, s *state.State, m model.Meta)
 	return model.Check(s.MayLetSign(c.AppliedTo(p), m.Actor), s.MayGrant(c.AppliedTo(p), p))
 }
 
-// ChangeClientAddedAccess returns the access that the change adds. Unless it only removes access, the client counts as new.
-func ChangeClientAddedAccess(c *commands.ChangeClient, s *state.State, _ model.Meta) []access.Change {
+// changeClientAddedAccess returns the access that the change adds. Unless it only removes access, the client counts as new.
+func changeClientAddedAccess(c *commands.ChangeClient, s *state.State) []access.Change {
 	p, ok := s.Clients[c.Name]
 	if !ok || (p.Covers(c.AppliedTo(p)) && !s.LoosensNewKeys(p, c.AppliedTo(p))) {
 		return nil
 	}
 	slot := model.Slot{Label: c.Slot}
-	return access.Widened(nil, model.GrantsInSlot(c.Slot,
-		state.AccessInputs{Clients: map[string]model.Client{p.Name: c.AppliedTo(p)}}.SignerGrants(slot, nil)))
+	changed := state.AccessInputs{Clients: map[string]model.Client{p.Name: c.AppliedTo(p)}}
+	return access.Widened(nil, model.GrantsInSlot(c.Slot, changed.SignerGrants(slot, nil)))
 }
 
 func closeClientRules(c *commands.CloseClient) Rules {
 	return scriptable(ofSlot(c.Slot), noEffects)
 }
-func openClientRules(c *commands.OpenClient) Rules {
-	return personal(ofSlot(c.Slot), noEffects)
-}
+func openClientRules(c *commands.OpenClient) Rules { return personal(ofSlot(c.Slot), noEffects) }
 
-func openClientVersions(c *commands.OpenClient, s *state.State) (*uint64, uint64) {
-	return &c.Replaces, s.Clients[c.Name].Version
-}
-
-// openClientAllowed runs before policies are checked, so that nobody approves a command that would be refused.
 func openClientAllowed(c *commands.OpenClient, s *state.State, m model.Meta) error {
 	p, ok := s.Clients[c.Name]
 	switch {
@@ -130,19 +116,14 @@ func openClientAllowed(c *commands.OpenClient, s *state.State, m model.Meta) err
 	return s.MayLetSign(p, m.Actor)
 }
 
-func endPeriodRules(c *commands.EndPeriod) Rules           { return report(noScope) }
-func reportContactsRules(c *commands.ReportContacts) Rules { return report(noScope) }
-func enrollClientRules(c *commands.EnrollClient) Rules     { return report(noScope) }
-func renewClientRules(c *commands.RenewClient) Rules       { return report(noScope) }
+func endPeriodRules() Rules      { return report(noScope) }
+func reportContactsRules() Rules { return report(noScope) }
+func enrollClientRules() Rules   { return report(noScope) }
+func renewClientRules() Rules    { return report(noScope) }
 func issueClientCodeRules(c *commands.IssueClientCode) Rules {
 	return personal(ofSlot(c.Slot), effects{Secret: true})
 }
 
-func issueClientCodeVersions(c *commands.IssueClientCode, s *state.State) (*uint64, uint64) {
-	return &c.Replaces, s.Clients[c.Name].Version
-}
-
-// issueClientCodeAllowed runs before policies are checked, so that nobody approves a command that would be refused.
 func issueClientCodeAllowed(c *commands.IssueClientCode, s *state.State, m model.Meta) error {
 	p, ok := s.Clients[c.Name]
 	switch {
@@ -162,5 +143,5 @@ func orderCertificateRules(c *commands.OrderCertificate) Rules {
 }
 func reportOrdersRules(c *commands.ReportOrders) Rules { return report(naming(c.Slot)) }
 func abandonKeyRules(c *commands.AbandonKey) Rules     { return report(naming(c.Slot, c.Key)) }
-func reportCopiesRules(c *commands.ReportCopies) Rules { return report(noScope) }
+func reportCopiesRules() Rules                         { return report(noScope) }
 func reportUnmetRules(c *commands.ReportUnmet) Rules   { return report(naming(c.Slot, c.Key)) }

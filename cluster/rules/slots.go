@@ -26,7 +26,8 @@ func setRotationRules(c *commands.SetRotation) Rules {
 
 func forgetSlotRules(c *commands.ForgetSlot) Rules {
 	return scriptable(naming(c.Slot), effects{
-		also: append([]string{model.ActSlotSettings, model.ActSeatLevel, model.ActSeatAdmit}, state.SignActs...), // the slot's tokens could come back with any guards and purposes
+		// The slot's tokens could come back with any guards and purposes.
+		also: append([]string{model.ActSlotSettings, model.ActSeatLevel, model.ActSeatAdmit}, state.SignActs...),
 		alsoNow: func(s *state.State, _ model.Meta) []string {
 			if slices.ContainsFunc(s.AllSlots(), func(slot model.Slot) bool { return slot.Label == c.Slot && slot.HasOwnRules() }) {
 				return []string{model.ActAccountPut, model.ActPolicySet} // any crypto officer could then use them, as if the isolation had ended
@@ -41,7 +42,7 @@ func admitSeatRules(c *commands.AdmitSeat) Rules {
 		alsoNow: func(s *state.State, _ model.Meta) []string {
 			return s.Slots[c.Slot].GuardChangeActs(s.Slots[c.Slot].Seats[c.Node])
 		},
-		Access: func(s *state.State, _ model.Meta) []access.Change {
+		Access: func(s *state.State) []access.Change {
 			if slot, seat, err := s.FindSeat(c.Slot, c.Node); err == nil {
 				return s.AccessByJoining(slot, seat)
 			}
@@ -50,7 +51,7 @@ func admitSeatRules(c *commands.AdmitSeat) Rules {
 	})
 }
 
-func admitSeatAllowed(c *commands.AdmitSeat, s *state.State, _ model.Meta) error {
+func admitSeatAllowed(c *commands.AdmitSeat, s *state.State) error {
 	if seat := s.Slots[c.Slot].Seats[c.Node]; seat.Waits && seat.Mode != model.Generated {
 		return s.CheckDisclosure(c.Slot)
 	}

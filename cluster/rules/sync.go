@@ -8,8 +8,8 @@ import (
 )
 
 func recordPackageRules(c *commands.RecordPackage) Rules {
-	return scriptable(ofSlot(c.Package.Slot, c.Package.Keys...).on(c.Package.Receivers...),
-		effects{Uses: model.UsesOfKey, kinds: func(s *state.State) []string { return recordPackageKinds(c, s) }})
+	e := effects{Uses: model.UsesOfKey, kinds: forCommand(c, recordPackageKinds)}
+	return scriptable(ofSlot(c.Package.Slot, c.Package.Keys...).on(c.Package.Receivers...), e)
 }
 
 func recordPackageKinds(c *commands.RecordPackage, s *state.State) []string {
@@ -23,7 +23,7 @@ func recordPackageKinds(c *commands.RecordPackage, s *state.State) []string {
 	return recorded.KindsOf(p.Slot, p.Keys)
 }
 
-func recordReceiptRules(c *commands.RecordReceipt) Rules { return scriptable(noScope, noEffects) }
+func recordReceiptRules() Rules { return scriptable(noScope, noEffects) }
 
 func bringReceiptRules(c *commands.BringReceipt) Rules {
 	return scriptable(ofSlot(c.Slot).on(c.Receipt.Node), noEffects).notByNodes(model.Refuse("receipt-by-node")) // nodes do not speak for one another
@@ -47,4 +47,4 @@ func restoreKeysRules(c *commands.RestoreKeys) Rules {
 	return scriptable(ofSlot(c.Slot, c.Keys...).on(c.Node), e).notByNodes(model.Refuse("restore-by-node"))
 }
 
-func refusePackageRules(c *commands.RefusePackage) Rules { return report(noScope) }
+func refusePackageRules() Rules { return report(noScope) }

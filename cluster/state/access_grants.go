@@ -26,6 +26,7 @@ type AccessInputs struct {
 	removed bool // the label no longer stands for the slot, so roles and signing clients for it do not count
 }
 
+// AccessInputs returns the inputs for all current slots.
 func (s *State) AccessInputs() AccessInputs {
 	return AccessInputs{Accounts: s.Accounts, Policies: s.Policies, Apps: s.Apps, Clients: s.Clients,
 		code: s.Backup.Code, cards: s.Backup.Cards, Trust: s.Trust}

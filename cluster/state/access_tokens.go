@@ -8,7 +8,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// AccessByJoining returns the access that admitting a token to a slot adds, both to the keys of the slot and to the keys that the token brings.
+// AccessByJoining returns the access that admitting a token to a slot adds, both to the keys of the slot and to the keys that the token
+// brings.
 func (s *State) AccessByJoining(slot model.Slot, seat model.Seat) (changes []access.Change) {
 	g := s.AccessInputs()
 	after := slot
@@ -56,9 +57,9 @@ func (s *State) guardedPlaces(slot model.Slot) (places []access.Grant, guarded b
 	return append(places, slot.RemovedPlaces()...), last.Node != "" && (s.Backup.After == nil || last.Time.After(s.Backup.After.Time))
 }
 
-// AccessBySharing returns the access that a new token adds if some slot already has or had that token, as with an HSM that several nodes share.
-// Making the token wait for admission does not help, because the keys are already on it. Serial numbers are not unique, so a match only
-// requires approval, and is not refused.
+// AccessBySharing returns the access that a new token adds if some slot already has or had that token, as with an HSM that several nodes
+// share. Making the token wait for admission does not help, because the keys are already on it. Serial numbers are not unique, so a match
+// only requires approval, and is not refused.
 func (s *State) AccessBySharing(slot model.Slot, seat model.Seat) (changes []access.Change) {
 	after := slot
 	after.Seats = cow.With(slot.Seats, seat.Node, seat)

@@ -10,7 +10,7 @@ import (
 
 // A command that gives more people, programs or tokens access to keys needs the approvals of the policies on that kind of access,
 // whatever the command is called. The command is applied to a copy of the State, and who has access in the copy is compared with who has
-// it now. An act on an HSM is compared by its intended result (access_intended.go).
+// it now. An act on an HSM is compared by its intended result (../rules/access_intended.go).
 
 // A guard specifies who must approve one kind of access to keys.
 type guard struct {

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
+// SameGrant reports whether two grants are the same role for the same slots.
 func SameGrant(a, b model.RoleGrant) bool { return a.Role == b.Role && slices.Equal(a.Slots, b.Slots) }
 
 // IsOwnAccount tells whether the account called name is that of the actor.
@@ -14,6 +15,7 @@ func IsOwnAccount(m model.Meta, name string) bool {
 	return m.Actor.Kind == model.ByAccount && m.Actor.Name == name
 }
 
+// IsOfficer is Account.IsOfficer for the account with a name.
 func (s *State) IsOfficer(name string) bool { return s.Accounts[name].IsOfficer() }
 
 // KeepsOfficer refuses a change of an account that would leave the cluster without a security officer who

@@ -7,9 +7,9 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// SameAsker tells whether m acts for whoever asked. At a console that is the node: names there are chosen
-// by whoever is root. A person also acts for their API tokens; a token acts only for itself.
-func (s *State) SameAsker(a model.Approval, actor model.Actor, node string) bool {
+// AskedBy tells whether the actor at node acts for whoever asked for an approval. At a console that is the node: names there are
+// chosen by whoever is root. A person also acts for their API tokens; a token acts only for itself.
+func (s *State) AskedBy(a model.Approval, actor model.Actor, node string) bool {
 	if a.Asker.Kind != actor.Kind {
 		return false
 	}
@@ -23,7 +23,7 @@ func (s *State) SameAsker(a model.Approval, actor model.Actor, node string) bool
 func (s *State) WaitingApproval(hash string, m model.Meta) (model.Approval, bool) {
 	for _, id := range cow.SortedKeys(s.Approvals) {
 		a := s.Approvals[id]
-		if a.Hash == hash && a.StateAt(m.Time) == model.ApprovalWaiting && s.SameAsker(a, m.Actor, m.Node) {
+		if a.Hash == hash && a.StateAt(m.Time) == model.ApprovalWaiting && s.AskedBy(a, m.Actor, m.Node) {
 			return a, true
 		}
 	}
@@ -79,16 +79,12 @@ func (s *State) FindOpenRequest(id string, m model.Meta) (model.Approval, error)
 	}
 }
 
-// MetaOfRequest is the Meta with which a request would be carried out. Its time is that of the last audit entry: after a vote, that of the vote.
+// MetaOfRequest is the Meta with which a request would be carried out. Its time is that of the last audit entry: after a vote, that of the
+// vote.
 func (s *State) MetaOfRequest(a model.Approval) model.Meta {
 	m := model.Meta{Time: a.Created, Node: a.Node, Actor: a.Asker}
 	if len(s.Audit) > 0 {
 		m.Time = s.LastTime()
 	}
 	return m
-}
-
-// AskedBy tells whether the actor at node is who asked for an approval, or the owner of the API token that asked.
-func (s *State) AskedBy(a model.Approval, actor model.Actor, node string) bool {
-	return s.SameAsker(a, actor, node)
 }

@@ -95,7 +95,8 @@ func (s *State) authorizeAccount(name string, p model.Permission, g model.Permis
 
 func roleList(roles []string) string { return strings.Join(roles, ", ") }
 
-// admits refuses an account that may not use the slot. Opening and closing it, and its codes, are for everybody with the role: programs use it.
+// admits refuses an account that may not use the slot. Opening and closing it, and its codes, are for everybody with the role: programs use
+// it.
 func (s *State) admits(account string, p model.Permission, slot string) error {
 	if p != model.MayManageSlots && p != model.MayManageKeys && p != model.MaySynchronize {
 		return nil

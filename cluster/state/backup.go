@@ -57,6 +57,7 @@ func (s *State) BackedUp(node, slot string) []model.StoredBackup {
 	return s.Backup.Keys[BackedUpName(node, slot)].Files
 }
 
+// BackedUpName returns the key of a report in Backup.Keys.
 func BackedUpName(node, slot string) string { return node + " " + slot }
 
 // A removed node no longer checks its files, so they do not count. But they may be the only backups of keys that cannot be backed up
@@ -82,6 +83,7 @@ func (s *State) BackupDueSince(slot, node, fingerprint string) time.Time {
 }
 
 // BackupRefused reports whether a key that lacks a backup was already due when the HSM of a node refused keys for its last backup.
+// Otherwise the key is only newer than that backup.
 func (s *State) BackupRefused(slot, node, fingerprint string) bool {
 	return slices.ContainsFunc(s.Backup.Runs[node], func(r model.BackupRun) bool {
 		return r.Error == "" && !r.Refused.IsZero() && !s.BackupDueSince(slot, node, fingerprint).After(r.Refused)

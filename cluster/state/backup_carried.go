@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
+// ProvedName returns the key of a record in Backup.Proved.
 func ProvedName(sha256, slot string) string { return sha256 + " " + slot }
 
 // CarriedFiles returns the files that have a place, the newest first.

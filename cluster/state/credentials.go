@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-// A CredentialRule is one cell of the table.
+// A CredentialRule says what an event does to one kind of credential. Package fsm has the table of these rules.
 type CredentialRule struct {
 	Fate model.Fate
 	Why  string // also which credentials, unless it is all
@@ -27,6 +27,7 @@ type Incident struct {
 	Trusted  []string   // accounts whose owners have just authenticated for it
 }
 
+// AccountIncident returns the incident for an account that is disabled or removed.
 func (s *State) AccountIncident(name, why string, m model.Meta) Incident {
 	return Incident{Meta: m, Event: model.AccountDisabled, Protocol: s.Protocol(), Why: why, Accounts: []string{name}}
 }

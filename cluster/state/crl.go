@@ -12,9 +12,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// A CA key can have a certificate revocation list (CRL). This file has the record from which the key's lists are built, and
-// crl_commands.go the commands with which people change that record. crl_signed.go numbers and stores signed lists, crl_import.go imports
-// the lists of other programs, and crl_issued.go records the certificates that can be revoked.
+// A CA key can have a certificate revocation list (CRL). This file finds the record from which the key's lists are built, and says
+// whether a list may be signed. crl_import.go merges the lists of other programs into that record.
 
 // RevocationLimits returns MaxImported and MaxRevocations, or the lower limits of ShortCRLs.
 func (s *State) RevocationLimits() (imported, all int) {

@@ -9,8 +9,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// Escrow keeps wrapped copies of keys in the State. This file adds and drops the copies, and checks their recovery. escrow_masters.go
-// manages the keys that open them, and escrow_copy.go their verification.
+// Escrow keeps wrapped copies of keys in the State. This file decides which keys may be put into escrow, and checks their recovery.
+// escrow_copy.go says whether a copy is verified.
 
 // CheckMasterUnused refuses to destroy a master escrow key while keys in escrow are wrapped for it.
 func (s *State) CheckMasterUnused(fingerprint string) error {

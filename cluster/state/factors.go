@@ -19,7 +19,7 @@ func (s *State) FindManagedAccount(name string, m model.Meta) (model.Account, er
 	return a, Authorize(s, m.Actor, m.Node, model.MayManageAccounts, "")
 }
 
-// OwnFactors is own for the ways to log in.
+// OwnFactors is FindManagedAccount for the ways to log in. An owner with a temporary password is refused.
 func (s *State) OwnFactors(name string, m model.Meta) (model.Account, error) {
 	a, err := s.FindManagedAccount(name, m)
 	if err == nil && IsOwnAccount(m, name) {

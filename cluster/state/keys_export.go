@@ -12,8 +12,10 @@ import (
 )
 
 // An export gives a key to another system, wrapped for that system's RSA public key. It is closed until a security officer opens it for
-// some keys, one recipient and a period. This file opens and closes exports, and authorizes the act. keys_exported.go has the lasting records.
+// some keys, one recipient and a period. This file says which keys can be exported, and authorizes the act. keys_exported.go has the
+// lasting records.
 
+// ExportName returns the key of an export in State.Exports.
 func ExportName(slot, recipient string) string { return recipient + " " + slot }
 
 // OpenExports returns the exports that are open at a time, ordered by slot and recipient.

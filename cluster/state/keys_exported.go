@@ -33,6 +33,7 @@ func ExportedKeys(s *State, fingerprint string) []model.Exported {
 	return list
 }
 
+// CheckRoomToExport refuses an export that needs a new record when there is no room for one.
 func (s *State) CheckRoomToExport(key, recipient string) error {
 	if _, recorded := s.Exported[model.ExportedName(key, recipient)]; !recorded && len(s.Exported) >= maxExported {
 		return model.Refuse("exported-full", len(s.Exported))
@@ -40,6 +41,7 @@ func (s *State) CheckRoomToExport(key, recipient string) error {
 	return nil
 }
 
+// NewExported returns the record of a key that leaves by an export, without its time and result.
 func (s *State) NewExported(e model.Export, fp string) model.Exported {
 	return model.Exported{Key: fp, Label: s.LastKnown(e.Slot, "", fp).Label, Slot: e.Slot, Recipient: e.Recipient, Fingerprint: e.Fingerprint}
 }

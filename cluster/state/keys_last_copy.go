@@ -10,7 +10,8 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// This file notes that a person removes the last copy of a key, so that the key does not count as vanished.
+// A key whose last copy a person removes does not count as vanished. In package fsm, expectRemoval notes such a removal when its act
+// begins. This file says which copies the note covers, and how long it lasts.
 
 // removalCovers reports whether a person who has removed a key on a node has also decided about the copy that v has lost.
 func (s *State) removalCovers(node string, v model.Vanished) bool {
@@ -45,7 +46,8 @@ func (s *State) takeRemoval(i *model.Inventory, fp string, now time.Time) bool {
 	return now.Before(until) || (expected && s.IsUnsettled(*i, fp))
 }
 
-// IsUnsettled reports whether an act may have removed a key, and the node has not reported the result. What expectRemoval has noted lasts that long.
+// IsUnsettled reports whether an act may have removed a key, and the node has not reported the result. What expectRemoval has noted lasts
+// that long.
 func (s *State) IsUnsettled(i model.Inventory, fp string) bool {
 	if s.Replays(earlier.RemovalsCoverAllCopies) {
 		return false

@@ -39,7 +39,7 @@ func (s *State) report(slot, node string, found iter.Seq[model.Held], gone []str
 	for h := range found {
 		old, listed := known.List().Lookup(h.Fingerprint)
 
-		// ReportKeys.apply maintains these fields, so they must not count as differences.
+		// CompleteKey maintains these fields, so they must not count as differences.
 		h.Since = old.Since
 		h.CertsGone = old.CertsGone
 		h.CertsSince = old.CertsSince

@@ -21,7 +21,7 @@ type LossRules struct {
 	Refused   bool                                   // every loss is refused, even with its ID
 	Offline   []string                               // nodes whose copies do not count
 
-	Confirmed bool // the proposing node asks for the ID of the whole loss: see loss_confirm.go
+	Confirmed bool // the proposing node asks for the ID of the whole loss: see fsm.CheckLoss
 }
 
 // Unnamed returns the losses that the command's own fields do not name.

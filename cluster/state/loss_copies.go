@@ -10,7 +10,7 @@ import (
 )
 
 // This file rates how well a key can still be reached: on tokens that work and that enough people can activate, or in backups that can
-// still be opened. The check for losses (loss_compare.go), previews and alerts all use this one rating.
+// still be opened. The check for losses (rules.CheckLosses), previews and alerts all use this one rating.
 
 // Copies says how the keys of a slot can still be reached. A removal of a key or token counts as done as soon as it has begun.
 type Copies struct {

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// This file answers which keys only one node has. The rule on losses (loss_compare.go) and all previews get their keys from LastCopies.
+// This file answers which keys only one node has. The rule on losses (rules.CheckLosses) and all previews get their keys from LastCopies.
 
 // OnlyOn returns the keys of a node of which no usable copy remains once that node, and those in also, have left the slot. They are sorted
 // by fingerprint. Keys with a destruction order are left out.

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
+// SavedBy returns the record of who saves a destination or recipient with the current command.
 func (s *State) SavedBy(m model.Meta) model.Saved {
 	return model.Saved{By: m.Actor.String(), Node: m.Node, Time: m.Time, Version: s.Index}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// Which policies a command answers to, besides the one on its own kind, and who can satisfy them.
+// This file says who can satisfy a policy, and keeps enough of those people.
 
 // Approvers are the accounts that could approve under p now.
 func (s *State) Approvers(p model.Policy) []string {

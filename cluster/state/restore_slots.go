@@ -6,7 +6,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// A restored cluster starts without the tokens and keys of the lost nodes. This file records which slots and keys the lost cluster had,
+// A restored cluster starts without the tokens and keys of the lost nodes. This file says which slots and keys the lost cluster had,
 // so that the checklist can wait for the keys, and the keys keep their purposes when they come back.
 
 // LostKeys lists the keys that a slot has, and those that it still misses since an earlier restore.

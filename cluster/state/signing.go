@@ -34,7 +34,7 @@ func (s *State) MayLetSign(p model.Client, actor model.Actor) error {
 	return nil
 }
 
-// authorizeClient is Authorize for clients. State.authorize also checks what the command does: see ClientMay.
+// authorizeClient is Authorize for clients. What the command does is checked too: see rules.ClientMay.
 func (s *State) authorizeClient(a model.Actor, p model.Permission, slot string) error {
 	c, there := s.Clients[a.Name]
 	switch {
@@ -85,6 +85,7 @@ func (s *State) LoosensNewKeys(before, after model.Client) bool {
 	return after.May(model.RightCreate) && allowed && commands.StricterUse(HeldUse(is), HeldUse(was)) != HeldUse(is)
 }
 
+// SwitchBy returns the record of who opens or closes a client with the current command.
 func (s *State) SwitchBy(m model.Meta, reason string) model.ClientSwitch {
 	return model.ClientSwitch{Index: s.Index, Time: m.Time, By: m.Actor.String(), Reason: reason}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-// A PKCS#11 client can ask for attributes that its new key does not get, such as CKA_EXTRACTABLE=false. This file records those
-// attributes. See seal_promises.go for what follows from that one.
+// A PKCS#11 client can ask for attributes that its new key does not get, such as CKA_EXTRACTABLE=false. This file says which of
+// them the key still lacks. See seal_promises.go for what follows from that one.
 
 // UnmetOf returns the requested attributes that a key still lacks. NotExtractable is left out while a promise holds without sealing, and
 // once no copy of the key is extractable. The result is zero if that leaves nothing to say.

@@ -40,6 +40,7 @@ func SlotLabels(slots []model.Slot) (list []string) {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
+// FindSlot finds a current slot, or says which label is wrong.
 func (s *State) FindSlot(label string) (model.Slot, error) {
 	slot, ok := s.Slots[label]
 	if !ok {

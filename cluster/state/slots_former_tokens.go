@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// WithSeatRetired returns the slot with the token of a node moved to Former.
+// WithSeatRetired returns the slot with the token of a node moved to Slot.Removed.
 func (s *State) WithSeatRetired(slot model.Slot, node string, m model.Meta) model.Slot {
 	seat := slot.Seats[node]
 	held := s.Keys[slot.Label][node]

@@ -10,8 +10,8 @@ import (
 )
 
 // An isolated slot is seen only by security officers, auditors and accounts whose role names it. A role for all slots does not include an
-// isolated slot. This file decides who sees a slot, and refuses the commands of everybody else. view.go removes the slot from what they
-// are shown.
+// isolated slot. This file decides who sees a slot. rules.CheckIsolation refuses the commands of everybody else, and package views
+// removes the slot from what they are shown.
 
 // IsIsolated reports whether the slot with a label is isolated or, if there is none now, a removed or lost one was.
 func (s *State) IsIsolated(label string) bool {

@@ -73,12 +73,12 @@ func (s *State) EligibleUnder(account model.Account, a model.Approval, p model.P
 	return account.IndependentOf(a) && IsOfficerOf(account.Roles, p.Slot)
 }
 
+// GuardsItself reports whether enough approvers for a change of a policy would exist if the disabled officers that a slot needs
+// (Account.Needed) were enabled again.
+//
 // The last officers of a slot can be disabled, because nobody may keep a login by refusing to approve a successor. They still count for
 // the slot's policies, which then block their actions until the officers are enabled again. So disabling the officers is no way around
 // the policies.
-
-// GuardsItself reports whether enough approvers for a change of a policy would exist if the disabled officers that a slot needs
-// (Account.Needed) were enabled again.
 func (s *State) GuardsItself(p model.Policy) bool {
 	then := *s
 	for name, a := range s.Accounts {
@@ -107,7 +107,8 @@ func (s *State) EnablesNeeded(c *commands.PutAccount) bool {
 	return c != nil && s.Accounts[c.Name].Needed && slices.EqualFunc(c.Roles, s.Accounts[c.Name].Roles, SameGrant)
 }
 
-// NamesIsolated reports whether a command gives an account a role for an isolated slot. That adds access even if the account has the role for all slots.
+// NamesIsolated reports whether a command gives an account a role for an isolated slot. That adds access even if the account has the role
+// for all slots.
 func (s *State) NamesIsolated(c *commands.PutAccount, role string) bool {
 	return c != nil && slices.ContainsFunc(c.Roles, func(r model.RoleGrant) bool {
 		return r.Role == role && slices.ContainsFunc(r.Slots, func(label string) bool {

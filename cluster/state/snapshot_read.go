@@ -18,6 +18,7 @@ import (
 // know: a State with something left out would differ from the others'.
 func ReadSnapshot(from io.Reader) (*State, error) { return ReadSnapshotWithin(from, model.MaxSnapshot) }
 
+// ReadSnapshotWithin is ReadSnapshot with another limit.
 func ReadSnapshotWithin(from io.Reader, limit int64) (*State, error) {
 	limited := &io.LimitedReader{R: from, N: limit + 1}
 	s, err := readRecords(limited)

@@ -67,6 +67,7 @@ func WriteSnapshot(s *State, to io.Writer) error {
 	return WriteSnapshotWithin(s, to, SnapshotLimits{Total: model.MaxSnapshot, Record: model.MaxRecord})
 }
 
+// WriteSnapshotWithin is WriteSnapshot with other limits.
 func WriteSnapshotWithin(s *State, to io.Writer, limits SnapshotLimits) error {
 	out := bufio.NewWriter(to)
 	w := &recordWriter{out: out, limits: limits}

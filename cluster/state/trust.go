@@ -33,6 +33,7 @@ func (s *State) TrustedBy(trusting string) []string {
 	return names
 }
 
+// FindEdge searches sorted edges for the one to a node. It returns where that edge is, or would be.
 func FindEdge(edges []model.Edge, trusted string) (int, bool) {
 	return slices.BinarySearchFunc(edges, trusted, func(e model.Edge, name string) int { return strings.Compare(e.Node, name) })
 }

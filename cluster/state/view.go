@@ -35,6 +35,14 @@ func (s *State) Whole() *State {
 	return s.view.whole
 }
 
+// Conceal is for access.Filter, which would miss much of what a State says about a slot. Only the view that lacks h passes.
+func (s *State) Conceal(h access.Hidden) (*State, bool) {
+	if s.Hidden().Key() != h.Key() {
+		return nil, false
+	}
+	return s, true
+}
+
 // HiddenFrom returns the sorted labels of the slots that an actor does not see.
 func (s *State) HiddenFrom(a model.Actor) (list []string) {
 	for _, slots := range []map[string]model.Slot{s.Slots, s.Removed} {

@@ -67,9 +67,11 @@ func (s *State) VoteChallenge(a model.Approval) []byte {
 	return sum[:]
 }
 
-// Vouches reports whether the node of a vote is still the same member. A stolen or removed node vouches for nobody, and neither does
-// another machine that got its name. A vote from before protocol 3 does not record when its node joined, so its time is compared
-// instead, which is wrong if the leader's clock was behind.
+// Vouches reports whether the node of a vote is still the same member. A node vouches for the users logged in on it, so their votes are
+// only as trustworthy as the node. A stolen or removed node vouches for nobody, and neither does another machine that got its name.
+//
+// A vote from before protocol 3 does not record when its node joined, so its time is compared instead, which is wrong if the leader's
+// clock was behind.
 func (s *State) Vouches(v model.Vote) bool {
 	if s.Replays(earlier.VotesOutliveNodes) {
 		return true

@@ -93,13 +93,3 @@ func hiddenWith(s *state.State, labels []string) access.Hidden {
 	s.HideExported(h)
 	return h
 }
-
-// The methods below are for access.Filter.
-
-// Conceal returns a view in place of the replicated State.
-func Conceal(s *state.State, h access.Hidden) (*state.State, bool) {
-	if s.Hidden().Key() == h.Key() {
-		return s, true
-	}
-	return Hiding(s.Whole(), h.Labels), true
-}

@@ -17,7 +17,6 @@ import (
 
 	cdx "github.com/CycloneDX/cyclonedx-go"
 	"github.com/keyferry/keyferry/cluster"
-	"github.com/keyferry/keyferry/cluster/access"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/cluster/views"
@@ -261,7 +260,7 @@ func TestCycloneDX(t *testing.T) {
 }
 
 func TestHiddenSlotIsLeftOut(t *testing.T) {
-	view, _ := views.Conceal(sample(), access.Hidden{Labels: []string{slot, "former"}})
+	view := views.Hiding(sample(), []string{slot, "former"})
 	inv := inventoryOf(view)
 	both := string(written(t, inv.WriteCSV)) + string(written(t, inv.WriteCycloneDX))
 	for _, secret := range []string{slot, "former", "partition", "ejbca", "client ci", "CN=", "key-0005", "key-0008", testKey(0).Fingerprint} {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/access"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/cluster/views"
@@ -152,7 +151,7 @@ func TestCache(t *testing.T) {
 		}
 	}
 
-	view, _ := views.Conceal(state, access.Hidden{Labels: []string{"Slot01"}})
+	view := views.Hiding(state, []string{"Slot01"})
 	if line := cache.For(at(view, 0), model.Actor{}); line != nil {
 		t.Errorf("a view without the slot has %+v", line.Upcoming)
 	}
