@@ -11,7 +11,7 @@ import (
 
 var cardActions = []action{
 	{name: "use-card", weight: 1, takes: aNode, ops: "CreateCardRequest AddCard UseCards RemoveCard AnswerBackupCard AnswerDrillCard",
-		when: func(w *world.World, _ world.Target) bool { return w.Program.Domains }, run: func(w *world.World, t world.Target) error { return useCard(w, t.M) }},
+		run: func(w *world.World, t world.Target) error { return useCard(w, t.M) }},
 }
 
 // insertCard creates a card, unless the reader has it.

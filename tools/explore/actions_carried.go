@@ -13,13 +13,13 @@ import (
 // carriedActions use downloads. None leaves a carried backup behind, because the explorer's record knows only the files of one destination.
 var carriedActions = []action{
 	{name: "carry-backup", weight: 2, takes: aNode, ops: "AddCarriedBackup RemoveCarriedBackup", run: carryBackup,
-		when: func(w *world.World, t world.Target) bool { return w.Program.HasOfflineRoots() && hasBackups(w, t) }},
+		when: hasBackups},
 	{name: "restore-certificate", weight: 3, takes: seatOfKey, when: certificateRestorable, run: restoreCertificate},
 }
 
 // certificateRestorable reports whether all copies of a key have the same single certificate, and a client can delete it.
 func certificateRestorable(w *world.World, t world.Target) bool {
-	return w.Program.HasOfflineRoots() && len(t.K.Certs) == 2*sha256.Size && !t.K.Stays() && isCurrent(w, t) &&
+	return len(t.K.Certs) == 2*sha256.Size && !t.K.Stays() && isCurrent(w, t) &&
 		world.ClientSees(w, t) && !slices.ContainsFunc(w.Holders(t.K), func(m *world.Machine) bool { return !w.Current(m, t.K) })
 }
 

@@ -34,7 +34,7 @@ var clientActions = []action{
 	{name: "client-rename", weight: 2, takes: aKey | aNumber, hows: []string{"label"}, run: clientRename,
 		when: func(w *world.World, t world.Target) bool { return world.ClientSees(w, t) && !t.K.HasIssuerID() }},
 	{name: "client-set-subject", weight: 2, takes: aKey | aNumber, run: clientSetSubject,
-		when: func(w *world.World, t world.Target) bool { return w.Program.SetsSubjects() && world.ClientSees(w, t) }},
+		when: world.ClientSees},
 	{name: "client-certify", weight: 2, takes: aKey, hows: profiles, run: clientCertify,
 		when: func(w *world.World, t world.Target) bool { return world.ClientSees(w, t) && t.K.Certs == "" }},
 	{name: "client-remove-certificate", weight: 3, takes: aKey, run: clientUncertify,
@@ -110,7 +110,7 @@ func clientCreate(w *world.World, t world.Target, k *world.Key) error {
 		k.Use = "other"
 	}
 
-	k.Derives = k.Kind != p11child.Symmetric && w.Program.Derives()
+	k.Derives = k.Kind != p11child.Symmetric
 	c := creation(k)
 	if k.SealAsked {
 		c.Kind = p11child.Fixed

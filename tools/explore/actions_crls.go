@@ -15,7 +15,7 @@ var crlActions = []action{
 	{name: "revoke-certificate", weight: 8, takes: seatOfKey, hows: []string{"sign", "together", "later", "automatic"}, ops: "SetCRL SignCSR RevokeCertificate",
 		run: revokeCertificate,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.Has("crl") && isCurrent(w, t) && t.K.Certs != ""
+			return isCurrent(w, t) && t.K.Certs != ""
 		}},
 	{name: "sign-list", weight: 8, takes: seatOfKey, ops: "SignCRL ImportCRL ConfirmCRL", run: signList,
 		when: func(w *world.World, t world.Target) bool {
@@ -49,7 +49,7 @@ func revokeCertificate(w *world.World, t world.Target) error {
 	}
 
 	flags := []string{"--serial", serial, "--reason", "superseded"}
-	together := t.How == "together" && w.Program.Merges
+	together := t.How == "together"
 	if together {
 		flags = append(flags, "--sign")
 	}
@@ -147,7 +147,7 @@ func answerForList(w *world.World, t world.Target, record *world.CRLRecord) erro
 		return onList(w, t, "crl.confirm", "confirm")
 	}
 	lists := []pem.Block{{Type: "X509 CRL", Bytes: record.Published.Raw}}
-	if record.Earlier != nil && w.Program.Merges {
+	if record.Earlier != nil {
 		lists = append(lists, pem.Block{Type: "X509 CRL", Bytes: record.Earlier.Raw})
 	}
 	file, err := writePEM(w, "published-list", lists...)

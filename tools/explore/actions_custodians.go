@@ -12,7 +12,7 @@ import (
 
 var custodianActions = []action{
 	{name: "appoint-custodians", weight: 1, takes: aNode, ops: "SetCustodianPassphrase CreateCustodianCardRequest AddCustodianCard",
-		when: func(w *world.World, t world.Target) bool { return w.Program.Domains && !hasCustodians(w, t) }, run: appointCustodians},
+		when: func(w *world.World, t world.Target) bool { return !hasCustodians(w, t) }, run: appointCustodians},
 	{name: "share-slot", weight: 8, takes: aSeat, hows: []string{"here", "all"}, ops: "SetCustody PrepareCustody ActivateSlots CreateShareRequest",
 		run: shareSlot,
 		when: func(w *world.World, t world.Target) bool {

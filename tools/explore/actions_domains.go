@@ -50,7 +50,7 @@ func ceremony(w *world.World, m *world.Machine, step, input string, flags ...str
 }
 
 func maySpare(w *world.World, t world.Target) bool {
-	return w.Program.Spares && w.Card == "" && wholeDomain(w, t)
+	return w.Card == "" && wholeDomain(w, t)
 }
 
 // spareCheck returns the check value of the spare code that a node promises to accept, or "".
@@ -103,7 +103,7 @@ func relockDomain(w *world.World, m *world.Machine, previous string) error {
 	if previous != w.Code {
 		input += "\n" + previous
 	}
-	if !w.Program.Carries || len(w.Codes)%2 == 1 { // both ways get their turn
+	if len(w.Codes)%2 == 1 { // both ways get their turn
 		return ceremony(w, m, "relock", input)
 	}
 

@@ -70,7 +70,7 @@ func runDrill(w *world.World, m *world.Machine, args ...string) (map[string]stri
 	}
 
 	for _, r := range result.Keys {
-		w.RecordDrilled(r.Fingerprint, r.Result, inSlot[r.Slot] || result.Tokens == nil) // earlier releases name no token
+		w.RecordDrilled(r.Fingerprint, r.Result, inSlot[r.Slot])
 		if inSlot[r.Slot] {
 			results[r.Fingerprint] = r.Result
 		}

@@ -13,7 +13,7 @@ var notRecovered = world.Kind{Name: "a key in escrow cannot be recovered, althou
 var escrowActions = []action{
 	{name: "create-master", weight: 1, takes: aSeat | aNumber, ops: "CreateMasterKey SetEscrowSlot", run: createMaster,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.Domains && roomForKey(w, t) && !w.Slots[t.Slot].Limited
+			return roomForKey(w, t) && !w.Slots[t.Slot].Limited
 		}},
 	{name: "remove-master", weight: 2, takes: seatOfKey, ops: "RemoveMasterKey",
 		when: func(w *world.World, t world.Target) bool { return w.Last.Escrow.IsMaster(t.K) },

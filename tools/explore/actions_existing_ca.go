@@ -24,13 +24,13 @@ var existingCAActions = []action{
 	{name: "import-original", weight: 2, takes: aSeat | aNumber, ops: "ImportKey DestroyKey", when: copiesAtOnce, run: importOriginal},
 	{name: "roll-over", weight: 3, takes: seatOfKey | aNumber, ops: "CreateKey CreateCertificate SignCSR", run: rollOver,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.RollsOver && isCurrent(w, t) && roomForKey(w, t) && t.M.Seats[t.Slot].Seen[t.K.Fingerprint].CA
+			return isCurrent(w, t) && roomForKey(w, t) && t.M.Seats[t.Slot].Seen[t.K.Fingerprint].CA
 		}},
 }
 
 func extendsStoredSlot(w *world.World, t world.Target) bool {
 	stores := func(m *world.Machine) bool { return m.Seats[t.Slot] != nil && m.Seats[t.Slot].Mode == "kept" }
-	return w.Program.RollsOver && t.M.Seats[t.Slot] == nil && slices.ContainsFunc(w.Members, stores)
+	return t.M.Seats[t.Slot] == nil && slices.ContainsFunc(w.Members, stores)
 }
 
 func extendStoredSlot(w *world.World, t world.Target) error {
@@ -52,7 +52,7 @@ func copiesAtOnce(w *world.World, t world.Target) bool {
 	closed := func(m *world.Machine) bool { return !m.Running() || !m.Open(t.Slot) || m.Failed(t.Slot) }
 	settings := w.Slots[t.Slot]
 	unrestricted := settings.Sync == "automatic" && !settings.Limited && !settings.Seals && !w.HasPolicies() && !w.InDomain(t.Slot)
-	return w.Program.RollsOver && unrestricted && roomForKey(w, t) && len(w.Members) > 1 && !slices.ContainsFunc(w.Members, closed)
+	return unrestricted && roomForKey(w, t) && len(w.Members) > 1 && !slices.ContainsFunc(w.Members, closed)
 }
 
 // importOriginal lets another program store a key that cannot be copied, and imports its file on the same node. It destroys the key

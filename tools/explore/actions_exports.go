@@ -16,7 +16,7 @@ import (
 var exportActions = []action{
 	{name: "export-key", weight: 3, takes: seatOfKey, ops: "OpenExport ExportKey CloseExport", run: exportKey,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.Has("open-export") && isCurrent(w, t) && t.M.Open(t.Slot) && !t.K.Stays() && !w.InDomain(t.Slot)
+			return isCurrent(w, t) && t.M.Open(t.Slot) && !t.K.Stays() && !w.InDomain(t.Slot)
 		}},
 }
 

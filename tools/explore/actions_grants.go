@@ -57,10 +57,6 @@ func termsOf(w *world.World, t world.Target) world.Terms {
 }
 
 func grantable(w *world.World, t world.Target) bool {
-	if t.Client == world.Local && !w.Program.OnNodes {
-		return false
-	}
-
 	c, exists := w.Clients[t.Client]
 	return slices.Contains(world.Guests, t.Client) && (!exists || (c.InForce() && c.Request == "")) && (t.K == nil || isCurrent(w, t))
 }
@@ -89,12 +85,8 @@ func granting(w *world.World, name string, to world.Terms) (act string, args []s
 		flags = append(flags, "--on-nodes")
 	case name == world.Server:
 		flags = append(flags, "--pkcs11", "--rights", "sign,create-single,delete")
-	case name == world.AppOf(to.Slot) && w.Program.Derives():
-		flags = append(flags, "--pkcs11", "--rights", appRights)
-	case name == world.AppOf(to.Slot) && w.Program.HasSecrets():
-		flags = append(flags, "--pkcs11", "--rights", "sign,aes,create-single,certificates,rename,delete")
 	case name == world.AppOf(to.Slot):
-		flags = append(flags, "--pkcs11", "--rights", "sign,create-single,certificates,rename,delete")
+		flags = append(flags, "--pkcs11", "--rights", appRights)
 	default:
 		flags = append(flags, "--per-minute", "60000")
 	}

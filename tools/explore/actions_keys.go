@@ -47,11 +47,11 @@ var keyActions = []action{
 		}},
 	{name: "confirm-loss", weight: 3, takes: seatOfKey, ops: "ConfirmKeyLoss", run: confirmLoss,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.Has("confirm-loss") && t.K.Expected() && t.K.Vanished
+			return t.K.Expected() && t.K.Vanished
 		}},
 	{name: "confirm-certificate-loss", weight: 6, takes: seatOfKey, run: confirmCertificateLoss,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.Carries && isCurrent(w, t) && t.K.LacksCertificate()
+			return isCurrent(w, t) && t.K.LacksCertificate()
 		}},
 	{name: "decide-deletion", weight: 6, takes: seatOfKey, hows: []string{"restore", "restore", "follow"}, ops: "RestoreRemovedKeys KeepKeys FollowDeletions",
 		run: decideDeletion,

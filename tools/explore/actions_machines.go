@@ -21,12 +21,12 @@ var (
 // machineActions are faults of machines. Each requires that Keyferry names the fault, and then follows the remedy.
 func machineActions() []action {
 	return []action{
-		{name: "move-node", weight: 2, takes: aNode, when: repairs, run: func(w *world.World, t world.Target) error { return move(w, t.M) }},
+		{name: "move-node", weight: 2, takes: aNode, run: func(w *world.World, t world.Target) error { return move(w, t.M) }},
 		{name: "move-all", weight: 1, ops: "LocateNode", when: wholeCluster, run: moveAll},
 		{name: "damage-file", weight: 3, takes: aNode | aNumber, hows: []string{"cluster/log.db", "cluster/log.db", "cluster/committed", "member.json", "owner.pem"},
 			when: wholeCluster, run: damageFile},
 		{name: "fill-disk", weight: 2, takes: aNode | aSlot | aNumber, run: fillDisk,
-			when: func(w *world.World, t world.Target) bool { return repairs(w, t) && len(w.Running()) == 3 }},
+			when: func(w *world.World, t world.Target) bool { return len(w.Running()) == 3 }},
 		{name: "take-snapshots", weight: 8, run: takeSnapshots,
 			when: func(w *world.World, t world.Target) bool { return wholeCluster(w, t) && !canRollBack(w, w.Members...) }},
 		{name: "roll-back-node", weight: 3, takes: aNode, hows: []string{"all", "data", "data"}, ops: "RestoreCode", run: rollBackNode,
@@ -35,20 +35,18 @@ func machineActions() []action {
 			when: func(w *world.World, t world.Target) bool { return wholeCluster(w, t) && canRollBackTokens(w, t.M) }},
 		{name: "roll-back-majority", weight: 3, takes: aNode, hows: []string{"keep", "rejoin"}, ops: "RejoinCluster", run: rollBackMajority,
 			when: func(w *world.World, t world.Target) bool {
-				return repairs(w, t) && len(w.Running()) == 3 && canRollBack(w, w.Members...) && (t.How == "keep" || onlyKeysChanged(w))
+				return len(w.Running()) == 3 && canRollBack(w, w.Members...) && (t.How == "keep" || onlyKeysChanged(w))
 			}},
 		{name: "roll-back-all", weight: 2, takes: aNode, run: rollBackAll,
 			when: func(w *world.World, t world.Target) bool {
-				return w.Program.Carries && wholeCluster(w, t) && canRollBack(w, w.Members...) && onlyKeysChanged(w)
+				return wholeCluster(w, t) && canRollBack(w, w.Members...) && onlyKeysChanged(w)
 			}},
 	}
 }
 
-func repairs(w *world.World, _ world.Target) bool { return w.Program.Repairs }
-
-// wholeCluster reports whether the build has remedies for faults of machines, and the cluster has several members, which are all running.
-func wholeCluster(w *world.World, t world.Target) bool {
-	return repairs(w, t) && len(w.Members) > 1 && w.AllRunning()
+// wholeCluster reports whether the cluster has several members, which are all running.
+func wholeCluster(w *world.World, _ world.Target) bool {
+	return len(w.Members) > 1 && w.AllRunning()
 }
 
 // move gives machines new peer addresses, all at once.

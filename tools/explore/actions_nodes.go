@@ -79,7 +79,7 @@ func restart(w *world.World, how string, machines ...*world.Machine) error {
 	return nil
 }
 
-type invitation struct{ Code, Address, Fingerprint, Invitation string }
+type invitation struct{ Invitation string }
 
 // join lets a new machine join and creates its slots.
 func join(w *world.World, name string, i invitation) error {
@@ -103,13 +103,7 @@ func join(w *world.World, name string, i invitation) error {
 
 func enter(w *world.World, m *world.Machine, i invitation) error {
 	w.Members = append(w.Members, m)
-	secret := i.Invitation
-	args := []string{"join"}
-	if secret == "" { // an older program
-		secret = i.Code
-		args = append(args, "--address", i.Address, "--fingerprint", i.Fingerprint)
-	}
-	if _, err := w.Typed(m, secret, args...); err != nil {
+	if _, err := w.Typed(m, i.Invitation, "join"); err != nil {
 		return fmt.Errorf("%s cannot join: %v", m.Name, err)
 	}
 	return awaitMember(w, m)
@@ -178,9 +172,7 @@ func lose(w *world.World, machines ...*world.Machine) {
 	for _, m := range slices.Clone(machines) {
 		m.Kill()
 		m.Agent.Kill()
-		if w.Program.Carries || !slices.ContainsFunc(world.SlotNames, m.Shared) {
-			w.Left[m.Name] = m
-		}
+		w.Left[m.Name] = m
 		w.Members = slices.DeleteFunc(w.Members, func(o *world.Machine) bool { return o == m })
 		if w.Owner == m {
 			w.Owner = nil
@@ -256,7 +248,7 @@ func replaceNode(w *world.World, t world.Target) error {
 	if err := afterRemoval(w, t.M); err != nil {
 		return err
 	}
-	if i.Code == "" {
+	if i.Invitation == "" {
 		return addNode(w, t)
 	}
 	return join(w, t.Node, i)

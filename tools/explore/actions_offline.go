@@ -14,7 +14,7 @@ var (
 
 // mayGoOffline leaves out the restore of sealed keys, which are sealed again only with a second node.
 func mayGoOffline(w *world.World, t world.Target) bool {
-	return w.Program.HasOfflineRoots() && (t.How != "restore" || w.Find(func(k *world.Key) bool { return k.Sealed }) == nil)
+	return t.How != "restore" || w.Find(func(k *world.Key) bool { return k.Sealed }) == nil
 }
 
 // offlineStatus is what the status says of an offline machine. Other clusters have no ceremony.

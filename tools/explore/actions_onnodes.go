@@ -9,7 +9,7 @@ var onNodesActions = []action{
 	{name: "grant-on-nodes", weight: 6, takes: aSeat,
 		when: func(w *world.World, _ world.Target) bool {
 			_, exists := w.Clients[world.Local]
-			return !exists && w.Program.OnNodes
+			return !exists
 		},
 		run: func(w *world.World, t world.Target) error {
 			return grant(w, t.M, world.Local, world.Terms{Slot: t.Slot, Uses: "ca,other"})

@@ -35,7 +35,7 @@ func policiesOfSet(t world.Target) (list []world.Policy, err error) {
 
 // offersSet reports whether the program lists the set of a target. A slot ends with its last token.
 func offersSet(w *world.World, t world.Target) bool {
-	return w.Program.HasSets && (t.How != "slot" || len(w.Seated(t.Slot)) > 0)
+	return t.How != "slot" || len(w.Seated(t.Slot)) > 0
 }
 
 // hasSet looks for a policy that no other action sets.

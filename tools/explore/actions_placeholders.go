@@ -8,7 +8,7 @@ var purposeChanged = world.Kind{Name: "a placeholder changes the purpose of its 
 var placeholderActions = []action{
 	{name: "create-placeholder", weight: 3, takes: seatOfKey, ops: "CreateCertificate", run: createPlaceholder,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.Placeholders && isCurrent(w, t) && t.K.Certs == ""
+			return isCurrent(w, t) && t.K.Certs == ""
 		}},
 }
 

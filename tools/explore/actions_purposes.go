@@ -13,7 +13,7 @@ func purposeActions() []action {
 	return []action{
 		{name: "set-purpose", weight: 3, takes: seatOfKey, hows: []string{"other", "other", "ca"}, ops: "SetKeyPurpose", run: setPurpose,
 			when: func(w *world.World, t world.Target) bool {
-				return w.Program.Has("purpose") && t.K.Usable() && t.K.Use != t.How
+				return t.K.Usable() && t.K.Use != t.How
 			}},
 		{name: "move-label", weight: 16, takes: seatOfKey | aClient | aNumber, when: labelMovable, run: moveLabel},
 		{name: "take-issuer-id", weight: 12, takes: seatOfKey, run: takeIssuerID,

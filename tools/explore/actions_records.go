@@ -15,7 +15,7 @@ var recordActions = []action{
 	{name: "record-uses", weight: 6, takes: seatOfKey | aClient, hows: []string{"", "kill"}, run: recordUses,
 		when: func(w *world.World, t world.Target) bool {
 			c := w.Clients[t.Client]
-			return w.Program.Records && c.InForce() && c.Request == "" && !c.Credential.UsesModule() && c.Names(t.K) && w.Current(t.M, t.K) &&
+			return c.InForce() && c.Request == "" && !c.Credential.UsesModule() && c.Names(t.K) && w.Current(t.M, t.K) &&
 				len(w.Running()) == len(w.Members)
 		}},
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/keyferry/keyferry/tools/explore/world"
 )
 
-// asksForFile matches the refusals of "keys restore" that advise to name a backup file, in the words of each release.
+// asksForFile matches the refusals of "keys restore" that advise to name a backup file.
 var asksForFile = regexp.MustCompile(`backup restore FILE|with --file`)
 
 // restoreKey brings back a key of which no copy is left.
@@ -27,7 +27,7 @@ func restoreKey(w *world.World, t world.Target) error {
 	}
 
 	args := []string{"backup", "restore", path, "--slot", t.Slot, "--key", t.K.Fingerprint}
-	if w.Program.Has("restore") && c.Code == w.Code {
+	if c.Code == w.Code {
 		args = []string{"keys", "restore", t.Slot, t.K.Fingerprint}
 	}
 	if t.K.Ordered || w.Last.ListsDestroyed(t.K) { // a confirmed loss is listed too
@@ -118,7 +118,7 @@ func restoreFromFile(w *world.World, t world.Target) error {
 
 	var predicted []*world.Key
 	for _, k := range w.Keys {
-		if regexp.MustCompile(k.Fingerprint[:16] + ` +(would be )?restored`).MatchString(shown) { // earlier releases say "restored"
+		if regexp.MustCompile(k.Fingerprint[:16] + ` +would be restored`).MatchString(shown) {
 			predicted = append(predicted, k)
 		}
 	}

@@ -17,7 +17,7 @@ func returnActions() []action {
 	return []action{
 		{name: "fail-token", weight: 2, takes: aSeat, run: switchToken,
 			when: func(w *world.World, t world.Target) bool { // a node looks for no other token at its start
-				return repairs(w, t) && t.M.Open(t.Slot) && t.M.Seats[t.Slot].Mode == "generated"
+				return t.M.Open(t.Slot) && t.M.Seats[t.Slot].Mode == "generated"
 			}},
 		{name: "repair-token", weight: 4, takes: aSeat, when: func(_ *world.World, t world.Target) bool { return t.M.Failed(t.Slot) }, run: switchToken},
 		{name: "confine-slot", weight: 1, takes: aSeat, run: confineSlot,
@@ -28,7 +28,7 @@ func returnActions() []action {
 			when: func(w *world.World, t world.Target) bool { return len(w.Seated(t.Slot)) == 0 && !w.InDomain(t.Slot) }},
 		{name: "return-node", weight: 8, takes: anyNode, ops: "LeaveCluster AdmitToken", run: returnNode,
 			when: func(w *world.World, t world.Target) bool {
-				return repairs(w, t) && t.M == nil && w.Left[t.Node] != nil && w.AllRunning() && w.Find(func(k *world.Key) bool { return w.Twin(k) != nil }) == nil
+				return t.M == nil && w.Left[t.Node] != nil && w.AllRunning() && w.Find(func(k *world.Key) bool { return w.Twin(k) != nil }) == nil
 			}},
 		{name: "give-way", weight: 2, takes: aNode, when: maySplit, run: giveWay},
 	}

@@ -16,7 +16,7 @@ var notRepeatable = world.Kind{Name: "a command with --if-not-exists fails besid
 var scriptActions = []action{
 	{name: "ensure-key", weight: 2, takes: aSlot | aNumber, run: ensureKey,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.Ensures && fewKeys(w) && w.AllRunning() && allOpen(w, t.Slot) && w.Slots[t.Slot].Sync == "automatic" && !w.HasPolicies()
+			return fewKeys(w) && w.AllRunning() && allOpen(w, t.Slot) && w.Slots[t.Slot].Sync == "automatic" && !w.HasPolicies()
 		}},
 }
 

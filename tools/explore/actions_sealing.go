@@ -13,10 +13,10 @@ import (
 var sealingActions = []action{
 	{name: "swap-destination", weight: 1, takes: aSlot | aNumber, hows: []string{"seal", "withdraw"}, ops: "Reload", run: swapDestination,
 		when: func(w *world.World, t world.Target) bool {
-			if w.Program.Promises && w.InDomain(t.Slot) { // no order would wait
+			if w.InDomain(t.Slot) { // no order would wait
 				return false
 			}
-			return w.Program.Reviews && mayAskForSealing(w, t) && w.AllRunning() && allOpen(w, t.Slot) && !w.HasPolicies() && unthrottled(4)(w, t)
+			return mayAskForSealing(w, t) && w.AllRunning() && allOpen(w, t.Slot) && !w.HasPolicies() && unthrottled(4)(w, t)
 		}},
 }
 
@@ -27,7 +27,7 @@ func mayAskForSealing(w *world.World, t world.Target) bool {
 // clientCreateSealed asks for a key that is not extractable. The explorer gets the codes of all slots, so the key is sealed
 // unless a key domain protects it.
 func clientCreateSealed(w *world.World, t world.Target) error {
-	if err := allowSealing(w, t); err != nil {
+	if err := enroll(w, t); err != nil {
 		return err
 	}
 
@@ -40,18 +40,9 @@ func clientCreateSealed(w *world.World, t world.Target) error {
 
 // awaitSealing settles, and requires that a client's key is sealed if nothing is left to wait for.
 func awaitSealing(w *world.World, k *world.Key) error {
-	k.SealAsked = !w.Program.Promises || !w.InDomain(k.Slot)
-	defer func() { k.SealAsked = false }() // in earlier releases, the order ends with the client's right
+	k.SealAsked = !w.InDomain(k.Slot)
+	defer func() { k.SealAsked = false }()
 	return w.Settle()
-}
-
-// allowSealing enrolls the client. In earlier releases, it also needs a right.
-func allowSealing(w *world.World, t world.Target) error {
-	if err := enroll(w, t); err != nil || w.Program.Promises {
-		return err
-	}
-	_, err := w.Change(w.First(), "signing.change", "", "clients", "change", t.Caller(), "--rights", appRights+",non-extractable")
-	return err
 }
 
 func askForSealing(w *world.World, t world.Target) (*world.Key, error) {
@@ -71,7 +62,7 @@ const sealingTime = 2 * time.Second
 // swapDestination takes the destination out of each node's configuration for a while. Meanwhile a client asks for a sealed key, and the nodes
 // back it up to their own disks. It is sealed only when the destination is back, and has it, and never if a person has withdrawn the order.
 func swapDestination(w *world.World, t world.Target) error {
-	if err := allowSealing(w, t); err != nil {
+	if err := enroll(w, t); err != nil {
 		return err
 	}
 	if err := useDestination(w, false); err != nil {

@@ -77,10 +77,8 @@ func createInMode(w *world.World, m *world.Machine, slot string, generated bool)
 	}
 
 	if w.InDomain(slot) {
-		flags = append(flags, "--domain")
-		if w.Program.Presets { // histories put keys of all kinds there
-			flags = append(flags, "--for", "online-ca", "--allow", "new-ca,new-ocsp,new-other,ca,ocsp,other")
-		}
+		// Histories put keys of all kinds there.
+		flags = append(flags, "--domain", "--for", "online-ca", "--allow", "new-ca,new-ocsp,new-other,ca,ocsp,other")
 	}
 
 	_, err := w.Change(m, "slot.create", input, append([]string{"slots", "create", slot}, flags...)...)

@@ -107,7 +107,7 @@ func restoreSnapshots(w *world.World, machines ...*world.Machine) error {
 		for slot, s := range m.Seats {
 			*s = w.Snapshot.Seats[world.Place{Node: m.Name, Slot: slot}]
 			m.Unread[slot] = true
-			s.WentBack = w.Program.Carries
+			s.WentBack = true
 		}
 	}
 
@@ -196,7 +196,7 @@ func rollBackNode(w *world.World, t world.Target) error {
 
 	for _, slot := range world.SlotNames {
 		if now, was := t.M.Seats[slot], w.Snapshot.Seats[world.Place{Node: t.Node, Slot: slot}]; now.Mode != was.Mode || now.Code != was.Code {
-			now.WentBack = w.Program.Carries
+			now.WentBack = true
 			if err := w.Eventually(func() error { return restoreCode(w, t.M, slot, backup) }); err != nil {
 				return err
 			}
@@ -208,7 +208,7 @@ func rollBackNode(w *world.World, t world.Target) error {
 
 // canRollBackTokens reports whether the tokens of a machine are open, have the codes of the snapshot, and get changes automatically.
 func canRollBackTokens(w *world.World, m *world.Machine) bool {
-	if !w.Program.Ensures || !canRollBack(w, m) { // the mark by which a node knows an old copy came with the same release
+	if !canRollBack(w, m) {
 		return false
 	}
 	return !slices.ContainsFunc(world.SlotNames, func(slot string) bool {
@@ -263,12 +263,10 @@ func restoreCode(w *world.World, m *world.Machine, slot, backup string) error {
 			s.Mode = "generated"
 			s.Closed = false
 		}
-	case w.Program.Carries:
+	default:
 		if _, err = w.Change(m, "", w.Code, "slots", "restore-code", slot, backup); err == nil && m.Shared(slot) {
 			err = contribute(w, slot, "shared", m) // only then is it listed as shared
 		}
-	default:
-		err = world.Refusal("no command takes it from a backup")
 	}
 	if world.Refused(err) {
 		return w.Broken(world.TokenLost, "%s lacks the code of %+v: %v", m.Name, here, err)

@@ -9,12 +9,12 @@ import (
 var teamActions = []action{
 	{name: "set-isolation", weight: 3, takes: aSeat, hows: []string{"on", "off"}, ops: "SetIsolation", run: setIsolation,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.Isolates && w.Slots[t.Slot].Isolated == (t.How == "off")
+			return w.Slots[t.Slot].Isolated == (t.How == "off")
 		}},
 	{name: "set-slot-policy", weight: 2, takes: aSeat, hows: []string{"key.destroy", "signing.add", "certificate.issue", "keys.restore", "slot.sync"},
 		ops: "SetSlotPolicy", run: setSlotPolicy,
 		when: func(w *world.World, t world.Target) bool {
-			return w.Program.Isolates && !w.Policies[world.Policy{Act: t.How, Slot: t.Slot}]
+			return !w.Policies[world.Policy{Act: t.How, Slot: t.Slot}]
 		}},
 }
 

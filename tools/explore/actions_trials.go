@@ -24,13 +24,13 @@ var trialActions = []action{
 			return mayTry(w, t) && (t.How != "ahead" || w.Program.Clock)
 		}},
 	{name: "rehearse", weight: 1, run: rehearse,
-		when: func(w *world.World, t world.Target) bool { return w.Program.Rehearses && mayTry(w, t) }},
+		when: mayTry},
 	{name: "back-up-ahead", weight: 1, run: backUpAhead,
 		when: func(w *world.World, t world.Target) bool {
 			return w.Program.Clock && w.AllRunning() && unthrottled(3)(w, t)
 		}},
 	{name: "keep-copy", weight: 2, takes: aNode, run: keepCopy,
-		when: func(w *world.World, t world.Target) bool { return w.Program.Guides && !mayBeginWithCopy(w) }},
+		when: func(w *world.World, t world.Target) bool { return !mayBeginWithCopy(w) }},
 	{name: "reuse-label", weight: 2, takes: seatOfKey | aNumber, run: reuseLabel,
 		when: func(w *world.World, t world.Target) bool {
 			return isCurrent(w, t) && fewKeys(w) && t.K.Alias == "" && t.K.Shares == ""
@@ -38,7 +38,7 @@ var trialActions = []action{
 }
 
 func mayTry(w *world.World, t world.Target) bool {
-	return w.Program.Guides && w.Spare == nil && w.AllRunning() && unthrottled(3)(w, t)
+	return w.Spare == nil && w.AllRunning() && unthrottled(3)(w, t)
 }
 
 // restoreOnSpare runs the restore once, and does nothing that it then asks for.

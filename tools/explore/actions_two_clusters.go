@@ -15,7 +15,7 @@ func maySplit(w *world.World, t world.Target) bool {
 	staysOut := func(m *world.Machine) bool {
 		return len(m.Seats) < len(world.SlotNames) || slices.ContainsFunc(world.SlotNames, m.Shared) || slices.ContainsFunc(world.SlotNames, m.Failed)
 	}
-	return w.Program.GivesWay && len(w.Running()) == 3 && forcible(w, t) && !slices.ContainsFunc(w.Members, staysOut) &&
+	return len(w.Running()) == 3 && forcible(w, t) && !slices.ContainsFunc(w.Members, staysOut) &&
 		w.Find(func(k *world.Key) bool { return w.Twin(k) != nil }) == nil
 }
 

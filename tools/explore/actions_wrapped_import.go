@@ -23,7 +23,7 @@ import (
 // those promises also fail if one is listed, copied or restored.
 var wrappedImportActions = []action{
 	{name: "import-wrapped", weight: 2, takes: aSeat | aNumber, hows: []string{"keep", "end"}, ops: "CreateImportKey ImportWrappedKey DestroyImportKeys",
-		when: func(w *world.World, t world.Target) bool { return w.Program.Has("prepare-import") && roomForKey(w, t) }, run: importWrapped},
+		when: roomForKey, run: importWrapped},
 }
 
 func importWrapped(w *world.World, t world.Target) error {

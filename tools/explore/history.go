@@ -70,7 +70,7 @@ func play(c world.Conditions, keep bool, next func(*world.World) (world.Step, bo
 func playRandom(c world.Conditions, keep bool, seed uint64, length int) outcome {
 	chooser := newChooser(seed)
 	number := 0
-	c.Domain = c.Program.Domains && seed%3 == 0
+	c.Domain = seed%3 == 0
 	return play(c, keep, func(w *world.World) (world.Step, bool) {
 		if number == 0 && c.Domain && len(w.Transcript) == 0 {
 			return world.Step{Action: withDomain}, true

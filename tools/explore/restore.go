@@ -24,7 +24,7 @@ func restoreActions() []action {
 		{name: comparedRestore, weight: 1, takes: aNumber, run: restoreCluster,
 			hows: []string{"calm", "calm", late, late, late, late, "crash-state", "crash-tokens", "crash-objects", "crash-steps"},
 			when: func(w *world.World, t world.Target) bool {
-				return w.Program.Guides && (t.How != late || mayBeginWithCopy(w))
+				return t.How != late || mayBeginWithCopy(w)
 			}},
 	}
 }
@@ -32,7 +32,7 @@ func restoreActions() []action {
 // A disaster is the loss of all nodes, and the restore that follows.
 type disaster struct {
 	how    string   // the variant of comparedRestore; empty for the action restore-cluster
-	choice int      // selects the name of the new machine, and the files and the crash of restore-cluster
+	choice int      // selects the name of the new machine, and the source and the crash of restore-cluster
 	files  []string // those that Keyferry has named
 	source string   // the directory that the restore gets
 
@@ -57,12 +57,7 @@ func restoreCluster(w *world.World, t world.Target) error {
 		return err
 	}
 
-	restore := restoreGuided
-	if !w.Program.Guides {
-		restore = restoreByHand
-	}
-
-	if err := restore(w, d); world.Refused(err) {
+	if err := restoreGuided(w, d); world.Refused(err) {
 		return w.Broken(world.RestoreFails, "%v", err)
 	} else if err != nil {
 		return err
@@ -124,9 +119,6 @@ func prepareDisaster(w *world.World, d *disaster) (err error) {
 	if d.how != "" || d.choice%2 == 0 {
 		d.source = w.NAS
 		d.offered = offeredKeys(w)
-	}
-	if !w.Program.Guides {
-		return nil
 	}
 	return recordTargets(w, d)
 }
@@ -201,7 +193,7 @@ func secureFiles(w *world.World) (paths []string, err error) {
 		}
 
 		paths = nil
-		for _, f := range b.Coverage.Files { // earlier releases mark no file, and list the newest first
+		for _, f := range b.Coverage.Files {
 			if f.Unchecked { // it promises nothing
 				continue
 			}

@@ -153,3 +153,22 @@ func dismissEndedKeys(w *world.World) error {
 	}
 	return nil
 }
+
+// awaitListed waits until a node lists the keys on its tokens.
+func awaitListed(w *world.World, m *world.Machine) error {
+	return w.Eventually(func() error {
+		v, err := w.ObserveNodes()
+		if err != nil {
+			return err
+		}
+		if err := m.Get("/coverage", &v.Rows); err != nil {
+			return err
+		}
+		for _, k := range w.Keys {
+			if r, _ := v.Row(k); m.Holds(k) && len(r.Holders) == 0 {
+				return w.Broken(world.NotSettled, "%s is restored, but not listed", k)
+			}
+		}
+		return nil
+	})
+}

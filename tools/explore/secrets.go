@@ -23,11 +23,8 @@ var forMasters = []string{"remove-key", "destroy-key", "program-delete", "progra
 
 // fits reports whether an action is for the kind of key that a step has or creates.
 func fits(w *world.World, t world.Target) bool {
-	if t.How == p11child.Wrapping {
-		return w.Program.Derives()
-	}
-	if t.How == p11child.Symmetric || t.How == p11child.Frozen {
-		return w.Program.HasSecrets()
+	if t.How == p11child.Wrapping || t.How == p11child.Symmetric || t.How == p11child.Frozen {
+		return true
 	}
 	if t.K != nil && t.K.Kind == p11child.Master {
 		return slices.Contains(forMasters, t.Action)

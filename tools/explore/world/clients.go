@@ -29,7 +29,7 @@ var closedSigns = Kind{"a client signs although it was closed, or its period has
 
 func Switchable(w *World, t Target) bool {
 	c := w.Clients[t.Client]
-	return slices.Contains(Guests, t.Client) && c.Slot != "" && !c.Suspended && c.Credential.Ended == "" && c.Request == "" && w.Program.closes
+	return slices.Contains(Guests, t.Client) && c.Slot != "" && !c.Suspended && c.Credential.Ended == "" && c.Request == ""
 }
 
 // The names of signing clients are used again after a revocation. Each slot also has an application with all rights.

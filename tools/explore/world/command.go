@@ -144,7 +144,7 @@ type Request struct {
 	ID, Hash, State, Node string
 	Approved              bool
 	Asker                 struct{ Name string }
-	Requires              []requirement // earlier releases may leave it out
+	Requires              []requirement
 }
 
 type requirement struct {

@@ -277,10 +277,6 @@ func (m *Machine) slotGrants(slot string) (list []slotGrant, err error) {
 
 // CheckReviews compares what a step has done with its dry runs.
 func (w *World) CheckReviews(t Target) error {
-	if !w.Program.Reviews {
-		return nil
-	}
-
 	now, err := w.readFacts()
 	if err != nil {
 		return err

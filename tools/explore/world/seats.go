@@ -14,8 +14,8 @@ func (w *World) SeatedSlots() []string {
 	return slices.DeleteFunc(slices.Clone(SlotNames), func(slot string) bool { return len(w.Seated(slot)) == 0 })
 }
 
-// learnEmptied updates the record for each slot that has been without tokens. Releases differ in which settings such a slot keeps, so the
-// record takes them from Keyferry. checkProtections still requires that the slot's keys keep their protections.
+// learnEmptied updates the record for each slot that has been without tokens. It takes the settings that such a slot keeps from
+// Keyferry. checkProtections still requires that the slot's keys keep their protections.
 func (w *World) learnEmptied(v *View) {
 	for _, slot := range SlotNames {
 		if w.Emptied[slot] = w.Emptied[slot] || len(w.Seated(slot)) == 0; !w.Emptied[slot] {

@@ -28,86 +28,19 @@ const (
 	Application = "reader" // gets the generated codes, so that the explorer can log in to those tokens
 )
 
-// A Program is the build of Keyferry that is explored. It can be an earlier release, so the flags say which features it has. LoadProgram
-// infers them from the commands and options that the build knows.
+// A Program is the build of Keyferry that is explored.
 type Program struct {
-	path     string
-	keysHelp string // the output of "keyferry keys --help"
-	Isolates bool   // it has isolated slots, and policies for one slot
-	Repairs  bool   // it has remedies for the faults of machines
-	Domains  bool   // it has key domains
-
-	// Carries stands for two features, which are both inferred from the command "slots restore-code". A command names what it would destroy,
-	// and needs --accept-loss. And a node that returns to the cluster or to a snapshot keeps, or can restore, the codes that open its
-	// tokens.
-	Carries bool
-
-	Spares  bool // its key domains have spare codes
-	Ensures bool // it has --if-not-exists
-	Reviews bool // its risky commands have dry runs
-
-	Promises bool // its clients get non-extractable keys without a right
-	Presets  bool // it proposes the settings of a slot
-	closes   bool // it closes clients
-	Merges   bool // it imports several revocation lists at once, and revokes and signs in one action
-
-	GivesWay bool // it has "repair --two-clusters"
-
-	Records bool // its clients can have a record of each use
-	OnNodes bool // they can run on the nodes
-
-	HasSets bool // it has sets of policies
-
-	RollsOver    bool // it has "keys certify --like", and the other ways to bring an existing CA
-	Placeholders bool // it has "keys certify --placeholder"
-
-	Guides    bool // it has "keyferry cluster restore"
-	Rehearses bool // that can be a rehearsal
-	Clock     bool // a copy of it can have a wrong clock
+	path  string
+	Clock bool // a copy of it can have a wrong clock
 }
 
+// LoadProgram checks that the program at path runs.
 func LoadProgram(path string) (Program, error) {
-	help, err := exec.Command(path, "keys", "--help").Output()
-	slots, other := exec.Command(path, "slots", "--help").Output()
-	policies, third := exec.Command(path, "policies", "--help").Output()
-	if err := errors.Join(err, other, third); err != nil {
+	if err := exec.Command(path, "--help").Run(); err != nil {
 		return Program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
-
-	clients, _ := exec.Command(path, "clients", "create", "--help").Output() // the first releases lack the command
-	knows := func(args ...string) bool { return exec.Command(path, append(args, "--help")...).Run() == nil }
-	return Program{
-		path:      path,
-		keysHelp:  string(help),
-		Isolates:  strings.Contains(string(slots), "\n  isolation "),
-		Repairs:   knows("repair", "--dry-run"),
-		Domains:   knows("slots", "create", "--domain"),
-		Carries:   strings.Contains(string(slots), "\n  restore-code "),
-		Spares:    knows("domains", "relock", "--spare"),
-		Ensures:   knows("keys", "create", "--if-not-exists"),
-		Reviews:   knows("people", "roles", "--dry-run"),
-		Presets:   knows("slots", "create", "--for=servers"),
-		closes:    knows("clients", "create", "--closed"),
-		Merges:    knows("keys", "crl", "revoke", "--sign"),
-		Records:   knows("clients", "change", "--record"),
-		OnNodes:   knows("clients", "create", "--on-nodes"),
-		Guides:    knows("cluster", "restore", "--stop"),
-		Rehearses: knows("cluster", "restore", "--rehearsal"),
-		HasSets:   strings.Contains(string(policies), " two-person "),
-		Clock:     hasClockConstant(path),
-
-		Placeholders: knows("keys", "certify", "--placeholder"),
-		RollsOver:    knows("keys", "certify", "--like=old"),
-		GivesWay:     knows("repair", "--two-clusters"),
-		Promises:     knows("clients", "create", "--closed") && !strings.Contains(string(clients), "non-extractable"),
-	}, nil
+	return Program{path: path, Clock: hasClockConstant(path)}, nil
 }
-
-// Has reports whether "keyferry keys" has a command.
-func (p Program) Has(command string) bool { return strings.Contains(p.keysHelp, "\n  "+command+" ") }
-
-// HasSecrets reports whether people and clients can create AES keys. That came after "keys purpose", with the same release.
-func (p Program) HasSecrets() bool { return p.Has("purpose") }
 
 // beside returns the path of another file of the same build, such as keyferry-client.
 func (p Program) beside(name string) string { return filepath.Join(filepath.Dir(p.path), name) }
@@ -293,18 +226,8 @@ func (w *World) Others(m *Machine) []*Machine {
 // Other returns a member that is not m.
 func (w *World) Other(m *Machine) *Machine { return w.Others(m)[0] }
 
-// HasOfflineRoots reports whether a program has offline machines and carried backups, and restores certificates. Those came with the release
-// that closes clients.
-func (p Program) HasOfflineRoots() bool { return p.closes }
-
 // Share is the directory that the nodes allow for added destinations.
 func (w *World) Share() string { return filepath.Join(w.Dir, "share") }
-
-// Derives reports whether clients have ECDH. That came with the proposed settings of slots.
-func (p Program) Derives() bool { return p.Presets }
-
-// SetsSubjects reports whether clients can change the subject of a key. That came with the same release as clients on the nodes.
-func (p Program) SetsSubjects() bool { return p.OnNodes }
 
 // outOfTurn lets the other runs of a step continue during a command.
 func (w *World) outOfTurn(command func() error) error {
