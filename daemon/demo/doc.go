@@ -5,7 +5,7 @@
 // already there, so a second run continues the first.
 //
 // [Run] is the whole demo. [NewCluster] and the methods of [Cluster] are its steps, with which the upgrade test builds a cluster
-// of older daemons. The calls in client.go must therefore work with released daemons, too.
+// of older daemons. The calls in client.go must therefore work with daemons of 1.2.0, too.
 //
 // Tests that need the whole program, such as TestDemo, are in cmd/keyferry.
 package demo

@@ -361,17 +361,12 @@ func (r *networkRun) clients(b *testing.B, build clientBuild, direct *library) {
 		return t
 	}
 
-	var three turns
-	if !r.old { // 1.0.0 needs more sessions
-		three = rates(client, roundTrip, 8)
-	}
+	three := rates(client, roundTrip, 8)
 
 	r.daemons[1].kill()
 	r.daemons[2].kill()
-	if three != nil {
-		limited := rates(client, roundTrip, 8)
-		r.add("signatures of 32 threads on three HSMs that allow 8 sessions", three.rates(), "one of them: "+limited.rates()+"; aim 2.5", three.over(limited))
-	}
+	limited := rates(client, roundTrip, 8)
+	r.add("signatures of 32 threads on three HSMs that allow 8 sessions", three.rates(), "one of them: "+limited.rates()+"; aim 2.5", three.over(limited))
 
 	once := sign(b, client, client.session)
 	r.daemons[0].kill()

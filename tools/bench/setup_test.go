@@ -68,7 +68,7 @@ type setupRun struct {
 	table   *table
 	delay   time.Duration
 	program string
-	oldName string // ends the rows of an older program, whose failures are results
+	oldName string // ends the rows of an older program
 	network *hsmtest.Network
 }
 
@@ -82,10 +82,7 @@ func (r setupRun) measure(b *testing.B, what string, work func() error) bool {
 	measured := ms(took)
 	if err != nil {
 		measured = "fails after " + measured
-		b.Logf("%s: %v", what, err)
-		if r.oldName == "" {
-			b.Fail()
-		}
+		b.Errorf("%s: %v", what, err)
 	}
 
 	what = fmt.Sprintf("%s a call%s: %s", ms(r.delay), r.oldName, what)
@@ -121,7 +118,7 @@ func (r setupRun) slot(b *testing.B) {
 	check(b, d.ask(b.Context(), http.MethodPut, "/backups/code", recovery, nil))
 	r.measure(b, "`slots create --domain`", create("second", true))
 	r.measure(b, "`slots create` during the self-test of that slot", create("third", false))
-	if err := missedDeadline(d); err != nil && r.oldName == "" {
+	if err := missedDeadline(d); err != nil {
 		b.Error(err)
 	}
 }

@@ -123,5 +123,5 @@ BUILD_OLD = GO=$(GO) .ci/build-commit '$(OLD)' '$(OLD_DIR)'
 
 upgrade-test: deps-test ## upgrade three real nodes from the program of commit OLD to this one, one after the other, while its PKCS#11 client signs; in 4 minutes
 	$(BUILD_OLD)
-	KEYFERRY_OLD='$(OLD_DIR)/keyferry' KEYFERRY_OLD_CLIENT=$$(test ! -e '$(OLD_DIR)/keyferry-client' || echo '$(OLD_DIR)') \
+	KEYFERRY_OLD='$(OLD_DIR)/keyferry' KEYFERRY_OLD_CLIENT='$(OLD_DIR)' \
 		$(GO) test -run '^TestUpgrade$$' -count=1 -v -timeout 20m ./cmd/keyferry
