@@ -147,14 +147,6 @@ func (c *Code) Public() ([]byte, error) {
 	return key.PublicKey().Bytes(), nil
 }
 
-// CheckPublic reports whether backups can be sealed with a public key.
-func CheckPublic(key []byte) error {
-	if _, err := hpke.MLKEM1024P384().NewPublicKey(key); err != nil {
-		return fmt.Errorf("the public key for backups cannot be used: %w", err)
-	}
-	return nil
-}
-
 // Digest returns the name by which a backup refers to the public key that it was sealed with.
 func Digest(public []byte) string {
 	sum := sha256.Sum256(public)

@@ -30,9 +30,6 @@ func usageFlags(class string) []string {
 // leave out, with the reason, those that fail here. The error is of the kind ErrContent.
 func (k Key) Validate() error { return k.validate(FormatVersion, SchemeECDHP521) }
 
-// ValidateCertificates is Validate for a key whose certificates alone travel, under SchemeCertificates.
-func (k Key) ValidateCertificates() error { return k.validate(FormatVersion, SchemeCertificates) }
-
 // Version is the lowest version of the format that can say all of the key. Only the newest programs read the newest one.
 func (k Key) Version() int {
 	switch {

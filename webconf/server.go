@@ -124,9 +124,6 @@ func headers() secure.Options {
 	}
 }
 
-// PolicyWord returns the name of an action that a policy can cover.
-func PolicyWord(act string) string { return base.PolicyWord(act) }
-
 // EndStreams ends what waits for news, so that a shutdown need not wait for it. Call it once, when the server stops.
 func (s *Server) EndStreams() { s.stop() }
 

@@ -23,7 +23,7 @@ type Foreign struct {
 	t   testing.TB
 	enc *gob.Encoder
 	dec *gob.Decoder
-	end *func() // a pointer keeps the type comparable, as released
+	end func()
 }
 
 // foreignArg makes a test binary that program.
@@ -76,13 +76,13 @@ func NewForeign(t testing.TB, cfg hsm.Config, token, code string) *Foreign {
 		cmd.Wait()
 	})
 	t.Cleanup(end)
-	f := &Foreign{t, gob.NewEncoder(in), gob.NewDecoder(out), &end}
+	f := &Foreign{t, gob.NewEncoder(in), gob.NewDecoder(out), end}
 	f.do(order{Do: "open", Path: cfg.Path, InitArgs: cfg.InitArgs, Token: token, Code: code})
 	return f
 }
 
 // Close ends the program before the test ends.
-func (f *Foreign) Close() { (*f.end)() }
+func (f *Foreign) Close() { f.end() }
 
 func (f *Foreign) do(o order) {
 	f.t.Helper()

@@ -91,9 +91,6 @@ func (b *Backups) withBuiltIn(list []*target, retired bool) []*target {
 		builtIn:     true, retired: retired})
 }
 
-// SetTargets is SetDestinations without added ones.
-func (b *Backups) SetTargets(settings []DestinationConfig) { b.SetDestinations(settings, nil) }
-
 // SetDestinations replaces the destinations. A backup that is being stored continues. A destination at a new place has no
 // history, even under an old name, and its backups count only after they were found there.
 func (b *Backups) SetDestinations(settings []DestinationConfig, added []Added) {

@@ -227,17 +227,3 @@ func openIn[Socket io.Closer](m *Machine, open func() (Socket, error)) Socket {
 	m.w.Cleanup(func() { socket.Close() })
 	return socket
 }
-
-// ActAs makes the following commands on the machine use an API token of the account, through node1. "" returns to the local socket.
-func (m *Machine) ActAs(account string) {
-	m.w.Helper()
-	m.Must("unset KEYFERRY_URL KEYFERRY_TOKEN_FILE KEYFERRY_CA_FILE")
-	if account == "" {
-		return
-	}
-
-	token := "/mnt/.tokens/" + account
-	m.w.On("node1").Type(fmt.Sprintf(`mkdir -p /mnt/.tokens; cp /var/lib/keyferry/owner.pem /mnt/.tokens
-		test -e %s || KEYFERRY_URL= KEYFERRY_TOKEN_FILE= KEYFERRY_CA_FILE= keyferry api-tokens create %s --account %[2]s --file %[1]s`, token, account))
-	m.Must("export KEYFERRY_URL=https://node1" + domain + " KEYFERRY_CA_FILE=/mnt/.tokens/owner.pem KEYFERRY_TOKEN_FILE=" + token)
-}

@@ -202,13 +202,8 @@ func Summary(id string, by model.Actor, d syncpkg.Drill) model.Drill {
 	return s
 }
 
-// Reports returns the commands that record the result of each key. opens identifies the recovery code and cards that have opened the backup. A
-// drill counts only if they are the current ones.
-func Reports(d syncpkg.Drill, s *state.State, opens string) []commands.Command {
-	return reportsAt(d, s, opens, s.Index)
-}
-
-// Reports is like the function Reports, but also says which backup was tested.
+// Reports returns the commands that record the result of each key, and which backup was tested. A drill counts only if the current
+// recovery code and cards open that backup.
 func (l *List) Reports(d syncpkg.Drill, s *state.State) []commands.Command {
 	return reportsAt(d, s, catalog.OpensOf(l.backup), min(l.backup.Index, s.Index)) // a restore of the cluster sets its index back
 }

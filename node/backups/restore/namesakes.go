@@ -23,7 +23,7 @@ type namesake struct {
 	known       string   // its label on the first of those nodes
 }
 
-// NamesakeWarnings returns the lines of Namesakes. That field is no slice, because released programs may compare an AbsentKey.
+// NamesakeWarnings returns the lines of Namesakes.
 func (k AbsentKey) NamesakeWarnings() []string {
 	if k.Namesakes == "" {
 		return nil

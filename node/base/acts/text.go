@@ -27,6 +27,3 @@ func Clip(s string, limit int) string { return text.Clip(s, limit, "...") }
 
 // Line sanitizes and truncates s for one line of the audit log.
 func Line(s string) string { return text.Sanitize(s, 480) }
-
-// Paragraph is Line for a message on a page, which may be longer.
-func Paragraph(s string) string { return text.Paragraph(s) }

@@ -257,18 +257,3 @@ func ClientsLosing(s *state.State, slot, fingerprint, purpose string, now time.T
 func hasKey(c model.Client, h model.Held) bool {
 	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })
 }
-
-// WithRights returns the names of clients, each with its rights unless it may only sign, and whether it is closed.
-func WithRights(s *state.State, names []string) (list []string) {
-	for _, name := range names {
-		notes := slices.Clone(s.Clients[name].Rights)
-		if s.Clients[name].Closed {
-			notes = append(notes, "closed")
-		}
-		if len(notes) > 0 {
-			name += " (" + strings.Join(notes, ", ") + ")"
-		}
-		list = append(list, name)
-	}
-	return list
-}

@@ -90,12 +90,6 @@ type Revoked struct {
 	Reason string    `json:"reason"` // such as "key-compromise"
 }
 
-// RevokedIn returns the revocation of a certificate, or nil. issuer is the digest of a name.
-func RevokedIn(s *state.State, issuer, serial, subject string) *Revoked {
-	b := Brief{Issuer: issuer, Serial: serial, Subject: subject}
-	return b.RevocationIn(s)
-}
-
 // CRLPath returns the address of a public list on a node.
 func CRLPath(fingerprint string) string { return "/crl/" + fingerprint + ".crl" }
 

@@ -4,7 +4,6 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -90,23 +89,6 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 	k.interactive = true
 	k.sealedReason = k.openUnattended(kept)
 	return k, nil
-}
-
-// Misses returns an error if the node has sealed data but no node key, as after restoring the data directory without it. A new key
-// would open nothing, and would take precedence over the right node.key.sealed if that is restored later.
-//
-// Deprecated: Inspect also finds a key that is damaged.
-func Misses(s *store.Store, dir string) error {
-	if _, err := store.Get[json.RawMessage](s, store.Identity, store.Single); errors.Is(err, store.ErrAbsent) {
-		return nil
-	}
-	for _, name := range []string{keyFile, sealedFile} {
-		if _, err := os.Lstat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-	}
-	return fmt.Errorf("the node key is missing, and nothing else can decrypt the authentication codes of this node: restore %s or %s in %s from a backup. "+
-		"If it is lost for good, remove the node from the cluster, clear that directory, and let the node join again", keyFile, sealedFile, dir)
 }
 
 // sweep wipes the remains of an interrupted Protect: a partly written key, and a plain key whose replacement was verified.

@@ -50,11 +50,6 @@ func NewBackups(v *Situation) Backups {
 // situation returns the argument of NewBackups. For a Backups that was built otherwise, it returns an empty situation.
 func (b Backups) situation() *Situation { return cmp.Or(b.v, &Situation{State: &state.State{}}) }
 
-// Stores reports whether this node has a destination for backups.
-func (b Backups) Stores() bool {
-	return slices.ContainsFunc(b.Rows, func(r BackupRow) bool { return r.Node == b.Here && r.Target != "" })
-}
-
 // inFuture reports whether t is further ahead of now than clock differences explain.
 func inFuture(t, now time.Time) bool { return t.Sub(now) > time.Hour }
 

@@ -14,7 +14,7 @@ const (
 	ConnectPath     = "/new-program"     // the choice between an application and a signing client
 	RestoreFlowPath = "/backups/restore" // where a node of a restored cluster gets its slots and keys
 	PINPath         = "/cards/pin"       // the change of a smart card's PIN
-	ProgramsPath    = "/applications"    // it was released as the list of applications alone
+	ProgramsPath    = "/applications"    // the list of applications and clients
 	RestoreKeysPath = "/backups/keys"    // the restore of keys from a backup
 )
 

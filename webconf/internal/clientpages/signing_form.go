@@ -216,7 +216,7 @@ func readClient(f *base.Form) signing.NewClient {
 		if len(n.Keys) == 0 {
 			f.Fail("slot", "Select at least one key, or choose all keys for some purposes.")
 		}
-	default: // the form of an earlier release has no field "which"
+	default: // no answer is selected
 		if len(n.Uses)+len(n.Keys) == 0 {
 			f.Fail("which", "Select keys, or the purposes for which all keys of the slot may be used.")
 		}
