@@ -64,7 +64,7 @@ var exampleOrder = NewCertificateOrder(exampleKey, issuing.CertifyRequest{
 	CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Example Root CA", Organization: "Example", Country: "DE", Days: 3650},
 })
 
-// NewCertificateOrder returns the request for o. Setting the embedded Order alone would not send the hidden fields.
+// NewCertificateOrder returns the request for o. Setting the embedded CertifyRequest alone would not send the hidden fields.
 func NewCertificateOrder(key KeyRef, o issuing.CertifyRequest) CertificateOrder {
 	given := func(s string) *string {
 		if s == "" {
@@ -81,7 +81,7 @@ func NewCertificateOrder(key KeyRef, o issuing.CertifyRequest) CertificateOrder 
 	return q
 }
 
-// Merged returns the Order with its hidden fields set. Those that are empty are added to Remove.
+// Merged returns the CertifyRequest with its hidden fields set. Those that are empty are added to Remove.
 func (q CertificateOrder) Merged() issuing.CertifyRequest {
 	o := q.CertifyRequest
 	o.Remove = slices.Clone(o.Remove)

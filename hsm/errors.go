@@ -32,7 +32,7 @@ const (
 	NoFreeSlot      Code = 18 // no slot where a token could be initialized
 	NoPublicKey     Code = 19 // no public key to be had for a private key
 	ModuleNotLoaded Code = 20 // the library cannot be loaded or initialized
-	InDoubt         Code = 21 // it is not certain which key an object is; see Doubt
+	InDoubt         Code = 21 // it is not certain which key an object is; see UnverifiedReason
 	NotUnique       Code = 22 // several tokens have that address
 	TooFew          Code = 23 // fewer shares than open the backup key
 	WrongHolder     Code = 24 // a share of the backup key is for another card or recovery code

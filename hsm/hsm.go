@@ -128,9 +128,9 @@ type Key struct {
 	Label  string // CKA_LABEL, byte for byte; see Shown
 	Alias  string // label of a certificate with the same CKA_ID: Java names keys by it
 	// Public is the public key (SubjectPublicKeyInfo, DER) of a private key. The key has proved that it is its own, unless
-	// there is a Doubt: then it is the only one with the same CKA_ID, or nil.
+	// Unverified is set: then it is the only one with the same CKA_ID, or nil.
 	Public     []byte
-	Unverified UnverifiedReason // why it is not certain which key this is; the zero Doubt: it is
+	Unverified UnverifiedReason // why it is not certain which key this is; zero if it is
 	Twin       int              // which one it is of the keys that only their names tell apart, and that have all of them in common; from 0
 	// Check is the check value of a secret key: a MAC of CheckText, equal on every token that holds the
 	// same key; nil when the key cannot be used for a MAC.

@@ -158,9 +158,9 @@ func openWith(t *testing.T, tok *hsm.Token, l hsm.Lock, key *ecdh.PrivateKey) er
 	return o.Open(t.Context())
 }
 
-// TestHandOn takes keys the whole way of a backup between all modules: wrapped for a backup key without any secret, tried, handed
+// TestRewrap takes keys the whole way of a backup between all modules: wrapped for a backup key without any secret, tried, handed
 // on to the transport key of a token that did not exist then, and imported there.
-func TestHandOn(t *testing.T) {
+func TestRewrap(t *testing.T) {
 	for _, a := range modules {
 		for _, b := range modules {
 			t.Run(a.name+" to "+b.name, func(t *testing.T) {

@@ -344,7 +344,7 @@ func (t *Token) Scan(ctx context.Context, generation uint64, depth Depth) (Objec
 	return t.ScanWithin(ctx, generation, depth, 0)
 }
 
-// ScanWithin is a Look that spends about limit on known objects, so that new ones are reported soon on a token of any size.
+// ScanWithin is a Scan that spends about limit on known objects, so that new ones are reported soon on a token of any size.
 // If the result has More, the next call continues, whatever its depth. A limit of zero is none.
 func (t *Token) ScanWithin(ctx context.Context, generation uint64, depth Depth, limit time.Duration) (Objects, error) {
 	g, err := once[GlanceReply](ctx, t.module, OpGlance, GlanceArgs{t.Serial, depth, limit}, listDeadline)

@@ -100,7 +100,7 @@ func exported(t testing.TB, from *Member, h syncpkg.Header, to coverage.Receiver
 		t.Fatal(err)
 	}
 	defer exp.Close()
-	shelf := keyforms.NewCertificateIndex(objects)
+	index := keyforms.NewCertificateIndex(objects)
 	for _, k := range objects.Keys {
 		if identity.IsOwn(k.ID) || !k.Extractable {
 			continue
@@ -109,7 +109,7 @@ func exported(t testing.TB, from *Member, h syncpkg.Header, to coverage.Receiver
 		if err != nil {
 			t.Fatal(err)
 		}
-		key, err := keyforms.Wrapped(k, wrapped[0], shelf)
+		key, err := keyforms.Wrapped(k, wrapped[0], index)
 		if err != nil {
 			t.Fatal(err)
 		}

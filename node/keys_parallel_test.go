@@ -56,9 +56,9 @@ func TestNamingOnAllNodesAtOnce(t *testing.T) {
 		},
 		"import": func(m *Member, n issuing.NewKey) func() error {
 			key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-			b := issuing.UploadedKey{NewKey: n, Public: must(x509.MarshalPKIXPublicKey(key.Public()))}
-			b.Carried = must(hsm.Carry(must(m.Issuing.Receiver(ctx, "web")), must(x509.MarshalPKCS8PrivateKey(key)), b.Public))
-			return func() error { _, err := m.Issuing.Upload(ctx, console, "web", b); return err }
+			u := issuing.UploadedKey{NewKey: n, Public: must(x509.MarshalPKIXPublicKey(key.Public()))}
+			u.Carried = must(hsm.Carry(must(m.Issuing.Receiver(ctx, "web")), must(x509.MarshalPKCS8PrivateKey(key)), u.Public))
+			return func() error { _, err := m.Issuing.Upload(ctx, console, "web", u); return err }
 		},
 		"rename": func(m *Member, n issuing.NewKey) func() error {
 			made := must(m.Issuing.Create(ctx, console, "web", issuing.NewKey{Label: rand.Text()}))

@@ -422,7 +422,7 @@ func (m *Member) run() {
 		m.events.Watch,         // what happens to tokens and modules
 		m.Domains.Watch,        // keys of other programs in a key domain
 		m.Sync.Resume,          // imports that were interrupted
-		m.Sync.Travel,          // packages that are sent automatically
+		m.Sync.Run,             // packages that are sent automatically
 		m.Escrow.Follow,        // keys from escrow whose import has not begun
 		m.Escrow.Verify,        // copies in escrow that no other node has verified
 		m.CRLs.Renew,           // revocation lists that are signed automatically

@@ -11,9 +11,9 @@ func outboundDeps(m *Member) outbound.Deps {
 				destinations = append(destinations, outbound.Fixed{Name: t.Name, Address: t.Address()})
 			}
 			if r := n.Reporter(); r != nil {
-				for _, out := range r.NodeRecipients() {
-					if !out.Added {
-						recipients = append(recipients, out.Name)
+				for _, recipient := range r.NodeRecipients() {
+					if !recipient.Added {
+						recipients = append(recipients, recipient.Name)
 					}
 				}
 			}

@@ -24,7 +24,7 @@ func TestTwoClustersNoticeEachOther(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return made.FileName(), m.Backups.Strangers()["nas"]
+		return made.FileName(), m.Backups.ForeignBackups()["nas"]
 	}
 
 	file, code := saved(t, old[0])
@@ -62,7 +62,7 @@ func TestTwoClustersNoticeEachOther(t *testing.T) {
 		return slices.Equal(back.Peers.Twins(), []peers.Twin{{Node: "spare", Address: cfg.PeerAddress, Member: "node1"}})
 	})
 	nodetest.Eventually(t, "the old node finds the backup of the restored one", func() bool {
-		return slices.ContainsFunc(back.Backups.Strangers()["nas"], func(b backups.ForeignBackup) bool { return b.Name == copied })
+		return slices.ContainsFunc(back.Backups.ForeignBackups()["nas"], func(b backups.ForeignBackup) bool { return b.Name == copied })
 	})
 	back.node.Close()
 

@@ -63,18 +63,18 @@ func syncDeps(m *Member) keysync.Deps {
 
 func modulesDeps(m *Member) modules.Deps {
 	n := m.node
-	around := modules.Deps{All: n.runningModules, Module: n.module, Health: n.ModuleHealth, Version: n.cfg.Version, Slots: m.Slots, Identity: m.Identity,
+	deps := modules.Deps{All: n.runningModules, Module: n.module, Health: n.ModuleHealth, Version: n.cfg.Version, Slots: m.Slots, Identity: m.Identity,
 		Registry: n.registry, Changed: func() { m.HSMs.Changed() }, SelfTest: n.cfg.SelfTest}
 	for _, c := range n.cfg.Modules {
-		around.Configured = append(around.Configured, modules.Entry{Name: c.Name, Library: c.Path, CallBudget: c.CallBudget})
+		deps.Configured = append(deps.Configured, modules.Entry{Name: c.Name, Library: c.Path, CallBudget: c.CallBudget})
 	}
-	return around
+	return deps
 }
 
 func backupsDeps(m *Member) backups.Deps {
 	cfg := m.node.cfg
 	id := m.Identity
-	return backups.Deps{Dir: cfg.Dir, Version: cfg.Version, Targets: m.node.currentConfig().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots, Keys: m.Sync,
+	return backups.Deps{Dir: cfg.Dir, Version: cfg.Version, Destinations: m.node.currentConfig().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots,
 		Signer: id.Signer, Certificates: id.certificates, Admin: id.adminToken, AdminSecrets: id.secrets, Reattest: m.Slots.Reattest, Audit: m.Archive,
 		Added: m.node.outbound.Destinations()}
 }

@@ -40,8 +40,9 @@ func TestTokenInGuardedSlot(t *testing.T) {
 	nodetest.Eventually(t, "node1 knows the keys that the new token receives packages with",
 		func() bool { return m[0].State().Slots["rootca"].Seats["node2"].Receiver != "" })
 	waitFor(t, m[0], "root", "node2", coverage.LeftOut)
-	if guests := slots.PendingTokens(m[0].State(), "rootca"); len(guests) != 1 || guests[0].Node != "node2" || !slices.Equal(guests[0].Guards, []string{"node1"}) {
-		t.Errorf("these wait: %+v", guests)
+	pending := slots.PendingTokens(m[0].State(), "rootca")
+	if len(pending) != 1 || pending[0].Node != "node2" || !slices.Equal(pending[0].Guards, []string{"node1"}) {
+		t.Errorf("these wait: %+v", pending)
 	}
 	if _, err := m[0].Sync.Build(t.Context(), carl, "rootca", []string{"node2"}); err == nil || !strings.Contains(err.Error(), "not admitted") {
 		t.Errorf("a package by hand: %v", err)

@@ -100,7 +100,7 @@ func slotPages(v *situation.Situation, text string) []base.Page {
 		if i == 0 {
 			list = append(list, slotMain(&elsewhere, s.Label), slotFormPage(&elsewhere, s.Label, "mode", nil))
 			data := slotFormPage(v, s.Label, "remove", nil).Data.(slotpages.SlotActionView)
-			data.Leavings = []slots.RemovalPreview{{
+			data.Removals = []slots.RemovalPreview{{
 				Slot:   s.Label,
 				Node:   v.Node,
 				Serial: text,

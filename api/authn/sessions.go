@@ -50,7 +50,7 @@ func (l Login) Renewed(a model.Account) Login {
 	return l
 }
 
-// Sessions holds the console sessions of a node. It implements node.SessionKeeper.
+// Sessions holds the console sessions of a node. It implements people.SessionKeeper.
 type Sessions struct {
 	*Store[Login]
 	node *node.Node

@@ -114,7 +114,7 @@ func (p *source) readConstant(spec *ast.ValueSpec) {
 
 var literal = regexp.MustCompile(`^("[^"]*"|-?\d+)$`)
 
-// resolve returns the string or number that a name such as "Max" or "fsm.Max" stands for in a
+// resolve returns the string or number that a name such as "Max" or "model.Max" stands for in a
 // package. It returns "" if the name is no constant, or one that has to be computed.
 func (s *sources) resolve(importPath, name string) string {
 	if literal.MatchString(name) {

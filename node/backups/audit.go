@@ -44,7 +44,7 @@ type auditCopy struct {
 	intact bool
 }
 
-// fileStore holds the operations of a Place on files of any name.
+// fileStore holds the operations of a Destination on files of any name.
 type fileStore interface {
 	testable
 	open(ctx context.Context, name string) (io.ReadCloser, error)
@@ -67,7 +67,7 @@ func (b *Backups) AuditCopies() (list []audit.ArchiveCopies) {
 // storeAudit stores the files of the audit log that a target lacks.
 func (b *Backups) storeAudit(ctx context.Context, t *target) {
 	public := b.h.State().Backup.Code.Public
-	place, ok := t.Destination.(fileStore)
+	dest, ok := t.Destination.(fileStore)
 	if !ok || t.retired || len(public) == 0 || b.deps.Audit == nil || len(b.deps.Audit.Files()) == 0 {
 		b.setAuditCopies(t, audit.ArchiveCopies{})
 		return
@@ -83,7 +83,7 @@ func (b *Backups) storeAudit(ctx context.Context, t *target) {
 		case <-limited.Done():
 			return limited.Err()
 		}
-		n, err := b.copyAudit(limited, t, place, public)
+		n, err := b.copyAudit(limited, t, dest, public)
 		stored <- n
 		return err
 	})
@@ -112,20 +112,20 @@ func (b *Backups) setAuditCopies(t *target, status audit.ArchiveCopies) {
 }
 
 // copyAudit stores the audit files of which a target has no intact copy, and returns how many the target has afterwards.
-func (b *Backups) copyAudit(ctx context.Context, t *target, place fileStore, public []byte) (stored int, failed error) {
-	if err := place.reach(ctx); err != nil {
+func (b *Backups) copyAudit(ctx context.Context, t *target, dest fileStore, public []byte) (stored int, failed error) {
+	if err := dest.reach(ctx); err != nil {
 		return 0, err
 	}
 
 	prefix := backup.FilePrefix(b.h.State().Cluster.Name, b.h.Name()) + "audit-"
-	found, err := place.find(ctx, prefix)
+	found, err := dest.find(ctx, prefix)
 	if err != nil {
 		return 0, err
 	}
 
 	found = slices.DeleteFunc(found, func(e entry) bool {
 		if _, ours := lastInCopy(e.name, prefix); ours && strings.HasSuffix(e.name, partSuffix) { // an upload that was interrupted
-			place.discard(ctx, e.name)
+			dest.discard(ctx, e.name)
 		}
 		return !strings.HasSuffix(e.name, backup.AuditSuffix)
 	})
@@ -133,13 +133,13 @@ func (b *Backups) copyAudit(ctx context.Context, t *target, place fileStore, pub
 	files := b.deps.Audit.Files()
 	for _, f := range files {
 		stem := fmt.Sprintf("%s%s-%.8s-", prefix, strings.TrimSuffix(f.Name, audit.FileSuffix), backup.Digest(public))
-		if !slices.ContainsFunc(found, func(e entry) bool { return strings.HasPrefix(e.name, stem) && b.intactCopy(ctx, t, place, e) }) {
+		if !slices.ContainsFunc(found, func(e entry) bool { return strings.HasPrefix(e.name, stem) && b.intactCopy(ctx, t, dest, e) }) {
 			content, err := b.deps.Audit.Read(f)
 			if err != nil { // that says nothing about the other files
 				failed = cmp.Or(failed, err)
 				continue
 			}
-			if err := t.storeCopy(ctx, place, stem, content, public); err != nil {
+			if err := t.storeCopy(ctx, dest, stem, content, public); err != nil {
 				return stored, err
 			}
 		}
@@ -147,7 +147,7 @@ func (b *Backups) copyAudit(ctx context.Context, t *target, place fileStore, pub
 	}
 
 	if t.builtIn {
-		b.pruneCopies(ctx, place, prefix, found, files)
+		b.pruneCopies(ctx, dest, prefix, found, files)
 	}
 	return stored, failed
 }
@@ -161,14 +161,14 @@ func lastInCopy(name, prefix string) (last uint64, ok bool) {
 }
 
 // storeCopy encrypts an audit file for the recovery code, and stores it under stem followed by its digest.
-func (t *target) storeCopy(ctx context.Context, place fileStore, stem string, content, public []byte) error {
+func (t *target) storeCopy(ctx context.Context, dest fileStore, stem string, content, public []byte) error {
 	sealed, err := backup.SealAudit(content, public)
 	if err != nil {
 		return err
 	}
 	name := stem + copySuffix(sealed)
 	size := int64(len(sealed))
-	if err := place.store(ctx, name, bytes.NewReader(sealed), size); err != nil {
+	if err := dest.store(ctx, name, bytes.NewReader(sealed), size); err != nil {
 		return err
 	}
 	t.audit.read[name] = auditCopy{size, time.Now(), true}
@@ -180,13 +180,13 @@ func copySuffix(sealed []byte) string {
 }
 
 // intactCopy reports whether a copy had the digest in its name when it was last read.
-func (b *Backups) intactCopy(ctx context.Context, t *target, place fileStore, e entry) bool {
+func (b *Backups) intactCopy(ctx context.Context, t *target, dest fileStore, e entry) bool {
 	if c, known := t.audit.read[e.name]; known && c.size == e.size && time.Since(c.read) < auditVerifyInterval {
 		return c.intact
 	}
 
 	var sealed []byte
-	in, err := place.open(ctx, e.name)
+	in, err := dest.open(ctx, e.name)
 	if err == nil {
 		sealed, err = io.ReadAll(io.LimitReader(in, 2*audit.MaxFile))
 		in.Close()
@@ -205,7 +205,7 @@ func (b *Backups) intactCopy(ctx context.Context, t *target, place fileStore, e 
 }
 
 // pruneCopies applies the retention of the archive to the built-in destination, which is on the same disk.
-func (b *Backups) pruneCopies(ctx context.Context, place fileStore, prefix string, found []entry, files []audit.File) {
+func (b *Backups) pruneCopies(ctx context.Context, dest fileStore, prefix string, found []entry, files []audit.File) {
 	st := b.deps.Audit.Status()
 	if st.Earlier != audit.EarlierRemoved {
 		return
@@ -214,7 +214,7 @@ func (b *Backups) pruneCopies(ctx context.Context, place fileStore, prefix strin
 		last, ok := lastInCopy(e.name, prefix)
 		kept := slices.ContainsFunc(files, func(f audit.File) bool { return strings.Contains(e.name, strings.TrimSuffix(f.Name, audit.FileSuffix)) })
 		if ok && last < st.First && !kept {
-			place.discard(ctx, e.name)
+			dest.discard(ctx, e.name)
 		}
 	}
 }

@@ -36,12 +36,12 @@ func copyAuditFor(t *testing.T, b *Backups, code *backup.Code) []entry {
 	}
 
 	to := b.all()[0]
-	place := to.Destination.(fileStore)
-	if n, err := b.copyAudit(t.Context(), to, place, public); err != nil || n != len(b.deps.Audit.Files()) {
+	dest := to.Destination.(fileStore)
+	if n, err := b.copyAudit(t.Context(), to, dest, public); err != nil || n != len(b.deps.Audit.Files()) {
 		t.Fatalf("%d files are stored: %v", n, err)
 	}
 
-	found, err := place.find(t.Context(), filePrefix)
+	found, err := dest.find(t.Context(), filePrefix)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,11 +57,11 @@ func TestAuditCopies(t *testing.T) {
 		"s3": s3Settings, "sftp": sftpSettings} {
 		t.Run(kind, func(t *testing.T) {
 			ended := make(chan struct{})
-			around := Deps{Dir: t.TempDir(), Targets: []DestinationConfig{settings(t, new(fault), ended)}, Audit: twoAuditFiles()}
+			deps := Deps{Dir: t.TempDir(), Destinations: []DestinationConfig{settings(t, new(fault), ended)}, Audit: twoAuditFiles()}
 			t.Cleanup(func() { close(ended) })
 			code := backup.NewCode()
-			copyAuditFor(t, New(h, around), code)
-			b := New(h, around)
+			copyAuditFor(t, New(h, deps), code)
+			b := New(h, deps)
 			found := copyAuditFor(t, b, code)
 			if len(found) != 2 {
 				t.Fatalf("after a restart, the destination has %v", found)
@@ -81,8 +81,8 @@ func TestAuditCopiesInBuiltIn(t *testing.T) {
 	archive := twoAuditFiles()
 	h := nodetest.Host(t)
 	code := backup.NewCode()
-	around := Deps{Dir: t.TempDir(), Audit: archive}
-	b := New(h, around)
+	deps := Deps{Dir: t.TempDir(), Audit: archive}
+	b := New(h, deps)
 	first := copyAuditFor(t, b, code)[0]
 	path := filepath.Join(b.builtInPath(), first.name)
 	sealed, err := os.ReadFile(path)
@@ -103,7 +103,7 @@ func TestAuditCopiesInBuiltIn(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	b = New(h, around)
+	b = New(h, deps)
 	if found := copyAuditFor(t, b, code); len(found) != 3 {
 		t.Errorf("a damaged copy is not stored again, or an interrupted one stays: %v", found)
 	}

@@ -21,10 +21,8 @@ import (
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/syncpkg"
 )
 
 // Backups creates this node's backups: by schedule, after changes, and on request. It needs no secret and no other node.
@@ -47,7 +45,7 @@ type Backups struct {
 	reporting sync.Mutex    // held during a report, so that an earlier report never overtakes a later one
 	wake      chan struct{} // a task of Watch has ended
 
-	strangers map[string]ForeignRecord // by destination; guarded by mu
+	foreign map[string]ForeignRecord // by destination; guarded by mu
 
 	noRelay atomic.Bool // see relayed
 	refused time.Time   // see setRefused; guarded by mu
@@ -55,14 +53,13 @@ type Backups struct {
 
 // Deps holds the dependencies of Backups on the rest of the node.
 type Deps struct {
-	Dir     string              // the node's data directory
-	Version string              // the version of the program
-	Targets []DestinationConfig // none: the directory "backups" in Dir
-	Added   []Added
-	Quiet   time.Duration // see catalog.Pace
-	Slots   Slots
-	Keys    Keys         // not used
-	Audit   AuditArchive // may be nil
+	Dir          string              // the node's data directory
+	Version      string              // the version of the program
+	Destinations []DestinationConfig // none: the directory "backups" in Dir
+	Added        []Added
+	Quiet        time.Duration // see catalog.Pace
+	Slots        Slots
+	Audit        AuditArchive // may be nil
 
 	Signer       func() (crypto.Signer, error)              // the node's identity key
 	Certificates func() (identity, owner []byte, err error) // for that key, DER
@@ -77,11 +74,6 @@ type Slots interface {
 	Secrets() ([]slots.Secret, error)      // codes and more; the caller clears them
 }
 
-// Keys binds a package of keys to its receivers.
-type Keys interface {
-	BindReceivers(ctx context.Context, token *hsm.Token, h syncpkg.Header, receivers []coverage.Receiver, content *syncpkg.Content) (*hsm.Export, error)
-}
-
 const (
 	createAct    = "backup.create"
 	storeTimeout = time.Hour        // for one target to store a backup
@@ -92,8 +84,8 @@ const (
 var errStopped = errs.Mark(errs.ErrUnavailable, "the node was stopped before the backup was stored")
 
 // New returns the Backups of a node, with what it has stored about earlier ones. Automatic backups begin once Watch runs.
-func New(h *acts.Host, around Deps) *Backups {
-	b := &Backups{h: h, deps: around, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
+func New(h *acts.Host, deps Deps) *Backups {
+	b := &Backups{h: h, deps: deps, closing: make(chan struct{}), wake: make(chan struct{}, 1)}
 	known, err := store.Get[[]model.BackupRun](h.Store, store.Backups, store.Single)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		h.Log.Error("it is not known how the last backups went", "error", err)
@@ -105,8 +97,8 @@ func New(h *acts.Host, around Deps) *Backups {
 		h.Log.Error("it is not known what the stored backups contain; they are read again", "error", err)
 	}
 
-	b.loadStrangers()
-	targets := b.newTargets(around.Targets, around.Added)
+	b.loadForeign()
+	targets := b.newTargets(deps.Destinations, deps.Added)
 	for _, t := range targets {
 		if i := slices.IndexFunc(known, func(r model.BackupRun) bool { return r.Target == t.Name }); i >= 0 {
 			t.run = known[i]

@@ -269,11 +269,11 @@ func (b *slotBackup) run(ctx context.Context, add func(keyPart) error) error {
 		chosen = append(chosen, k)
 	}
 
-	shelf := keyforms.NewCertificateIndex(objects)
+	index := keyforms.NewCertificateIndex(objects)
 	for len(chosen) > 0 {
-		some := chosen[:shelf.Fitting(chosen[:min(len(chosen), keysync.MaxPackaged)])]
+		some := chosen[:index.Fitting(chosen[:min(len(chosen), keysync.MaxPackaged)])]
 		chosen = chosen[len(some):]
-		part, err := b.pack(ctx, token, some, shelf)
+		part, err := b.pack(ctx, token, some, index)
 		if err != nil {
 			return err
 		}
@@ -298,7 +298,7 @@ func (b *slotBackup) leaveOut(why string) {
 const Batch = 16
 
 // pack creates one package.
-func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key, shelf *keyforms.CertificateIndex) (keyPart, error) {
+func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key, index *keyforms.CertificateIndex) (keyPart, error) {
 	h := syncpkg.Header{ID: syncpkg.NewID(), Cluster: b.h.State().Cluster.ID, Source: b.h.Name(), Slot: b.slot, Created: b.h.Now().UTC(), Expires: noExpiry}
 	seat := b.h.State().Slots[b.slot].Seats[b.h.Name()]
 	source := rewrap.Source{Token: token, Node: b.h.Name(), Schemes: coverage.Schemes(seat.Sends), Admin: b.deps.Admin, Under: coverage.TestKey(b.under)}
@@ -313,7 +313,7 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 
 	var wrapped []syncpkg.Key
 	for batch := range slices.Chunk(keys, min(Batch*token.Profile().Lanes(), hsm.MaxBatch)) {
-		good, err := b.wrap(ctx, exp, batch, shelf)
+		good, err := b.wrap(ctx, exp, batch, index)
 		if err != nil {
 			return keyPart{}, err
 		}
@@ -350,7 +350,7 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 
 // wrap wraps a batch of keys, and unwraps on trial those that are backed up for the first time. Otherwise a bad blob would
 // be noticed only in a restore.
-func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.Key, shelf *keyforms.CertificateIndex) (good []syncpkg.Key, err error) {
+func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.Key, index *keyforms.CertificateIndex) (good []syncpkg.Key, err error) {
 	refs := make([]hsm.Ref, len(batch))
 	for i, k := range batch {
 		refs[i] = k.Ref
@@ -364,7 +364,7 @@ func (b *slotBackup) wrap(ctx context.Context, exp *rewrap.Export, batch []hsm.K
 	var fresh []syncpkg.Key
 	var try []hsm.Incoming
 	for i, w := range wrapped {
-		key, err := keyforms.Wrapped(batch[i], w, shelf)
+		key, err := keyforms.Wrapped(batch[i], w, index)
 		if err != nil {
 			b.reject(batch[i], "the HSM did not wrap it", err)
 			continue

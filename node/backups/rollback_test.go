@@ -58,7 +58,7 @@ func TestLaterBackupIsFound(t *testing.T) {
 			early := *h
 			early.Node = m.Node
 			early.Cluster = fixedReplica{h.Cluster, s}
-			b := New(&early, Deps{Dir: dir, Targets: []DestinationConfig{target}})
+			b := New(&early, Deps{Dir: dir, Destinations: []DestinationConfig{target}})
 			if !b.survey(t.Context(), b.all()[0]) || (b.rollbackReport(s) != nil) != c.found {
 				t.Errorf("%s, %+v: %+v", name, c, b.rollbackReport(s))
 			}

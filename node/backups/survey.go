@@ -100,7 +100,7 @@ func (b *Backups) compare(ctx context.Context, t *target) (local bool, err error
 	files := l.files
 	local = l.local
 	b.findLater(ctx, t, files)
-	b.findStrangers(ctx, t, files)
+	b.findForeign(ctx, t, files)
 
 	counting := records.FilesInUse(s)
 	for _, r := range records {

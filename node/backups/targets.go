@@ -13,7 +13,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
-// A target is a Target with its runtime state.
+// A target is a Destination with its settings and its runtime state.
 type target struct {
 	DestinationConfig
 	Destination
@@ -53,12 +53,12 @@ func (b *Backups) newTargets(settings []DestinationConfig, added []Added) (list 
 	}
 
 	for _, t := range settings {
-		place, err := t.place(b.h.Write)
+		dest, err := t.destination(b.h.Write)
 		if err != nil { // the configuration was checked
 			b.h.Log.Error("a destination for backups cannot be used", "name", t.Name, "error", err)
 			continue
 		}
-		list = append(list, &target{DestinationConfig: t, Destination: place})
+		list = append(list, &target{DestinationConfig: t, Destination: dest})
 	}
 
 	list = b.withBuiltIn(append(list, b.addedTargets(added, settings)...), len(list) > 0)

@@ -30,14 +30,14 @@ func (b *Backups) addedTargets(added []Added, fixed []DestinationConfig) (list [
 		if slices.ContainsFunc(fixed, func(t DestinationConfig) bool { return t.Name == a.Name || t.Address() == a.Address() }) {
 			continue
 		}
-		place, err := a.place(b.h.Write)
+		dest, err := a.destination(b.h.Write)
 		if a.Unusable != nil {
 			err = a.Unusable
 		}
 		if err != nil {
-			place = unusable{a.Address(), err.Error()}
+			dest = unusable{a.Address(), err.Error()}
 		}
-		list = append(list, &target{DestinationConfig: a.DestinationConfig, Destination: place})
+		list = append(list, &target{DestinationConfig: a.DestinationConfig, Destination: dest})
 	}
 
 	return list

@@ -29,7 +29,7 @@ func TestOldBackupsWaitForTheRestore(t *testing.T) {
 	after := &model.Restored{Time: time.Now(), Nodes: []string{"node1"}}
 	h.Cluster = restoredReplica{h.Cluster, after}
 
-	b := New(h, Deps{Dir: t.TempDir(), Targets: []DestinationConfig{{Name: "nas", Directory: dir}}})
+	b := New(h, Deps{Dir: t.TempDir(), Destinations: []DestinationConfig{{Name: "nas", Directory: dir}}})
 	for i := range 3 {
 		r := catalog.Record{Target: "nas", File: strconv.Itoa(i), Created: after.Time.AddDate(0, 0, -1-i)}
 		if err := os.WriteFile(filepath.Join(dir, r.File), nil, 0o600); err != nil {

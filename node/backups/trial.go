@@ -150,30 +150,30 @@ func Failed(trials []Trial) error {
 
 // testDestination connects, writes a small file, lists it, reads it back and removes it. The file has a new name each time, since
 // nothing is ever replaced. No listing takes that name for a backup, which matters because many destinations forbid deleting the file.
-func testDestination(ctx context.Context, name string, place Destination, node string) Trial {
-	t := Trial{Target: name, Address: place.String(), Steps: []TrialStep{{Name: "connect"}, {Name: "write"}, {Name: "list"}, {Name: "read back"}}}
+func testDestination(ctx context.Context, name string, dest Destination, node string) Trial {
+	t := Trial{Target: name, Address: dest.String(), Steps: []TrialStep{{Name: "connect"}, {Name: "write"}, {Name: "list"}, {Name: "read back"}}}
 	connect := &t.Steps[0]
 	write := &t.Steps[1]
 	list := &t.Steps[2]
 	read := &t.Steps[3]
-	if u, is := place.(unusable); is {
+	if u, is := dest.(unusable); is {
 		connect.end(u.err())
 		return t
 	}
 
-	d, ok := place.(testable)
+	d, ok := dest.(testable)
 	if !ok {
 		connect.end(errors.New("this kind of destination cannot be tested: create a backup instead"))
 		return t
 	}
 
-	connect.end(within(ctx, place, func() error { return d.reach(ctx) }))
+	connect.end(within(ctx, dest, func() error { return d.reach(ctx) }))
 	if !connect.Passed {
 		return t
 	}
 
 	file := testPrefix + node + "-" + strings.ToLower(rand.Text()[:8]) + ".txt"
-	err := within(ctx, place, func() error { return d.store(ctx, file, strings.NewReader(testText), int64(len(testText))) })
+	err := within(ctx, dest, func() error { return d.store(ctx, file, strings.NewReader(testText), int64(len(testText))) })
 	unread, written := errors.AsType[readBackError](err)
 	if written {
 		write.end(nil)
@@ -185,7 +185,7 @@ func testDestination(ctx context.Context, name string, place Destination, node s
 		}
 	}
 
-	list.end(within(ctx, place, func() error {
+	list.end(within(ctx, dest, func() error {
 		found, listing := d.find(ctx, file)
 		if listing == nil && err == nil && !slices.Contains(found, entry{file, int64(len(testText))}) {
 			return errors.New("the file that was just written is not in the list, so backups would not be found: check the right to list files, and caches in between")
@@ -193,7 +193,7 @@ func testDestination(ctx context.Context, name string, place Destination, node s
 		return listing
 	}))
 
-	stays := within(ctx, place, func() error {
+	stays := within(ctx, dest, func() error {
 		if !d.discard(ctx, file) {
 			return fs.ErrExist
 		}

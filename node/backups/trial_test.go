@@ -80,7 +80,7 @@ func TestTrialOfDirectory(t *testing.T) {
 
 	failsAt(t, newPlace(t, DestinationConfig{Directory: filepath.Join(dir, "absent")}), "connect", "mount the disk")
 	faulty := func(write func(string, func() error) error) Destination {
-		p, err := DestinationConfig{Directory: dir}.place(write)
+		p, err := DestinationConfig{Directory: dir}.destination(write)
 		if err != nil {
 			t.Fatal(err)
 		}

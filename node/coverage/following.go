@@ -68,7 +68,7 @@ func DeletionOf(s *state.State, label, fp string) *Deletion {
 			d.Due = g.Due
 			d.Loss = g.Loss
 			d.Postponed = g.Postponed
-			// The key stays. Baring and Bared list the keys whose certificates were deleted; those in Baring are not confirmed yet.
+			// The key stays. CertificatesDeleted lists the keys whose certificates were deleted; those in Baring are not confirmed yet.
 		} else if p, pending := inv.Baring[fp]; pending {
 			d.At = inv.List().Get(fp).CertsSince
 			d.Due = p.Due

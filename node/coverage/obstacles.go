@@ -140,11 +140,11 @@ func ObstacleSummary(s string) string {
 	return cmp.Or(withValue(obstacles[code].text, code, value), s)
 }
 
-var doubtPattern = regexp.MustCompile(`^(\d{1,3})(?: (.*))?$`)
+var unverifiedPattern = regexp.MustCompile(`^(\d{1,3})(?: (.*))?$`)
 
-// withValue puts the value of an obstacle in place of the %s in text. The number of a doubt is replaced by its description.
+// withValue puts the value of an obstacle in place of the %s in text. An hsm.UnverifiedCode is replaced by its description.
 func withValue(text, code, value string) string {
-	if m := doubtPattern.FindStringSubmatch(value); m != nil && code == ObstacleUnverified {
+	if m := unverifiedPattern.FindStringSubmatch(value); m != nil && code == ObstacleUnverified {
 		d := hsm.UnverifiedReason{Detail: m[2]}
 		fmt.Sscan(m[1], &d.Code)
 		value = d.String()

@@ -63,8 +63,8 @@ type Peers interface {
 }
 
 // New returns the domains of a node. Keys are protected once Watch runs.
-func New(h *acts.Host, around Deps) *Domains {
-	return &Domains{h: h, deps: around, offers: map[string]*offer{}, seen: map[string]listing{}, missed: map[string]bool{}, shown: map[shownTo]string{}}
+func New(h *acts.Host, deps Deps) *Domains {
+	return &Domains{h: h, deps: deps, offers: map[string]*offer{}, seen: map[string]listing{}, missed: map[string]bool{}, shown: map[shownTo]string{}}
 }
 
 // A View describes the domain of a slot.

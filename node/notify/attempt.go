@@ -136,7 +136,7 @@ type retries map[string]*retry
 
 type retry struct {
 	tried     map[messageKey]bool  // in the last attempt
-	renewed   map[string]time.Time // Outlet.Renewed by node; only compared with itself, since clocks differ
+	renewed   map[string]time.Time // NodeRecipient.Renewed by node; only compared with itself, since clocks differ
 	renewedBy string               // a node that has reloaded or successfully tested the recipient since the last attempt
 	resumeOn  string               // see result.resumeOn
 
@@ -162,10 +162,10 @@ func (all retries) of(recipient string) *retry {
 
 // recordRenewals records reloads and successful tests.
 func (all retries) recordRenewals(byNode map[string][]NodeRecipient) {
-	for node, outlets := range byNode {
-		for _, out := range outlets {
-			if r := all.of(out.Name); !r.renewed[node].Equal(out.Renewed) {
-				r.renewed[node] = out.Renewed
+	for node, recipients := range byNode {
+		for _, recipient := range recipients {
+			if r := all.of(recipient.Name); !r.renewed[node].Equal(recipient.Renewed) {
+				r.renewed[node] = recipient.Renewed
 				r.renewedBy = node
 			}
 		}

@@ -130,25 +130,25 @@ func (l *ledger) updateRecipients(o clusterReport) {
 		met[r.Name] = r
 	}
 
-	for node, outlets := range o.nodeRecipients {
-		for _, out := range outlets {
-			r := met[out.Name]
-			r.Name = out.Name
+	for node, recipients := range o.nodeRecipients {
+		for _, recipient := range recipients {
+			r := met[recipient.Name]
+			r.Name = recipient.Name
 			r.Nodes = append(r.Nodes, node)
-			r.Approvals = r.Approvals || out.Approvals
-			if r.Severity == "" || rank(out.Severity) < rank(r.Severity) {
-				r.Severity = severities[max(0, rank(out.Severity))]
+			r.Approvals = r.Approvals || recipient.Approvals
+			if r.Severity == "" || rank(recipient.Severity) < rank(r.Severity) {
+				r.Severity = severities[max(0, rank(recipient.Severity))]
 			}
-			if r.Repeat == 0 || (out.Repeat > 0 && out.Repeat < r.Repeat) {
-				r.Repeat = out.Repeat
+			if r.Repeat == 0 || (recipient.Repeat > 0 && recipient.Repeat < r.Repeat) {
+				r.Repeat = recipient.Repeat
 			}
-			if out.Since.After(r.Delivered) { // the last delivery was made with earlier settings
+			if recipient.Since.After(r.Delivered) { // the last delivery was made with earlier settings
 				r.Delivered = time.Time{}
 				r.By = ""
 			}
 
-			if r.Delivered.IsZero() && !out.Delivered.IsZero() { // record a test message, which the node forgets when it restarts
-				r.Delivered = out.Delivered
+			if r.Delivered.IsZero() && !recipient.Delivered.IsZero() { // record a test message, which the node forgets when it restarts
+				r.Delivered = recipient.Delivered
 				r.By = node
 			}
 			met[r.Name] = r

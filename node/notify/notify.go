@@ -70,7 +70,7 @@ const MaxPause = 15 * time.Minute
 
 // A Host gives a Reporter access to its node.
 type Host interface {
-	Standing() NodeState
+	NodeState() NodeState
 
 	// Look returns the problems that only this node knows of or, if all is set, those of its status page. It also returns
 	// the open notices that are verified to be resolved.

@@ -90,7 +90,7 @@ func (v NoticeView) State() string {
 
 // Overview combines the ledgers with the nodes' reports on their recipients.
 func (r *Reporter) Overview(ctx context.Context) Overview {
-	s := r.host.Standing()
+	s := r.host.NodeState()
 	reports := r.collectReports(ctx, s)
 	views := recipientViews{}
 	absent := map[string]bool{}
@@ -98,10 +98,10 @@ func (r *Reporter) Overview(ctx context.Context) Overview {
 		for _, key := range reports[node].Absent {
 			absent[key] = true
 		}
-		for _, out := range reports[node].NodeRecipients {
-			v := views.view(out.Name)
-			v.NodeRecipients = append(v.NodeRecipients, out)
-			v.delivered(out.Delivered, node)
+		for _, recipient := range reports[node].NodeRecipients {
+			v := views.view(recipient.Name)
+			v.NodeRecipients = append(v.NodeRecipients, recipient)
+			v.delivered(recipient.Delivered, node)
 		}
 	}
 
@@ -201,7 +201,7 @@ type TestResult struct {
 // Test sends a test message to each of the recipients: from this node if it has the recipient, otherwise from one that has.
 // There is no second try, which would hide the failure.
 func (r *Reporter) Test(ctx context.Context, recipients []RecipientView, by model.Actor, url string) []TestResult {
-	m := Message{ID: "test-" + strings.ToLower(rand.Text()[:12]), Kind: "test", Severity: "info", Cluster: r.host.Standing().Cluster,
+	m := Message{ID: "test-" + strings.ToLower(rand.Text()[:12]), Kind: "test", Severity: "info", Cluster: r.host.NodeState().Cluster,
 		Began: now(), URL: url, Test: true,
 		Text: by.Name + " has asked for this test message.", Remedy: "There is nothing to do."}
 

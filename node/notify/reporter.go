@@ -63,7 +63,7 @@ func (r *Reporter) Mute(muted bool) {
 	r.combine()
 }
 
-// combine derives the outlets. Of two recipients with one name, that of the configuration file counts. The caller holds r.mu.
+// combine derives r.nodeRecipients. Of two recipients with one name, that of the configuration file counts. The caller holds r.mu.
 func (r *Reporter) combine() {
 	before := r.nodeRecipients
 	r.recipients = slices.Clone(r.fixed)
@@ -79,19 +79,19 @@ func (r *Reporter) combine() {
 	}
 
 	for n, to := range r.recipients {
-		out := NodeRecipient{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals,
+		recipient := NodeRecipient{Name: to.Name, Node: r.node, Kind: to.Kind, Where: to.Where, Severity: to.Severity, Approvals: to.Approvals,
 			KeyLabels: to.KeyLabels, Repeat: to.Repeat, Renewed: now(), Added: n >= len(r.fixed), Since: to.Since}
 		if to.Unusable != nil {
-			out.Unusable = to.Unusable.Error()
+			recipient.Unusable = to.Unusable.Error()
 		}
-		if i := slices.IndexFunc(before, out.same); i >= 0 {
-			out.Delivered = before[i].Delivered
-			out.Failed = before[i].Failed
-			out.Error = before[i].Error
-			out.Partial = before[i].Partial
-			out.pausedUntil = before[i].pausedUntil
+		if i := slices.IndexFunc(before, recipient.same); i >= 0 {
+			recipient.Delivered = before[i].Delivered
+			recipient.Failed = before[i].Failed
+			recipient.Error = before[i].Error
+			recipient.Partial = before[i].Partial
+			recipient.pausedUntil = before[i].pausedUntil
 		}
-		r.nodeRecipients = append(r.nodeRecipients, out)
+		r.nodeRecipients = append(r.nodeRecipients, recipient)
 	}
 }
 
@@ -132,9 +132,9 @@ const maxReported = 200
 // nodeRecipientReport returns the part of a Report that is about recipients.
 func (r *Reporter) nodeRecipientReport() Report {
 	report := Report{NodeRecipients: r.NodeRecipients(), Pauses: map[string]time.Duration{}}
-	for _, out := range report.NodeRecipients {
-		if left := time.Until(out.pausedUntil); left > 0 {
-			report.Pauses[out.Name] = left
+	for _, recipient := range report.NodeRecipients {
+		if left := time.Until(recipient.pausedUntil); left > 0 {
+			report.Pauses[recipient.Name] = left
 		}
 	}
 	return report
@@ -190,7 +190,7 @@ func (r *Reporter) ask(ctx context.Context, questions map[string]Query) map[stri
 func (r *Reporter) Send(ctx context.Context, p Batch) error {
 	r.mu.Lock()
 	recipients := r.recipients
-	outlets := slices.Clone(r.nodeRecipients)
+	current := slices.Clone(r.nodeRecipients)
 	r.mu.Unlock()
 
 	i := slices.IndexFunc(recipients, func(to Recipient) bool { return to.Name == p.Recipient })
@@ -218,7 +218,7 @@ func (r *Reporter) Send(ctx context.Context, p Batch) error {
 
 	_, partial := errors.AsType[Partial](err)
 	test := slices.ContainsFunc(messages, func(m Message) bool { return m.Test })
-	r.recordResult(outlets[i], err, partial, test)
+	r.recordResult(current[i], err, partial, test)
 	if partial && !test {
 		return nil
 	}

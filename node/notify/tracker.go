@@ -94,7 +94,7 @@ func (b *tracker) stop(ctx context.Context) {
 // round brings the ledger up to date, and returns the attempts that are due.
 func (b *tracker) round(ctx context.Context) []attempt {
 	b.record(ctx)
-	s := b.r.host.Standing()
+	s := b.r.host.NodeState()
 	d := b.store.duty(s)
 	// This node is not responsible for the ledger, or there is no recipient anywhere.
 	if d == idle || len(b.r.NodeRecipients())+len(s.Notifying)+len(b.store.read().Recipients) == 0 {
@@ -112,7 +112,7 @@ func (b *tracker) round(ctx context.Context) []attempt {
 	if !time.Now().Before(b.nextCheck) {
 		b.check(ctx, s, d)
 	}
-	if s = b.r.host.Standing(); b.store.duty(s) == idle { // leadership was lost meanwhile
+	if s = b.r.host.NodeState(); b.store.duty(s) == idle { // leadership was lost meanwhile
 		return nil
 	}
 	return b.plan(s)

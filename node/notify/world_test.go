@@ -286,7 +286,7 @@ func (w *world) after(wait time.Duration, recipient string, want ...string) {
 
 func (p *process) alive() bool { return p.machine.process == p }
 
-func (p *process) Standing() NodeState {
+func (p *process) NodeState() NodeState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := NodeState{Cluster: "model"}

@@ -34,8 +34,8 @@ type Deps struct {
 	Doubt      func() string // see Remains; may be nil
 }
 
-func New(h *acts.Host, around Deps) *Recovery {
-	return &Recovery{h: h, deps: around}
+func New(h *acts.Host, deps Deps) *Recovery {
+	return &Recovery{h: h, deps: deps}
 }
 
 // An agreement is a user's consent, given on this node.

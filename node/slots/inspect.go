@@ -165,12 +165,12 @@ func (s *Slots) showInspection(caller callers.Caller, rec seatRecord) {
 
 	if found.Keys > 0 {
 		count := fmt.Sprintf("%d of %s can be copied", found.Copyable, acts.Plural(found.Keys, "key"))
-		local.Show(caller, local.Consequence{Kind: local.Keys, Subject: count, Text: found.outlook()})
+		local.Show(caller, local.Consequence{Kind: local.Keys, Subject: count, Text: found.consequence()})
 	}
 }
 
-// outlook says what follows from the count.
-func (i Inspection) outlook() string {
+// consequence says what follows from the count.
+func (i Inspection) consequence() string {
 	if len(i.staying) == 0 {
 		return "Other nodes and backups can get each key of the token."
 	}

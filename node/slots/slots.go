@@ -106,9 +106,9 @@ type seat struct {
 }
 
 // New reads which slots the node has. They open once Follow runs.
-func New(h *acts.Host, around Deps) *Slots {
+func New(h *acts.Host, deps Deps) *Slots {
 	s := &Slots{}
-	s.h, s.sealer, s.deps, s.wake, s.seats = h, around.Sealer, around, make(chan struct{}, 1), map[string]*seat{}
+	s.h, s.sealer, s.deps, s.wake, s.seats = h, deps.Sealer, deps, make(chan struct{}, 1), map[string]*seat{}
 	s.keyCache = map[string][]string{}
 	s.inspections = map[inspectionKey]Inspection{}
 	records, err := store.All[seatRecord](h.Store, store.Seats)

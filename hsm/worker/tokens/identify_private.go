@@ -118,7 +118,7 @@ func (w *Worker) Identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.O
 		return p11.Pairing{Kind: o.Kind, Public: public, PublicOnToken: publics.present(public)}
 	}
 
-	doubt := func(d hsm.UnverifiedReason, p p11.Proof) p11.Pairing {
+	unverified := func(d hsm.UnverifiedReason, p p11.Proof) p11.Pairing {
 		return p11.Pairing{Kind: o.Kind, Unverified: d, Proof: p}
 	}
 	none := hsm.UnverifiedReason{Code: hsm.UnverifiedPublic}
@@ -132,22 +132,22 @@ func (w *Worker) Identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.O
 		if public := publics.modulus(o.Values[pkcs11.CKA_MODULUS]); public != nil {
 			return found(public)
 		}
-		return doubt(none, p11.Proof{})
+		return unverified(none, p11.Proof{})
 	case o.Proof.Made():
 		if public, _ := w.match(s, h, o, o.Proof, nil, publics); public != nil {
 			return found(public)
 		}
-		return doubt(none, o.Proof)
+		return unverified(none, o.Proof)
 	}
 
 	if public := w.declaredPublic(s, h, o); public != nil {
 		return found(public)
 	}
 	if o.Bool(pkcs11.CKA_ALWAYS_AUTHENTICATE) {
-		return doubt(hsm.UnverifiedReason{Code: hsm.UnverifiedAsks}, p11.Proof{})
+		return unverified(hsm.UnverifiedReason{Code: hsm.UnverifiedAsks}, p11.Proof{})
 	}
 
-	result := doubt(unverifiedReason(errNotAllowed), p11.Proof{})
+	result := unverified(unverifiedReason(errNotAllowed), p11.Proof{})
 	for _, method := range proofMethods {
 		p, err := method(w, s, h, o, p11.Challenge())
 		var public []byte
@@ -159,9 +159,9 @@ func (w *Worker) Identify(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.O
 		case public != nil:
 			return found(public)
 		case err == nil && o.OnCurve() && len(p.Secret) == 0:
-			result = doubt(none, p11.Proof{}) // the proof is not kept, because recoverSigner may need a second signature
+			result = unverified(none, p11.Proof{}) // the proof is not kept, because recoverSigner may need a second signature
 		case err == nil:
-			result = doubt(none, p)
+			result = unverified(none, p)
 		case err != errNotAllowed && result.Unverified.Code == hsm.UnverifiedUnable:
 			result.Unverified = unverifiedReason(err)
 		}

@@ -73,11 +73,11 @@ type Others interface {
 	Post(ctx context.Context, node, path string, question, answer any) error
 }
 
-func New(h *acts.Host, around Deps) *Accounts {
-	a := &Accounts{h: h, deps: around, hashing: make(chan struct{}, maxConcurrentHashes()), queue: newLoginQueue(),
+func New(h *acts.Host, deps Deps) *Accounts {
+	a := &Accounts{h: h, deps: deps, hashing: make(chan struct{}, maxConcurrentHashes()), queue: newLoginQueue(),
 		guesses: guess.New[guessed](lockout, 0), visible: visibleWaits{records: map[guessed]guess.Record{}},
 		used: map[string]uint64{}, cost: passwordCost}
-	if around.WeakHashes {
+	if deps.WeakHashes {
 		a.cost = minCost
 	}
 	return a

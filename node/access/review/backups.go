@@ -71,8 +71,8 @@ func (c *comparison) compareStoredBackups(label string) {
 // listRemovedKeys names the keys of tokens that have left a slot, if today's backups would no longer open. Nodes do not report which backups
 // have these keys.
 func (c *comparison) listRemovedKeys(label string) {
-	former := c.Before.Labeled(label).Removed.Keys
-	if len(former) == 0 {
+	removed := c.Before.Labeled(label).Removed.Keys
+	if len(removed) == 0 {
 		return
 	}
 
@@ -82,7 +82,7 @@ func (c *comparison) listRemovedKeys(label string) {
 	}
 
 	names := map[string]string{}
-	for fp, k := range former {
+	for fp, k := range removed {
 		if !givenUp(c.Before, label, fp) {
 			names[fp] = cmp.Or(k.Label, fp)
 		}

@@ -48,7 +48,7 @@ func (c *comparison) compareSealing(label string) {
 		step = c.sealingStep(label)
 	}
 
-	outlooks := map[string][]string{} // the names of keys, by what they still wait for
+	byAwaited := map[string][]string{} // the names of keys, by what they still wait for
 	var due []string
 	for _, o := range orders {
 		old, ordered := was[o.Key]
@@ -58,15 +58,15 @@ func (c *comparison) compareSealing(label string) {
 			continue
 		}
 
-		outlook := sealing.Awaited(left)
-		outlooks[outlook] = append(outlooks[outlook], o.Name)
+		awaited := sealing.Awaited(left)
+		byAwaited[awaited] = append(byAwaited[awaited], o.Name)
 		if !o.Backup && !slices.ContainsFunc(left, func(w sealing.Condition) bool { return w.Need == sealing.Backup }) {
 			due = append(due, o.Key)
 		}
 	}
 
-	for _, outlook := range sorted(outlooks) {
-		c.listSeals(label, outlooks[outlook], outlook)
+	for _, awaited := range sorted(byAwaited) {
+		c.listSeals(label, byAwaited[awaited], awaited)
 	}
 	c.listUnsavedSeals(label, due)
 	c.listWithdrawnSeals(label, was)

@@ -61,7 +61,7 @@ type Identity interface {
 	Sealing() (hpke.PrivateKey, error)
 }
 
-func New(h *acts.Host, around Deps) *Escrow { return &Escrow{h: h, deps: around} }
+func New(h *acts.Host, deps Deps) *Escrow { return &Escrow{h: h, deps: deps} }
 
 // A View lists the master escrow keys and the keys in escrow.
 type View struct {

@@ -33,8 +33,8 @@ func RealOf(s *state.State) *Real {
 		for _, seat := range slot.Seats {
 			tokens[seat.Serial] = true
 		}
-		for _, former := range slot.Removed.Tokens {
-			tokens[former.Serial] = true
+		for _, removed := range slot.Removed.Tokens {
+			tokens[removed.Serial] = true
 		}
 	}
 

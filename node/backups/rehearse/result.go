@@ -52,10 +52,10 @@ func (r *Real) TokensOn(s *state.State, node string) (tokens []Token) {
 			tokens = append(tokens, Token{Slot: label, Module: seat.Module, Serial: seat.Serial})
 		}
 
-		for _, former := range slot.Removed.Tokens {
-			listed := slices.ContainsFunc(tokens, func(t Token) bool { return t.Serial == former.Serial })
-			if former.Node == node && former.Serial != "" && !listed && !slices.Contains(r.Tokens, former.Serial) {
-				tokens = append(tokens, Token{Slot: label, Module: former.Module, Serial: former.Serial})
+		for _, removed := range slot.Removed.Tokens {
+			listed := slices.ContainsFunc(tokens, func(t Token) bool { return t.Serial == removed.Serial })
+			if removed.Node == node && removed.Serial != "" && !listed && !slices.Contains(r.Tokens, removed.Serial) {
+				tokens = append(tokens, Token{Slot: label, Module: removed.Module, Serial: removed.Serial})
 			}
 		}
 	}

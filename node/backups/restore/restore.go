@@ -78,4 +78,4 @@ type Identity interface {
 }
 
 // New returns the Restores of a node.
-func New(h *acts.Host, around Deps) *Restores { return &Restores{h: h, deps: around} }
+func New(h *acts.Host, deps Deps) *Restores { return &Restores{h: h, deps: deps} }

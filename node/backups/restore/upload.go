@@ -58,7 +58,7 @@ type UploadDeps struct {
 }
 
 // NewUpload returns an Upload that has no backup yet.
-func NewUpload(around UploadDeps) *Upload { return &Upload{deps: around} }
+func NewUpload(deps UploadDeps) *Upload { return &Upload{deps: deps} }
 
 // ClusterView describes the cluster that a backup would restore.
 type ClusterView struct {

@@ -84,7 +84,7 @@ func (s *Signing) checkActive(k *clientEntry, now time.Time) error {
 		return fail(401, "expired", "the client %s expired on %s (it is %s on %s): register a new one",
 			k.Name, formatMinute(k.Until), formatMinute(now), s.h.Name())
 	case k.Ended():
-		return fail(403, "suspended", "the client %s cannot use keys, %s", k.Name, Suspension(k.Client))
+		return fail(403, "suspended", "the client %s cannot use keys, %s", k.Name, WhyClosed(k.Client))
 	case k.InDoubt():
 		return s.checkOpen(k, now)
 	}
@@ -96,7 +96,7 @@ func (s *Signing) checkActive(k *clientEntry, now time.Time) error {
 func (s *Signing) checkOpen(k *clientEntry, now time.Time) error {
 	switch {
 	case k.Closed:
-		return fail(403, "suspended", "the client %s is closed, %s", k.Name, Suspension(k.Client))
+		return fail(403, "suspended", "the client %s is closed, %s", k.Name, WhyClosed(k.Client))
 	case !k.OpenUntil.IsZero() && s.periods.Over(k.Client, now):
 		return fail(403, "suspended", "the client %s is closed, because its period until %s is over (it is %s on %s): a crypto officer can open it",
 			k.Name, formatMinute(k.OpenUntil), formatMinute(now), s.h.Name())

@@ -160,19 +160,19 @@ func (s *Signing) use(ctx context.Context, c model.Client, t target, usage hsm.U
 			cmp.Or(held.Label, held.Fingerprint), revoked, strings.ToUpper(revoked.String()))
 	}
 
-	shelf := s.cacheFor(c.Slot)
+	cache := s.cacheFor(c.Slot)
 	if token.Unread() {
-		if decided, err := shelf.useEarly(ctx, token, held, f); decided {
+		if decided, err := cache.useEarly(ctx, token, held, f); decided {
 			return s.failure(c, t, err)
 		}
-		if err := shelf.awaitListing(ctx, token); err != nil {
+		if err := cache.awaitListing(ctx, token); err != nil {
 			return tryElsewhereError{slotClosedError{fmt.Errorf("%s is still reading the token of slot %q: %w", s.h.Name(), c.Slot, err)}}
 		}
 	}
 
-	known, err := shelf.get(ctx, token, nil)
+	known, err := cache.get(ctx, token, nil)
 	if err == nil {
-		relist := func() (*tokenListing, error) { return shelf.get(ctx, token, known) }
+		relist := func() (*tokenListing, error) { return cache.get(ctx, token, known) }
 		err = hsm.RetryStale(known, relist, func(l *tokenListing) error { return f(token, l.keys()[t.Fingerprint]) }, hsm.NoKey, errBadSignature)
 	}
 	return s.failure(c, t, err)

@@ -506,8 +506,8 @@ func (o *other) Post(ctx context.Context, node, path string, question, answer an
 	return json.Unmarshal(w.Body.Bytes(), answer)
 }
 
-// TestHandOn asks a node whose slot is closed.
-func TestHandOn(t *testing.T) {
+// TestForward asks a node whose slot is closed.
+func TestForward(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	c := s.client(t, NewClient{Name: "build", PerMinute: 5})

@@ -55,8 +55,8 @@ func (s *Slot) Copy(node, fp string) (reconcile.Copy, bool) {
 		e = encoded.Decode()
 		s.decoded[encoded] = e
 	}
-	due, bared := s.held[node].CertificatesDeleted[fp]
-	return reconcile.Copy{Entry: e, Bare: bared && !due.After(s.now)}, true
+	due, deleted := s.held[node].CertificatesDeleted[fp]
+	return reconcile.Copy{Entry: e, Bare: deleted && !due.After(s.now)}, true
 }
 
 // Differences compares the copy on a node with the goal of all nodes that count, even if this one does not trust them.

@@ -24,7 +24,7 @@ type ApprovalPreview struct {
 	Changes []access.Change `json:"changes"` // the changes from which the sections are derived
 }
 
-// Request returns the outlook of a pending request.
+// Request returns the preview of a pending request.
 func Request(s *state.State, a model.Approval) ApprovalPreview {
 	changes := fsm.AccessChanges(s, a)
 	sh := describeChanges(s, a, commands.Requested(a), slices.Concat(changes, fsm.BarredChanges(s, a)))

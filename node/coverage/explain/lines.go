@@ -1,6 +1,6 @@
 // Package explain says in plain English who can use or obtain keys, and who would after a request for approval.
 //
-// It decides nothing: package fsm derives the grants. Pages, the command line and the API show the same sentences.
+// It decides nothing: package state derives the grants. Pages, the command line and the API show the same sentences.
 package explain
 
 import (

@@ -59,8 +59,8 @@ type Identity interface {
 	Refused() error // why it does not take its stored code
 }
 
-func New(h *acts.Host, around Deps) *Modules {
-	return &Modules{h: h, deps: around, started: time.Now(), Untested: make(chan struct{}, 1)}
+func New(h *acts.Host, deps Deps) *Modules {
+	return &Modules{h: h, deps: deps, started: time.Now(), Untested: make(chan struct{}, 1)}
 }
 
 // Health is the running state of a module.

@@ -183,9 +183,9 @@ func (s *side) wrap(ctx context.Context, wrap wrapper, keys []testKey) (packaged
 		return nil, nil, s.failed(sending, err)
 	}
 
-	shelf := keyforms.NewCertificateIndex(o)
+	index := keyforms.NewCertificateIndex(o)
 	for i, w := range wrapped {
-		k, err := keyforms.Wrapped(found[i], w, shelf)
+		k, err := keyforms.Wrapped(found[i], w, index)
 		if err != nil {
 			return nil, nil, s.failed(sending, errs.Explain(err, "%s: %s", found[i].Kind(), brief(err)))
 		}

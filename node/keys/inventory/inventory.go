@@ -169,7 +169,7 @@ func (k *Keys) lookAfter(ctx context.Context, label string, compare func(*hsm.To
 	return err
 }
 
-// scanSlot scans a slot and reports to the cluster. depth and limit are those of hsm.Token.LookWithin.
+// scanSlot scans a slot and reports to the cluster. depth and limit are those of hsm.Token.ScanWithin.
 func (k *Keys) scanSlot(ctx context.Context, label string, s *slotScan, depth hsm.Depth, limit time.Duration) (outcome, error) {
 	s.scanMu.Lock()
 	defer s.scanMu.Unlock()

@@ -84,7 +84,7 @@ func (k *Keys) Written(module, serial string) {
 	}
 }
 
-// A scanFunc makes one background scan of a slot. Its arguments are those of hsm.Token.LookWithin.
+// A scanFunc makes one background scan of a slot. Its arguments are those of hsm.Token.ScanWithin.
 type scanFunc func(depth hsm.Depth, limit time.Duration) (outcome, error)
 
 // scanLoop scans a slot repeatedly while it is open.

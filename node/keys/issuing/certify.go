@@ -244,7 +244,7 @@ func (i *Issuing) caKey(ctx context.Context, actor model.Actor, slot, fingerprin
 
 // Request creates a certificate request (PKCS #10, DER) that another CA signs. For a renewal, it asks for the subject and the
 // extensions of the current certificate.
-func (i *Issuing) Request(ctx context.Context, caller callers.Caller, slot, fingerprint string, w CertificateSpec) ([]byte, error) {
+func (i *Issuing) Request(ctx context.Context, caller callers.Caller, slot, fingerprint string, spec CertificateSpec) ([]byte, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	h, err := i.find(ctx, slot, fingerprint)
@@ -252,11 +252,11 @@ func (i *Issuing) Request(ctx context.Context, caller callers.Caller, slot, fing
 		return nil, err
 	}
 
-	if h, err = h.withPredecessor(ctx, w.Like); err != nil {
+	if h, err = h.withPredecessor(ctx, spec.Like); err != nil {
 		return nil, err
 	}
 
-	c, _, err := h.contents(w, NoLimit)
+	c, _, err := h.contents(spec, NoLimit)
 	if err != nil {
 		return nil, err
 	}

@@ -77,8 +77,8 @@ func TestCAWithItsCertificates(t *testing.T) {
 	}
 
 	issue(root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: `=Größte "Wurzel", 1`, Organization: "Müller & Söhne", Country: "de"}})
-	by := func(key string, w CertificateSpec) CertifyRequest {
-		return CertifyRequest{CertificateSpec: w, IssuerSlot: "CA", IssuerKey: key}
+	by := func(key string, spec CertificateSpec) CertifyRequest {
+		return CertifyRequest{CertificateSpec: spec, IssuerSlot: "CA", IssuerKey: key}
 	}
 	issue(ca, by(root, CertificateSpec{Use: ForCA, Name: "Intermediate CA"}))
 	issue(server, by(root, CertificateSpec{Use: ForTLS, Hosts: []string{"münchen.example", "*.example.org", "192.0.2.1", "::1"}}))
@@ -115,8 +115,8 @@ func TestCAWithItsCertificates(t *testing.T) {
 
 	// The root signs the request of a CA that is elsewhere.
 	for use, says := range map[string]string{ForCA: "", ForCode: "", ForOCSP: "", ForTLS: "signature of the request is not valid"} {
-		w := CertificateSpec{Use: use, Name: "Elsewhere", Hosts: []string{"a.example"}}
-		request, err := i.Request(t.Context(), nodetest.Console, "CA", code, w)
+		spec := CertificateSpec{Use: use, Name: "Elsewhere", Hosts: []string{"a.example"}}
+		request, err := i.Request(t.Context(), nodetest.Console, "CA", code, spec)
 		if err != nil {
 			t.Fatal(err)
 		}

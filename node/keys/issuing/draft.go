@@ -49,7 +49,7 @@ func blank(subject certs.Name, publicKey []byte) *certs.Certificate {
 }
 
 // contents returns what the next certificate or request of a key says about it: the current certificate with the changes in w.
-func (h tokenKey) contents(w CertificateSpec, pathLength int) (c, old *certs.Certificate, err error) {
+func (h tokenKey) contents(spec CertificateSpec, pathLength int) (c, old *certs.Certificate, err error) {
 	c = blank(nil, h.key.Public)
 	was := ""
 	if len(h.chain) > 0 {
@@ -61,7 +61,7 @@ func (h tokenKey) contents(w CertificateSpec, pathLength int) (c, old *certs.Cer
 		was = useOf(c)
 	}
 
-	if err := w.edit(c, was, pathLength); err != nil {
+	if err := spec.edit(c, was, pathLength); err != nil {
 		return nil, nil, err
 	}
 
@@ -85,12 +85,12 @@ func (h tokenKey) next() CertificateSpec {
 	if len(h.chain) > 0 {
 		return wantedBy(h.chain[0])
 	}
-	w := wantedIn(h.key.PublicStored.Subject)
-	if w.Name == "" {
-		w = CertificateSpec{Name: h.proposedName()}
+	spec := wantedIn(h.key.PublicStored.Subject)
+	if spec.Name == "" {
+		spec = CertificateSpec{Name: h.proposedName()}
 	}
-	w.Use = ForCA
-	return w
+	spec.Use = ForCA
+	return spec
 }
 
 // issuer returns the certificate of the key that signs.
@@ -110,16 +110,16 @@ func (d *draft) sameIssuer() bool {
 }
 
 // complete adds what the issuer decides, and checks the result against the issuer's limits.
-func (d *draft) complete(w CertificateSpec, now time.Time) (err error) {
+func (d *draft) complete(spec CertificateSpec, now time.Time) (err error) {
 	c := d.cert
 	if d.signer, err = keyforms.CertificateSigner(d.signingKey.token, d.signingKey.key); err != nil {
 		return err
 	}
-	if d.days, err = w.lifetime(useOf(c), d.old); err != nil {
+	if d.days, err = spec.lifetime(useOf(c), d.old); err != nil {
 		return err
 	}
 	// In the console, a new intermediate CA gets half of the default lifetime or of its issuer's, whichever is shorter.
-	if w.ShortLived && w.Days == 0 && c.IsCA() && !d.self && (d.old == nil || !d.old.IsCA()) {
+	if spec.ShortLived && spec.Days == 0 && c.IsCA() && !d.self && (d.old == nil || !d.old.IsCA()) {
 		d.days = max(1, min(d.days, wantedBy(d.issuer()).Days)/2)
 	}
 
@@ -156,8 +156,8 @@ func (d *draft) complete(w CertificateSpec, now time.Time) (err error) {
 	if d.self {
 		return nil
 	}
-	d.addCRLAddress(w.Terms)
-	return d.checkLimits(w, now)
+	d.addCRLAddress(spec.Terms)
+	return d.checkLimits(spec, now)
 }
 
 // addCRLAddress gives a certificate without a CRL address the one that its issuer has used last. A renewal stays as it is.

@@ -48,8 +48,8 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	b := UploadedKey{NewKey: NewKey{Label: "old", Escrow: true}}
-	if b.Public, err = x509.MarshalPKIXPublicKey(private.Public()); err != nil {
+	u := UploadedKey{NewKey: NewKey{Label: "old", Escrow: true}}
+	if u.Public, err = x509.MarshalPKIXPublicKey(private.Public()); err != nil {
 		t.Fatal(err)
 	}
 
@@ -57,11 +57,11 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b.Carried, err = hsm.Carry(transport, der, b.Public); err != nil {
+	if u.Carried, err = hsm.Carry(transport, der, u.Public); err != nil {
 		t.Fatal(err)
 	}
 
-	_, imported := i.Upload(t.Context(), nodetest.Console, "CA", b)
+	_, imported := i.Upload(t.Context(), nodetest.Console, "CA", u)
 	for what, err := range map[string]error{"created": created, "imported": imported} {
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "there is no new key: the escrow slot was closed") {
 			t.Errorf("%s: %v", what, err)
@@ -81,8 +81,8 @@ func TestNoKeyWithoutEscrow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.ID = "07"
-	_, imported = i.Upload(t.Context(), nodetest.Console, "CA", b)
+	u.ID = "07"
+	_, imported = i.Upload(t.Context(), nodetest.Console, "CA", u)
 	if o, err = token.Objects(t.Context(), 0, true); err != nil || len(o.Certificates) != 1 || imported == nil ||
 		!strings.Contains(imported.Error(), "not in escrow") {
 		t.Errorf("%d certificates are left after %v; %v", len(o.Certificates), imported, err)

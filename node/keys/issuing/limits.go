@@ -11,7 +11,7 @@ import (
 
 // checkLimits checks a draft against the CAs above it. It refuses a certificate that programs would reject, and warns if a part of
 // it has no effect.
-func (d *draft) checkLimits(w CertificateSpec, now time.Time) error {
+func (d *draft) checkLimits(spec CertificateSpec, now time.Time) error {
 	ca := d.issuer()
 	name := d.signingKey.key.Name()
 	switch usage, limited := ca.Extensions.KeyUsage(); {
@@ -40,7 +40,7 @@ func (d *draft) checkLimits(w CertificateSpec, now time.Time) error {
 		if ca.NotAfter.Before(d.cert.NotAfter) {
 			d.warn("The certificate of %s ends earlier, on %s. Without its renewal, programs reject this certificate from then on.", ca.Subject, day(ca.NotAfter))
 		}
-		if err := d.checkPathLength(w, ca, between); err != nil {
+		if err := d.checkPathLength(spec, ca, between); err != nil {
 			return err
 		}
 		if err := d.checkConstraints(ca); err != nil {
@@ -76,7 +76,7 @@ func (d *draft) checkRevoked() error {
 }
 
 // checkPathLength checks the draft against the path length of ca. between is the number of CAs between the two that count towards it.
-func (d *draft) checkPathLength(w CertificateSpec, ca *certs.Certificate, between int) error {
+func (d *draft) checkPathLength(spec CertificateSpec, ca *certs.Certificate, between int) error {
 	limit := ca.Extensions.PathLength()
 	own := d.cert.Extensions.PathLength()
 	if d.cert.IsCA() && !d.cert.SelfIssued() {
@@ -94,7 +94,7 @@ func (d *draft) checkPathLength(w CertificateSpec, ca *certs.Certificate, betwee
 	case !d.cert.IsCA() || (own != NoLimit && own <= left):
 	// A path length that is too long is refused if the user has just chosen it. One from a default or from the old certificate only causes a
 	// warning.
-	case w.PathLength != nil && (d.old == nil || d.old.Extensions.PathLength() != own):
+	case spec.PathLength != nil && (d.old == nil || d.old.Extensions.PathLength() != own):
 		return fieldError{"path_length", invalid("the path length can be at most %d, because the certificate of %s has the path length %d", left, ca.Subject, limit)}
 	default:
 		d.warn("The path length is in effect %d, because the certificate of %s has the path length %d.", left, ca.Subject, limit)

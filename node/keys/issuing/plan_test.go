@@ -166,8 +166,8 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 	i.certified(t, i.made(t, NewKey{Label: "namesake"}), CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
 
 	var issued []*x509.Certificate
-	for _, w := range []CertificateSpec{{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"example.com"}}}, {}} {
-		request, err := i.Request(t.Context(), nodetest.Console, "CA", ca, w)
+	for _, spec := range []CertificateSpec{{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"example.com"}}}, {}} {
+		request, err := i.Request(t.Context(), nodetest.Console, "CA", ca, spec)
 		if err != nil {
 			t.Fatal(err)
 		}

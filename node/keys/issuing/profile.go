@@ -69,7 +69,7 @@ func withProfile(list certs.Extensions, use string, pathLength int) certs.Extens
 	return slices.Concat(profile, certs.Extensions{certs.NewBasicConstraints(use == ForCA, pathLength)}, rest)
 }
 
-// A fieldError is an error about one input field, named as in the JSON of Wanted.
+// A fieldError is an error about one input field, named as in the JSON of CertificateSpec.
 type fieldError struct {
 	field string
 	error
@@ -77,7 +77,7 @@ type fieldError struct {
 
 func (e fieldError) Unwrap() error { return e.error }
 
-// Field returns the JSON name of the field of Wanted that err refers to, or "".
+// Field returns the JSON name of the field of CertificateSpec that err refers to, or "".
 func Field(err error) string {
 	if e, ok := errors.AsType[fieldError](err); ok {
 		return e.field

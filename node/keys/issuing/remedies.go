@@ -74,11 +74,11 @@ func (i *Issuing) RemediesFor(slot, fingerprint string, answers func(node string
 		r.Successor = successorOf(s, slot, own)
 	}
 
-	partition := s.Slots[slot].Settings
+	settings := s.Slots[slot].Settings
 	if held.Class == model.PrivateKey && !r.Certified {
-		r.Purpose = allowedPurpose(partition, r.Purpose)
+		r.Purpose = allowedPurpose(settings, r.Purpose)
 	}
-	r.NotAllowed = !partition.Allows(model.NewKeyUse(r.Purpose))
+	r.NotAllowed = !settings.Allows(model.NewKeyUse(r.Purpose))
 	return r
 }
 

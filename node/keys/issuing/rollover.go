@@ -90,14 +90,14 @@ func (i *Issuing) draftLink(ctx context.Context, actor model.Actor, slot, finger
 	}
 	d.cert.Extensions = d.cert.Extensions.With(certs.NewKeyID(id))
 
-	w := CertificateSpec{Use: ForCA, Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
-	if w.Days == 0 {
+	spec := CertificateSpec{Use: ForCA, Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
+	if spec.Days == 0 {
 		d.end = slices.MinFunc([]time.Time{current.NotAfter, signer.chain[0].NotAfter}, time.Time.Compare)
 	}
-	if err := w.edit(d.cert, ForCA, NoLimit); err != nil {
+	if err := spec.edit(d.cert, ForCA, NoLimit); err != nil {
 		return nil, err
 	}
-	if err := d.complete(w, now); err != nil {
+	if err := d.complete(spec, now); err != nil {
 		return nil, err
 	}
 

@@ -64,11 +64,11 @@ func asCertificate(r *certs.Request) *certs.Certificate {
 
 func proposal(r *certs.Request) CertificateSpec {
 	all := wantedBy(asCertificate(r))
-	w := CertificateSpec{Use: all.Use, Hosts: all.Hosts, Terms: Terms{Permitted: all.Permitted, Excluded: all.Excluded}}
-	if host := r.Subject.Host(); len(w.Hosts) == 0 && w.Use == ForTLS && host != "" {
-		w.Hosts = []string{host}
+	spec := CertificateSpec{Use: all.Use, Hosts: all.Hosts, Terms: Terms{Permitted: all.Permitted, Excluded: all.Excluded}}
+	if host := r.Subject.Host(); len(spec.Hosts) == 0 && spec.Use == ForTLS && host != "" {
+		spec.Hosts = []string{host}
 	}
-	return w
+	return spec
 }
 
 // becomesCA is for a request that gets a CA certificate only because it asks for one.
@@ -136,18 +136,18 @@ func (i *Issuing) draftSigning(ctx context.Context, actor model.Actor, slot, fin
 		return nil, err
 	}
 
-	w := s.wanted(r)
+	spec := s.wanted(r)
 	d := &draft{cert: blank(r.Subject, r.PublicKey)}
 	was := ""
 	if s.Copy {
-		if d.cert.Extensions, err = copyExtensions(r, w.Use); err != nil {
+		if d.cert.Extensions, err = copyExtensions(r, spec.Use); err != nil {
 			return nil, err
 		}
-		was = w.Use
+		was = spec.Use
 	}
 
-	if err := w.edit(d.cert, was, 0); err != nil {
-		if s.Use == "" && Field(err) == "alternative_names" && len(w.Hosts) == 0 {
+	if err := spec.edit(d.cert, was, 0); err != nil {
+		if s.Use == "" && Field(err) == "alternative_names" && len(spec.Hosts) == 0 {
 			err = fieldError{"use", invalid("the request names no host and does not say what it is for: choose the purpose, and for TLS the host names")}
 		}
 		return nil, err
@@ -162,7 +162,7 @@ func (i *Issuing) draftSigning(ctx context.Context, actor model.Actor, slot, fin
 	if fingerprintIn(d.cert) == fingerprint {
 		return nil, invalid("this is the request of the CA key itself: have another CA sign it, or renew its certificate")
 	}
-	if err := d.complete(w, i.h.Now()); err != nil {
+	if err := d.complete(spec, i.h.Now()); err != nil {
 		return nil, err
 	}
 
@@ -202,18 +202,18 @@ func copyExtensions(r *certs.Request, use string) (certs.Extensions, error) {
 // wanted fills in the defaults of a request.
 func (s Signing) wanted(r *certs.Request) CertificateSpec {
 	proposed := proposal(r)
-	w := CertificateSpec{Use: cmp.Or(s.Use, proposed.Use), Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
-	if host := r.Subject.Host(); w.Use == ForTLS && len(proposed.Hosts) == 0 && host != "" { // also if the request asks for another use
+	spec := CertificateSpec{Use: cmp.Or(s.Use, proposed.Use), Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
+	if host := r.Subject.Host(); spec.Use == ForTLS && len(proposed.Hosts) == 0 && host != "" { // also if the request asks for another use
 		proposed.Hosts = []string{host}
-	} else if w.Use != ForTLS && !r.Extensions.Has(certs.AlternativeNames) {
+	} else if spec.Use != ForTLS && !r.Extensions.Has(certs.AlternativeNames) {
 		proposed.Hosts = nil
 	}
-	for at, p := range w.listParts() {
-		if len(*p.texts) == 0 && !slices.Contains(w.Remove, p.field) && (!p.ca || w.Use == ForCA) {
+	for at, p := range spec.listParts() {
+		if len(*p.texts) == 0 && !slices.Contains(spec.Remove, p.field) && (!p.ca || spec.Use == ForCA) {
 			*p.texts = *proposed.listParts()[at].texts
 		}
 	}
-	return w
+	return spec
 }
 
 // nameRequest gives the draft the subject and the key identifier of its request.

@@ -30,7 +30,7 @@ type wrappedImport struct {
 	inOneStep  bool        // the HSM opens both parts of the file in one call
 }
 
-// UploadWrapped imports a key that another system has wrapped for an import key of this node's token. It is the same act as Bring.
+// UploadWrapped imports a key that another system has wrapped for an import key of this node's token. It is the same act as Upload.
 //
 // The key first proves itself as a session object. So nobody approves a file that does not open, and the act can name an AES key.
 func (i *Issuing) UploadWrapped(ctx context.Context, caller callers.Caller, slot string, n NewKey, wrapped keywrap.WrappedKey) (Created, error) {
@@ -113,11 +113,11 @@ func readWrapped(n *NewKey, wrapped keywrap.WrappedKey) (w wrappedImport, err er
 		}
 	}
 
-	b := UploadedKey{NewKey: *n, Public: public.DER}
+	u := UploadedKey{NewKey: *n, Public: public.DER}
 	if parsed, err := pubkey.Parse(public.DER); err == nil { // a fingerprint needs the usual encoding
-		b.Public = parsed.DER()
+		u.Public = parsed.DER()
 	}
-	w.key, err = b.key(false)
+	w.key, err = u.key(false)
 	return w, err
 }
 

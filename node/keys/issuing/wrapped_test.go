@@ -36,7 +36,7 @@ func listed(t *testing.T, token *hsm.Token) hsm.Objects {
 	return o
 }
 
-func TestBringWrapped(t *testing.T) {
+func TestUploadWrapped(t *testing.T) {
 	t.Parallel()
 	i, token := newIssuing(t)
 	importKey := newImportKey(t, i, 0)

@@ -16,8 +16,8 @@ func TestFitting(t *testing.T) {
 		t.Errorf("%d keys without certificates fit", n)
 	}
 	const chain = 20 << 10 // three certificates by ML-DSA-87
-	shelf := NewCertificateIndex(hsm.Objects{Certificates: []hsm.Certificate{{ID: key.ID, DER: make([]byte, chain)}}})
-	if n := shelf.Fitting(keys); n < 1000 || n*chain*4/3 > syncpkg.MaxBody {
+	index := NewCertificateIndex(hsm.Objects{Certificates: []hsm.Certificate{{ID: key.ID, DER: make([]byte, chain)}}})
+	if n := index.Fitting(keys); n < 1000 || n*chain*4/3 > syncpkg.MaxBody {
 		t.Errorf("%d keys with a large chain fit", n)
 	}
 }

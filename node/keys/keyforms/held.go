@@ -39,7 +39,7 @@ func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
 	return keys
 }
 
-// heldOf describes one key. beside are its certificates and their issuers, as Shelf.Of returns them. unkept names the attributes that the
+// heldOf describes one key. beside are its certificates and their issuers, as CertificateIndex.Of returns them. unkept names the attributes that the
 // module does not preserve.
 func heldOf(key hsm.Key, beside []hsm.Certificate, unkept hsm.Unkept) model.Held {
 	return model.Held{

@@ -75,9 +75,9 @@ func Certified(c hsm.Certificate) string {
 	return Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: public.DER()})
 }
 
-// Certified returns the same as the function Certified, and does not parse a certificate that is on the shelf.
-func (s *CertificateIndex) Certified(c hsm.Certificate) string {
-	if has := s.byRef[c.Ref]; has != nil && has.public != "" && bytes.Equal(has.DER, c.DER) {
+// Certified returns the same as the function Certified, and does not parse a certificate that is in the index.
+func (x *CertificateIndex) Certified(c hsm.Certificate) string {
+	if has := x.byRef[c.Ref]; has != nil && has.public != "" && bytes.Equal(has.DER, c.DER) {
 		return Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: []byte(has.public)})
 	}
 	return Certified(c)

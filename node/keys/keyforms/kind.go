@@ -36,9 +36,9 @@ func KindOf(k hsm.Key, certs []hsm.Certificate) (kind string) {
 
 // Undecided returns the fingerprints of the keys whose certificates do not say what they are for, because they are old roots or
 // placeholders. Such a key keeps its purpose.
-func (s *CertificateIndex) Undecided() map[string]bool {
+func (x *CertificateIndex) Undecided() map[string]bool {
 	undecided := map[string]bool{}
-	for _, c := range s.all {
+	for _, c := range x.all {
 		if c.undecided && c.public != "" {
 			undecided[Fingerprint(hsm.Key{Class: hsm.PrivateKey, Public: []byte(c.public)})] = true
 		}

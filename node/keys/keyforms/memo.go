@@ -34,17 +34,17 @@ func (in *heldInputs) equal(other *heldInputs) bool {
 }
 
 // Held returns the same as the function Held, with the certificates of s already parsed.
-func (s *CertificateIndex) Held(o hsm.Objects) map[string]model.Held {
-	return (&Memo{certificateIndex: s}).Held(o)
+func (x *CertificateIndex) Held(o hsm.Objects) map[string]model.Held {
+	return (&Memo{certificateIndex: x}).Held(o)
 }
 
 // Held returns the same as the function Held.
 func (m *Memo) Held(o hsm.Objects) map[string]model.Held {
-	shelf := m.certificateIndex.Next(o)
+	index := m.certificateIndex.Next(o)
 	before := m.keys
-	astray := shelf.misfiled(o)
+	astray := index.misfiled(o)
 
-	m.certificateIndex, m.keys = shelf, make(map[hsm.Ref]*memoEntry, len(o.Keys))
+	m.certificateIndex, m.keys = index, make(map[hsm.Ref]*memoEntry, len(o.Keys))
 	m.changed = m.composed
 	m.composed = nil
 	reused := 0
@@ -55,7 +55,7 @@ func (m *Memo) Held(o hsm.Objects) map[string]model.Held {
 		}
 
 		key = Known(key)
-		from := heldInputs{key, shelf.Of(key), o.Unkept}
+		from := heldInputs{key, index.Of(key), o.Unkept}
 		d := before[key.Ref]
 		if d == nil || !d.from.equal(&from) {
 			d = &memoEntry{from, heldOf(key, from.beside, o.Unkept)}

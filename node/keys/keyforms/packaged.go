@@ -103,9 +103,9 @@ func Wrapped(k hsm.Key, w hsm.Wrapped, certs *CertificateIndex) (syncpkg.Key, er
 }
 
 // Packaged describes the certificates that are stored with a private key.
-func (s *CertificateIndex) Packaged(k hsm.Key) []syncpkg.Certificate {
+func (x *CertificateIndex) Packaged(k hsm.Key) []syncpkg.Certificate {
 	var list []syncpkg.Certificate
-	for _, c := range s.Of(k) {
+	for _, c := range x.Of(k) {
 		one := syncpkg.Certificate{DER: c.DER}
 		if _, one.Label, one.Exact = namesIn(c.ID, c.Label); one.Exact == nil && !bytes.Equal(c.ID, k.ID) {
 			one.Exact = &syncpkg.Names{ID: hex.EncodeToString(c.ID), Label: []byte(c.Label)}
@@ -195,10 +195,10 @@ const packageRoom = syncpkg.MaxBody * 3 / 4
 
 // Fitting returns how many of the first keys fit into one package with their certificates: at least one, if there are any. The key
 // type does not determine the size: an EC key under an ML-DSA chain takes 27 KiB.
-func (s *CertificateIndex) Fitting(keys []hsm.Key) int {
+func (x *CertificateIndex) Fitting(keys []hsm.Key) int {
 	room := packageRoom
 	for i, k := range keys {
-		if room -= s.size(k); room < 0 {
+		if room -= x.size(k); room < 0 {
 			return max(i, 1)
 		}
 	}
@@ -207,10 +207,10 @@ func (s *CertificateIndex) Fitting(keys []hsm.Key) int {
 
 // size estimates the bytes of a key in a package. Wrapped, an RSA key takes six times its public key, and others less. So the larger
 // proofs of ML-DSA keys fit into the receipt, too.
-func (s *CertificateIndex) size(k hsm.Key) int {
+func (x *CertificateIndex) size(k hsm.Key) int {
 	const head = 1 << 10 // a secret key, or a package key for this key alone
 	p := Packaged(k)
-	p.Certificates = s.Packaged(k)
+	p.Certificates = x.Packaged(k)
 	text, _ := json.Marshal(p) // it has only text, numbers and bytes
 	return len(text) + 6*len(k.Public) + head
 }

@@ -253,8 +253,8 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 		return content, acts.Refuse("the keys are no longer in slot %q", h.Slot)
 	}
 
-	shelf := from.CertificateIndex
-	chosen = chosen[:countFitting(shelf, chosen, pr)]
+	index := from.CertificateIndex
+	chosen = chosen[:countFitting(index, chosen, pr)]
 	ephemeral, err := y.BindReceivers(ctx, token, h, receivers, &content)
 	if err != nil {
 		return content, err
@@ -278,7 +278,7 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 		}
 
 		for i, w := range wrapped {
-			key, err := keyforms.Wrapped(batch[i], w, shelf)
+			key, err := keyforms.Wrapped(batch[i], w, index)
 			if err != nil {
 				pr.Say("key %s stays here: %v", batch[i].Name(), err)
 				y.deps.Keys.Obstruct(h.Slot, keyforms.Fingerprint(batch[i]), err)
@@ -304,8 +304,8 @@ func (y *Builder) exportKeys(ctx context.Context, from inventory.Listing, h sync
 }
 
 // countFitting returns how many of the keys fit in a package, and logs any remainder to pr.
-func countFitting(shelf *keyforms.CertificateIndex, keys []hsm.Key, pr *acts.Progress) int {
-	n := shelf.Fitting(keys)
+func countFitting(index *keyforms.CertificateIndex, keys []hsm.Key, pr *acts.Progress) int {
+	n := index.Fitting(keys)
 	if n < len(keys) {
 		pr.Say("the package is full: create another one for the remaining %s", acts.Plural(len(keys)-n, "key"))
 	}
@@ -412,7 +412,7 @@ func byScheme(slot model.Slot, from string, nodes []string, certs bool) [][]stri
 // not be extractable.
 func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts.Progress) (syncpkg.Content, error) {
 	objects := from.Objects
-	shelf := from.CertificateIndex
+	index := from.CertificateIndex
 	found := keyforms.ByFingerprint(objects, wanted)
 	chosen := make([]hsm.Key, len(wanted))
 	for i, fp := range wanted {
@@ -420,9 +420,9 @@ func exportStored(from inventory.Listing, slot string, wanted []string, pr *acts
 	}
 
 	var keys []syncpkg.Key
-	for _, k := range chosen[:countFitting(shelf, chosen, pr)] {
+	for _, k := range chosen[:countFitting(index, chosen, pr)] {
 		p := keyforms.Packaged(keyforms.Known(k))
-		p.Certificates = shelf.Packaged(k)
+		p.Certificates = index.Packaged(k)
 		if p.Class != "" {
 			keys = append(keys, p)
 		}

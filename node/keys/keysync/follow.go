@@ -105,7 +105,7 @@ func (u update) describe() string {
 func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []update) {
 	reports := r.y.reports(r.slot)
 	have := keyforms.ByFingerprint(edit.Objects, prints)
-	shelf := r.y.deps.Keys.LastCertificateIndex(r.slot).Next(edit.Objects)
+	index := r.y.deps.Keys.LastCertificateIndex(r.slot).Next(edit.Objects)
 	for _, k := range r.pkg.Content.Keys {
 		fp := k.Fingerprint()
 		if r.results[fp].Result != syncpkg.AlreadyThere {
@@ -129,7 +129,7 @@ func (r *importRun) updates(edit *inventory.Edit, prints []string) (list []updat
 		}
 
 		key := keyforms.Known(have[fp])
-		u.Adaptation = entries.Adaptation(hsm.Incoming{Key: key, Certificates: shelf.Of(key)}, in, mine, u.to)
+		u.Adaptation = entries.Adaptation(hsm.Incoming{Key: key, Certificates: index.Of(key)}, in, mine, u.to)
 		u.Beside = certificatesWithID(edit.Objects, key.ID)
 		if other, what := reports.Conflict(r.pkg.Head.Header.Source, r.y.h.Name(), fp); other != "" {
 			r.fail(fp, fmt.Errorf("another key here has its new %s (fingerprint %s): rename or remove one of them", what, acts.Short(other)))

@@ -183,8 +183,8 @@ const (
 	maxSendBackoff  = 30 * time.Minute
 )
 
-// Travel runs the engine until ctx is done: it watches the state and starts the work that is due.
-func (y *engine) Travel(ctx context.Context) {
+// Run watches the state and starts the work that is due, until ctx is done.
+func (y *engine) Run(ctx context.Context) {
 	wasFull := false
 	var pace pace
 	task := y.h.Work.Begin("synchronization")

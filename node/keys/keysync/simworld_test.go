@@ -334,7 +334,7 @@ func (n *simNode) start() {
 	n.mu.Lock()
 	n.run = run
 	n.mu.Unlock()
-	for _, loop := range []func(context.Context){run.sync.Travel, run.sync.Resume, n.looks} {
+	for _, loop := range []func(context.Context){run.sync.Run, run.sync.Resume, n.looks} {
 		run.tasks.Go(func() { loop(ctx) })
 	}
 }

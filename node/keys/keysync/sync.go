@@ -84,15 +84,15 @@ type Apps interface {
 }
 
 // New returns the Sync of a node.
-func New(h *acts.Host, around Deps) *Sync {
-	trust := &trustChecker{h: h, deps: around, cache: receiverKeyCache{seen: map[[3]string]verifiedKeys{}}}
-	files := &Files{h: h, deps: around, trust: trust, staging: make(chan struct{}, maxStaging),
+func New(h *acts.Host, deps Deps) *Sync {
+	trust := &trustChecker{h: h, deps: deps, cache: receiverKeyCache{seen: map[[3]string]verifiedKeys{}}}
+	files := &Files{h: h, deps: deps, trust: trust, staging: make(chan struct{}, maxStaging),
 		refusals: refusalLimiter{audited: map[refusalKey]time.Time{}, spans: map[model.Actor]refusalWindow{}}}
-	builder := &Builder{h: h, deps: around, trust: trust, files: files}
-	receipts := &Receipts{h: h, deps: around, trust: trust}
-	imports := &Importer{h: h, deps: around, trust: trust, files: files, receipts: receipts,
+	builder := &Builder{h: h, deps: deps, trust: trust, files: files}
+	receipts := &Receipts{h: h, deps: deps, trust: trust}
+	imports := &Importer{h: h, deps: deps, trust: trust, files: files, receipts: receipts,
 		importLocks: importLocks{busy: map[string]bool{}, retry: map[string]backoffState{}}}
-	e := &engine{h: h, deps: around, trust: trust, files: files, builder: builder, receipts: receipts, imports: imports, tasks: newScheduler()}
+	e := &engine{h: h, deps: deps, trust: trust, files: files, builder: builder, receipts: receipts, imports: imports, tasks: newScheduler()}
 	e.transferer = e
-	return &Sync{files, builder, imports, receipts, &Decisions{h: h, deps: around}, e}
+	return &Sync{files, builder, imports, receipts, &Decisions{h: h, deps: deps}, e}
 }

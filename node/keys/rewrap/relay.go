@@ -16,7 +16,7 @@ import (
 // ErrNoRelay means that the admin token refuses to rewrap package keys.
 var ErrNoRelay = errors.New("the node's admin token cannot pass its keys on by RSA-OAEP with SHA-256")
 
-// An Opener has the private key of an address in the admin token: an open backup key, or a relay. HandOn unwraps a package key with
+// An Opener has the private key of an address in the admin token: an open backup key, or a relay. UnwrapForRewrap unwraps a package key with
 // it, and returns an export that can wrap that key again.
 type Opener interface {
 	UnwrapForRewrap(context.Context, hsm.Envelope) (*hsm.Export, error)

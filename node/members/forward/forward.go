@@ -51,7 +51,7 @@ type Deps struct {
 }
 
 // New returns the end of the route on the node h.
-func New(h *acts.Host, around Deps) *Peer { return &Peer{h: h, deps: around} }
+func New(h *acts.Host, deps Deps) *Peer { return &Peer{h: h, deps: deps} }
 
 // A Request is a browser's request without its body.
 type Request struct {

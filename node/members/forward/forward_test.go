@@ -71,14 +71,14 @@ func newPair() *pair {
 	var console atomic.Pointer[http.Handler]
 	console.Store(new(http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.console(w, r) }))))
 	identity := must(ecdsa.GenerateKey(elliptic.P521(), rand.Reader))
-	around := Deps{Client: func() *http.Client { return &http.Client{Transport: p} }, PeerOf: func(*http.Request) string { return p.peer },
+	deps := Deps{Client: func() *http.Client { return &http.Client{Transport: p} }, PeerOf: func(*http.Request) string { return p.peer },
 		Console: &console, Refuses: func() bool { return p.refuses },
 		Sealing: func() (hpke.PrivateKey, error) { return p.sealing, p.hsm }, Signer: func() (crypto.Signer, error) { return identity, p.hsm },
 		IdentityKey: func(string) (*ecdsa.PublicKey, error) { return &identity.PublicKey, nil }}
 	host := func(name string) *acts.Host {
 		return &acts.Host{Node: name, Cluster: fixed{state: p.state}, Member: func() error { return nil }}
 	}
-	p.from, p.to = New(host("node1"), around), New(host("node2"), around)
+	p.from, p.to = New(host("node1"), deps), New(host("node2"), deps)
 	return p
 }
 

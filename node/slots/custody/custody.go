@@ -68,9 +68,9 @@ type People interface {
 	OpenSealed(ctx context.Context, sealed string, passphrase, name []byte) ([]byte, error)
 }
 
-func New(h *acts.Host, around Deps) *Custody {
-	c := &Custody{h: h, deps: around, handovers: &handovers{h: h, peers: around.Peers, sealing: around.Sealing, sealingOf: around.SealingOf},
-		keyring: keyring{h, around.People}, shareCollector: newShareCollector(), requests: newRequests(h)}
+func New(h *acts.Host, deps Deps) *Custody {
+	c := &Custody{h: h, deps: deps, handovers: &handovers{h: h, peers: deps.Peers, sealing: deps.Sealing, sealingOf: deps.SealingOf},
+		keyring: keyring{h, deps.People}, shareCollector: newShareCollector(), requests: newRequests(h)}
 	c.Cards = &Cards{c: c}
 	c.comparisons.wrong = map[string]int{}
 	c.expired = func(k needKey) {

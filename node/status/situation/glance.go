@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
-// Comparing the keys of all nodes can take many seconds in a large cluster. There are therefore two ways to get a Situation. Look waits
+// Comparing the keys of all nodes can take many seconds in a large cluster. There are therefore two ways to get a Situation. Current waits
 // for the comparison, and is for everything that decides, acts or is read by programs. Glance is for pages: it leaves the comparison to
 // a goroutine, and uses the previous result if the new one takes too long.
 
@@ -36,7 +36,7 @@ type round struct {
 	result *Situation
 }
 
-// Glance is like Look, but in a large cluster it waits only briefly for the comparison of keys, certificates and backups. After
+// Glance is like Current, but in a large cluster it waits only briefly for the comparison of keys, certificates and backups. After
 // that, the result has Comparing set, and the last comparison or none. It is for display only.
 func (s *Source) Glance(m *node.Member) *Situation {
 	state := m.State()

@@ -104,9 +104,9 @@ func (v *Situation) CountKeys() (all KeyCounts, bySlot map[string]KeyCounts) {
 	}
 
 	for _, k := range coverage.Groups(v.Coverage) {
-		s := keyStanding{use: usable}
+		s := keyStatus{use: usable}
 		if !open[k.Slot] || !k.Complete() {
-			s = v.standingOf(k.KeyCoverage, tokens[k.Slot])
+			s = v.statusOfKey(k.KeyCoverage, tokens[k.Slot])
 		}
 
 		inSlot := bySlot[k.Slot]
@@ -127,11 +127,11 @@ func (v *Situation) CountKeys() (all KeyCounts, bySlot map[string]KeyCounts) {
 
 // IsInClosedSlot reports whether no node can use a key, and it was last seen in a slot that is closed.
 func (v *Situation) IsInClosedSlot(k *coverage.KeyCoverage) bool {
-	return v.standingOf(k, v.Tokens(k.Slot)).inClosedSlot()
+	return v.statusOfKey(k, v.Tokens(k.Slot)).inClosedSlot()
 }
 
-// A keyStanding says what the nodes of its slot know of one key.
-type keyStanding struct {
+// A keyStatus says what the nodes of its slot know of one key.
+type keyStatus struct {
 	lacking, incomplete, closed, unknown SomeNodes
 
 	use      keyUse
@@ -142,10 +142,10 @@ type keyStanding struct {
 	hindered bool // a closed token is not known to have it, or is not meant to be closed
 }
 
-func (s keyStanding) inClosedSlot() bool { return s.use != usable && s.shut }
+func (s keyStatus) inClosedSlot() bool { return s.use != usable && s.shut }
 
-func (v *Situation) standingOf(k *coverage.KeyCoverage, tokens Tokens) keyStanding {
-	s := keyStanding{missing: v.openGap(k), copying: v.Copying(k), updating: v.Updating(k)}
+func (v *Situation) statusOfKey(k *coverage.KeyCoverage, tokens Tokens) keyStatus {
+	s := keyStatus{missing: v.openGap(k), copying: v.Copying(k), updating: v.Updating(k)}
 	s.use = v.useOf(k.Slot, tokens, k.Holders)
 	for _, t := range tokens {
 		switch p := k.Nodes[t.Node]; {
@@ -169,8 +169,8 @@ func (v *Situation) standingOf(k *coverage.KeyCoverage, tokens Tokens) keyStandi
 	return s
 }
 
-// add counts a group of keys, all of which have the standing s.
-func (c *KeyCounts) add(k coverage.Group, s keyStanding) {
+// add counts a group of keys, all of which have the status s.
+func (c *KeyCounts) add(k coverage.Group, s keyStatus) {
 	c.addState(k, s)
 
 	switch s.use {
@@ -202,7 +202,7 @@ func (c *KeyCounts) add(k coverage.Group, s keyStanding) {
 	c.All += k.Keys
 }
 
-func (c *KeyCounts) addState(k coverage.Group, s keyStanding) {
+func (c *KeyCounts) addState(k coverage.Group, s keyStatus) {
 	changing := s.copying || s.updating || (len(s.lacking) > 0 && k.Leaves())
 	switch {
 	case s.missing:

@@ -189,7 +189,7 @@ func (v *Situation) signingProblems() (list []Problem) {
 		c := v.State.Clients[name]
 		left := c.Until.Sub(v.Now)
 		if c.AwaitsDecision() && left > 0 && c.ClosingEvent() != model.ClusterRestored { // a restore has its checklist
-			list = append(list, clientClosedByEvent.problem("", name).addRemedy("That is %s.", signing.Suspension(c)))
+			list = append(list, clientClosedByEvent.problem("", name).addRemedy("That is %s.", signing.WhyClosed(c)))
 		}
 		if !c.InDoubt() && left > 0 && left < clientWarning && v.Now.Sub(c.Contact().Used) < clientInUse {
 			list = append(list, clientExpires.problem("", name).withText("The client %s expires %s.", name, v.relative(c.Until)))

@@ -56,8 +56,8 @@ func (v *Situation) displaced(name string) bool {
 
 // strangerProblems reports each destination that has backups of another cluster with the same ID.
 func (v *Situation) strangerProblems() (list []Problem) {
-	for _, destination := range slices.Sorted(maps.Keys(v.Strangers)) {
-		found := v.Strangers[destination]
+	for _, destination := range slices.Sorted(maps.Keys(v.ForeignBackups)) {
+		found := v.ForeignBackups[destination]
 		list = append(list, foreignBackup.problem(v.Node, destination).
 			withText("Another cluster with the same ID has stored %s in %s: %s. %s signed by a machine that calls itself %s, and is not a member.",
 				inflect(len(found), "a backup", "backups"), destination, some(fileNames(found)), inflect(len(found), "It is", "The first is"), found[0].Point.Node))

@@ -39,7 +39,8 @@ func TestTwinsAreToldToRepair(t *testing.T) {
 }
 
 func TestForeignBackupNamesFileAndNode(t *testing.T) {
-	v := &Situation{Node: "node1", Strangers: map[string][]backups.ForeignBackup{"nas": {{Name: "keyferry-x.tar", Point: model.BackupPoint{Node: "spare"}}}}}
+	foreign := backups.ForeignBackup{Name: "keyferry-x.tar", Point: model.BackupPoint{Node: "spare"}}
+	v := &Situation{Node: "node1", ForeignBackups: map[string][]backups.ForeignBackup{"nas": {foreign}}}
 	list := v.strangerProblems()
 	if len(list) != 1 || list[0].Subject != "nas" || !strings.Contains(list[0].Text, "keyferry-x.tar") || !strings.Contains(list[0].Text, "spare") {
 		t.Errorf("%+v", list)

@@ -44,8 +44,8 @@ type Situation struct {
 
 	Audit audit.AuditStatus
 
-	Twins     []peers.Twin                       // running nodes of another cluster with the same ID
-	Strangers map[string][]backups.ForeignBackup // by destination: the backups of such a cluster
+	Twins          []peers.Twin                       // running nodes of another cluster with the same ID
+	ForeignBackups map[string][]backups.ForeignBackup // by destination: the backups of such a cluster
 
 	Removed         time.Time        // since when this node knows that it was removed; zero: it is a member
 	Left            *node.LeftBehind // set if the cluster was forced to continue without this node
@@ -95,7 +95,7 @@ type Situation struct {
 	localOnly bool            // see CurrentHere
 }
 
-// CurrentHere is like Look, but skips the comparison of keys and backups, which is slow in a large cluster.
+// CurrentHere is like Current, but skips the comparison of keys and backups, which is slow in a large cluster.
 // Its result is sufficient for the problems of Local kinds.
 func (s *Source) CurrentHere(m *node.Member) *Situation {
 	v := s.gather(m)
@@ -115,7 +115,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},
 		Undelivered: map[string]string{}, Catalogs: map[string]issuing.Catalog{}, Reloaded: m.Node().LastReload(), OwnerEnds: m.Identity.Owner().NotAfter,
-		Unfinished: m.Modules.Unfinished(), FailingOrders: m.FailingOrders(), Twins: m.Peers.Twins(), Strangers: m.Backups.Strangers(),
+		Unfinished: m.Modules.Unfinished(), FailingOrders: m.FailingOrders(), Twins: m.Peers.Twins(), ForeignBackups: m.Backups.ForeignBackups(),
 	}
 	s = s.of(v.State)
 	v.Slots = access.Shown(v.State.Hidden(), v.Slots)

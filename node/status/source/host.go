@@ -44,7 +44,7 @@ func (h *host) member() (*node.Member, error) {
 	return m, err
 }
 
-func (h *host) Standing() notify.NodeState {
+func (h *host) NodeState() notify.NodeState {
 	self := h.node.Name()
 	m, err := h.member()
 	if err != nil || m.StillMember() != nil {

@@ -71,7 +71,7 @@ var modeWords = map[string]string{
 	"kept":          "Stored",
 }
 
-// SyncWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package fsm
+// SyncWords describes how the keys of a slot are synchronized. Pages have their own wording, because that of package model
 // is hashed into the audit log and cannot change.
 func SyncWords(p model.SyncPolicy) string {
 	words := []string{"Keys are synchronized by package file"}

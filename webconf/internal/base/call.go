@@ -27,7 +27,7 @@ type Call struct {
 	Session   *authn.Session[authn.Login] // of the console
 	Start     *authn.Session[startState]  // of the first start
 	Started   bool                        // the one-time code of a new node was entered in this browser
-	Situation *situation.Situation        // see Look
+	Situation *situation.Situation        // see LoadSituation
 	keys      bool                        // the page shows something of the comparison in Situation
 	Form      *Form                       // that was read
 	Files     map[string][]byte           // those chosen in a small form, by field
@@ -113,7 +113,7 @@ func (c *Call) LoadSituation() *situation.Situation {
 	return c.Glance()
 }
 
-// Await is Look for a confirmation or a file: it waits for a current comparison.
+// Await is LoadSituation for a confirmation or a file: it waits for a current comparison.
 func (c *Call) Await() *situation.Situation {
 	if c.Situation == nil || c.Situation.Comparing {
 		c.Situation = c.Console.Situations.Current(c.Member)

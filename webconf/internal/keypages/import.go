@@ -79,31 +79,31 @@ func importKey(c *base.Call) error {
 		return showImportKey(c, f)
 	}
 
-	b := issuing.UploadedKey{NewKey: issuing.NewKey{Label: f.Text("label"), Kind: f.Text("use"), Escrow: f.Text("escrow") != ""}}
+	u := issuing.UploadedKey{NewKey: issuing.NewKey{Label: f.Text("label"), Kind: f.Text("use"), Escrow: f.Text("escrow") != ""}}
 	// Decode the binary fields. Only "ephemeral" may be empty, because wrapping for an RSA transport key needs no ephemeral key.
-	for name, to := range map[string]*[]byte{"ephemeral": &b.Ephemeral, "package_key": &b.PackageKey, "blob": &b.Blob, "public": &b.Public} {
+	for name, to := range map[string]*[]byte{"ephemeral": &u.Ephemeral, "package_key": &u.PackageKey, "blob": &u.Blob, "public": &u.Public} {
 		var err error
 		if *to, err = base64.StdEncoding.DecodeString(f.Secret(name)); err != nil || (len(*to) == 0 && name != "ephemeral") || len(*to) > hsm.MaxWrapped {
 			return httperr.Invalid("the form has no encrypted key: allow JavaScript for this page, or use \"keyferry keys import\" on the node")
 		}
 	}
 
-	fingerprint := syncpkg.Key{Public: b.Public}.Fingerprint()
+	fingerprint := syncpkg.Key{Public: u.Public}.Fingerprint()
 	if wanted := f.Text("original"); wanted != "" && wanted != fingerprint {
 		f.Fail("", "Nothing was imported, because the file has another key. Choose the original file of this key.")
 		return showImportKey(c, f)
 	}
 
 	store := func(n issuing.NewKey) (issuing.Created, error) {
-		b.NewKey = n
-		return c.Member.Issuing.Upload(c.Request().Context(), c.Caller(), slot, b)
+		u.NewKey = n
+		return c.Member.Issuing.Upload(c.Request().Context(), c.Caller(), slot, u)
 	}
-	certificates := ReadKeyCertificates(f.Secret("certificates"), b.Public)
-	i := keyImport{slot: slot, public: b.Public, certificates: certificates, others: f.Secret("others"), store: store, show: showImportKey}
+	certificates := ReadKeyCertificates(f.Secret("certificates"), u.Public)
+	i := keyImport{slot: slot, public: u.Public, certificates: certificates, others: f.Secret("others"), store: store, show: showImportKey}
 	if r := c.Member.Issuing.RemediesFor(slot, fingerprint, c.Member.Peers.Answers); r != nil && r.ImportOn != "" {
-		return i.runOriginal(c, f, b.NewKey, fingerprint, r)
+		return i.runOriginal(c, f, u.NewKey, fingerprint, r)
 	}
-	return i.run(c, f, b.NewKey)
+	return i.run(c, f, u.NewKey)
 }
 
 // A keyImport is what the imports of a key file and of a wrapped key have in common.
@@ -157,10 +157,10 @@ func (i keyImport) run(c *base.Call, f *base.Form, n issuing.NewKey) error {
 
 // uncertifiedKey reports whether an earlier import has stored this key but not its certificate, and returns the key. Importing the same file
 // again then adds the certificates, and the copy in escrow. The token must have the same public key under the same label, without a certificate.
-func uncertifiedKey(c *base.Call, slot string, b issuing.UploadedKey) (issuing.Created, bool) {
-	s, err := c.Member.Issuing.Status(c.Request().Context(), slot, syncpkg.Key{Public: b.Public}.Fingerprint())
+func uncertifiedKey(c *base.Call, slot string, u issuing.UploadedKey) (issuing.Created, bool) {
+	s, err := c.Member.Issuing.Status(c.Request().Context(), slot, syncpkg.Key{Public: u.Public}.Fingerprint())
 	return issuing.Created{Slot: slot, Node: s.Node, Label: s.Label, Fingerprint: s.Fingerprint},
-		err == nil && s.Label == hsm.Shown(b.Label) && len(s.Chain) == 0
+		err == nil && s.Label == hsm.Shown(u.Label) && len(s.Chain) == 0
 }
 
 // finishKeyImport stores the certificates of a key, and tells the user what in the file was not imported. others is the form field of that

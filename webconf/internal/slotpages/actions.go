@@ -53,7 +53,7 @@ type SlotActionView struct {
 	Uses     *usesView              // for "uses"
 	Test     slotTest               // for "test": the last result on this node
 	Unsaved  []unsavedOn            // for "deactivate": the keys that have no current backup
-	Leavings []slots.RemovalPreview // for "remove": what each selected node would lose
+	Removals []slots.RemovalPreview // for "remove": what each selected node would lose
 }
 
 type unsavedOn struct {
@@ -120,7 +120,7 @@ func showSlotAction(action string) func(*base.Call, *base.Form) error {
 		case "deactivate":
 			v.findUnsaved(c.Member.Backups.UnsavedOn)
 		case "remove":
-			v.Leavings = c.Member.Slots.Leavings(v.Label, v.selected())
+			v.Removals = c.Member.Slots.Leavings(v.Label, v.selected())
 		case "test":
 			v.findRunningTest(c)
 			if v.Here() != nil {

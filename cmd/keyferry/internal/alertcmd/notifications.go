@@ -50,16 +50,16 @@ func notificationsTable(o notify.Overview, row func(...any)) {
 	row()
 	row("RECIPIENT", "NODE", "KIND", "SENDS TO", "LAST ATTEMPT")
 	for _, r := range o.Recipients {
-		for _, out := range r.NodeRecipients {
+		for _, recipient := range r.NodeRecipients {
 			last := "none since the node started"
-			if out.Unusable != "" {
-				last = "not possible: " + out.Unusable
-			} else if out.Error != "" {
-				last = "failed at " + at(out.Failed) + ": " + out.Error
-			} else if !out.Delivered.IsZero() {
-				last = "delivered at " + at(out.Delivered)
+			if recipient.Unusable != "" {
+				last = "not possible: " + recipient.Unusable
+			} else if recipient.Error != "" {
+				last = "failed at " + at(recipient.Failed) + ": " + recipient.Error
+			} else if !recipient.Delivered.IsZero() {
+				last = "delivered at " + at(recipient.Delivered)
 			}
-			row(r.Name, out.Node, out.Kind, out.Where, last)
+			row(r.Name, recipient.Node, recipient.Kind, recipient.Where, last)
 		}
 
 		for _, node := range r.Offline {

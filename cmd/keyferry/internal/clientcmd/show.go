@@ -61,7 +61,7 @@ func signingShow(a *base.App) *cobra.Command {
 
 func showState(c signing.ClientStatus, row func(...any)) {
 	if c.State == signing.ClientClosed && c.InDoubt() {
-		row("State", "closed, "+signing.Suspension(c.Client))
+		row("State", "closed, "+signing.WhyClosed(c.Client))
 	} else {
 		row("State", cmp.Or(clientNote(c), strings.ReplaceAll(string(c.State), "-", " ")))
 	}

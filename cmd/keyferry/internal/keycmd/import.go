@@ -175,17 +175,17 @@ func readImport(a *base.App, c *cobra.Command, path, choice string, flags wrappe
 // sendKeyFile returns the sender that wraps a key from a file for the HSM.
 func sendKeyFile(a *base.App, key *keyfile.Key) keySender {
 	return func(ctx context.Context, slot string, n issuing.NewKey) (issuing.Created, error) {
-		b := issuing.UploadedKey{NewKey: n, Public: key.Public.DER()}
+		u := issuing.UploadedKey{NewKey: n, Public: key.Public.DER()}
 		if !a.Review.DryRun { // the token may have to create its transport key
 			to, err := api.GetTransportKey.Call(ctx, a.Client(), api.SlotRef{Slot: slot})
 			if err != nil {
 				return issuing.Created{}, err
 			}
-			if b.Carried, err = hsm.Carry(to.Transport, key.Private, b.Public); err != nil {
+			if u.Carried, err = hsm.Carry(to.Transport, key.Private, u.Public); err != nil {
 				return issuing.Created{}, err
 			}
 		}
-		return api.ImportKey.Call(ctx, a.Client(), api.ImportKeyRequest{SlotRef: api.SlotRef{Slot: slot}, UploadedKey: b})
+		return api.ImportKey.Call(ctx, a.Client(), api.ImportKeyRequest{SlotRef: api.SlotRef{Slot: slot}, UploadedKey: u})
 	}
 }
 

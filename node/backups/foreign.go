@@ -1,4 +1,4 @@
-// This file looks for backups that another cluster with the same ID has stored in a destination. The rules are in strangers_rules.go.
+// This file looks for backups that another cluster with the same ID has stored in a destination. The rules are in foreign_rules.go.
 
 package backups
 
@@ -18,20 +18,20 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
-// strangersKey is the record in store.Backups that has a backups.ForeignRecord for each destination.
-const strangersKey = "strangers"
+// foreignKey is the record in store.Backups that has a ForeignRecord for each destination.
+const foreignKey = "strangers"
 
-func (b *Backups) loadStrangers() {
-	records, err := store.Get[map[string]ForeignRecord](b.h.Store, store.Backups, strangersKey)
+func (b *Backups) loadForeign() {
+	records, err := store.Get[map[string]ForeignRecord](b.h.Store, store.Backups, foreignKey)
 	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		b.h.Log.Error("it is not known which backups in the destinations are of another cluster", "error", err)
 	}
-	b.strangers = map[string]ForeignRecord{}
-	maps.Copy(b.strangers, records)
+	b.foreign = map[string]ForeignRecord{}
+	maps.Copy(b.foreign, records)
 }
 
-// Strangers returns the backups of another cluster with the same ID, by the name of their destination.
-func (b *Backups) Strangers() map[string][]ForeignBackup {
+// ForeignBackups returns the backups of another cluster with the same ID, by the name of their destination.
+func (b *Backups) ForeignBackups() map[string][]ForeignBackup {
 	s := b.h.State()
 	majority := b.h.Cluster.Status().Quorum
 	b.mu.Lock()
@@ -39,7 +39,7 @@ func (b *Backups) Strangers() map[string][]ForeignBackup {
 
 	found := map[string][]ForeignBackup{}
 	for _, t := range b.all() {
-		r := b.strangers[t.Name]
+		r := b.foreign[t.Name]
 		if list := r.Current(s, majority, b.h.Now()); len(list) > 0 && r.Address == t.Address() {
 			found[t.Name] = list
 		}
@@ -47,11 +47,11 @@ func (b *Backups) Strangers() map[string][]ForeignBackup {
 	return found
 }
 
-// findStrangers updates the record of a target from its listing. The caller holds t.surveying.
-func (b *Backups) findStrangers(ctx context.Context, t *target, files []File) {
+// findForeign updates the record of a target from its listing. The caller holds t.surveying.
+func (b *Backups) findForeign(ctx context.Context, t *target, files []File) {
 	s := b.h.State()
 	b.mu.Lock()
-	before := b.strangers[t.Name]
+	before := b.foreign[t.Name]
 	b.mu.Unlock()
 	if s.IsRehearsal() || before.Ahead(s) {
 		return
@@ -82,8 +82,8 @@ func (b *Backups) findStrangers(ctx context.Context, t *target, files []File) {
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.strangers[t.Name] = r
-	if err := b.h.Store.Put(store.Backups, strangersKey, b.strangers); err != nil {
+	b.foreign[t.Name] = r
+	if err := b.h.Store.Put(store.Backups, foreignKey, b.foreign); err != nil {
 		b.h.Log.Error("it is not stored which backups in a destination are of another cluster", "destination", t.Name, "error", err)
 	}
 }

@@ -56,7 +56,7 @@ const (
 	maxListed     = 100 // names or addresses in one list
 )
 
-// A namePart is a field of Wanted in the subject.
+// A namePart is a field of CertificateSpec in the subject.
 type namePart struct {
 	field, displayName string
 	kind               certs.OID
@@ -64,18 +64,18 @@ type namePart struct {
 	text               *string
 }
 
-func (w *CertificateSpec) nameParts() []namePart {
+func (spec *CertificateSpec) nameParts() []namePart {
 	return []namePart{
-		{"country", "country", certs.Country, 2, &w.Country},
-		{"state", "state", certs.State, 128, &w.State},
-		{"locality", "city", certs.Locality, 128, &w.Locality},
-		{"organization", "organization", certs.Organization, 64, &w.Organization},
-		{"organizational_unit", "unit", certs.Unit, 64, &w.Unit},
-		{"common_name", "name", certs.CommonName, maxCommonName, &w.Name},
+		{"country", "country", certs.Country, 2, &spec.Country},
+		{"state", "state", certs.State, 128, &spec.State},
+		{"locality", "city", certs.Locality, 128, &spec.Locality},
+		{"organization", "organization", certs.Organization, 64, &spec.Organization},
+		{"organizational_unit", "unit", certs.Unit, 64, &spec.Unit},
+		{"common_name", "name", certs.CommonName, maxCommonName, &spec.Name},
 	}
 }
 
-// A listPart is a field of Wanted in an extension.
+// A listPart is a field of CertificateSpec in an extension.
 type listPart struct {
 	field string
 	list  certs.List
@@ -83,25 +83,25 @@ type listPart struct {
 	ca    bool // only CAs have it
 }
 
-func (w *CertificateSpec) listParts() []listPart {
+func (spec *CertificateSpec) listParts() []listPart {
 	return []listPart{
-		{"alternative_names", certs.Hosts, &w.Hosts, false},
-		{"permitted_names", certs.Permitted, &w.Permitted, true},
-		{"excluded_names", certs.Excluded, &w.Excluded, true},
-		{"policies", certs.PolicyIDs, &w.Policies, false},
-		{"crl_urls", certs.CRLs, &w.CRLs, false},
-		{"issuer_urls", certs.IssuerURLs, &w.IssuerURLs, false},
-		{"ocsp_urls", certs.OCSPURLs, &w.OCSPURLs, false},
+		{"alternative_names", certs.Hosts, &spec.Hosts, false},
+		{"permitted_names", certs.Permitted, &spec.Permitted, true},
+		{"excluded_names", certs.Excluded, &spec.Excluded, true},
+		{"policies", certs.PolicyIDs, &spec.Policies, false},
+		{"crl_urls", certs.CRLs, &spec.CRLs, false},
+		{"issuer_urls", certs.IssuerURLs, &spec.IssuerURLs, false},
+		{"ocsp_urls", certs.OCSPURLs, &spec.OCSPURLs, false},
 	}
 }
 
 // Removable returns the names that Terms.Remove accepts.
 func Removable() (fields []string) {
-	var w CertificateSpec
-	for _, p := range w.nameParts() {
+	var spec CertificateSpec
+	for _, p := range spec.nameParts() {
 		fields = append(fields, p.field)
 	}
-	for _, p := range w.listParts() {
+	for _, p := range spec.listParts() {
 		fields = append(fields, p.field)
 	}
 	return fields
@@ -110,21 +110,21 @@ func Removable() (fields []string) {
 // wantedBy returns the fields as a certificate has them.
 func wantedBy(c *certs.Certificate) CertificateSpec {
 	const day = 24 * 60 * 60 // seconds: a Duration does not reach the year 9999
-	w := wantedIn(c.Subject)
-	w.Use = useOf(c)
-	w.Days = max(1, int((c.NotAfter.Unix()-c.NotBefore.Unix()+day/2)/day))
-	for _, p := range w.listParts() {
+	spec := wantedIn(c.Subject)
+	spec.Use = useOf(c)
+	spec.Days = max(1, int((c.NotAfter.Unix()-c.NotBefore.Unix()+day/2)/day))
+	for _, p := range spec.listParts() {
 		*p.texts = p.list.Get(c.Extensions)
 	}
 	if c.IsCA() {
-		w.PathLength = new(c.Extensions.PathLength())
+		spec.PathLength = new(c.Extensions.PathLength())
 	}
-	return w
+	return spec
 }
 
 // wantedIn returns the fields of a subject as a form sends them back: trimmed, and without control characters.
-func wantedIn(n certs.Name) (w CertificateSpec) {
-	for _, p := range w.nameParts() {
+func wantedIn(n certs.Name) (spec CertificateSpec) {
+	for _, p := range spec.nameParts() {
 		*p.text = strings.TrimSpace(strings.Map(func(r rune) rune {
 			if unicode.IsControl(r) {
 				return -1
@@ -132,18 +132,18 @@ func wantedIn(n certs.Name) (w CertificateSpec) {
 			return r
 		}, n.Get(p.kind)))
 	}
-	return w
+	return spec
 }
 
 // edit changes an unsigned certificate where w differs from it, and checks only what changes: an existing certificate need not follow the
 // rules for new ones. was is the certificate's use so far, or "". pathLength is the default for a new CA.
-func (w CertificateSpec) edit(c *certs.Certificate, was string, pathLength int) error {
-	use, err := useNamed(cmp.Or(w.Use, was))
+func (spec CertificateSpec) edit(c *certs.Certificate, was string, pathLength int) error {
+	use, err := useNamed(cmp.Or(spec.Use, was))
 	if err != nil {
 		return err
 	}
 
-	for _, field := range w.Remove {
+	for _, field := range spec.Remove {
 		if !slices.Contains(Removable(), field) {
 			return fieldError{"remove", invalid("%.40q cannot be removed: choose from %s", field, strings.Join(Removable(), ", "))}
 		}
@@ -153,10 +153,10 @@ func (w CertificateSpec) edit(c *certs.Certificate, was string, pathLength int) 
 	if use.Name != was {
 		c.Extensions = withProfile(c.Extensions, use.Name, pathLength)
 	}
-	if err := w.editLists(c, before, use.Name == ForCA); err != nil {
+	if err := spec.editLists(c, before, use.Name == ForCA); err != nil {
 		return err
 	}
-	if err := w.editPathLength(c, before, use.Name == ForCA); err != nil {
+	if err := spec.editPathLength(c, before, use.Name == ForCA); err != nil {
 		return err
 	}
 	if (use.Name == ForCA && !c.IsCA()) || (use.Name == ForCA && c.Version == 1 && len(c.Extensions) > 0) { // a version 1 root has to say so now
@@ -167,11 +167,11 @@ func (w CertificateSpec) edit(c *certs.Certificate, was string, pathLength int) 
 	if use.Name == ForTLS && !c.Extensions.Has(certs.AlternativeNames) && (use.Name != was || len(before.Hosts) > 0) {
 		return fieldError{"alternative_names", invalid("enter at least one host name or IP address: programs compare the server's address with it")}
 	}
-	return w.editSubject(c, before)
+	return spec.editSubject(c, before)
 }
 
-func (w CertificateSpec) editLists(c *certs.Certificate, before CertificateSpec, ca bool) error {
-	for at, p := range w.listParts() {
+func (spec CertificateSpec) editLists(c *certs.Certificate, before CertificateSpec, ca bool) error {
+	for at, p := range spec.listParts() {
 		var texts []string
 		for _, text := range *p.texts {
 			if text = strings.TrimSpace(text); text != "" {
@@ -179,7 +179,7 @@ func (w CertificateSpec) editLists(c *certs.Certificate, before CertificateSpec,
 			}
 		}
 
-		switch removed := slices.Contains(w.Remove, p.field); {
+		switch removed := slices.Contains(spec.Remove, p.field); {
 		case removed && len(texts) > 0:
 			return fieldError{p.field, invalid("%s is both set and removed: leave out one of them", p.field)}
 		case !removed && len(texts) == 0, slices.Equal(texts, *before.listParts()[at].texts):
@@ -199,8 +199,8 @@ func (w CertificateSpec) editLists(c *certs.Certificate, before CertificateSpec,
 	return nil
 }
 
-func (w CertificateSpec) editPathLength(c *certs.Certificate, before CertificateSpec, ca bool) error {
-	switch n := w.PathLength; {
+func (spec CertificateSpec) editPathLength(c *certs.Certificate, before CertificateSpec, ca bool) error {
+	switch n := spec.PathLength; {
 	case n == nil || (before.PathLength != nil && *n == *before.PathLength):
 	case !ca:
 		return fieldError{"path_length", invalid("only a CA certificate has a path length: leave it empty")}
@@ -212,15 +212,15 @@ func (w CertificateSpec) editPathLength(c *certs.Certificate, before Certificate
 	return nil
 }
 
-func (w CertificateSpec) editSubject(c *certs.Certificate, before CertificateSpec) error {
-	for at, p := range w.nameParts() {
+func (spec CertificateSpec) editSubject(c *certs.Certificate, before CertificateSpec) error {
+	for at, p := range spec.nameParts() {
 		text := strings.TrimSpace(*p.text)
 		old := *before.nameParts()[at].text
 		if p.kind == certs.Country && text != old {
 			text = strings.ToUpper(text)
 		}
 
-		switch removed, n := slices.Contains(w.Remove, p.field), utf8.RuneCountInString(text); {
+		switch removed, n := slices.Contains(spec.Remove, p.field), utf8.RuneCountInString(text); {
 		case removed && text != "":
 			return fieldError{p.field, invalid("%s is both set and removed: leave out one of them", p.field)}
 		case text == old || (text == "" && !removed):
@@ -240,15 +240,15 @@ func (w CertificateSpec) editSubject(c *certs.Certificate, before CertificateSpe
 }
 
 // lifetime returns the days for which a certificate is to be valid. old is the one that it renews, or nil.
-func (w CertificateSpec) lifetime(use string, old *certs.Certificate) (int, error) {
+func (spec CertificateSpec) lifetime(use string, old *certs.Certificate) (int, error) {
 	if old != nil {
-		if before := wantedBy(old); w.Days == before.Days || (w.Days == 0 && use == before.Use) {
+		if before := wantedBy(old); spec.Days == before.Days || (spec.Days == 0 && use == before.Use) {
 			return before.Days, nil
 		}
 	}
-	if w.Days < 0 || w.Days > maxDays {
+	if spec.Days < 0 || spec.Days > maxDays {
 		return 0, fieldError{"days", invalid("a certificate is valid for 1 to %d days", maxDays)}
 	}
 	u, err := useNamed(use)
-	return cmp.Or(w.Days, u.Days), err
+	return cmp.Or(spec.Days, u.Days), err
 }

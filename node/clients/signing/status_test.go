@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-func TestStanding(t *testing.T) {
+func TestClientStatus(t *testing.T) {
 	now := time.Now()
 	s := &state.State{Nodes: map[string]model.Node{"one": {}, "two": {}, "spare": {}},
 		Slots: map[string]model.Slot{"ca": {Seats: map[string]model.Seat{"one": {}, "two": {}}}}}
@@ -78,7 +78,7 @@ func TestSuspensionSaysWhyAClientIsClosed(t *testing.T) {
 		"its period ended":                         {Time: created.Add(time.Hour)},
 	} {
 		c := model.Client{Created: created, Closed: true, ClosedByEvent: model.OnPurpose, OpenUntil: by.Time, Switched: by}
-		if got := Suspension(c); !strings.Contains(got, want) {
+		if got := WhyClosed(c); !strings.Contains(got, want) {
 			t.Errorf("%q lacks %q", got, want)
 		}
 	}

@@ -46,7 +46,7 @@ func secret(t *testing.T, content string) string {
 
 func newPlace(t *testing.T, s DestinationConfig) Destination {
 	t.Helper()
-	p, err := s.place(nil)
+	p, err := s.destination(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +197,7 @@ func serveSFTP(raw net.Conn, config *ssh.ServerConfig, files sftp.Handlers) {
 }
 
 // A backup on another machine counts only after it has been read back, and no file is replaced.
-func TestPlaces(t *testing.T) {
+func TestDestinations(t *testing.T) {
 	defer func(most time.Duration) { stallTimeout = most }(stallTimeout)
 	b, m := fixture(t)
 	for kind, settings := range map[string]func(*testing.T, *fault, <-chan struct{}) DestinationConfig{"s3": s3Settings, "sftp": sftpSettings} {
@@ -299,7 +299,7 @@ func TestSettings(t *testing.T) {
 	server := DestinationConfig{SFTP: "sftp://backup@nas.example/keyferry", KeyFile: "/etc/keyferry/nas",
 		HostKey: string(ssh.MarshalAuthorizedKey(host.PublicKey()))}
 	for _, good := range []DestinationConfig{s3, server, {Directory: "/mnt/nas"}} {
-		if _, err := good.place(nil); err != nil {
+		if _, err := good.destination(nil); err != nil {
 			t.Errorf("%+v: %v", good, err)
 		}
 	}
@@ -317,7 +317,7 @@ func TestSettings(t *testing.T) {
 		"nobody":          change(server, func(s *DestinationConfig) { s.SFTP = "sftp://nas.example/keyferry" }),
 		"key of no place": {Directory: "/mnt/nas", KeyFile: "/etc/key"},
 	} {
-		if _, err := bad.place(nil); err == nil || strings.Contains(err.Error(), "secret@") {
+		if _, err := bad.destination(nil); err == nil || strings.Contains(err.Error(), "secret@") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

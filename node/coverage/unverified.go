@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
-// UnverifiedReasonOf returns the doubt that a node has reported about a key's identity. Older programs report none: they trusted the ID.
+// UnverifiedReasonOf returns why a node has reported a key as unverified. Older programs report none: they trusted the ID.
 func UnverifiedReasonOf(h model.Held) (d hsm.UnverifiedReason, reported bool) {
 	code, reported := h.UnverifiedReason()
 	return hsm.UnverifiedReason{Code: hsm.UnverifiedCode(code)}, reported

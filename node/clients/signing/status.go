@@ -91,7 +91,7 @@ func StatusOf(s *state.State, c model.Client, now time.Time) ClientStatus {
 	return v
 }
 
-// Among returns the standing if only some nodes are online. The others are not reached, whatever they last reported.
+// Among returns the status if only some nodes are online. The others are not reached, whatever they last reported.
 func (v ClientStatus) Among(online func(node string) bool) ClientStatus {
 	v.Nodes = slices.Clone(v.Nodes)
 	for i, n := range v.Nodes {
@@ -118,7 +118,7 @@ func (v ClientStatus) Reached() (nodes []string) {
 	return nodes
 }
 
-// Statuses is Clients with the standing of each.
+// Statuses is Clients with the status of each.
 func (s *Signing) Statuses() []ClientStatus {
 	state := s.h.State()
 	now := s.h.Now()
@@ -160,8 +160,8 @@ func RightWarnings(s *state.State, c model.Client) (list []string) {
 	return list
 }
 
-// Suspension says why a closed client cannot use keys, and what to do. It begins with "because".
-func Suspension(c model.Client) string {
+// WhyClosed says why a closed client cannot use keys, and what to do. It begins with "because".
+func WhyClosed(c model.Client) string {
 	switch c.ClosingEvent() {
 	case model.OnPurpose:
 		if c.Switched.By == "" {

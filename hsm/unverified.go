@@ -8,10 +8,10 @@ type UnverifiedReason struct {
 	Detail string // the module's error, if that helps
 }
 
-// UnverifiedCode is the kind of a Doubt. Nodes exchange the numbers, so one that is no longer used stays reserved.
+// UnverifiedCode is the kind of an UnverifiedReason. Nodes exchange the numbers, so one that is no longer used stays reserved.
 type UnverifiedCode int
 
-// The kinds of doubt; 0 is none.
+// The kinds of reasons; 0 is none.
 const (
 	UnverifiedPublic UnverifiedCode = 1 // no public key on the token matches the private key
 	UnverifiedUnable UnverifiedCode = 2 // the key allows no operation that could verify it
@@ -34,17 +34,17 @@ var unverifiedTexts = map[UnverifiedCode]string{
 	UnverifiedTwins:  "other keys of its token have the same ID and label, and nothing else tells them apart: give them different labels with the tools of your HSM",
 }
 
-// String describes the doubt and its remedy. It is empty if there is no doubt.
-func (d UnverifiedReason) String() string {
-	if d.Code == 0 {
+// String describes the reason and its remedy. It is empty if the key is verified.
+func (r UnverifiedReason) String() string {
+	if r.Code == 0 {
 		return ""
 	}
-	text, ok := unverifiedTexts[d.Code]
+	text, ok := unverifiedTexts[r.Code]
 	if !ok {
-		text = fmt.Sprintf("it is not certain which key this is (%d)", d.Code)
+		text = fmt.Sprintf("it is not certain which key this is (%d)", r.Code)
 	}
-	if d.Detail != "" {
-		text += " (" + d.Detail + ")"
+	if r.Detail != "" {
+		text += " (" + r.Detail + ")"
 	}
 	return text
 }

@@ -8,9 +8,9 @@ import (
 )
 
 func TestKeysOfRemovedTokensAreNoted(t *testing.T) {
-	former := model.RemovedParts{Keys: map[string]model.RemovedKey{
+	removed := model.RemovedParts{Keys: map[string]model.RemovedKey{
 		"a": {Label: "issuing"}, "b": {Label: "deleted", Deleted: true}, "c": {Label: "vanished"}, "d": {Label: "back"}}}
-	s := &state.State{Slots: map[string]model.Slot{"ca": {Label: "ca", Removed: former}, "web": {Label: "web"}},
+	s := &state.State{Slots: map[string]model.Slot{"ca": {Label: "ca", Removed: removed}, "web": {Label: "web"}},
 		Vanished: map[string]model.Vanished{"c ca": {Slot: "ca", Key: model.Held{Fingerprint: "c"}}},
 		Keys:     map[string]map[string]model.Inventory{"ca": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"d": {Fingerprint: "d"}})}}}
 

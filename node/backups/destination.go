@@ -18,7 +18,7 @@ import (
 	"github.com/keyferry/keyferry/internal/files"
 )
 
-// A Destination is a destination for backups. A backup counts once it has been read back and compared. No file is ever replaced,
+// A Destination stores backups. A backup counts once it has been read back and compared. No file is ever replaced,
 // and only directories are pruned, so other destinations need no permission to delete.
 type Destination interface {
 	Put(ctx context.Context, from io.ReaderAt, size int64, m backup.Manifest) error
@@ -47,17 +47,17 @@ type DestinationConfig struct {
 
 // Check reports what is wrong with the settings. It connects to nothing.
 func (t DestinationConfig) Check() error {
-	_, err := t.place(nil)
+	_, err := t.destination(nil)
 	return err
 }
 
 // CheckFiles reads the credentials and certificates of a server as a backup does. It connects to nothing.
 func (t DestinationConfig) CheckFiles() error {
-	place, err := t.place(nil)
+	dest, err := t.destination(nil)
 	if err != nil {
 		return err
 	}
-	switch p := place.(type) {
+	switch p := dest.(type) {
 	case *objectStore:
 		_, err = p.client()
 	case *sftpServer:
@@ -66,9 +66,9 @@ func (t DestinationConfig) CheckFiles() error {
 	return err
 }
 
-// place returns the destination. It opens no connection or file, so that a bad destination cannot prevent a start. write becomes
+// destination returns the destination. It opens no connection or file, so that a bad destination cannot prevent a start. write becomes
 // Directory.Write.
-func (t DestinationConfig) place(write func(place string, write func() error) error) (Destination, error) {
+func (t DestinationConfig) destination(write func(place string, write func() error) error) (Destination, error) {
 	set := 0
 	for _, where := range []string{t.Directory, t.S3, t.SFTP} {
 		if where != "" {
@@ -94,7 +94,7 @@ func (t DestinationConfig) place(write func(place string, write func() error) er
 	return inDirectory{Directory{Path: t.Directory, Write: write}}, nil
 }
 
-// inDirectory is a Directory as a Place.
+// inDirectory is a Directory as a Destination.
 type inDirectory struct{ Directory }
 
 func (d inDirectory) Put(_ context.Context, from io.ReaderAt, size int64, m backup.Manifest) error {

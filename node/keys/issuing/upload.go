@@ -62,34 +62,34 @@ func (i *Issuing) receiver(ctx context.Context, slot string) (tokens.TransportKe
 }
 
 // key validates b and returns the key to create on the token. An original gets its names later, from its slot.
-func (b UploadedKey) key(original bool) (hsm.Key, error) {
-	public, err := pubkey.Parse(b.Public)
+func (u UploadedKey) key(original bool) (hsm.Key, error) {
+	public, err := pubkey.Parse(u.Public)
 	if err != nil || public.Type == pubkey.X25519 {
 		return hsm.Key{}, invalid("only RSA, EC, Ed25519 and ML-DSA keys can be imported")
 	}
-	if b.Decrypt && public.Type != pubkey.RSA && public.Type != pubkey.EC {
+	if u.Decrypt && public.Type != pubkey.RSA && public.Type != pubkey.EC {
 		return hsm.Key{}, invalid("%s keys only sign: import the key without decryption", public.Type)
 	}
 	if public.Type == pubkey.RSA && public.Bits < 2048 {
 		return hsm.Key{}, invalid("this RSA key has %d bits, which is not secure any more: create a new key", public.Bits)
 	}
 
-	id, err := b.checkNames()
+	id, err := u.checkNames()
 	if err != nil && !original {
 		return hsm.Key{}, err
 	}
 
-	key := hsm.Key{Class: hsm.PrivateKey, Type: public.Type, Bits: public.Bits, Curve: public.Curve, ID: id, Label: b.Label, Public: b.Public,
+	key := hsm.Key{Class: hsm.PrivateKey, Type: public.Type, Bits: public.Bits, Curve: public.Curve, ID: id, Label: u.Label, Public: u.Public,
 		Usage: hsm.UseSign, Sensitive: true, Extractable: true,
-		PublicObject: true, PublicUsage: hsm.UseVerify, PublicStored: hsm.Stored{ID: id, Label: b.Label}}
-	if b.Decrypt {
+		PublicObject: true, PublicUsage: hsm.UseVerify, PublicStored: hsm.Stored{ID: id, Label: u.Label}}
+	if u.Decrypt {
 		key.Usage |= decryptUsage(public.Type)
 	}
-	if b.Decrypt && public.Type == pubkey.RSA {
+	if u.Decrypt && public.Type == pubkey.RSA {
 		key.PublicUsage |= hsm.UseEncrypt | hsm.UseWrap
 	}
-	if !b.Uncertified {
-		key.PublicStored.Subject, _ = asn1.Marshal(pkix.Name{CommonName: clipped(b.Label, maxCommonName)}.ToRDNSequence()) // see markAwaitingCertificate
+	if !u.Uncertified {
+		key.PublicStored.Subject, _ = asn1.Marshal(pkix.Name{CommonName: clipped(u.Label, maxCommonName)}.ToRDNSequence()) // see markAwaitingCertificate
 	}
 	return key, nil
 }
@@ -106,9 +106,9 @@ func (n NewKey) checkNames() ([]byte, error) {
 }
 
 // unwrap unwraps the key in the token, which proves there that it matches the public key.
-func (b UploadedKey) unwrap(ctx context.Context, token *hsm.Token, transport tokens.TransportKey, key hsm.Key) error {
-	opened, err := token.Import(ctx, hsm.Envelope{Transport: transport.Ref, Ephemeral: b.Ephemeral,
-		Context: hsm.CarriedContext(transport.Public, b.Ephemeral, b.Public), PackageKey: b.PackageKey, Scheme: transport.Scheme})
+func (u UploadedKey) unwrap(ctx context.Context, token *hsm.Token, transport tokens.TransportKey, key hsm.Key) error {
+	opened, err := token.Import(ctx, hsm.Envelope{Transport: transport.Ref, Ephemeral: u.Ephemeral,
+		Context: hsm.CarriedContext(transport.Public, u.Ephemeral, u.Public), PackageKey: u.PackageKey, Scheme: transport.Scheme})
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (b UploadedKey) unwrap(ctx context.Context, token *hsm.Token, transport tok
 
 	challenge := make([]byte, 32)
 	rand.Read(challenge)
-	arrived, err := opened.Unwrap(ctx, challenge, []hsm.Incoming{{Key: key, Blob: b.Blob}})
+	arrived, err := opened.Unwrap(ctx, challenge, []hsm.Incoming{{Key: key, Blob: u.Blob}})
 	if err == nil && arrived[0].Err != nil { // not a nil *hsm.Error
 		err = arrived[0].Err
 	}
@@ -138,16 +138,16 @@ func (i *Issuing) review(ctx context.Context, slot string, act acts.Act) error {
 
 // Upload imports a private key from a file into this node's token, which verifies it against the announced public key. If the slot has
 // the key but cannot copy it, the file is its original, and needs no label: see original.go.
-func (i *Issuing) Upload(ctx context.Context, caller callers.Caller, slot string, b UploadedKey) (Created, error) {
-	_, original := i.originalOf(slot, b.Public)
-	key, err := b.key(original)
+func (i *Issuing) Upload(ctx context.Context, caller callers.Caller, slot string, u UploadedKey) (Created, error) {
+	_, original := i.originalOf(slot, u.Public)
+	key, err := u.key(original)
 	if err != nil {
 		return Created{}, err
 	}
 
-	return i.upload(ctx, caller, slot, b.NewKey, key, "from a file", func(token *hsm.Token) (storeFunc, error) {
+	return i.upload(ctx, caller, slot, u.NewKey, key, "from a file", func(token *hsm.Token) (storeFunc, error) {
 		transport, err := i.receiver(ctx, slot)
-		return func(ctx context.Context, key hsm.Key) error { return b.unwrap(ctx, token, transport, key) }, err
+		return func(ctx context.Context, key hsm.Key) error { return u.unwrap(ctx, token, transport, key) }, err
 	})
 }
 

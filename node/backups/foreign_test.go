@@ -44,14 +44,14 @@ func TestStrangerIsFoundInEachKindOfDestination(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		around := Deps{Dir: dir, Targets: []DestinationConfig{target}}
-		b := New(&fixed, around)
+		deps := Deps{Dir: dir, Destinations: []DestinationConfig{target}}
+		b := New(&fixed, deps)
 		if !b.survey(t.Context(), b.all()[0]) {
 			t.Fatalf("%s cannot be listed", name)
 		}
 
 		// A restarted node knows it before its first survey.
-		if found := New(&fixed, around).Strangers()[name]; len(found) != 1 || found[0].Name != m.FileName() || found[0].Point.Node != m.Node {
+		if found := New(&fixed, deps).ForeignBackups()[name]; len(found) != 1 || found[0].Name != m.FileName() || found[0].Point.Node != m.Node {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

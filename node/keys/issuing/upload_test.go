@@ -18,8 +18,8 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
-// TestBring imports private keys that were wrapped elsewhere, and none that is not what was said of it.
-func TestBring(t *testing.T) {
+// TestUpload imports private keys that were wrapped elsewhere, and none that is not what was said of it.
+func TestUpload(t *testing.T) {
 	t.Parallel()
 	i, token := newIssuing(t)
 	if _, err := i.Receiver(t.Context(), "CA"); err == nil || !acts.IsRefusal(err) {
@@ -40,14 +40,14 @@ func TestBring(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := UploadedKey{NewKey: NewKey{Label: label}}
-		if b.Public, err = x509.MarshalPKIXPublicKey(said.Public()); err != nil {
+		u := UploadedKey{NewKey: NewKey{Label: label}}
+		if u.Public, err = x509.MarshalPKIXPublicKey(said.Public()); err != nil {
 			t.Fatal(err)
 		}
-		if b.Carried, err = hsm.Carry(transport, private, b.Public); err != nil {
+		if u.Carried, err = hsm.Carry(transport, private, u.Public); err != nil {
 			t.Fatal(err)
 		}
-		return b
+		return u
 	}
 
 	ec, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)

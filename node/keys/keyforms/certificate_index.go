@@ -16,15 +16,15 @@ import (
 
 // A CertificateIndex indexes the certificates of a token, which are looked up repeatedly.
 type CertificateIndex struct {
-	all       []shelved
-	byRef     map[hsm.Ref]*shelved
-	byID      map[string][]*shelved
-	bySubject map[string][]*shelved
+	all       []indexedCertificate
+	byRef     map[hsm.Ref]*indexedCertificate
+	byID      map[string][]*indexedCertificate
+	bySubject map[string][]*indexedCertificate
 	keys      map[string]bool // public keys of the private keys on the token
 }
 
-// A shelved is a certificate in a Shelf, with its parsed fields.
-type shelved struct {
+// An indexedCertificate is a certificate in a CertificateIndex, with its parsed fields.
+type indexedCertificate struct {
 	hsm.Certificate
 	*parsed
 }
@@ -54,25 +54,29 @@ func NewCertificateIndex(o hsm.Objects) *CertificateIndex { return (*Certificate
 
 // Next is NewCertificateIndex for a later listing of the token. It parses only the certificates that s lacks, because parsing thousands takes longer
 // than copying a key. s may be nil.
-func (s *CertificateIndex) Next(o hsm.Objects) *CertificateIndex {
-	var known map[hsm.Ref]*shelved
-	if s != nil {
-		known = s.byRef
+func (x *CertificateIndex) Next(o hsm.Objects) *CertificateIndex {
+	var known map[hsm.Ref]*indexedCertificate
+	if x != nil {
+		known = x.byRef
 	}
 
 	n := len(o.Certificates)
-	next := &CertificateIndex{all: make([]shelved, n), byRef: make(map[hsm.Ref]*shelved, n), byID: make(map[string][]*shelved, n)}
+	next := &CertificateIndex{
+		all:   make([]indexedCertificate, n),
+		byRef: make(map[hsm.Ref]*indexedCertificate, n),
+		byID:  make(map[string][]*indexedCertificate, n),
+	}
 	for i, c := range o.Certificates {
 		one := &next.all[i]
 		if was := known[c.Ref]; was != nil && bytes.Equal(was.DER, c.DER) {
-			*one = shelved{c, was.parsed}
+			*one = indexedCertificate{c, was.parsed}
 		} else {
-			*one = shelved{c, parse(c.DER)}
+			*one = indexedCertificate{c, parse(c.DER)}
 		}
 		next.byRef[c.Ref], next.byID[string(c.ID)] = one, append(next.byID[string(c.ID)], one)
 	}
 
-	next.bySubject = make(map[string][]*shelved, n)
+	next.bySubject = make(map[string][]*indexedCertificate, n)
 	next.keys = make(map[string]bool, len(o.Keys))
 	for i := range o.Keys {
 		next.keys[string(o.Keys[i].Public)] = true
@@ -86,16 +90,16 @@ func (s *CertificateIndex) Next(o hsm.Objects) *CertificateIndex {
 
 // Of returns the certificates that go with a private key: those with its CKA_ID, unless they certify another key of the token, and
 // the authorities above them.
-func (s *CertificateIndex) Of(k hsm.Key) (certificates []hsm.Certificate) {
+func (x *CertificateIndex) Of(k hsm.Key) (certificates []hsm.Certificate) {
 	if k.Class != hsm.PrivateKey {
 		return nil
 	}
 
-	list := make([]*shelved, 0, 8)
-	for _, c := range s.byID[string(k.ID)] {
+	list := make([]*indexedCertificate, 0, 8)
+	for _, c := range x.byID[string(k.ID)] {
 		own := c.public != "" && c.public == string(k.Public)
 		// A certificate that is not for this key needs an ID that is not empty, and must not be for another key of the token.
-		if own || (len(k.ID) > 0 && (c.public == "" || !s.keys[c.public])) {
+		if own || (len(k.ID) > 0 && (c.public == "" || !x.keys[c.public])) {
 			list = append(list, c)
 		}
 	}
@@ -105,8 +109,8 @@ func (s *CertificateIndex) Of(k hsm.Key) (certificates []hsm.Certificate) {
 		if list[i].root {
 			continue
 		}
-		for _, issuer := range s.bySubject[list[i].issuer] {
-			if !slices.ContainsFunc(list, func(c *shelved) bool { return bytes.Equal(c.DER, issuer.DER) }) {
+		for _, issuer := range x.bySubject[list[i].issuer] {
+			if !slices.ContainsFunc(list, func(c *indexedCertificate) bool { return bytes.Equal(c.DER, issuer.DER) }) {
 				list = append(list, issuer)
 			}
 		}
@@ -119,21 +123,21 @@ func (s *CertificateIndex) Of(k hsm.Key) (certificates []hsm.Certificate) {
 }
 
 // misfiled returns, by public key, the certificates of the token's keys that are stored under an ID which no key has.
-func (s *CertificateIndex) misfiled(o hsm.Objects) map[string][]hsm.Certificate {
-	if len(s.all) == 0 {
+func (x *CertificateIndex) misfiled(o hsm.Objects) map[string][]hsm.Certificate {
+	if len(x.all) == 0 {
 		return nil
 	}
 
-	taken := make(map[*shelved]bool, len(s.all))
+	taken := make(map[*indexedCertificate]bool, len(x.all))
 	list := map[string][]hsm.Certificate{}
 	for i := range o.Keys {
-		for _, c := range s.byID[string(o.Keys[i].ID)] {
+		for _, c := range x.byID[string(o.Keys[i].ID)] {
 			taken[c] = true
 		}
 	}
 
-	for i := range s.all {
-		if c := &s.all[i]; !taken[c] && c.public != "" && s.keys[c.public] {
+	for i := range x.all {
+		if c := &x.all[i]; !taken[c] && c.public != "" && x.keys[c.public] {
 			list[c.public] = append(list[c.public], c.Certificate)
 		}
 	}
