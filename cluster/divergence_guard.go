@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/keyferry/keyferry/cluster/link"
 )
 
 // A gatekeeper is a Transport that filters the messages which Raft receives, and refuses those that would harm this node. Histories can
 // begin to differ while a connection is open, so comparing them before each connection (divergence.go) is not enough.
 type gatekeeper struct {
-	Transport
+	link.Transport
 	cluster *Cluster
 
 	passed        chan raft.RPC // the messages that Raft consumes
@@ -19,7 +20,7 @@ type gatekeeper struct {
 	begun, closes sync.Once // start filter, and close closed
 }
 
-func (c *Cluster) guard(t Transport) *gatekeeper {
+func (c *Cluster) guard(t link.Transport) *gatekeeper {
 	return &gatekeeper{Transport: t, cluster: c, passed: make(chan raft.RPC), answered: make(chan raft.RPC, 1), closed: make(chan struct{})}
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
@@ -43,11 +44,11 @@ func (c *Cluster) serveForward(w http.ResponseWriter, r *http.Request) {
 	} else {
 		ctx, cancel := context.WithTimeout(r.Context(), proposeTimeout)
 		defer cancel()
-		answer = c.Answer(ctx, PeerOf(r), request)
+		answer = c.Answer(ctx, link.PeerOf(r), request)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if err := json.NewEncoder(w).Encode(answer); err != nil {
-		c.log.Warn("a forwarded command was carried out, but the answer was not taken", "node", PeerOf(r), "error", err)
+		c.log.Warn("a forwarded command was carried out, but the answer was not taken", "node", link.PeerOf(r), "error", err)
 	}
 }
 
@@ -63,7 +64,7 @@ func (l *Link) Forward(ctx context.Context, node string, r Request) (Answer, err
 	}
 	response, err := l.Client().Do(request)
 	if err != nil {
-		if _, dialing := errors.AsType[*DialError](err); dialing {
+		if _, dialing := errors.AsType[*link.DialError](err); dialing {
 			return Answer{}, model.Errorf(model.NoLeader, "%v", err)
 		}
 		return Answer{}, model.Errorf(model.Uncertain,

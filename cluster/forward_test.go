@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
 	"github.com/keyferry/keyferry/cluster/model"
 )
@@ -18,8 +19,8 @@ func TestForwardOverLink(t *testing.T) {
 	var answer string
 	status := http.StatusOK
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodPost || r.URL.Path != ForwardPath || PeerOf(r) != "node1" {
-			t.Errorf("%s %s from %q", r.Method, r.URL, PeerOf(r))
+		if r.Method != http.MethodPost || r.URL.Path != ForwardPath || link.PeerOf(r) != "node1" {
+			t.Errorf("%s %s from %q", r.Method, r.URL, link.PeerOf(r))
 		}
 		if strings.HasPrefix(answer, "break") {
 			panic(http.ErrAbortHandler)

@@ -48,8 +48,8 @@ func joinable(t *testing.T, joins http.Handler) (address, fingerprint string) {
 
 func TestJoin(t *testing.T) {
 	address, want := joinable(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if PeerOf(r) != "" {
-			t.Errorf("a joining node is taken for %q", PeerOf(r))
+		if link.PeerOf(r) != "" {
+			t.Errorf("a joining node is taken for %q", link.PeerOf(r))
 		}
 		io.WriteString(w, "welcome to "+r.URL.Path)
 	}))
@@ -98,7 +98,7 @@ func TestJoinClientChecksItsArguments(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = linktest.Get(client, "https://member/")
-	if dial, ok := errors.AsType[*DialError](err); !ok || dial.Address != "127.0.0.1:1" {
+	if dial, ok := errors.AsType[*link.DialError](err); !ok || dial.Address != "127.0.0.1:1" {
 		t.Errorf("error %v", err)
 	}
 	if _, err := linktest.Get(client, "http://member/"); err == nil {

@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"net/http"
-	"net/url"
 
 	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -13,7 +11,7 @@ import (
 type Link struct{ *link.Link }
 
 // NewLink makes a link. It can dial at once, and accepts connections with Serve.
-func NewLink(cfg LinkConfig) (*Link, error) {
+func NewLink(cfg link.Config) (*Link, error) {
 	if err := cmp.Or(model.CheckClusterID(cfg.Cluster), model.CheckNodeName(cfg.Node)); err != nil {
 		return nil, err
 	}
@@ -22,22 +20,3 @@ func NewLink(cfg LinkConfig) (*Link, error) {
 	}
 	return &Link{link.New(cfg)}, nil
 }
-
-// Names of package link that this package had in d1c7674.
-type (
-	DialError  = link.DialError
-	LinkConfig = link.Config
-	Transport  = link.Transport
-)
-
-// ErrApart is link.ErrApart.
-var ErrApart = link.ErrApart
-
-// PeerOf is link.PeerOf.
-func PeerOf(r *http.Request) string { return link.PeerOf(r) }
-
-// NodeURI is link.NodeURI.
-func NodeURI(cluster, node string) *url.URL { return link.NodeURI(cluster, node) }
-
-// NodeHostURI is link.NodeHostURI.
-func NodeHostURI(cluster, node string) *url.URL { return link.NodeHostURI(cluster, node) }

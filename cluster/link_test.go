@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
 	"github.com/keyferry/keyferry/cluster/model"
 )
@@ -13,7 +14,7 @@ import (
 // linked makes a link for node, which presents leaf.
 func linked(t *testing.T, f *linktest.Fabric, node string, leaf *tls.Certificate) *Link {
 	t.Helper()
-	l, err := NewLink(LinkConfig{Cluster: "c1", Node: node, Owners: f.Owners, Address: f.Address, Admit: f.Admit,
+	l, err := NewLink(link.Config{Cluster: "c1", Node: node, Owners: f.Owners, Address: f.Address, Admit: f.Admit,
 		Certificate: func() (*tls.Certificate, error) { return leaf, nil }})
 	if err != nil {
 		t.Fatal(err)
@@ -31,15 +32,15 @@ func served(t *testing.T, f *linktest.Fabric, node string, leaf *tls.Certificate
 func TestNewLinkNeedsAll(t *testing.T) {
 	f := linktest.NewFabric(t)
 	leaf := f.Identity("node1").NewLeaf(t, "node1", nil)
-	good := LinkConfig{Cluster: "c1", Node: "node1", Owners: f.Owners,
+	good := link.Config{Cluster: "c1", Node: "node1", Owners: f.Owners,
 		Certificate: func() (*tls.Certificate, error) { return leaf, nil }, Address: f.Address, Admit: f.Admit}
-	for _, spoil := range []func(*LinkConfig){
-		func(c *LinkConfig) { c.Cluster = "" },
-		func(c *LinkConfig) { c.Node = "NODE" },
-		func(c *LinkConfig) { c.Owners = nil },
-		func(c *LinkConfig) { c.Certificate = nil },
-		func(c *LinkConfig) { c.Address = nil },
-		func(c *LinkConfig) { c.Admit = nil },
+	for _, spoil := range []func(*link.Config){
+		func(c *link.Config) { c.Cluster = "" },
+		func(c *link.Config) { c.Node = "NODE" },
+		func(c *link.Config) { c.Owners = nil },
+		func(c *link.Config) { c.Certificate = nil },
+		func(c *link.Config) { c.Address = nil },
+		func(c *link.Config) { c.Admit = nil },
 	} {
 		bad := good
 		spoil(&bad)

@@ -16,7 +16,7 @@ import (
 // after each failure, up to 10 s, so a node that was away for minutes would wait as long for what it missed. It
 // sees no failures here, and so makes no pauses.
 type patient struct {
-	Transport
+	link.Transport
 	cluster *Cluster
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
 
@@ -197,7 +198,7 @@ func TestFollowerSeesItsChange(t *testing.T) {
 // A message is sent again only where it went into an old connection.
 func TestFresh(t *testing.T) {
 	old := fmt.Errorf("write: %w", syscall.EPIPE)
-	refused := &DialError{Node: "node2", Address: "", Err: syscall.ECONNREFUSED}
+	refused := &link.DialError{Node: "node2", Address: "", Err: syscall.ECONNREFUSED}
 	for _, c := range []struct {
 		answers []error
 		want    error

@@ -15,6 +15,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/link/linktest"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/samples"
@@ -40,7 +41,7 @@ func newStation(t *testing.T, f *linktest.Fabric, dir, name string, bootstrap bo
 	}
 	identity := f.Identity(name)
 	leaf := identity.NewLeaf(t, name, nil)
-	link, err := NewLink(LinkConfig{
+	link, err := NewLink(link.Config{
 		Cluster: "c1", Node: name, Owners: f.Owners,
 		Certificate: func() (*tls.Certificate, error) { return leaf, nil },
 		Address: func(node string) (string, error) {

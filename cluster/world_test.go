@@ -127,7 +127,7 @@ func (w *world) start(name string, bootstrap bool) *member {
 	if w.watch {
 		forward = watcher{forwarder{w, name}}
 	}
-	another := func() Transport { // others are connected to it when they start
+	another := func() link.Transport { // others are connected to it when they start
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		m.transport = newTransport(name)

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/domains"
 )
@@ -16,7 +16,7 @@ func (p *Peers) serveDomain(w http.ResponseWriter, r *http.Request) {
 		acts.Respond(w, http.StatusBadRequest, domains.TakeResponse{Error: "the request cannot be read"})
 		return
 	}
-	wrapped, err := p.m.Domains.Give(r.Context(), cluster.PeerOf(r), q)
+	wrapped, err := p.m.Domains.Give(r.Context(), link.PeerOf(r), q)
 	if err != nil {
 		// The request was understood, and the refusal is its answer. The asking node ignores the status, and reads Error.
 		acts.Respond(w, http.StatusOK, domains.TakeResponse{Error: err.Error()})

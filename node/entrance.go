@@ -184,7 +184,7 @@ func (e *Entrance) Look(ctx context.Context, address string) (string, error) {
 		return "", err
 	}
 	f, err := cluster.FetchFingerprint(ctx, address)
-	if _, dialed := errors.AsType[*cluster.DialError](err); dialed {
+	if _, dialed := errors.AsType[*link.DialError](err); dialed {
 		if errors.Is(err, link.ErrWebPort) {
 			return "", acts.Refuse("%w", err)
 		}

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/identity"
 )
@@ -46,9 +46,9 @@ func Unnamed(n model.Node) string {
 // leafURI names the node in a TLS certificate under pic.
 func (n *Node) leafURI(clusterID string, pic *x509.Certificate) *url.URL {
 	if identity.Limited(pic) {
-		return cluster.NodeHostURI(clusterID, n.cfg.Name)
+		return link.NodeHostURI(clusterID, n.cfg.Name)
 	}
-	return cluster.NodeURI(clusterID, n.cfg.Name)
+	return link.NodeURI(clusterID, n.cfg.Name)
 }
 
 // checkHosts refuses a member's request for hosts that the cluster has not recorded for it.

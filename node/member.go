@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
@@ -291,7 +292,7 @@ func (m *Member) connect(rec identityRecord, bootstrap bool) (err error) {
 			m.Cluster.Close()
 		}
 	}()
-	m.link, err = cluster.NewLink(cluster.LinkConfig{
+	m.link, err = cluster.NewLink(link.Config{
 		Cluster: rec.Cluster, Node: n.cfg.Name, Owners: m.roots, Certificate: m.Identity.Certificate,
 		Address: m.address, Admit: m.admits, Vouched: m.isVouchedFor, Generation: m.generation, Compare: replica.Compare, Log: n.log.With("part", "link"),
 	})

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/errs"
@@ -82,10 +82,10 @@ func (p *Peers) handler() http.Handler {
 		acts.Respond(w, http.StatusOK, h)
 	})
 	mux.HandleFunc("POST "+certifyPath, serveCertify(func(r *http.Request, q certifyRequest) ([]byte, error) {
-		return p.m.renewal.certifyHere(cluster.PeerOf(r), q)
+		return p.m.renewal.certifyHere(link.PeerOf(r), q)
 	}))
 	mux.HandleFunc("POST "+renewPath, serveCertify(func(r *http.Request, q certifyRequest) ([]byte, error) {
-		return p.m.renewal.recertify(r.Context(), cluster.PeerOf(r), q.Request)
+		return p.m.renewal.recertify(r.Context(), link.PeerOf(r), q.Request)
 	}))
 	mux.HandleFunc("POST "+people.SessionsPath, func(w http.ResponseWriter, r *http.Request) { p.m.Accounts.ServeSessions(w, r) })
 	mux.HandleFunc("GET "+keysync.ReceiptPath+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeReceipt(w, r) })
@@ -210,7 +210,7 @@ func (p *Peers) poll(ctx context.Context, name string) {
 	if err == nil && time.Since(s.Last) >= silence {
 		defer p.m.Sync.AnswersAgain()
 	}
-	s.Apart = errors.Is(err, cluster.ErrApart)
+	s.Apart = errors.Is(err, link.ErrApart)
 	if d.cause != "" {
 		p.diagnosed[name] = time.Now()
 	}
@@ -367,7 +367,7 @@ func (p *Peers) post(ctx context.Context, client *http.Client, node, path string
 
 // unanswered returns why a request to a node failed, without the method and URL that net/http adds.
 func unanswered(node string, err error) error {
-	if dial, ok := errors.AsType[*cluster.DialError](err); ok {
+	if dial, ok := errors.AsType[*link.DialError](err); ok {
 		return dial
 	}
 	if u, ok := errors.AsType[*url.Error](err); ok {

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -23,7 +23,7 @@ func (p *Peers) called(r *http.Request) {
 	instance := r.FormValue(instanceParameter)
 	address := r.FormValue(addressParameter)
 	if instance != "" && model.CheckPeerAddress(address) == nil {
-		p.book.Called(cluster.PeerOf(r), acts.Clipped(instance), address, time.Now())
+		p.book.Called(link.PeerOf(r), acts.Clipped(instance), address, time.Now())
 	}
 }
 

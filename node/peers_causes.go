@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/syncpkg"
 	"golang.org/x/sys/unix"
@@ -34,9 +35,9 @@ func (p *Peers) diagnose(ctx context.Context, name string, failure error) diagno
 		return diagnosis{cause: acts.Diverged, text: cluster.ErrDiverged.Error()}
 	case errors.Is(failure, cluster.ErrTooOld):
 		return diagnosis{text: cluster.ErrTooOld.Error()}
-	case errors.Is(failure, cluster.ErrApart) && p.displaced(name):
+	case errors.Is(failure, link.ErrApart) && p.displaced(name):
 		return diagnosis{text: "another cluster with the same ID answers at its address"}
-	case err != nil, errors.Is(failure, cluster.ErrApart):
+	case err != nil, errors.Is(failure, link.ErrApart):
 		return d
 	}
 

@@ -4,7 +4,7 @@ import (
 	"crypto/ecdsa"
 	"net/http"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/node/members/forward"
 )
 
@@ -16,7 +16,7 @@ func (n *Node) ServeForwardedCalls(api http.Handler) { n.api.Store(&api) }
 
 func forwardDeps(m *Member) forward.Deps {
 	return forward.Deps{
-		Client: m.Peers.Client, PeerOf: cluster.PeerOf, Seen: m.Peers.Seen,
+		Client: m.Peers.Client, PeerOf: link.PeerOf, Seen: m.Peers.Seen,
 		Console: &m.node.console, API: &m.node.api, Refuses: func() bool { return m.node.currentConfig().RefuseForwarded },
 		Restore: m.node.RestoreFlow().Serve,
 		Sealing: m.Identity.Sealing, Signer: m.Identity.Signer,

@@ -64,12 +64,6 @@ func (n *Node) RestartTargets() RestartTargets {
 	return t
 }
 
-// What forms ask for before they send: the shortest password and the shortest code that people choose,
-// in characters.
-const (
-	MinCode = tokens.MinManual
-)
-
 // CheckCode holds a code that people chose to the rules that are the same for every token.
 func CheckCode(code []byte) error { return tokens.CheckCode(code, 0, 0) }
 

@@ -27,13 +27,10 @@ type Config struct {
 
 	Certificate *webcert.Store // of the console, from files; nil: it has only the node's own
 
-	Reloader Reloader // nil: there is no configuration file
+	Reloader apiserver.Reloader // nil: there is no configuration file
 
 	RecentLog fmt.Stringer // the last lines of Log, for support bundles; may be nil
 }
-
-// A Reloader reads the configuration file of the daemon again.
-type Reloader = apiserver.Reloader
 
 // Server serves the console and the API of one node. The caller makes the listeners.
 type Server struct {

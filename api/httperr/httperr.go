@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
@@ -185,7 +185,7 @@ func classifySentinel(err error) Response {
 
 // namesOutage reports whether the text of err tells users what is not available.
 func namesOutage(err error) bool {
-	_, unreachable := errors.AsType[*cluster.DialError](err)
+	_, unreachable := errors.AsType[*link.DialError](err)
 	return unreachable || errors.Is(err, errs.ErrUnavailable) || errors.Is(err, errs.ErrNoAnswer)
 }
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
@@ -99,8 +99,8 @@ func TestExpectedFailures(t *testing.T) {
 		{disk(syscall.EROFS), api.DiskError, "read-only"},
 		{disk(syscall.EACCES), api.DiskError, "serve --check"},
 		{&hsm.Error{Code: hsm.NoToken, Object: "token 12"}, api.Unavailable, "the step: token 12"},
-		{&cluster.DialError{Node: "node2", Err: syscall.ECONNREFUSED}, api.Unavailable, "node2"},
-		{&cluster.DialError{Node: "node2", Err: context.DeadlineExceeded}, api.Unavailable, "node2"},
+		{&link.DialError{Node: "node2", Err: syscall.ECONNREFUSED}, api.Unavailable, "node2"},
+		{&link.DialError{Node: "node2", Err: context.DeadlineExceeded}, api.Unavailable, "node2"},
 		{errs.Mark(errs.ErrNoAnswer, "node2: %w", context.DeadlineExceeded), api.Unavailable, "the step: node2"},
 		{errs.Mark(errs.ErrUnavailable, "it is closed"), api.Unavailable, "the step: it is closed"},
 		{errs.Mark(errs.ErrNoAnswer, "node2 broke off"), api.Uncertain, "node2 broke off"},

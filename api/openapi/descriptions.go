@@ -71,7 +71,7 @@ func (s *sources) sentence(t reflect.Type, comment string) string {
 var (
 	identifier = regexp.MustCompile(`(^|[^"\w])((?:[a-z]+\.)?[A-Z]\w+)`)
 	// sourceReference matches "; see Name", ": see file.go" and " (file.go)".
-	sourceReference = regexp.MustCompile(`[:;,] see ([\w/]+\.(go|md)|(\w+\.)?[a-z]*[A-Z]\w+|replacing)| \([\w/]+\.go\)`)
+	sourceReference = regexp.MustCompile(`[:;,] see ([\w/]+\.(go|md)|(\w+\.)?[a-z]*[A-Z]\w+)| \([\w/]+\.go\)`)
 )
 
 // translate rewrites a comment on t for readers who do not have the source: constants become their

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A List is an immutable list that can be compared with ==, and is an array in JSON. Structs that were released as comparable
-// use it for new fields: with a slice, programs that compare them would no longer compile. The zero List is empty.
+// A List is an immutable list that can be compared with ==, and is an array in JSON. With it, records such as audit entries
+// stay comparable, and can be shared between states. The zero List is empty.
 type List[T string | ActKey | CertificateSummary] struct{ encoded string }
 
 // ListOf returns a List of the items.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
@@ -112,7 +112,7 @@ func (e *Escrow) Serve(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), time.Minute)
 	defer cancel()
-	a, err := e.handle(ctx, cluster.PeerOf(r), q)
+	a, err := e.handle(ctx, link.PeerOf(r), q)
 	if err != nil {
 		a = peerResponse{Error: err.Error()}
 	}

@@ -321,7 +321,7 @@ func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
 }
 
 // Note records an event that changes no replicated state, such as a login or the arrival of a share. act is one of
-// cluster.Note...; object and detail must hold no secret. If the cluster cannot accept the note now, it waits in the outbox,
+// model.Note...; object and detail must hold no secret. If the cluster cannot accept the note now, it waits in the outbox,
 // with its time. An error means that the note is invalid or cannot be stored.
 func (a *Recorder) Note(ctx context.Context, actor model.Actor, act, object, result, detail string) error {
 	n := &commands.RecordNote{Actor: actor, Act: act, Object: Line(object), Result: result, Detail: Line(detail)}

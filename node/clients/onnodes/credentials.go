@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -179,7 +179,7 @@ func (c *Clients) Serve(w http.ResponseWriter, r *http.Request) {
 	hash := r.PathValue("hash")
 	runsThere := func(s *state.State) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Values(s.Clients)), func(client model.Client) bool {
-			return client.Code.Hash == hash && s.RunsOn(client, cluster.PeerOf(r))
+			return client.Code.Hash == hash && s.RunsOn(client, link.PeerOf(r))
 		})
 	}
 

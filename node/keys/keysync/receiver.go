@@ -18,8 +18,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/errs"
@@ -403,7 +403,7 @@ func (y *engine) fetchFrom(ctx context.Context, node string, p model.Package, pa
 // ServePackage serves the file of a package to one of its receivers.
 func (y *engine) ServePackage(w http.ResponseWriter, r *http.Request) {
 	s, err := store.Get[coverage.Staged](y.h.Store, store.Staged, r.PathValue("digest"))
-	peer := cluster.PeerOf(r)
+	peer := link.PeerOf(r)
 	state := y.h.State()
 	slot := state.Slots[s.Header.Slot]
 	if err != nil || !slices.Contains(s.Header.Receivers, peer) || !slot.Sync.ByItself() || !slot.Takes(peer) || !state.Trusts(peer, s.Header.Source) {

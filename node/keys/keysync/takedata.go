@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
@@ -215,7 +215,7 @@ func (y *engine) ServeCertificates(w http.ResponseWriter, r *http.Request) {
 // node has reported.
 func (y *engine) serve(w http.ResponseWriter, r *http.Request, kind objectKind) {
 	label := r.PathValue("slot")
-	peer := cluster.PeerOf(r)
+	peer := link.PeerOf(r)
 	s := y.h.State()
 	slot := s.Slots[label]
 	if _, seated := slot.Seats[peer]; !seated || !kind.copied(slot.Sync) || !slot.Takes(peer) || !slot.Takes(y.h.Name()) || !s.Trusts(peer, y.h.Name()) {

@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/replay"
@@ -107,7 +107,7 @@ func (p *Peer) do(req *http.Request, failure error) (*http.Response, error) {
 	if e, ok := errors.AsType[bodyError](err); ok {
 		return nil, e.error
 	}
-	if _, ok := errors.AsType[*cluster.DialError](err); ok {
+	if _, ok := errors.AsType[*link.DialError](err); ok {
 		failure = ErrOffline
 	}
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -45,7 +45,7 @@ func (c *Custody) CompareCode(ctx context.Context, node, slot string, code []byt
 
 // ServeCompare answers CompareCode.
 func (c *Custody) ServeCompare(w http.ResponseWriter, r *http.Request) {
-	h, code, err := c.handovers.read(cluster.PeerOf(r), handCompare, r.Body)
+	h, code, err := c.handovers.read(link.PeerOf(r), handCompare, r.Body)
 	if err != nil {
 		acts.Respond(w, http.StatusOK, answerOf(err))
 		return

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
@@ -258,7 +258,7 @@ func (c *Custody) openOne(ctx context.Context, caller callers.Caller, t CodeFor,
 		if err = c.handovers.send(ctx, ActivatePath, h, t.Code, &a); err == nil {
 			err = a.err()
 		}
-		_, unsent := errors.AsType[*cluster.DialError](err)
+		_, unsent := errors.AsType[*link.DialError](err)
 		refused = !a.Untried && !unsent
 	}
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster"
 	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/link"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -19,7 +19,7 @@ const (
 
 // ServeActivate receives a code from the node where a user entered it. It authorizes that user against this node's own state.
 func (c *Custody) ServeActivate(w http.ResponseWriter, r *http.Request) {
-	h, code, err := c.handovers.read(cluster.PeerOf(r), handCode, r.Body)
+	h, code, err := c.handovers.read(link.PeerOf(r), handCode, r.Body)
 	if err == nil {
 		// The login continues if the other node disconnects, so that the token's answer is not lost.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
@@ -40,7 +40,7 @@ func (c *Custody) ServeNeeds(w http.ResponseWriter, r *http.Request) {
 
 // ServeShares takes shares from the node where their holder has opened them.
 func (c *Custody) ServeShares(w http.ResponseWriter, r *http.Request) {
-	h, secret, err := c.handovers.read(cluster.PeerOf(r), handShares, r.Body)
+	h, secret, err := c.handovers.read(link.PeerOf(r), handShares, r.Body)
 	if err != nil {
 		acts.Respond(w, http.StatusOK, answerOf(err))
 		return

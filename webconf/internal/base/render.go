@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -27,7 +27,7 @@ func functions(files *Static) template.FuncMap {
 		"input":     newInput,
 		"codeInput": newCodeInput,
 
-		"minCode":     func() int { return node.MinCode },
+		"minCode":     func() int { return tokens.MinManual },
 		"minPassword": func() int { return people.MinPassword },
 
 		"keyName":       situation.KeyName,

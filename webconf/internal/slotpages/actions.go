@@ -9,8 +9,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -154,7 +154,7 @@ func (v SlotActionView) Named() string { return namedSlot(v.s, v.Label) }
 
 // MinCode returns the length of the shortest code that all targets accept.
 func (v SlotActionView) MinCode() int {
-	n := node.MinCode
+	n := tokens.MinManual
 	for _, t := range v.Targets {
 		n = max(n, t.Min)
 	}

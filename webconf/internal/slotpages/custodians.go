@@ -10,8 +10,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/slots/custody"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -129,7 +129,7 @@ func NewCustodiansView(s *situation.Situation, label string, f *base.Form) (Cust
 	if !ok {
 		return CustodiansView{}, &model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no slot %q in this cluster", label)}
 	}
-	v := CustodiansView{Label: label, Node: s.Node, MinCode: node.MinCode}
+	v := CustodiansView{Label: label, Node: s.Node, MinCode: tokens.MinManual}
 	v.Fixed = slices.ContainsFunc(s.Slots, func(here slots.View) bool { return here.Label == label && here.Fixed })
 	v.Newest, v.Some = slot.Newest()
 	v.Live, v.Holders = s.State.Live(label, v.Newest), holderRows(s.State, label, v.Newest)
