@@ -93,7 +93,7 @@ func TestShortSearchDeletesNothing(t *testing.T) {
 		order, _ := r.state().Destruction("zones", prints[6])
 		return !order.Nodes["node1"].Time.IsZero()
 	})
-	if l := need(one.Slots.Leaving("zones"))(t); !l.Incomplete || slots.Unconfirmed(l) == nil {
+	if l := need(one.Slots.RemovalPreview("zones"))(t); !l.Incomplete || slots.Unconfirmed(l) == nil {
 		t.Errorf("the removal of the slot asks nothing: %+v", l)
 	}
 

@@ -42,7 +42,7 @@ func TestSameNamesAreNoCopy(t *testing.T) {
 	if dh := keys[0]; dh.Key.Type != "Diffie-Hellman" || !dh.Stuck() || !strings.Contains(dh.WhyStays(), "cannot identify or test Diffie-Hellman keys") {
 		t.Errorf("a key of type %s stays because %s", dh.Key.Type, dh.WhyStays())
 	}
-	if l, err := m.Slots.Leaving("pki"); err != nil || len(l.Alone) != 2 {
+	if l, err := m.Slots.RemovalPreview("pki"); err != nil || len(l.Alone) != 2 {
 		t.Errorf("lost with the slot: %v, %v", l.Alone, err)
 	}
 

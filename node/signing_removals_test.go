@@ -26,7 +26,7 @@ func TestClientRemovesCertificates(t *testing.T) {
 		for _, m := range members {
 			nodetest.Eventually(t, m.Name()+" reports the lost issuer", func() bool {
 				h := members[0].State().Keys[objectSlot][m.Name()].List().Get(key.Ref)
-				return slices.Equal(h.Entry.LostIssuers(), []string{root.Ref[:model.CertDigest]}) && !h.CertsSince.IsZero()
+				return slices.Equal(h.Entry.LostIssuers(), []string{root.Ref[:model.CertDigestLength]}) && !h.CertsSince.IsZero()
 			})
 		}
 	})

@@ -253,7 +253,7 @@ func TestCodeOfOneToken(t *testing.T) {
 	if err := b.Slots.Activate(t.Context(), console, "demo", []byte(other)); err != nil {
 		t.Fatal(err)
 	}
-	if l, err := b.Slots.Leaving("demo"); err != nil || !strings.HasSuffix(l.WayBack(), "node1 sees the same token and still uses it: do not delete it.") {
+	if l, err := b.Slots.RemovalPreview("demo"); err != nil || !strings.HasSuffix(l.WayBack(), "node1 sees the same token and still uses it: do not delete it.") {
 		t.Errorf("what happens when the slot is removed from node2: %s, %v", l.WayBack(), err)
 	}
 

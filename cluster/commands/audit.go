@@ -10,16 +10,16 @@ import (
 
 // The acts of audit entries that follow from other commands.
 const (
-	ActSuspended = "signing.suspend" // an event has closed a client
-	ActVanished  = "key.vanished"    // the last copy of a key is gone
-	ActRestored  = "cluster.restore" // the cluster was restored from a backup
+	ActClientClosedByEvent = "signing.suspend" // an event has closed a client
+	ActVanished            = "key.vanished"    // the last copy of a key is gone
+	ActRestored            = "cluster.restore" // the cluster was restored from a backup
 )
 
 // TrailActs lists what apply can write as the act of an audit entry by itself: the kinds of commands, of which the quiet ones stand there
 // when they are denied, the end of what takes several, a theft, and those of notes. Acts on an HSM are named by BeginAct.
 func TrailActs() []string {
 	acts := slices.DeleteFunc(cow.SortedKeys(Kinds), func(kind string) bool { return kind == model.ActKindBeginAct }) // it stands under the act's name
-	acts = append(acts, ActOwnerReplaced, ActStolen, model.ActDeleted, model.ActPostponed, ActVanished, model.ActLoss, ActRestored, ActSuspended)
+	acts = append(acts, ActOwnerReplaced, ActStolen, model.ActDeleted, model.ActPostponed, ActVanished, model.ActLoss, ActRestored, ActClientClosedByEvent)
 	acts = append(acts, model.ActOrderRefused, model.NoteWrongCard, model.ActCountGap, model.ActUseLimit)
 	return slices.Concat(acts, noteActs, HSMNotes, []string{model.ActKeysGone, model.ActKeysBack, model.ActKeysGivenUp})
 }

@@ -36,7 +36,7 @@ func (c *SetRecoveryCode) Validate() error {
 	if len(c.Lock) > model.MaxKeyLock {
 		return model.Errorf(model.Invalid, "the lock of the backup key has %d bytes; at most %d are allowed", len(c.Lock), model.MaxKeyLock)
 	}
-	if len(c.Public) != model.RecoveryKey || len(c.Vouch) != sha256.Size {
+	if len(c.Public) != model.RecoveryKeyBytes || len(c.Vouch) != sha256.Size {
 		return model.Errorf(model.Invalid, "the public key of the recovery code or its confirmation has a wrong length")
 	}
 	return model.Check(

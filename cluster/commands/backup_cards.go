@@ -23,7 +23,7 @@ func (c *PutBackupCard) Validate() error {
 	if strings.TrimSpace(c.Holder) == "" {
 		return model.Errorf(model.Invalid, "name the person who has the card")
 	}
-	return model.Check(model.CheckPoint(c.Point), model.CheckText("the name of the person who has the card", c.Holder, model.MaxHolder))
+	return model.Check(model.CheckPoint(c.Point), model.CheckText("the name of the person who has the card", c.Holder, model.MaxHolderName))
 }
 
 // RemoveBackupCard forgets a card.
@@ -76,7 +76,7 @@ func (c *ProtectBackups) Validate() error {
 	}
 
 	for _, holder := range c.Holders {
-		if err := model.CheckText("the name of the person who has the card", holder, model.MaxHolder); err != nil {
+		if err := model.CheckText("the name of the person who has the card", holder, model.MaxHolderName); err != nil {
 			return err
 		}
 	}

@@ -87,7 +87,7 @@ func (c *HandOverCard) Validate() error {
 	return model.Check(
 		model.CheckPoint(c.Point),
 		model.CheckAccountName(c.Account),
-		model.CheckText("the former holder", c.From, model.MaxHolder),
-		model.CheckText("the name of the person who has the card", c.Holder, model.MaxHolder),
+		model.CheckText("the former holder", c.From, model.MaxHolderName),
+		model.CheckText("the name of the person who has the card", c.Holder, model.MaxHolderName),
 	)
 }

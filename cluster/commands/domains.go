@@ -6,8 +6,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-// DomainID is the length of a check value in hexadecimal.
-const DomainID = 32
+// DomainIDLength is the length of a check value in hexadecimal.
+const DomainIDLength = 32
 
 // SetDomain is a node's report of a ceremony: the slot has a new domain, or its domain is wrapped for the current backup key.
 type SetDomain struct {
@@ -45,9 +45,9 @@ func (c *SetDomain) Validate() error {
 		model.CheckLabel(c.Slot),
 		c.By.Validate(),
 		c.Sealed.Spare.Validate(),
-		model.CheckID("check value of the domain", c.ID, DomainID),
-		model.CheckRange("length of the check value", len(c.ID), DomainID, DomainID),
-		model.CheckText("domain to replace", c.Replaces, DomainID),
+		model.CheckID("check value of the domain", c.ID, DomainIDLength),
+		model.CheckRange("length of the check value", len(c.ID), DomainIDLength, DomainIDLength),
+		model.CheckText("domain to replace", c.Replaces, DomainIDLength),
 		model.CheckRange("size of the lock", len(c.Sealed.Lock), 1, model.MaxKeyLock),
 		model.CheckRange("size of the wrapped domain key", len(c.Sealed.Key), model.WrappedForBackups, model.WrappedForBackups),
 		model.CheckRange("size of the confirmation", len(c.Sealed.Vouch), min(len(c.Replaces), 1), sha256.Size),

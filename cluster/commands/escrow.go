@@ -11,12 +11,12 @@ const ActEscrowVerify = "escrow.verify"
 
 // Limits of escrow.
 const (
-	MaxMasters  = 100
-	MaxEscrowed = 5000     // the planned size of a slot; every node has them in memory, at 1 to 4 KiB each
-	MaxMLDSA    = 60 << 10 // ML-DSA-87 takes 10 KiB for the key and for each certificate, which keys of any type may have
-	PointP521   = 133
-	minRSA      = 384  // bytes of SubjectPublicKeyInfo: more than the modulus of RSA 3072
-	maxRSA      = 1024 // RSA 4096 has 550
+	MaxMasters    = 100
+	MaxEscrowed   = 5000     // the planned size of a slot; every node has them in memory, at 1 to 4 KiB each
+	MaxWrappedKey = 60 << 10 // ML-DSA-87 takes 10 KiB for the key and for each certificate, which keys of any type may have
+	PointP521     = 133
+	minRSA        = 384  // bytes of SubjectPublicKeyInfo: more than the modulus of RSA 3072
+	maxRSA        = 1024 // RSA 4096 has 550
 )
 
 // PutEscrowed puts a key of the actor's node into escrow.
@@ -46,7 +46,7 @@ func (c *PutEscrowed) Validate() error {
 		model.CheckText("key type", e.Type, model.MaxKeyType),
 		model.CheckOneOf("use of a key", e.Use, model.KeyKinds()...),
 		model.CheckToken("fingerprint of the master escrow key", e.Master),
-		model.CheckRange("size of the wrapped key", len(e.Wrapped), 1, MaxMLDSA),
+		model.CheckRange("size of the wrapped key", len(e.Wrapped), 1, MaxWrappedKey),
 	)
 }
 

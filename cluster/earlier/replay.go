@@ -76,7 +76,7 @@ const (
 	EarlierBackupKeysForgotten Rule = 6 // a replaced recovery code or set of cards is not remembered
 	EntriesLackScope           Rule = 6 // audit entries do not name their slots and keys
 	FirstReportsMayBeCopies    Rule = 6 // a key in a token's first report counts as copied if a package was sent there
-	FormerMastersGiveNoAccess  Rule = 6 // removing a master escrow key does not count as new access for clients
+	RemovedMastersGiveNoAccess Rule = 6 // removing a master escrow key does not count as new access for clients
 	KeptCodesNeedNoAdmission   Rule = 6 // a token stays admitted when its node begins to keep its code
 	LateCommandsAlert          Rule = 6 // a command that crosses the removal of its node raises an alert
 	LossesUnchecked            Rule = 6 // commands are not checked for the keys that they lose, only for too few custodians

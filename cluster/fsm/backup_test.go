@@ -16,7 +16,7 @@ import (
 
 // testRecoveryCode makes a command with a key that was never used to seal anything.
 func testRecoveryCode(name, replaces string) *commands.SetRecoveryCode {
-	public := bytes.Repeat([]byte{byte(len(name))}, model.RecoveryKey)
+	public := bytes.Repeat([]byte{byte(len(name))}, model.RecoveryKeyBytes)
 	copy(public, name)
 	if replaces != "" {
 		replaces = digest(testRecoveryCode(replaces, ""))

@@ -75,7 +75,7 @@ func applyBeginAct(c *commands.BeginAct, s *state.State, m model.Meta) error {
 	beginRemoval(s, c, m)
 	beginCreation(s, c, m.Node)
 	if slot, there := s.Slots[c.Slot]; there && c.Act != model.ActSlotCreate && act.From != (model.List[string]{}) {
-		s.Slots = cow.With(s.Slots, c.Slot, s.WithInheritedGuards(slot, s.WithIDs(act.From.Items())))
+		s.Slots = cow.With(s.Slots, c.Slot, s.WithInheritedGuards(slot, s.SlotsWithIDs(act.From.Items())))
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func suspendClients(kind model.Credential) func(*state.State, state.Incident) {
 			c.Agents = nil
 			if !earlier.CredentialsOutliveEvents.AppliesIn(in.Protocol) {
 				c.ClosedByEvent = in.Event
-				record(s, in.Meta, model.Entry{Act: commands.ActSuspended, Object: "signing-client/" + name, Result: model.Done, Detail: "because " + in.Why})
+				record(s, in.Meta, model.Entry{Act: commands.ActClientClosedByEvent, Object: "signing-client/" + name, Result: model.Done, Detail: "because " + in.Why})
 			}
 			s.Clients = cow.With(s.Clients, name, c)
 		}

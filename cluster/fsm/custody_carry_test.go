@@ -146,7 +146,7 @@ func TestCarriedSpareCard(t *testing.T) {
 
 func TestCarriedDomain(t *testing.T) {
 	domain := func(id, replaces string, day int) model.Domain {
-		return model.Domain{ID: strings.Repeat(id, commands.DomainID), Created: epoch.AddDate(0, 0, day), By: "account/anna", Node: "node1",
+		return model.Domain{ID: strings.Repeat(id, commands.DomainIDLength), Created: epoch.AddDate(0, 0, day), By: "account/anna", Node: "node1",
 			Sealed: testDomain("", replaces).Sealed}
 	}
 
@@ -166,7 +166,7 @@ func TestCarriedDomain(t *testing.T) {
 		{"replaced on both sides", commands.CarrySeat{Domain: domain("4", "1", 4), Forked: epoch}, "2"},
 	} {
 		s = carry(t, s, &c.CarrySeat)
-		if slot := s.Slots["payments"]; slot.Domain.ID != strings.Repeat(c.want, commands.DomainID) || slot.Officers["node1"] != officer {
+		if slot := s.Slots["payments"]; slot.Domain.ID != strings.Repeat(c.want, commands.DomainIDLength) || slot.Officers["node1"] != officer {
 			t.Errorf("%s: domain %q, SO PINs %v", c.name, slot.Domain.ID, slot.Officers)
 		}
 	}

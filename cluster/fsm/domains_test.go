@@ -57,8 +57,8 @@ func domainsAll(s *state.State) {
 }
 
 func TestDomainNeedsCeremony(t *testing.T) {
-	first := strings.Repeat("1", commands.DomainID)
-	second := strings.Repeat("2", commands.DomainID)
+	first := strings.Repeat("1", commands.DomainIDLength)
+	second := strings.Repeat("2", commands.DomainIDLength)
 	s := unruled(t, ruled(t), step{"node1", anna, testRecoveryCode("one", "")})
 	_, err := try(t, s, step{"node1", daemon1, testDomain(first, "")})
 	wantCode(t, err, model.Denied)
@@ -92,7 +92,7 @@ func testSpare(set time.Time) model.SpareSeal {
 }
 
 func TestSpareCode(t *testing.T) {
-	id := strings.Repeat("1", commands.DomainID)
+	id := strings.Repeat("1", commands.DomainIDLength)
 	begin := func(act string) *commands.BeginAct {
 		return &commands.BeginAct{ID: strings.ReplaceAll(act, ".", "-"), Act: act, Object: "slot/payments", Slot: "payments",
 			Permission: model.MayManageSlots, Domain: true}

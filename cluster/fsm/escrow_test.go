@@ -227,12 +227,12 @@ func TestMasterByRSA(t *testing.T) {
 
 // TestLargeEscrowed: a key of any type may have an ML-DSA chain.
 func TestLargeEscrowed(t *testing.T) {
-	for _, size := range []int{commands.MaxMLDSA, commands.MaxMLDSA + 1} {
+	for _, size := range []int{commands.MaxWrappedKey, commands.MaxWrappedKey + 1} {
 		c := testEscrowed("key-1", "master-1")
 		c.Escrowed.Wrapped = make([]byte, size)
 		sum := sha256.Sum256(c.Escrowed.Wrapped)
 		c.Escrowed.SHA256 = hex.EncodeToString(sum[:])
-		if err := c.Validate(); (err == nil) != (size <= commands.MaxMLDSA) {
+		if err := c.Validate(); (err == nil) != (size <= commands.MaxWrappedKey) {
 			t.Errorf("%d bytes: %v", size, err)
 		}
 	}

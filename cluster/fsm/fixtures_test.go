@@ -40,7 +40,7 @@ func testSeat(serial string) model.Seat {
 func testHeld(fp string) model.Held {
 	return model.Held{Fingerprint: fp, Class: model.PrivateKey, Type: "EC P-384", ID: "a1b2", Label: "ca-2026", Traits: "u1 p4",
 		Extractable: true, Sensitive: true,
-		Obstacle: "none, in truth", Certificates: 1, Certs: model.Certs(strings.Repeat("ce", model.CertDigest/2)), Stored: "00ff",
+		Obstacle: "none, in truth", Certificates: 1, Certs: model.Certs(strings.Repeat("ce", model.CertDigestLength/2)), Stored: "00ff",
 		StoredSince: epoch, Use: model.UseCA}
 }
 
@@ -176,7 +176,7 @@ func syncHistory() []step {
 	p := testPackage("pkg-auto", "node2")
 	p.Keys, p.Auto = []string{"key-2"}, true
 	otherCert := testHeld("key-2")
-	otherCert.Certs = model.Certs(strings.Repeat("de", model.CertDigest/2))
+	otherCert.Certs = model.Certs(strings.Repeat("de", model.CertDigestLength/2))
 	return []step{
 		{"node1", anna, &commands.SetSync{Slot: "payments",
 			Sync: model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node2", "node3"}, Types: []string{"EC"}, Most: 10,

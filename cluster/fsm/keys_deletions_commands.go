@@ -19,7 +19,7 @@ import (
 func applyFollowDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta) error {
 	inv := s.Keys[c.Slot][m.Node]
 	g, gone := inv.Gone[c.Key]
-	_, baring := inv.Baring[c.Key]
+	_, baring := inv.PendingCertificateDeletions[c.Key]
 	switch {
 	case c.Missed != "":
 		return postponeDeletion(c, s, m)
@@ -60,7 +60,7 @@ func postponeDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta) 
 		g.Postponed, what = true, "key "+g.Key.Label
 		inv.Gone = cow.With(inv.Gone, c.Key, g)
 	} else {
-		inv.Baring = cow.With(inv.Baring, c.Key, model.Pending{Due: due, Postponed: true})
+		inv.PendingCertificateDeletions = cow.With(inv.PendingCertificateDeletions, c.Key, model.Pending{Due: due, Postponed: true})
 	}
 
 	s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], c.Missed, inv))
@@ -73,7 +73,7 @@ func postponeDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta) 
 // followCertDeletion applies the node's confirmation that the certificates of a key are still gone.
 func followCertDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta) error {
 	inv := s.Keys[c.Slot][m.Node]
-	switch p := inv.Baring[c.Key]; {
+	switch p := inv.PendingCertificateDeletions[c.Key]; {
 	case p.Postponed:
 		return model.Refuse("not-followed", model.Clip(c.Key), c.Slot, m.Node)
 	case m.Time.Before(p.Due):

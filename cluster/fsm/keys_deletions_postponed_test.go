@@ -55,7 +55,7 @@ func TestPostponedDeletion(t *testing.T) {
 			}
 
 			kept := play(t, s, step{"node2", anna, &commands.KeepKeys{Slot: "zones", Keys: []string{"ksk"}}})
-			if inv := kept.Keys["zones"]["node1"]; len(inv.Gone)+len(inv.CertificatesDeleted)+len(inv.Baring) > 0 || followed(kept) {
+			if inv := kept.Keys["zones"]["node1"]; len(inv.Gone)+len(inv.CertificatesDeleted)+len(inv.PendingCertificateDeletions) > 0 || followed(kept) {
 				t.Errorf("kept: %+v", inv)
 			}
 		})
@@ -66,7 +66,7 @@ func TestPostponedDeletion(t *testing.T) {
 func TestBaredBefore(t *testing.T) {
 	var inv model.Inventory
 	inv.MarkCertsDeleted("ksk", epoch, lastOf(earlier.CertificateDeletionsUnconfirmed))
-	if !inv.CertificatesDeleted["ksk"].Equal(epoch) || inv.Baring != nil {
+	if !inv.CertificatesDeleted["ksk"].Equal(epoch) || inv.PendingCertificateDeletions != nil {
 		t.Errorf("%+v", inv)
 	}
 }

@@ -287,7 +287,7 @@ func TestDeletedCertificates(t *testing.T) {
 	bare.StoredSince = time.Time{}
 	report := &commands.ReportKeys{Slot: "zones", Put: []model.Held{bare}, Deleted: []string{"ksk"}, Complete: true}
 	s := play(t, zones(t, "ksk"), step{"node1", daemon1, report})
-	if due := s.Keys["zones"]["node1"].Baring["ksk"].Due; !due.Equal(clockOf(s).Add(10 * time.Second)) {
+	if due := s.Keys["zones"]["node1"].PendingCertificateDeletions["ksk"].Due; !due.Equal(clockOf(s).Add(10 * time.Second)) {
 		t.Fatalf("the others follow at %v", due)
 	}
 	if len(play(t, s, step{"node1", daemon1, &commands.ReportKeys{Slot: "zones", Put: []model.Held{testHeld("ksk")},

@@ -14,7 +14,7 @@ import (
 // reported is key-1 as a node finds it: with a certificate that has the digits and states the use, or without one.
 func reported(digits, use string) model.Held {
 	h := testHeld("key-1")
-	h.Certs = model.Certs(strings.Repeat(digits, model.CertDigest/2))
+	h.Certs = model.Certs(strings.Repeat(digits, model.CertDigestLength/2))
 	h.Stored = digits
 	h.Use = use
 	if digits == "" {

@@ -88,7 +88,7 @@ func recallDeliveries(s, before *state.State) {
 
 // inheritPromises passes promises on to a slot, for the keys that a token has brought from other slots.
 func inheritPromises(s *state.State, report *commands.ReportKeys, node string) {
-	for _, origin := range s.WithIDs(s.Slots[report.Slot].Seats[node].From.Items()) {
+	for _, origin := range s.SlotsWithIDs(s.Slots[report.Slot].Seats[node].From.Items()) {
 		for _, key := range report.Put {
 			u := s.Unmet[model.DestructionName(origin.Label, key.Fingerprint)]
 			name := model.DestructionName(report.Slot, key.Fingerprint)

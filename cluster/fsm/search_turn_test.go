@@ -130,7 +130,7 @@ func (t *turn) report(p place, intended string) {
 		h := model.Held{Fingerprint: prints[key], Class: model.PrivateKey, Type: "EC P-384", ID: o.id, Label: o.label, Extractable: true, Sensitive: true}
 		switch {
 		case o.certified != "":
-			h.Certs = model.Certs(strings.Repeat(fmt.Sprintf("%02x", len(o.certified)), model.CertDigest/2))
+			h.Certs = model.Certs(strings.Repeat(fmt.Sprintf("%02x", len(o.certified)), model.CertDigestLength/2))
 			h.Use = o.certified
 			h.Certificates = 1
 		case key == root && intended != "":

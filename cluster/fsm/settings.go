@@ -48,7 +48,7 @@ func applyReleaseLease(s *state.State, m model.Meta) error {
 
 func applySetSettings(c *commands.SetSettings, s *state.State, m model.Meta) error {
 	if c.Replaces != s.Settings.Version {
-		return model.Refuse("settings-changed", rules.Someone(model.By(s.Settings.By).Name))
+		return model.Refuse("settings-changed", rules.AuthorOrSomebody(model.By(s.Settings.By).Name))
 	}
 	if err := state.CheckOffline(s); c.Offline && err != nil {
 		return err

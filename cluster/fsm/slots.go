@@ -57,7 +57,7 @@ func placeSeat(c *commands.PutSeat, s *state.State, m model.Meta) (model.Slot, m
 	}
 	created, _ := s.CreatingAct(c.Slot, m.Node)
 	seat.From = model.ListOf(slices.Compact(slices.Sorted(slices.Values(append(seat.From.Items(), created.From.Items()...))))...)
-	origins := s.WithIDs(seat.From.Items())
+	origins := s.SlotsWithIDs(seat.From.Items())
 	if !there {
 		slot = newSlot(s, c.Slot, origins, m)
 		if !slices.ContainsFunc(origins, func(o model.Slot) bool { return o.Label != c.Slot }) { // whose guards it would not inherit then

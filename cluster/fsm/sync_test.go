@@ -205,7 +205,7 @@ func TestCertificatesTravel(t *testing.T) {
 		h := testHeld("key-1")
 		var digests []string
 		for _, c := range certs {
-			digests = append(digests, strings.Repeat(c, model.CertDigest/2))
+			digests = append(digests, strings.Repeat(c, model.CertDigestLength/2))
 		}
 		h.Certs, h.Certificates = model.NewCerts(digests), len(certs)
 		return &commands.ReportKeys{Slot: "payments", Put: []model.Held{h}, Complete: true}
@@ -232,7 +232,7 @@ func TestCertificatesTravel(t *testing.T) {
 	// The certificate is replaced on node1: node3 gets the new one, and node1 does not get the old one back.
 	s = play(t, s, step{"node1", daemon1, held("bb", "ce")})
 	one, three = s.Keys["payments"]["node1"].List().Get("key-1"), s.Keys["payments"]["node3"].List().Get("key-1")
-	if one.LacksCerts(three) || !three.LacksCerts(one) || one.CertsGone != model.Certs(strings.Repeat("aa", model.CertDigest/2)) {
+	if one.LacksCerts(three) || !three.LacksCerts(one) || one.CertsGone != model.Certs(strings.Repeat("aa", model.CertDigestLength/2)) {
 		t.Errorf("node1 has %+v, node3 %+v", one, three)
 	}
 	_, err = try(t, s, step{"node3", daemon3, travelling("b", "key-1", "node1")})

@@ -27,9 +27,9 @@ func OrAll(names []string) []string {
 // EncodeTerms encodes several strings as one, for comparisons such as that of Grant.Terms.
 func EncodeTerms(parts ...string) string { return ListOf(parts...).encoded }
 
-// Limits returns, as grants, the purposes and accounts that a slot allows, and the key families that are copied
+// LimitGrants returns, as grants, the purposes and accounts that a slot allows, and the key families that are copied
 // without a person's release.
-func (s Slot) Limits() (grants []access.Grant) {
+func (s Slot) LimitGrants() (grants []access.Grant) {
 	if p := s.Settings; !p.Restricted() || len(p.Selected) > 0 {
 		grants = append(grants, access.Grant{Way: access.Accounts, Members: OrAll(p.Selected)})
 	}
@@ -48,8 +48,8 @@ func (s Slot) Limits() (grants []access.Grant) {
 	return grants
 }
 
-// Tokens returns the tokens of a slot, and who has their codes.
-func (s Slot) Tokens() (grants []access.Grant) {
+// TokenGrants returns the tokens of a slot, and who has their codes.
+func (s Slot) TokenGrants() (grants []access.Grant) {
 	for _, node := range cow.SortedKeys(s.Seats) {
 		seat := s.Seats[node]
 		token := TokenGrants(RemovedToken{Node: node, Serial: seat.Serial, Mode: seat.Mode, Kept: seat.Kept, Adopted: seat.Adopted, Waited: seat.Waits})

@@ -20,9 +20,9 @@ const (
 
 // Limits of destinations, and of the public values of the recovery code.
 const (
-	MaxTargets  = 20
-	RecoveryKey = 1665     // bytes of an encoded public key for ML-KEM-1024 with P-384
-	MaxKeyLock  = 64 << 10 // for 5 of 9 smart cards
+	MaxTargets       = 20
+	RecoveryKeyBytes = 1665     // bytes of an encoded public key for ML-KEM-1024 with P-384
+	MaxKeyLock       = 64 << 10 // for 5 of 9 smart cards
 )
 
 // Backup holds the replicated state of backups. Each node creates its own backups, which needs no secret: the recovery code

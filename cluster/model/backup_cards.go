@@ -12,7 +12,7 @@ import (
 const (
 	MaxBackupCards = 100
 	MaxCardShares  = 9
-	MaxHolder      = 100
+	MaxHolderName  = 100
 )
 
 // BackupCards holds the smart cards for backups. Once cards protect the keys in backups, those keys are never again written

@@ -37,7 +37,7 @@ type Inventory struct {
 
 	CertificatesDeleted map[string]time.Time `json:"certs_deleted,omitempty"` // by fingerprint: when the others follow the deletion of a key's certificates
 
-	Baring map[string]Pending `json:"certs_pending,omitempty"` // those of CertificatesDeleted that are not confirmed yet; see unconfirmed
+	PendingCertificateDeletions map[string]Pending `json:"certs_pending,omitempty"` // those of CertificatesDeleted that are not confirmed yet; see unconfirmed
 
 	Ending map[string]time.Time `json:"ending,omitempty"` // by fingerprint: last copies that a person is removing, and until when
 

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Certs names certificates that stand beside a key: the first CertDigest hexadecimal digits of the SHA-256 of each,
+// Certs names certificates that stand beside a key: the first CertDigestLength hexadecimal digits of the SHA-256 of each,
 // in order, with a blank between them. Two nodes with the same Certs have the same certificates there.
 type Certs string
 
 const (
-	// CertDigest is enough to tell the certificates beside one key apart; whoever could make two with the same one
+	// CertDigestLength is enough to tell the certificates beside one key apart; whoever could make two with the same one
 	// would only keep one of them from being sent.
-	CertDigest = 24
+	CertDigestLength = 24
 
 	// maxCerts bounds the certificates that are named, as packages do; of more, only the first are.
 	maxCerts = 16
@@ -23,7 +23,7 @@ const (
 func NewCerts(digests []string) Certs {
 	var list []string
 	for _, d := range digests {
-		list = append(list, d[:min(len(d), CertDigest)])
+		list = append(list, d[:min(len(d), CertDigestLength)])
 	}
 	slices.Sort(list)
 	list = slices.Compact(list)
@@ -47,8 +47,8 @@ func (c Certs) with(other Certs) Certs { return NewCerts(append(c.List(), other.
 func (c Certs) Validate() error {
 	list := c.List()
 	for _, d := range list {
-		if len(d) != CertDigest {
-			return Errorf(Invalid, "a digest of a certificate has %d digits; %d are needed", len(d), CertDigest)
+		if len(d) != CertDigestLength {
+			return Errorf(Invalid, "a digest of a certificate has %d digits; %d are needed", len(d), CertDigestLength)
 		}
 		if err := CheckMatch("digest of a certificate", d, HexPattern, "hexadecimal digits in lower case are needed"); err != nil {
 			return err

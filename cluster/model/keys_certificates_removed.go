@@ -95,7 +95,7 @@ func (list CertificateRecords) WithRemoved(r CertificateRecord) (CertificateReco
 // FromClient reports whether a client has stored a certificate for a key, or is about to. A key's first certificate does not count,
 // because it is the original. Neither does a certificate that may have been on the token before the client's order.
 func (i Inventory) FromClient(h Held, sha256 string) bool {
-	digest := sha256[:CertDigest]
+	digest := sha256[:CertDigestLength]
 	return h.FromClients.Has(digest) ||
 		(i.Orders[sha256].ByClient && h.Certs+h.CertsGone != "" && h.Certificates <= maxCerts && !h.Certs.Has(digest) && !h.Astray.Has(digest))
 }
@@ -105,7 +105,7 @@ func (i Inventory) FromClients(h, old Held) Certs {
 	digests := old.FromClients.List()
 	for sha256, order := range i.Orders {
 		if order.Key == h.Fingerprint && i.FromClient(old, sha256) {
-			digests = append(digests, sha256[:CertDigest])
+			digests = append(digests, sha256[:CertDigestLength])
 		}
 	}
 	return NewCerts(slices.DeleteFunc(digests, func(d string) bool { return !h.Certs.Has(d) && !h.Astray.Has(d) }))

@@ -27,7 +27,7 @@ func (i Inventory) Unconfirmed() map[string]time.Time {
 			due[fp] = g.Due
 		}
 	}
-	for fp, p := range i.Baring {
+	for fp, p := range i.PendingCertificateDeletions {
 		if !p.Postponed {
 			due[fp] = p.Due
 		}
@@ -38,7 +38,7 @@ func (i Inventory) Unconfirmed() map[string]time.Time {
 // MarkCertsDeleted records that a program has deleted all certificates of a key.
 func (i *Inventory) MarkCertsDeleted(fp string, due time.Time, protocol int) {
 	if !earlier.CertificateDeletionsUnconfirmed.AppliesIn(protocol) {
-		i.Baring = cow.With(i.Baring, fp, Pending{Due: due})
+		i.PendingCertificateDeletions = cow.With(i.PendingCertificateDeletions, fp, Pending{Due: due})
 		due = unconfirmed
 	}
 	i.CertificatesDeleted = cow.With(i.CertificatesDeleted, fp, due)
@@ -51,10 +51,10 @@ func (i *Inventory) ConfirmCertsDeleted(fp string, now time.Time) {
 }
 
 func (i *Inventory) clearPendingCertDeletion(fp string) {
-	if _, pending := i.Baring[fp]; pending {
-		i.Baring = cow.Without(i.Baring, fp)
+	if _, pending := i.PendingCertificateDeletions[fp]; pending {
+		i.PendingCertificateDeletions = cow.Without(i.PendingCertificateDeletions, fp)
 	}
-	if len(i.Baring) == 0 {
-		i.Baring = nil // as a snapshot has it
+	if len(i.PendingCertificateDeletions) == 0 {
+		i.PendingCertificateDeletions = nil // as a snapshot has it
 	}
 }

@@ -59,7 +59,7 @@ type RefusedOrder struct {
 func (i Inventory) Loses(fingerprint string) (digests []string) {
 	for sha256, o := range i.Orders {
 		if o.Key == fingerprint && len(o.DER) == 0 {
-			digests = append(digests, sha256[:CertDigest])
+			digests = append(digests, sha256[:CertDigestLength])
 		}
 	}
 	return digests

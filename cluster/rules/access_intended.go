@@ -18,7 +18,7 @@ const UnknownToken = "new"
 
 // RestoredKeyAccess returns the access that is added to keys from a backup or from escrow.
 func RestoredKeyAccess(c *commands.BeginAct, s *state.State, slot model.Slot, node string) (changes []access.Change) {
-	origins := s.WithIDs(state.OriginsOfAct(c, s))
+	origins := s.SlotsWithIDs(state.OriginsOfAct(c, s))
 	var key *state.KeyFacts
 	if keys := c.Keys.Items(); c.Act == model.ActEscrowRecover && len(keys) == 1 {
 		fp := keys[0].Fingerprint

@@ -57,7 +57,7 @@ func RecordedScope(s *state.State, e model.Entry, m model.Meta) model.Scope {
 	keys := e.Keys.Items()
 	keys = slices.DeleteFunc(keys, func(fp string) bool { return s.AnyKnows(slots, fp) })
 	if len(keys) > 0 { // a client may have changed its slot since it used them
-		slots = append(slots, state.SlotLabels(s.WithIDs(s.SlotsWithKeys(s.AllSlots(), keys)))...)
+		slots = append(slots, state.SlotLabels(s.SlotsWithIDs(s.SlotsWithKeys(s.AllSlots(), keys)))...)
 	}
 	return e.With(slots)
 }

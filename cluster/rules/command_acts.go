@@ -99,7 +99,7 @@ func keyKindsOfAct(c *commands.BeginAct, s *state.State) []string {
 // CheckOriginAccess refuses an act that takes keys from a slot in which its actor may not work. It also refuses an act that the target
 // slot would not allow once it has inherited the guards of the origin.
 func CheckOriginAccess(s *state.State, c *commands.BeginAct, m model.Meta) error {
-	origins := s.WithIDs(state.OriginsOfAct(c, s))
+	origins := s.SlotsWithIDs(state.OriginsOfAct(c, s))
 	for _, origin := range origins {
 		if !s.IsCurrent(origin) || origin.Label == c.Slot {
 			continue

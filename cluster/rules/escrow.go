@@ -33,7 +33,7 @@ func removeMasterRules(c *commands.RemoveMaster) Rules {
 // opens the copies in earlier backups.
 func removeMasterAddedAccess(c *commands.RemoveMaster, s *state.State) []access.Change {
 	slot := s.Escrow.Masters[c.Key].Slot
-	if s.Replays(earlier.FormerMastersGiveNoAccess) {
+	if s.Replays(earlier.RemovedMastersGiveNoAccess) {
 		return nil
 	}
 	if !s.ListsKey(slot, c.Key) || s.CheckMasterUnused(c.Key) != nil {

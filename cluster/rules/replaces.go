@@ -56,7 +56,7 @@ func CheckUnchanged(s *state.State, cmd commands.Command) error {
 	if noun == "slot" && commands.Kinds[cmd.Kind()].May == model.MayManagePolicies {
 		noun = "policy of slot"
 	}
-	who := Someone(s.ChangedBy(cmd.Kind(), object))
+	who := AuthorOrSomebody(s.ChangedBy(cmd.Kind(), object))
 	mayLackVersion := cmd.Kind() == model.ActSlotSettings || cmd.Kind() == model.ActSigningChange || cmd.Kind() == model.ActSigningOpen
 	switch {
 	case now == 0:
@@ -67,8 +67,8 @@ func CheckUnchanged(s *state.State, cmd commands.Command) error {
 	return model.Refuse("changed", noun, name, who)
 }
 
-// Someone is who changed something, "" where nobody knows that any more.
-func Someone(name string) model.LegacyValue {
+// AuthorOrSomebody is who changed something, "" where nobody knows that any more.
+func AuthorOrSomebody(name string) model.LegacyValue {
 	if name == "" {
 		return model.LegacyValue{Value: "somebody", Text: ""}
 	}

@@ -38,7 +38,7 @@ func (s *State) EscrowHolders(master string) (grants []access.Grant) {
 
 // EscrowAccess returns the people and applications with codes of a slot. They can open keys in escrow for its master escrow keys.
 func (s *State) EscrowAccess(slot model.Slot) (changes []access.Change) {
-	for _, g := range append(slot.Tokens(), model.GrantsInSlot(slot.Label, s.AccessInputs().appGrants(slot))...) {
+	for _, g := range append(slot.TokenGrants(), model.GrantsInSlot(slot.Label, s.AccessInputs().appGrants(slot))...) {
 		g.ViaEscrow = true
 		if !g.Waits && g.Way != access.Node && g.Way != access.Unattended {
 			changes = append(changes, access.Change{Grant: g})

@@ -48,7 +48,7 @@ func (g AccessInputs) all(slot model.Slot, key *KeyFacts) []access.Grant {
 // HolderGrants returns the people and programs with access to a slot on any node, and the slot's limits.
 func (g AccessInputs) HolderGrants(slot model.Slot, key *KeyFacts) []access.Grant {
 	return model.GrantsInSlot(slot.Label, slices.Concat(g.accountGrants(slot), g.appGrants(slot), g.SignerGrants(slot, key), g.backupGrants(),
-		slot.Domain.SpareGrants(), slot.WrappingGrants(), slot.Limits()))
+		slot.Domain.SpareGrants(), slot.WrappingGrants(), slot.LimitGrants()))
 }
 
 // approvals returns the highest number of approvals that the cluster's policies on the acts require.
@@ -171,7 +171,7 @@ func (g AccessInputs) backupGrants() (grants []access.Grant) {
 
 // PlaceGrants returns the tokens of a slot, who has their codes, and between which of them keys are copied automatically.
 func (g AccessInputs) PlaceGrants(slot model.Slot) []access.Grant {
-	return append(slot.Tokens(), g.CopyGrants(slot)...)
+	return append(slot.TokenGrants(), g.CopyGrants(slot)...)
 }
 
 // CopyGrants returns the nodes to which keys of a slot are copied automatically, each with its senders.

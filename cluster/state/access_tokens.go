@@ -15,7 +15,7 @@ func (s *State) AccessByJoining(slot model.Slot, seat model.Seat) (changes []acc
 	after := slot
 	seat.Waits = false
 	after.Seats = cow.With(slot.Seats, seat.Node, seat)
-	for _, origin := range s.WithIDs(seat.From.Items()) {
+	for _, origin := range s.SlotsWithIDs(seat.From.Items()) {
 		if origin.ID() != slot.ID() {
 			origin.Removed = origin.Removed.WithoutSerials(func(t model.RemovedToken) bool { return t.Serial != seat.Serial })
 			changes = append(changes, s.AccessBeyondOrigin(origin, after, seat, nil)...)

@@ -110,7 +110,7 @@ func (s *State) MayRecover(c *commands.BeginAct, m model.Meta) error {
 	}
 
 	// Count the people who could approve a request for this recovery.
-	asked := model.Approval{Asker: m.Actor, Node: m.Node, Slot: c.Slot, From: model.ListOf(SlotLabels(s.WithIDs(OriginsOfAct(c, s)))...)}
+	asked := model.Approval{Asker: m.Actor, Node: m.Node, Slot: c.Slot, From: model.ListOf(SlotLabels(s.SlotsWithIDs(OriginsOfAct(c, s)))...)}
 	able := 0
 	for _, account := range s.Accounts {
 		if s.Eligible(account, asked, p.Role) && (!p.Signed || account.CanSignApprovals()) {

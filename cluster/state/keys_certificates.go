@@ -87,6 +87,6 @@ func (s *State) SurplusOfClient(r model.CertificateRecord) bool {
 		return false
 	}
 	sum := sha256.Sum256(r.DER[0])
-	return s.Keys[r.Slot][r.Node].List().Get(r.Key).FromClients.Has(hex.EncodeToString(sum[:model.CertDigest/2])) &&
+	return s.Keys[r.Slot][r.Node].List().Get(r.Key).FromClients.Has(hex.EncodeToString(sum[:model.CertDigestLength/2])) &&
 		slices.ContainsFunc(s.Certificates.Of(r.Slot, r.Key, model.KeptEarlier), func(o model.CertificateRecord) bool { return o.Next == r.Next })
 }

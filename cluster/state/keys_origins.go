@@ -74,7 +74,7 @@ func (s *State) Knows(slot model.Slot, fp string) bool {
 // OriginsOfCommand returns the slots whose keys or token a command brings into the command's slot. Only acts do that.
 func (s *State) OriginsOfCommand(cmd commands.Command) []model.Slot {
 	if act, begins := cmd.(*commands.BeginAct); begins {
-		return s.WithIDs(OriginsOfAct(act, s))
+		return s.SlotsWithIDs(OriginsOfAct(act, s))
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (s *State) originUse(label, fp string) string {
 	seen := map[model.List[string]]bool{{}: true}
 	for _, seat := range slot.Seats {
 		if !seen[seat.From] {
-			for _, origin := range s.WithIDs(seat.From.Items()) {
+			for _, origin := range s.SlotsWithIDs(seat.From.Items()) {
 				use = commands.StricterUse(use, s.UseIn(origin, fp))
 			}
 			seen[seat.From] = true

@@ -47,7 +47,7 @@ func (s *State) lostTokenOn(slot model.Slot, node string) model.LostToken {
 // lastingGrants returns the grants of a slot that are not about one token. API tokens are left out: they end with a restore, and have no
 // more access than their accounts.
 func (s *State) lastingGrants(slot model.Slot) []access.Grant {
-	return slices.DeleteFunc(append(s.AccessInputs().HolderGrants(slot, nil), slot.Tokens()...), func(g access.Grant) bool {
+	return slices.DeleteFunc(append(s.AccessInputs().HolderGrants(slot, nil), slot.TokenGrants()...), func(g access.Grant) bool {
 		return g.Node != "" || g.Barred || g.Removed || g.Way == access.APIRole || g.Way == access.APIOfficer
 	})
 }
@@ -184,7 +184,7 @@ func widerTokens(slot model.Slot, pairs map[string]model.LostToken) (changes []a
 		}
 	}
 
-	after := slices.DeleteFunc(slot.Tokens(), func(g access.Grant) bool { return g.Node == "" || slot.Seats[g.Node].Waits })
+	after := slices.DeleteFunc(slot.TokenGrants(), func(g access.Grant) bool { return g.Node == "" || slot.Seats[g.Node].Waits })
 	return append(access.Widened(before, after), changes...)
 }
 

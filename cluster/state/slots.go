@@ -24,8 +24,8 @@ func (s *State) IsCurrent(slot model.Slot) bool {
 	return there && now.Created.Equal(slot.Created)
 }
 
-// WithIDs returns the slots with the given IDs that are still known.
-func (s *State) WithIDs(ids []string) []model.Slot {
+// SlotsWithIDs returns the slots with the given IDs that are still known.
+func (s *State) SlotsWithIDs(ids []string) []model.Slot {
 	if len(ids) == 0 {
 		return nil
 	}

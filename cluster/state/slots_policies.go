@@ -121,7 +121,7 @@ func (s *State) NamesIsolated(c *commands.PutAccount, role string) bool {
 // TakesKeysOut reports whether a command brings keys of a slot with its own rules into another. A security officer decides that.
 func (s *State) TakesKeysOut(cmd commands.Command) bool {
 	act, begins := cmd.(*commands.BeginAct)
-	return begins && slices.ContainsFunc(s.WithIDs(OriginsOfAct(act, s)), func(origin model.Slot) bool {
+	return begins && slices.ContainsFunc(s.SlotsWithIDs(OriginsOfAct(act, s)), func(origin model.Slot) bool {
 		now, there := s.Slots[act.Slot]
 		// Keys do not leave if they return to their own slot, or if the act creates a token under the label of their removed slot.
 		returns := origin.Label == act.Slot && ((there && now.ID() == origin.ID()) || (!there && act.Act == model.ActSlotCreate))

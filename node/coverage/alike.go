@@ -132,7 +132,7 @@ func deletedKeys(held map[string]model.Inventory) map[string]bool {
 				deleted[fp] = true
 			}
 		}
-		for fp := range inv.Baring {
+		for fp := range inv.PendingCertificateDeletions {
 			deleted[fp] = true
 		}
 		for fp := range inv.CertificatesDeleted {

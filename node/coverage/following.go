@@ -69,7 +69,7 @@ func DeletionOf(s *state.State, label, fp string) *Deletion {
 			d.Loss = g.Loss
 			d.Postponed = g.Postponed
 			// The key stays. CertificatesDeleted lists the keys whose certificates were deleted; those in Baring are not confirmed yet.
-		} else if p, pending := inv.Baring[fp]; pending {
+		} else if p, pending := inv.PendingCertificateDeletions[fp]; pending {
 			d.At = inv.List().Get(fp).CertsSince
 			d.Due = p.Due
 			d.Certs = true

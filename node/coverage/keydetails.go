@@ -88,7 +88,7 @@ func (d *KeyDetails) Spread(here string) {
 				d.Beside = append(d.Beside, KeyCert{SHA256: digest})
 			}
 			d.Beside[i].Nodes = append(d.Beside[i].Nodes, copy.Node)
-			if len(d.Beside[i].SHA256) == model.CertDigest {
+			if len(d.Beside[i].SHA256) == model.CertDigestLength {
 				d.Beside[i].complete(copy.Summaries.Items())
 			}
 		}

@@ -54,8 +54,8 @@ type RemovalPreview struct {
 	Loss string `json:"loss,omitempty"` // the ID that the removal needs as accept_loss, if it takes the last usable copy of a key
 }
 
-// Leaving previews the removal of a slot from this node.
-func (s *Slots) Leaving(label string) (RemovalPreview, error) {
+// RemovalPreview previews the removal of a slot from this node.
+func (s *Slots) RemovalPreview(label string) (RemovalPreview, error) {
 	rec, err := s.record(label)
 	if err != nil {
 		return RemovalPreview{}, err
@@ -65,8 +65,8 @@ func (s *Slots) Leaving(label string) (RemovalPreview, error) {
 	return l, nil
 }
 
-// Leavings previews the removal of a slot from each node in turn. For other nodes it uses the replicated state.
-func (s *Slots) Leavings(label string, nodes []string) (list []RemovalPreview) {
+// RemovalPreviews previews the removal of a slot from each node in turn. For other nodes it uses the replicated state.
+func (s *Slots) RemovalPreviews(label string, nodes []string) (list []RemovalPreview) {
 	state := s.h.State()
 	for i, name := range nodes {
 		seat := state.Slots[label].Seats[name]
@@ -94,7 +94,7 @@ func (s *Slots) Leavings(label string, nodes []string) (list []RemovalPreview) {
 func (s *Slots) Preview(ctx context.Context, label string, nodes []string) []RemovalPreview {
 	s.listKeys(ctx, label)
 	seats := s.h.State().Slots[label].Seats
-	list := s.Leavings(label, slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return seats[node].Mode == "" }))
+	list := s.RemovalPreviews(label, slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return seats[node].Mode == "" }))
 	for i, l := range list {
 		// An active node lists its keys before the removal, and asks for confirmation if it finds any.
 		list[i].Listed = l.Listed || seats[l.Node].State == model.Active

@@ -11,7 +11,7 @@ type Gaps struct {
 // IsZero reports whether there are no gaps.
 func (g Gaps) IsZero() bool { return len(g.Elsewhere)+len(g.Outdated) == 0 }
 
-// certDigest is model.CertDigest, whose package the agent does not import.
+// certDigest is model.CertDigestLength, whose package the agent does not import.
 const certDigest = 24
 
 // ShortRef returns as much of Ref as the replicated state has. Both halves of a key pair have the same one.

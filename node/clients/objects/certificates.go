@@ -140,7 +140,7 @@ func (c *certificate) String() string {
 func (v *clientView) neededElsewhere(ref string) bool {
 	for _, inv := range v.inventories() {
 		for fingerprint, h := range inv.List().All() {
-			if !strings.Contains(string(h.Certs), ref[:model.CertDigest]) || v.destroyed(fingerprint) || v.mayUse(h) {
+			if !strings.Contains(string(h.Certs), ref[:model.CertDigestLength]) || v.destroyed(fingerprint) || v.mayUse(h) {
 				continue
 			}
 			if k := v.keys[fingerprint]; k == nil || !slices.ContainsFunc(k.certs, func(c *certificate) bool { return c.ref == ref }) {

@@ -97,7 +97,7 @@ func (c *change) planRemoveCertificate(ref string) (plan, error) {
 // removedWithKey reports whether a certificate belonged to a key that the slot has destroyed.
 func (v *clientView) removedWithKey(ref string) bool {
 	for _, d := range v.state.Destroyed {
-		if d.Slot == v.client.Slot && len(ref) >= model.CertDigest && strings.Contains(string(d.Key.Certs), ref[:model.CertDigest]) {
+		if d.Slot == v.client.Slot && len(ref) >= model.CertDigestLength && strings.Contains(string(d.Key.Certs), ref[:model.CertDigestLength]) {
 			return true
 		}
 	}

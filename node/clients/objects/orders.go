@@ -302,7 +302,7 @@ func (o *Objects) superseded(slot, ref string, order model.CertificateOrder) boo
 	if _, destroyed := s.Destruction(slot, order.Key); destroyed {
 		return len(order.DER) > 0
 	}
-	latest := entries.In(s, s.Slots[slot], o.h.Now()).Goal(o.h.Name(), order.Key).Object(ref[:model.CertDigest])
+	latest := entries.In(s, s.Slots[slot], o.h.Now()).Goal(o.h.Name(), order.Key).Object(ref[:model.CertDigestLength])
 	if len(order.DER) > 0 {
 		return latest.Replaced && latest.Removed > reconcile.Version(order.Index)
 	}

@@ -49,7 +49,7 @@ func (v *clientView) deniedKey(ref string, order model.CertificateOrder) string 
 		// The first node has checked this effect if it has the key, and agrees on whether the key has the certificate.
 		first, checked := v.inventories()[order.Node].List().Lookup(fp)
 		has := slices.ContainsFunc(now.certs, func(c *certificate) bool { return c.ref == ref })
-		if !checked || strings.Contains(string(first.Certs), ref[:model.CertDigest]) != has {
+		if !checked || strings.Contains(string(first.Certs), ref[:model.CertDigestLength]) != has {
 			return fp
 		}
 	}
@@ -64,7 +64,7 @@ func (v *clientView) anyNodeHasCertificate(ref string) bool {
 			return true
 		}
 		for h := range inv.List().Values() {
-			if strings.Contains(string(h.Certs), ref[:model.CertDigest]) || strings.Contains(string(h.Astray), ref[:model.CertDigest]) {
+			if strings.Contains(string(h.Certs), ref[:model.CertDigestLength]) || strings.Contains(string(h.Astray), ref[:model.CertDigestLength]) {
 				return true
 			}
 		}

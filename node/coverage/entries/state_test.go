@@ -33,7 +33,7 @@ func TestOrderedRemovalIsNoGoal(t *testing.T) {
 	}
 
 	s = statetest.WithInventory(s, slot, closed, func(i *model.Inventory) {
-		i.Orders = map[string]model.CertificateOrder{string(key.Certs) + strings.Repeat("0", 64-model.CertDigest): {Key: key.Fingerprint}}
+		i.Orders = map[string]model.CertificateOrder{string(key.Certs) + strings.Repeat("0", 64-model.CertDigestLength): {Key: key.Fingerprint}}
 	})
 
 	if differences, sent := wanted(); len(differences) > 0 || sent {
@@ -56,7 +56,7 @@ func TestFirstCopyLacksWithdrawnCertificates(t *testing.T) {
 	bare.Entry = reconcile.Entry{ID: reconcile.Name{Digest: "id"}, Objects: []reconcile.Object{{Digest: digest, Removed: 9}}}.Encode()
 	alone := statetest.New(1, 1, 1, now)
 	ordered := statetest.WithInventory(alone, slot, source, func(i *model.Inventory) {
-		i.Orders = map[string]model.CertificateOrder{digest + strings.Repeat("0", 64-model.CertDigest): {Key: key.Fingerprint}}
+		i.Orders = map[string]model.CertificateOrder{digest + strings.Repeat("0", 64-model.CertDigestLength): {Key: key.Fingerprint}}
 	})
 
 	if withdrawn(alone) || withdrawn(statetest.WithKey(statetest.New(2, 1, 1, now), slot, source, bare)) {

@@ -61,7 +61,7 @@ func own(k hsm.Key, c hsm.Certificate) bool {
 // Digest returns the digest by which entries and model.Certs name a certificate.
 func Digest(der []byte) string {
 	sum := sha256.Sum256(der)
-	return hex.EncodeToString(sum[:model.CertDigest/2])
+	return hex.EncodeToString(sum[:model.CertDigestLength/2])
 }
 
 // aside is appended to the label of a certificate that a later one has taken; see reconcile.Aside.

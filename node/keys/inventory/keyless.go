@@ -68,7 +68,7 @@ func (l *keyless) held(s *state.State, slot, me string, now time.Time) (held map
 			if past == nil {
 				past = historyOf(s, slot, me)
 			}
-			if past.here[digest[:model.CertDigest]] { // a key here has a second copy of the certificate, or is about to be reported as gone
+			if past.here[digest[:model.CertDigestLength]] { // a key here has a second copy of the certificate, or is about to be reported as gone
 				continue
 			}
 			left = past.covers(digest, c)
@@ -140,5 +140,5 @@ func historyOf(s *state.State, slot, me string) *keyHistory {
 
 // covers reports whether a certificate has belonged to a key of the slot, or certifies one.
 func (p *keyHistory) covers(digest string, c hsm.Certificate) bool {
-	return p.former[digest[:model.CertDigest]] || p.keys[keyforms.Certified(c)]
+	return p.former[digest[:model.CertDigestLength]] || p.keys[keyforms.Certified(c)]
 }

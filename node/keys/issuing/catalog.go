@@ -65,10 +65,12 @@ func (b *Brief) NeedsRenewal(now time.Time) bool {
 type Catalog map[string]*Brief
 
 // Add adds a certificate.
-func (c Catalog) Add(b *Brief) { c[b.SHA256[:model.CertDigest]] = b }
+func (c Catalog) Add(b *Brief) { c[b.SHA256[:model.CertDigestLength]] = b }
 
 // Find returns the certificate with a SHA-256 or a digest of model.Certs, or nil.
-func (c Catalog) Find(digest string) *Brief { return c[digest[:min(len(digest), model.CertDigest)]] }
+func (c Catalog) Find(digest string) *Brief {
+	return c[digest[:min(len(digest), model.CertDigestLength)]]
+}
 
 // Catalog returns the certificates of a slot. Callers must not change them.
 func (i *Issuing) Catalog(slot string) Catalog {

@@ -50,7 +50,7 @@ func (h tokenKey) storeImported(ctx context.Context, actor model.Actor, chain []
 // wasDeleted reports whether this node has seen a certificate of the key disappear from its token.
 func (h tokenKey) wasDeleted(c *certs.Certificate) bool {
 	held := h.node.h.State().Keys[h.slot][h.node.h.Name()].List().Get(keyforms.Fingerprint(h.key))
-	return slices.Contains(held.CertsGone.List(), c.SHA256()[:model.CertDigest])
+	return slices.Contains(held.CertsGone.List(), c.SHA256()[:model.CertDigestLength])
 }
 
 // orderBack has the nodes with other tokens store a certificate for the key, and then remove the replaced ones, which are given by their SHA-256.

@@ -21,7 +21,7 @@ func TestCerts(t *testing.T) {
 		return ""
 	}
 	one := hash(a)
-	if len(one) != model.CertDigest {
+	if len(one) != model.CertDigestLength {
 		t.Errorf("digest %q", one)
 	}
 	for name, c := range map[string]struct {

@@ -99,7 +99,7 @@ func keysOf(held map[string]model.Inventory) slotKeys {
 
 // withKey reports whether the certificate belongs to a key on node.
 func (o *slotObject) withKey(node string) bool {
-	return o.keys().certs[[2]string{node, o.name[:model.CertDigest]}]
+	return o.keys().certs[[2]string{node, o.name[:model.CertDigestLength]}]
 }
 
 // certificateStatus refines place, the result of the common rules, with the rules for certificates.

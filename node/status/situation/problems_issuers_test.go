@@ -12,8 +12,8 @@ import (
 
 func TestVanishedIssuer(t *testing.T) {
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
-	own := strings.Repeat("a", model.CertDigest)
-	root := reconcile.Issuer{Digest: strings.Repeat("b", model.CertDigest), Subject: "root"}
+	own := strings.Repeat("a", model.CertDigestLength)
+	root := reconcile.Issuer{Digest: strings.Repeat("b", model.CertDigestLength), Subject: "root"}
 	copyOf := func(by string, ago time.Duration, issuers, dropped []reconcile.Issuer) model.Inventory {
 		digests := []string{own}
 		for _, i := range issuers {
@@ -25,7 +25,7 @@ func TestVanishedIssuer(t *testing.T) {
 	}
 
 	roots := []reconcile.Issuer{root}
-	renewed := []reconcile.Issuer{{Digest: strings.Repeat("c", model.CertDigest), Subject: "root"}}
+	renewed := []reconcile.Issuer{{Digest: strings.Repeat("c", model.CertDigestLength), Subject: "root"}}
 	lost := copyOf("root", time.Hour, nil, roots)
 	ordered := copyOf("root", time.Hour, roots, nil)
 	ordered.Orders = map[string]model.CertificateOrder{root.Digest + "00": {}}

@@ -120,7 +120,7 @@ func showSlotAction(action string) func(*base.Call, *base.Form) error {
 		case "deactivate":
 			v.findUnsaved(c.Member.Backups.UnsavedOn)
 		case "remove":
-			v.Removals = c.Member.Slots.Leavings(v.Label, v.selected())
+			v.Removals = c.Member.Slots.RemovalPreviews(v.Label, v.selected())
 		case "test":
 			v.findRunningTest(c)
 			if v.Here() != nil {

@@ -145,7 +145,7 @@ func keyCertificateRows(d api.GetKeyResponse, row func(...any)) {
 		row("")
 		row("Certificate", cmp.Or(c.Subject, c.Problem, "not known on this node"))
 		row("On nodes", strings.Join(c.Nodes, ", "))
-		row("SHA-256", c.SHA256+map[bool]string{true: "..."}[len(c.SHA256) == model.CertDigest])
+		row("SHA-256", c.SHA256+map[bool]string{true: "..."}[len(c.SHA256) == model.CertDigestLength])
 		if c.Until.IsZero() {
 			continue
 		}
