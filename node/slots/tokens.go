@@ -21,41 +21,55 @@ var errNoSuchToken = errors.New("no token with the serial number")
 // label; among tokens with one serial number, the label decides. The module is restarted once before a token counts as missing,
 // because only a restart makes it show tokens that other programs have created.
 func (s *Slots) findExistingToken(ctx context.Context, mod *hsm.Module, caller callers.Caller, n NewSlot) (hsm.TokenInfo, error) {
-	for restarted := false; ; restarted = true {
-		info, err := mod.Info(ctx)
-		if err != nil {
-			return hsm.TokenInfo{}, err
-		}
+	info, err := mod.Info(ctx)
+	if err != nil {
+		return hsm.TokenInfo{}, err
+	}
 
-		t, err := info.Find(n.Serial, n.Label)
-		switch {
-		case err == nil:
-			mod.Know(t.Serial, t.Label)
-			return t, nil
-		case !errors.Is(err, hsm.NoToken):
-			return t, acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
-		case restarted:
-			switch t, err := info.Find(n.Serial, ""); {
-			case err == nil:
-				mod.Know(t.Serial, t.Label)
-				return t, nil
-			case errors.Is(err, hsm.NotUnique):
-				return t, acts.Refuse("no token with the serial number %s has the label %q: %w", n.Serial, n.Label, err)
-			}
-			return t, acts.Refuse("module %s has %w %s; \"keyferry hsm\" lists its tokens", mod.Name(), errNoSuchToken, n.Serial)
-		}
-
-		reload := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,
-			Detail: "module " + mod.Name() + ", to find token " + n.Serial}
-		err = s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) })
-
-		// A dry run restarts nothing. It goes on with a token that has another label, or nobody could ever confirm its review.
-		_, dryRun := review.Of(err)
-		_, unseen := info.Find(n.Serial, "")
-		if err != nil && (!dryRun || unseen != nil) {
+	t, err := info.Find(n.Serial, n.Label)
+	if errors.Is(err, hsm.NoToken) {
+		if info, err = s.reloadTokens(ctx, mod, caller, n, info); err != nil {
 			return t, err
 		}
+		t, err = info.Find(n.Serial, n.Label)
 	}
+
+	if errors.Is(err, hsm.NoToken) {
+		t, err = info.Find(n.Serial, "")
+		switch {
+		case errors.Is(err, hsm.NotUnique):
+			return t, acts.Refuse("no token with the serial number %s has the label %q: %w", n.Serial, n.Label, err)
+		case err != nil:
+			return t, acts.Refuse("module %s has %w %s; \"keyferry hsm\" lists its tokens", mod.Name(), errNoSuchToken, n.Serial)
+		}
+	}
+	if err != nil {
+		return t, acts.Refusing(fmt.Errorf("module %s: %w", mod.Name(), err))
+	}
+
+	mod.Know(t.Serial, t.Label)
+	return t, nil
+}
+
+// reloadTokens restarts a module to find the token that n names, and returns what the module shows then. shown is what it shows now.
+//
+// A dry run restarts nothing, and asks a separate worker instead. It must not stop here: if the restart does not reveal the token, each
+// further dry run would stop too, and nobody could confirm the review of what follows.
+func (s *Slots) reloadTokens(ctx context.Context, mod *hsm.Module, caller callers.Caller, n NewSlot, shown hsm.Info) (hsm.Info, error) {
+	reload := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.reload", Object: "slot/" + n.Label,
+		Detail: "module " + mod.Name() + ", to find token " + n.Serial}
+	err := s.h.Acts.DoLocally(ctx, reload, func() error { return mod.Restart(ctx) })
+	if err == nil {
+		return mod.Info(ctx)
+	}
+	if _, dryRun := review.Of(err); !dryRun {
+		return hsm.Info{}, err
+	}
+
+	if _, err := shown.Find(n.Serial, ""); err == nil { // the token only has another label
+		return shown, nil
+	}
+	return mod.Fresh(ctx)
 }
 
 // checkUnused refuses a token that this node already uses, or that the cluster could not distinguish from a token in use.
