@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/base64"
+	"encoding/hex"
 	"html"
 	"net/http"
 	"regexp"
@@ -83,10 +84,20 @@ func TestTakeOverOnlineCA(t *testing.T) {
 	later := b.get("/on/node3/new-slot?label=legacy")
 	later.has(t, `value="kept" checked`)
 	b.post("/on/node3/new-slot", "label", "legacy", "mode", slots.Kept).wants(t, http.StatusUnprocessableEntity, "that the programs of the slot use")
-	later.wants(t, http.StatusOK, "they need the same on all nodes")
-	short := b.post("/on/node3/new-slot", "label", "legacy", "mode", slots.Kept, "code", code, "again", code)
-	short.wants(t, http.StatusUnprocessableEntity, "it needs at least", "repeat the takeover")
-	succeeds(t, nodes[2].Slots.Create(t.Context(), root, slots.NewSlot{Label: "legacy", Mode: slots.Kept, Serial: info.Serial, OrNew: true, Code: []byte(code)}))
+	later.wants(t, http.StatusOK, "Another node confirms it")
+
+	const wrong, why = "long enough, but mistyped", "is not that of slot"
+	mistyped := b.post("/on/node3/new-slot", "label", "legacy", "mode", slots.Kept, "code", wrong)
+	mistyped.wants(t, http.StatusUnprocessableEntity, why)
+
+	field := hex.EncodeToString([]byte("legacy"))
+	offer := b.get("/on/node3/add-slots")
+	offer.wants(t, http.StatusOK, "Another node confirms it")
+	if strings.Contains(offer.body, "minlength") {
+		t.Error("a browser would not send the short code")
+	}
+	b.post("/on/node3/add-slots", "slots", field, "code-"+field, wrong).wants(t, http.StatusUnprocessableEntity, why)
+	b.follow(b.post("/on/node3/add-slots", "slots", field, "code-"+field, code)).wants(t, http.StatusOK, "Created 1 slot on node3")
 
 	for _, n := range nodes {
 		eventually(t, n.Name()+" stores the code, and has the key that can be copied", func() bool {

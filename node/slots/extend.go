@@ -1,10 +1,12 @@
-// This file extends a slot whose first token was taken over. Its programs know one code, so the new tokens of other nodes get that code.
+// This file extends a slot whose programs know one code: its first token was taken over, or its tokens are in stored mode. The new tokens
+// of other nodes get that code, and no other.
 
 package slots
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/callers"
@@ -14,7 +16,11 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/base/tokens"
+	"github.com/keyferry/keyferry/node/coverage"
 )
+
+// protocolCompare is the first protocol whose nodes compare a code for another node.
+const protocolCompare = 8
 
 // lacksTakenToken reports whether another node has taken over the token that n names, and this node's HSM does not show it. The module must
 // have the same name there, so that a software token never stands in for an HSM.
@@ -35,29 +41,60 @@ func takenOverOn(slot model.Slot, module, serial string) []string {
 	return slices.DeleteFunc(withToken(slot, serial), func(node string) bool { return slot.Seats[node].Module != module })
 }
 
-// checkTakenCode refuses to extend a takeover unless a node with that token confirms the code. No token of this node can check it, and a
-// short or mistyped one would protect the keys that the new token gets. It must be called within the act that creates the token.
-func (s *Slots) checkTakenCode(ctx context.Context, module string, n NewSlot) error {
-	if n.extends == "" || n.Mode == model.Generated {
+// needsSlotCode reports whether a new token must get the code that other tokens of its slot have.
+func (n NewSlot) needsSlotCode() bool {
+	return n.Mode == Kept || (n.Mode == model.Manual && n.extends != "")
+}
+
+// confirmingNodes lists the other nodes whose token has a code that a new token may get.
+func (s *Slots) confirmingNodes(module string, n NewSlot) (nodes []string) {
+	for node, seat := range s.h.State().Slots[n.Label].Seats {
+		takenOver := n.extends != "" && seat.Serial == n.extends && seat.Module == module
+		stored := n.Mode == Kept && seat.Kept
+		if node != s.h.Name() && (takenOver || stored) {
+			nodes = append(nodes, node)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
+// confirmSlotCode refuses a new token that needs the code of its slot, unless another node confirms the code. No token of this node can
+// check it. A mistyped one would lock the programs out, and a short one would protect the keys that the token gets. One node is enough,
+// because tokens that were each taken over can have different codes. It must be called within the act that creates the token.
+func (s *Slots) confirmSlotCode(ctx context.Context, module string, n NewSlot) error {
+	if !n.needsSlotCode() {
 		return nil
 	}
 
-	cause := errors.New("the token has left the slot")
-	for _, node := range takenOverOn(s.h.State().Slots[n.Label], module, n.extends) {
-		same, err := s.deps.CompareCode(ctx, node, n.Label, n.Code)
+	var differing []string
+	cause := errors.New("no other node has a token with that code")
+	for _, node := range s.confirmingNodes(module, n) {
+		same, err := s.compareCode(ctx, node, n)
 		switch {
 		case err != nil:
 			cause = err
 		case same:
 			return nil
 		default:
-			return acts.Refusing(errs.Explain(acts.Because(acts.WrongCode, hsm.WrongCode),
-				"the authentication code is not that of token %s on %s, so %s has created no token", n.extends, node, s.h.Name()))
+			differing = append(differing, node)
 		}
 	}
 
-	return acts.Refuse("%s has created no token, because no node could confirm the authentication code of token %s: %v. "+
-		"You can also create the slot without a serial number, with a code of the usual length", s.h.Name(), n.extends, cause)
+	if len(differing) > 0 {
+		return acts.Refusing(errs.Explain(acts.Because(acts.WrongCode, hsm.WrongCode),
+			"the authentication code is not that of slot %q on %s, so %s has created no token", n.Label, coverage.ListOf(differing), s.h.Name()))
+	}
+	return acts.Refuse("%s has created no token, because no node could confirm the authentication code of slot %q: %v. "+
+		"Try again when a node has the slot active. If none will, create the token in manual mode, without a serial number", s.h.Name(), n.Label, cause)
+}
+
+// compareCode asks another node whether its token in the slot has the code of n.
+func (s *Slots) compareCode(ctx context.Context, node string, n NewSlot) (same bool, err error) {
+	if s.h.State().Nodes[node].Protocol < protocolCompare {
+		return false, fmt.Errorf("%s must be upgraded first", node)
+	}
+	return s.deps.CompareCode(ctx, node, n.Label, n.Code)
 }
 
 // IsOpenWith reports whether the token of a slot has accepted a code when it was activated. It does not ask the token, and so is no
@@ -104,36 +141,19 @@ func HasStoredToken(slot model.Slot) bool {
 	return false
 }
 
-// SameCodeAdvice is for a person who enters the code of a further token in stored mode.
-const SameCodeAdvice = "A program needs the same authentication code on all nodes, and Keyferry cannot check that."
-
 // CheckNewCode validates the code for a new token by the rules that are the same for all HSMs.
 func CheckNewCode(mode string, code []byte) error {
 	return NewSlot{Mode: mode, Code: code}.checkNewCode(0, 0)
 }
 
-// checkNewCode validates the code for a new token with some limits. Only the code of a takeover may be short, because nobody chooses it:
-// see checkTakenCode.
+// checkNewCode validates the code for a new token with some limits. The code of the slot may be short, because nobody chooses it: see
+// confirmSlotCode.
 func (n NewSlot) checkNewCode(minCode, maxCode int) error {
 	switch {
 	case n.Mode == model.Generated:
 		return nil
-	case n.extends != "":
+	case n.needsSlotCode():
 		return tokens.CheckGivenCode(n.Code, minCode, maxCode)
-	case n.Mode == Kept:
-		return checkStoredCode(n.Code, minCode, maxCode)
 	}
 	return tokens.CheckCode(n.Code, minCode, maxCode)
-}
-
-// checkStoredCode is tokens.CheckCode for a further token in stored mode, whose code should be that of the slot's programs.
-func checkStoredCode(code []byte, minCode, maxCode int) error {
-	if err := tokens.CheckGivenCode(code, minCode, maxCode); err != nil {
-		return err
-	}
-	if err := tokens.CheckCode(code, minCode, maxCode); err != nil {
-		return acts.Refuse("%v. If the programs of the slot use a shorter one, repeat the takeover of its first token, "+
-			`with "keyferry slots create SLOT --serial NUMBER --node all"`, err)
-	}
-	return nil
 }

@@ -264,6 +264,9 @@ func (s *Slots) checkTakeBack(kept seatRecord, n NewSlot) error {
 	case n.Serial != "":
 		return acts.Refuse("only node %s knows the authentication code of token %s, from its earlier slot: "+
 			"leave out the serial number, or choose generated mode", me, n.Serial)
+	case n.Mode == Kept:
+		return acts.Refuse("node %s still has its earlier token %s of slot %q, which cannot come back in stored mode: "+
+			"choose generated or manual mode, or delete that token with the HSM's own tool if no program needs its keys", me, kept.Serial, n.Label)
 	}
 
 	return tokens.CheckCode(n.Code, kept.MinCode, kept.MaxCode)

@@ -189,13 +189,18 @@ func (s *Slots) create(ctx context.Context, caller callers.Caller, n NewSlot) er
 
 	switch {
 	case back:
-		return s.runAdoption(ctx, caller, create, rec, n, func(rec seatRecord) error { return s.takeBack(s.asJob(ctx, mod, loggingIn), mod, kept, rec, n) })
+		return s.runAdoption(ctx, caller, create, rec, n, func(rec seatRecord) error {
+			if err := s.confirmSlotCode(ctx, mod.Name(), n); err != nil {
+				return err
+			}
+			return s.takeBack(s.asJob(ctx, mod, loggingIn), mod, kept, rec, n)
+		})
 	case n.Serial != "":
 		return s.runAdoption(ctx, caller, create, rec, n, func(rec seatRecord) error { return s.adopt(s.asJob(ctx, mod, loggingIn), mod, rec, n) })
 	}
 
 	err = s.h.Acts.DoAs(ctx, caller, create, func() error {
-		if err := s.checkTakenCode(ctx, mod.Name(), n); err != nil {
+		if err := s.confirmSlotCode(ctx, mod.Name(), n); err != nil {
 			return err
 		}
 		return s.initialize(s.asJob(ctx, mod, "Creating the token"), mod, rec, n.Code, create.Domain)

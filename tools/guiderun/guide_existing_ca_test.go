@@ -95,7 +95,8 @@ func init() {
 		}},
 		{Block: "create PartnerCA", Before: clonePartnerCA, After: func(w *World) {
 			w.On("node1").Must("keyferry wait PartnerCA partnerKey --nodes 2")
-			w.On("node3").Type("keyferry slots create PartnerCA")
+			w.On("node3").Await("keyferry slots create PartnerCA --yes <<<wrong-but-long-code 2>&1 || true", `is not that of slot "PartnerCA"`)
+			w.On("node3").Type("keyferry slots create --all")
 			w.On("node3").Await("keyferry slots", "PartnerCA +node3 +stored")
 			asProgram(w.On("node3"), "PartnerCA", "--list-objects")
 			refuses(w, "keyferry keys import LegacyCA ocsp.key otherKey", `has this key with the label "ocspKey"`)

@@ -43,6 +43,9 @@ func (o SlotOffer) Field() string { return hex.EncodeToString([]byte(o.Slot)) }
 // AsksForCode reports whether the user enters the authentication code.
 func (o SlotOffer) AsksForCode() bool { return o.Mode != model.Generated }
 
+// AsksForSlotCode reports whether that code is the one of the slot's programs, which another node confirms, instead of a new one.
+func (o SlotOffer) AsksForSlotCode() bool { return o.Mode == slots.Kept }
+
 // ModeName names the mode of the new token.
 func (o SlotOffer) ModeName() string { return slots.ModeName(o.Mode) }
 
@@ -81,9 +84,6 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 			"Until they have replaced it, it alone activates this token.")
 	}
 
-	if o.Mode == slots.Kept {
-		o.Notes = append(o.Notes, "Enter the authentication code that the programs of this slot use. "+slots.SameCodeAdvice)
-	}
 	if slot.Domain.ID != "" {
 		o.Notes = append(o.Notes, "It gets keys once it has joined the key domain, which may need the recovery code.")
 	}
@@ -210,7 +210,9 @@ func (o SlotOffer) checkCode(c *base.Call, f *base.Form) {
 	if err := slots.CheckNewCode(o.Mode, f.Code(code)); err != nil {
 		f.Fail(code, "Slot %s: %s", o.Slot, words.Sentence(err.Error()))
 	}
-	c.CheckNewCode(f, code, "again-"+o.Field(), "authentication code of "+o.Slot)
+	if !o.AsksForSlotCode() {
+		c.CheckNewCode(f, code, "again-"+o.Field(), "authentication code of "+o.Slot)
+	}
 }
 
 // awaitKeys gives the keys that are copied automatically a moment to arrive, so that the next page does not report them as missing.

@@ -307,7 +307,9 @@ func newSlot(c *base.Call) error {
 		if err := slots.CheckNewCode(n.Mode, n.Code); err != nil {
 			f.Fail("code", "%s", words.Sentence(err.Error()))
 		}
-		c.CheckNewCode(f, "code", "again", "authentication code")
+		if n.Mode == model.Manual { // in stored mode, another node confirms the code
+			c.CheckNewCode(f, "code", "again", "authentication code")
+		}
 	}
 
 	if f.Text("for") != "" {

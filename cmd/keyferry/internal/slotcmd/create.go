@@ -319,12 +319,11 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 		}
 		n.Code = code
 	case n.Mode == slots.Kept:
-		fmt.Fprintln(a.Err, slots.SameCodeAdvice)
-		code, err := a.NewCode(storedCodePrompt(n.Label))
+		codes, err := a.Secrets(storedCodePrompt(n.Label)) // another node confirms it, so it is entered only once
 		if err != nil {
 			return err
 		}
-		n.Code = code
+		n.Code = codes[0]
 	case n.Mode == model.Manual:
 		switch {
 		case lost.Mode == model.Shared:
