@@ -1,5 +1,5 @@
-// This file lets a node that extends a takeover ask the node with the token whether a code is that token's. The code is compared with
-// the one that has opened the token, so a wrong one uses up none of its attempts. The node therefore limits the guesses itself.
+// This file lets a node that creates a token ask another node whether a code is that of its token in the slot. The code is compared with
+// the one that has opened that token, so a wrong one uses up none of its attempts. The node therefore limits the guesses itself.
 
 package custody
 
