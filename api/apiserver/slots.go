@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/keyferry/keyferry/node/hsms/modules"
@@ -47,6 +48,7 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 	all := c.m.State().Slots
 	r := api.ListSlotsResponse{Node: c.m.Name(), Here: c.m.Slots.Here(), Slots: []model.Slot{}, Removed: c.m.Slots.Removed("")}
 	r.Offline = offlineNodes(c.m.State(), r.Node, c.m.Peers.Answers)
+	cannotReport := !c.m.Cluster.Status().Quorum || c.m.State().NeedsUpgrade()
 	for _, label := range slices.Sorted(maps.Keys(all)) {
 		slot := all[label]
 		if c.actor.Kind != model.ByConsole { // the socket keeps the shares, for compatibility
@@ -54,9 +56,26 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 		}
 		slot.Domain.Sealed = model.SealedDomain{}
 		slot.Officers = nil
+		if cannotReport {
+			slot.Seats = withLocalState(slot, r.Node, r.Here)
+		}
 		r.Slots = append(r.Slots, slot)
 	}
 	return r, nil
+}
+
+// withLocalState returns the seats of a slot, with the state that this node's token has now instead of the one that it has reported.
+func withLocalState(slot model.Slot, node string, here []slots.View) map[string]model.Seat {
+	seat, has := slot.Seats[node]
+	i := slices.IndexFunc(here, func(v slots.View) bool { return v.Label == slot.Label })
+	if !has || i < 0 {
+		return slot.Seats
+	}
+
+	seat.State = here[i].State
+	seat.Reason = here[i].Reason
+	seat.Since = here[i].Since
+	return cow.With(slot.Seats, node, seat)
 }
 
 // offlineNodes returns the members other than here that do not answer, in order.

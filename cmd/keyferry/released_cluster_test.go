@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster"
@@ -63,14 +64,18 @@ func testReleasedCluster(t *testing.T, r release) {
 		}
 	}
 
-	for _, n := range nodes {
-		n.start() // with the real time, because nodes check the certificates of their peers by that
-	}
-	for _, n := range nodes {
-		n.activate(demoCA)
+	behind := nodes[2]
+	if r == model.MinProtocol-1 { // the other releases cover the start of all nodes at once
+		upgradeWithLateNode(t, nodes[0], nodes[1], behind)
+	} else {
+		for _, n := range nodes {
+			n.start() // with the real time, because nodes check the certificates of their peers by that
+		}
+		for _, n := range nodes {
+			n.activate(demoCA)
+		}
 	}
 
-	behind := nodes[2]
 	behind.wait("node3 has the key that it has missed", func() bool {
 		return behind.field("0.nodes.node3", "keys", "list", "--text", "late") == string(coverage.Present)
 	})
@@ -84,6 +89,47 @@ func testReleasedCluster(t *testing.T, r release) {
 	for _, name := range names {
 		checkUpgraded(t, name, storedState(t, filepath.Join(dir, name)), facts)
 	}
+}
+
+// upgradeWithLateNode starts two nodes, and opens and closes their slots while the cluster waits for the third. It leaves all slots active.
+func upgradeWithLateNode(t *testing.T, first, second, late *releasedNode) {
+	first.start()
+	second.start()
+	first.wait("the upgrade waits only for node3", func() bool {
+		out, _ := first.keyferry("", "alerts")
+		return strings.Contains(out, "node3 still runs an older version") && !strings.Contains(out, "node2 is offline") && first.field("leader", "status") != ""
+	})
+
+	// The cluster has both tokens as active, as they were when the old programs stopped.
+	wantState := func(want model.SeatState) {
+		t.Helper()
+		slot := slices.IndexFunc([]string{"0", "1"}, func(i string) bool { return second.field("slots."+i+".label", "slots") == demoCA })
+		if got := second.field(fmt.Sprintf("slots.%d.seats.node2.state", slot), "slots"); got != string(want) {
+			t.Errorf("node2 lists its token as %q, want %q", got, want)
+		}
+	}
+	activate := func() string {
+		return first.must(first.Code+"\n", "slots", "activate", demoCA, "--node", "node1,node2")
+	}
+
+	wantState(model.Down)
+	activate()
+	wantState(model.Active)
+	if out := activate(); !strings.Contains(out, "already active") {
+		t.Errorf("a second activation prints %s", out)
+	}
+
+	second.must("", "slots", "deactivate", demoCA, "--yes")
+	wantState(model.Down)
+	activate()
+	wantState(model.Active)
+
+	late.start()
+	late.activate(demoCA)
+	late.wait("the audit log has the acts of node2", func() bool {
+		out, _ := late.keyferry("", "audit", "list", "--action", "slot.deactivate")
+		return strings.Contains(out, "node2")
+	})
 }
 
 // peerPort is the port that the recorded cluster has for a node. hsmtest.Ports gives it to no other test.

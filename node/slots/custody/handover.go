@@ -140,6 +140,7 @@ type peerAnswer struct {
 	Error    string         `json:"error,omitempty"`
 	Refused  bool           `json:"refused,omitempty"` // nothing was done
 	Untried  bool           `json:"untried,omitempty"` // no token has checked the code
+	Active   bool           `json:"active,omitempty"`  // the slot was already active
 	Openings []acts.Opening `json:"openings,omitempty"`
 }
 

@@ -228,14 +228,15 @@ func (c *Custody) notActive(ctx context.Context, s *state.State, label string, n
 
 const offlineDetail = "it is offline; nothing was sent to it"
 
-// closed reports whether a slot on a node waits for its code. For this node it uses local state.
+// closed reports whether a slot on a node may wait for its code. For this node it uses local state.
 func (c *Custody) closed(s *state.State, label, node string) bool {
 	if node == c.h.Name() {
 		v, err := c.deps.Slots.One(label)
 		return err == nil && v.Mode == model.Manual && v.State == model.Down
 	}
 	seat := s.Slots[label].Seats[node]
-	return seat.Mode == model.Manual && seat.State != model.Active && !seat.Waits // the code of a waiting token is another one
+	active := seat.State == model.Active && !s.NeedsUpgrade()  // during that upgrade, no node can report that its restart has closed the slot
+	return seat.Mode == model.Manual && !active && !seat.Waits // the code of a waiting token is another one
 }
 
 // openOne gives one token its code, here or on the other node. refused says that the token may have counted a failed attempt.
@@ -257,6 +258,11 @@ func (c *Custody) openOne(ctx context.Context, caller callers.Caller, t CodeFor,
 		h := handover{Kind: handCode, To: t.Node, Slot: t.Slot, Actor: caller.Actor, Age: min(time.Since(entered), handoverLife)}
 		if err = c.handovers.send(ctx, ActivatePath, h, t.Code, &a); err == nil {
 			err = a.err()
+		}
+		if a.Active && c.h.State().NeedsUpgrade() { // see closed
+			o.Result = acts.Opened
+			o.Detail = "it was already active, so the code was not checked"
+			return o, false
 		}
 		_, unsent := errors.AsType[*link.DialError](err)
 		refused = !a.Untried && !unsent

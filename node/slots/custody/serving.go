@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/link"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -20,13 +21,20 @@ const (
 // ServeActivate receives a code from the node where a user entered it. It authorizes that user against this node's own state.
 func (c *Custody) ServeActivate(w http.ResponseWriter, r *http.Request) {
 	h, code, err := c.handovers.read(link.PeerOf(r), handCode, r.Body)
-	if err == nil {
-		// The login continues if the other node disconnects, so that the token's answer is not lost.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
-		defer cancel()
-		err = c.deps.Slots.ActivateSince(ctx, callers.Unreviewed(h.Actor), h.Slot, code, time.Now().Add(-h.Age))
+	if err != nil {
+		acts.Respond(w, http.StatusOK, answerOf(err))
+		return
 	}
-	acts.Respond(w, http.StatusOK, answerOf(err))
+
+	// The login continues if the other node disconnects, so that the token's answer is not lost.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), openTimeout)
+	defer cancel()
+
+	a := answerOf(c.deps.Slots.ActivateSince(ctx, callers.Unreviewed(h.Actor), h.Slot, code, time.Now().Add(-h.Age)))
+	if v, err := c.deps.Slots.One(h.Slot); err == nil {
+		a.Active = a.Refused && v.State == model.Active
+	}
+	acts.Respond(w, http.StatusOK, a)
 }
 
 // ServeNeeds sends this node's needs to another node.
