@@ -34,7 +34,7 @@ func (p *Peers) diagnose(ctx context.Context, name string, failure error) diagno
 	case errors.Is(failure, cluster.ErrDiverged):
 		return diagnosis{cause: acts.Diverged, text: cluster.ErrDiverged.Error()}
 	case errors.Is(failure, cluster.ErrTooOld):
-		return diagnosis{text: cluster.ErrTooOld.Error()}
+		return diagnosis{cause: acts.TooOld, text: cluster.ErrTooOld.Error()}
 	case errors.Is(failure, link.ErrApart) && p.displaced(name):
 		return diagnosis{text: "another cluster with the same ID answers at its address"}
 	case err != nil, errors.Is(failure, link.ErrApart):

@@ -70,8 +70,8 @@ func nodeStatus(v *situation.Situation, name string) api.NodeStatus {
 	n := v.State.Nodes[name]
 	seen := v.Seen[name]
 	s := api.NodeStatus{
-		Name: name, Status: string(n.Status), Answers: seen.Answers, Runs: seen.Runs(), WebConf: n.WebURL, Peer: n.PeerAddress, Version: n.Version,
-		Older: slices.Contains(v.State.Older(), name), Voter: slices.Contains(v.Status.Voters, name), Blocked: seen.Answers && !seen.Votes(),
+		Name: name, Status: string(n.Status), Answers: seen.Answers, Runs: seen.Runs(), WebConf: n.WebURL, Peer: n.PeerAddress, Version: v.Version(name),
+		Older: v.IsOlder(name), Voter: slices.Contains(v.Status.Voters, name), Blocked: seen.Answers && !seen.Votes(),
 	}
 	if uptime, ok := seen.Uptime(); ok {
 		s.Uptime = uptime.Round(time.Millisecond).Seconds()

@@ -42,6 +42,8 @@ func TestRemains(t *testing.T) {
 		"another node":  {false, nil, strings.Replace(sentence, "NODE1", "NODE2", 1), false, "exactly as shown"},
 		"nothing":       {false, nil, "", false, "exactly as shown"},
 		"a majority":    {true, nil, sentence, true, "has its majority"},
+		"a majority runs, with an old version": {false, map[string]acts.Seen{"node2": {Obstacle: acts.TooOld}, "node3": {Obstacle: acts.TooOld}},
+			sentence, true, "nothing was done"},
 		"a majority answers": {false, map[string]acts.Seen{"node2": at(1, 1, true), "node3": at(1, 1, true)}, sentence, true,
 			"a majority of the nodes is online"},
 		"one of that majority has lost its log": {false, map[string]acts.Seen{"node2": at(1, 1, true), "node3": at(0, 0, true)}, sentence, true,

@@ -36,6 +36,7 @@ const (
 	CauseCluster  = "cluster"  // the cluster refuses it
 	CauseMajority = "majority" // the node sees no majority, or lags behind
 	CauseNode     = "node"     // a local problem, such as the disk
+	CauseUpgrade  = "upgrade"  // the cluster refuses it until some node is upgraded
 )
 
 type overdueKey struct{ what, name string }
@@ -79,6 +80,8 @@ func causeOf(what string, err error) string {
 		return CauseNode
 	case e.Code == model.NoLeader || e.Code == model.Uncertain || e.Code == model.Behind:
 		return CauseMajority
+	case e.Code == model.Upgrade:
+		return CauseUpgrade
 	}
 	return CauseCluster
 }

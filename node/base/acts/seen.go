@@ -29,6 +29,7 @@ const (
 	WrongClock         Obstacle = "clock"       // their clocks differ so much that a certificate is refused
 	InvalidCertificate Obstacle = "certificate" // their clocks agree, and a certificate is not valid
 	OneWay             Obstacle = "one way"     // only one of them can connect to the other
+	TooOld             Obstacle = "too old"     // it runs a version that cannot work with this one
 )
 
 // Connected reports whether the two nodes reach each other.

@@ -227,7 +227,7 @@ func (v *Situation) HealthMark(name string) words.Mark { return v.NodeMarks(v.Al
 
 // Current reports whether this node's replicated state is up to date.
 func (v *Situation) Current() bool {
-	return v.Status.Quorum && v.Apart == nil && !v.excluded()
+	return v.Status.Quorum && v.Apart == nil && !v.excluded() && !v.awaitsUpgrade()
 }
 
 // Diverged reports whether nodes have applied different changes.

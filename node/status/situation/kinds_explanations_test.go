@@ -349,6 +349,8 @@ var explanations = map[*Kind]string{
 	nodeStolen: "The thief may be able to use the keys that were in this node's HSM. " +
 		"[Replace these keys](../guides/stolen-node.md#3-replace-the-keys), and revoke their certificates. " +
 		"Then mark each key as resolved on the page \"Stolen nodes\" in WebConf. The alert ends when all keys are marked.",
+	nodeTooOld: "The node is not lost, so do not force another node to continue without it. " +
+		"[Stop all nodes, upgrade them together](../guides/upgrade.md#from-a-version-before-120), and start them again.",
 	nodeUnreachable: "Connections from *node* to the other nodes work, but not those in the other direction. " +
 		"Check that no firewall blocks the port on which *node* listens for other nodes. Also check the settings `peer.listen` and `peer.address` in the " +
 		"configuration file of *node*, and [change its address](../guides/machines.md#change-the-address-of-a-node) if that is wrong.",
@@ -477,5 +479,6 @@ var explanations = map[*Kind]string{
 		"The functions of the new version become available once you have [upgraded every node](../guides/upgrade.md#on-each-node). " +
 		"Until then, you can still [return an upgraded node to the older version](../guides/upgrade.md#go-back). " +
 		"If a node has last run [a version before 1.2.0](../guides/upgrade.md#from-a-version-before-120), the alert is urgent instead: " +
-		"nothing can be changed until you have upgraded and started that node, or removed it.",
+		"nothing can be changed until you have upgraded and started that node, or removed it. " +
+		"Meanwhile you can activate and deactivate slots, but pages show old data, and new audit entries wait on their nodes.",
 }

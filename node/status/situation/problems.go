@@ -50,8 +50,8 @@ func byUrgency(a, b Problem) int { return rank(a.Severity) - rank(b.Severity) }
 // detectors find the problems of a member. Problems of the same severity are listed in this order.
 var detectors = []func(*Situation) []Problem{
 	(*Situation).Obstacles, (*Situation).cloneProblems, (*Situation).recheckProblems, (*Situation).strangerProblems,
-	(*Situation).quorumProblems, (*Situation).theftProblems, (*Situation).restoreProblems, (*Situation).vanishedProblems, (*Situation).tokenProblems,
-	(*Situation).outageProblems,
+	(*Situation).quorumProblems, (*Situation).upgradeProblems, (*Situation).theftProblems, (*Situation).restoreProblems,
+	(*Situation).vanishedProblems, (*Situation).tokenProblems, (*Situation).outageProblems,
 	(*Situation).reportProblems, (*Situation).listingProblems, (*Situation).slotProblems, (*Situation).custodyProblems, (*Situation).LimitProblems,
 	(*Situation).selfTestProblems, (*Situation).admissionProblems, (*Situation).oldCodeProblems, (*Situation).domainProblems,
 	(*Situation).conflictProblems, (*Situation).vanishedCertificateProblems,

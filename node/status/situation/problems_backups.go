@@ -261,8 +261,10 @@ func (b Backups) stateProblems() (list []Problem) {
 	return list
 }
 
-// failedBackups is a Kind.causes that selects a failing destination of any node.
-func failedBackups(causeIndex, Problem) []problemKey { return []problemKey{{kind: backupFails}} }
+// failedBackups is a Kind.causes that selects a failing destination of any node, or an upgrade during which no backup is recorded.
+func failedBackups(c causeIndex, _ Problem) []problemKey {
+	return append([]problemKey{{kind: backupFails}}, c.upgradeKeys()...)
+}
 
 // codeBackupCauses explains codesNotBackedUp only if each affected node is offline, has a code that its token rejects, or fails to store
 // backups.
@@ -277,7 +279,7 @@ func codeBackupCauses(c causeIndex, _ Problem) []problemKey {
 var backupFails = define(Kind{Code: "backup_fails", severity: Warn, link: showBackups, visible: destinationWorks,
 	Says:   "{node} has no recent good backup in {subject}.",
 	plural: "Recent good backups of {nodes} are missing in {subjects}.",
-	causes: onSameNode(nodeOffline, noMajority, adminClosed)})
+	causes: orUpgrade(onSameNode(nodeOffline, noMajority, adminClosed))})
 
 func (b Backups) destinationProblems(now time.Time) (list []Problem) {
 	const checkClock = "Check that the node is running and that its clock is right."

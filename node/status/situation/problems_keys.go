@@ -40,7 +40,7 @@ func copyableGap(k coverage.KeyCoverage) bool { return k.Lacks() && !k.Stays && 
 
 var keysMissing = define(Kind{Code: "keys_missing", severity: Bad, Plain: true, link: link{paths.KeysByNode + "&show=gaps", "Show keys"},
 	Says:    "Keys are missing on some nodes.",
-	visible: noHiddenGap, causes: missingKeyCauses})
+	visible: noHiddenGap, causes: orUpgrade(missingKeyCauses)})
 
 // missingKeyProblems reports the keys that nodes lack. That is urgent only if a copy can close one of the gaps.
 func (v *Situation) missingKeyProblems() []Problem {
@@ -264,7 +264,8 @@ func noHiddenDifference(v *Situation, _ Identity) bool {
 	})
 }
 
-var importFails = define(Kind{Code: "import_fails", severity: Bad, visible: nodeLacksNothing, causes: onSameNode(noMajority, moduleStopped, diskFull),
+var importFails = define(Kind{Code: "import_fails", severity: Bad, visible: nodeLacksNothing,
+	causes: orUpgrade(onSameNode(noMajority, moduleStopped, diskFull)),
 	Says:   "Node {node} has repeatedly failed to import or update keys.",
 	plural: "{nodes} have repeatedly failed to import or update keys.",
 	remedy: "It tries again automatically, at least every half hour. Its jobs have the details."})

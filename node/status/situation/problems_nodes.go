@@ -83,10 +83,6 @@ func (v *Situation) quorumProblems() []Problem {
 }
 
 var (
-	upgrading = define(Kind{Code: "upgrade_unfinished", severity: Warn, Plain: true, link: showNodes,
-		Says: "Some nodes run an older version.",
-		remedy: "Everything works as before. New functions become available once every node runs the new version. " +
-			"Until then, nodes can go back to the older one."})
 	nodeOffline = define(Kind{Code: "node_offline", severity: Warn, Plain: true, link: showNodes, visible: nodeOnline, causes: offlineCauses,
 		Says:   "Node {node} is offline.",
 		plural: "Nodes {nodes} are offline.",
@@ -115,23 +111,7 @@ var (
 			"Use the same time source on all nodes."})
 )
 
-// upgradeProblem reports the nodes that are not upgraded yet. That is urgent if their version cannot work with this one.
-func (v *Situation) upgradeProblem(older []string) Problem {
-	p := upgrading.problem("", "").
-		withText("The cluster is being upgraded: %s still %s an older version.", words.And(older), inflect(len(older), "runs", "run"))
-	if !v.State.NeedsUpgrade() {
-		return p
-	}
-
-	return p.withSeverity(Bad).withRemedy("Nothing can be changed while a node has last run a version before 1.2.0. " +
-		"Upgrade and start each such node, or remove it if it is gone for good.")
-}
-
 func (v *Situation) nodeProblems() (list []Problem) {
-	if older := v.State.Older(); len(older) > 0 {
-		list = append(list, v.upgradeProblem(older))
-	}
-
 	for _, name := range v.offline() {
 		p := nodeOffline.problem(name, "").withText("Node %s has been offline since %s started.", name, v.thisNode())
 		if last := v.Seen[name].Last; !last.IsZero() {
@@ -247,6 +227,10 @@ func (v *Situation) reportProblems() (list []Problem) {
 		late := map[group][]acts.Overdue{}
 		var order []group
 		for _, o := range seen.Health.Overdue {
+			if v.onlyAwaitsUpgrade(o) { // upgrading covers it
+				continue
+			}
+
 			g := group{o.What, o.Cause}
 			if o.Cause == acts.CauseMajority {
 				g.what = "" // it can report nothing at all
@@ -339,6 +323,7 @@ func (v *Situation) overdueProblem(name, what, cause string, late []acts.Overdue
 		acts.CauseHSM:      fmt.Sprintf("Check that the HSM is connected and responds. The log of %s has details.", name),
 		acts.CauseMajority: fmt.Sprintf("Check that %s can reach the other nodes.", name),
 		acts.CauseNode:     fmt.Sprintf("Check whether the disk of %s is full or broken. Its log has details.", name),
+		acts.CauseUpgrade:  "Upgrade the nodes that run an older version.",
 		acts.CauseCluster:  fmt.Sprintf("If the reason does not show what to do, report this as a bug in Keyferry and include the log of %s.", name),
 	}[cause])
 }

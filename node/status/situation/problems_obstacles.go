@@ -31,7 +31,7 @@ var (
 		remedy: "The cluster keeps working with the first one. Switch off the clone, which has the keys and authentication codes of {node}. " +
 			"If you do not know who created it, declare {node} stolen."})
 
-	obstacles = []*Kind{dataDiffers, clockWrong, certificateInvalid, nodeUnreachable, addressChanged, nodeDisplaced}
+	obstacles = []*Kind{dataDiffers, nodeTooOld, clockWrong, certificateInvalid, nodeUnreachable, addressChanged, nodeDisplaced}
 )
 
 // nodeConnected reports whether a node is known to work with this one. For this node itself, that takes a majority.
@@ -49,7 +49,7 @@ func (v *Situation) obstructed(o acts.Obstacle) []string {
 
 // Obstacles returns the known causes that keep nodes from working together.
 func (v *Situation) Obstacles() []Problem {
-	return slices.Concat(v.divergenceProblems(), v.validityProblems(), v.directionProblems(), v.addressProblems(), v.twinProblems())
+	return slices.Concat(v.divergenceProblems(), v.tooOldProblems(), v.validityProblems(), v.directionProblems(), v.addressProblems(), v.twinProblems())
 }
 
 // divergenceProblems names the side without a majority, so that both sides report the same problem.

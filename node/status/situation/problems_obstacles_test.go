@@ -30,6 +30,8 @@ func TestCausesOfNoMajority(t *testing.T) {
 	}{
 		{"none", func(*Situation) {}, noMajority, "can be forced"},
 		{"data", others(acts.Seen{Obstacle: acts.Diverged}), dataDiffers, "The data of node1 differs from that of node2 and node3."},
+		{"version", others(acts.Seen{Obstacle: acts.TooOld}), nodeTooOld, "Stop all nodes, upgrade them together"},
+		{"version, and a node is off", func(v *Situation) { v.Seen["node2"] = acts.Seen{Obstacle: acts.TooOld} }, nodeTooOld, "node2 runs a version before"},
 		{"own clock", others(acts.Seen{Obstacle: acts.WrongClock}), clockWrong, "The clock of node1 shows 2026-12-27 12:00 UTC"},
 		{"another clock", func(v *Situation) {
 			v.Seen["node2"] = acts.Seen{Obstacle: acts.WrongClock, Error: "the clock of node2 is 8 years behind that of node1"}

@@ -150,7 +150,9 @@ func newNodeRow(s *situation.Situation, n model.Node) nodeRow {
 	seen := s.Seen[n.Name]
 	r := nodeRow{Node: n, Here: n.Name == s.Node, Mark: words.MemberMark(n, seen), Seen: seen, HasOwner: seen.Health.HoldsOwner, Entry: entryWords(n, s.Now),
 		Ends:  s.IdentityEnds[n.Name],
-		Older: slices.Contains(s.State.Older(), n.Name)}
+		Older: s.IsOlder(n.Name)}
+	r.Version = s.Version(n.Name)
+
 	switch {
 	case s.Status.Leader == n.Name:
 		r.Role = "Leader"
