@@ -145,6 +145,7 @@ func remains(s *state.State, status cluster.Status, here string, reach cluster.R
 	lost := s.HeldOnlyBy(others)
 	up := 0             // voters that are known to run
 	obstructed := false // some node runs, but cannot work with this one or cannot vote
+	tooOld := slices.IndexFunc(others, func(n string) bool { return seen[n].Obstacle == acts.TooOld })
 
 	best := reach
 	listed := map[string]int{}
@@ -196,6 +197,8 @@ func remains(s *state.State, status cluster.Status, here string, reach cluster.R
 		v.Obstacle = "this node is the only one of the cluster"
 	case status.Quorum:
 		v.Obstacle = "the cluster has its majority, so this is not needed. Remove a broken node instead"
+	case tooOld >= 0: // even if most nodes are off, because it may have newer data
+		v.Obstacle = others[tooOld] + " is not lost: " + seen[others[tooOld]].Error
 	case up > len(status.Voters)/2 && obstructed:
 		v.Obstacle = "a majority of the nodes is running. The alerts say what keeps them apart, and how to correct that"
 	case up > len(status.Voters)/2:

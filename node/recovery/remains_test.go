@@ -44,6 +44,7 @@ func TestRemains(t *testing.T) {
 		"a majority":    {true, nil, sentence, true, "has its majority"},
 		"a majority runs, with an old version": {false, map[string]acts.Seen{"node2": {Obstacle: acts.TooOld}, "node3": {Obstacle: acts.TooOld}},
 			sentence, true, "nothing was done"},
+		"a minority runs, with an old version": {false, map[string]acts.Seen{"node2": {Obstacle: acts.TooOld}}, sentence, true, "node2 is not lost"},
 		"a majority answers": {false, map[string]acts.Seen{"node2": at(1, 1, true), "node3": at(1, 1, true)}, sentence, true,
 			"a majority of the nodes is online"},
 		"one of that majority has lost its log": {false, map[string]acts.Seen{"node2": at(1, 1, true), "node3": at(0, 0, true)}, sentence, true,
