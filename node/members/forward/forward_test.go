@@ -219,10 +219,6 @@ func TestLookingNeedsNoHSM(t *testing.T) {
 
 func second[T any](_ T, err error) error { return err }
 
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
-
 // TestLostAnswer: "nothing was done" is said only where it is certain.
 func TestLostAnswer(t *testing.T) {
 	t.Parallel()
