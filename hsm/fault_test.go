@@ -363,9 +363,7 @@ func TestKilledWhileImporting(t *testing.T) {
 		imp.Close()
 		if err == nil && r[0].Err == nil {
 			acknowledged++
-			for m.PID() == pid { // the blow comes after the answer
-				time.Sleep(time.Millisecond)
-			}
+			await.Until(t, time.Minute, "the worker is killed after its answer", func() bool { return m.PID() != pid })
 		}
 		if _, err := tok.Sweep(t.Context(), [][]byte{one.ID}, 10*time.Millisecond); err != nil {
 			t.Fatal(err)

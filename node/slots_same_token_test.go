@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
@@ -259,7 +258,7 @@ func TestCodeOfOneToken(t *testing.T) {
 
 	for range 3 {
 		b.Slots.Nudge()
-		time.Sleep(100 * time.Millisecond)
+		nodetest.Settle(t, members...)
 	}
 
 	for _, m := range members {

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 )
 
 var update = flag.Bool("update", false, "write testdata/permissions.txt; review the difference")
@@ -97,9 +98,9 @@ func (f *fixture) testPermissions(t *testing.T) {
 		head = head + "\t" + c.name
 	}
 
-	for !strings.Contains(errorOf(expired.send(t, http.MethodGet, "/jobs", nil)).Message, "has expired") {
-		time.Sleep(100 * time.Millisecond)
-	}
+	await.Until(t, time.Minute, "the token expires", func() bool {
+		return strings.Contains(errorOf(expired.send(t, http.MethodGet, "/jobs", nil)).Message, "has expired")
+	})
 
 	var got strings.Builder
 	table := tabwriter.NewWriter(&got, 0, 0, 1, ' ', 0)

@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -168,12 +169,12 @@ func TestSyslogSinkNeverReads(t *testing.T) {
 	defer stop()
 	go func() {
 		defer close(told)
-		for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); <-time.After(10 * time.Millisecond) {
-			if e := y.Status().Error; strings.Contains(e, "taken nothing") || strings.Contains(e, "timeout") {
-				return
-			}
+		if !await.Within(20*time.Second, func() bool {
+			e := y.Status().Error
+			return strings.Contains(e, "taken nothing") || strings.Contains(e, "timeout")
+		}) {
+			t.Error("the status never told that the sink takes nothing")
 		}
-		t.Error("the status never told that the sink takes nothing")
 	}()
 	s.run(y, last)
 }

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 	"github.com/keyferry/keyferry/internal/unixsock"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
@@ -170,13 +171,15 @@ func run(t *testing.T, config Config) (stop func()) {
 	go func() { done <- Run(ctx, config) }()
 	stop = sync.OnceFunc(func() { cancel(); must(t, <-done) })
 	t.Cleanup(stop)
-	for len(done) == 0 {
-		if c, err := unixsock.Dial(ctx, statusSocket(config.Socket)); err == nil {
-			c.Close()
-			break
+
+	await.Until(t, time.Minute, "the agent listens or ends", func() bool {
+		c, err := unixsock.Dial(ctx, statusSocket(config.Socket))
+		if err != nil {
+			return len(done) > 0
 		}
-		time.Sleep(time.Millisecond)
-	}
+		c.Close()
+		return true
+	})
 	return stop
 }
 
