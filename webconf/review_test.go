@@ -11,7 +11,6 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -232,16 +231,4 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	b.follow(b.post("/slots/CA/mode", "mode", model.Generated, "old", testCode))
 	nodetest.Settle(t, a.Member)
 	b.send("/slots/CA/mode", "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Escrow undoes the protection")
-}
-
-func TestGate(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
-	gate := review.Gate{Node: a.Name(), Peers: a.Peers, Log: a.Member}
-	outdated := a.State()
-	a.slot(t, "CA", model.Generated)
-	err := gate.Guard(root).Review(t.Context(), outdated, &commands.SetIsolation{Slot: "CA", Isolated: true})
-	if _, stopped := review.Of(err); !stopped {
-		t.Errorf("a command that only an outdated state refuses is not reviewed: %v", err)
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 var (
@@ -167,6 +168,15 @@ func TestStaleStateLetsNothingPassUnreviewed(t *testing.T) {
 	g.Log = fakeLog{}
 	if err := g.Guard(console).Review(t.Context(), stale, riskyCommand); !errors.Is(err, model.NoLeader) {
 		t.Errorf("without a leader: got %v, want a refusal", err)
+	}
+}
+
+func TestCommandForASlotThatIsNotKnownYetIsReviewed(t *testing.T) {
+	stale := statetest.New(1, 0, 0, longAgo)
+
+	err := gateOf(healthy(1)).Guard(console).Review(t.Context(), stale, &commands.SetIsolation{Slot: slot, Isolated: true})
+	if _, stopped := Of(err); !stopped {
+		t.Errorf("a command that only an outdated state refuses is not reviewed: %v", err)
 	}
 }
 
