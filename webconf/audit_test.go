@@ -49,11 +49,8 @@ func TestExportAudit(t *testing.T) {
 	b.post("/audit/export").wants(t, http.StatusForbidden)
 }
 
-// TestAuditEntry: each entry has a page with what proves it.
-func TestAuditEntry(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
-	a.administrator(t)
+// auditEntry: each entry has a page with what proves it.
+func auditEntry(t *testing.T, a *appliance) {
 	b := a.loggedIn(t)
 	first, _ := a.State().EntryAt(1)
 	b.get("/audit/1").wants(t, http.StatusOK, "Cluster created", "Integrity", first.Hash[:4], model.ChainStart(a.State().Cluster.ID)[:4])

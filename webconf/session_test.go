@@ -75,11 +75,8 @@ func TestSessionsEndWithTheAccount(t *testing.T) {
 	}
 }
 
-// TestEndedSessionSaysSo, once.
-func TestEndedSessionSaysSo(t *testing.T) {
-	t.Parallel()
-	a := newCluster(t, 1)[0]
-	a.administrator(t)
+// endedSession: the login page says once that a session has ended.
+func endedSession(t *testing.T, a *appliance) {
 	b := a.loggedIn(t)
 	for _, s := range a.web.console.Sessions.Sessions(testAccount) {
 		a.web.console.Sessions.EndSession(testAccount, s.ID)

@@ -30,6 +30,8 @@ func TestReading(t *testing.T) {
 		{"long path in the log", longPathInLog},
 		{"API over TCP", apiNeedsToKnowWhoAsks},
 		{"from another node", fromAnotherNode},
+		{"ended session", endedSession},
+		{"audit entry", auditEntry},
 		{"logged in", loggedInPages},
 		{"health", healthOfAMember},
 		{"cross-site", crossSite},
