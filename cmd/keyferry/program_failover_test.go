@@ -2,10 +2,12 @@ package main
 
 import (
 	"crypto/ed25519"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -161,17 +163,36 @@ func startWithClient(t *testing.T) (*testDemo, *machine) {
 	return d, enrolledMachine(t, module, program, added)
 }
 
+// The files of the PKCS#11 client.
+const (
+	clientModuleFile  = "keyferry-pkcs11.so"
+	clientProgramFile = "keyferry-client"
+)
+
+// buildClient returns the paths of the PKCS#11 client. All tests share these files, so none may change them.
 func buildClient(t *testing.T) (module, program string) {
-	bin := t.TempDir()
-	module = filepath.Join(bin, "keyferry-pkcs11.so")
-	program = filepath.Join(bin, "keyferry-client")
-	for _, build := range [][]string{{"../../pkcs11/build", module}, {hsmtest.Tool(t, "go"), "build", "-buildvcs=false", "-o", program, "../keyferry-client"}} {
-		if out, err := exec.CommandContext(t.Context(), build[0], build[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", build, err, out)
+	t.Helper()
+	hsmtest.Tool(t, "go")
+	bin, err := buildClientOnce()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(bin, clientModuleFile), filepath.Join(bin, clientProgramFile)
+}
+
+// buildClientOnce builds the client in a directory that lasts until all tests have ended.
+var buildClientOnce = sync.OnceValues(func() (bin string, err error) {
+	bin = filepath.Join(os.Getenv(economyVariable), "client")
+	for _, build := range []*exec.Cmd{
+		exec.Command("../../pkcs11/build", filepath.Join(bin, clientModuleFile)),
+		exec.Command("go", "build", "-buildvcs=false", "-o", filepath.Join(bin, clientProgramFile), "../keyferry-client"),
+	} {
+		if out, err := build.CombinedOutput(); err != nil {
+			return "", fmt.Errorf("%v: %w\n%s", build, err, out)
 		}
 	}
-	return module, program
-}
+	return bin, nil
+})
 
 // enrolledMachine takes the output of the command that has added a client.
 func enrolledMachine(t *testing.T, module, program, added string) *machine {
