@@ -5,18 +5,11 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/daemon/demo"
-	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
-// TestDemoNavigation: the menu, the tabs and the header of "make demo" lead to at most 20 pages. A new page must replace one, or be shown
-// only once it is used.
-func TestDemoNavigation(t *testing.T) {
-	t.Parallel()
-	testenv.Large(t)
-	hsmtest.SoftHSMLibrary(t)
-	d := startDemo(t, t.TempDir(), hsmtest.Ports(t, demo.PortCount), "--story")
+// checkNavigation requires that the menu, the tabs and the header of "make demo" lead to at most 20 pages. A new page must replace one,
+// or be shown only once it is used.
+func checkNavigation(t *testing.T, d *testDemo) {
 	b := openBrowser(t, d.CAFile)
 	b.login(d.Nodes[0].WebConf, d.Admin)
 
@@ -35,6 +28,7 @@ func TestDemoNavigation(t *testing.T) {
 		}
 	}
 
+	pages = slices.DeleteFunc(pages, func(page string) bool { return page == "/backups/cards" }) // only with CARDS=1
 	t.Logf("%d pages: %v", len(pages), pages)
 	if len(pages) > 20 {
 		t.Error("the navigation has more than 20 pages")

@@ -21,8 +21,8 @@ import (
 	"github.com/keyferry/keyferry/tools/guiderun"
 )
 
-// TestTutorial follows the tutorial and then the README's example on "make demo". It also requires that the demo starts healthy, and
-// that a restart keeps its secrets and cards and does not bring a destroyed example back.
+// TestTutorial follows the tutorial and then the README's example on "make demo". It also requires that the demo starts healthy and
+// with a short navigation, and that a restart keeps its secrets and cards and does not bring a destroyed example back.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	testenv.Large(t)
@@ -52,6 +52,7 @@ func TestTutorial(t *testing.T) {
 		case s.commands == "make demo\n" && d == nil:
 			d = startDemo(t, dir, base, "--story", "--cards", "--client-module", module)
 			requireHealthy(t, d)
+			t.Run("navigation", func(t *testing.T) { checkNavigation(t, d) })
 		case s.commands == "make demo\n":
 			d.must(t, 0, "", "keys", "destroy", demo.GeneratedSlot, demo.SigningLabel, "--confirm", demo.SigningLabel)
 			d.stop(t)
