@@ -278,13 +278,20 @@ type freshInfo struct {
 // Fresh is like Info, but includes tokens that other programs have created since the module's child started. It uses a
 // separate child, so it disturbs no other call. The result is cached for a second.
 func (m *Module) Fresh(ctx context.Context) (Info, error) {
+	return m.freshSince(ctx, time.Now().Add(-Recent))
+}
+
+// FreshNow is Fresh for decisions: its answer is never older than what Info has shown.
+func (m *Module) FreshNow(ctx context.Context) (Info, error) { return m.freshSince(ctx, time.Now()) }
+
+func (m *Module) freshSince(ctx context.Context, oldest time.Time) (Info, error) {
 	if m.Profile().OnCard() { // its child sees cards come and go, and another one would reset them
 		return m.Info(ctx)
 	}
 	f := &m.fresh
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if time.Since(f.at) > Recent {
+	if f.at.Before(oldest) {
 		f.info, f.err = m.infoInNewChild(ctx)
 		f.at = time.Now()
 		signal(m.cache.wake) // new keys may be hidden like new tokens

@@ -231,3 +231,23 @@ func TestConcurrentSessionsOnTPM(t *testing.T) {
 
 	work.Wait()
 }
+
+// An answer from a second ago can lack a token that the restarted module shows. That token would then seem to be deleted.
+func TestFreshNowIsNotCached(t *testing.T) {
+	t.Parallel()
+	soft := hsmtest.SoftHSM(t, t.TempDir())
+	m := hsmtest.Start(t, soft)
+	other := soft
+	other.Lock = t.TempDir() + "/lock"
+	program := hsmtest.Start(t, other)
+
+	if _, err := m.Fresh(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	hsmtest.NewToken(t, program, "new")
+
+	info, err := m.FreshNow(t.Context())
+	if err != nil || !slices.ContainsFunc(info.Tokens, func(token hsm.TokenInfo) bool { return token.Label == "new" }) {
+		t.Errorf("the tokens are %+v: %v", info.Tokens, err)
+	}
+}

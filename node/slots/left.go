@@ -222,7 +222,7 @@ func (s *Slots) noticeDeleted(ctx context.Context, mod *hsm.Module, caller calle
 	if err != nil || !shows(info) {
 		return err
 	}
-	if now, err := mod.Fresh(ctx); err != nil || shows(now) {
+	if now, err := mod.FreshNow(ctx); err != nil || shows(now) {
 		return err
 	}
 	reload := acts.Act{Caller: caller, Permission: model.MayManageSlots, Name: "module.reload", Object: "slot/" + label,

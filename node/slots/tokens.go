@@ -69,7 +69,7 @@ func (s *Slots) reloadTokens(ctx context.Context, mod *hsm.Module, caller caller
 	if _, err := shown.Find(n.Serial, ""); err == nil { // the token only has another label
 		return shown, nil
 	}
-	return mod.Fresh(ctx)
+	return mod.FreshNow(ctx)
 }
 
 // checkUnused refuses a token that this node already uses, or that the cluster could not distinguish from a token in use.
