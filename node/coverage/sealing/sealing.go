@@ -6,12 +6,14 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/checklist"
+	"github.com/keyferry/keyferry/node/coverage/entries"
 )
 
 // A Need is a kind of condition.
@@ -189,13 +191,30 @@ func evaluate(s *state.State, label string, keys model.KeyList) (orders []Order)
 		orders[i].Stays = f.unable(o.SealOrder)
 		orders[i].Waits = f.awaitedCopies(o.SealOrder, keys.Get(o.Key))
 		needsBackup := o.Backup || (f.tokens < 2 && o.Tokens < 2) // a key is never sealed on its only token without a backup
-		if needsBackup && !saved(o.Key) {
+		if needsBackup && (!saved(o.Key) || f.awaitsCertificates(o.SealOrder)) {
 			orders[i].Waits = append(orders[i].Waits, f.backup...)
 		}
 	}
 
 	slices.SortFunc(orders, func(a, b Order) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Key, b.Key)) })
 	return orders
+}
+
+// awaitsCertificates reports whether an imported copy has yet to get names or certificates that another node has for its key. A backup
+// from before that would be outdated for good, because the original is in none.
+func (f slotFacts) awaitsCertificates(o model.SealOrder) bool {
+	if o.Cause != model.SealForImport {
+		return false
+	}
+
+	copies := entries.In(f.s, f.slot, time.Time{})
+	for _, to := range f.sealers(o) {
+		helps := func(from string) bool { return f.s.Trusts(to, from) && copies.Helps(from, to, o.Key) }
+		if slices.ContainsFunc(f.participants, helps) {
+			return true
+		}
+	}
+	return false
 }
 
 // sealers returns the nodes that are to seal their copies of a key.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
@@ -50,6 +51,16 @@ func onNode2(edit func(*model.Held)) change {
 	}
 }
 
+// imported gives the key the promise of an import, in a slot whose code people know.
+func imported(s *state.State) {
+	promise := model.Unmet{Slot: slot, Key: key.Fingerprint, Sealable: true, Promised: true, ImportedBy: "anna"}
+	s.Unmet = map[string]model.Unmet{model.DestructionName(slot, key.Fingerprint): promise}
+
+	seat := s.Slots[slot].Seats["node1"]
+	seat.Mode = model.Manual
+	s.Slots[slot].Seats["node1"] = seat
+}
+
 func missingOnNode2(s *state.State) {
 	s.Keys[slot]["node2"] = s.Keys[slot]["node2"].WithoutKey(key.Fingerprint)
 }
@@ -88,6 +99,14 @@ func TestConditions(t *testing.T) {
 	restore := ordered(model.SealForRestore, 1)
 	traits := func(traits string) change { return onNode2(func(h *model.Held) { h.Traits = traits }) }
 
+	original := onNode2(func(h *model.Held) { h.Extractable = false })
+	originalWithMore := onNode2(func(h *model.Held) {
+		entry := h.Entry.Decode()
+		entry.Objects = append(entry.Objects, reconcile.Object{Digest: strings.Repeat("f", model.CertDigestLength)})
+		h.Entry = entry.Encode()
+		h.Extractable = false
+	})
+
 	const ready = "as soon as the slot is active"
 	for _, c := range []struct {
 		name  string
@@ -107,6 +126,8 @@ func TestConditions(t *testing.T) {
 		{"likewise for a client", stateWith(2, client, onlyLocal), "a backup on another machine"},
 		{"the client is gone", stateWith(2, client), ready},
 		{"its slot copies nothing", stateWith(2, client, byHand), "settings under which the slot copies"},
+		{"an imported copy is like its original", stateWith(2, imported, original), ready},
+		{"it has yet to get a certificate", stateWith(2, imported, originalWithMore), "a backup on another machine"},
 		{"a restored key on one token", stateWith(1, restore, byHand), ready},
 		{"it needs its backup despite the setting", stateWith(1, restore, atOnce, onlyLocal), "a backup on another machine"},
 	} {
