@@ -58,7 +58,7 @@ func (c *ConnectNode) Validate() error {
 type RemoveNode struct {
 	Node   string `json:"node"`
 	GiveUp bool   `json:"give_up,omitempty"` // also where its tokens have codes that custodians share: their keys are lost
-	Stolen bool   `json:"stolen,omitempty"`  // it is in strange hands: it is remembered and never let in again; see model.Stolen
+	Stolen bool   `json:"stolen,omitempty"`  // it is compromised, so it is remembered and never admitted again; see model.Stolen
 }
 
 func (c *RemoveNode) Kind() string { return "node.remove" }

@@ -2,8 +2,8 @@ package model
 
 import "time"
 
-// Stolen is what the cluster remembers of a node that is in strange hands: who it was, so that it is never let in
-// again, and which keys it held, until people have dealt with each of them.
+// Stolen is what the cluster remembers of a compromised node: who it was, so that it is never admitted again, and which keys it held,
+// until people have dealt with each of them.
 type Stolen struct {
 	Node      string               `json:"node"`
 	Time      time.Time            `json:"time"`      // when it was declared stolen
