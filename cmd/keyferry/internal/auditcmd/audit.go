@@ -35,7 +35,7 @@ func AuditCommand(a *base.App) *cobra.Command {
 				return base.UsageError("--signature cannot be combined with other filters")
 			case bySignature:
 				return listSignature(a, c, signature)
-			case base.Checks(c):
+			case c.Flags().Changed("check"):
 				return base.UsageError("--check needs --signature")
 			}
 			return listEntries(c.Context(), a, filter, limit)

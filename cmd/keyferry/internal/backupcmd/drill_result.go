@@ -85,7 +85,7 @@ func (r drillResult) finding(a *base.App, c *cobra.Command) error {
 			base.Count(r.record.OpenedOnly, "key")))
 	case !r.record.Passed():
 		return a.Found(c, "the drill is incomplete: the backup lacks %s", base.Count(r.record.Absent-r.record.Excused, "key"))
-	case r.KeysOnly && base.Checks(c): // the node has already warned of it
+	case r.KeysOnly:
 		return a.Found(c, "the drill has passed for keys only")
 	}
 	return nil

@@ -9,21 +9,18 @@ import (
 
 const checkFlag = "check"
 
-// AddCheckFlag adds --check to a command that does its job, but can find something wrong meanwhile. when completes the flag's help.
+// AddCheckFlag adds --check, which is on by default: --check=false turns the command's findings into warnings. when completes the flag's help.
 func AddCheckFlag(c *cobra.Command, when string) *cobra.Command {
-	c.Flags().Bool(checkFlag, false, "exit with status 3 if "+when)
+	c.Flags().Bool(checkFlag, true, "exit with status 3 if "+when)
 	return c
 }
 
-// Checks reports whether --check was given.
-func Checks(c *cobra.Command) bool { return isSet(c, checkFlag) }
-
-// Found reports what a command has found wrong: as an error with the status ExitNo if --check was given, and otherwise as a warning.
+// Found returns what a command has found wrong as an error with the status ExitNo. With --check=false, it only warns.
 func (a *App) Found(c *cobra.Command, format string, args ...any) error {
 	finding := Printable(fmt.Sprintf(format, args...))
-	if Checks(c) {
-		return WithStatus(ExitNo, errors.New(finding))
+	if c.Flags().Changed(checkFlag) && !isSet(c, checkFlag) {
+		a.Note("Warning: " + finding + ".")
+		return nil
 	}
-	a.Note("Warning: " + finding + ".")
-	return nil
+	return WithStatus(ExitNo, errors.New(finding))
 }

@@ -76,14 +76,16 @@ func TestFound(t *testing.T) {
 	var said strings.Builder
 	a := New(nil, nil, &said, "")
 	c := AddCheckFlag(&cobra.Command{}, "a key is missing")
-	if err := a.Found(c, "%d keys are missing", 2); err != nil || said.String() != "Warning: 2 keys are missing.\n" {
-		t.Errorf("without --check: %v, %q", err, &said)
+	for _, command := range []*cobra.Command{c, {}} {
+		if err := a.Found(command, "a key is missing"); ExitStatus(err) != ExitNo || said.Len() > 0 {
+			t.Errorf("by default: %v, %q", err, &said)
+		}
 	}
 
-	if err := c.Flags().Set(checkFlag, "true"); err != nil {
+	if err := c.Flags().Set(checkFlag, "false"); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.Found(c, "a key is missing"); ExitStatus(err) != ExitNo {
-		t.Errorf("with --check: %v", err)
+	if err := a.Found(c, "%d keys are missing", 2); err != nil || said.String() != "Warning: 2 keys are missing.\n" {
+		t.Errorf("with --check=false: %v, %q", err, &said)
 	}
 }

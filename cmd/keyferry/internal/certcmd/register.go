@@ -19,6 +19,7 @@ import (
 // CertificatesCommand returns "keyferry certificates".
 func CertificatesCommand(a *base.App) *cobra.Command {
 	var q api.ListCertificatesRequest
+	var check bool
 	c := &cobra.Command{
 		Use:     "certificates",
 		Aliases: []string{"certs", "cert"},
@@ -32,7 +33,7 @@ and replaced certificates do not count. But if a certificate was signed for a re
 see whether its renewal is in use. So the old certificate counts until it expires: revoke it as superseded
 once the new one is installed.`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return listCertificates(a, c, q) },
+		RunE: func(c *cobra.Command, _ []string) error { return listCertificates(a, c, q, check) },
 	}
 
 	c.Flags().StringVar(&q.Slot, "slot", "", "only those in this `slot`, and those that its keys have signed")
@@ -40,13 +41,13 @@ once the new one is installed.`,
 	c.Flags().StringVar(&q.State, "state", "", "only those in this `state`, such as valid, expired or revoked; signed: those signed here")
 	c.Flags().Uint64Var(&q.Days, "days", 0, "only those that expire within this `number` of days")
 	base.SetChoices(c, "state", register.Choices()...)
-	base.AddCheckFlag(c, "a listed certificate expires soon or has expired")
+	c.Flags().BoolVar(&check, "check", false, "exit with status 3 if a listed certificate expires soon or has expired")
 	base.AddVerb(c, "list", c.Short)
 	c.AddCommand(certificatesShow(a))
 	return c
 }
 
-func listCertificates(a *base.App, c *cobra.Command, q api.ListCertificatesRequest) error {
+func listCertificates(a *base.App, c *cobra.Command, q api.ListCertificatesRequest, check bool) error {
 	if q.Days > register.MaxDays || (q.Days == 0 && c.Flags().Changed("days")) {
 		return base.UsageError("--days must be from 1 to %d", register.MaxDays)
 	}
@@ -61,7 +62,7 @@ func listCertificates(a *base.App, c *cobra.Command, q api.ListCertificatesReque
 	}
 	noteGaps(a, answer.Gaps)
 
-	if finding := expiryFinding(answer.Certificates, int(q.Days), time.Now()); finding != "" && base.Checks(c) {
+	if finding := expiryFinding(answer.Certificates, int(q.Days), time.Now()); finding != "" && check {
 		return a.Found(c, "%s", finding)
 	}
 	return nil

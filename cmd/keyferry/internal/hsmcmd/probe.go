@@ -49,7 +49,7 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 				return err
 			}
 
-			if base.Checks(c) && try.token == "" {
+			if c.Flags().Changed("check") && try.token == "" {
 				return base.UsageError("--check needs --try TOKEN")
 			}
 
@@ -88,7 +88,7 @@ The report has no serial numbers, labels, paths or codes, so you can send it to 
 	return base.AddCheckFlag(c, "a step of --try has failed")
 }
 
-// failedSteps warns if a step of the rehearsal has failed.
+// failedSteps returns a finding if a step of the rehearsal has failed.
 func (r ProbeReport) failedSteps(a *base.App, c *cobra.Command) error {
 	failed := slices.DeleteFunc(slices.Clone(r.Steps), func(s rehearsal.Step) bool { return s.Answer != hsm.Fails })
 	if len(failed) == 0 {
