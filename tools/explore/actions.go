@@ -35,10 +35,11 @@ const (
 	aSeat     = aNode | aSlot
 )
 
-// actions is set by init, because some actions consist of others.
-var actions []action
+// The tables are set by init, because some actions consist of others. plainActions are those of the histories with defaults.
+var actions, plainActions []action
 
 func init() {
+	plainActions = defaultActions()
 	actions = slices.Concat(keyActions, wrappedImportActions,
 		programActions, clientActions, replicaActions, onNodesActions, recordActions, grantActions(), closingActions(), purposeActions(), slotActions,
 		peopleActions, teamActions, tokenActions, backupActions, carriedActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions,
@@ -46,9 +47,19 @@ func init() {
 		existingCAActions, returnActions(), restoreActions(), wholeActions())
 }
 
+// actionsOf returns the actions of which a random history consists.
+func actionsOf(c world.Conditions) []action {
+	if c.Defaults {
+		return plainActions
+	}
+	return actions
+}
+
 func actionNamed(name string) *action {
-	if i := slices.IndexFunc(actions, func(a action) bool { return a.name == name }); i >= 0 {
-		return &actions[i]
+	for _, table := range [][]action{actions, plainActions} {
+		if i := slices.IndexFunc(table, func(a action) bool { return a.name == name }); i >= 0 {
+			return &table[i]
+		}
 	}
 	return nil
 }
@@ -86,7 +97,7 @@ func do(w *world.World, s world.Step) error {
 	w.Note("# %s", s)
 	w.Reviews.Raced = len(targets) > 1
 	err := together(w, actionNamed(s.Action), targets)
-	if w.Ended || (err != nil && !world.Refused(err)) {
+	if w.Ended || w.Defaults || (err != nil && !world.Refused(err)) {
 		return err
 	}
 	return cmp.Or(check(w, targets[0]), err)
@@ -221,6 +232,20 @@ func (c *chooser) next(w *world.World, number int) world.Step {
 		}
 	}
 
+	return chosen
+}
+
+// nextPlain returns a step of a history with defaults.
+func (c *chooser) nextPlain(w *world.World, number int) world.Step {
+	var chosen world.Step
+	total := 0
+	for _, a := range plainActions {
+		if list := candidates(w, a, number); len(list) > 0 && a.weight > 0 {
+			if total += a.weight; c.random.IntN(total) < a.weight {
+				chosen = list[c.random.IntN(len(list))]
+			}
+		}
+	}
 	return chosen
 }
 

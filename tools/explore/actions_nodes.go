@@ -269,28 +269,32 @@ func forceRecovery(w *world.World, t world.Target) error {
 		w.Mark = world.AuditEntry{}
 	}
 
+	w.WentBack = true
+	suspend(w)
+	doubtLists(w)
+	if err := forceToContinue(w, t.M); err != nil {
+		return err
+	}
+	return renewLocks(w, t.M)
+}
+
+// forceToContinue makes the last running node a cluster of its own.
+func forceToContinue(w *world.World, m *world.Machine) error {
 	var remains struct{ Obstacle, Sentence string }
 	if err := w.Eventually(func() error {
 		remains.Obstacle = ""
-		if err := t.M.Get("/cluster/recover", &remains); err != nil || remains.Obstacle == "" {
+		if err := m.Get("/cluster/recover", &remains); err != nil || remains.Obstacle == "" {
 			return err
 		}
-		return w.Broken(world.NotSettled, "%s cannot be forced to continue: %s", t.Node, remains.Obstacle)
+		return w.Broken(world.NotSettled, "%s cannot be forced to continue: %s", m.Name, remains.Obstacle)
 	}); err != nil {
 		return err
 	}
 
-	if _, err := w.Typed(t.M, remains.Sentence, "cluster", "recover", "--force"); err != nil {
-		return fmt.Errorf("%s was not forced to continue: %v", t.Node, err)
+	if _, err := w.Typed(m, remains.Sentence, "cluster", "recover", "--force"); err != nil {
+		return fmt.Errorf("%s was not forced to continue: %v", m.Name, err)
 	}
-
-	w.WentBack = true
-	suspend(w)
-	doubtLists(w)
-	if err := awaitMember(w, t.M); err != nil {
-		return err
-	}
-	return renewLocks(w, t.M)
+	return awaitMember(w, m)
 }
 
 // renewLocks follows a forced recovery, which may bring back a recovery code or a card that was replaced. People have only the latest ones,

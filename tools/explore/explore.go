@@ -152,6 +152,7 @@ func (e *exploration) count(seed uint64, o outcome) (first *finding) {
 
 // summary says what was covered.
 func (e *exploration) summary() string {
+	actions := actionsOf(e.Conditions)
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d histories from seed %d in %s: %d passed with a restore of the cluster, %d ended without a verdict.\n",
 		e.histories, e.seed, time.Since(e.began).Round(time.Second), e.restored, e.unjudged)

@@ -102,6 +102,7 @@ func TestExplore(t *testing.T) {
 		t.Skip("KEYFERRY_TIME is not set: use make explore")
 	}
 
+	c.Defaults = os.Getenv("KEYFERRY_DEFAULTS") != ""
 	e := &exploration{Conditions: c, keep: keeping(), log: func(format string, args ...any) { fmt.Printf(format+"\n", args...) },
 		seed:       setting(t, "SEED", fmt.Sprint(rand.Uint32()), func(s string) (uint64, error) { return strconv.ParseUint(s, 10, 64) }),
 		length:     setting(t, "DEPTH", "30", strconv.Atoi),

@@ -25,9 +25,14 @@ type outcome struct {
 
 // play runs steps on a new cluster until next has none left, or one fails.
 func play(c world.Conditions, keep bool, next func(*world.World) (world.Step, bool)) (o outcome) {
+	prepare := setUp
+	if c.Defaults {
+		prepare = setUpDefaults
+	}
+
 	w, err := world.New(c)
 	if err == nil {
-		if err = setUp(w); err != nil {
+		if err = prepare(w); err != nil {
 			err = fmt.Errorf("setting up the cluster: %w", err)
 		}
 	}
@@ -68,6 +73,10 @@ func play(c world.Conditions, keep bool, next func(*world.World) (world.Step, bo
 
 // playRandom runs the history of a seed. It ends with the restore of the cluster.
 func playRandom(c world.Conditions, keep bool, seed uint64, length int) outcome {
+	if c.Defaults {
+		return playDefaults(c, keep, seed, length)
+	}
+
 	chooser := newChooser(seed)
 	number := 0
 	c.Domain = seed%3 == 0
@@ -83,9 +92,28 @@ func playRandom(c world.Conditions, keep bool, seed uint64, length int) outcome 
 	})
 }
 
+// playDefaults runs the history of a seed with defaults. It ends with the loss of a machine, unless no key is confirmed then.
+func playDefaults(c world.Conditions, keep bool, seed uint64, length int) outcome {
+	chooser := newChooser(seed)
+	number := -1
+	return play(c, keep, func(w *world.World) (world.Step, bool) {
+		number++
+		switch {
+		case number == 0:
+			return world.Step{Action: withDefaults}, true
+		case number < length:
+			return chooser.nextPlain(w, number), true
+		}
+
+		victim := w.Members[chooser.random.IntN(len(w.Members))]
+		return world.Step{Action: loseMachine, Node: victim.Name}, number == length
+	})
+}
+
 // replay runs given steps. Those whose precondition does not hold are skipped.
 func replay(c world.Conditions, keep bool, steps []world.Step) outcome {
 	c.Domain = len(steps) > 0 && steps[0].Action == withDomain
+	c.Defaults = len(steps) > 0 && steps[0].Action == withDefaults
 	return play(c, keep, func(*world.World) (s world.Step, more bool) {
 		if len(steps) == 0 {
 			return s, false
@@ -136,7 +164,11 @@ func (o outcome) String() string {
 		fmt.Fprintf(&b, "    %s\n", s)
 	}
 
-	b.WriteString("Commands, on three nodes with the slots ca (manual) and web (generated), a recovery code, and backups in nas:\n")
+	if len(o.steps) > 0 && o.steps[0].Action == withDefaults {
+		b.WriteString("Commands, after \"keyferry init\" on node1:\n")
+	} else {
+		b.WriteString("Commands, on three nodes with the slots ca (manual) and web (generated), a recovery code, and backups in nas:\n")
+	}
 	for _, line := range o.transcript {
 		fmt.Fprintf(&b, "    %s\n", line)
 	}

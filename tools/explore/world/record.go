@@ -107,6 +107,7 @@ type Key struct {
 	SealAsked   bool // its client has asked for a non-extractable key, and is waiting for the sealing
 	Waived      bool // a person has accepted it while it had no backup
 	Waits       bool // a restore keeps it for a token that is guarded as well as those that had it
+	Confirmed   bool // in a history with defaults, "keyferry wait" has confirmed it since it last lost a copy
 	Escrowed    bool
 	Exported    bool
 	protections []string // those of its slot when it last signed, unless a person has ended them

@@ -23,8 +23,8 @@ var (
 )
 
 const (
-	SlotCode    = "code-4711"
-	OtherCode   = "code-0815"
+	SlotCode    = "tq7-vexil-93-orchard"
+	OtherCode   = "mw4-harbor-26-quince"
 	Application = "reader" // gets the generated codes, so that the explorer can log in to those tokens
 )
 
@@ -51,6 +51,7 @@ type Conditions struct {
 	Patience time.Duration   // how long a promise must stay false to count as broken
 	Known    func(Kind) bool // the faults that need not be reported again; may be nil
 	Domain   bool            // see explore.withDomain
+	Defaults bool            // see explore.withDefaults
 }
 
 // A World is the cluster of one history.
