@@ -196,7 +196,7 @@ type SetSyncPolicyRequest struct {
 	Types        *[]string `json:"types,omitzero"`        // The types of keys that are copied automatically, such as "RSA". An empty list means all.
 	Most         *int      `json:"most,omitzero"`         // If a node lacks more keys than this, they wait for release. With 0 there is no limit.
 	Seal         *bool     `json:"seal,omitzero"`         // Make a key non-extractable once all participating nodes have it. That cannot be undone.
-	BackupFirst  *bool     `json:"backup_first,omitzero"` // Make a key non-extractable only once a backup on another machine restores it.
+	BackupFirst  *bool     `json:"backup_first,omitzero"` // Make a key non-extractable only once a backup on another machine restores it. At first, this is true.
 	Ready        *int      `json:"ready,omitzero"`        // How many nodes must have a key before it counts as ready. With 0, all participating nodes must.
 	Data         *bool     `json:"data,omitzero"`         // Also copy public data objects, in automatic mode.
 	Certificates *bool     `json:"certificates,omitzero"` // Also copy certificates that belong to no key, in automatic mode.

@@ -90,7 +90,7 @@ func TestRemovedAndDestroyed(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	newSlot(t, members, "demo", model.Manual)
-	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic, Seal: true})
+	travellers(t, members[0], "demo", model.SyncPolicy{Mode: model.Automatic, Seal: true, SkipBackup: true})
 	one, two := newKey(t, members[0], "demo", ecKey("one")), newKey(t, members[0], "demo", ecKey("two"))
 	travelled(t, members, "demo", 2)
 	s := func() *state.State { return members[0].State() }

@@ -118,7 +118,7 @@ func loseEightSlots(t *testing.T) (nas, code string, lost *state.State) {
 	a.giveShares(t)
 	eventually(t, "each node has all keys", func() bool { return strings.Count(protections(a.State()), "\n") == 3*9 })
 	succeeds(t, os.WriteFile(nas+"/earlier.tar", []byte(b.post("/backups/file").body), 0o600),
-		a.Sync.SetPolicy(ctx, root, "sealed", model.SyncPolicy{Mode: model.Automatic, Seal: true}, nil))
+		a.Sync.SetPolicy(ctx, root, "sealed", model.SyncPolicy{Mode: model.Automatic, Seal: true, SkipBackup: true}, nil))
 	eventually(t, "the key is sealed", func() bool { return strings.Count(protections(a.State()), "sealed ca false") == 3 })
 	for _, n := range nodes {
 		succeeds(t, n.Slots.Deactivate(ctx, root, "root"))

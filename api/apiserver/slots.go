@@ -234,8 +234,9 @@ func setSyncPolicy(c *call, current keysync.SlotSync, q api.SetSyncPolicyRequest
 	setIfGiven(&p.Types, q.Types)
 	setIfGiven(&p.Most, q.Most)
 	setIfGiven(&p.Seal, q.Seal)
-	p.BackupFirst = p.BackupFirst && p.Seal
-	setIfGiven(&p.BackupFirst, q.BackupFirst)
+	if q.BackupFirst != nil {
+		p.SkipBackup = !*q.BackupFirst
+	}
 	setIfGiven(&p.Ready, q.Ready)
 	setIfGiven(&p.Data, q.Data)
 	setIfGiven(&p.Certificates, q.Certificates)

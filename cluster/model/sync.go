@@ -20,7 +20,8 @@ type SyncPolicy struct {
 
 	Certificates bool `json:"certificates,omitempty"` // certificates that belong to no key are copied, too; only with Automatic
 
-	BackupFirst bool `json:"backup_first,omitempty"` // a key is made non-extractable only once a stored backup restores it
+	BackupFirst bool `json:"backup_first,omitempty"`          // a key is made non-extractable only once a stored backup restores it
+	SkipBackup  bool `json:"skip_backup,omitempty" since:"8"` // a person has said that keys need not wait for that backup
 
 	Deletions int `json:"deletions_after,omitempty"` // seconds after which the other nodes delete a key that a program has deleted on one; 0 for never
 
@@ -45,6 +46,10 @@ const familyMLDSA = "ML-DSA"
 
 // ByItself tells whether a node's daemon sends keys of the slot: all of them, or those that were released.
 func (p SyncPolicy) ByItself() bool { return p.Mode == Automatic || p.Mode == OnApproval }
+
+// WaitsForBackup reports whether the policy seals keys, each only after its backup. It ignores BackupFirst, which is also unset in the
+// policies of earlier versions for which nobody was asked.
+func (p SyncPolicy) WaitsForBackup() bool { return p.Seal && !p.SkipBackup }
 
 // Takes tells whether a node takes part as far as the policy goes; see Slot.Takes.
 func (p SyncPolicy) Takes(node string) bool {

@@ -187,7 +187,7 @@ func (c *comparison) listFutureSeals(label string) {
 	is := slot.Sync
 	moreTypes := len(was.Types) > 0 && (len(is.Types) == 0 || slices.ContainsFunc(is.Types, func(t string) bool { return !slices.Contains(was.Types, t) }))
 	switch changed := is.Seal && (!was.Seal || moreTypes); {
-	case is.Seal && !is.BackupFirst && (changed || was.BackupFirst):
+	case is.Seal && is.SkipBackup && (changed || was.WaitsForBackup()):
 		c.promiseSeal(label, "New keys in slot "+label, "Most will be in no backup, and are lost with their HSMs.",
 			"They become non-extractable once all participating nodes have them, without waiting for a backup.")
 	case changed:
@@ -209,7 +209,7 @@ func (c *comparison) listFutureSeals(label string) {
 func (c *comparison) listNewKeySeal(label string) {
 	p := c.After.Slots[label].Sync
 	when := "once all participating nodes have it"
-	if p.BackupFirst {
+	if p.WaitsForBackup() {
 		when = "once all participating nodes and a backup on another machine have it"
 	}
 	if len(p.Types) > 0 {

@@ -67,7 +67,7 @@ func TestActionsThatLetAnOrderRun(t *testing.T) {
 }
 
 func TestActionsThatGiveOrders(t *testing.T) {
-	sealing := model.SyncPolicy{Mode: model.Automatic, Seal: true}
+	sealing := model.SyncPolicy{Mode: model.Automatic, Seal: true, SkipBackup: true}
 	r := dryRun(t, withoutBackups(withoutKey(healthy(2), "node2", secondKey)), setSync(sealing))
 	checkSays(t, r, Final, "Slot "+slot, "1 key (key-0001) will become non-extractable. ")
 	checkSays(t, r, Final, "Slot "+slot, "1 key (key-0002) will become non-extractable after a verified copy on node2.")
@@ -131,7 +131,7 @@ func TestNoPromiseForATokenThatCannotSeal(t *testing.T) {
 	checkSays(t, r, Keys, "Slot "+slot, "Keys stay extractable on node1")
 
 	mixed := withNoSeal(healthy(3), "node3")
-	all := model.SyncPolicy{Mode: model.Automatic, Seal: true}
+	all := model.SyncPolicy{Mode: model.Automatic, Seal: true, SkipBackup: true}
 	some := all
 	some.Nodes = []string{"node1", "node2"}
 	checkSays(t, dryRun(t, mixed, setSync(all)), Final, "Slot "+slot, "applies only where the HSM can do it")

@@ -176,6 +176,7 @@ func evaluate(s *state.State, label string, keys model.KeyList) (orders []Order)
 		}
 
 		order, ordered := state.SealOrderOf(s, label, h)
+		order.Backup = order.Backup || slot.Sync.WaitsForBackup() // the orders of earlier settings lack it
 		if _, destroyed := s.Destruction(label, fp); ordered && !destroyed {
 			orders = append(orders, Order{SealOrder: order, Name: cmp.Or(h.Label, h.ID, fp)})
 		}

@@ -92,8 +92,9 @@ func upgrading(s *state.State) {
 }
 
 func TestConditions(t *testing.T) {
-	atOnce := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true})
+	atOnce := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true, SkipBackup: true})
 	backupFirst := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true, BackupFirst: true})
+	earlier := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true})
 	byHand := settings(model.SyncPolicy{})
 	client := ordered(model.SealForClient, 2)
 	restore := ordered(model.SealForRestore, 1)
@@ -122,6 +123,7 @@ func TestConditions(t *testing.T) {
 		{"tokens that look alike", stateWith(2, backupFirst, lookingAlike), "the tokens of node1, node2 count as one"},
 		{"the setting needs no backup", stateWith(2, atOnce, onlyLocal), ready},
 		{"only local backups", stateWith(2, backupFirst, onlyLocal), "a backup on another machine, which needs a destination there"},
+		{"likewise with the settings of an earlier version", stateWith(2, earlier, onlyLocal), "a backup on another machine"},
 		{"likewise during an upgrade", stateWith(2, backupFirst, onlyLocal, upgrading), "a backup on another machine"},
 		{"likewise for a client", stateWith(2, client, onlyLocal), "a backup on another machine"},
 		{"the client is gone", stateWith(2, client), ready},
@@ -164,7 +166,7 @@ func inNSS(nodes ...string) change {
 }
 
 func TestTokenThatCannotSeal(t *testing.T) {
-	atOnce := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true})
+	atOnce := settings(model.SyncPolicy{Mode: model.Automatic, Seal: true, SkipBackup: true})
 	withoutNode2 := settings(model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1"}})
 	restore := ordered(model.SealForRestore, 1)
 	sealedOnNode1 := func(s *state.State) {

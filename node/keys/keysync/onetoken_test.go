@@ -24,7 +24,7 @@ func TestSealOneToken(t *testing.T) {
 			s.Keys["ca"][node] = inv.WithKey("f1", h)
 		}
 		slot := s.Slots["ca"]
-		slot.Sync = model.SyncPolicy{Mode: model.Automatic, Seal: true}
+		slot.Sync = model.SyncPolicy{Mode: model.Automatic, Seal: true, SkipBackup: true}
 		s.Slots["ca"] = slot
 		if got := sealing.Due(s, "ca", "node1"); len(got) != want {
 			t.Errorf("where one token is seen by %q: %v", tokens, got)

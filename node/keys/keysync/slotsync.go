@@ -49,6 +49,7 @@ func (y *Decisions) Policy(label string) (SlotSync, error) {
 		Ways:    countWays(coverage.Ways(s, label, slot.Sync, y.h.Now())),
 		Objects: dataObjects(s, slot), Replicated: coverage.SeemReplicated(s, slot)}
 	v.Mode = cmp.Or(v.Mode, model.ByHand)
+	v.BackupFirst = v.WaitsForBackup()
 
 	orders := sealing.Orders(s, label)
 	v.StayExtractable = sealing.StayExtractable(slot, orders)
@@ -132,7 +133,8 @@ func (y *Decisions) normalizePolicy(label string, p model.SyncPolicy) (model.Syn
 	}
 
 	p = model.SyncPolicy{Mode: p.Mode, Nodes: distinct(p.Nodes), Types: distinct(p.Types), Most: p.Most, Seal: p.Seal,
-		BackupFirst: p.BackupFirst, Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
+		BackupFirst: p.WaitsForBackup(), SkipBackup: p.Seal && p.SkipBackup,
+		Ready: p.Ready, Data: p.Data, Certificates: p.Certificates, Deletions: p.Deletions}
 	if err := model.CheckSync(p); err != nil {
 		return p, acts.Refuse("%w", err)
 	}

@@ -112,7 +112,7 @@ func TestCarriedBackupIsNoneForSealing(t *testing.T) {
 	s := statetest.WithCarried(statetest.New(2, 1, 1, syncNow), "safe")
 	s.Backup.Keys = nil
 
-	f := previewPolicy(s, statetest.Slot(0), model.SyncPolicy{Mode: model.Automatic, Seal: true}, nil, syncNow)
+	f := previewPolicy(s, statetest.Slot(0), model.SyncPolicy{Mode: model.Automatic, Seal: true, SkipBackup: true}, nil, syncNow)
 	if f.Sealed != 1 || f.SealedUnsaved != 1 {
 		t.Errorf("%d keys are sealed, %d of them without a stored backup; want 1 and 1", f.Sealed, f.SealedUnsaved)
 	}

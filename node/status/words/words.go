@@ -104,7 +104,7 @@ func SyncWords(p model.SyncPolicy) string {
 		words = append(words, p.DeletionWords())
 	}
 
-	if p.BackupFirst {
+	if p.WaitsForBackup() {
 		words = append(words, "made non-extractable once all nodes have them and they are backed up")
 	} else if p.Seal {
 		words = append(words, "made non-extractable once all nodes have them")

@@ -147,9 +147,6 @@ func NewSlotSyncView(s *situation.Situation, p keysync.SlotSync, f *base.Form) S
 	v := SlotSyncView{Label: p.Slot, Node: s.Node, Policy: p, Counts: countedWays(p.Ways), Fields: f, Types: model.KeyFamilies()}
 	if f == nil || !f.Values.Has("sync") {
 		v.Fields = PolicyForm(p)
-		if p.BackupFirst || !p.Seal {
-			v.Fields.Values.Set("backup_first", "yes")
-		}
 	}
 	for _, name := range s.Names() {
 		_, seated := s.State.Slots[p.Slot].Seats[name]
@@ -186,6 +183,9 @@ func PolicyForm(p keysync.SlotSync) *base.Form {
 	}
 	if p.Seal {
 		f.Values.Set("seal", "yes")
+	}
+	if p.SkipBackup {
+		f.Values.Set("backup_first", "no")
 	}
 	if p.Data {
 		f.Values.Set("data", "yes")
@@ -225,7 +225,7 @@ func numberIn(f *base.Form, field, what string) int {
 func policyOfForm(f *base.Form) model.SyncPolicy {
 	p := model.SyncPolicy{Mode: f.Text("sync"), Seal: f.Text("seal") != "", Data: f.Text("data") != "", Certificates: f.Text("certificates") != "",
 		Most: numberIn(f, "most", "keys"), Ready: numberIn(f, "ready", "nodes")}
-	p.BackupFirst = p.Seal && f.Has("backup_first", "yes")
+	p.SkipBackup = p.Seal && f.Has("backup_first", "no")
 	if f.Text("deletions") == "follow" {
 		seconds, err := keysync.ReadDelay(f.Text("delay"))
 		if p.Deletions = seconds; err != nil || seconds == 0 {

@@ -40,7 +40,8 @@ cannot fill every HSM.
 --ready says on how many nodes a key must be before "keyferry wait" ends, and before a PKCS#11 client's
 call to create the key returns. With 0, "keyferry wait" waits for all participating nodes, and
 a client waits for two. Nodes that see the same token have only one copy, so the key must also be on
-as many different tokens, or on all tokens if the slot has fewer.
+as many different tokens, or on all tokens if the slot has fewer. "keyferry wait" needs two copies
+even with --ready 1.
 
 --data on also copies public data objects that programs store with keys, if keys are copied
 automatically. Private ones are never copied.
@@ -59,10 +60,9 @@ participating token is in NSS, which does not enforce the change. Once a key is 
 Keyferry can never copy it again, not even to a new node or a backup.
 --non-extractable=false withdraws the orders of this setting that no node has carried out.
 
-With --backup-first, a key also waits for a backup on another machine. That backup is its last: it
-lacks later certificates and names, and opens only with the recovery code and smart cards of that
-time. Without --backup-first, the command asks at a terminal whether keys should wait for a backup. If
-they do not wait, new keys will usually be in no backup.
+Each key first waits for a backup on another machine. That backup is its last: it lacks later
+certificates and names, and opens only with the recovery code and smart cards of that time. With
+--backup-first=false, keys do not wait, and so will usually be in no backup.
 
 --keep-extractable withdraws the order for one key, also if a client or a restore has given it. If the
 slot has --non-extractable, switch that off first.
@@ -100,15 +100,6 @@ func slotSync(a *base.App) *cobra.Command {
 			if err := readDataRules(c, deletions, &q); err != nil {
 				return err
 			}
-			if seal && !a.Review.DryRun && q.BackupFirst == nil && a.IsTerminal() {
-				first, err := askBackupFirst(c.Context(), a, args[0])
-				if err != nil {
-					return err
-				}
-				if first {
-					q.BackupFirst = &first
-				}
-			}
 			return setPolicy(c.Context(), a, q)
 		},
 	}
@@ -119,7 +110,7 @@ func slotSync(a *base.App) *cobra.Command {
 		strings.Join(model.KeyFamilies(), ", ")+"; all")
 	c.Flags().IntVar(&most, "most", 0, "how many `keys` may be copied automatically to a node at once. If it lacks more, they wait for release. 0 means no limit")
 	c.Flags().BoolVar(&seal, "non-extractable", false, "make keys non-extractable as soon as all participating nodes have them; cannot be undone")
-	c.Flags().BoolVar(&backupFirst, "backup-first", false, "make a key non-extractable only once a backup on another machine restores it")
+	c.Flags().BoolVar(&backupFirst, "backup-first", true, "make a key non-extractable only once a backup on another machine restores it")
 	c.Flags().StringArrayVar(&keep, "keep-extractable", nil, "withdraw the order to make this `key` non-extractable; can be repeated")
 	c.Flags().IntVar(&ready, "ready", 0, "on how many `nodes` a key must be to count as ready; 0: on all participating nodes")
 	c.Flags().String("data", "", "`on or off`: also copy public data objects, if keys are copied automatically")
@@ -130,15 +121,6 @@ func slotSync(a *base.App) *cobra.Command {
 		"when a program deletes a key on one node: `stay` on the others, or delete it there after this time, such as 30s, 24h or 7d")
 	c.Flags().Uint64Var(&replaces, "replaces", 0, "only change the settings if their `version` is still this one")
 	return c
-}
-
-// askBackupFirst asks whether keys are backed up before they are sealed, unless the slot seals keys already.
-func askBackupFirst(ctx context.Context, a *base.App, label string) (bool, error) {
-	p, err := api.GetSyncPolicy.Call(ctx, a.Client(), api.SlotRef{Slot: label})
-	if err != nil || p.Seal {
-		return false, err
-	}
-	return a.Offer("Back up each key before it is made non-extractable?")
 }
 
 // readDataRules adds what was said of data objects, certificates and deletions to a policy.
