@@ -65,6 +65,8 @@ type State struct {
 
 	CRLParts []model.CRLPart `json:"crl_parts,omitempty"` // in the order in which they were staged
 
+	Watched map[string]model.WatchedCRL `json:"watched,omitempty" since:"8"` // by model.WatchedName: lists that are signed elsewhere
+
 	Clients map[string]model.Client `json:"signing_clients,omitempty"` // by name: programs that have digests signed
 
 	Delivered map[string]string `json:"delivered,omitempty"` // by node: the ID of its last UseItem in the audit log
