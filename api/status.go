@@ -116,9 +116,9 @@ var Reload = declare[node.Reloaded](Spec{
 	Method: post, Path: "/reload", May: model.MayManageNodes, Always: true, Lenient: true,
 }, None{})
 
-// SetProtection chooses what protects the key that encrypts the codes that this node stores. The key
-// itself does not change, so older copies of the data directory can still be opened as before.
-var SetProtection = declare[nodekey.Sealing](Spec{
+// SetProtection chooses what protects the key that encrypts the codes that this node stores. It creates
+// a new key, and replaces the generated codes of the node's slots.
+var SetProtection = declare[SetProtectionResponse](Spec{
 	Name: "SetProtection", Summary: "Choose what protects the stored authentication codes",
 	Method: post, Path: "/protection", May: model.MayManageCodes,
 }, SetProtectionRequest{By: model.ByTPM})
@@ -127,6 +127,12 @@ var SetProtection = declare[nodekey.Sealing](Spec{
 type SetProtectionRequest struct {
 	By         string `json:"by"`                  // One of file, passphrase and tpm.
 	Passphrase []byte `json:"passphrase,omitzero"` // The new passphrase, if by is passphrase.
+}
+
+// SetProtectionResponse is the response of SetProtection.
+type SetProtectionResponse struct {
+	nodekey.Sealing
+	OldCodes []string `json:"old_codes,omitzero"` // The slots whose generated codes could not be replaced yet. The node keeps trying.
 }
 
 // Unseal opens the node key after a start. The node then rejoins its cluster and activates its

@@ -112,6 +112,8 @@ type lifetime struct {
 	behind atomic.Bool // see Rejoining
 	stop   context.CancelFunc
 	tasks  sync.WaitGroup
+
+	renewingSecrets sync.Mutex // held while the node key is replaced, and by renewSecrets
 }
 
 // enter makes the node a member by its record. With bootstrap it begins the log of a new cluster.
@@ -416,6 +418,7 @@ func (m *Member) run() {
 		m.renewal.followKeys,   // identity and owner keys that are replaced
 		m.Slots.Follow,         // generated slots
 		m.Slots.Tend,           // stored codes: tried, and changed by schedule
+		m.followNodeKey,        // what an earlier node key still opens
 		m.Custody.Tend,         // what custodians do not come for is wiped
 		m.Modules.Equip,        // keys to receive packages by RSA
 		m.Keys.Watch,           // which keys are there

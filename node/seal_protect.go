@@ -13,8 +13,8 @@ import (
 	"github.com/keyferry/keyferry/node/members/nodekey"
 )
 
-// Protect switches what protects this node's key: model.ByFile, ByPassphrase (which also gives it
-// another passphrase) or ByTPM. The key stays the same, so nothing that is sealed is touched.
+// Protect gives this node a new node key, protected by model.ByFile, ByPassphrase or ByTPM, and replaces the generated codes of its
+// slots. Those that it cannot replace now remain in OldCodes.
 func (m *Member) Protect(ctx context.Context, caller callers.Caller, by string, passphrase []byte) error {
 	defer clear(passphrase)
 	k := m.node.sealer
@@ -27,7 +27,8 @@ func (m *Member) Protect(ctx context.Context, caller callers.Caller, by string, 
 		if err := k.CheckFile(passphrase); err != nil {
 			return err
 		}
-	case model.ByTPM, model.ByFile:
+	case model.ByTPM:
+	case model.ByFile:
 		if now.Protector == by {
 			return acts.Refuse("the node key of %s is already protected this way: %s", m.Name(), now.Where)
 		}
@@ -38,13 +39,25 @@ func (m *Member) Protect(ctx context.Context, caller callers.Caller, by string, 
 	act := acts.Act{Caller: caller, Permission: model.MayManageCodes, Name: "node.protect", Object: "node/" + m.Name(),
 		Detail: "from " + now.Protector + " to " + by}
 	err := m.host.Acts.Do(ctx, act, func() error {
+		m.renewingSecrets.Lock()
+		defer m.renewingSecrets.Unlock()
 		return k.Protect(by, passphrase, m.node.cfg.Fault)
 	})
-	if err == nil && !m.toldSelf(ctx, m.State().Nodes[m.Name()]) {
+	if err != nil {
+		return err
+	}
+
+	if !m.toldSelf(ctx, m.State().Nodes[m.Name()]) {
 		m.log.Warn("the cluster does not know yet what protects the node key")
 	}
-	return err
+	if err := m.renewSecrets(ctx); err != nil {
+		return acts.Refuse("the new protection is in effect, but the earlier node key still opens stored secrets; the node tries again each minute: %w", err)
+	}
+	return nil
 }
+
+// NodeKeyUnchanged reports whether an earlier version has protected the node key without replacing it.
+func (n *Node) NodeKeyUnchanged() bool { return n.sealer.Unchanged() }
 
 // SealConfig returns the configuration for protecting the node key.
 func (n *Node) SealConfig() nodekey.SealConfig { return n.cfg.Seal }

@@ -162,6 +162,32 @@ func TestProtect(t *testing.T) {
 	works()
 }
 
+func TestProtectRenewsSecrets(t *testing.T) {
+	t.Parallel()
+	m := newCluster(t, 1)[0]
+	newSlot(t, []*Member{m}, "auto", model.Generated)
+	code := func() []byte {
+		t.Helper()
+		secrets, err := m.Slots.Secrets()
+		must(t, err)
+		return secrets[0].Code
+	}
+
+	// As after a crash that has come before the codes were replaced.
+	first := code()
+	must(t, m.node.sealer.Protect(model.ByPassphrase, []byte(testPassphrase), func(string) {}))
+	if old := m.OldCodes(); !slices.Equal(old, []string{"auto"}) || !m.Identity.outdated() {
+		t.Fatalf("the earlier node key opens the codes of %v", old)
+	}
+
+	nodetest.Settle(t, m)
+	must(t, m.Protect(t.Context(), console, model.ByFile, nil))
+	if bytes.Equal(code(), first) || len(m.OldCodes()) > 0 || m.Identity.outdated() {
+		t.Errorf("an earlier node key still opens the identity, or the codes of %v", m.OldCodes())
+	}
+	awaitSlotState(t, reopened(t, m), "auto", model.Active)
+}
+
 // TestKeyMissing: the data directory comes back from a copy, and the node key, which is kept elsewhere, not yet. Another one must
 // not be made: it would count for more than the key under a passphrase that comes back later.
 func TestKeyMissing(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -112,9 +113,10 @@ func reload(c *call, _ api.None) (node.Reloaded, error) {
 	return c.cfg.Reloader.Reload(c.ctx, c.caller())
 }
 
-func setProtection(c *call, q api.SetProtectionRequest) (nodekey.Sealing, error) {
+func setProtection(c *call, q api.SetProtectionRequest) (api.SetProtectionResponse, error) {
+	c.extendDeadline(httpserve.TransferTimeout) // each slot gets a new code
 	err := c.m.Protect(c.ctx, c.caller(), q.By, q.Passphrase)
-	return c.cfg.Node.Sealing(), err
+	return api.SetProtectionResponse{Sealing: c.cfg.Node.Sealing(), OldCodes: c.m.OldCodes()}, err
 }
 
 // unseal checks no permission, because a sealed node has no state. Any caller on the socket may try the passphrase.

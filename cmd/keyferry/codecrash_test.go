@@ -225,6 +225,9 @@ func TestKilledWhileChangingCodes(t *testing.T) {
 		for _, c := range list {
 			seen += n.check(r.name, c, before)
 		}
+		if r.protect == "switched" { // the generated codes are due, and the node must not replace them during the next round
+			n.must(nodeKey+"\n", "protect", "passphrase")
+		}
 	}
 	if seen == 0 { // a pending code that the token never got is a wrong one
 		t.Error("the spy has seen no refusal at all")

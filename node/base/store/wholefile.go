@@ -3,6 +3,7 @@ package store
 import (
 	"crypto/rand"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,8 +17,7 @@ const TempPattern = files.TempPattern
 // WriteFile writes a file whole and durably, or not at all.
 func WriteFile(path string, b []byte) error { return files.Write(path, b, 0o600) }
 
-// WipeFile overwrites the first 32 bytes of a file, the size of a node key, and removes it. File systems and disks may still keep older copies
-// of its blocks.
+// WipeFile overwrites a file with node keys, and removes it. File systems and disks may still keep older copies of its blocks.
 func WipeFile(path string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -27,9 +27,11 @@ func WipeFile(path string) error {
 		return err
 	}
 
-	noise := make([]byte, 32)
-	rand.Read(noise)
-	if _, err = f.Write(noise); err == nil {
+	info, err := f.Stat()
+	if err == nil {
+		_, err = io.CopyN(f, rand.Reader, info.Size())
+	}
+	if err == nil {
 		err = f.Sync()
 	}
 

@@ -33,7 +33,7 @@ func Inspect(dir, name string, sample []byte) (path string, err error) {
 	case err != nil:
 		return path, err
 	case k.use(key, model.ByFile) != nil:
-		return path, fmt.Errorf("has %d bytes instead of 32", len(key))
+		return path, fmt.Errorf("has %d bytes instead of %d or a multiple of that", len(key), keySize)
 	case bytes.Count(key, []byte{0}) == len(key):
 		return path, errors.New("has only zeros")
 	case sample == nil:

@@ -2,7 +2,6 @@ package nodekey
 
 import (
 	"bytes"
-	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
 	"encoding/json"
@@ -28,7 +27,12 @@ type sealedKey struct {
 	Argon2    *argonParams `json:"argon2id,omitempty"`
 	Sealed    []byte       `json:"sealed,omitempty"` // AES-256-GCM under the key that argon2id derives from the passphrase
 	TPM       *tpmBlob     `json:"tpm,omitempty"`
+
+	Retired []byte `json:"retired,omitempty"` // the rest of the keyring, with AES-256-GCM under the node key
 }
+
+// retiredName is the associated data of sealedKey.Retired.
+const retiredName = "retired node keys"
 
 // argonParams are the parameters of argon2id (RFC 9106).
 type argonParams struct {
@@ -46,7 +50,7 @@ const (
 
 	minPassphrase = 12      // characters
 	MaxPassphrase = 1 << 10 // bytes
-	maxSealedSize = 16 << 10
+	maxSealedSize = 1 << 20
 )
 
 // ErrPassphrase reports that a passphrase does not open the node key.
@@ -107,6 +111,21 @@ func readSealed(path string) (sealedKey, error) {
 	return k, nil
 }
 
+// sealRing encrypts the node key under the protector by, and the retired keys under the node key, because a TPM takes only 128 bytes.
+func sealRing(cfg SealConfig, by string, ring keyring, passphrase []byte) (sealedKey, error) {
+	k, err := sealKey(cfg, by, ring.current(), passphrase)
+	if err != nil {
+		return k, err
+	}
+
+	aead, err := newCipher(ring.current())
+	if err != nil {
+		return k, err
+	}
+	k.Retired = aead.Seal(nil, nil, ring.retired(), []byte(retiredName))
+	return k, nil
+}
+
 // sealKey encrypts the node key under the protector by.
 func sealKey(cfg SealConfig, by string, key, passphrase []byte) (sealedKey, error) {
 	k := sealedKey{Format: sealedFormat, Protector: by}
@@ -131,8 +150,29 @@ func sealKey(cfg SealConfig, by string, key, passphrase []byte) (sealedKey, erro
 	return k, nil
 }
 
-// open decrypts the node key.
-func (k sealedKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
+// open decrypts the keyring.
+func (k sealedKey) open(cfg SealConfig, passphrase []byte) (keyring, error) {
+	key, err := k.openKey(cfg, passphrase)
+	if err != nil || k.Retired == nil {
+		return key, err
+	}
+	defer clear(key)
+
+	aead, err := newCipher(key)
+	if err != nil {
+		return nil, err
+	}
+
+	retired, err := aead.Open(nil, nil, k.Retired, []byte(retiredName))
+	if err != nil {
+		return nil, fmt.Errorf("the earlier keys in %s are damaged: restore that file from a backup", sealedFile)
+	}
+	defer clear(retired)
+	return slices.Concat(key, retired), nil
+}
+
+// openKey decrypts the node key.
+func (k sealedKey) openKey(cfg SealConfig, passphrase []byte) ([]byte, error) {
 	if k.Protector == model.ByTPM {
 		return tpmOpen(cfg.TPM, *k.TPM)
 	}
@@ -157,9 +197,5 @@ func (k sealedKey) open(cfg SealConfig, passphrase []byte) ([]byte, error) {
 func (a *argonParams) cipher(passphrase []byte) (cipher.AEAD, error) {
 	key := argon2.IDKey(passphrase, a.Salt, a.Passes, a.Memory, a.Threads, 32)
 	defer clear(key)
-	block, err := aes.NewCipher(key)
-	if err != nil {
-		return nil, err
-	}
-	return cipher.NewGCMWithRandomNonce(block)
+	return newCipher(key)
 }

@@ -80,7 +80,7 @@ func TestPassphraseFile(t *testing.T) {
 	}
 }
 
-// TestProtectCutOff ends a switch at each of its steps. Whatever counts then opens, to the same key.
+// TestProtectCutOff ends a switch at each of its steps. Whatever counts then opens, and decrypts what was sealed before.
 func TestProtectCutOff(t *testing.T) {
 	cheapTerms(t)
 	for _, from := range []string{model.ByFile, model.ByPassphrase} {
@@ -93,7 +93,8 @@ func TestProtectCutOff(t *testing.T) {
 					t.Fatal(err)
 				}
 
-				key := bytes.Clone(k.key)
+				key := bytes.Clone(k.ring)
+				sealed := mustSeal(t, k)
 				if from == model.ByPassphrase {
 					if err := k.Protect(from, []byte(passphrase0), func(string) {}); err != nil {
 						t.Fatal(err)
@@ -130,8 +131,8 @@ func TestProtectCutOff(t *testing.T) {
 					}
 				}
 
-				if !bytes.Equal(again.key, key) {
-					t.Error("it is another key")
+				if got, err := again.Open("name", sealed); string(got) != "value" {
+					t.Errorf("what was sealed before does not open: %v", err)
 				}
 				if err := again.Protect(model.ByFile, nil, func(string) {}); err != nil {
 					t.Fatal(err)
@@ -141,6 +142,60 @@ func TestProtectCutOff(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func mustSeal(t *testing.T, k *Key) []byte {
+	t.Helper()
+	sealed, err := k.Seal("name", []byte("value"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sealed
+}
+
+func TestEarlierKeyOpensNothingNew(t *testing.T) {
+	cheapTerms(t)
+	k, err := Open(t.TempDir(), SealConfig{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	first := mustSeal(t, k)
+	for _, by := range []string{model.ByPassphrase, model.ByPassphrase, model.ByFile} {
+		earlier := &Key{}
+		if err := earlier.use(bytes.Clone(k.ring), model.ByFile); err != nil {
+			t.Fatal(err)
+		}
+		if err := k.Protect(by, []byte(passphrase0), func(string) {}); err != nil {
+			t.Fatal(err)
+		}
+
+		for _, sealed := range [][]byte{mustSeal(t, k), k.Reseal("name", first)} {
+			if _, err := earlier.Open("name", sealed); err == nil || k.Outdated("name", sealed) {
+				t.Errorf("%s: the earlier key opens a new secret", by)
+			}
+			if got, err := k.Open("name", sealed); string(got) != "value" {
+				t.Errorf("%s: a new secret does not open: %v", by, err)
+			}
+		}
+		if !k.Outdated("name", first) || k.Unchanged() {
+			t.Errorf("%s: the first key is not retired", by)
+		}
+	}
+}
+
+// Version 1.2.0 has put the key of node.key under the passphrase.
+func TestKeyOfAnEarlierVersionIsUnchanged(t *testing.T) {
+	cheapTerms(t)
+	kept, err := sealKey(SealConfig{}, model.ByPassphrase, keyring{}.renewed(), []byte(passphrase0))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	k := &Key{}
+	if err := k.openSealed(kept, []byte(passphrase0)); err != nil || !k.Unchanged() {
+		t.Errorf("the key is not known as unchanged: %v", err)
 	}
 }
 

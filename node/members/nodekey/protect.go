@@ -33,26 +33,29 @@ func (k *Key) CheckFile(passphrase []byte) error {
 	return nil
 }
 
-// Protect writes the key under a new protector, verifies that it opens, and only then removes the old form. At every moment exactly
-// one form is in effect, and it opens.
+// Protect creates a new node key, and retires the current one. It writes the keyring under the protector by, verifies that it opens, and
+// only then removes the old form. At every moment exactly one form is in effect, and it opens all that was ever sealed.
 func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.key == nil {
+	if k.ring == nil {
 		return acts.Refusing(ErrSealed)
 	}
 
+	ring := k.ring.renewed()
 	if by == model.ByFile {
-		if err := store.WriteFile(k.path(keyFile), k.key); err != nil { // in effect from here on
+		if err := store.WriteFile(k.path(keyFile), ring); err != nil { // in effect from here on
 			return err
 		}
 		fault("protect: written")
-		k.by = by
+		if err := k.use(ring, by); err != nil {
+			return err
+		}
 		k.interactive = false
 		return removeFile(k.path(sealedFile), k.dir)
 	}
 
-	kept, err := sealKey(k.cfg, by, k.key, passphrase)
+	kept, err := sealRing(k.cfg, by, ring, passphrase)
 	if err != nil {
 		return acts.Refusing(err)
 	}
@@ -68,7 +71,7 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 	}
 
 	fault("protect: written")
-	if err := k.verifySealed(next, passphrase); err != nil {
+	if err := k.verifySealed(next, ring, passphrase); err != nil {
 		os.Remove(next)
 		return fmt.Errorf("nothing was changed, because the node key could not be opened again: %w", err)
 	}
@@ -89,24 +92,26 @@ func (k *Key) Protect(by string, passphrase []byte, fault func(string)) error {
 		return err
 	}
 
-	k.by = by
+	if err := k.use(ring, by); err != nil { // not before, because nothing may be sealed with a key that a crash could lose
+		return err
+	}
 	k.interactive = by == model.ByPassphrase && k.cfg.PassphraseFile == ""
 	fault("protect: switched")
 	return store.WipeFile(k.path(wipedFile))
 }
 
 // verifySealed reads a sealed key back from disk and checks that it opens.
-func (k *Key) verifySealed(path string, passphrase []byte) error {
+func (k *Key) verifySealed(path string, want keyring, passphrase []byte) error {
 	kept, err := readSealed(path)
 	if err != nil {
 		return err
 	}
-	key, err := kept.open(k.cfg, passphrase)
+	ring, err := kept.open(k.cfg, passphrase)
 	if err != nil {
 		return err
 	}
-	defer clear(key)
-	if !bytes.Equal(key, k.key) {
+	defer clear(ring)
+	if !bytes.Equal(ring, want) {
 		return errors.New("it is another key")
 	}
 	return nil

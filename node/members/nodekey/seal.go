@@ -1,9 +1,7 @@
 package nodekey
 
 import (
-	"crypto/aes"
 	"crypto/cipher"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -41,14 +39,14 @@ type Key struct {
 	cfg SealConfig
 
 	mu           sync.Mutex
-	key          []byte // nil while the node is sealed
-	aead         cipher.AEAD
-	by           string // protector
-	interactive  bool   // the passphrase has to be entered by a user
-	sealedReason error  // why the node is sealed
+	ring         keyring       // nil while the node is sealed
+	ciphers      []cipher.AEAD // of the keys in ring
+	by           string        // protector
+	interactive  bool          // the passphrase has to be entered by a user
+	sealedReason error         // why the node is sealed
 }
 
-// Files in the data directory. node.key is the plain key, and takes precedence over node.key.sealed. node.key.old is a node.key that
+// Files in the data directory. node.key is the plain keyring, and takes precedence over node.key.sealed. node.key.old is a node.key that
 // is being wiped.
 const (
 	keyFile    = "node.key"
@@ -73,8 +71,7 @@ func Open(dir string, cfg SealConfig) (*Key, error) {
 
 	kept, err := readSealed(k.path(sealedFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		key = make([]byte, 32)
-		rand.Read(key)
+		key = keyring{}.renewed()
 		if err := store.WriteFile(k.path(keyFile), key); err != nil {
 			return nil, fmt.Errorf("node key: %w", err)
 		}
@@ -133,72 +130,107 @@ func (k *Key) openUnattended(kept sealedKey) error {
 }
 
 func (k *Key) openSealed(kept sealedKey, passphrase []byte) error {
-	key, err := kept.open(k.cfg, passphrase)
+	ring, err := kept.open(k.cfg, passphrase)
 	if err != nil {
 		return err
 	}
-	if err := k.use(key, kept.Protector); err != nil {
+	if err := k.use(ring, kept.Protector); err != nil {
 		return err
 	}
 	k.sealedReason = nil
 	return nil
 }
 
-// use makes key the current node key.
-func (k *Key) use(key []byte, by string) error {
-	if len(key) != 32 {
-		return fmt.Errorf("node key %s has %d bytes, not 32: it is damaged. Restore it from a backup", k.path(keyFile), len(key))
-	}
-
-	block, err := aes.NewCipher(key)
+// use takes a keyring into use.
+func (k *Key) use(ring keyring, by string) error {
+	ciphers, err := ring.ciphers()
 	if err != nil {
-		return err
+		return fmt.Errorf("node key %s %w: it is damaged. Restore it from a backup", k.path(keyFile), err)
 	}
 
-	// NewGCMWithRandomNonce also runs where only FIPS 140 modes are allowed.
-	aead, err := cipher.NewGCMWithRandomNonce(block)
-	if err != nil {
-		return err
-	}
-
-	k.key = key
-	k.aead = aead
+	clear(k.ring)
+	k.ring = ring
+	k.ciphers = ciphers
 	k.by = by
 	return nil
 }
 
 func (k *Key) path(name string) string { return filepath.Join(k.dir, name) }
 
-// gcm returns the cipher, or ErrSealed.
-func (k *Key) gcm() (cipher.AEAD, error) {
+// gcm returns the ciphers of the node key and of the retired keys, or ErrSealed.
+func (k *Key) gcm() ([]cipher.AEAD, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.aead == nil {
+	if k.ciphers == nil {
 		return nil, ErrSealed
 	}
-	return k.aead, nil
+	return k.ciphers, nil
 }
 
 // Seal encrypts a secret under the node key. The result opens only under the same name.
 func (k *Key) Seal(name string, plain []byte) ([]byte, error) {
-	aead, err := k.gcm()
+	ciphers, err := k.gcm()
 	if err != nil {
 		return nil, err
 	}
-	return aead.Seal(nil, nil, plain, []byte(name)), nil
+	return ciphers[0].Seal(nil, nil, plain, []byte(name)), nil
 }
 
-// Open reverses Seal.
+// Open reverses Seal, also if the node key has been replaced since.
 func (k *Key) Open(name string, sealed []byte) ([]byte, error) {
-	aead, err := k.gcm()
+	ciphers, err := k.gcm()
 	if err != nil {
 		return nil, err
 	}
-	plain, err := aead.Open(nil, nil, sealed, []byte(name))
-	if err != nil {
+
+	plain, opened := openWithAny(ciphers, name, sealed)
+	if !opened {
 		return nil, fmt.Errorf("%s cannot be decrypted with the node key in %s: the key or the data was replaced", name, k.dir)
 	}
 	return plain, nil
+}
+
+// Outdated reports whether a secret is encrypted with a retired key.
+func (k *Key) Outdated(name string, sealed []byte) bool {
+	ciphers, err := k.gcm()
+	if err != nil {
+		return false
+	}
+
+	plain, outdated := openWithAny(ciphers[1:], name, sealed)
+	clear(plain)
+	return outdated
+}
+
+// Reseal encrypts an outdated secret with the node key. It returns any other unchanged.
+func (k *Key) Reseal(name string, sealed []byte) []byte {
+	ciphers, err := k.gcm()
+	if err != nil {
+		return sealed
+	}
+
+	plain, outdated := openWithAny(ciphers[1:], name, sealed)
+	if !outdated {
+		return sealed
+	}
+	defer clear(plain)
+	return ciphers[0].Seal(nil, nil, plain, []byte(name))
+}
+
+func openWithAny(ciphers []cipher.AEAD, name string, sealed []byte) (plain []byte, opened bool) {
+	for _, aead := range ciphers {
+		if plain, err := aead.Open(nil, nil, sealed, []byte(name)); err == nil {
+			return plain, true
+		}
+	}
+	return nil, false
+}
+
+// Unchanged reports whether the node key is protected, but is still the one that node.key had. Versions up to 1.2.0 have left it so.
+func (k *Key) Unchanged() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.by != model.ByFile && len(k.ciphers) == 1
 }
 
 // Protector returns the protector that the node reports to the cluster.

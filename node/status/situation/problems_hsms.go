@@ -81,7 +81,7 @@ func (v *Situation) tokenProblems() (list []Problem) {
 		list = append(list, tlsExpires.problem(v.Node, "").withText("The TLS certificate of %s expires %s.", v.Node, v.relative(ends)).
 			addRemedy("After it has expired, the other nodes refuse connections from %s.", v.thisNode()))
 	}
-	return list
+	return append(list, v.nodeKeyProblems()...)
 }
 
 func adminOpen(v *Situation, _ Identity) bool { return v.AdminOpen }

@@ -66,6 +66,9 @@ type Situation struct {
 	Swappable       string         // why codes in memory may be written to swap; empty if they cannot
 	Console         webcert.Status // of this node
 
+	NodeKeyUnchanged bool     // the node key is protected, but is still the one that was in a plain file
+	OldCodes         []string // the slots whose generated codes an earlier node key opens
+
 	AppWaits map[string]string    // application -> what it waits for on this node
 	AppAgain map[string]time.Time // when a restart that failed is tried again on this node
 
@@ -111,6 +114,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 		Now: time.Now(), Node: m.Name(), State: m.State(), Status: m.Cluster.Status(), localOnly: true,
 		Slots: m.Slots.Here(), Limits: m.Modules.KeyLimits(), Needs: m.Custody.Needs(), Modules: m.Node().ModuleHealth(),
 		Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(),
+		NodeKeyUnchanged: m.Node().NodeKeyUnchanged(), OldCodes: m.OldCodes(),
 		Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(), AdminTrouble: m.Identity.Trouble(),
 		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},

@@ -64,6 +64,8 @@ func protect(c *base.Call) error {
 	if !f.OK() {
 		return showProtection(c, f)
 	}
+
+	c.ExtendDeadline(base.UploadTime) // each slot gets a new code
 	if err := c.Member.Protect(c.Request().Context(), c.Caller(), by, f.Code("passphrase")); err != nil {
 		field := ""
 		if by == model.ByPassphrase {
@@ -71,5 +73,10 @@ func protect(c *base.Call) error {
 		}
 		return c.ShowAgain(f, field, err, showProtection)
 	}
-	return c.Done("/protection", fmt.Sprintf("The stored codes of %s are now protected by %s.", c.Member.Name(), c.Member.Node().Sealing().Where))
+
+	done := fmt.Sprintf("The stored codes of %s are now protected by %s.", c.Member.Name(), c.Member.Node().Sealing().Where)
+	if len(c.Member.OldCodes()) > 0 {
+		done += " Some generated codes could not be replaced yet: see the alerts."
+	}
+	return c.Done("/protection", done)
 }

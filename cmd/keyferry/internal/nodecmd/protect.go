@@ -4,6 +4,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/spf13/cobra"
 )
@@ -25,16 +26,35 @@ that the node stores: those of generated and stored slots, and that of the admin
               automatically, and the disk alone does not reveal the codes. If the TPM is cleared
               or replaced, the stored codes are lost.
 
-The node key itself does not change, and a crash during the command does no harm. So an older copy
-of node.key, as in a snapshot, still opens the stored codes with its earlier protection. To change
-the passphrase, run "keyferry protect passphrase" again.`,
+The command creates a new node key and replaces the generated codes of this node's slots, so that an
+earlier copy of the node key, as in a snapshot, opens none of them. Applications get the new codes as
+with "keyferry slots rotate-code". If a code cannot be replaced yet, the exit status is 3, and the
+node keeps trying. A crash during the command does no harm.
+
+To change the passphrase, run "keyferry protect passphrase" again.`,
 		Args: cobra.ExactArgs(1),
-		RunE: base.Call(a, api.SetProtection, func(_ *cobra.Command, args []string) (q api.SetProtectionRequest, err error) {
-			if q.By = args[0]; q.By == model.ByPassphrase {
-				q.Passphrase, err = a.NewSecret("New passphrase of the node key")
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if err := a.Client().Check(api.SetProtection.Operation); err != nil {
+				return err
 			}
-			return q, err
-		}, sealingTable),
+
+			q := api.SetProtectionRequest{By: args[0]}
+			if q.By == model.ByPassphrase {
+				if q.Passphrase, err = a.NewSecret("New passphrase of the node key"); err != nil {
+					return err
+				}
+			}
+
+			v, err := api.SetProtection.Call(c.Context(), a.Client(), q)
+			if err := a.Show(v, err, func(row func(...any)) { sealingTable(v.Sealing, row) }); err != nil {
+				return err
+			}
+			if len(v.OldCodes) == 0 {
+				return nil
+			}
+			return a.Found(c, `the earlier node key still opens the authentication code of %s. The node keeps trying to replace it; `+
+				`"keyferry slots rotate-code SLOT" says what prevents that`, text.And(v.OldCodes))
+		},
 	}
 }
 
