@@ -52,8 +52,8 @@ var SetPolicy = declare[[]approvals.PolicyView](Spec{
 // SetPolicyRequest is the request of SetPolicy.
 type SetPolicyRequest struct {
 	PolicyRef
-	Needs int    `json:"needs"` // How many users must approve, in addition to the requester: 1 to 10.
-	Role  string `json:"role"`  // The role that they must have, such as security-officer.
+	Needs int    `json:"needs"`         // How many users must approve, in addition to the requester: 1 to 10.
+	Role  string `json:"role,omitzero"` // The role that they must have. By default it stays as it is, and is security-officer for a new policy.
 	// The version of the policy that you have read, or 0 if there was none. The call fails if it has
 	// changed since. By default any version is replaced.
 	Version *uint64 `json:"version,omitzero"`

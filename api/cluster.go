@@ -96,8 +96,6 @@ type RemoveNodeRequest struct {
 	// The node is compromised. Its identity keys and tokens can never join again, and its packages
 	// and all open invitations are withdrawn. This cannot be undone.
 	Stolen bool `query:"stolen" json:"-"`
-	// Remove it even if custodians share codes of its tokens. The keys in those tokens are lost.
-	GiveUp bool `query:"give_up" json:"-"`
 }
 
 // ReplaceNode removes a broken node, which must be offline, and invites a new machine with the same
@@ -111,8 +109,6 @@ var ReplaceNode = declare[Invitation](Spec{
 // ReplaceNodeRequest is the request of ReplaceNode.
 type ReplaceNodeRequest struct {
 	NodeRef
-	// Remove it even if custodians share codes of its tokens. The keys in those tokens are lost.
-	GiveUp bool `json:"give_up,omitzero"`
 }
 
 // GetTheft returns what would be compromised if a node were stolen. It changes nothing.

@@ -130,7 +130,7 @@ type KeyChange struct {
 }
 
 // RemoveKey removes a key from this node's token, with its public key and certificates. Other nodes
-// keep it, and it is not copied back before RestoreRemovedKeys.
+// keep it, and it is not copied back before RestoreRemovedKeys. The last copy needs the ID of its loss.
 var RemoveKey = declare[KeyChange](Spec{
 	Name: "RemoveKey", Summary: "Remove a key from one node",
 	Method: post, Path: "/slots/:slot/key/:key/remove", May: model.MayManageKeys, Reach: Network,
@@ -140,8 +140,7 @@ var RemoveKey = declare[KeyChange](Spec{
 // RemoveKeyRequest is the request of RemoveKey.
 type RemoveKeyRequest struct {
 	KeyRef
-	Name string `json:"name"`          // As a confirmation: the label of the key on this node, or its ID if it has no label.
-	Last bool   `json:"last,omitzero"` // Remove the key even if no other token has it.
+	Name string `json:"name"` // As a confirmation: the label of the key on this node, or its ID if it has no label.
 }
 
 // DestroyKey orders every node to destroy a key. Each does so as soon as its slot is active, and

@@ -22,6 +22,8 @@ const (
 	StaleHeader = "Keyferry-Stale"
 	// OnceHeader is "true" in a call that must not repeat an earlier one: see callers.Caller.Once.
 	OnceHeader = "Keyferry-Request-Once"
+	// IncompleteHeader is "true" in the response of DownloadBackup if the file lacks keys of its node, or cannot be restored.
+	IncompleteHeader = "Keyferry-Incomplete"
 )
 
 // Reach says where an operation is served, and to whom.

@@ -87,28 +87,9 @@ var RestoreCode = declare[slots.View](Spec{
 	Method: post, Path: "/backups/slot-code", May: model.MayManageCodes, Reach: Network, MaxBody: MaxBackup,
 }, BackupForm{Code: exampleBackupForm.Code, Stored: exampleBackupForm.Stored, Slots: []string{"payments"}})
 
-// UploadBackup is the first step to restore a lost cluster on a node that belongs to none. The node
-// verifies the backup as far as it can without the recovery code, and keeps it until the next upload.
-var UploadBackup = declare[restore.ClusterView](Spec{
-	Name: "UploadBackup", Summary: "Upload the backup of a lost cluster",
-	Method: post, Path: "/restore/file", May: model.MayCreateCluster, Always: true, MaxBody: MaxBackup,
-}, UploadBackupRequest{})
-
-// UploadBackupRequest is the request of UploadBackup.
-type UploadBackupRequest struct {
-	File io.Reader `body:"application/octet-stream" json:"-"` // The backup.
-}
-
-// PreviewRestore opens the uploaded backup, and returns what it restores and who has to take part.
-// It changes nothing. If the cluster cannot be restored on this node, "obstacle" says why.
-var PreviewRestore = declare[restore.ClusterView](Spec{
-	Name: "PreviewRestore", Summary: "Preview the restore of a cluster",
-	Method: post, Path: "/restore/preview", May: model.MayCreateCluster, Always: true,
-}, exampleRecoveryCode)
-
-// RestoreCluster restores the cluster from the uploaded backup, with this node as its only member.
+// RestoreCluster restores the cluster from the first file in the plan of UnlockRestore, with this node as its only member.
 // The accounts of users who do not take part are disabled, clients are closed, and API
-// tokens end. Keys are restored afterwards, with OpenBackup.
+// tokens end. ContinueRestore then restores the slots and keys.
 var RestoreCluster = declare[ClusterName](Spec{
 	Name: "RestoreCluster", Summary: "Restore a lost cluster",
 	Method: post, Path: "/restore", May: model.MayCreateCluster, Always: true,

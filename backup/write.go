@@ -156,11 +156,11 @@ func readme(m Manifest) []byte {
 	b.WriteString("- a new machine with an HSM and this version of Keyferry, or a later one\n")
 	b.WriteString("- for an account of a security officer: its password\n")
 	b.WriteString("\nHow to check it, without the recovery code\n")
-	b.WriteString("    keyferry backup verify FILE\n")
+	b.WriteString("    keyferry backup verify FILE --owner owner.pem\n")
 	b.WriteString("or, without Keyferry:\n")
 	b.WriteString("    tar -xf FILE && sha256sum -c SHA256SUMS\n")
 	b.WriteString("\nHow to restore the cluster, on a machine where Keyferry was just installed\n")
-	b.WriteString("    keyferry backup restore FILE --as ACCOUNT\n")
+	b.WriteString("    keyferry cluster restore DIRECTORY-WITH-ALL-BACKUPS\n")
 
 	if m.Level == LevelNone {
 		b.WriteString("\nThis backup contains no keys of HSMs.\n")

@@ -110,7 +110,7 @@ func TestReplacedHSM(t *testing.T) {
 	}
 	nodetest.Eventually(t, "the others know that the token is missing", func() bool { return a.State().Slots["demo"].Seats["node2"].NoToken })
 
-	if err := removeLosing(t, a, "node2", false); err != nil {
+	if err := removeLosing(t, a, "node2"); err != nil {
 		t.Fatal(err)
 	}
 

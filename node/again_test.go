@@ -66,6 +66,6 @@ func losing(action func(callers.Caller) error) error {
 }
 
 // removeLosing removes a node, whatever is lost with it.
-func removeLosing(t *testing.T, by *Member, node string, giveUp bool) error {
-	return losing(func(caller callers.Caller) error { return by.Remove(t.Context(), caller, node, giveUp) })
+func removeLosing(t *testing.T, by *Member, node string) error {
+	return losing(func(caller callers.Caller) error { return by.Remove(t.Context(), caller, node) })
 }

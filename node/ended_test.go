@@ -56,7 +56,7 @@ func TestIdentityEnded(t *testing.T) {
 		t.Errorf("it is not told what to do: %v", err)
 	}
 
-	if err := removeLosing(t, a, "node2", false); err != nil {
+	if err := removeLosing(t, a, "node2"); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node2 knows that it was removed", func() bool { return !b.Removed().IsZero() })

@@ -52,9 +52,9 @@ func TestConflictSettled(t *testing.T) {
 	refused("its own names", "already", second.Keys.Rename(ctx, console, "demo", fpB, inventory.NewNames{Label: "ca"}))
 	refused("a key of another node", "node1 does not have the key", first.Keys.Rename(ctx, console, "demo", fpB, inventory.NewNames{Label: "x"}))
 	refused("no key", "no node holds", first.Keys.Rename(ctx, console, "demo", strings.Repeat("0", 64), inventory.NewNames{Label: "x"}))
-	refused("no slot", "no slot", first.Keys.RemoveHere(ctx, console, "nowhere", fpB, "ca", true))
-	refused("another name than the key has", "not \"Ca\"", second.Keys.RemoveHere(ctx, console, "demo", fpB, "Ca", true))
-	refused("the last copy", "alone holds the key", second.Keys.RemoveHere(ctx, console, "demo", fpB, "ca", false))
+	refused("no slot", "no slot", nodetest.RemoveKey(ctx, first.Keys, console, "nowhere", fpB, "ca"))
+	refused("another name than the key has", "not \"Ca\"", nodetest.RemoveKey(ctx, second.Keys, console, "demo", fpB, "Ca"))
+	refused("the last copy", "alone holds the key", second.Keys.RemoveHere(ctx, console, "demo", fpB, "ca"))
 	if err := second.Keys.Rename(ctx, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: "node2"}), "demo", fpB,
 		inventory.NewNames{Label: "x"}); err == nil {
 		t.Error("a node renames keys by itself")
@@ -70,7 +70,7 @@ func TestConflictSettled(t *testing.T) {
 	b.ID = []byte{0xca, 2}
 	signWith(t, second, "demo", b)
 
-	if err := second.Keys.RemoveHere(ctx, console, "demo", fpB, "ca-2", true); err != nil {
+	if err := nodetest.RemoveKey(ctx, second.Keys, console, "demo", fpB, "ca-2"); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "the key is gone, and remembered", func() bool {

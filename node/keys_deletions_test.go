@@ -208,7 +208,7 @@ func TestDeletionsFollow(t *testing.T) {
 	})
 
 	t.Run("removed by a person", func(t *testing.T) {
-		if err := r.members[0].Keys.RemoveHere(t.Context(), console, "zones", here, "here", false); err != nil {
+		if err := r.members[0].Keys.RemoveHere(t.Context(), console, "zones", here, "here"); err != nil {
 			t.Fatal(err)
 		}
 		if g := r.gone(here); !g.Due.IsZero() {

@@ -344,7 +344,7 @@ func (c pqCluster) escrow(t *testing.T) {
 	}
 
 	nodetest.Eventually(t, "the copy is verified", func() bool { return a.State().EscrowVerdict(a.State().Escrow.Keys[fp]).Good() })
-	if err := a.Keys.RemoveHere(t.Context(), console, "pq", fp, "server", false); err != nil {
+	if err := a.Keys.RemoveHere(t.Context(), console, "pq", fp, "server"); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := a.Escrow.Recover(t.Context(), carl, escrow.Recovery{Key: "server", Slot: "soft"}); err == nil || !strings.Contains(err.Error(), "cannot take") {

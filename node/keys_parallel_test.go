@@ -29,7 +29,7 @@ func TestRemovalOnAllNodesAtOnce(t *testing.T) {
 		var wg sync.WaitGroup
 		errs := make([]error, len(r.members))
 		for n, m := range r.members {
-			wg.Go(func() { errs[n] = m.Keys.RemoveHere(t.Context(), console, "zones", fp, labels[i], false) })
+			wg.Go(func() { errs[n] = m.Keys.RemoveHere(t.Context(), console, "zones", fp, labels[i]) })
 		}
 		wg.Wait()
 		keeper := slices.IndexFunc(errs, func(err error) bool { return acts.IsRefusal(err) || errors.Is(err, model.Conflict) })

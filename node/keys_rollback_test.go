@@ -262,7 +262,7 @@ func TestChangesAreReportedAtOnce(t *testing.T) {
 		t.Fatalf("after a canceled rename, the key is called %q: %v", label, err)
 	}
 
-	err = m.Keys.RemoveHere(t.Context(), console, "demo", fp, "new", true)
+	err = nodetest.RemoveKey(t.Context(), m.Keys, console, "demo", fp, "new")
 	if listed := m.State().Keys["demo"]["node1"].List().Has(fp); err != nil || listed {
 		t.Errorf("after its removal, the key is listed: %t, %v", listed, err)
 	}

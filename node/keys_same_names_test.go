@@ -50,11 +50,11 @@ func TestSameNamesAreNoCopy(t *testing.T) {
 		if k.Nodes["node1"] != coverage.Unknown || k.Nodes["node2"] != coverage.Unknown || !slices.Equal(k.Unverified, k.Holders) {
 			t.Errorf("%s: %v", k.Key.Label, k.Nodes)
 		}
-		if err := m.Keys.RemoveHere(t.Context(), console, "pki", k.Key.Fingerprint, k.Key.Label, false); !acts.IsRefusal(err) ||
+		if err := m.Keys.RemoveHere(t.Context(), console, "pki", k.Key.Fingerprint, k.Key.Label); !acts.IsRefusal(err) ||
 			!strings.Contains(err.Error(), "node2 matches by name only") {
 			t.Errorf("%s, without confirmation: %v", k.Key.Label, err)
 		}
-		if err := m.Keys.RemoveHere(t.Context(), console, "pki", k.Key.Fingerprint, k.Key.Label, true); err != nil {
+		if err := nodetest.RemoveKey(t.Context(), m.Keys, console, "pki", k.Key.Fingerprint, k.Key.Label); err != nil {
 			t.Errorf("%s, as the last copy: %v", k.Key.Label, err)
 		}
 	}

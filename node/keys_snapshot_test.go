@@ -119,7 +119,7 @@ func TestSnapshotFromBeforeAKeyReturned(t *testing.T) {
 	t.Parallel()
 	c := newSnapshotCluster(t)
 	second := c.members[1]
-	err := errors.Join(c.members[0].Keys.RemoveHere(t.Context(), console, "zones", c.fp, "old", false),
+	err := errors.Join(c.members[0].Keys.RemoveHere(t.Context(), console, "zones", c.fp, "old"),
 		second.Keys.Rename(t.Context(), console, "zones", c.fp, inventory.NewNames{Label: "new"}))
 	if err != nil {
 		t.Fatal(err)

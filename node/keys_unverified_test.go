@@ -56,7 +56,7 @@ func TestKeysInDoubt(t *testing.T) {
 		says string
 	}{
 		"destroy":          {m.Keys.Destroy(ctx, console, "pki", asks.Fingerprint, "asks", ""), "asks for its authentication code"},
-		"remove":           {m.Keys.RemoveHere(ctx, console, "pki", asks.Fingerprint, "asks", true), "asks for its authentication code"},
+		"remove":           {nodetest.RemoveKey(ctx, m.Keys, console, "pki", asks.Fingerprint, "asks"), "asks for its authentication code"},
 		"rename":           {m.Keys.Rename(ctx, console, "pki", asks.Fingerprint, inventory.NewNames{Label: "new"}), "asks for its authentication code"},
 		"destroy by names": {m.Keys.Destroy(ctx, console, "pki", short.Fingerprint, "short", ""), "remove it on each node"},
 	} {
@@ -65,7 +65,7 @@ func TestKeysInDoubt(t *testing.T) {
 		}
 	}
 
-	if err := m.Keys.RemoveHere(ctx, console, "pki", short.Fingerprint, "short", true); err != nil {
+	if err := nodetest.RemoveKey(ctx, m.Keys, console, "pki", short.Fingerprint, "short"); err != nil {
 		t.Errorf("on one token its names are enough: %v", err)
 	}
 

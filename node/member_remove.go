@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -31,30 +32,54 @@ func (m *Member) Losses(name string) (coverage.Losses, error) {
 }
 
 // Remove removes another node from the cluster, with its vote, its seats and the trust in it. It gets no more packages or
-// updates, and its HSM is not touched. A node cannot remove itself, because it could not see the result. A node with tokens
-// whose code custodians share is refused unless giveUp confirms that their keys are lost. If a key would have no copy and no backup, the
-// caller must have the ID of that loss.
-func (m *Member) Remove(ctx context.Context, caller callers.Caller, node string, giveUp bool) error {
+// updates, and its HSM is not touched. A node cannot remove itself, because it could not see the result. The caller must
+// have the ID of the loss if a key would have no copy and no backup, or if custodians share the code of one of the node's tokens.
+func (m *Member) Remove(ctx context.Context, caller callers.Caller, node string) error {
 	if node == m.Name() {
 		return acts.Refuse("%s cannot remove itself: remove it on another node of the cluster", node)
 	}
 
-	remove := &commands.RemoveNode{Node: node, GiveUp: giveUp}
-	caller, err := fsm.CheckLossForOlder(ctx, m.State(), remove, caller, m.Name())
+	s := m.State()
+	remove := &commands.RemoveNode{Node: node, GiveUp: hasSharedToken(s.Whole(), node)}
+	if remove.GiveUp && caller.Reviewer == nil && !caller.HasLossID() {
+		return m.refuseGivingUp(s, remove, caller)
+	}
+
+	caller, err := fsm.CheckLossForOlder(ctx, s, remove, caller, m.Name())
 	if err != nil {
 		return err
 	}
 	return m.host.Apply(ctx, remove, caller)
 }
 
-// Replace removes a permanently failed node, and invites a new machine under its name. giveUp is as for Remove.
-func (m *Member) Replace(ctx context.Context, caller callers.Caller, name string, giveUp bool, life time.Duration) (Invitation, error) {
+// hasSharedToken reports whether custodians share the code of one of a node's tokens.
+func hasSharedToken(s *state.State, node string) bool {
+	for label := range s.Slots {
+		if s.KeepsShared(label, node, false) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// refuseGivingUp returns the refusal of a removal after which nobody can activate a token, with the ID of all that is lost.
+func (m *Member) refuseGivingUp(s *state.State, remove *commands.RemoveNode, caller callers.Caller) error {
+	text := fmt.Sprintf("custodians share authentication codes of tokens of %s, which nobody can activate after its removal", remove.Node)
+	_, loss := fsm.CheckLoss(s, remove, caller.AcceptNoLoss(), m.Name())
+	if loss == nil {
+		return model.WithLossID(acts.Refuse("%s", text), model.NoLoss)
+	}
+	return model.WithLossID(acts.Refuse("%s, and %v", text, loss), model.LossID(loss))
+}
+
+// Replace removes a permanently failed node, and invites a new machine under its name.
+func (m *Member) Replace(ctx context.Context, caller callers.Caller, name string, life time.Duration) (Invitation, error) {
 	asked, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
 	if _, err := m.Peers.health(asked, name); err == nil {
 		return Invitation{}, acts.Refuse("node %s is online. To replace it, stop its daemon first", name)
 	}
-	if err := m.Remove(ctx, caller, name, giveUp); err != nil {
+	if err := m.Remove(ctx, caller, name); err != nil {
 		return Invitation{}, err
 	}
 	made, err := m.Invite(ctx, caller, name, life)

@@ -32,7 +32,7 @@ func TestPauseAfterRemoval(t *testing.T) {
 
 	stays := members[0]
 	nodetest.Eventually(t, "both nodes vote", func() bool { return len(stays.Cluster.Status().Voters) == 2 })
-	if err := stays.Remove(t.Context(), console, "node2", false); err != nil {
+	if err := stays.Remove(t.Context(), console, "node2"); err != nil {
 		t.Fatal(err)
 	}
 

@@ -180,13 +180,13 @@ func backWithExpired(t *testing.T, one, m *Member) {
 // replaceDead lets a new machine take the place of one that is broken.
 func replaceDead(t *testing.T, one, dead *Member) {
 	t.Helper()
-	if _, err := one.Replace(t.Context(), console, dead.Name(), false, time.Hour); !acts.IsRefusal(err) {
+	if _, err := one.Replace(t.Context(), console, dead.Name(), time.Hour); !acts.IsRefusal(err) {
 		t.Errorf("a node that answers is replaced: %v", err)
 	}
 	dead.node.Close()
 	var inv Invitation
 	err := losing(func(caller callers.Caller) (err error) {
-		inv, err = one.Replace(t.Context(), caller, dead.Name(), false, time.Hour)
+		inv, err = one.Replace(t.Context(), caller, dead.Name(), time.Hour)
 		return err
 	})
 	if _, there := one.State().Nodes[dead.Name()]; err != nil || there || inv.Node != dead.Name() || inv.Code == "" {

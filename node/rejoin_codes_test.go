@@ -90,7 +90,7 @@ func TestRejoinCarriesWhatOpensTokens(t *testing.T) {
 	}
 	hold(t, one, domains.Replace, code) // needs the SO PIN
 
-	if err := removeLosing(t, one, "node2", true); err != nil {
+	if err := removeLosing(t, one, "node2"); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node2 knows that it was removed", func() bool { return !two.Removed().IsZero() })

@@ -392,7 +392,7 @@ func awayAtTheEnd(t *testing.T, a, b, away *Member, last *Node) {
 	nodetest.Eventually(t, "only node4 is awaited", func() bool { w := away.State().Awaited(); return len(w) == 1 && w[0] == "node4" })
 	cfg := away.node.cfg
 	away.node.Close()
-	if err := a.Remove(t.Context(), console, l.Name(), false); err != nil {
+	if err := a.Remove(t.Context(), console, l.Name()); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "the change ends without both", func() bool { return b.State().Cluster.Next == nil && b.Identity.Owner().Equal(a.Identity.Owner()) })

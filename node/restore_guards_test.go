@@ -87,7 +87,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	}
 	sealed.Close()
 
-	if v, err := n.Entrance().Backup().Preview(ctx, []byte(code)); err != nil || v.Obstacle != "" || !slices.Equal(v.Restorers.Needed, []string{"anna", "olga"}) {
+	if v, err := previewRestore(t, n, code); err != nil || v.Obstacle != "" || !slices.Equal(v.Restorers.Needed, []string{"anna", "olga"}) {
 		t.Errorf("preview: %+v, %v", v, err)
 	}
 	if err := n.Restore(ctx, console.Actor, []byte(code), anna); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "add olga") {

@@ -89,14 +89,14 @@ func TestRestoreCluster(t *testing.T) {
 	if _, err := n.Entrance().Backup().Take(bytes.NewReader(file[:len(file)-2000])); !acts.IsRefusal(err) {
 		t.Errorf("a file that is cut off: %v", err)
 	}
-	if _, err := n.Entrance().Backup().Preview(t.Context(), []byte(code)); !acts.IsRefusal(err) {
+	if _, err := previewRestore(t, n, code); !acts.IsRefusal(err) {
 		t.Errorf("without a file: %v", err)
 	}
 	if v, err := n.Entrance().Backup().Take(bytes.NewReader(file)); err != nil || v.Cluster != "test" || v.Node != "node1" || len(v.People) > 0 {
 		t.Fatalf("brought: %+v, %v", v, err)
 	}
 
-	v, err := n.Entrance().Backup().Preview(t.Context(), []byte(code))
+	v, err := previewRestore(t, n, code)
 	if err != nil || len(v.People) != 3 || !slices.Equal(v.Nodes, []string{"node1", "node2"}) || v.Keys != 1 || v.SameHSM ||
 		!strings.Contains(v.Obstacle, "is not lost") {
 		t.Errorf("preview: %+v, %v", v, err)
@@ -162,7 +162,7 @@ func TestRestoreCluster(t *testing.T) {
 	if _, err := third.Entrance().Backup().Take(f); err != nil {
 		t.Fatal(err)
 	}
-	if v, err := third.Entrance().Backup().Preview(t.Context(), []byte(code)); err != nil || len(v.Nodes) != 1 {
+	if v, err := previewRestore(t, third, code); err != nil || len(v.Nodes) != 1 {
 		t.Errorf("the next backup: %+v, %v", v, err)
 	}
 
@@ -205,7 +205,7 @@ func TestRestoreWithHSM(t *testing.T) {
 	if _, err := n.Entrance().Backup().Take(bytes.NewReader(file)); err != nil {
 		t.Fatal(err)
 	}
-	if v, err := n.Entrance().Backup().Preview(t.Context(), []byte(code)); err != nil || !strings.Contains(v.Obstacle, `name = "node1"`) {
+	if v, err := previewRestore(t, n, code); err != nil || !strings.Contains(v.Obstacle, `name = "node1"`) {
 		t.Errorf("under another name: %+v, %v", v, err)
 	}
 	n.Close()
@@ -223,7 +223,7 @@ func TestRestoreWithHSM(t *testing.T) {
 		if _, err := n.Entrance().Backup().Take(bytes.NewReader(file)); err != nil {
 			t.Fatal(err)
 		}
-		if v, err := n.Entrance().Backup().Preview(t.Context(), []byte(code)); err != nil || v.Obstacle != "" || !v.SameHSM {
+		if v, err := previewRestore(t, n, code); err != nil || v.Obstacle != "" || !v.SameHSM {
 			t.Errorf("preview: %+v, %v", v, err)
 		}
 
@@ -263,4 +263,14 @@ func TestRestoreWithHSM(t *testing.T) {
 	if left, _ := filepath.Glob(cfg.Dir + "/*.restored"); len(left) > 0 {
 		t.Errorf("left are %v", left)
 	}
+}
+
+// previewRestore returns what the backup that a node has taken would restore.
+func previewRestore(t *testing.T, n *Node, code string) (restore.ClusterView, error) {
+	upload := n.Entrance().Backup()
+	if err := upload.Unlock(t.Context(), []byte(code)); err != nil {
+		return restore.ClusterView{}, err
+	}
+	view, _ := upload.Unlocked()
+	return view, nil
 }

@@ -733,7 +733,7 @@ func TestFreezingFails(t *testing.T) {
 	nodetest.Eventually(t, "node2 says that it fails", func() bool { return other.FailingOrders()[objectSlot] != "" })
 
 	// This is the remedy of the alert.
-	if err := other.Keys.RemoveHere(t.Context(), console, objectSlot, late.Key, "late", false); err != nil {
+	if err := other.Keys.RemoveHere(t.Context(), console, objectSlot, late.Key, "late"); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "the removal is reported", func() bool { return len(other.State().Keys[objectSlot]["node2"].Gone) == 1 })

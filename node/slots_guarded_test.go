@@ -118,7 +118,7 @@ func TestApproversSeeTheKeys(t *testing.T) {
 	for label := range keys {
 		_, err := first.Sync.Build(t.Context(), anna, "demo", []string{"node2"}, label)
 		asked("a package of "+label, err, label)
-		asked("to remove "+label, first.Keys.RemoveHere(t.Context(), anna, "demo", keys[label], label, true), label)
+		asked("to remove "+label, nodetest.RemoveKey(t.Context(), first.Keys, anna, "demo", keys[label], label), label)
 	}
 
 	_, err := first.Sync.Build(t.Context(), anna, "demo", nil)

@@ -32,12 +32,12 @@ func TestRemovalFromATokenThatTwoNodesMaySee(t *testing.T) {
 	listed := func(node string) int { return first.State().Keys[slot][node].List().Len() }
 	nodetest.Eventually(t, "both nodes list the key", func() bool { return listed("node1") == 1 && listed("node2") == 1 })
 	fp := first.Keys.Coverage()[0].Key.Fingerprint
-	err := first.Keys.RemoveHere(t.Context(), console, slot, fp, "root", false)
+	err := first.Keys.RemoveHere(t.Context(), console, slot, fp, "root")
 	if err == nil || !strings.Contains(err.Error(), "the token of node2 has the same serial number and may be the same token") {
 		t.Fatalf("without a confirmation: %v", err)
 	}
 
-	if err := first.Keys.RemoveHere(t.Context(), console, slot, fp, "root", true); err != nil {
+	if err := nodetest.RemoveKey(t.Context(), first.Keys, console, slot, fp, "root"); err != nil {
 		t.Fatal(err)
 	}
 

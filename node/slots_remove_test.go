@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 
@@ -49,13 +48,12 @@ func TestRemoveSlot(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	_, err = m.Slots.Remove(ctx, console, "CA", false)
-	if got := unconfirmed(t, err); !slices.Equal(got, []string{"confirm"}) || !strings.Contains(err.Error(), "root-ca") ||
-		!strings.Contains(err.Error(), "ejbca") {
-		t.Errorf("%v: %v", got, err)
+	_, err = m.Slots.Remove(ctx, console, "CA", true)
+	if model.LossID(err) == "" || !strings.Contains(err.Error(), "root-ca") || !strings.Contains(err.Error(), "ejbca") {
+		t.Fatalf("the last copy of a key, without the ID of its loss: %v", err)
 	}
 
-	first, err := m.Slots.Remove(ctx, console, "CA", true)
+	first, err := m.Slots.Remove(ctx, console.AcceptLoss(model.LossID(err)), "CA", false)
 	if err != nil || first.Keys != 1 || len(first.Alone) != 1 {
 		t.Fatalf("%+v, %v", first, err)
 	}
@@ -88,12 +86,12 @@ func TestRemoveSlot(t *testing.T) {
 	if p := m.State().Slots["CA"].Sync; p.ByItself() {
 		t.Errorf("its keys travel without anybody's word: %+v", p)
 	}
-	if _, err := m.Slots.Remove(ctx, console, "CA", true); err != nil {
+	if _, err := nodetest.RemoveSlot(ctx, m.Slots, console, "CA"); err != nil {
 		t.Fatal(err)
 	}
 
 	comesBack(slots.NewSlot{Mode: model.Manual, Code: []byte(manualCode)}, model.Manual)
-	if l, err := m.Slots.Remove(ctx, console, "CA", true); err != nil || l.Keeps {
+	if l, err := nodetest.RemoveSlot(ctx, m.Slots, console, "CA"); err != nil || l.Keeps {
 		t.Errorf("%+v, %v", l, err)
 	}
 	if err := m.Slots.Create(ctx, console, slots.NewSlot{Label: "CA", Mode: model.Manual, Code: []byte(manualCode)}); !acts.IsRefusal(err) ||
@@ -133,7 +131,7 @@ func TestRemoveSlotWithoutToken(t *testing.T) {
 	}
 
 	nodetest.Eventually(t, "node2 notices", func() bool { v, _ := two.Slots.One("CA"); return v.State != model.Active })
-	if _, err := two.Slots.Remove(t.Context(), console, "CA", true); err != nil {
+	if _, err := nodetest.RemoveSlot(t.Context(), two.Slots, console, "CA"); err != nil {
 		t.Fatal(err)
 	}
 
@@ -200,7 +198,7 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 		t.Errorf("an empty slot: %v", err)
 	}
 
-	_, err := m.Slots.Remove(ctx, anna, "CA", true)
+	_, err := nodetest.RemoveSlot(ctx, m.Slots, anna, "CA")
 	e, ok := errors.AsType[*model.Error](err)
 	if !ok || e.Code != model.NeedsApproval || e.Approval == "" {
 		t.Fatalf("a slot with the only copy of a key: %v", err)
@@ -208,13 +206,13 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	if err := m.Approvals.Approve(ctx, vera, e.Approval, m.State().Approvals[e.Approval].Hash); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Slots.Remove(ctx, anna, "CA", true); err != nil || len(m.Slots.Here()) > 0 {
+	if _, err := nodetest.RemoveSlot(ctx, m.Slots, anna, "CA"); err != nil || len(m.Slots.Here()) > 0 {
 		t.Errorf("once it was approved: %v", err)
 	}
 
 	vic := callers.Unreviewed(newPerson(t, m, "vic", model.CryptoUser))
 	newSlot(t, []*Member{m}, "third", model.Generated)
-	if _, err := m.Slots.Remove(ctx, vic, "third", true); !errors.Is(err, model.Denied) {
+	if _, err := nodetest.RemoveSlot(ctx, m.Slots, vic, "third"); !errors.Is(err, model.Denied) {
 		t.Errorf("by somebody who may only open slots: %v", err)
 	}
 }
@@ -263,7 +261,7 @@ func TestRemoveSlotWithRefusedCode(t *testing.T) {
 	if err := m.Slots.TryCode(ctx, console, "CA"); !errors.Is(err, hsm.WrongCode) {
 		t.Fatal(err)
 	}
-	l, err := m.Slots.Remove(ctx, console, "CA", true)
+	l, err := nodetest.RemoveSlot(ctx, m.Slots, console, "CA")
 	if err != nil || !l.Keeps || !strings.Contains(l.WayBack(), "unlock it") {
 		t.Fatalf("%+v, %v", l, err)
 	}
@@ -305,7 +303,7 @@ func TestRemoveSlotWithRefusedCode(t *testing.T) {
 	}
 
 	// The code is refused only after the removal. A person then brings the current one.
-	if _, err := m.Slots.Remove(ctx, console, "CA", true); err != nil {
+	if _, err := nodetest.RemoveSlot(ctx, m.Slots, console, "CA"); err != nil {
 		t.Fatal(err)
 	}
 	setCode(code, changed)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -85,11 +86,11 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 		t.Errorf("a package for the same token: %v", err)
 	}
 
-	remove := func(last bool) error {
-		return members[1].Keys.RemoveHere(t.Context(), console, "demo", k.Key.Fingerprint, "ca", last)
+	remove := func(caller callers.Caller) error {
+		return members[1].Keys.RemoveHere(t.Context(), caller, "demo", k.Key.Fingerprint, "ca")
 	}
 
-	if err := remove(false); err == nil || !strings.Contains(err.Error(), "node1 and node2 see the same token, which alone holds the key") {
+	if err := remove(console); err == nil || !strings.Contains(err.Error(), "node1 and node2 see the same token, which alone holds the key") {
 		t.Errorf("the last copy: %v", err)
 	}
 
@@ -104,7 +105,7 @@ func TestOneTokenOfTwoNodes(t *testing.T) {
 	newKey(t, members[2], "demo", ecKey("other"))
 	waitFor(t, members[0], "other", "node1", coverage.Present)
 	waitFor(t, members[0], "other", "node2", coverage.Present)
-	if err := remove(false); err != nil {
+	if err := remove(console); err != nil {
 		t.Fatal(err)
 	}
 

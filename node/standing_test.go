@@ -31,7 +31,7 @@ func TestRemovedNode(t *testing.T) {
 	}
 	stored := storedSeat(t, two, "payments")
 	strangers(t, one, two)
-	if err := one.Remove(t.Context(), console, "node2", false); err != nil {
+	if err := one.Remove(t.Context(), console, "node2"); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Eventually(t, "node2 knows that it was removed", func() bool { return !two.Removed().IsZero() })
@@ -47,7 +47,7 @@ func TestRemovedNode(t *testing.T) {
 		"deactivating":    two.Slots.Deactivate(t.Context(), console, "payments"),
 		"making a slot":   two.Slots.Create(t.Context(), console, slots.NewSlot{Label: "more", Mode: model.Generated}),
 		"trying a code":   two.Slots.TryCode(t.Context(), console, "payments"),
-		"another removal": two.Remove(t.Context(), console, "node3", false),
+		"another removal": two.Remove(t.Context(), console, "node3"),
 	} {
 		if err == nil {
 			t.Errorf("%s: it was done", what)

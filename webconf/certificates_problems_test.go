@@ -78,7 +78,7 @@ func issuingPages(v *situation.Situation, text string) []base.Page {
 		Escrow: true,
 	}
 	types := []issuing.KeyType{{Name: "ec-p256", Words: "EC P-256"}, {Name: text, Words: text, Stays: true}}
-	yubiKey := issuing.Offer{Types: types, KeysStay: true, Preset: true, PIVSlots: []issuing.PIVSlot{{Name: "9a", Holds: text, Replaces: text}, {Name: "9d"}}}
+	yubiKey := issuing.Offer{Types: types, KeysStay: true, Preset: true, PIVSlots: []issuing.PIVSlot{{Name: "9a", Holds: text}, {Name: "9d"}}}
 	taken := base.NewForm("key", map[string]string{"piv_slot": "9a"})
 	kept := done
 	if err := taken.Blame("piv_slot", httperr.Invalid("%w", &issuing.ReplaceError{PIVSlot: yubiKey.PIVSlots[0]})); err != nil {

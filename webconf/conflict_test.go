@@ -92,7 +92,7 @@ func settleConflicts(t *testing.T, nodes []*appliance, alice, vera *browser) {
 	alice.get(paths.Conflict("ca", mine, "ffff")).wants(t, http.StatusNotFound)
 	vera.get(path).wants(t, http.StatusOK, "A crypto officer of the slot can rename or remove one of the keys")
 	vera.post(path+"/rename", "label", "x", "id", "01").wants(t, http.StatusForbidden)
-	vera.post(path+"/remove", "name", "twin", "last", "yes").wants(t, http.StatusForbidden)
+	vera.post(path+"/remove", "name", "twin").wants(t, http.StatusForbidden)
 	for _, c := range []struct{ label, id, says string }{
 		{"twin", "01", "Enter a different label: the other key is also called twin"}, {"", "01", "Enter a different label"}, {"mine", "", "Enter a different ID"},
 		{"mine", "7477696E", "Enter a different ID"},
@@ -112,8 +112,8 @@ func settleConflicts(t *testing.T, nodes []*appliance, alice, vera *browser) {
 
 	mine, theirs = conflictOf(t, nodes[0], "pair")
 	path = paths.Conflict("ca", mine, theirs)
-	alice.post(path+"/remove", "name", "Pair", "last", "yes").wants(t, http.StatusUnprocessableEntity, "the name of the key: pair")
-	asked := alice.post(path+"/remove", "name", "pair", "last", "yes")
+	alice.post(path+"/remove", "name", "Pair").wants(t, http.StatusUnprocessableEntity, "the name of the key: pair")
+	asked := alice.post(path+"/remove", "name", "pair")
 	asked.wants(t, http.StatusConflict, "The key pair cannot be restored")
 	alice.follow(alice.acceptLoss(asked)).wants(t, http.StatusOK, "has been removed from node1", "Key pair")
 	eventually(t, "the key is gone", func() bool {

@@ -540,7 +540,7 @@ func (o oneLogin) offline(t *testing.T) {
 		eventually(t, "node2 has removed "+name, func() bool {
 			// The leader hands over first. If that fails, the error says to check and try again.
 			loss, _ := fsm.LossWithNode(o.two.State(), name)
-			if err := o.two.Remove(t.Context(), root.AcceptLoss(loss), name, true); errors.Is(err, model.Uncertain) || errors.Is(err, model.Conflict) {
+			if err := o.two.Remove(t.Context(), root.AcceptLoss(loss), name); errors.Is(err, model.Uncertain) || errors.Is(err, model.Conflict) {
 				t.Log(err)
 			} else if err != nil && !errors.Is(err, model.NotFound) {
 				t.Fatal(err)

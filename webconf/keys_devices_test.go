@@ -36,6 +36,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -290,7 +291,7 @@ func TestKeysInCloudKMS(t *testing.T) {
 	d.must(d.Keys.Accept(t.Context(), root, "ca", pss, "It is in Cloud KMS."))
 	d.calm()
 
-	d.must(d.Keys.RemoveHere(t.Context(), root, "ca", issuingKey, "issuing", true))
+	d.must(nodetest.RemoveKey(t.Context(), d.Keys, root, "ca", issuingKey, "issuing"))
 
 	// The certificates come back with the token, also under another label.
 	certificate := d.certificate(rootKey)
@@ -455,7 +456,7 @@ func TestKeysOnYubiKey(t *testing.T) {
 
 	// The module would report a key as destroyed, and leave it on the card.
 	label := d.State().Keys["ca"]["node1"].List().Get(rootKey).Label
-	if err := d.Keys.RemoveHere(t.Context(), root, "ca", rootKey, label, true); err == nil || !strings.Contains(err.Error(), "ykman") {
+	if err := nodetest.RemoveKey(t.Context(), d.Keys, root, "ca", rootKey, label); err == nil || !strings.Contains(err.Error(), "ykman") {
 		t.Errorf("removing a key: %v", err)
 	}
 	if _, err := d.Cluster.Apply(t.Context(), &commands.DestroyKey{Slot: "ca", Key: rootKey, Label: label}, root); err == nil ||

@@ -64,7 +64,7 @@ func TestAnAnswerHoldsOnlyForTheKeysThatWereShown(t *testing.T) {
 	create("third")
 	nodeReview = b.acceptLoss(nodeReview)
 	nodeReview.wants(t, http.StatusConflict, "web/third")
-	if err := a.Remove(t.Context(), root, "node2", true); model.LossID(err) != lossOf(t, nodeReview)[1] {
+	if err := a.Remove(t.Context(), root, "node2"); model.LossID(err) != lossOf(t, nodeReview)[1] {
 		t.Fatalf("without the ID: %v", err)
 	}
 	b.follow(b.acceptLoss(nodeReview)).wants(t, http.StatusOK, "has been removed")

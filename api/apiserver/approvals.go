@@ -1,8 +1,11 @@
 package apiserver
 
 import (
+	"cmp"
+
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 )
 
@@ -43,7 +46,9 @@ func listPolicies(c *call, _ api.None) ([]approvals.PolicyView, error) {
 }
 
 func setPolicy(c *call, q api.SetPolicyRequest) ([]approvals.PolicyView, error) {
-	policy := &commands.SetPolicy{Act: q.Act, Needs: q.Needs, Role: q.Role, Replaces: q.Version, Signed: c.m.State().Policies[q.Act].Signed}
+	old := c.m.State().Policies[q.Act]
+	role := cmp.Or(q.Role, old.Role, model.SecurityOfficer)
+	policy := &commands.SetPolicy{Act: q.Act, Needs: q.Needs, Role: role, Replaces: q.Version, Signed: old.Signed}
 	setIfGiven(&policy.Signed, q.Signed)
 	if err := c.m.Approvals.PutPolicy(c.ctx, c.caller(), policy); err != nil {
 		return nil, err

@@ -80,11 +80,11 @@ func removeNode(c *call, q api.RemoveNodeRequest) (api.None, error) {
 	if q.Stolen {
 		return api.None{}, c.m.DeclareStolen(c.ctx, c.caller(), q.Node)
 	}
-	return api.None{}, c.m.Remove(c.ctx, c.caller(), q.Node, q.GiveUp)
+	return api.None{}, c.m.Remove(c.ctx, c.caller(), q.Node)
 }
 
 func replaceNode(c *call, q api.ReplaceNodeRequest) (api.Invitation, error) {
-	return invitation(c.m.Replace(c.ctx, c.caller(), q.Node, q.GiveUp, api.ReplacementTime))
+	return invitation(c.m.Replace(c.ctx, c.caller(), q.Node, api.ReplacementTime))
 }
 
 func getTheft(c *call, q api.NodeRef) (coverage.Theft, error) { return c.m.Theft(q.Node) }

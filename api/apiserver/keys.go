@@ -125,7 +125,7 @@ func renameKey(c *call, q api.RenameKeyRequest) (api.KeyChange, error) {
 func removeKey(c *call, q api.RemoveKeyRequest) (api.KeyChange, error) {
 	fp, err := c.findKey(q.KeyRef)
 	if err == nil {
-		err = c.m.Keys.RemoveHere(c.ctx, c.caller(), q.Slot, fp, q.Name, q.Last)
+		err = c.m.Keys.RemoveHere(c.ctx, c.caller(), q.Slot, fp, q.Name)
 	}
 	return c.keyChange(q.Slot, fp), err
 }

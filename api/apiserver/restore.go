@@ -29,8 +29,6 @@ func restoreRoutes() []route {
 		}, func(c *call, open restore.Opened, q api.RestoreBackupKeysRequest) (restore.Opened, error) {
 			return c.m.Restores.Preview(c.caller(), choiceOf(open, q))
 		}),
-		handle(api.UploadBackup, uploadBackup),
-		handle(api.PreviewRestore, previewRestore),
 		handle(api.RestoreCluster, restoreCluster),
 		handle(api.ChooseRehearsal, chooseRehearsal),
 		handle(api.GetRehearsal, getRehearsal),
@@ -71,16 +69,6 @@ func restoreBackupKeys(c *call, open restore.Opened, q api.RestoreBackupKeysRequ
 		list = append(list, started.Job)
 	}
 	return list, nil
-}
-
-func uploadBackup(c *call, q api.UploadBackupRequest) (restore.ClusterView, error) {
-	v, err := c.cfg.Node.Entrance().Backup().Take(q.File)
-	return v, httperr.Expose(err)
-}
-
-func previewRestore(c *call, q api.RecoveryCode) (restore.ClusterView, error) {
-	v, err := c.cfg.Node.Entrance().Backup().Preview(c.ctx, []byte(q.Code))
-	return v, httperr.Expose(err)
 }
 
 func restoreCluster(c *call, q api.RestoreClusterRequest) (api.ClusterName, error) {

@@ -232,9 +232,6 @@ func Approval(err error) string {
 
 // Unconfirmed returns the fields that a request must set to true to avoid err.
 func Unconfirmed(err error) (fields []string) {
-	if e, ok := errors.AsType[*model.Error](err); ok && e.Reason == "code-with-custodians" {
-		return []string{"give_up"}
-	}
 	if u, ok := errors.AsType[*acts.Unconfirmed](err); ok {
 		for _, n := range u.Needs {
 			fields = append(fields, n.Field)

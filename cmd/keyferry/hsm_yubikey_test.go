@@ -46,8 +46,11 @@ func TestCommandsForPIVSlots(t *testing.T) {
 
 	refuses("choose a PIV slot", "keys", "create", "yubikey", "--label", "root")
 	refuses("possibly a key that the module does not show", create...) // as on all firmware before 5.3
-	refuses("add --non-extractable", "keys", "create", "yubikey", "--piv-slot", "9a", "--replace")
-	n.must(key, append(create, "--replace")...)
+	_, refusal := n.keyferry(key, create...)
+	refuses("add --accept-loss", "keys", "create", "yubikey", "--piv-slot", "9d", "--non-extractable", // an ID is for one PIV slot
+		"--accept-loss", lossFlag.FindStringSubmatch(refusal.Error())[1])
+	refuses("add --non-extractable", "keys", "create", "yubikey", "--piv-slot", "9a")
+	n.losing(key, create...)
 	first := card.PublicKey(pivcard.Authentication).(*ecdsa.PublicKey)
 	if out := n.must("", "keys", "certify", "yubikey", "01", "--name", "Root"); !strings.Contains(out, "applications do not find it on the token") {
 		t.Error(out)
@@ -64,7 +67,7 @@ func TestCommandsForPIVSlots(t *testing.T) {
 		t.Fatal("the key was replaced unasked")
 	}
 
-	n.must(key, append(create, "--replace")...)
+	n.losing(key, create...)
 	if first.Equal(card.PublicKey(pivcard.Authentication)) {
 		t.Error("the key was not replaced")
 	}

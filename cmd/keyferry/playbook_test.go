@@ -191,12 +191,12 @@ func (p playbook) checkBackups() {
 
 	expect(0, "the code of the root\n", "slots create root --mode manual")
 	expect(0, "", "keys create root root")
-	expect(0, "", "backup create --file DIR/whole.tar --check")
+	expect(0, "", "backup create --file DIR/whole.tar")
 	if out := expect(base.ExitNo, code, "backup drill DIR/whole.tar --check -o json"); !strings.Contains(out, `"keys_only": true`) {
 		p.t.Errorf("nobody has chosen a password, but:\n%s", out)
 	}
 
-	expect(0, "", "slots deactivate root")
+	expect(0, "", "slots deactivate root --backup=false")
 	out := expect(base.ExitNo, code, "backup drill DIR/whole.tar --result-file DIR/drill.jws -o json")
 	if !strings.Contains(out, `"verdict": "not_proved"`) || strings.Count(out, `"opened_only": true`) != 1 {
 		p.t.Errorf("the drill of a closed slot:\n%s", out)
@@ -206,10 +206,18 @@ func (p playbook) checkBackups() {
 	owner := filepath.Join(filepath.Dir(n.conf), "data", "owner.pem")
 	for _, line := range []string{"backup create --file DIR/part.tar", "backup verify DIR/part.tar",
 		"sync verify DIR/drill.jws --identity DIR/audit.jsonl --owner " + owner} {
-		expect(0, "", line)
+		expect(base.ExitNo, "", line)
 		expect(base.ExitNo, "", line+" --check")
+		expect(0, "", line+" --check=false")
 	}
-	expect(base.ExitNo, "", "backup create --node node1 --check")
+	expect(0, "", "backup verify DIR/whole.tar")
+	expect(base.ExitNo, "", "backup create --node node1")
+
+	// Once another backup has the key, a stored one may leave it out, but a file may not.
+	expect(0, "the code of the root\n", "slots activate root")
+	expect(0, "", "slots deactivate root")
+	expect(0, "", "backup create --node node1")
+	expect(base.ExitNo, "", "backup create --file DIR/later.tar")
 }
 
 // requestOnce expects one request for each object under a policy, however often and wherever the playbook runs.

@@ -201,6 +201,13 @@ func (n *scenarioNode) ok(name, request, body string, args ...any) exchange {
 	return e
 }
 
+// loses is ok for a request that loses a key. It first gets the ID of the loss from a refusal, which is no step.
+func (n *scenarioNode) loses(name, request, body string) exchange {
+	n.t.Helper()
+	refusal := n.roundTrip(n.prepare(name, request, body))
+	return n.ok(name, request+"?accept_loss="+refusal.get("error.loss"), body)
+}
+
 // fails is a step that must be refused.
 func (n *scenarioNode) fails(name, request, body string, args ...any) exchange {
 	n.t.Helper()

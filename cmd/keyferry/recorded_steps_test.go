@@ -266,7 +266,7 @@ func (s *scenario) keySteps(n *scenarioNode) {
 	n.ok("accept", "POST /slots/payments/key/local/accept", `{"reason":"Only for tests"}`)
 	n.ok("report again", "POST /slots/payments/key/local/report-again", "")
 	n.fails("last copy", "POST /slots/payments/key/local/remove", `{"name":"local"}`)
-	n.ok("remove the last copy", "POST /slots/payments/key/local/remove", `{"name":"local","last":true}`)
+	n.loses("remove the last copy", "POST /slots/payments/key/local/remove", `{"name":"local"}`)
 	n.until("/coverage?text=local", "0", "")
 
 	n.ok("all keys", "GET /coverage", "")
@@ -540,7 +540,7 @@ func (s *scenario) escrowSteps(n *scenarioNode, approvers []*approver) {
 	n.ok("existing key", "POST /slots/payments/key/web-server/escrow", "")
 	n.ok("in escrow", "POST /slots/payments/keys", `{"label":"mail","id":"07","use":"other","uncertified":true,"escrow":true}`)
 	n.untilKey("mail", "node1", "present")
-	n.ok("remove a key in escrow", "POST /slots/payments/key/mail/remove", `{"name":"mail","last":true}`)
+	n.loses("remove a key in escrow", "POST /slots/payments/key/mail/remove", `{"name":"mail"}`)
 	n.until("/coverage?text=mail", "0", "")
 	const recovery = `{"key":"mail","slot":"payments"}`
 	n.fails("no policy", "POST /escrow/keys/recover", recovery)
@@ -582,7 +582,7 @@ func (s *scenario) backupSteps(n *scenarioNode) (file, code string) {
 	n.ok("report", "GET /backups/drills/"+drill, "")
 	n.ok("signed report", "GET /backups/drills/"+drill+"/jws", "")
 
-	n.ok("remove a key with a backup", "POST /slots/payments/key/mail/remove", `{"name":"mail","last":true}`)
+	n.loses("remove a key with a backup", "POST /slots/payments/key/mail/remove", `{"name":"mail"}`)
 	n.until("/coverage?text=mail", "0", "")
 	n.fails("wrong Content-Type", "POST /backups/keys", `{}`)
 	n.form("stored backup", "POST /backups/keys", "code", code, "stored", stored.get("0.target")+"/"+stored.get("0.file"))
@@ -719,10 +719,7 @@ func (s *scenario) recoverySteps(node1, node2 *scenarioNode) {
 func (s *scenario) restoreSteps(backup, code string) {
 	n := s.newNode("node3", plainNode)
 	defer n.stop()
-	upload := n.with("Content-Type", "application/octet-stream")
-	upload.fails("not a backup", "POST /restore/file", "text")
-	upload.ok("upload", "POST /restore/file", backup)
-	n.ok("preview", "POST /restore/preview", `{"code":%q}`, code)
+	planRestore(s.t, n.lone.socket, code, strings.NewReader(backup))
 	n.ok("restore", "POST /restore", `{"code":%q,"people":[{"name":"anna","password":%q},{"name":"berta","password":%q}]}`,
 		code, demoPerson{name: "anna"}.own(), demoPerson{name: "berta"}.own())
 	n.ok("resume", "POST /signing-clients/release/resume", "")
@@ -765,7 +762,7 @@ func (s *scenario) ownerSteps() {
 	}
 
 	node2 := join("node2", invite("node2"))
-	node1.ok("remove", "DELETE /cluster/nodes/node2?give_up=true", "")
+	node1.ok("remove", "DELETE /cluster/nodes/node2", "")
 	node2.until("/status", "removed", ".+")
 	node2.fails("removed node", "POST /slots", `{"label":"payments","mode":"generated"}`)
 	node2.ok("leave", "POST /cluster/leave", "")
@@ -774,7 +771,7 @@ func (s *scenario) ownerSteps() {
 	node3 := join("node3", invite("node3"))
 	node1.fails("online", "POST /cluster/nodes/node3/replace", `{}`)
 	node3.stop()
-	node1.ok("replace", "POST /cluster/nodes/node3/replace", `{"give_up":true}`)
+	node1.ok("replace", "POST /cluster/nodes/node3/replace", `{}`)
 
 	node4 := join("node4", invite("node4"))
 	node4.ok("slot on node4", "POST /slots", `{"label":"payments","mode":"generated"}`)

@@ -83,7 +83,7 @@ func (s *scenario) previewSteps(n *scenarioNode) {
 	code := n.ok("for teams", "POST /backups/code", `{}`).get("code")
 	n.ok("for teams", "PUT /backups/code", `{"code":%q}`, code)
 	file := string(n.ok("for teams", "POST /backups/file", "").Body)
-	n.ok("for teams", "POST /slots/payments/key/issuer/remove", `{"name":"issuer","last":true}`)
+	n.loses("for teams", "POST /slots/payments/key/issuer/remove", `{"name":"issuer"}`)
 	n.until("/coverage?text=issuer", "0", "")
 	n.ok("has more keys", "POST /backups/file/compare", `{"node":"node1","created":"2020-01-01T00:00:00Z","keys":{"payments":2}}`)
 	id := n.form("for teams", "POST /backups/keys", "code", code, "file", file).get("id")

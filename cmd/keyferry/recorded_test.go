@@ -21,7 +21,20 @@ const recordedCommit = "cc8d90b7"
 const answersDir = "../../testdata/answers/" + recordedCommit
 
 // corrections are the recorded facts that no longer hold, on purpose.
-var corrections = []struct{ step, fact, reason string }{}
+var corrections = []struct{ step, fact, reason string }{
+	{"POST /slots/:label/key/:fingerprint/remove: last copy", `$.error.confirm[] = "last"`, "only its ID accepts a loss"},
+}
+
+// deletedSteps are the beginnings of the recorded routes and steps that are gone on purpose, with the reason.
+var deletedSteps = map[string]string{
+	"POST /restore/file:":                           "it took an outdated backup; POST /restore/files lets the node choose",
+	"POST /restore/preview:":                        "POST /restore/code returns the plan",
+	"POST /cluster/nodes/:node/replace: wrong type": "the request has no field any more",
+}
+
+func isDeletedStep(step string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(deletedSteps)), func(gone string) bool { return strings.HasPrefix(step, gone) })
+}
 
 // onlyErrors are the routes that no step calls successfully, with the reason.
 var onlyErrors = map[string]string{
@@ -44,6 +57,7 @@ func TestRecordedAnswers(t *testing.T) {
 	s := newScenario(t)
 	s.want = readRecording(t, filepath.Join(answersDir, "answers.txt"))
 
+	maps.DeleteFunc(s.want, func(step string, _ []string) bool { return isDeletedStep(step) })
 	for _, c := range corrections {
 		if !slices.Contains(s.want[c.step], c.fact) {
 			t.Errorf("the correction of %q in step %q corrects nothing that is recorded", c.fact, c.step)
@@ -145,6 +159,7 @@ type scenario struct {
 
 func newScenario(t *testing.T) *scenario {
 	routes := slices.Sorted(maps.Keys(readRecording(t, filepath.Join(answersDir, "routes.txt"))))
+	routes = slices.DeleteFunc(routes, func(route string) bool { return isDeletedStep(route + ":") })
 	return &scenario{t: t, routes: routes, got: recording{}, probed: map[string]bool{}, patience: time.Minute}
 }
 

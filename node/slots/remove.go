@@ -220,6 +220,9 @@ func (l RemovalPreview) Losses() (list []string) {
 	return list
 }
 
+// MayLoseKeys reports whether the token has keys that no other node has, or may have keys that are not known.
+func (l RemovalPreview) MayLoseKeys() bool { return len(l.Alone) > 0 || !l.Listed || l.Incomplete }
+
 // Fallbacks describes what can restore the keys that no other node has. This text is not part of the act's detail, because a new
 // backup would change it, and so void an approval.
 func (l RemovalPreview) Fallbacks() []string { return catalog.Sentences(l.BackedUp) }
@@ -255,10 +258,15 @@ func Unconfirmed(removals ...RemovalPreview) error {
 		return nil
 	}
 
+	text := fmt.Sprintf("Slot %s is not removed from %s until you confirm what is lost with it. %s", label, strings.Join(nodes, ", "), strings.Join(losses, ". "))
+	id := cmp.Or(model.JoinLosses(ids...), model.NoLoss)
+	if slices.ContainsFunc(removals, RemovalPreview.MayLoseKeys) {
+		return model.WithLossID(acts.Refuse("%s", text), id)
+	}
+
 	var u acts.Unconfirmed
-	u.Unless(false, "confirm", fmt.Sprintf("Slot %s is not removed from %s until you confirm what is lost with it. %s",
-		label, strings.Join(nodes, ", "), strings.Join(losses, ". ")))
-	return model.WithLossID(u.Refusal(), cmp.Or(model.JoinLosses(ids...), model.NoLoss))
+	u.Unless(false, "confirm", text)
+	return model.WithLossID(u.Refusal(), id)
 }
 
 // WayBack explains how to use the token in a slot again, and how to delete it.
@@ -308,8 +316,8 @@ func someKeys(keys []coverage.KeyName) string {
 	return strings.Join(names, ", ")
 }
 
-// Remove removes a slot from this node. The token keeps its keys. If there are Losses, ctx must have their ID.
-// confirmed accepts them whatever they are.
+// Remove removes a slot from this node. The token keeps its keys. If there are Losses, the caller must have their ID.
+// confirmed replaces the ID if no key can be lost, as when only an application is affected.
 func (s *Slots) Remove(ctx context.Context, caller callers.Caller, label string, confirmed bool) (RemovalPreview, error) {
 	l, err := s.remove(ctx, caller, label, confirmed)
 	if model.LossID(err) != "" && errors.Is(err, model.Conflict) { // another node has just removed its copies, so preview the losses again
@@ -336,10 +344,11 @@ func (s *Slots) remove(ctx context.Context, caller callers.Caller, label string,
 	l := s.leavingOf(state, s.h.Name(), rec)
 	l.Delete = s.deleteCommand(rec)
 	remove := l.act()
-	if !confirmed {
-		if caller, err = s.h.ConfirmLoss(ctx, state, remove, caller, Unconfirmed(l)); err != nil {
-			return l, err
-		}
+	if confirmed && !l.MayLoseKeys() {
+		caller = caller.AcceptNoLoss()
+	}
+	if caller, err = s.h.ConfirmLoss(ctx, state, remove, caller, Unconfirmed(l)); err != nil {
+		return l, err
 	}
 	return l, s.h.Acts.DoAs(ctx, caller, remove, func() error { return s.leave(ctx, t, rec) })
 }

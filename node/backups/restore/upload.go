@@ -166,7 +166,7 @@ func (u *Upload) RehearsalChosen() bool { return u.rehearsal.Load() }
 // unlockTimeout bounds how long Unlock keeps the recovery code.
 const unlockTimeout = 2 * time.Hour
 
-// Unlock is Preview for a browser: the next step, Begin, does not need the recovery code again.
+// Unlock previews the restore, and keeps the recovery code, so that the next step, Begin, does not need it again.
 func (u *Upload) Unlock(ctx context.Context, code []byte) error {
 	kept, err := backup.ParseCode(code)
 	if err != nil {
@@ -373,11 +373,7 @@ func readPart(from *backup.File, kind string, code *backup.Code, read func(io.Re
 	return nil
 }
 
-// Preview describes what the uploaded backup would restore.
-func (u *Upload) Preview(ctx context.Context, code []byte) (ClusterView, error) {
-	return u.preview(ctx, code, false)
-}
-
+// preview describes what the uploaded backup would restore.
 func (u *Upload) preview(ctx context.Context, code []byte, rehearsal bool) (ClusterView, error) {
 	defer clear(code)
 	if err := u.deps.MayEnter(); err != nil {

@@ -102,17 +102,17 @@ func (k *Keys) Rename(ctx context.Context, caller callers.Caller, slot, fingerpr
 
 // RemoveHere permanently removes a key from this node's token, with its public key and its certificates. name is the user's
 // confirmation: the key's label here, or its ID if it has none. A request with a loss ID needs none. The last copy
-// in the cluster is removed only with the ID of that loss, or if last is set.
-func (k *Keys) RemoveHere(ctx context.Context, caller callers.Caller, slot, fingerprint, name string, last bool) error {
-	err := k.removeHere(ctx, caller, slot, fingerprint, name, last)
+// in the cluster is removed only with the ID of that loss.
+func (k *Keys) RemoveHere(ctx context.Context, caller callers.Caller, slot, fingerprint, name string) error {
+	err := k.removeHere(ctx, caller, slot, fingerprint, name)
 	if model.LossID(err) != "" && errors.Is(err, model.Conflict) { // another node has just removed its copy, so this is now the last one
-		return k.removeHere(ctx, caller, slot, fingerprint, name, last)
+		return k.removeHere(ctx, caller, slot, fingerprint, name)
 	}
 	return err
 }
 
 // removeHere makes one attempt at RemoveHere.
-func (k *Keys) removeHere(ctx context.Context, caller callers.Caller, slot, fingerprint, name string, last bool) error {
+func (k *Keys) removeHere(ctx context.Context, caller callers.Caller, slot, fingerprint, name string) error {
 	s := k.h.State()
 	h, err := k.localKey(s, slot, fingerprint)
 	if err != nil {
@@ -134,20 +134,18 @@ func (k *Keys) removeHere(ctx context.Context, caller callers.Caller, slot, fing
 		remove.Detail += " and node/" + other
 	}
 
-	var u acts.Unconfirmed
+	var lastCopy error
 	if len(others) == 0 {
 		remove.Detail += ", the last copy"
 		remove.Last = true
-		u.Unless(last, "last", fmt.Sprintf("%s. Once removed, it %s",
-			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline, lookalikes), catalog.FallbackOf(s, slot, fingerprint).Words()))
+		lastCopy = acts.Refuse("%s. Once removed, it %s",
+			onlyHere(s.Keys[slot], same, k.h.Name(), fingerprint, offline, lookalikes), catalog.FallbackOf(s, slot, fingerprint).Words())
 	}
 
-	if !last {
-		begin := remove.Begin("")
-		begin.Keys = model.ListOf(acts.KeysOf(s.Keys[slot][k.h.Name()], []string{fingerprint})...)
-		if remove.Caller, err = k.h.ConfirmLoss(ctx, s, begin, caller, u.Refusal()); err != nil {
-			return err
-		}
+	begin := remove.Begin("")
+	begin.Keys = model.ListOf(acts.KeysOf(s.Keys[slot][k.h.Name()], []string{fingerprint})...)
+	if remove.Caller, err = k.h.ConfirmLoss(ctx, s, begin, caller, lastCopy); err != nil {
+		return err
 	}
 
 	done, err := k.removing(slot)

@@ -58,7 +58,9 @@ type Created struct {
 	ID          string `json:"id"`          // CKA_ID, in hexadecimal
 	Fingerprint string `json:"fingerprint"` // identifies the key on all nodes
 
-	// Warning says why the new key will probably not leave its HSM. The offer of the slot has it beforehand.
+	NotExtractable bool `json:"not_extractable,omitempty"` // the key was created so that Keyferry can neither copy it nor back it up
+
+	// Warning says why the new key will probably be in no backup of its node. The offer of the slot has it beforehand.
 	Warning string `json:"warning,omitempty"`
 	// Limit says why PKCS#11 clients cannot use the key as it was meant.
 	Limit string `json:"limit,omitempty"`
@@ -79,7 +81,7 @@ func (i *Issuing) CreateWith(ctx context.Context, caller callers.Caller, slot st
 		return made, err
 	}
 
-	spec, err := spec(ctx, caller, token, slot, n, d)
+	spec, err := i.spec(ctx, caller, token, slot, n, d)
 	if err != nil {
 		return made, err
 	}
@@ -129,6 +131,7 @@ func (i *Issuing) CreateWith(ctx context.Context, caller callers.Caller, slot st
 		made, err = i.Generate(ctx, slot, act, spec, then)
 	}
 	if err == nil && d.NotExtractable {
+		made.NotExtractable = true
 		i.accept(context.WithoutCancel(ctx), caller, made)
 	}
 	if err == nil && !d.NotExtractable {

@@ -3,7 +3,6 @@ package issuing
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,7 +21,8 @@ type KeyType struct {
 	Words string `json:"words"`                     // for display, such as "EC P-256"
 	Stays bool   `json:"not_extractable,omitempty"` // the device wraps no such key, so Keyferry can neither copy it nor back it up
 
-	// Warning says why such a key will probably not leave the HSM, according to its self-test. The key can be created all the same.
+	// Warning says why such a key will probably not leave the HSM, according to its self-test. Unless another node
+	// can back the key up, it must then be created as not extractable.
 	Warning string `json:"warning,omitempty"`
 
 	spec hsm.KeySpec
@@ -105,12 +105,11 @@ func IsSecret(typeName string) bool {
 
 // OnDevice holds the options, in addition to NewKey, for a key that stays on its device.
 type OnDevice struct {
-	// NotExtractable creates a key that Keyferry can neither copy nor back up. It is required where the device creates no others.
+	// NotExtractable creates a key that Keyferry can neither copy nor back up. It is required where the device creates no others,
+	// and for a type that has failed its self-test.
 	NotExtractable bool   `json:"not_extractable,omitempty"`
-	PIVSlot        string `json:"piv_slot,omitempty"` // on a YubiKey: where to create the key, such as "9a"
-	// Replaces confirms that the content of the PIV slot is destroyed. It is the value that the offer has for the slot.
-	Replaces      string `json:"replaces,omitempty"`
-	ManagementKey string `json:"management_key,omitempty"` // of a YubiKey, in hexadecimal; it is not stored
+	PIVSlot        string `json:"piv_slot,omitempty"`       // on a YubiKey: where to create the key, such as "9a"
+	ManagementKey  string `json:"management_key,omitempty"` // of a YubiKey, in hexadecimal; it is not stored
 }
 
 // kmsLabel matches the key names that Cloud KMS accepts.
@@ -120,17 +119,18 @@ var kmsLabel = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,63}$`)
 var netHSMLabel = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,127}$`)
 
 // spec validates a new key against the token's capabilities.
-func spec(ctx context.Context, caller callers.Caller, token *hsm.Token, slot string, n NewKey, d OnDevice) (hsm.KeySpec, error) {
+func (i *Issuing) spec(ctx context.Context, caller callers.Caller, token *hsm.Token, slot string, n NewKey, d OnDevice) (hsm.KeySpec, error) {
 	t, err := typeNamed(ctx, token, slot, n.Type)
 	if err != nil {
 		return hsm.KeySpec{}, err
 	}
 
 	s := t.spec
+	stays := i.whyStays(slot, t)
 	profile := token.Profile()
 	s.Label, s.Extractable, s.Usage = n.Label, !d.NotExtractable, cmp.Or(s.Usage, hsm.UseSign)
 	switch preset := profile.Creation != hsm.ByTemplate; {
-	case profile.Creation != hsm.InPIVSlot && d.PIVSlot+d.Replaces+d.ManagementKey != "":
+	case profile.Creation != hsm.InPIVSlot && d.PIVSlot+d.ManagementKey != "":
 		return s, fieldError{"piv_slot", invalid("the device of slot %q has neither PIV slots nor a management key", slot)}
 	case profile.Creation == hsm.InPIVSlot && n.Label != "":
 		return s, invalid("a key on a YubiKey has the label of its PIV slot: leave the label out, and choose a PIV slot")
@@ -148,10 +148,10 @@ func spec(ctx context.Context, caller callers.Caller, token *hsm.Token, slot str
 		return s, fieldError{"decrypt", invalid("%s keys only compute MACs: to decrypt, choose AES", t.Words)}
 	case !s.Secret() && n.Decrypt && !mayDecrypt(profile.Creation, s.Type):
 		return s, fieldError{"decrypt", invalid("%s keys in slot %q are created for signing only", t.Words, slot)}
-	case d.NotExtractable && profile.NoSeal && !t.Stays:
+	case d.NotExtractable && profile.NoSeal && stays == "":
 		return s, fieldError{"not_extractable", invalid("the module of slot %q does not enforce CKA_EXTRACTABLE, "+
 			"so the key could leave all the same: create an extractable key, or use another HSM", slot)}
-	case n.Escrow && (t.Stays || d.NotExtractable):
+	case n.Escrow && (stays != "" || d.NotExtractable):
 		return s, fieldError{"escrow", invalid("a key that is not extractable cannot be kept in escrow")}
 	case !preset:
 		if s.ID, err = newID(n.ID); err != nil {
@@ -163,7 +163,7 @@ func spec(ctx context.Context, caller callers.Caller, token *hsm.Token, slot str
 		s.Usage |= decryptUsage(s.Type)
 	}
 
-	if !t.Stays {
+	if stays == "" {
 		if d.NotExtractable {
 			local.Show(caller, local.Consequence{Kind: local.Final, Subject: "The new key", Field: "not_extractable", Confirmed: true,
 				Text: "It is non-extractable, so Keyferry can neither copy it nor back it up"})
@@ -171,9 +171,7 @@ func spec(ctx context.Context, caller callers.Caller, token *hsm.Token, slot str
 		return s, nil
 	}
 
-	err = local.Confirm(caller, local.Consequence{Kind: local.Final, Subject: "The new key", Field: "not_extractable", Confirmed: d.NotExtractable,
-		Text: fmt.Sprintf("The device of slot %s lets no %s key leave through PKCS#11. Keyferry could neither copy the key nor back it up, "+
-			"so it may be lost with the device", slot, t.Words)})
+	err = local.Confirm(caller, local.Consequence{Kind: local.Final, Subject: "The new key", Field: "not_extractable", Confirmed: d.NotExtractable, Text: stays})
 	if err != nil {
 		return s, fieldError{"not_extractable", err}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // warning says why a new key of a kind, such as "EC P-256", may never leave the token of a slot, according to its last self-test.
-// It is empty if nothing is known against that. Such a key is not refused, because the HSM's own tools may copy it.
+// It is empty if nothing is known against that.
 func (i *Issuing) warning(slot, kind string) string {
 	s := i.h.State().Slots[slot]
 	if i.Tested == nil || s.HasWrappingKey(i.h.Name()) {
@@ -39,6 +39,26 @@ func (i *Issuing) warning(slot, kind string) string {
 
 	return fmt.Sprintf("A new %s key will probably %s, so it may be lost with this HSM. The HSM of slot %s has failed its self-test %s.",
 		strings.Replace(kind, hsm.Generic, "HMAC", 1), consequence, slot, strings.TrimSuffix(failure, "."))
+}
+
+// whyStays says why a new key of a type can only be non-extractable. It is empty if Keyferry expects to back the key up, on this node or
+// on another one.
+func (i *Issuing) whyStays(slot string, t KeyType) string {
+	if t.Stays {
+		return fmt.Sprintf("The device of slot %s lets no %s key leave through PKCS#11. Keyferry could neither copy the key nor back it up, "+
+			"so it may be lost with the device", slot, t.Words)
+	}
+
+	warning := i.warning(slot, t.spec.Kind())
+	if warning == "" {
+		return ""
+	}
+
+	line, _ := selftests.Line(i.Tested(slot), t.spec.Kind())
+	if line.Works(hsm.OnlySend) && len(i.h.State().Slots[slot].Seats) > 1 {
+		return ""
+	}
+	return warning + " So it can only be created as non-extractable"
 }
 
 // withWarnings gives the types whose keys are meant to leave their warnings.

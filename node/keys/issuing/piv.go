@@ -21,9 +21,8 @@ import (
 
 // A PIVSlot is a place for a key on a YubiKey.
 type PIVSlot struct {
-	Name     string `json:"name"`               // such as "9a"
-	Holds    string `json:"holds,omitempty"`    // what a new key would destroy; empty if the slot is free
-	Replaces string `json:"replaces,omitempty"` // the value that confirms it
+	Name  string `json:"name"`            // such as "9a"
+	Holds string `json:"holds,omitempty"` // what a new key would destroy; empty if the slot is free
 }
 
 // Warning says what a new key would destroy, without a full stop.
@@ -33,10 +32,6 @@ func (s PIVSlot) Warning() string {
 
 func describePIVSlot(s hsm.PIVSlot) PIVSlot {
 	p := PIVSlot{Name: s.Name}
-	if !s.Free() { // other slots may look the same
-		p.Replaces = s.Name + "-" + cmp.Or(s.Contents, "unknown")
-	}
-
 	certificate := ""
 	if c, err := certs.Parse(s.Certificate); err == nil {
 		certificate = "the certificate of " + acts.Clipped(cmp.Or(c.Subject.CommonName(), c.Subject.String()))
@@ -112,20 +107,15 @@ func (i *Issuing) emptying(caller callers.Caller, slot string, place hsm.PIVSlot
 	return remove
 }
 
-// confirmEmptying refuses to overwrite a PIV slot unless the request names its content, by OnDevice.Replaces or by the ID of the loss.
+// confirmEmptying refuses to overwrite a PIV slot unless the request has the ID of the loss.
 // It returns the caller for whom the acts must run.
-func (i *Issuing) confirmEmptying(ctx context.Context, remove acts.Act, place hsm.PIVSlot, d OnDevice) (callers.Caller, error) {
-	s := i.h.State()
-	there := describePIVSlot(place)
-	switch {
-	case place.Free():
+func (i *Issuing) confirmEmptying(ctx context.Context, remove acts.Act, place hsm.PIVSlot) (callers.Caller, error) {
+	if place.Free() {
 		return remove.Caller, nil
-	case d.Replaces == there.Replaces: // the management key is tried first, and a review covers only the first act
-		return remove.Caller, remove.Caller.Review(ctx, s, remove.Begin(""))
 	}
 
-	refusal := fieldError{"piv_slot", acts.Because(acts.KeyExists, acts.Refusing(&ReplaceError{there}))}
-	return i.h.ConfirmLoss(ctx, s, remove.Begin(""), remove.Caller, refusal)
+	refusal := fieldError{"piv_slot", acts.Because(acts.KeyExists, acts.Refusing(&ReplaceError{describePIVSlot(place)}))}
+	return i.h.ConfirmLoss(ctx, i.h.State(), remove.Begin(""), remove.Caller, refusal)
 }
 
 // withManagementKey calls f with a pasted management key, without separators. A wrong key yields an error for its field.
@@ -156,7 +146,7 @@ func (i *Issuing) createInPIVSlot(ctx context.Context, token *hsm.Token, slot st
 	}
 
 	remove := i.emptying(act.Caller, slot, place)
-	if remove.Caller, err = i.confirmEmptying(ctx, remove, place, d); err != nil {
+	if remove.Caller, err = i.confirmEmptying(ctx, remove, place); err != nil {
 		return key, err
 	}
 

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -182,6 +183,10 @@ func (i *Issuing) upload(ctx context.Context, caller callers.Caller, slot string
 		made.Label = n.Label // the key may have only the label of its certificate
 	}
 
+	if err := checkNotDestroyed(i.h.State(), slot, made.Fingerprint); err != nil {
+		return Created{}, err
+	}
+
 	spec := hsm.KeySpec{Type: key.Type, ID: key.ID, Label: key.Label}
 	o, err := i.checkImportable(ctx, token, slot, spec, key) // now, because a dry run ends with the review
 	if err != nil {
@@ -205,6 +210,10 @@ func (i *Issuing) upload(ctx context.Context, caller callers.Caller, slot string
 	}
 
 	err = i.add(ctx, token, slot, "a key was imported", act, spec, key.Public, func(ctx context.Context) error {
+		if err := checkNotDestroyed(i.h.State(), slot, made.Fingerprint); err != nil { // again, because the order may have come meanwhile
+			return err
+		}
+
 		i.slots.Intend(made.Fingerprint, what)
 		// Find this out before the import. It decides whether the key may be destroyed again if escrow fails.
 		known := n.Escrow && i.knownBefore(ctx, slot, token, o, key)
@@ -274,6 +283,20 @@ func (i *Issuing) protectImport(slot, fingerprint string, n NewKey, act *acts.Ac
 		return sealed, i.Escrow.Prepare(slot, act)
 	}
 	return sealed, nil
+}
+
+// checkNotDestroyed refuses a key that the node would destroy again at once, because the order for that still stands.
+func checkNotDestroyed(s *state.State, slot, fingerprint string) error {
+	order, ordered := s.Destruction(slot, fingerprint)
+	if !ordered {
+		return nil
+	}
+
+	day := order.Time.UTC()
+	return acts.Refuse("this key was destroyed in slot %q on %s, and that order would destroy it again. "+
+		`Bring it back from a backup with "keyferry keys restore --destroyed", or import it into another slot. `+
+		`To import it here, first let "keyferry keys forget-destroyed --before %s" forget this order and all earlier ones`,
+		slot, day.Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly))
 }
 
 // checkNotImported refuses a key that is among those of a token. The reason acts.KeyImported says that it has the same label there.

@@ -7,11 +7,14 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/x509"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
@@ -99,5 +102,16 @@ func TestUpload(t *testing.T) {
 	}
 	if o, err := token.Objects(t.Context(), 0, true); err != nil || len(o.Keys) != 3 || o.Loose != 0 {
 		t.Errorf("%d keys and %d incomplete objects are on the token, %v", len(o.Keys), o.Loose, err)
+	}
+}
+
+func TestDestroyedKeyIsNotImported(t *testing.T) {
+	order := model.Destruction{Time: time.Date(2027, 1, 31, 23, 0, 0, 0, time.UTC)}
+	s := &state.State{Destroyed: map[string]model.Destruction{model.DestructionName("CA", "old"): order}}
+	if err := checkNotDestroyed(s, "CA", "old"); !acts.IsRefusal(err) || !strings.Contains(err.Error(), "forget-destroyed --before 2027-02-01") {
+		t.Errorf("a destroyed key: %v", err)
+	}
+	if err := errors.Join(checkNotDestroyed(s, "CA", "new"), checkNotDestroyed(s, "web", "old")); err != nil {
+		t.Errorf("another key, or another slot: %v", err)
 	}
 }

@@ -207,8 +207,7 @@ func removeConflicting(c *base.Call) error {
 			caller = caller.AcceptNoLoss()
 		}
 
-		last := f.Has("last", "yes") && !c.Review.Wanted // only for scripts
-		if err := c.Member.Keys.RemoveHere(c.Request().Context(), caller, v.Slot, v.Mine.Key.Fingerprint, v.Mine.Name, last); err != nil {
+		if err := c.Member.Keys.RemoveHere(c.Request().Context(), caller, v.Slot, v.Mine.Key.Fingerprint, v.Mine.Name); err != nil {
 			return f.Blame("", err)
 		}
 		return c.Done(paths.Key(v.Slot, v.Theirs().Key.Fingerprint), fmt.Sprintf("The other key with the name %s has been removed from %s.", v.Mine.Name, v.Node))

@@ -93,7 +93,7 @@ func NewKeyForm(s *state.State, k KeyForm, offer issuing.Offer, f *base.Form) ba
 		v.Types = addChoice(v.Types, base.Choice{Value: t.Name, Words: t.Words, Chosen: t.Name == proposed})
 	}
 
-	free := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return s.Replaces == "" })
+	free := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return s.Holds == "" })
 	for i, s := range offer.PIVSlots {
 		v.PIVSlots = append(v.PIVSlots, base.Choice{Value: s.Name, Words: s.Name + ": " + cmp.Or(s.Holds, "free"), Chosen: i == free})
 	}
@@ -139,8 +139,7 @@ func createKey(c *base.Call) error {
 		n.Kind = ""
 	}
 
-	d := issuing.OnDevice{NotExtractable: f.Text("not_extractable") != "", PIVSlot: f.Text("piv_slot"),
-		Replaces: f.Text("replaces"), ManagementKey: f.Secret("management_key")}
+	d := issuing.OnDevice{NotExtractable: f.Text("not_extractable") != "", PIVSlot: f.Text("piv_slot"), ManagementKey: f.Secret("management_key")}
 
 	caller := c.Caller()
 	if c.Review.Wanted && d.PIVSlot != "" { // the review says what the new key overwrites
@@ -153,7 +152,7 @@ func createKey(c *base.Call) error {
 	}
 
 	note := fmt.Sprintf("The key %s was created on %s.", made.Label, made.Node)
-	if d.NotExtractable {
+	if made.NotExtractable {
 		note += " Keyferry can neither copy it nor back it up."
 	} else if made.Warning != "" {
 		c.Warn(made.Warning)

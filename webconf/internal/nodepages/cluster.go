@@ -282,7 +282,7 @@ func removeNode(c *base.Call) error {
 		f.Fail("", "Type the name of the node to remove, exactly as in the table.")
 		return showCluster(c, f)
 	}
-	if err := PlainRemoval.act(c, name, f.Text("giveup") != ""); err != nil {
+	if err := PlainRemoval.act(c, name); err != nil {
 		return c.ShowAgain(f, "", err, showCluster)
 	}
 	return nil

@@ -20,30 +20,30 @@ import (
 type nodeRemoval struct {
 	name  string // the name of its form, and the segment of its path
 	title string
-	help  string                                             // as base.Page.Guide
-	guide func(*situation.Situation, *nodeRemovalView)       // fills in the texts and steps of the page
-	act   func(c *base.Call, node string, giveUp bool) error // removes the node; for giveUp, see nodeRemovalView.GiveUp
+	help  string                                       // as base.Page.Guide
+	guide func(*situation.Situation, *nodeRemovalView) // fills in the texts and steps of the page
+	act   func(c *base.Call, node string) error        // removes the node
 }
 
 var (
 	// ReplacingRemoval combines the first two steps: it removes the broken node, and creates an invitation for its name.
 	ReplacingRemoval = &nodeRemoval{name: "replace", title: "Replace %s",
 		guide: guideReplacing, help: "change-nodes#replace-a-broken-node",
-		act: func(c *base.Call, node string, giveUp bool) error {
-			made, err := c.Member.Replace(c.Request().Context(), c.Caller(), node, giveUp, api.ReplacementTime)
+		act: func(c *base.Call, node string) error {
+			made, err := c.Member.Replace(c.Request().Context(), c.Caller(), node, api.ReplacementTime)
 			return showInvited(c, made, err)
 		}}
 	PlainRemoval = &nodeRemoval{name: "remove", title: "Remove %s",
 		guide: guideRemoving, help: "change-nodes#remove-a-node",
-		act: func(c *base.Call, node string, giveUp bool) error {
-			if err := c.Member.Remove(c.Request().Context(), c.Caller(), node, giveUp); err != nil {
+		act: func(c *base.Call, node string) error {
+			if err := c.Member.Remove(c.Request().Context(), c.Caller(), node); err != nil {
 				return err
 			}
 			return c.Done("/cluster", fmt.Sprintf("Node %s has been removed. Its HSM and its keys were not changed.", node))
 		}}
 	StolenRemoval = &nodeRemoval{name: "stolen", title: "Declare %s stolen",
 		guide: guideStolen, help: "stolen-node",
-		act: func(c *base.Call, node string, _ bool) error {
+		act: func(c *base.Call, node string) error {
 			if err := c.Member.DeclareStolen(c.Request().Context(), c.Caller(), node); err != nil {
 				return err
 			}
@@ -68,7 +68,6 @@ type nodeRemovalView struct {
 	Instead *alternative // the other kind of removal
 	Button  string       // empty if the node cannot be removed now
 	Cannot  string       // the reason for that, if Steps do not give it
-	GiveUp  bool         // custodians share the code of one of its tokens, which the review gives up
 	Steps   []step
 }
 
@@ -116,7 +115,7 @@ func (d *nodeRemoval) submit(c *base.Call) error {
 		return d.show(c, f)
 	}
 
-	if err := d.act(c, name, f.Text("giveup") != ""); err != nil {
+	if err := d.act(c, name); err != nil {
 		return c.ShowAgain(f, "", err, d.show)
 	}
 	return nil
@@ -135,7 +134,6 @@ func guideRemoving(s *situation.Situation, v *nodeRemovalView) {
 	v.About = "For a node that is no longer needed."
 	v.Held = lastCopiesOf(s.State, v.Theft)
 	v.Instead = &alternative{"If it has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
-	v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
 	v.Button = "Review removal"
 	if v.Node == s.Node {
 		v.Button, v.Cannot = "", "You are on "+v.Node+". Log in on another node to remove it."
@@ -151,7 +149,6 @@ func guideReplacing(s *situation.Situation, v *nodeRemovalView) {
 
 	if v.Member && !v.Answers {
 		v.Button = "Review replacement"
-		v.GiveUp = slices.ContainsFunc(v.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
 	}
 	v.Steps = replacingSteps(s, v)
 }

@@ -3,6 +3,7 @@ package auditcmd
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -38,6 +39,10 @@ func AuditCommand(a *base.App) *cobra.Command {
 			case c.Flags().Changed("check"):
 				return base.UsageError("--check needs --signature")
 			}
+
+			if filter != (api.AuditFilter{}) && !c.Flags().Changed("limit") {
+				limit = math.MaxInt
+			}
 			return listEntries(c.Context(), a, filter, limit)
 		},
 	}
@@ -57,50 +62,56 @@ func AuditCommand(a *base.App) *cobra.Command {
 	base.SetChoices(c, "result", "started", "done", "refused", "failed")
 	base.SetChoices(c, "action", commands.TrailActs()...)
 	c.Flags().BoolVar(&alerts, "alerts", false, "only security alerts")
-	c.Flags().IntVar(&limit, "limit", 100, "maximum number of `entries`")
+	c.Flags().IntVar(&limit, "limit", 100, "maximum number of `entries`; with a filter, the default is all")
 	base.AddCheckFlag(c, "a signature in the file of --signature has no record")
 	c.AddCommand(auditStatus(a), auditExport(a), auditVerify(a), auditImport(a), auditDecrypt(a), auditAcceptGap(a))
 	return c
 }
 
-// listEntries prints the newest entries that match, from as many pages as that takes.
+// listEntries prints the newest entries that match, and says so if there are more.
 func listEntries(ctx context.Context, a *base.App, filter api.AuditFilter, limit int) error {
-	entries := []api.AuditEntry{}
-	q := api.ListAuditEntriesRequest{AuditFilter: filter}
-	for len(entries) < limit {
-		q.Limit = uint64(min(limit-len(entries), api.MaxPage))
-		page, err := api.ListAuditEntries.Call(ctx, a.Client(), q)
-		if err != nil {
-			return err
-		}
-
-		entries = append(entries, page...)
-		if uint64(len(page)) < q.Limit {
-			break
-		}
-		q.Before = page[len(page)-1].Seq
-	}
-
-	if err := a.Print(entries, entriesTable(entries)); err != nil {
+	entries, more, err := newestEntries(ctx, a.Client(), filter, limit)
+	if err := a.Show(entries, err, entriesTable(entries)); err != nil {
 		return err
 	}
-	if note := clientNote(filter.Client, len(entries), limit); note != "" {
+
+	if note := listNote(filter.Client, len(entries), more); note != "" {
 		a.Note(note)
 	}
 	return nil
 }
 
-// clientNote says why the list for a client may lack some of its uses. A mistyped name must not look like a client that has signed nothing.
-func clientNote(client string, listed, limit int) string {
+// listNote says why a list may lack entries. A mistyped name must not look like a client that has signed nothing.
+func listNote(client string, listed int, more bool) string {
 	switch {
-	case client == "":
-		return ""
-	case listed == 0:
+	case more:
+		return fmt.Sprintf("Note: the list ends after the newest %s. To get older ones, raise --limit.", base.Count(listed, "entry"))
+	case client != "" && listed == 0:
 		return fmt.Sprintf("Note: no entry about a client %q was found. Check its name, and any other filters.", client)
-	case listed >= limit:
-		return fmt.Sprintf("Note: only the newest %s are listed. To get older ones, raise --limit.", base.Count(limit, "entry"))
 	}
 	return ""
+}
+
+// newestEntries returns up to limit entries that match, from as many pages as that takes, and whether there are more.
+func newestEntries(ctx context.Context, cl *api.Client, filter api.AuditFilter, limit int) (entries []api.AuditEntry, more bool, err error) {
+	entries = []api.AuditEntry{}
+	q := api.ListAuditEntriesRequest{AuditFilter: filter}
+	for {
+		q.Limit = uint64(min(limit-len(entries), api.MaxPage-1) + 1) // one beyond the limit tells whether there are more
+		page, err := api.ListAuditEntries.Call(ctx, cl, q)
+		if err != nil {
+			return nil, false, err
+		}
+
+		entries = append(entries, page...)
+		if len(entries) > limit {
+			return entries[:limit], true, nil
+		}
+		if uint64(len(page)) < q.Limit {
+			return entries, false, nil
+		}
+		q.Before = page[len(page)-1].Seq
+	}
 }
 
 // entriesTable prints entries, which have the newest first, in the order of the log.

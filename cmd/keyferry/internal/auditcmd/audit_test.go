@@ -6,13 +6,13 @@ import (
 )
 
 func TestClientNote(t *testing.T) {
-	if note := clientNote("biuld", 0, 100); !strings.Contains(note, `no entry about a client "biuld"`) {
+	if note := listNote("biuld", 0, false); !strings.Contains(note, `no entry about a client "biuld"`) {
 		t.Errorf("without entries: %q", note)
 	}
-	if note := clientNote("build", 100, 100); !strings.Contains(note, "raise --limit") {
+	if note := listNote("", 100, true); !strings.Contains(note, "raise --limit") {
 		t.Errorf("at the limit: %q", note)
 	}
-	if note := clientNote("build", 5, 100) + clientNote("", 0, 100); note != "" {
+	if note := listNote("build", 100, false) + listNote("", 0, false); note != "" {
 		t.Errorf("with a complete list, or without a client: %q", note)
 	}
 }

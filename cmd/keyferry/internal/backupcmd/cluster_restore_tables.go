@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/recovery/restoreflow"
 )
 
@@ -107,4 +108,30 @@ func commandFor(s restoreflow.Step) string {
 		restoreflow.Account:  "people enable ACCOUNT",
 		restoreflow.Approval: "approvals show " + s.Approval,
 	}[s.Need]
+}
+
+// restorePreview describes what a backup restores, and who must take part.
+func restorePreview(v restore.ClusterView) []string {
+	lines := []string{fmt.Sprintf("Cluster %s as of %s (%s), created by %s: %s, %s, %s.",
+		v.Cluster, v.Created.Format("2006-01-02 15:04 UTC"), base.Ago(v.Created), v.Node,
+		base.Count(len(v.Nodes), "node"), base.Count(len(v.Slots), "slot"), base.Count(len(v.People), "account"))}
+	if v.Rehearsal {
+		lines = append(lines, "This is a rehearsal: it stores nothing in the destinations, notifies nobody, and serves no client or application.")
+	}
+	if r := v.Restorers; len(r.Needed) > 0 {
+		who := strings.Join(r.Needed, ", ")
+		if len(r.Instead) > 0 {
+			who += " (others with the same role: " + strings.Join(r.Instead, ", ") + ")"
+		}
+		lines = append(lines, "Who has to take part: "+who+". The accounts of those who do not will be disabled.")
+	}
+
+	for _, step := range v.Restorers.Beyond {
+		lines = append(lines, "The cluster had too few approvers for one step: "+step+". Add an approver or change the policy after the restore.")
+	}
+
+	if len(v.Clients) > 0 && !v.Rehearsal {
+		lines = append(lines, "Clients that will be closed: "+strings.Join(v.Clients, ", ")+".")
+	}
+	return lines
 }

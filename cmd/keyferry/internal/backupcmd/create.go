@@ -61,7 +61,7 @@ func printLeftOut(a *base.App, list []backup.LeftOut) {
 	}
 }
 
-// lackingKeys warns if a backup lacks keys of its node.
+// lackingKeys returns a finding if a backup lacks keys of its node.
 func lackingKeys(a *base.App, c *cobra.Command, list []backup.LeftOut) error {
 	if len(list) == 0 {
 		return nil

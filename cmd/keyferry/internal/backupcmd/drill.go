@@ -46,9 +46,8 @@ See "keyferry backup carried".
 
 The exit status is 1 if a key in the backup has failed, and 3 if one was opened only. Keys that are
 not in the backup make the drill incomplete; they are listed with the reason, and with the backup
-that contains them. An incomplete drill is only a warning. So is a backup from which you could
-restore the keys, but not the whole cluster. With --check, the exit status is 3 in these two cases
-as well.`,
+that contains them. The exit status is then 3 too, as it is for a backup from which you could
+restore the keys, but not the whole cluster.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return runDrill(a, c, args, q) },
 	}

@@ -1,10 +1,15 @@
 package backupcmd
 
 import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/identity"
@@ -23,7 +28,7 @@ type backupVerification struct {
 	Created  time.Time        `json:"created"`
 	Program  string           `json:"program"`
 	Owner    string           `json:"owner"`
-	Anchored bool             `json:"anchored"` // the owner is the one that was given
+	Anchored bool             `json:"anchored"` // the owner is the one that was given, or that of the node
 	Parts    []backup.Part    `json:"parts"`
 	LeftOut  []backup.LeftOut `json:"left_out"`
 }
@@ -34,18 +39,24 @@ func backupVerify(a *base.App) *cobra.Command {
 		Use:   "verify FILE",
 		Short: "Verify a backup, offline and without the recovery code",
 		Long: `Verify that a backup is complete and unchanged, and which node signed it. This needs no daemon, no
-cluster and no recovery code. With --owner, also verify that the node belongs to your cluster: give
-the owner certificate, and get it from someone you trust, not from where the backup came.
+cluster and no recovery code. With --owner, give the owner certificate of your cluster, and get it from
+someone you trust, not from where the backup came. Without it, the command asks the node for its owner.
 
 The exit status is 1 if the file is damaged, belongs to another owner than --owner, or cannot be
-restored because the recovery code had not confirmed a new owner. If the backup lacks keys of its
-node, such as those of a closed slot, the command warns, and with --check exits with status 3. Only
+restored because the recovery code had not confirmed a new owner. It is 3 if the backup lacks keys of
+its node, such as those of a closed slot, or if neither --owner nor the node confirms its owner. Only
 "keyferry backup drill" tests whether the keys can be restored.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			v, err := verifyBackup(args[0], owner)
 			if err != nil {
 				return fmt.Errorf("%s: %w", args[0], err)
+			}
+
+			var unanchored error
+			if owner == "" {
+				unanchored = checkOwnerOfNode(c.Context(), a.Client(), v.Owner)
+				v.Anchored = unanchored == nil
 			}
 
 			err = a.Print(v, func(row func(...any)) {
@@ -60,22 +71,50 @@ node, such as those of a closed slot, the command warns, and with --check exits 
 				}
 
 				row("Signature", "valid: identity key of node "+v.Node)
-				if v.Anchored {
+				switch {
+				case owner != "":
 					row("Owner certificate", "the one that you gave")
-				} else {
+				case v.Anchored:
+					row("Owner certificate", "the one of this cluster")
+				default:
 					row("Owner certificate", v.Owner)
-					row("", "compare it with the one of your cluster: anyone can create an owner certificate")
 				}
 			})
 			if err != nil {
 				return err
 			}
-			return lackingKeys(a, c, v.LeftOut)
+
+			if unanchored != nil {
+				err = a.Found(c, "%v", unanchored)
+			}
+			return errors.Join(err, lackingKeys(a, c, v.LeftOut))
 		},
 	}
 
 	c.Flags().StringVar(&owner, "owner", "", "`file` with the owner certificate of the cluster")
-	return base.AddCheckFlag(c, "the backup lacks keys")
+	return base.AddCheckFlag(c, "the backup lacks keys, or its owner is not confirmed")
+}
+
+// checkOwnerOfNode returns why the node does not confirm that a fingerprint is that of its owner certificate, or nil.
+func checkOwnerOfNode(ctx context.Context, cl *api.Client, fingerprint string) error {
+	var encoded bytes.Buffer
+	if err := base.CopyFile(ctx, cl, api.DownloadOwnerCertificate, api.None{}, &encoded); err != nil {
+		return errors.New("the backup is intact, but anyone could have created it: no node says who the owner of your cluster is, so give --owner")
+	}
+
+	block, _ := pem.Decode(encoded.Bytes())
+	if block == nil {
+		return errors.New("the node has sent no owner certificate, so give --owner")
+	}
+	owner, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return fmt.Errorf("reading the owner certificate of the node: %w", err)
+	}
+
+	if identity.Fingerprint(owner) != fingerprint {
+		return errors.New("the backup is intact, but of another cluster, or of an earlier owner of this one. To verify it for that owner, give --owner")
+	}
+	return nil
 }
 
 func verifyBackup(path, owner string) (v backupVerification, err error) {

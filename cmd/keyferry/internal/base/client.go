@@ -3,8 +3,6 @@ package base
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"slices"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/daemon/config"
@@ -22,14 +20,6 @@ func (a *App) Client() *api.Client {
 		}
 		return nil
 	})
-}
-
-// SuggestFlag adds the flag that sets a field of the request, if a refusal asks for that field.
-func SuggestFlag(err error, field, flag string) error {
-	if e, ok := errors.AsType[*api.Error](err); ok && slices.Contains(e.Confirm, field) {
-		return fmt.Errorf("%w. To accept the loss, add %s", err, flag)
-	}
-	return err
 }
 
 // SocketOf returns the socket for a command that reads the daemon's configuration: the one that was asked for, or else that of cfg.

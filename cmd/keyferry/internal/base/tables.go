@@ -2,10 +2,8 @@ package base
 
 import (
 	"fmt"
-	"io"
 
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -23,13 +21,6 @@ func DrillTable(d syncpkg.Drill, row func(...any)) {
 
 var drillWords = map[syncpkg.DrillResult]string{syncpkg.Proved: "verified", syncpkg.Unknown: "verified",
 	syncpkg.Broken: "cannot be restored", syncpkg.Missing: "not in the backup"}
-
-// PrintFallbacks prints which backups have keys that are about to lose their last copy.
-func PrintFallbacks(to io.Writer, list []catalog.Fallback) {
-	for _, s := range catalog.Sentences(list) {
-		fmt.Fprintln(to, Printable(s)+".")
-	}
-}
 
 // ResultTable prints the result of an import for each key.
 func ResultTable(keys []syncpkg.KeyResult, row func(...any)) {

@@ -144,7 +144,7 @@ func printFindings(w io.Writer, r datadir.Report) {
 
 func afterRepair(scope datadir.Scope, p datadir.Plan) string {
 	const again = `If the cluster has other nodes, run "keyferry nodes replace" on one of them, and let this node join. ` +
-		`Otherwise restore a backup with "keyferry backup restore FILE --as ACCOUNT".`
+		`Otherwise restore it from its backups with "keyferry cluster restore".`
 	switch {
 	case scope == datadir.GiveWay && p.KeepsCodes:
 		return "Start the daemon: it is a new node that keeps the authentication codes of its tokens. " +

@@ -17,7 +17,6 @@ import (
 
 func keysCreate(a *base.App) *cobra.Command {
 	var q api.CreateKeyRequest
-	var replace bool
 	n := &q.NewKey
 	c := &cobra.Command{
 		Use:     "create SLOT LABEL",
@@ -29,12 +28,10 @@ rsa-3072, rsa-4096, ed25519, ml-dsa-44, ml-dsa-65, ml-dsa-87, ec-secp256k1, and 
 from ec-brainpoolp256r1 to ec-brainpoolp512t1. Secret keys are aes-128, aes-192, aes-256, hmac-256,
 hmac-384 or hmac-512. A key of the type aes-256-wrap only wraps the data keys of PKCS#11 clients.
 
-If the node's self-test has found that the HSM cannot export keys of the chosen type, the command warns
-first, and asks at a terminal. In a script it creates the key, although copies and backups will probably fail.
-
 With --non-extractable, Keyferry can neither copy the key nor back it up. The HSM's own tools may still
 copy it, as sc-hsm-tool does on a card with a DKEK. A TPM, a YubiKey and Cloud KMS
-create only such keys, so a script must give --non-extractable there.
+create only such keys, so a script must give --non-extractable there. It must also do so for a type
+that the HSM has failed to export in the node's self-test.
 
 On a YubiKey, give --piv-slot instead of a label. The YubiKey's management key is read
 from the terminal or from standard input, and is not stored. If the PIV slot is not free, a script
@@ -47,11 +44,9 @@ is refused, and must repeat the command with --accept-loss and the ID from the r
 			}
 
 			if q.PIVSlot != "" {
-				if err := preparePIVSlot(c.Context(), a, &q, replace); err != nil {
+				if err := preparePIVSlot(c.Context(), a, &q); err != nil {
 					return err
 				}
-			} else if replace {
-				return base.UsageError("--replace needs --piv-slot: other keys are never overwritten")
 			}
 
 			return createKey(c.Context(), a, &q)
@@ -67,8 +62,6 @@ is refused, and must repeat the command with --accept-loss and the ID from the r
 	c.Flags().BoolVar(&n.Escrow, "escrow", false, "also keep the key in escrow; if that fails, no key is created")
 	c.Flags().BoolVar(&q.NotExtractable, "non-extractable", false, "create a key that Keyferry can neither copy nor back up")
 	c.Flags().StringVar(&q.PIVSlot, "piv-slot", "", "`place` of the key on a YubiKey: 9a, 9d, or 82 to 95")
-	c.Flags().BoolVar(&replace, "replace", false, "destroy what is in the PIV slot without asking")
-	c.Flags().Lookup("replace").Hidden = true // kept for scripts
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
 		q.Slot = args[0]
 		return existingKey(c.Context(), a, q)
@@ -89,7 +82,7 @@ func createKey(ctx context.Context, a *base.App, q *api.CreateKeyRequest) error 
 	if err == nil && q.NewKey.Escrow {
 		a.WarnOfEscrow(ctx, q.Slot, made.Fingerprint)
 	}
-	if err == nil && pubkey.IsMLDSA(made.Type) && !q.NotExtractable {
+	if err == nil && pubkey.IsMLDSA(made.Type) && !made.NotExtractable {
 		warnOfBlocked(ctx, a, made)
 	}
 
@@ -99,7 +92,7 @@ func createKey(ctx context.Context, a *base.App, q *api.CreateKeyRequest) error 
 		row("Type", made.Type)
 		row("Fingerprint", made.Fingerprint)
 		row("Created on", made.Node)
-		if q.NotExtractable {
+		if made.NotExtractable {
 			row("Non-extractable", "Keyferry can neither copy it nor back it up; the HSM's own tools may")
 		}
 	})
@@ -119,22 +112,18 @@ func warnOfBlocked(ctx context.Context, a *base.App, made issuing.Created) {
 	}
 }
 
-// preparePIVSlot asks for the management key. replace confirms for a script that whatever is in the PIV slot is destroyed.
-func preparePIVSlot(ctx context.Context, a *base.App, q *api.CreateKeyRequest, replace bool) error {
+// preparePIVSlot asks for the management key.
+func preparePIVSlot(ctx context.Context, a *base.App, q *api.CreateKeyRequest) error {
 	offer, err := api.GetKeyOffer.Call(ctx, a.Client(), q.SlotRef)
 	if err != nil {
 		return err
 	}
 
-	at := slices.IndexFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return strings.EqualFold(s.Name, q.PIVSlot) })
-	if at < 0 {
+	if !slices.ContainsFunc(offer.PIVSlots, func(s issuing.PIVSlot) bool { return strings.EqualFold(s.Name, q.PIVSlot) }) {
 		return nil // the node reports the error
 	}
 
 	a.ConfirmByReview()
-	if replace && !a.Review.Ask {
-		q.Replaces = offer.PIVSlots[at].Replaces
-	}
 	q.ManagementKey, err = a.AskManagementKey()
 	return err
 }

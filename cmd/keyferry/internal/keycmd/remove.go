@@ -6,13 +6,11 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/spf13/cobra"
 )
 
 func keysRemove(a *base.App) *cobra.Command {
 	var confirm string
-	var last bool
 	c := &cobra.Command{
 		Use:        "remove SLOT KEY --confirm NAME",
 		Short:      "Remove a key from this node's token",
@@ -33,12 +31,7 @@ being removed.`,
 				return errors.New("nothing was removed: repeat the label of the key with --confirm")
 			}
 
-			var before api.GetKeyResponse
-			if last {
-				before = lookupKey(c.Context(), a, base.KeyRef(args))
-			}
-
-			q := api.RemoveKeyRequest{KeyRef: base.KeyRef(args), Name: confirm, Last: last && !a.Review.Ask}
+			q := api.RemoveKeyRequest{KeyRef: base.KeyRef(args), Name: confirm}
 			done, err := api.RemoveKey.Call(c.Context(), a.Client(), q)
 			if err != nil {
 				return err
@@ -46,14 +39,9 @@ being removed.`,
 
 			a.Result = done
 			fmt.Fprintf(a.Out, "The key with the fingerprint %s was removed from %s%s.\n", done.Fingerprint, done.Node, alsoOn(done.SameToken, "it was removed there, too"))
-			if before.BackedUp.Status != "" {
-				base.PrintFallbacks(a.Out, []catalog.Fallback{before.BackedUp})
-			}
 			return nil
 		},
 	}
 	c.Flags().StringVar(&confirm, "confirm", "", "the `label` or ID of the key, repeated")
-	c.Flags().BoolVar(&last, "last-copy", false, "remove it although no other node has it: only a backup or escrow can bring it back")
-	c.Flags().Lookup("last-copy").Hidden = true // kept for scripts
 	return c
 }

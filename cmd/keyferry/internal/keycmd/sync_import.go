@@ -2,7 +2,6 @@ package keycmd
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 
@@ -45,7 +44,7 @@ cluster. Then all nodes know the result, and who imported it.`,
 			}
 			ref := api.PackageRef{Package: s.SHA256}
 			if dryRun {
-				return previewImport(c.Context(), a, ref)
+				return previewImport(a, c, ref)
 			}
 			job, err := runJob(c.Context(), a, api.ImportPackage, ref)
 			if job.Report == nil {
@@ -58,13 +57,14 @@ cluster. Then all nodes know the result, and who imported it.`,
 		},
 	}
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "store the package on the node, and show what its import would do")
-	return base.AddCheckFlag(c, "a receipt reports a key that was not imported")
+	return base.AddCheckFlag(c, "a receipt reports a key that was not imported, or --dry-run finds one that would not be")
 }
 
 var previewWords = map[string]string{keysync.ActionImport: "would be imported", keysync.ActionSkip: "would be skipped: exists",
 	keysync.ActionConflict: "would be refused: conflict", keysync.ActionRefuse: "would be refused"}
 
-func previewImport(ctx context.Context, a *base.App, ref api.PackageRef) error {
+func previewImport(a *base.App, c *cobra.Command, ref api.PackageRef) error {
+	ctx := c.Context()
 	p, err := api.PreviewImport.Call(ctx, a.Client(), ref)
 	if err != nil {
 		return err
@@ -82,5 +82,15 @@ func previewImport(ctx context.Context, a *base.App, ref api.PackageRef) error {
 	}
 
 	a.Note(base.Consequences(ctx, a, api.ImportPackage, ref))
+
+	refused := 0
+	for _, k := range p.Keys {
+		if k.Action == keysync.ActionConflict || k.Action == keysync.ActionRefuse {
+			refused++
+		}
+	}
+	if refused > 0 {
+		return a.Found(c, "the import would refuse %s", base.Count(refused, "key"))
+	}
 	return nil
 }

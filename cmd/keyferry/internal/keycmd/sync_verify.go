@@ -33,8 +33,7 @@ cannot be checked without the cluster. The signed result of a drill is verified 
 --identity also takes an export of the audit log, which has the earlier certificates of all nodes.
 
 The exit status is 1 if the file is not genuine. A genuine file can still report that keys were not
-imported, or that a drill has not proved their restore. The command then warns, and
-with --check exits with status 3.`,
+imported, or that a drill has not proved their restore. The exit status is then 3.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if (owner == "") != (pic == "") {
@@ -58,7 +57,7 @@ with --check exits with status 3.`,
 	return base.AddCheckFlag(c, "a receipt or result reports a key that was not imported or not verified")
 }
 
-// reportedFailures warns of the keys that a genuine receipt or result of a drill does not confirm.
+// reportedFailures returns a finding for the keys that a genuine receipt or result of a drill does not confirm.
 func reportedFailures(a *base.App, c *cobra.Command, v *keysync.FileVerdict) error {
 	if v.Receipt != nil {
 		return failedImports(a, c, *v.Receipt)

@@ -4,24 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
-
-// showsSharedTokens reports whether a node has tokens whose codes custodians share, and the user learns of their loss from a review or has
-// accepted it by its ID. --give-up is not needed then.
-func showsSharedTokens(ctx context.Context, a *base.App, node api.NodeRef) bool {
-	if !a.IsReviewed() && a.Loss == "" {
-		return false
-	}
-	l, err := api.GetNodeLosses.Call(ctx, a.Client(), node) // after an error, the removal asks for --give-up
-	return err == nil && slices.ContainsFunc(l.Slots, func(s coverage.LossesSlot) bool { return s.Shared })
-}
 
 func indirectLoss(l api.NodeLosses) string {
 	return fmt.Sprintf("%s has the last backup or the master escrow key for %s that no working token holds.", l.Node, base.Count(l.Indirect, "key"))

@@ -7,7 +7,7 @@ import (
 )
 
 func nodeRemove(a *base.App) *cobra.Command {
-	var giveUp, stolen, yes bool
+	var stolen, yes bool
 	c := &cobra.Command{
 		Use:   "remove NODE",
 		Short: "Remove another node from the cluster",
@@ -22,7 +22,7 @@ To bring the node back, run "keyferry cluster leave" on it, restart its daemon, 
 again.
 
 If custodians share authentication codes of the node's tokens, nobody can activate those tokens any
-more, unless the node joins again with its data. In a script, confirm that with --give-up.
+more, unless the node joins again with its data. A script needs --accept-loss for that too.
 
 Use --stolen if the node is compromised. Its identity keys and tokens can never join again. Packages
 from it and for it, and all open invitations, are withdrawn. All API tokens are revoked. All client
@@ -31,18 +31,15 @@ dealt with them. --stolen cannot be undone, and removes the node even if keys ar
 also works for a node that a forced recovery has left behind.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			q := api.RemoveNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Stolen: stolen, GiveUp: giveUp}
+			q := api.RemoveNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Stolen: stolen}
 			if stolen {
 				a.RequireAnswer(yes)
-			} else {
-				q.GiveUp = giveUp || showsSharedTokens(c.Context(), a, q.NodeRef)
 			}
 
 			_, err := api.RemoveNode.Call(c.Context(), a.Client(), q)
-			return a.Say(base.SuggestFlag(err, "give_up", "--give-up"), "The node "+args[0]+" is removed.")
+			return a.Say(err, "The node "+args[0]+" is removed.")
 		},
 	}
-	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share authentication codes of its tokens: the keys in them are lost")
 	c.Flags().BoolVar(&stolen, "stolen", false, "the node is compromised")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c

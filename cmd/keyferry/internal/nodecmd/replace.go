@@ -7,7 +7,7 @@ import (
 )
 
 func nodeReplace(a *base.App) *cobra.Command {
-	var giveUp, yes bool
+	var yes bool
 	c := &cobra.Command{
 		Use:   "replace NODE",
 		Short: "Replace a broken node by a new machine with the same name",
@@ -20,14 +20,12 @@ synchronizes them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q := api.ReplaceNodeRequest{NodeRef: api.NodeRef{Node: args[0]}}
-			q.GiveUp = giveUp || showsSharedTokens(c.Context(), a, q.NodeRef)
 			a.RequireAnswer(yes)
 
 			made, err := api.ReplaceNode.Call(c.Context(), a.Client(), q)
-			return showInvitation(a, made, base.SuggestFlag(err, "give_up", "--give-up"))
+			return showInvitation(a, made, err)
 		},
 	}
-	c.Flags().BoolVar(&giveUp, "give-up", false, "also remove it if custodians share authentication codes of its tokens: the keys in them are lost")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return c
 }

@@ -138,7 +138,10 @@ To switch a set on, the cluster needs two security officers. Have three: if one 
 longer log in, nobody can reset that password or switch the set off.`,
 		Args: actionOrSet,
 		RunE: base.Call(a, api.SetPolicy, func(c *cobra.Command, args []string) (api.SetPolicyRequest, error) {
-			q := api.SetPolicyRequest{PolicyRef: api.PolicyRef{Act: args[0]}, Needs: needs, Role: role, Version: policyVersion(c)}
+			q := api.SetPolicyRequest{PolicyRef: api.PolicyRef{Act: args[0]}, Needs: needs, Version: policyVersion(c)}
+			if c.Flags().Changed("role") {
+				q.Role = role
+			}
 			if c.Flags().Changed("signed") {
 				q.Signed = &signed
 			}
@@ -146,7 +149,7 @@ longer log in, nobody can reset that password or switch the set off.`,
 		}, nil),
 	}
 	c.Flags().IntVar(&needs, "needs", 1, "`number` of people besides the requester who must approve, 1 to 10; required unless ACTION is a set")
-	c.Flags().StringVar(&role, "role", model.SecurityOfficer, "`role` that the approvers must have")
+	c.Flags().StringVar(&role, "role", model.SecurityOfficer, "`role` that the approvers must have; an existing policy keeps its own by default")
 	c.Flags().BoolVar(&signed, "signed", false, "approvals must be signed with passkeys, which every node checks")
 	var slot api.SlotRef
 	orOfSlot(c, &slot.Slot, base.Call(a, api.SetSlotPolicy, func(c *cobra.Command, args []string) (api.SetSlotPolicyRequest, error) {

@@ -3,6 +3,7 @@ package slotcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
@@ -23,8 +24,8 @@ mode cannot be added again, because nobody has its code: to keep using its keys,
 The cluster remembers the protections of the token and the slot, such as the security level and the
 allowed purposes, until a security officer runs "keyferry slots forget".
 
-If the removal takes the last copy of a key or affects an application, a script is refused, and must repeat the
-command with --accept-loss and the ID from the refusal. Copies on offline nodes do not count.
+If the removal affects an application, a script needs --yes. If it takes the last copy of a key, a script is refused,
+and must repeat the command with --accept-loss and the ID from the refusal. Copies on offline nodes do not count.
 For several nodes, one ID covers all, and is checked before the first of them removes the slot.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -44,12 +45,12 @@ For several nodes, one ID covers all, and is checked before the first of them re
 		},
 	}
 
-	c.Flags().BoolVar(&yes, "yes", false, "remove it without asking, whatever is lost")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation, unless a key would be lost")
 	return a.NodeFlag(c, true, func(ctx context.Context, slot string, nodes []string) error {
-		if yes || a.IsReviewed() {
+		if a.IsReviewed() {
 			return nil
 		}
-		return confirmRemovals(ctx, a, slot, nodes)
+		return confirmRemovals(ctx, a, slot, nodes, yes)
 	})
 }
 
@@ -64,8 +65,11 @@ func tokenLeft(l slots.RemovalPreview) string {
 
 // confirmRemovals refuses a script before the first of several nodes removes a slot. Otherwise only the last node would refuse, because
 // until then another one has the keys.
-func confirmRemovals(ctx context.Context, a *base.App, slot string, nodes []string) error {
+func confirmRemovals(ctx context.Context, a *base.App, slot string, nodes []string, yes bool) error {
 	list, err := api.GetSlotLosses.Call(ctx, a.Client(), api.SlotLossesRequest{SlotRef: api.SlotRef{Slot: slot}, Nodes: strings.Join(nodes, ",")})
+	if yes && !slices.ContainsFunc(list, slots.RemovalPreview.MayLoseKeys) {
+		return err
+	}
 	if refusal := slots.Unconfirmed(list...); refusal != nil {
 		return a.ConfirmLoss(base.Printable(refusal.Error())+".", model.LossID(refusal))
 	}

@@ -41,8 +41,7 @@ func slotList(a *base.App) *cobra.Command {
 		Long: `List the slots of the cluster, with the mode and state of their token on each node.
 
 If a node does not answer, the table shows "node offline" as the state of its tokens. In JSON, these
-tokens have the state that their node reported last, which may no longer hold. The field
-offline_nodes names such nodes.`,
+tokens have the state "unknown", and the field last_states has what their node reported last.`,
 		Args: cobra.NoArgs,
 		RunE: listSlots(a),
 	}
