@@ -33,7 +33,8 @@ type SetCRLRequest struct {
 }
 
 // RevokeCertificate revokes a certificate that the CA key in the path has signed. This cannot be
-// undone. Programs learn of it from the next CRL: see SignCRL, or set sign.
+// undone. It also signs a new CRL, unless sign is false. If no CRL can be signed, as while the slot is
+// closed, the revocation is recorded, and the call fails. Repeating the call then signs the CRL.
 var RevokeCertificate = declare[CRLResult](Spec{
 	Name: "RevokeCertificate", Summary: "Revoke a certificate",
 	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: model.MayManageKeys, Reach: Network,
@@ -50,7 +51,6 @@ var PreviewRevocation = declare[issuing.Review](Spec{
 type RevokeCertificateRequest struct {
 	KeyRef
 	issuing.Revoking
-	Sign bool `json:"sign,omitempty"` // Also sign a new CRL, with one request for approval. This needs the key on this node, in an active slot.
 }
 
 var exampleRevoking = RevokeCertificateRequest{KeyRef: exampleKey, Revoking: issuing.Revoking{Serial: "5f3a9c01", Reason: "superseded", Unrecorded: true}}
@@ -109,8 +109,15 @@ var ConfirmCRL = declare[issuing.CRLStatus](Spec{
 	Method: post, Path: "/slots/:slot/key/:key/crl/confirm", May: model.MayManageKeys, Reach: Network,
 }, exampleKey)
 
-// DownloadCRL returns the current CRL of a key. It refuses while the CRL is unconfirmed.
+// DownloadCRL returns the current CRL of a key. It refuses while the CRL is unconfirmed, lacks a
+// revocation or has expired.
 var DownloadCRL = declare[File](Spec{
 	Name: "DownloadCRL", Summary: "Download a revocation list",
 	Method: get, Path: "/slots/:slot/key/:key/crl/file", May: model.MayView, Reach: Network, Produces: CRLType,
-}, exampleKey)
+}, DownloadCRLRequest{KeyRef: exampleKey})
+
+// DownloadCRLRequest is the request of DownloadCRL.
+type DownloadCRLRequest struct {
+	KeyRef
+	Outdated bool `query:"outdated" json:"-"` // Return the last CRL even if it lacks a revocation or has expired. Do not publish that.
+}

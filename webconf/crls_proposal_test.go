@@ -43,22 +43,17 @@ func TestFirstCRLBelowARoot(t *testing.T) {
 	}
 
 	form := alice.get(page + "/revoke?serial=" + certificateIn(t, chain).SerialNumber.Text(16))
-	form.wants(t, http.StatusOK, "With 7 days, its next update is on", "CRL address")
-	if !strings.Contains(form.body, `name="automatic" value="yes" checked`) {
-		t.Error("the form does not propose automatic renewal")
-	}
+	form.wants(t, http.StatusOK, "With 7 days, its next update is on", "The nodes renew it automatically", "CRL address")
 
 	if strings.Contains(form.body, "ca-compromise") {
 		t.Error("the form for a server's certificate offers the reason for CAs")
 	}
 	subSerial := a.State().Keys["CA"][a.Name()].List().Get(sub).Summaries.Items()[0].Serial
 	alice.get(paths.CRL("CA", ca)+"/revoke?serial="+subSerial).wants(t, http.StatusOK, "Serial number", "ca-compromise")
-	mistaken := append(hiddenIn(form), "reason", "ca-compromise", "days", "7")
-	alice.send(page+"/revoke", mistaken...).wants(t, http.StatusConflict, "This is not the certificate of a CA")
+	mistaken := append(hiddenIn(form), "reason", "ca-compromise")
+	alice.send(page+"/revoke", mistaken...).wants(t, http.StatusUnprocessableEntity, "This is not the certificate of a CA")
 
-	fields := append(hiddenIn(form), "reason", "superseded", "automatic", "yes")
-	alice.post(page+"/revoke", append(fields, "days", "0")...).wants(t, http.StatusUnprocessableEntity, "between 1 and 3650")
-	review := alice.send(page+"/revoke", append(fields, "days", "7")...)
+	review := alice.send(page+"/revoke", append(hiddenIn(form), "reason", "superseded")...)
 	review.wants(t, http.StatusConflict, "Review: Revoke certificate", "names no CRL address", "valid for 7 days, so its next update is on")
 	alice.follow(alice.confirmReview(review)).wants(t, http.StatusOK, "the CRL with the number 1 was signed")
 
@@ -69,14 +64,22 @@ func TestFirstCRLBelowARoot(t *testing.T) {
 	}
 	alice.get(page+"/sign").wants(t, http.StatusOK, "Next update")
 
-	// A script keeps the default, and is told what suits the CA.
+	// A script gets the same, and a later change keeps what it does not name.
 	second := newSubCA(t, a, alice, "second", ca, "")
 	if err := a.CRLs.Change(t.Context(), root, "CA", second, issuing.CRLChange{On: new(true)}); err != nil {
 		t.Fatal(err)
 	}
-	plan, err := a.CRLs.Preview(t.Context(), root.Actor, "CA", second)
-	if err != nil || a.State().CRLs[second].Settings.Days != 365 || !strings.Contains(strings.Join(plan.Warnings, " "), "--days 7 --automatic") {
-		t.Errorf("%+v, %v", plan, err)
+	if got := a.State().CRLs[second].Settings; got != l.Settings {
+		t.Errorf("a script gets %+v", got)
+	}
+
+	for _, change := range []issuing.CRLChange{{Days: new(365), Automatic: new(false)}, {On: new(true), Public: new(true)}} {
+		if err := a.CRLs.Change(t.Context(), root, "CA", second, change); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := a.State().CRLs[second].Settings; got != (model.CRLSettings{On: true, Days: 365, Public: true}) {
+		t.Errorf("the stored settings have become %+v", got)
 	}
 }
 

@@ -86,9 +86,6 @@ func TestFirstRevocation(t *testing.T) {
 	alice.post(page+"/revoke", hiddenIn(form)...).wants(t, http.StatusUnprocessableEntity, "Choose the reason: key-compromise")
 	review := alice.send(page+"/revoke", append(hiddenIn(form), "reason", "key-compromise")...)
 	review.wants(t, http.StatusConflict, "cannot be undone", "reject all certificates below it", "CRLs are switched on", "the reason key-compromise")
-	if strings.Contains(review.text(), "first CRL") {
-		t.Error("a CA that began here is warned of the CRLs of other programs")
-	}
 
 	approval := alice.confirmReview(review).location()
 	alice.get(page).wants(t, http.StatusOK, "a request to revoke it waits")

@@ -106,7 +106,7 @@ func TestRevokeInTheConsole(t *testing.T) {
 	}
 
 	alice.upload(page+"/revoke", "file", "chain.pem", chain).wants(t, http.StatusOK, "Review revocation", "BEGIN CERTIFICATE")
-	review := alice.send(page+"/revoke", "reviewed", "yes", "text", chain, "reason", "key-compromise")
+	review := alice.send(page+"/revoke", "reviewed", "yes", "text", chain, "reason", "key-compromise", "later", "yes")
 	review.wants(t, http.StatusConflict, "cannot be undone", "reject all certificates below it")
 	approval := alice.confirmReview(review).location()
 	alice.get(page).wants(t, http.StatusOK, "in no CRL yet: 1 revocation", "a request to revoke it waits")
@@ -123,7 +123,9 @@ func TestRevokeInTheConsole(t *testing.T) {
 	approval = alice.post(page+"/sign", hiddenIn(alice.get(page+"/sign"))...).location()
 	bob.get(approval).wants(t, http.StatusOK, "New entry", "Issuing")
 	bob.approves(approval)
-	if got := anyone.get(public).body; got != first.body {
+	anyone.get(public).wants(t, http.StatusServiceUnavailable)
+	alice.get(page+"/list.crl").wants(t, http.StatusConflict, "lacks 1 revocation")
+	if got := alice.get(page + "/list.crl?outdated=yes").body; got != first.body {
 		t.Error("the list has changed before it was signed")
 	}
 

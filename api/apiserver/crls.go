@@ -50,11 +50,7 @@ func confirmCRL(c *call, q api.KeyRef) (issuing.CRLStatus, error) {
 
 func revokeCertificate(c *call, q api.RevokeCertificateRequest) (r api.CRLResult, err error) {
 	r.CRL, err = c.changeCRL(q.KeyRef, func(fp string) (err error) {
-		if q.Sign {
-			r.Review, r.Number, err = c.m.CRLs.RevokeAndSign(c.ctx, c.caller(), q.Slot, fp, issuing.SignedRevoking{Revoking: q.Revoking})
-		} else {
-			r.Review, err = c.m.CRLs.Revoke(c.ctx, c.caller(), q.Slot, fp, q.Revoking)
-		}
+		r.Review, r.Number, err = c.m.CRLs.Revoke(c.ctx, c.caller(), q.Slot, fp, q.Revoking)
 		return err
 	})
 	return r, err
@@ -83,10 +79,7 @@ func previewRevocation(c *call, q api.RevokeCertificateRequest) (issuing.Review,
 	if err != nil {
 		return issuing.Review{}, err
 	}
-	if q.Sign {
-		return c.m.CRLs.PreviewRevokeAndSign(c.ctx, c.actor, q.Slot, fp, issuing.SignedRevoking{Revoking: q.Revoking})
-	}
-	return c.m.CRLs.PreviewRevoke(q.Slot, fp, q.Revoking)
+	return c.m.CRLs.PreviewRevoke(c.ctx, c.actor, q.Slot, fp, q.Revoking)
 }
 
 func previewCRLImport(c *call, q api.ImportCRLRequest) (issuing.Review, error) {
@@ -105,12 +98,17 @@ func previewCRL(c *call, q api.KeyRef) (issuing.CRLPlan, error) {
 	return c.m.CRLs.Preview(c.ctx, c.actor, q.Slot, fp)
 }
 
-func downloadCRL(c *call, q api.KeyRef) error {
-	fp, err := c.findKeyOrAbsent(q)
+func downloadCRL(c *call, q api.DownloadCRLRequest) error {
+	fp, err := c.findKeyOrAbsent(q.KeyRef)
 	if err != nil {
 		return err
 	}
-	list, err := c.m.CRLs.Current(q.Slot, fp)
+
+	get := c.m.CRLs.Current
+	if q.Outdated {
+		get = c.m.CRLs.Last
+	}
+	list, err := get(q.Slot, fp)
 	if err != nil {
 		return err
 	}

@@ -158,7 +158,8 @@ func (c *BeginAct) Revocation() (list []Command) {
 	of := model.CRLRef{Slot: c.Slot, Key: c.KeyChange().Key}
 	if r.Days != 0 {
 		public, _ := hex.DecodeString(r.PublicKey) // SetCRL refuses an empty key
-		list = append(list, &SetCRL{Of: of, Settings: model.CRLSettings{On: true, Days: r.Days, Automatic: r.Automatic}, Issuer: r.Entry.Issuer, PublicKey: public})
+		settings := model.CRLSettings{On: true, Days: r.Days, Automatic: r.Automatic}
+		list = append(list, &SetCRL{Of: of, Settings: settings, Issuer: r.Entry.Issuer, PublicKey: public, BeganHere: r.BeganHere})
 	}
 	return append(list, &RevokeCertificate{of, r.Entry})
 }

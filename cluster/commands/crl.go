@@ -19,6 +19,8 @@ type SetCRL struct {
 	// Issuer and PublicKey are needed to switch the list on. See model.CRL.
 	Issuer    string `json:"issuer,omitempty"`
 	PublicKey []byte `json:"public_key,omitempty"`
+
+	BeganHere bool `json:"began_here,omitempty" since:"8"` // when the list is switched on: the key has signed none elsewhere
 }
 
 func (c *SetCRL) Kind() string { return model.ActCRLSet }
@@ -53,7 +55,7 @@ func (c *SetCRL) Validate() error {
 // RevokeCertificate adds an entry to the next lists of a key, or changes the reason of one. It needs no HSM.
 type RevokeCertificate struct {
 	Of    model.CRLRef     `json:"of"`
-	Entry model.Revocation `json:"entry"` // only its issuer, serial number, reason and subject count
+	Entry model.Revocation `json:"entry"` // only its issuer, serial number, reason, subject and compromised key count
 }
 
 func (c *RevokeCertificate) Kind() string    { return model.ActCertificateRevoke }
@@ -101,6 +103,7 @@ func (c *RecordIssued) Validate() error {
 		model.CheckToken("digest of the issuer", r.Issuer),
 		model.CheckSerial(r.Serial),
 		model.CheckText("subject", r.Subject, model.MaxText),
+		model.CheckText("fingerprint of the certified key", r.Certified, model.MaxText),
 	)
 }
 

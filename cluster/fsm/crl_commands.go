@@ -17,6 +17,10 @@ func applySetCRL(c *commands.SetCRL, s *state.State) error {
 		return err
 	}
 
+	if !l.Settings.On {
+		l.NoEarlier = c.BeganHere
+	}
+
 	if c.Settings.On {
 		l.Settings = c.Settings
 		l.Issuer = c.Issuer
@@ -46,6 +50,7 @@ func applyRevokeCertificate(c *commands.RevokeCertificate, s *state.State, m mod
 	r := &l.Revocations[at]
 	r.Reason = c.Entry.Reason
 	r.Subject = cmp.Or(c.Entry.Subject, r.Subject)
+	r.Compromised = cmp.Or(r.Compromised, c.Entry.Compromised)
 	r.By = m.Actor.String()
 	r.Version = s.Index
 	s.CRLs = cow.With(s.CRLs, l.Key, l)
@@ -57,6 +62,8 @@ func applyConfirmCRL(c *commands.ConfirmCRL, s *state.State, m model.Meta) error
 	if err != nil {
 		return err
 	}
+
+	l.NoEarlier = s.Protocol() >= model.ProtocolFirstCRL
 	s.CRLs = cow.With(s.CRLs, l.Key, s.ConfirmedCRL(l, m.Time))
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 var testList = model.CRLRef{Slot: "payments", Key: "key-1"}
 
 func listsOn(of model.CRLRef, automatic bool) *commands.SetCRL {
-	return &commands.SetCRL{Of: of, Settings: model.CRLSettings{On: true, Days: 30, Automatic: automatic}, Issuer: "name", PublicKey: []byte{1}}
+	return &commands.SetCRL{Of: of, Settings: model.CRLSettings{On: true, Days: 30, Automatic: automatic}, Issuer: "name", PublicKey: []byte{1}, BeganHere: true}
 }
 
 func revokes(serial string, reason int) step {
@@ -23,18 +23,18 @@ func revokes(serial string, reason int) step {
 
 // withList gives a key a list that a person has to confirm, or not.
 func withList(s *state.State, of model.CRLRef, paused bool) {
-	s.CRLs = cow.With(s.CRLs, of.Key, model.CRL{Slot: of.Slot, Key: of.Key, Settings: model.CRLSettings{On: true, Days: 30}, Paused: paused})
+	s.CRLs = cow.With(s.CRLs, of.Key, model.CRL{Slot: of.Slot, Key: of.Key, Settings: model.CRLSettings{On: true, Days: 30}, Paused: paused, NoEarlier: true})
 }
 
 func crlsAll(s *state.State) {
 	s.Issued = []model.IssuedCertificate{{Slot: "payments", Key: "key-1", Issuer: "name", Serial: "1f", Subject: "CN=a", Until: epoch, CA: true,
-		Time: epoch, NoCRL: true}}
+		Time: epoch, NoCRL: true, Certified: "key-2"}}
 	s.CRLs = map[string]model.CRL{"key-1": {Slot: "payments", Key: "key-1", Settings: model.CRLSettings{On: true, Days: 30, Public: true, Automatic: true},
 		Issuer: "name", PublicKey: []byte{1},
 		Revocations: []model.Revocation{{Issuer: "name", Serial: "1f", Reason: 1, Time: epoch, InvalidSince: epoch, Subject: "CN=a", By: "account/anna",
-			Version: 3}}, Version: 3, Number: "7",
+			Version: 3, Compromised: "key-2"}}, Version: 3, Number: "7",
 		Current: model.SignedCRL{DER: []byte{2}, Issuer: "name", Number: "7", ThisUpdate: epoch, NextUpdate: epoch, Covers: 3, By: "account/anna", Imported: true,
-			Scoped: true}, Generation: "generation", Paused: true,
+			Scoped: true}, Generation: "generation", Paused: true, NoEarlier: true,
 		LastImport: model.ImportedCRL{Issuer: "name", Scope: "scope", Number: "6", ThisUpdate: epoch},
 		EndedHolds: []model.EndedHold{{Serial: "2f", Time: epoch}}, Partial: true}}
 	s.CRLParts = []model.CRLPart{{Act: "act", DER: []byte{3}, Entries: s.CRLs["key-1"].Revocations, Changes: s.CRLs["key-1"].Revocations}}
@@ -194,6 +194,37 @@ func TestLostListsAreAskedFor(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestFirstListOfACAFromElsewhere(t *testing.T) {
+	on := listsOn(testList, false)
+	on.BeganHere = false
+	s := play(t, listed(t), step{"node1", anna, &commands.SetCRL{Of: testList}}, step{"node1", anna, on}, revokes("a", 1))
+	if _, err := s.SignableCRL(testList.Slot, testList.Key, anna); !isCode(err, model.Conflict) {
+		t.Errorf("before an import or a confirmation: %v", err)
+	}
+
+	imported, err := imports(t, s, "8", epoch, "b")
+	if err != nil {
+		t.Fatal(err)
+	}
+	confirmed := play(t, s, step{"node1", anna, &commands.ConfirmCRL{Of: testList}}, step{"node1", anna, on})
+	for next, s := range map[string]*state.State{"9": imported, "1": confirmed} {
+		if l, err := s.SignableCRL(testList.Slot, testList.Key, anna); err != nil || l.NextNumber().String() != next {
+			t.Errorf("the number is %s instead of %s: %v", l.NextNumber(), next, err)
+		}
+	}
+}
+
+func TestCompromiseOutlastsItsReason(t *testing.T) {
+	withKey := revokes("a", 1)
+	withKey.cmd.(*commands.RevokeCertificate).Entry.Compromised = "stolen"
+	s := play(t, listed(t), revokes("a", 1), withKey, revokes("a", 4))
+	for key, want := range map[string]bool{"stolen": true, "other": false, "": false} {
+		if _, got := s.Compromised(key); got != want {
+			t.Errorf("the key %q counts as compromised: %t", key, got)
+		}
 	}
 }
 

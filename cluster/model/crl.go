@@ -19,6 +19,9 @@ const (
 	MaxIssued = 20_000
 )
 
+// ProtocolFirstCRL is the first protocol with CRL.NoEarlier.
+const ProtocolFirstCRL = 8
+
 // The acts on a list.
 const (
 	ActCertificateRevoke = "certificate.revoke" // the policy on this act covers every command of a person about a list
@@ -56,6 +59,9 @@ type CRL struct {
 	// Paused is set if the list was switched off since then, so that another program may have signed lists with the key.
 	Paused bool `json:"paused,omitempty"`
 
+	// NoEarlier is set if the key is known to have signed no list elsewhere: its CA began in this cluster, or a person has confirmed it.
+	NoEarlier bool `json:"no_earlier,omitempty" since:"8"`
+
 	LastImport ImportedCRL `json:"last_import,omitzero"`  // it stays when Keyferry signs the next list; see crl_holds.go
 	EndedHolds []EndedHold `json:"ended_holds,omitempty"` // the oldest first
 
@@ -73,6 +79,19 @@ type Revocation struct {
 	Subject      string    `json:"subject,omitempty"` // empty if it was imported
 	By           string    `json:"by,omitempty"`
 	Version      uint64    `json:"version,omitempty"` // log index of its last change; 0 if an imported list has it
+
+	// Compromised is the fingerprint of the certificate's key, if that was ever revoked as compromised. A change of the reason keeps it.
+	Compromised string `json:"compromised,omitempty" since:"8"`
+}
+
+// IsCompromise reports whether the reason says that others have the certificate's key.
+func (r Revocation) IsCompromise() bool {
+	return strings.HasSuffix(RevocationReasons[r.Reason], "-compromise")
+}
+
+// Repeats reports whether r would add nothing to an earlier revocation of its certificate.
+func (r Revocation) Repeats(earlier Revocation) bool {
+	return r.Reason == earlier.Reason && (r.Compromised == "" || earlier.Compromised != "")
 }
 
 // RevocationReasons has the names of the reason codes of RFC 5280, section 5.3.1. Codes 7 and 8 revoke nothing.
@@ -89,7 +108,12 @@ func (r Revocation) Validate() error {
 	if r.Reason < 0 || r.Reason >= len(RevocationReasons) || RevocationReasons[r.Reason] == "" {
 		return Errorf(Invalid, "%d is not the code of a reason for revocation", r.Reason)
 	}
-	return Check(CheckSerial(r.Serial), CheckText("digest of the issuer", r.Issuer, MaxText), CheckText("subject", r.Subject, MaxText))
+	return Check(
+		CheckSerial(r.Serial),
+		CheckText("digest of the issuer", r.Issuer, MaxText),
+		CheckText("subject", r.Subject, MaxText),
+		CheckText("fingerprint of the compromised key", r.Compromised, MaxText),
+	)
 }
 
 func CheckSerial(serial string) error {
@@ -164,6 +188,8 @@ type IssuedCertificate struct {
 	Time    time.Time `json:"time,omitzero"` // apply sets it
 
 	NoCRL bool `json:"no_crl,omitempty"` // it is known to have no CRL address
+
+	Certified string `json:"certified,omitempty" since:"8"` // fingerprint of the key in it
 }
 
 // ValidCA reports whether c is the certificate of a CA, and has not expired.
@@ -178,4 +204,5 @@ type ActRevocation struct {
 	Days      int    `json:"days,omitempty"`
 	PublicKey string `json:"public_key,omitempty"` // hexadecimal
 	Automatic bool   `json:"automatic,omitempty"`
+	BeganHere bool   `json:"began_here,omitempty" since:"8"`
 }

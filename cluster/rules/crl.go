@@ -53,7 +53,7 @@ func revokeCertificateAllowed(c *commands.RevokeCertificate, s *state.State) err
 		return err
 	case !s.ListsKey(l.Slot, l.Key):
 		return model.Refuse("no-key", model.Clip(l.Key), l.Slot)
-	case revoked && r.Reason == c.Entry.Reason:
+	case revoked && c.Entry.Repeats(r):
 		return model.Refuse("revoked-already", r.Serial, r.Time.Format(time.DateOnly))
 	case !revoked && len(l.Revocations) >= limit:
 		return model.Refuse("revocations-full", limit)

@@ -23,10 +23,18 @@ func (s *State) RevocationLimits() (imported, all int) {
 	return model.MaxImported, model.MaxRevocations
 }
 
-// Unconfirmed reports whether the key may have signed lists that its record does not know. That is so after a restore, a rollback or a
-// forced recovery of the cluster, and after the list was switched off. No list is signed or served until a person imports the last one,
-// or confirms that there is none.
-func (s *State) Unconfirmed(l model.CRL) bool { return l.Paused || l.Generation != s.Era() }
+// Unconfirmed reports whether the key may have signed lists that its record does not know. No list is signed or served until a person
+// imports the last one, or confirms that there is none.
+func (s *State) Unconfirmed(l model.CRL) bool { return s.Interrupted(l) || s.AwaitsFirstCRL(l) }
+
+// Interrupted reports whether the record may have missed lists since it was last complete. That is so after a restore, a rollback or a
+// forced recovery of the cluster, and after the list was switched off.
+func (s *State) Interrupted(l model.CRL) bool { return l.Paused || l.Generation != s.Era() }
+
+// AwaitsFirstCRL reports whether the record has no list, although another program may have signed some.
+func (s *State) AwaitsFirstCRL(l model.CRL) bool {
+	return len(l.Current.DER) == 0 && !l.NoEarlier && s.Protocol() >= model.ProtocolFirstCRL
+}
 
 // CAName returns the digest of the CA's name in its latest certificate, or else l.Issuer. It needs no token, so it also works while the
 // slot is closed.

@@ -19,9 +19,9 @@ func MergedCRL(c *commands.ImportCRL, s *State, version uint64, now time.Time) (
 
 	l := old
 	hasList := len(c.List.DER) > 0
-	recounted := s.Unconfirmed(old) && c.List.ThisUpdate.After(old.Current.ThisUpdate) // a CA program may restart its numbers
+	recounted := s.Interrupted(old) && c.List.ThisUpdate.After(old.Current.ThisUpdate) // a CA program may restart its numbers
 	latest := hasList && (old.Current.Precedes(c.List) || recounted)
-	if hasList && !latest && s.Unconfirmed(old) {
+	if hasList && !latest && s.Interrupted(old) {
 		return l, model.Refuse("crl-older", cmp.Or(old.Current.Number, "none"), old.Current.ThisUpdate.Format(time.DateOnly))
 	}
 
@@ -38,7 +38,7 @@ func MergedCRL(c *commands.ImportCRL, s *State, version uint64, now time.Time) (
 
 	limit, most := s.RevocationLimits()
 	// The imported list may be one that this cluster has signed, so it may have as many entries as any list.
-	if s.Unconfirmed(old) {
+	if s.Interrupted(old) {
 		limit = most
 	}
 	if n := len(l.Revocations); n > limit && n > len(old.Revocations) {

@@ -49,14 +49,14 @@ func (n *releasedNode) checkDomain() {
 // checkRevocations compares the stored list, and signs the next one, which adds the revocation that came after it.
 func (n *releasedNode) checkRevocations() {
 	t := n.t
-	download := func() []byte {
+	download := func(flags ...string) []byte {
 		file := filepath.Join(t.TempDir(), "root.crl")
-		n.must("", "keys", "crl", "show", demoCA, "root", "--file", file)
+		n.must("", append([]string{"keys", "crl", "show", demoCA, "root", "--file", file}, flags...)...)
 		return noError(os.ReadFile(file))
 	}
 
 	n.must("", "keys", "crl", "confirm", demoCA, "root") // a restore or a forced recovery may have lost a list
-	if !bytes.Equal(download(), n.CRL) {
+	if !bytes.Equal(download("--outdated"), n.CRL) {
 		t.Error("the stored revocation list has changed")
 	}
 

@@ -58,7 +58,7 @@ func TestDifferences(t *testing.T) {
 	left("recipients", "")
 
 	for era, want := range map[string]string{"old": "root:confirm-crl", s.Era(): ""} {
-		s.CRLs = map[string]model.CRL{"root": {Slot: "ca", Key: "root", Settings: model.CRLSettings{On: true}, Generation: era}}
+		s.CRLs = map[string]model.CRL{"root": {Slot: "ca", Key: "root", Settings: model.CRLSettings{On: true}, Generation: era, NoEarlier: true}}
 		left("crls", want)
 	}
 }

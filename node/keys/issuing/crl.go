@@ -12,17 +12,12 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
 // CRLs manages the revocation lists of CA keys. Only switching them on and signing need the key's token.
 type CRLs struct{ *Issuing }
-
-// DefaultCRLDays is the longest validity that the CA/Browser Forum allows for the list of a root. It applies to each request that
-// names no validity.
-const DefaultCRLDays = 365
 
 // A CRLStatus describes the revocation list of a key, and the certificates that it has signed.
 type CRLStatus struct {
@@ -31,8 +26,8 @@ type CRLStatus struct {
 	Fingerprint string            `json:"fingerprint"`
 	Settings    model.CRLSettings `json:"settings"`
 
-	// Unconfirmed is true after a restore, a forced recovery, a rollback or a time without CRLs. Until the last published CRL is imported, or a person
-	// confirms that there is no later one, no CRL is signed or served.
+	// Unconfirmed is true for a CA that began elsewhere, and after a restore, a forced recovery, a rollback or a time without CRLs. Until the last
+	// published CRL is imported, or a person confirms that there is no later one, no CRL is signed or served.
 	Unconfirmed bool        `json:"unconfirmed"`
 	Current     *CurrentCRL `json:"current,omitempty"`
 	Unlisted    int         `json:"unlisted"`       // how many revocations the current CRL lacks
@@ -43,8 +38,7 @@ type CRLStatus struct {
 	Uncovered int  `json:"uncovered,omitempty"`  // how many revoked certificates are still valid, and have an earlier name of the CA
 	Waiting   int  `json:"waiting,omitempty"`    // how many revocations wait for approval
 
-	Proposed *presets.CRLProposal `json:"proposed,omitempty"` // the settings that suit the CA, until Keyferry has signed a CRL
-	Warning  string               `json:"warning,omitempty"`  // why the default validity does not suit the CA
+	Proposed *presets.CRLProposal `json:"proposed,omitempty"` // the default settings for the CA, until Keyferry has signed a CRL
 
 	Certificates []Issued `json:"certificates"` // those that it has signed or revoked, the latest first
 }
@@ -82,6 +76,7 @@ type Issued struct {
 	Uncovered bool `json:"uncovered,omitempty"`
 
 	issuer string // digest of the name
+	key    string // fingerprint of the key in it; empty if that is not known
 }
 
 // Revoked says when and why a certificate was revoked.
@@ -125,8 +120,7 @@ func (c CRLs) Status(slot, fingerprint string) (CRLStatus, error) {
 	waiting := waitingRevocations(s, l, c.h.Now())
 	v.Waiting = len(waiting)
 	v.Certificates = withRequests(certificatesOf(s, l), waiting)
-	v.Warning = crlAdvice(s, l)
-	if !hasSigned(l) || l.Settings.Days == 0 { // a list that has moved from another slot has no settings
+	if !l.SignedHere(l.Current.DER) || l.Settings.Days == 0 { // a list that has moved from another slot has no settings
 		v.Proposed = new(presets.ProposeCRL(s, l))
 	}
 	return v, nil
@@ -155,7 +149,7 @@ func CRLSummary(s *state.State, l model.CRL, now time.Time) CRLStatus {
 			NextUpdate: list.NextUpdate,
 			By:         list.By,
 			Imported:   list.Imported,
-			Expired:    !list.NextUpdate.IsZero() && now.After(list.NextUpdate),
+			Expired:    crlExpired(list, now),
 			Due:        CRLDue(list, now) || s.Renamed(l) || otherKeyID || l.TooLong() || l.MayLackParts(),
 			OtherKeyID: otherKeyID,
 			Entries:    certs.CountCRLEntries(list.DER),
@@ -206,6 +200,7 @@ func certificatesOf(s *state.State, l model.CRL) []Issued {
 		if r.Key == l.Key && r.Slot == l.Slot {
 			e := entry(r.Serial)
 			r.NoCRL = r.NoCRL || e.NoCRL // the records of earlier releases do not say it
+			r.Certified = cmp.Or(r.Certified, e.key)
 			*e = fromRecord(r)
 		}
 	}
@@ -235,27 +230,35 @@ func certificatesOf(s *state.State, l model.CRL) []Issued {
 
 func issuedRecord(slot, fingerprint string, c *certs.Certificate, signed time.Time) model.IssuedCertificate {
 	return model.IssuedCertificate{Slot: slot, Key: fingerprint, Issuer: c.Issuer.Digest(), Serial: c.Serial.Text(16),
-		Subject: acts.Line(c.Subject.String()), Until: c.NotAfter, CA: c.IsCA(), Time: signed, NoCRL: !c.Extensions.Has(certs.CRLDistribution)}
+		Subject: acts.Line(c.Subject.String()), Until: c.NotAfter, CA: c.IsCA(), Time: signed, NoCRL: !c.Extensions.Has(certs.CRLDistribution),
+		Certified: fingerprintIn(c)}
 }
 
 func fromRecord(r model.IssuedCertificate) Issued {
-	return Issued{Serial: r.Serial, Subject: r.Subject, Signed: r.Time, Until: r.Until, CA: r.CA, NoCRL: r.NoCRL, issuer: r.Issuer}
+	return Issued{Serial: r.Serial, Subject: r.Subject, Signed: r.Time, Until: r.Until, CA: r.CA, NoCRL: r.NoCRL, issuer: r.Issuer, key: r.Certified}
 }
 
-// A CRLChange changes the settings of a list. Fields that are absent stay as they are.
+// A CRLChange changes the settings of a list. Fields that are absent stay as they are. At first, the list of a CA below a root whose slot
+// opens unattended is valid for 7 days and automatic, and any other is valid for 365 days.
 type CRLChange struct {
 	On        *bool `json:"on,omitempty"`        // Keyferry signs the CRLs of this key
-	Days      *int  `json:"days,omitempty"`      // for which a CRL is valid: 1 to 3650, at first 365
+	Days      *int  `json:"days,omitempty"`      // for which a CRL is valid: 1 to 3650
 	Public    *bool `json:"public,omitempty"`    // each node serves the current CRL without a login
 	Automatic *bool `json:"automatic,omitempty"` // nodes sign a new CRL after a revocation and at half of its validity, without approval
 }
 
-// applyTo returns the settings after the change. A list that has never had a validity gets the default one.
-func (c CRLChange) applyTo(was model.CRLSettings) model.CRLSettings {
-	days := cmp.Or(was.Days, DefaultCRLDays)
+// applyTo returns the settings of a list after the change. One that has never had any starts from the defaults for its CA.
+func (c CRLChange) applyTo(s *state.State, l model.CRL) model.CRLSettings {
+	was := l.Settings
+	if was.Days == 0 {
+		p := presets.ProposeCRL(s, l)
+		was.Days = p.Days
+		was.Automatic = p.Automatic
+	}
+
 	return model.CRLSettings{
 		On:        *cmp.Or(c.On, &was.On),
-		Days:      *cmp.Or(c.Days, &days),
+		Days:      *cmp.Or(c.Days, &was.Days),
 		Public:    *cmp.Or(c.Public, &was.Public),
 		Automatic: *cmp.Or(c.Automatic, &was.Automatic),
 	}
@@ -263,33 +266,39 @@ func (c CRLChange) applyTo(was model.CRLSettings) model.CRLSettings {
 
 // Change switches the lists of a key on or off, or changes their settings.
 func (c CRLs) Change(ctx context.Context, caller callers.Caller, slot, fingerprint string, change CRLChange) error {
-	l, err := c.h.State().CRLOf(slot, fingerprint)
+	s := c.h.State()
+	l, err := s.CRLOf(slot, fingerprint)
 	if err != nil {
 		return err
 	}
 
-	was := l.Settings
-	if was.On && caller.Once && change.applyTo(was).On { // otherwise Replaces lets the cluster refuse all but the first command
+	set, err := c.draftChange(ctx, s, caller.Actor, l, change)
+	if err != nil {
+		return err
+	}
+	if l.Settings.On && set.Settings.On && caller.Once { // otherwise Replaces lets the cluster refuse all but the first command
 		return &model.Error{Code: model.Conflict, Message: "CRLs are already switched on for this key"}
 	}
-
-	set := &commands.SetCRL{Of: model.CRLRef{Slot: slot, Key: fingerprint}, Replaces: &was, Issuer: l.Issuer, PublicKey: l.PublicKey,
-		Settings: change.applyTo(was)}
-	if set.Settings.On && !was.On {
-		h, err := c.signingKey(ctx, caller.Actor, slot, fingerprint)
-		if err != nil {
-			return err
-		}
-		set.Issuer = h.chain[0].Subject.Digest()
-		set.PublicKey = h.chain[0].PublicKey
-	}
-
-	l.Settings = set.Settings
-	if advice := crlAdvice(c.h.State(), l); advice != "" && change.Days == nil {
-		local.Show(caller, local.Consequence{Kind: local.Next, Subject: "The validity", Text: advice})
-	}
-
 	return c.h.Apply(ctx, set, caller)
+}
+
+func (c CRLs) draftChange(ctx context.Context, s *state.State, actor model.Actor, l model.CRL, change CRLChange) (*commands.SetCRL, error) {
+	set := &commands.SetCRL{Of: model.CRLRef{Slot: l.Slot, Key: l.Key}, Replaces: &l.Settings, Issuer: l.Issuer, PublicKey: l.PublicKey,
+		Settings: change.applyTo(s, l)}
+	if l.Settings.On || !set.Settings.On {
+		return set, nil
+	}
+
+	h, err := c.signingKey(ctx, actor, l.Slot, l.Key)
+	if err != nil {
+		return nil, err
+	}
+
+	set.Issuer = h.chain[0].Subject.Digest()
+	set.PublicKey = h.chain[0].PublicKey
+	set.BeganHere = beganHere(s, l.Key)
+	s.Spare(set)
+	return set, nil
 }
 
 // signingKey finds a key whose certificate lets it sign lists.
@@ -318,17 +327,33 @@ func (c CRLs) Confirm(ctx context.Context, caller callers.Caller, slot, fingerpr
 	return c.h.Apply(ctx, confirm, caller)
 }
 
-// Current returns the current list of a key. It refuses one that may be outdated, since publishing that would undo revocations.
+// Current returns the list of a key that can be published. It refuses one that lacks a revocation or has expired.
 func (c CRLs) Current(slot, fingerprint string) (model.SignedCRL, error) {
 	s := c.h.State()
 	l, err := s.ActiveCRL(slot, fingerprint)
 	if err != nil {
 		return model.SignedCRL{}, err
 	}
-	return current(s, l)
+
+	list, err := completeCRL(s, l)
+	if err == nil && crlExpired(list, c.h.Now()) {
+		return model.SignedCRL{}, outdatedCRL("expired on " + day(list.NextUpdate))
+	}
+	return list, err
 }
 
-// Public is Current for anyone. It does not say whether the key exists, and also serves the last list of a destroyed key.
+// Last is Current for a caller who has asked for the list even if it is outdated.
+func (c CRLs) Last(slot, fingerprint string) (model.SignedCRL, error) {
+	s := c.h.State()
+	l, err := s.ActiveCRL(slot, fingerprint)
+	if err != nil {
+		return model.SignedCRL{}, err
+	}
+	return lastCRL(s, l)
+}
+
+// Public is Current for anyone. It does not say whether the key exists, and also serves the last list of a destroyed key. An expired list
+// is served too, since the programs that fetch it check its date.
 func (c CRLs) Public(fingerprint string) (model.SignedCRL, error) {
 	s := c.h.State()
 	l := s.CRLs[fingerprint]
@@ -336,10 +361,29 @@ func (c CRLs) Public(fingerprint string) (model.SignedCRL, error) {
 	if !l.Settings.On || !l.Settings.Public || removed || c.h.IsRehearsal() {
 		return model.SignedCRL{}, notFound("there is no public revocation list at this address")
 	}
-	return current(s, l)
+	return completeCRL(s, l)
 }
 
-func current(s *state.State, l model.CRL) (model.SignedCRL, error) {
+// completeCRL is lastCRL, but refuses a list under which programs would accept a revoked certificate.
+func completeCRL(s *state.State, l model.CRL) (model.SignedCRL, error) {
+	list, err := lastCRL(s, l)
+	if n := len(l.Unlisted()); err == nil && n > 0 {
+		return model.SignedCRL{}, outdatedCRL("lacks " + acts.Plural(n, "revocation"))
+	}
+	return list, err
+}
+
+func outdatedCRL(why string) error {
+	return &model.Error{Code: model.Conflict, Message: "the last CRL of this key " + why + `: sign a new one ("keyferry keys crl sign"). ` +
+		"To get it for another purpose than publishing, add --outdated"}
+}
+
+func crlExpired(list model.SignedCRL, now time.Time) bool {
+	return !list.NextUpdate.IsZero() && now.After(list.NextUpdate)
+}
+
+// lastCRL returns the last list of a key, unless there may be a later one.
+func lastCRL(s *state.State, l model.CRL) (model.SignedCRL, error) {
 	switch {
 	case s.Unconfirmed(l):
 		return model.SignedCRL{}, &model.Error{Code: model.Conflict, Message: model.Sentence("crl-unconfirmed", "")}

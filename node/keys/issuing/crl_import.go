@@ -28,11 +28,6 @@ type Importing struct {
 	OtherName bool   `json:"other_name,omitempty"` // also take over those that write the name of the CA differently
 }
 
-// Import is ImportAll for lists with the name of the CA.
-func (c CRLs) Import(ctx context.Context, caller callers.Caller, slot, fingerprint string, file []byte) (Review, error) {
-	return c.ImportAll(ctx, caller, slot, fingerprint, Importing{File: file})
-}
-
 // PreviewImport returns what ImportAll would do.
 func (c CRLs) PreviewImport(slot, fingerprint string, in Importing) (Review, error) {
 	_, review, err := draftImport(c.h.State(), model.CRLRef{Slot: slot, Key: fingerprint}, in, c.h.Now())
@@ -92,7 +87,7 @@ func draftImport(s *state.State, of model.CRLRef, in Importing, now time.Time) (
 		return nil, Review{}, fieldError{"file", err}
 	}
 	if s.Unconfirmed(l) && len(d.leftOut) > 0 { // the import would confirm the record without that list's entries
-		return nil, Review{}, fieldError{"file", invalid("nothing was imported, because the cluster may have lost revocations, and %v. "+
+		return nil, Review{}, fieldError{"file", invalid("nothing was imported, because the cluster may lack revocations, and %v. "+
 			"If that CRL does not matter, remove it from the file", d.leftOut[0])}
 	}
 
@@ -108,9 +103,6 @@ func draftImport(s *state.State, of model.CRLRef, in Importing, now time.Time) (
 	}
 
 	v := d.review(merged)
-	if advice := crlAdvice(s, l); advice != "" {
-		v.Warnings = append(v.Warnings, advice)
-	}
 	if s.Unconfirmed(l) && len(cmd.List.DER) == 0 {
 		v.Warnings = append(v.Warnings, "No CRL in the file can be the current one, so you still have to confirm that there is no later one.")
 	} else if s.Unconfirmed(l) && bytes.Equal(l.Current.DER, cmd.List.DER) {

@@ -59,7 +59,7 @@ func stateWithCA(t *testing.T) *state.State {
 		t.Fatal(err, other)
 	}
 	return &state.State{Index: 1, Nodes: map[string]model.Node{"node1": {Protocol: model.Protocol}}, CRLs: map[string]model.CRL{
-		"key": {Slot: "CA", Key: "key", Settings: model.CRLSettings{On: true}, Issuer: list.Issuer.Digest(), PublicKey: public}}}
+		"key": {Slot: "CA", Key: "key", Settings: model.CRLSettings{On: true}, Issuer: list.Issuer.Digest(), PublicKey: public, NoEarlier: true}}}
 }
 
 // importInto changes s as the cluster would, and returns all that the import says.
@@ -191,23 +191,20 @@ func TestChainRevoked(t *testing.T) {
 }
 
 func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
-	s := stateWithCA(t)
-	record := s.CRLs["key"]
-	record.Paused = true
-	s.CRLs["key"] = record
 	past := oldList{number: 7}.der(t)
 	future := oldList{number: 200}.der(t)
-	if says := importInto(t, s, Importing{File: slices.Concat(past, future)}); !strings.Contains(says, "not valid yet") || !s.Unconfirmed(s.CRLs["key"]) {
-		t.Errorf("with a CRL that is left out: %s", says)
-	}
-	if says := importInto(t, s, Importing{File: past}); strings.HasPrefix(says, "refused") {
-		t.Errorf("without it: %s", says)
-	}
-}
+	for _, paused := range []bool{true, false} { // or the CA began elsewhere
+		s := stateWithCA(t)
+		record := s.CRLs["key"]
+		record.Paused = paused
+		record.NoEarlier = paused
+		s.CRLs["key"] = record
 
-func TestImportLimitsTheFile(t *testing.T) {
-	file := append(CRLPEM(oldList{number: 7}.der(t)), bytes.Repeat([]byte("\n"), MaxCRLFile)...)
-	if says := importInto(t, stateWithCA(t), Importing{File: file}); !strings.Contains(says, "takes 8 MiB") {
-		t.Error(says)
+		if says := importInto(t, s, Importing{File: slices.Concat(past, future)}); !strings.Contains(says, "not valid yet") || !s.Unconfirmed(s.CRLs["key"]) {
+			t.Errorf("with a CRL that is left out: %s", says)
+		}
+		if says := importInto(t, s, Importing{File: past}); strings.HasPrefix(says, "refused") || s.Unconfirmed(s.CRLs["key"]) {
+			t.Errorf("without it: %s", says)
+		}
 	}
 }

@@ -2,22 +2,17 @@ package issuing
 
 import (
 	"cmp"
-	"context"
-	"encoding/hex"
 	"errors"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -59,7 +54,11 @@ type Revoking struct {
 	// Reason is key-compromise, ca-compromise, superseded, cessation-of-operation, affiliation-changed, privilege-withdrawn or unspecified.
 	Reason     string `json:"reason"`
 	Unrecorded bool   `json:"unrecorded,omitempty"` // accept a serial number that is not among the recorded certificates
+
+	Sign *bool `json:"sign,omitempty"` // true by default: also sign a new CRL, with one request for approval
 }
+
+func (r Revoking) signs() bool { return r.Sign == nil || *r.Sign }
 
 // A Review describes a revocation or an import.
 type Review struct {
@@ -72,126 +71,9 @@ func (r *Review) add(name, value string) {
 	r.Parts = append(r.Parts, Part{Name: name, Values: []string{value}})
 }
 
-// PreviewRevoke returns what Revoke would do.
-func (c CRLs) PreviewRevoke(slot, fingerprint string, r Revoking) (Review, error) {
-	_, review, err := c.draftRevocation(c.h.State(), slot, fingerprint, r)
-	return review, err
-}
-
-// Revoke adds a certificate to all later lists of a key, or changes the reason of its revocation.
-func (c CRLs) Revoke(ctx context.Context, caller callers.Caller, slot, fingerprint string, r Revoking) (Review, error) {
-	s := c.h.State()
-	cmd, review, err := c.draftRevocation(s, slot, fingerprint, r)
-	if err != nil {
-		return review, err
-	}
-
-	showWarnings(caller, "The certificate", review.Warnings)
-	if l, err := s.SignableCRL(slot, fingerprint, c.h.Self().Actor); err == nil {
-		local.Show(caller, local.Consequence{Kind: local.Next, Subject: "A node signs a new CRL once the slot is active",
-			Text: describeValidity(l.Settings, c.h.Now().AddDate(0, 0, l.Settings.Days))})
-	}
-
-	_, err = c.h.Cluster.Apply(ctx, cmd, caller)
-	return review, err
-}
-
-// A SignedRevoking is a revocation that is followed by a new list.
-type SignedRevoking struct {
-	Revoking
-	SwitchOn bool // also if the lists of the key are off
-
-	// The settings with which the lists are switched on. By default, the validity is the earlier one or DefaultCRLDays.
-	Days      int
-	Automatic bool
-}
-
-// PreviewRevokeAndSign returns what RevokeAndSign would do.
-func (c CRLs) PreviewRevokeAndSign(ctx context.Context, actor model.Actor, slot, fingerprint string, r SignedRevoking) (Review, error) {
-	d, review, err := c.draftSignedRevocation(ctx, actor, slot, fingerprint, r)
-	if err == nil {
-		p := d.plan(c.h.Now())
-		review.Warnings = append(review.Warnings, p.Warnings...)
-		review.NextUpdate = p.NextUpdate
-	}
-	return review, err
-}
-
-// RevokeAndSign is Revoke and then Sign, as one act with one request for approval. It returns the number of the list.
-func (c CRLs) RevokeAndSign(ctx context.Context, caller callers.Caller, slot, fingerprint string, r SignedRevoking) (Review, string, error) {
-	if err := c.checkRollback(ctx); err != nil {
-		return Review{}, "", err
-	}
-	d, review, err := c.draftSignedRevocation(ctx, caller.Actor, slot, fingerprint, r)
-	if err != nil {
-		return review, "", err
-	}
-
-	showWarnings(caller, "The certificate", review.Warnings)
-	showWarnings(caller, "The new CRL", d.plan(c.h.Now()).Warnings)
-	local.Show(caller, local.Consequence{Kind: local.Next, Subject: "A new CRL is signed",
-		Text: "It gives the reason " + model.RevocationReasons[d.revokes.Entry.Reason] + ". " + describeValidity(d.record.Settings, d.nextUpdate(c.h.Now()))})
-
-	p, err := c.signDraft(ctx, caller, d, "")
-	review.Warnings = append(review.Warnings, p.Warnings...)
-	review.NextUpdate = p.NextUpdate
-	return review, p.Number, err
-}
-
-// showWarnings adds the warnings about a revocation to its review. Scripts get them with the result.
-func showWarnings(caller callers.Caller, subject string, warnings []string) {
-	if len(warnings) > 0 {
-		local.Show(caller, local.Consequence{Kind: local.Final, Subject: subject, Text: strings.Join(warnings, " ")})
-	}
-}
-
-// draftSignedRevocation returns the list as it will be after the revocation.
-func (c CRLs) draftSignedRevocation(ctx context.Context, actor model.Actor, slot, fingerprint string, r SignedRevoking) (d crlDraft, v Review, err error) {
-	s := c.h.State().Whole()
-	begin := &commands.BeginAct{Act: model.ActSignCRL, Slot: slot, Keys: model.ListOf(model.ActKey{Fingerprint: fingerprint})}
-	l, err := s.CRLOf(slot, fingerprint)
-	if err != nil {
-		return d, v, err
-	}
-
-	// If the act also switches lists on, check the revocation against a copy of the state in which they are on.
-	enabled := *s
-	if r.SwitchOn && !l.Settings.On {
-		h, err := c.signingKey(ctx, actor, slot, fingerprint)
-		if err != nil {
-			return d, v, err
-		}
-		l.Settings.On = true
-		l.Issuer = h.chain[0].Subject.Digest()
-		l.PublicKey = h.chain[0].PublicKey
-		enabled.CRLs = map[string]model.CRL{fingerprint: l}
-		begin.Revokes = model.ActRevocation{Days: cmp.Or(r.Days, l.Settings.Days, DefaultCRLDays), Automatic: r.Automatic,
-			PublicKey: hex.EncodeToString(l.PublicKey)}
-	}
-
-	cmd, v, err := c.draftRevocation(&enabled, slot, fingerprint, r.Revoking)
-	if err != nil {
-		return d, v, err
-	}
-
-	begin.Revokes.Entry = cmd.Entry
-	after, err := fsm.RevokedByAct(begin, s, model.Meta{Time: c.h.Now(), Node: c.h.Name(), Actor: actor})
-	if err != nil {
-		return d, v, err
-	}
-
-	d, err = c.draft(ctx, after, actor, slot, fingerprint)
-	d.revokes = begin.Revokes
-	return d, v, err
-}
-
-func (c CRLs) draftRevocation(s *state.State, slot, fingerprint string, r Revoking) (*commands.RevokeCertificate, Review, error) {
+// draftRevocation returns the command for a revocation, and its description. The command is nil if it would add nothing to the record.
+func (c CRLs) draftRevocation(s *state.State, l model.CRL, r Revoking) (*commands.RevokeCertificate, Review, error) {
 	var v Review
-	l, err := s.ActiveCRL(slot, fingerprint)
-	if err != nil {
-		return nil, v, err
-	}
-
 	l.Issuer = s.CAName(l)
 	target, err := r.find(s, l, &v.Remarks)
 	if err != nil {
@@ -206,24 +88,42 @@ func (c CRLs) draftRevocation(s *state.State, slot, fingerprint string, r Revoki
 	if err != nil {
 		return nil, v, err
 	}
-
-	cmd := &commands.RevokeCertificate{Of: model.CRLRef{Slot: slot, Key: fingerprint},
-		Entry: model.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}}
-	if err := rules.CheckRevocation(cmd, s); err != nil {
-		return nil, v, err
+	if chosen := (Reason{Name: model.RevocationReasons[reason]}); !chosen.Fits(target) {
+		return nil, v, fieldError{"reason", invalid("this is not the certificate of a CA: if its key was compromised, the reason is key-compromise")}
 	}
 
-	label, _ := KeyLabel(s, slot, fingerprint)
+	entry := model.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}
+	if entry.IsCompromise() {
+		entry.Compromised = target.key
+	}
+	s.Spare(&entry) // a revocation must not wait for the end of an upgrade
+
+	label, _ := KeyLabel(s, l.Slot, l.Key)
 	v.add("Subject", cmp.Or(target.Subject, "not known"))
 	v.add("Serial number", target.Serial)
 	if !target.Until.IsZero() {
 		v.add("Valid until", formatMinute(target.Until))
 	}
-
 	v.add("Reason", model.RevocationReasons[reason])
-	v.add("Issued by", keyInSlot(label, slot))
+	v.add("Issued by", keyInSlot(label, l.Slot))
+
+	if before, revoked := l.Revocation(target.Serial); revoked && entry.Repeats(before) {
+		v.Notes = append(v.Notes, "It was already revoked for this reason, on "+day(before.Time)+".")
+		return nil, v, nil
+	}
+
+	cmd := &commands.RevokeCertificate{Of: model.CRLRef{Slot: l.Slot, Key: l.Key}, Entry: entry}
+	if err := rules.CheckRevocation(cmd, s); err != nil {
+		return nil, v, err
+	}
+	v.explainRevocation(l, target, entry, c.h.Now())
+	return cmd, v, nil
+}
+
+// explainRevocation says what the new entry for a certificate does, and what it does not.
+func (v *Review) explainRevocation(l model.CRL, target Issued, entry model.Revocation, now time.Time) {
 	if before, revoked := l.Revocation(target.Serial); revoked {
-		v.Notes = append(v.Notes, "It was revoked on "+day(before.Time)+", as "+model.RevocationReasons[before.Reason]+". Only the reason changes.")
+		v.Notes = append(v.Notes, "It was revoked on "+day(before.Time)+", as "+model.RevocationReasons[before.Reason]+". That date stays.")
 	} else if target.Until.IsZero() {
 		v.Warnings = append(v.Warnings, "Keyferry cannot check that this key has signed a certificate with this serial number.")
 	} else if target.CA {
@@ -233,15 +133,15 @@ func (c CRLs) draftRevocation(s *state.State, slot, fingerprint string, r Revoki
 	if target.NoCRL {
 		v.Warnings = append(v.Warnings, "The certificate names no CRL address, so programs learn of its revocation only if you give them the CRL.")
 	}
-	if chosen := (Reason{Name: model.RevocationReasons[reason]}); !chosen.Fits(target) {
-		v.Warnings = append(v.Warnings, "This is not the certificate of a CA. If its key was compromised, the reason is key-compromise.")
-	} else if chosen.Name == "ca-compromise" {
+	if entry.IsCompromise() && target.key == "" {
+		v.Warnings = append(v.Warnings, "Keyferry does not know the compromised key. To keep it from being certified again, revoke the certificate from its file.")
+	}
+	if model.RevocationReasons[entry.Reason] == "ca-compromise" {
 		v.Notes = append(v.Notes, "The rules for public CAs do not list this reason, so zlint reports it. Under those rules, use key-compromise.")
 	}
-	if !target.Until.IsZero() && c.h.Now().After(target.Until) {
+	if !target.Until.IsZero() && now.After(target.Until) {
 		v.Notes = append(v.Notes, "The certificate has expired.")
 	}
-	return cmd, v, nil
 }
 
 // find returns the certificate that r names.

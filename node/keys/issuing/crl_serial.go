@@ -1,6 +1,7 @@
 package issuing
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
 	"regexp"
@@ -18,9 +19,6 @@ var (
 	serialTwice = regexp.MustCompile(`^(-?\d+)\s*\((-?0x[0-9a-f]+)\)$`)        // OpenSSL, NSS and step
 	serialBytes = regexp.MustCompile(`^[0-9a-f]{1,2}(?:[:\s-]+[0-9a-f]{2})+$`) // Vault has hyphens
 )
-
-// longSerial is the number of digits from which a random hexadecimal number almost always has a letter.
-const longSerial = 16
 
 // readSerial returns a serial number read as hexadecimal and as decimal, both in hexadecimal. A reading that its form rules out is "".
 func readSerial(text string) (asHex, asDecimal string) {
@@ -83,7 +81,8 @@ func inBase(digits string, base int) string {
 // SerialArgument returns a serial number in a form that has only one reading.
 func SerialArgument(serial string) string { return strings.Replace("0x"+serial, "0x-", "-0x", 1) }
 
-// findSerial returns the certificate with the serial number of r. Of a number with two readings, it says how it was read, or refuses it.
+// findSerial returns the certificate with the serial number of r. A number with two readings counts only if the key is known to have
+// signed one of them, and nothing is known of the other.
 func (r Revoking) findSerial(all []Issued, v *Remarks) (Issued, error) {
 	recorded := func(serial string) (Issued, bool) {
 		if at := slices.IndexFunc(all, func(c Issued) bool { return c.Serial == serial }); at >= 0 {
@@ -98,25 +97,20 @@ func (r Revoking) findSerial(all []Issued, v *Remarks) (Issued, error) {
 		return Issued{}, invalid("%q is not a serial number: give it as in 5f3a9c01, 5f:3a:9c:01 or 0x5f3a9c01", given)
 	}
 
-	c, known := recorded(asHex)
-	other, otherKnown := recorded(asDecimal)
-	// A long number without a letter is probably decimal: see longSerial.
-	long := len(asHex) >= longSerial || asHex == ""
-	switch {
-	case asDecimal == "":
-	case otherKnown && !known && long:
-		v.Notes = append(v.Notes, fmt.Sprintf("The serial number %s was read as decimal.", given))
-		return other, nil
-	case asHex == "":
-		c = other
-	case otherKnown || (long && !known):
-		return Issued{}, invalid("the serial number %s can be read in two ways: as hexadecimal it is %s, and as decimal it is %s. "+
-			"Give the one that you mean, with 0x", given, c.reading(known), other.reading(otherKnown))
-	case known:
-		v.Notes = append(v.Notes, fmt.Sprintf("The serial number %s was read as hexadecimal.", given))
-	default:
-		v.Warnings = append(v.Warnings,
-			fmt.Sprintf("The serial number %s was read as hexadecimal. If it is decimal, revoke %s instead.", given, SerialArgument(asDecimal)))
+	c, known := recorded(cmp.Or(asHex, asDecimal))
+	if asHex != "" && asDecimal != "" {
+		other, otherKnown := recorded(asDecimal)
+		// With Unrecorded, the user may mean the reading that is not recorded. An entry of an imported list is no record of a certificate.
+		switch {
+		case !r.Unrecorded && !c.Until.IsZero() && !otherKnown:
+			v.Notes = append(v.Notes, fmt.Sprintf("The serial number %s was read as hexadecimal.", given))
+		case !r.Unrecorded && !other.Until.IsZero() && !known:
+			v.Notes = append(v.Notes, fmt.Sprintf("The serial number %s was read as decimal.", given))
+			return other, nil
+		default:
+			return Issued{}, invalid("the serial number %s can be read in two ways: as hexadecimal it is %s, and as decimal it is %s. "+
+				"Give the one that you mean, with 0x", given, c.reading(known), other.reading(otherKnown))
+		}
 	}
 
 	if !known && !r.Unrecorded {

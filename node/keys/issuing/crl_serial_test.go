@@ -21,20 +21,32 @@ func TestSerialNumbersAsProgramsPrintThem(t *testing.T) {
 	}
 }
 
-func TestNoSerialNumberIsGuessedSilently(t *testing.T) {
+func TestNoSerialNumberIsGuessed(t *testing.T) {
 	const long, longInDecimal = "ffffffffffffffffffff", "1208925819614629174706175"
-	all := []Issued{{Serial: long, Subject: "CN=www"}, {Serial: "10"}, {Serial: "20"}, {Serial: "32"}}
-	for _, c := range []struct{ given, serial, says string }{
-		{longInDecimal, long, "read as decimal"},
-		{"10", "10", "read as hexadecimal"},
-		{"4096", "4096", "If it is decimal, revoke 0x1000 instead"},
-		{"0x16", "16", "{[] []}"},
-		{"16", "", "0x16 (not recorded), and as decimal it is 0x10 (revoked already)"},
-		{"32", "", "two ways"},
-		{"1208925819614629174706174", "", "as decimal it is 0xfffffffffffffffffffe (not recorded)"},
+	all := []Issued{{Serial: "50"}} // an entry of an imported list
+	for _, serial := range []string{long, "10", "20", "32"} {
+		all = append(all, Issued{Serial: serial, Subject: "CN=www", Until: importTime})
+	}
+
+	for _, c := range []struct {
+		given        string
+		unrecorded   bool
+		serial, says string
+	}{
+		{longInDecimal, false, long, "read as decimal"},
+		{"10", false, "10", "read as hexadecimal"},
+		{"16", false, "10", "read as decimal"},
+		{"0x16", true, "16", "{[] []}"},
+		{"7", true, "7", "{[] []}"},
+		{"4096", true, "", "0x4096 (not recorded), and as decimal it is 0x1000 (not recorded)"},
+		{"16", true, "", "0x16 (not recorded), and as decimal it is 0x10 (CN=www)"},
+		{"32", false, "", "two ways"},
+		{"50", false, "", "0x50 (revoked already), and as decimal it is 0x32 (CN=www)"},
+		{"80", false, "", "as decimal it is 0x50 (revoked already)"},
+		{"1208925819614629174706174", true, "", "as decimal it is 0xfffffffffffffffffffe (not recorded)"},
 	} {
 		var v Remarks
-		found, err := Revoking{Serial: c.given, Unrecorded: true}.findSerial(all, &v)
+		found, err := Revoking{Serial: c.given, Unrecorded: c.unrecorded}.findSerial(all, &v)
 		if said := fmt.Sprint(v, err); found.Serial != c.serial || !strings.Contains(said, c.says) {
 			t.Errorf("%s names %q: %s", c.given, found.Serial, said)
 		}

@@ -37,8 +37,6 @@ type crlDraft struct {
 	signer    crypto.Signer
 	algorithm []byte
 	revokes   model.ActRevocation // the revocation that the signing act will add, if any; record already includes it
-	newCA     bool                // no other program can have signed lists with the key
-	advice    string              // see crlAdvice
 }
 
 // signPermission returns the permission with which an actor signs a list. Nodes may not manage keys.
@@ -57,6 +55,9 @@ func (c CRLs) draft(ctx context.Context, s *state.State, actor model.Actor, slot
 	if d.record, err = s.SignableCRL(slot, fingerprint, actor); err != nil {
 		return d, err
 	}
+	if err := checkFirstList(s, d.record); err != nil {
+		return d, err
+	}
 	if d.key, err = c.signingKey(ctx, actor, slot, fingerprint); err != nil {
 		return d, err
 	}
@@ -67,8 +68,6 @@ func (c CRLs) draft(ctx context.Context, s *state.State, actor model.Actor, slot
 		return d, acts.Refuse("the CA has a newer certificate with another key identifier on another node, which signs the CRL")
 	}
 
-	d.newCA = c.beganHere(s, d.key)
-	d.advice = crlAdvice(s, d.record)
 	if d.signer, err = keyforms.CertificateSigner(d.key.token, d.key.key); err != nil {
 		return d, err
 	}
@@ -81,29 +80,6 @@ func (c CRLs) draft(ctx context.Context, s *state.State, actor model.Actor, slot
 		return d, acts.Refuse("the key %s cannot sign CRLs: %v", d.key.key.Name(), err)
 	}
 	return d, nil
-}
-
-// beganHere reports whether a CA is known to have begun in this cluster, and to serve no other program: its key was generated on this token,
-// it got its only certificate after the cluster first saw the key, and the slot has neither clients nor applications.
-func (c CRLs) beganHere(s *state.State, h tokenKey) bool {
-	fingerprint := keyforms.Fingerprint(h.key)
-	since := s.Keys[h.slot][c.h.Name()].List().Get(fingerprint).Since
-	earlier, err := c.kept(h, model.KeptEarlier, model.KeptRemoved)
-	if err != nil || len(earlier) > 0 || !h.key.Local || since.IsZero() || h.chain[0].NotBefore.Add(backdate).Before(since.Truncate(time.Second)) {
-		return false
-	}
-
-	for _, client := range s.Clients {
-		if client.Slot == h.slot {
-			return false
-		}
-	}
-	for _, app := range s.Apps {
-		if slices.Contains(app.Slots, h.slot) {
-			return false
-		}
-	}
-	return true
 }
 
 // plan describes the draft. Nothing in its parts depends on the time or the number, so that an approval holds the next day.
@@ -158,13 +134,6 @@ func (d crlDraft) plan(now time.Time) (p CRLPlan) {
 
 // warnings returns what a person should know before signing. renamed is the number of entries that have an earlier name of the CA.
 func (d crlDraft) warnings(renamed int, now time.Time) (list []string) {
-	if len(d.record.Current.DER) == 0 && !d.newCA {
-		list = append(list, "This is the first CRL that Keyferry knows for this key. "+
-			"If the key has signed CRLs elsewhere, import the last one, or its revocations are lost.")
-	}
-	if d.advice != "" {
-		list = append(list, d.advice)
-	}
 	if renamed > 0 {
 		list = append(list, fmt.Sprintf("The name of the CA has changed. Programs do not apply this CRL to the %s that it issued under another name.",
 			acts.Plural(renamed, "revoked certificate")))
@@ -264,7 +233,7 @@ func (c CRLs) signDraft(ctx context.Context, caller callers.Caller, d crlDraft, 
 		if d.revokes.Entry.Serial == "" {
 			signed, err = c.sign(ctx, d, begin.ID, caller.Kind != model.ByNode)
 		} else if signed, err = c.signRevoked(ctx, d, begin.ID, p.Digest); err != nil {
-			err = fmt.Errorf("the certificate was revoked, but you have to sign the CRL again: %w", err)
+			err = &Unpublished{err}
 		}
 		return err
 	})
@@ -367,16 +336,35 @@ func (c CRLs) placeToRenew(s *state.State, l model.CRL) (place int, due bool) {
 	if _, err := s.SignableCRL(l.Slot, l.Key, c.h.Self().Actor); err != nil {
 		return 0, false
 	}
+	if personSigns(s, l, c.h.Now()) {
+		return 0, false
+	}
+
 	half := l.Current.ThisUpdate.Add(l.Current.NextUpdate.Sub(l.Current.ThisUpdate) / 2)
 	// A list is not due in the first half of its validity, unless it lacks revocations, does not fit the CA's certificate, or is valid for
 	// too long.
 	if !l.Current.NextUpdate.IsZero() && c.h.Now().Before(half) && len(l.Unlisted()) == 0 && !s.Renamed(l) && !namesOtherKeyID(s, l) && !l.TooLong() {
 		return 0, false
 	}
-	able := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[l.Slot])), func(node string) bool {
+	place = slices.Index(signers(s, l), c.h.Name())
+	return place, place >= 0
+}
+
+// personSigns reports whether a person is signing the next list, as after each revocation. An act that a failed node has left does not count
+// for long.
+func personSigns(s *state.State, l model.CRL, now time.Time) bool {
+	for _, act := range s.Acts {
+		if act.Act == model.ActSignCRL && act.Changes.Key == l.Key && act.Actor.Kind != model.ByNode && now.Sub(act.Started) < renewEvery {
+			return true
+		}
+	}
+	return false
+}
+
+// signers returns the nodes that have the key of a list in an active slot, by name.
+func signers(s *state.State, l model.CRL) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Keys[l.Slot])), func(node string) bool {
 		has := s.Keys[l.Slot][node].List().Has(l.Key)
 		return !has || s.Slots[l.Slot].Seats[node].State != model.Active
 	})
-	place = slices.Index(able, c.h.Name())
-	return place, place >= 0
 }

@@ -151,6 +151,7 @@ func (h tokenKey) notOnToken() bool {
 func (i *Issuing) keepIssued(ctx context.Context, by tokenKey, c *certs.Certificate) error {
 	r := by.record(model.KeptIssued, withIssuers(c.Raw, by.chain)...)
 	issued := issuedRecord(r.Slot, r.Key, c, time.Time{})
+	i.h.State().Spare(&issued)
 	if err := (CRLs{i}).report(ctx, &commands.RecordIssued{Certificate: issued}); err != nil {
 		return err
 	}

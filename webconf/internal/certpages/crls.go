@@ -2,7 +2,6 @@ package certpages
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -67,21 +66,25 @@ func showCRL(c *base.Call, f *base.Form) error {
 	}
 
 	if v.Values == nil {
-		v.Values = settingsForm("settings", st)
+		v.Values = settingsForm(st)
 	}
 
 	return c.Show(base.Page{Name: "crl", Title: "CRL of " + st.Label, Nav: "/keys", Crumbs: crlCrumbs(st)[:1], Form: f, Data: v})
 }
 
-// settingsForm returns a form with the settings of a list. One that has never had any gets those that suit its CA.
-func settingsForm(name string, st issuing.CRLStatus) *base.Form {
+// settingsOf returns the settings of a list, or the defaults for its CA if it has never had any.
+func settingsOf(st issuing.CRLStatus) model.CRLSettings {
 	settings := st.Settings
 	if p := st.Proposed; p != nil && settings.Days == 0 {
 		settings.Days = p.Days
 		settings.Automatic = p.Automatic
 	}
+	return settings
+}
 
-	f := base.NewForm(name, map[string]string{"days": strconv.Itoa(cmp.Or(settings.Days, issuing.DefaultCRLDays))})
+func settingsForm(st issuing.CRLStatus) *base.Form {
+	settings := settingsOf(st)
+	f := base.NewForm("settings", map[string]string{"days": strconv.Itoa(settings.Days)})
 	for field, set := range map[string]bool{"public": settings.Public, "automatic": settings.Automatic} {
 		if set {
 			f.Values.Set(field, "yes")
@@ -160,10 +163,15 @@ func signCRL(c *base.Call) error {
 
 func downloadCRL(c *base.Call) error {
 	slot, fp := c.KeyInPath()
-	list, err := c.Member.CRLs.Current(slot, fp)
+	get := c.Member.CRLs.Current
+	if c.QueryParam("outdated") == "yes" {
+		get = c.Member.CRLs.Last
+	}
+	list, err := get(slot, fp)
 	if err != nil {
 		return err
 	}
+
 	label, _ := issuing.KeyLabel(c.Member.State(), slot, fp)
 	if strings.HasSuffix(c.Path(), ".pem") {
 		httpserve.Attach(c, fileName(label)+".crl.pem")

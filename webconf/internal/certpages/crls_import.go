@@ -57,5 +57,5 @@ func confirmCRL(c *base.Call) error {
 	if err := c.Member.CRLs.Confirm(c.Request().Context(), c.Caller(), slot, fp); err != nil {
 		return c.ShowAgain(f, "", err, showCRL)
 	}
-	return crlDone(c, "The key can sign CRLs again.")
+	return crlDone(c, "The key can sign CRLs now.")
 }

@@ -1,10 +1,10 @@
 package certpages
 
 import (
+	"errors"
 	"fmt"
-	"maps"
+	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,12 +23,12 @@ type RevokeView struct {
 	Signs    bool            // this node can sign the next list at once
 	WhoOpens string          // as in CRLView
 
-	Days       int       // for which the next list is valid
-	NextUpdate time.Time // of that list, if it is signed now
+	Next       model.CRLSettings // of the next list
+	NextUpdate time.Time         // of that list, if it is signed now
 }
 
 func revokePage(c *base.Call) error {
-	f := base.NewForm("revoke", map[string]string{"serial": c.QueryParam("serial"), "sign": "yes"})
+	f := base.NewForm("revoke", map[string]string{"serial": c.QueryParam("serial")})
 	v, err := newRevokeView(c, f)
 	if err != nil {
 		return err
@@ -53,13 +53,13 @@ func newRevokeView(c *base.Call, f *base.Form) (RevokeView, error) {
 
 	s := c.Glance()
 	l, err := s.State.CRLOf(slot, fp)
-	v := RevokeView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp),
-		Signs: signerOf(s, slot, fp) == s.Node && !s.State.Unconfirmed(l)}
-	v.Days = daysIn(settingsForm("revoke", st))
-	if !st.Settings.On && daysIn(f) > 0 {
-		v.Days = daysIn(f)
+	if err != nil {
+		return RevokeView{}, err
 	}
-	v.NextUpdate = s.Now.AddDate(0, 0, v.Days)
+
+	v := RevokeView{CRLStatus: st, Path: paths.CRL(slot, fp), WhoOpens: s.WhoOpens(slot, fp), Next: settingsOf(st)}
+	v.Signs = signerOf(s, slot, fp) == s.Node && !st.Unconfirmed && (l.Settings.On || c.Member.CRLs.SwitchesOn(l))
+	v.NextUpdate = s.Now.AddDate(0, 0, v.Next.Days)
 
 	if at := slices.IndexFunc(st.Certificates, func(i issuing.Issued) bool { return i.Serial == f.Text("serial") }); at >= 0 {
 		v.Target = &st.Certificates[at]
@@ -70,22 +70,10 @@ func newRevokeView(c *base.Call, f *base.Form) (RevokeView, error) {
 			v.Reasons = append(v.Reasons, base.Choice{Value: r.Name, Words: fmt.Sprintf("%s (%s)", r.Words, r.Name)})
 		}
 	}
-	return v, err
-}
-
-// daysIn returns the validity of a list that a form has, or 0 if it has none that is allowed.
-func daysIn(f *base.Form) int {
-	days, err := strconv.Atoi(f.Text("days"))
-	if err != nil || days < 1 || days > model.MaxCRLDays {
-		return 0
-	}
-	return days
+	return v, nil
 }
 
 func showRevoke(c *base.Call, f *base.Form, v RevokeView) error {
-	if !f.Values.Has("days") {
-		maps.Copy(f.Values, settingsForm("revoke", v.CRLStatus).Values)
-	}
 	return c.Show(base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Crumbs: crlCrumbs(v.CRLStatus), Form: f, Data: v})
 }
 
@@ -96,35 +84,28 @@ func revokeCertificate(c *base.Call) error {
 		return err
 	}
 
-	ctx := c.Request().Context()
-	r := issuing.SignedRevoking{Revoking: issuing.Revoking{Serial: f.Text("serial"), File: file, Reason: f.Text("reason")}, SwitchOn: f.Text("switch_on") != ""}
-	r.Days = daysIn(f)
-	r.Automatic = f.Text("automatic") != ""
+	r := issuing.Revoking{Serial: f.Text("serial"), File: file, Reason: f.Text("reason"), Sign: new(f.Text("later") == "")}
 	if v.Target != nil {
 		r.Serial = issuing.SerialArgument(r.Serial)
 	}
 
-	var number string
-	switch {
-	case r.Serial == "" && len(file) == 0:
+	if r.Serial == "" && len(file) == 0 {
 		f.Fail("file", "Choose the file of the certificate, or paste its text.")
 		return showRevoke(c, f, v)
-	case f.Values.Has("days") && r.Days == 0:
-		f.Fail("days", "Enter a number of days between 1 and %d.", model.MaxCRLDays)
+	}
+	if f.Text("reviewed") == "" { // the form has this field, and a script without it has always got a page and no revocation
 		return showRevoke(c, f, v)
-	case f.Text("reviewed") == "": // the form has this field, and a script without it has always got a page and no revocation
-		return showRevoke(c, f, v)
-	case f.Text("sign") != "":
-		_, number, err = c.Member.CRLs.RevokeAndSign(ctx, c.Caller(), v.Slot, v.Fingerprint, r)
-	default:
-		_, err = c.Member.CRLs.Revoke(ctx, c.Caller(), v.Slot, v.Fingerprint, r.Revoking)
 	}
 
-	if err != nil {
+	_, number, err := c.Member.CRLs.Revoke(c.Request().Context(), c.Caller(), v.Slot, v.Fingerprint, r)
+	_, unpublished := errors.AsType[*issuing.Unpublished](err)
+	switch {
+	case unpublished: // the page of the list says why, and offers the next step
+		return c.ShowAgain(&base.Form{Name: "sign", Status: http.StatusConflict}, "", err, showCRL)
+	case err != nil:
 		return c.ShowAgain(f, strings.TrimPrefix(issuing.Field(err), "serial"), err, func(c *base.Call, f *base.Form) error { return showRevoke(c, f, v) })
-	}
-	if number == "" {
-		return crlDone(c, "The certificate was revoked. Programs learn of it from the next CRL.")
+	case number == "":
+		return crlDone(c, "The certificate was revoked. No new CRL was signed.")
 	}
 	return crlDone(c, "The certificate was revoked, and the CRL with the number "+number+" was signed. "+publishCRL)
 }

@@ -28,22 +28,19 @@ func crlEnable(a *base.App) *cobra.Command {
 the same key. Settings that you leave out stay as they are. To switch one off, use --public=false or
 --automatic=false.
 
-The default of 365 days suits a root. For a CA below a root, use --days 7 --automatic. Even with --automatic,
-you must sign or import the first CRL yourself, and later ones are signed only while the slot is active on a node.`,
-		Example: "  keyferry keys crl enable RootCA root-2026 --public\n  keyferry keys crl enable IssuingCA issuing-2026 --days 7 --automatic",
+The CRLs of a CA below a root are valid for 7 days and renewed automatically, if its slot opens unattended.
+All others are valid for 365 days, and signed by people. You sign or import the first CRL yourself.`,
+		Example: "  keyferry keys crl enable RootCA root-2026 --public\n  keyferry keys crl enable IssuingCA issuing-2026 --days 3",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			change := issuing.CRLChange{On: new(true), Days: base.IfChanged(c, "days", days), Public: base.IfChanged(c, "public", public),
 				Automatic: base.IfChanged(c, "automatic", automatic)}
 			status, err := api.SetCRL.Call(c.Context(), a.Client(), api.SetCRLRequest{KeyRef: base.KeyRef(args), CRLChange: change})
-			if status.Warning != "" && change.Days == nil {
-				defer printRemarks(a, issuing.Remarks{Warnings: []string{status.Warning}})
-			}
 			return showCRL(a, status, err)
 		},
 	}
 
-	c.Flags().IntVar(&days, "days", 0, "`days` for which a CRL is valid (at first 365)")
+	c.Flags().IntVar(&days, "days", 0, "`days` for which a CRL is valid (at first 7 or 365)")
 	c.Flags().BoolVar(&public, "public", false, "serve the current CRL on each node, without a login")
 	c.Flags().BoolVar(&automatic, "automatic", false, "sign a new CRL after a revocation and at half of its validity, without approval")
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {

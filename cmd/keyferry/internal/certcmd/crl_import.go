@@ -46,8 +46,9 @@ func crlConfirm(a *base.App) *cobra.Command {
 	return a.AddOutputFlag(&cobra.Command{
 		Use:   "confirm SLOT KEY",
 		Short: "Confirm that the cluster knows the last CRL of a CA key",
-		Long: `After a restore or a forced recovery, confirm that the key has signed no later CRL than "keyferry keys crl
-show" names. If that is wrong, the next CRL lacks revocations. Import the last published CRL instead if you can.`,
+		Long: `Confirm that the key has signed no later CRL than "keyferry keys crl show" names, or none at all. Keyferry needs
+that for a CA that began elsewhere, and after a restore or a forced recovery. If it is wrong, the next CRL lacks
+revocations. Import the last published CRL instead if you can.`,
 		Example: "  keyferry keys crl confirm RootCA root-2026",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {

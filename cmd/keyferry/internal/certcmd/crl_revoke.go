@@ -14,7 +14,7 @@ import (
 func crlRevoke(a *base.App) *cobra.Command {
 	var q api.RevokeCertificateRequest
 	var file string
-	var dryRun bool
+	var sign, dryRun bool
 	var reasons []string
 	for _, r := range issuing.Reasons {
 		reasons = append(reasons, fmt.Sprintf("  %-24s%s", r.Name, r.Words))
@@ -23,15 +23,17 @@ func crlRevoke(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revoke SLOT KEY --serial NUMBER|--file FILE --reason REASON",
 		Short: "Revoke a certificate that a CA key has signed",
-		Long: `Revoke a certificate that the CA key KEY has signed. This cannot be undone. Programs learn of it from the
-next CRL. "keyferry keys crl show" has the serial numbers. The reasons are:
+		Long: `Revoke a certificate that the CA key KEY has signed, and sign a new CRL. This cannot be undone. If no CRL
+can be signed, as while the slot is closed, the revocation is recorded, and the command fails. A compromised key
+is never certified again. "keyferry keys crl show" has the serial numbers. The reasons are:
 
 ` + strings.Join(reasons, "\n"),
 		Example: "  keyferry keys crl revoke RootCA root-2026 --file issuing.pem --reason superseded --dry-run\n" +
-			"  keyferry keys crl revoke RootCA root-2026 --serial 5f:3a:9c:01 --reason key-compromise --sign",
+			"  keyferry keys crl revoke RootCA root-2026 --serial 5f:3a:9c:01 --reason key-compromise",
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			q.KeyRef = base.KeyRef(args)
+			q.Sign = base.IfChanged(c, "sign", sign)
 			if file != "" {
 				if q.File, err = readCertificateFile(file); err != nil {
 					return err
@@ -48,7 +50,7 @@ next CRL. "keyferry keys crl show" has the serial numbers. The reasons are:
 	}
 
 	c.Flags().StringVar(&q.Serial, "serial", "", "serial `number` of the certificate, as programs print it; 0x marks it as hexadecimal")
-	c.Flags().BoolVar(&q.Sign, "sign", false, "also sign a new CRL, with one request for approval")
+	c.Flags().BoolVar(&sign, "sign", true, "also sign a new CRL; use --sign=false for all but the last of several revocations")
 	c.Flags().StringVar(&file, "file", "", "`file` with the certificate, or - for standard input")
 	c.Flags().StringVar(&q.Reason, "reason", "", "`reason` for the revocation")
 	c.Flags().BoolVar(&q.Unrecorded, "unrecorded", false, "accept a serial number that Keyferry has not recorded")
@@ -66,27 +68,16 @@ func previewRevocation(ctx context.Context, a *base.App, q api.RevokeCertificate
 }
 
 func revoke(ctx context.Context, a *base.App, q api.RevokeCertificateRequest) error {
-	// At a terminal, the review has the warnings. A script gets them now, before a request for approval ends the command. An error of
-	// the preview is ignored, because the real call reports it.
-	reviewed := a.Review.Ask
-	warns := !reviewed && q.Unrecorded
-	if warns {
-		r, _ := api.PreviewRevocation.Call(ctx, a.Client(), q)
-		printRemarks(a, r.Remarks)
-	}
-
 	r, err := api.RevokeCertificate.Call(ctx, a.Client(), q)
 	if err != nil {
 		return err
 	}
-	if warns && a.Format != base.FormatJSON { // they were printed above
-		r.Remarks = issuing.Remarks{}
-	} else if reviewed {
+	if a.Review.Ask { // the review has shown them
 		r.Warnings = nil
 	}
 
 	done := fmt.Sprintf("revoked the serial number %s (subject %s)", r.Parts[1], r.Parts[0])
-	if q.Sign {
+	if r.Number != "" {
 		done += ", and signed the CRL with the number " + r.Number
 	}
 	return showCRLResult(a, r, nil, done)

@@ -16,7 +16,7 @@ import (
 
 func crlShow(a *base.App) *cobra.Command {
 	var file string
-	var asPEM bool
+	var asPEM, outdated bool
 	c := &cobra.Command{
 		Use:   "show SLOT KEY",
 		Short: "Show the CRL of a CA key with the certificates that it has signed, or download it",
@@ -25,14 +25,14 @@ func crlShow(a *base.App) *cobra.Command {
   keyferry keys crl show SLOT KEY --file FILE
 
 Save the current CRL of a CA key. Publish it in DER at the CRL address in the certificates that the CA
-has issued. OpenSSL and nginx read PEM.`,
+has issued. OpenSSL and nginx read PEM. A CRL that lacks a revocation or has expired is not saved.`,
 		Example: "  keyferry keys crl show RootCA root-2026",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
 			case file != "" || asPEM:
-				return downloadCRL(c.Context(), a, base.KeyRef(args), file, asPEM)
-			case c.Flags().Changed("file"):
+				return downloadCRL(c.Context(), a, api.DownloadCRLRequest{KeyRef: base.KeyRef(args), Outdated: outdated}, file, asPEM)
+			case c.Flags().Changed("file") || outdated:
 				return base.UsageError("name a file with --file, or print the CRL as text with --pem")
 			}
 
@@ -47,13 +47,14 @@ has issued. OpenSSL and nginx read PEM.`,
 
 	c.Flags().StringVar(&file, "file", "", base.FileUsage)
 	c.Flags().BoolVar(&asPEM, "pem", false, "write PEM instead of DER")
+	c.Flags().BoolVar(&outdated, "outdated", false, "save the last CRL even if it lacks a revocation or has expired; do not publish it")
 	return c
 }
 
 // downloadCRL saves the current CRL of a CA key. Without a file, it prints it.
-func downloadCRL(ctx context.Context, a *base.App, key api.KeyRef, file string, asPEM bool) error {
+func downloadCRL(ctx context.Context, a *base.App, q api.DownloadCRLRequest, file string, asPEM bool) error {
 	var der bytes.Buffer
-	if err := base.CopyFile(ctx, a.Client(), api.DownloadCRL, key, &der); err != nil {
+	if err := base.CopyFile(ctx, a.Client(), api.DownloadCRL, q, &der); err != nil {
 		return err
 	}
 
@@ -101,9 +102,6 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 	}
 	if !s.Settings.On {
 		row("CRLs", `off: switch them on with "keyferry keys crl enable"`)
-		if p := s.Proposed; p != nil && p.Automatic {
-			row("Proposed", fmt.Sprintf("--days %d --automatic", p.Days))
-		}
 		if s.Unlisted > 0 {
 			row("To do", "no CRL has "+text.Plural(s.Unlisted, "revocation")+": switch CRLs on, and sign one or import one that has them")
 		}
@@ -116,14 +114,10 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 	}
 
 	row("CRLs", "valid for "+text.Plural(s.Settings.Days, "day")+", "+how)
-	if p := s.Proposed; p != nil && s.Warning != "" {
-		row("Proposed", fmt.Sprintf("--days %d --automatic", p.Days))
-	}
-
 	row("Public path", cmp.Or(s.Path, "none"))
 	if l := s.Current; l != nil {
 		name := "Current CRL"
-		if s.Unconfirmed {
+		if s.Unconfirmed || s.Unlisted > 0 {
 			name = "Last known CRL"
 		}
 		row(name, "of "+l.ThisUpdate.Format("2006-01-02 15:04 UTC"))
@@ -138,6 +132,8 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 
 	const sign = `"keyferry keys crl sign"`
 	switch {
+	case s.Unconfirmed && s.Current == nil:
+		row("To do", `the key may have signed CRLs elsewhere: "import" the last one, or "confirm" that there is none`)
 	case s.Unconfirmed:
 		row("To do", `the key may have signed CRLs that the cluster does not know: "import" the last published one, or "confirm" that there is no later one`)
 	case s.KeyGone:
@@ -145,11 +141,11 @@ func crlRows(s issuing.CRLStatus, row func(...any)) {
 	case s.CAInvalid:
 		row("To do", "the key has no valid CA certificate, so programs cannot verify its CRLs: renew or import that certificate")
 	case s.Current == nil && s.Unlisted == 0:
-		row("To do", `if the key has signed CRLs elsewhere, "import" the last one; then sign a CRL with `+sign)
+		row("To do", "sign the first CRL with "+sign)
 	case s.Current == nil:
 		row("To do", "no CRL has "+text.Plural(s.Unlisted, "revocation")+" yet: sign one with "+sign+", and publish it")
 	case s.Unlisted > 0:
-		row("To do", "the current CRL lacks "+text.Plural(s.Unlisted, "revocation")+": sign a new one with "+sign+", and publish it")
+		row("To do", "the last CRL lacks "+text.Plural(s.Unlisted, "revocation")+": sign a new one with "+sign+", and publish it")
 	case s.Current.Due:
 		row("To do", "sign a new CRL with "+sign+", and publish it")
 	}

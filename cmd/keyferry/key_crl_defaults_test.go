@@ -1,0 +1,70 @@
+package main
+
+import "testing"
+
+func (b crlBench) refuses(command, says string) {
+	b.Helper()
+	b.n.refuses(says, "", b.args(command)...)
+}
+
+func TestRevocationTakesEffect(t *testing.T) {
+	t.Parallel()
+	b := newCRLBench(t)
+	b.run("keys create CA root --purpose ca")
+	b.run("keys certify CA root --purpose ca --name Root")
+	b.save("leaf.pem", b.run("keys sign-request CA root @leaf.csr --purpose tls"))
+
+	const revoke = "keys crl revoke CA root --file @leaf.pem --reason "
+	b.refuses(revoke+"superseded --sign=false", "not switched on")
+	b.refuses(revoke+"ca-compromise", "not the certificate of a CA")
+	b.run(revoke+"superseded", "signed the CRL with the number 1", "valid for 365 days, signed by people")
+	b.run(revoke+"superseded", "Number 1")
+
+	b.run("slots deactivate CA --backup=false")
+	b.refuses(revoke+"cessation-of-operation", "the certificate was revoked, but no CRL lists it yet")
+	b.refuses(revoke+"cessation-of-operation", "the certificate was revoked, but no CRL lists it yet")
+	b.refuses("keys crl show CA root --file @root.crl", "lacks 1 revocation")
+
+	b.run("slots activate CA")
+	b.run(revoke+"cessation-of-operation", "signed the CRL with the number 2")
+	b.run("keys crl show CA root --file @root.crl")
+
+	b.run("keys crl enable CA root --public", "valid for 365 days, signed by people")
+	b.run("keys crl disable CA root")
+	b.refuses(revoke+"key-compromise", "not switched on")
+}
+
+func TestCompromiseIsRemembered(t *testing.T) {
+	t.Parallel()
+	b := newCRLBench(t)
+	for _, name := range []string{"root", "other", "sub", "low"} {
+		b.run("keys create CA " + name + " --purpose ca")
+	}
+
+	const address = " --crl-url http://pki.example.com/ca.crl"
+	b.run("keys certify CA root --purpose ca --name Root")
+	b.run("keys certify CA other --purpose ca --name Other")
+	b.run("keys certify CA sub --purpose ca --name Sub --ca root --path-length 1" + address)
+	b.run("keys certify CA low --purpose ca --name Low --ca sub" + address)
+	b.save("sub.pem", b.run("keys certificate CA sub --save pem"))
+
+	b.run("keys crl revoke CA root --file @sub.pem --reason superseded")
+	for _, ca := range []string{"sub", "low"} {
+		b.refuses("keys sign-request CA "+ca+" @leaf.csr --purpose tls", "the certificate of CN=Sub was revoked")
+	}
+	b.run("keys crl enable CA sub")
+	b.run("keys crl sign CA sub", "signed the CRL with the number 1")
+	b.run("keys certify CA sub --replace --dry-run")
+
+	b.run("keys crl revoke CA root --file @sub.pem --reason ca-compromise")
+	b.run("keys crl revoke CA root --file @sub.pem --reason superseded")
+	for _, command := range []string{"certify CA sub --replace", "certify CA sub --replace --self-signed", "request CA sub"} {
+		b.refuses("keys "+command, "this key was compromised")
+	}
+
+	b.save("leaf.pem", b.run("keys sign-request CA root @leaf.csr --purpose tls"))
+	b.run("keys crl revoke CA root --reason key-compromise --serial " + b.openssl("x509 -in @leaf.pem -noout -serial"))
+	for _, ca := range []string{"root", "other"} {
+		b.refuses("keys sign-request CA "+ca+" @leaf.csr --purpose tls", "this key was compromised")
+	}
+}
