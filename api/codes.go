@@ -63,16 +63,19 @@ var GetUnsavedKeys = declare[backups.Unsaved](Spec{
 
 // DeactivateSlot closes a manual or shared slot on this node until it is activated again. Sessions that
 // applications have opened continue.
+//
+// It first backs up the keys that have no current backup, for up to a minute. If that fails, the slot is
+// closed anyway and the status is still 200: check the field not_backed_up.
 var DeactivateSlot = declare[DeactivateSlotResponse](Spec{
 	Name: "DeactivateSlot", Summary: "Close a slot on this node",
 	Method: post, Path: "/slots/:slot/deactivate", May: model.MayActivate, Reach: Network,
 	Risky: []string{"slots deactivate"},
-}, DeactivateSlotRequest{SlotRef: exampleSlot, Backup: true})
+}, DeactivateSlotRequest{SlotRef: exampleSlot})
 
 // DeactivateSlotRequest is the request of DeactivateSlot.
 type DeactivateSlotRequest struct {
 	SlotRef
-	Backup bool `json:"backup,omitzero"` // First back up keys that have no current backup. If that fails, the slot stays active.
+	Backup *bool `json:"backup,omitzero"` // First back up keys that have no current backup. The default is true.
 }
 
 // DeactivateSlotResponse is the response of DeactivateSlot.

@@ -42,6 +42,10 @@ type ListKeylessCertificatesRequest struct {
 // Nodes that see the same token have only one copy. So the keys must also be on as many different
 // tokens as nodes are required, or on all tokens if the slot has fewer.
 //
+// Unless nodes is 1, each key needs a second copy: on another token or, if the slot has only one, in a
+// backup on another machine. The request is refused if the slot is on only one of several nodes, or if
+// it needs such a backup and there is no destination for one.
+//
 // For one key, the response is about that key. For several, it lists them in the field keys, and
 // only nodes that have all of them count.
 var WaitForKeys = declare[Either[coverage.Readiness, coverage.Readinesses]](Spec{
@@ -54,7 +58,7 @@ type WaitForKeysRequest struct {
 	SlotRef
 	Labels []string `query:"label" json:"-"` // The label of each key, for up to 100 keys.
 	IDs    []string `query:"id" json:"-"`    // The ID of each key, in lowercase hexadecimal. If labels are given too, they form pairs in order.
-	Nodes  uint64   `query:"nodes" json:"-"` // How many nodes must have the keys. By default the synchronization settings decide, or else all.
+	Nodes  uint64   `query:"nodes" json:"-"` // How many nodes must have the keys. By default the synchronization settings decide, or else all. Only 1 accepts a single copy.
 	Wait   uint64   `query:"wait" json:"-"`  // Seconds to wait, up to 60. The default is not to wait.
 }
 

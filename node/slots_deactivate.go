@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/callers"
@@ -11,8 +12,8 @@ import (
 )
 
 const (
-	quickScanTimeout   = time.Second     // for listing the keys of a slot that is closed without a backup
-	finalBackupTimeout = 5 * time.Minute // for the backup before a slot is closed
+	quickScanTimeout   = time.Second // for listing the keys of a slot that is closed without a backup
+	finalBackupTimeout = time.Minute // for the backup before a slot is closed, which may be urgent
 )
 
 // Unsaved returns the keys of a slot that need a backup before it is closed here. It lists the token first, because a key may be a
@@ -20,42 +21,62 @@ const (
 func (m *Member) Unsaved(ctx context.Context, slot string) backups.Unsaved {
 	if m.Slots.IsOpen(slot) {
 		brief, cancel := context.WithTimeout(ctx, quickScanTimeout)
-		m.host.Go(func() {
-			defer cancel()
-			_ = m.Keys.Look(brief, slot) // on error, the previous list is used
-		})
-		<-brief.Done()
+		defer cancel()
+		_ = m.lookUntil(brief, slot) // on error, the previous list is used
 	}
 	return m.Backups.Unsaved(slot)
 }
 
-// Deactivate closes a slot on this node, and returns the keys that are left without a backup. With backUp it backs them up first, and
-// leaves the slot open if that fails.
-func (m *Member) Deactivate(ctx context.Context, caller callers.Caller, slot string, backUp bool) (backups.Unsaved, error) {
-	if backUp && m.Slots.IsOpen(slot) {
-		if err := m.Slots.CheckDeactivate(ctx, caller, slot); err != nil {
-			return backups.Unsaved{}, err
-		}
-		saving, cancel := context.WithTimeout(ctx, finalBackupTimeout)
-		defer cancel()
-		err := m.Keys.Look(saving, slot)
-		if err == nil {
-			err = m.Backups.Save(saving, caller.Actor, slot)
-		}
-		if err != nil {
-			return backups.Unsaved{}, acts.Refuse("slot %q is still active, because its keys were not backed up: %w. "+
-				"Try again, or deactivate the slot without a backup", slot, err)
-		}
-	} else if backUp {
-		if u := m.Backups.Unsaved(slot); len(u.Keys) > 0 {
-			return u, acts.Refuse("slot %q is already closed, so its keys cannot be backed up: activate it first. %s", slot, u)
-		}
+// Deactivate closes a slot on this node, and returns the keys that are left without a backup. Unless skipBackup is set, it first backs up
+// the keys that need it. It closes the slot even if that fails, or if the caller leaves meanwhile.
+func (m *Member) Deactivate(ctx context.Context, caller callers.Caller, slot string, skipBackup bool) (backups.Unsaved, error) {
+	unsaved := m.Unsaved(ctx, slot)
+	if len(unsaved.Keys) > 0 && (skipBackup || unsaved.NoCode) {
+		local.Show(caller, local.Consequence{Kind: local.Next, Subject: "No backup while the slot is closed", Text: unsaved.String()})
+	}
+	if skipBackup || !m.Slots.IsOpen(slot) {
+		return unsaved, m.Slots.Deactivate(ctx, caller, slot)
 	}
 
-	u := m.Unsaved(ctx, slot)
-	if len(u.Keys) > 0 {
-		local.Show(caller, local.Consequence{Kind: local.Next, Subject: "No backup while the slot is closed", Text: u.String()})
+	if err := m.Slots.CheckDeactivate(ctx, caller, slot); err != nil {
+		return backups.Unsaved{}, err
 	}
 
-	return u, m.Slots.Deactivate(ctx, caller, slot)
+	err := m.backUpBeforeClosing(ctx, caller, slot)
+	unsaved = m.Backups.Unsaved(slot)
+	if err != nil {
+		unsaved.Problem = acts.Line(err.Error())
+	}
+	return unsaved, m.Slots.Deactivate(context.WithoutCancel(ctx), caller, slot)
+}
+
+// backUpBeforeClosing lists a token, and backs up its unsaved keys. It returns after finalBackupTimeout at the latest.
+func (m *Member) backUpBeforeClosing(ctx context.Context, caller callers.Caller, slot string) error {
+	ctx, cancel := context.WithTimeout(ctx, finalBackupTimeout)
+	defer cancel()
+
+	var unlisted error
+	if m.Cluster.Status().Quorum { // without it, no new key could be recorded
+		unlisted = m.lookUntil(ctx, slot)
+	}
+	if err := m.Backups.Save(ctx, caller.Actor, slot); err != nil {
+		return err
+	}
+	if unlisted != nil {
+		return fmt.Errorf("its token could not be listed, so the newest keys may be in no backup: %w", unlisted)
+	}
+	return nil
+}
+
+// lookUntil lists a token, and returns when ctx ends even if an earlier scan still holds it up.
+func (m *Member) lookUntil(ctx context.Context, slot string) error {
+	done := make(chan error, 1)
+	m.host.Go(func() { done <- m.Keys.Look(ctx, slot) })
+
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

@@ -82,30 +82,31 @@ func TestBackupOffers(t *testing.T) {
 	alice.send(paths.Destroy("ca", first.Fingerprint), "name", "root").
 		wants(t, http.StatusConflict, "lost for good", "cannot be restored from a stored backup or from escrow")
 	uma.get("/slots/ca/deactivate").wants(t, http.StatusOK, "There is no current backup of the key root.", "created or entered the recovery code")
-	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "is still active", "recovery code")
-	uma.follow(uma.post("/slots/ca/deactivate")).wants(t, http.StatusOK, "has been deactivated", "There is no current backup of the key root.")
+	uma.follow(uma.post("/slots/ca/deactivate")).wants(t, http.StatusOK, "has been deactivated", "There is no current backup of the key root:", "recovery code")
 
 	a.firstBackup(t)
 	eventually(t, "the slot is reported closed", func() bool { return catalog.OfKey(a.State(), "ca", first.Fingerprint).Cause == catalog.Closed })
 	alice.get(paths.Key("ca", first.Fingerprint)).wants(t, http.StatusOK, "Its slot is closed", "Activate the slot")
-	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "already closed")
+	activate()
+	uma.follow(uma.post("/slots/ca/deactivate", "backup", "no")).wants(t, http.StatusOK, "has been deactivated", "There is no current backup of the key root.")
 	activate()
 	uma.get("/slots/ca/deactivate").wants(t, http.StatusOK, "Back up first, then deactivate", "Deactivate without a backup")
 	if err := os.Rename(nas, nas+".away"); err != nil {
 		t.Fatal(err)
 	}
 
-	uma.post("/slots/ca/deactivate", "backup", "yes").wants(t, http.StatusUnprocessableEntity, "is still active", "failed in nas")
-	if !a.Slots.IsOpen("ca") {
-		t.Fatal("the slot was closed although its backup failed")
+	uma.follow(uma.post("/slots/ca/deactivate")).wants(t, http.StatusOK, "has been deactivated", "failed in nas")
+	if a.Slots.IsOpen("ca") {
+		t.Fatal("the slot is still active after its backup has failed")
 	}
+	activate()
 	if err := os.Rename(nas+".away", nas); err != nil {
 		t.Fatal(err)
 	}
 
 	generate(t, app, ecKey("fresh")) // which the node may not have listed yet
 	uma.post("/backups").wants(t, http.StatusForbidden)
-	uma.follow(uma.post("/slots/ca/deactivate", "backup", "yes")).wants(t, http.StatusOK, "The backup is stored", "has been deactivated")
+	uma.follow(uma.post("/slots/ca/deactivate")).wants(t, http.StatusOK, "has been deactivated")
 	a.verdictOn(t, "fresh", catalog.Local)
 	file := a.verdictOn(t, "root", catalog.Local).Backup.File
 

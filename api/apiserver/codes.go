@@ -64,10 +64,9 @@ func getUnsavedKeys(c *call, q api.SlotRef) (backups.Unsaved, error) {
 }
 
 func deactivateSlot(c *call, q api.DeactivateSlotRequest) (api.DeactivateSlotResponse, error) {
-	if q.Backup {
-		c.extendDeadline(httpserve.TransferTimeout)
-	}
-	unsaved, err := c.m.Deactivate(c.ctx, c.caller(), q.Slot, q.Backup)
+	c.extendDeadline(httpserve.TransferTimeout)
+	skipBackup := q.Backup != nil && !*q.Backup
+	unsaved, err := c.m.Deactivate(c.ctx, c.caller(), q.Slot, skipBackup)
 	v, err := c.slotAfter(q.Slot, err)
 	return api.DeactivateSlotResponse{View: v, Unsaved: unsaved}, err
 }

@@ -21,6 +21,8 @@ import (
 type Unsaved struct {
 	Keys   []catalog.Key `json:"keys"`
 	NoCode bool          `json:"no_recovery_code"` // no backup is possible until the recovery code is created or entered
+
+	Problem string `json:"problem,omitempty"` // why the backup before closing has failed
 }
 
 // String returns a sentence without a full stop that names the keys, or "" if there are none.
@@ -35,11 +37,21 @@ func (u Unsaved) String() string {
 	return "There is no current backup" + where + " of the " + catalog.Named(u.Keys)
 }
 
+// Finding says, without a full stop, what the backup before closing has not achieved, or "" if it has succeeded.
+func (u Unsaved) Finding() string {
+	switch {
+	case len(u.Keys) == 0:
+		return u.Problem
+	case u.Problem == "":
+		return u.String()
+	}
+	return u.String() + ": " + u.Problem
+}
+
 // Unsaved returns the keys of a slot that a backup of this node would protect better than they are now.
 func (b *Backups) Unsaved(slot string) Unsaved {
-	s := b.h.State()
 	remote := slices.ContainsFunc(b.Runs(), func(r model.BackupRun) bool { return !r.Local })
-	return Unsaved{append([]catalog.Key{}, b.verified().Unsaved(s, b.h.Name(), slot, remote)...), !catalog.Possible(s)}
+	return b.unsaved(b.verified(), b.h.Name(), slot, remote)
 }
 
 // UnsavedOn is Unsaved for any node. Of another node's backups, only what it has reported counts.
@@ -47,9 +59,20 @@ func (b *Backups) UnsavedOn(node, slot string) Unsaved {
 	if node == b.h.Name() {
 		return b.Unsaved(slot)
 	}
+	remote := slices.ContainsFunc(b.h.State().Backup.Runs[node], func(r model.BackupRun) bool { return !r.Local && r.Target != "" })
+	return b.unsaved(catalog.Catalog{}, node, slot, remote)
+}
+
+// unsaved is catalog.Catalog.Unsaved without the keys that a person has accepted.
+func (b *Backups) unsaved(own catalog.Catalog, node, slot string, remote bool) Unsaved {
 	s := b.h.State()
-	remote := slices.ContainsFunc(s.Backup.Runs[node], func(r model.BackupRun) bool { return !r.Local && r.Target != "" })
-	return Unsaved{catalog.Catalog{}.Unsaved(s, node, slot, remote), !catalog.Possible(s)}
+	u := Unsaved{Keys: []catalog.Key{}, NoCode: !catalog.Possible(s)}
+	for _, k := range own.Unsaved(s, node, slot, remote) {
+		if k.Status != catalog.Accepted {
+			u.Keys = append(u.Keys, k)
+		}
+	}
+	return u
 }
 
 // Save returns once no key of a slot is Unsaved. It only brings forward the automatic backup, and reveals nothing, so the
@@ -74,14 +97,14 @@ func (b *Backups) Save(ctx context.Context, actor model.Actor, slot string) erro
 			return acts.Refuse("no backup can be created until a security officer has created or entered the recovery code, " +
 				"under Backups or with \"keyferry backup code\"")
 		case ended:
-			return acts.Refuse("%s. %s", b.failures(), u)
+			return acts.Refuse("%s", b.failures())
 		}
 
 		if ended = b.requestBackups(asked); ended {
 			continue
 		}
 		if retry.Sleep(ctx, minCheckInterval/2) != nil {
-			return acts.Refuse("the backup is not stored yet. %s", u)
+			return acts.Refuse("the backup was not stored in time")
 		}
 	}
 }

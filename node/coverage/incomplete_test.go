@@ -56,7 +56,7 @@ func TestIncomplete(t *testing.T) {
 				t.Errorf("the key %s is %s on node3: %s", k.Key.Label, k.Nodes["node3"], k.Reasons["node3"])
 			}
 
-			r, err := Ready(s, Wanted{Slot: "ca", Label: "new"}, seen, now)
+			r, err := Ready(s, Wanted{Slot: "ca", Label: "new"}, seen, unsaved, now)
 			if sum, tally := Summarize(list), Tally(s, list, now)[0]; err != nil || r.Ready || sum.Everywhere > 0 ||
 				sum.Incomplete != 1 || tally.Ready > 0 || tally.On["node3"][c.want] != 1 {
 				t.Errorf("waiting gives %+v, %v; the summary is %+v, the tally %+v", r, err, sum, tally)

@@ -18,23 +18,25 @@ type Wanted struct {
 	Slot  string
 	Label string // CKA_LABEL
 	ID    string // CKA_ID, hexadecimal
-	Nodes int    // that must have it; 0: as many as the slot asks for
+	Nodes int    // that must have it; 0: as many as the slot asks for. Only 1 does without a second copy
 }
 
 // Readiness says whether a key can be used on enough nodes.
 type Readiness struct {
 	Slot    string   `json:"slot"`
 	Key     KeyName  `json:"key,omitzero"` // zero until a node has a key with that name
-	Ready   bool     `json:"ready"`        // whether at least Wanted nodes have the key, on as many tokens or on all tokens of the slot
+	Ready   bool     `json:"ready"`        // whether at least Wanted nodes have the key, on as many tokens or on all tokens of the slot, and it does not await a backup
 	Wanted  int      `json:"wanted"`       // how many nodes must have it
 	Nodes   []string `json:"nodes"`        // the participating nodes on which it is present
 	Missing []Lack   `json:"missing"`      // the other participating nodes
+
+	AwaitsBackup bool `json:"awaiting_backup,omitempty"` // its slot has only one token, and no backup on another machine has the key yet
 }
 
 // Readinesses says whether several keys can all be used on enough nodes.
 type Readinesses struct {
 	Slot   string      `json:"slot"`
-	Ready  bool        `json:"ready"`  // whether at least Wanted nodes have all keys, on as many tokens or on all tokens of the slot
+	Ready  bool        `json:"ready"`  // whether at least Wanted nodes have all keys, on as many tokens or on all tokens of the slot, and none awaits a backup
 	Wanted int         `json:"wanted"` // how many nodes must have all keys
 	Nodes  []string    `json:"nodes"`  // the participating nodes that have all keys
 	Keys   []Readiness `json:"keys"`   // each key, in the order of the request
@@ -57,13 +59,16 @@ const (
 	WaitShare = 100
 )
 
+// A BackupTest reports whether a current backup on another machine has a key.
+type BackupTest func(s *state.State, slot, fingerprint string) bool
+
 // Ready returns whether a key is on enough nodes and tokens. It is a pure function of the state, the health of the nodes and the time.
-func Ready(s *state.State, w Wanted, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
-	return readiness(s, w, requirementOf(s.Slots[w.Slot], w.Nodes), seen, now)
+func Ready(s *state.State, w Wanted, seen func(string) acts.Seen, saved BackupTest, now time.Time) (Readiness, error) {
+	return readiness(s, w, requirementToWait(s.Slots[w.Slot], w.Nodes), seen, saved, now)
 }
 
 // readiness is Ready for the requirement of w's slot and number of nodes.
-func readiness(s *state.State, w Wanted, required requirement, seen func(string) acts.Seen, now time.Time) (Readiness, error) {
+func readiness(s *state.State, w Wanted, required requirement, seen func(string) acts.Seen, saved BackupTest, now time.Time) (Readiness, error) {
 	slot, ok := s.Slots[w.Slot]
 	switch {
 	case !ok:
@@ -80,9 +85,20 @@ func readiness(s *state.State, w Wanted, required requirement, seen func(string)
 		return r, refuse(model.Invalid, "a key of slot %q can be on 1 to %d nodes, not on %d", w.Slot, len(part), r.Wanted)
 	}
 
+	if err := required.checkParticipants(s, slot); err != nil {
+		return r, err
+	}
+
 	fp, err := named(s.Keys[w.Slot], w)
 	if err != nil {
 		return r, err
+	}
+
+	r.AwaitsBackup = required.backup && (fp == "" || !saved(s, w.Slot, fp))
+	if r.AwaitsBackup {
+		if err := required.checkDestination(s, slot); err != nil {
+			return r, err
+		}
 	}
 
 	if fp == "" {
@@ -106,7 +122,7 @@ func readiness(s *state.State, w Wanted, required requirement, seen func(string)
 		r.Missing = append(r.Missing, Lack{node, c.Reasons[node], c.Lacking[node]})
 	}
 
-	r.Ready = required.metBy(r.Nodes)
+	r.Ready = required.metBy(r.Nodes) && !r.AwaitsBackup
 	return r, nil
 }
 
@@ -133,15 +149,15 @@ func WantedKeys(slot string, labels, ids []string, nodes int) ([]Wanted, error) 
 }
 
 // AllReady is Ready for the keys of WantedKeys, in one state. Only nodes that have all of them count: an application needs them together.
-func AllReady(s *state.State, keys []Wanted, seen func(string) acts.Seen, now time.Time) (Readinesses, error) {
+func AllReady(s *state.State, keys []Wanted, seen func(string) acts.Seen, saved BackupTest, now time.Time) (Readinesses, error) {
 	var all Readinesses
 	var required requirement
 	for i, w := range keys {
 		if i == 0 { // all keys have the same slot and number of nodes
-			required = requirementOf(s.Slots[w.Slot], w.Nodes)
+			required = requirementToWait(s.Slots[w.Slot], w.Nodes)
 		}
 
-		r, err := readiness(s, w, required, seen, now)
+		r, err := readiness(s, w, required, seen, saved, now)
 		if err != nil {
 			return Readinesses{}, err
 		}
@@ -152,9 +168,9 @@ func AllReady(s *state.State, keys []Wanted, seen func(string) acts.Seen, now ti
 		}
 		all.Nodes = slices.DeleteFunc(all.Nodes, func(node string) bool { return !slices.Contains(r.Nodes, node) })
 		all.Keys = append(all.Keys, r)
-		all.Ready = required.metBy(all.Nodes)
 	}
 
+	all.Ready = required.metBy(all.Nodes) && !slices.ContainsFunc(all.Keys, func(r Readiness) bool { return r.AwaitsBackup })
 	return all, nil
 }
 

@@ -37,6 +37,8 @@ func heldBy(nodes map[string][]string) *state.State {
 
 func allAnswer(string) acts.Seen { return acts.Seen{Answers: true} }
 
+func unsaved(*state.State, string, string) bool { return false }
+
 func TestReadiness(t *testing.T) {
 	s := heldBy(map[string][]string{
 		"node1": {"ca 01 f1", "two 02 f2", "two 03 f3", "same 05 f5", "tls 07 f7"},
@@ -69,7 +71,7 @@ func TestReadiness(t *testing.T) {
 			if c.want.Slot == "" {
 				c.want.Slot = "ca"
 			}
-			r, err := Ready(s, c.want, allAnswer, time.Now())
+			r, err := Ready(s, c.want, allAnswer, unsaved, time.Now())
 			if c.says != "" {
 				if err == nil || !strings.Contains(err.Error(), c.says) || !acts.IsRefusal(err) {
 					t.Fatalf("error %v", err)
@@ -94,7 +96,7 @@ func TestReadyNodes(t *testing.T) {
 	seat := s.Slots["ca"].Seats["node2"]
 	seat.State, seat.Reason = model.Down, "waits for its code"
 	s.Slots["ca"].Seats["node2"] = seat
-	r, err := Ready(s, Wanted{Slot: "ca", Label: "ca", Nodes: 2}, func(n string) acts.Seen { return acts.Seen{Answers: n != "node3"} }, time.Now())
+	r, err := Ready(s, Wanted{Slot: "ca", Label: "ca", Nodes: 2}, func(n string) acts.Seen { return acts.Seen{Answers: n != "node3"} }, unsaved, time.Now())
 	if err != nil || r.Ready || fmt.Sprint(r.Nodes) != "[node1]" || len(r.Missing) != 2 || !strings.Contains(r.Missing[0].Reason, "waits for its code") ||
 		!strings.Contains(r.Missing[1].Reason, "is offline") {
 		t.Errorf("%+v, %v", r, err)
@@ -114,13 +116,14 @@ func TestReadyByPolicy(t *testing.T) {
 		part   int
 	}{
 		{model.SyncPolicy{}, 0, false, 3}, {model.SyncPolicy{Ready: 2}, 0, true, 3}, {model.SyncPolicy{Ready: 2}, 3, false, 3},
-		{model.SyncPolicy{Nodes: []string{"node1", "node2"}}, 0, true, 2}, {model.SyncPolicy{Nodes: []string{"node1", "node3"}, Ready: 1}, 0, true, 2},
+		{model.SyncPolicy{Nodes: []string{"node1", "node2"}}, 0, true, 2}, {model.SyncPolicy{Nodes: []string{"node1", "node3"}, Ready: 1}, 0, false, 2},
+		{model.SyncPolicy{Nodes: []string{"node1", "node3"}}, 1, true, 2}, {model.SyncPolicy{Ready: 1}, 0, true, 3},
 		{model.SyncPolicy{Ready: 7}, 0, false, 3}, // of nodes that have left since
 	} {
 		slot := s.Slots["ca"]
 		slot.Sync = c.policy
 		s.Slots["ca"] = slot
-		if r, err := Ready(s, Wanted{Slot: "ca", Label: "ca", Nodes: c.nodes}, allAnswer, time.Now()); err != nil || r.Ready != c.ready ||
+		if r, err := Ready(s, Wanted{Slot: "ca", Label: "ca", Nodes: c.nodes}, allAnswer, unsaved, time.Now()); err != nil || r.Ready != c.ready ||
 			len(r.Nodes)+len(r.Missing) != c.part {
 			t.Errorf("%+v, %d nodes: %+v, %v", c.policy, c.nodes, r, err)
 		}
@@ -150,7 +153,7 @@ func TestAllReady(t *testing.T) {
 		var all Readinesses
 		keys, err := WantedKeys("ca", c.labels, c.ids, c.nodes)
 		if err == nil {
-			all, err = AllReady(s, keys, allAnswer, time.Now())
+			all, err = AllReady(s, keys, allAnswer, unsaved, time.Now())
 		}
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) || all.Ready != c.ready || err == nil && len(all.Keys) != 2 {
 			t.Errorf("%+v: %+v, %v", c, all, err)

@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -16,6 +17,8 @@ func keyOn(nodes string) map[string][]string {
 	}
 	return held
 }
+
+func saved(*state.State, string, string) bool { return true }
 
 // Nodes that see one token have one copy of a key, both for those who wait and in the metrics.
 func TestReadyCountsTokens(t *testing.T) {
@@ -35,12 +38,12 @@ func TestReadyCountsTokens(t *testing.T) {
 		"one token that its HSM replicates": {clustered(model.ByDevice, keyOn("node1 node2"), "7", "7", "7"), 2, true},
 	} {
 		wanted := Wanted{Slot: "ca", Label: "ca", Nodes: c.nodes}
-		one, err := Ready(c.state, wanted, allAnswer, moment)
+		one, err := Ready(c.state, wanted, allAnswer, saved, moment)
 		if err != nil || one.Ready != c.ready {
 			t.Errorf("%s: %+v, %v", name, one, err)
 		}
 
-		all, err := AllReady(c.state, []Wanted{wanted, wanted}, allAnswer, moment)
+		all, err := AllReady(c.state, []Wanted{wanted, wanted}, allAnswer, saved, moment)
 		if err != nil || all.Ready != c.ready {
 			t.Errorf("%s: several keys: %+v, %v", name, all, err)
 		}
@@ -51,6 +54,47 @@ func TestReadyCountsTokens(t *testing.T) {
 		tally := Tally(c.state, Of(c.state, allAnswer, moment), moment)[0]
 		if (tally.Ready == 1) != c.ready {
 			t.Errorf("%s: %+v", name, tally)
+		}
+	}
+}
+
+func TestReadyNeedsASecondCopy(t *testing.T) {
+	onlyOnNode1 := func() *state.State {
+		s := heldBy(keyOn("node1"))
+		maps.DeleteFunc(s.Slots["ca"].Seats, func(node string, _ model.Seat) bool { return node != "node1" })
+		return s
+	}
+	alone := func() *state.State {
+		s := onlyOnNode1()
+		s.Nodes = map[string]model.Node{"node1": s.Nodes["node1"]}
+		return s
+	}
+	oneToken := func() *state.State { return seeing(heldBy(keyOn("node1 node2 node3")), "node1 node2 node3") }
+	withDestination := func(s *state.State) *state.State {
+		s.Backup.Runs = map[string][]model.BackupRun{"node1": {{Target: "nas"}}}
+		return s
+	}
+
+	for name, c := range map[string]struct {
+		state   *state.State
+		nodes   int
+		backup  BackupTest
+		ready   bool
+		refusal string
+	}{
+		"a slot on one of three nodes":   {onlyOnNode1(), 0, saved, false, "stay on node1 alone"},
+		"one copy is said to be enough":  {onlyOnNode1(), 1, unsaved, true, ""},
+		"one node without a destination": {alone(), 0, unsaved, false, "--nodes 1"},
+		"one node before its backup":     {withDestination(alone()), 0, unsaved, false, ""},
+		"one node after its backup":      {withDestination(alone()), 0, saved, true, ""},
+		"one node with a carried backup": {alone(), 0, saved, true, ""},
+		"three nodes with one token":     {oneToken(), 0, unsaved, false, "only one token"},
+		"likewise if two are asked for":  {oneToken(), 2, unsaved, false, "only one token"},
+		"one token and a backup":         {withDestination(oneToken()), 0, saved, true, ""},
+	} {
+		all, err := AllReady(c.state, []Wanted{{Slot: "ca", Label: "ca", Nodes: c.nodes}}, allAnswer, c.backup, moment)
+		if all.Ready != c.ready || (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
+			t.Errorf("%s: %+v, %v", name, all, err)
 		}
 	}
 }

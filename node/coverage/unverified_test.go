@@ -51,7 +51,7 @@ func TestMatchByName(t *testing.T) {
 		s := withKey(model.ByHand, c.first, c.second)
 		now := time.Now()
 		list := Of(s, allAnswer, now)
-		ready, err := Ready(s, Wanted{Slot: "ca", Label: "pq", Nodes: 2}, allAnswer, now)
+		ready, err := Ready(s, Wanted{Slot: "ca", Label: "pq", Nodes: 2}, allAnswer, unsaved, now)
 		if err != nil || !slices.Equal(ready.Nodes, c.present) || ready.Ready != (c.last == nil) {
 			t.Errorf("%s: ready: %+v, %v", name, ready, err)
 		}

@@ -168,6 +168,11 @@ func (k *Keys) Ready(ctx context.Context, w coverage.Wanted, wait time.Duration)
 	return all.Keys[0], err
 }
 
+// backedUp is a coverage.BackupTest.
+func backedUp(s *state.State, slot, fingerprint string) bool {
+	return catalog.OfKey(s, slot, fingerprint).Status == catalog.Good
+}
+
 // namesOf returns the labels and IDs of wanted keys.
 func namesOf(keys []coverage.Wanted) (names hsm.Names) {
 	for _, k := range keys {
@@ -183,7 +188,7 @@ func namesOf(keys []coverage.Wanted) (names hsm.Names) {
 
 // AllReady is Ready for several keys of one slot.
 func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.Duration) (coverage.Readinesses, error) {
-	w, err := coverage.AllReady(k.h.State(), keys, k.seen, k.h.Now())
+	w, err := coverage.AllReady(k.h.State(), keys, k.seen, backedUp, k.h.Now())
 	if err != nil {
 		return w, err
 	}
@@ -210,7 +215,7 @@ func (k *Keys) AllReady(ctx context.Context, keys []coverage.Wanted, wait time.D
 		state, changed := k.h.Cluster.Watch()
 		began := time.Now()
 
-		r, err := coverage.AllReady(state, keys, k.seen, k.h.Now())
+		r, err := coverage.AllReady(state, keys, k.seen, backedUp, k.h.Now())
 		switch {
 		case err != nil || r.Ready:
 			return r, err

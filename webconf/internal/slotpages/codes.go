@@ -62,17 +62,12 @@ func (v *SlotActionView) findUnsaved(on func(node, slot string) backups.Unsaved)
 
 func deactivateSlot(c *base.Call) error {
 	return slotForm{name: "deactivate"}.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
-		backUp := f.Has("backup", "yes")
-		if backUp {
-			c.ExtendDeadline(base.UploadTime)
-		}
-		u, err := c.Member.Deactivate(ctx, c.Caller(), label, backUp)
+		c.ExtendDeadline(base.UploadTime)
+		u, err := c.Member.Deactivate(ctx, c.Caller(), label, f.Has("backup", "no"))
+
 		done := fmt.Sprintf("Slot %s has been deactivated on %s. It stays closed until somebody enters its authentication code.", label, c.Member.Name())
-		switch {
-		case len(u.Keys) > 0:
-			done += " " + u.String() + "."
-		case backUp:
-			done = "The backup is stored. " + done
+		if finding := u.Finding(); finding != "" {
+			done += " " + words.Sentence(finding)
 		}
 		return done, err
 	})

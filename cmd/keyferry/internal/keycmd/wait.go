@@ -28,10 +28,13 @@ func WaitCommand(a *base.App) *cobra.Command {
 		Use:   "wait SLOT (KEY... | --id HEX)",
 		Short: "Wait until keys can be used on several nodes",
 		Long: `Wait until keys are on enough nodes and their slot is active there, so that an application does not
-use a key that could be lost with a single HSM. The keys need not exist yet.
+use a key that could be lost with a single machine. The keys need not exist yet.
 
 Nodes that see the same token, as in a network HSM, have only one copy. So the keys must also be on
 as many different tokens as nodes are required, or on all tokens if the slot has fewer.
+
+Each key needs a second copy, unless you give --nodes 1. If the cluster has only one node, or all
+nodes see the same token, that copy is a backup on another machine.
 
 Name each key by its label, or with --id. If you give both, the first label belongs to the first ID,
 and so on. Only nodes that have all keys count.
@@ -39,7 +42,7 @@ and so on. Only nodes that have all keys count.
 Exit status:
   0  the keys are ready
   3  the time is over; standard error says which nodes lack which key, and why
-  1  the slot does not exist or has too few nodes, or several keys have the same name`,
+  1  the slot does not exist, has too few nodes or can get no second copy, or several keys have the same name`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			for i := range ids {
@@ -73,7 +76,7 @@ Exit status:
 	c.Flags().StringArrayVar(&labels, "label", nil, "`label` of a key (CKA_LABEL); can be repeated")
 	c.Flags().Var(c.Flag("label").Value, "key", "the same as --label")
 	c.Flags().StringArrayVar(&ids, "id", nil, "`ID` of a key (CKA_ID), hexadecimal; can be repeated")
-	c.Flags().IntVar(&nodes, "nodes", 0, "on how `many` nodes (default: as the synchronization settings say, or all)")
+	c.Flags().IntVar(&nodes, "nodes", 0, "on how `many` nodes (default: as the synchronization settings say, or all); 1 accepts a single copy")
 	c.Flags().DurationVar(&timeout, "timeout", time.Minute, "how `long` to wait; 0: check once")
 	return c
 }
@@ -128,18 +131,24 @@ func reportKeys(a *base.App, all coverage.Readinesses, keys []coverage.Wanted, t
 		for _, l := range r.Missing {
 			lacks = append(lacks, name(i)+" on "+l.Node+": "+l.Reason)
 		}
+		if r.AwaitsBackup {
+			lacks = append(lacks, name(i)+": no backup on another machine has it yet")
+		}
 	}
 
 	where := fmt.Sprintf("%d of the required %s", len(all.Nodes), base.Count(all.Wanted, "node"))
 	if len(all.Nodes) >= all.Wanted {
-		where = tooFewTokens(all.Nodes)
+		where = tooFewTokens(all.Nodes, slices.ContainsFunc(all.Keys, func(r coverage.Readiness) bool { return r.AwaitsBackup }))
 	}
 	return base.WithStatus(base.ExitNo, errors.New(base.Printable(fmt.Sprintf("after %s, the %d keys are together on %s. %s",
 		timeout, len(keys), where, strings.Join(lacks, "; ")))))
 }
 
 // tooFewTokens describes nodes that are enough in number, but do not have enough tokens between them.
-func tooFewTokens(nodes []string) string {
+func tooFewTokens(nodes []string, awaitsBackup bool) string {
+	if awaitsBackup {
+		return "only one token"
+	}
 	return base.Count(len(nodes), "node") + ", but on too few tokens, because nodes that may see the same token count as one"
 }
 
@@ -162,10 +171,13 @@ func lackWords(r coverage.Readiness, timeout time.Duration) string {
 	for _, l := range r.Missing {
 		lacks = append(lacks, l.Node+": "+l.Reason)
 	}
+	if r.AwaitsBackup {
+		lacks = append(lacks, `No backup on another machine has it yet: see "keyferry backup coverage"`)
+	}
 
 	where := fmt.Sprintf("%s, but %d are required", base.Count(len(r.Nodes), "node"), r.Wanted)
 	if len(r.Nodes) >= r.Wanted {
-		where = tooFewTokens(r.Nodes)
+		where = tooFewTokens(r.Nodes, r.AwaitsBackup)
 	}
 	return base.Printable(fmt.Sprintf("after %s, the key %s is on %s. %s",
 		base.Period(timeout), cmp.Or(r.Key.Label, r.Key.ID), where, strings.Join(lacks, "; ")))
