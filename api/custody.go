@@ -42,11 +42,13 @@ var SetCustody = declare[Custody](Spec{
 // SetCustodyRequest is the request of SetCustody.
 type SetCustodyRequest struct {
 	SlotRef
-	Threshold int      `json:"threshold"`        // How many custodians are needed to activate the slot.
-	Holders   []string `json:"holders"`          // The accounts of the custodians. Each must have a smart card or a custodian passphrase. A card is preferred.
-	Nodes     []string `json:"nodes,omitzero"`   // The nodes whose tokens take the new code. The default is all that have the slot.
-	Cards     *bool    `json:"cards,omitzero"`   // Whether each custodian needs a smart card. Then one can be enough. The default is to keep that as it is.
-	Replace   bool     `json:"replace,omitzero"` // Keep the code and the nodes, and ask the current custodians to agree that these replace them.
+	// How many custodians are needed to activate the slot. The default is as many as before, and at least 2; it must be fewer than all.
+	Threshold int `json:"threshold,omitzero"`
+
+	Holders []string `json:"holders"`          // The accounts of the custodians. Each must have a smart card or a custodian passphrase. A card is preferred.
+	Nodes   []string `json:"nodes,omitzero"`   // The nodes whose tokens take the new code. The default is all that have the slot.
+	Cards   *bool    `json:"cards,omitzero"`   // Whether each custodian needs a smart card. Then one can be enough. The default is to keep that as it is.
+	Replace bool     `json:"replace,omitzero"` // Keep the code and the nodes, and ask the current custodians to agree that these replace them.
 }
 
 // PrepareCustody gives this node the current code of a manual slot, so that the code of its new custodians

@@ -27,10 +27,28 @@ import (
 // NewCustody names the custodians who will hold the shares of a slot's code.
 type NewCustody struct {
 	Slot      string   `json:"slot"`
-	Threshold int      `json:"threshold"`
+	Threshold int      `json:"threshold"` // 0: see withThreshold
 	Holders   []string `json:"holders"`
 	Nodes     []string `json:"nodes,omitempty"` // whose tokens take their code from the shares; empty: all that have the slot
 	Cards     bool     `json:"cards,omitempty"` // every custodian needs a smart card
+}
+
+// usualThreshold is how many of the first custodians of a slot are needed by default.
+const usualThreshold = 2
+
+// withThreshold returns n with the default threshold if it has none: that of the current split, but never one that a single custodian
+// reaches. It refuses a default that would not survive the loss of one custodian.
+func (n NewCustody) withThreshold(current model.Split) (NewCustody, error) {
+	if n.Threshold != 0 {
+		return n, nil
+	}
+
+	n.Threshold = max(current.Threshold, usualThreshold)
+	if n.Threshold == len(n.Holders) {
+		return n, acts.Refuse("by default, %d custodians are needed. Name at least %d, so that one lost passphrase or card does not close the slot "+
+			"for good, or say how many are needed (--threshold)", n.Threshold, n.Threshold+1)
+	}
+	return n, nil
 }
 
 // Publish splits a new code for a slot and publishes it. No token has it yet: each takes it once enough of
@@ -42,6 +60,12 @@ func (c *Custody) Publish(ctx context.Context, caller callers.Caller, n NewCusto
 		return acts.Refusing(&model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no slot %q", n.Slot)})
 	}
 	if err := state.Authorize(s, caller.Actor, c.h.Name(), model.MayManageCodes, n.Slot); err != nil {
+		return err
+	}
+
+	newest, _ := slot.Newest()
+	n, err := n.withThreshold(newest)
+	if err != nil {
 		return err
 	}
 	if len(n.Nodes) == 0 {
@@ -59,7 +83,6 @@ func (c *Custody) Publish(ctx context.Context, caller callers.Caller, n NewCusto
 		}
 	}
 
-	newest, _ := slot.Newest()
 	secret, err := newSecret()
 	if err != nil {
 		return err
@@ -286,6 +309,11 @@ func (c *Custody) Replace(ctx context.Context, caller callers.Caller, n NewCusto
 	if n.Cards && !p.Cards {
 		return "", acts.Refuse("slot %q needs a new authentication code to require smart cards: "+
 			"its current code could still be found by guessing passphrases", n.Slot)
+	}
+
+	n, err := n.withThreshold(p)
+	if err != nil {
+		return "", err
 	}
 
 	n.Nodes = p.Nodes

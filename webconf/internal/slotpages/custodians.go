@@ -111,7 +111,7 @@ func showCustody(c *base.Call, label string, f *base.Form) error {
 	v.Prepare.choose(c, "prepare")
 	v.Leave.choose(c, "leave")
 	if f == nil {
-		f = base.NewForm("custody", map[string]string{"threshold": strconv.Itoa(cmp.Or(v.Newest.Threshold, 2)), "what": "replace"})
+		f = base.NewForm("custody", map[string]string{"what": "replace"})
 		if v.Newest.Cards {
 			f.Values.Set("cards", "yes")
 		}
@@ -202,7 +202,7 @@ func custodyForm(c *base.Call, name string, secret []string, act func(context.Co
 // setCustody publishes a new code for custodians, or asks those there are to let others take their place.
 func setCustody(c *base.Call) error {
 	return custodyForm(c, "custody", nil, func(ctx context.Context, label string, f *base.Form) (string, error) {
-		threshold, err := strconv.Atoi(f.Text("threshold"))
+		threshold, err := strconv.Atoi(cmp.Or(f.Text("threshold"), "0"))
 		if err != nil {
 			f.Fail("threshold", "Enter how many custodians are needed to activate the slot.")
 			return "", nil
@@ -214,9 +214,6 @@ func setCustody(c *base.Call) error {
 				return "", nil
 			}
 			_, err := c.Member.Custody.Replace(ctx, c.Caller(), n)
-			if err == nil && threshold == len(n.Holders) { // the page still shows the current ones
-				c.Warn("After this change: " + words.AllNeeded)
-			}
 			return "The current custodians have been asked. The change takes effect once enough of them have agreed under “Slots”, within an hour.", err
 		}
 		return "The custodians have been set. Each token gets its new authentication code once enough of them have taken part under “Slots”.",

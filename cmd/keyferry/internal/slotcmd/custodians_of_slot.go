@@ -11,7 +11,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/slots"
-	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -52,7 +51,7 @@ slots contribute" or under "Slots" in WebConf. If the slot has custodians alread
 take part, too. For a slot in manual or stored mode, enter the current code after this command, and
 before the custodians take part: "keyferry slots prepare SLOT --node all".
 
-Name more holders than --threshold: if all are needed, one lost passphrase or card closes the slot for good.
+If all of them are to be needed, give --threshold: one lost passphrase or card then closes the slot for good.
 
 --cards requires a smart card of each custodian; then one custodian can be enough.
 --replace keeps the code: the current custodians have to agree that these people replace them.
@@ -70,14 +69,14 @@ Name more holders than --threshold: if all are needed, one lost passphrase or ca
 			if q.SlotRef = base.SlotRef(args); c.Flags().Changed("cards") {
 				q.Cards = &cards
 			}
-			if q.Threshold == len(q.Holders) {
-				fmt.Fprintln(a.Err, "Warning:", words.AllNeeded)
+			if !c.Flags().Changed("threshold") { // the node decides
+				q.Threshold = 0
 			}
 			state, err := api.SetCustody.Call(c.Context(), a.Client(), q)
 			return showCustody(a, state, err)
 		},
 	}
-	c.Flags().IntVar(&q.Threshold, "threshold", 2, "how `many` of them are needed")
+	c.Flags().IntVar(&q.Threshold, "threshold", 2, "how `many` of them are needed; without it, a slot keeps a higher number")
 	c.Flags().StringSliceVar(&q.Holders, "holders", nil, "`accounts` of the custodians, separated by commas")
 	c.Flags().StringSliceVar(&q.Nodes, "node", nil, "only these `nodes` get the new code (default: all with the slot)")
 	c.Flags().BoolVar(&cards, "cards", false, "require smart cards; a slot keeps this until --cards=false")
@@ -90,7 +89,7 @@ Name more holders than --threshold: if all are needed, one lost passphrase or ca
 func leaveShared(ctx context.Context, a *base.App, label, mode string) (err error) {
 	q := api.LeaveCustodyRequest{SlotRef: api.SlotRef{Slot: label}, Mode: mode}
 	if mode == model.Manual {
-		if q.New, err = a.NewCode("New authentication code"); err != nil {
+		if q.New, err = a.NewSecret("New authentication code"); err != nil {
 			return err
 		}
 	}
