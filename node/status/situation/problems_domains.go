@@ -1,7 +1,10 @@
 package situation
 
 import (
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/domains"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -21,12 +24,21 @@ var (
 		Says:   "The key domain of slot {subject} does not protect all private keys on {node}.",
 		plural: "The key domains of {subjects} do not protect all private keys on {nodes}.",
 		remedy: "The node protects new keys within seconds. If this stays, its log names the key: replace it with one that has CKA_WRAP_WITH_TRUSTED."})
+
+	codeTakesCAKeys = define(Kind{Code: "code_takes_ca_keys", severity: Info, Plain: true,
+		Says:   "The people or programs that have the authentication code of slot {subject} can take its CA keys.",
+		plural: "The people or programs that have the authentication codes of {subjects} can take their CA keys.",
+		remedy: "Give the slot a key domain: on its page, or with keyferry domains create. If its HSMs cannot keep one, " +
+			"keyferry slots sync --non-extractable protects the keys, but later nodes then get them only from a backup."})
 )
 
 // domainProblems reports the tokens and keys that a key domain does not protect, and domains that cannot be restored.
 func (v *Situation) domainProblems() (list []Problem) {
 	for _, label := range v.State.Labels() {
 		if v.State.Labeled(label).Domain.ID == "" {
+			if codeTakesCAKey(v.State, label) {
+				list = append(list, codeTakesCAKeys.problem("", label).withLink(paths.Domain(label), "Create key domain"))
+			}
 			continue
 		}
 
@@ -50,4 +62,28 @@ func (v *Situation) domainProblems() (list []Problem) {
 	}
 
 	return list
+}
+
+// codeTakesCAKey reports whether a slot without a key domain has an extractable CA key in a token whose code a person or program knows.
+// Both repairs need a recovery code, whose absence has an alert of its own.
+func codeTakesCAKey(s *state.State, label string) bool {
+	slot := s.Slots[label]
+	if slot.Sync.Seal || len(s.Backup.KeyLock()) == 0 {
+		return false
+	}
+
+	for node, seat := range slot.Seats {
+		known := seat.Mode == model.Manual || seat.Adopted || len(slots.AppsOf(s, label, node)) > 0
+		if !known {
+			continue
+		}
+
+		keys := s.Keys[label][node].List()
+		for fp := range keys.Fingerprints() {
+			if use, _ := keys.Use(fp); use == model.UseCA && keys.Get(fp).Extractable {
+				return true
+			}
+		}
+	}
+	return false
 }
