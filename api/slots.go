@@ -25,8 +25,8 @@ type ListSlotsResponse struct {
 	Offline []string `json:"offline_nodes,omitempty"`
 }
 
-// PreviewSlot returns what would come back if a slot were created on this node: a token that was
-// removed, with its mode and the synchronization of its slot. It changes nothing.
+// PreviewSlot returns the nodes and settings that CreateSlot would choose, and what would come back: a token
+// that was removed, with its mode and the synchronization of its slot. It changes nothing.
 var PreviewSlot = declare[slots.Return](Spec{
 	Name: "PreviewSlot", Summary: "Preview the creation of a slot",
 	Method: get, Path: "/new-slot", May: model.MayManageSlots, Reach: Network,
@@ -48,18 +48,21 @@ var InspectToken = declare[slots.Inspection](Spec{
 	Method: post, Path: "/new-slot/inspect", May: model.MayManageSlots, Reach: Network,
 }, slots.ExistingToken{Label: "LegacyCA", Serial: "453cf2bfe294c9ec", Code: []byte("example-code")})
 
-// CreateSlot gives this node a token in a slot: a new one, or the existing one that serial names.
-// Call it on each node that is to have the slot.
+// CreateSlot creates a slot on all nodes, or on those in nodes. On a node that lacks an existing slot, it
+// adds that node. The token of this node is a new one, or the existing one that serial names.
+//
+// The response describes the token of this node. If another node is offline or fails, the error names it,
+// and the other tokens stay. A call that another node has passed on creates only one token.
 //
 // The mode is "generated", "manual" or "kept". All but a new token in generated mode need the code,
 // in base64. If the request must be confirmed, the error lists the fields to set.
 //
 // While the call runs, a job of the kind "create" shows its progress, except on a software token.
 var CreateSlot = declare[CreateSlotResponse](Spec{
-	Name: "CreateSlot", Summary: "Create a slot on this node",
+	Name: "CreateSlot", Summary: "Create a slot",
 	Method: post, Path: "/slots", May: model.MayManageSlots, Reach: Network,
 	Risky: []string{"slots create"},
-}, slots.NewSlot{Label: "payments", Mode: model.Generated})
+}, slots.Request{NewSlot: slots.NewSlot{Label: "payments"}, For: "servers"})
 
 // CreateSlotResponse is the response of CreateSlot.
 type CreateSlotResponse struct {

@@ -41,20 +41,11 @@ func relay(c *call) error {
 	}
 	defer clear(body) // it may contain codes
 
-	if !c.m.Peers.AnswersNow(c.ctx, node) {
-		return relayError(node, forward.ErrOffline)
-	}
-
-	c.extendDeadline(relayTimeout)
 	q := forward.Request{Method: req.Method, URI: uri, ContentType: req.Header.Get("Content-Type"), Caller: &c.actor}
-	answer, file, err := c.m.Forward.Send(c.ctx, node, q, bytes.NewReader(body))
+	answer, err := c.passOn(node, q, body)
 	switch {
 	case err != nil:
-		return relayError(node, err)
-	case file != nil:
-		return relayError(node, errors.Join(forward.ErrLost, file.Close()))
-	case answer.Uncertain, answer.JSON == nil:
-		return relayError(node, forward.ErrLost)
+		return err
 	case answer.Status == http.StatusNoContent:
 		return c.http.NoContent(answer.Status)
 	case answer.Status != http.StatusOK && answer.Status != http.StatusAccepted && (answer.Status < 400 || answer.Status > 599):
@@ -62,6 +53,25 @@ func relay(c *call) error {
 	}
 
 	return c.http.JSONBlob(answer.Status, answer.JSON)
+}
+
+// passOn sends a call to another node, and returns its answer, which has JSON.
+func (c *call) passOn(node string, q forward.Request, body []byte) (forward.Answer, error) {
+	if !c.m.Peers.AnswersNow(c.ctx, node) {
+		return forward.Answer{}, relayError(node, forward.ErrOffline)
+	}
+
+	c.extendDeadline(relayTimeout)
+	answer, file, err := c.m.Forward.Send(c.ctx, node, q, bytes.NewReader(body))
+	switch {
+	case err != nil:
+		return forward.Answer{}, relayError(node, err)
+	case file != nil:
+		return forward.Answer{}, relayError(node, errors.Join(forward.ErrLost, file.Close()))
+	case answer.Uncertain, answer.JSON == nil:
+		return forward.Answer{}, relayError(node, forward.ErrLost)
+	}
+	return answer, nil
 }
 
 func relayError(node string, err error) error {

@@ -5,11 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -95,46 +93,11 @@ func withoutShares(splits []model.Split) []model.Split {
 	return splits
 }
 
-func previewSlot(c *call, q api.PreviewSlotRequest) (slots.Return, error) {
-	if err := c.authorize(model.MayManageSlots, cmp.Or(strings.TrimSpace(q.Label), model.AnySlot)); err != nil {
-		return slots.Return{}, err
-	}
-	n := slots.NewSlot{Label: q.Label, Module: q.Module, Serial: q.Serial}
-	back := c.m.Slots.Return(c.ctx, n)
-	if q.For == "" {
-		return back, nil
-	}
-	proposal, err := c.m.ProposeSlot(c.ctx, c.actor, q.For, n)
-	back.Proposal = &proposal
-	return back, err
-}
-
 func inspectToken(c *call, t slots.ExistingToken) (slots.Inspection, error) {
 	if err := c.authorize(model.MayManageSlots, strings.TrimSpace(t.Label)); err != nil {
 		return slots.Inspection{}, err
 	}
 	return c.m.Slots.Inspect(c.ctx, c.caller(), t)
-}
-
-func createSlot(c *call, n slots.NewSlot) (api.CreateSlotResponse, error) {
-	if err := httpserve.CheckNewLabel(c.http, n.Label); err != nil {
-		return api.CreateSlotResponse{}, err
-	}
-
-	n.Label = strings.TrimSpace(n.Label)
-	if err := c.authorize(model.MayManageSlots, n.Label); err != nil {
-		return api.CreateSlotResponse{}, err
-	}
-	if n.Serial == "" && !c.m.Slots.Return(c.ctx, n).KeepsCode { // for an existing token, the default depends on its keys
-		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.m.State(), n.Label))
-	}
-
-	v, err := c.slotAfter(n.Label, c.m.Slots.Create(c.ctx, c.caller(), n))
-	if err != nil {
-		return api.CreateSlotResponse{}, err
-	}
-	return api.CreateSlotResponse{View: v, Resumed: slots.Resumed(c.m.State(), n.Label, c.m.Name()),
-		Domain: slots.InDomain(c.m.State(), n.Label, c.m.Name(), time.Now())}, nil
 }
 
 // slotAfter returns a slot of this node after an action on it, or the error of that action.

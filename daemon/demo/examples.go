@@ -177,7 +177,8 @@ func (c *Cluster) createDomain(ctx context.Context) error {
 			return err
 		}
 		if len(v.Needs) == 0 {
-			_, err = api.CreateSlot.Call(ctx, n.api.api, slots.NewSlot{Label: DomainSlot, Mode: model.Generated, Sync: c.opts.Sync, Domain: true})
+			slot := slots.NewSlot{Label: DomainSlot, Mode: model.Generated, Sync: c.opts.Sync}
+			_, err = api.CreateSlot.Call(ctx, n.api.api, slots.Request{NewSlot: slot, WithDomain: new(true)})
 		}
 		if v.Needs[domains.Join].Code { // after an interruption
 			_, err = api.HoldCeremony.Call(ctx, n.api.api, api.CeremonyRequest{

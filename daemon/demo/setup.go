@@ -80,7 +80,8 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 			var err error
 			switch {
 			case !ok:
-				_, err = api.CreateSlot.Call(ctx, n.api.api, s)
+				// The visitor creates the recovery code, and tries exports and escrow on these slots.
+				_, err = api.CreateSlot.Call(ctx, n.api.api, slots.Request{NewSlot: s, OnlyHere: true, NoBackup: true, WithDomain: new(false)})
 			case v.State == model.Active:
 			case v.Mode == model.Manual && s.Label == ManualSlot:
 				_, err = api.ActivateSlot.Call(ctx, n.api.api, api.CodeRequest{SlotRef: api.SlotRef{Slot: s.Label}, Code: []byte(c.saved.PIN)})

@@ -25,6 +25,10 @@ type Domains interface {
 	Enter(ctx context.Context, caller callers.Caller, slot string, officer []byte) error
 }
 
+// withoutDomain is the choice that PKCS#11 forces on an HSM that cannot keep a key domain.
+const withoutDomain = "Choose another module, or one of two other ways. With --non-extractable, the code cannot take a key once it is copied and " +
+	"backed up, but later nodes get it only from that backup. With --domain=false, keys can always be copied, also by anyone who has the code."
+
 // planDomain marks the act create if its new token is to be in a key domain, and refuses a domain that the token cannot have. back
 // says that the token is a removed one whose code only the node knows.
 func (s *Slots) planDomain(ctx context.Context, create *commands.BeginAct, mod *hsm.Module, n NewSlot, back bool) error {
@@ -37,14 +41,14 @@ func (s *Slots) planDomain(ctx context.Context, create *commands.BeginAct, mod *
 
 	switch {
 	case obstacle != "":
-		return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. Choose another module, or no key domain. "+
-			"If you have changed the settings of the HSM, run \"keyferry slots test\" on one of its slots first", n.Label, obstacle)
+		return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. %s "+
+			"If you have changed the settings of the HSM, run \"keyferry slots test\" on one of its slots first", n.Label, obstacle, withoutDomain)
 	case n.Serial == "" && !back && (has || n.Domain):
 		create.Domain = true
 		create.Detail += ", in a key domain"
 	case n.Domain && !has && back:
-		return acts.Refuse("the earlier token of slot %q is still in the HSM, and nobody has its SO PIN. If other nodes or a backup have all its keys, "+
-			"delete it with the HSM's tools, and try again", n.Label)
+		return acts.Refuse("the earlier token of slot %q is still in the HSM: take it back with --domain=false, "+
+			"then run \"keyferry domains create\"", n.Label)
 	case n.Domain && !has:
 		return acts.Refuse("an existing token needs its SO PIN for a key domain: create slot %q without one, then run \"keyferry domains create\"", n.Label)
 	}
@@ -78,8 +82,8 @@ func (s *Slots) undoWithoutDomain(ctx context.Context, caller callers.Caller, mo
 	if err != nil {
 		return fmt.Errorf("%w. The module cannot keep a domain: %s. Removing the slot again has failed: %v", failure, obstacle, err)
 	}
-	return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. Choose another module, or no key domain. "+
-		"The test needed the token %s, which stays in the HSM without keys", label, obstacle, left.Serial)
+	return acts.Refuse("slot %q was not created, because it cannot have a key domain: %s. %s "+
+		"The test needed the token %s, which stays in the HSM without keys", label, obstacle, withoutDomain, left.Serial)
 }
 
 // newOfficer returns the SO PIN for a new token. If the token is for a key domain, it also puts the encrypted PIN into rec.

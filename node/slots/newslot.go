@@ -25,13 +25,14 @@ import (
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 )
 
-// NewSlot says which slot to create on this node.
+// NewSlot says which token this node gets in a slot. A Request adds the defaults.
 type NewSlot struct {
 	Label  string `json:"label"`            // the label of the slot, up to 32 bytes; required
 	Module string `json:"module,omitempty"` // the PKCS#11 module; by default that of the token that comes back or was lost in a restore, or the first one
-	// Mode is required. It says who has the code: only the node (model.Generated), only users (model.Manual), or both ("kept", for
-	// an existing token, or for a new one in a slot that has such a token).
-	Mode   string `json:"mode"`
+	// Mode says who has the code: only the node (model.Generated), only users (model.Manual), or both ("kept", for an existing token, or
+	// for a new one in a slot that has such a token). In the API, the default is that of the other nodes, or else generated mode for a
+	// new token and manual mode for an existing one.
+	Mode   string `json:"mode,omitempty"`
 	Code   []byte `json:"code,omitempty"`   // the code of a new token in manual or stored mode, or the current code of an existing token
 	Serial string `json:"serial,omitempty"` // the serial number of an existing token to use; by default a new one is created
 	// OrNew creates a token with the same code if another node has taken over the token that Serial names, and this node's HSM does not
@@ -44,7 +45,9 @@ type NewSlot struct {
 
 	// Domain gives the slot a key domain, in which its code can use private keys but not take them. It needs a new token, and a recovery
 	// code. A slot that has a domain always creates its tokens for that.
-	Domain bool `json:"domain,omitempty"`
+	Domain bool `json:"-"`
+	// DomainNodes may take the key of a new domain without the recovery code. If it is nil, all members may.
+	DomainNodes []string `json:"-"`
 
 	// Uses are the allowed purposes, if this creates the slot; otherwise they are ignored. Setting them needs a security officer.
 	Uses []string `json:"uses,omitempty"`
@@ -108,9 +111,8 @@ func checkMode(slot model.Slot, n NewSlot) error {
 	return acts.Refuse("a slot's mode is %q, %q or %q, not %q", model.Generated, model.Manual, Kept, acts.Clipped(mode))
 }
 
-// Create gives this node a token in a slot: a new one, or an existing one by its serial number. The SO PIN of a new token is random
-// and discarded, so that nobody can use it to reset the user PIN. In a key domain, the SO PIN is kept instead, encrypted for the
-// backup key.
+// Create gives this node a token in a slot: a new one, or an existing one by its serial number. The SO PIN of a new token is kept
+// encrypted for the backup key, so that only the recovery code opens it.
 func (s *Slots) Create(ctx context.Context, caller callers.Caller, n NewSlot) error {
 	defer clear(n.Code)
 	n.Label = strings.TrimSpace(n.Label)
@@ -203,7 +205,7 @@ func (s *Slots) create(ctx context.Context, caller callers.Caller, n NewSlot) er
 		if err := s.confirmSlotCode(ctx, mod.Name(), n); err != nil {
 			return err
 		}
-		return s.initialize(s.asJob(ctx, mod, "Creating the token"), mod, rec, n.Code, create.Domain)
+		return s.initialize(s.asJob(ctx, mod, "Creating the token"), mod, rec, n, create.Domain)
 	})
 	if _, outside := errors.AsType[outsideDomain](err); outside {
 		return s.undoWithoutDomain(ctx, caller, mod, n.Label, err)
@@ -304,7 +306,11 @@ func (s *Slots) checkLabelFree(label string) error {
 	case looking:
 		return acts.Refuse("creating slot %q was interrupted, and node %s is checking whether its token exists: try again in a moment", label, s.h.Name())
 	case taken:
-		return acts.Refusing(&model.Error{Code: model.Conflict, Message: fmt.Sprintf("node %s already has a slot %q", s.h.Name(), label)})
+		message := fmt.Sprintf("node %s already has a slot %q", s.h.Name(), label)
+		if state := s.h.State(); len(state.Slots[label].Seats) < len(state.Nodes) {
+			message += ". To give it and its keys to another node, name that node (--node)"
+		}
+		return acts.Refusing(&model.Error{Code: model.Conflict, Message: message})
 	case slices.ContainsFunc(s.leftIn(label), func(r seatRecord) bool { return !r.Told }):
 		s.Nudge()
 		return acts.Refuse("slot %q was removed from node %s, and the cluster does not know that yet: try again in a moment", label, s.h.Name())

@@ -215,6 +215,9 @@ type Return struct {
 	Sync      *model.SyncPolicy `json:"sync,omitempty"`       // the policy of the removed slot that comes back with it
 	Note      string            `json:"note,omitempty"`       // the same as text; also set if only keys could come back
 
+	New   bool     `json:"new,omitempty"`   // no node has the slot, and no token comes back, so the defaults of a new slot apply
+	Nodes []string `json:"nodes,omitempty"` // the nodes that get a token if the request names none
+
 	Proposal *presets.Proposal `json:"proposal,omitempty"` // the settings to create it with, if the request says what the slot is for
 
 	from string // the label of the slot that the token has left

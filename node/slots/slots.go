@@ -403,8 +403,8 @@ func (s *Slots) resolveToken(ctx context.Context, caller callers.Caller, mod *hs
 }
 
 // initialize creates a token. It stores the record first, so that the node finds the token after a crash.
-func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord, code []byte, domain bool) error {
-	code = bytes.Clone(code)
+func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord, n NewSlot, domain bool) error {
+	code := bytes.Clone(n.Code)
 	defer func() { clear(code) }()
 
 	var err error

@@ -88,32 +88,20 @@ func Of(slot model.Slot) string {
 
 // Facts limit what can be proposed.
 type Facts struct {
-	Adopted     bool   // the token exists, and programs may depend on its code and keys
-	ModeCovered bool   // a policy requires approval before a node stores a code that people know
-	SyncCovered bool   // a policy requires approval to copy keys over the network
-	NoDomain    string // why a key domain is not known to work
-	NoUses      string // why the purposes cannot be set now
+	Adopted     bool // the token exists, and programs may depend on its code and keys
+	ModeCovered bool // a policy requires approval before a node stores a code that people know
+	SyncCovered bool // a policy requires approval to copy keys over the network
 }
 
-// Propose returns the settings of the preset, as far as the facts allow them.
+// Propose returns the settings of the preset for a token and a cluster with some facts.
 func (p Preset) Propose(f Facts) Proposal {
 	s := p.Proposal
 	if f.Adopted {
 		s = s.forExistingToken(f)
-		f.NoDomain = "an existing token gets one afterwards, with its SO PIN, but tokens that other nodes have created before then never can"
 	}
 	if f.SyncCovered {
 		s.Sync = model.ByHand
 		s.Notes = append(s.Notes, "A policy requires approval to copy keys over the network: request that afterwards.")
-	}
-
-	if s.Domain && f.NoDomain != "" {
-		s.Domain = false
-		s.Notes = append(s.Notes, "No key domain is proposed: "+f.NoDomain+".")
-	}
-	if f.NoUses != "" {
-		s.Uses = nil
-		s.Notes = append(s.Notes, "The allowed purposes must be set afterwards: "+f.NoUses+".")
 	}
 	return s
 }
@@ -124,6 +112,11 @@ func (p Proposal) forExistingToken(f Facts) Proposal {
 	p.Uses = slices.DeleteFunc(model.Uses(), func(use string) bool {
 		return !slices.Contains(allowed, use) && !slices.Contains(model.KeyKinds(), use)
 	})
+
+	if p.Domain {
+		p.Domain = false
+		p.Notes = append(p.Notes, "An existing token gets its key domain afterwards, with its SO PIN: see \"keyferry domains create\".")
+	}
 
 	switch {
 	case p.Mode != model.Generated:

@@ -42,7 +42,7 @@ type SlotFormView struct {
 	Unused []base.Crumb   // tokens that can be taken over
 	Sent   bool           // the form was sent before, and shows what was entered even if the slot exists
 
-	NoCode    bool   // the cluster has no recovery code
+	NoCode    bool   // the slot is new, and the cluster has no recovery code
 	HasDomain bool   // the slot has a key domain
 	NoDomain  string // why it cannot get one here
 	Hardware  bool   // the module has passed the test for key domains, and is not software
@@ -104,10 +104,8 @@ func showNewSlot(c *base.Call, f *base.Form) error {
 
 	v.HasDomain = s.State.Labeled(n.Label).Domain.ID != ""
 	v.Hardware, v.NoDomain = c.Member.Modules.ForDomains(v.Module)
-	if len(s.State.Backup.KeyLock()) == 0 {
-		v.NoCode = true
-		v.NoDomain = "it needs a recovery code, which a security officer creates under Backups"
-	}
+	_, exists := s.State.Slots[n.Label]
+	v.NoCode = len(s.State.Backup.KeyLock()) == 0 && (sent || (!exists && v.Return.Serial == ""))
 
 	if v.Serial != "" {
 		title = "Take over token"
@@ -134,16 +132,23 @@ func offersNodes(c *base.Call, n slots.NewSlot) bool {
 	return resumed || c.Member.State().Labeled(n.Label).Label == ""
 }
 
-// offerNode is OfferNewSlot for any form. The keys of an existing token go to other nodes by default only if a preset says so.
+// offerNode is OfferNewSlot for any form. It selects the nodes that a new slot gets by default.
 func offerNode(s *situation.Situation, n slots.NewSlot, preset, node string) base.NodeOffer {
 	offer := OfferNewSlot(s, n.Label, node)
-	switch {
-	case n.Serial == "" || !offer.Selected:
+	if !offer.Selected {
 		return offer
-	case node == s.Node:
-		return base.NodeOffer{Selected: true, Note: "has the token"}
 	}
-	return base.NodeOffer{Selected: preset != "", Note: "gets a new token, unless it sees this one"}
+
+	usual := slots.Request{NewSlot: n, For: preset}.UsualNodes(s.State, s.Node, true)
+	offer.Selected = slices.Contains(usual, node)
+	switch {
+	case n.Serial == "":
+	case node == s.Node:
+		offer.Note = "has the token"
+	default:
+		offer.Note = "gets a new token, unless it sees this one"
+	}
+	return offer
 }
 
 // OfferNewSlot returns how the form for a new slot offers a node.
@@ -290,15 +295,12 @@ func (v SlotFormView) LostNotes() (notes []string) {
 func newSlot(c *base.Call) error {
 	f := c.ReadForm("slot", "code", "again", "present")
 	n := slots.NewSlot{Label: f.Text("label"), Module: f.Text("module"), Mode: f.Text("mode"), Serial: f.Text("serial"),
-		Code: f.FullCode("present"), Sync: f.Text("sync"), Domain: f.Text("domain") != "", Uses: f.Values["use"],
+		Code: f.FullCode("present"), Sync: f.Text("sync"), Uses: append([]string{}, f.Values["use"]...),
 		ReplaceCode: f.Text("replace_code") != "", OpenAlone: f.Text("open_alone") != "", SendKeys: f.Text("send_keys") != ""}
 
-	switch back := c.Member.Slots.Return(c.Request().Context(), n); {
 	// A removed slot returns with its own synchronization. The form offered a choice only because it did not know the label yet.
-	case back.Sync != nil:
+	if c.Member.Slots.Return(c.Request().Context(), n).Sync != nil {
 		n.Sync = ""
-	case n.Serial == "" && !back.KeepsCode:
-		n.Sync = cmp.Or(n.Sync, slots.UsualSync(c.Member.State(), n.Label))
 	}
 
 	n.OrNew = n.Serial != "" && len(c.Review.Nodes) > 0
@@ -312,8 +314,14 @@ func newSlot(c *base.Call) error {
 		}
 	}
 
-	if f.Text("for") != "" {
-		checkProposed(c, f, n)
+	r := slots.Request{NewSlot: n, For: f.Text("for"), Nodes: c.Review.Nodes}
+	if len(r.Nodes) == 0 {
+		r.Nodes = []string{c.Member.Name()}
+	}
+	readProtection(f, &r)
+
+	if r.For != "" {
+		checkProposed(c, f, r)
 	}
 	if !f.OK() {
 		return showNewSlot(c, f)
@@ -323,7 +331,7 @@ func newSlot(c *base.Call) error {
 		return c.ShowAgain(f, newSlotField(n, err), err, showNewSlot)
 	}
 
-	job, err := createOrDetach(c, n)
+	job, err := createOrDetach(c, r)
 	if err != nil {
 		return c.ShowAgain(f, newSlotField(n, err), err, showNewSlot)
 	}

@@ -18,12 +18,49 @@ import (
 
 // propose fills in a new form from its preset, and returns the notes on that.
 func propose(c *base.Call, f *base.Form, n slots.NewSlot) ([]string, error) {
-	p, err := c.Member.ProposeSlot(c.Request().Context(), c.Actor, f.Text("for"), n)
-	f.FilledFrom(&base.Form{Values: url.Values{"mode": {p.Mode}, "sync": {p.Sync}, "use": p.Uses}})
-	if p.Domain {
-		f.Values.Set("domain", "yes")
+	preview, err := c.Member.PreviewSlot(c.Request().Context(), slots.Request{NewSlot: n, For: f.Text("for")})
+	if err != nil {
+		return nil, err
 	}
-	return p.Notes, err
+
+	p := *preview.Proposal
+	if why := c.Member.Slots.UsesObstacle(c.Actor); why != "" && len(p.Uses) > 0 {
+		p.Uses = nil
+		p.Notes = append(p.Notes, "The allowed purposes must be set afterwards: "+why+".")
+	}
+
+	f.FilledFrom(&base.Form{Values: url.Values{"mode": {p.Mode}, "sync": {p.Sync}, "use": p.Uses}})
+	if !preview.New && c.Member.State().Labeled(n.Label).Domain.ID == "" {
+		f.Values.Set("domain", noDomain)
+	}
+	return p.Notes, nil
+}
+
+// The values of the field "domain". Without one, the node decides.
+const (
+	withDomain = "yes"
+	noDomain   = "no"
+	sealKeys   = "seal" // non-extractable keys instead of a domain
+)
+
+// readProtection adds to a request what the form says about the protection of keys.
+func readProtection(f *base.Form, r *slots.Request) {
+	r.NoBackup = f.Text("no_backup") != ""
+	switch f.Text("domain") {
+	case withDomain:
+		r.WithDomain = new(true)
+	case noDomain:
+		r.WithDomain = new(false)
+	case sealKeys:
+		r.NonExtractable = true
+	}
+}
+
+// GetsDomain reports whether the settings in the form give a new slot a key domain.
+func (SlotFormView) GetsDomain(f *base.Form) bool {
+	r := slots.Request{NewSlot: slots.NewSlot{Mode: f.Text("mode"), Serial: f.Text("serial"), Uses: f.Values["use"]}, For: f.Text("for")}
+	readProtection(f, &r)
+	return r.WantsDomain()
 }
 
 // Presets returns what a slot can be for.
@@ -56,15 +93,13 @@ func unusedTokens(c *base.Call, preset string) (links []base.Crumb) {
 	return links
 }
 
-// checkProposed refuses settings that were proposed before the label and the module were chosen, and do not suit those.
-func checkProposed(c *base.Call, f *base.Form, n slots.NewSlot) {
-	slot := c.Member.State().Labeled(n.Label)
-	if _, why := c.Member.Modules.ForDomains(n.Module); n.Domain && why != "" {
-		f.Fail("domain", "A key domain is not available: %s. Choose another module, or no key domain.", why)
-	} else if n.Domain && slot.Label != "" && slot.Domain.ID == "" {
-		f.Fail("label", "Slot %s already exists, without a key domain. Choose another label.", n.Label)
+// checkProposed refuses settings that were proposed before the label was chosen, and do not suit it.
+func checkProposed(c *base.Call, f *base.Form, r slots.Request) {
+	s := c.Member.State()
+	if slot, exists := s.Slots[r.Label]; exists && slot.Domain.ID == "" && r.WantsDomain() {
+		f.Fail("label", "Slot %s already exists, without a key domain. Choose another label.", r.Label)
 	}
-	if slot.Label == "" && len(n.Uses) == 0 && c.Member.Slots.UsesObstacle(c.Actor) == "" {
+	if s.Labeled(r.Label).Label == "" && len(r.Uses) == 0 && c.Member.Slots.UsesObstacle(c.Actor) == "" {
 		f.Fail("use", "Select at least one purpose.")
 	}
 }

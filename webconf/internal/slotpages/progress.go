@@ -22,10 +22,10 @@ func detach(c *base.Call, work func(context.Context) error) (job string, err err
 
 // createOrDetach creates a slot like detach. A form for several nodes waits, because each builds on what the one before has created. Its
 // page of results shows the progress; see base.Route.Lengthy.
-func createOrDetach(c *base.Call, n slots.NewSlot) (job string, err error) {
+func createOrDetach(c *base.Call, r slots.Request) (job string, err error) {
 	member := c.Member
 	caller := c.Caller()
-	create := func(ctx context.Context) error { return member.Slots.Create(ctx, caller, n) }
+	create := func(ctx context.Context) error { return member.CreateSlot(ctx, caller, r) }
 	if len(c.Review.Nodes) > 1 {
 		return "", create(c.Request().Context())
 	}

@@ -86,6 +86,9 @@ func (a *App) SelectNodes(ctx context.Context, value, slot string) (here string,
 	return s.Node, guess.HereFirst(nodes, s.Node), nil
 }
 
+// SelectedNodes returns the nodes that --node selects, or nil without that flag.
+func (a *App) SelectedNodes() []string { return a.Review.nodes }
+
 func hasToken(list []model.Slot, label, node string) bool {
 	return slices.ContainsFunc(list, func(s model.Slot) bool {
 		_, has := s.Seats[node]

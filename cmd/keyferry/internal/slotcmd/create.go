@@ -16,12 +16,12 @@ import (
 )
 
 func slotCreate(a *base.App) *cobra.Command {
-	var n slots.NewSlot
-	var all bool
-	var preset, uses string
+	var r slots.Request
+	var all, domain bool
+	var uses string
 	c := &cobra.Command{
 		Use:   "create (SLOT | --all)",
-		Short: "Create a slot on this node, or with --node on others",
+		Short: "Create a slot on all nodes, or add a node to a slot",
 		Long:  slotCreateHelp(),
 		Args: func(c *cobra.Command, args []string) error {
 			if all {
@@ -30,68 +30,103 @@ func slotCreate(a *base.App) *cobra.Command {
 			return cobra.ExactArgs(1)(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) (err error) {
-			n := n // each node starts from the flags
-			if n.Sync, err = base.ReadSync(n.Sync); err != nil {
+			r := r // each node starts from the flags
+			if r.Sync, err = base.ReadSync(r.Sync); err != nil {
 				return err
 			}
 			if all && a.Review.DryRun {
 				return base.UsageError("--dry-run shows one slot: name it instead of --all")
 			}
 
-			n.Mode = modeValue(n.Mode)
+			r.Mode = modeValue(r.Mode)
 			if all {
 				return a.Ensure(c, func() (*base.Existing, error) { return existingSlots(c.Context(), a) },
-					func() error { return createLackingSlots(c.Context(), a, n) })
+					func() error { return createLackingSlots(c.Context(), a, r.NewSlot) })
 			}
 
-			n.Label = strings.TrimSpace(args[0])
-			n.OrNew = n.Serial != "" && c.Flags().Changed("node")
-			n.Uses = base.SplitList(uses)
-			if c.Flags().Changed("allow") && len(n.Uses) == 0 {
+			r.Label = strings.TrimSpace(args[0])
+			r.OrNew = r.Serial != "" && c.Flags().Changed("node")
+			if c.Flags().Changed("domain") {
+				r.WithDomain = &domain
+			}
+			r.Uses = base.SplitList(uses)
+			if c.Flags().Changed("allow") && len(r.Uses) == 0 {
 				return base.UsageError("--allow is empty: name at least one purpose")
 			}
 
-			return ensureSlot(a, c, n, preset)
+			return ensureSlot(a, c, r)
 		},
 	}
 
 	c.Flags().BoolVar(&all, "all", false, "create all slots of the cluster that the node lacks")
-	c.Flags().StringVar(&preset, "for", "", "what a new slot is for: `root-ca, online-ca, servers or escrow`")
+	c.Flags().StringVar(&r.For, "for", "", "what a new slot is for: `root-ca, online-ca, servers or escrow`")
 	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes` of a new slot, separated by commas")
-	c.Flags().StringVar(&n.Mode, "mode", "", "who has the authentication code: `generated, manual or stored` (default: as on the other nodes)")
-	c.Flags().StringVar(&n.Sync, "sync", "", "how keys of a new slot are synchronized: `automatic, approval or files`")
-	c.Flags().StringVar(&n.Module, "module", "", "`name` of the PKCS#11 module (default: the first one)")
-	c.Flags().StringVar(&n.Serial, "serial", "", "use the existing token with this serial `number`")
-	c.Flags().BoolVar(&n.Domain, "domain", false, `give the slot a key domain, whose keys stay in the HSMs: see "keyferry domains"`)
-	c.Flags().BoolVar(&n.ReplaceCode, "replace-code", false,
+	c.Flags().StringVar(&r.Mode, "mode", "", "who has the authentication code: `generated, manual or stored` (default: as on the other nodes)")
+	c.Flags().StringVar(&r.Sync, "sync", "", "how keys of a new slot are synchronized: `automatic, approval or files`")
+	c.Flags().StringVar(&r.Module, "module", "", "`name` of the PKCS#11 module (default: the first one)")
+	c.Flags().StringVar(&r.Serial, "serial", "", "use the existing token with this serial `number`")
+	c.Flags().BoolVar(&domain, "domain", false, "give the slot a key domain, whose keys stay in the HSMs (default: if a CA's keys need one)")
+	c.Flags().BoolVar(&r.NonExtractable, "non-extractable", false, "instead of a key domain: make keys non-extractable once they are copied and backed up")
+	c.Flags().BoolVar(&r.NoBackup, "no-backup", false, "the keys need no backup, so create the slot even without a recovery code")
+	c.Flags().BoolVar(&r.ReplaceCode, "replace-code", false,
 		"with --serial and --mode generated: replace the authentication code, so that programs with it can no longer log in")
-	c.Flags().BoolVar(&n.OpenAlone, "open-alone", false,
+	c.Flags().BoolVar(&r.OpenAlone, "open-alone", false,
 		"with --mode generated: let this node alone activate the slot, although people have its code on other nodes")
-	c.Flags().BoolVar(&n.SendKeys, "send-keys", false, "with --serial: copy the keys of the token to the other nodes at once")
+	c.Flags().BoolVar(&r.SendKeys, "send-keys", false, "with --serial: copy the keys of the token to the other nodes at once")
 	base.SetChoices(c, "for", presets.Names()...)
 	base.SetChoices(c, "mode", model.Generated, model.Manual, base.StoredMode)
 	base.SetChoices(c, "sync", model.Automatic, model.OnApproval, base.SyncByFiles)
-	for _, flag := range []string{"serial", "sync", "domain", "for", "allow"} {
+	for _, flag := range []string{"serial", "sync", "domain", "non-extractable", "for", "allow"} {
 		c.MarkFlagsMutuallyExclusive("all", flag)
 	}
-	return a.OnNodes(base.AddIfNotExistsFlag(c))
+	return onUsualNodes(a, a.OnNodes(base.AddIfNotExistsFlag(c)), &r)
+}
+
+// onUsualNodes lets the node choose the default of --node for the request r.
+func onUsualNodes(a *base.App, c *cobra.Command, r *slots.Request) *cobra.Command {
+	c.Flag("node").Usage = "`nodes` that get the slot: all, or names separated by commas (default: all for a new slot, otherwise this node)"
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if _, known := presets.Named(r.For); !known && c.Flags().Changed("for") {
+			return base.UsageError("--for must be one of %s", strings.Join(presets.Names(), ", "))
+		}
+		if len(args) == 0 || c.Flags().Changed("node") {
+			return run(c, args)
+		}
+
+		preview, err := api.PreviewSlot.Call(c.Context(), a.Client(), api.PreviewSlotRequest{Label: args[0], Module: r.Module, Serial: r.Serial, For: r.For})
+		if err != nil {
+			return err
+		}
+		if len(preview.Nodes) > 1 {
+			if err := c.Flags().Set("node", strings.Join(preview.Nodes, ",")); err != nil {
+				return err
+			}
+		}
+		return run(c, args)
+	}
+	return c
 }
 
 func slotCreateHelp() string {
-	return `Create a slot on this node, with a new token or with an existing one (--serial). A slot is a
-name that all nodes share, with a token on each node. --node all creates it on every node that lacks
-it, and asks for an authentication code only once. --all creates the slots that a new node lacks.
+	return `Create a slot, with new tokens or with an existing one (--serial). A slot is a name that all
+nodes share, with a token on each node. It needs the recovery code first: see "keyferry backup code".
+
+A new slot is created on all nodes, and the command asks for an authentication code only once. --node
+names fewer. In an offline cluster, and with --serial but without --for, the default is this node.
+On a node that lacks an existing slot, the command adds only that node. --all does so for each slot.
 
 --for says what a new slot is for, and stands for these flags. Flags that you give take precedence.
 ` + presetHelp() + `root-ca is a root CA that is kept closed, also called offline-root. A root that is never on a network
 needs a machine of its own: see "keyferry init --offline".
-If a setting of --for is not possible, such as a key domain without a recovery code, the command says
-so, and creates the slot without it. A key domain is final, and a token that Keyferry creates without
-one cannot get one later.
+
+A new slot in manual mode that allows CA keys also gets a key domain, so that its code cannot take
+them. If the HSM cannot keep one, choose between --non-extractable and --domain=false. Keys that are to
+be exported or kept in escrow need --domain=false. See "keyferry domains".
 
 --serial takes over an existing token with its keys. The review, also that of --dry-run, says how many
 of them can be copied; for that, the command tries the token's code once. With --for, the token keeps
-its code: it gets stored mode instead of generated mode. With --node, each other node that does not
+its code: it gets stored mode instead of generated mode. Each other selected node that does not
 see this token gets a new one with the same code.
 
 --mode says who has the token's authentication code (user PIN):
@@ -139,49 +174,50 @@ func flagsOfSlot(p presets.Proposal) string {
 	return flags
 }
 
-// applyPreset takes the settings that no flag has set from the node's proposal.
-func applyPreset(a *base.App, c *cobra.Command, preset string, n *slots.NewSlot) error {
-	back, err := api.PreviewSlot.Call(c.Context(), a.Client(), api.PreviewSlotRequest{Label: n.Label, Module: n.Module, Serial: n.Serial, For: preset})
+// prepareRequest adds what the command must know or say before it asks for a code: the mode of a preset, and the selected nodes.
+func prepareRequest(ctx context.Context, a *base.App, r *slots.Request) error {
+	preview, err := api.PreviewSlot.Call(ctx, a.Client(), api.PreviewSlotRequest{Label: r.Label, Module: r.Module, Serial: r.Serial, For: r.For})
 	if err != nil {
 		return err
 	}
 
-	p := back.Proposal
-	if p == nil {
-		return errors.New("the node has proposed no settings: give --mode and --sync instead of --for")
-	}
-
-	n.Mode = cmp.Or(n.Mode, p.Mode)
-	n.Sync = cmp.Or(n.Sync, p.Sync)
-	if !c.Flags().Changed("domain") {
-		n.Domain = p.Domain
-	}
-	if len(n.Uses) == 0 {
-		n.Uses = p.Uses
-	}
+	p := cmp.Or(preview.Proposal, &presets.Proposal{})
+	r.Mode = cmp.Or(r.Mode, p.Mode)
 	if p.Sync != "" { // the slot is new
-		a.Note("Settings: " + flagsOfSlot(presets.Proposal{Mode: n.Mode, Sync: n.Sync, Domain: n.Domain, Uses: n.Uses}))
+		r.Sync = cmp.Or(r.Sync, p.Sync)
+		if len(r.Uses) == 0 {
+			r.Uses = p.Uses
+		}
+		a.Note("Settings: " + flagsOfSlot(presets.Proposal{Mode: r.Mode, Sync: r.Sync, Domain: r.WantsDomain(), Uses: r.Uses}))
 	}
-
 	for _, note := range p.Notes {
 		a.Note(base.Printable(note))
+	}
+
+	startsDomain := r.WithDomain != nil && *r.WithDomain && len(preview.Nodes) > 0
+	if preview.New || p.Sync != "" || startsDomain {
+		r.Nodes = a.SelectedNodes()
+		r.OnlyHere = true
+	} else { // a further token needs no setting of the whole slot, and a node that still runs 1.2.0 would refuse those
+		*r = slots.Request{NewSlot: r.NewSlot, WithDomain: r.WithDomain}
 	}
 	return nil
 }
 
-func createSlot(ctx context.Context, a *base.App, n slots.NewSlot) (v api.CreateSlotResponse, err error) {
-	if err := codeOfNewSlot(ctx, a, &n); err != nil {
+func createSlot(ctx context.Context, a *base.App, r slots.Request) (v api.CreateSlotResponse, err error) {
+	n := &r.NewSlot
+	if err := codeOfNewSlot(ctx, a, n); err != nil {
 		return v, err
 	}
 
-	if err := inspectToken(ctx, a, n); err != nil {
+	if err := inspectToken(ctx, a, *n); err != nil {
 		return v, err
 	}
 
 	fields := map[string]*bool{"replace_code": &n.ReplaceCode, "open_alone": &n.OpenAlone, "send_keys": &n.SendKeys}
 	v, err = base.SendConfirmed(a, fields, "", func() (api.CreateSlotResponse, error) {
 		defer a.ShowJob(ctx, "create", n.Label)()
-		return api.CreateSlot.Call(ctx, a.Client(), n)
+		return api.CreateSlot.Call(ctx, a.Client(), r)
 	})
 	err = a.Show(v, err, func(row func(...any)) {
 		slotRows(v.View, row)
@@ -217,32 +253,24 @@ func inspectToken(ctx context.Context, a *base.App, n slots.NewSlot) error {
 }
 
 // ensureSlot creates a slot. With --node or --if-not-exists, it does not if the node has it as requested, so that the command can be repeated.
-func ensureSlot(a *base.App, c *cobra.Command, n slots.NewSlot, preset string) error {
-	if _, known := presets.Named(preset); !known && c.Flags().Changed("for") {
-		return base.UsageError("--for must be one of %s", strings.Join(presets.Names(), ", "))
-	}
-
-	find := func() (*base.Existing, error) { return existingSlot(c.Context(), a, n, preset) }
+func ensureSlot(a *base.App, c *cobra.Command, r slots.Request) error {
+	find := func() (*base.Existing, error) { return existingSlot(c.Context(), a, r, true) }
 	if c.Flags().Changed("node") && !base.OnlyIfNew(c) {
-		basic := n // --node alone has never compared the purposes
-		basic.Uses = nil
-		e, err := existingSlot(c.Context(), a, basic, "")
+		e, err := existingSlot(c.Context(), a, r, false)
 		switch {
 		case err != nil:
 			return err
 		case e != nil:
-			return a.Show(e.Value, e.Mismatch(), func(row func(...any)) { row("The node already has the slot " + n.Label + ".") })
+			return a.Show(e.Value, e.Mismatch(), func(row func(...any)) { row("The node already has the slot " + r.Label + ".") })
 		}
 	}
 
 	return a.Ensure(c, find, func() error {
-		n := n // each attempt starts from the flags
-		if preset != "" {
-			if err := applyPreset(a, c, preset, &n); err != nil {
-				return err
-			}
+		r := r // each attempt starts from the flags
+		if err := prepareRequest(c.Context(), a, &r); err != nil {
+			return err
 		}
-		_, err := createSlot(c.Context(), a, n)
+		_, err := createSlot(c.Context(), a, r)
 		return err
 	})
 }
@@ -261,7 +289,7 @@ func createLackingSlots(ctx context.Context, a *base.App, n slots.NewSlot) error
 		if i > 0 {
 			fmt.Fprintln(a.Out)
 		}
-		if v, err := createSlot(ctx, a, n); err != nil {
+		if v, err := createSlot(ctx, a, slots.Request{NewSlot: n}); err != nil {
 			failed = append(failed, fmt.Errorf("slot %q was not created: %w", label, err))
 		} else {
 			created = append(created, v)
@@ -337,7 +365,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 			fmt.Fprintf(a.Err, "People have the authentication code of slot %s on other nodes, so it is created in manual mode.\n", n.Label)
 		}
 
-		code, err := a.NewCode("Authentication code of slot " + n.Label)
+		code, err := a.NewSecret("Authentication code of slot " + n.Label)
 		if err != nil {
 			return err
 		}

@@ -15,9 +15,10 @@ import (
 	"github.com/keyferry/keyferry/node/slots"
 )
 
-// existingSlot compares only the settings that were given, because the defaults depend on the other nodes. It returns nil if this node
-// lacks the slot.
-func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset string) (*base.Existing, error) {
+// existingSlot compares the settings that were given, and the protection that they imply. Other defaults depend on the other nodes.
+// whole also compares what the slot is for. It returns nil if this node lacks the slot.
+func existingSlot(ctx context.Context, a *base.App, r slots.Request, whole bool) (*base.Existing, error) {
+	n := r.NewSlot
 	list, err := api.ListSlots.Call(ctx, a.Client(), api.None{})
 	here := slices.IndexFunc(list.Here, func(v slots.View) bool { return v.Label == n.Label })
 	if here < 0 {
@@ -34,7 +35,7 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 	}
 
 	slot := list.Slots[i]
-	if p, known := presets.Named(preset); known && n.Serial == "" && !v.Kept { // a takeover turns the preset's mode into stored mode
+	if p, known := presets.Named(r.For); known && whole && n.Serial == "" && !v.Kept { // a takeover turns the preset's mode into stored mode
 		n.Mode = cmp.Or(n.Mode, p.Mode)
 	}
 
@@ -56,18 +57,35 @@ func existingSlot(ctx context.Context, a *base.App, n slots.NewSlot, preset stri
 		base.CompareGiven(e, "--serial", v.Serial, n.Serial)
 	}
 	base.CompareGiven(e, "--sync", syncFlag(cmp.Or(slot.Sync.Mode, model.ByHand)), syncFlag(n.Sync))
-	base.CompareGiven(e, "--domain", slot.Domain.ID != "", n.Domain)
-	if len(n.Uses) > 0 {
-		allowed := slices.DeleteFunc(model.Uses(), func(use string) bool { return !slot.Settings.Allows(use) })
-		base.CompareSets(e, "--allow", allowed, n.Uses)
-	} else if slot.Settings.Version > 0 { // a preset leaves out what is not possible, so its other settings are not certain
-		base.CompareGiven(e, "--for", presets.Of(slot), presets.Current(preset))
+	if r.WithDomain != nil {
+		base.Compare(e, "--domain", slot.Domain.ID != "", *r.WithDomain)
+	}
+	if whole {
+		r.Mode = n.Mode
+		comparePurpose(e, slot, r)
 	}
 
 	if v.State != model.Active {
 		e.Note = "It is not active."
 	}
 	return e, nil
+}
+
+// comparePurpose compares the allowed purposes of a slot, and the protection of its keys, with those that a request gives a new slot.
+func comparePurpose(e *base.Existing, slot model.Slot, r slots.Request) {
+	allowed := slices.DeleteFunc(model.Uses(), func(use string) bool { return !slot.Settings.Allows(use) })
+	switch {
+	case len(r.Uses) > 0:
+		base.CompareSets(e, "--allow", allowed, r.Uses)
+	case r.For != "":
+		base.Compare(e, "--for", presets.Of(slot), presets.Current(r.For))
+	}
+
+	r.Uses = allowed
+	if r.WithDomain == nil && !slot.Sync.Seal {
+		base.CompareGiven(e, "--domain", slot.Domain.ID != "", r.WantsDomain())
+	}
+	base.CompareGiven(e, "--non-extractable", slot.Sync.Seal, r.NonExtractable)
 }
 
 // hasToken reports whether some node has the token with a serial number in a slot.

@@ -16,9 +16,7 @@ import (
 )
 
 // wouldChange has the verbs of "slots" that act on one node by default. Each function reports whether the verb would change a node's token t.
-// For a node without the slot, t is the zero value.
 var wouldChange = map[string]func(t model.Seat, args []string) bool{
-	"create": func(t model.Seat, _ []string) bool { return t.Mode == "" },
 	"remove": func(t model.Seat, _ []string) bool { return t.Mode != "" },
 	"activate": func(t model.Seat, _ []string) bool {
 		return t.Mode == model.Manual && t.State == model.Down && !t.Waits
@@ -47,9 +45,8 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 	}
 
 	c.RunE = func(c *cobra.Command, args []string) error {
-		onlyHere := given("serial") && !given("for") // a serial number names a token of this node, but a preset is for all nodes
-		everywhere := given("days")                  // the schedule of "rotate-code" is for all nodes
-		if len(args) == 0 || given("node") || onlyHere || everywhere {
+		everywhere := given("days") // the schedule of "rotate-code" is for all nodes
+		if len(args) == 0 || given("node") || everywhere {
 			return run(c, args)
 		}
 
@@ -75,13 +72,7 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 			return err
 		}
 
-		advice := "To do it there too, run:"
-		if given("serial") { // a node that has got a new token can no longer take over a clone
-			advice = fmt.Sprintf("If you clone the token, take over each clone on its node:\n  %s %s --serial NUMBER\n"+
-				"If the slot is to have a key domain, create that first. To give these nodes new tokens instead of clones, run:",
-				c.CommandPath(), base.Printable(text.ShellWord(args[0])))
-		}
-		fmt.Fprintf(a.Err, "Note: this leaves out %s. %s\n  %s\n", text.And(others), advice, base.Printable(commandOn(c, args, others)))
+		fmt.Fprintf(a.Err, "Note: this leaves out %s. To do it there too, run:\n  %s\n", text.And(others), base.Printable(commandOn(c, args, others)))
 		return nil
 	}
 }
@@ -99,12 +90,7 @@ func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(mod
 		tokens = list.Slots[i].Seats
 	}
 
-	nodes := slices.Sorted(maps.Keys(tokens))
-	if changes(model.Seat{}) { // the verb also applies to nodes without the slot
-		_, nodes, _ = a.SelectNodes(c.Context(), base.AllNodes, "")
-	}
-
-	for _, node := range nodes {
+	for _, node := range slices.Sorted(maps.Keys(tokens)) {
 		sameToken := func(v slots.View) bool { return v.Label == label && slices.Contains(v.Same.Items(), node) }
 		switch {
 		case !changes(tokens[node]):
