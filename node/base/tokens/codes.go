@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/weak"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -23,10 +24,17 @@ func CheckCode(code []byte, minCode, maxCode int) error {
 	if n := utf8.RuneCount(code); n < MinManual && utf8.Valid(code) {
 		return acts.Refuse("the authentication code has %d characters; it needs at least %d", n, MinManual)
 	}
-	return CheckGivenCode(code, minCode, maxCode)
+	if err := CheckGivenCode(code, minCode, maxCode); err != nil {
+		return err
+	}
+
+	if why := weak.Reason(string(code)); why != "" {
+		return acts.Refuse("the authentication code is easy to guess, because it %s. Use several unrelated words, or a password manager", why)
+	}
+	return nil
 }
 
-// CheckGivenCode is CheckCode for a code that programs use already, so that only the token limits its length.
+// CheckGivenCode is CheckCode for a code that programs use already, so that it may be short or easy to guess.
 func CheckGivenCode(code []byte, minCode, maxCode int) error {
 	if len(code) == 0 {
 		return acts.Refuse("enter the authentication code that the programs of the slot use")

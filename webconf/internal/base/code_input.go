@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/keyferry/keyferry/node/status/words"
 )
 
@@ -58,17 +59,15 @@ func (f *Form) FullCode(field string) []byte {
 	return code
 }
 
-// CheckNewCode checks that a new authentication code was entered twice, and warns on the next page if it is easy to guess.
+// CheckNewCode checks that a new authentication code was entered twice. If the node would refuse it, the reason is shown at its field.
 func (c *Call) CheckNewCode(f *Form, field, again, what string) {
 	f.Twice(field, again, what)
-	warning := words.WeakCode(f.Code(field))
-	if warning == "" || !f.OK() {
+	if f.Secret(field) == "" || !f.OK() {
 		return
 	}
 
-	c.Warn(warning)
-	if c.Answer == nil {
-		_ = c.Session.Save(c.Response(), c.Request()) // only memory
+	if err := tokens.CheckCode(f.Code(field), 0, 0); err != nil {
+		f.Fail(field, "%s", words.Sentence(err.Error()))
 	}
 }
 

@@ -209,9 +209,6 @@ func (r *guidedRestore) slotCode(s restoreflow.Step) (code []byte, err error) {
 	}
 	if given, known := r.slotCodes[s.Slot]; known || !r.IsTerminal() {
 		r.settled[q] = true
-		if s.Need == restoreflow.NewCode {
-			r.WarnOfWeakCode([]byte(given))
-		}
 		return []byte(given), nil
 	}
 
@@ -229,7 +226,7 @@ func (r *guidedRestore) slotCode(s restoreflow.Step) (code []byte, err error) {
 // newSlotCode asks until the two entries are the same.
 func (r *guidedRestore) newSlotCode() ([]byte, error) {
 	for {
-		code, err := r.NewCode("Authentication code")
+		code, err := r.NewSecret("Authentication code")
 		if !errors.Is(err, base.ErrEntriesDiffer) {
 			return code, err
 		}

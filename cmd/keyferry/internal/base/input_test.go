@@ -12,12 +12,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestNewCodeWarnsOfWeakOne(t *testing.T) {
-	for code, weak := range map[string]bool{"12345678": true, "Password1": true, "plum river 4711": false, "": false} {
-		var out bytes.Buffer
-		got, err := New(strings.NewReader("\ufeff"+code+"\r\n"), io.Discard, &out, "test").NewCode("Code")
-		if string(got) != code || err != nil || strings.Contains(out.String(), "easy to guess") != weak {
-			t.Errorf("%q gives %q, %v, and the text %q", code, got, err, &out)
+func TestNewSecretLosesByteOrderMark(t *testing.T) {
+	for _, code := range []string{"plum river 4711", ""} {
+		got, err := New(strings.NewReader("\ufeff"+code+"\r\n"), io.Discard, io.Discard, "test").NewSecret("Code")
+		if string(got) != code || err != nil {
+			t.Errorf("%q gives %q, %v", code, got, err)
 		}
 	}
 }

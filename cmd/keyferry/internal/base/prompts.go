@@ -83,22 +83,6 @@ var ErrEntriesDiffer = errors.New("the two entries differ")
 // NewSecret asks for a secret that is being chosen: twice on a terminal, where a slip would not be seen.
 func (a *App) NewSecret(prompt string) ([]byte, error) { return a.once(prompt, a.readNewSecret) }
 
-// NewCode is NewSecret for the authentication code of a token. It warns of one that is easy to guess.
-func (a *App) NewCode(prompt string) ([]byte, error) {
-	return a.once(prompt, func(prompt string) ([]byte, error) {
-		code, err := a.readNewSecret(prompt)
-		a.WarnOfWeakCode(code)
-		return code, err
-	})
-}
-
-// WarnOfWeakCode warns if the new authentication code of a token is easy to guess.
-func (a *App) WarnOfWeakCode(code []byte) {
-	if warning := words.WeakCode(code); warning != "" {
-		a.Note("Warning: " + warning)
-	}
-}
-
 func (a *App) readNewSecret(prompt string) ([]byte, error) {
 	secret, err := a.ReadSecret(prompt)
 	if err != nil || !a.IsTerminal() {

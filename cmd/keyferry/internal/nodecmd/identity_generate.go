@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/spf13/cobra"
 )
 
@@ -25,8 +26,11 @@ Keep the code safe: nobody can reset it, and without it the owner key and the id
 					return err
 				}
 			}
-			code, err := a.NewCode("New authentication code of the admin token")
+			code, err := a.NewSecret("New authentication code of the admin token")
 			if err != nil {
+				return err
+			}
+			if err := tokens.CheckCode(code, 0, 0); err != nil {
 				return err
 			}
 			serial, err := identity.InitToken(ctx, t.module, f.label, code)

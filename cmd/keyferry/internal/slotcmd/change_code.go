@@ -18,7 +18,7 @@ those that use the slot. The current code is tried once.`,
 			if err != nil {
 				return err
 			}
-			code, err := a.NewCode("New authentication code")
+			code, err := a.NewSecret("New authentication code")
 			if err != nil {
 				return err
 			}

@@ -100,6 +100,6 @@ func askForMode(ctx context.Context, a *base.App, q *api.SetModeRequest, present
 		}
 		q.Old = old[0]
 	}
-	q.New, err = a.NewCode("New authentication code")
+	q.New, err = a.NewSecret("New authentication code")
 	return err
 }
