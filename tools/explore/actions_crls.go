@@ -48,11 +48,8 @@ func revokeCertificate(w *world.World, t world.Target) error {
 		return err
 	}
 
-	flags := []string{"--serial", serial, "--reason", "superseded"}
 	together := t.How == "together"
-	if together {
-		flags = append(flags, "--sign")
-	}
+	flags := []string{"--serial", "0x" + serial, "--reason", "superseded", fmt.Sprint("--sign=", together)}
 	if err := onList(w, t, "certificate.revoke", "revoke", flags...); err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func registerCard(w *world.World, m *world.Machine) error {
 // shareSlot gives tokens a new code that the custodians share.
 func shareSlot(w *world.World, t world.Target) error {
 	on := w.Seated(t.Slot)
-	args := []string{"slots", "custodians", t.Slot, "--holders", strings.Join(world.Custodians, ",")}
+	args := []string{"slots", "custodians", t.Slot, "--holders", strings.Join(world.Custodians, ","), "--threshold", "2"}
 	if t.How == "here" {
 		on = []*world.Machine{t.M}
 		args = append(args, "--node", t.Node)
@@ -91,7 +91,8 @@ func shareSlot(w *world.World, t world.Target) error {
 
 // replaceShares splits the current code again, as it is done for other custodians.
 func replaceShares(w *world.World, t world.Target) error {
-	if _, err := w.Change(t.M, "", "", "slots", "custodians", t.Slot, "--holders", strings.Join(world.Custodians, ","), "--replace"); err != nil {
+	args := []string{"slots", "custodians", t.Slot, "--holders", strings.Join(world.Custodians, ","), "--threshold", "2", "--replace"}
+	if _, err := w.Change(t.M, "", "", args...); err != nil {
 		return err
 	}
 	return contribute(w, t.Slot, "shared", t.M)

@@ -39,7 +39,8 @@ func extendStoredSlot(w *world.World, t world.Target) error {
 			return err
 		}
 	}
-	if _, err := w.Change(t.M, "slot.create", world.SlotCode, "slots", "create", t.Slot, "--mode", "stored", "--open-alone"); err != nil {
+	args := []string{"slots", "create", t.Slot, "--node", t.M.Name, "--mode", "stored", "--open-alone"}
+	if _, err := w.Change(t.M, "slot.create", world.SlotCode, args...); err != nil {
 		return err
 	}
 

@@ -76,9 +76,6 @@ func granting(w *world.World, name string, to world.Terms) (act string, args []s
 	flags := []string{"--slot", to.Slot, "--purpose", to.Uses}
 	_, exists := w.Clients[name]
 	switch {
-	case exists && to.Name == "":
-		command = "change"
-		flags = append(flags, "--all-keys")
 	case exists:
 		command = "change"
 	case name == world.Local:
@@ -96,6 +93,8 @@ func granting(w *world.World, name string, to world.Terms) (act string, args []s
 	}
 	if to.Name != "" {
 		flags = append(flags, "--key", to.Name)
+	} else {
+		flags = append(flags, "--all-keys")
 	}
 	return "signing." + command, append([]string{"clients", command, name}, flags...)
 }

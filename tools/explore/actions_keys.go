@@ -269,12 +269,8 @@ func replaceCertificate(w *world.World, m *world.Machine, k *world.Key, next str
 
 func removeKey(w *world.World, t world.Target) error {
 	w.Doubt(t.K)
-	flags := []string{"--confirm", t.M.Seats[t.Slot].Seen[t.K.Fingerprint].Label}
 	last := w.ListedOnlyOn(t.M, t.K)
-	if last {
-		flags = append(flags, "--last-copy")
-	}
-	err := onKey(w, t, "key.remove-here", "remove", flags...)
+	err := onKey(w, t, "key.remove-here", "remove", "--confirm", t.M.Seats[t.Slot].Seen[t.K.Fingerprint].Label)
 	if err == nil && last {
 		t.K.End = world.ByPerson
 	}

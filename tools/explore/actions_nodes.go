@@ -184,7 +184,7 @@ func removeNode(w *world.World, t world.Target) error {
 	if err := w.CheckPreview(t.M); err != nil {
 		return err
 	}
-	if _, err := w.Change(w.Other(t.M), "node.remove", "", "nodes", "remove", t.Node, t.M.GiveUp()); err != nil {
+	if _, err := w.Change(w.Other(t.M), "node.remove", "", "nodes", "remove", t.Node); err != nil {
 		return err
 	}
 	return afterRemoval(w, t.M)
@@ -193,7 +193,7 @@ func removeNode(w *world.World, t world.Target) error {
 // declareStolen also marks the keys of the node as dealt with, so that they stay in the history.
 func declareStolen(w *world.World, t world.Target) error {
 	m := w.Other(t.M)
-	if _, err := w.Change(m, "node.remove", "", "nodes", "remove", t.Node, "--stolen", "--yes", t.M.GiveUp()); err != nil {
+	if _, err := w.Change(m, "node.remove", "", "nodes", "remove", t.Node, "--stolen", "--yes"); err != nil {
 		return err
 	}
 
@@ -238,7 +238,7 @@ func replaceNode(w *world.World, t world.Target) error {
 		}
 	}
 
-	out, err := w.Change(w.Other(t.M), "node.remove", "", "nodes", "replace", t.Node, "--yes", t.M.GiveUp(), "-o", "json")
+	out, err := w.Change(w.Other(t.M), "node.remove", "", "nodes", "replace", t.Node, "--yes", "-o", "json")
 	if err != nil {
 		return err
 	}

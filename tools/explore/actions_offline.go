@@ -82,7 +82,7 @@ func tryToAddClients(w *world.World, m *world.Machine) error {
 		}
 	}
 
-	if _, err := w.Change(m, "", "", "clients", "create", "late", "--slot", world.SlotNames[0]); !world.Refused(err) {
+	if _, err := w.Change(m, "", "", "clients", "create", "late", "--slot", world.SlotNames[0], "--all-keys"); !world.Refused(err) {
 		return err
 	}
 	return nil

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -79,9 +80,11 @@ func createInMode(w *world.World, m *world.Machine, slot string, generated bool)
 	if w.InDomain(slot) {
 		// Histories put keys of all kinds there.
 		flags = append(flags, "--domain", "--for", "online-ca", "--allow", "new-ca,new-ocsp,new-other,ca,ocsp,other")
+	} else {
+		flags = append(flags, "--domain=false")
 	}
 
-	_, err := w.Change(m, "slot.create", input, append([]string{"slots", "create", slot}, flags...)...)
+	_, err := w.Change(m, "slot.create", input, append([]string{"slots", "create", slot, "--node", m.Name}, flags...)...)
 	return err
 }
 
@@ -95,10 +98,7 @@ func closeSlot(w *world.World, m *world.Machine, slot string, flags ...string) e
 }
 
 func closeEverywhere(w *world.World, t world.Target) error {
-	flag := "--backup=false"
-	if t.How == "backup" {
-		flag = "--backup"
-	}
+	flag := fmt.Sprint("--backup=", t.How == "backup")
 	for _, member := range w.Members {
 		t.M = member
 		if closable(w, t) {
@@ -174,12 +174,8 @@ func setAccounts(w *world.World, t world.Target) error {
 
 func sealSlot(w *world.World, t world.Target) error {
 	s := w.Slots[t.Slot]
-	flags := []string{"--non-extractable"}
 	s.Seals = true
-	if t.How == "backup" {
-		flags = append(flags, "--backup-first")
-	}
-	if err := setSlot(w, t, s, "slot.sync", "sync", flags...); err != nil {
+	if err := setSlot(w, t, s, "slot.sync", "sync", "--non-extractable", fmt.Sprint("--backup-first=", t.How == "backup")); err != nil {
 		return err
 	}
 
@@ -233,7 +229,7 @@ func removeSlot(w *world.World, t world.Target) error {
 
 	s := t.M.Seats[t.Slot]
 	delete(t.M.Seats, t.Slot)
-	w.Faulted = true // --yes accepts whatever is lost
+	w.Faulted = true // the token keeps its keys, so a key that is in a backup needs no confirmation
 	if s.Failed {
 		return os.RemoveAll(findToken(t.M.Path("failed"), t.Slot))
 	}
@@ -256,7 +252,7 @@ func addSlot(w *world.World, t world.Target) error {
 	}
 
 	input := ""
-	args := []string{"slots", "create", t.Slot, "--send-keys"}
+	args := []string{"slots", "create", t.Slot, "--node", t.M.Name, "--send-keys"}
 	if s.Mode != "generated" {
 		input = s.Code
 		args = append(args, "--serial", s.Serial)

@@ -57,7 +57,8 @@ func createToken(w *world.World, t world.Target) error {
 		}
 	}
 
-	out, err := w.Change(t.M, "", w.People[world.Staff].Password, "tokens", "create", "script", "--account", world.Staff)
+	staff := w.People[world.Staff]
+	out, err := w.Change(t.M, "", staff.Password, "api-tokens", "create", "script", "--account", world.Staff, "--role", staff.Role)
 	if err == nil {
 		_, err = w.Keep(t.M, world.Staff, out)
 	}
@@ -65,7 +66,7 @@ func createToken(w *world.World, t world.Target) error {
 }
 
 func revokeToken(w *world.World, t world.Target) error {
-	_, err := w.Change(t.M, "", "", "tokens", "revoke", "script")
+	_, err := w.Change(t.M, "", "", "api-tokens", "remove", "script")
 	if err == nil {
 		endAPITokens(w, "revoked")
 	}

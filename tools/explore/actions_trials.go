@@ -110,7 +110,7 @@ func useSpare(w *world.World, t world.Target) error {
 	}
 
 	k.Fingerprint = made.Fingerprint
-	if _, err := w.Typed(w.Spare, "", "backup", "create"); err != nil {
+	if _, err := w.Typed(w.Spare, "", "backup", "create"); world.IgnoreFinding(err) != nil {
 		return err
 	}
 

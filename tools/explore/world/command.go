@@ -23,6 +23,21 @@ func Refused(err error) bool {
 	return is
 }
 
+// A finding says that a command has done its job, and has found a problem. Callers that do not ask for it see a Refusal.
+type finding struct{ Refusal }
+
+func (f finding) Unwrap() error { return f.Refusal }
+
+const findingStatus = 3
+
+// IgnoreFinding returns nil for the error of a command that has done its job.
+func IgnoreFinding(err error) error {
+	if _, is := errors.AsType[finding](err); is {
+		return nil
+	}
+	return err
+}
+
 // uncertain matches the errors after which the record may be wrong, or that only a busy machine causes. They end a history without a verdict.
 var uncertain = regexp.MustCompile(`check before you repeat|no leader|has no majority|deadline exceeded|in time\b`)
 
@@ -46,10 +61,14 @@ func (w *World) Run(m *Machine, input string, args ...string) (string, error) {
 // Failure returns the error of a command that has failed.
 func Failure(m *Machine, args []string, err error, messages string) error {
 	text := strings.Join(strings.Fields(messages), " ")
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() && !uncertain.MatchString(text) {
-		return Refusal(text)
+	exit, ran := errors.AsType[*exec.ExitError](err)
+	switch {
+	case !ran || !exit.Exited() || uncertain.MatchString(text):
+		return fmt.Errorf("keyferry %s on %s: %w: %s", strings.Join(args, " "), m.Name, err, text)
+	case exit.ExitCode() == findingStatus:
+		return finding{Refusal(text)}
 	}
-	return fmt.Errorf("keyferry %s on %s: %w: %s", strings.Join(args, " "), m.Name, err, text)
+	return Refusal(text)
 }
 
 func (w *World) Command(ctx context.Context, m *Machine, args ...string) *exec.Cmd {
@@ -81,13 +100,14 @@ func (w *World) Typed(m *Machine, input string, args ...string) (string, error) 
 }
 
 // Change runs a command that changes something, after its dry run, and with the approvals that policies require. If act is given, the
-// audit log must have it once.
+// audit log must have it once. A command with a finding has made its change.
 func (w *World) Change(m *Machine, act, input string, args ...string) (string, error) {
 	if err := w.review(m, input, args); err != nil {
 		return "", err
 	}
 	return w.WithApprovals(m, act, func() (string, error) {
-		return w.Accepting(args, func(args []string) (string, error) { return w.Typed(m, input, args...) })
+		out, err := w.Accepting(args, func(args []string) (string, error) { return w.Typed(m, input, args...) })
+		return out, IgnoreFinding(err)
 	})
 }
 

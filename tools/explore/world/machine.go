@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -302,9 +301,4 @@ func (p *Process) end(signal syscall.Signal) bool {
 	case <-time.After(CommandLimit):
 		return false
 	}
-}
-
-// GiveUp returns the flag that the removal of a node with a shared token needs.
-func (m *Machine) GiveUp() string {
-	return fmt.Sprint("--give-up=", slices.ContainsFunc(SlotNames, m.Shared))
 }
