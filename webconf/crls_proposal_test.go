@@ -81,6 +81,9 @@ func TestFirstCRLBelowARoot(t *testing.T) {
 	if got := a.State().CRLs[second].Settings; got != (model.CRLSettings{On: true, Days: 365, Public: true}) {
 		t.Errorf("the stored settings have become %+v", got)
 	}
+	if !a.State().CRLs[second].DaysChosen {
+		t.Error("the choice of 365 days was forgotten")
+	}
 }
 
 func TestSigningProposesTheCRLAddress(t *testing.T) {

@@ -20,7 +20,8 @@ type SetCRL struct {
 	Issuer    string `json:"issuer,omitempty"`
 	PublicKey []byte `json:"public_key,omitempty"`
 
-	BeganHere bool `json:"began_here,omitempty" since:"8"` // when the list is switched on: the key has signed none elsewhere
+	BeganHere  bool `json:"began_here,omitempty" since:"8"`  // when the list is switched on: the key has signed none elsewhere
+	DaysChosen bool `json:"days_chosen,omitempty" since:"8"` // its author has given Settings.Days
 }
 
 func (c *SetCRL) Kind() string { return model.ActCRLSet }

@@ -24,6 +24,8 @@ type ImportCRL struct {
 
 	Scope   string `json:"scope,omitempty"`   // digest of the issuing distribution point of List
 	Partial bool   `json:"partial,omitempty"` // List or one of the other lists may be incomplete; see SignedCRL.Scoped
+
+	Stale bool `json:"stale,omitempty" since:"8"` // List has expired, so it does not settle whether there is a later one
 }
 
 func (c *ImportCRL) Kind() string               { return "crl.merge" }

@@ -23,6 +23,7 @@ func applySetCRL(c *commands.SetCRL, s *state.State) error {
 
 	if c.Settings.On {
 		l.Settings = c.Settings
+		l.DaysChosen = l.DaysChosen || c.DaysChosen
 		l.Issuer = c.Issuer
 		l.PublicKey = c.PublicKey
 	} else {
@@ -63,7 +64,7 @@ func applyConfirmCRL(c *commands.ConfirmCRL, s *state.State, m model.Meta) error
 		return err
 	}
 
-	l.NoEarlier = s.Protocol() >= model.ProtocolFirstCRL
+	l.NoEarlier = s.Protocol() >= model.ProtocolCRLDefaults
 	s.CRLs = cow.With(s.CRLs, l.Key, s.ConfirmedCRL(l, m.Time))
 	return nil
 }

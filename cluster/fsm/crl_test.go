@@ -34,7 +34,7 @@ func crlsAll(s *state.State) {
 		Revocations: []model.Revocation{{Issuer: "name", Serial: "1f", Reason: 1, Time: epoch, InvalidSince: epoch, Subject: "CN=a", By: "account/anna",
 			Version: 3, Compromised: "key-2"}}, Version: 3, Number: "7",
 		Current: model.SignedCRL{DER: []byte{2}, Issuer: "name", Number: "7", ThisUpdate: epoch, NextUpdate: epoch, Covers: 3, By: "account/anna", Imported: true,
-			Scoped: true}, Generation: "generation", Paused: true, NoEarlier: true,
+			Scoped: true}, Generation: "generation", Paused: true, NoEarlier: true, DaysChosen: true,
 		LastImport: model.ImportedCRL{Issuer: "name", Scope: "scope", Number: "6", ThisUpdate: epoch},
 		EndedHolds: []model.EndedHold{{Serial: "2f", Time: epoch}}, Partial: true}}
 	s.CRLParts = []model.CRLPart{{Act: "act", DER: []byte{3}, Entries: s.CRLs["key-1"].Revocations, Changes: s.CRLs["key-1"].Revocations}}

@@ -19,8 +19,8 @@ const (
 	MaxIssued = 20_000
 )
 
-// ProtocolFirstCRL is the first protocol with CRL.NoEarlier.
-const ProtocolFirstCRL = 8
+// ProtocolCRLDefaults is the first protocol with CRL.NoEarlier and CRL.DaysChosen.
+const ProtocolCRLDefaults = 8
 
 // The acts on a list.
 const (
@@ -56,11 +56,13 @@ type CRL struct {
 	// Cluster.Generation: a rollback changes it too. See State.Unconfirmed.
 	Generation string `json:"generation,omitempty"`
 
-	// Paused is set if the list was switched off since then, so that another program may have signed lists with the key.
+	// Paused is set if another program may have signed lists with the key since then: the list was switched off, or the imported one had expired.
 	Paused bool `json:"paused,omitempty"`
 
 	// NoEarlier is set if the key is known to have signed no list elsewhere: its CA began in this cluster, or a person has confirmed it.
 	NoEarlier bool `json:"no_earlier,omitempty" since:"8"`
+
+	DaysChosen bool `json:"days_chosen,omitempty" since:"8"` // a person has given Settings.Days; otherwise it may be a default
 
 	LastImport ImportedCRL `json:"last_import,omitzero"`  // it stays when Keyferry signs the next list; see crl_holds.go
 	EndedHolds []EndedHold `json:"ended_holds,omitempty"` // the oldest first

@@ -28,12 +28,12 @@ func (s *State) RevocationLimits() (imported, all int) {
 func (s *State) Unconfirmed(l model.CRL) bool { return s.Interrupted(l) || s.AwaitsFirstCRL(l) }
 
 // Interrupted reports whether the record may have missed lists since it was last complete. That is so after a restore, a rollback or a
-// forced recovery of the cluster, and after the list was switched off.
+// forced recovery of the cluster, and while the record is paused.
 func (s *State) Interrupted(l model.CRL) bool { return l.Paused || l.Generation != s.Era() }
 
 // AwaitsFirstCRL reports whether the record has no list, although another program may have signed some.
 func (s *State) AwaitsFirstCRL(l model.CRL) bool {
-	return len(l.Current.DER) == 0 && !l.NoEarlier && s.Protocol() >= model.ProtocolFirstCRL
+	return len(l.Current.DER) == 0 && !l.NoEarlier && s.Protocol() >= model.ProtocolCRLDefaults
 }
 
 // CAName returns the digest of the CA's name in its latest certificate, or else l.Issuer. It needs no token, so it also works while the
@@ -106,6 +106,7 @@ func (s *State) CRLOf(slot, fp string) (model.CRL, error) {
 	case !l.Settings.On || !s.Whole().ListsKey(l.Slot, fp):
 		l.Paused = l.Paused || l.Started()
 		l.Settings = model.CRLSettings{}
+		l.DaysChosen = false
 		l.Current.By = ""
 		l.Revocations = slices.Clone(l.Revocations)
 		for i := range l.Revocations {

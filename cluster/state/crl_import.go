@@ -48,7 +48,9 @@ func MergedCRL(c *commands.ImportCRL, s *State, version uint64, now time.Time) (
 	if remembers {
 		l.EndedHolds = l.WithEndedHolds(c.Changes)
 	}
-	if latest {
+	if latest && c.Stale {
+		l.Paused = true
+	} else if latest {
 		l = s.ConfirmedCRL(l, now)
 	}
 	if !latest || own {

@@ -92,6 +92,8 @@ func draftImport(s *state.State, of model.CRLRef, in Importing, now time.Time) (
 	}
 
 	cmd := d.command(of)
+	cmd.Stale = s.Unconfirmed(l) && crlExpired(cmd.List, now)
+	s.Spare(cmd)
 
 	merged, err := state.MergedCRL(cmd, s, s.Index+1, now)
 	if err == nil {
@@ -103,8 +105,8 @@ func draftImport(s *state.State, of model.CRLRef, in Importing, now time.Time) (
 	}
 
 	v := d.review(merged)
-	if s.Unconfirmed(l) && len(cmd.List.DER) == 0 {
-		v.Warnings = append(v.Warnings, "No CRL in the file can be the current one, so you still have to confirm that there is no later one.")
+	if s.Unconfirmed(l) && (len(cmd.List.DER) == 0 || cmd.Stale) {
+		v.Warnings = append(v.Warnings, "The file has no valid full CRL of this CA, so you still have to import a later one, or confirm that there is none.")
 	} else if s.Unconfirmed(l) && bytes.Equal(l.Current.DER, cmd.List.DER) {
 		v.Warnings = append(v.Warnings, "The cluster already knew this CRL. If a later one was published anywhere, import that too, or its revocations are lost.")
 	}

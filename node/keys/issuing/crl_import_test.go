@@ -33,12 +33,16 @@ type oldList struct {
 	name    string
 	key     byte
 	more    []pkix.Extension
+	expired bool
 }
 
 func (l oldList) der(t *testing.T) []byte {
 	t.Helper()
 	signed := importTime.Add(time.Duration(l.number-100) * time.Hour)
 	list := &x509.RevocationList{Number: big.NewInt(l.number), ThisUpdate: signed, NextUpdate: signed.AddDate(0, 1, 0), ExtraExtensions: l.more}
+	if l.expired {
+		list.NextUpdate = signed.Add(time.Hour)
+	}
 	for serial, reason := range l.entries {
 		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries,
 			x509.RevocationListEntry{SerialNumber: big.NewInt(serial), ReasonCode: reason, RevocationTime: importTime.AddDate(0, -1, 0)})
@@ -205,6 +209,25 @@ func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
 		}
 		if says := importInto(t, s, Importing{File: past}); strings.HasPrefix(says, "refused") || s.Unconfirmed(s.CRLs["key"]) {
 			t.Errorf("without it: %s", says)
+		}
+	}
+}
+
+func TestExpiredListConfirmsNothing(t *testing.T) {
+	expired := oldList{number: 7, entries: map[int64]int{1: 1}, expired: true}.der(t)
+	for _, paused := range []bool{true, false} { // or the CA began elsewhere
+		s := stateWithCA(t)
+		record := s.CRLs["key"]
+		record.Paused = paused
+		record.NoEarlier = paused
+		s.CRLs["key"] = record
+
+		says := importInto(t, s, Importing{File: expired})
+		if l := s.CRLs["key"]; !strings.Contains(says, "confirm that there is none") || !s.Unconfirmed(l) || len(l.Revocations) != 1 {
+			t.Errorf("after an expired CRL: %s", says)
+		}
+		if says := importInto(t, s, Importing{File: oldList{number: 8}.der(t)}); s.Unconfirmed(s.CRLs["key"]) {
+			t.Errorf("after a valid one: %s", says)
 		}
 	}
 }

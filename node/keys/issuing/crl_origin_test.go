@@ -10,6 +10,12 @@ import (
 )
 
 func TestWhereACABegan(t *testing.T) {
+	removed := func(act string, slots ...string) func(*state.State) {
+		return func(s *state.State) {
+			s.Audit = append(s.Audit, model.Entry{Act: act, Result: model.Done, Scope: model.Scope{Scoped: true, Slots: model.ListOf(slots...)}})
+		}
+	}
+
 	for name, c := range map[string]struct {
 		change func(*state.State)
 		here   bool
@@ -20,6 +26,9 @@ func TestWhereACABegan(t *testing.T) {
 		"created by a program":    {func(s *state.State) { s.Audit[0].Actor.Kind = model.ByClient }, false},
 		"a client":                {func(s *state.State) { s.Clients = map[string]model.Client{"c": {Slot: "CA"}} }, false},
 		"an application":          {func(s *state.State) { s.Apps = map[string]model.App{"a": {Slots: []string{"CA"}}} }, false},
+		"a former client":         {removed("signing.revoke", "CA"), false},
+		"a former client of web":  {removed("signing.revoke", "web"), true},
+		"a former application":    {removed("app.remove"), false},
 		"exported":                {func(s *state.State) { s.Exported = map[string]model.Exported{"e": {Key: "key"}} }, false},
 	} {
 		s := &state.State{

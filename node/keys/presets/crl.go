@@ -1,6 +1,8 @@
 package presets
 
 import (
+	"slices"
+
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
@@ -8,8 +10,8 @@ import (
 // The default validities of CRLs, in days. The CA/Browser Forum allows 12 months for a CA that certifies only CAs. Others must sign a CRL
 // every 7 days.
 const (
-	LongCRLDays  = 365
-	shortCRLDays = 7
+	rootCRLDays    = 365
+	issuingCRLDays = 7
 )
 
 // A CRLProposal has the settings that the revocation lists of a CA get, unless a person gives others.
@@ -22,16 +24,30 @@ type CRLProposal struct {
 // ProposeCRL returns the default settings for the CA of a list. It needs no token.
 func ProposeCRL(s *state.State, l model.CRL) CRLProposal {
 	if ca := s.CACertificate(l); ca.Issuer == ca.CAName { // also if no certificate is known
-		return CRLProposal{Days: LongCRLDays, Reason: "Auditors expect at most 365 days for a root, and 10 for a CA that certifies servers."}
+		return CRLProposal{Days: rootCRLDays, Reason: "Auditors expect at most 365 days for a root, and 10 for a CA that certifies servers."}
 	}
 
-	if s.Settings.Offline || !opensUnattended(s, l) {
-		return CRLProposal{Days: LongCRLDays, Reason: "This CA may be kept closed like a root, so the nodes could not renew a short CRL. " +
+	unattended := opensUnattended(s, l)
+	keptClosed := !unattended && (Of(s.Slots[l.Slot]) == RootCA || certifiesOnlyCAs(s, l))
+	if keptClosed || s.Settings.Offline {
+		return CRLProposal{Days: rootCRLDays, Reason: "This CA seems to be kept closed like a root, so the nodes could not renew a short CRL. " +
 			"If it certifies servers, auditors expect at most 10 days."}
 	}
 
-	return CRLProposal{Days: shortCRLDays, Automatic: true,
+	p := CRLProposal{Days: issuingCRLDays, Automatic: true,
 		Reason: "This CA is below a root. Programs may keep a CRL until it expires, so a short one tells them of revocations sooner."}
+	if !unattended {
+		p.Reason += " People activate its slot: if that stays closed for more than 3 days, a CRL of 7 days can expire."
+	}
+	return p
+}
+
+// KeepsRootSettings reports whether the lists of an online CA last as long as those of a root, although nobody has chosen that.
+func KeepsRootSettings(s *state.State, l model.CRL) bool {
+	if l.DaysChosen || l.Settings.Days != rootCRLDays || s.Protocol() < model.ProtocolCRLDefaults {
+		return false
+	}
+	return ProposeCRL(s, l).Days < l.Settings.Days
 }
 
 // opensUnattended reports whether a node that has the key of a list activates its slot after a restart.
@@ -43,4 +59,12 @@ func opensUnattended(s *state.State, l model.CRL) bool {
 		}
 	}
 	return false
+}
+
+// certifiesOnlyCAs reports whether the key of a list has signed certificates, and all of them are those of CAs.
+func certifiesOnlyCAs(s *state.State, l model.CRL) bool {
+	signed := func(ca bool) bool {
+		return slices.ContainsFunc(s.Issued, func(c model.IssuedCertificate) bool { return c.Slot == l.Slot && c.Key == l.Key && c.CA == ca })
+	}
+	return signed(true) && !signed(false)
 }

@@ -11,28 +11,32 @@ import (
 func TestProposeCRL(t *testing.T) {
 	generated := model.Seat{Mode: model.Generated}
 	manual := model.Seat{Mode: model.Manual}
-	kept := manual
-	kept.Kept = true
+	all := model.SlotSettings{}
+	root, _ := Named(RootCA)
+	ca := model.IssuedCertificate{Slot: "CA", Key: "key", CA: true}
+	server := model.IssuedCertificate{Slot: "CA", Key: "key"}
 
 	for name, c := range map[string]struct {
-		issuer  string
-		seat    model.Seat
-		offline bool
-		days    int
-		says    string
+		issuer string
+		seat   model.Seat
+		uses   model.SlotSettings
+		issued []model.IssuedCertificate
+		days   int
+		says   string
 	}{
-		"root":            {"own", generated, false, 365, "for a root"},
-		"issuing CA":      {"root", generated, false, 7, "below a root"},
-		"manual":          {"root", manual, false, 365, "kept closed"},
-		"kept code":       {"root", kept, false, 7, "below a root"},
-		"offline machine": {"root", generated, true, 365, "kept closed"},
+		"root":             {"own", generated, all, nil, 365, "for a root"},
+		"issuing CA":       {"root", generated, all, nil, 7, "below a root"},
+		"manual":           {"root", manual, all, []model.IssuedCertificate{ca, server}, 7, "People activate its slot"},
+		"policy CA":        {"root", manual, all, []model.IssuedCertificate{ca}, 365, "kept closed"},
+		"online policy CA": {"root", generated, all, []model.IssuedCertificate{ca}, 7, "below a root"},
+		"slot of a root":   {"root", manual, model.SlotSettings{Uses: root.Uses, Version: 1}, nil, 365, "kept closed"},
 	} {
 		held := model.Held{Fingerprint: "key", Summaries: model.ListOf(model.CertificateSummary{Issuer: c.issuer, CAName: "own"})}
 		s := &state.State{
-			Slots: map[string]model.Slot{"CA": {Label: "CA", Seats: map[string]model.Seat{"node1": c.seat}}},
-			Keys:  map[string]map[string]model.Inventory{"CA": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"key": held})}},
+			Slots:  map[string]model.Slot{"CA": {Label: "CA", Seats: map[string]model.Seat{"node1": c.seat}, Settings: c.uses}},
+			Keys:   map[string]map[string]model.Inventory{"CA": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"key": held})}},
+			Issued: c.issued,
 		}
-		s.Settings.Offline = c.offline
 
 		p := ProposeCRL(s, model.CRL{Slot: "CA", Key: "key"})
 		if p.Days != c.days || p.Automatic != (c.days == 7) || !strings.Contains(p.Reason, c.says) {

@@ -9,8 +9,10 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -25,6 +27,9 @@ var (
 	crlExpires = define(Kind{Code: "crl_expires", severity: Warn,
 		Says:   "The CRL of a CA key in slot {subject} is missing or outdated, or expires soon.",
 		remedy: "Without a valid CRL, programs that check it reject all certificates of this CA. Sign a new CRL, and publish it."})
+	crlLastsLong = define(Kind{Code: "crl_lasts_a_year", severity: Warn,
+		Says:   "The CRLs of an online CA in slot {subject} are valid for a year.",
+		remedy: "Programs may keep a CRL that long, and so miss revocations. Shorten its validity and publish it regularly, or set 365 days on purpose."})
 	crlMissesRevocation = define(Kind{Code: "revocation_uncovered", severity: Warn,
 		Says:   "A CA key in slot {subject} has revoked a certificate that no CRL covers.",
 		remedy: "Programs still accept that certificate."})
@@ -54,6 +59,12 @@ func (v *Situation) crlProblems() (list []Problem) {
 		if v.State.Unconfirmed(l) {
 			list = append(list, about(crlUnconfirmed).withText("The %s may have signed CRLs that the cluster does not know.", key))
 			continue
+		}
+
+		if presets.KeepsRootSettings(v.State, l) {
+			p := about(crlLastsLong).withText("The CRLs of %s are valid for a year, although this CA is online.", key)
+			list = append(list, p.addRemedy(`To shorten it, run "keyferry keys crl enable %s %s --days %d --automatic".`,
+				text.ShellWord(l.Slot), text.ShellWord(label), presets.ProposeCRL(v.State, l).Days))
 		}
 
 		var toSign []Problem // the problems that signing a new CRL resolves

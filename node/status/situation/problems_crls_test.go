@@ -63,6 +63,36 @@ func TestCRLProblems(t *testing.T) {
 	}
 }
 
+func TestOnlineCAWithTheSettingsOfARoot(t *testing.T) {
+	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		issuer         string
+		days, protocol int
+		chosen, alerts bool
+	}{
+		"left as it was":    {"root", 365, model.Protocol, false, true},
+		"chosen":            {"root", 365, model.Protocol, true, false},
+		"shortened":         {"root", 30, model.Protocol, false, false},
+		"a root":            {"name", 365, model.Protocol, false, false},
+		"during an upgrade": {"root", 365, model.ProtocolCRLDefaults - 1, false, false},
+	} {
+		key := model.Held{Fingerprint: "key", Label: "issuing", Summaries: model.ListOf(model.CertificateSummary{Issuer: c.issuer, CAName: "name"})}
+		list := model.CRL{Slot: "CA", Key: "key", Settings: model.CRLSettings{On: true, Days: c.days}, DaysChosen: c.chosen,
+			Current: model.SignedCRL{DER: []byte{1}, Issuer: "name", ThisUpdate: now, NextUpdate: now.AddDate(0, 0, c.days)}}
+		v := &Situation{Node: "node1", Now: now, State: &state.State{
+			Nodes: map[string]model.Node{"node1": {Protocol: c.protocol}},
+			CRLs:  map[string]model.CRL{"key": list},
+			Keys:  map[string]map[string]model.Inventory{"CA": {"node1": model.Inventory{}.WithKeys(map[string]model.Held{"key": key})}},
+			Slots: map[string]model.Slot{"CA": {Label: "CA", Seats: map[string]model.Seat{"node1": {Node: "node1", Mode: model.Generated}}}},
+		}}
+
+		got := v.crlProblems()
+		if (len(got) > 0) != c.alerts || (c.alerts && !strings.Contains(got[0].Remedy, "crl enable CA issuing --days 7 --automatic")) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
 func TestUncoveredRevocations(t *testing.T) {
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	on := model.CRLSettings{On: true}

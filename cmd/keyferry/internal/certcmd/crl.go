@@ -28,8 +28,8 @@ func crlEnable(a *base.App) *cobra.Command {
 the same key. Settings that you leave out stay as they are. To switch one off, use --public=false or
 --automatic=false.
 
-The CRLs of a CA below a root are valid for 7 days and renewed automatically, if its slot opens unattended.
-All others are valid for 365 days, and signed by people. You sign or import the first CRL yourself.`,
+The CRLs of a CA below a root are valid for 7 days and renewed automatically. Those of a root, or of a CA that is
+kept closed like one, are valid for 365 days, and signed by people. You sign or import the first CRL yourself.`,
 		Example: "  keyferry keys crl enable RootCA root-2026 --public\n  keyferry keys crl enable IssuingCA issuing-2026 --days 3",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
