@@ -64,8 +64,8 @@ var Refusals = map[string]refusal{
 	"uses-delivered": {Changed, "the audit log has later uses of keys from %s than that node knows of"},
 
 	"crl-changed": {Changed, "the CRL was changed at the same moment: check it, and try again"},
-	"crl-unconfirmed": {Conflict, "this key may have signed CRLs that the cluster does not know, because of a restore, a forced recovery, a rollback or " +
-		`a time without CRLs: import the last published CRL ("keyferry keys crl import"), or confirm that there is no later one`},
+	"crl-unconfirmed": {Conflict, "this key may have signed CRLs that the cluster does not know, in another program or before a restore: " +
+		`import the last published CRL ("keyferry keys crl import"), or confirm that there is no later one ("keyferry keys crl confirm")`},
 	"crl-busy":          {Conflict, "too many long CRLs are being signed or imported at once: try again"},
 	"crl-confirmed":     {Conflict, "there is nothing to confirm: the cluster knows the last CRL of this key"},
 	"crl-in-parts":      {Conflict, "the imported CRL may be one of several parts, so a person has to sign the next one"},

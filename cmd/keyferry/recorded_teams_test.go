@@ -36,7 +36,7 @@ func (s *scenario) teamSteps() {
 }
 
 func (s *scenario) revocationSteps(n *scenarioNode) {
-	const crl, revocation = "/slots/payments/key/issuer/crl", `{"serial":"5f3a","reason":"superseded","unrecorded":true}`
+	const crl, revocation = "/slots/payments/key/issuer/crl", `{"serial":"5f3a","reason":"superseded","unrecorded":true,"sign":false}`
 	n.ok("for lists", "POST /slots/payments/keys", `{"label":"issuer","id":"01","use":"ca"}`)
 	n.ok("for lists", "POST /slots/payments/key/issuer/certificate", `{"use":"ca","common_name":"Example CA","days":3650}`)
 	n.fails("lists are off", "POST "+crl+"/sign", `{}`)

@@ -31,6 +31,7 @@ func init() {
 		{Block: "cluster recover", Until: "never be back", Before: func(w *World) {
 			w.On("node1").Type(`keyferry clients create ejbca --slot IssuingCA --pkcs11 --purpose ca
 				keyferry keys crl enable IssuingCA issuing-2026
+				keyferry keys crl confirm IssuingCA issuing-2026
 				keyferry keys crl sign IssuingCA issuing-2026
 				keyferry keys crl show IssuingCA issuing-2026 --file issuing.crl`)
 			w.On("node2").PowerOff()

@@ -8,6 +8,7 @@ func loseTheCluster(w *World) {
 	createAccount(w, "anna", "crypto-officer")
 	w.On("node1").Type(`keyferry clients create ejbca --slot IssuingCA --pkcs11 --purpose ca
 		keyferry keys crl enable IssuingCA issuing-2026
+		keyferry keys crl confirm IssuingCA issuing-2026
 		keyferry keys crl sign IssuingCA issuing-2026
 		keyferry keys crl show IssuingCA issuing-2026 --file /mnt/issuing.crl
 		keyferry backup create --node all`)

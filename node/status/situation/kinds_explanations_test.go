@@ -95,7 +95,7 @@ var explanations = map[*Kind]string{
 		"If it is that of the key's CA, and your programs do not expect it there, give it another ID on each token with the tools of your HSM.",
 	certificateRevoked: "Programs reject the certificate once they have a CRL that lists it. " +
 		"Give the key a new certificate, or [destroy the key](../guides/keys-and-certificates.md#destroy-a-key). " +
-		"If the certificate was revoked because the key is compromised, never give that key a new certificate.",
+		"A key that was revoked as compromised gets no new certificate.",
 	certificateUnreadable: "Keyferry does not support the certificate's format, and cannot warn you before the certificate expires. " +
 		"Check the certificate with the program that stored it on the token. " +
 		"[Replace the certificate](../guides/renew-a-certificate.md#import-a-certificate) only if that program cannot read it either.",
@@ -164,7 +164,7 @@ var explanations = map[*Kind]string{
 		"Sign a new CRL with `keyferry keys crl sign`, and [publish it](../guides/revocation-lists.md#publish-the-crl). " +
 		"The alert becomes urgent 24 hours after the revocation.",
 	crlUnconfirmed: "The cluster may have lost its latest changes, as in a restore from a backup. " +
-		"Or the key's CRLs were switched off for a time, in which another program may have signed some. " +
+		"Or another program may have signed CRLs, because the CA began elsewhere, or its CRLs were switched off for a time. " +
 		"A CRL that Keyferry signs now could therefore lack revocations that you have already published. " +
 		"So Keyferry neither signs nor serves CRLs of this key for now. " +
 		"[Import the last CRL that was published](revocation.md#after-a-restore-or-a-forced-recovery). " +
