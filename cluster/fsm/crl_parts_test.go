@@ -92,7 +92,7 @@ func TestOneRequestRevokesAndSigns(t *testing.T) {
 	s.Policies = map[string]model.Policy{model.ActCertificateRevoke: {Act: model.ActCertificateRevoke, Needs: 1, Role: model.Auditor},
 		model.ActCertificateIssue: {Act: model.ActCertificateIssue, Needs: 1, Role: model.SecurityOfficer}}
 	act := certificateAct("node1", model.ActSignCRL, "key-1", model.UseCA)
-	act.Revokes = model.ActRevocation{Entry: model.Revocation{Issuer: "name", Serial: "a", Reason: 1}, Days: 30, PublicKey: "01"}
+	act.Revokes = model.ActRevocation{Entry: model.Revocation{Issuer: "name", Serial: "a", Reason: 1}, Days: 30, PublicKey: "01", BeganHere: true}
 	begin := step{"node1", anna, act}
 	s = play(t, s, asks("a", "node1", anna, act), approves("heidi", "a", "node1", anna, act))
 	wantReason(t, "with one of two policies met", s, begin, "needs-approval")
