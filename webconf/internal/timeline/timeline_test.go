@@ -93,7 +93,7 @@ func TestAutomaticCRL(t *testing.T) {
 		state.Slots["Slot01"].Seats["node1"] = model.Seat{State: c.state}
 		key := statetest.Key("Slot01", 0, now).Fingerprint
 		state.CRLs = map[string]model.CRL{key: {Slot: "Slot01", Key: key, Settings: model.CRLSettings{On: true, Automatic: true},
-			Current: model.SignedCRL{ThisUpdate: inDays(c.days - 7), NextUpdate: inDays(c.days)}}}
+			Current: model.SignedCRL{DER: []byte{1}, ThisUpdate: inDays(c.days - 7), NextUpdate: inDays(c.days)}}}
 
 		line := of(state, "")
 		needsSomebody := c.days > 0 && !line.Automatic
@@ -108,7 +108,7 @@ func TestIncompleteCRLIsNotAutomatic(t *testing.T) {
 	state := statetest.New(1, 1, 1, now)
 	key := statetest.Key("Slot01", 0, now).Fingerprint
 	state.CRLs = map[string]model.CRL{key: {Slot: "Slot01", Key: key, Settings: model.CRLSettings{On: true, Automatic: true},
-		Current: model.SignedCRL{ThisUpdate: inDays(-1), NextUpdate: inDays(6), Scoped: true}}}
+		Current: model.SignedCRL{DER: []byte{1}, ThisUpdate: inDays(-1), NextUpdate: inDays(6), Scoped: true}}}
 
 	if line := of(state, ""); line.Automatic || len(line.Upcoming) == 0 {
 		t.Errorf("automatic: %v; the next are %+v", line.Automatic, line.Upcoming)
