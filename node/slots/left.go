@@ -142,17 +142,22 @@ func (s *recordStore) refuseLeft(token string) error {
 	}
 
 	r.Refused = true
+	return s.replaceLeft(r)
+}
+
+// replaceLeft stores the changed record of a removed token. The caller holds s.storing.
+func (s *recordStore) replaceLeft(r seatRecord) error {
 	b, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	if err := writeLeft(s.h.Store, func(_, left *bbolt.Bucket) error { return left.Put([]byte(token), b) }); err != nil {
+	if err := writeLeft(s.h.Store, func(_, left *bbolt.Bucket) error { return left.Put([]byte(r.token()), b) }); err != nil {
 		return err
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.left[token] = r
+	s.left[r.token()] = r
 	return nil
 }
 

@@ -5,6 +5,7 @@ package slots
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -29,6 +30,30 @@ func (s *changer) Reseal(ctx context.Context, key *nodekey.Key) error {
 			return err
 		}
 	}
+	return s.resealLeft(key)
+}
+
+// resealLeft is Reseal for the tokens that have left their slots.
+func (s *recordStore) resealLeft(key *nodekey.Key) error {
+	s.storing.Lock()
+	defer s.storing.Unlock()
+
+	s.mu.Lock()
+	left := maps.Clone(s.left)
+	s.mu.Unlock()
+
+	for _, r := range left {
+		name := r.sealedName()
+		if !key.Outdated(name, r.Code) && !key.Outdated(name, r.Pending) {
+			continue
+		}
+
+		r.Code = key.Reseal(name, r.Code)
+		r.Pending = key.Reseal(name, r.Pending)
+		if err := s.replaceLeft(r); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -39,10 +64,6 @@ func (s *changer) canReplace(rec seatRecord) bool {
 
 // OldCodes returns the slots whose generated codes a retired node key opens.
 func (s *changer) OldCodes(key *nodekey.Key) (labels []string) {
-	if s.h.State().Unfinished() { // a restore can be repeated only while the codes in its backup work
-		return nil
-	}
-
 	for _, rec := range s.records() {
 		if key.Outdated(rec.sealedName(), rec.Code) && s.canReplace(rec) {
 			labels = append(labels, rec.Slot)
@@ -53,6 +74,10 @@ func (s *changer) OldCodes(key *nodekey.Key) (labels []string) {
 
 // ReplaceOldCodes rotates those of OldCodes for which that is possible now. After a failure, it leaves a slot alone for rotationRetryDelay.
 func (s *changer) ReplaceOldCodes(ctx context.Context, key *nodekey.Key) {
+	if s.h.State().Unfinished() { // a restore can be repeated only while the codes in its backup work
+		return
+	}
+
 	for _, label := range s.OldCodes(key) {
 		s.mu.Lock()
 		t := s.seats[label]

@@ -13,7 +13,7 @@ var (
 		remedy: "Choose the protection again, in WebConf or with keyferry protect on the node. That creates a new node key, and replaces the generated codes."})
 	codesUnchanged = define(Kind{Code: "codes_unchanged", severity: Warn, Local: true, link: showProtection,
 		Says: "An earlier node key of {node} still opens generated authentication codes.",
-		remedy: "The node replaces each code when its slot is active and the cluster has a majority. " +
+		remedy: "The node replaces each code when its slot is active, the cluster has a majority, and no checklist of a restore is open. " +
 			"To try at once and see what prevents it, run keyferry slots rotate-code SLOT on the node."})
 )
 

@@ -74,9 +74,8 @@ func protect(c *base.Call) error {
 		return c.ShowAgain(f, field, err, showProtection)
 	}
 
-	done := fmt.Sprintf("The stored codes of %s are now protected by %s.", c.Member.Name(), c.Member.Node().Sealing().Where)
 	if len(c.Member.OldCodes()) > 0 {
-		done += " Some generated codes could not be replaced yet: see the alerts."
+		c.Warn("Some generated codes could not be replaced yet, so the earlier node key still opens them. See the alerts.")
 	}
-	return c.Done("/protection", done)
+	return c.Done("/protection", fmt.Sprintf("The stored codes of %s are now protected by %s.", c.Member.Name(), c.Member.Node().Sealing().Where))
 }
