@@ -23,7 +23,7 @@ func TestSealingWaitsForTheRestore(t *testing.T) {
 	}
 	old := newCluster(t, 1)
 	newSlot(t, old, "ca", model.Generated)
-	travellers(t, old[0], "ca", model.SyncPolicy{Mode: model.Automatic, Seal: true})
+	travellers(t, old[0], "ca", model.SyncPolicy{Mode: model.Automatic, Seal: true, SkipBackup: true})
 	file, code := saved(t, old[0])
 	old[0].node.Close()
 

@@ -81,12 +81,15 @@ func TestForesee(t *testing.T) {
 		{"a few at once", hand, with(auto, func(p *model.SyncPolicy) {
 			p.Most = 5
 		}), "12 by hand", "12 waits for release", "k00 node2 by hand -> waits for release node1", 0},
-		{"sealed", hand, with(auto, func(p *model.SyncPolicy) { p.Seal = true }), "12 by hand", "12 due", "k00 node2 by hand -> due node1", 1},
+		{"sealed", hand, with(auto, func(p *model.SyncPolicy) {
+			p.Seal, p.SkipBackup = true, true
+		}), "12 by hand", "12 due", "k00 node2 by hand -> due node1", 1},
+		{"sealed after a backup", hand, with(auto, func(p *model.SyncPolicy) { p.Seal = true }), "12 by hand", "12 due", "k00 node2 by hand -> due node1", 0},
 		{"sealed on some", hand, with(auto, func(p *model.SyncPolicy) {
-			p.Seal, p.Nodes = true, []string{"node1", "node3"}
+			p.Seal, p.SkipBackup, p.Nodes = true, true, []string{"node1", "node3"}
 		}), "12 by hand", "6 does not take part, 6 due", "k00 node3 by hand -> due node1", 1},
 		{"sealed on one", hand, with(auto, func(p *model.SyncPolicy) {
-			p.Seal, p.Nodes = true, []string{"node1"}
+			p.Seal, p.SkipBackup, p.Nodes = true, true, []string{"node1"}
 		}), "12 by hand", "12 does not take part", "k00 node2 by hand -> does not take part ", 0}, // it would strand them
 	} {
 		s := syncState(c.from, 6)
