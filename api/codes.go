@@ -65,7 +65,8 @@ var GetUnsavedKeys = declare[backups.Unsaved](Spec{
 // applications have opened continue.
 //
 // It first backs up the keys that have no current backup, for up to a minute. If that fails, the slot is
-// closed anyway and the status is still 200: check the field not_backed_up.
+// closed anyway and the status is still 200: check that not_backed_up has no keys and no problem. In a
+// cluster of several nodes, a key whose only token and backups are on this node is such a problem.
 var DeactivateSlot = declare[DeactivateSlotResponse](Spec{
 	Name: "DeactivateSlot", Summary: "Close a slot on this node",
 	Method: post, Path: "/slots/:slot/deactivate", May: model.MayActivate, Reach: Network,

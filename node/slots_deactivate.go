@@ -50,7 +50,8 @@ func (m *Member) Deactivate(ctx context.Context, caller callers.Caller, slot str
 	return unsaved, m.Slots.Deactivate(context.WithoutCancel(ctx), caller, slot)
 }
 
-// backUpBeforeClosing lists a token, and backs up its unsaved keys. It returns after finalBackupTimeout at the latest.
+// backUpBeforeClosing lists a token, backs up its unsaved keys, and lets their first copies arrive. It returns after finalBackupTimeout at
+// the latest.
 func (m *Member) backUpBeforeClosing(ctx context.Context, caller callers.Caller, slot string) error {
 	ctx, cancel := context.WithTimeout(ctx, finalBackupTimeout)
 	defer cancel()
@@ -65,7 +66,7 @@ func (m *Member) backUpBeforeClosing(ctx context.Context, caller callers.Caller,
 	if unlisted != nil {
 		return fmt.Errorf("its token could not be listed, so the newest keys may be in no backup: %w", unlisted)
 	}
-	return nil
+	return m.Backups.AwaitSecondCopy(ctx, slot)
 }
 
 // lookUntil lists a token, and returns when ctx ends even if an earlier scan still holds it up.

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
@@ -22,7 +23,7 @@ type Unsaved struct {
 	Keys   []catalog.Key `json:"keys"`
 	NoCode bool          `json:"no_recovery_code"` // no backup is possible until the recovery code is created or entered
 
-	Problem string `json:"problem,omitempty"` // why the backup before closing has failed
+	Problem string `json:"problem,omitempty"` // why keys may be lost with this node, despite the backup before closing
 }
 
 // String returns a sentence without a full stop that names the keys, or "" if there are none.
@@ -107,6 +108,38 @@ func (b *Backups) Save(ctx context.Context, actor model.Actor, slot string) erro
 			return acts.Refuse("the backup was not stored in time")
 		}
 	}
+}
+
+// AwaitSecondCopy returns once each key of a slot would survive the loss of this node, in a cluster that has others. It waits only for
+// copies that are under way. A backup on the node's own disk satisfies Save, but is lost together with the token's code.
+func (b *Backups) AwaitSecondCopy(ctx context.Context, slot string) error {
+	for {
+		s := b.h.State()
+		keys := catalog.SingleCopies(s, b.h.Name(), slot)
+		if len(keys) == 0 || len(s.Nodes) < 2 {
+			return nil
+		}
+
+		if !b.isCopying(s, slot, keys) || retry.Sleep(ctx, minCheckInterval/2) != nil {
+			return acts.Refuse("no other token, and no backup on another machine, has the %s: add a backup destination, or copy the keys to another node",
+				catalog.Named(keys))
+		}
+	}
+}
+
+// isCopying reports whether one of some keys is on its way to another node, and has not failed to get there before.
+func (b *Backups) isCopying(s *state.State, slot string, keys []catalog.Key) bool {
+	if !b.h.Cluster.Status().Quorum {
+		return false
+	}
+
+	wanted := map[string]bool{}
+	for _, k := range keys {
+		wanted[k.Fingerprint] = true
+	}
+	return slices.ContainsFunc(coverage.Ways(s, slot, s.Slots[slot].Sync, b.h.Now()), func(w coverage.Way) bool {
+		return wanted[w.Key] && w.Failure == "" && (w.State == coverage.WayDue || w.State == coverage.WayGoing)
+	})
 }
 
 // requestBackups makes Watch start one backup at each target, after any that is in progress. It reports whether all have ended.

@@ -64,12 +64,10 @@ func deactivateSlot(c *base.Call) error {
 	return slotForm{name: "deactivate"}.run(c, func(ctx context.Context, label string, f *base.Form) (string, error) {
 		c.ExtendDeadline(base.UploadTime)
 		u, err := c.Member.Deactivate(ctx, c.Caller(), label, f.Has("backup", "no"))
-
-		done := fmt.Sprintf("Slot %s has been deactivated on %s. It stays closed until somebody enters its authentication code.", label, c.Member.Name())
-		if finding := u.Finding(); finding != "" {
-			done += " " + words.Sentence(finding)
+		if finding := u.Finding(); err == nil && finding != "" {
+			c.Warn(words.Sentence(finding))
 		}
-		return done, err
+		return fmt.Sprintf("Slot %s has been deactivated on %s. It stays closed until somebody enters its authentication code.", label, c.Member.Name()), err
 	})
 }
 

@@ -17,8 +17,9 @@ func slotDeactivate(a *base.App) *cobra.Command {
 that has logged in to the token keeps its own sessions, so stop it if it must no longer use the keys.
 
 The keys of a closed slot cannot be backed up, so the node first backs up those that have no current
-backup, for up to a minute. If that fails, the slot is closed anyway, and the exit status is 3.
---backup=false closes the slot at once, and only names such keys.`,
+backup, for up to a minute. If that fails, the slot is closed anyway, and the exit status is 3. In a
+cluster of several nodes, it is also 3 if a key and its backups are only on this node.
+--backup=false closes the slot at once, and only names the keys that lack a backup.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q := api.DeactivateSlotRequest{SlotRef: base.SlotRef(args), Backup: &backup}
@@ -35,7 +36,7 @@ backup, for up to a minute. If that fails, the slot is closed anyway, and the ex
 				a.Note("Warning: " + base.Printable(finding) + ".")
 				return nil
 			}
-			return a.Found(c, "slot %s is closed, but not backed up. %s To try again, activate and deactivate it", args[0], words.Sentence(finding))
+			return a.Found(c, "slot %s is closed, but its keys are not safe. %s To try again, activate and deactivate it", args[0], words.Sentence(finding))
 		},
 	}
 
