@@ -27,7 +27,7 @@ var GetRecoverySheet = declare[sheet.Sheet](Spec{
 
 // CreateBackup creates a backup of this node, and responds once it is stored in the node's
 // destinations and has been read back. The cluster needs a recovery code first. If a destination
-// fails, the error names it.
+// fails, the error names it. A stored backup can still be insufficient: check "lacks" and "unrestorable".
 var CreateBackup = declare[backups.NodeView](Spec{
 	Name: "CreateBackup", Summary: "Create and store a backup",
 	Method: post, Path: "/backups", May: model.MayMakeBackups, Reach: Network, Lenient: true,
@@ -36,6 +36,7 @@ var CreateBackup = declare[backups.NodeView](Spec{
 
 // DownloadBackup creates a backup of this node and sends it. Only the recovery code opens it. A
 // download counts only after AddCarriedBackup. Discard a file that is shorter than Content-Length.
+// If the file lacks keys of this node, or cannot be restored, the header Keyferry-Incomplete is "true".
 var DownloadBackup = declare[File](Spec{
 	Name: "DownloadBackup", Summary: "Create and download a backup",
 	Method: post, Path: "/backups/file", May: model.MayMakeBackups, Reach: Network, Lenient: true,
@@ -84,16 +85,16 @@ type ListBackupCoverageRequest struct {
 }
 
 // SetBackupPlan sets when nodes create backups. Each node adds a few minutes, so that they do not
-// all write at the same time.
+// all write at the same time. Fields that are left out stay as they are.
 var SetBackupPlan = declare[backups.View](Spec{
 	Name: "SetBackupPlan", Summary: "Set the schedule of backups",
 	Method: put, Path: "/backups/plan", May: model.MayManageBackups, Reach: Network,
-}, SetBackupPlanRequest{Every: 12, At: 1})
+}, SetBackupPlanRequest{Every: new(12), At: new(1)})
 
 // SetBackupPlanRequest is the request of SetBackupPlan.
 type SetBackupPlanRequest struct {
-	Every int `json:"every"`       // The hours between two backups, from 1 to 168.
-	At    int `json:"at,omitzero"` // The hour of the day in UTC from which they are counted, from 0 to 23. The default is 0.
+	Every *int `json:"every,omitzero"` // The hours between two backups, from 1 to 168.
+	At    *int `json:"at,omitzero"`    // The hour of the day in UTC from which they are counted, from 0 to 23.
 }
 
 // TestDestinations writes a small file to destinations of this node, reads it back and deletes it.

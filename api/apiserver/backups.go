@@ -3,6 +3,7 @@ package apiserver
 import (
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
@@ -54,7 +55,10 @@ func getRecoverySheet(c *call, _ api.None) (sheet.Sheet, error) {
 func createBackup(c *call, _ api.None) (backups.NodeView, error) {
 	c.extendDeadline(httpserve.TransferTimeout)
 	m, err := c.m.Backups.Run(c.ctx, c.caller())
-	return backups.NodeView{Node: c.m.Name(), Runs: c.m.Backups.Runs(), Good: m.Created, LeftOut: m.LeftOut}, err
+	if err != nil {
+		return backups.NodeView{}, err
+	}
+	return backups.NodeView{Node: c.m.Name(), Runs: c.m.Backups.Runs(), Good: m.Created, LeftOut: m.LeftOut, Verdict: c.m.Backups.Judge(m)}, nil
 }
 
 func downloadBackup(c *call, _ api.None) error {
@@ -72,6 +76,9 @@ func downloadBackup(c *call, _ api.None) error {
 
 	c.extendDeadline(httpserve.TransferTimeout) // creating the backup has used some of it
 	httpserve.Attach(c.http, m.FileName())
+	if len(m.LeftOut) > 0 || len(m.Vouch) == 0 {
+		c.http.Response().Header().Set(api.IncompleteHeader, "true")
+	}
 
 	// Without a length, a response that ends early would look complete to the client.
 	c.http.Response().Header().Set("Content-Length", strconv.FormatInt(info.Size(), 10))
@@ -103,7 +110,12 @@ func listBackupCoverage(c *call, q api.ListBackupCoverageRequest) ([]catalog.Key
 }
 
 func setBackupPlan(c *call, q api.SetBackupPlanRequest) (backups.View, error) {
-	_, err := c.m.Cluster.Apply(c.ctx, &commands.SetBackupPlan{Every: q.Every, At: q.At}, c.caller())
+	old := c.m.State().Backup.Plan
+	plan := &commands.SetBackupPlan{Every: int(backups.Every(old) / time.Hour), At: old.At}
+	setIfGiven(&plan.Every, q.Every)
+	setIfGiven(&plan.At, q.At)
+
+	_, err := c.m.Cluster.Apply(c.ctx, plan, c.caller())
 	return c.backupStatus(err)
 }
 

@@ -124,6 +124,7 @@ type NodeView struct {
 	Next time.Time         `json:"next"`          // when the next one is scheduled
 
 	LeftOut []backup.LeftOut `json:"left_out,omitempty"` // keys that are not in the backup that was just created
+	Verdict                  // on the backup that was just created
 }
 
 // Overview returns the state of the backups according to s.

@@ -108,9 +108,14 @@ func createBackup(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	// Vouch lets the recovery code prove which cluster a backup belongs to. It is missing after a change of the cluster's owner.
-	if len(m.Vouch) == 0 {
+
+	verdict := c.Member.Backups.Judge(m)
+	if verdict.Unrestorable {
 		return httperr.Invalid("the backup %s was stored but cannot be restored, because the cluster has a new owner: enter the recovery code again", m.FileName())
+	}
+
+	if len(base.Shown(c, verdict.Lacks)) > 0 {
+		c.Warn("This backup lacks keys that no other current backup has.")
 	}
 	return c.Done("/backups", "The backup has been created, stored and read again: "+m.FileName()+words.LeftOut(base.Shown(c, m.LeftOut)))
 }

@@ -19,7 +19,10 @@ func backupCreate(a *base.App) *cobra.Command {
 		Short: "Create a backup now",
 		Long: `Create a backup and store it in each destination of this node. With --file, write it to a file on
 this machine instead; such a file does not count as a stored backup. An existing backup in that
-file is replaced only if the new one has all its keys.`,
+file is replaced only if the new one has all its keys.
+
+The exit status is 3 if the backup lacks keys, such as those of a closed slot. A stored backup may lack
+keys that another current backup has, or that somebody has accepted to be in none.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if file != "" {
@@ -46,7 +49,10 @@ file is replaced only if the new one has all its keys.`,
 			if len(failed) > 0 {
 				err = a.Found(c, "the backup was not stored in %s", text.And(failed))
 			}
-			return errors.Join(err, lackingKeys(a, c, n.LeftOut))
+			if n.Unrestorable {
+				return errors.Join(err, a.Found(c, "%v", errOwnerUnconfirmed))
+			}
+			return errors.Join(err, lackingKeys(a, c, n.Lacks))
 		},
 	}
 
