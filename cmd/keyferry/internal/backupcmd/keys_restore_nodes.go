@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -16,20 +17,14 @@ import (
 // fromOtherNodes brings back keys that other nodes still have. It first keeps those that are about to be deleted, because that cannot wait
 // for an approval which the others may need.
 func (r *keysRestore) fromOtherNodes(ctx context.Context, choices []wayback.Choice) error {
-	for _, node := range r.to { // it may be mistyped
-		if !slices.ContainsFunc(choices, func(c wayback.Choice) bool { return slices.Contains(c.Nodes, node) }) {
-			r.Note(fmt.Sprintf("Warning: nothing is copied to %q, because no node with that name waits for these keys.", node))
-		}
-	}
-
 	keep := r.selection(choices, wayback.Keep)
 	copyBack := r.selection(choices, wayback.Copy)
 	if r.dryRun && len(copyBack.Keys) > 0 {
 		consequences, _ := base.Foresee(ctx, r.App, api.RestoreRemovedKeys, copyBack) // the preview is shown even if the call would be refused
-		return r.preview(choices, consequences)
+		return cmp.Or(r.preview(choices, consequences), checkReceivers(r.to, choices))
 	}
 	if r.dryRun {
-		return r.preview(choices, review.Review{})
+		return cmp.Or(r.preview(choices, review.Review{}), checkReceivers(r.to, choices))
 	}
 
 	copied := "will be copied back to"
@@ -56,6 +51,17 @@ func (r *keysRestore) fromOtherNodes(ctx context.Context, choices []wayback.Choi
 		all.Fingerprints = append(all.Fingerprints, d.Fingerprints...)
 		all.Nodes = slices.Compact(slices.Sorted(slices.Values(append(all.Nodes, d.Nodes...))))
 		r.Result = all
+	}
+	return checkReceivers(r.to, choices)
+}
+
+// checkReceivers returns a finding if a node of --to gets no key, as when its name is mistyped. It comes last, because keeping the keys
+// on the other nodes may be urgent.
+func checkReceivers(to []string, choices []wayback.Choice) error {
+	for _, node := range to {
+		if !slices.ContainsFunc(choices, func(c wayback.Choice) bool { return slices.Contains(c.Nodes, node) }) {
+			return base.WithStatus(base.ExitNo, fmt.Errorf("nothing is copied to %q, because no node with that name waits for these keys", node))
+		}
 	}
 	return nil
 }

@@ -24,7 +24,8 @@ Existing keys are skipped, and nothing is overwritten, so you can repeat the com
 somebody has deleted on this node are restored only with --key or --deleted, and keys that were
 destroyed on every node only with --destroyed. After the restore of a cluster, keys of which another
 backup has later names or certificates need --key or --outdated. A slot that is closed or waits for
-approval does not stop the others: the command names it, and fails.
+approval does not stop the others: the command names it, and fails. Without --key, the exit status is 3
+if the backup lacks keys of the slots, or if a key is skipped that nobody has deleted or destroyed.
 
 To restore a cluster of which no node is left, use "keyferry cluster restore".`,
 		Args: keys.args,

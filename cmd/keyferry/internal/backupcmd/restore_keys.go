@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/slotcmd"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -65,8 +67,8 @@ func withConfirmingFlags(err error) error {
 	return err
 }
 
-// previewKeys shows what restoreKeys would do. It fails if a named key would not be restored. Otherwise it succeeds, because it also
-// serves to list a backup.
+// previewKeys shows what restoreKeys would do. It fails if a named key would not be restored. Without named keys, it also serves to list
+// a backup, so that is only a finding.
 func previewKeys(ctx context.Context, a *base.App, c *api.Client, open restore.Opened, q restoreFlags) error {
 	selected, refused := api.PreviewBackupKeys.Call(ctx, c, q.request(open))
 	if refused == nil {
@@ -89,10 +91,9 @@ func previewKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 	}
 
 	if refused = withConfirmingFlags(refused); refused != nil && len(q.keys) == 0 {
-		fmt.Fprintf(a.Err, "Without --dry-run, the command would fail: %s\n", base.Printable(refused.Error()))
-		return nil
+		return base.WithStatus(base.ExitNo, fmt.Errorf("without --dry-run, the command would fail: %s", base.Printable(refused.Error())))
 	}
-	return refused
+	return cmp.Or(refused, checkComplete(open, q))
 }
 
 // restoreKeys asks the daemon to restore keys, and waits for each import.
@@ -135,7 +136,29 @@ func restoreKeys(ctx context.Context, a *base.App, c *api.Client, open restore.O
 		return err
 	}
 
-	return failed
+	return cmp.Or(failed, checkComplete(open, q))
+}
+
+// checkComplete returns a finding if the restore of whole slots leaves out keys that nobody has deleted or destroyed.
+func checkComplete(open restore.Opened, q restoreFlags) error {
+	if len(q.keys) > 0 {
+		return nil
+	}
+
+	var lacking []string
+	for _, l := range leftOut(open, q) {
+		lacking = append(lacking, words.KeysLeftOut(l)+" of slot "+l.Slot)
+	}
+	for _, k := range skippedKeys(open, q) {
+		if k.Deleted == "" && k.Destroyed == "" {
+			lacking = append(lacking, "the key "+cmp.Or(k.Key.Label, k.Key.ID))
+		}
+	}
+
+	if len(lacking) == 0 {
+		return nil
+	}
+	return base.WithStatus(base.ExitNo, fmt.Errorf("the restore is incomplete: it leaves out %s", base.Printable(text.And(lacking))))
 }
 
 // startedImports returns the imports that have started although other slots were blocked.
@@ -168,12 +191,14 @@ func skippedSlots(open restore.Opened) error {
 	return fmt.Errorf("%s. Then repeat this command", strings.Join(slices.Compact(lines), "; "))
 }
 
-// leftOutRows lists the keys of the chosen slots that are not in the backup.
+// leftOut returns the keys of the chosen slots that are not in the backup.
+func leftOut(open restore.Opened, q restoreFlags) []backup.LeftOut {
+	return slices.DeleteFunc(slices.Clone(open.LeftOut), func(l backup.LeftOut) bool { return !q.all && !slices.Contains(q.slots, l.Slot) })
+}
+
 func leftOutRows(open restore.Opened, q restoreFlags, row func(...any)) {
-	for _, l := range open.LeftOut {
-		if q.all || slices.Contains(q.slots, l.Slot) {
-			row("Not in this backup", fmt.Sprintf("%s of slot %s: %s", words.KeysLeftOut(l), l.Slot, l.Why))
-		}
+	for _, l := range leftOut(open, q) {
+		row("Not in this backup", fmt.Sprintf("%s of slot %s: %s", words.KeysLeftOut(l), l.Slot, l.Why))
 	}
 }
 

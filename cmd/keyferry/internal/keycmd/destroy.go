@@ -28,7 +28,8 @@ that is offline or whose slot is closed does so later, and copies that turn up a
 Confirm by repeating the label with --confirm; for a key without a label, use --confirm "".
 
 The command waits up to 30 seconds for the nodes that are online and have the slot active. If one of
-them still has the key then, the exit status is 1, and that node goes on trying.
+them still has the key then, the exit status is 1, and that node goes on trying. The exit status is 3 if
+the key stays on other nodes for now: one that is only cut off can still sign with it.
 
 Only a backup or escrow can bring the key back, and its last backup stays for 14 more days.
 Without --confirm, the command shows the consequences, and destroys nothing.`,
@@ -59,10 +60,7 @@ Without --confirm, the command shows the consequences, and destroys nothing.`,
 			}
 			a.Result = p.order
 			fmt.Fprintln(a.Out, base.Printable(p.words()+wayBack(key)))
-			if len(p.busy)+len(p.failed) > 0 {
-				return errors.New(`the key is not destroyed on all online nodes yet. They go on trying: "keyferry keys list --show destroyed" shows the progress`)
-			}
-			return nil
+			return p.result()
 		},
 	}
 	c.Flags().StringVar(&label, "confirm", "", "the `label` of the key, repeated")
@@ -143,6 +141,17 @@ func sortDestruction(d model.Destruction, copies []coverage.KeyCopy, nodes []api
 		}
 	}
 	return p
+}
+
+// result returns nil only if no node has the key any more.
+func (p destroyProgress) result() error {
+	switch {
+	case len(p.busy)+len(p.failed) > 0:
+		return errors.New(`the key is not destroyed on all online nodes yet. They go on trying: "keyferry keys list --show destroyed" shows the progress`)
+	case len(p.later) > 0:
+		return base.WithStatus(base.ExitNo, fmt.Errorf("the key is not destroyed on %s yet", strings.Join(p.later, ", ")))
+	}
+	return nil
 }
 
 func (p destroyProgress) words() string {

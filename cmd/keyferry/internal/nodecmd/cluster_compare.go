@@ -20,8 +20,8 @@ func clusterCompare(a *base.App) *cobra.Command {
 		Use:   "compare",
 		Short: "Check that all nodes have the same data",
 		Long: `Check that all nodes have the same data: slots, keys, packages, accounts and audit log. Each node
-computes a hash of its data, as of the same change. The command fails if the hashes differ. Nodes
-that are offline are listed, but are not an error.
+computes a hash of its data, as of the same change. The command fails if the hashes differ. Its exit
+status is 3 if a node could not be compared, as when it is offline.
 
 If nodes have applied different changes, as after a return to a snapshot, the command lists the
 changes and keys that only this node has, together with the nodes that agree with it.`,
@@ -45,7 +45,7 @@ changes and keys that only this node has, together with the nodes that agree wit
 					row(s.Node, s.Index, s.Hash)
 				}
 			})
-			return cmp.Or(err, disagreement(found))
+			return cmp.Or(err, disagreement(found), uncompared(found))
 		},
 	}
 }
@@ -88,4 +88,19 @@ func disagreement(a node.Agreement) error {
 	}
 	return errors.New("the data of the nodes differs, because of an error in Keyferry or on a disk. " +
 		"Keep a copy of the data directory of the node that differs, and report the problem. Then remove that node from the cluster and let it join again")
+}
+
+// uncompared returns a finding if a node has not told its hash.
+func uncompared(a node.Agreement) error {
+	var silent []string
+	for _, s := range a.Nodes {
+		if s.Error != "" {
+			silent = append(silent, s.Node)
+		}
+	}
+
+	if len(silent) == 0 {
+		return nil
+	}
+	return base.WithStatus(base.ExitNo, fmt.Errorf("the data of %s could not be compared", words.And(silent)))
 }
