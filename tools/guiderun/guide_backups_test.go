@@ -20,7 +20,7 @@ func init() {
 		{Block: "backup create --node all"},
 		{Block: "backup show", Until: "Backups +good"},
 		{Block: "backup verify"},
-		{Block: "backup drill --check"},
+		{Block: "backup drill"},
 		{Block: "backup sheet"},
 		{Block: "--kept-at"},
 		{Block: "carried add", Before: func(w *World) { w.On("node1").Must("cp /media/stick/root-backup.tar /media/second") }},

@@ -46,7 +46,7 @@ func init() {
 			createToken(w.On("node1"), "test")
 			standIn(w.On("node1"), "/opt/vendor/libpkcs11.so")
 		}},
-		{Block: "--check"},
+		{Block: "--try test"},
 		{Block: "--with second", Before: func(w *World) { createToken(w.On("node1"), "second") }},
 		{Block: "yubihsm_pkcs11.so", Skip: noYubiHSM},
 		{Block: "opensc-pkcs11.so", Skip: "TestSmartCardHSM of node/hsms/rehearsal does this with two emulated cards"},
