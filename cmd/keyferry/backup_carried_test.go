@@ -62,7 +62,7 @@ func TestCarriedBackup(t *testing.T) {
 	n.must("", "backup", "create", "--file", stick)
 	n.refuses("run a drill with it first", "", "backup", "carried", "add", stick, "--kept-at", place)
 	n.refuses("needs a downloaded FILE", "", "backup", "drill", "--kept-at", place)
-	n.must(code, "backup", "drill", stick, "--kept-at", place)
+	n.finds("keys only", code, "backup", "drill", stick, "--kept-at", place)
 
 	file, err := os.ReadFile(stick)
 	if err != nil {

@@ -83,13 +83,13 @@ func TestReplacedSmartCardHSM(t *testing.T) {
 	code := first.recoveryCode()
 	file := filepath.Join(t.TempDir(), "backup.tar")
 	first.must("", "backup", "create", "--file", file)
-	if out := first.must(code, "backup", "drill", file); strings.Contains(out, "Incomplete") || strings.Contains(out, hsmcard.PicoKey) {
+	if out := first.finds("keys only", code, "backup", "drill", file); strings.Contains(out, "Incomplete") || strings.Contains(out, hsmcard.PicoKey) {
 		t.Errorf("the drill:\n%s", out)
 	}
 
 	b.Erase(t)
 	first.says("the token of node2 was found erased", "keys", "list", "ca", "--why")
-	second.must("", "slots", "remove", "ca", "--yes")
+	second.losing("", "slots", "remove", "ca", "--yes")
 	second.createSlot()
 	proved()
 	second.covered(1)

@@ -77,7 +77,7 @@ func TestLaterKeyOnTPM(t *testing.T) {
 	n.must("", "init", "--name", "pki")
 	n.must(caCode+"\n", "slots", "create", "ca", "--module", "tpm", "--mode", "kept", "--serial", token.Serial)
 	n.wait("the token is listed", func() bool { return !n.slot("ca").Listed.IsZero() })
-	n.must("", "slots", "test", "ca") // waits for the self-test: a software TPM has no room for it and another program
+	n.finds("cannot be copied", "", "slots", "test", "ca") // waits for the self-test: a software TPM has no room for it and another program
 	since := n.slot("ca").Since
 
 	tool("--keypairgen", "--key-type", "EC:secp256r1", "--id", "01", "--label", "later")

@@ -155,7 +155,7 @@ func TestMainJobWithP11KitAndUnknownModule(t *testing.T) {
 
 	for file, makeToken := range restores {
 		fresh := startNodeOn(t, "node4", makeToken)
-		fresh.must(code+anna.own()+"\n", "backup", "restore", file, "--as", anna.name, "--yes")
+		fresh.restoreState(code+anna.own()+"\n", file, anna.name)
 		fresh.createSlot()
 		fresh.must(code, "backup", "restore", file, "--slot", "ca", "--yes")
 		fresh.covered(keys.count())

@@ -104,7 +104,7 @@ func TestMainJobWithYubiHSMs(t *testing.T) {
 	}
 
 	fresh := startDeviceNode(t, "node4", ownedYubiHSM(t))
-	fresh.must(code+anna.own()+"\n", "backup", "restore", file, "--as", anna.name, "--yes")
+	fresh.restoreState(code+anna.own()+"\n", file, anna.name)
 	fresh.createSlot()
 	fresh.must(code, "backup", "restore", file, "--slot", "ca", "--yes")
 	fresh.covered(len(keys))

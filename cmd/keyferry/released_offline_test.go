@@ -52,7 +52,7 @@ func testReleasedSpareFile(t *testing.T, r release) {
 	n := newOffline(t, r, t.TempDir(), "node5")
 	file := r.file("offline/backup.tar")
 	n.start()
-	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", "olga", "--yes")
+	n.restoreState(n.Recovery+"\n"+n.Password+"\n", file, "olga")
 	n.must(n.Code+"\n", "slots", "create", offlineRoot)
 	if mode := n.slot(offlineRoot).Mode; mode != model.Manual {
 		t.Errorf("the slot has come back in the mode %s", mode)

@@ -161,7 +161,7 @@ func testReleasedNode(t *testing.T, r release) {
 	n.must("", "keys", "create", demoCA, "--label", "new", "--no-certificate") // the token was listed after this
 	before := slices.DeleteFunc(slices.Clone(n.Keys), func(k releasedKey) bool { return k.Slot != demoCA })
 	n.wait("the new key is listed", func() bool { return n.slot(demoCA).Keys == len(before)+1 })
-	n.must("", "keys", "remove", demoCA, "new", "--confirm", "new", "--last-copy")
+	n.losing("", "keys", "remove", demoCA, "new", "--confirm", "new")
 	n.checkKeys("node1", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Slot == releasedCard })) // no file has the card
 	n.checkState()
 	n.must("", "audit", "verify", r.file("audit.jsonl"), "--owner", filepath.Join(dir, "data", "owner.pem"))
@@ -232,8 +232,8 @@ func testReleasedBackup(t *testing.T, r release) {
 	n := newReleased(t, r, t.TempDir(), "node5", configure)
 	file := r.file("backup.tar")
 	n.start()
-	n.must("", "backup", "verify", file)
-	n.must(n.Recovery+"\n"+n.Password+"\n", "backup", "restore", file, "--as", demoUser, "--yes")
+	n.must("", "backup", "verify", file, "--check=false") // a new node knows no owner
+	n.restoreState(n.Recovery+"\n"+n.Password+"\n", file, demoUser)
 	n.must(n.Code+"\n", "slots", "create", demoCA)
 	if r >= withDomains {
 		n.must(n.Code+"\n", "slots", "create", releasedDomain)
