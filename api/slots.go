@@ -21,8 +21,10 @@ type ListSlotsResponse struct {
 	Slots   []model.Slot    `json:"slots"`   // All slots of the cluster, ordered by label.
 	Removed []slots.Removed `json:"removed"` // The removed slots and tokens whose security settings the cluster remembers.
 
-	// The nodes that do not answer this node. Their tokens have the state that they reported last, which may no longer hold.
+	// The nodes that do not answer this node. Their tokens have the state "unknown".
 	Offline []string `json:"offline_nodes,omitempty"`
+	// What these nodes reported last of their tokens.
+	LastStates []LastState `json:"last_states,omitempty"`
 }
 
 // PreviewSlot returns the nodes and settings that CreateSlot would choose, and what would come back: a token

@@ -57,6 +57,10 @@ func listSlots(c *call, _ api.None) (api.ListSlotsResponse, error) {
 		if cannotReport {
 			slot.Seats = withLocalState(slot, r.Node, r.Here)
 		}
+
+		var last []api.LastState
+		slot.Seats, last = withUnknownStates(slot, r.Offline)
+		r.LastStates = append(r.LastStates, last...)
 		r.Slots = append(r.Slots, slot)
 	}
 	return r, nil

@@ -21,7 +21,9 @@ var wouldChange = map[string]func(t model.Seat, args []string) bool{
 	"activate": func(t model.Seat, _ []string) bool {
 		return t.Mode == model.Manual && t.State == model.Down && !t.Waits
 	},
-	"deactivate":  func(t model.Seat, _ []string) bool { return t.Mode != model.Generated && t.State == model.Active },
+	"deactivate": func(t model.Seat, _ []string) bool {
+		return t.Mode != model.Generated && (t.State == model.Active || t.State == api.StateUnknown)
+	},
 	"change-code": func(t model.Seat, _ []string) bool { return t.Mode == model.Manual },
 	"prepare":     func(t model.Seat, _ []string) bool { return t.Mode == model.Manual },
 	"rotate-code": func(t model.Seat, _ []string) bool { return slots.ModeOf(t.Mode, t.CodeFacts) == model.Generated },
