@@ -114,8 +114,10 @@ func createBackup(c *base.Call) error {
 		return httperr.Invalid("the backup %s was stored but cannot be restored, because the cluster has a new owner: enter the recovery code again", m.FileName())
 	}
 
-	if len(base.Shown(c, verdict.Lacks)) > 0 {
-		c.Warn("This backup lacks keys that no other current backup has.")
+	if unsaved := base.Shown(c, verdict.Unsaved); len(unsaved) > 0 {
+		c.Warn("No current backup has the " + catalog.Named(unsaved) + ".")
+	} else if len(base.Shown(c, verdict.Lacks)) > 0 {
+		c.Warn("This backup may lack keys that no other current backup has.")
 	}
 	return c.Done("/backups", "The backup has been created, stored and read again: "+m.FileName()+words.LeftOut(base.Shown(c, m.LeftOut)))
 }

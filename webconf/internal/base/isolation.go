@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/notify"
@@ -20,8 +21,8 @@ import (
 // classified lists the result types that pages get from the packages of node. TestResponseFields in cluster/access reads this list, and
 // checks that each text field of these types is classified, so that the filter knows whether it can name a slot.
 type classified interface {
-	[]acts.Job | []backup.LeftOut | model.App | []model.Destruction | []coverage.PackageView | []coverage.Staged | hsms.Report |
-		[]modules.View | notify.Overview | people.Person | []people.Person | []slots.Removed | slots.Return | syncpkg.Drill
+	[]acts.Job | []backup.LeftOut | []catalog.Key | model.App | []model.Destruction | []coverage.PackageView | []coverage.Staged |
+		hsms.Report | []modules.View | notify.Overview | people.Person | []people.Person | []slots.Removed | slots.Return | syncpkg.Drill
 }
 
 // Shown returns v without the slots that are hidden from the user. Every page is filtered when it is rendered, so a handler needs Shown only

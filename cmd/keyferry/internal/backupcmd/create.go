@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
@@ -46,6 +47,9 @@ keys that another current backup has, or that somebody has accepted to be in non
 
 			a.Result = n
 			printLeftOut(a, n.LeftOut)
+			if len(n.Unsaved) > 0 {
+				fmt.Fprintf(a.Err, "No current backup has the %s.\n", base.Printable(catalog.Named(n.Unsaved)))
+			}
 			if len(failed) > 0 {
 				err = a.Found(c, "the backup was not stored in %s", text.And(failed))
 			}
