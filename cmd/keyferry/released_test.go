@@ -253,7 +253,7 @@ func testReleasedBackup(t *testing.T, r release) {
 		t.Errorf("the slots have come back in the modes %s and %s", ca, auto)
 	}
 
-	n.must(n.Recovery+"\n", "backup", "restore", file, "--all-slots")
+	n.finds("leaves out", n.Recovery+"\n", "backup", "restore", file, "--all-slots")
 	n.checkKeys("node5", slices.DeleteFunc(n.Keys, func(k releasedKey) bool { return k.Label == "local" || k.Label == "sealed" }))
 	n.checkState()
 	if r >= withCalls {

@@ -16,14 +16,7 @@ node adds some minutes of its own, so that not all write at the same time. A fla
 keeps its value. A new cluster creates backups every 24 hours, counted from hour 0.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.SetBackupPlan, func(c *cobra.Command, _ []string) (api.SetBackupPlanRequest, error) {
-			var q api.SetBackupPlanRequest
-			if c.Flags().Changed("every") {
-				q.Every = &every
-			}
-			if c.Flags().Changed("at") {
-				q.At = &at
-			}
-
+			q := api.SetBackupPlanRequest{Every: base.IfChanged(c, "every", every), At: base.IfChanged(c, "at", at)}
 			if q.Every == nil && q.At == nil {
 				return q, base.UsageError(`give --every or --at. "keyferry backup" shows the schedule`)
 			}
