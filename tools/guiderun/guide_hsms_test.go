@@ -59,7 +59,7 @@ func init() {
 			standIn(node1, library)
 			node1.Must("mkdir /var/lib/cloud; echo 'directories.tokendir = /var/lib/cloud' >/etc/cloud.conf")
 			appendSettings(node1, "[[library]]\nname = \"cloudhsm\"\npath = \""+library+"\"\nenv = { SOFTHSM2_CONF = \"/etc/cloud.conf\" }\n")
-			node1.Type("keyferry reload; keyferry hsm modules add cloudhsm Cloud; keyferry slots create ca --module cloud")
+			node1.Type("keyferry reload; keyferry hsm modules add cloudhsm Cloud; keyferry slots create ca --module cloud --no-backup")
 		}},
 		{Block: "/metrics", Until: "cloud", Before: func(w *World) {
 			appendSettings(w.On("node1"), w.Block("[metrics]"))
