@@ -113,7 +113,11 @@ func (m *Member) withDefaults(r slots.Request, preview slots.Return) slots.Reque
 		r.Nodes = preview.Nodes
 	}
 
-	r.Domain = (preview.New || r.WithDomain != nil) && r.WantsDomain()
+	final := r
+	if earlier := s.Labeled(r.Label); earlier.Label != "" { // a removed slot comes back with its own purposes
+		final.Uses = earlier.Settings.Uses
+	}
+	r.Domain = (preview.New || r.WithDomain != nil) && final.WantsDomain()
 	r.DomainNodes = r.Nodes
 	return r
 }

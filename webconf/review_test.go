@@ -122,9 +122,9 @@ func (b *browser) send(path string, fields ...string) reply {
 		v.Add(pair[0], pair[1])
 	}
 	// Most tests create their recovery code later or never. Those of the defaults submit the form as it is shown.
-	if strings.HasSuffix(path, "/new-slot") && !v.Has("domain") {
+	if strings.HasSuffix(path, "/new-slot") && !v.Has("protection") {
 		v.Set("no_backup", "yes")
-		v.Set("domain", "no")
+		v.Set("protection", "none")
 	}
 	return b.do(post, path, strings.NewReader(v.Encode()), "Content-Type", "application/x-www-form-urlencoded", "Accept", "text/html")
 }

@@ -50,7 +50,8 @@ type NewSlot struct {
 	DomainNodes []string `json:"-"`
 
 	// Uses are the allowed purposes, if this creates the slot; otherwise they are ignored. Setting them needs a security officer.
-	Uses []string `json:"uses,omitempty"`
+	// An empty list restricts nothing, whatever the slot is for.
+	Uses []string `json:"uses,omitzero"`
 
 	// Confirmations that may be required of a request without a review.
 

@@ -31,7 +31,7 @@ func (s *Slots) UsesObstacle(actor model.Actor) string {
 // be undone.
 func (s *Slots) createWithUses(ctx context.Context, caller callers.Caller, n NewSlot) error {
 	if why := s.UsesObstacle(caller.Actor); why != "" {
-		return acts.Refuse("create the slot without allowed purposes, and have them set afterwards: %s", why)
+		return acts.Refuse("create the slot without allowed purposes (--allow any), and have them set afterwards: %s", why)
 	}
 
 	for _, use := range n.Uses {

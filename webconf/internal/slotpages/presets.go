@@ -31,22 +31,27 @@ func propose(c *base.Call, f *base.Form, n slots.NewSlot) ([]string, error) {
 
 	f.FilledFrom(&base.Form{Values: url.Values{"mode": {p.Mode}, "sync": {p.Sync}, "use": p.Uses}})
 	if !preview.New && c.Member.State().Labeled(n.Label).Domain.ID == "" {
-		f.Values.Set("domain", noDomain)
+		f.Values.Set("protection", noDomain)
 	}
 	return p.Notes, nil
 }
 
-// The values of the field "domain". Without one, the node decides.
+// The values of the field "protection". Without one, the node decides.
 const (
-	withDomain = "yes"
-	noDomain   = "no"
+	withDomain = "domain"
+	noDomain   = "none"
 	sealKeys   = "seal" // non-extractable keys instead of a domain
 )
 
 // readProtection adds to a request what the form says about the protection of keys.
 func readProtection(f *base.Form, r *slots.Request) {
 	r.NoBackup = f.Text("no_backup") != ""
-	switch f.Text("domain") {
+	protection := f.Text("protection")
+	if f.Text("domain") != "" { // the form of a node that still runs 1.2.0
+		protection = withDomain
+	}
+
+	switch protection {
 	case withDomain:
 		r.WithDomain = new(true)
 	case noDomain:

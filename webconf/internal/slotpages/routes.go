@@ -21,7 +21,8 @@ func slotRoutes() []base.Route {
 
 		base.Get("/new-slot", model.MayManageSlots, newSlotPage).Forwardable(), // not below /slots/, where it could be a label
 		base.Post("/new-slot", model.MayManageSlots, newSlot).
-			Selectable("Create slot", "for", "label", "module", "serial", "mode", "sync", "domain", "use", "replace_code", "open_alone", "send_keys").
+			Selectable("Create slot", "for", "label", "module", "serial", "mode", "sync", "protection", "domain", "no_backup",
+				"use", "replace_code", "open_alone", "send_keys").
 			Lengthy("slot.create"),
 		base.Get("/add-slots", model.MayManageSlots, addSlotsPage).Forwardable(),
 		base.Post("/add-slots", model.MayManageSlots, addSlots).Forwardable().

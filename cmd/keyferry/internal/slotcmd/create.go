@@ -15,6 +15,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// anyPurpose is the value of --allow with which a preset restricts no purposes.
+const anyPurpose = "any"
+
 func slotCreate(a *base.App) *cobra.Command {
 	var r slots.Request
 	var all, domain bool
@@ -53,6 +56,9 @@ func slotCreate(a *base.App) *cobra.Command {
 			if c.Flags().Changed("allow") && len(r.Uses) == 0 {
 				return base.UsageError("--allow is empty: name at least one purpose")
 			}
+			if uses == anyPurpose {
+				r.Uses = []string{}
+			}
 
 			return ensureSlot(a, c, r)
 		},
@@ -60,7 +66,7 @@ func slotCreate(a *base.App) *cobra.Command {
 
 	c.Flags().BoolVar(&all, "all", false, "create all slots of the cluster that the node lacks")
 	c.Flags().StringVar(&r.For, "for", "", "what a new slot is for: `root-ca, online-ca, servers or escrow`")
-	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes` of a new slot, separated by commas")
+	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes` of a new slot, separated by commas, or "+anyPurpose)
 	c.Flags().StringVar(&r.Mode, "mode", "", "who has the authentication code: `generated, manual or stored` (default: as on the other nodes)")
 	c.Flags().StringVar(&r.Sync, "sync", "", "how keys of a new slot are synchronized: `automatic, approval or files`")
 	c.Flags().StringVar(&r.Module, "module", "", "`name` of the PKCS#11 module (default: the first one)")
@@ -80,32 +86,6 @@ func slotCreate(a *base.App) *cobra.Command {
 		c.MarkFlagsMutuallyExclusive("all", flag)
 	}
 	return onUsualNodes(a, a.OnNodes(base.AddIfNotExistsFlag(c)), &r)
-}
-
-// onUsualNodes lets the node choose the default of --node for the request r.
-func onUsualNodes(a *base.App, c *cobra.Command, r *slots.Request) *cobra.Command {
-	c.Flag("node").Usage = "`nodes` that get the slot: all, or names separated by commas (default: all for a new slot, otherwise this node)"
-	run := c.RunE
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if _, known := presets.Named(r.For); !known && c.Flags().Changed("for") {
-			return base.UsageError("--for must be one of %s", strings.Join(presets.Names(), ", "))
-		}
-		if len(args) == 0 || c.Flags().Changed("node") {
-			return run(c, args)
-		}
-
-		preview, err := api.PreviewSlot.Call(c.Context(), a.Client(), api.PreviewSlotRequest{Label: args[0], Module: r.Module, Serial: r.Serial, For: r.For})
-		if err != nil {
-			return err
-		}
-		if len(preview.Nodes) > 1 {
-			if err := c.Flags().Set("node", strings.Join(preview.Nodes, ",")); err != nil {
-				return err
-			}
-		}
-		return run(c, args)
-	}
-	return c
 }
 
 func slotCreateHelp() string {
@@ -185,7 +165,7 @@ func prepareRequest(ctx context.Context, a *base.App, r *slots.Request) error {
 	r.Mode = cmp.Or(r.Mode, p.Mode)
 	if p.Sync != "" { // the slot is new
 		r.Sync = cmp.Or(r.Sync, p.Sync)
-		if len(r.Uses) == 0 {
+		if r.Uses == nil {
 			r.Uses = p.Uses
 		}
 		a.Note("Settings: " + flagsOfSlot(presets.Proposal{Mode: r.Mode, Sync: r.Sync, Domain: r.WantsDomain(), Uses: r.Uses}))

@@ -77,7 +77,7 @@ func comparePurpose(e *base.Existing, slot model.Slot, r slots.Request) {
 	switch {
 	case len(r.Uses) > 0:
 		base.CompareSets(e, "--allow", allowed, r.Uses)
-	case r.For != "":
+	case r.Uses == nil && r.For != "":
 		base.Compare(e, "--for", presets.Of(slot), presets.Current(r.For))
 	}
 
