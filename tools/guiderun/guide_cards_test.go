@@ -73,7 +73,8 @@ func init() {
 			{Block: "card pin", On: "desk", Answers: firstPIN},
 			{Block: "card answer", On: "desk", Before: requestAnswer, After: pasteAnswer},
 			{Block: "slots custodians", Before: func(w *World) {
-				w.On("node1").Type("keyferry slots create payments; keyferry keys create payments signing-2027 --purpose other --no-certificate")
+				w.On("node1").Type("keyferry slots create payments --no-backup")
+				w.On("node1").Type("keyferry keys create payments signing-2027 --purpose other --no-certificate")
 				insertCards(w.On("node1"), "anna")
 			}},
 			{Block: "slots contribute", After: func(w *World) {

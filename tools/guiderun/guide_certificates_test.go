@@ -38,7 +38,7 @@ func writeKeyFiles(w *World) {
 func init() {
 	scenarios["keys-and-certificates"] = Scenario{Start: pairOfNodes, Steps: []Step{
 		{Block: "create RootCA", Before: func(w *World) {
-			w.On("node1").Type(`keyferry slots create RootCA --node all --mode manual
+			w.On("node1").Type(`keyferry slots create RootCA --mode manual --domain=false
 				keyferry slots create IssuingCA --node all
 				keyferry slots create web --node all
 				keyferry keys create web www-2025`)

@@ -32,7 +32,7 @@ func init() {
 		}},
 		{Block: "sync release", After: func(w *World) { w.On("node1").Must("keyferry wait RootCA root-2027 --nodes 3") }},
 		{Block: "--deletions", Before: func(w *World) {
-			w.On("node1").Type(`keyferry slots create Zones --node all --mode manual
+			w.On("node1").Type(`keyferry slots create Zones --mode manual --domain=false
 				for key in ksk-2026 zsk-2026 zsk-2027; do keyferry keys create Zones $key --no-certificate; done
 				keyferry wait Zones ksk-2026 zsk-2026 zsk-2027 --nodes 3`)
 		}},
@@ -43,7 +43,7 @@ func init() {
 		}},
 		{Block: "restore Zones", After: func(w *World) { w.On("node1").Must("keyferry wait Zones ksk-2026 --nodes 3") }},
 		{Block: "--show vanished", Until: "(?s)test-202.*test-202", Before: func(w *World) {
-			w.On("node1").Type(`keyferry slots create Lab --node node1 --mode manual
+			w.On("node1").Type(`keyferry slots create Lab --node node1 --mode manual --domain=false
 				for key in test-2025 test-2026; do keyferry keys create Lab $key --no-certificate; done
 				keyferry backup create`)
 			deleteAsProgram(w.On("node1"), "Lab", "test-2025")

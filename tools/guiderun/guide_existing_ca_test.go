@@ -37,7 +37,7 @@ func clonePartnerCA(w *World) {
 	node1.Must(`cp -a "$(dirname "$(grep -l PartnerCA ` + tokens + `/*/token.object)")" /mnt/clone`)
 	w.On("node2").Must("mv /mnt/clone " + tokens)
 
-	node1.Await("keyferry slots create PartnerCA --for online-ca --yes --serial "+serial+" 2>&1 <<<"+quote(slotCode), "take over each clone on its node")
+	node1.Await("keyferry slots create PartnerCA --for online-ca --node node1 --yes --serial "+serial+" <<<"+quote(slotCode), "stored")
 	w.On("node2").Await("keyferry keys list", "partnerKey")
 	w.Means("7c1d09e2b54a3f86", serial)
 }

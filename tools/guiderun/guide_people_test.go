@@ -3,7 +3,7 @@ package guiderun
 func init() {
 	scenarios["people-and-approvals"] = Scenario{Start: loneNode, Steps: []Step{
 		{Block: "people create otto", Before: func(w *World) {
-			w.On("node1").Type("keyferry slots create payments; keyferry keys create payments old-key --purpose other --no-certificate")
+			w.On("node1").Type("keyferry slots create payments --no-backup; keyferry keys create payments old-key --purpose other --no-certificate")
 		}},
 		{Block: "people list"},
 		{Block: "people disable"},
@@ -27,7 +27,7 @@ func init() {
 		{Block: "slots purposes", Before: func(w *World) {
 			createAccount(w, "anna", "crypto-officer")
 			createAccount(w, "bert", "crypto-officer")
-			w.On("node1").Type("keyferry slots create payments")
+			w.On("node1").Type("keyferry slots create payments --node node1 --no-backup")
 		}},
 		{Block: "slots level IssuingCA"},
 		{Block: "slots level IssuingCA 3", Skip: "the machines have no certified HSM"},

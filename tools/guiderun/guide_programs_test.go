@@ -23,7 +23,7 @@ func onNode1(commands string) func(*World) {
 func init() {
 	const noProvider = "Debian 12 lacks pkcs11-provider; the tests of cmd/keyferry run these commands"
 	scenarios["pkcs11-clients"] = Scenario{Start: emptyCluster, Answers: clientAnswers, Steps: []Step{
-		{Block: "clients create", Before: onNode1(`keyferry slots create demo-ca --node all
+		{Block: "clients create", Before: onNode1(`keyferry slots create demo-ca --no-backup
 			keyferry keys create demo-ca release-2026 --purpose other --no-certificate
 			keyferry wait demo-ca release-2026`)},
 		{Block: "apt install", Skip: noPackage},
@@ -44,7 +44,7 @@ func init() {
 
 	const noKubernetes = "the machines have neither Kubernetes nor a registry"
 	scenarios["pkcs11-replicas"] = Scenario{Start: loneNode, Answers: clientAnswers, Steps: []Step{
-		{Block: "clients create", Before: onNode1(`keyferry slots create ca; keyferry keys create ca "issuing 2026" --no-certificate`)},
+		{Block: "clients create", Before: onNode1(`keyferry slots create ca --no-backup; keyferry keys create ca "issuing 2026" --no-certificate`)},
 		{Block: "credential create", On: "app"},
 		{Block: "keyferry-client run", On: "app"},
 		{Block: "skopeo", Skip: noKubernetes},
@@ -58,7 +58,7 @@ func init() {
 
 	const noDisk = "the machines have no disk; the tests of cmd/keyferry enroll a file"
 	scenarios["secret-keys"] = Scenario{Start: emptyCluster, Answers: clientAnswers, Steps: []Step{
-		{Block: "clients create bao", Before: onNode1("keyferry slots create vault --node all"), After: onNode1("keyferry wait vault unseal")},
+		{Block: "clients create bao", Before: onNode1("keyferry slots create vault --no-backup"), After: onNode1("keyferry wait vault unseal")},
 		enroll("app"),
 		{Block: "--sign unseal", On: "app"},
 		{Block: "clients create storage", After: onNode1("keyferry wait vault disk")},
@@ -71,7 +71,7 @@ func init() {
 
 	scenarios["ejbca"] = Scenario{Start: emptyCluster, Answers: clientAnswers, Steps: []Step{
 		{Block: "--on-nodes", Before: func(w *World) {
-			w.On("node1").Type("keyferry slots create ca --node all")
+			w.On("node1").Type("keyferry slots create ca --no-backup")
 			w.Means("--owner wildfly", "--owner root") // the machines have no other user
 		}},
 		{Block: "clients create", Before: onNode1(`keyferry keys create ca signKey
@@ -83,7 +83,7 @@ func init() {
 	}}
 
 	scenarios["connect-a-program"] = Scenario{Start: emptyCluster, Steps: []Step{
-		{Block: "clients create", Before: onNode1("keyferry slots create ca --for online-ca --node all")},
+		{Block: "clients create", Before: onNode1("keyferry slots create ca --for online-ca --no-backup --domain=false")},
 		{Block: "--keypairgen"},
 		{Block: "clients show", Before: func(w *World) {
 			w.On("node1").Must("! pkcs11-tool --module /usr/lib/keyferry/keyferry-node-pkcs11.so --pin env:PIN --delete-object --type privkey --id 10")
@@ -94,7 +94,7 @@ func init() {
 	scenarios["applications"] = Scenario{Start: loneNode, Steps: []Step{
 		{Block: "keyferry reload", Before: func(w *World) { addSettings(w, "node1", "restart_units") }},
 		{Block: "applications create", Before: func(w *World) {
-			w.On("node1").Type("keyferry slots create web; keyferry keys create web tls --purpose other --no-certificate")
+			w.On("node1").Type("keyferry slots create web --no-backup; keyferry keys create web tls --purpose other --no-certificate")
 
 			// The machines have no systemd, so a command stands in for the unit. make test-install restarts a real one.
 			w.On("node1").Must("install -m 755 /usr/bin/true /etc/keyferry/restart.d/nginx.service")

@@ -19,7 +19,8 @@ func balanceRequests(w *World) {
 
 func init() {
 	scenarios["signing-requests"] = Scenario{Start: loneNode, Varies: []string{`"signature": "(.+)"`}, Steps: []Step{
-		{Block: "clients create", Before: onNode1(`keyferry slots create code; keyferry keys create code "release 2026" --purpose other --no-certificate`)},
+		{Block: "clients create", Before: onNode1(`keyferry slots create code --no-backup
+			keyferry keys create code "release 2026" --purpose other --no-certificate`)},
 		{Block: "answer.json", On: "app", Before: func(w *World) {
 			carry(w, "app", "/var/lib/keyferry/owner.pem")
 			w.On("app").Must("tar -cf app.tar owner.pem; SECRET=" + w.Seen(clientSecret))
@@ -29,7 +30,7 @@ func init() {
 	}}
 
 	scenarios["code-signing"] = Scenario{Start: loneNode, Answers: clientAnswers, Varies: auditNumbers, Steps: []Step{
-		{Block: "clients create", Before: onNode1(`keyferry slots create code
+		{Block: "clients create", Before: onNode1(`keyferry slots create code --no-backup
 			keyferry keys create code release --purpose other
 			keyferry keys certify code release --purpose code-signing --name Example`)},
 		enroll("app"),

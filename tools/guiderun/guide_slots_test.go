@@ -79,7 +79,7 @@ func init() {
 
 	scenarios["m-of-n"] = Scenario{Start: emptyCluster, Answers: passphrases, Steps: []Step{
 		{Block: "custodians setup", Before: func(w *World) {
-			w.On("node1").Type("keyferry slots create payments --node all --mode manual")
+			w.On("node1").Type("keyferry slots create payments --mode manual --no-backup --domain=false")
 			createAccount(w, "anna", "crypto-officer")
 			for _, name := range []string{"bert", "cleo", "dora"} {
 				createAccount(w, name, "crypto-officer")

@@ -81,7 +81,7 @@ func init() {
 	scenarios["configure"] = Scenario{Start: loneNode, Steps: []Step{
 		{Block: "keyferry reload", Before: func(w *World) {
 			node1 := w.On("node1")
-			node1.Type("keyferry slots create RootCA --mode manual; keyferry slots create IssuingCA; keyferry backup code")
+			node1.Type("keyferry backup code; keyferry slots create RootCA --mode manual; keyferry slots create IssuingCA")
 			startTPM(w, node1)
 			appendSettings(node1, w.Block("[[backup]]"))
 		}},

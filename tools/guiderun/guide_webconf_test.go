@@ -95,7 +95,7 @@ func init() {
 
 	scenarios["audit"] = Scenario{Start: loneNode, Varies: auditNumbers, Steps: []Step{
 		{Block: "--by people", Before: func(w *World) {
-			w.On("node1").Type(`keyferry slots create code
+			w.On("node1").Type(`keyferry slots create code --no-backup
 				keyferry keys create code release --purpose other --no-certificate
 				keyferry clients create build --slot code --key release`)
 			logIn(w, "admin")
@@ -126,10 +126,10 @@ func init() {
 
 	scenarios["api"] = Scenario{Start: emptyCluster, Varies: []string{`\bci\.(\w{8})\b`}, Steps: []Step{
 		{Block: "people create", Answers: []Answer{{Prompt: "Current password", Seen: temporaryPassword}}, Before: func(w *World) {
-			w.On("node1").Type(`keyferry slots create payments --node all --sync automatic
-				keyferry slots create offline-ca --node all --sync files
+			w.On("node1").Type(`keyferry slots create payments --no-backup
+				keyferry slots create offline-ca --sync files --no-backup
 				keyferry keys create offline-ca root-2026
-				keyferry slots create treasury --mode manual
+				keyferry slots create treasury --mode manual --node node1 --no-backup --domain=false
 				keyferry slots deactivate treasury
 				keyferry backup code`)
 		}},

@@ -57,8 +57,8 @@ var smallPKI = &Start{
 	Name: "small-pki",
 	From: emptyCluster,
 	Prepare: func(w *World) {
-		w.On("node1").Type(`keyferry slots create RootCA --node all --mode manual
-			keyferry slots create IssuingCA --node all
+		w.On("node1").Type(`keyferry slots create RootCA --mode manual --no-backup --domain=false
+			keyferry slots create IssuingCA --no-backup
 			keyferry keys create RootCA root-2026 --type ec-p384
 			keyferry keys certify RootCA root-2026 --name "Example Root CA" --organization Example
 			keyferry keys create IssuingCA issuing-2026 --type ec-p384
