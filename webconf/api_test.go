@@ -151,7 +151,8 @@ func apiSlotsTest(t *testing.T, first, second *appliance, one, two *socket) {
 	t.Helper()
 	var v slots.View
 	for i, s := range []*socket{one, two} { // the second has what the first has said
-		s.ask(post, "/slots", slots.NewSlot{Label: "a/b c", Mode: model.Manual, Code: []byte(testCode), Sync: []string{model.ByHand, ""}[i]}, http.StatusOK, &v)
+		n := slots.NewSlot{Label: "a/b c", Mode: model.Manual, Code: []byte(testCode), Sync: []string{model.ByHand, ""}[i]}
+		s.ask(post, "/slots", slots.Request{NewSlot: n, OnlyHere: true, NoBackup: true, WithDomain: new(false)}, http.StatusOK, &v)
 		if v.Label != "a/b c" || v.State != model.Active || v.Mode != model.Manual {
 			t.Errorf("slot: %+v", v)
 		}
@@ -381,12 +382,12 @@ func apiWrongInputs(t *testing.T, s *socket) {
 		{post, "/slots", "application/json", `{"code":"!!!"}`, 400, "invalid"},
 		{post, "/slots", "text/plain", `{"label":"x","mode":"manual"}`, 415, "invalid"},
 		{post, "/slots", "application/json", `{"label":"` + strings.Repeat("x", base.MaxForm) + `"}`, 413, "invalid"},
-		{post, "/slots", "application/json", `{"label":"x","mode":"secret"}`, 409, "refused"},
+		{post, "/slots", "application/json", `{"label":"x","mode":"secret","no_backup":true}`, 409, "refused"},
 		{post, "/slots", "application/json", `{"label":"a/b c","mode":"generated"}`, 409, "conflict"},
 		{post, "/slots", "application/json", `{"label":"` + strings.Repeat("x", 33) + `","mode":"generated"}`, 400, "invalid"},
 		{post, "/slots", "", "", 409, "refused"},
 		{post, "/slots/none/activate", "application/json", `{"code":"eA=="}`, 404, "not_found"},
-		{post, "/slots", "application/json", `{"label":"x","mode":"generated","sync":"soon"}`, 409, "refused"},
+		{post, "/slots", "application/json", `{"label":"x","mode":"generated","sync":"soon","no_backup":true}`, 409, "refused"},
 		{get, "/slots/none/sync", "", "", 404, "not_found"},
 		{put, "/slots/none/sync", "application/json", `{"mode":"automatic"}`, 404, "not_found"},
 		{put, "/slots/a%2Fb%20c/sync", "application/json", `{"mode":"sometimes"}`, 400, "invalid"},

@@ -50,18 +50,17 @@ func TestNamedCode(t *testing.T) {
 		"code of slot hard is now stored on node1")
 }
 
-func TestWeakCodeGetsWarning(t *testing.T) {
+func TestWeakCodeIsRefused(t *testing.T) {
 	t.Parallel()
 	one := newCluster(t, 1)[0]
 	one.administrator(t)
 	b := one.loggedIn(t)
-	const warning = "The new authentication code is easy to guess"
-	b.follow(b.post("/new-slot", "label", "root", "mode", model.Manual, "code", "12345678", "again", "12345678")).
-		wants(t, http.StatusOK, "Slot root is ready on node1.", warning)
 
-	page := b.follow(b.post("/slots/root/code", "old", "\ufeff12345678\r\n", "new", testCode, "again", testCode))
-	page.wants(t, http.StatusOK, "has been changed")
-	if strings.Contains(page.body, warning) {
-		t.Error("a good code gets the warning")
-	}
+	const weak, reason = "12345678", "The authentication code is easy to guess"
+	b.post("/new-slot", "label", "root", "mode", model.Manual, "code", weak, "again", weak).wants(t, http.StatusUnprocessableEntity, reason)
+	b.follow(b.post("/new-slot", "label", "root", "mode", model.Manual, "code", testCode, "again", testCode)).wants(t, http.StatusOK, "Slot root is ready")
+
+	const other = "plum river 4711"
+	b.post("/slots/root/code", "old", testCode, "new", weak, "again", weak).wants(t, http.StatusUnprocessableEntity, reason)
+	b.follow(b.post("/slots/root/code", "old", "\ufeff"+testCode+"\r\n", "new", other, "again", other)).wants(t, http.StatusOK, "has been changed")
 }

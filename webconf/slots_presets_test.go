@@ -114,9 +114,18 @@ func TestSlotForm(t *testing.T) {
 	}
 
 	early := b.get("/new-slot?for=offline-root")
-	early.wants(t, http.StatusOK, "needs a recovery code first", "These tokens can never get one")
-	create(b, early, "label", "root")
+	early.wants(t, http.StatusOK, "A new slot needs the recovery code")
+	create(b, early, "label", "root").wants(t, http.StatusUnprocessableEntity, "would be in no backup")
+	create(b, early, "label", "root", "no_backup", "yes").wants(t, http.StatusUnprocessableEntity, "key domain needs a recovery code")
+	create(b, early, "label", "root", "no_backup", "yes", "protection", "none")
 	has("root", "manual approval new-ca ca")
+
+	a.firstBackup(t)
+	create(b, b.get("/new-slot?for=root-ca"), "label", "guarded")
+	if a.State().Slots["guarded"].Domain.ID == "" {
+		t.Error("the slot of a root CA has no key domain")
+	}
+
 	create(b, b.get("/new-slot?for=escrow"), "label", "vault")
 	has("vault", "manual automatic escrow")
 	b.get("/new-slot?for=fun").wants(t, http.StatusConflict, "choose one of root-ca")
@@ -135,7 +144,6 @@ func TestSlotForm(t *testing.T) {
 	create(carl, form, "label", "web")
 	has("web", "generated automatic")
 
-	a.firstBackup(t)
 	create(b, b.get("/new-slot?for=online-ca"), "label", "web").wants(t, http.StatusUnprocessableEntity, "already exists, without a key domain")
 	b.get("/new-slot?for=online-ca&module=untested").wants(t, http.StatusOK, "has not passed the test")
 	link := takeLink(t, b, a.legacy(t, "legacy").Serial) + "&for=online-ca"

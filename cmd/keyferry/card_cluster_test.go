@@ -224,9 +224,7 @@ func (c *cardCluster) passphraseSlots(slots ...string) {
 	first := c.nodes[0]
 	c.majority()
 	for _, slot := range slots {
-		for _, n := range c.nodes {
-			n.must("", "slots", "create", slot)
-		}
+		first.must("", "slots", "create", slot)
 		first.must("", "keys", "create", slot, "--label", "root")
 		first.must("", "wait", "--slot", slot, "--label", "root", "--nodes", "3")
 		c.keys[slot] = c.signer(first, slot)

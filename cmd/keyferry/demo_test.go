@@ -104,7 +104,7 @@ func badInput(t *testing.T, d *testDemo) {
 		{"no such key", "", "no key", []string{"sync", "create", "--slot", "demo-ca", "--key", "no-such-key", "--file", filepath.Join(dir, "x")}},
 		{"nothing missing", "", "nothing to send", []string{"sync", "create", "--slot", "demo-auto", "--file", filepath.Join(dir, "x")}},
 		{"no code", "", "standard input", []string{"slots", "activate", "demo-ca"}},
-		{"a short code", "short\n", "at least 8", []string{"slots", "create", "new", "--mode", "manual"}},
+		{"a short code", "short\n", "at least 8", []string{"slots", "create", "new", "--mode", "manual", "--no-backup", "--domain=false"}},
 		{"a wrong old code", "wrong code\nanother code\n", "wrong", []string{"slots", "change-code", "demo-ca"}},
 		{"an unknown mode", "code code\n", "mode", []string{"slots", "mode", "demo-ca", "sometimes"}},
 		{"one custodian", "", "at least two", []string{"slots", "custodians", "demo-ca", "--holders", "admin"}},

@@ -45,7 +45,8 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 		n.wait("the key is destroyed", func() bool { return !has(key) })
 	}
 
-	for _, command := range []string{"init --name pki", "slots create pki", "slots create vault", "slots purposes vault --allow escrow",
+	for _, command := range []string{"init --name pki", "slots create pki --no-backup", "slots create vault --no-backup",
+		"slots purposes vault --allow escrow",
 		"escrow create-master-key vault escrow-2026", "keys create pki escrowed --no-certificate --escrow", "keys create pki lost --no-certificate",
 		"keys create pki root --no-certificate"} {
 		says(true, "", command)
@@ -103,7 +104,7 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 	says(true, "", "keys create pki root --no-certificate")
 	says(true, code+"\n", "keys restore pki root --destroyed --dry-run --file "+file, "Warning: another key pair has the same label")
 
-	says(true, caCode+"\n", "slots create closed --mode manual")
+	says(true, caCode+"\n", "slots create closed --mode manual --domain=false")
 	says(true, "", "keys create closed spare --no-certificate")
 	says(true, "", "slots deactivate closed")
 	_, _ = n.keyferry("", "keys", "destroy", "closed", "spare", "--confirm", "spare") // it fails, because the order has to wait

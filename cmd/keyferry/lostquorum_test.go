@@ -50,5 +50,5 @@ func lostQuorum(t *testing.T, d *testDemo) {
 		out, err := d.keyferry(1, "", "status")
 		return err == nil && strings.Contains(out, "node1 was forced to continue without this node")
 	})
-	d.says(t, 1, "left behind", "", "slots", "create", "more")
+	d.says(t, 1, "left behind", "", "slots", "create", "more", "--node", "node2")
 }

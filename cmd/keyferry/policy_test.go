@@ -57,7 +57,7 @@ func policyByCommand(t *testing.T, d *testDemo) {
 		d.says(t, 1, words, "", append([]string{"slots", "sync", demoCA}, args...)...)
 	}
 	d.says(t, 1, "no slot", "", "slots", "sync", "nowhere")
-	d.says(t, 1, "not \"soon\"", "", "slots", "create", "other", "--sync", "soon")
+	d.says(t, 1, "not \"soon\"", "", "slots", "create", "other", "--sync", "soon", "--node", "node2")
 
 	d.settle(t, "the key waits to be released", func() bool { return strings.Contains(d.must(t, 0, "", "sync", "waiting"), "waits") })
 	d.says(t, 0, "name the keys", "", "sync", "release", "--slot", demoCA)

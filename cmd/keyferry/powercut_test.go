@@ -35,9 +35,7 @@ func powerCut(all, t *testing.T, d *testDemo) {
 	a.becomeCustodian(d.Nodes[0].WebConf, people["anna"])
 	enroll(t, d.Nodes[1].WebConf, people["bert"], "passphrase of bert")
 	enroll(t, d.Nodes[2].WebConf, people["cleo"], "passphrase of cleo")
-	for i := range d.Nodes {
-		d.must(t, i, "", "slots", "create", "vault")
-	}
+	d.must(t, 0, "", "slots", "create", "vault")
 	d.settle(t, "node1 knows of all three tokens", func() bool { return d.states(t)["vault"] == "active active active" })
 	d.must(t, 0, "", "slots", "custodians", "vault", "--threshold", "2", "--holders", "anna,bert,cleo")
 	d.settle(t, "every node knows the custodians", func() bool {

@@ -190,6 +190,7 @@ func (n *scenarioNode) ok(name, request, body string, args ...any) exchange {
 	if len(args) > 0 {
 		body = fmt.Sprintf(body, args...)
 	}
+	body = n.withUpgradeSteps(request, body)
 	if strings.HasPrefix(body, "{") {
 		n.probe(request, body)
 	}
@@ -214,11 +215,25 @@ func (n *scenarioNode) fails(name, request, body string, args ...any) exchange {
 	if len(args) > 0 {
 		body = fmt.Sprintf(body, args...)
 	}
+	body = n.withUpgradeSteps(request, body)
 	e := n.step(name, request, body)
 	if e.Status < http.StatusBadRequest {
 		n.t.Errorf("%s: not refused: %d %s", e.name(), e.Status, e.Body)
 	}
 	return e
+}
+
+// withUpgradeSteps adds the fields with which a request gets what the recorded release has done by default.
+func (n *scenarioNode) withUpgradeSteps(request, body string) string {
+	fields, isObject := strings.CutSuffix(body, "}")
+	if n.program != "" || request != "POST /slots" || !isObject {
+		return body
+	}
+
+	if !strings.Contains(fields, `"domain"`) {
+		fields += `,"domain":false`
+	}
+	return fields + `,"no_backup":true,"only_here":true}`
 }
 
 var firstField = regexp.MustCompile(`^\{"\w+":`)

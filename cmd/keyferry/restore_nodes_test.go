@@ -40,9 +40,7 @@ func loseThreeNodes(t *testing.T) (stick, code, password string) {
 	first := emptyNode(t, "node1")
 	first.must("", "init", "--name", "pki")
 	lost := []*loneNode{first, first.admits("node2"), first.admits("node3")}
-	for _, n := range lost {
-		n.must(caCode+"\n", "slots", "create", "ca", "--mode", "manual", "--sync", "automatic")
-	}
+	first.must(caCode+"\n", "slots", "create", "ca", "--mode", "manual", "--sync", "automatic")
 	first.must("", "keys", "create", "ca", "root", "--no-certificate")
 
 	var made struct {

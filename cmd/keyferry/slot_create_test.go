@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 func TestSlotFor(t *testing.T) {
@@ -14,10 +15,12 @@ func TestSlotFor(t *testing.T) {
 	n := newLoneNode(t)
 	n.start()
 	n.must("", "init", "--name", "test")
+	n.recoveryCode()
 
 	for args, want := range map[string]string{
-		"plain":                   "generated automatic",
-		"root --for offline-root": "manual approval new-ca ca",
+		"plain":                          "generated automatic",
+		"root --for offline-root":        "manual approval new-ca ca",
+		"open --for servers --allow any": "generated automatic",
 		"own --for escrow --mode generated --sync files --allow ca": "generated manual ca",
 	} {
 		n.must("correct horse 1\n", strings.Fields("slots create "+args)...)
@@ -33,4 +36,49 @@ func TestSlotFor(t *testing.T) {
 			t.Errorf("%s fun: %v", flag, err)
 		}
 	}
+}
+
+func TestSlotDefaults(t *testing.T) {
+	t.Parallel()
+	first := emptyNode(t, "node1")
+	first.must("", "init", "--name", "pki")
+	first.admits("node2")
+
+	create := func(args string) error {
+		_, err := exactCommandLine(first.socket, caCode+"\n", strings.Fields("slots create "+args)...)
+		return err
+	}
+	refuses := func(args, reason string) {
+		t.Helper()
+		if err := create(args); err == nil || !strings.Contains(err.Error(), reason) {
+			t.Errorf("%s: %v", args, err)
+		}
+	}
+	has := func(label string, err error, nodes int, domain, seal bool) {
+		t.Helper()
+		if err != nil {
+			t.Fatalf("%s: %v", label, err)
+		}
+
+		first.wait(label+" has its nodes and its protection", func() bool {
+			return slices.ContainsFunc(answerOf[api.ListSlotsResponse](first, "slots", "list").Slots, func(s model.Slot) bool {
+				joined := !s.OutsideDomain("node1") && !s.OutsideDomain("node2")
+				return s.Label == label && len(s.Seats) == nodes && (s.Domain.ID != "" && joined) == domain && s.Sync.Seal == seal
+			})
+		})
+	}
+
+	refuses("early", "--no-backup")
+	refuses("early --for root-ca --no-backup", "--domain=false")
+	has("early", create("early --for online-ca --no-backup --domain=false --node node1"), 1, false, false)
+
+	first.recoveryCode()
+	refuses("early --for online-ca --if-not-exists --node node1", "--domain is off instead of on")
+	has("plain", create("plain"), 2, false, false)
+	has("known", create("known --mode manual"), 2, true, false)
+	has("sealed", create("sealed --for root-ca --non-extractable"), 2, false, true)
+
+	request := slots.Request{NewSlot: slots.NewSlot{Label: "by-api", Code: []byte(caCode)}, For: "root-ca"}
+	_, err := api.CreateSlot.Call(t.Context(), api.NewSocketClient(first.socket), request)
+	has("by-api", err, 2, true, false)
 }

@@ -18,7 +18,8 @@ import (
 func (u *upgrade) forwards() {
 	v := u.administrator()
 	older := u.Nodes[1].Name
-	posted := v.post(http.StatusSeeOther, "/new-slot", "label", "Everywhere", "mode", model.Generated, "on", u.Nodes[0].Name, "on", older)
+	posted := v.post(http.StatusSeeOther, "/new-slot", "label", "Everywhere", "mode", model.Generated, "no_backup", "yes",
+		"on", u.Nodes[0].Name, "on", older)
 	if text := v.read(v.do(http.MethodGet, posted.Header.Get("Location"), nil)); !strings.Contains(text, "is ready on "+u.Nodes[0].Name+" and "+older) {
 		u.t.Errorf("a form for a newer and an older node:\n%s", text)
 	}

@@ -223,13 +223,13 @@ func (u *upgrade) stopped(i int) *state.State {
 
 // removeSlot has an older node remove a slot. It returns a check that the slot comes back whole, first with a new token.
 func (u *upgrade) removeSlot() (returns func()) {
-	u.must(2, "", "slots", "create", "safe")
+	u.must(2, "", "slots", "create", "safe", "--node", u.Nodes[2].Name)
 	u.must(2, "", "keys", "create", "safe", "--label", "stored")
 	u.must(2, "", "slots", "purposes", "safe", "--accounts", "none")
 	purposes := u.must(2, "", "slots", "purposes", "safe")
 	u.must(2, "", "slots", "remove", "safe", "--yes")
 	return func() {
-		u.must(1, "", "slots", "create", "safe")
+		u.must(1, "", "slots", "create", "safe", "--node", u.Nodes[1].Name)
 		if got := u.must(1, "", "slots", "purposes", "safe"); got != purposes {
 			u.t.Errorf("the removed slot comes back with\n%swant\n%s", got, purposes)
 		}

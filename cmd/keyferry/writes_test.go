@@ -65,10 +65,8 @@ func newWriters(t *testing.T) *writers {
 		t.Fatal(err)
 	}
 	w.victim.must(in.Code+"\n", "join", "--address", in.Address, "--fingerprint", in.Fingerprint)
-	for _, n := range []*loneNode{w.well, w.victim} {
-		n.must(makersCode+"\n", "slots", "create", "by-hand", "--mode", model.Manual)
-	}
-	w.victim.must("", "slots", "create", "own")
+	w.well.must(makersCode+"\n", "slots", "create", "by-hand", "--mode", model.Manual)
+	w.victim.must("", "slots", "create", "own", "--node", "node2")
 	w.victim.must("", "apps", "add", "reader", "--slot", "own", "--node", "node2", "--codes", "file")
 	for _, m := range modules {
 		w.makers = append(w.makers, hsmtest.NewForeign(t, m, "by-hand", makersCode))
@@ -109,7 +107,7 @@ func (w *writers) makeSlot() error {
 		w.slots++
 		return nil
 	}
-	err := w.do("slot.create slot/"+label, "", "slots", "create", label)
+	err := w.do("slot.create slot/"+label, "", "slots", "create", label, "--node", "node2")
 	if err == nil {
 		w.slots++
 	}

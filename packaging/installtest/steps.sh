@@ -96,10 +96,7 @@ console_on_port_443() {
 }
 
 copy_a_key() {
-	local node
-	for node in "${nodes[@]}"; do
-		on "$node" 'keyferry slots create web'
-	done
+	on node1 'keyferry slots create web --no-backup' # a later step creates the recovery code
 	on node1 'keyferry keys create web --type rsa-2048 --label tls --id 01 --no-certificate'
 	on node1 'keyferry wait --slot web --label tls --nodes 3 --timeout 180s'
 }
@@ -304,7 +301,7 @@ backups_and_credentials() {
 reload() {
 	local before
 	before=$(main_pid node1)
-	on node1 'keyferry slots create ca --mode manual' <<<$manual_code
+	on node1 'keyferry slots create ca --mode manual --node node1' <<<$manual_code
 	settings node1 <<-END
 		[metrics]
 		listen = "127.0.0.1:9443"

@@ -180,7 +180,7 @@ func (s *side) ask(b *testing.B, i int, method, path string, in, out any) {
 // take gives a node a slot with a copy of a token, and opens that for a bare program.
 func (s *side) take(b *testing.B, i int, from stock) *Token {
 	from.copyTo(b, filepath.Join(s.folder(i), "tokens"))
-	s.ask(b, i, http.MethodPost, "/slots", from.slot(), nil)
+	check(b, s.daemons[i].createSlot(b.Context(), from.slot()))
 	if err := s.programs.bare[i].Reload(); err != nil {
 		b.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/node/slots"
 	"golang.org/x/sys/unix"
 )
 
@@ -158,6 +160,17 @@ func (d *daemon) ask(ctx context.Context, method, path string, in, out any) erro
 		return nil
 	}
 	return json.Unmarshal(text, out)
+}
+
+// createSlot gives only this daemon a token, with or without a recovery code.
+func (d *daemon) createSlot(ctx context.Context, n slots.NewSlot) error {
+	var preview slots.Return
+	if err := d.ask(ctx, http.MethodGet, "/new-slot?label="+url.QueryEscape(n.Label), nil, &preview); err != nil {
+		return err
+	}
+
+	hasDefaults := len(preview.Nodes) > 0 // an older program would refuse these fields
+	return d.ask(ctx, http.MethodPost, "/slots", slots.Request{NewSlot: n, WithDomain: &n.Domain, OnlyHere: hasDefaults, NoBackup: hasDefaults}, nil)
 }
 
 // accepted writes until that is accepted, and tells how long it took and what was said before.

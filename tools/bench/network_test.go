@@ -228,7 +228,7 @@ func (r *networkRun) adopt(b *testing.B, node int, token stock, sync string) err
 	slot.Mode = "kept"
 	slot.SendKeys = true
 	slot.OpenAlone = true
-	return r.daemons[node].ask(b.Context(), http.MethodPost, "/slots", slot, nil)
+	return r.daemons[node].createSlot(b.Context(), slot)
 }
 
 // awaitKey asks a node until some number of nodes have a key. If it has the slot, it first reports what is on its token.

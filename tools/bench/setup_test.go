@@ -104,7 +104,9 @@ func (r setupRun) slot(b *testing.B) {
 		return func() error { return d.ask(b.Context(), http.MethodPost, path, in, nil) }
 	}
 	create := func(label string, domain bool) func() error {
-		return post("/slots", slots.NewSlot{Label: label, Module: "network", Mode: model.Generated, Domain: domain})
+		return func() error {
+			return d.createSlot(b.Context(), slots.NewSlot{Label: label, Module: "network", Mode: model.Generated, Domain: domain})
+		}
 	}
 
 	if !r.measure(b, "`slots create`", create("first", false)) ||
