@@ -108,8 +108,8 @@ func (q CertificateOrder) Merged() issuing.CertifyRequest {
 }
 
 // SignCSR signs a certificate request with the CA key in the path, and returns the certificate with
-// its chain. Without use and alternative_names, the request decides them, and may get a CA
-// certificate: check a request from a third party with PreviewCSR first.
+// its chain. Without use, it signs only a request for TLS. Without alternative_names, the request
+// decides them, so check a request from a third party with PreviewCSR first.
 var SignCSR = declare[issuing.Signed](Spec{
 	Name: "SignCSR", Summary: "Sign a certificate request",
 	Method: post, Path: "/slots/:slot/key/:key/certificate/sign", May: model.MayManageKeys, Reach: Network,

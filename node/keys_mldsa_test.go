@@ -169,7 +169,8 @@ func (c pqCluster) certificates(t *testing.T) {
 	}
 
 	issue(root, issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Root"}})
-	issue(ca, issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "CA"}, IssuerSlot: "pq", IssuerKey: root})
+	noCRL := issuing.Terms{Remove: []string{"crl_urls"}}
+	issue(ca, issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "CA", Terms: noCRL}, IssuerSlot: "pq", IssuerKey: root})
 	request, err := a.Issuing.Request(t.Context(), console,
 		"pq", server, issuing.CertificateSpec{Use: issuing.ForTLS, Name: "www.example.com", Hosts: []string{"www.example.com"}})
 	if err != nil {

@@ -552,6 +552,7 @@ func TestClientObjects(t *testing.T) {
 		}
 
 		renewal := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "renewed"}, SelfSigned: true, Replaces: old.Ref}
+		renewal.Confirm = true
 		if err := p.m.Issuing.Issue(t.Context(), console, objectSlot, renewed.Ref, renewal); err != nil {
 			t.Fatal(err)
 		}

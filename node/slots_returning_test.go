@@ -286,6 +286,7 @@ func TestLevelOutlivesTheSlot(t *testing.T) {
 func (d desk) certify(slot, fp, use string) {
 	d.Helper()
 	o := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: use, Name: "Example"}, SelfSigned: true}
+	o.Confirm = true
 	now, err := d.m.Issuing.Status(d.Context(), slot, fp)
 	d.must(err)
 	if len(now.Chain) > 0 {

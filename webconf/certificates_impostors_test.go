@@ -34,7 +34,7 @@ func signedCA(t *testing.T, holder *appliance, slot, name string, signer *applia
 	succeeds(t, err)
 	request, err := holder.Issuing.Request(t.Context(), root, slot, key.Fingerprint, issuing.CertificateSpec{Use: issuing.ForCA, Name: name})
 	succeeds(t, err)
-	chain, err := signer.Issuing.Sign(t.Context(), root, signerSlot, signerKey, request, 100)
+	chain, err := signer.signCA(t, signerSlot, signerKey, request, 100)
 	succeeds(t, err)
 	return key.Fingerprint, []byte(chain)
 }

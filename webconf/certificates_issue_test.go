@@ -42,6 +42,15 @@ func withRoot(t *testing.T) (*appliance, string) {
 	return a, key.Fingerprint
 }
 
+// withoutCRL lets a CA be certified without a CRL address.
+var withoutCRL = issuing.Terms{Remove: []string{"crl_urls"}}
+
+// signCA has a CA key sign the request of another CA, and returns its chain.
+func (a *appliance) signCA(t *testing.T, slot, key string, request []byte, days int) (string, error) {
+	signed, err := a.Issuing.SignRequest(t.Context(), root, slot, key, issuing.Signing{Request: request, Use: issuing.ForCA, Days: days, Terms: withoutCRL})
+	return signed.Chain, err
+}
+
 // requestNamed returns a request that asks for a CA certificate.
 func requestNamed(t *testing.T, name string) []byte {
 	t.Helper()
@@ -111,8 +120,8 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
 	sign := paths.Certificate("CA", ca) + "/sign"
 	request := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: requestNamed(t, "www.example.com")}))
-	alice.post(sign, "request", request).wants(t, http.StatusUnprocessableEntity, "Nothing was signed: the request asks for a CA certificate")
-	alice.post(sign+"/preview", "request", request, "use", "", "days", "").wants(t, http.StatusUnprocessableEntity, "Choose what the certificate is for")
+	alice.post(sign, "request", request).wants(t, http.StatusUnprocessableEntity, "request asks for a CA certificate")
+	alice.post(sign+"/preview", "request", request, "use", "", "days", "").wants(t, http.StatusUnprocessableEntity, "choose what the certificate is for")
 	alice.post(sign+"/preview", "request", request, "use", "tls", "alternative_names", "example.org").
 		wants(t, http.StatusUnprocessableEntity, "do not allow DNS:example.org")
 
@@ -128,7 +137,8 @@ func TestApproversSeeTheCertificate(t *testing.T) {
 	}
 
 	long := requestNamed(t, strings.Repeat("\x01", 11_000))
-	alice.post(sign, "request", base64.StdEncoding.EncodeToString(long), "use", "ca").wants(t, http.StatusUnprocessableEntity, "approvers can be shown 30000")
+	alice.post(sign, "request", base64.StdEncoding.EncodeToString(long), "use", "ca", "crl_urls", "none").
+		wants(t, http.StatusUnprocessableEntity, "approvers can be shown 30000")
 	content := []string{"CN=www.example.com", "DNS:a.example.com", "not a CA", "30 days from signing", "CN=Example Root CA", ca}
 	preview := alice.post(sign+"/preview", "request", request, "use", "tls", "alternative_names", "a.example.com", "days", "30")
 	preview.wants(t, http.StatusOK, content...)

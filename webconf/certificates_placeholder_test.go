@@ -58,7 +58,7 @@ func TestRealCertificateReplacesPlaceholder(t *testing.T) {
 		must(err)
 		request, err := a.Issuing.Request(ctx, root, "CA", key.Fingerprint, issuing.CertificateSpec{Use: issuing.ForCA, Name: label})
 		must(err)
-		chain, err := a.Issuing.Sign(ctx, root, "CA", ca.Fingerprint, request, 100)
+		chain, err := a.signCA(t, "CA", ca.Fingerprint, request, 100)
 		must(err)
 		eventually(t, "the key is copied", func() bool {
 			_, err := other.Issuing.Status(ctx, "CA", key.Fingerprint)

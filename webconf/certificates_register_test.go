@@ -37,7 +37,7 @@ func TestSignedCertificatesAreListed(t *testing.T) {
 
 	sign("mail.example.com", issuing.Signing{Use: issuing.ForTLS, Hosts: []string{"mail.example.com", "imap.example.com"}, Days: 20})
 	for i := range 20 {
-		sign(fmt.Sprint("Issuing CA ", i), issuing.Signing{Use: issuing.ForCA, Days: 1000})
+		sign(fmt.Sprint("Issuing CA ", i), issuing.Signing{Use: issuing.ForCA, Days: 1000, Terms: withoutCRL})
 	}
 
 	eventually(t, "the root is in the tree", func() bool { return strings.Contains(b.get("/certificates").body, "level-1") })

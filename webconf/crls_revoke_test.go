@@ -37,7 +37,9 @@ func TestCARemembersItsCRLAddress(t *testing.T) {
 	const address = "http://pki.example.com/root.crl"
 	a, ca := withRoot(t)
 	b := a.loggedIn(t)
-	for _, c := range []struct{ label, entered, want string }{{"a", "", ""}, {"b", address, address}, {"c", "", address}, {"d", "none", ""}, {"e", "", address}} {
+	for _, c := range []struct{ label, entered, want string }{
+		{"a", "none", ""}, {"b", address, address}, {"c", "", address}, {"d", "none", ""}, {"e", "", address},
+	} {
 		key := newSubCA(t, a, b, c.label, ca, c.entered)
 		got := certificateIn(t, b.get(paths.Certificate("CA", key)+"/certificate.pem").body).CRLDistributionPoints
 		if strings.Join(got, " ") != c.want {

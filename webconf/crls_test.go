@@ -79,11 +79,13 @@ func TestRevokeInTheConsole(t *testing.T) {
 
 	certify := paths.Certificate("CA", sub.Fingerprint)
 	for country, want := range map[string]string{"uk": "United Kingdom is GB", "EU": "does not assign this country code"} {
-		alice.post(certify+"/preview", "signer", ca, "use", "ca", "common_name", "CA", "country", country).wants(t, http.StatusOK, want)
+		alice.post(certify+"/preview", "signer", ca, "use", "ca", "common_name", "CA", "country", country, "crl_urls", "none").wants(t, http.StatusOK, want)
 	}
 
-	preview := alice.post(certify+"/preview", "signer", ca, "use", "ca", "common_name", "Issuing <CA>", "days", "")
-	preview.wants(t, http.StatusOK, "1825 days from signing", "no CRL address")
+	fields := []string{"signer", ca, "use", "ca", "common_name", "Issuing <CA>", "days", ""}
+	alice.post(certify+"/preview", fields...).wants(t, http.StatusUnprocessableEntity, "would never learn that this CA is revoked")
+	preview := alice.post(certify+"/preview", append(fields, "crl_urls", "none")...)
+	preview.wants(t, http.StatusOK, "1825 days from signing")
 	alice.follow(alice.post(certify, hiddenIn(preview)...)).wants(t, http.StatusOK, "The certificate was created")
 	chain := alice.get(certify + "/chain.pem").body
 
@@ -194,6 +196,7 @@ func TestNodesSignListsAtOnce(t *testing.T) {
 	}
 
 	renamed := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Name: "Renamed"}, Replaces: st.Chain[0].SHA256}
+	renamed.Confirm = true
 	if err := a.Issuing.Issue(t.Context(), root, "CA", key.Fingerprint, renamed); err != nil {
 		t.Fatal(err)
 	}

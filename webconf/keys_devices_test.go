@@ -120,7 +120,7 @@ func (d onDevice) hierarchy(rootKey, issuingKey string) {
 	d.must(err)
 	parsed, err := x509.ParseCertificateRequest(request)
 	d.must(errors.Join(err, parsed.CheckSignature()))
-	chain, err := d.Issuing.Sign(t.Context(), root, "ca", rootKey, request, 1000)
+	chain, err := d.signCA(t, "ca", rootKey, request, 1000)
 	d.must(err)
 	d.alice.follow(d.alice.post(paths.Certificate("ca", issuingKey)+"/import", "text", chain)).
 		wants(t, http.StatusOK, "The certificate was imported.", "CN=Root CA")
@@ -197,8 +197,9 @@ func TestKeysOnTPM(t *testing.T) {
 	}
 
 	for _, label := range []string{"third", "fourth"} { // more than a TPM can load at once
+		spec := issuing.CertificateSpec{Use: issuing.ForCA, Name: label, Terms: withoutCRL}
 		d.must(d.Issuing.Issue(t.Context(), root, "ca", d.create("label", label),
-			issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: label}, IssuerSlot: "ca", IssuerKey: rootKey}))
+			issuing.CertifyRequest{CertificateSpec: spec, IssuerSlot: "ca", IssuerKey: rootKey}))
 	}
 
 	if s, err := d.Issuing.Status(t.Context(), "ca", rootKey); err != nil || s.NotOnToken || len(d.State().CurrentCertificates("ca")) > 0 {

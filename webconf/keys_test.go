@@ -213,7 +213,7 @@ func TestKeyPages(t *testing.T) {
 	issuing := b.post(paths.On("node2", "/slots/Issuing/new-key"), "label", "issuing", "certificate", "yes").location()
 	request := b.post(issuing+"/request.csr", "use", "ca", "common_name", "Example Issuing").body
 	shows("/certificates?show=needed", "issuing")
-	signed := b.post(rootCA+"/sign", "request", request, "use", "ca")
+	signed := b.post(rootCA+"/sign", "request", request, "use", "ca", "crl_urls", "none")
 	form := regexp.MustCompile(`(?s)action="([^"]*/import)"><input type="hidden" name="text" value="([^"]*)"`).FindStringSubmatch(signed.body)
 	if form == nil {
 		t.Fatalf("the certificate cannot be imported from its page: %s", signed.text())

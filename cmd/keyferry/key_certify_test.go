@@ -47,7 +47,7 @@ func TestCertifyCommands(t *testing.T) {
 		}
 	}
 
-	save(request, "keys request IssuingCA issuing --name Issuing --unit PKI")
+	save(request, "keys request IssuingCA issuing --purpose ca --name Issuing --unit PKI")
 	sign := "keys sign-request RootCA root " + request + " --purpose ca --days 100 --permit example.com --crl-url ldap:///CN=Root,DC=example"
 	var plan issuing.Plan
 	if err := json.Unmarshal([]byte(run(sign+" --dry-run -o json", "permitted DNS:example.com")), &plan); err != nil {
@@ -69,6 +69,7 @@ func TestCertifyCommands(t *testing.T) {
 	run(renew+" --unit= --permit= --crl-url= --dry-run",
 		"Subject CN=Issuing (before: CN=Issuing,OU=PKI)", "Name constraints none (before: permitted DNS:example.com)",
 		"CRL addresses none (before: ldap:///CN=Root,DC=example)", "Warning The subject changes")
+	n.refuses("The subject changes", "", strings.Fields(renew+" --unit=")...)
 	run(renew, "Subject CN=Issuing,OU=PKI", "Issuer CN=Root")
 
 	const history = "keys certificate-history IssuingCA issuing"

@@ -77,6 +77,10 @@ func (i *Issuing) Certify(ctx context.Context, caller callers.Caller, slot, fing
 		return Plan{}, err
 	}
 
+	if err := d.checkConfirmed(o.Terms, o.Planned); err != nil {
+		return Plan{}, err
+	}
+
 	if len(h.chain) == 0 { // so that two nodes do not both give the key its first certificate
 		act.Reserves = []string{keyforms.Claim(fingerprint)}
 	}
@@ -128,7 +132,14 @@ func (i *Issuing) draftOrder(ctx context.Context, actor model.Actor, slot, finge
 	if d.self {
 		pathLength = NoLimit
 	}
+
+	if o.CertificateSpec, err = h.withDefaults(o.CertificateSpec, d.self); err != nil {
+		return h, nil, err
+	}
 	if d.cert, d.old, err = h.contents(o.CertificateSpec, pathLength); err != nil {
+		return h, nil, err
+	}
+	if err := d.checkSubordinate(o.CertificateSpec, model); err != nil {
 		return h, nil, err
 	}
 	if err := d.checkUse(h); err != nil {
@@ -157,7 +168,7 @@ func (i *Issuing) draftOrder(ctx context.Context, actor model.Actor, slot, finge
 	if err := d.chooseSerial(o.Serial, h.allCertificates()); err != nil {
 		return h, nil, err
 	}
-	if h.predecessor != nil && o.Days == 0 {
+	if h.predecessor != nil && o.Days == 0 && useOf(d.cert) == useOf(model.chain[0]) && d.self == wasRoot {
 		o.Days = min(maxDays, wantedBy(model.chain[0]).Days)
 	}
 	if err := d.complete(o.CertificateSpec, i.h.Now()); err != nil {
@@ -166,7 +177,13 @@ func (i *Issuing) draftOrder(ctx context.Context, actor model.Actor, slot, finge
 	if d.old != nil {
 		d.explainRenewal()
 	}
-	d.warnings = append(d.warnings, javaWarnings(d.cert)...)
+	d.doubtCountry(model)
+	if len(model.chain) > 0 {
+		d.doubtAddresses(model.chain[0])
+	}
+	if problem := javaProblem(d.cert); problem != "" {
+		d.doubt("%s.", problem)
+	}
 
 	d.record = acts.Act{Name: "certificate.issue", Detail: h.auditDetail(), Kinds: []string{h.kindWith(d.cert)}, Key: h.actKey()}
 	if !d.self {
@@ -256,8 +273,25 @@ func (i *Issuing) Request(ctx context.Context, caller callers.Caller, slot, fing
 		return nil, err
 	}
 
-	c, _, err := h.contents(spec, NoLimit)
+	if spec, err = h.withDefaults(spec, false); err != nil {
+		return nil, err
+	}
+
+	c, old, err := h.contents(spec, NoLimit)
 	if err != nil {
+		return nil, err
+	}
+
+	if err := i.checkNotCompromised(fingerprintIn(c)); err != nil {
+		return nil, err
+	}
+
+	d := &draft{cert: c, old: old}
+	d.doubtCountry(h.model())
+	if old != nil && old.IsCA() {
+		d.doubtIncompatible()
+	}
+	if err := d.checkConfirmed(spec.Terms, ""); err != nil {
 		return nil, err
 	}
 

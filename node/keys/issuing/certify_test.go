@@ -37,6 +37,9 @@ func lint(t *testing.T, c Certificate) {
 	}
 }
 
+// withCRL has the address that a CA below another one needs.
+var withCRL = Terms{CRLs: []string{"http://example.com/root.crl"}}
+
 func (i *Issuing) made(t *testing.T, n NewKey) string {
 	t.Helper()
 	k, err := i.Create(t.Context(), nodetest.Console, "CA", n)
@@ -65,7 +68,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 	server := i.made(t, NewKey{Label: "server"})
 	code := i.made(t, NewKey{Label: "code", Type: "rsa-3072"})
 	ocsp := i.made(t, NewKey{Label: "ocsp", Kind: model.UseOCSP})
-	if s := i.status(t, root); !s.Waits || s.Next.Name != "root" || s.Next.Use != ForCA {
+	if s := i.status(t, root); !s.Waits || s.Next.Name != "root" || s.Next.Use != "" {
 		t.Errorf("a new key: %+v", s)
 	}
 
@@ -80,7 +83,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 	by := func(key string, spec CertificateSpec) CertifyRequest {
 		return CertifyRequest{CertificateSpec: spec, IssuerSlot: "CA", IssuerKey: key}
 	}
-	issue(ca, by(root, CertificateSpec{Use: ForCA, Name: "Intermediate CA"}))
+	issue(ca, by(root, CertificateSpec{Use: ForCA, Name: "Intermediate CA", Terms: withCRL}))
 	issue(server, by(root, CertificateSpec{Use: ForTLS, Hosts: []string{"münchen.example", "*.example.org", "192.0.2.1", "::1"}}))
 	issue(code, by(ca, CertificateSpec{Use: ForCode, Name: "Code"}))
 	issue(ocsp, by(ca, CertificateSpec{Use: ForOCSP, Name: "OCSP responder"}))
@@ -124,7 +127,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 			request = bytes.Replace(request, []byte("a.example"), []byte("a example"), 1)
 		}
 
-		chain, err := i.Sign(t.Context(), nodetest.Console, "CA", root, request, 100)
+		signed, err := i.SignRequest(t.Context(), nodetest.Console, "CA", root, Signing{Request: request, Use: use, Days: 100})
 		if says != "" {
 			if err == nil || !strings.Contains(err.Error(), says) {
 				t.Errorf("a changed request: %v", err)
@@ -136,7 +139,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		got, err := identity.Certificates([]byte(chain))
+		got, err := identity.Certificates([]byte(signed.Chain))
 		if err != nil || len(got) != 2 || got[0].CheckSignatureFrom(got[1]) != nil {
 			t.Fatalf("%s: %v, %+v", use, err, got)
 		}
@@ -163,7 +166,7 @@ func TestCAWithItsCertificates(t *testing.T) {
 		o    CertifyRequest
 		says string
 	}{
-		"CA below an intermediate": {code, by(ca, CertificateSpec{Use: ForCA, Name: "x"}), "may not certify other CAs"},
+		"CA below an intermediate": {code, by(ca, CertificateSpec{Use: ForCA, Name: "x", Terms: withCRL}), "may not certify other CAs"},
 		"signed by a server":       {code, by(server, CertificateSpec{Use: ForCode, Name: "x"}), "has no CA certificate"},
 		"long name": {root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: strings.Repeat("ü", 300)}},
 			"300 characters; certificates allow 64"},

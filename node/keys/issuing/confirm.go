@@ -64,10 +64,6 @@ func (h tokenKey) review(chain []*certs.Certificate, consequences []string, cons
 			Text: sentence(describeFalseIssuer(c)) + " A node on which another key needs it keeps it.", Confirmed: consent.Confirm})
 	}
 
-	for _, warning := range javaWarnings(chain...) {
-		list = append(list, local.Consequence{Kind: local.Programs, Subject: "Java programs", Text: warning})
-	}
-
 	about := func(c *certs.Certificate) string {
 		return fmt.Sprintf("%s, issued by %s, valid until %s, SHA-256 %.16s.", c.Subject, c.Issuer, day(c.NotAfter), c.SHA256())
 	}
@@ -164,6 +160,25 @@ func (i *Issuing) consequences(ctx context.Context, h tokenKey, c *certs.Certifi
 	}
 
 	return list, nil
+}
+
+// rejections returns why programs would reject a chain that the key is to get. The user has to confirm those too.
+func (h tokenKey) rejections(chain []*certs.Certificate) (list []string) {
+	if h.has(chain[0]) { // only issuers are added
+		return nil
+	}
+
+	if r := h.node.revocationOf(chain[0]); r != nil {
+		list = append(list, "this certificate was revoked on "+day(r.Time))
+	} else if r := CompromiseOf(h.node.h.State(), fingerprintIn(chain[0])); r != nil {
+		list = append(list, "this key was compromised, and a certificate for it was revoked on "+day(r.Time))
+	}
+	for _, problem := range []string{chainLimitProblem(chain), javaProblem(chain...)} {
+		if problem != "" {
+			list = append(list, problem)
+		}
+	}
+	return list
 }
 
 // outlasting returns a warning if c shortens the validity of a CA so much that a certificate which it has issued ends later. Nothing breaks

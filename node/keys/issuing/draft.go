@@ -32,6 +32,7 @@ type draft struct {
 	keptSerial bool      // the renewal keeps the serial number of old
 
 	notes, warnings []string
+	doubts          []string // the warnings that need confirmation
 	record          acts.Act // the act that will sign it; the method act adds the description of the certificate
 }
 
@@ -61,6 +62,9 @@ func (h tokenKey) contents(spec CertificateSpec, pathLength int) (c, old *certs.
 		was = useOf(c)
 	}
 
+	if err := checkStrength(c.PublicKey); err != nil {
+		return nil, nil, err
+	}
 	if err := spec.edit(c, was, pathLength); err != nil {
 		return nil, nil, err
 	}
@@ -78,9 +82,17 @@ func (h tokenKey) contents(spec CertificateSpec, pathLength int) (c, old *certs.
 	return c, old, nil
 }
 
+// checkStrength refuses to certify a weak key.
+func checkStrength(publicKey []byte) error {
+	if weakness := certs.Weakness(publicKey); weakness != "" {
+		return invalid("%s gets no certificate, because it is not secure: use a new key, such as EC P-256 or RSA with at least 2048 bits", weakness)
+	}
+	return nil
+}
+
 func (h tokenKey) proposedName() string { return clipped(hsm.Shown(h.key.Label), maxCommonName) }
 
-// next proposes what a certificate contains: the same as the one before, or the subject that was written to the token.
+// next proposes what a certificate contains: the same as the one before, or only the subject that was written to the token.
 func (h tokenKey) next() CertificateSpec {
 	if len(h.chain) > 0 {
 		return wantedBy(h.chain[0])
@@ -89,7 +101,6 @@ func (h tokenKey) next() CertificateSpec {
 	if spec.Name == "" {
 		spec = CertificateSpec{Name: h.proposedName()}
 	}
-	spec.Use = ForCA
 	return spec
 }
 
@@ -118,9 +129,9 @@ func (d *draft) complete(spec CertificateSpec, now time.Time) (err error) {
 	if d.days, err = spec.lifetime(useOf(c), d.old); err != nil {
 		return err
 	}
-	// In the console, a new intermediate CA gets half of the default lifetime or of its issuer's, whichever is shorter.
-	if spec.ShortLived && spec.Days == 0 && c.IsCA() && !d.self && (d.old == nil || !d.old.IsCA()) {
-		d.days = max(1, min(d.days, wantedBy(d.issuer()).Days)/2)
+	// A CA that ends with its issuer could not be renewed, and a root has to outlast the CAs below it.
+	if spec.Days == 0 && c.IsCA() && !d.self && (d.old == nil || !d.old.IsCA() || d.old.SelfSigned()) {
+		d.days = max(1, min(rootDays, wantedBy(d.issuer()).Days)/2)
 	}
 
 	now = now.UTC().Truncate(time.Second)
@@ -149,29 +160,38 @@ func (d *draft) complete(spec CertificateSpec, now time.Time) (err error) {
 	}
 
 	d.nameAuthority()
-	renewed := d.old != nil && bytes.Equal(d.old.Subject, c.Subject) // a CA must keep its name
-	if warning := certs.CountryWarning(c.Subject.Get(certs.Country)); warning != "" && !renewed {
-		d.warn("%s", warning)
+	if err := d.checkRevocations(); err != nil {
+		return err
 	}
 	if d.self {
 		return nil
 	}
-	d.addCRLAddress(spec.Terms)
+
+	if err := d.chooseCRLAddress(spec.Terms); err != nil {
+		return err
+	}
 	return d.checkLimits(spec, now)
 }
 
-// addCRLAddress gives a certificate without a CRL address the one that its issuer has used last. A renewal stays as it is.
-func (d *draft) addCRLAddress(t Terms) {
+// chooseCRLAddress gives a certificate without a CRL address the one that its issuer has used last. A renewal stays as it is.
+// Programs never learn that a CA without an address is revoked, so only a person can decide on that.
+func (d *draft) chooseCRLAddress(t Terms) error {
 	c := d.cert
-	declined := slices.Contains(t.Remove, "crl_urls") && !t.BlankCRLs
-	if declined || d.sameIssuer() || c.Extensions.Has(certs.CRLDistribution) || useOf(c) == ForOCSP { // programs do not check a responder
-		return
+	renews := d.sameIssuer() && d.old.IsCA() == c.IsCA()
+	declined := slices.Contains(t.Remove, "crl_urls")
+	if declined || renews || c.Extensions.Has(certs.CRLDistribution) || useOf(c) == ForOCSP { // programs do not check a responder
+		return nil
 	}
 
-	if e, has := d.signingKey.lastCRLAddress(); has {
+	e, has := d.signingKey.lastCRLAddress()
+	if has {
 		c.Extensions = c.Extensions.With(e)
 		d.note("The CRL address is the one that this CA has used last: %s.", some(certs.CRLs.Get(c.Extensions)))
+	} else if c.IsCA() && !c.SelfIssued() {
+		return fieldError{"crl_urls", invalid("without a CRL address, programs would never learn that this CA is revoked: enter where the CRL of %s "+
+			`is published (--crl-url URL), or "none" (--crl-url '')`, d.issuer().Subject)}
 	}
+	return nil
 }
 
 // lastCRLAddress returns the latest CRL distribution points in the certificates that the key has signed.

@@ -295,6 +295,7 @@ func (r *renewals) renew(level int, serial string) issuing.Plan {
 	old := r.current[level]
 	began := time.Now()
 	o.Serial = serial
+	o.Confirm = slices.ContainsFunc(r.current[:level], certificate.expired)
 	_, named := r.named(level)
 	plan := r.certify(level, o)
 	got := r.current[level]
@@ -419,6 +420,7 @@ func (r *renewals) breakSerial() {
 func (r *renewals) breakSubject() {
 	o := r.order(0)
 	o.Name = "Another root"
+	o.Confirm = true
 	r.warned(r.certify(0, o), "The subject changes")
 	for _, v := range r.verifiers {
 		if v.verify(r.scratch, r.current) == nil {

@@ -119,6 +119,7 @@ func (i *Issuing) install(ctx context.Context, caller callers.Caller, slot, fing
 	if err != nil {
 		return err
 	}
+	consequences = append(consequences, h.rejections(chain)...)
 
 	outlasting, err := i.outlasting(h, own)
 	if err != nil {

@@ -1,13 +1,13 @@
 package issuing
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/node/base/local"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
@@ -25,24 +25,28 @@ func TestCertificatesThatJavaCannotRead(t *testing.T) {
 		}
 
 		fingerprint := keyforms.Fingerprint(key)
-		for what, o := range map[string]CertifyRequest{"placeholder": {Placeholder: true},
-			"certificate": {CertificateSpec: CertificateSpec{Name: curve, Use: ForCA}}} {
-			plan, err := i.Preview(t.Context(), nodetest.Console, "CA", fingerprint, o)
-			if err != nil || slices.ContainsFunc(plan.Warnings, aboutJava) != want {
-				t.Errorf("%s on %s: %q, %v", what, curve, plan.Warnings, err)
+		o := CertifyRequest{CertificateSpec: CertificateSpec{Name: curve, Use: ForCA}}
+		_, placeholder := i.Preview(t.Context(), nodetest.Console, "CA", fingerprint, CertifyRequest{Placeholder: true})
+		_, certificate := i.certify(t, fingerprint, o)
+		for _, err := range []error{placeholder, certificate} {
+			if (err != nil) != want || aboutJava(fmt.Sprint(err)) != want {
+				t.Errorf("on %s: %v", curve, err)
 			}
 		}
 
-		if err := i.Issue(t.Context(), nodetest.Console, "CA", fingerprint, CertifyRequest{CertificateSpec: CertificateSpec{Name: curve, Use: ForCA}}); err != nil {
+		o.Confirm = true
+		if _, err := i.certify(t, fingerprint, o); err != nil {
 			t.Fatal(err)
 		}
+
 		h, err := i.find(t.Context(), "CA", fingerprint)
 		if err != nil {
 			t.Fatal(err)
 		}
-		review := h.review(h.chain, nil, Consent{})
-		if slices.ContainsFunc(review, func(c local.Consequence) bool { return aboutJava(c.Text) }) != want {
-			t.Errorf("import on %s: %+v", curve, review)
+		chain := h.chain
+		h.chain = nil
+		if reasons := h.rejections(chain); slices.ContainsFunc(reasons, aboutJava) != want {
+			t.Errorf("import on %s: %q", curve, reasons)
 		}
 	}
 }

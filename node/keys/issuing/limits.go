@@ -2,6 +2,7 @@ package issuing
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,8 +10,8 @@ import (
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
-// checkLimits checks a draft against the CAs above it. It refuses a certificate that programs would reject, and warns if a part of
-// it has no effect.
+// checkLimits checks a draft against the CAs above it. It refuses a certificate that programs would reject, doubts one that they may
+// reject, and warns if a part of it has no effect.
 func (d *draft) checkLimits(spec CertificateSpec, now time.Time) error {
 	ca := d.issuer()
 	name := d.signingKey.key.Name()
@@ -28,16 +29,15 @@ func (d *draft) checkLimits(spec CertificateSpec, now time.Time) error {
 	if d.signingKey.missing != "" {
 		d.warn("The certificate of %s is not on the token, so its limits were not checked.", d.signingKey.missing)
 	}
-	if d.cert.IsCA() && !d.cert.SelfIssued() && !d.cert.Extensions.Has(certs.CRLDistribution) {
-		d.warn("This CA certificate has no CRL address, so most programs would not learn of its revocation.")
-	}
-	if err := d.checkRevoked(); err != nil {
-		return err
+	if weakness := certs.Weakness(ca.PublicKey); weakness != "" {
+		d.doubt("The CA key %s is %s, whose signatures most programs reject.", name, weakness)
 	}
 
 	between := 0 // CAs between the draft and ca that count towards a path length
 	for _, ca := range d.signingKey.chain {
-		if ca.NotAfter.Before(d.cert.NotAfter) {
+		if now.After(ca.NotAfter) {
+			d.doubt("The certificate of %s expired on %s. Programs that have no newer one reject this certificate.", ca.Subject, day(ca.NotAfter))
+		} else if ca.NotAfter.Before(d.cert.NotAfter) {
 			d.warn("The certificate of %s ends earlier, on %s. Without its renewal, programs reject this certificate from then on.", ca.Subject, day(ca.NotAfter))
 		}
 		if err := d.checkPathLength(spec, ca, between); err != nil {
@@ -51,27 +51,6 @@ func (d *draft) checkLimits(spec CertificateSpec, now time.Time) error {
 		}
 	}
 
-	return nil
-}
-
-// checkRevoked refuses a draft that a revocation already covers, and warns of revoked certificates before and above it.
-func (d *draft) checkRevoked() error {
-	i := d.signingKey.node
-	if r := i.revocationOf(d.cert); r != nil {
-		return fieldError{"serial", invalid("the certificate with this serial number was revoked on %s: use a new serial number", day(r.Time))}
-	}
-
-	for _, ca := range d.signingKey.chain {
-		if r := i.revocationOf(ca); r != nil {
-			d.warn("The certificate of %s was revoked on %s. Programs that check revocations reject this certificate too.", ca.Subject, day(r.Time))
-		}
-	}
-
-	if d.old != nil {
-		if r := i.revocationOf(d.old); r != nil && strings.HasSuffix(r.Reason, "-compromise") {
-			d.warn("The current certificate was revoked because this key was compromised. Create a new key instead.")
-		}
-	}
 	return nil
 }
 
@@ -120,17 +99,30 @@ func (d *draft) checkConstraints(ca *certs.Certificate) error {
 		d.warn("The certificate of %s does not have the policy %s. Programs that require it may reject this certificate.", ca.Subject, some(ids))
 	}
 
-	var purposes []string
-	for _, id := range d.cert.PurposesOutside(ca) {
-		purposes = append(purposes, certs.PurposeName(id))
+	return d.checkPurposes(ca)
+}
+
+// checkPurposes checks the draft against the extended key usage of ca. A new certificate loses the usages that ca does not allow.
+func (d *draft) checkPurposes(ca *certs.Certificate) error {
+	c := d.cert
+	outside := c.PurposesOutside(ca)
+	left := slices.DeleteFunc(c.Extensions.Purposes(), func(id certs.OID) bool { return slices.Contains(outside, id) })
+
+	var names []string
+	for _, id := range outside {
+		names = append(names, certs.PurposeName(id))
 	}
 
-	if len(purposes) > 0 && len(purposes) == len(d.cert.Extensions.Purposes()) {
+	switch {
+	case len(outside) == 0:
+	case len(left) == 0:
 		return fieldError{"use", invalid("the extended key usage of %s does not allow %s, so programs would reject the certificate: "+
-			"choose another purpose or another CA key", ca.Subject, some(purposes))}
-	}
-	if len(purposes) > 0 {
-		d.warn("The extended key usage of %s does not allow %s, so programs reject the certificate for that purpose.", ca.Subject, some(purposes))
+			"choose another purpose or another CA key", ca.Subject, some(names))}
+	case d.old == nil:
+		c.Extensions = c.Extensions.With(certs.NewPurposes(left...))
+		d.note("The certificate is not for %s, which the extended key usage of %s does not allow.", some(names), ca.Subject)
+	default:
+		d.warn("The extended key usage of %s does not allow %s, so programs reject the certificate for that purpose.", ca.Subject, some(names))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -76,7 +77,7 @@ func TestOddRoots(t *testing.T) {
 		m.imports(m.signedOnToken(t, m.key, m.key, c, c))
 		root := m.made(t, NewKey{Label: "new root"})
 		m.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "New root"}})
-		if _, err := m.certify(t, m.key, CertifyRequest{IssuerKey: root}); err != nil {
+		if _, err := m.certify(t, m.key, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Terms: withCRL}, IssuerKey: root}); err != nil {
 			t.Fatal(err)
 		}
 		if h, err := m.find(t.Context(), "CA", m.key); err != nil || len(h.chain) != 2 || keyforms.KindOf(h.key, h.certificatesWithID()) != model.UseCA {
@@ -109,7 +110,15 @@ func TestChainThatProgramsReject(t *testing.T) {
 		return m.signedOnToken(t, key, root, &x509.Certificate{Subject: pkix.Name{CommonName: host}, DNSNames: []string{host}}, ca)
 	}
 
-	if s := m.imports(server(m.key, "www.example.org")); !strings.Contains(s.Problem, "do not allow DNS:www.example.org") {
+	outside := pemOf(server(m.key, "www.example.org"))
+	if _, asks := errors.AsType[*Unconfirmed](m.Import(t.Context(), nodetest.Console, "CA", m.key, outside)); !asks {
+		t.Error("the import needs no confirmation")
+	}
+	if err := m.ImportWith(t.Context(), nodetest.Console, "CA", m.key, outside, Consent{Confirm: true}); err != nil {
+		t.Fatal(err)
+	}
+
+	if s := m.status(t, m.key); !strings.Contains(s.Problem, "do not allow DNS:www.example.org") {
 		t.Errorf("the problem of the chain is %q", s.Problem)
 	}
 	if err := m.try(Consent{}, ca, server(other, "other.example.com")); err == nil || !strings.Contains(err.Error(), "for another key: CN=other.example.com") {

@@ -85,6 +85,10 @@ func (i *Issuing) draftPlaceholder(ctx context.Context, caller callers.Caller, s
 		return d, fmt.Errorf("encoding the placeholder: %w", err)
 	}
 
+	if problem := javaProblem(d.cert); problem != "" {
+		return d, acts.Refuse("this key gets no placeholder: %s", problem)
+	}
+
 	d.plan = planPlaceholder(h, d.cert)
 	d.act = acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: "certificate.issue", Object: "slot/" + slot, Unabridged: true,
 		Detail: detail(h.auditDetail(), d.plan.Parts), Kinds: []string{h.purpose()}, Key: h.actKey(),
@@ -98,6 +102,7 @@ func (i *Issuing) checkPlaceholder(h tokenKey, o CertifyRequest) error {
 	rest.Name = ""
 	rest.Replaces = ""
 	rest.Planned = ""
+	rest.Confirm = false
 	if !reflect.DeepEqual(rest, CertifyRequest{Placeholder: true}) {
 		return invalid("a placeholder has no purpose, issuer, validity or other contents: leave out everything but its name")
 	}
@@ -111,7 +116,6 @@ func (i *Issuing) checkPlaceholder(h tokenKey, o CertifyRequest) error {
 // planPlaceholder describes a placeholder for a key. Nothing in its parts depends on the time, so that an approval holds the next day.
 func planPlaceholder(h tokenKey, c *certs.Certificate) Plan {
 	p := Plan{Subject: c.Subject.String(), Until: c.NotAfter, Parts: partsOf(c)}
-	p.Warnings = javaWarnings(c)
 	if len(h.chain) > 0 {
 		old := h.chain[0]
 		p.Parts = append(p.Parts, Part{Name: "Replaces", Values: []string{old.Subject.String(), "SHA-256 " + old.SHA256()}})

@@ -77,7 +77,7 @@ func TestPlaceholderIsNoRealCertificate(t *testing.T) {
 	if _, err := m.Certify(ctx, nodetest.Console, "CA", m.key, CertifyRequest{Placeholder: true}); !errors.Is(err, model.Changed) {
 		t.Errorf("a second one: %v", err)
 	}
-	_, err = m.SignRequest(ctx, nodetest.Console, "CA", m.key, Signing{Request: request})
+	_, err = m.SignRequest(ctx, nodetest.Console, "CA", m.key, Signing{Request: request, Use: ForCA})
 	if err == nil || !strings.Contains(err.Error(), "no CA certificate") {
 		t.Errorf("signing a request: %v", err)
 	}

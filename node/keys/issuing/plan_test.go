@@ -148,6 +148,7 @@ func TestRenewalChangesWhatIsAsked(t *testing.T) {
 		{CertifyRequest{CertificateSpec: CertificateSpec{Days: 5}}, "Validity, Serial number", "ends before the current one"},
 		{CertifyRequest{SelfSigned: true}, "Validity, Issuer, Issuer's key identifier, Serial number", "addresses of its old issuer"},
 	} {
+		c.order.Confirm = true
 		plan, _ := i.certified(t, ca, c.order)
 		if got := strings.Join(plan.changes(), ", "); got != c.changes || !strings.Contains(plan.text(), c.says) {
 			t.Errorf("%+v changes %s, and says\n%s", c.order, got, plan.text())
@@ -172,7 +173,7 @@ func TestRenewalWithoutTheIssuersKey(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		s := Signing{Request: request, Days: 100, Copy: len(issued) > 0}
+		s := Signing{Request: request, Use: ForCA, Days: 100, Copy: len(issued) > 0}
 		if !s.Copy {
 			s.PathLength = new(1)
 			s.CRLs = []string{"http://example.com/root.crl"}
@@ -212,8 +213,9 @@ func TestIssuersLimits(t *testing.T) {
 	})
 
 	plan, c := i.certified(t, ca, CertifyRequest{
-		CertificateSpec: CertificateSpec{Use: ForCA, Name: "Issuing", Terms: Terms{Permitted: []string{"com"}, Policies: []string{"1.2.4"}}},
-		IssuerKey:       root,
+		CertificateSpec: CertificateSpec{Use: ForCA, Name: "Issuing", Days: 7300,
+			Terms: Terms{Permitted: []string{"com"}, Policies: []string{"1.2.4"}, CRLs: withCRL.CRLs}},
+		IssuerKey: root,
 	})
 	for _, says := range []string{"valid for less than 7300 days", "permits DNS:com", "does not have the policy 1.2.4"} {
 		if !strings.Contains(plan.text(), says) || !c.NotAfter.Equal(i.status(t, root).Chain[0].Until) {
@@ -224,7 +226,7 @@ func TestIssuersLimits(t *testing.T) {
 	for says, o := range map[string]CertifyRequest{
 		"CN=Root do not allow DNS:other.com": {CertificateSpec: CertificateSpec{Use: ForTLS, Hosts: []string{"a.example.com", "other.com"}}, IssuerKey: ca},
 		"path length can be at most 0":       {CertificateSpec: CertificateSpec{Use: ForCA, Name: "x", Terms: Terms{PathLength: new(NoLimit)}}, IssuerKey: root},
-		"may not certify other CAs":          {CertificateSpec: CertificateSpec{Use: ForCA, Name: "x"}, IssuerKey: ca},
+		"may not certify other CAs":          {CertificateSpec: CertificateSpec{Use: ForCA, Name: "x", Terms: withCRL}, IssuerKey: ca},
 		"only a CA certificate has a path":   {CertificateSpec: CertificateSpec{Use: ForCode, Name: "x", Terms: Terms{PathLength: new(0)}}, IssuerKey: ca},
 		"only a CA certificate has name":     {CertificateSpec: CertificateSpec{Use: ForCode, Name: "x", Terms: Terms{Excluded: []string{"example"}}}, IssuerKey: ca},
 		"serial number can only be kept":     {CertificateSpec: CertificateSpec{Use: ForCA, Name: "x"}, Serial: KeepSerial},

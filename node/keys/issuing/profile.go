@@ -23,9 +23,15 @@ type Use struct {
 	Days        int // default validity
 }
 
+// rootDays is the default validity of a root CA.
+const rootDays = 20 * 365
+
 // Uses lists all of them.
-var Uses = []Use{{ForCA, "Certificate authority (CA)", 20 * 365}, {ForTLS, "TLS server or client", 397},
+var Uses = []Use{{ForCA, "Certificate authority (CA)", rootDays}, {ForTLS, "TLS server or client", 397},
 	{ForOCSP, "OCSP responder", 365}, {ForCode, "Code signing", 3 * 365}}
+
+// tlsPurposes are the extended key usages of ForTLS.
+var tlsPurposes = []certs.OID{certs.ServerAuth, certs.ClientAuth}
 
 func useNamed(name string) (Use, error) {
 	at := slices.IndexFunc(Uses, func(u Use) bool { return u.Name == name })
@@ -55,7 +61,7 @@ func withProfile(list certs.Extensions, use string, pathLength int) certs.Extens
 	case ForCA: // it also signs OCSP responses
 		profile = certs.Extensions{(certs.CertSign | certs.CRLSign | certs.DigitalSignature).Extension()}
 	case ForTLS:
-		profile = append(profile, certs.NewPurposes(certs.ServerAuth, certs.ClientAuth))
+		profile = append(profile, certs.NewPurposes(tlsPurposes...))
 	case ForOCSP: // RFC 6960, section 4.2.2.2: clients do not check a responder's own status
 		profile = append(profile, certs.NewPurposes(certs.OCSPSigning), certs.Extension{ID: certs.OCSPNoCheck, Value: []byte{5, 0}})
 	case ForCode:

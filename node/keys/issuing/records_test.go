@@ -279,7 +279,7 @@ func TestPutBackAndIssuedCertificates(t *testing.T) {
 	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root", Days: 100}})
 	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Days: 1000}})
 	sub := i.made(t, NewKey{Label: "sub"})
-	i.certified(t, sub, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Sub", Days: 500}, IssuerKey: root})
+	i.certified(t, sub, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Sub", Days: 500, Terms: withCRL}, IssuerKey: root})
 	s := i.status(t, root)
 
 	err := i.PutBack(t.Context(), nodetest.Console, "CA", root, s.Issued[0].SHA256, Consent{})

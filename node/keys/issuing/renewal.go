@@ -145,19 +145,13 @@ func (d *draft) explainRenewal() {
 	c := d.cert
 	old := d.old
 	if old.IsCA() {
-		for _, reason := range incompatibilities(old, c) {
-			d.warn("%s.", strings.ToUpper(reason[:1])+reason[1:])
-		}
+		d.doubtIncompatible()
 	} else if c.IsCA() {
 		d.warn("The key becomes a CA, and can then certify other keys.")
 	}
 
 	if !d.sameIssuer() && !(d.self && old.SelfSigned()) {
 		d.warn("The issuer changes. Programs that trust only %s do not accept the new certificate.", old.Issuer)
-		addresses := []certs.OID{certs.CRLDistribution, certs.AuthorityAccess, certs.IssuerNames}
-		if slices.ContainsFunc(addresses, func(id certs.OID) bool { return unchanged(c, old, id) }) {
-			d.warn("The certificate still has addresses of its old issuer. Change or remove them.")
-		}
 	}
 
 	if c.NotAfter.Before(old.NotAfter) && c.NotAfter.AddDate(0, 0, 1).Before(old.NotAfter) {
@@ -170,6 +164,25 @@ func (d *draft) explainRenewal() {
 		if !old.Successor().Extensions.Has(e.ID) {
 			d.note("The extension %q is left out, because it is only valid in the old certificate.", certs.ExtensionName(e.ID))
 		}
+	}
+}
+
+// doubtIncompatible records why the certificates that a CA has issued may not verify under its renewal.
+func (d *draft) doubtIncompatible() {
+	for _, reason := range incompatibilities(d.old, d.cert) {
+		d.doubt("%s", sentence(reason))
+	}
+}
+
+// doubtAddresses records a doubt if the draft has the addresses of the certificate that it starts from, but another issuer.
+func (d *draft) doubtAddresses(before *certs.Certificate) {
+	if (d.self && before.SelfSigned()) || (!d.self && before.IssuedBy(d.issuer())) {
+		return
+	}
+
+	addresses := []certs.OID{certs.CRLDistribution, certs.AuthorityAccess, certs.IssuerNames}
+	if slices.ContainsFunc(addresses, func(id certs.OID) bool { return unchanged(d.cert, before, id) }) {
+		d.doubt("The certificate still has addresses of its old issuer, so programs would look for its revocation there. Change or remove them.")
 	}
 }
 

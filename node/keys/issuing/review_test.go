@@ -9,26 +9,6 @@ import (
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
-func TestRequestForACAIsPointedOut(t *testing.T) {
-	t.Parallel()
-	i, _ := newIssuing(t)
-	root := i.made(t, NewKey{Label: "root"})
-	i.certified(t, root, CertifyRequest{CertificateSpec: CertificateSpec{Use: ForCA, Name: "Root"}})
-	request, err := i.Request(t.Context(), nodetest.Console, "CA", i.made(t, NewKey{Label: "sub"}), CertificateSpec{Use: ForCA, Name: "Sub"})
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for use, warns := range map[string]bool{"": true, ForCA: false} {
-		caller, review := nodetest.Consenting(nodetest.Console)
-		signed, err := i.SignRequest(t.Context(), caller, "CA", root, Signing{Request: request, Use: use})
-		shown, _ := review.Take()
-		if err != nil || (len(shown) > 0) != warns || strings.Contains(fmt.Sprint(signed.Plan.Warnings), "no purpose was given") != warns {
-			t.Errorf("purpose %q: %v, %+v, %q", use, err, shown, signed.Plan.Warnings)
-		}
-	}
-}
-
 func TestCertificateGetsTheNameThatWasGiven(t *testing.T) {
 	t.Parallel()
 	i, _ := newIssuing(t)

@@ -2,30 +2,27 @@ package issuing
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pki/certs"
-	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 // A Signing says what to issue for the request of another machine. The request's key, subject and key identifier are taken as
-// they are. Its use, hosts and name constraints are the defaults, and nothing else of it counts without Copy.
+// they are. Its hosts, TLS usages and name constraints are the defaults, and nothing else of it counts without Copy. If this CA has
+// certified the key or the subject before, the lifetime and the limits of that certificate are the defaults.
 type Signing struct {
 	Request []byte   `json:"request"`                     // the PKCS #10 request, in PEM or DER; empty with Link
-	Use     string   `json:"use,omitempty"`               // ForCA, ForTLS, ForOCSP or ForCode; by default the request decides
+	Use     string   `json:"use,omitempty"`               // ForCA, ForTLS, ForOCSP or ForCode; required unless the request is only for TLS
 	Hosts   []string `json:"alternative_names,omitempty"` // host names, IP addresses and e-mail addresses; by default those of the request
-	Days    int      `json:"days,omitempty"`              // validity, up to 14600; by default 7300 for ForCA, 397 for ForTLS, 365 for ForOCSP, 1095 for ForCode
+	Days    int      `json:"days,omitempty"`              // validity, up to 14600; by default as for the certificate of a key
 	Terms
-	Copy    bool   `json:"copy_extensions,omitempty"` // start from all extensions of the request, as for the renewal of another CA
+	Copy    bool   `json:"copy_extensions,omitempty"` // also take the other extensions of the request, as for the renewal of another CA
 	Planned string `json:"planned,omitempty"`         // the digest from a preview, so that nothing else is signed
 
 	// Link is the fingerprint of the other key of the same CA, in the same slot. In place of a request, that key gets a link certificate with
@@ -40,41 +37,6 @@ type Signed struct {
 	Plan   Plan   `json:"plan"`
 }
 
-// Asked describes a certificate request.
-type Asked struct {
-	PEM      string
-	Parts    []Part
-	Proposal CertificateSpec // the defaults of a Signing
-}
-
-// ReadRequest parses and describes a request in any common format.
-func ReadRequest(file []byte) (Asked, error) {
-	r, der, err := readRequest(file)
-	if err != nil {
-		return Asked{}, err
-	}
-	return Asked{certs.RequestPEM(der), partsOf(asCertificate(r)), proposal(r)}, nil
-}
-
-func asCertificate(r *certs.Request) *certs.Certificate {
-	c := blank(r.Subject, r.PublicKey)
-	c.Extensions = r.Extensions
-	return c
-}
-
-func proposal(r *certs.Request) CertificateSpec {
-	all := wantedBy(asCertificate(r))
-	spec := CertificateSpec{Use: all.Use, Hosts: all.Hosts, Terms: Terms{Permitted: all.Permitted, Excluded: all.Excluded}}
-	if host := r.Subject.Host(); len(spec.Hosts) == 0 && spec.Use == ForTLS && host != "" {
-		spec.Hosts = []string{host}
-	}
-	return spec
-}
-
-// becomesCA is for a request that gets a CA certificate only because it asks for one.
-const becomesCA = "The request asks for a CA certificate, and gets one because no purpose was given. Its key can certify any other key in the " +
-	"name of this CA. If that is not meant, give the purpose, and revoke a certificate that was already signed."
-
 // PreviewSigning returns what SignRequest would sign.
 func (i *Issuing) PreviewSigning(ctx context.Context, caller callers.Caller, slot, fingerprint string, s Signing) (Plan, error) {
 	d, err := i.draftSigning(ctx, caller.Actor, slot, fingerprint, s)
@@ -84,7 +46,7 @@ func (i *Issuing) PreviewSigning(ctx context.Context, caller callers.Caller, slo
 	return i.preview(caller, slot, d)
 }
 
-// Sign is SignRequest with the defaults. It returns the certificate with its chain (PEM).
+// Sign is SignRequest with the defaults, which suit only a request for TLS. It returns the certificate with its chain (PEM).
 func (i *Issuing) Sign(ctx context.Context, caller callers.Caller, slot, fingerprint string, file []byte, days int) (string, error) {
 	signed, err := i.SignRequest(ctx, caller, slot, fingerprint, Signing{Request: file, Days: days})
 	return signed.Chain, err
@@ -104,8 +66,8 @@ func (i *Issuing) SignRequest(ctx context.Context, caller callers.Caller, slot, 
 		return Signed{}, err
 	}
 
-	if s.Use == "" && s.Link == "" && d.cert.IsCA() {
-		local.Show(caller, local.Consequence{Kind: local.Access, Subject: d.cert.Subject.String(), Text: becomesCA})
+	if err := d.checkConfirmed(s.Terms, s.Planned); err != nil {
+		return Signed{}, err
 	}
 
 	var chain []*certs.Certificate
@@ -136,38 +98,36 @@ func (i *Issuing) draftSigning(ctx context.Context, actor model.Actor, slot, fin
 		return nil, err
 	}
 
-	spec := s.wanted(r)
-	d := &draft{cert: blank(r.Subject, r.PublicKey)}
-	was := ""
-	if s.Copy {
-		if d.cert.Extensions, err = copyExtensions(r, spec.Use); err != nil {
-			return nil, err
-		}
-		was = spec.Use
-	}
-
-	if err := spec.edit(d.cert, was, 0); err != nil {
-		if s.Use == "" && Field(err) == "alternative_names" && len(spec.Hosts) == 0 {
-			err = fieldError{"use", invalid("the request names no host and does not say what it is for: choose the purpose, and for TLS the host names")}
-		}
+	use, err := s.useFor(r)
+	if err != nil {
 		return nil, err
 	}
 
-	if err := d.nameRequest(r); err != nil {
-		return nil, err
-	}
+	d := &draft{cert: profileFor(r, use)}
 	if d.signingKey, err = i.caKey(ctx, actor, slot, fingerprint); err != nil {
 		return nil, err
 	}
-	if fingerprintIn(d.cert) == fingerprint {
-		return nil, invalid("this is the request of the CA key itself: have another CA sign it, or renew its certificate")
-	}
-	if err := d.complete(spec, i.h.Now()); err != nil {
+	if err := d.checkRequester(); err != nil {
 		return nil, err
 	}
 
-	if s.Use == "" && d.cert.IsCA() {
-		d.warn(becomesCA)
+	earlier, err := d.signingKey.lastSignedFor(r, use)
+	if err != nil {
+		return nil, err
+	}
+	spec, err := d.renewing(CertificateSpec{Use: use, Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}, r, earlier)
+	if err != nil {
+		return nil, err
+	}
+
+	if err := d.takeRequest(r, spec, s.Copy); err != nil {
+		return nil, err
+	}
+	if s.Copy {
+		d.doubtCopied(r, earlier, s.Terms)
+	}
+	if err := d.complete(spec, i.h.Now()); err != nil {
+		return nil, err
 	}
 
 	d.explainRequest(r)
@@ -175,45 +135,57 @@ func (i *Issuing) draftSigning(ctx context.Context, actor model.Actor, slot, fin
 	return d, nil
 }
 
-// copyExtensions returns the extensions of a request, if they fit the use that the operator has chosen.
-func copyExtensions(r *certs.Request, use string) (certs.Extensions, error) {
-	asked := asCertificate(r)
-	refuse := func(why string) (certs.Extensions, error) {
-		return nil, fieldError{"copy_extensions", invalid("the extensions of the request cannot be copied, because %s: sign it without copying them", why)}
+// useFor returns what the certificate for a request is for: what the operator has chosen, or TLS.
+func (s Signing) useFor(r *certs.Request) (string, error) {
+	if s.Use != "" {
+		use, err := useNamed(s.Use)
+		return use.Name, err
 	}
 
-	if usage, _ := r.Extensions.KeyUsage(); useOf(asked) != use || (use != ForCA && usage&certs.CertSign != 0) {
-		return refuse("they are for another purpose")
+	err := checkOnlyTLS(r)
+	if errors.Is(err, errNoHost) && len(s.Hosts) > 0 {
+		return ForTLS, nil
 	}
-
-	for _, e := range r.Extensions {
-		if len(r.Extensions.Without(e.ID)) < len(r.Extensions)-1 {
-			return refuse("it has " + certs.ExtensionName(e.ID) + " twice")
-		}
-	}
-
-	list := asked.Successor().Extensions.Without(certs.AuthorityKeyID)
-	if list.Has(certs.BasicConstraints) { // encoded again, so that no program reads something else in it than the preview shows
-		list = list.With(certs.NewBasicConstraints(use == ForCA, list.PathLength()))
-	}
-	return list, nil
+	return ForTLS, err
 }
 
-// wanted fills in the defaults of a request.
-func (s Signing) wanted(r *certs.Request) CertificateSpec {
-	proposed := proposal(r)
-	spec := CertificateSpec{Use: cmp.Or(s.Use, proposed.Use), Hosts: s.Hosts, Days: s.Days, Terms: s.Terms}
-	if host := r.Subject.Host(); spec.Use == ForTLS && len(proposed.Hosts) == 0 && host != "" { // also if the request asks for another use
-		proposed.Hosts = []string{host}
-	} else if spec.Use != ForTLS && !r.Extensions.Has(certs.AlternativeNames) {
-		proposed.Hosts = nil
+// checkRequester refuses a request whose key or subject must get no certificate from this CA.
+func (d *draft) checkRequester() error {
+	c := d.cert
+	switch {
+	case fingerprintIn(c) == keyforms.Fingerprint(d.signingKey.key):
+		return invalid("this is the request of the CA key itself: have another CA sign it, or renew its certificate")
+	case certs.HasExplicitCurve(c.PublicKey):
+		return invalid("the key of the request has explicit curve parameters, which programs reject: ask for a request with a named curve")
+	case c.Subject.Equal(d.issuer().Subject):
+		d.doubt("The request has the subject of the CA that signs it. Programs take its key for a new key of that CA, to which no limits apply.")
 	}
-	for at, p := range spec.listParts() {
-		if len(*p.texts) == 0 && !slices.Contains(spec.Remove, p.field) && (!p.ca || spec.Use == ForCA) {
-			*p.texts = *proposed.listParts()[at].texts
+	return checkStrength(c.PublicKey)
+}
+
+// takeRequest gives the draft what it gets from its request, with the changes in spec.
+func (d *draft) takeRequest(r *certs.Request, spec CertificateSpec, copies bool) (err error) {
+	c := d.cert
+	if copies {
+		if c.Extensions, err = copyExtensions(r, c); err != nil {
+			return err
 		}
 	}
-	return spec
+
+	asked := wantedBy(asCertificate(r))
+	asked.Hosts = hostsFor(r, spec.Use)
+	spec.fillLists(asked, "alternative_names")
+	if spec.Use == ForCA {
+		spec.fillLists(asked, "permitted_names", "excluded_names")
+	}
+
+	if err := spec.edit(c, spec.Use, 0); err != nil {
+		return err
+	}
+	if slices.Contains(c.Extensions.Purposes(), certs.ServerAuth) && spec.Use == ForTLS && !c.Extensions.Has(certs.AlternativeNames) {
+		return errNeedsHost
+	}
+	return d.nameRequest(r)
 }
 
 // nameRequest gives the draft the subject and the key identifier of its request.
@@ -249,13 +221,10 @@ func (d *draft) explainRequest(r *certs.Request) {
 	if n := asked.Extensions.PathLength(); asked.IsCA() && c.IsCA() && n != NoLimit && n != c.Extensions.PathLength() {
 		d.warn("The request asks for the path length %d, which the certificate does not have. Set it if this CA has other CAs below it.", n)
 	}
-	if c.IsCA() && c.SelfIssued() {
-		d.warn("The request has the subject of the CA that signs it, so programs take its key for a new key of that CA.")
-	}
-	if k, err := pubkey.OfInfo(c.PublicKey); err == nil && k.Type == pubkey.RSA && k.Bits < 2048 {
-		d.warn("The request's RSA key has %d bits, which is not secure. Most programs reject such a certificate.", k.Bits)
-	}
 
+	if warning := certs.CountryWarning(c.Subject.Get(certs.Country)); warning != "" {
+		d.warn("%s", warning)
+	}
 	if names := r.Extensions.NamesNotListed(); len(names) > len(c.Extensions.NamesNotListed()) {
 		d.warn("These names in the request are left out, unless you copy its extensions: %s.", some(names))
 	}
@@ -275,41 +244,4 @@ func (d *draft) explainRequest(r *certs.Request) {
 	if len(changed) > 0 {
 		d.note("The certificate differs from the request in: %s.", some(changed))
 	}
-}
-
-// readRequest reads the one request in a file, and verifies its signature.
-func readRequest(file []byte) (*certs.Request, []byte, error) {
-	var found [][]byte
-	objects, err := identity.Objects(file)
-	if err != nil {
-		return nil, nil, invalid("%v", err)
-	}
-
-	for _, b := range objects {
-		if strings.HasSuffix(b.Type, "PRIVATE KEY") {
-			return nil, nil, invalid("this contains a private key: use the request only, and leave the key where it is")
-		}
-		if _, err := certs.ParseRequest(b.Bytes); err == nil || strings.HasSuffix(b.Type, "REQUEST") {
-			found = append(found, b.Bytes)
-		}
-	}
-
-	if len(found) > 1 {
-		return nil, nil, invalid("the file contains %d requests: sign them one by one", len(found))
-	}
-
-	der := append(found, file)[0]
-	r, err := certs.ParseRequest(der)
-	if err != nil {
-		_, why := identity.DecodeRequest(file) // which says what the file is instead
-		return nil, nil, invalid("%v", cmp.Or(why, err))
-	}
-
-	err = r.CheckSignature()
-	if _, unchecked := errors.AsType[*certs.AlgorithmError](err); unchecked {
-		return nil, nil, invalid("the request cannot be accepted, because %v: create it again with RSA or ECDSA and SHA-256, with Ed25519 or with ML-DSA", err)
-	} else if err != nil {
-		return nil, nil, invalid("the signature of the request is not valid: create the request again")
-	}
-	return r, der, nil
 }

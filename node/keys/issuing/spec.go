@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -13,16 +14,17 @@ import (
 // CertificateSpec says what a certificate is to contain. In a renewal, fields that are empty or equal to the current certificate stay as
 // they are.
 type CertificateSpec struct {
-	Use          string   `json:"use"`         // ForCA, ForTLS, ForOCSP or ForCode; required unless it is a renewal
-	Name         string   `json:"common_name"` // the common name (CN), up to 64 characters
+	Use          string   `json:"use"`         // ForCA, ForTLS, ForOCSP or ForCode; by default as before, as stated for the key, or ForTLS with hosts
+	Name         string   `json:"common_name"` // the common name (CN), up to 64 characters; at first by default the first host, or the label
 	Organization string   `json:"organization,omitempty"`
 	Unit         string   `json:"organizational_unit,omitempty"`
 	Locality     string   `json:"locality,omitempty"`
 	State        string   `json:"state,omitempty"`
 	Country      string   `json:"country,omitempty"`
 	Hosts        []string `json:"alternative_names,omitempty"` // host names, IP addresses and e-mail addresses
-	// Days is the validity, up to 14600 days. By default a renewal keeps it; otherwise it is 7300 for ForCA, 397 for ForTLS, 365
-	// for ForOCSP and 1095 for ForCode. A certificate ends no later than its issuer.
+	// Days is the validity, up to 14600 days. By default a renewal keeps it; otherwise it is 7300 for a root CA, 397 for ForTLS,
+	// 365 for ForOCSP and 1095 for ForCode. Another CA gets half the lifetime of its issuer, and at most 3650. A certificate ends no later
+	// than its issuer.
 	Days int `json:"days,omitempty"`
 	// Like is the fingerprint of another key of the slot, for a rollover. The first certificate or request then starts from the
 	// certificate of that key, as a renewal would: it has the same subject, extensions, number of days and issuer.
@@ -41,10 +43,9 @@ type Terms struct {
 	OCSPURLs   []string `json:"ocsp_urls,omitempty"`       // URLs of OCSP responders
 	Remove     []string `json:"remove,omitempty"`          // parts of the subject and lists to leave empty, such as "country" or "crl_urls"
 
-	// ShortLived gives a new intermediate CA half the lifetime of its issuer by default, and at most 10 years. Only the console sets it.
-	ShortLived bool `json:"-"`
-	// BlankCRLs says that "crl_urls" is in Remove only because its field was empty, so that the issuer's address applies. Likewise.
-	BlankCRLs bool `json:"-"`
+	// Confirm signs even if that may break what a CA has issued, or gives a certificate that programs may reject. The digest of a preview,
+	// which has these warnings, confirms them too.
+	Confirm bool `json:"confirm,omitempty"`
 }
 
 // NoLimit is the path length of a CA that may have any number of CAs below it.
@@ -95,6 +96,15 @@ func (spec *CertificateSpec) listParts() []listPart {
 	}
 }
 
+// fillLists takes the lists with these fields from defaults, unless spec sets or removes them.
+func (spec *CertificateSpec) fillLists(defaults CertificateSpec, fields ...string) {
+	for at, p := range spec.listParts() {
+		if slices.Contains(fields, p.field) && len(*p.texts) == 0 && !slices.Contains(spec.Remove, p.field) {
+			*p.texts = *defaults.listParts()[at].texts
+		}
+	}
+}
+
 // Removable returns the names that Terms.Remove accepts.
 func Removable() (fields []string) {
 	var spec CertificateSpec
@@ -109,10 +119,9 @@ func Removable() (fields []string) {
 
 // wantedBy returns the fields as a certificate has them.
 func wantedBy(c *certs.Certificate) CertificateSpec {
-	const day = 24 * 60 * 60 // seconds: a Duration does not reach the year 9999
 	spec := wantedIn(c.Subject)
 	spec.Use = useOf(c)
-	spec.Days = max(1, int((c.NotAfter.Unix()-c.NotBefore.Unix()+day/2)/day))
+	spec.Days = daysBetween(c.NotBefore, c.NotAfter)
 	for _, p := range spec.listParts() {
 		*p.texts = p.list.Get(c.Extensions)
 	}
@@ -120,6 +129,12 @@ func wantedBy(c *certs.Certificate) CertificateSpec {
 		spec.PathLength = new(c.Extensions.PathLength())
 	}
 	return spec
+}
+
+// daysBetween returns a lifetime in whole days, and at least 1.
+func daysBetween(from, until time.Time) int {
+	const day = 24 * 60 * 60 // seconds: a Duration does not reach the year 9999
+	return max(1, int((until.Unix()-from.Unix()+day/2)/day))
 }
 
 // wantedIn returns the fields of a subject as a form sends them back: trimmed, and without control characters.
@@ -165,10 +180,13 @@ func (spec CertificateSpec) edit(c *certs.Certificate, was string, pathLength in
 
 	// A TLS certificate needs a host name, unless it renews one that had none.
 	if use.Name == ForTLS && !c.Extensions.Has(certs.AlternativeNames) && (use.Name != was || len(before.Hosts) > 0) {
-		return fieldError{"alternative_names", invalid("enter at least one host name or IP address: programs compare the server's address with it")}
+		return errNeedsHost
 	}
 	return spec.editSubject(c, before)
 }
+
+var errNeedsHost = fieldError{"alternative_names",
+	invalid("enter at least one host name or IP address (--host): programs compare the server's address with it")}
 
 func (spec CertificateSpec) editLists(c *certs.Certificate, before CertificateSpec, ca bool) error {
 	for at, p := range spec.listParts() {

@@ -42,7 +42,7 @@ type Status struct {
 	Missing     string          `json:"missing_issuer,omitempty"`
 	SelfSigned  bool            `json:"self_signed"`
 	IssuerKey   string          `json:"issuer_key,omitempty"` // fingerprint of the key that signed its certificate, if it is known and another one
-	Next        CertificateSpec `json:"next"`                 // the default content of the next certificate
+	Next        CertificateSpec `json:"next"`                 // the default content of the next certificate; no use if that depends on the order
 
 	Parts       []Part `json:"parts,omitempty"`        // what its certificate says about it
 	SerialNamed bool   `json:"serial_named,omitempty"` // certificates that it has issued appear to name its serial number
@@ -103,9 +103,10 @@ func (i *Issuing) Status(ctx context.Context, slot, fingerprint string) (Status,
 
 	s := Status{Slot: slot, Node: i.h.Name(), Label: hsm.Shown(h.key.Label), Type: h.key.Kind(), Fingerprint: fingerprint,
 		Waits: awaitsCertificate(h.objects, h.key), Missing: h.missing, Chain: []Certificate{}, Next: h.next()}
-	known, listed := i.h.State().Keys[slot][i.h.Name()].List().Lookup(fingerprint)
-	if listed && (s.Waits || h.placeholder != nil) { // default to the key's stated purpose
-		s.Next.Use = map[string]string{model.UseCA: ForCA, model.UseOCSP: ForOCSP, "": ForTLS}[known.Use]
+	if len(h.chain) == 0 {
+		if s.Next.Use, err = h.firstUse(); err != nil {
+			return Status{}, err
+		}
 	}
 
 	for _, c := range h.chain {

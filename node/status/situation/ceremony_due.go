@@ -166,9 +166,13 @@ func (v *Situation) issuedExpiries() (list []expiring) {
 		if !listed {
 			continue
 		}
+
+		command := "keyferry keys sign-request " + text.ShellWord(c.Slot) + " " + text.ShellWord(label) + " FILE"
+		if c.CA {
+			command += " --purpose ca"
+		}
 		list = append(list, expiring{what: "The certificate for " + name, ends: c.Until, renewal: CeremonyLine{
-			Command: "keyferry keys sign-request " + text.ShellWord(c.Slot) + " " + text.ShellWord(label) + " FILE",
-			Path:    paths.Certificate(c.Slot, c.Key), Action: "Show CA"}})
+			Command: command, Path: paths.Certificate(c.Slot, c.Key), Action: "Show CA"}})
 	}
 	return list
 }

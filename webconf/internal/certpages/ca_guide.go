@@ -35,8 +35,8 @@ func guideCA(c *base.Call, st issuing.Status, cas []issuing.CA) (g CAGuide) {
 		g.Text = "An issuing CA signs every day, so that this root can stay closed."
 		g.Links = []base.Crumb{{Text: "Create issuing CA", Path: "/new-slot?for=" + presets.OnlineCA}}
 	case !slices.Contains(online, st.Slot): // the remaining steps are for issuing CAs only
-	// The key is for a CA, and has neither a certificate nor a request: propose the root as its signer, if exactly one can sign here.
-	case !st.HasRealCertificate() && st.Request == nil && st.Next.Use == issuing.ForCA:
+	// The key may be for a CA, and has neither a certificate nor a request: propose the root as its signer, if exactly one can sign here.
+	case !st.HasRealCertificate() && st.Request == nil && (st.Next.Use == issuing.ForCA || st.Next.Use == ""):
 		g.Signer = byOthers
 		if len(roots) == 1 {
 			g.Signer = roots[0].Fingerprint

@@ -13,7 +13,7 @@ import (
 
 // This file has the fields for the contents of a certificate. Their names are the JSON names of issuing.CertificateSpec.
 
-// noLimit is the form value for issuing.NoLimit, and for no CRL address.
+// noLimit is the form value for issuing.NoLimit, and for a list that is to be empty in place of its default.
 const noLimit = "none"
 
 func contentForm(name string, w issuing.CertificateSpec) *base.Form {
@@ -37,14 +37,33 @@ func contentForm(name string, w issuing.CertificateSpec) *base.Form {
 	return f
 }
 
-// contentOf returns the contents that a form requests. A field that was sent empty is removed; one that was not sent stays.
+// contentOf returns the contents that the form of a key requests. It shows what the current certificate has, so a field that was sent empty is
+// removed. The CRL address is the exception, because its default comes from the issuer.
 func contentOf(f *base.Form) issuing.CertificateSpec {
+	w := enteredIn(f)
+	for _, field := range issuing.Removable() {
+		if f.Values.Has(field) && f.Text(field) == "" && field != "crl_urls" {
+			w.Remove = append(w.Remove, field)
+		}
+	}
+	return w
+}
+
+// enteredIn returns what was entered into a form. An empty field leaves the choice to the node, and "none" removes a list.
+func enteredIn(f *base.Form) issuing.CertificateSpec {
 	const refused = -2 // for input that is not a number; package issuing reports the allowed values
-	names := func(field string) []string {
-		return strings.FieldsFunc(f.Text(field), func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })
+
+	var removed []string
+	list := func(field, separators string) []string {
+		if strings.EqualFold(f.Text(field), noLimit) {
+			removed = append(removed, field)
+			return nil
+		}
+		return strings.FieldsFunc(f.Text(field), func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(separators, r) })
 	}
 
-	lines := func(field string) []string { return strings.Fields(f.Text(field)) }
+	names := func(field string) []string { return list(field, ",;") }
+	lines := func(field string) []string { return list(field, "") }
 	number := func(field string, least int) int {
 		if n, err := strconv.Atoi(f.Text(field)); err == nil && n >= least {
 			return n
@@ -55,9 +74,10 @@ func contentOf(f *base.Form) issuing.CertificateSpec {
 	w := issuing.CertificateSpec{
 		Use: f.Text("use"), Name: f.Text("common_name"), Organization: f.Text("organization"), Unit: f.Text("organizational_unit"),
 		Locality: f.Text("locality"), State: f.Text("state"), Country: f.Text("country"), Hosts: names("alternative_names"), Like: f.Text("like"),
-		Terms: issuing.Terms{ShortLived: true, Permitted: names("permitted_names"), Excluded: names("excluded_names"), Policies: names("policies"),
-			CRLs: lines("crl_urls"), IssuerURLs: lines("issuer_urls"), OCSPURLs: lines("ocsp_urls")},
+		Terms: issuing.Terms{Permitted: names("permitted_names"), Excluded: names("excluded_names"), Policies: names("policies"),
+			CRLs: lines("crl_urls"), IssuerURLs: lines("issuer_urls"), OCSPURLs: lines("ocsp_urls"), Confirm: f.Text("confirm") != ""},
 	}
+	w.Remove = removed
 	if f.Text("days") != "" {
 		w.Days = number("days", 1)
 	}
@@ -66,18 +86,6 @@ func contentOf(f *base.Form) issuing.CertificateSpec {
 		w.PathLength = new(issuing.NoLimit)
 	} else if text != "" {
 		w.PathLength = new(number("path_length", 0))
-	}
-
-	for _, field := range issuing.Removable() {
-		if f.Values.Has(field) && f.Text(field) == "" {
-			w.Remove = append(w.Remove, field)
-		}
-	}
-
-	w.BlankCRLs = len(w.CRLs) == 0
-	if strings.EqualFold(f.Text("crl_urls"), noLimit) {
-		w.CRLs = nil
-		w.Remove = append(w.Remove, "crl_urls")
 	}
 	return w
 }

@@ -72,6 +72,7 @@ func usableCAs(c *base.Call) []issuing.CA {
 // NewCertifyPage returns the page with the certificate of a key, and the form for its next one.
 func NewCertifyPage(st issuing.Status, cas []issuing.CA, guide CAGuide, f *base.Form, requested bool) base.Page {
 	v := certifyView{Status: st, Uses: certificateUses(), Guide: guide, Requested: requested}
+	v.Uses = slices.Insert(v.Uses, 0, base.Choice{Words: defaultUseWords(st, f)})
 	v.CAs = slices.DeleteFunc(cas, func(ca issuing.CA) bool { return ca.Fingerprint == st.Fingerprint })
 	v.Certify = DefaultCertifyForm(st, v.CAs)
 	if guide.Signer != "" {
@@ -105,6 +106,20 @@ func (certifyView) Serials() []base.Choice {
 		{Value: "new", Words: "Use a new one"}}
 }
 
+// defaultUseWords words the choice that leaves the purpose of a certificate to the node.
+func defaultUseWords(st issuing.Status, f *base.Form) string {
+	if f.Of("certify").Value("like") != "" {
+		return "Default: as for the old key"
+	}
+
+	for _, u := range issuing.Uses {
+		if u.Name == st.Next.Use {
+			return "Default: " + u.Words
+		}
+	}
+	return "Default: as the other fields imply"
+}
+
 func certificateUses() (list []base.Choice) {
 	for _, u := range issuing.Uses {
 		list = append(list, base.Choice{Value: u.Name, Words: u.Words})
@@ -120,9 +135,14 @@ func keyTitle(st issuing.Status) string {
 func DefaultCertifyForm(st issuing.Status, cas []issuing.CA) *base.Form {
 	f := contentForm("certify", st.Next)
 	f.Values.Set("signer", bySelf)
-	if st.Next.Use == issuing.ForTLS && st.NameIsLabel() {
+	if st.NameIsLabel() { // the default, unless the certificate is for TLS
 		f.Values.Set("common_name", "")
 	}
+
+	// The node would take a proposed value for a person's word, also if the other fields contradict it.
+	f.Values.Set("use", "")
+	f.Values.Set("days", "")
+
 	if len(st.Chain) > 0 {
 		f.Values.Set("replaces", st.Chain[0].SHA256)
 	}
@@ -167,9 +187,6 @@ func withCertifyRequest(c *base.Call, act func(f *base.Form, slot, fingerprint s
 		return showCertify(c, f)
 	} else if f.Text("signer") == byOthers {
 		if _, err = c.Member.Issuing.Request(c.Request().Context(), c.Caller(), slot, fp, contentOf(f)); err == nil {
-			if warning := certs.CountryWarning(contentOf(f).Country); warning != "" {
-				c.Warn(warning)
-			}
 			return showCertificate(c, nil, true)
 		}
 	} else {

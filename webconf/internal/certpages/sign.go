@@ -1,10 +1,6 @@
 package certpages
 
 import (
-	"net/http"
-	"slices"
-	"strings"
-
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -53,37 +49,16 @@ func readSignForm(c *base.Call) (*base.Form, issuing.Asked, error) {
 	return f, asked, nil
 }
 
-// signingOf returns what the form asks the CA to sign. An empty field normally removes an extension, but not if the form had proposed no value
-// for that field: the user has then decided nothing.
-func signingOf(f *base.Form, asked issuing.Asked) issuing.Signing {
-	w := contentOf(f)
-	copies := f.Text("copy_extensions") != ""
-	if copies { // the form proposes no policies and URLs
-		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool {
-			return f.Text(field) == "" && (field == "policies" || strings.HasSuffix(field, "_urls"))
-		})
-	} else if w.Use == issuing.ForTLS && len(asked.Proposal.Hosts) == 0 { // the form has proposed no host
-		w.Remove = slices.DeleteFunc(w.Remove, func(field string) bool { return field == "alternative_names" })
-	}
-
-	// The proposed CRL addresses are a default, which an OCSP responder does not get and which copied extensions override.
-	if proposed := strings.Fields(f.Text("proposed_crl_urls")); len(proposed) > 0 && slices.Equal(w.CRLs, proposed) {
-		w.CRLs = nil
-	} else if len(proposed) > 0 && f.Values.Has("crl_urls") && f.Text("crl_urls") == "" { // the user has deleted them
-		w.BlankCRLs = false
-		w.Remove = append(w.Remove, "crl_urls")
-	}
-
-	return issuing.Signing{Request: []byte(f.Text("request")), Copy: copies, Use: w.Use, Hosts: w.Hosts, Days: w.Days, Terms: w.Terms, Planned: f.Text("planned")}
+// signingOf returns what the form asks the CA to sign.
+func signingOf(f *base.Form) issuing.Signing {
+	w := enteredIn(f)
+	return issuing.Signing{Request: []byte(f.Text("request")), Copy: f.Text("copy_extensions") != "", Use: w.Use, Hosts: w.Hosts, Days: w.Days,
+		Terms: w.Terms, Planned: f.Text("planned")}
 }
 
-// signProposal returns the form with its defaults. A request cannot preselect a CA certificate.
+// signProposal returns the form with what the node proposes for a request.
 func signProposal(asked issuing.Asked) *base.Form {
-	w := asked.Proposal
-	if w.Use == issuing.ForCA || (w.Use == issuing.ForTLS && len(w.Hosts) == 0) {
-		w.Use = ""
-	}
-	f := contentForm("sign", w)
+	f := contentForm("sign", asked.Proposal)
 	f.Values.Set("request", asked.PEM)
 	return f
 }
@@ -93,11 +68,6 @@ func showSign(c *base.Call, asked issuing.Asked, f *base.Form) error {
 	st, err := c.Member.Issuing.Status(c.Request().Context(), slot, fp)
 	if err != nil {
 		return err
-	}
-
-	if !f.Values.Has("proposed_crl_urls") && f.Text("crl_urls") == "" {
-		f.Values.Set("crl_urls", strings.Join(st.LastCRLs, "\n"))
-		f.Values.Set("proposed_crl_urls", strings.Join(st.LastCRLs, " "))
 	}
 	return c.Show(NewSignPage(st, asked, f))
 }
@@ -128,13 +98,10 @@ func previewSigning(c *base.Call) error {
 		return showSign(c, asked, f)
 	case !f.Values.Has("use") && !f.Values.Has("days"): // only the request so far
 		return showSign(c, asked, signProposal(asked))
-	case f.Text("use") == "":
-		f.Fail("use", "Choose what the certificate is for.")
-		return showSign(c, asked, f)
 	}
 
 	slot, fp := c.KeyInPath()
-	plan, err := c.Member.Issuing.PreviewSigning(c.Request().Context(), c.Caller(), slot, fp, signingOf(f, asked))
+	plan, err := c.Member.Issuing.PreviewSigning(c.Request().Context(), c.Caller(), slot, fp, signingOf(f))
 	if err != nil {
 		return signAgain(c, asked, f, err)
 	}
@@ -158,15 +125,10 @@ func signRequest(c *base.Call) error {
 		return err
 	case !f.OK():
 		return showCertify(c, f)
-	case f.Text("use") == "" && asked.Proposal.Use == issuing.ForCA:
-		f = signProposal(asked)
-		f.Status = http.StatusUnprocessableEntity
-		f.Fail("use", "Nothing was signed: the request asks for a CA certificate. Choose what to issue.")
-		return showSign(c, asked, f)
 	}
 
 	slot, fp := c.KeyInPath()
-	signed, err := c.Member.Issuing.SignRequest(c.Request().Context(), c.Caller(), slot, fp, signingOf(f, asked))
+	signed, err := c.Member.Issuing.SignRequest(c.Request().Context(), c.Caller(), slot, fp, signingOf(f))
 	if err != nil {
 		return signAgain(c, asked, f, err)
 	}

@@ -66,6 +66,16 @@ func copyableType(types []issuing.KeyType) string {
 	return ""
 }
 
+// withUnstatedKind returns the choices for the purpose of a key, after a selected one that states none.
+func withUnstatedKind(kinds []base.Choice) []base.Choice {
+	list := []base.Choice{{Words: "As its certificate will say", Chosen: true}}
+	for _, kind := range kinds {
+		kind.Chosen = false
+		list = append(list, kind)
+	}
+	return list
+}
+
 // NewKeyForm returns the form that creates a key.
 func NewKeyForm(s *state.State, k KeyForm, offer issuing.Offer, f *base.Form) base.Page {
 	v := createKeyView{KeyForm: k, Offer: offer}
@@ -75,6 +85,11 @@ func NewKeyForm(s *state.State, k KeyForm, offer issuing.Offer, f *base.Form) ba
 	if slices.ContainsFunc(v.Kinds, func(c base.Choice) bool { return c.Chosen && c.Value == model.UseCA }) &&
 		slices.ContainsFunc(offer.Types, func(t issuing.KeyType) bool { return t.Name == caKeyType }) {
 		proposed = caKeyType
+	}
+
+	// The node takes a purpose in the form for a person's word, which lets the key become a CA. So only a slot that allows no other preselects one.
+	if len(v.Kinds) > 1 && f.Value("use") == "" {
+		v.Kinds = withUnstatedKind(v.Kinds)
 	}
 
 	v.Advice = "EC P-384 suits a CA, and EC P-256 most other purposes."
@@ -135,7 +150,7 @@ func createKey(c *base.Call) error {
 	c.ExtendDeadline(base.CreateTime)
 	n := issuing.NewKey{Type: f.Text("type"), Label: f.Text("label"), ID: f.Text("id"), Kind: f.Text("use"),
 		Decrypt: f.Text("decrypt") != "", Uncertified: f.Text("certificate") == "", Escrow: f.Text("escrow") != ""}
-	if issuing.IsSecret(n.Type) { // purposes are only for key pairs, as the form says, but the form always sends one
+	if issuing.IsSecret(n.Type) { // purposes are only for key pairs, as the form says, but the form may send one
 		n.Kind = ""
 	}
 

@@ -20,8 +20,13 @@ func keysCertify(a *base.App) *cobra.Command {
 on this node. --dry-run shows it without signing. To have another CA sign it, create a certificate
 request with "keyferry keys request".
 
-Without --days, a CA's certificate is valid for 20 years, one for TLS for 397 days, one for an OCSP responder
-for a year, and one for code signing for 3 years. It never ends after the certificate of its issuer.
+Without --purpose, the certificate has the purpose that was given to the key. If none was, --host means TLS.
+Otherwise a self-signed certificate, or one in a slot for CAs, is that of a CA. A CA below another one
+needs --crl-url, which may be empty, unless its issuer has used an address before.
+
+Without --days, a root CA's certificate is valid for 20 years, that of another CA for half as long as its
+issuer's, one for TLS for 397 days, one for an OCSP responder for a year, and one for code signing for
+3 years. It never ends after the certificate of its issuer.
 
 To renew a certificate, use --replace. The subject, the issuer, the extensions and the number of days
 stay unless you change them. An empty value, such as --unit "", removes a field. To roll over to a
@@ -44,9 +49,7 @@ CA, and does not expire. A real certificate replaces it without --replace.`,
 				return base.UsageError("--ca-slot needs --ca, which names the CA key in that slot")
 			}
 
-			if !o.Placeholder {
-				o.CertificateSpec = withProposal(c, o.CertificateSpec, before)
-			}
+			o.Remove = clearedFields(c)
 			if keepSerial {
 				o.Serial = issuing.KeepSerial
 			} else if newSerial {

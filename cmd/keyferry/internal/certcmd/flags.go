@@ -55,9 +55,10 @@ func termsFlags(c *cobra.Command, use *string, hosts *[]string, t *issuing.Terms
 	f.StringSliceVar(&t.Excluded, "exclude", nil, "`name` that a CA may not certify; may be repeated")
 	f.StringSliceVar(&t.Policies, "policy", nil, "`OID` of a certificate policy; may be repeated")
 	f.StringArrayVar(&t.CRLs, "crl-url", nil,
-		"`URL` of the issuer's CRL; may be repeated (default when signing: as in the last certificate with one that the CA has signed)")
+		"`URL` of the issuer's CRL, or '' for none; may be repeated (default when signing: the last one that the CA has used)")
 	f.StringArrayVar(&t.IssuerURLs, "issuer-url", nil, "`URL` of the issuer's certificate; may be repeated")
 	f.StringArrayVar(&t.OCSPURLs, "ocsp-url", nil, "`URL` of an OCSP responder; may be repeated")
+	f.BoolVar(&t.Confirm, "confirm", false, "accept the consequences that the command names without this flag")
 }
 
 func contentFlags(c *cobra.Command, w *issuing.CertificateSpec) {

@@ -9,7 +9,6 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/keys/issuing"
-	"github.com/keyferry/keyferry/pki/certs"
 	"github.com/spf13/cobra"
 )
 
@@ -21,7 +20,8 @@ func keysRequest(a *base.App) *cobra.Command {
 		Short: "Create a certificate request for another CA",
 		Long: `Create a certificate request (PKCS #10, PEM) that another CA signs. Then use "keyferry keys
 import-certificate". If the key has a certificate, the request has its subject and extensions. With
---like, it has those of another key's certificate, for a rollover.`,
+--like, it has those of another key's certificate, for a rollover. Otherwise it needs --purpose, unless
+that was given to the key, or its slot is for CAs. --host means TLS.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			before, err := certificateOf(c.Context(), a, args)
@@ -29,16 +29,11 @@ import-certificate". If the key has a certificate, the request has its subject a
 				return err
 			}
 
-			q := api.NewCertificateOrder(base.KeyRef(args), issuing.CertifyRequest{CertificateSpec: withProposal(c, w, before)})
+			w.Remove = clearedFields(c)
+			q := api.NewCertificateOrder(base.KeyRef(args), issuing.CertifyRequest{CertificateSpec: w})
 			made, err := api.CreateCSR.Call(c.Context(), a.Client(), q)
 			if err != nil {
 				return err
-			}
-			if len(before.Chain) > 0 && before.Chain[0].CA && subjectOf(made.Request) != before.Chain[0].Subject {
-				fmt.Fprintln(a.Err, "Warning: The subject changes. The certificates that this CA has issued will not verify under a certificate for this request.")
-			}
-			if warning := certs.CountryWarning(w.Country); warning != "" {
-				fmt.Fprintln(a.Err, "Warning:", warning)
 			}
 			if before.SerialNamed {
 				fmt.Fprintf(a.Err, "Warning: Certificates that this CA has issued appear to name its serial number. Ask the issuer to keep it: %s.\n",

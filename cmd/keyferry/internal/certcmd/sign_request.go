@@ -18,9 +18,9 @@ func keysSignRequest(a *base.App) *cobra.Command {
 		Long: `Sign a certificate request with a CA key on this node, for a key in another HSM or on another node. The
 certificate and its chain are written to standard output. Use - to read standard input.
 
-The subject and the key identifier are those of the request. So are the purpose and the alternative names,
-unless you give --purpose and --host. Without --purpose, a request can ask for a CA certificate. At a terminal,
-the command then asks first. In a script, it only warns, and signs the CA certificate, so always give --purpose there.
+The subject and the key identifier are those of the request. So are the alternative names, unless you give
+--host. Without --purpose, only a request for TLS is signed. If the CA has certified the key or the subject
+before, the certificate keeps that lifetime. The other defaults are those of "keyferry keys certify".
 
 After the rollover of a root CA, --link signs a link certificate for its other key, in place of a request. Programs
 that trust KEY then accept what the other key issues. Sign one in each direction.`,
@@ -43,11 +43,6 @@ that trust KEY then accept what the other key issues. Sign one in each direction
 				return showPlan(a, plan, err)
 			}
 
-			// The output of this command usually goes to a file, also when a person runs it.
-			if a.IsTerminal() && base.TerminalOf(a.Err) != nil && a.Format != base.FormatJSON && !c.Flags().Changed("yes") && s.Use == "" {
-				a.Review.Ask = true
-			}
-
 			made, err := api.SignCSR.Call(c.Context(), a.Client(), s)
 			if err != nil || a.Format == base.FormatJSON {
 				return a.Show(made, err, nil)
@@ -63,7 +58,7 @@ that trust KEY then accept what the other key issues. Sign one in each direction
 
 	termsFlags(c, &s.Use, &s.Hosts, &s.Terms)
 	previewFlags(c, "certificate", &dryRun, &s.Planned)
-	c.Flags().BoolVar(&s.Copy, "copy-extensions", false, "start from all extensions of the request, for example to renew another CA")
+	c.Flags().BoolVar(&s.Copy, "copy-extensions", false, "also take the other extensions of the request, for example to renew another CA")
 	c.Flags().StringVar(&s.Link, "link", "", "sign a link certificate for this other `key` of the same CA")
 	c.Flags().IntVar(&s.Days, "days", 0, "`days` for which the certificate is valid")
 	return c
