@@ -31,7 +31,7 @@ func TestFirstCRLBelowARoot(t *testing.T) {
 	t.Parallel()
 	a, ca := withRoot(t)
 	alice := a.loggedIn(t)
-	sub := newSubCA(t, a, alice, "sub", ca, "")
+	sub := newSubCA(t, a, alice, "sub", ca, "none")
 	chain, err := a.Issuing.Sign(t.Context(), root, "CA", sub, serverRequest(t, a), 30)
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestFirstCRLBelowARoot(t *testing.T) {
 	alice.get(page+"/sign").wants(t, http.StatusOK, "Next update")
 
 	// A script gets the same, and a later change keeps what it does not name.
-	second := newSubCA(t, a, alice, "second", ca, "")
+	second := newSubCA(t, a, alice, "second", ca, "none")
 	if err := a.CRLs.Change(t.Context(), root, "CA", second, issuing.CRLChange{On: new(true)}); err != nil {
 		t.Fatal(err)
 	}
@@ -96,14 +96,14 @@ func TestSigningProposesTheCRLAddress(t *testing.T) {
 	preview := paths.Certificate("CA", ca) + "/sign/preview"
 	request := string(serverRequest(t, a))
 	form := alice.post(preview, "request", request)
-	if unfolded, _, _ := strings.Cut(form.body, "Limits of a CA"); !strings.Contains(unfolded, ">"+address+"</textarea>") {
+	if unfolded, _, _ := strings.Cut(form.body, "Limits of a CA"); !strings.Contains(unfolded, "such as "+address) {
 		t.Fatalf("the form does not show the address: %s", form.text())
 	}
 
-	for _, entered := range []string{address, ""} {
-		shown := alice.post(preview, "request", request, "use", "tls", "proposed_crl_urls", address, "crl_urls", entered)
+	for _, entered := range []string{address, "", "none"} {
+		shown := alice.post(preview, "request", request, "use", "tls", "crl_urls", entered)
 		shown.wants(t, http.StatusOK, "New certificate")
-		if strings.Contains(shown.text(), address) != (entered != "") {
+		if strings.Contains(shown.text(), address) != (entered != "none") {
 			t.Errorf("with %q: %s", entered, shown.text())
 		}
 	}

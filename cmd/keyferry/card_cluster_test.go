@@ -296,7 +296,7 @@ func (c *cardCluster) registerAtDesk(k cardCustodian) {
 // signer has the key of a slot sign a certificate request on a node, verifies the signature, and returns the public key.
 func (c *cardCluster) signer(n *cardNode, slot string) *ecdsa.PublicKey {
 	c.t.Helper()
-	block, _ := pem.Decode([]byte(n.must("", "keys", "request", slot, "root", "--name", "Signed on "+n.name)))
+	block, _ := pem.Decode([]byte(n.must("", "keys", "request", slot, "root", "--purpose", "ca", "--name", "Signed on "+n.name, "--confirm")))
 	if block == nil {
 		c.t.Fatal("the request is not in PEM")
 	}

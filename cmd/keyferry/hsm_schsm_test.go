@@ -41,7 +41,7 @@ func TestLifeOfKeyOnSmartCardHSMs(t *testing.T) {
 	b.LeaveRoom(1 << 16)
 	second.covered(1)
 	for _, name := range []string{"First Root", "Second Root"} {
-		first.must("", "keys", "certify", "ca", "key 1", "--purpose", "ca", "--name", name, "--replace")
+		first.must("", "keys", "certify", "ca", "key 1", "--purpose", "ca", "--name", name, "--replace", "--confirm")
 		second.until("it has "+name, func() bool { return bytes.Contains(b.Files()[0xceff], []byte(name)) })
 	}
 	second.must("", "keys", "rename", "ca", "key 1", "key 2")

@@ -99,6 +99,7 @@ func (c client) createKey(ctx context.Context, k exampleKey) error {
 	if k.issuer != "" {
 		order.IssuerSlot = ManualSlot
 		order.IssuerKey = k.issuer
+		order.Remove = []string{"crl_urls"} // the demo publishes no CRL
 	}
 	if k.use == issuing.ForTLS {
 		order.Hosts = []string{k.label}

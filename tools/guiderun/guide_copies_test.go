@@ -64,7 +64,7 @@ func init() {
 		{Block: "sync create", Before: func(w *World) {
 			w.On("node1").Type(`keyferry slots sync IssuingCA --sync files
 				keyferry keys create IssuingCA issuing-2027 --type ec-p384
-				keyferry keys certify IssuingCA issuing-2027 --name "Example Issuing CA 2" --days 3650 --ca root-2026 --ca-slot RootCA`)
+				keyferry keys certify IssuingCA issuing-2027 --purpose ca --name "Example Issuing CA 2" --ca root-2026 --ca-slot RootCA --crl-url ''`)
 		}},
 		{Block: "--dry-run"},
 		{Block: "sync import", Also: []string{"node3"}},

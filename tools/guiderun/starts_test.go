@@ -62,7 +62,7 @@ var smallPKI = &Start{
 			keyferry keys create RootCA root-2026 --type ec-p384
 			keyferry keys certify RootCA root-2026 --name "Example Root CA" --organization Example
 			keyferry keys create IssuingCA issuing-2026 --type ec-p384
-			keyferry keys certify IssuingCA issuing-2026 --name "Example Issuing CA" --days 3650 --ca root-2026 --ca-slot RootCA`)
+			keyferry keys certify IssuingCA issuing-2026 --purpose ca --name "Example Issuing CA" --ca root-2026 --ca-slot RootCA --crl-url ''`)
 		awaitKeys(w)
 	},
 	Resume: resumePKI,
