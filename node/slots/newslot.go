@@ -117,6 +117,14 @@ func checkMode(slot model.Slot, n NewSlot) error {
 func (s *Slots) Create(ctx context.Context, caller callers.Caller, n NewSlot) error {
 	defer clear(n.Code)
 	n.Label = strings.TrimSpace(n.Label)
+
+	// A command that runs on all nodes at once reaches each node several times, and must create only one token there.
+	if _, running := s.creating.LoadOrStore(n.Label, true); running {
+		message := fmt.Sprintf("node %s is creating slot %q for another request: try again in a moment", s.h.Name(), acts.Clipped(n.Label))
+		return acts.Refusing(&model.Error{Code: model.Changed, Message: message})
+	}
+	defer s.creating.Delete(n.Label)
+
 	return s.h.Jobs.Run(ctx, "create", "slot/"+n.Label, caller.Actor, func(ctx context.Context) error {
 		if len(n.Uses) > 0 && s.h.State().Labeled(n.Label).Label == "" {
 			return s.createWithUses(ctx, caller, n)

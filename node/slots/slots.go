@@ -51,6 +51,8 @@ type (
 		deps Deps
 		wake chan struct{} // wakes Follow: there may be something to open or to report
 
+		creating sync.Map // the labels for which Create is running
+
 		mu         sync.Mutex
 		seats      map[string]*seat                // by slot label
 		unfinished []seatRecord                    // interrupted creations, whose tokens may or may not exist
