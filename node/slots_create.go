@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -80,9 +81,12 @@ func (m *Member) CreateSlot(ctx context.Context, caller callers.Caller, r slots.
 
 	r = m.withDefaults(r, preview)
 	if preview.New {
-		if err := m.checkNewSlot(ctx, r); err != nil {
-			return err
-		}
+		err = m.checkNewSlot(ctx, r)
+	} else {
+		err = checkFurtherToken(m.State().Slots[r.Label], r, time.Now())
+	}
+	if err != nil {
+		return err
 	}
 
 	if err := m.Slots.Create(ctx, caller, r.NewSlot); err != nil {
@@ -150,6 +154,22 @@ func (m *Member) checkNewSlot(ctx context.Context, r slots.Request) error {
 			acts.Clipped(r.Label), text.And(others), m.Name())
 	}
 	return nil
+}
+
+// domainTime is how long the first node of a slot may need to create its key domain, on a distant HSM.
+const domainTime = 2 * time.Minute
+
+// checkFurtherToken refuses to extend a slot that lacks the key domain of the request's preset.
+func checkFurtherToken(slot model.Slot, r slots.Request, now time.Time) error {
+	if len(slot.Seats) == 0 || slot.Domain.ID != "" || slot.Sync.Seal || !r.PresetWantsDomain() {
+		return nil
+	}
+
+	message := fmt.Sprintf("slot %q exists without the key domain that a slot for %s gets. To add this node anyway, say so (--domain=false)", r.Label, r.For)
+	if now.Sub(slot.Created) < domainTime { // the same command may be running on another node, so a further attempt can succeed
+		return acts.Refusing(&model.Error{Code: model.Changed, Message: message})
+	}
+	return acts.Refuse("%s", message)
 }
 
 // nodesWithOtherHSMs lists the nodes of a request that have reported HSMs, but none of the kind that this node uses for it.

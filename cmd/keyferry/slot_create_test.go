@@ -74,6 +74,8 @@ func TestSlotDefaults(t *testing.T) {
 
 	first.recoveryCode()
 	refuses("early --for online-ca --if-not-exists --node node1", "--domain is off instead of on")
+	refuses("early --for online-ca --node node1", "--domain is off instead of on")
+	refuses("early --for online-ca --node node2", "exists without the key domain")
 	has("plain", create("plain"), 2, false, false)
 	has("known", create("known --mode manual"), 2, true, false)
 	has("sealed", create("sealed --for root-ca --non-extractable"), 2, false, true)

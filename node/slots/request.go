@@ -49,6 +49,12 @@ func (r Request) WantsDomain() bool {
 	return preset.Domain || (r.Mode == model.Manual && allowsCAKeys(r.Uses))
 }
 
+// PresetWantsDomain reports whether the preset implies a key domain, and the request has not decided that itself.
+func (r Request) PresetWantsDomain() bool {
+	preset, _ := presets.Named(r.For)
+	return preset.Domain && r.WithDomain == nil && r.WantsDomain()
+}
+
 // allowsCAKeys reports whether CA keys can get into a slot with some allowed purposes. A slot without a list allows them.
 func allowsCAKeys(uses []string) bool {
 	return len(uses) == 0 || slices.Contains(uses, model.UseNewCA) || slices.Contains(uses, model.UseCA)

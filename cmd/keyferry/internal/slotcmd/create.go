@@ -174,11 +174,10 @@ func prepareRequest(ctx context.Context, a *base.App, r *slots.Request) error {
 		a.Note(base.Printable(note))
 	}
 
-	startsDomain := r.WithDomain != nil && *r.WithDomain && len(preview.Nodes) > 0
-	if preview.New || p.Sync != "" || startsDomain {
+	if len(preview.Nodes) > 0 || p.Sync != "" {
 		r.Nodes = a.SelectedNodes()
 		r.OnlyHere = true
-	} else { // a further token needs no setting of the whole slot, and a node that still runs 1.2.0 would refuse those
+	} else { // the node still runs 1.2.0, and would refuse the other fields
 		*r = slots.Request{NewSlot: r.NewSlot, WithDomain: r.WithDomain}
 	}
 	return nil

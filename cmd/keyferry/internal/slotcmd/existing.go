@@ -60,6 +60,10 @@ func existingSlot(ctx context.Context, a *base.App, r slots.Request, whole bool)
 	if r.WithDomain != nil {
 		base.Compare(e, "--domain", slot.Domain.ID != "", *r.WithDomain)
 	}
+	if r.PresetWantsDomain() && !slot.Sync.Seal {
+		base.Compare(e, "--domain", slot.Domain.ID != "", true)
+	}
+	base.CompareGiven(e, "--non-extractable", slot.Sync.Seal, r.NonExtractable)
 	if whole {
 		r.Mode = n.Mode
 		comparePurpose(e, slot, r)
@@ -82,10 +86,9 @@ func comparePurpose(e *base.Existing, slot model.Slot, r slots.Request) {
 	}
 
 	r.Uses = allowed
-	if r.WithDomain == nil && !slot.Sync.Seal {
+	if r.WithDomain == nil && !r.PresetWantsDomain() && !slot.Sync.Seal {
 		base.CompareGiven(e, "--domain", slot.Domain.ID != "", r.WantsDomain())
 	}
-	base.CompareGiven(e, "--non-extractable", slot.Sync.Seal, r.NonExtractable)
 }
 
 // hasToken reports whether some node has the token with a serial number in a slot.
