@@ -186,19 +186,20 @@ func TestCABelowAnother(t *testing.T) {
 		t.Errorf("without a CRL address: %v", err)
 	}
 
-	limited := Terms{PathLength: new(1), Permitted: []string{"example.com"}}
+	limited := Terms{PathLength: new(1), Permitted: []string{"example.com"}, Policies: []string{"1.2.3"}}
 	for _, step := range []struct {
 		name       string
 		signing    Signing
 		days       int
 		pathLength int
 		permitted  []string
+		policies   int
 	}{
-		{"the first", Signing{Request: request, Terms: withCRL}, 3650, 0, nil},
-		{"with limits", Signing{Request: request, Days: 300, Terms: limited}, 300, 1, limited.Permitted},
-		{"a renewal", Signing{Request: request}, 300, 1, limited.Permitted},
-		{"a renewal that copies", Signing{Request: request, Copy: true}, 300, 1, limited.Permitted},
-		{"another key", Signing{Request: requestOf(t, newRequester(t, elliptic.P256()), "Issuing")}, 300, 0, limited.Permitted},
+		{"the first", Signing{Request: request, Terms: withCRL}, 3650, 0, nil, 0},
+		{"with limits", Signing{Request: request, Days: 300, Terms: limited}, 300, 1, limited.Permitted, 1},
+		{"a renewal", Signing{Request: request}, 300, 1, limited.Permitted, 1},
+		{"a renewal that copies", Signing{Request: request, Copy: true}, 300, 1, limited.Permitted, 1},
+		{"another key", Signing{Request: requestOf(t, newRequester(t, elliptic.P256()), "Issuing")}, 300, 0, limited.Permitted, 0},
 	} {
 		step.signing.Use = ForCA
 		c, err := ca.sign(step.signing)
@@ -206,8 +207,8 @@ func TestCABelowAnother(t *testing.T) {
 			t.Fatalf("%s: %v", step.name, err)
 		}
 
-		if days := daysBetween(c.NotBefore, c.NotAfter); days != step.days || c.MaxPathLen != step.pathLength {
-			t.Errorf("%s: %d days, and the path length %d", step.name, days, c.MaxPathLen)
+		if days := daysBetween(c.NotBefore, c.NotAfter); days != step.days || c.MaxPathLen != step.pathLength || len(c.Policies) != step.policies {
+			t.Errorf("%s: %d days, the path length %d, and the policies %v", step.name, days, c.MaxPathLen, c.Policies)
 		}
 		if !slices.Equal(c.PermittedDNSDomains, step.permitted) || !slices.Equal(c.CRLDistributionPoints, withCRL.CRLs) {
 			t.Errorf("%s: it permits %q, and has the CRLs %q", step.name, c.PermittedDNSDomains, c.CRLDistributionPoints)

@@ -57,7 +57,7 @@ func (h tokenKey) registeredDays(r *certs.Request, use Use) int {
 	return days
 }
 
-// renewing returns spec with the lifetime of the certificate that r renews and, for a CA, with its limits. What spec sets stays.
+// renewing returns spec with the lifetime and the terms of the certificate that r renews. What spec sets stays.
 func (d *draft) renewing(spec CertificateSpec, r *certs.Request, earlier *certs.Certificate) (CertificateSpec, error) {
 	use, err := useNamed(spec.Use)
 	if err != nil {
@@ -74,14 +74,18 @@ func (d *draft) renewing(spec CertificateSpec, r *certs.Request, earlier *certs.
 		d.note("This renews a certificate of this CA, and keeps its lifetime of %s.", acts.Plural(spec.Days, "day"))
 	}
 
-	if earlier == nil || !earlier.IsCA() {
+	if earlier == nil {
 		return spec, nil
 	}
+	spec.fillLists(before, "permitted_names", "excluded_names")
 
-	// Anybody can put a subject into a request, so only the same key keeps the right to have CAs below it.
-	if spec.PathLength == nil && bytes.Equal(earlier.PublicKey, r.PublicKey) {
+	// Anybody can put a subject into a request, so only the same key keeps what was granted.
+	if !bytes.Equal(earlier.PublicKey, r.PublicKey) {
+		return spec, nil
+	}
+	if spec.PathLength == nil {
 		spec.PathLength = before.PathLength
 	}
-	spec.fillLists(before, "permitted_names", "excluded_names")
+	spec.fillLists(before, "policies", "issuer_urls", "ocsp_urls")
 	return spec, nil
 }
