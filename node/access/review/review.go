@@ -118,6 +118,7 @@ func (c *comparison) run() Review {
 	c.describeAction()
 	c.compareCluster()
 	c.compareCRLs()
+	c.listEndingCRLs()
 	c.listLocal()
 	c.listLosses()
 	c.listRemovals()
