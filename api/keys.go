@@ -31,7 +31,7 @@ type GetKeyResponse struct {
 
 	Exported []model.Exported `json:"exported,omitempty"` // The recipients that have the key by an export, or may have it.
 
-	Revoked *issuing.Revoked `json:"certificate_revoked,omitempty"` // Set if a CA key of this cluster has revoked the key's current certificate.
+	Revoked *issuing.Revoked `json:"certificate_revoked,omitempty"` // Set if this cluster or a watched CRL has revoked the key's current certificate.
 
 	Remedies *issuing.Remedies `json:"remedies,omitempty"` // Set if no node can copy the key: the ways to bring it to other nodes.
 }

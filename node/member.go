@@ -222,6 +222,7 @@ func (m *Member) createKeyParts() {
 		Kubernetes: current.Kubernetes, Webhooks: current.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
 	m.Issuing = issuing.New(m.host, openSlots{m})
 	m.Issuing.Tested = m.Modules.Tested
+	m.Issuing.Fetch = n.outbound.Fetch
 	m.CRLs = issuing.CRLs{Issuing: m.Issuing}
 	m.Issuing.Changed, m.Keys.Changed = m.Apps.KeysChanged, m.Apps.KeysChanged
 	m.Signing = signing.New(m.host, m.Slots, m.Issuing, m.Peers)
@@ -431,6 +432,7 @@ func (m *Member) run() {
 		m.Escrow.Verify,        // copies in escrow that no other node has verified
 		m.CRLs.Renew,           // revocation lists that are signed automatically
 		m.host.Acts.Flush,      // audit entries from a time without quorum
+		m.CRLs.FetchWatched,    // revocation lists of issuers elsewhere
 		m.Outbound.Follow,      // destinations and recipients that people have added
 		m.Backups.Watch,        // by schedule
 		m.Restores.Finish,      // the checklist after a restore

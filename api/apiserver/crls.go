@@ -21,6 +21,9 @@ func crlRoutes() []route {
 		handle(api.PreviewCRLImport, previewCRLImport),
 		handle(api.ConfirmCRL, confirmCRL),
 		handleFile(api.DownloadCRL, downloadCRL),
+		handle(api.ListWatchedCRLs, listWatchedCRLs),
+		handle(api.WatchCRL, watchCRL),
+		handle(api.UnwatchCRL, unwatchCRL),
 	}
 }
 

@@ -85,6 +85,8 @@ func otherCommands(w *world) []commands.Command {
 		&commands.SetCRL{Of: list, Settings: model.CRLSettings{On: true, Days: 1, Automatic: true}, Issuer: "name", PublicKey: []byte{1}},
 		&commands.RevokeCertificate{Of: list, Entry: model.Revocation{Serial: "1f"}},
 		&commands.ConfirmCRL{Of: list},
+		&commands.WatchCRL{Slot: ca, Issuer: model.CRLIssuer{Fingerprint: "issuer", Digest: "name", PublicKey: []byte{1}}},
+		&commands.UnwatchCRL{Slot: ca, Issuer: "issuer"},
 		&commands.KeepKeys{Slot: ca, Keys: key},
 		&commands.ConfirmDeletions{Slot: ca, Keys: key},
 		&commands.ConfirmLoss{Slot: ca, Keys: key, Reason: "not needed"},

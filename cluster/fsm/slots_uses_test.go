@@ -21,7 +21,7 @@ const slotRules = `
 	accounts  key.rename certificate.change key.try-management key.remove-here key.destroy key.accept key.report-again keys.keep deletions.confirm keys.confirm-loss destruction.withdraw slot.sync slot.create seat.remove slot.change-code receipt.bring backup.open backup.ask-cards backup.read-card module.reload slot.test signing.revoke signing.close escrow.put escrow.take
 	accounts  domain.create domain.join domain.replace domain.relock domain.spare domain.remove-spare
 	works     crl.set crl.sign key.export
-	accounts  certificate.revoke crl.import crl.confirm
+	accounts  certificate.revoke crl.import crl.confirm crl.watch crl.unwatch
 	accounts  key.prepare-import key.end-import
 	escrows   escrow.create escrow.master
 
@@ -141,6 +141,8 @@ func slotOps(kind string) map[string]commands.Command {
 	ops["key.purpose"] = &commands.SetPurpose{Slot: "rootca", Key: "key-" + other, Label: "ca-2026", Use: kind}
 	list := model.CRLRef{Slot: "rootca", Key: "key-" + kind}
 	ops["certificate.revoke"] = &commands.RevokeCertificate{Of: list, Entry: model.Revocation{Serial: "1f"}}
+	ops["crl.watch"] = &commands.WatchCRL{Slot: "rootca", Issuer: watches(1).Issuer}
+	ops["crl.unwatch"] = &commands.UnwatchCRL{Slot: "rootca", Issuer: "root"}
 	ops["crl.confirm"] = &commands.ConfirmCRL{Of: list}
 	if kind == model.UseCA {
 		ops["crl.set"] = listsOn(list, true)

@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -73,4 +74,9 @@ func (l WatchedList) Entry(serial string) (WatchedEntry, bool) {
 func (l WatchedList) Precedes(other WatchedList) bool {
 	numbered := l.Number != "" && other.Number != ""
 	return l.ThisUpdate.Before(other.ThisUpdate) || (numbered && CompareNumbers(l.Number, other.Number) < 0)
+}
+
+// Compromises reports whether the entry declares the certified key compromised.
+func (e WatchedEntry) Compromises() bool {
+	return strings.HasSuffix(RevocationReasons[e.Reason], "-compromise")
 }

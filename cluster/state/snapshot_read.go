@@ -289,6 +289,8 @@ func (r *reader) readCertificates(raw rawRecord) error {
 			l.Current.DER = append(l.Current.DER, more...)
 			return err
 		})
+	case "watched":
+		return set(&s.Watched, raw.Key, raw.Value)
 	case "crl-part":
 		return add(&s.CRLParts, raw.Value, nil)
 	case "revocation":

@@ -261,6 +261,7 @@ func (s *State) encodeCRLs(w *recordWriter) {
 	for _, p := range s.CRLParts {
 		w.put(record{Type: "crl-part", Value: p})
 	}
+	putAll(w, "watched", s.Watched)
 }
 
 // encodeKeys writes which node holds which key.

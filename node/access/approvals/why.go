@@ -122,6 +122,10 @@ func privilegeNotes(a model.Approval) []string {
 		return []string{"The key signs this one certificate."}
 	case "certificate.revoke":
 		return []string{"A revocation cannot be undone. The key that is named here is that of the CA, and stays usable."}
+	case model.ActCRLWatch:
+		return []string{"Certificates of the slot that this CRL lists count as revoked. That cannot be undone."}
+	case model.ActCRLUnwatch:
+		return []string{"No alert says any more when this CRL expires, or when it lists a certificate of the slot."}
 	case "crl.confirm":
 		return []string{"If the key has signed a later CRL, the next one lacks its revocations."}
 	case model.ActImportCRL:

@@ -30,6 +30,9 @@ type Brief struct {
 	Authority string // digest of the key identifier of its issuer; empty if that is not known
 
 	Placeholder bool // it only lets programs such as Java find the key
+
+	points string             // the value of its extension with CRL addresses, if this node has read the certificate
+	whole  *certs.Certificate // see provableBriefOf
 }
 
 // briefOf returns nil if der cannot be parsed.
@@ -38,9 +41,37 @@ func briefOf(der []byte) *Brief {
 	if err != nil {
 		return nil
 	}
-	return completed(c, model.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
+	return briefOfParsed(c)
+}
+
+// provableBriefOf is like briefOf, but keeps the certificate of a CA, so that signatures can be verified. Its result refers to der.
+func provableBriefOf(der []byte) *Brief {
+	c, err := certs.Parse(der)
+	if err != nil {
+		return nil
+	}
+
+	b := briefOfParsed(c)
+	if b.CA {
+		b.whole = c
+	}
+	return b
+}
+
+// revocationOf returns the revocation of a certificate, or nil.
+func (i *Issuing) revocationOf(c *certs.Certificate) *Revoked {
+	b := briefOfParsed(c)
+	b.whole = c
+	return b.RevocationIn(i.h.State())
+}
+
+func briefOfParsed(c *certs.Certificate) *Brief {
+	points, _ := c.Extensions.Get(certs.CRLDistribution)
+	b := completed(c, model.CertificateSummary{SHA256: c.SHA256(), Subject: c.Subject.String(), Name: c.Subject.CommonName(),
 		Serial: c.Serial.Text(16), Issuer: c.Issuer.Digest(), From: c.NotBefore, Until: c.NotAfter, CA: c.IsCA(), CAName: c.Subject.Digest(),
 		Authority: certs.ShortDigest(c.IssuerKeyID()), Placeholder: c.IsPlaceholder()})
+	b.points = string(points.Value)
+	return b
 }
 
 // BriefOf converts the summary of a certificate for the key with a fingerprint.
@@ -58,6 +89,17 @@ func BriefOf(fingerprint string, c model.CertificateSummary) *Brief {
 // NeedsRenewal reports whether the certificate is a Task, if its key has no later one.
 func (b *Brief) NeedsRenewal(now time.Time) bool {
 	return !b.Placeholder && now.After(b.Due) && now.Before(b.Ends.Add(expiredTaskAge))
+}
+
+// NamesCRL reports whether the certificate is known to have a CRL address.
+func (b *Brief) NamesCRL() bool { return b.points != "" }
+
+// LooksSelfSigned reports whether the certificate is issued under its own name, and names no other key than its own.
+func (b *Brief) LooksSelfSigned() bool {
+	if b.CA {
+		return b.Issuer == b.CAName && (b.Authority == "" || b.KeyID == "" || b.Authority == b.KeyID)
+	}
+	return b.IssuerName != "" && b.IssuerName == b.Subject
 }
 
 // A Catalog holds the certificates that this node last read from a token, also those without a key. It is indexed by digest,

@@ -22,6 +22,10 @@ func CompromiseOf(s *state.State, fingerprint string) *Revoked {
 		return &Revoked{r.Time, model.RevocationReasons[r.Reason]}
 	}
 
+	if e, found := s.CompromiseInWatched(fingerprint); found {
+		return revokedBy(e)
+	}
+
 	// Imported entries and those of earlier releases name no key, so look for the key's certificates.
 	for _, c := range s.Issued {
 		if c.Certified != fingerprint {

@@ -12,11 +12,11 @@ import (
 // Programs match certificates and lists with a CA by its name and its key identifier. This file compares the identifiers, which the cluster
 // knows also while a slot is closed.
 
-// RevocationIn returns the revocation of the certificate, or nil. An entry of another CA with the same name does not count.
+// RevocationIn returns the revocation of the certificate by this cluster or in a watched CRL, or nil. An entry of another CA with the same name does not count.
 func (b *Brief) RevocationIn(s *state.State) *Revoked {
 	r, revoked := s.RevocationAmong(b.Issuer, b.Serial, acts.Line(b.Subject), func(l model.CRL) bool { return mayHaveKeyID(s.Whole(), l, b.Authority) })
 	if !revoked {
-		return nil
+		return b.RevocationByIssuer(s)
 	}
 	return &Revoked{r.Time, model.RevocationReasons[r.Reason]}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/maphash"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/state"
@@ -54,7 +55,7 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 		print := maphash.Bytes(i.seed, c.DER)
 		b, ok := before[print]
 		if !ok {
-			b = briefOf(c.DER)
+			b = provableBriefOf(c.DER)
 		}
 		byID[string(c.ID)] = append(byID[string(c.ID)], c)
 		now.known[print] = b
@@ -89,14 +90,16 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 
 // Tasks returns the due tasks on this node's tokens in some slots by expiry, followed by the keys that await their first certificate.
 func (i *Issuing) Tasks(slots ...string) []Task {
+	s := i.h.State()
 	now := i.h.Now()
 	i.cacheMu.Lock()
 	defer i.cacheMu.Unlock()
 
+	hierarchy := sync.OnceValue(func() *Hierarchy { return i.hierarchy(s, now) })
 	list := []Task{}
 	for _, slot := range slots {
 		for _, t := range i.bySlot[slot].tasks {
-			if t.brief == nil || t.brief.NeedsRenewal(now) {
+			if t.brief == nil || (t.brief.NeedsRenewal(now) && !hierarchy().Rejected(t.brief)) {
 				list = append(list, t.Task)
 			}
 		}
@@ -129,7 +132,7 @@ type CA struct {
 	Label       string    `json:"label"`
 	Fingerprint string    `json:"fingerprint"`
 	Ends        time.Time `json:"not_after"`
-	Revoked     bool      `json:"revoked,omitempty"` // this cluster has revoked its certificate, or one above it
+	Revoked     bool      `json:"revoked,omitempty"` // its certificate or one above it is revoked, or its key is compromised
 }
 
 // CAs returns the keys in some slots that can certify others. Revoked ones come last.
@@ -139,15 +142,12 @@ func (i *Issuing) CAs(slots ...string) []CA {
 	i.cacheMu.Lock()
 	defer i.cacheMu.Unlock()
 
+	hierarchy := i.hierarchy(s, now)
 	list := []CA{}
 	for _, slot := range slots {
-		named := map[string][]*Brief{}
-		for _, b := range i.bySlot[slot].catalog {
-			named[b.CAName] = append(named[b.CAName], b)
-		}
 		for _, t := range i.bySlot[slot].tasks {
 			if t.brief != nil && t.brief.CA && now.Before(t.Ends) {
-				list = append(list, CA{slot, t.Label, t.Fingerprint, t.Ends, chainRevoked(s, t.brief, named, map[*Brief]bool{})})
+				list = append(list, CA{slot, t.Label, t.Fingerprint, t.Ends, hierarchy.Rejected(t.brief)})
 			}
 		}
 	}
@@ -156,15 +156,16 @@ func (i *Issuing) CAs(slots ...string) []CA {
 	return append(usable, slices.DeleteFunc(list, func(ca CA) bool { return !ca.Revoked })...)
 }
 
-// chainRevoked reports whether a certificate is revoked, or every known chain above it is. named has the certificates of CAs by Brief.CAName,
-// and seen caches the results.
-func chainRevoked(s *state.State, b *Brief, named map[string][]*Brief, seen map[*Brief]bool) bool {
-	if revoked, known := seen[b]; known {
-		return revoked
+// hierarchy returns the CAs on this node's tokens. The caller holds cacheMu.
+func (i *Issuing) hierarchy(s *state.State, now time.Time) *Hierarchy {
+	h := NewHierarchy(s, now)
+	for _, slot := range i.bySlot {
+		h.AddCatalog(slot.catalog)
+		for _, t := range slot.tasks {
+			if t.brief != nil {
+				h.AddCurrent(t.brief)
+			}
+		}
 	}
-	seen[b] = false // CAs can certify each other
-	issuers := named[b.Issuer]
-	seen[b] = b.RevocationIn(s) != nil ||
-		(b.Issuer != b.CAName && len(issuers) > 0 && !slices.ContainsFunc(issuers, func(o *Brief) bool { return !chainRevoked(s, o, named, seen) }))
-	return seen[b]
+	return h
 }

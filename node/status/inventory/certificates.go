@@ -3,9 +3,11 @@ package inventory
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/register"
 	"github.com/keyferry/keyferry/node/status/situation"
 )
@@ -31,10 +33,23 @@ func certificateOf(r *register.Certificate) Certificate {
 		c.Issuer = r.Issuer.Subject
 		c.SignedBy = r.Issuer.Key
 	}
-	if r.Revoked != nil {
-		c.Note = "It was revoked at " + timestamp(r.Revoked.Time) + " (" + r.Revoked.Reason + ")."
+
+	switch {
+	case r.Revoked != nil:
+		c.Note = "It was revoked " + when(*r.Revoked)
+	case r.Compromised != nil:
+		c.Note = "Another certificate of its key was revoked " + when(*r.Compromised)
+	case r.RevokedCA != nil:
+		c.Note = "It is below " + r.RevokedCA.Name + ", which was revoked " + when(r.RevokedCA.Revoked)
 	}
 	return c
+}
+
+func when(r issuing.Revoked) string { return "at " + timestamp(r.Time) + " (" + r.Reason + ")." }
+
+// isOn reports whether a copy of its key is stored with the certificate. One that no node has described can be any of that copy's.
+func (c Certificate) isOn(token Copy) bool {
+	return slices.ContainsFunc(token.certificates, func(digest string) bool { return c.SHA256 == "" || strings.HasPrefix(c.SHA256, digest) })
 }
 
 // lastCertificates returns the certificates that a key had on its last token.

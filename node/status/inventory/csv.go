@@ -47,7 +47,7 @@ func (inv Inventory) WriteCSV(to io.Writer) error {
 	return w.Error()
 }
 
-// keyRows returns a row for each copy of a key, or one row if no token has it. Each has the certificate that expires last.
+// keyRows returns a row for each copy of a key, or one row if no token has it. Each has the last certificate to expire that its token has.
 func keyRows(k Key) (rows []row) {
 	copies := k.Copies
 	if len(copies) == 0 {
@@ -66,8 +66,12 @@ func keyRows(k Key) (rows []row) {
 		}
 
 		r.key = []string{c.ID, k.Algorithm, k.Purpose, extractable, timestamp(k.FirstSeen), timestamp(k.Ended), k.backupStatus(), backup, programs}
-		if len(k.Certificates) > 0 {
-			r.certificate = k.Certificates[0].cells()
+		stored := slices.IndexFunc(k.Certificates, func(one Certificate) bool { return c.Token == nil || one.isOn(c) })
+		if stored >= 0 {
+			r.certificate = k.Certificates[stored].cells()
+		}
+		if stored != 0 && len(k.Certificates) > 0 {
+			r.notes = append(r.notes, "This token lacks the current certificate of the key.")
 		}
 		rows = append(rows, r)
 	}

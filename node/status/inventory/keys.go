@@ -53,6 +53,8 @@ type Copy struct {
 	Token       *Token
 	Label, ID   string // they can differ from those on other tokens
 	Extractable bool
+
+	certificates []string // the digests of those that the token stores with the key
 }
 
 // listKeys returns the keys of all slots, including those that are gone, also from slots that no longer exist.
@@ -120,7 +122,7 @@ func keysOfSlot(s *situation.Situation, slot string, tokens []*Token) []Key {
 	copies := map[string][]Copy{}
 	for _, t := range tokens {
 		for fp, h := range s.State.Keys[slot][t.Node].List().All() {
-			copies[fp] = append(copies[fp], Copy{Token: t, Label: h.Label, ID: h.ID, Extractable: h.Extractable})
+			copies[fp] = append(copies[fp], Copy{Token: t, Label: h.Label, ID: h.ID, Extractable: h.Extractable, certificates: certificatesOf(h)})
 			if len(copies[fp]) > 1 {
 				h = merged(records[fp], h)
 			}
@@ -165,6 +167,15 @@ func keysOfSlot(s *situation.Situation, slot string, tokens []*Token) []Key {
 		list[i] = k
 	}
 	return list
+}
+
+// certificatesOf returns the digests in the record of a copy. Either of its two lists can be cut.
+func certificatesOf(h model.Held) []string {
+	digests := h.Certs.List()
+	for _, c := range h.Summaries.Items() {
+		digests = append(digests, c.SHA256)
+	}
+	return digests
 }
 
 // merged combines the records of a key on two tokens. It has the names that were changed last, and the earlier time.

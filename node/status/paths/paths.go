@@ -30,6 +30,9 @@ func Key(label, fingerprint string) string {
 
 func Certificate(slot, fingerprint string) string { return Key(slot, fingerprint) + "/certificate" }
 
+// WatchedCRLs is the page of the revocation lists that are signed elsewhere.
+const WatchedCRLs = "/watched-crls"
+
 // CRL is the page of a CA key's revocation list.
 func CRL(slot, fingerprint string) string { return Key(slot, fingerprint) + "/crl" }
 

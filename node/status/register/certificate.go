@@ -28,6 +28,9 @@ type Certificate struct {
 	Revoked *issuing.Revoked `json:"revoked,omitempty"`
 	Issuer  *Issuer          `json:"issuer,omitempty"`
 
+	RevokedCA   *issuing.RevokedCA `json:"revoked_ca,omitempty"`      // the revoked CA that it is below
+	Compromised *issuing.Revoked   `json:"key_compromised,omitempty"` // the revocation that has declared its key compromised
+
 	Kind  Kind   `json:"kind"`
 	Slot  string `json:"slot"`                  // the slot that has it; for the kind signed, that of its issuer
 	Key   string `json:"fingerprint,omitempty"` // of its key, if that is in its slot
@@ -78,24 +81,27 @@ type State string
 
 // The states.
 const (
-	Valid       State = "valid"
-	Expiring    State = "expiring"
-	Expired     State = "expired"
-	NotYetValid State = "not-yet-valid"
-	Revoked     State = "revoked"
-	OnHold      State = "on-hold"
-	Replaced    State = "replaced"
-	Removed     State = "removed"
-	Placeholder State = "placeholder"
-	Needed      State = "needed"
-	Unknown     State = "unknown"
+	Valid          State = "valid"
+	Expiring       State = "expiring"
+	Expired        State = "expired"
+	NotYetValid    State = "not-yet-valid"
+	Revoked        State = "revoked"
+	OnHold         State = "on-hold"
+	IssuerRevoked  State = "issuer-revoked"
+	KeyCompromised State = "key-compromised"
+	Replaced       State = "replaced"
+	Removed        State = "removed"
+	Placeholder    State = "placeholder"
+	Needed         State = "needed"
+	Unknown        State = "unknown"
 )
 
 // States lists all states.
-var States = []State{Valid, Expiring, Expired, NotYetValid, Revoked, OnHold, Replaced, Removed, Placeholder, Needed, Unknown}
+var States = []State{Valid, Expiring, Expired, NotYetValid, Revoked, OnHold, IssuerRevoked, KeyCompromised, Replaced, Removed, Placeholder, Needed, Unknown}
 
 var stateWords = map[State]string{
 	Valid: "Valid", Expiring: "Expires soon", Expired: "Expired", NotYetValid: "Not yet valid", Revoked: "Revoked", OnHold: "On hold",
+	IssuerRevoked: "Issuer revoked", KeyCompromised: "Key compromised",
 	Replaced: "Replaced", Removed: "Removed", Placeholder: "Placeholder", Needed: "Certificate needed", Unknown: "Expiry not known",
 }
 
@@ -108,6 +114,19 @@ const Grace = 30 * 24 * time.Hour
 // Watched reports whether the expiry of the certificate matters: it is in force, will be, or has expired recently.
 func (c *Certificate) Watched(now time.Time) bool {
 	return c.State == Valid || c.State == Expiring || c.State == NotYetValid || (c.State == Expired && now.Sub(c.Until) < Grace)
+}
+
+// Rejected reports whether a revocation concerns the certificate: its own, one of its key, or that of a CA above it.
+func (c *Certificate) Rejected() bool {
+	return c.Revoked != nil || c.State == IssuerRevoked || c.State == KeyCompromised
+}
+
+// Certifies returns the fingerprint of the certified key, wherever that is kept. It is empty if it is not known.
+func (c *Certificate) Certifies() string {
+	if c.brief == nil {
+		return c.Key
+	}
+	return c.brief.Key
 }
 
 // Endless reports whether the certificate says that it does not expire (RFC 5280, section 4.1.2.5).
@@ -143,7 +162,7 @@ func (c *Certificate) orderAt(now time.Time) int64 {
 		return unknown
 	case c.State == Placeholder:
 		return math.MaxInt64
-	case c.Watched(now) || (c.IsCurrent() && c.Revoked != nil):
+	case c.Watched(now) || (c.IsCurrent() && c.Rejected()):
 		return c.Until.Unix()
 	}
 	return 2*unknown - c.Until.Unix()
@@ -159,6 +178,10 @@ func (c *Certificate) stateAt(now time.Time) State {
 		return c.retired
 	case c.brief.Placeholder:
 		return Placeholder
+	case c.Compromised != nil:
+		return KeyCompromised
+	case c.RevokedCA != nil:
+		return IssuerRevoked
 	case now.After(c.Until):
 		return Expired
 	case now.Before(c.From):

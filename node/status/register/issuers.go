@@ -80,7 +80,7 @@ func (x issuerIndex) resolve(c *Certificate) {
 	switch {
 	case key.Key != "":
 		c.parent = x.byKey[key.Key]
-	case looksSelfSigned(b):
+	case b.LooksSelfSigned():
 		c.SelfSigned = true
 	case b.Authority != "":
 		c.parent = x.byKey[x.keys[keyID{b.Issuer, b.Authority}]]
@@ -92,14 +92,6 @@ func (x issuerIndex) resolve(c *Certificate) {
 	c.Issuer = x.issuer(issuerRef{b.Issuer, key})
 	open := c.Revoked == nil || c.State == OnHold
 	c.Revocable = c.Issuer != nil && c.Issuer.revokes && open && key.Key != b.Key && x.s.Now.Before(c.Until)
-}
-
-// looksSelfSigned reports whether a certificate is issued under its own name, and names no other key than its own.
-func looksSelfSigned(b *issuing.Brief) bool {
-	if b.CA {
-		return b.Issuer == b.CAName && (b.Authority == "" || b.KeyID == "" || b.Authority == b.KeyID)
-	}
-	return b.IssuerName != "" && b.IssuerName == b.Subject
 }
 
 // issuer returns nil if neither the name nor the key is known.

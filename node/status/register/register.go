@@ -138,12 +138,24 @@ func (r *Register) addChains() {
 }
 
 func (r *Register) findRevocations() {
-	lists := r.s.State.Whole().CRLs // revocations are public, also those of an isolated slot
-	if len(lists) == 0 {
+	if !r.s.KnowsRevocations() {
 		return
 	}
 
+	hierarchy := r.s.Hierarchy()
 	for _, c := range r.All {
+		if c.brief != nil {
+			hierarchy.Add(c.brief)
+		}
+	}
+
+	lists := r.s.State.Whole().CRLs // revocations are public, also those of an isolated slot
+	for _, c := range r.All {
+		if c.brief != nil {
+			c.RevokedCA = hierarchy.Above(c.brief, c.signer.Key)
+			c.Compromised = hierarchy.Compromise(c.brief.Key)
+		}
+
 		switch {
 		case c.Kind == Signed:
 			if entry, found := lists[c.signer.Key].Revocation(c.Serial); found {

@@ -187,6 +187,7 @@ func (v *Situation) checkCertificates(keys certifiedKeys) {
 	v.Tasks = nil
 	v.CAs = nil
 	v.UnknownExpiry = nil
+	v.rejected = v.findRejections()
 	for _, slot := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		for _, k := range keys[slot] {
 			if _, destroyed := v.State.Destruction(slot, k.fingerprint); !destroyed {
@@ -213,10 +214,11 @@ func (v *Situation) checkKey(slot string, k *certifiedKey) {
 	}
 
 	b := c.Own[0]
-	if b.NeedsRenewal(v.Now) {
+	_, rejected := v.rejected[b.SHA256]
+	if b.NeedsRenewal(v.Now) && !rejected {
 		v.Tasks = append(v.Tasks, issuing.Task{Slot: slot, Label: k.label, Fingerprint: k.fingerprint, Ends: b.Ends})
 	}
 	if b.CA && v.Now.Before(b.Ends) {
-		v.CAs = append(v.CAs, issuing.CA{Slot: slot, Label: k.label, Fingerprint: k.fingerprint, Ends: b.Ends, Revoked: v.Revoked(b) != nil})
+		v.CAs = append(v.CAs, issuing.CA{Slot: slot, Label: k.label, Fingerprint: k.fingerprint, Ends: b.Ends, Revoked: rejected})
 	}
 }

@@ -1,34 +1,31 @@
 package situation
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
 
-var certificateRevoked = define(Kind{Code: "certificate_revoked", severity: Warn,
-	Says:   "The certificate of a key in slot {subject} was revoked.",
-	plural: "{count} keys have a certificate that was revoked.",
-	remedy: "Programs reject it once they have the CRL. Give the key a new certificate, or destroy the key. Never certify a compromised key again."})
+var (
+	certificateRevoked = define(Kind{Code: "certificate_revoked", severity: Warn,
+		Says:         "The certificate of a key in slot {subject} was revoked.",
+		plural:       "{count} keys have a certificate that was revoked.",
+		remedy:       "Programs reject it once they have the CRL.",
+		pluralRemedy: "Programs reject them once they have the CRL. Replace the keys that are still needed, and destroy these."})
+	issuerRevoked = define(Kind{Code: "certificate_issuer_revoked", severity: Warn,
+		Says:         "The certificate of a key in slot {subject} is below a revoked CA.",
+		plural:       "{count} keys have a certificate that is below a revoked CA.",
+		remedy:       "Programs reject it once they have the CRL. Have another CA certify the key, or destroy the key.",
+		pluralRemedy: "Programs reject them once they have the CRL. Have another CA certify the keys, or destroy them."})
+)
 
-// Revoked returns the revocation of a certificate, or nil.
-func (v *Situation) Revoked(b *issuing.Brief) *issuing.Revoked {
-	return b.RevocationIn(v.State)
-}
-
-// RevokedKey returns the revocation of a key's current certificate, or nil.
-func (v *Situation) RevokedKey(slot, fingerprint string) *issuing.Revoked {
-	if c, _ := v.CertificatesOf(slot, fingerprint); len(c.Own) > 0 {
-		return v.Revoked(c.Own[0])
-	}
-	return nil
-}
-
-// revokedProblems reports the keys whose current certificate was revoked, until it expires.
+// revokedProblems reports the keys whose current certificate is rejected, until it expires.
 func (v *Situation) revokedProblems() (list []Problem) {
-	if len(v.State.Whole().CRLs) == 0 {
+	if len(v.rejected) == 0 {
 		return nil
 	}
 
@@ -39,19 +36,39 @@ func (v *Situation) revokedProblems() (list []Problem) {
 				continue
 			}
 
-			r := v.Revoked(own[0])
-			if r == nil {
-				continue
+			if _, rejected := v.rejected[own[0].SHA256]; rejected {
+				list = append(list, v.rejectedProblem(slot, k, own[0]).withLink(paths.Key(slot, k.fingerprint), "Show key"))
 			}
-
-			p := certificateRevoked.problem("", slot, k.fingerprint).withLink(paths.Key(slot, k.fingerprint), "Show key").
-				withText("The certificate of key %s in slot %s was revoked %s (%s).", k.label, slot, v.relative(r.Time), r.Reason)
-			if r.Reason == "superseded" || r.Reason == "cessation-of-operation" { // such a key may be kept on purpose
-				p.Severity = Info
-			}
-			list = append(list, p)
 		}
 	}
-
 	return list
+}
+
+func (v *Situation) rejectedProblem(slot string, k *certifiedKey, b *issuing.Brief) Problem {
+	r := v.rejected[b.SHA256]
+	own := cmp.Or(r.Revoked, r.Compromised)
+	if own == nil {
+		return issuerRevoked.problem("", slot, k.fingerprint).withText("The certificate of key %s in slot %s is below %s, which was revoked %s (%s).",
+			k.label, slot, r.Above.Name, v.relative(r.Above.Time), r.Above.Reason)
+	}
+
+	which := "The certificate"
+	if r.Revoked == nil {
+		which = "Another certificate"
+	}
+	p := certificateRevoked.problem("", slot, k.fingerprint).
+		withText("%s of key %s in slot %s was revoked %s (%s).", which, k.label, slot, v.relative(own.Time), own.Reason)
+
+	compromised := r.Compromised != nil || strings.HasSuffix(own.Reason, "-compromise")
+	switch {
+	case b.RevocationByIssuer(v.State) != nil: // nobody here has decided that
+		p.Severity = Bad
+	case !compromised && (own.Reason == "superseded" || own.Reason == "cessation-of-operation"): // such a key may be kept on purpose
+		p.Severity = Info
+	}
+
+	if compromised {
+		return p.addRemedy("The key is compromised. Create a new key for its programs, and destroy this one.")
+	}
+	return p.addRemedy("Give the key a new certificate, or destroy the key.")
 }

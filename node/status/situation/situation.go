@@ -89,13 +89,16 @@ type Situation struct {
 
 	Catalogs map[string]issuing.Catalog // by slot of this node
 
+	Unfetched []issuing.FetchFailure // the watched CRLs that this node cannot fetch
+
 	Failing        []model.NoticeRecipient // recipients of notifications that keep failing
 	NodeRecipients []notify.NodeRecipient  // the recipients of this node
 
-	certified certifiedKeys   // nil: see CertificatesOf
-	ownTasks  []issuing.Task  // of this node's slots
-	backedUp  func() backedUp // nil: see BackedUp
-	localOnly bool            // see CurrentHere
+	certified certifiedKeys        // nil: see CertificatesOf
+	rejected  map[string]Rejection // by the SHA-256 of a key's current certificate
+	ownTasks  []issuing.Task       // of this node's slots
+	backedUp  func() backedUp      // nil: see BackedUp
+	localOnly bool                 // see CurrentHere
 }
 
 // CurrentHere is like Current, but skips the comparison of keys and backups, which is slow in a large cluster.
@@ -152,6 +155,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 		v.ownTasks = append(v.ownTasks, m.Issuing.Tasks(slot.Label)...)
 	}
 
+	v.Unfetched = m.CRLs.FetchFailures(v.State)
 	v.WaitsFor, v.CatchingUp = m.Rejoining()
 	for _, name := range append(v.Names(), v.WaitsFor...) {
 		v.Seen[name] = m.Peers.Seen(name)

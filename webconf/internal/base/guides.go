@@ -9,6 +9,7 @@ var GuideOfTemplate = map[string]string{
 	"crl":          "revocation-lists",
 	"crlimport":    "revocation-lists",
 	"crlrevoke":    "revocation-lists",
+	"crlwatch":     "revocation-lists",
 	"crlsign":      "revocation-lists",
 	"custodians":   "m-of-n",
 	"destroy":      "keys-and-certificates#destroy-a-key",

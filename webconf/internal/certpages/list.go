@@ -161,7 +161,7 @@ func newCertificateRow(s *situation.Situation, c *register.Certificate) certific
 
 func stateMark(s *situation.Situation, c *register.Certificate) words.Mark {
 	switch {
-	case c.Revoked != nil || (c.State == register.Expired && (c.IsCurrent() || c.Watched(s.Now))):
+	case c.Rejected() || (c.State == register.Expired && (c.IsCurrent() || c.Watched(s.Now))):
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: c.State.Word()}
 	case c.State == register.Expiring || c.State == register.NotYetValid:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: c.State.Word()}

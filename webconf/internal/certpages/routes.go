@@ -50,6 +50,10 @@ func crlRoutes() []base.Route {
 		base.Post(crlRoute+"/revoke", model.MayManageKeys, revokeCertificate).Forwardable(),
 		base.Post(crlRoute+"/import", model.MayManageKeys, importCRL).Limit(4 * api.MaxCRLFile).Forwardable(), // so that the form can name the limit
 		base.Post(crlRoute+"/confirm", model.MayManageKeys, confirmCRL).Forwardable(),
+
+		base.Get("/watched-crls", model.MayView, watchedPage).Forwardable(),
+		base.Post("/watched-crls", model.MayManageKeys, watchCRL).Limit(4 * api.MaxCRLFile).Forwardable(),
+		base.Post("/watched-crls/stop", model.MayManageKeys, unwatchCRL).Forwardable(),
 	}
 }
 

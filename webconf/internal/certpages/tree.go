@@ -26,10 +26,12 @@ type caRow struct {
 	CRLPath string // empty if the key or its list is not in this slot
 	CRL     words.Mark
 	List    *issuing.CurrentCRL
+	Watched bool // the list is signed elsewhere
 }
 
 func newCATree(s *situation.Situation, all []*register.Authority) (t caTree) {
 	t.More = max(0, len(all)-base.CoverageRows)
+	watched := issuing.WatchedStatuses(s.State, "", s.Now)
 	invalid := map[*register.Authority]words.Mark{} // the mark that each CA passes on to the CAs below it
 	for _, a := range all[:len(all)-t.More] {
 		row := caRow{certificateRow: newCertificateRow(s, a.Certificate), Depth: min(a.Depth, deepestCA), Above: invalid[a.Above]}
@@ -40,6 +42,9 @@ func newCATree(s *situation.Situation, all []*register.Authority) (t caTree) {
 
 		if a.Key != "" {
 			row.addCRL(s)
+		}
+		if row.List == nil {
+			row.addWatched(watched)
 		}
 		t.Rows = append(t.Rows, row)
 	}
@@ -58,5 +63,15 @@ func (row *caRow) addCRL(s *situation.Situation) {
 	row.CRL = keypages.CRLMark(status)
 	if status.Settings.On {
 		row.List = status.Current
+	}
+}
+
+func (row *caRow) addWatched(watched []issuing.WatchedStatus) {
+	for _, w := range watched {
+		if w.Fingerprint == row.Certifies() {
+			row.Watched = true
+			row.CRL = watchedMark(w)
+			row.List = &issuing.CurrentCRL{NextUpdate: w.NextUpdate}
+		}
 	}
 }

@@ -48,11 +48,16 @@ func (c Certified) urgency() int64 {
 	return math.MaxInt64
 }
 
-// ExpiryMark warns that a certificate was revoked, has expired or soon will. Otherwise it is zero, because nothing else was checked.
+// ExpiryMark warns that a key's certificate is rejected, has expired or soon will. Otherwise it is zero, because nothing else was checked.
 func ExpiryMark(s *situation.Situation, b *issuing.Brief) words.Mark {
+	rejection := s.Rejection(b)
 	switch now := s.Now; {
-	case s.Revoked(b) != nil:
+	case rejection.Revoked != nil:
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Revoked"}
+	case rejection.Compromised != nil:
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: register.KeyCompromised.Word()}
+	case rejection.Above != nil:
+		return words.Mark{Tone: words.Bad, Icon: "bad", Word: register.IssuerRevoked.Word()}
 	case now.After(b.Ends):
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Expired"}
 	case now.After(b.Due):

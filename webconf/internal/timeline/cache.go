@@ -35,15 +35,15 @@ type cached struct {
 
 // sources identifies what the lanes are made from. States share the parts that have not changed, so addresses are enough.
 type sources struct {
-	slots, keys, crls cow.ID
-	issued            sliceID[model.IssuedCertificate]
-	records           sliceID[model.CertificateRecord]
-	coverage          sliceID[coverage.KeyCoverage]
+	slots, keys, crls, watched cow.ID
+	issued                     sliceID[model.IssuedCertificate]
+	records                    sliceID[model.CertificateRecord]
+	coverage                   sliceID[coverage.KeyCoverage]
 }
 
 func sourcesOf(s *situation.Situation) sources {
 	whole := s.State.Whole() // a view has new copies of its parts after each change of the state
-	return sources{slots: cow.IDOf(whole.Slots), keys: cow.IDOf(whole.Keys), crls: cow.IDOf(whole.CRLs),
+	return sources{slots: cow.IDOf(whole.Slots), keys: cow.IDOf(whole.Keys), crls: cow.IDOf(whole.CRLs), watched: cow.IDOf(whole.Watched),
 		issued: idOf(whole.Issued), records: idOf(whole.Certificates), coverage: idOf(s.Coverage)}
 }
 

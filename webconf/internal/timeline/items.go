@@ -117,6 +117,24 @@ func (t *Timeline) addCRLs(s *situation.Situation, caNames map[string]string) {
 		t.add(lane, Item{Kind: "CRL", Name: cmp.Or(caNames[l.Key], label), Ends: ends, Tone: t.tone(ends, due), path: paths.CRL(l.Slot, l.Key),
 			Automatic: l.Settings.Automatic && !due && !l.MayLackParts() && !s.State.Unconfirmed(l) && !closed[l.Slot]})
 	}
+
+	for _, l := range s.EndingCRLs() {
+		ends := l.Current.NextUpdate
+		if t.now.Sub(ends) < register.Grace {
+			label, _ := issuing.KeyLabel(s.State, l.Slot, l.Key)
+			t.add(lane, Item{Kind: "Last CRL", Name: cmp.Or(caNames[l.Key], label), Ends: ends, Tone: t.tone(ends, issuing.CRLDue(l.Current, t.now)),
+				path: paths.CRL(l.Slot, l.Key)})
+		}
+	}
+
+	shown := map[string]time.Time{} // by issuer, because several slots can watch one list
+	for _, w := range issuing.WatchedStatuses(s.State, "", t.now) {
+		if !w.NextUpdate.Equal(shown[w.Fingerprint]) && !w.NextUpdate.IsZero() {
+			shown[w.Fingerprint] = w.NextUpdate
+			t.add(lane, Item{Kind: "Watched CRL", Name: cmp.Or(caNames[w.Fingerprint], w.Issuer), Ends: w.NextUpdate, Tone: t.tone(w.NextUpdate, w.Due),
+				path: paths.WatchedCRLs})
+		}
+	}
 }
 
 // credentialWarning is the time before its end from which a client or an API token is marked, but only in the last third of its life.

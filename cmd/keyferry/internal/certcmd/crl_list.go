@@ -22,7 +22,18 @@ func crlList(a *base.App) *cobra.Command {
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			list, err := listCRLs(c.Context(), a, slot)
-			return a.Show(list, err, func(row func(...any)) { crlListRows(list, row) })
+			if err != nil {
+				return err
+			}
+
+			watched, err := listWatched(c.Context(), a, slot)
+			return a.Show(list, err, func(row func(...any)) {
+				crlListRows(list, row)
+				if len(watched) > 0 {
+					row("")
+					watchedRows(watched, row)
+				}
+			})
 		},
 	}
 	c.Flags().StringVar(&slot, "slot", "", "only keys of the slot with this `label`")

@@ -239,6 +239,9 @@ func entryRows(c *register.Certificate, row func(...any)) {
 	if c.Revoked != nil {
 		row("Revoked", c.Revoked.Time.UTC().Format(time.DateOnly)+", "+c.Revoked.Reason)
 	}
+	if ca := c.RevokedCA; ca != nil {
+		row("Revoked CA above it", ca.Name+", "+ca.Time.UTC().Format(time.DateOnly)+", "+ca.Reason)
+	}
 
 	issuer := issuerText(c)
 	if c.Issuer != nil && !c.SelfSigned {
