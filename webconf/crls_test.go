@@ -56,6 +56,12 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 		list = append(list, base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Data: v})
 	}
 
+	watched := []issuing.WatchedStatus{{Slot: "Slot01", Issuer: text, Address: text, NextUpdate: now, Due: true,
+		Listed: []issuing.ListedCertificate{{Serial: "1f", Label: text}, {Serial: "2f"}}}, {Slot: "Slot01", Issuer: "CN=Root"}}
+	for _, v := range []certpages.WatchedView{{}, {Lists: watched, Slots: base.Choices([]string{"Slot01"})}} {
+		list = append(list, base.Page{Name: "crlwatch", Title: "Watched CRLs", Nav: "/certificates", Data: v})
+	}
+
 	list = append(list, base.Page{Name: "crlimport", Title: "Review import", Nav: "/keys", Data: certpages.ImportCRLView{Review: review, Path: "/crl", ID: "id"}})
 	return append(list, base.Page{Name: "crlsign", Title: "Review revocation list", Nav: "/keys",
 		Data: certpages.SignCRLView{CRLPlan: issuing.CRLPlan{Number: "8", Review: review}, Path: "/crl"}})

@@ -124,6 +124,9 @@ var Kinds = map[string]Kind{
 	"certificate.record":       {func() Command { return new(RecordIssued) }, model.MayReport, true},
 	model.ActCRLSet:            {func() Command { return new(SetCRL) }, model.MayManageKeys, false},
 	model.ActCRLConfirm:        {func() Command { return new(ConfirmCRL) }, model.MayManageKeys, false},
+	model.ActCRLWatch:          {func() Command { return new(WatchCRL) }, model.MayManageKeys, false},
+	model.ActCRLUnwatch:        {func() Command { return new(UnwatchCRL) }, model.MayManageKeys, false},
+	"crl.report":               {func() Command { return new(ReportCRL) }, model.MayReport, true},
 	"crl.reserve":              {func() Command { return new(ReserveCRL) }, model.MayReport, true},
 	"crl.store":                {func() Command { return new(StoreCRL) }, model.MayReport, true},
 	"crl.stage":                {func() Command { return new(StageCRL) }, model.MayReport, true},
@@ -196,6 +199,9 @@ var Kinds = map[string]Kind{
 
 // KindsSince has the protocols of the commands that came after MinProtocol.
 var KindsSince = map[string]int{
+	"crl.report":       8,
+	"crl.unwatch":      8,
+	"crl.watch":        8,
 	"key.order-change": 8,
 	"signing.agent":    8,
 }

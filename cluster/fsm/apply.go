@@ -200,6 +200,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyReportBackedUp(c, s, m)
 	case *commands.ReportBackups:
 		return applyReportBackups(c, s, m)
+	case *commands.ReportCRL:
+		return applyReportCRL(c, s)
 	case *commands.ReportContacts:
 		return applyReportContacts(c, s, m)
 	case *commands.ReportCopies:
@@ -312,6 +314,10 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyTakeTurn(c, s, m)
 	case *commands.UnlockAccount:
 		return applyUnlockAccount(c, s, m)
+	case *commands.UnwatchCRL:
+		return applyUnwatchCRL(c, s)
+	case *commands.WatchCRL:
+		return applyWatchCRL(c, s)
 	case *commands.Withdraw:
 		return applyWithdraw(c, s, m)
 	case *commands.WithdrawDestruction:

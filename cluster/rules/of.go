@@ -204,6 +204,8 @@ func Of(cmd commands.Command) Rules {
 		return reportBackedUpRules(c)
 	case *commands.ReportBackups:
 		return reportBackupsRules()
+	case *commands.ReportCRL:
+		return reportCRLRules(c)
 	case *commands.ReportContacts:
 		return reportContactsRules()
 	case *commands.ReportCopies:
@@ -316,6 +318,10 @@ func Of(cmd commands.Command) Rules {
 		return takeTurnRules()
 	case *commands.UnlockAccount:
 		return unlockAccountRules()
+	case *commands.UnwatchCRL:
+		return unwatchCRLRules(c)
+	case *commands.WatchCRL:
+		return watchCRLRules(c)
 	case *commands.Withdraw:
 		return withdrawRules()
 	case *commands.WithdrawDestruction:

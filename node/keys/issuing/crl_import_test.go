@@ -180,20 +180,6 @@ func TestImportNamesOtherObjects(t *testing.T) {
 	}
 }
 
-func TestChainRevoked(t *testing.T) {
-	ca := func(name, issuer, serial string) *Brief { return &Brief{CAName: name, Issuer: issuer, Serial: serial} }
-	s := &state.State{CRLs: map[string]model.CRL{"root": {Revocations: []model.Revocation{{Issuer: "root", Serial: "1"}}}}}
-	named := map[string][]*Brief{"root": {ca("root", "root", "0")}, "policy": {ca("policy", "root", "1")}, "x": {ca("x", "y", "3")}, "y": {ca("y", "x", "4")}}
-	revoked := func(issuer string) bool { return chainRevoked(s, ca("issuing", issuer, "9"), named, map[*Brief]bool{}) }
-	if !revoked("policy") || revoked("root") || revoked("x") || revoked("unknown") {
-		t.Error("only the CA below the revoked one is affected")
-	}
-	named["policy"] = append(named["policy"], ca("policy", "root", "2"))
-	if revoked("policy") {
-		t.Error("a new certificate of the issuer does not count")
-	}
-}
-
 func TestImportThatLeavesOutAListConfirmsNothing(t *testing.T) {
 	past := oldList{number: 7}.der(t)
 	future := oldList{number: 200}.der(t)

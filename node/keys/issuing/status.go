@@ -200,11 +200,6 @@ func (h tokenKey) problem() string {
 	return ""
 }
 
-func (i *Issuing) revocationOf(c *certs.Certificate) *Revoked {
-	b := Brief{Issuer: c.Issuer.Digest(), Serial: c.Serial.Text(16), Subject: c.Subject.String(), Authority: certs.ShortDigest(c.IssuerKeyID())}
-	return b.RevocationIn(i.h.State())
-}
-
 func describe(c *certs.Certificate) Certificate {
 	return Certificate{Subject: c.Subject.String(), Issuer: c.Issuer.String(), Serial: c.Serial.Text(16), From: c.NotBefore, Until: c.NotAfter, SHA256: c.SHA256(),
 		CA: c.IsCA(), Hosts: append(certs.Hosts.Get(c.Extensions), c.Extensions.NamesNotListed()...), PEM: c.PEM(), Placeholder: c.IsPlaceholder()}

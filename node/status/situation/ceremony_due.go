@@ -131,7 +131,7 @@ func (v *Situation) keyExpiries() (list []expiring) {
 	for _, slot := range slices.Sorted(maps.Keys(v.State.Slots)) {
 		for _, k := range v.certified[slot] {
 			own := k.certificates(v.Catalogs[slot]).Own
-			if _, destroyed := v.State.Destruction(slot, k.fingerprint); destroyed || len(own) == 0 || v.Revoked(own[0]) != nil {
+			if _, destroyed := v.State.Destruction(slot, k.fingerprint); destroyed || len(own) == 0 || v.Rejection(own[0]) != (Rejection{}) {
 				continue
 			}
 			list = append(list, expiring{what: "The certificate of key " + k.label, ends: own[0].Ends,

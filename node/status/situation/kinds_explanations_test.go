@@ -93,6 +93,16 @@ var explanations = map[*Kind]string{
 		"so they may not find the key, or make signatures that do not verify. `keyferry keys show` and the key's page name the certificate. " +
 		"If it is left over from a lost key, give the present key another ID with `keyferry keys rename`. " +
 		"If it is that of the key's CA, and your programs do not expect it there, give it another ID on each token with the tools of your HSM.",
+	issuerRevoked: "A CA in the chain of the key's certificate was revoked, or its key is compromised. " +
+		"Programs reject all certificates below that CA once they have the CRL. Have another CA certify the key, or destroy the key.",
+	watchedExpires: "Programs that check this CRL reject all certificates below its CA once it has expired. Have the CA sign a new CRL, and publish it. " +
+		"If the slot [watches the CRL](revocation.md#watch-the-crl-of-an-issuer) as a file, give the new file to `keyferry keys crl watch`.",
+	watchedUnfetched: "The node has failed twice in a row to get a valid CRL from the [watched address](revocation.md#watch-the-crl-of-an-issuer). " +
+		"So it would not learn of a revocation, and programs may get no CRL either. The alert names the cause.",
+	issuerUnwatched: "The certificate of a CA key names a CRL that is signed elsewhere, as by an offline root. " +
+		"[Have the slot watch that CRL](revocation.md#watch-the-crl-of-an-issuer), so that you get an alert before it expires.",
+	crlEnds: "No node has the key any more, so nobody can renew its CRL. Certificates that the key has signed are valid for longer, " +
+		"and programs that check the CRL will reject them. Replace those that are in use. Then end the alert with `keyferry keys crl disable`.",
 	certificateRevoked: "Programs reject the certificate once they have a CRL that lists it. " +
 		"Give the key a new certificate, or [destroy the key](../guides/keys-and-certificates.md#destroy-a-key). " +
 		"A key that was revoked as compromised gets no new certificate.",

@@ -59,7 +59,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,
 	(*Situation).orderProblems, (*Situation).removedKeyProblems, (*Situation).exposedProblems,
 	(*Situation).inventoryProblems, (*Situation).CertificateProblems, (*Situation).unknownExpiryProblems, (*Situation).historyProblems,
-	(*Situation).foreignCertificateProblems,
+	(*Situation).foreignCertificateProblems, (*Situation).watchedProblems, (*Situation).unwatchedProblems, (*Situation).endingCRLProblems,
 	(*Situation).crlProblems, (*Situation).uncoveredProblems, (*Situation).revokedProblems, (*Situation).approvedRevocationProblems,
 	(*Situation).WaitingProblems, (*Situation).destructionProblems,
 	(*Situation).nodeProblems, (*Situation).identityProblems, (*Situation).consoleProblems, (*Situation).lockProblems,

@@ -28,6 +28,8 @@ var policyWords = map[string]string{
 	"crl.set":              "Change settings of a CRL",
 	"crl.sign":             "Sign CRL",
 	"crl.import":           "Import CRL",
+	"crl.watch":            "Watch the CRL of an issuer",
+	"crl.unwatch":          "Stop watching a CRL",
 	"crl.confirm":          "Confirm that no later CRL exists",
 	"policy.remove":        "Remove policy",
 	"policy.adopt-set":     "Switch on a set of policies",

@@ -14,7 +14,7 @@ func keysCRL(a *base.App) *cobra.Command {
 		Long: `Revoke the certificates that a CA key has signed, and sign its revocation list (CRL). SLOT and KEY always
 name the key of the CA. Only "enable" and signing need its slot to be active.`,
 	}
-	c.AddCommand(crlList(a), crlShow(a), crlEnable(a), crlDisable(a), crlRevoke(a), crlSign(a), crlImport(a), crlConfirm(a))
+	c.AddCommand(crlList(a), crlShow(a), crlEnable(a), crlDisable(a), crlRevoke(a), crlSign(a), crlImport(a), crlConfirm(a), crlWatch(a))
 	return c
 }
 
