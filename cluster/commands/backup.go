@@ -20,6 +20,8 @@ type SetRecoveryCode struct {
 	Vouch    []byte `json:"vouch"`
 	Replaces string `json:"replaces,omitempty"` // Digest of the code that its author wants to replace
 	Lock     []byte `json:"lock,omitempty"`     // of a new backup key; if empty, the current one stays
+
+	Proved bool `json:"proved,omitempty" since:"8"` // its author has entered the code that it replaces
 }
 
 func (c *SetRecoveryCode) Kind() string { return model.ActRecoveryCode }
@@ -28,6 +30,9 @@ func (c *SetRecoveryCode) Describe() (string, string) {
 	detail := "check value " + model.CheckValue(model.RecoveryCode{Public: c.Public}.Digest())
 	if c.Replaces != "" {
 		detail += ", instead of " + model.CheckValue(c.Replaces)
+	}
+	if c.Proved {
+		detail += ", which was entered"
 	}
 	return "backup/recovery-code", detail
 }

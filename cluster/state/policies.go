@@ -11,6 +11,11 @@ func (s *State) GuardsTravel() bool {
 	return s.CoveredAct(model.ActSlotSync) || s.CoveredAct(model.ActSyncRelease) || s.CoveredAct(model.ActSyncBuild)
 }
 
+// HasSecondOfficer reports whether what gives keys away needs two security officers, even without a policy.
+func (s *State) HasSecondOfficer() bool {
+	return s.Protocol() >= 8 && len(s.Whole().Holders(model.SecurityOfficer)) >= 2
+}
+
 // CoveredAct tells whether a policy is about an act on an HSM. Without a quorum nobody can approve, so such
 // an act is not done then.
 func (s *State) CoveredAct(act string) bool {

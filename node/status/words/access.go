@@ -67,6 +67,8 @@ var officersDecide = map[string]string{
 	"slot.partition": "what keys may be used for, and by which accounts",
 	"account.put":    "which people work with keys",
 	"export.open":    "which other systems get keys",
+	"backup.code":    "together who gets a new recovery code, unless the current one is entered",
+	"backup.cards":   "together whose smart cards open the keys in backups",
 }
 
 func requiredApprovers(r model.Requirement) string {
