@@ -111,6 +111,21 @@ func (c *Code) Derive(use string, size int) ([]byte, error) {
 	return hkdf.Key(sha512.New, c.symbols[:], nil, Format+" "+use, size)
 }
 
+// Spare returns the spare code that belongs to a recovery code. It opens the backup key, but no backup, and does not reveal c.
+func (c *Code) Spare() (*Code, error) {
+	material, err := c.Derive("spare", codeLength)
+	if err != nil {
+		return nil, err
+	}
+	defer clear(material)
+
+	spare := new(Code)
+	for i, b := range material {
+		spare.symbols[i] = codeAlphabet[b%32]
+	}
+	return spare, nil
+}
+
 // Key returns the private key that opens the sealed parts. Each half is derived in the storage format of its own standard, so that
 // it does not depend on how a library derives key pairs.
 func (c *Code) Key() (hpke.PrivateKey, error) {

@@ -51,6 +51,13 @@ func (n *pendingCodes) forget(actor model.Actor) {
 	}
 }
 
+func (n *pendingCodes) has(actor model.Actor) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	_, shown := n.shown[actor]
+	return shown
+}
+
 // differs compares a typed code with the one that was shown to the actor, and returns the group that differs: see backup.Code. current
 // is the digest of the cluster's code. A shown code no longer counts if it was to replace another one than that.
 func (n *pendingCodes) differs(actor model.Actor, typed *backup.Code, current string) (group int, shown bool) {
@@ -85,6 +92,38 @@ func (b *Backups) NewCode(actor model.Actor, replace bool) ([]byte, error) {
 	return text, nil
 }
 
+// SpareOf returns the spare code that comes with a new recovery code. It is nil if smart cards open the backup key, because a code must
+// not stand in for them. The caller clears the result.
+func (b *Backups) SpareOf(shown []byte) ([]byte, error) {
+	if b.h.State().Backup.Cards.Need > 0 {
+		return nil, nil
+	}
+
+	code, err := backup.ParseCode(shown)
+	if err != nil {
+		return nil, err
+	}
+	defer code.Clear()
+
+	spare, err := code.Spare()
+	if err != nil {
+		return nil, err
+	}
+	defer spare.Clear()
+	return spare.Text(), nil
+}
+
+// AsksCurrentCode reports whether a new recovery code needs either the current one, or the approval of another security officer.
+func (b *Backups) AsksCurrentCode() bool {
+	s := b.h.State()
+	return s.Backup.Code.Digest() != "" && s.HasSecondOfficer()
+}
+
+// IsReplacing is AsksCurrentCode for an actor who was shown a new code. It is false for one who only enters the current code.
+func (b *Backups) IsReplacing(actor model.Actor) bool {
+	return b.codes.has(actor) && b.AsksCurrentCode()
+}
+
 // ReviewNewCode shows the review of replacing the recovery code, before a person writes a new one down.
 func (b *Backups) ReviewNewCode(ctx context.Context, caller callers.Caller) error {
 	c := backup.NewCode()
@@ -97,6 +136,7 @@ func (b *Backups) ReviewNewCode(ctx context.Context, caller callers.Caller) erro
 
 	s := b.h.State()
 	cmd := &commands.SetRecoveryCode{Public: public, Owner: model.CertificateHash(s.Cluster.Owner), Replaces: s.Backup.Code.Digest()}
+	cmd.Proved = b.AsksCurrentCode() // the person is asked for the current code later
 	if s.Backup.Cards.Need == 0 {
 		cmd.Lock = []byte(futureLock)
 	}
@@ -109,16 +149,22 @@ func (b *Backups) DiscardCode(actor model.Actor) { b.codes.forget(actor) }
 // ConfirmCode accepts a recovery code that a user has typed. A new code takes effect; the current code confirms the cluster's
 // current owner.
 func (b *Backups) ConfirmCode(ctx context.Context, caller callers.Caller, typed []byte) error {
-	return b.confirmCode(ctx, caller, typed, false)
+	return b.confirmCode(ctx, caller, typed, nil, false)
+}
+
+// ReplaceCode is ConfirmCode for a user who may have typed the current code too, which spares the approval of another security officer.
+func (b *Backups) ReplaceCode(ctx context.Context, caller callers.Caller, typed, current []byte) error {
+	return b.confirmCode(ctx, caller, typed, current, false)
 }
 
 // ConfirmCurrentCode is ConfirmCode for a user who keeps the current code, although a new one may have been shown.
 func (b *Backups) ConfirmCurrentCode(ctx context.Context, caller callers.Caller, typed []byte) error {
-	return b.confirmCode(ctx, caller, typed, true)
+	return b.confirmCode(ctx, caller, typed, nil, true)
 }
 
-func (b *Backups) confirmCode(ctx context.Context, caller callers.Caller, typed []byte, keeps bool) error {
+func (b *Backups) confirmCode(ctx context.Context, caller callers.Caller, typed, current []byte, keeps bool) error {
 	defer clear(typed)
+	defer clear(current)
 	if err := caller.InPerson(); err != nil {
 		return err
 	}
@@ -144,6 +190,10 @@ func (b *Backups) confirmCode(ctx context.Context, caller callers.Caller, typed 
 		return acts.Refuse(`that is the current recovery code: to replace it, type the new one. To keep it, run "keyferry backup code --again"`)
 	}
 
+	if IsSpare(typed, s.Backup.Code.Lock) {
+		return acts.Refuse("that is the spare code, and it is correct, but only the recovery code counts here")
+	}
+
 	if old != backup.Digest(public) {
 		if err := b.checkNewCode(s, caller.Actor, group, shown); err != nil {
 			return err
@@ -151,12 +201,20 @@ func (b *Backups) confirmCode(ctx context.Context, caller callers.Caller, typed 
 		cmd.Replaces = old
 	}
 
+	if cmd.Replaces != "" && len(current) > 0 {
+		if err := b.checkCurrentCode(s, caller.Actor, current); err != nil {
+			return err
+		}
+		cmd.Proved = true
+		s.Spare(cmd)
+	}
+
 	if s.Backup.Cards.Need == 0 && (cmd.Replaces != "" || len(s.Backup.Code.Lock) == 0 || LacksLock(b.h.Store, s)) { // a new code needs a new backup key
 		cmd.Lock = []byte(futureLock)
 		if err := caller.Review(ctx, s, cmd); err != nil {
 			return err
 		}
-		if cmd.Lock, err = b.MakeLock(ctx, c); err == nil {
+		if cmd.Lock, err = b.makeRecoveryLock(ctx, c, s.Backup.Code); err == nil {
 			err = RememberLock(b.h.Store, cmd.Lock, backup.Digest(public), false)
 		}
 		if err != nil {
@@ -191,6 +249,32 @@ func (b *Backups) checkNewCode(s *state.State, actor model.Actor, group int, sho
 	case group > 0:
 		b.recordWrongCode(actor, "the recovery code differs from the new one that was shown")
 		return acts.Refuse("group %d differs from the code that was shown: compare it with your paper. If the paper is wrong, create another code", group)
+	}
+	return nil
+}
+
+// WrongCurrent marks an error about the current recovery code, which was entered to replace it.
+type WrongCurrent struct{ error }
+
+func (w WrongCurrent) Unwrap() error { return w.error }
+
+// checkCurrentCode refuses a typed code that is not the cluster's.
+func (b *Backups) checkCurrentCode(s *state.State, actor model.Actor, typed []byte) error {
+	code, err := backup.ParseCodeAs(typed, "current recovery code")
+	if err != nil {
+		b.recordWrongCode(actor, "malformed recovery code")
+		return WrongCurrent{acts.Refusing(err)}
+	}
+	defer code.Clear()
+
+	public, err := code.Public()
+	if err != nil {
+		return err
+	}
+	if backup.Digest(public) != s.Backup.Code.Digest() {
+		b.recordWrongCode(actor, "wrong recovery code")
+		return WrongCurrent{acts.Refuse("that is not the current recovery code, which has the check value %s. "+
+			"If it is lost, leave it out: another security officer then has to approve", model.CheckValue(s.Backup.Code.Digest()))}
 	}
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 	"context"
 	"crypto/hpke"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -412,29 +411,4 @@ func (b *slotBackup) reject(k hsm.Key, why string, err error) {
 	b.h.Log.Error("a key is not in the backup, because it could not be restored from there", "slot", b.slot, "key", k.Name(), "error", err)
 	b.leaveOut(withCall(why, err))
 	b.noteRefusal(keyforms.Fingerprint(k), err)
-}
-
-// MakeLock creates a backup key that the recovery code opens. The result is not secret.
-func (b *Backups) MakeLock(ctx context.Context, code *backup.Code) ([]byte, error) {
-	admin, err := b.deps.Admin()
-	if err != nil {
-		return nil, err
-	}
-	point, err := code.SharePoint()
-	if err != nil {
-		return nil, err
-	}
-	lock, err := admin.MakeLock(ctx, 1, [][]byte{point})
-	if err != nil {
-		return nil, fmt.Errorf("the HSM of this node cannot make a key for backups: %w", err)
-	}
-	return json.Marshal(lock)
-}
-
-// ReadLock parses and checks a result of MakeLock.
-func ReadLock(text []byte) (lock hsm.Lock, err error) {
-	if err = json.Unmarshal(text, &lock); err == nil {
-		err = lock.Check()
-	}
-	return lock, err
 }
