@@ -2,6 +2,7 @@ package nodecmd
 
 import (
 	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/backupcmd"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node"
 	"github.com/spf13/cobra"
@@ -12,6 +13,16 @@ func InitCommand(a *base.App) *cobra.Command {
 	var name string
 	var offline bool
 	var under certifiedFlags
+	create := base.Call(a, api.InitCluster, func(*cobra.Command, []string) (api.InitClusterRequest, error) {
+		id, err := under.read(a)
+		return api.InitClusterRequest{Name: name, Offline: offline, NewIdentity: id}, err
+	}, func(f node.Founded, row func(...any)) {
+		row("Cluster", f.Cluster)
+		row("WebConf", f.WebURL)
+		row("TLS fingerprint", f.Fingerprint)
+		row("Setup code", f.Code)
+	})
+
 	c := &cobra.Command{
 		Use:   "init",
 		Short: "Create a new cluster on this node",
@@ -27,17 +38,15 @@ authentication code.
 --offline declares the cluster an offline machine for a root CA: see "keyferry cluster settings".
 
 The command prints a setup code for creating the first administrator in WebConf, and the fingerprint
-that the browser should show. After an interruption, run the command again.`,
+that the browser should show. After an interruption, run the command again. At a terminal, it then
+offers to create the recovery code, as "keyferry backup code" does.`,
 		Args: cobra.NoArgs,
-		RunE: base.Call(a, api.InitCluster, func(*cobra.Command, []string) (api.InitClusterRequest, error) {
-			id, err := under.read(a)
-			return api.InitClusterRequest{Name: name, Offline: offline, NewIdentity: id}, err
-		}, func(f node.Founded, row func(...any)) {
-			row("Cluster", f.Cluster)
-			row("WebConf", f.WebURL)
-			row("TLS fingerprint", f.Fingerprint)
-			row("Setup code", f.Code)
-		}),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := create(c, args); err != nil {
+				return err
+			}
+			return backupcmd.OfferRecoveryCode(c.Context(), a)
+		},
 	}
 	c.Flags().StringVar(&name, "name", "keyferry", "`name` of the cluster")
 	c.Flags().BoolVar(&offline, "offline", false, "declare the cluster an offline machine, which is switched off between ceremonies")
