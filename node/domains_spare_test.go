@@ -93,7 +93,7 @@ func TestSpareCodeRelocks(t *testing.T) {
 
 		hold(t, m, domains.Relock, code, withSpare(spare))
 		hold(t, m, domains.Join, code)
-		if v := hold(t, m, domains.RemoveSpare, code); v.Spare != nil || v.Risk == "" || m.State().Slots[vault].Officers["node7"].SpareKey != "" {
+		if v := hold(t, m, domains.RemoveSpare, code); v.Spare != nil || !v.RecoverySpare || m.State().Slots[vault].Officers["node7"].SpareKey != "" {
 			t.Errorf("after the removal: %+v", v)
 		}
 		n.Close()

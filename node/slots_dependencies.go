@@ -50,8 +50,8 @@ func (d slotDomains) NewOfficer(ctx context.Context, slot string, limit int) ([]
 	return d.m.Domains.NewOfficer(ctx, slot, limit)
 }
 
-func (d slotDomains) Enter(ctx context.Context, caller callers.Caller, slot string, officer []byte) error {
-	return d.m.Domains.Enter(ctx, caller, slot, officer)
+func (d slotDomains) Enter(ctx context.Context, caller callers.Caller, slot string, officer []byte, nodes []string) error {
+	return d.m.Domains.Enter(ctx, caller, slot, officer, nodes)
 }
 
 func syncDeps(m *Member) keysync.Deps {

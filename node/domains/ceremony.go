@@ -2,9 +2,10 @@ package domains
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/callers"
@@ -29,6 +30,9 @@ type ceremony struct {
 	mark    bool              // no SO PIN is used: a person marks the key as trusted afterwards, with the HSM's tool
 	opening *hsm.Opening      // the backup key; nil where none was opened
 	voucher domainkey.Voucher // confirms seals in the name of the current recovery code; nil unless that was entered
+
+	invited  []string                 // the nodes to which a first domain's key is offered
+	officers map[string]model.Officer // SO PINs that a first domain's ceremony has wrapped for the current backup key
 
 	spare        []byte            // the spare code as it was entered, if it was
 	spareVoucher domainkey.Voucher // nil unless the spare code is known to be genuine
@@ -100,7 +104,7 @@ func (c ceremony) create(ctx context.Context) error {
 		return fmt.Errorf("generating the domain key of slot %q: %w", c.slot.Label, err)
 	}
 
-	set := &commands.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.caller.Actor, Sealed: sealedFor(c.backup)}
+	set := &commands.SetDomain{Slot: c.slot.Label, Replaces: c.slot.Domain.ID, By: c.caller.Actor, Sealed: sealedFor(c.backup), Officers: c.officers}
 	if set.ID, err = key.Domain(ctx); err != nil {
 		return fmt.Errorf("computing the check value of the domain key of slot %q: %w", c.slot.Label, err)
 	}
@@ -130,7 +134,7 @@ func (c ceremony) create(ctx context.Context) error {
 	}
 	// Without the recovery code, the ceremony stays open so that the other nodes can take the key from it; see offers.go.
 	if kept = c.voucher == nil; kept { // before other nodes can learn of the domain
-		c.offer(c.slot.Label, set.ID, session, key)
+		c.offer(c.slot.Label, set.ID, c.invited, session, key)
 	}
 	if _, err := c.h.Cluster.Apply(ctx, set, c.h.Self()); err != nil && !errors.Is(err, model.Behind) {
 		c.withdraw(c.slot.Label)
@@ -240,7 +244,7 @@ func (c ceremony) relock(ctx context.Context) error {
 
 	set := &commands.SetDomain{Slot: c.slot.Label, ID: d.ID, Replaces: d.ID, By: c.caller.Actor, Officers: map[string]model.Officer{},
 		Sealed: sealedFor(c.backup)}
-	if set.Sealed.Key, err = domainkey.Pass(ctx, c.opening, domainkey.For(d.ID, from.Public), sealed.Key, to.Public); err != nil {
+	if set.Sealed.Key, err = c.passDomain(ctx, sealed.Key, from, to); err != nil {
 		return fmt.Errorf("wrapping the domain key of slot %q for the current backup key: %w", c.slot.Label, err)
 	}
 
@@ -266,73 +270,29 @@ func (c ceremony) relock(ctx context.Context) error {
 	return c.h.Apply(ctx, set, c.h.Self())
 }
 
-// passOfficer takes the key from which a node's SO PIN is derived, and wraps it for the lock to. The lock from must be the open one.
-func (c ceremony) passOfficer(ctx context.Context, node string, o model.Officer, from, to hsm.Lock) (string, error) {
-	wrapped, err := domainkey.Pass(ctx, c.opening, domainkey.OfficerFor(node, from.Public), o.Wrapped(), to.Public)
+// passDomain wraps the domain key, which the open lock from has, for the lock to. It verifies the key by its check value, because the
+// spare code of a recovery code confirms no seal.
+func (c ceremony) passDomain(ctx context.Context, wrapped []byte, from, to hsm.Lock) ([]byte, error) {
+	id := c.slot.Domain.ID
+	key, err := domainkey.Open(ctx, c.opening, id, from.Public, wrapped)
 	if err != nil {
-		return "", fmt.Errorf("the SO PIN of the token on %s: %w", node, err)
-	}
-	return hex.EncodeToString(wrapped), nil
-}
-
-// NewOfficer creates the SO PIN for a new token of a slot, with the form of it that the backup key opens. limit is the most
-// characters that the token takes. The caller clears the PIN.
-func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code []byte, o model.Officer, err error) {
-	s := d.h.State()
-	text := s.Backup.KeyLock()
-	lock, err := currentLock(s.Backup)
-	if domain := s.Labeled(label).Domain; domain.ID != "" { // one ceremony opens both
-		text = domain.Sealed.Lock
-		lock, err = backups.ReadLock(text)
-	}
-	if err != nil {
-		return nil, o, err
-	}
-
-	admin, err := d.deps.Admin()
-	if err != nil {
-		return nil, o, err
-	}
-
-	key, err := admin.Export(ctx)
-	if err != nil {
-		return nil, o, err
-	}
-	defer key.Close()
-
-	wrapped, err := domainkey.Wrap(ctx, key, domainkey.OfficerFor(d.h.Name(), lock.Public))
-	if err != nil {
-		return nil, o, err
-	}
-
-	o = model.Officer{Lock: model.LockID(text), Key: hex.EncodeToString(wrapped)}
-	if err := d.spareOfficer(ctx, label, s.Labeled(label).Domain, key, &o); err != nil {
-		return nil, o, fmt.Errorf("wrapping the SO PIN for the spare code of slot %q: %w", label, err)
-	}
-	code, err = domainkey.OfficerCode(ctx, key, limit)
-	return code, o, err
-}
-
-// keptOfficer opens the SO PIN that Keyferry has created for this node's token.
-func (c ceremony) keptOfficer(ctx context.Context, lock hsm.Lock) ([]byte, error) {
-	if err := c.confirmOfficer(); err != nil {
 		return nil, err
 	}
-	me := c.h.Name()
-	key, err := c.opening.UnwrapForRewrap(ctx, domainkey.Envelope(domainkey.OfficerFor(me, lock.Public), c.slot.Officers[me].Wrapped()))
-	if err != nil {
-		return nil, fmt.Errorf("the SO PIN of the token: %w", err)
-	}
 	defer key.Close()
-	return domainkey.OfficerCode(ctx, key, c.slot.Seats[me].MaxCode)
+	return domainkey.Wrap(ctx, key, domainkey.For(id, to.Public))
 }
 
 // Enter is the end of the act that has created a token for a domain, while its SO PIN is known. The token creates the domain, or joins
-// one that was just created. Otherwise it stays outside, which the slot shows.
-func (d *Domains) Enter(ctx context.Context, caller callers.Caller, label string, officer []byte) error {
+// one that was just created. Otherwise it stays outside, which the slot shows. nodes may take the key of a new domain without the
+// recovery code; nil stands for all members.
+func (d *Domains) Enter(ctx context.Context, caller callers.Caller, label string, officer []byte, nodes []string) error {
 	d.running.Lock()
 	defer d.running.Unlock()
-	c := ceremony{Domains: d, caller: caller, slot: d.h.State().Slots[label], backup: d.h.State().Backup, officer: officer}
+	c := ceremony{Domains: d, caller: caller, slot: d.h.State().Slots[label], backup: d.h.State().Backup, officer: officer, invited: nodes}
+	if nodes == nil {
+		c.invited = slices.Collect(maps.Keys(d.h.State().Nodes))
+	}
+
 	if err := c.confirmOfficer(); acts.IsRefusal(err) { // that takes the recovery code
 		return nil
 	} else if err != nil {

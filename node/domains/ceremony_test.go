@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 // newWorldWithTokens is newWorld with a SoftHSM for each node. People know the SO PINs.
@@ -174,7 +175,7 @@ func (n *node) createTokenForDomain() {
 
 	sealed.Serial = must(n.module.InitToken(t.Context(), "for a domain", pin, []byte(hsmtest.Code))).Serial
 	n.useToken(n.module.Token(sealed.Serial))
-	n.world.editSlot(func(s *model.Slot) { s.Officers = map[string]model.Officer{n.name: sealed} })
+	n.world.editSlot(func(s *model.Slot) { s.Officers = statetest.Set(s.Officers, n.name, sealed) })
 	if err := n.token.Login(t.Context(), []byte(hsmtest.Code), false); err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/inventory"
@@ -23,7 +24,8 @@ import (
 // A key domain is a set of tokens that share an AES key, the domain key, which alone can wrap their private keys. A ceremony is one step that
 // a person asks for, such as creating or joining a domain. A lock (hsm.Lock) holds a backup key, which the recovery code or smart cards open.
 // The seal of a domain is its key, wrapped for such a backup key; to relock is to wrap it for the current one. A code confirms a seal by an
-// HMAC, which a voucher computes. The spare code is a second code with a lock of its own.
+// HMAC, which a voucher computes. The spare code of the recovery code opens the same lock. A domain can also have a spare code
+// with a lock of its own, which stands in for smart cards too.
 
 // Domains manages the key domains of this node's tokens.
 type Domains struct {
@@ -73,8 +75,10 @@ type View struct {
 	Check  string `json:"check,omitempty"` // the check value of the domain key; missing if the slot has no domain
 	Opens  bool   `json:"opens"`           // the current recovery code or smart cards open it
 	Tokens []Seat `json:"tokens"`
-	Spare  *Spare `json:"spare,omitempty"` // missing if the domain has no spare code
+	Spare  *Spare `json:"spare,omitempty"` // missing if the domain has no spare code of its own
 	Risk   string `json:"risk,omitempty"`  // what one lost paper or card would cost, in words
+
+	RecoverySpare bool `json:"recovery_spare,omitempty"` // the spare code that came with its recovery code opens the domain
 
 	Domain model.Domain     `json:"domain,omitzero"`
 	Needs  map[string]Needs `json:"needs,omitempty"` // by the steps that are possible on this node
@@ -109,7 +113,7 @@ func (t Seat) Words() string {
 
 // Needs says which secrets a ceremony asks for.
 type Needs struct {
-	Officer  bool `json:"officer_code"` // the SO PIN, because Keyferry has not created the token for a domain
+	Officer  bool `json:"officer_code"` // the SO PIN, because Keyferry does not have it
 	Code     bool `json:"recovery_code"`
 	Previous bool `json:"previous_code"`
 	Spare    bool `json:"spare_code,omitempty"` // for "relock": the spare code can replace the previous recovery code and smart cards
@@ -134,6 +138,7 @@ func ViewOf(s *state.State, label string) View {
 		Tokens: []Seat{},
 	}
 	v.Domain.Sealed = model.SealedDomain{}
+	v.RecoverySpare = backups.OpensWithSpare(slot.Domain.Sealed)
 	v.Spare, v.Risk = spareOf(s, slot)
 	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		seat := slot.Seats[node]
@@ -172,7 +177,7 @@ func (d *Domains) View(s *state.State, label string) (View, error) {
 	v.Needs = map[string]Needs{}
 	v.Offer = s.DomainOfferWords(label, d.h.Now())
 	if domain.ID != "" && !v.Opens {
-		v.Needs[Relock] = Needs{Code: true, Previous: domain.Sealed.Code != s.Backup.Code.Digest(), Spare: domain.HasSpare()}
+		v.Needs[Relock] = Needs{Code: true, Previous: domain.Sealed.Code != s.Backup.Code.Digest(), Spare: backups.HasAnySpare(domain)}
 	}
 
 	_, seated := slot.Seats[me]
@@ -189,7 +194,8 @@ func (d *Domains) View(s *state.State, label string) (View, error) {
 	switch {
 	case !seated:
 	case domain.ID == "":
-		v.Needs[Create] = Needs{Officer: !kept, Code: kept}
+		by, known := d.officerSeal(slot, s.Backup)
+		v.Needs[Create] = Needs{Officer: !known, Code: known, Previous: known && !by.Cards && by.Code != s.Backup.Code.Digest()}
 	case slot.OutsideDomain(me) && v.Opens:
 		v.Needs[Join] = (Needs{Officer: !kept, Code: kept || !d.mayTake(domain)})
 		if d.hasKey(label, domain.ID) {

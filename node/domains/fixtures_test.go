@@ -163,7 +163,10 @@ func (w *world) setCode(code string) {
 	if w.admin != nil {
 		lock = must(w.makeLock(w.t.Context(), parsed(code)))
 	}
+	w.setLock(code, lock)
+}
 
+func (w *world) setLock(code string, lock []byte) {
 	w.edit(func(s *state.State) {
 		s.Backup.Code = model.RecoveryCode{Public: must(parsed(code).Public()), Lock: lock}
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -15,8 +14,8 @@ import (
 	"github.com/keyferry/keyferry/node/keys/domainkey"
 )
 
-// The nodes that are members when a slot gets its first domain join without the recovery code. The HSM that has created the key keeps
-// it as a session object for that, until each of them has taken it once, or for OfferLife.
+// The nodes that were named for a new slot, or have a token in an existing one, join its first domain without the recovery code. The HSM
+// that has created the key keeps it as a session object for that, until each of them has taken it once, or for OfferLife.
 
 // OfferLife bounds the time for which a new domain key can be taken.
 const OfferLife = model.DomainOffer
@@ -42,9 +41,9 @@ func (d *Domains) mayTake(domain model.Domain) bool {
 }
 
 // offer takes over a ceremony, and ends it when no node needs its key any more.
-func (d *Domains) offer(label, domain string, session *hsm.Ceremony, key *hsm.Export) {
+func (d *Domains) offer(label, domain string, nodes []string, session *hsm.Ceremony, key *hsm.Export) {
 	o := &offer{domain: domain, session: session, key: key}
-	o.nodes = slices.DeleteFunc(slices.Collect(maps.Keys(d.h.State().Nodes)), func(node string) bool { return node == d.h.Name() })
+	o.nodes = slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return node == d.h.Name() })
 	d.withdraw(label)
 	if len(o.nodes) == 0 {
 		session.Close()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/backup"
@@ -34,9 +35,9 @@ const (
 type Request struct {
 	Step string `json:"step"` // "create", "join", "replace", "relock", "spare" or "remove-spare"
 
-	Officer  []byte `json:"officer_code,omitempty"`  // the SO PIN, unless Keyferry has created the token for a domain
+	Officer  []byte `json:"officer_code,omitempty"`  // the SO PIN, unless Keyferry has it
 	Code     []byte `json:"recovery_code,omitempty"` // the current recovery code
-	Previous []byte `json:"previous_code,omitempty"` // for "relock": the recovery code before it was replaced
+	Previous []byte `json:"previous_code,omitempty"` // an earlier recovery code, or its spare code: for "relock", and for "create" on an older token
 	Spare    []byte `json:"spare_code,omitempty"`    // for "spare": the new spare code; for "relock": instead of the previous code and cards
 	Confirm  bool   `json:"confirm,omitempty"`       // confirms "create", "replace" or "remove-spare"
 
@@ -50,7 +51,9 @@ type Request struct {
 func (d *Domains) Run(ctx context.Context, caller callers.Caller, label string, q Request) (View, error) {
 	defer func() { clear(q.Officer); clear(q.Code); clear(q.Previous); clear(q.Spare) }()
 	s := d.h.State()
+	q = withRecoverySpare(q, s.Labeled(label).Domain)
 	c := ceremony{Domains: d, caller: caller, slot: s.Labeled(label), backup: s.Backup, officer: bytes.Clone(q.Officer), spare: bytes.Clone(q.Spare), mark: q.Mark}
+	c.invited = slices.Collect(maps.Keys(c.slot.Seats))
 	var waits *restore.Opened
 	defer func() {
 		if waits == nil { // otherwise the last card needs them
@@ -171,12 +174,17 @@ func (c ceremony) choose(ctx context.Context, s *state.State, token *hsm.Token, 
 		return step{}, acts.Refuse("slot %q already has a key domain: let this node join it, or replace it", label)
 	case q.Step == Create:
 		joining := "Each token needs its SO PIN to join"
+		if _, kept := c.officerSeal(c.slot, s.Backup); kept {
+			joining += ", which the recovery code opens if Keyferry has created the token"
+		}
 		if q.Mark {
 			joining = "The token would neither get, restore nor create private keys until its domain key is marked, so try the HSM's tool on another slot first. " +
 				"If Keyferry has created the token, nobody can log in as its security officer to mark the key"
 		}
-		local.Show(c.caller, local.Consequence{Kind: local.Next, Subject: "Create a spare code",
-			Text: "Until then, a lost recovery code would keep the private keys out of new backups and tokens"})
+		if !backups.OpensWithSpare(sealedFor(s.Backup)) {
+			local.Show(c.caller, local.Consequence{Kind: local.Next, Subject: "Create a spare code",
+				Text: "Until then, a lost recovery code would keep the private keys out of new backups and tokens"})
+		}
 		return step{do: ceremony.create, officer: true, vouches: q.Mark}, c.confirm(q, local.Final,
 			"The private keys of slot "+label+" could then go only to tokens in its domain, and that cannot be undone. "+joining)
 	case d.ID == "":
@@ -185,6 +193,9 @@ func (c ceremony) choose(ctx context.Context, s *state.State, token *hsm.Token, 
 		return c.chooseSpare(ctx, s, token, q)
 	case len(q.Spare) > 0 && (q.Step != Relock || len(q.Previous) > 0):
 		return step{}, acts.Refuse("the spare code only relocks a domain, instead of the previous recovery code: enter one of the two")
+	case len(q.Spare) > 0 && !d.HasSpare() && backups.OpensWithSpare(d.Sealed):
+		return step{}, WrongSpare{c.deps.Restores.WrongCode(c.caller.Actor, label,
+			"this is not the spare code of the recovery code with the check value "+model.CheckValue(d.Sealed.Code))}
 	case len(q.Spare) > 0 && !d.HasSpare():
 		return step{}, acts.Refuse("the key domain of slot %q has no spare code: relock it with the previous recovery code or smart cards", label)
 	case q.Step == Replace:
@@ -229,11 +240,14 @@ func mustRelock(label string) error {
 
 // run gathers the secrets for a step, and runs it as an act.
 func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *commands.BeginAct, step step) (*restore.Opened, error) {
-	// by is the seal whose lock has to be opened: that of the current backup key, except when relocking.
+	// by is the seal whose lock has to be opened: that of the current backup key, except when relocking, or for the SO PIN of an older token.
 	by := sealedFor(s.Backup)
-	if q.Step == Relock {
+	switch q.Step {
+	case Relock:
 		c.slot = c.slot.SealedFor(digestOf(q.Previous))
 		by, _ = c.opened()
+	case Create:
+		by, _ = c.officerSeal(c.slot, s.Backup)
 	}
 
 	_, kept := c.slot.OfficerOf(c.h.Name(), by.Lock)
@@ -250,6 +264,9 @@ func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *com
 			c.opening = opening
 			if opensOfficer {
 				c.officer, err = c.keptOfficer(ctx, lock)
+			}
+			if err == nil && opensOfficer && q.Step == Create {
+				c.officers, err = c.currentOfficers(ctx, by)
 			}
 			defer c.clear()
 			if err != nil {
@@ -283,6 +300,13 @@ func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *com
 	if !step.opened && !opensOfficer {
 		return nil, act(ctx, nil)
 	}
+
+	if q.Step == Create && !by.Cards && by.Code != s.Backup.Code.Digest() {
+		if code, err = c.earlierCode(q.Previous, by); err != nil {
+			return nil, err
+		}
+		defer code.Clear()
+	}
 	if lock, err = backups.ReadLock(by.Lock); err != nil {
 		return nil, err
 	}
@@ -298,8 +322,8 @@ func (c ceremony) noOfficer() error {
 	if _, earlier := c.slot.OfficerOf(c.h.Name(), c.slot.Domain.Sealed.Lock); earlier {
 		return acts.Refuse("the SO PIN of this token opens only with the previous recovery code or smart cards: relock the domain first")
 	}
-	return acts.Refusing(WrongOfficer{errors.New("enter the SO PIN of the token. If Keyferry has created the token without a domain, nobody has that PIN: " +
-		"replace the token, as the guide on key domains describes")})
+	return acts.Refusing(WrongOfficer{errors.New("enter the SO PIN of the token, which Keyferry does not have. " +
+		"If nobody has it, replace the token, as the reference on key domains describes")})
 }
 
 // codeOf verifies the recovery codes of a request, and sets the vouchers. It returns the code that opens the domain.
@@ -333,12 +357,14 @@ func (c *ceremony) codeOf(s *state.State, q Request) (*backup.Code, error) {
 	case (q.Step == Relock || q.Step == Replace) && !backups.KnowsLock(c.h.Store, s.Backup) && !(confirmed && bytes.Equal(sealed.Lock, s.Backup.KeyLock())):
 		err = c.unknownLock(s)
 	case q.Step == Replace, q.Step == Relock && len(c.spare) > 0:
+	case q.Step == Relock && isRecoverySpare(q.Previous, sealed):
+		err = c.checkOwnDomain()
 	case digest != sealed.Code:
 		why := "the previous recovery code is needed too: the one with the check value " + model.CheckValue(sealed.Code)
 		if len(q.Previous) > 0 {
 			why = "this is not the previous recovery code, which has the check value " + model.CheckValue(sealed.Code)
 		}
-		if c.slot.Domain.HasSpare() {
+		if backups.HasAnySpare(c.slot.Domain) {
 			why += ". If it is lost, relock the domain with its spare code"
 		}
 		err = WrongPrevious{c.deps.Restores.WrongCode(c.caller.Actor, c.slot.Label, why)}

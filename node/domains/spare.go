@@ -24,8 +24,9 @@ import (
 	"github.com/keyferry/keyferry/node/keys/domainkey"
 )
 
-// Relocking a domain needs the recovery code and the smart cards for which it was sealed. The spare code is a way in if one of them is lost:
-// it has the form of a recovery code and a lock of its own, for which the domain key and the SO PINs are wrapped too.
+// Relocking a domain needs the recovery code and the smart cards for which it was sealed. A spare code is a way in if one of them is lost.
+// That of the recovery code opens the same lock, unless cards are needed. A domain's own has another lock, for which the domain key and the
+// SO PINs are wrapped too.
 
 // A Spare describes the spare code of a domain, with which it can be relocked after the recovery code or a smart card is lost.
 type Spare struct {
@@ -41,6 +42,10 @@ func spareOf(s *state.State, slot model.Slot) (spare *Spare, risk string) {
 	}
 
 	if !slot.Domain.HasSpare() {
+		if backups.OpensWithSpare(slot.Domain.Sealed) {
+			return nil, ""
+		}
+
 		lost := "the recovery code is lost"
 		if lock, err := backups.ReadLock(s.Backup.Cards.Lock); err == nil && lock.Need == len(lock.Shares) {
 			lost = "the recovery code or one person's only smart card is lost"
@@ -66,6 +71,47 @@ func spareOf(s *state.State, slot model.Slot) (spare *Spare, risk string) {
 type WrongSpare struct{ error }
 
 func (w WrongSpare) Unwrap() error { return w.error }
+
+// isRecoverySpare reports whether a typed code is the spare code of the recovery code for which a seal was created.
+func isRecoverySpare(typed []byte, sealed model.SealedDomain) bool {
+	return backups.OpensWithSpare(sealed) && backups.IsSpare(typed, sealed.Lock)
+}
+
+// withRecoverySpare returns a request to relock in which the spare code of the previous recovery code has taken that code's place.
+func withRecoverySpare(q Request, d model.Domain) Request {
+	if q.Step == Relock && len(q.Previous) == 0 && isRecoverySpare(q.Spare, d.Sealed) {
+		q.Previous = q.Spare
+		q.Spare = nil
+	}
+	return q
+}
+
+// checkOwnDomain refuses a domain that may be forged, for a relocking with the spare code of a recovery code. That code cannot verify
+// the confirmation of the domain, so the proof is that a token of this node was in it last. A first domain has no confirmation, and needs none.
+func (c ceremony) checkOwnDomain() error {
+	d := c.slot.Domain
+	serials := []string{c.slot.Seats[c.h.Name()].Serial}
+	if err := c.checkNext(serials[0], d); err != nil || len(d.Sealed.Vouch) == 0 {
+		return err
+	}
+
+	for _, t := range c.slot.Removed.Tokens {
+		serials = append(serials, t.Serial)
+	}
+
+	for _, serial := range serials {
+		ids, err := c.history(serial)
+		if err != nil {
+			return err
+		}
+		if len(ids) > 0 && ids[len(ids)-1] == d.ID {
+			return nil
+		}
+	}
+
+	return acts.Refuse("this node cannot verify the key domain of slot %q without the previous recovery code: "+
+		"replace the recovery code again on a node whose token has joined it, and relock it there", c.slot.Label)
+}
 
 // shownTo says who was shown a new spare code, and for which slot.
 type shownTo struct {

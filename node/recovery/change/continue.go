@@ -20,7 +20,7 @@ import (
 // Codes are the secrets that relock the key domains.
 type Codes struct {
 	Code     []byte `json:"recovery_code,omitempty"` // the current recovery code
-	Previous []byte `json:"previous_code,omitempty"` // the one before it was replaced
+	Previous []byte `json:"previous_code,omitempty"` // the one before it was replaced, or the spare code of that one
 
 	Spares map[string][]byte `json:"spare_codes,omitempty"` // by slot: the spare code of its domain, instead of the previous code and cards
 }

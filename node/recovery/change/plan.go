@@ -25,6 +25,7 @@ type Plan struct {
 
 	Code     bool            `json:"recovery_code"`         // continuing needs the recovery code
 	Previous bool            `json:"previous_code"`         // and the previous one
+	Spare    bool            `json:"spare_code,omitempty"`  // the spare code of the previous one can be given in its place
 	Slots    []string        `json:"spare_codes,omitempty"` // the slots whose spare codes can stand in for the previous code and cards
 	Cards    *restore.Opened `json:"cards,omitempty"`       // a key domain waits for smart cards: give their answers to this opened backup
 }
@@ -35,8 +36,11 @@ func Of(s *state.State, offline []string) Plan {
 	for _, label := range locked(s) {
 		p.Code = true
 		p.Previous = p.Previous || needsPrevious(s, label)
-		if s.Labeled(label).Domain.HasSpare() {
+		switch d := s.Labeled(label).Domain; {
+		case d.HasSpare():
 			p.Slots = append(p.Slots, label)
+		case backups.OpensWithSpare(d.Sealed):
+			p.Spare = true
 		}
 	}
 

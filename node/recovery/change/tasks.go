@@ -47,7 +47,7 @@ func (s survey) tasks() (list []Task) {
 	for _, label := range s.Labels() {
 		if d := s.Labeled(label).Domain; d.ID != "" && (s.ahead || !d.Opens(s.Backup)) {
 			otherwise := "If that is lost first, its private keys never reach a new token or backup, unless you have the SO PINs."
-			if d.HasSpare() {
+			if backups.HasAnySpare(d) {
 				otherwise = "If that is lost, use its spare code."
 			}
 			needs := s.opens(d)

@@ -3,6 +3,7 @@ package overview
 import (
 	"slices"
 
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 )
@@ -15,7 +16,7 @@ func (s *survey) withSpareStep(steps Steps) Steps {
 	}
 
 	step := done("Each key domain has one.")
-	lacking := slices.DeleteFunc(domains, func(label string) bool { return s.State.Slots[label].Domain.HasSpare() })
+	lacking := slices.DeleteFunc(domains, func(label string) bool { return backups.HasAnySpare(s.State.Slots[label].Domain) })
 	if len(lacking) > 0 {
 		which := "slot " + lacking[0]
 		if len(lacking) > 1 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/domains"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -35,7 +36,7 @@ type domainView struct {
 var domainSteps = map[string]struct{ Title, Text, done string }{
 	domains.Create: {"Create key domain", "The private keys of this slot then stay in tokens that have joined the domain with their SO PINs. " +
 		"Keys that exist are protected from now on, and could have been copied before.",
-		"Slot %s has a key domain. Let the other tokens join it, and then create a spare code."},
+		"Slot %s has a key domain. Let the other tokens join it."},
 	domains.Join: {"Join key domain", "The token of this node then gets the private keys of the slot.",
 		"The token is in the key domain of slot %s."},
 	domains.Relock: {"Relock key domain", "The current recovery code or smart cards then open the domain, and new backups have the keys of its current tokens.",
@@ -233,4 +234,9 @@ func (d slotData) DomainTrouble() string {
 		return "It must be relocked."
 	}
 	return ""
+}
+
+// LacksSpare reports whether the slot has a key domain that no spare code opens.
+func (d slotData) LacksSpare() bool {
+	return d.Slot.Domain.ID != "" && !backups.HasAnySpare(d.Slot.Domain)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // After the recovery code or the smart cards for backups have changed, each key domain must be "relocked": its key is wrapped again, so that
-// the new code or cards open it. That takes the previous code or the domain's spare code, which is a second code for that one domain.
+// the new code or cards open it. That takes the previous code, its spare code, or a spare code of that one domain.
 
 func backupChange(a *base.App) *cobra.Command {
 	var cards slotcmd.CardFlags
@@ -32,7 +32,7 @@ cards answer once for each domain. You can repeat the command at any time.`,
 	}
 
 	finish.Flags().BoolVar(&reader, "reader", false, "read the smart cards that open the domains in readers of this machine")
-	finish.Flags().BoolVar(&spare, "spare", false, "ask for the spare code of each domain that has one, and not for the previous recovery code")
+	finish.Flags().BoolVar(&spare, "spare", false, "ask for spare codes, and not for the previous recovery code")
 	cards.AddModuleFlag(finish)
 	c := &cobra.Command{
 		Use:   "change",
@@ -87,6 +87,9 @@ func finishChange(ctx context.Context, a *base.App, cards slotcmd.CardFlags, rea
 	}
 	if err == nil && p.Previous && !spare {
 		codes.Previous, err = a.ReadSecret("Previous recovery code")
+	}
+	if err == nil && p.Spare && spare {
+		codes.Previous, err = a.ReadSecret("Spare code of the previous recovery code")
 	}
 
 	for _, slot := range p.Slots {

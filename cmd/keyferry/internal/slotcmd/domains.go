@@ -11,7 +11,7 @@ import (
 )
 
 // A key domain keeps the private keys of a slot inside its HSMs: they are wrapped only for a domain key that the tokens share. The recovery
-// code or the smart cards for backups open that key, and so does an optional "spare code" of this one domain. A "ceremony" is a step that
+// code or the smart cards for backups open that key, and so does a "spare code". A "ceremony" is a step that
 // changes the domain, such as creating or joining it. To "relock" is to wrap the domain key for a new recovery code or new cards.
 
 // DomainsCommand returns "keyferry domains".
@@ -22,14 +22,12 @@ func DomainsCommand(a *base.App) *cobra.Command {
 		Long: `In a slot with a key domain, keys are still copied and backed up. Anyone with the slot's authentication code
 can use its private keys, but cannot take them out of the HSMs. Secret keys, such as AES keys, can still be taken.
 
-Opening the domain needs the recovery code, and any smart cards that protect the backups. If those are lost,
-only a spare code opens it, so create one in advance with "keyferry domains spare SLOT".
+Opening the domain needs the recovery code or its spare code, or the smart cards that protect the backups.
+With smart cards, give the domain a spare code of its own: "keyferry domains spare SLOT".
 
-Create a new slot with "keyferry slots create SLOT --domain --node all". A token that is added more than
-15 minutes later, or after a spare code was created, must join with "keyferry domains join SLOT".
-Commands that change this node's token need the slot to be active here. They ask for the recovery
-code first, if they need it, and then for the SO PIN of a token that Keyferry has not created.
-A token that Keyferry created while its slot had no domain cannot join one, because nobody has its SO PIN.
+A token that is added later must join with "keyferry domains join SLOT". Commands that change this node's
+token need the slot to be active here. They ask for the recovery code first, if they need it, and then
+for the SO PIN of a token that Keyferry has not created.
 
 If the HSM's security officer cannot log in through PKCS#11, add --mark. Then mark the domain key as trusted
 with the HSM's tool, and run "keyferry domains join SLOT", which verifies that you have marked the right key.`,
@@ -157,16 +155,19 @@ func showDomain(a *base.App, v domains.View, err error) error {
 
 		row("Key domain", v.Check)
 		row("Created", fmt.Sprintf("%s on %s by %s", v.Domain.Created.UTC().Format("2006-01-02 15:04 UTC"), v.Domain.Node, v.Domain.By))
-		if !v.Opens && v.Spare != nil {
+		if !v.Opens && (v.Spare != nil || v.RecoverySpare) {
 			row("Opens", `not with the current recovery code or smart cards: run "keyferry domains relock", with --spare if the previous ones are lost`)
 		} else if !v.Opens {
 			row("Opens", `only with the previous recovery code or smart cards: run "keyferry domains relock"`)
 		}
 
-		if v.Spare == nil {
-			row("Spare code", `not set: create it with "keyferry domains spare"`)
-		} else {
+		switch {
+		case v.Spare != nil:
 			row("Spare code", "check value "+v.Spare.Check+", created "+v.Spare.Created.UTC().Format("2006-01-02 15:04 UTC"))
+		case v.RecoverySpare:
+			row("Spare code", "that of the recovery code")
+		default:
+			row("Spare code", `not set: create it with "keyferry domains spare"`)
 		}
 
 		if v.Risk != "" {

@@ -1,0 +1,150 @@
+// This file keeps the SO PINs of the tokens that Keyferry creates, which they need to join a domain. Each PIN is derived from a random
+// key, which is stored only wrapped for the backup key.
+
+package domains
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"fmt"
+
+	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/base/store"
+	"github.com/keyferry/keyferry/node/keys/domainkey"
+)
+
+// passOfficer takes the key from which a node's SO PIN is derived, and wraps it for the lock to. The lock from must be the open one.
+func (c ceremony) passOfficer(ctx context.Context, node string, o model.Officer, from, to hsm.Lock) (string, error) {
+	wrapped, err := domainkey.Pass(ctx, c.opening, domainkey.OfficerFor(node, from.Public), o.Wrapped(), to.Public)
+	if err != nil {
+		return "", fmt.Errorf("the SO PIN of the token on %s: %w", node, err)
+	}
+	return hex.EncodeToString(wrapped), nil
+}
+
+// NewOfficer creates the SO PIN for a new token of a slot, with the form of it that the backup key opens. limit is the most
+// characters that the token takes. The caller clears the PIN.
+func (d *Domains) NewOfficer(ctx context.Context, label string, limit int) (code []byte, o model.Officer, err error) {
+	s := d.h.State()
+	text := s.Backup.KeyLock()
+	lock, err := currentLock(s.Backup)
+	if domain := s.Labeled(label).Domain; domain.ID != "" { // one ceremony opens both
+		text = domain.Sealed.Lock
+		lock, err = backups.ReadLock(text)
+	}
+	if err != nil {
+		return nil, o, err
+	}
+
+	admin, err := d.deps.Admin()
+	if err != nil {
+		return nil, o, err
+	}
+
+	key, err := admin.Export(ctx)
+	if err != nil {
+		return nil, o, err
+	}
+	defer key.Close()
+
+	wrapped, err := domainkey.Wrap(ctx, key, domainkey.OfficerFor(d.h.Name(), lock.Public))
+	if err != nil {
+		return nil, o, err
+	}
+
+	o = model.Officer{Lock: model.LockID(text), Key: hex.EncodeToString(wrapped)}
+	if err := d.spareOfficer(ctx, label, s.Labeled(label).Domain, key, &o); err != nil {
+		return nil, o, fmt.Errorf("wrapping the SO PIN for the spare code of slot %q: %w", label, err)
+	}
+	if s.Labeled(label).Domain.ID == "" {
+		if err := d.h.Store.Put(store.Domains, officerLockRecord(o.Lock), sealedFor(s.Backup)); err != nil {
+			return nil, o, fmt.Errorf("storing which backup key opens the SO PIN: %w", err)
+		}
+	}
+
+	code, err = domainkey.OfficerCode(ctx, key, limit)
+	return code, o, err
+}
+
+// keptOfficer opens the SO PIN that Keyferry has created for this node's token.
+func (c ceremony) keptOfficer(ctx context.Context, lock hsm.Lock) ([]byte, error) {
+	if err := c.confirmOfficer(); err != nil {
+		return nil, err
+	}
+	me := c.h.Name()
+	key, err := c.opening.UnwrapForRewrap(ctx, domainkey.Envelope(domainkey.OfficerFor(me, lock.Public), c.slot.Officers[me].Wrapped()))
+	if err != nil {
+		return nil, fmt.Errorf("the SO PIN of the token: %w", err)
+	}
+	defer key.Close()
+	return domainkey.OfficerCode(ctx, key, c.slot.Seats[me].MaxCode)
+}
+
+// A slot without a domain is not relocked when the recovery code or the cards change, and the state forgets the earlier lock. So the
+// node keeps each lock for which it has wrapped the SO PIN of such a slot.
+
+func officerLockRecord(id string) string { return "officer-lock/" + id }
+
+// officerSeal returns the lock that opens the SO PIN of this node's token in a slot without a domain. If there is none, it returns the
+// current lock and false.
+func (d *Domains) officerSeal(slot model.Slot, b model.Backup) (by model.SealedDomain, kept bool) {
+	me := d.h.Name()
+	if _, kept := slot.OfficerOf(me, b.KeyLock()); kept {
+		return sealedFor(b), true
+	}
+
+	earlier, err := store.Get[model.SealedDomain](d.h.Store, store.Domains, officerLockRecord(slot.Officers[me].Lock))
+	if _, kept := slot.OfficerOf(me, earlier.Lock); err == nil && kept {
+		return earlier, true
+	}
+	return sealedFor(b), false
+}
+
+// earlierCode verifies the code that was entered for the earlier lock of an SO PIN: its recovery code, or the spare code of that.
+func (c ceremony) earlierCode(typed []byte, by model.SealedDomain) (*backup.Code, error) {
+	code, digest, err := c.parse(typed, "previous recovery code")
+	if err != nil {
+		return nil, WrongPrevious{err}
+	}
+
+	if digest != by.Code && !isRecoverySpare(typed, by) {
+		code.Clear()
+		return nil, WrongPrevious{c.deps.Restores.WrongCode(c.caller.Actor, c.slot.Label,
+			"the SO PIN of this token opens only with the recovery code that has the check value "+model.CheckValue(by.Code)+", or with its spare code")}
+	}
+	return code, nil
+}
+
+// currentOfficers wraps the SO PINs that the open lock by has for the current backup key, so that the other tokens can join without
+// earlier codes. It returns none if by is current.
+func (c ceremony) currentOfficers(ctx context.Context, by model.SealedDomain) (map[string]model.Officer, error) {
+	if bytes.Equal(by.Lock, c.backup.KeyLock()) {
+		return nil, nil
+	}
+
+	from, err := backups.ReadLock(by.Lock)
+	if err != nil {
+		return nil, err
+	}
+	to, err := currentLock(c.backup)
+	if err != nil {
+		return nil, err
+	}
+
+	officers := map[string]model.Officer{}
+	for node, o := range c.slot.Officers {
+		if o.Lock != model.LockID(by.Lock) {
+			continue
+		}
+		if o.Key, err = c.passOfficer(ctx, node, o, from, to); err != nil {
+			return nil, err
+		}
+		o.Lock = model.LockID(c.backup.KeyLock())
+		officers[node] = o
+	}
+	return officers, nil
+}
