@@ -111,7 +111,7 @@ type TestDestinationsRequest struct {
 
 // CreateRecoveryCode returns a new recovery code, once. It takes effect only if the same caller
 // sends it to ConfirmRecoveryCode on this node within 30 minutes.
-var CreateRecoveryCode = declare[RecoveryCode](Spec{
+var CreateRecoveryCode = declare[NewRecoveryCode](Spec{
 	Name: "CreateRecoveryCode", Summary: "Create a recovery code",
 	Method: post, Path: "/backups/code", May: model.MayManageBackups,
 	Risky: []string{"backup code"},
@@ -128,6 +128,15 @@ type RecoveryCode struct {
 	Code string `json:"code"` // The recovery code, as it is written on paper.
 }
 
+// A NewRecoveryCode is a recovery code that has yet to be confirmed.
+type NewRecoveryCode struct {
+	RecoveryCode
+	// The spare code, which relocks key domains if the recovery code is lost. It opens no backup. Missing if backups need smart cards.
+	Spare string `json:"spare_code,omitzero"`
+	// Whether the confirmation needs "current_code", or else the approval of another security officer.
+	AsksCurrent bool `json:"asks_current,omitzero"`
+}
+
 // ConfirmRecoveryCode makes the code from CreateRecoveryCode the recovery code of the cluster. It
 // also accepts the current code, which must be entered again after the owner was replaced.
 var ConfirmRecoveryCode = declare[backups.View](Spec{
@@ -139,6 +148,9 @@ var ConfirmRecoveryCode = declare[backups.View](Spec{
 // ConfirmRecoveryCodeRequest is the request of ConfirmRecoveryCode.
 type ConfirmRecoveryCodeRequest struct {
 	RecoveryCode
+	// The recovery code that is replaced. Without it, another security officer must approve, if the cluster has two.
+	Current string `json:"current_code,omitzero"`
+
 	Again bool `json:"again,omitzero"` // Accept only the current code, and discard an unconfirmed new one.
 
 	Discard bool `json:"discard,omitzero"` // Confirm nothing, and only discard an unconfirmed new code.

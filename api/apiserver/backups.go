@@ -124,19 +124,25 @@ func testDestinations(c *call, q api.TestDestinationsRequest) ([]backups.Trial, 
 	return c.m.Backups.Test(c.ctx, c.caller(), q.Target)
 }
 
-func createRecoveryCode(c *call, q api.CreateRecoveryCodeRequest) (api.RecoveryCode, error) {
+func createRecoveryCode(c *call, q api.CreateRecoveryCodeRequest) (api.NewRecoveryCode, error) {
 	if q.Replace {
 		change.ShowSteps(c.caller(), c.situation().BackupChange())
 	}
 	if q.Replace || c.m.State().Backup.Code.Digest() == "" {
 		if err := c.m.Backups.ReviewNewCode(c.ctx, c.caller()); err != nil {
-			return api.RecoveryCode{}, err
+			return api.NewRecoveryCode{}, err
 		}
 	}
 
 	code, err := c.m.Backups.NewCode(c.actor, q.Replace)
+	if err != nil {
+		return api.NewRecoveryCode{}, err
+	}
 	defer clear(code)
-	return api.RecoveryCode{Code: string(code)}, err
+
+	spare, err := c.m.Backups.SpareOf(code)
+	defer clear(spare)
+	return api.NewRecoveryCode{RecoveryCode: api.RecoveryCode{Code: string(code)}, Spare: string(spare), AsksCurrent: c.m.Backups.AsksCurrentCode()}, err
 }
 
 func confirmRecoveryCode(c *call, q api.ConfirmRecoveryCodeRequest) (backups.View, error) {
@@ -149,7 +155,7 @@ func confirmRecoveryCode(c *call, q api.ConfirmRecoveryCodeRequest) (backups.Vie
 	if q.Again {
 		return c.backupStatus(c.m.Backups.ConfirmCurrentCode(c.ctx, c.caller(), []byte(q.Code)))
 	}
-	return c.backupStatus(c.m.Backups.ConfirmCode(c.ctx, c.caller(), []byte(q.Code)))
+	return c.backupStatus(c.m.Backups.ReplaceCode(c.ctx, c.caller(), []byte(q.Code), []byte(q.Current)))
 }
 
 func getBackupChange(c *call, _ api.None) (change.Plan, error) {

@@ -156,7 +156,7 @@ func (c *Cluster) setUpBackups(ctx context.Context) error {
 		if err := c.save(); err != nil { // before it takes effect, so that it cannot be lost
 			return err
 		}
-		if _, err := api.ConfirmRecoveryCode.Call(ctx, first.api.api, api.ConfirmRecoveryCodeRequest{RecoveryCode: code}); err != nil {
+		if _, err := api.ConfirmRecoveryCode.Call(ctx, first.api.api, api.ConfirmRecoveryCodeRequest{RecoveryCode: code.RecoveryCode}); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,7 @@ import (
 // Domains are the ceremonies that belong to the creation of a token in a key domain: see package domains.
 type Domains interface {
 	NewOfficer(ctx context.Context, slot string, limit int) ([]byte, model.Officer, error)
-	Enter(ctx context.Context, caller callers.Caller, slot string, officer []byte) error
+	Enter(ctx context.Context, caller callers.Caller, slot string, officer []byte, nodes []string) error
 }
 
 // withoutDomain is the choice that PKCS#11 forces on an HSM that cannot keep a key domain.
@@ -86,12 +86,20 @@ func (s *Slots) undoWithoutDomain(ctx context.Context, caller callers.Caller, mo
 		"The test needed the token %s, which stays in the HSM without keys", label, obstacle, withoutDomain, left.Serial)
 }
 
-// newOfficer returns the SO PIN for a new token. If the token is for a key domain, it also puts the encrypted PIN into rec.
+// newOfficer returns the SO PIN for a new token, and puts its encrypted form into rec, so that the token can join a key domain at any
+// time. A token that is not for a domain gets a PIN that is discarded if there is no backup key, or if the HSM cannot wrap for that.
 func (s *Slots) newOfficer(ctx context.Context, rec *seatRecord, domain bool) (code []byte, err error) {
-	if domain {
+	if domain || len(s.h.State().Backup.KeyLock()) > 0 {
 		code, rec.Officer, err = s.deps.Domains.NewOfficer(ctx, rec.Slot, rec.MaxCode)
-		return code, err
+		_, answered := errors.AsType[*hsm.Error](err)
+		if domain || !answered || tokens.Interrupted(err) {
+			return code, err
+		}
+
+		s.h.Log.Warn("the SO PIN of a new token cannot be kept, so the token cannot join a key domain", "slot", rec.Slot, "error", err)
+		rec.Officer = model.Officer{}
 	}
+
 	code = acts.NewCode(tokens.MaxGenerated)
 	if rec.MaxCode > 0 {
 		code = code[:min(len(code), rec.MaxCode)]
@@ -130,7 +138,7 @@ func InDomain(s *state.State, label, node string, now time.Time) string {
 		return "The token gets no keys until it has joined the key domain, with the recovery code (\"keyferry domains join\")."
 	default:
 		words := strings.TrimSpace("The token is in the key domain with the check value " + slot.Domain.Check() + ". " + s.DomainOfferWords(label, now))
-		if !slot.Domain.HasSpare() && slot.Domain.Node == node {
+		if slot.Domain.Sealed.Cards && !slot.Domain.HasSpare() && slot.Domain.Node == node {
 			advice := " Once all nodes have joined, create"
 			if s.Settings.Offline {
 				advice = " Create"

@@ -453,7 +453,7 @@ func (s *Slots) initialize(ctx context.Context, mod *hsm.Module, rec seatRecord,
 		return err
 	}
 	progress.Stage(ctx, "Joining the key domain, and testing its protection")
-	if err := s.deps.Domains.Enter(ctx, callers.Unreviewed(rec.By), rec.Slot, officer); err != nil {
+	if err := s.deps.Domains.Enter(ctx, callers.Unreviewed(rec.By), rec.Slot, officer, n.DomainNodes); err != nil {
 		return outsideDomain{err}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/recovery/change"
 	"github.com/keyferry/keyferry/node/recovery/sheet"
@@ -145,15 +146,17 @@ func planBackups(c *base.Call) error {
 // A RecoveryCodeView is the data of the page that creates or confirms a recovery code.
 type RecoveryCodeView struct {
 	Code    string // a new one, which is shown once
+	Spare   string // the spare code of that, if it has one
 	Replace bool   // the page asks whether to create another
+	Current bool   // the form also asks for the code that is replaced
 }
 
 func recoveryCodePage(c *base.Call) error {
-	return c.Show(RecoveryCodeOf(RecoveryCodeView{Replace: c.QueryParams().Has("replace")}, nil))
+	return c.Show(RecoveryCodeOf(RecoveryCodeView{Replace: c.QueryParams().Has("replace"), Current: c.Member.Backups.IsReplacing(c.Actor)}, nil))
 }
 
 func showRecoveryCode(c *base.Call, f *base.Form) error {
-	return c.Show(RecoveryCodeOf(RecoveryCodeView{}, f))
+	return c.Show(RecoveryCodeOf(RecoveryCodeView{Current: c.Member.Backups.IsReplacing(c.Actor)}, f))
 }
 
 // RecoveryCodeOf returns the page that creates or confirms a recovery code.
@@ -186,15 +189,26 @@ func newRecoveryCode(c *base.Call) error {
 		return err
 	}
 	defer clear(text)
-	return c.Show(RecoveryCodeOf(RecoveryCodeView{Code: string(text)}, nil))
+
+	spare, err := c.Member.Backups.SpareOf(text)
+	if err != nil {
+		return err
+	}
+	defer clear(spare)
+	return c.Show(RecoveryCodeOf(RecoveryCodeView{Code: string(text), Spare: string(spare)}, nil))
 }
 
 func confirmRecoveryCode(c *base.Call) error {
-	f := c.ReadForm("code", "code")
+	f := c.ReadForm("code", "code", "current")
 	before := c.Member.State().Backup.Code.Digest()
-	if err := c.Member.Backups.ConfirmCode(c.Request().Context(), c.Caller(), f.Code("code")); err != nil {
+	err := c.Member.Backups.ReplaceCode(c.Request().Context(), c.Caller(), f.Code("code"), f.Code("current"))
+	if _, wrong := errors.AsType[backups.WrongCurrent](err); wrong {
+		return c.ShowAgain(f, "current", err, showRecoveryCode)
+	}
+	if err != nil {
 		return c.ShowAgain(f, "code", err, showRecoveryCode)
 	}
+
 	next := paths.Backups
 	now := c.Member.State().Backup.Code.Digest()
 	if before != "" && before != now {

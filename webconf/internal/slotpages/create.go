@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -368,7 +369,7 @@ func newSlotNote(c *base.Call, n slots.NewSlot) string {
 	slot := c.Member.State().Slots[n.Label]
 	onAll := len(c.Review.Nodes) == len(c.Member.State().Nodes)
 	// The slot was created on all nodes at once, so no node is left to join its new key domain. The next step is then the spare code.
-	if onAll && slot.Domain.ID != "" && !slot.OutsideDomain(c.Member.Name()) && !slot.Domain.HasSpare() {
+	if onAll && slot.Domain.ID != "" && !slot.OutsideDomain(c.Member.Name()) && !backups.HasAnySpare(slot.Domain) {
 		note += " It has a key domain, for which you should create a spare code under “Domain settings”."
 	} else if domain := slots.InDomain(c.Member.State(), n.Label, c.Member.Name(), time.Now()); domain != "" {
 		note += " " + domain
