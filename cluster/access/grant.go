@@ -23,6 +23,7 @@ const (
 
 	App          Way = "application"        // the application Name gets the codes that the nodes in Members keep
 	AppManual    Way = "application-manual" // it also gets the codes that people enter there
+	FormerApp    Way = "application-former" // the application Name no longer gets the code of the token on Node, but knows it
 	Client       Way = "signing-client"     // the client Name uses the keys, with Rights
 	RecoveryCode Way = "recovery-code"      // the code with the check value Name opens backups, with the codes that nodes keep
 	BackupKey    Way = "backup-key"         // the recovery code also opens the keys in backups
@@ -67,6 +68,8 @@ type Grant struct {
 
 	Rights []string `json:"rights,omitempty"` // of a client; if empty, it may only sign
 
+	OwnKeys bool `json:"own_keys,omitempty"` // the client has only the keys that it has created
+
 	Replicas bool `json:"replicas,omitempty"` // the client is for replicas: everyone who can read its credential and its PIN has its access
 
 	OnNodes bool   `json:"on_nodes,omitempty"` // the client runs on each node of its slot
@@ -77,7 +80,7 @@ type Grant struct {
 	OpenUntil time.Time `json:"open_until,omitzero"` // the client is open for a period, and is closed then
 
 	Uses     []string `json:"uses,omitempty"`      // of a client: the purposes of the keys that it may use
-	KeyNames []string `json:"key_names,omitempty"` // the labels, IDs or fingerprints to which it is limited; if empty, it has all keys
+	KeyNames []string `json:"key_names,omitempty"` // the labels, IDs or fingerprints to which it is limited; if empty and without OwnKeys, it has all keys
 	Keys     []string `json:"keys,omitempty"`      // fingerprints: of an export, or those that a client reaches now, in requests and if it has key names
 
 	Cards bool `json:"cards,omitempty"` // each of the custodians needs a smart card

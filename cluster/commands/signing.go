@@ -11,6 +11,9 @@ import (
 // A signing client is a program that uses the keys of a slot through Keyferry. These commands add, change and revoke clients. The other
 // signing_*.go files open and close them, and have their enrollment, their changes to a slot, and the reports about them.
 
+// ownKeysWords is the text about model.Client.OwnKeys in an audit entry.
+const ownKeysWords = "its own keys"
+
 // AddClient registers a program. Each credential is its own client, so the old credential works until the program has switched.
 type AddClient struct {
 	Client model.Client `json:"client"` // only the hash of its Code is used; apply sets the fields that record its use
@@ -24,6 +27,9 @@ func (c *AddClient) Describe() (string, string) {
 	keys := "all keys"
 	if n := len(c.Client.Keys); n > 0 {
 		keys = model.Plural(n, "key")
+	}
+	if c.Client.OwnKeys {
+		keys = ownKeysWords
 	}
 
 	by := "a token"
@@ -89,6 +95,7 @@ type ChangeClient struct {
 	NewKeys   string    `json:"new_keys,omitempty"`
 	Record    bool      `json:"record,omitempty"`
 	Owner     string    `json:"owner,omitempty" since:"8"`
+	OwnKeys   bool      `json:"own_keys,omitempty" since:"8"`
 }
 
 func (c *ChangeClient) Kind() string { return model.ActSigningChange }
@@ -98,6 +105,9 @@ func (c *ChangeClient) Describe() (string, string) {
 	if len(c.Keys) > 0 {
 		keys = fmt.Sprintf("%s (%s)", model.Plural(len(c.Keys), "key"), model.ClipTo(strings.Join(c.Keys, ", "), model.MaxLabel*4))
 	}
+	if c.OwnKeys {
+		keys = ownKeysWords
+	}
 	return "signing-client/" + c.Name, fmt.Sprintf("signs with %s of slot %s for %s until %s, %d requests per minute, with the same credential",
 		keys, c.Slot, strings.Join(c.Uses, ", "), c.Until.UTC().Format(time.RFC3339), c.PerMinute) +
 		describeRights(c.Rights) + describeNewKeys(c.NewKeys) + describeRecord(c.Record) + describePINOwner(c.Owner)
@@ -105,9 +115,14 @@ func (c *ChangeClient) Describe() (string, string) {
 
 // AppliedTo returns the client p as it is after the change.
 func (c *ChangeClient) AppliedTo(p model.Client) model.Client {
+	if !c.OwnKeys || c.Slot != p.Slot {
+		p.Own = nil
+	}
+
 	p.Name = c.Name
 	p.Slot = c.Slot
 	p.Keys = c.Keys
+	p.OwnKeys = c.OwnKeys
 	p.Uses = c.Uses
 	p.Until = c.Until
 	p.PerMinute = c.PerMinute

@@ -78,18 +78,23 @@ func (c *ReportCopies) Validate() error {
 	return model.Check(model.CheckName("name of the client", c.Client), model.CheckRange("the number of copies", len(c.Copies), 1, model.MaxCopies))
 }
 
-// ReportUnmet records an Unmet, within the act in which a client creates the key.
+// ReportUnmet records an Unmet, or the owner of a key, within the act in which a client creates the key.
 type ReportUnmet struct {
 	Act        string   `json:"act"` // its ID
 	Slot       string   `json:"slot"`
 	Key        string   `json:"key"` // fingerprint
 	Attributes []string `json:"attributes"`
 	NoSeal     bool     `json:"no_seal,omitempty"` // the HSM cannot seal keys
+
+	Own bool `json:"own,omitempty" since:"8"` // the client has only its own keys, and gets this one; there may then be no attributes
 }
 
 func (c *ReportUnmet) Kind() string { return "key.unmet" }
 
 func (c *ReportUnmet) Describe() (string, string) {
+	if len(c.Attributes) == 0 {
+		return "slot/" + c.Slot, "key " + c.Key + " belongs to the client that has created it"
+	}
 	return "slot/" + c.Slot, model.ClipTo("key "+c.Key+" lacks "+strings.Join(c.Attributes, ", "), model.MaxText-10)
 }
 
@@ -99,10 +104,15 @@ func (c *ReportUnmet) Validate() error {
 			return err
 		}
 	}
+
+	fewest := 1
+	if c.Own {
+		fewest = 0
+	}
 	return model.Check(
 		model.CheckToken("act id", c.Act),
 		model.CheckLabel(c.Slot),
 		model.CheckToken("key fingerprint", c.Key),
-		model.CheckRange("number of attributes", len(c.Attributes), 1, model.MaxUnmet),
+		model.CheckRange("number of attributes", len(c.Attributes), fewest, model.MaxUnmet),
 	)
 }

@@ -56,6 +56,7 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 	}
 	trackKeys(&next, s, e.Command, m)
 	trackGivenUp(&next, s, m)
+	next.AssumeConsents(s)
 	trackSeals(&next, s, e.Command, m)
 	trackAttributes(&next, s, e.Command, m)
 	trackAgents(&next, s)

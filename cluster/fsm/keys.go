@@ -49,7 +49,7 @@ func applyReportKeys(c *commands.ReportKeys, s *state.State, m model.Meta) error
 	if len(c.Put)+len(c.Remove) > 0 {
 		s.NoteRemoved(c, &held, m)
 		put := notePut(s, c, &held, m)
-		purposes = s.ReportedPurposes(put)
+		purposes = s.ReportedPurposes(c.Slot, put)
 		held.ChangeKeys(c.Remove, put, s.Keys[c.Slot])
 		if n := held.List().Len(); n > model.MaxKeys {
 			return model.Refuse("keys-full", c.Slot, m.Node, n, model.MaxKeys)

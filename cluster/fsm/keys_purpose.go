@@ -20,12 +20,14 @@ func setPurposes(s *state.State, slot string, uses map[string]string) {
 		var put []model.Held
 		gone := inv.Gone
 		for fp, use := range uses {
-			if h, has := inv.List().Lookup(fp); has && h.Use != use {
+			if h, has := inv.List().Lookup(fp); has && (h.Use != use || h.Guessed) {
 				h.Use = use
+				h.Guessed = false
 				put = append(put, h)
 			}
-			if g, had := inv.Gone[fp]; had && g.Key.Use != use {
+			if g, had := inv.Gone[fp]; had && (g.Key.Use != use || g.Key.Guessed) {
 				g.Key.Use = use
+				g.Key.Guessed = false
 				inv.Gone = cow.With(inv.Gone, fp, g)
 			}
 		}

@@ -48,6 +48,7 @@ func AfterRestore(s *state.State, r model.Restoring, m model.Meta) (*state.State
 
 	logLastLosses(&next, s, m)
 	recallDeliveries(&next, s)
+	next.AssumeConsents(s)
 	record(&next, m, model.Entry{Act: commands.ActRestored, Object: "backup/" + r.Backup, Result: model.Done,
 		Detail: "from the backup that node " + r.From + " created at " + r.Made.UTC().Format(time.RFC3339) + "; " + model.Plural(len(closed), "account") + " closed"})
 	return &next, nil

@@ -17,7 +17,7 @@ func inheritVacancy(s *state.State, slot *model.Slot, seat *model.Seat) {
 	if !vacant {
 		return
 	}
-	if seat.Module == v.Module {
+	if seat.Module == v.Module && (v.Level != model.LevelSoftware || s.Protocol() < model.ProtocolConsent) { // an HSM may replace software
 		seat.Level = v.Level
 	}
 	p, split := slot.Newest()

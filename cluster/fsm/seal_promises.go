@@ -16,8 +16,18 @@ func applyReportUnmet(c *commands.ReportUnmet, s *state.State, m model.Meta) err
 	if err != nil {
 		return err
 	}
-	if act.Actor.Kind != model.ByClient || !s.HeldOnlySince(c.Slot, c.Key, act.Started) { // otherwise any key could be sealed
+
+	// The key must be new. Otherwise any key could be sealed, or given to the client.
+	unreported := len(c.Attributes) == 0 && len(s.HoldersOf(c.Slot, c.Key)) == 0
+	if act.Actor.Kind != model.ByClient || !(unreported || s.HeldOnlySince(c.Slot, c.Key, act.Started)) {
 		return model.Refuse("no-action", c.Act)
+	}
+
+	if c.Own {
+		s.AddOwnKey(act.Actor.Name, c.Slot, c.Key)
+	}
+	if len(c.Attributes) == 0 {
+		return nil
 	}
 
 	asked := slices.Contains(c.Attributes, model.NotExtractable)
@@ -56,9 +66,7 @@ func endDeliveries(s *state.State, was, is model.App, m model.Meta) {
 	}
 
 	for _, label := range was.Slots {
-		slot := s.Labeled(label)
-		if slot.Label != "" && was.GetsCodes(label) && !is.GetsCodes(label) {
-			slot.DeliveryEnded = m.Time
+		if slot, ends := state.AfterDelivery(s.Labeled(label), was, is, m.Time); ends {
 			putLabeled(s, slot)
 		}
 	}
@@ -80,8 +88,7 @@ func recallDeliveries(s, before *state.State) {
 		}
 
 		if last.After(slot.DeliveryEnded) {
-			slot.DeliveryEnded = last
-			putLabeled(s, slot)
+			putLabeled(s, s.AfterUnnamedDelivery(slot, last))
 		}
 	}
 }

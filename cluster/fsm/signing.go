@@ -46,6 +46,7 @@ func applyAddClient(c *commands.AddClient, s *state.State, m model.Meta) error {
 	p.By = m.Actor.String()
 	p.Created = m.Time
 	p.Signed = nil
+	p.Own = nil
 	p.Version = 0
 	p.Code = model.EnrollmentCode{Hash: p.Code.Hash}
 	p.Machine = model.Machine{}

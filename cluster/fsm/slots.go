@@ -34,6 +34,7 @@ func applyPutSeat(c *commands.PutSeat, s *state.State, m model.Meta) error {
 func placeSeat(c *commands.PutSeat, s *state.State, m model.Meta) (model.Slot, model.Seat, error) {
 	seat := c.Seat
 	seat.Node, seat.Since, seat.By, seat.Level, seat.Adopted = m.Node, m.Time, m.Actor.String(), 0, false
+	seat.Consent, seat.KnownTo = "", model.List[string]{}
 	slot, there := s.Slots[c.Slot]
 	for _, label := range cow.SortedKeys(s.Slots) {
 		if other, ok := s.Slots[label].Seats[m.Node]; ok && label != c.Slot && other.Serial == seat.Serial {
@@ -50,6 +51,7 @@ func placeSeat(c *commands.PutSeat, s *state.State, m model.Meta) (model.Slot, m
 	}
 	if seated && old.Serial == seat.Serial {
 		seat.Level, seat.From, seat.Adopted = old.Level, old.From, old.Adopted
+		seat.Consent, seat.KnownTo = old.Consent, old.KnownTo
 		if len(slot.Seats) == 1 {
 			restrictSlot(s, &slot, c.Restrictions, m)
 		}
@@ -111,10 +113,7 @@ func newSlot(s *state.State, label string, origins []model.Slot, m model.Meta) m
 
 // putSeat stores seat in slot.
 func putSeat(s *state.State, slot model.Slot, seat model.Seat) {
-	if seat.Software {
-		seat.Level = model.LevelSoftware
-	}
-	slot.Seats = cow.With(slot.Seats, seat.Node, seat)
+	slot.Seats = cow.With(slot.Seats, seat.Node, s.Rated(slot.WithoutFormerApps(seat)))
 	if len(slot.Custody) > 0 {
 		s.ForgetSplits(&slot)
 	}

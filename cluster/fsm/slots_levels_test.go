@@ -88,7 +88,7 @@ func TestLevelIsOfToken(t *testing.T) {
 	s = play(t, s, step{"node1", daemon1, &commands.ReportSeat{Slot: "rootca", State: model.Active, Software: true}},
 		step{"node1", daemon1, &commands.ReportSeat{Slot: "rootca", State: model.Down}})
 	level(1)
-	for _, n := range []int{0, 2, 3} {
+	for _, n := range []int{2, 3} {
 		_, err := try(t, s, step{"node1", anna, &commands.SetLevel{Slot: "rootca", Node: "node1", Serial: "101", Level: n}})
 		wantCode(t, err, model.Conflict)
 	}

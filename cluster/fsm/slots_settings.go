@@ -72,13 +72,13 @@ func applySetLevel(c *commands.SetLevel, s *state.State) error {
 	if err != nil {
 		return err
 	}
+	seat, possible := state.WithLevel(seat, c.Level)
 	switch {
 	case seat.Serial != c.Serial:
 		return model.Refuse("token-replaced", c.Node, c.Slot)
-	case seat.Software && c.Level != model.LevelSoftware:
+	case !possible:
 		return model.Refuse("level-software", c.Node, c.Slot)
 	}
-	seat.Level = c.Level
 	putSeat(s, slot, seat)
 	return nil
 }

@@ -96,3 +96,25 @@ func (d Delivery) Filled() Delivery {
 func (a App) GetsCodes(label string) bool {
 	return a.Delivery.Delivers() && slices.Contains(a.Slots, label)
 }
+
+// GetsCodeOf reports whether the application gets the code of a token in a slot.
+func (a App) GetsCodeOf(label string, seat Seat) bool {
+	return a.GetsCodes(label) && a.On(seat.Node) && (seat.Mode == Generated || a.Delivery.Manual)
+}
+
+// UnnamedApp stands in Seat.KnownTo for an application that ceased to get the code before such names were recorded.
+const UnnamedApp = "*"
+
+// AwaitsNewCode reports whether the token's node is to replace its code, because an application has lost the slot. It does not for
+// UnnamedApp, since programs that worked before an upgrade may depend on that code.
+func (s Seat) AwaitsNewCode() bool {
+	return s.Mode == Generated && slices.ContainsFunc(s.KnownTo.Items(), func(name string) bool { return name != UnnamedApp })
+}
+
+// WithoutFormerApps returns the new version of a token, with an empty KnownTo if its code was changed after the last delivery had ended.
+func (s Slot) WithoutFormerApps(seat Seat) Seat {
+	if seat.CodeSince.After(s.Seats[seat.Node].CodeSince) && seat.CodeSince.After(s.DeliveryEnded) {
+		seat.KnownTo = List[string]{}
+	}
+	return seat
+}

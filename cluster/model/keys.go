@@ -117,6 +117,10 @@ type Held struct {
 
 	Use string `json:"use,omitempty"` // its purpose: UseCA or UseOCSP; empty for other keys
 
+	// Guessed says that nothing has stated its purpose, so that Use is the strictest that its slot allowed. In a report, it says that the node
+	// knows of no purpose.
+	Guessed bool `json:"guessed,omitempty" since:"8"`
+
 	Entry  reconcile.Encoded `json:"entry,omitzero"`   // its names and objects, each with a version; see cluster/state/keys_entries.go
 	Extra  int               `json:"extra,omitempty"`  // further objects of the same key on the token, under other names; they are not copied
 	Astray Certs             `json:"astray,omitempty"` // certificates of the key with an ID that no key has

@@ -10,8 +10,11 @@ import (
 type Client struct {
 	Name string   `json:"name"`
 	Slot string   `json:"slot"`
-	Keys []string `json:"keys,omitempty"` // labels, IDs or fingerprints; if empty, all keys of the slot that Uses allows
+	Keys []string `json:"keys,omitempty"` // labels, IDs or fingerprints; if empty and without OwnKeys, all keys of the slot that Uses allows
 	Uses []string `json:"uses"`           // what the keys may be for: UseCA, UseOCSP or UseOther
+
+	OwnKeys bool            `json:"own_keys,omitempty" since:"8"`     // it names no keys, and may use only those that it has created
+	Own     map[string]bool `json:"created_keys,omitempty" since:"8"` // with OwnKeys: the fingerprints of those keys
 
 	Token       string `json:"token,omitempty"`       // SHA-256 of its client secret; not in responses
 	Certificate string `json:"certificate,omitempty"` // SHA-256 of its client certificate, if it has one instead of a token
@@ -56,6 +59,14 @@ type Client struct {
 	TokenLabel string `json:"token_label,omitempty" since:"8"` // of a client on the nodes: the label of its token in the module; this never changes
 }
 
+// AllKeys reports whether the client may use each key of its slot that its purposes allow.
+func (c Client) AllKeys() bool { return len(c.Keys) == 0 && !c.OwnKeys }
+
+// HasKey reports whether the client has created the key with a fingerprint, or was given a key with one of these names.
+func (c Client) HasKey(fingerprint string, names ...string) bool {
+	return c.AllKeys() || c.Own[fingerprint] || slices.ContainsFunc(names, func(name string) bool { return slices.Contains(c.Keys, name) })
+}
+
 // Expired returns the refusal for a client that has expired.
 func (c Client) Expired() error {
 	return Refuse("signing-expired", c.Name, c.Until.UTC().Format(time.DateOnly))
@@ -67,7 +78,11 @@ func (c Client) Actor() Actor { return Actor{Kind: ByClient, Name: c.Name} }
 // CheckTerms checks all user input except the credential.
 func (c Client) CheckTerms() error {
 	if len(c.Keys) > MaxClientKeys {
-		return Errorf(Invalid, "%d keys are named; at most %d are allowed: leave the keys out to allow all", len(c.Keys), MaxClientKeys)
+		return Errorf(Invalid, "%d keys are named; at most %d are allowed: allow all keys instead", len(c.Keys), MaxClientKeys)
+	}
+
+	if c.OwnKeys && len(c.Keys) > 0 {
+		return Errorf(Invalid, "a client has either named keys or those that it creates")
 	}
 
 	for _, k := range c.Keys {
@@ -110,7 +125,7 @@ func (c Client) Covers(other Client) bool {
 	within := func(some, all []string) bool {
 		return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
 	}
-	keys := len(c.Keys) == 0 || (len(other.Keys) > 0 && within(other.Keys, c.Keys))
+	keys := c.AllKeys() || (c.OwnKeys && other.OwnKeys) || (len(other.Keys) > 0 && within(other.Keys, c.Keys))
 	return other.Slot == c.Slot && keys && within(other.Uses, c.Uses) && within(other.Granted(), c.Granted()) &&
 		!other.Until.After(c.Until) && other.PerMinute <= c.PerMinute && (other.Record || !c.Record) && (other.Owner == c.Owner || other.Owner == "")
 }

@@ -61,6 +61,11 @@ type Seat struct {
 	Level    int  `json:"level,omitempty"`    // the security level, 1 to 3; 0 if none is set: see slots_levels.go
 	Software bool `json:"software,omitempty"` // the node reports that the keys are files, so Level is 1
 
+	Consent Consent `json:"consent,omitempty" since:"8"` // of a software token: whether it gets keys from HSMs without a security level
+
+	// KnownTo names the applications that have got the present code, and no longer get it. "*" stands for one whose name was not recorded.
+	KnownTo List[string] `json:"known_to,omitzero" since:"8"`
+
 	NoDestroy bool `json:"no_destroy,omitempty"` // the node reports that the module cannot destroy keys
 	NoSeal    bool `json:"no_seal,omitempty"`    // the node reports that the module does not enforce CKA_EXTRACTABLE
 

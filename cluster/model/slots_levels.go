@@ -7,10 +7,31 @@ const (
 	LevelHighest   = 3
 )
 
-// Lowers reports whether copying keys from one node's token to another's would lower their security level.
-func (s Slot) Lowers(from, to string) bool {
-	return LowersLevel(s.Seats[from].Level, s.Seats[to].Level)
+// Consent says whether a software token gets keys from tokens without a level. It is empty for other tokens, and before ProtocolConsent.
+type Consent string
+
+const (
+	ConsentMissing   Consent = "missing"
+	ConsentGiven     Consent = "given"   // a security officer has set the token's level to 1
+	ConsentAssumed   Consent = "assumed" // the token got such keys before the upgrade
+	ConsentWithdrawn Consent = "withdrawn"
+
+	ProtocolConsent = 8
+)
+
+// RefusesUnrated reports whether the token is software that gets no keys from tokens without a level.
+func (s Seat) RefusesUnrated() bool { return s.Consent == ConsentMissing || s.Consent == ConsentWithdrawn }
+
+// HasUnrated reports whether the token has no level, or may have got keys from such a token. Those must not pass through it to other software.
+func (s Seat) HasUnrated() bool { return s.Level == 0 || (s.Consent != "" && s.Consent != ConsentMissing) }
+
+// Lowers reports whether copying keys from the token to another would lower their security level.
+func (s Seat) Lowers(to Seat) bool {
+	return LowersLevel(s.Level, to.Level) || (to.RefusesUnrated() && s.HasUnrated())
 }
+
+// Lowers is Seat.Lowers for the tokens of two nodes.
+func (s Slot) Lowers(from, to string) bool { return from != to && s.Seats[from].Lowers(s.Seats[to]) }
 
 // LowersLevel reports whether the level to is too low for keys from the level from. 0 is a token without a level.
 func LowersLevel(from, to int) bool { return from > LevelSoftware && to < from }
@@ -20,7 +41,11 @@ func (s Slot) TooLow(from, to string) string {
 	return RefuseLowLevel(s.Label, from, s.Seats[from].Level, to, s.Seats[to].Level).Message
 }
 
+// RefuseLowLevel returns the refusal of keys from the level high for a token of the level low.
 func RefuseLowLevel(slot, from string, high int, to string, low int) *Error {
+	if high <= LevelSoftware {
+		return Refuse("level-no-consent", slot, from, to)
+	}
 	if low == 0 {
 		return Refuse("level-missing", slot, from, high, to)
 	}

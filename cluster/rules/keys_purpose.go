@@ -34,7 +34,7 @@ func setPurposeAllowed(c *commands.SetPurpose, s *state.State, m model.Meta) err
 		return model.Refuse("purpose-renamed", model.Clip(c.Key), model.Clip(c.Label))
 	case was == model.UseEscrow || copies[0].Class != model.PrivateKey:
 		return model.Refuse("purpose-fixed", model.Clip(c.Label))
-	case was == c.Use:
+	case was == c.Use && !s.PurposeGuessed(c.Slot, c.Key):
 		return model.Refuse("purpose-same", model.Clip(c.Label), c.Use)
 	}
 

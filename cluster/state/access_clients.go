@@ -1,6 +1,7 @@
 package state
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -52,7 +53,7 @@ func (s *State) withRunningActs(k KeyFacts, slot, fp string) KeyFacts {
 
 // SignsFor reports whether a signing client of a slot may use the key. A key without names matches any name.
 func (k KeyFacts) SignsFor(c model.Client, slot model.Slot) bool {
-	named := len(c.Keys) == 0 || len(k.Names) == 0 || slices.ContainsFunc(c.Keys, func(name string) bool { return slices.Contains(k.Names, name) })
+	named := len(k.Names) == 0 || slices.ContainsFunc(k.Names, func(name string) bool { return c.HasKey(name, name) })
 	return named && c.SeesType(k.Like) && slices.ContainsFunc(k.Kinds, func(kind string) bool {
 		return slices.Contains(c.Uses, kind) && slot.Refuses(model.Actor{}, model.UsesOfKey(kind)...) == nil
 	})
@@ -65,7 +66,11 @@ func (s *State) WithClientKeys(g access.Grant) access.Grant {
 		return g
 	}
 
-	client := model.Client{Keys: g.KeyNames, Uses: g.Uses, Rights: g.Rights}
+	client := model.Client{Keys: g.KeyNames, Uses: g.Uses, Rights: g.Rights, OwnKeys: g.OwnKeys}
+	if known := s.Clients[g.Name]; g.OwnKeys && known.Slot == g.Slot {
+		client.Own = known.Own
+	}
+
 	reaches := map[string]bool{}
 	for _, inv := range s.Keys[g.Slot] {
 		for fp, h := range inv.List().All() {
@@ -110,4 +115,18 @@ func (s *State) KeyAccessAdded(slot model.Slot, fp string, before, after KeyFact
 func (s *State) Serves(c model.Client, fp string) bool {
 	slot, there := s.Slots[c.Slot]
 	return there && !c.InDoubt() && s.KeyFacts(slot, fp).SignsFor(c, slot)
+}
+
+// AddOwnKey gives a client a key that it has created, if it has only such keys. Keys that are long gone make room.
+func (s *State) AddOwnKey(name, slot, fp string) {
+	c := s.Clients[name]
+	if !c.OwnKeys || c.Slot != slot {
+		return
+	}
+
+	c.Own = cow.With(c.Own, fp, true)
+	if len(c.Own) > model.MaxKeys {
+		maps.DeleteFunc(c.Own, func(own string, _ bool) bool { return own != fp && !s.KnowsKey(slot, own) })
+	}
+	s.Clients = cow.With(s.Clients, name, c)
 }

@@ -141,7 +141,7 @@ func (g AccessInputs) SignerGrants(slot model.Slot, key *KeyFacts) (grants []acc
 			}
 			grants = append(grants, access.Grant{Way: access.Client, Name: name, Until: c.Until, Rights: c.Rights, KeyNames: c.Keys, Uses: c.Uses,
 				Replicas: c.Replicas, OnNodes: c.OnNodes, Owner: c.Owner, Record: c.Record, Terms: c.Token + c.Certificate + c.Code.Hash,
-				Closed: c.Closed, OpenUntil: end})
+				Closed: c.Closed, OpenUntil: end, OwnKeys: c.OwnKeys})
 		}
 	}
 	return grants
@@ -181,9 +181,9 @@ func (g AccessInputs) CopyGrants(slot model.Slot) (grants []access.Grant) {
 	}
 
 	nodes := slices.DeleteFunc(cow.SortedKeys(slot.Seats), func(node string) bool { return !slot.Sync.Takes(node) || !slot.IsAdmitted(slot.Seats[node]) })
-	levels := make([]int, len(nodes))
+	seats := make([]model.Seat, len(nodes))
 	for i, node := range nodes {
-		levels[i] = slot.Seats[node].Level
+		seats[i] = slot.Seats[node]
 	}
 
 	for to, node := range nodes {
@@ -194,7 +194,7 @@ func (g AccessInputs) CopyGrants(slot model.Slot) (grants []access.Grant) {
 			for from < len(nodes)-1 && nodes[from] < edges[i].Node {
 				from++
 			}
-			if nodes[from] == edges[i].Node && edges[i].Holds() && !model.LowersLevel(levels[from], levels[to]) {
+			if nodes[from] == edges[i].Node && edges[i].Holds() && (from == to || !seats[from].Lowers(seats[to])) {
 				senders = append(senders, nodes[from])
 			}
 		}
@@ -215,11 +215,11 @@ func (s *State) SlotAccess(label string, now time.Time) []access.Grant {
 	}
 	grants := effectiveGrants(append(s.withTokenLocations(slot, s.AccessInputs().all(slot, nil)), slot.LostPlaces()...), now)
 	for i, g := range grants {
-		if len(g.KeyNames) > 0 {
+		if len(g.KeyNames) > 0 || g.OwnKeys {
 			grants[i] = s.WithClientKeys(g)
 		}
 	}
-	return append(grants, effectiveGrants(s.slotExportGrants(slot), now)...)
+	return slices.Concat(grants, s.formerAppGrants(label), effectiveGrants(s.slotExportGrants(slot), now))
 }
 
 // RemovedAccess is SlotAccess for the removed slots with a label.
@@ -270,6 +270,9 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 	for _, slot := range s.AllSlots() {
 		if s.Knows(slot, fingerprint) || (s.IsCurrent(slot) && s.KnowsKey(slot.Label, fingerprint)) {
 			grants = append(grants, s.accessIn(slot, fingerprint)...)
+		}
+		if s.IsCurrent(slot) && s.KnowsKey(slot.Label, fingerprint) {
+			grants = append(grants, s.formerAppGrants(slot.Label)...)
 		}
 	}
 

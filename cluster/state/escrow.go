@@ -46,6 +46,9 @@ func (s *State) CheckEscrowGuards(e model.Escrowed, seat model.Seat) error {
 		if low := slot.Seats[node].Level; model.LowersLevel(seat.Level, low) {
 			return model.Refuse("escrow-level", e.Slot, seat.Level, model.Clip(master.Label), node, low)
 		}
+		if seat.Lowers(slot.Seats[node]) {
+			return model.Refuse("escrow-no-consent", e.Slot, model.Clip(master.Label), master.Slot, node)
+		}
 	}
 	return nil
 }
@@ -102,6 +105,9 @@ func (s *State) MayRecover(c *commands.BeginAct, m model.Meta) error {
 	}
 	if high := s.levelOf(e); model.LowersLevel(high, seat.Level) {
 		return model.RefuseLowLevel(e.Slot, e.Node, high, m.Node, seat.Level)
+	}
+	if e.Level == 0 && seat.RefusesUnrated() {
+		return model.RefuseLowLevel(c.Slot, e.Node, e.Level, m.Node, seat.Level)
 	}
 
 	p, set := s.Policies[model.ActEscrowRecover]

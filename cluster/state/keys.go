@@ -83,7 +83,7 @@ func (s *State) CompleteKey(slot string, held *model.Inventory, h model.Held, m 
 		h.Since = old.Since
 	}
 
-	h.Use = s.purposeAfterReport(slot, h, old)
+	h.Use, h.Guessed = s.purposeAfterReport(slot, h, old)
 	h = s.WithProtection(slot, h, old, m.Time)
 	h.Changed(old, m.Time)
 	h.FromClients = held.FromClients(h, old)

@@ -58,8 +58,9 @@ func (s *State) report(slot, node string, found iter.Seq[model.Held], gone []str
 			after := h
 			if agreed && h.Class == model.PrivateKey {
 				after.Use = commands.StricterUse(old.Use, h.NewPurpose(old))
+				after.Guessed = old.Guessed && h.Guessed
 			} else {
-				after.Use = s.purposeAfterReport(slot, h, old)
+				after.Use, after.Guessed = s.purposeAfterReport(slot, h, old)
 			}
 			return after
 		}

@@ -13,6 +13,9 @@ import (
 // PKCS#11 has no attribute for a key's purpose, so the State keeps it, in Held.Use of all copies of the key. A node's report can only
 // make the purpose stricter, because anyone who may rename a key or has a token's code decides what that node finds. The purpose gets
 // less strict only by SetPurpose, or by a certificate that a person stores.
+//
+// A key that appears on a token without a certificate may be a CA's, whose program keeps the certificate elsewhere. So its purpose is
+// guessed as the strictest that its slot allows. Only such a guess gives way to the first purpose that a node reports.
 
 // KindOfUse converts Held.Use to one of KeyKinds.
 func KindOfUse(use string) string { return cmp.Or(use, model.UseOther) }
@@ -60,26 +63,80 @@ func (s *State) KindsOf(slot string, prints []string) []string {
 	return slices.DeleteFunc(model.HeldKinds(), func(kind string) bool { return !found[kind] })
 }
 
-// purposeAfterReport returns Held.Use for a key that a node reports as h, and has listed as old.
-func (s *State) purposeAfterReport(slot string, h, old model.Held) string {
+// purposeAfterReport returns Held.Use and Held.Guessed for a key that a node reports as h, and has listed as old.
+func (s *State) purposeAfterReport(slot string, h, old model.Held) (use string, guessed bool) {
 	if s.Replays(earlier.ReportsSetPurposes) {
-		return h.Use
+		return h.Use, false
 	}
 	if h.Class != model.PrivateKey {
-		return h.Use
+		return h.Use, false
 	}
-	return commands.StricterUse(s.HeldPurpose(slot, h.Fingerprint), h.NewPurpose(old))
+
+	held := s.HeldPurpose(slot, h.Fingerprint)
+	guessed = held != "" && s.PurposeGuessed(slot, h.Fingerprint)
+	switch {
+	case guessed && !h.Guessed:
+		return h.Use, false
+	case held == "" && h.Guessed && !s.remembersKey(slot, h.Fingerprint):
+		use = guessPurpose(s.Slots[slot].Settings)
+		return use, use != ""
+	}
+	return commands.StricterUse(held, h.NewPurpose(old)), guessed
 }
 
-// ReportedPurposes returns the purposes of reported keys that all their copies get, by fingerprint.
-func (s *State) ReportedPurposes(put []model.Held) map[string]string {
+// PurposeGuessed reports whether a key has appeared on a token, and neither a certificate nor a person has given it a purpose since.
+func (s *State) PurposeGuessed(slot, fp string) bool {
+	for _, inv := range s.Keys[slot] {
+		if inv.List().Get(fp).Guessed || inv.Gone[fp].Key.Guessed {
+			return len(s.Certificates.Of(slot, fp, model.KeptPurpose)) == 0
+		}
+	}
+	return false
+}
+
+// guessPurpose returns the strictest purpose for which keys may be created in a slot or, if there is none, be brought in. It has the form
+// of Held.Use.
+func guessPurpose(settings model.SlotSettings) string {
+	for _, prefix := range []string{model.NewKeyPrefix, ""} {
+		for _, kind := range model.KeyKinds() {
+			if settings.Allows(prefix + kind) {
+				return HeldUse(kind)
+			}
+		}
+	}
+	return ""
+}
+
+// remembersKey reports whether a key is or was in a slot or in one that its tokens come from, or is being restored. It then keeps its purpose.
+func (s *State) remembersKey(label, fp string) bool {
+	slot := s.Slots[label]
+	if s.KnowsKey(label, fp) || s.Knows(slot, fp) || s.LastKnown(label, "", fp).Fingerprint != "" {
+		return true
+	}
+
+	for _, seat := range slot.Seats {
+		if slices.ContainsFunc(s.SlotsWithIDs(seat.From.Items()), func(origin model.Slot) bool { return s.Knows(origin, fp) }) {
+			return true
+		}
+	}
+
+	for _, p := range s.Packages {
+		if p.Backup != nil && p.Slot == label && slices.Contains(p.Keys, fp) {
+			return true
+		}
+	}
+	return false
+}
+
+// ReportedPurposes returns the purposes of reported keys that all their copies get, by fingerprint. Guesses are left out.
+func (s *State) ReportedPurposes(slot string, put []model.Held) map[string]string {
 	if s.Replays(earlier.ReportsSetPurposes) {
 		return nil
 	}
 
 	purposes := map[string]string{}
 	for _, h := range put {
-		if h.Use != "" {
+		if !h.Guessed && (h.Use != "" || s.PurposeGuessed(slot, h.Fingerprint)) {
 			purposes[h.Fingerprint] = h.Use
 		}
 	}

@@ -62,6 +62,9 @@ func lostGrantOf(g access.Grant) model.LostGrant {
 	case access.Client:
 		members = slices.Concat(g.Rights, g.Uses)
 		g.Terms = model.EncodeTerms(g.KeyNames...)
+		if g.OwnKeys {
+			g.Terms = model.EncodeTerms("") // no key has an empty name
+		}
 	}
 
 	if g.Way == access.Client && len(g.Rights) == 0 {
