@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots/apps"
 )
@@ -36,7 +37,7 @@ type ApplicationState struct {
 	NoCode string `json:"lacks_code,omitempty" isolation:"message"` // Why it gets no authentication code for a slot, and what to do.
 }
 
-// PutApplication adds an application, or replaces all its settings. With a version, it does so only if the
+// PutApplication adds an application, or changes it. Fields that are left out stay as they are. With a version, it does so only if the
 // application still has that version. The fields runs and turns are ignored.
 var PutApplication = declare[model.App](Spec{
 	Name: "PutApplication", Summary: "Add or change an application",
@@ -53,15 +54,23 @@ type PutApplicationRequest struct {
 	model.App
 	Name *string `json:"name,omitzero"` // If present, it must be the name in the path.
 
-	OnlyNew bool `json:"only_new,omitzero"` // Whether the call fails if the application exists. By default it is replaced.
+	After *[]string `json:"after,omitzero"` // The applications that must be running before it is restarted.
+
+	OnlyNew bool `json:"only_new,omitzero"` // Whether the call fails if the application exists. By default it is changed.
 }
 
-// RemoveApplication removes an application from Keyferry. The program itself is not changed.
-var RemoveApplication = declare[None](Spec{
+// RemoveApplication removes an application from Keyferry. The program itself is not changed. The nodes replace the
+// generated codes that it has got, and the call waits a few seconds for that.
+var RemoveApplication = declare[RemoveApplicationResponse](Spec{
 	Name: "RemoveApplication", Summary: "Remove an application",
 	Method: del, Path: "/applications/:name", May: model.MayManageApps, Reach: Network,
 	Risky: []string{"applications remove"},
 }, exampleApplication)
+
+// RemoveApplicationResponse is the response of RemoveApplication.
+type RemoveApplicationResponse struct {
+	Known []state.FormerApp `json:"known_codes"` // The tokens whose authentication code the application still knows.
+}
 
 // RestartApplication restarts an application on this node now, without waiting for its slots or for other
 // nodes. That can take minutes. If the restart was tried and has failed, the status is 200 and ok is false.

@@ -78,8 +78,8 @@ type ChangeSigningClientResponse struct {
 	model.Client
 	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
 
-	// If the request switches the record on: the nodes that have not confirmed it. They may serve the client without a record until they
-	// reach the others.
+	// If the request takes something from the client, or switches the record on: the nodes that have not confirmed it. They may serve the
+	// client as before until they reach the others.
 	Unconfirmed []string `json:"unconfirmed,omitempty"`
 }
 
@@ -124,12 +124,17 @@ var ResumeSigningClient = declare[None](Spec{
 	Risky: []string{"clients open"},
 }, exampleSigningClient)
 
-// RevokeSigningClient revokes a client on all nodes.
-var RevokeSigningClient = declare[None](Spec{
+// RevokeSigningClient revokes a client. It needs a majority of the nodes, and waits a few seconds for the others.
+var RevokeSigningClient = declare[RevokeSigningClientResponse](Spec{
 	Name: "RevokeSigningClient", Summary: "Revoke a client",
 	Method: del, Path: "/signing-clients/:name", May: model.MayManageKeys, Reach: Network,
 	Risky: []string{"clients remove"},
 }, exampleSigningClient)
+
+// RevokeSigningClientResponse is the response of RevokeSigningClient.
+type RevokeSigningClientResponse struct {
+	Unconfirmed []string `json:"unconfirmed"` // The nodes that have not confirmed it. They may serve the client until they reach the others.
+}
 
 // SigningClientRef names a client.
 type SigningClientRef struct {

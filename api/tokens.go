@@ -73,7 +73,7 @@ type RevokeTokenRequest struct {
 // RevokeTokenResponse is the response of RevokeToken.
 type RevokeTokenResponse struct {
 	authn.Token
-	// Nodes that do not answer. If they are running, they accept the token until they reach the cluster again.
+	// Nodes that have not confirmed it within a few seconds. If they are running, they accept the token until they reach the cluster again.
 	Offline []string `json:"offline_nodes,omitempty"`
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/node/clients/signing"
 )
 
 // A majority is enough to close a client or to switch its record on, but a node that is cut off keeps serving it as before. This file asks
@@ -25,6 +26,28 @@ func (m *Member) CloseClient(ctx context.Context, caller callers.Caller, name, r
 		return nil, err
 	}
 	return m.NodesBehind(ctx, index), nil
+}
+
+// RevokeClient revokes a client, and returns the nodes that have not confirmed that, as CloseClient does.
+func (m *Member) RevokeClient(ctx context.Context, caller callers.Caller, name string) (unconfirmed []string, err error) {
+	if err := m.Signing.Revoke(ctx, caller, name); err != nil {
+		return nil, err
+	}
+	return m.NodesBehind(ctx, m.State().Index), nil
+}
+
+// ChangeClient changes a client. If that takes something from it, or asks for a record, it returns the nodes that have not confirmed it.
+func (m *Member) ChangeClient(ctx context.Context, caller callers.Caller, name string, change signing.ClientChange) (unconfirmed []string, err error) {
+	before := m.State().Clients[name]
+	if err := m.Signing.Change(ctx, caller, name, change); err != nil {
+		return nil, err
+	}
+
+	after := m.State().Clients[name]
+	if after.Covers(before) && (change.Record == nil || !after.Record) {
+		return nil, nil
+	}
+	return m.NodesBehind(ctx, after.Version), nil
 }
 
 // NodesBehind returns the nodes that do not confirm within a few seconds that they have applied the log up to index, by name.

@@ -40,16 +40,25 @@ func putApplication(c *call, q api.PutApplicationRequest) (model.App, error) {
 	}
 	app := q.App
 	app.Name = q.Application
+	if q.After != nil {
+		app.After = append([]string{}, *q.After...)
+	}
+
 	var replaces *uint64
 	if q.Version != 0 || q.OnlyNew {
 		replaces = &q.Version
 	}
-	err := c.m.Apps.Put(c.ctx, c.caller(), app, replaces)
+	err := c.m.Apps.Put(c.ctx, c.caller(), c.m.Apps.Completed(app), replaces)
 	return c.m.State().Apps[app.Name], err
 }
 
-func removeApplication(c *call, q api.ApplicationRef) (api.None, error) {
-	return api.None{}, c.m.Apps.Remove(c.ctx, c.caller(), q.Application)
+func removeApplication(c *call, q api.ApplicationRef) (r api.RemoveApplicationResponse, err error) {
+	slots := c.m.State().Apps[q.Application].Slots
+	if err := c.m.Apps.Remove(c.ctx, c.caller(), q.Application); err != nil {
+		return r, err
+	}
+	r.Known = c.m.Apps.AwaitNewCodes(c.ctx, q.Application, slots)
+	return r, nil
 }
 
 func restartApplication(c *call, q api.ApplicationRef) (acts.RestartResult, error) {

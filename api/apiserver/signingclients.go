@@ -65,14 +65,11 @@ func (c *call) credential(added signing.Added, err error) (api.AddSigningClientR
 }
 
 func changeSigningClient(c *call, q api.ChangeSigningClientRequest) (r api.ChangeSigningClientResponse, err error) {
-	if err = c.m.Signing.Change(c.ctx, c.caller(), q.Name, q.ClientChange); err != nil {
+	if r.Unconfirmed, err = c.m.ChangeClient(c.ctx, c.caller(), q.Name, q.ClientChange); err != nil {
 		return r, err
 	}
 	r.Client, err = c.m.Signing.Client(q.Name)
 	r.Warnings = c.m.Signing.AllWarnings(r.Client)
-	if q.Record != nil && r.Record {
-		r.Unconfirmed = c.m.NodesBehind(c.ctx, r.Version)
-	}
 	return r, err
 }
 
@@ -97,6 +94,7 @@ func resumeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {
 	return api.None{}, c.m.Signing.Reopen(c.ctx, c.caller(), q.Name)
 }
 
-func revokeSigningClient(c *call, q api.SigningClientRef) (api.None, error) {
-	return api.None{}, c.m.Signing.Revoke(c.ctx, c.caller(), q.Name)
+func revokeSigningClient(c *call, q api.SigningClientRef) (api.RevokeSigningClientResponse, error) {
+	unconfirmed, err := c.m.RevokeClient(c.ctx, c.caller(), q.Name)
+	return api.RevokeSigningClientResponse{Unconfirmed: append([]string{}, unconfirmed...)}, err
 }

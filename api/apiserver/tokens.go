@@ -44,7 +44,10 @@ func listTokens(c *call, p api.Page) ([]authn.Token, error) {
 
 func revokeToken(c *call, q api.RevokeTokenRequest) (api.RevokeTokenResponse, error) {
 	token, err := authn.RevokeToken(c.ctx, c.m.Cluster, c.caller(), c.m.Name(), q.ID, time.Now())
-	return api.RevokeTokenResponse{Token: token, Offline: c.situation().Silent()}, err
+	if err != nil {
+		return api.RevokeTokenResponse{}, err
+	}
+	return api.RevokeTokenResponse{Token: token, Offline: c.m.NodesBehind(c.ctx, c.m.State().Index)}, nil
 }
 
 // socketLogins serves the operations for which a person logs in on the Unix socket.

@@ -110,7 +110,7 @@ func describeToken(a model.Account, t model.APIToken, now time.Time) Token {
 // A TokenRequest says which token to create.
 type TokenRequest struct {
 	Name  string            `json:"name"`            // 1 to 63 lowercase letters, digits and hyphens; required
-	Roles []model.RoleGrant `json:"roles,omitempty"` // limits the token to some of the account's roles; all by default
+	Roles []model.RoleGrant `json:"roles,omitempty"` // the roles of the account that it gets; required
 	Days  int               `json:"days,omitempty"`  // how long it is valid: up to MaxTokenDays days, DefaultTokenDays by default
 }
 
@@ -135,6 +135,10 @@ func CreateToken(ctx context.Context, r Replica, caller callers.Caller, req Toke
 	id, err := model.NewAPITokenID(strings.TrimSpace(req.Name))
 	if err != nil {
 		return Token{}, "", err
+	}
+
+	if len(req.Roles) == 0 { // the cluster takes that for all roles, also later ones
+		return Token{}, "", model.About("roles", &model.Error{Code: model.Invalid, Message: "name at least one role for the API token"})
 	}
 
 	secret = TokenPrefix + rand.Text()

@@ -42,7 +42,7 @@ func TestTokens(t *testing.T) {
 	vera := account("vera", model.Auditor)
 	create := func(t *testing.T, owner callers.Caller, name string) (model.Actor, string) {
 		t.Helper()
-		token, secret, err := authn.CreateToken(ctx, h.Cluster, owner, authn.TokenRequest{Name: name}, now)
+		token, secret, err := authn.CreateToken(ctx, h.Cluster, owner, authn.TokenRequest{Name: name, Roles: h.State().Accounts[owner.Name].Roles}, now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -81,13 +81,15 @@ func TestTokens(t *testing.T) {
 		}
 	})
 
+	own := h.State().Accounts["carl"].Roles
 	t.Run("refusals name the field", func(t *testing.T) {
 		for _, c := range []struct {
 			field string
 			req   authn.TokenRequest
 		}{
 			{"name", authn.TokenRequest{}},
-			{"name", authn.TokenRequest{Name: "ci"}},
+			{"roles", authn.TokenRequest{Name: "new"}},
+			{"name", authn.TokenRequest{Name: "ci", Roles: own}},
 			{"name", authn.TokenRequest{Name: "a.b"}},
 			{"name", authn.TokenRequest{Name: secret}},
 			{"days", authn.TokenRequest{Name: "new", Days: -1}},
@@ -103,7 +105,7 @@ func TestTokens(t *testing.T) {
 		}
 
 		for _, actor := range []model.Actor{ci, nodetest.Console.Actor} {
-			if _, got, err := authn.CreateToken(ctx, h.Cluster, callers.Unreviewed(actor), authn.TokenRequest{Name: "new"}, now); got != "" ||
+			if _, got, err := authn.CreateToken(ctx, h.Cluster, callers.Unreviewed(actor), authn.TokenRequest{Name: "new", Roles: own}, now); got != "" ||
 				!errors.Is(err, model.Denied) {
 				t.Errorf("%+v: secret %q, error %v", actor, got, err)
 			}
@@ -165,7 +167,7 @@ func TestTokens(t *testing.T) {
 
 		apply(t, &commands.SetPolicy{Act: "slot.rotate", Needs: 1, Role: model.Auditor}, callers.Unreviewed(sofie))
 		apply(t, &commands.SetPolicy{Act: "account.put", Needs: 1, Role: model.Auditor}, callers.Unreviewed(sofie))
-		_, secret, waits := authn.CreateToken(ctx, h.Cluster, carl, authn.TokenRequest{Name: "approved", Days: authn.MaxTokenDays}, now)
+		_, secret, waits := authn.CreateToken(ctx, h.Cluster, carl, authn.TokenRequest{Name: "approved", Roles: own, Days: authn.MaxTokenDays}, now)
 		if _, err := authn.Authenticate(h.State(), secret, now); !errors.Is(err, authn.ErrTokenUnknown) {
 			t.Errorf("before the approval: %v", err)
 		}

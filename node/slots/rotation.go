@@ -1,4 +1,5 @@
-// This file maintains stored codes. It replaces generated codes, on request or by a schedule, and tests each stored code daily.
+// This file maintains stored codes. It replaces generated codes, on request, by a schedule or when an application loses them,
+// and tests each stored code daily.
 
 package slots
 
@@ -140,12 +141,40 @@ func (s *changer) Tend(ctx context.Context) {
 	tick := time.NewTicker(tendEvery)
 	defer tick.Stop()
 	for {
+		_, changed := s.h.Cluster.Watch()
+		s.replaceKnownCodes(ctx, time.Now())
+
 		select {
+		case <-changed:
 		case <-tick.C:
 			s.wipeExpiredCodes(time.Now())
 			s.tendOnce(ctx, time.Now())
 		case <-ctx.Done():
 			return
+		}
+	}
+}
+
+// replaceKnownCodes rotates the generated codes that an application knows, although it no longer gets them.
+func (s *changer) replaceKnownCodes(ctx context.Context, now time.Time) {
+	state := s.h.State()
+	if state.Unfinished() { // a restore can be repeated only while the code in its backup works
+		return
+	}
+
+	for label, slot := range state.Slots {
+		known := slot.Seats[s.h.Name()]
+		if !known.AwaitsNewCode() || !now.After(slot.DeliveryEnded) { // a code with an earlier time would not count as new
+			continue
+		}
+
+		s.mu.Lock()
+		t := s.seats[label]
+		replaced := t != nil && t.rec.CodeSince.After(known.CodeSince) // the report is on its way
+		s.mu.Unlock()
+
+		if t != nil && !replaced && s.h.Cluster.Status().Quorum && s.checkCanRotate(t) == nil {
+			s.rotateBySchedule(ctx, label, now)
 		}
 	}
 }

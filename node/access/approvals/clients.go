@@ -48,6 +48,9 @@ func clientNotes(s *state.State, g access.Grant) (notes []string) {
 	if s.Clients[g.Name].Record && !g.Record {
 		notes = append(notes, "This switches off the record of each use by the client.")
 	}
+	if g.OwnKeys {
+		return append(notes, "The client can use only the keys that it creates.")
+	}
 	if len(g.Keys) == 0 {
 		notes = append(notes, "The client could use no key now.")
 	}

@@ -64,11 +64,6 @@ func hasName(h model.Held, name string) bool {
 	return name != "" && (name == h.Label || name == h.ID || name == h.Fingerprint)
 }
 
-// listsKey reports whether a client's key list includes a key. An empty list includes all.
-func listsKey(c model.Client, h model.Held) bool {
-	return len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, signing.Key{Held: h}.HasName)
-}
-
 // inAnyKeyList reports whether the key list of any client of the slot has a name.
 func (v *clientView) inAnyKeyList(name string) bool {
 	for _, c := range v.state.Clients {
@@ -267,7 +262,14 @@ func sameCertificates(a, b *key) bool {
 
 // purposeOf returns the purpose that a key will have once it is reported, if its previous purpose is was.
 func (v *clientView) purposeOf(k *key, was string) string {
-	return keyforms.Stricter(was, keyforms.KindOf(k.Key, k.storedCerts))
+	shown := keyforms.KindOf(k.Key, k.storedCerts)
+	if len(k.storedCerts) > 0 && v.state.PurposeGuessed(v.client.Slot, k.fingerprint) {
+		undecided := keyforms.NewCertificateIndex(hsm.Objects{Certificates: k.storedCerts}).Undecided()
+		if !undecided[k.fingerprint] { // the certificate replaces the guess
+			return cmp.Or(shown, model.UseOther)
+		}
+	}
+	return keyforms.Stricter(was, shown)
 }
 
 var errGivesKey = p11client.Errorf(p11client.KeyDenied,
@@ -278,12 +280,12 @@ func (v *clientView) checkNames(e effect) error {
 	if e.before == e.after {
 		return nil
 	}
-	if !listsKey(v.client, e.after) {
+	if !signing.HasKey(v.client, e.after) {
 		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, and would lose the key %q with this change: "+
 			"a crypto officer can list the key by its fingerprint", v.client.Name, e.before.Label)
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.state.Clients)) {
-		if other := v.state.Clients[name]; other.Slot == v.client.Slot && listsKey(other, e.after) && !listsKey(other, e.before) {
+		if other := v.state.Clients[name]; other.Slot == v.client.Slot && signing.HasKey(other, e.after) && !signing.HasKey(other, e.before) {
 			return errGivesKey
 		}
 	}

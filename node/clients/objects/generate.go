@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -58,7 +59,7 @@ func (o *Objects) generate(ctx context.Context, caller p11client.Caller, r p11cl
 		if r.Temporary {
 			// A temporary key exists on one node only, so that node must have the keys that are to wrap it.
 			for _, key := range r.Beside {
-				if h, has := c.state.Keys[client.Slot][c.node].List().Lookup(key); !has || !listsKey(client, h) {
+				if h, has := c.state.Keys[client.Slot][c.node].List().Lookup(key); !has || !signing.HasKey(client, h) {
 					return plan{}, p11client.Errorf(p11client.NoKey, "%s lacks the wrapping key %q", c.node, acts.Short(key))
 				}
 			}
@@ -213,7 +214,7 @@ func (v *clientView) purposeOfNew(spec hsm.KeySpec) (string, error) {
 
 // checkNewNames returns an error if the client may not give these names to a new key.
 func (v *clientView) checkNewNames(n names, class string) error {
-	if !listsKey(v.client, n.record("")) {
+	if !v.client.OwnKeys && !signing.HasKey(v.client, n.record("")) {
 		return p11client.Errorf(p11client.KeyDenied, "the client %s is limited to named keys, so it could not use a key %s: "+
 			"create it with a label or ID from that list", v.client.Name, n)
 	}
@@ -270,6 +271,10 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 		}
 
 		fingerprint := keyforms.Fingerprint(k)
+		if err == nil {
+			err = c.reportOwner(ctx, act, fingerprint)
+		}
+
 		after, unreported := c.reportToken(ctx)
 		switch {
 		case err != nil:
@@ -288,6 +293,20 @@ func (c *change) planKey(spec hsm.KeySpec, n pairNames, asked []p11client.Asked,
 		c.o.deps.Changed(c.client.Slot, "a key was created")
 		return objectsOf(after.keys[fingerprint].Key, fingerprint), nil
 	}}, nil
+}
+
+// reportOwner gives a new key to its client, if that has only its own keys. It precedes the report of the key, so that the client's
+// parallel requests never meet the key as somebody else's.
+func (c *change) reportOwner(ctx context.Context, act, fingerprint string) error {
+	if !c.client.OwnKeys {
+		return nil
+	}
+
+	report := &commands.ReportUnmet{Act: act, Slot: c.client.Slot, Key: fingerprint, Own: true}
+	if _, err := c.o.h.Cluster.Apply(ctx, report, c.o.h.Self()); err != nil {
+		return fmt.Errorf("it was not recorded as a key of the client: %w", err)
+	}
+	return nil
 }
 
 // abandon orders a new key destroyed, because its program will assume that it does not exist. Removing it only here would

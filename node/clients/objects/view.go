@@ -34,6 +34,10 @@ type clientView struct {
 
 func (o *Objects) newClientView(s *state.State, client model.Client, st *objectIndex) *clientView {
 	slot := s.Slots[client.Slot]
+	if now := s.Clients[client.Name]; client.OwnKeys && now.Slot == client.Slot { // it may have created keys since it was admitted
+		client.Own = now.Own
+	}
+
 	v := &clientView{objectIndex: st, node: o.h.Name(), client: client, state: s, slot: slot, reports: entries.In(s, slot, o.h.Now())}
 	v.refused = o.refusals()
 	v.shadowedKeys = sync.OnceValue(v.findShadowedKeys)
@@ -44,6 +48,7 @@ func (o *Objects) newClientView(s *state.State, client model.Client, st *objectI
 func (v *clientView) unchangedIn(s *state.State, c model.Client) bool {
 	was := v.state
 	return c.Slot == v.client.Slot && slices.Equal(c.Keys, v.client.Keys) && slices.Equal(c.Uses, v.client.Uses) && slices.Equal(c.Rights, v.client.Rights) &&
+		c.OwnKeys == v.client.OwnKeys && cow.Same(c.Own, v.client.Own) &&
 		cow.Same(s.Keys[c.Slot], was.Keys[c.Slot]) && cow.Same(s.Slots, was.Slots) && cow.Same(s.Trust, was.Trust) && cow.Same(s.Unmet, was.Unmet) &&
 		cow.Same(s.Destroyed, was.Destroyed) && cow.Same(s.Escrow.Masters, was.Escrow.Masters) && cow.Same(s.Accepted, was.Accepted) &&
 		cow.Same(s.Apps, was.Apps) && cow.Same(s.AttributeRecords, was.AttributeRecords)

@@ -22,11 +22,15 @@ import (
 type NewClient struct {
 	Name        string   `json:"name"`                  // 1 to 63 lowercase letters, digits and hyphens; required
 	Slot        string   `json:"slot"`                  // the label of the slot with its keys; required
-	Keys        []string `json:"keys"`                  // labels, IDs or fingerprints of the keys that it may use; all by default
+	Keys        []string `json:"keys"`                  // labels, IDs or fingerprints of the keys that it may use
 	Uses        []string `json:"uses"`                  // what those keys may be for: "ca", "ocsp" or "other"; only "other" by default
 	Days        int      `json:"days"`                  // how long it is valid: up to 1825 days, 365 by default, and no longer than its certificate
 	PerMinute   int      `json:"per_minute"`            // requests per minute that each node accepts: up to 1000000, 600 by default, or 600000 with PKCS11
 	Certificate []byte   `json:"certificate,omitempty"` // a file with its TLS client certificate; without one it gets a client secret
+
+	// AllKeys gives it each key of the slot with one of its uses, also later ones. Without keys and without this, it needs the right to
+	// create keys, and may use only those that it has created.
+	AllKeys bool `json:"all_keys,omitempty"`
 
 	Closed bool `json:"closed,omitempty"` // it cannot use keys until it is opened
 
@@ -84,6 +88,11 @@ func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (
 	n.PKCS11 = n.PKCS11 || n.Replicas || n.OnNodes
 	c := model.Client{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
 		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys, Replicas: n.Replicas, Record: n.Record, OnNodes: n.OnNodes, Owner: n.Owner}
+	c.OwnKeys = len(n.Keys) == 0 && !n.AllKeys
+	if err := s.checkChoiceOfKeys(c, n.AllKeys); err != nil {
+		return Added{}, err
+	}
+
 	if len(c.Uses) == 0 && n.UsesOfKeys {
 		if c.Uses, err = s.purposes(c.Slot, c.Keys); err != nil {
 			return Added{}, err
@@ -197,6 +206,18 @@ func (s *Signing) wholeFingerprints(slot string, names []string) []string {
 	return names
 }
 
+// checkChoiceOfKeys refuses a client that is to get its keys in two ways, or that would never get one.
+func (s *Signing) checkChoiceOfKeys(c model.Client, all bool) error {
+	_, slotExists := s.h.State().Slots[c.Slot] // otherwise the cluster gives the better reason
+	switch {
+	case (all && c.OwnKeys) || (len(c.Keys) > 0 && (all || c.OwnKeys)):
+		return model.About("keys", acts.Refuse("choose only one of named keys, all keys, and the keys that the client creates"))
+	case c.OwnKeys && len(c.Own) == 0 && !c.May(model.RightCreate) && slotExists:
+		return model.About("keys", acts.Refuse("the client creates no keys, so name those that it may use (--key), or give it all keys of the slot (--all-keys)"))
+	}
+	return nil
+}
+
 // checkKeys refuses names that no private key of a slot has.
 func (s *Signing) checkKeys(slot string, keys []string) error {
 	state := s.h.State()
@@ -211,7 +232,7 @@ func (s *Signing) checkKeys(slot string, keys []string) error {
 // purposes returns the purposes that the named keys are known to have.
 func (s *Signing) purposes(slot string, names []string) (uses []string, err error) {
 	if len(names) == 0 {
-		return nil, model.About("keys", acts.Refuse("a client of all keys cannot take their purposes: name keys, or name the purposes"))
+		return nil, model.About("keys", acts.Refuse("only named keys can give a client their purposes: name keys, or name the purposes"))
 	}
 	for _, k := range s.Keys(slot) {
 		if slices.ContainsFunc(names, k.HasName) && slices.Contains(model.KeyKinds(), k.Purpose) && !slices.Contains(uses, k.Purpose) {
@@ -224,12 +245,15 @@ func (s *Signing) purposes(slot string, names []string) (uses []string, err erro
 // A ClientChange holds changes to a client. Omitted fields stay as they are.
 type ClientChange struct {
 	Slot      string    `json:"slot,omitzero"`       // the label of the slot with its keys
-	Keys      *[]string `json:"keys,omitzero"`       // labels, IDs or fingerprints of the keys that it may use; an empty list allows all
+	Keys      *[]string `json:"keys,omitzero"`       // labels, IDs or fingerprints of the keys that it may use, instead of its present ones
 	Uses      []string  `json:"uses,omitzero"`       // what those keys may be for: "ca", "ocsp" or "other"
 	Days      int       `json:"days,omitzero"`       // how long it is valid from now: up to 1825 days; a client with a certificate cannot be extended
 	PerMinute int       `json:"per_minute,omitzero"` // requests per minute that each node accepts: up to 1000000
 	Rights    []string  `json:"rights,omitzero"`     // all that it may do; see NewClient
 	Version   *uint64   `json:"version,omitzero"`    // make the change only if the client still has this version
+
+	AllKeys bool `json:"all_keys,omitzero"` // give it each key of the slot with one of its uses, also later ones
+	OwnKeys bool `json:"own_keys,omitzero"` // limit it to the keys that it creates from now on
 
 	UsesOfKeys bool `json:"uses_of_keys,omitzero"` // without uses, allow the purposes that the client's named keys have now
 
@@ -251,8 +275,15 @@ func (s *Signing) Change(ctx context.Context, caller callers.Caller, name string
 		PerMinute: cmp.Or(change.PerMinute, old.PerMinute), Replaces: *cmp.Or(change.Version, &old.Version), NewKeys: *cmp.Or(change.NewKeys, &old.NewKeys)}
 	c.Record = *cmp.Or(change.Record, &old.Record)
 	c.Owner = *cmp.Or(change.Owner, &old.Owner)
-	if change.Keys != nil {
-		c.Keys = s.wholeFingerprints(c.Slot, *change.Keys)
+	c.OwnKeys = old.OwnKeys
+
+	choosesKeys := change.Keys != nil || change.AllKeys || change.OwnKeys
+	if choosesKeys {
+		c.Keys = s.wholeFingerprints(c.Slot, *cmp.Or(change.Keys, new([]string)))
+		c.OwnKeys = change.OwnKeys
+	}
+	if choosesKeys && len(c.Keys) == 0 && !change.AllKeys && !change.OwnKeys {
+		return model.About("keys", acts.Refuse("the list of keys is empty: name at least one, allow all keys (all_keys), or revoke the client"))
 	}
 
 	if change.Uses == nil && change.UsesOfKeys {
@@ -279,6 +310,12 @@ func (s *Signing) Change(ctx context.Context, caller callers.Caller, name string
 
 	if change.Days != 0 {
 		if c.Until, err = s.expiryAfter(change.Days); err != nil {
+			return err
+		}
+	}
+
+	if choosesKeys {
+		if err := s.checkChoiceOfKeys(c.AppliedTo(old), change.AllKeys); err != nil {
 			return err
 		}
 	}
@@ -329,7 +366,7 @@ func redact(c model.Client) model.Client {
 	return c
 }
 
-// Revoke revokes a client on all nodes.
+// Revoke revokes a client. A node refuses it once it has applied that.
 func (s *Signing) Revoke(ctx context.Context, caller callers.Caller, name string) error {
 	c, err := s.Client(name)
 	if err == nil {

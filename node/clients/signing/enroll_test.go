@@ -27,6 +27,7 @@ func (d *desk) add(t *testing.T, n NewClient) Added {
 	t.Helper()
 	n.Slot = "code"
 	n.PKCS11 = true
+	n.AllKeys = len(n.Keys) == 0
 	added, err := d.Add(t.Context(), nodetest.Console, n)
 	if err != nil {
 		t.Fatal(err)

@@ -116,7 +116,7 @@ func MayUse(state *state.State, c model.Client, key model.Held) error {
 
 // mayUse is MayUse for a key that the client has called by some name.
 func mayUse(state *state.State, c model.Client, key model.Held, name string) error {
-	if !hasKey(c, key) {
+	if !HasKey(c, key) {
 		return fail(403, "key_denied", "the client %s may not use the key %q", c.Name, acts.Clipped(name))
 	}
 	if !c.SeesType(key) {
@@ -214,7 +214,7 @@ func (s *Signing) Warnings(c model.Client) (list []string) {
 	}
 
 	all := s.names.of(s.h.State(), c.Slot)
-	if len(c.Keys) > 0 || len(all) == 0 {
+	if len(c.Keys) > 0 || len(all) == 0 || c.OwnKeys {
 		return list
 	}
 
@@ -240,7 +240,7 @@ func ClientsOf(s *state.State, slot, fingerprint string, now time.Time) (names [
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Clients)) {
 		c := s.Clients[name]
-		if c.Slot == slot && !c.InDoubt() && now.Before(c.Until) && hasKey(c, h) && c.SeesType(h) && !refusesSecret(s, c, h) &&
+		if c.Slot == slot && !c.InDoubt() && now.Before(c.Until) && HasKey(c, h) && c.SeesType(h) && !refusesSecret(s, c, h) &&
 			slices.Contains(c.Uses, s.KeyKind(slot, fingerprint)) {
 			names = append(names, name)
 		}
@@ -253,7 +253,5 @@ func ClientsLosing(s *state.State, slot, fingerprint, purpose string, now time.T
 	return slices.DeleteFunc(ClientsOf(s, slot, fingerprint, now), func(name string) bool { return slices.Contains(s.Clients[name].Uses, purpose) })
 }
 
-// hasKey reports whether the client's list of keys is empty or names h.
-func hasKey(c model.Client, h model.Held) bool {
-	return len(c.Keys) == 0 || slices.ContainsFunc(namesOf(h), func(name string) bool { return slices.Contains(c.Keys, name) })
-}
+// HasKey reports whether a client was given a key, or has created it. Its purpose may still keep the client from using it.
+func HasKey(c model.Client, h model.Held) bool { return c.HasKey(h.Fingerprint, namesOf(h)...) }

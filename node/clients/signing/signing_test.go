@@ -123,6 +123,7 @@ func (s *site) list(t *testing.T) {
 func (s *site) client(t *testing.T, n NewClient) Credential {
 	t.Helper()
 	n.Slot = "code"
+	n.AllKeys = len(n.Keys) == 0
 	added, err := s.Add(t.Context(), nodetest.Console, n)
 	if err != nil {
 		t.Fatal(err)
@@ -280,7 +281,7 @@ func TestRefused(t *testing.T) {
 	s.apply(t, nodetest.Console, &commands.SetSlotSettings{Slot: "code", Uses: []string{model.UseCA}, Accounts: model.AllAccounts})
 	_, err := s.Sign(t.Context(), all, good)
 	wants(t, "a slot for other keys", err, 403, "use_denied", `slot "code"`)
-	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "late", Slot: "code"}); err == nil {
+	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "late", Slot: "code", AllKeys: true}); err == nil {
 		t.Error("a client was registered for keys that the slot is not for")
 	}
 	if _, refused := s.Counts(); refused[Refused{"all", "no_key"}] != 1 || refused[Refused{"", "unknown_client"}] != 1 {
@@ -343,7 +344,7 @@ func TestApproved(t *testing.T) {
 	s.apply(t, nodetest.Console, &commands.SetPolicy{Act: "signing.add", Needs: 1, Role: model.Auditor})
 	anna := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "anna"})
 	good := digestOf("x", "p256", ECDSA, "sha256")
-	made, err := s.Add(t.Context(), anna, NewClient{Name: "build", Slot: "code"})
+	made, err := s.Add(t.Context(), anna, NewClient{Name: "build", Slot: "code", AllKeys: true})
 	asked, _ := errors.AsType[*model.Error](err)
 	if !errors.Is(err, model.NeedsApproval) || made.Token == "" || asked.Approval == "" {
 		t.Fatalf("%+v, %v", made, err)
@@ -422,10 +423,10 @@ func TestUsesOfKeys(t *testing.T) {
 		}
 	}
 
-	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "all", Slot: "code", UsesOfKeys: true}); model.FieldOf(err) != "keys" {
+	if _, err := s.Add(t.Context(), nodetest.Console, NewClient{Name: "all", Slot: "code", AllKeys: true, UsesOfKeys: true}); model.FieldOf(err) != "keys" {
 		t.Errorf("a new client of all keys: %v", err)
 	}
-	if err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{Keys: &[]string{}, UsesOfKeys: true}); model.FieldOf(err) != "keys" {
+	if err := s.Change(t.Context(), nodetest.Console, "derived", ClientChange{AllKeys: true, UsesOfKeys: true}); model.FieldOf(err) != "keys" {
 		t.Errorf("a change to all keys: %v", err)
 	}
 

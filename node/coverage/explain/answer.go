@@ -215,6 +215,7 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 		case g.Way == access.Code && m.State.Slots[g.Slot].Seats[g.Node].Adopted:
 			p.who = "The people who brought the token on %s"
 			p.how = "May still have its SO PIN or an open session, although the node has replaced the authentication code."
+		case g.Way == access.FormerApp:
 		case g.Node != "":
 			p.how += w.takes(g) + m.tokenNote(g)
 		case g.Way == access.Custodians:

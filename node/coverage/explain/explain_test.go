@@ -440,7 +440,7 @@ func TestKeepsCodes(t *testing.T) {
 		want   string
 	}{
 		{func(a *model.App) { *a = model.App{} }, "for slots ca and tls,"},
-		{func(a *model.App) { a.Slots = []string{"tls"} }, "keyferry slots rotate-code ca"},
+		{func(a *model.App) { a.Slots = []string{"tls"} }, "for slot ca,"},
 		{func(a *model.App) { a.Nodes = []string{"node1"} }, "for slots ca and tls,"},
 		{func(a *model.App) { a.Delivery.Kind = model.DeliverNone }, "for slots ca and tls,"},
 		{func(a *model.App) { a.Delivery.Manual = false }, "for slots ca and tls,"},

@@ -91,7 +91,7 @@ func TakesOver(before, after model.Slot) string {
 	return text
 }
 
-// KeepsCodes says which codes an application still knows after a change has taken them from it; empty if it loses none. after is
+// KeepsCodes says what becomes of the codes that a change takes from an application; empty if it loses none. after is
 // empty for an application that is removed.
 func KeepsCodes(before, after model.App) string {
 	fewerNodes := len(after.Nodes) > 0 && (len(before.Nodes) == 0 || slices.ContainsFunc(before.Nodes, func(node string) bool { return !after.On(node) }))
@@ -102,13 +102,11 @@ func KeepsCodes(before, after model.App) string {
 	}
 
 	which := "slots " + text.And(slots)
-	label := "SLOT"
 	if len(slots) == 1 {
 		which = "slot " + slots[0]
-		label = slots[0]
 	}
-	return fmt.Sprintf("Application %s keeps any authentication code that it got for %s, and can use the keys until the code is replaced. "+
-		"Do that on each node where it ran: replace a generated code (keyferry slots rotate-code %s), or change a code that people have.", before.Name, which, label)
+	return fmt.Sprintf("The nodes replace each generated authentication code that application %s has got for %s, "+
+		"and restart the other applications that get it. It keeps any code that people have, until they change it.", before.Name, which)
 }
 
 // AllNeeded is the warning for a slot whose threshold equals the number of its custodians.

@@ -99,6 +99,12 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 	case access.AppManual:
 		return phrase{who: "As application: %s", noun: "application",
 			how: "Gets the authentication code on " + nodes(g.Members) + ", even one that people enter, and can " + use + " with it."}, name
+	case access.FormerApp:
+		if g.Name == model.UnnamedApp {
+			name = []string{"one that was removed before the upgrade"}
+		}
+		return phrase{who: "As former application: %s", noun: "application",
+			how: "Knows the authentication code on " + g.Node + ", and can " + use + " with it until the code is changed."}, name
 	case access.Client:
 		return describeClientWithRecord(g)
 	case access.RecoveryCode:

@@ -39,24 +39,32 @@ func (k *Keys) markIntended(label string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for fp, in := range k.intended {
-		if h, has := listed.Lookup(fp); has && keyforms.Stricter(h.Use, in.kind) == h.Use {
+		if h, has := listed.Lookup(fp); has && !h.Guessed && keyforms.Stricter(h.Use, in.kind) == h.Use {
 			in.reported[label] = true
 		}
 	}
 }
 
 // withPurpose returns a key with the purpose to report: that of its certificates or, if they do not decide it, that from Intend.
+// Without either, the cluster keeps the purpose that it knows, or guesses one.
 func (k *Keys) withPurpose(s *state.State, label string, h model.Held, undecided bool) model.Held {
 	if h.Class != model.PrivateKey {
 		return h
 	}
 
 	certified := h.Certificates > 0 && (!undecided || h.Use != "")
+	intended := ""
 	if !certified {
-		h.Use = keyforms.Stricter("", k.intendedFor(label, h.Fingerprint))
+		intended = k.intendedFor(label, h.Fingerprint)
+		h.Use = keyforms.Stricter("", intended)
 	}
+
+	carried := ""
 	if !s.Keys[label][k.h.Name()].List().Has(h.Fingerprint) && k.Carried != nil && s.LastKnown(label, "", h.Fingerprint).Fingerprint == "" {
-		h.Use = keyforms.Stricter(h.Use, k.Carried(label, h.Fingerprint))
+		carried = k.Carried(label, h.Fingerprint)
+		h.Use = keyforms.Stricter(h.Use, carried)
 	}
+
+	h.Guessed = !certified && intended == "" && carried == ""
 	return h
 }

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
@@ -118,9 +120,56 @@ func (a *Apps) Put(ctx context.Context, caller callers.Caller, app model.App, re
 	return a.h.Apply(ctx, &commands.PutApp{App: app, Replaces: replaces}, caller)
 }
 
+// Completed returns app with the stored settings in place of those that it leaves out.
+func (a *Apps) Completed(app model.App) model.App {
+	old := a.h.State().Apps[app.Name]
+	if app.Slots == nil {
+		app.Slots = old.Slots
+	}
+	if app.Nodes == nil {
+		app.Nodes = old.Nodes
+	}
+	if app.After == nil {
+		app.After = old.After
+	}
+
+	app.Restart = cmp.Or(app.Restart, old.Restart, model.Restart{Kind: model.RestartNone})
+	app.Delivery = cmp.Or(app.Delivery, old.Delivery)
+	return app
+}
+
 // Remove forgets an application. The program itself is not touched.
 func (a *Apps) Remove(ctx context.Context, caller callers.Caller, name string) error {
 	return a.h.Apply(ctx, &commands.RemoveApp{Name: name}, caller)
+}
+
+// newCodesWithin is how long AwaitNewCodes waits for the nodes.
+const newCodesWithin = 10 * time.Second
+
+// AwaitNewCodes waits until the nodes have replaced the generated codes that an application has lost, and returns the codes of these slots
+// that it still knows.
+func (a *Apps) AwaitNewCodes(ctx context.Context, name string, slots []string) []state.FormerApp {
+	ctx, cancel := context.WithTimeout(ctx, newCodesWithin)
+	defer cancel()
+
+	for {
+		s, changed := a.h.Cluster.Watch()
+		known := []state.FormerApp{}
+		for _, label := range slots {
+			known = append(known, s.FormerApps(label)...)
+		}
+
+		known = slices.DeleteFunc(known, func(f state.FormerApp) bool { return f.Name != name })
+		if !slices.ContainsFunc(known, func(f state.FormerApp) bool { return f.Generated }) {
+			return known
+		}
+
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return known
+		}
+	}
 }
 
 // List returns the applications, by name.

@@ -10,7 +10,6 @@ import (
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
-	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/keyferry/keyferry/node/slots/apps"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -197,9 +196,6 @@ func putApplication(c *base.Call, a model.App, old *model.App, f *base.Form, rep
 	if f.OK() {
 		err := c.Member.Apps.Put(c.Request().Context(), c.Caller(), a, replaces)
 		if err == nil {
-			if old != nil {
-				warnOfCodes(c, *old, a)
-			}
 			if !a.On(c.Member.Name()) && a.Restart.Kind != model.RestartNone { // otherwise the next page checks it
 				c.Warn("The restart method has not been checked, because the application does not run on " + c.Member.Name() + ". To check it, open a node in the table.")
 			}
@@ -218,13 +214,6 @@ func putApplication(c *base.Call, a model.App, old *model.App, f *base.Form, rep
 		}
 	}
 	return showApplicationForm(c, old, f)
-}
-
-// warnOfCodes says which authentication codes an application keeps although it no longer gets them.
-func warnOfCodes(c *base.Call, before, after model.App) {
-	if text := explain.KeepsCodes(before, after); text != "" {
-		c.Warn(text)
-	}
 }
 
 // RemoveApplicationDialog asks whether to remove an application.
@@ -246,7 +235,9 @@ func removeApplication(c *base.Call, a model.App) error {
 		if err := c.Member.Apps.Remove(c.Request().Context(), c.Caller(), a.Name); err != nil {
 			return err
 		}
-		warnOfCodes(c, a, model.App{})
+		if known := c.Member.Apps.AwaitNewCodes(c.Request().Context(), a.Name, a.Slots); len(known) > 0 {
+			c.Warn(words.Sentence(words.StillKnown(known)))
+		}
 		return c.Done(base.ProgramsPath, fmt.Sprintf("Application %s has been removed. The program itself was not changed.", a.Name))
 	})
 }

@@ -287,8 +287,14 @@ func revokeClientPage(c *base.Call, client model.Client) error {
 func revokeSigningClient(c *base.Call) error {
 	f := c.ReadForm("revoke")
 	name := f.Text("name")
-	if err := c.Member.Signing.Revoke(c.Request().Context(), c.Caller(), name); err != nil {
+	unconfirmed, err := c.Member.RevokeClient(c.Request().Context(), c.Caller(), name)
+	if err != nil {
 		return c.ShowAgain(f, "", err, showPrograms)
+	}
+
+	if len(unconfirmed) > 0 {
+		c.Warn(fmt.Sprintf("The client %s has been revoked, but %s.", name, words.Unconfirmed(unconfirmed)))
+		return c.SeeOther(base.ProgramsPath)
 	}
 	return c.Done(base.ProgramsPath, fmt.Sprintf("The client %s has been revoked on all nodes.", name))
 }

@@ -62,6 +62,7 @@ func clientKindOf(value string) clientKind {
 const (
 	TheseKeys = "keys"
 	AllKeys   = "all"
+	OwnKeys   = "own"
 )
 
 // A clientSlot is a slot with the keys that can be selected in it.
@@ -175,8 +176,11 @@ func newClientPage(c *base.Call) error {
 func ClientValues(c model.Client) *base.Form {
 	f := base.NewForm("client", map[string]string{"slot": c.Slot, "per_minute": strconv.Itoa(c.PerMinute), "version": base.VersionText(c.Version),
 		"new_keys": c.NewKeys, "which": TheseKeys, "keep_uses": "yes", "owner": c.Owner})
-	if len(c.Keys) == 0 {
+	if c.AllKeys() {
 		f.Values.Set("which", AllKeys)
+	}
+	if c.OwnKeys {
+		f.Values.Set("which", OwnKeys)
 	}
 	if c.Record {
 		f.Values.Set("record", "yes")
@@ -206,8 +210,9 @@ func readClient(f *base.Form) signing.NewClient {
 	}
 
 	switch f.Text("which") { // the fields of the other answer are hidden, and may still be filled in
-	case AllKeys:
+	case AllKeys, OwnKeys:
 		n.Keys = nil
+		n.AllKeys = f.Text("which") == AllKeys
 		if len(n.Uses) == 0 {
 			f.Fail("uses", "Select at least one purpose.")
 		}
@@ -217,8 +222,8 @@ func readClient(f *base.Form) signing.NewClient {
 			f.Fail("slot", "Select at least one key, or choose all keys for some purposes.")
 		}
 	default: // no answer is selected
-		if len(n.Uses)+len(n.Keys) == 0 {
-			f.Fail("which", "Select keys, or the purposes for which all keys of the slot may be used.")
+		if len(n.Keys) == 0 {
+			f.Fail("which", "Choose which keys it may use.")
 		}
 	}
 
@@ -309,11 +314,6 @@ func changeSigningClient(c *base.Call) error {
 
 	show := func(c *base.Call, f *base.Form) error { return showClientForm(c, &client, f) }
 	n := readClient(f)
-	// Without named keys, a client may use all keys with its purposes. Removing the last key must not widen its access unless the form says
-	// so.
-	if f.OK() && len(client.Keys) > 0 && len(n.Keys) == 0 && f.Text("which")+f.Text("all_keys") == "" {
-		f.Fail("which", "Choose whether the client may use all keys with these purposes. To end its access, revoke it.")
-	}
 	if f.Text("which") == TheseKeys && f.Text("keep_uses") != "" {
 		n.Uses = client.Uses
 	}
@@ -321,8 +321,9 @@ func changeSigningClient(c *base.Call) error {
 		return show(c, f)
 	}
 
-	err = c.Member.Signing.Change(c.Request().Context(), c.Caller(), client.Name,
+	unconfirmed, err := c.Member.ChangeClient(c.Request().Context(), c.Caller(), client.Name,
 		signing.ClientChange{Slot: n.Slot, Keys: &n.Keys, Uses: n.Uses, UsesOfKeys: n.UsesOfKeys, Rights: n.Rights, Days: n.Days,
+			AllKeys: n.AllKeys, OwnKeys: f.Text("which") == OwnKeys,
 			PerMinute: n.PerMinute, NewKeys: &n.NewKeys, Record: readRecord(f), Owner: new(f.Text("owner")), Version: version})
 	switch {
 	case f.Outdated(err):
@@ -333,6 +334,11 @@ func changeSigningClient(c *base.Call) error {
 		return show(c, f)
 	case err != nil:
 		return c.ShowAgain(f, model.FieldOf(err), err, show)
+	}
+
+	if len(unconfirmed) > 0 {
+		c.Warn(fmt.Sprintf("The client %s has been saved, but %s.", client.Name, words.Unconfirmed(unconfirmed)))
+		return c.SeeOther(paths.SigningClient(client.Name))
 	}
 
 	saved := fmt.Sprintf("The client %s has been saved. ", client.Name)

@@ -38,7 +38,7 @@ func showConnect(c *base.Call, f *base.Form) error {
 
 // addOnNodes handles the form of that page. The node decides everything that the form does not ask for.
 func addOnNodes(c *base.Call, f *base.Form) error {
-	n := signing.NewClient{Name: f.Text("name"), Slot: f.Text("slot"), Owner: f.Text("owner"), OnNodes: true}
+	n := signing.NewClient{Name: f.Text("name"), Slot: f.Text("slot"), Owner: f.Text("owner"), OnNodes: true, AllKeys: f.Has("which", AllKeys)}
 	if n.Slot == "" {
 		f.Fail("slot", "Select a slot.")
 		return showConnect(c, f)

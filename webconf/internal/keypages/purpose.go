@@ -24,7 +24,7 @@ func otherPurposes(s *state.State, slot, class, fingerprint string) (list []base
 		if losing := signing.ClientsLosing(s, slot, fingerprint, c.Value, time.Now()); len(losing) > 0 {
 			c.Words += " (no longer usable by " + words.And(losing) + ")"
 		}
-		if !c.Chosen {
+		if !c.Chosen || s.PurposeGuessed(slot, fingerprint) { // a person can confirm a guess
 			list = append(list, c)
 		}
 	}

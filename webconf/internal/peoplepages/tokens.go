@@ -104,7 +104,7 @@ func createToken(c *base.Call) error {
 	}
 
 	req := authn.TokenRequest{Name: f.Text("name"), Roles: rolesOf(f)}
-	if len(req.Roles) == 0 { // an empty list would mean all roles
+	if len(req.Roles) == 0 {
 		f.Fail("roles", "Select at least one role.")
 	} else {
 		checkSlotsHaveRoles(f, nil)
@@ -158,5 +158,10 @@ func revokeToken(c *base.Call, account, back string) error {
 	if err != nil {
 		return err
 	}
-	return c.Done(back, "The API token "+token.Name+" has been revoked. An offline node learns of it when it is back.")
+
+	if unconfirmed := c.Member.NodesBehind(c.Request().Context(), c.Member.State().Index); len(unconfirmed) > 0 {
+		c.Warn("The API token " + token.Name + " has been revoked, but " + words.TokenUnconfirmed(unconfirmed) + ".")
+		return c.SeeOther(back)
+	}
+	return c.Done(back, "The API token "+token.Name+" has been revoked.")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -22,10 +23,13 @@ var levelWords = map[int]string{
 
 func levelWord(level int) string { return levelWords[level] }
 
-// LevelNodes returns the nodes whose tokens have a selectable security level.
+// LevelNodes returns the nodes whose tokens have a selectable security level. For a software token, that is its consent.
 func (v slotData) LevelNodes() []base.Choice {
-	return base.Choices(slices.DeleteFunc(slices.Sorted(maps.Keys(v.Slot.Seats)), func(node string) bool { return v.Seat(node).Software }))
+	return base.Choices(slices.Sorted(maps.Keys(v.Slot.Seats)))
 }
+
+// Consent says whether the software token of a node gets keys from HSMs.
+func (v slotData) Consent(node string) string { return words.Consent(v.Slot.Seats, node) }
 
 // ThroughSoftware returns the nodes whose backups of the slot pass through software despite its level.
 func (v slotData) ThroughSoftware() []string { return coverage.ThroughSoftware(v.Slot) }

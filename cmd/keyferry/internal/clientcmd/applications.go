@@ -1,7 +1,6 @@
 package clientcmd
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
-	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/spf13/cobra"
 )
 
@@ -61,21 +59,4 @@ func lastRuns(app model.App) string {
 		runs = append(runs, fmt.Sprintf("%s %s %s", n, map[bool]string{true: "ok", false: "failed"}[r.OK], base.Ago(r.Time)))
 	}
 	return base.OrDash(strings.Join(runs, "; "))
-}
-
-// changeApp sends the change of an application, and says which codes it keeps although it no longer gets them.
-func changeApp[Q, A any](ctx context.Context, a *base.App, op api.Op[Q, A], q Q, name string, after model.App) error {
-	list, err := api.ListApplications.Call(ctx, a.Client(), api.Page{})
-	if err != nil {
-		return err
-	}
-	done, err := op.Call(ctx, a.Client(), q)
-	if err != nil {
-		return err
-	}
-	a.Result = done
-	if i := slices.IndexFunc(list, func(app model.App) bool { return app.Name == name }); i >= 0 {
-		a.Note(explain.KeepsCodes(list[i], after))
-	}
-	return nil
 }

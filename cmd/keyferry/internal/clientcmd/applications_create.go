@@ -1,6 +1,8 @@
 package clientcmd
 
 import (
+	"slices"
+
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
@@ -15,8 +17,9 @@ func appAdd(a *base.App) *cobra.Command {
 		Use:     "create NAME --slot SLOT [--command FILE | --unit UNIT | --kubernetes WORKLOAD | --webhook NAME]",
 		Aliases: []string{"add"},
 		Short:   "Add an application, or change one",
-		Long: `Add an application, or change one. When you change one, give all settings: those that you leave
-out get their defaults.
+		Long: `Add an application, or change one. A change keeps each setting that you leave out. To take one away,
+give it an empty value, as in --unit '' or --node ''. If the application loses a slot, the nodes
+replace the generated codes that it has got.
 
 How the application is restarted (restart_dir and restart_units are settings of each node):
   --command     a file in restart_dir, which only root can change
@@ -43,9 +46,14 @@ closes manual and shared slots.`,
 				}
 			}
 
-			q := api.PutApplicationRequest{ApplicationRef: appRef(args), App: app, OnlyNew: base.OnlyIfNew(c)}
 			return a.Ensure(c, func() (*base.Existing, error) { return existingApplication(c.Context(), a, app) }, func() error {
-				return a.Say(changeApp(c.Context(), a, api.PutApplication, q, app.Name, app), "The application "+app.Name+" is saved.")
+				q, err := applicationRequest(c, a, app)
+				if err != nil {
+					return err
+				}
+
+				a.Result, err = api.PutApplication.Call(c.Context(), a.Client(), q)
+				return a.Say(err, "The application "+app.Name+" is saved.")
 			})
 		},
 	}
@@ -65,7 +73,59 @@ closes manual and shared slots.`,
 	f.StringVar(&app.Delivery.Mode, "mode", "", "`mode` of the files of --codes file: 0400 (default) or 0440")
 	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of stored, manual and shared slots, while they are active")
 	base.SetChoices(c, "codes", model.DeliverNone, model.DeliverFile, model.DeliverStdin)
-	c.MarkFlagRequired("slot")
 	c.MarkFlagsMutuallyExclusive("command", "unit", "kubernetes", "webhook")
 	return base.AddIfNotExistsFlag(c)
+}
+
+// applicationRequest returns a request with those settings of app whose flags were given. The node keeps the others.
+func applicationRequest(c *cobra.Command, a *base.App, app model.App) (api.PutApplicationRequest, error) {
+	q := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: app.Name}, App: app, OnlyNew: base.OnlyIfNew(c)}
+	list, err := api.ListApplications.Call(c.Context(), a.Client(), api.Page{})
+	if err != nil {
+		return q, err
+	}
+
+	given := c.Flags().Changed
+	if given("after") {
+		q.After = new(append([]string{}, app.After...))
+	}
+	if given("node") {
+		q.Nodes = append([]string{}, app.Nodes...)
+	}
+	if !slices.ContainsFunc([]string{"command", "unit", "kubernetes", "webhook"}, given) {
+		q.Restart = model.Restart{}
+	}
+
+	i := slices.IndexFunc(list, func(old model.App) bool { return old.Name == app.Name })
+	switch {
+	case i >= 0:
+		q.Delivery = changedDelivery(list[i].Delivery, app.Delivery, given)
+	case !given("slot"):
+		return q, base.UsageError("--slot is missing")
+	}
+	return q, nil
+}
+
+// changedDelivery returns wanted, with the old settings for the flags that were not given, as far as they fit its kind.
+func changedDelivery(old, wanted model.Delivery, given func(flag string) bool) model.Delivery {
+	if !given("codes") {
+		wanted.Kind = old.Kind
+	}
+	if !given("manual-codes") && wanted.Delivers() {
+		wanted.Manual = old.Manual
+	}
+	if wanted.Kind != model.DeliverFile {
+		return wanted
+	}
+
+	if !given("owner") {
+		wanted.Owner = old.Owner
+	}
+	if !given("group") {
+		wanted.Group = old.Group
+	}
+	if !given("mode") {
+		wanted.Mode = old.Mode
+	}
+	return wanted
 }

@@ -15,10 +15,10 @@ import (
 func signingChange(a *base.App) *cobra.Command {
 	var q api.ChangeSigningClientRequest
 	var keys []string
-	var all, record bool
+	var record bool
 	var newKeys, owner string
 	c := &cobra.Command{
-		Use:   "change CLIENT [--slot SLOT] [--key KEY | --all-keys] [--purpose other|ocsp|ca] [--rights RIGHTS] [--days DAYS]",
+		Use:   "change CLIENT [--slot SLOT] [--key KEY | --all-keys | --own-keys] [--purpose other|ocsp|ca] [--rights RIGHTS] [--days DAYS]",
 		Short: "Change the slot, keys, rights or limits of a client",
 		Long: `Change what a client may do. Its client secret or certificate stays, and so does each setting that
 you leave out. --key, --purpose and --rights replace the whole list, so also name what the client
@@ -26,8 +26,8 @@ should keep. A change that allows more needs the same approvals as creating a cl
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q.Name = args[0]
-			if all || len(keys) > 0 {
-				q.Keys = new(append([]string{}, keys...)) // nil would keep the current keys
+			if len(keys) > 0 {
+				q.Keys = &keys
 			}
 			if c.Flags().Changed("record") {
 				q.Record = &record
@@ -49,7 +49,7 @@ should keep. A change that allows more needs the same approvals as creating a cl
 			if len(now.Unconfirmed) == 0 {
 				return nil
 			}
-			return a.Found(c, "the record is not confirmed by %s. A node that is cut off serves the client without a record until it reaches the others",
+			return a.Found(c, "the change is not confirmed by %s. A node that is cut off serves the client as before until it reaches the others",
 				words.And(now.Unconfirmed))
 		},
 	}
@@ -57,7 +57,8 @@ should keep. A change that allows more needs the same approvals as creating a cl
 	f := c.Flags()
 	f.StringVar(&q.Slot, "slot", "", "`label` of the slot")
 	f.StringArrayVar(&keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for all that the client may use")
-	f.BoolVar(&all, "all-keys", false, "allow all keys of the slot")
+	f.BoolVar(&q.AllKeys, "all-keys", false, allKeysUsage)
+	f.BoolVar(&q.OwnKeys, "own-keys", false, "limit it to the keys that it creates from now on")
 	f.StringSliceVar(&q.Uses, "purpose", nil, "`purposes` of keys that it may use: ca, ocsp or other")
 	f.StringSliceVar(&q.Rights, "rights", nil, "all "+rightsUsage)
 	f.IntVar(&q.Days, "days", 0, "how many `days` it is valid from now")
@@ -65,16 +66,16 @@ should keep. A change that allows more needs the same approvals as creating a cl
 	f.BoolVar(&record, "record", false, recordUsage+"; --record=false switches this off")
 	f.StringVar(&newKeys, "new-keys", "", newKeysUsage)
 	f.StringVar(&owner, "owner", "", ownerUsage)
-	c.MarkFlagsMutuallyExclusive("key", "all-keys")
+	c.MarkFlagsMutuallyExclusive("key", "all-keys", "own-keys")
 	usesOfKeysFlag(c, &q.UsesOfKeys)
-	c.MarkFlagsOneRequired("slot", "key", "all-keys", "purpose", "purposes-of-keys", "rights", "days", "per-minute", "new-keys", "record", "owner")
-	return base.AddCheckFlag(c, "a node has not confirmed that it applies --record")
+	c.MarkFlagsOneRequired("slot", "key", "all-keys", "own-keys", "purpose", "purposes-of-keys", "rights", "days", "per-minute", "new-keys", "record", "owner")
+	return base.AddCheckFlag(c, "a node has not confirmed a change that takes something away, or --record")
 }
 
 func changedRows(now api.ChangeSigningClientResponse, row func(...any)) {
 	row("Client", now.Name)
 	row("Slot", now.Slot)
-	row("Keys", cmp.Or(strings.Join(now.Keys, ","), "all"))
+	row("Keys", words.ClientKeys(now.Client))
 	row("Purposes", strings.Join(now.Uses, ","))
 	row("Rights", strings.Join(now.Granted(), ","))
 	if now.May(model.RightCreate) {

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -25,14 +26,10 @@ It runs on the nodes or on another machine, and needs no authentication code.`,
 			row("CLIENT", "SLOT", "KEYS", "PURPOSES", "LOGIN", "VALID UNTIL", "SIGNATURES", "LAST", "RIGHTS", "NODES", "",
 				base.IfEmpty("No clients were found."))
 			for _, c := range list {
-				keys := "all"
 				by := "secret"
 				all := c.Total()
 				last := "-"
 				nodes := c.Reached()
-				if len(c.Keys) > 0 {
-					keys = strings.Join(c.Keys, ",")
-				}
 
 				switch {
 				case c.OnNodes:
@@ -49,7 +46,7 @@ It runs on the nodes or on another machine, and needs no authentication code.`,
 				if !c.LastUse.IsZero() {
 					last = base.Ago(c.LastUse)
 				}
-				row(c.Name, c.Slot, keys, strings.Join(c.Uses, ","), by, c.Until.Local().Format(time.DateOnly), all.Count, last,
+				row(c.Name, c.Slot, words.ClientKeys(c.Client), strings.Join(c.Uses, ","), by, c.Until.Local().Format(time.DateOnly), all.Count, last,
 					strings.Join(c.Granted(), ","), cmp.Or(strings.Join(nodes, ","), "-"), clientNote(c))
 			}
 		}),

@@ -10,18 +10,23 @@ import (
 	"github.com/spf13/cobra"
 )
 
+const allKeysUsage = "allow each key of the slot that has one of its purposes, also later ones"
+
 func signingAdd(a *base.App) *cobra.Command {
 	var n signing.NewClient
 	var file string
 	c := &cobra.Command{
-		Use:     "create NAME --slot SLOT [--key KEY] [--purpose other|ocsp|ca] [--on-nodes | --pkcs11 | --replicas | --certificate FILE] [--rights RIGHTS]",
+		Use:     "create NAME --slot SLOT [--key KEY | --all-keys] [--purpose other|ocsp|ca] [--on-nodes | --pkcs11 | --replicas | --certificate FILE] [--rights RIGHTS]",
 		Aliases: []string{"add"},
 		Short:   "Let a program use keys of a slot; prints its PIN, enrollment code or client secret once",
 		Long: `Let a program use keys of a slot. Its PIN, enrollment code or client secret is printed only once.
 
+Name its keys with --key, or give it --all-keys. A program that may create keys needs neither: it
+can then use only the keys that it has created.
+
 With --on-nodes, the program runs on the nodes of the slot, also on later ones, and loads Keyferry's
-PKCS#11 module. By default it may use all keys of the slot for five years, create and rename keys,
-and store certificates. Each key that it creates is copied and backed up like all keys of the slot.
+PKCS#11 module. By default it is valid for five years, and may create and rename keys, and
+store certificates. Each key that it creates is copied and backed up like all keys of the slot.
 
 With --pkcs11, the program runs on another machine, for which you get an enrollment code. With
 neither, it uses the HTTPS API, with the certificate in --certificate or else with a client secret.
@@ -57,7 +62,8 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 
 	f := c.Flags()
 	f.StringVar(&n.Slot, "slot", "", "`label` of the slot")
-	f.StringArrayVar(&n.Keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for several (default: all keys)")
+	f.StringArrayVar(&n.Keys, "key", nil, "label, ID or fingerprint of a `key`; repeat it for several")
+	f.BoolVar(&n.AllKeys, "all-keys", false, allKeysUsage)
 	f.StringSliceVar(&n.Uses, "purpose", []string{model.UseOther}, "`purposes` of keys that it may use: ca, ocsp or other; with --on-nodes, all by default")
 	f.StringVar(&file, "certificate", "", "`file` with the client certificate of the program, instead of a client secret")
 	f.IntVar(&n.Days, "days", 0, "how many `days` it is valid (default: a year, but not longer than the certificate)")
@@ -72,6 +78,7 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 	f.StringVar(&n.NewKeys, "new-keys", strictest, newKeysUsage)
 	f.BoolVar(&n.Closed, "closed", false, "create the client closed, so that it cannot use keys until it is opened")
 	c.MarkFlagRequired("slot")
+	c.MarkFlagsMutuallyExclusive("key", "all-keys")
 	c.MarkFlagsMutuallyExclusive("pkcs11", "certificate")
 	c.MarkFlagsMutuallyExclusive("replicas", "certificate")
 	c.MarkFlagsMutuallyExclusive("on-nodes", "certificate")

@@ -34,6 +34,7 @@ func existingClient(a *base.App, c *cobra.Command, n signing.NewClient) (*base.E
 	e := &base.Existing{What: fmt.Sprintf("the client %q", n.Name), Value: has}
 	base.Compare(e, "--slot", has.Slot, n.Slot)
 	base.CompareSets(e, "--key", has.Keys, wholeFingerprints(n.Keys, has.Keys))
+	base.Compare(e, "--all-keys", has.AllKeys(), n.AllKeys)
 	base.Compare(e, "--pkcs11", has.PKCS11, pkcs11)
 	base.Compare(e, "--replicas", has.Replicas, n.Replicas)
 	base.Compare(e, "--record", has.Record, n.Record)

@@ -23,6 +23,9 @@ func showCredential(a *base.App, made api.AddSigningClientResponse, err error) e
 		if made.Closed && !made.InDoubt() {
 			row("State", "closed")
 		}
+		if made.OwnKeys {
+			row("Keys", "only those that it creates")
+		}
 		if made.Token != "" {
 			row("Client secret", made.Token)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -22,7 +23,7 @@ func signingShow(a *base.App) *cobra.Command {
 			row("Client", c.Name)
 			showState(c.ClientStatus, row)
 			row("Slot", c.Slot)
-			row("Keys", cmp.Or(strings.Join(c.Keys, ","), "all"))
+			row("Keys", words.ClientKeys(c.Client))
 			row("Purposes", strings.Join(c.Uses, ","))
 			row("Rights", strings.Join(c.Granted(), ","))
 			if c.May(model.RightCreate) {

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -56,7 +57,7 @@ func tokenCreate(a *base.App) *cobra.Command {
 	var roles []string
 	var file string
 	c := &cobra.Command{
-		Use:   "create NAME --account ACCOUNT [--role ROLE] [--file FILE]",
+		Use:   "create NAME --account ACCOUNT --role ROLE [--file FILE]",
 		Short: "Log in to an account and create an API token; prints its secret once",
 		Long: `Create an API token. This works only on a node. It asks for the account's password and, if the
 account has an authenticator app, an authenticator code. To log in with a passkey or certificate, use WebConf.
@@ -84,10 +85,11 @@ request is approved.`,
 
 	f := c.Flags()
 	f.StringVar(&q.Account, "account", "", "`name` of the account that the API token acts for")
-	f.StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated (default: all roles of the account)")
+	f.StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
 	f.IntVar(&q.Days, "days", authn.DefaultTokenDays, "how many `days` it is valid")
 	f.StringVar(&file, "file", "", "write the secret to this `file`, which must not exist")
 	c.MarkFlagRequired("account")
+	c.MarkFlagRequired("role")
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
 		return existingToken(a, c, args[0], q.Account, roles)
 	})
@@ -202,13 +204,12 @@ func tokenShow(a *base.App) *cobra.Command {
 }
 
 func tokenRevoke(a *base.App) *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:     "remove API-TOKEN",
 		Aliases: []string{"revoke"},
 		Short:   "Revoke an API token on all nodes, and remove it",
-		Long: `Revoke an API token on all nodes. Give its ID, or its name if no other API token has that name. A node
-that is cut off from the majority accepts the API token until that node is back.`,
-		Args: cobra.ExactArgs(1),
+		Long:    `Revoke an API token on all nodes. Give its ID, or its name if no other API token has that name.`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			id, err := tokenID(c.Context(), a, args[0])
 			if err != nil {
@@ -223,11 +224,12 @@ that is cut off from the majority accepts the API token until that node is back.
 			a.Result = t
 			fmt.Fprintf(a.Err, "Revoked the API token %s of %s.\n", t.ID, t.Account)
 			if len(t.Offline) > 0 {
-				fmt.Fprintf(a.Err, "Warning: it still works on nodes that are cut off, until they are back. These do not answer: %s.\n", strings.Join(t.Offline, ", "))
+				return a.Found(c, "%s", words.TokenUnconfirmed(t.Offline))
 			}
 			return nil
 		},
 	}
+	return base.AddCheckFlag(c, "a node has not confirmed the revocation")
 }
 
 // tokenID returns the ID of the token with the given name. Any other text is returned as it is.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -25,10 +26,11 @@ tokens with the same level or a higher one, also from package files and backups.
   3     HSM with FIPS 140-2 level 2, Common Criteria EAL4+, or higher, as for publicly trusted
         certificates
   2     HSM with a lower certification
-  1     software, such as SoftHSM. This is set automatically
+  1     software, such as SoftHSM
   none  not known. Keys from tokens with level 2 or 3 are not copied there
 
-As long as no level is set, keys are copied to all tokens.`,
+A software token always has level 1, and gets no keys from an HSM without a level. To allow that,
+set level 1 for the software token yourself. "none" takes that permission back.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -79,10 +81,12 @@ func showLevels(ctx context.Context, a *base.App, label string) error {
 	}
 
 	levels := map[string]int{}
+	notes := map[string]string{}
 	for _, s := range list.Slots {
 		if s.Label == label {
 			for name, seat := range s.Seats {
 				levels[name] = seat.Level
+				notes[name] = words.Consent(s.Seats, name)
 			}
 		}
 	}
@@ -92,9 +96,9 @@ func showLevels(ctx context.Context, a *base.App, label string) error {
 	}
 
 	return a.Print(levels, func(row func(...any)) {
-		row("NODE", "SECURITY LEVEL")
+		row("NODE", "SECURITY LEVEL", "")
 		for _, name := range slices.Sorted(maps.Keys(levels)) {
-			row(name, cmp.Or(strings.TrimPrefix(strconv.Itoa(levels[name]), "0"), "none"))
+			row(name, cmp.Or(strings.TrimPrefix(strconv.Itoa(levels[name]), "0"), "none"), notes[name])
 		}
 	})
 }
