@@ -289,6 +289,8 @@ var Refusals = map[string]refusal{
 	"level-missing": {Conflict,
 		"keys of slot %q are not copied from %s (security level %s) to %s, whose token has no security level yet: " +
 			"a security officer has to set it first"},
+	"level-no-consent": {Conflict, "keys of slot %[1]q do not go from %[2]s to %[3]s, whose token is software: " +
+		`a security officer can allow that with "keyferry slots level %[1]s 1 --node %[3]s"`},
 	"wrapping-key-in-domain": {Conflict, "slot %q cannot have both a key domain and a wrapping key: use another slot for one of them"},
 	"wrapping-keys-full":     {Conflict, "slot %q has had %s wrapping keys, which is the limit: choose one of them again, or use a new slot"},
 	"level-software":         {Conflict, "the token of node %q in slot %q is software, so its security level is 1"},
@@ -461,6 +463,8 @@ var Refusals = map[string]refusal{
 	"escrow-slot-low":       {Conflict, "slot %q cannot be the default escrow slot: its security level is too low for keys of slot %q, which has level %s"},
 	"escrow-level": {Conflict,
 		"keys of slot %q (security level %s) cannot be in escrow: the master escrow key %q is on %s, whose token has a lower level (%s)"},
+	"escrow-no-consent": {Conflict, "keys of slot %[1]q cannot be in escrow: the master escrow key %[2]q is in a software token on %[4]s. " +
+		`A security officer can allow that with "keyferry slots level %[3]s 1 --node %[4]s"`},
 	"escrow-changed": {Conflict, "another master escrow key was chosen at the same moment: try again"},
 	"escrow-needs-it": {Conflict, "{%[1]s key in escrow needs|%[1]s keys in escrow need} the master escrow key %[2]q: %[3]s. " +
 		"Without it nobody could recover {it|them}. Remove {it|them} from escrow first"},

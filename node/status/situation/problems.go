@@ -64,7 +64,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).WaitingProblems, (*Situation).destructionProblems,
 	(*Situation).nodeProblems, (*Situation).identityProblems, (*Situation).consoleProblems, (*Situation).lockProblems,
 	(*Situation).AuditProblems, (*Situation).auditFileProblems, (*Situation).backupProblems, (*Situation).escrowProblems, (*Situation).signingProblems,
-	(*Situation).unservedClients,
+	(*Situation).unservedClients, (*Situation).formerAppProblems, (*Situation).consentProblems,
 	(*Situation).recipientProblems, (*Situation).reloadProblems, (*Situation).capacityProblems,
 }
 
