@@ -21,8 +21,8 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// A key has the ID of a lost key, whose certificate is still there. The key can get its own certificate. When it gets another ID, the
-// other certificate stays on all nodes, and no key is given that ID.
+// A key has the ID of a lost key, whose certificate is still there. That is not copied with the key, which can get its own certificate.
+// When the key gets another ID, the other certificate keeps its own, and no key is given that ID.
 func TestCertificateOfALostKeyStays(t *testing.T) {
 	t.Parallel()
 	r := newRetiring(t, 2)
@@ -42,12 +42,15 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 		}
 		return ids
 	}
-	nodetest.Eventually(t, "node2 has the certificate", func() bool { return len(idsOn(r.members[1])) == 1 })
 
 	order := issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "Example Root CA"}}
-	nodetest.Eventually(t, "node2 has reported it", func() bool { return r.state().Keys["zones"]["node2"].List().Get(fp).Certificates == 1 })
 	if _, err := first.Issuing.Certify(t.Context(), console, "zones", fp, order); err != nil {
 		t.Fatalf("the key's first certificate: %v", err)
+	}
+
+	nodetest.Eventually(t, "node2 has the key's certificate", func() bool { return r.state().Keys["zones"]["node2"].List().Get(fp).Certificates > 0 })
+	if ids := idsOn(r.members[1]); len(ids) > 0 {
+		t.Errorf("node2 has the other certificate under the IDs %q", ids)
 	}
 
 	if err := first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{ID: "02"}); err != nil {
@@ -56,10 +59,8 @@ func TestCertificateOfALostKeyStays(t *testing.T) {
 	nodetest.Eventually(t, "node2 has followed", func() bool { return r.state().Keys["zones"]["node2"].List().Get(fp).ID == "02" })
 	r.everywhere("successor")
 	nodetest.Settle(t, r.members...)
-	for _, m := range r.members {
-		if ids := idsOn(m); !slices.Equal(ids, []string{"lost"}) {
-			t.Errorf("%s has the certificate under the IDs %q", m.Name(), ids)
-		}
+	if ids := idsOn(first); !slices.Equal(ids, []string{"lost"}) || slices.Contains(idsOn(r.members[1]), "\x02") {
+		t.Errorf("the nodes have the certificate under the IDs %q and %q", ids, idsOn(r.members[1]))
 	}
 
 	err := first.Keys.Rename(t.Context(), console, "zones", fp, inventory.NewNames{ID: hex.EncodeToString(id)})
@@ -89,8 +90,8 @@ func TestRemovedCertificateOfAnotherKeyIsNotMissed(t *testing.T) {
 	r.program.Make(id, "successor", 1)
 	r.program.Certify(id, certificateFor(t, nil, "lost", "CA", false))
 	fp := r.everywhere("successor")[0]
-	certificatesOn := func(node string) int { return r.state().Keys["zones"][node].List().Get(fp).Certificates }
-	nodetest.Eventually(t, "node2 has the certificate", func() bool { return certificatesOn("node2") == 1 })
+	certificatesOn := func(node string) int { return len(r.state().Keys["zones"][node].List().Get(fp).Summaries.Items()) }
+	nodetest.Eventually(t, "node1 has reported the certificate", func() bool { return certificatesOn("node1") == 1 })
 
 	r.program.DeleteClass(id, pkcs11.CKO_CERTIFICATE)
 	nodetest.Eventually(t, "node1 has reported the removal", func() bool { return certificatesOn("node1") == 0 })

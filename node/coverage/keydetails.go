@@ -81,7 +81,7 @@ func (d *KeyDetails) Spread(here string) {
 			continue
 		}
 
-		for _, digest := range copy.Certs.List() {
+		for _, digest := range copy.digests() {
 			i := slices.IndexFunc(d.Beside, func(c KeyCert) bool { return strings.HasPrefix(c.SHA256, digest) })
 			if i < 0 {
 				i = len(d.Beside)
@@ -98,6 +98,17 @@ func (d *KeyDetails) Spread(here string) {
 		slices.Sort(d.Beside[i].Nodes)
 		d.Beside[i].findForeign(d.Copies)
 	}
+}
+
+// digests returns those of the copy's certificates, and of the certificates of other keys that only have its ID.
+func (c KeyCopy) digests() []string {
+	list := c.Certs.List()
+	for _, s := range c.Summaries.Items() {
+		if digest := s.SHA256[:min(len(s.SHA256), model.CertDigestLength)]; s.Foreign && !slices.Contains(list, digest) {
+			list = append(list, digest)
+		}
+	}
+	return list
 }
 
 // findForeign finds the nodes on which the certificate of another key has this key's ID. It may have another ID on the others.

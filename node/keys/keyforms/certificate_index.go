@@ -90,7 +90,21 @@ func (x *CertificateIndex) Next(o hsm.Objects) *CertificateIndex {
 
 // Of returns the certificates that go with a private key: those with its CKA_ID, unless they certify another key of the token, and
 // the authorities above them.
-func (x *CertificateIndex) Of(k hsm.Key) (certificates []hsm.Certificate) {
+func (x *CertificateIndex) Of(k hsm.Key) []hsm.Certificate {
+	return x.chains(k, func(c *indexedCertificate) bool { return c.public == "" || !x.keys[c.public] })
+}
+
+// Copied returns those of Of that are copied with the key. It leaves out a certificate that is provably neither for the key nor in its chain,
+// because programs on the other nodes would pair it with the key too.
+func (x *CertificateIndex) Copied(k hsm.Key) []hsm.Certificate {
+	if len(k.Public) == 0 {
+		return x.Of(k)
+	}
+	return x.chains(k, func(c *indexedCertificate) bool { return c.public == "" })
+}
+
+// chains returns the certificates of a private key with their issuers. also chooses among the other certificates that have its CKA_ID.
+func (x *CertificateIndex) chains(k hsm.Key, also func(*indexedCertificate) bool) (certificates []hsm.Certificate) {
 	if k.Class != hsm.PrivateKey {
 		return nil
 	}
@@ -98,20 +112,23 @@ func (x *CertificateIndex) Of(k hsm.Key) (certificates []hsm.Certificate) {
 	list := make([]*indexedCertificate, 0, 8)
 	for _, c := range x.byID[string(k.ID)] {
 		own := c.public != "" && c.public == string(k.Public)
-		// A certificate that is not for this key needs an ID that is not empty, and must not be for another key of the token.
-		if own || (len(k.ID) > 0 && (c.public == "" || !x.keys[c.public])) {
+		if own || (len(k.ID) > 0 && also(c)) {
 			list = append(list, c)
 		}
 	}
 
 	// Add the issuers. The list grows during the loop, so their issuers are added, too.
+	withID := func(c *indexedCertificate) bool { return len(k.ID) > 0 && bytes.Equal(c.ID, k.ID) && !x.keys[c.public] }
 	for i := 0; i < len(list) && len(list) < syncpkg.MaxCertificates; i++ {
 		if list[i].root {
 			continue
 		}
 		for _, issuer := range x.bySubject[list[i].issuer] {
-			if !slices.ContainsFunc(list, func(c *indexedCertificate) bool { return bytes.Equal(c.DER, issuer.DER) }) {
+			at := slices.IndexFunc(list, func(c *indexedCertificate) bool { return bytes.Equal(c.DER, issuer.DER) })
+			if at < 0 {
 				list = append(list, issuer)
+			} else if withID(issuer) && !withID(list[at]) { // of two objects with this certificate, take the one that is stored with the key
+				list[at] = issuer
 			}
 		}
 	}

@@ -43,3 +43,27 @@ func TestIssuersGoWithTheirKey(t *testing.T) {
 		}
 	}
 }
+
+func TestStrayCertificateIsNotCopied(t *testing.T) {
+	key := hsm.Key{Class: hsm.PrivateKey, ID: []byte{1}}
+	public, signer, _ := ed25519.GenerateKey(nil)
+	key.Public, _ = x509.MarshalPKIXPublicKey(public)
+	signed := func(subject, issuer string, public ed25519.PublicKey) hsm.Certificate {
+		named := func(name string) *x509.Certificate { return &x509.Certificate{Subject: pkix.Name{CommonName: name}} }
+		der, err := x509.CreateCertificate(rand.Reader, named(subject), named(issuer), public, signer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return hsm.Certificate{ID: key.ID, Label: subject, DER: der}
+	}
+
+	other, _, _ := ed25519.GenerateKey(nil)
+	o := hsm.Objects{Keys: []hsm.Key{key},
+		Certificates: []hsm.Certificate{signed("stranger", "CA", other), signed("CA", "Root", other), signed("www", "CA", public)}}
+	if list := NewCertificateIndex(o).Packaged(key); len(list) != 2 || list[0].Label != "www" || list[1].Label != "CA" {
+		t.Errorf("the package has %+v", list)
+	}
+	if h := Held(o)[Fingerprint(key)]; h.Certificates != 2 || len(h.Summaries.Items()) != 3 {
+		t.Errorf("the report has %d certificates, and the summaries %+v", h.Certificates, h.Summaries.Items())
+	}
+}

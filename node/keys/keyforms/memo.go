@@ -58,7 +58,7 @@ func (m *Memo) Held(o hsm.Objects) map[string]model.Held {
 		from := heldInputs{key, index.Of(key), o.Unkept}
 		d := before[key.Ref]
 		if d == nil || !d.from.equal(&from) {
-			d = &memoEntry{from, heldOf(key, from.beside, o.Unkept)}
+			d = &memoEntry{from, heldOf(key, from.beside, index.Copied(key), o.Unkept)}
 			m.changed = append(m.changed, d.held.Fingerprint)
 		} else if m.keys[key.Ref] == nil {
 			reused++

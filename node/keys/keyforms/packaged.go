@@ -105,7 +105,7 @@ func Wrapped(k hsm.Key, w hsm.Wrapped, certs *CertificateIndex) (syncpkg.Key, er
 // Packaged describes the certificates that are stored with a private key.
 func (x *CertificateIndex) Packaged(k hsm.Key) []syncpkg.Certificate {
 	var list []syncpkg.Certificate
-	for _, c := range x.Of(k) {
+	for _, c := range x.Copied(k) {
 		one := syncpkg.Certificate{DER: c.DER}
 		if _, one.Label, one.Exact = namesIn(c.ID, c.Label); one.Exact == nil && !bytes.Equal(c.ID, k.ID) {
 			one.Exact = &syncpkg.Names{ID: hex.EncodeToString(c.ID), Label: []byte(c.Label)}

@@ -39,18 +39,19 @@ type certifiedKey struct {
 	copies             []model.Held // one for each set of certificates; only until finish
 	reported           KeyCertificates
 	unreported         []string // digests of the certificates that no report describes
-	foreign            bool     // some node stores it with the certificate of another key
+	foreign            string   // its name, if some node stores it with the certificate of another key
 }
 
 // add takes one node's record of the key. Of records with the same certificates, it keeps the one that was changed last, with the
 // summaries of either.
 func (k *certifiedKey) add(_ string, h model.Held) {
 	k.fingerprint = h.Fingerprint
+	if slices.ContainsFunc(h.Summaries.Items(), func(c model.CertificateSummary) bool { return c.Foreign }) {
+		k.foreign = max(k.foreign, KeyName(coverage.KeyName{ID: h.ID, Label: h.Label, Fingerprint: h.Fingerprint}))
+	}
 	if h.Certs == "" {
 		return
 	}
-
-	k.foreign = k.foreign || slices.ContainsFunc(h.Summaries.Items(), func(c model.CertificateSummary) bool { return c.Foreign })
 
 	i := slices.IndexFunc(k.copies, func(o model.Held) bool { return o.Certs == h.Certs || (o.Stored == h.Stored && h.Stored != "") })
 	if i < 0 {
@@ -152,7 +153,7 @@ func (c *certificatesCache) of(s *state.State) certifiedKeys {
 		}
 		tables[slot], keys[slot] = table, c.keys[slot]
 		if !cow.Same(held, c.held[slot]) {
-			keys[slot] = slices.DeleteFunc(slices.Clone(table.Rows(held)), func(k *certifiedKey) bool { return k.label == "" })
+			keys[slot] = slices.DeleteFunc(slices.Clone(table.Rows(held)), func(k *certifiedKey) bool { return k.label == "" && k.foreign == "" })
 		}
 	}
 
@@ -198,7 +199,7 @@ func (v *Situation) checkCertificates(keys certifiedKeys) {
 
 	slices.SortStableFunc(v.Tasks, func(a, b issuing.Task) int { return cmp.Or(a.Ends.Compare(b.Ends), cmp.Compare(a.Label, b.Label)) })
 	for _, t := range v.ownTasks {
-		if t.Ends.IsZero() && keys.find(t.Slot, t.Fingerprint) == nil {
+		if k := keys.find(t.Slot, t.Fingerprint); t.Ends.IsZero() && (k == nil || k.label == "") {
 			v.Tasks = append(v.Tasks, t)
 		}
 	}

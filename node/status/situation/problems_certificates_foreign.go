@@ -20,8 +20,8 @@ func (v *Situation) foreignCertificateProblems() (list []Problem) {
 		var labels []string
 		path := ""
 		for _, k := range v.certified[slot] {
-			if _, destroyed := v.State.Destruction(slot, k.fingerprint); k.foreign && !destroyed {
-				labels = append(labels, k.label)
+			if _, destroyed := v.State.Destruction(slot, k.fingerprint); k.foreign != "" && !destroyed {
+				labels = append(labels, k.foreign)
 				path = paths.Key(slot, k.fingerprint)
 			}
 		}
