@@ -162,6 +162,21 @@ func TestCSV(t *testing.T) {
 	}
 }
 
+func TestRowHasOnlyTheCertificateOfItsToken(t *testing.T) {
+	k := Key{Certificates: []Certificate{{SHA256: "bb22", Serial: "2"}, {SHA256: "aa11", Serial: "1"}}}
+	for _, stored := range [][]string{{"aa", "bb"}, {"aa"}, nil} {
+		k.Copies = append(k.Copies, Copy{Token: &Token{}, certificates: stored})
+	}
+
+	for i, r := range keyRows(k) {
+		want := [][]string{k.Certificates[0].cells(), k.Certificates[1].cells(), nil}[i]
+		lacks := strings.Contains(strings.Join(r.notes, " "), "lacks the current certificate")
+		if !slices.Equal(r.certificate, want) || lacks != (i > 0) {
+			t.Errorf("token %d: %q, %q", i, r.certificate, r.notes)
+		}
+	}
+}
+
 func TestClosedClientsAreMarked(t *testing.T) {
 	s := statetest.New(1, 1, 1, now)
 	s.Clients = map[string]model.Client{}

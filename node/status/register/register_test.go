@@ -350,3 +350,30 @@ func TestCommonName(t *testing.T) {
 		}
 	}
 }
+
+func TestBelowARevokedCA(t *testing.T) {
+	w := newWorld(t)
+	root := w.sign(nil, "Root CA", 7000)
+	sub := w.sign(root, "Sub CA", 3000)
+	w.hold(slot, root)
+	w.hold(slot, sub)
+	w.hold(otherSlot, w.sign(sub, "held", 5))
+	w.record(sub, w.sign(sub, "signed", 6), false)
+	w.record(root, w.sign(root, "other", 7), true)
+	w.revoke(root, sub, 4)
+
+	w.lists(Filter{}, stateOf, "held issuer-revoked", "other expiring", "Sub CA revoked", "Root CA valid", "signed issuer-revoked")
+	w.lists(Filter{Days: 10}, stateOf, "other expiring")
+
+	s := w.register().s
+	var kinds []string
+	for _, p := range s.Problems() {
+		if strings.HasPrefix(p.Kind, "certificate_") {
+			kinds = append(kinds, p.Kind)
+		}
+	}
+	slices.Sort(kinds)
+	if !slices.Equal(kinds, []string{"certificate_issuer_revoked", "certificate_revoked"}) {
+		t.Errorf("the problems are %q", kinds)
+	}
+}
