@@ -93,6 +93,7 @@ func joinRig(t *testing.T, m *Member, code string) rigNode {
 		}
 	}
 
+	allowSoftware(t, m, rigSlot)
 	node := rigNode{Member: m, newToken: refused == nil}
 	await.Until(t, 5*time.Minute, "the self-test on "+m.Name(), func() bool { // that of NSS is slow on a busy machine
 		m.Modules.Wake()

@@ -55,7 +55,13 @@ func TestLevelKeepsKeys(t *testing.T) {
 
 	newKey(t, one, "demo", ecKey("ca"))
 	waitFor(t, one, "ca", "node1", coverage.Present)
-	job, err := one.Sync.Build(t.Context(), console, "demo", nil) // nobody has set a level
+	if _, err := one.Sync.Build(t.Context(), console, "demo", []string{"node2"}); err == nil || !strings.Contains(err.Error(), "whose token is software") {
+		t.Errorf("a package without consent: %v", err)
+	}
+
+	allowSoftware(t, two, "demo")
+	nodetest.CatchUp(t, two, one)
+	job, err := one.Sync.Build(t.Context(), console, "demo", nil) // the HSM has no level
 	if err == nil {
 		_, err = one.Jobs.Wait(t.Context(), job)
 	}
@@ -122,4 +128,15 @@ func TestLevelKeepsKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, one, "ca", "node2", coverage.Present)
+}
+
+// allowSoftware lets the node's token in a slot get keys from HSMs, if it is software.
+func allowSoftware(t testing.TB, m *Member, label string) {
+	t.Helper()
+	if !m.State().Slots[label].Seats[m.Name()].Software {
+		return
+	}
+	if _, err := m.Slots.SetLevel(t.Context(), console, label, m.Name(), model.LevelSoftware); err != nil {
+		t.Fatal(err)
+	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 )
 
-// A security officer sets the level of an HSM's token on the slot's page. That of SoftHSM is shown, and is not there to be set.
+// A security officer sets the level of an HSM's token on the slot's page. For SoftHSM, level 1 is the consent to get keys from HSMs.
 func TestSecurityLevel(t *testing.T) {
 	t.Parallel()
 	one := newCluster(t, 1)[0]
@@ -18,11 +18,8 @@ func TestSecurityLevel(t *testing.T) {
 	anna := one.colleague(t, "anna", model.RoleGrant{Role: model.SecurityOfficer}, model.RoleGrant{Role: model.CryptoOfficer})
 	one.slot(t, "soft", model.Generated)
 	eventually(t, "the cluster knows that the token is software", func() bool { return one.State().Slots["soft"].Seats["node1"].Software })
-	page := anna.get("/slots/soft/level")
-	page.wants(t, http.StatusOK, "1: software")
-	if strings.Contains(page.body, "Set security level") {
-		t.Error("another level is offered for software")
-	}
+	anna.post("/slots/soft/level", "node", "node1", "level", "1").wants(t, http.StatusSeeOther)
+	anna.get("/slots/soft/level").wants(t, http.StatusOK, "1: software", "Gets keys from HSMs without a level")
 	anna.post("/slots/soft/level", "node", "node1", "level", "3").wants(t, http.StatusUnprocessableEntity, "is software, so its security level is 1")
 
 	seat := model.Seat{Module: "luna", Serial: "1234", Mode: model.Manual, State: model.Down, MaxCode: 255}

@@ -32,6 +32,9 @@ func lacksConsent(p model.Package, from, to model.Seat) bool {
 	if p.Backup != nil {
 		return to.RefusesUnrated() && p.Backup.Level == 0
 	}
+	if from.Serial == "" { // the source has left the slot
+		return to.RefusesUnrated() && p.Level == 0
+	}
 	return to.RefusesUnrated() && from.HasUnrated()
 }
 

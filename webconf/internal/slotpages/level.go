@@ -23,7 +23,7 @@ var levelWords = map[int]string{
 
 func levelWord(level int) string { return levelWords[level] }
 
-// LevelNodes returns the nodes whose tokens have a selectable security level. For a software token, that is its consent.
+// LevelNodes returns the nodes whose tokens get a security level. For a software token, that is its consent.
 func (v slotData) LevelNodes() []base.Choice {
 	return base.Choices(slices.Sorted(maps.Keys(v.Slot.Seats)))
 }
