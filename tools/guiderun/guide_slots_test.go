@@ -58,15 +58,6 @@ func init() {
 			}
 		}},
 		{Block: "domains join LegacyCA"},
-		{Block: "slots remove", Before: func(w *World) {
-			w.On("node1").Type(`keyferry slots create IssuingCA --node all
-				keyferry keys create IssuingCA issuing-2026
-				keyferry wait IssuingCA issuing-2026 --nodes 2`)
-		}},
-		{Block: "node2 --domain", Before: func(w *World) {
-			w.On("node2").Must(useSoftHSM + "softhsm2-util --delete-token --token IssuingCA")
-		}},
-		{Block: "keys list", Until: "present +present"},
 		{Block: "domains spare"},
 		{Block: "slots create RootCA", Before: func(w *World) {
 			join(w, "node3")

@@ -67,7 +67,7 @@ func init() {
 		}},
 		{Block: "import-csr", On: "root"},
 		{Block: "identity sign", On: "root"},
-		{Block: "keyferry init"},
+		{Block: "keyferry init", Answers: []Answer{{Prompt: `Create it now\? \[Y/n`, Text: "n"}}},
 		{Block: "renew --identity", Before: func(w *World) { signRequest(w, "node4") }},
 		{Block: "replace-owner --owner", After: func(w *World) {
 			for _, name := range threeNodes {

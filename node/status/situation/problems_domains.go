@@ -20,6 +20,10 @@ var (
 		plural: "Only the previous recovery code or smart cards open the key domains of {subjects}.",
 		remedy: "Keep them: without them or a spare code, its keys can no longer be restored, or copied to a new token. " +
 			"Run keyferry domains relock on the node on which they were replaced. If they are lost, add --spare and enter the domain’s spare code."})
+	domainWithoutSpare = define(Kind{Code: "domain_without_spare", severity: Info, Plain: true,
+		Says:   "No spare code opens the key domain of slot {subject}.",
+		plural: "No spare code opens the key domains of {subjects}.",
+		remedy: "If the recovery code is lost, its keys reach no new backup or token. Create a spare code on the domain’s page, or with keyferry domains spare."})
 	keysExposed = define(Kind{Code: "keys_exposed", severity: Warn, Plain: true,
 		Says:   "The key domain of slot {subject} does not protect all private keys on {node}.",
 		plural: "The key domains of {subjects} do not protect all private keys on {nodes}.",
@@ -46,6 +50,9 @@ func (v *Situation) domainProblems() (list []Problem) {
 		path := paths.Domain(label)
 		if !d.Opens {
 			list = append(list, domainLocked.problem("", label).withLink(path, "Relock domain"))
+		}
+		if d.Opens && d.Spare == nil && !d.RecoverySpare && len(d.Tokens) > 0 {
+			list = append(list, domainWithoutSpare.problem("", label).withLink(path+"#spare", "Create spare code"))
 		}
 
 		for _, t := range d.Tokens {
