@@ -241,7 +241,7 @@ func (c pqCluster) copies(t *testing.T) {
 // signatures asks node4, which passes each request on.
 func (c pqCluster) signatures(t *testing.T) {
 	m := c.members[3]
-	client, err := m.Signing.Add(t.Context(), console, signing.NewClient{Name: "build", Slot: "pq", Uses: model.KeyKinds()})
+	client, err := m.Signing.Add(t.Context(), console, signing.NewClient{Name: "build", Slot: "pq", AllKeys: true, Uses: model.KeyKinds()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -86,7 +86,7 @@ func TestNetworkHSMs(t *testing.T) {
 	late.Curve = "P-521"
 	newKey(t, source, slot, late)
 	travelled(t, members, slot, pairs+len(calls)+1)
-	client, err := receiver.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: slot, Uses: model.KeyKinds()})
+	client, err := receiver.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: slot, AllKeys: true, Uses: model.KeyKinds()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -56,7 +56,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	root, err := old.Issuing.Create(ctx, console, "root", issuing.NewKey{Label: "root", Kind: model.UseCA}) // no certificate says what it is for
 	must(err)
 	nodetest.Eventually(t, "the purpose is known", func() bool { return old.State().KeyKind("root", root.Fingerprint) == model.UseCA })
-	client, err := old.Signing.Add(ctx, console, signing.NewClient{Name: "ca", Slot: "root", Uses: []string{model.UseCA}})
+	client, err := old.Signing.Add(ctx, console, signing.NewClient{Name: "ca", Slot: "root", AllKeys: true, Uses: []string{model.UseCA}})
 	must(err)
 	apply(old, &commands.SetPolicy{Act: "signing.add", Needs: 1, Role: model.SecurityOfficer}, console)
 

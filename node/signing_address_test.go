@@ -21,7 +21,7 @@ func TestClientAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	added, err := m.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: "ca", PKCS11: true})
+	added, err := m.Signing.Add(t.Context(), console, signing.NewClient{Name: "app", Slot: "ca", AllKeys: true, PKCS11: true})
 	if err != nil {
 		t.Fatal(err)
 	}

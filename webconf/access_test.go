@@ -126,7 +126,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	apply(&commands.SetSlotSettings{Slot: "CA", Uses: []string{model.UseNewCA}, Accounts: model.SelectedAccounts, Selected: []string{"carl"}})
 
 	apply(&commands.PutApp{App: model.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartNone}}})
-	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "keeps any authentication code that it got for slot CA")
+	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "Application ejbca has been removed.")
 
 	left, err := a.Slots.Remove(t.Context(), root, "CA", true)
 	must(err)

@@ -222,7 +222,8 @@ func TestTokenPages(t *testing.T) {
 
 	t.Run("socket", func(t *testing.T) {
 		s := newSocket(t, a.web)
-		q := api.CreateTokenRequest{Credentials: api.Credentials{Account: "carl", Password: testPassword}, TokenRequest: authn.TokenRequest{Name: "socket"}}
+		q := api.CreateTokenRequest{Credentials: api.Credentials{Account: "carl", Password: testPassword},
+			TokenRequest: authn.TokenRequest{Name: "socket", Roles: a.State().Accounts["carl"].Roles}}
 		var made api.CreateTokenResponse
 		s.ask(post, "/tokens", q, http.StatusAccepted, &made)
 		if made.Secret == "" || made.Approval == "" {

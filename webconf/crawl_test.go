@@ -132,7 +132,7 @@ func TestOffers(t *testing.T) {
 	for _, label := range []string{"mine", "theirs"} {
 		a.slot(t, label, model.Manual)
 		must(a.Issuing.Create(t.Context(), root, label, issuing.NewKey{Label: "release", Kind: model.UseOther}))
-		must(a.Signing.Add(t.Context(), root, signing.NewClient{Name: label, Slot: label}))
+		must(a.Signing.Add(t.Context(), root, signing.NewClient{Name: label, Slot: label, AllKeys: true}))
 	}
 
 	nodes[1].slot(t, "theirs", model.Manual)

@@ -264,7 +264,7 @@ func clusterWithForms(t *testing.T) *appliance {
 		issuing.CertifyRequest{CertificateSpec: issuing.CertificateSpec{Use: issuing.ForCA, Name: "CA"}, SelfSigned: true}))
 	must(nil, a.CRLs.Change(ctx, root, "mine", key.Fingerprint, issuing.CRLChange{On: new(true)}))
 	generate(t, a.application(t, "mine"), hsm.KeySpec{Type: "EC", Curve: "P-256", ID: []byte("stays"), Label: "stays", Usage: hsm.UseSign})
-	must(a.Signing.Add(ctx, root, signing.NewClient{Name: "theirs", Slot: "theirs"}))
+	must(a.Signing.Add(ctx, root, signing.NewClient{Name: "theirs", Slot: "theirs", AllKeys: true}))
 	must(nil, a.Apps.Put(ctx, root, model.App{Name: "ejbca", Slots: []string{"mine"},
 		Restart: model.Restart{Kind: model.RestartCommand, Target: "restart-ok"}}, nil))
 	a.sees(t, 4)

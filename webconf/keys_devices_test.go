@@ -103,7 +103,7 @@ func (d onDevice) certificate(fp string) *x509.Certificate {
 
 // sign has a program ask for a signature over a digest.
 func (d onDevice) sign(fp, mechanism, hash string, digest []byte) ([]byte, error) {
-	client, err := d.Signing.Add(d.t.Context(), root, signing.NewClient{Name: strings.ToLower(rand.Text()), Slot: "ca", Uses: model.KeyKinds()})
+	client, err := d.Signing.Add(d.t.Context(), root, signing.NewClient{Name: strings.ToLower(rand.Text()), Slot: "ca", AllKeys: true, Uses: model.KeyKinds()})
 	d.must(err)
 	s, err := d.Signing.Sign(d.t.Context(), signing.Credential{Token: client.Token},
 		signing.Request{Key: fp, Mechanism: mechanism, Hash: hash, Digest: base64.StdEncoding.EncodeToString(digest)})

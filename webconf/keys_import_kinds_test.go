@@ -72,7 +72,7 @@ func importsEd25519(t *testing.T, p importPage, a *appliance) {
 		t.Fatal(err)
 	}
 
-	client, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "build", Slot: "web"})
+	client, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "build", Slot: "web", AllKeys: true})
 	if err != nil {
 		t.Fatal(err)
 	}

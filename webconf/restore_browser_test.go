@@ -64,7 +64,7 @@ func loseCluster(t *testing.T) ruin {
 	nodes[1].slot(t, "Lab", model.Manual)
 	generate(t, nodes[1].application(t, "Lab"), ecKey("trial"))
 	a.sees(t, 3)
-	b.post("/signing-clients", "name", "build", "slot", "TLS", "uses", "other", "days", "30", "per_minute", "60").wants(t, http.StatusOK, "build")
+	b.post("/signing-clients", "name", "build", "slot", "TLS", "which", "all", "uses", "other", "days", "30", "per_minute", "60").wants(t, http.StatusOK, "build")
 	a.colleague(t, "vera", model.RoleGrant{Role: model.SecurityOfficer})
 	a.colleague(t, "walter", model.RoleGrant{Role: model.SecurityOfficer})
 	a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoUser})

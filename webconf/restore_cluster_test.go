@@ -19,7 +19,7 @@ func TestRestoreUnderPolicies(t *testing.T) {
 	a.administrator(t)
 	b := a.loggedIn(t)
 	b.follow(b.post("/new-slot", "label", "CA", "mode", "manual", "code", testCode, "again", testCode)).wants(t, http.StatusOK, "Slot CA is ready")
-	if _, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "build", Slot: "CA"}); err != nil {
+	if _, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "build", Slot: "CA", AllKeys: true}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -158,7 +158,7 @@ func TestReviewOfPrograms(t *testing.T) {
 	addApp("nginx")
 	settle()
 	b.follow(b.send("/slots/web/new-key", "label", "tls", "type", issuing.DefaultType)) // it has no consequences
-	_, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "builds", Slot: "web", Uses: model.KeyKinds()})
+	_, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "builds", Slot: "web", AllKeys: true, Uses: model.KeyKinds()})
 	succeeds(t, err)
 	settle()
 

@@ -28,7 +28,7 @@ func TestDecrypt(t *testing.T) {
 	}
 
 	program := func(name string, rights ...string) *signclient.Client {
-		added, err := one.Signing.Add(t.Context(), root, signing.NewClient{Name: name, Slot: "mail", Rights: rights})
+		added, err := one.Signing.Add(t.Context(), root, signing.NewClient{Name: name, Slot: "mail", AllKeys: true, Rights: rights})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -140,7 +140,7 @@ func TestSigning(t *testing.T) {
 	}
 	api.ask(post, "/signing-clients", signing.NewClient{Name: "build", Slot: "code", Keys: []string{"release 2026"}}, http.StatusOK, &byToken)
 	cert := clientCertificate(t, "nightly", nil)
-	api.ask(post, "/signing-clients", signing.NewClient{Name: "nightly", Slot: "code", Certificate: cert.Certificate[0]}, http.StatusOK, nil)
+	api.ask(post, "/signing-clients", signing.NewClient{Name: "nightly", Slot: "code", AllKeys: true, Certificate: cert.Certificate[0]}, http.StatusOK, nil)
 
 	dir := t.TempDir()
 	file := func(name string, b []byte) string {
@@ -205,9 +205,9 @@ func TestSigning(t *testing.T) {
 	one.Signing.CollectUsage(t.Context())
 	b.get("/signing-clients/build").wants(t, http.StatusOK, "Signatures 2 Highest hour: 2", "Errors 0")
 	b.get("/signing-clients").wants(t, http.StatusOK, "nightly", "release 2026")
-	b.post("/signing-clients", "name", "Two Words", "slot", "code", "uses", "other", "days", "1", "per_minute", "x").
+	b.post("/signing-clients", "name", "Two Words", "slot", "code", "which", "all", "uses", "other", "days", "1", "per_minute", "x").
 		wants(t, http.StatusUnprocessableEntity, "Enter a number of at least 1.")
-	b.post("/signing-clients", "name", "build", "slot", "code", "uses", "other", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity,
+	b.post("/signing-clients", "name", "build", "slot", "code", "which", "all", "uses", "other", "days", "1", "per_minute", "1").wants(t, http.StatusUnprocessableEntity,
 		"There is already a client")
 	b.post("/signing-clients", "name", "by-hand", "slot", "code", "uses", "other", "days", "1", "per_minute", "1", "keys", "a, b").
 		wants(t, http.StatusUnprocessableEntity, "has no private key &#34;a, b&#34;")
@@ -268,7 +268,7 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 	const path = "/signing-clients/revoke" // a name that is also the address of a form
 	b.get("/new-signing-client").wants(t, http.StatusOK, "release 2026 (EC", "for other purposes)")
 	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1").
-		wants(t, http.StatusUnprocessableEntity, "Select keys, or the purposes")
+		wants(t, http.StatusUnprocessableEntity, "Choose which keys it may use.")
 	b.post("/signing-clients", "name", "revoke", "slot", "code", "days", "1", "per_minute", "1", "keys-code", key, "uses", "ca").
 		wants(t, http.StatusOK, "may not use the key &#34;release 2026&#34;")
 	b.get(path).wants(t, http.StatusOK, "Cannot use a key")
@@ -285,9 +285,9 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 
 	b.post(path+"/edit", change...).wants(t, http.StatusConflict, testAccount)
 	b.post(path+"/edit", "slot", "code", "uses", model.UseOther, "per_minute", "2").
-		wants(t, http.StatusUnprocessableEntity, "Choose whether the client may use all keys")
+		wants(t, http.StatusUnprocessableEntity, "Choose which keys")
 	var changed api.ChangeSigningClientResponse
-	newSocket(t, a.web).ask(put, path, signing.ClientChange{Keys: &[]string{}, Uses: []string{model.UseOCSP}}, http.StatusOK, &changed)
+	newSocket(t, a.web).ask(put, path, signing.ClientChange{AllKeys: true, Uses: []string{model.UseOCSP}}, http.StatusOK, &changed)
 	if len(changed.Keys) > 0 || changed.PerMinute != 2 || changed.Token != "" || len(changed.Warnings) != 1 {
 		t.Errorf("the API answers %+v", changed)
 	}
@@ -299,7 +299,7 @@ func editSigningClient(t *testing.T, a *appliance, b *browser, key string) {
 // enrollClient adds a PKCS#11 client with the form, and enrolls it on the console's port with the code from the page.
 func enrollClient(t *testing.T, a *appliance, b *browser) {
 	const path = "/signing-clients/ejbca"
-	form := []string{"name", "ejbca", "kind", "pkcs11", "slot", "code", "uses", "other", "days", "1"}
+	form := []string{"name", "ejbca", "kind", "pkcs11", "slot", "code", "which", "all", "uses", "other", "days", "1"}
 	b.post("/signing-clients", form...).wants(t, http.StatusUnprocessableEntity, "Select at least one right.")
 	codeOn := func(r reply) p11client.EnrollmentCode {
 		t.Helper()
@@ -346,7 +346,7 @@ func enrollClient(t *testing.T, a *appliance, b *browser) {
 // addReplicas adds a client for replicas with the form, and finds its copy on its page.
 func addReplicas(t *testing.T, a *appliance, b *browser) {
 	const path = "/signing-clients/pods"
-	shown := b.post("/signing-clients", "name", "pods", "kind", "replicas", "slot", "code", "uses", "other", "rights", "sign")
+	shown := b.post("/signing-clients", "name", "pods", "kind", "replicas", "slot", "code", "which", "all", "uses", "other", "rights", "sign")
 	shown.wants(t, http.StatusOK, "keyferry-client credential create")
 	code, err := p11client.ParseEnrollmentCode(regexp.MustCompile(`kfc_\w+`).FindString(shown.body))
 	if err != nil {
@@ -361,7 +361,7 @@ func addReplicas(t *testing.T, a *appliance, b *browser) {
 	}
 
 	a.Signing.ReportLast()
-	b.follow(b.post(path+"/edit", "kind", "pkcs11", "slot", "code", "uses", "other", "rights", "sign", "per_minute", "9")).
+	b.follow(b.post(path+"/edit", "kind", "pkcs11", "slot", "code", "which", "all", "uses", "other", "rights", "sign", "per_minute", "9")).
 		wants(t, http.StatusOK, "has been saved", "any number of replicas", "issuer-7f9c")
 	b.get("/slots/code").wants(t, http.StatusOK, "Everyone who can read the secret of the replicas: pods")
 	b.post(path+"/code").wants(t, http.StatusOK, "keyferry-client credential replace")

@@ -109,7 +109,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 	must(err)
 	must(a.Keys.Destroy(ctx, root, hiddenSlot, doomed, "zyxdoomed", "zyxreason"))
 	for _, name := range []string{"zyxclient", "zyxrevoked"} {
-		_, err = a.Signing.Add(ctx, root, signing.NewClient{Name: name, Slot: hiddenSlot})
+		_, err = a.Signing.Add(ctx, root, signing.NewClient{Name: name, Slot: hiddenSlot, AllKeys: true})
 		must(err)
 	}
 
@@ -284,8 +284,12 @@ func TestIsolatedSlot(t *testing.T) {
 	w := newTwoTeams(t)
 	a := w.nodes[0]
 	token := func(name string, roles ...model.RoleGrant) string {
-		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name}),
-			authn.TokenRequest{Name: "t" + strconv.Itoa(len(roles)), Roles: roles}, time.Now())
+		request := authn.TokenRequest{Name: "t" + strconv.Itoa(len(roles)), Roles: roles}
+		if len(roles) == 0 {
+			request.Roles = a.State().Accounts[name].Roles
+		}
+
+		_, secret, err := authn.CreateToken(t.Context(), a.Cluster, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name}), request, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -53,7 +53,7 @@ func TestTextsAboutIsolatedSlot(t *testing.T) {
 
 	for name, b := range map[string]*browser{testAccount: a.loggedIn(t), "carl": a.colleague(t, "carl", model.RoleGrant{Role: model.CryptoOfficer})} {
 		_, token, err := authn.CreateToken(ctx, a.Cluster, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name}),
-			authn.TokenRequest{Name: "t"}, time.Now())
+			authn.TokenRequest{Name: "t", Roles: a.State().Accounts[name].Roles}, time.Now())
 		must(token, err)
 		check := func(r reply, revealing string) {
 			t.Helper()

@@ -121,6 +121,10 @@ func (f *fixture) account(t testing.TB, name string, roles ...model.RoleGrant) {
 func (f *fixture) token(t testing.TB, account, name string, lifetime time.Duration, roles ...model.RoleGrant) (id, secret string) {
 	t.Helper()
 	owner := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: account})
+	if len(roles) == 0 {
+		roles = f.State().Accounts[account].Roles
+	}
+
 	request := authn.TokenRequest{Name: name, Roles: roles, Days: 1}
 	token, secret, err := authn.CreateToken(t.Context(), f.Cluster, owner, request, time.Now().Add(lifetime-24*time.Hour))
 	must(t, err)

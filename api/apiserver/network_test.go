@@ -146,7 +146,8 @@ func (f *fixture) testRevokedWhileWaiting(t *testing.T) {
 func (f *fixture) testPendingToken(t *testing.T) {
 	must(t, f.Approvals.PutPolicy(t.Context(), console, &commands.SetPolicy{Act: "account.put", Needs: 1, Role: model.SecurityOfficer}))
 	owner := model.Actor{Kind: model.ByAccount, Name: "admin"}
-	token, _, err := authn.CreateToken(t.Context(), f.Cluster, callers.Unreviewed(owner), authn.TokenRequest{Name: "pending"}, time.Now())
+	request := authn.TokenRequest{Name: "pending", Roles: f.State().Accounts["admin"].Roles}
+	token, _, err := authn.CreateToken(t.Context(), f.Cluster, callers.Unreviewed(owner), request, time.Now())
 	approval := httperr.Approval(err)
 	if !slices.ContainsFunc(authn.ListTokens(f.State(), owner, f.Name(), time.Now()), func(l authn.Token) bool { return l.ID == token.ID && l.Pending }) {
 		t.Fatalf("the token is not listed as pending: %v", err)

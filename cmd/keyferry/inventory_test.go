@@ -129,7 +129,7 @@ func TestInventoryAgreesWithOtherTools(t *testing.T) {
 	}
 	ca.checkCertificate(certificates[2], path("server.pem"), "PEM")
 
-	n.must("", "slots", "deactivate", "payments")
+	n.must("", "slots", "deactivate", "payments", "--backup=false")
 	n.wait("the closed slot is not checked", func() bool { return n.inventory("hsm")[0]["checked"] == "no" })
 	if root := n.inventory("key")[2]; root["checked"] != "no" || root["not_after"] != keys[2]["not_after"] {
 		t.Errorf("in a closed slot, the root is %q", root)

@@ -87,6 +87,6 @@ func TestCertifyCommands(t *testing.T) {
 
 	run("keys create IssuingCA www")
 	run("keys certify IssuingCA www --purpose tls --host www.example.com --ca issuing", "Issuer CN=Issuing,OU=PKI Its issuer CN=Root")
-	run("slots deactivate RootCA")
+	run("slots deactivate RootCA --backup=false")
 	n.refuses(`whose key is in the closed slot "RootCA"`, "", strings.Fields(renew)...)
 }

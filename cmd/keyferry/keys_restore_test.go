@@ -106,7 +106,7 @@ func TestKeysRestoreFindsTheWay(t *testing.T) {
 
 	says(true, caCode+"\n", "slots create closed --mode manual --domain=false")
 	says(true, "", "keys create closed spare --no-certificate")
-	says(true, "", "slots deactivate closed")
+	says(true, "", "slots deactivate closed --backup=false")
 	_, _ = n.keyferry("", "keys", "destroy", "closed", "spare", "--confirm", "spare") // it fails, because the order has to wait
 	says(false, "", "keys restore closed spare", "which no node has done yet")
 	says(true, "", "keys restore closed spare --destroyed", "The order is withdrawn")

@@ -158,7 +158,7 @@ func TestMonitoringGuide(t *testing.T) {
 		n.t = t
 		url := "https://" + local(2) + "/health/live"
 		awaitAnswer(t, client, url, "200 live")
-		n.must("", "slots", "deactivate", "code")
+		n.must("", "slots", "deactivate", "code", "--backup=false")
 		awaitAnswer(t, client, url, "no answer")
 		n.must(caCode+"\n", "slots", "activate", "code")
 		awaitAnswer(t, client, url, "200 live")

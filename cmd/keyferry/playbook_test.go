@@ -235,7 +235,7 @@ func (p playbook) requestOnce() {
 		n.must("", "policies", "set", act, "--needs", "1", "--role", "auditor")
 	}
 
-	lines := []string{"people create zoe --role auditor", "nodes invite node3", "clients create other --slot web"}
+	lines := []string{"people create zoe --role auditor", "nodes invite node3", "clients create other --slot web --all-keys"}
 	var all sync.WaitGroup
 	for _, line := range lines {
 		for _, on := range p.nodes {

@@ -44,7 +44,7 @@ func TestKeysWithDefaultSettings(t *testing.T) {
 	} {
 		t.Run(c.slot, func(t *testing.T) {
 			d.must(t, 0, code, append([]string{"slots", "create", c.slot, "--node", "all"}, strings.Fields(c.flags)...)...)
-			added := d.must(t, 0, "", append([]string{"clients", "create", c.slot, "--slot", c.slot, "--pkcs11"}, strings.Fields(c.client)...)...)
+			added := d.must(t, 0, "", append([]string{"clients", "create", c.slot, "--slot", c.slot, "--all-keys", "--pkcs11"}, strings.Fields(c.client)...)...)
 			m := enrolledMachine(t, module, program, added)
 
 			keys := m.createWithDefaults(t, c.slot)

@@ -158,7 +158,7 @@ func startWithClient(t *testing.T) (*testDemo, *machine) {
 		t.Fatalf("the ready file has the client %+v", d.Client)
 	}
 
-	added := d.must(t, 0, "", "clients", "add", "server", "--slot", demoCA,
+	added := d.must(t, 0, "", "clients", "add", "server", "--slot", demoCA, "--all-keys",
 		"--pkcs11", "--purpose", "ca,other", "--rights", "sign,decrypt,aes,create,certificates,rename,delete")
 	return d, enrolledMachine(t, module, program, added)
 }

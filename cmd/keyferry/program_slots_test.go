@@ -14,7 +14,7 @@ func (d *testDemo) useSecondSlot(t *testing.T, m *machine) {
 	dir := m.file("second")
 	socket := m.Env["KEYFERRY_CLIENT_SOCKET"]
 	enroll := m.command(m.program, "enroll", "--slot-id", "5", "--dir", dir)
-	added := d.must(t, 0, "", "clients", "add", "second", "--slot", demoCA, "--pkcs11", "--purpose", "ca,other")
+	added := d.must(t, 0, "", "clients", "add", "second", "--slot", demoCA, "--all-keys", "--pkcs11", "--purpose", "ca,other")
 	enroll.Stdin = strings.NewReader(enrollmentCode.FindString(added))
 	second := *m
 	second.PIN = regexp.MustCompile(`PIN: +(\w+)`).FindStringSubmatch(m.output(t, enroll))[1]

@@ -69,7 +69,7 @@ func (s *scenario) lossSteps(n *scenarioNode) {
 	const destroy, order = "POST /slots/payments/key/spare/destroy", `{"label":"spare","reason":"Replaced"}`
 	n.ok("to be destroyed", "POST /slots/payments/keys", `{"label":"spare","id":"03","use":"other","uncertified":true}`)
 	n.untilKey("spare", "node1", "present")
-	n.lone.must("", "slots", "deactivate", "payments") // not a step: the number of keys in its answer depends on timing
+	n.lone.must("", "slots", "deactivate", "payments", "--backup=false") // not a step: the number of keys in its answer depends on timing
 	n.ok("closed slot", destroy, order)
 	n.ok("withdraw", "POST /slots/payments/key/spare/withdraw-destruction", "")
 	n.ok("ordered again", destroy, order)

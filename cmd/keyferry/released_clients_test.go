@@ -181,7 +181,7 @@ func (n *releasedNode) replayChanges() {
 	}
 
 	n.must("", "clients", "revoke", "program")
-	code := newCode("clients", "add", "program", "--slot", demoCA, "--pkcs11", "--rights", "sign,decrypt,create,create-single,certificates,rename,delete")
+	code := newCode("clients", "add", "program", "--slot", demoCA, "--all-keys", "--pkcs11", "--rights", "sign,decrypt,create,create-single,certificates,rename,delete")
 	dir := n.t.TempDir()
 	if err := (agent.Enrollment{Dir: dir, PIN: releasedPIN}).Run(n.t.Context(), code, func(agent.Enrolled) error { return nil }); err != nil {
 		n.t.Fatal(err)

@@ -119,7 +119,7 @@ func upgradeWithLateNode(t *testing.T, first, second, late *releasedNode) {
 		t.Errorf("a second activation prints %s", out)
 	}
 
-	second.must("", "slots", "deactivate", demoCA, "--yes")
+	second.must("", "slots", "deactivate", demoCA, "--yes", "--backup=false")
 	wantState(model.Down)
 	activate()
 	wantState(model.Active)

@@ -113,7 +113,7 @@ func TestGuidedRestoreOfOtherNodes(t *testing.T) {
 	}
 
 	for n, code := range map[*loneNode]string{second: caCode, third: another} {
-		n.must("", "slots", "deactivate", "ca")
+		n.must("", "slots", "deactivate", "ca", "--backup=false")
 		n.must(code+"\n", "slots", "activate", "ca")
 	}
 }

@@ -165,7 +165,7 @@ func (w *writers) startLeader()      { w.well.start(); w.open(w.well) }
 func (w *writers) beAlone() {
 	w.t.Helper()
 	w.victim.wait("the slot is closed", func() bool {
-		_, err := w.victim.keyferry("", "slots", "deactivate", "by-hand")
+		_, err := w.victim.keyferry("", "slots", "deactivate", "by-hand", "--backup=false")
 		return err == nil
 	})
 	w.well.daemon.cmd.Process.Signal(syscall.SIGSTOP)

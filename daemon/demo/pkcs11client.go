@@ -109,7 +109,7 @@ func (c *Cluster) addClient(ctx context.Context) error {
 		rights = append(rights, model.RightSingleCopies)
 	}
 
-	added, err := api.AddSigningClient.Call(ctx, first, signing.NewClient{Name: ClientName, Slot: ManualSlot, OnNodes: true, Rights: rights})
+	added, err := api.AddSigningClient.Call(ctx, first, signing.NewClient{Name: ClientName, Slot: ManualSlot, AllKeys: true, OnNodes: true, Rights: rights})
 	if err == nil && added.Waits != "" {
 		return errors.New(added.Waits)
 	}

@@ -188,7 +188,7 @@ client_of_the_cluster_signs() {
 	cp "$client_package" "$machines/node3/root"
 	expect 'keyferry-client enroll' on node3 'apt install --yes ./keyferry-client_*.deb'
 	expect 'not enrolled' on node3 "! $as keyferry-client status"
-	pin=$(on node1 'keyferry clients add program --slot web --pkcs11 --purpose ca,other -o json | jq -r .enrollment_code' | on node3 'keyferry-client enroll -o json | jq -r .pin')
+	pin=$(on node1 'keyferry clients add program --slot web --all-keys --pkcs11 --purpose ca,other -o json | jq -r .enrollment_code' | on node3 'keyferry-client enroll -o json | jq -r .pin')
 	local sign="PIN=$pin $as pkcs11-tool --module /usr/lib/keyferry/keyferry-pkcs11.so --login --pin env:PIN --sign --id 01 --mechanism SHA256-RSA-PKCS --input-file /etc/os-release"
 	on node3 "$sign" | on node1 'openssl dgst -sha256 -verify tls.der -keyform der -signature /dev/stdin /etc/os-release'
 	expect 'Signing works' on node3 "echo $pin | $as keyferry-client status --sign tls"

@@ -20,7 +20,7 @@ func clientRecord(b *testing.B, t *table, build clientBuild) {
 	f.startAll(b)
 	var added requests.Added
 	check(b, f.daemons[0].ask(b.Context(), http.MethodPost, "/signing-clients",
-		requests.NewClient{Name: "bench", Slot: demo.GeneratedSlot, PKCS11: true, Rights: []string{"sign", "create"}, PerMinute: 1_000_000}, &added))
+		requests.NewClient{Name: "bench", Slot: demo.GeneratedSlot, AllKeys: true, PKCS11: true, Rights: []string{"sign", "create"}, PerMinute: 1_000_000}, &added))
 	m := build.enroll(b, added.EnrollmentCode)
 	m.startAgent(b)
 	m.usable(b, f)

@@ -54,7 +54,7 @@ func clientUse(b *testing.B, t *table, build clientBuild) {
 	f.startAll(b)
 	var added requests.Added
 	check(b, f.daemons[0].ask(b.Context(), http.MethodPost, "/signing-clients",
-		requests.NewClient{Name: "bench", Slot: demo.GeneratedSlot, PKCS11: true, Rights: []string{"sign", "create", "aes"}, PerMinute: 1_000_000}, &added))
+		requests.NewClient{Name: "bench", Slot: demo.GeneratedSlot, AllKeys: true, PKCS11: true, Rights: []string{"sign", "create", "aes"}, PerMinute: 1_000_000}, &added))
 	m := build.enroll(b, added.EnrollmentCode)
 	m.startAgent(b)
 	m.usable(b, f)
@@ -136,7 +136,7 @@ func firstSearch(b *testing.B, t *table, build clientBuild, keys int) {
 	c.fill(b, slot, "P-256", keys)
 	c.settle(b, slot, keys)
 	serve(b, c.nodes[0])
-	added, err := c.nodes[0].Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: slot, PKCS11: true})
+	added, err := c.nodes[0].Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: slot, AllKeys: true, PKCS11: true})
 	check(b, err)
 	m := build.enroll(b, added.EnrollmentCode)
 	stop := m.startAgent(b)

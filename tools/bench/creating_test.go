@@ -37,7 +37,7 @@ func BenchmarkSigningWhileCreating(b *testing.B) {
 
 	digest := sha256.Sum256([]byte("a release"))
 	q := requests.Request{Key: create(b, "code", "ec-p256"), Mechanism: requests.ECDSA, Hash: "sha256", Digest: base64.StdEncoding.EncodeToString(digest[:])}
-	program, err := m.Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: "code", PerMinute: 1_000_000})
+	program, err := m.Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: "code", AllKeys: true, PerMinute: 1_000_000})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -180,7 +180,7 @@ func (r *networkRun) measure(b *testing.B, build clientBuild, full stock, keys i
 func (r *networkRun) prepareReceiver(b *testing.B, full stock) {
 	check(b, r.adopt(b, 1, full, ""))
 	r.ask(b, 1, http.MethodPost, "/slots/"+largeSlot+"/test", nil, nil)
-	r.ask(b, 0, http.MethodPost, "/signing-clients", requests.NewClient{Name: "https", Slot: largeSlot}, &r.https)
+	r.ask(b, 0, http.MethodPost, "/signing-clients", requests.NewClient{Name: "https", Slot: largeSlot, AllKeys: true}, &r.https)
 }
 
 // bothKindsOfKeys measures new keys that Keyferry creates, and then those of another program. It returns the library of that program.
@@ -343,7 +343,7 @@ func (r *networkRun) signOn(b *testing.B, d *daemon, label string) {
 // clients measures signatures through the module, and a restart of the first node. The others stay down.
 func (r *networkRun) clients(b *testing.B, build clientBuild, direct *library) {
 	var added requests.Added
-	r.ask(b, 0, http.MethodPost, "/signing-clients", requests.NewClient{Name: "module", Slot: largeSlot, PKCS11: true, PerMinute: 1_000_000}, &added)
+	r.ask(b, 0, http.MethodPost, "/signing-clients", requests.NewClient{Name: "module", Slot: largeSlot, AllKeys: true, PKCS11: true, PerMinute: 1_000_000}, &added)
 	m := build.enroll(b, added.EnrollmentCode)
 	m.startAgent(b)
 	m.usable(b, r.fleet)

@@ -56,7 +56,7 @@ func BenchmarkSigning(b *testing.B) {
 		}
 	}
 
-	program, err := m.Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: "code", PerMinute: 1_000_000})
+	program, err := m.Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: "code", AllKeys: true, PerMinute: 1_000_000})
 	if err != nil {
 		b.Fatal(err)
 	}

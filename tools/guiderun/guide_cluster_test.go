@@ -29,7 +29,7 @@ func init() {
 
 	scenarios["lost-quorum"] = Scenario{Start: backedUpPKI, Steps: []Step{
 		{Block: "cluster recover", Until: "never be back", Before: func(w *World) {
-			w.On("node1").Type(`keyferry clients create ejbca --slot IssuingCA --pkcs11 --purpose ca
+			w.On("node1").Type(`keyferry clients create ejbca --slot IssuingCA --all-keys --pkcs11 --purpose ca
 				keyferry keys crl enable IssuingCA issuing-2026
 				keyferry keys crl confirm IssuingCA issuing-2026
 				keyferry keys crl sign IssuingCA issuing-2026

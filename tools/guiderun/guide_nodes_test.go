@@ -99,7 +99,7 @@ func init() {
 
 	scenarios["stolen-node"] = Scenario{Start: backedUpPKI, Steps: []Step{
 		{Block: "--stolen", Before: func(w *World) {
-			w.On("node1").Type("keyferry keys crl enable RootCA root-2026; keyferry clients create ocsp --slot IssuingCA")
+			w.On("node1").Type("keyferry keys crl enable RootCA root-2026; keyferry clients create ocsp --slot IssuingCA --all-keys")
 			w.On("node3").PowerOff()
 			awaitOffline(w, "node3")
 		}},

@@ -6,7 +6,7 @@ func copyBackups(w *World) { w.On("node1").Must("cp -r /mnt/nas/keyferry /mnt/ba
 // loseTheCluster gives the cluster what a restore must be told about, backs it up, and replaces all its machines.
 func loseTheCluster(w *World) {
 	createAccount(w, "anna", "crypto-officer")
-	w.On("node1").Type(`keyferry clients create ejbca --slot IssuingCA --pkcs11 --purpose ca
+	w.On("node1").Type(`keyferry clients create ejbca --slot IssuingCA --all-keys --pkcs11 --purpose ca
 		keyferry keys crl enable IssuingCA issuing-2026
 		keyferry keys crl confirm IssuingCA issuing-2026
 		keyferry keys crl sign IssuingCA issuing-2026
