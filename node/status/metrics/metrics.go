@@ -340,7 +340,7 @@ func measureCertificates(v *situation.Situation, put Sink) {
 
 	first := map[string]time.Time{}
 	for _, ca := range v.CAs {
-		if ends, ok := first[ca.Slot]; !ok || ca.Ends.Before(ends) {
+		if ends, ok := first[ca.Slot]; !ca.Revoked && (!ok || ca.Ends.Before(ends)) {
 			first[ca.Slot] = ca.Ends
 		}
 	}
