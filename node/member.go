@@ -36,6 +36,7 @@ import (
 	"github.com/keyferry/keyferry/node/domains"
 	"github.com/keyferry/keyferry/node/hsms"
 	"github.com/keyferry/keyferry/node/hsms/modules"
+	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/keyferry/keyferry/node/keys/export"
 	"github.com/keyferry/keyferry/node/keys/inventory"
 	"github.com/keyferry/keyferry/node/keys/issuing"
@@ -65,6 +66,7 @@ type Member struct {
 	Apps       *apps.Apps
 	Issuing    *issuing.Issuing
 	CRLs       issuing.CRLs
+	CRLWatch   *crlwatch.Watcher
 	Signing    *signing.Signing
 	Escrow     *escrow.Escrow
 	Exports    *export.Exports
@@ -222,8 +224,8 @@ func (m *Member) createKeyParts() {
 		Kubernetes: current.Kubernetes, Webhooks: current.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
 	m.Issuing = issuing.New(m.host, openSlots{m})
 	m.Issuing.Tested = m.Modules.Tested
-	m.Issuing.Fetch = n.outbound.Fetch
 	m.CRLs = issuing.CRLs{Issuing: m.Issuing}
+	m.CRLWatch = crlwatch.New(m.host, openSlots{m}, m.Issuing.Catalog, n.outbound.Fetch)
 	m.Issuing.Changed, m.Keys.Changed = m.Apps.KeysChanged, m.Apps.KeysChanged
 	m.Signing = signing.New(m.host, m.Slots, m.Issuing, m.Peers)
 	m.Keys.Saw = func(slot string, o hsm.Objects) {
@@ -432,7 +434,7 @@ func (m *Member) run() {
 		m.Escrow.Verify,        // copies in escrow that no other node has verified
 		m.CRLs.Renew,           // revocation lists that are signed automatically
 		m.host.Acts.Flush,      // audit entries from a time without quorum
-		m.CRLs.FetchWatched,    // revocation lists of issuers elsewhere
+		m.CRLWatch.Run,         // revocation lists of issuers elsewhere
 		m.Outbound.Follow,      // destinations and recipients that people have added
 		m.Backups.Watch,        // by schedule
 		m.Restores.Finish,      // the checklist after a restore

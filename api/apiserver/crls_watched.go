@@ -2,18 +2,22 @@ package apiserver
 
 import (
 	"github.com/keyferry/keyferry/api"
-	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/crlwatch"
 )
 
-func listWatchedCRLs(c *call, _ api.None) ([]issuing.WatchedStatus, error) {
+func listWatchedCRLs(c *call, q api.ListWatchedCRLsRequest) ([]crlwatch.Status, error) {
+	if err := c.checkSlotFilter(q.Slot); err != nil {
+		return nil, err
+	}
+
 	s := c.situation()
-	return issuing.WatchedStatuses(s.State, "", s.Now), nil
+	return crlwatch.Statuses(s.State, q.Slot, s.Now), nil
 }
 
-func watchCRL(c *call, q api.WatchCRLRequest) (issuing.WatchedStatus, error) {
-	return c.m.CRLs.Watch(c.ctx, c.caller(), q.Slot, q.Watching)
+func watchCRL(c *call, q api.WatchCRLRequest) (crlwatch.Status, error) {
+	return c.m.CRLWatch.Watch(c.ctx, c.caller(), q.Slot, q.Source)
 }
 
 func unwatchCRL(c *call, q api.UnwatchCRLRequest) (api.None, error) {
-	return api.None{}, c.m.CRLs.Unwatch(c.ctx, c.caller(), q.Slot, q.Issuer)
+	return api.None{}, c.m.CRLWatch.Unwatch(c.ctx, c.caller(), q.Slot, q.Issuer)
 }

@@ -32,7 +32,7 @@ type Brief struct {
 	Placeholder bool // it only lets programs such as Java find the key
 
 	points string             // the value of its extension with CRL addresses, if this node has read the certificate
-	whole  *certs.Certificate // see provableBriefOf
+	whole  *certs.Certificate // see ProvableBriefOf
 }
 
 // briefOf returns nil if der cannot be parsed.
@@ -44,8 +44,8 @@ func briefOf(der []byte) *Brief {
 	return briefOfParsed(c)
 }
 
-// provableBriefOf is like briefOf, but keeps the certificate of a CA, so that signatures can be verified. Its result refers to der.
-func provableBriefOf(der []byte) *Brief {
+// ProvableBriefOf is like briefOf, but keeps the certificate of a CA, so that signatures can be verified. Its result refers to der.
+func ProvableBriefOf(der []byte) *Brief {
 	c, err := certs.Parse(der)
 	if err != nil {
 		return nil

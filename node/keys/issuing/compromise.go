@@ -23,7 +23,7 @@ func CompromiseOf(s *state.State, fingerprint string) *Revoked {
 	}
 
 	if e, found := s.CompromiseInWatched(fingerprint); found {
-		return revokedBy(e)
+		return RevokedBy(e)
 	}
 
 	// Imported entries and those of earlier releases name no key, so look for the key's certificates.

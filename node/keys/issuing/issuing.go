@@ -24,8 +24,6 @@ type Issuing struct {
 
 	CheckRollback func(context.Context) error // called before a revocation list is signed; may be nil
 
-	Fetch func(ctx context.Context, address string, limit int) ([]byte, error) // downloads a watched revocation list
-
 	Tested func(slot string) []hsm.Ability // returns the last self-test of a slot's token; may be nil
 
 	mu sync.Mutex // serializes creation and certification, so that two users cannot take one name
@@ -33,7 +31,6 @@ type Issuing struct {
 	cacheMu sync.Mutex
 	seed    maphash.Seed
 	bySlot  map[string]slotCertificates // by slot
-	fetched map[fetchTarget]fetchState
 }
 
 // Slots gives access to the slots of the node.

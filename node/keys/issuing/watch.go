@@ -55,7 +55,7 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 		print := maphash.Bytes(i.seed, c.DER)
 		b, ok := before[print]
 		if !ok {
-			b = provableBriefOf(c.DER)
+			b = ProvableBriefOf(c.DER)
 		}
 		byID[string(c.ID)] = append(byID[string(c.ID)], c)
 		now.known[print] = b

@@ -43,7 +43,8 @@ func ByFingerprint(o hsm.Objects, fingerprints []string) map[string]hsm.Key {
 // should have. unkept names the attributes that the module does not preserve.
 func heldOf(key hsm.Key, beside, copied []hsm.Certificate, unkept hsm.Unkept) model.Held {
 	return model.Held{
-		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID), Label: hsm.Shown(cmp.Or(key.Label, key.Alias)),
+		Fingerprint: Fingerprint(key), Class: string(key.Class), Type: key.Kind(), ID: hex.EncodeToString(key.ID),
+		Label:       hsm.Shown(cmp.Or(key.Label, key.Alias)),
 		Extractable: key.Extractable, Sensitive: key.Sensitive, Obstacle: Obstacle(key),
 		Certificates: len(copied), Certs: Certs(copied), Traits: coverage.Traits(key, unkept),
 		Stored: Stored(key, copied), Use: KindOf(key, beside), Entry: entries.Of(key, copied).Encode(), Summaries: summaries(key, beside),

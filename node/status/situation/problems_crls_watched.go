@@ -1,7 +1,7 @@
 package situation
 
 import (
-	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
 
@@ -13,14 +13,15 @@ var (
 	watchedUnfetched = define(Kind{Code: "watched_crl_not_fetched", severity: Warn, Local: true, link: showWatched,
 		Says:   "Node {node} cannot fetch a CRL that slot {subject} watches.",
 		remedy: "Programs that use this address may get no valid CRL either. Check the server, and the file that it has."})
-	issuerUnwatched = define(Kind{Code: "issuer_crl_not_watched", severity: Info, Local: true, visible: ownSlotsOpen, link: link{paths.WatchedCRLs, "Watch CRL"},
+	issuerUnwatched = define(Kind{Code: "issuer_crl_not_watched", severity: Info, Local: true, visible: ownSlotsOpen,
+		link:   link{paths.WatchedCRLs, "Watch CRL"},
 		Says:   "Nobody watches the CRL of the issuer of a CA in slot {subject}.",
 		remedy: `If it expires, programs reject all certificates of this CA. Give its address or its file to "keyferry keys crl watch".`})
 )
 
 // watchedProblems reports the watched lists that expire, or that this node cannot fetch. revokedProblems has what they list.
 func (v *Situation) watchedProblems() (list []Problem) {
-	for _, w := range issuing.WatchedStatuses(v.State, "", v.Now) {
+	for _, w := range crlwatch.Statuses(v.State, "", v.Now) {
 		if !w.Due {
 			continue
 		}
@@ -33,7 +34,8 @@ func (v *Situation) watchedProblems() (list []Problem) {
 	}
 
 	for _, f := range v.Unfetched {
-		list = append(list, watchedUnfetched.problem(v.Node, f.Slot, f.Fingerprint).withText("Node %s cannot fetch the CRL of %s: %s.", v.Node, f.Issuer, f.Error))
+		list = append(list, watchedUnfetched.problem(v.Node, f.Slot, f.Fingerprint).
+			withText("Node %s cannot fetch the CRL of %s: %s.", v.Node, f.Issuer, f.Error))
 	}
 	return list
 }

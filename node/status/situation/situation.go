@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/keyferry/keyferry/node/hsms/modules"
+	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/members/peers"
@@ -89,7 +90,7 @@ type Situation struct {
 
 	Catalogs map[string]issuing.Catalog // by slot of this node
 
-	Unfetched []issuing.FetchFailure // the watched CRLs that this node cannot fetch
+	Unfetched []crlwatch.Failure // the watched CRLs that this node cannot fetch
 
 	Failing        []model.NoticeRecipient // recipients of notifications that keep failing
 	NodeRecipients []notify.NodeRecipient  // the recipients of this node
@@ -155,7 +156,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 		v.ownTasks = append(v.ownTasks, m.Issuing.Tasks(slot.Label)...)
 	}
 
-	v.Unfetched = m.CRLs.FetchFailures(v.State)
+	v.Unfetched = m.CRLWatch.Failures(v.State)
 	v.WaitsFor, v.CatchingUp = m.Rejoining()
 	for _, name := range append(v.Names(), v.WaitsFor...) {
 		v.Seen[name] = m.Peers.Seen(name)

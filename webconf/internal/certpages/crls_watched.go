@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -13,14 +13,14 @@ import (
 
 // A WatchedView is the data of the page of the CRLs that are signed elsewhere.
 type WatchedView struct {
-	Lists []issuing.WatchedStatus
+	Lists []crlwatch.Status
 	Slots []base.Choice // whose keys the user may manage
 }
 
 // Mark returns the state of a list.
-func (WatchedView) Mark(w issuing.WatchedStatus) words.Mark { return watchedMark(w) }
+func (WatchedView) Mark(w crlwatch.Status) words.Mark { return watchedMark(w) }
 
-func watchedMark(w issuing.WatchedStatus) words.Mark {
+func watchedMark(w crlwatch.Status) words.Mark {
 	switch {
 	case w.Expired:
 		return words.Mark{Tone: words.Bad, Icon: "bad", Word: "Expired"}
@@ -34,7 +34,7 @@ func watchedPage(c *base.Call) error { return showWatched(c, nil) }
 
 func showWatched(c *base.Call, f *base.Form) error {
 	s := c.Glance()
-	v := WatchedView{Lists: issuing.WatchedStatuses(s.State, "", s.Now)}
+	v := WatchedView{Lists: crlwatch.Statuses(s.State, "", s.Now)}
 	for _, slot := range slices.Sorted(maps.Keys(s.State.Slots)) {
 		if c.May(model.MayManageKeys, slot) {
 			v.Slots = append(v.Slots, base.Choice{Value: slot, Words: slot})
@@ -45,8 +45,8 @@ func showWatched(c *base.Call, f *base.Form) error {
 
 func watchCRL(c *base.Call) error {
 	f := c.ReadForm("watch")
-	from := issuing.Watching{File: c.Files["file"], Address: f.Text("address")}
-	w, err := c.Member.CRLs.Watch(c.Request().Context(), c.Caller(), f.Text("slot"), from)
+	from := crlwatch.Source{File: c.Files["file"], Address: f.Text("address")}
+	w, err := c.Member.CRLWatch.Watch(c.Request().Context(), c.Caller(), f.Text("slot"), from)
 	if err != nil && from.Address == "" {
 		return c.ShowAgain(f, "file", err, showWatched)
 	}
@@ -58,7 +58,7 @@ func watchCRL(c *base.Call) error {
 
 func unwatchCRL(c *base.Call) error {
 	f := c.ReadForm("stop")
-	if err := c.Member.CRLs.Unwatch(c.Request().Context(), c.Caller(), f.Text("slot"), f.Text("issuer")); err != nil {
+	if err := c.Member.CRLWatch.Unwatch(c.Request().Context(), c.Caller(), f.Text("slot"), f.Text("issuer")); err != nil {
 		return c.ShowAgain(f, "", err, showWatched)
 	}
 	return c.Done(paths.WatchedCRLs, "The slot no longer watches this CRL.")

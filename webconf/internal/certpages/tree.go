@@ -1,6 +1,7 @@
 package certpages
 
 import (
+	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/register"
@@ -31,7 +32,7 @@ type caRow struct {
 
 func newCATree(s *situation.Situation, all []*register.Authority) (t caTree) {
 	t.More = max(0, len(all)-base.CoverageRows)
-	watched := issuing.WatchedStatuses(s.State, "", s.Now)
+	watched := crlwatch.Statuses(s.State, "", s.Now)
 	invalid := map[*register.Authority]words.Mark{} // the mark that each CA passes on to the CAs below it
 	for _, a := range all[:len(all)-t.More] {
 		row := caRow{certificateRow: newCertificateRow(s, a.Certificate), Depth: min(a.Depth, deepestCA), Above: invalid[a.Above]}
@@ -66,7 +67,7 @@ func (row *caRow) addCRL(s *situation.Situation) {
 	}
 }
 
-func (row *caRow) addWatched(watched []issuing.WatchedStatus) {
+func (row *caRow) addWatched(watched []crlwatch.Status) {
 	for _, w := range watched {
 		if w.Fingerprint == row.Certifies() {
 			row.Watched = true

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/register"
@@ -128,7 +129,7 @@ func (t *Timeline) addCRLs(s *situation.Situation, caNames map[string]string) {
 	}
 
 	shown := map[string]time.Time{} // by issuer, because several slots can watch one list
-	for _, w := range issuing.WatchedStatuses(s.State, "", t.now) {
+	for _, w := range crlwatch.Statuses(s.State, "", t.now) {
 		if !w.NextUpdate.Equal(shown[w.Fingerprint]) && !w.NextUpdate.IsZero() {
 			shown[w.Fingerprint] = w.NextUpdate
 			t.add(lane, Item{Kind: "Watched CRL", Name: cmp.Or(caNames[w.Fingerprint], w.Issuer), Ends: w.NextUpdate, Tone: t.tone(w.NextUpdate, w.Due),

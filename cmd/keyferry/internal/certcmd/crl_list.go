@@ -26,7 +26,7 @@ func crlList(a *base.App) *cobra.Command {
 				return err
 			}
 
-			watched, err := listWatched(c.Context(), a, slot)
+			watched, err := api.ListWatchedCRLs.Call(c.Context(), a.Client(), api.ListWatchedCRLsRequest{Slot: slot})
 			return a.Show(list, err, func(row func(...any)) {
 				crlListRows(list, row)
 				if len(watched) > 0 {

@@ -2,15 +2,13 @@ package certcmd
 
 import (
 	"cmp"
-	"context"
-	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
-	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/spf13/cobra"
 )
 
@@ -36,7 +34,7 @@ Its server must be in allowed_addresses. Without SOURCE, the command lists what 
 				return watchCRL(a, c, slot, args[1])
 			}
 
-			list, err := listWatched(c.Context(), a, slot.Slot)
+			list, err := api.ListWatchedCRLs.Call(c.Context(), a.Client(), api.ListWatchedCRLsRequest{Slot: slot.Slot})
 			if err := a.Show(list, err, func(row func(...any)) { watchedRows(list, row) }); err != nil {
 				return err
 			}
@@ -57,19 +55,13 @@ func watchCRL(a *base.App, c *cobra.Command, slot api.SlotRef, source string) (e
 	}
 
 	w, err := api.WatchCRL.Call(c.Context(), a.Client(), q)
-	if err := a.Show(w, err, func(row func(...any)) { watchedRows([]issuing.WatchedStatus{w}, row) }); err != nil {
+	if err := a.Show(w, err, func(row func(...any)) { watchedRows([]crlwatch.Status{w}, row) }); err != nil {
 		return err
 	}
 	return foundExpired(a, c, w)
 }
 
-// listWatched returns the CRLs that a slot watches, or those of all slots if slot is empty.
-func listWatched(ctx context.Context, a *base.App, slot string) ([]issuing.WatchedStatus, error) {
-	list, err := api.ListWatchedCRLs.Call(ctx, a.Client(), api.None{})
-	return slices.DeleteFunc(list, func(w issuing.WatchedStatus) bool { return slot != "" && w.Slot != slot }), err
-}
-
-func foundExpired(a *base.App, c *cobra.Command, list ...issuing.WatchedStatus) error {
+func foundExpired(a *base.App, c *cobra.Command, list ...crlwatch.Status) error {
 	for _, w := range list {
 		if w.Expired {
 			return a.Found(c, "the CRL of %s has expired: have that CA sign a new one", w.Issuer)
@@ -78,7 +70,7 @@ func foundExpired(a *base.App, c *cobra.Command, list ...issuing.WatchedStatus) 
 	return nil
 }
 
-func watchedRows(list []issuing.WatchedStatus, row func(...any)) {
+func watchedRows(list []crlwatch.Status, row func(...any)) {
 	if len(list) == 0 {
 		row("No CRL is watched.")
 		return
@@ -94,7 +86,7 @@ func watchedRows(list []issuing.WatchedStatus, row func(...any)) {
 	}
 }
 
-func watchedState(w issuing.WatchedStatus) string {
+func watchedState(w crlwatch.Status) string {
 	state := "valid"
 	if w.Expired {
 		state = "expired"

@@ -1,4 +1,4 @@
-package issuing
+package crlwatch
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/retry"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -33,8 +34,8 @@ type fetchState struct {
 	cause    string // of the last failure
 }
 
-// A FetchFailure says why this node keeps failing to get a watched list from its address.
-type FetchFailure struct {
+// A Failure says why this node keeps failing to get a watched list from its address.
+type Failure struct {
 	Slot        string
 	Issuer      string // its subject
 	Fingerprint string
@@ -45,91 +46,91 @@ func targetOf(w model.WatchedCRL) fetchTarget {
 	return fetchTarget{w.Slot, w.Issuer.Fingerprint, w.Address}
 }
 
-// FetchFailures returns the lists of a state that this node cannot fetch.
-func (c CRLs) FetchFailures(s *state.State) (list []FetchFailure) {
-	c.cacheMu.Lock()
-	defer c.cacheMu.Unlock()
+// Failures returns the lists of a state that this node cannot fetch.
+func (x *Watcher) Failures(s *state.State) (list []Failure) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
 	for _, w := range s.WatchedCRLs() {
-		if f := c.fetched[targetOf(w)]; f.failures >= failuresTold {
-			list = append(list, FetchFailure{Slot: w.Slot, Issuer: w.Issuer.Subject, Fingerprint: w.Issuer.Fingerprint, Error: f.cause})
+		if f := x.fetched[targetOf(w)]; f.failures >= failuresTold {
+			list = append(list, Failure{Slot: w.Slot, Issuer: w.Issuer.Subject, Fingerprint: w.Issuer.Fingerprint, Error: f.cause})
 		}
 	}
 	return list
 }
 
-// FetchWatched keeps fetching the watched lists that have an address, until ctx ends.
-func (c CRLs) FetchWatched(ctx context.Context) {
+// Run keeps fetching the watched lists that have an address, until ctx ends.
+func (x *Watcher) Run(ctx context.Context) {
 	var known map[fetchTarget]fetchState
 	for ctx.Err() == nil {
-		s, changed := c.h.Cluster.Watch()
+		s, changed := x.h.Cluster.Watch()
 		wait := fetchEvery
 		next := map[fetchTarget]fetchState{}
 		for _, w := range s.WatchedCRLs() {
-			if w.Address == "" || c.h.IsRehearsal() {
+			if w.Address == "" || x.h.IsRehearsal() {
 				continue
 			}
 
 			f := known[targetOf(w)]
 			if !time.Now().Before(f.next) {
-				f = c.attempt(ctx, w, f)
+				f = x.attempt(ctx, w, f)
 			}
 			next[targetOf(w)] = f
 			wait = min(wait, time.Until(f.next))
 		}
 
 		known = next
-		c.cacheMu.Lock()
-		c.fetched = next
-		c.cacheMu.Unlock()
+		x.mu.Lock()
+		x.fetched = next
+		x.mu.Unlock()
 		retry.SleepOr(ctx, wait, changed)
 	}
 }
 
 // attempt fetches a list once, and says when to do so again.
-func (c CRLs) attempt(ctx context.Context, w model.WatchedCRL, before fetchState) fetchState {
-	defer c.h.Work.Begin("fetching a watched CRL").End()
+func (x *Watcher) attempt(ctx context.Context, w model.WatchedCRL, before fetchState) fetchState {
+	defer x.h.Work.Begin("fetching a watched CRL").End()
 
 	pause := fetchEvery
 	if l := w.List; !l.NextUpdate.IsZero() {
 		pause = min(pause, l.NextUpdate.Sub(l.ThisUpdate)/8)
 	}
 
-	err := c.fetchOne(ctx, w)
-	s := c.h.State()
+	err := x.fetchOne(ctx, w)
+	s := x.h.State()
 	now, _ := s.WatchedCRL(w.Slot, w.Issuer.Fingerprint)
-	if err != nil || watchedStatus(s, now, c.h.Now()).Due {
+	if err != nil || statusOf(s, now, x.h.Now()).Due {
 		pause = min(pause, fetchAgain)
 	}
 
 	after := fetchState{next: time.Now().Add(max(pause, fetchAtMost))}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, model.NoLeader) { // a missing majority has its own alert
-		c.h.Log.Warn("a watched CRL was not fetched", "slot", w.Slot, "address", w.Address, "error", err)
+		x.h.Log.Warn("a watched CRL was not fetched", "slot", w.Slot, "address", w.Address, "error", err)
 		after.failures = before.failures + 1
 		after.cause = err.Error()
 	}
 	return after
 }
 
-func (c CRLs) fetchOne(ctx context.Context, w model.WatchedCRL) error {
-	file, err := c.Fetch(ctx, w.Address, MaxCRLFile)
+func (x *Watcher) fetchOne(ctx context.Context, w model.WatchedCRL) error {
+	file, err := x.fetch(ctx, w.Address, issuing.MaxCRLFile)
 	if err != nil {
 		return err
 	}
-	list, err := readOneCRL(file, c.h.Now())
+	list, err := readOneCRL(file, x.h.Now())
 	if err != nil {
 		return err
 	}
-	return c.reportWatched(ctx, list, w)
+	return x.reportWatched(ctx, list, w)
 }
 
 // reportWatched verifies a list of an issuer that a slot watches, and gives it to the cluster if it says something new.
-func (c CRLs) reportWatched(ctx context.Context, list *certs.CRL, w model.WatchedCRL) error {
+func (x *Watcher) reportWatched(ctx context.Context, list *certs.CRL, w model.WatchedCRL) error {
 	if err := checkCRLSignature(list, w.Issuer); err != nil {
 		return err
 	}
 
-	s := c.h.State()
-	kept, err := c.certificatesIn(s, w.Slot).extract(list, w.Issuer)
+	s := x.h.State()
+	kept, err := x.certificatesIn(s, w.Slot).extract(list, w.Issuer)
 	if err != nil {
 		return err
 	}
@@ -139,7 +140,7 @@ func (c CRLs) reportWatched(ctx context.Context, list *certs.CRL, w model.Watche
 	if err != nil || !watched || reflect.DeepEqual(after, current.List) {
 		return err
 	}
-	if err := c.h.Apply(ctx, &commands.ReportCRL{Slot: w.Slot, Issuer: w.Issuer.Fingerprint, List: kept}, c.h.Self()); err != nil {
+	if err := x.h.Apply(ctx, &commands.ReportCRL{Slot: w.Slot, Issuer: w.Issuer.Fingerprint, List: kept}, x.h.Self()); err != nil {
 		return fmt.Errorf("the cluster has not recorded the CRL: %w", err)
 	}
 	return nil

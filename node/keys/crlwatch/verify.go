@@ -1,4 +1,4 @@
-package issuing
+package crlwatch
 
 import (
 	"cmp"
@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/cow"
-	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/pki/certs"
 )
 
@@ -20,10 +20,15 @@ import (
 // A root's list is that short. Of a longer one, only the entries for the slot's certificates are kept.
 const keptWhole = 100
 
+const (
+	clockTolerance = 5 * time.Minute
+	maxNumberBits  = 160 // RFC 5280, section 5.2.3
+)
+
 // readOneCRL returns the list in a file. It refuses one that says nothing about a certificate by leaving it out.
 func readOneCRL(file []byte, now time.Time) (*certs.CRL, error) {
-	if len(file) > MaxCRLFile {
-		return nil, invalid("the CRL has more than %d MiB", MaxCRLFile>>20)
+	if len(file) > issuing.MaxCRLFile {
+		return nil, invalid("the CRL has more than %d MiB", issuing.MaxCRLFile>>20)
 	}
 
 	objects, _ := identity.Objects(file) // its error may quote a server's answer
@@ -46,13 +51,13 @@ func readOneCRL(file []byte, now time.Time) (*certs.CRL, error) {
 	case list.Base != nil:
 		return nil, invalid("this is a delta CRL, which has only the latest changes: use the issuer's full CRL")
 	case list.Indirect || list.ReadScope().Special:
-		return nil, invalid("this CRL covers only some reasons or other kinds of certificates, or has entries of other issuers: use the issuer's full CRL")
+		return nil, invalid("this CRL covers only some reasons, or other issuers or kinds of certificates: use the issuer's full CRL")
 	case list.Unknown != "": // RFC 5280, sections 5.2 and 5.3
 		return nil, invalid("the CRL has the critical extension %s, which Keyferry does not know", list.Unknown)
 	case list.Number != nil && list.Number.BitLen() >= maxNumberBits:
 		return nil, invalid("the number of the CRL is longer than RFC 5280 allows")
-	case list.ThisUpdate.After(now.Add(backdate)):
-		return nil, invalid("the CRL is not valid before %s: check the clocks of this node and of the issuer", formatMinute(list.ThisUpdate))
+	case list.ThisUpdate.After(now.Add(clockTolerance)):
+		return nil, invalid("the CRL is not valid before %s: check the clocks of this node and of the issuer", list.ThisUpdate.UTC().Format("2006-01-02 15:04 UTC"))
 	}
 	return lists[0], nil
 }
@@ -64,26 +69,26 @@ type slotKnowledge struct {
 	slot string
 	now  time.Time
 
-	stored  []*Brief // on its tokens, ordered by digest
-	earlier []*Brief // those that its keys have had, with their issuers
+	stored  []*issuing.Brief // on its tokens, ordered by digest
+	earlier []*issuing.Brief // those that its keys have had, with their issuers
 }
 
-func (c CRLs) certificatesIn(s *state.State, slot string) slotKnowledge {
-	stored := map[string]*Brief{}
+func (x *Watcher) certificatesIn(s *state.State, slot string) slotKnowledge {
+	stored := map[string]*issuing.Brief{}
 	for _, inventory := range s.Keys[slot] {
 		for fp, h := range inventory.List().All() {
 			for _, summary := range h.Summaries.Items() {
 				if !summary.Foreign && !summary.Unreadable {
-					stored[summary.SHA256] = BriefOf(fp, summary)
+					stored[summary.SHA256] = issuing.BriefOf(fp, summary)
 				}
 			}
 		}
 	}
-	for _, b := range c.Catalog(slot) { // it has more than a summary
+	for _, b := range x.catalog(slot) { // it has more than a summary
 		stored[b.SHA256] = b
 	}
 
-	known := slotKnowledge{s: s, node: c.h.Name(), slot: slot, now: c.h.Now()}
+	known := slotKnowledge{s: s, node: x.h.Name(), slot: slot, now: x.h.Now()}
 	for _, digest := range cow.SortedKeys(stored) {
 		known.stored = append(known.stored, stored[digest])
 	}
@@ -93,7 +98,7 @@ func (c CRLs) certificatesIn(s *state.State, slot string) slotKnowledge {
 			continue
 		}
 		for _, der := range r.DER {
-			if b := provableBriefOf(der); b != nil {
+			if b := issuing.ProvableBriefOf(der); b != nil {
 				known.earlier = append(known.earlier, b)
 			}
 		}
@@ -119,7 +124,7 @@ func (k slotKnowledge) issuerOf(list *certs.CRL) (model.CRLIssuer, error) {
 		if k.s.CRLs[issuer.Fingerprint].Settings.On {
 			return issuer, invalid("this cluster signs the CRLs of %s itself, and watches them already", list.Issuer)
 		}
-		if !watched && !slices.ContainsFunc(k.all(), func(b *Brief) bool { return b.Key != issuer.Fingerprint && b.mayBeOf(issuer) }) {
+		if !watched && !slices.ContainsFunc(k.all(), func(b *issuing.Brief) bool { return b.Key != issuer.Fingerprint && b.MayBeOf(issuer) }) {
 			return issuer, invalid("%s has issued no certificate in slot %q, so its CRL says nothing about the slot", list.Issuer, k.slot)
 		}
 		return issuer, nil
@@ -127,17 +132,14 @@ func (k slotKnowledge) issuerOf(list *certs.CRL) (model.CRLIssuer, error) {
 	return model.CRLIssuer{}, failure
 }
 
-func (k slotKnowledge) all() []*Brief { return slices.Concat(k.stored, k.earlier) }
+func (k slotKnowledge) all() []*issuing.Brief { return slices.Concat(k.stored, k.earlier) }
 
 // issuersNamed returns the CAs with the digest of a name whose keys may sign lists. The ones that are watched come last, so that a renewed
 // certificate with another key identifier takes their place.
 func (k slotKnowledge) issuersNamed(digest string) (list []model.CRLIssuer) {
 	for _, b := range k.all() {
-		if b.whole == nil || b.CAName != digest || b.Key == "" {
-			continue
-		}
-		if usage, limited := b.whole.Extensions.KeyUsage(); !limited || usage&certs.CRLSign != 0 {
-			list = append(list, model.CRLIssuer{Fingerprint: b.Key, Subject: acts.Line(b.Subject), Digest: digest, KeyID: b.KeyID, PublicKey: b.whole.PublicKey})
+		if issuer, signs := b.AsCRLIssuer(); signs && issuer.Digest == digest {
+			list = append(list, issuer)
 		}
 	}
 
@@ -150,7 +152,7 @@ func (k slotKnowledge) issuersNamed(digest string) (list []model.CRLIssuer) {
 }
 
 func checkCRLSignature(list *certs.CRL, issuer model.CRLIssuer) error {
-	err := signedWith(list.CheckSignature(issuer.PublicKey))
+	err := issuing.VerifyCRL(list, issuer)
 	switch {
 	case list.Issuer.Digest() != issuer.Digest:
 		return invalid("the CRL is that of %s, and not of %s", list.Issuer, issuer.Subject)
@@ -173,9 +175,9 @@ func (k slotKnowledge) extract(list *certs.CRL, issuer model.CRLIssuer) (model.W
 		return kept, err
 	}
 
-	ours := map[string]*Brief{} // by serial number
+	ours := map[string]*issuing.Brief{} // by serial number
 	for _, b := range k.all() {
-		if b.mayBeOf(issuer) {
+		if b.MayBeOf(issuer) {
 			ours[b.Serial] = b
 		}
 	}
@@ -212,13 +214,13 @@ func (k slotKnowledge) extract(list *certs.CRL, issuer model.CRLIssuer) (model.W
 // has to do for the certificates that this node has not read.
 func (k slotKnowledge) checkScope(scope certs.CRLScope, issuer model.CRLIssuer, accepted bool) error {
 	for _, b := range k.stored {
-		if b.Key == issuer.Fingerprint || k.now.After(b.Ends) || !b.mayBeOf(issuer) {
+		if b.Key == issuer.Fingerprint || k.now.After(b.Ends) || !b.MayBeOf(issuer) {
 			continue
 		}
 
 		read := b.IssuerName != ""
 		switch {
-		case (scope.OnlyCAs && !b.CA) || (scope.OnlyUsers && b.CA) || (scope.Named() && read && !scope.Among([]byte(b.points))):
+		case (scope.OnlyCAs && !b.CA) || (scope.OnlyUsers && b.CA) || (scope.Named() && read && !b.NamesPoint(scope)):
 			return invalid("this CRL is only a part, and does not cover the certificate of %s: use the CRL that this certificate names", b.Subject)
 		case scope.Named() && !read && !accepted:
 			return invalid("this CRL may be only a part, and node %s has not read the certificate of %s: use a node on which the slot is active",
@@ -226,51 +228,4 @@ func (k slotKnowledge) checkScope(scope certs.CRLScope, issuer model.CRLIssuer, 
 		}
 	}
 	return nil
-}
-
-// namesIssuer reports whether the certificate has the name and the key identifier of an issuer.
-func (b *Brief) namesIssuer(issuer model.CRLIssuer) bool {
-	return b.Issuer == issuer.Digest && (b.Authority == "" || issuer.KeyID == "" || b.Authority == issuer.KeyID)
-}
-
-// provedOf reports whether the certificate is known to have the signature of an issuer.
-func (b *Brief) provedOf(issuer model.CRLIssuer) bool {
-	return b.whole != nil && b.Issuer == issuer.Digest && signedWith(b.whole.CheckSignature(&certs.Certificate{PublicKey: issuer.PublicKey})) == nil
-}
-
-// mayBeOf reports whether an issuer has signed the certificate. Its signature decides where that is at hand, and otherwise its names do.
-func (b *Brief) mayBeOf(issuer model.CRLIssuer) bool {
-	if b.whole != nil {
-		return b.provedOf(issuer)
-	}
-	return b.namesIssuer(issuer)
-}
-
-// IsWatchedIn reports whether a slot watches the CRL of the certificate's issuer.
-func (b *Brief) IsWatchedIn(s *state.State, slot string) bool {
-	return slices.ContainsFunc(s.WatchedCRLs(), func(w model.WatchedCRL) bool { return w.Slot == slot && b.namesIssuer(w.Issuer) })
-}
-
-// RevocationByIssuer returns the revocation of the certificate in a watched CRL, or nil.
-//
-// Whoever manages a slot can give it a false issuer with the name of a real one. So names count only for the keys of the slot that has taken
-// the list. Any other certificate must have the signature of the list's issuer.
-func (b *Brief) RevocationByIssuer(s *state.State) (earliest *Revoked) {
-	whole := s.Whole() // revocations are public, also those that an isolated slot has learned of
-	for _, w := range whole.Watched {
-		e, listed := w.List.Entry(b.Serial)
-		if !listed || (earliest != nil && !e.Time.Before(earliest.Time)) {
-			continue
-		}
-
-		ownKey := b.Key != "" && (e.Key == b.Key || whole.ListsKey(w.Slot, b.Key))
-		if b.provedOf(w.Issuer) || (ownKey && b.mayBeOf(w.Issuer)) {
-			earliest = revokedBy(e)
-		}
-	}
-	return earliest
-}
-
-func revokedBy(e model.WatchedEntry) *Revoked {
-	return &Revoked{Time: e.Time, Reason: model.RevocationReasons[e.Reason]}
 }
