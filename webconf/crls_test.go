@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -56,8 +57,8 @@ func crlPages(now time.Time, text string) (list []base.Page) {
 		list = append(list, base.Page{Name: "crlrevoke", Title: "Revoke certificate", Nav: "/keys", Data: v})
 	}
 
-	watched := []issuing.WatchedStatus{{Slot: "Slot01", Issuer: text, Address: text, NextUpdate: now, Due: true,
-		Listed: []issuing.ListedCertificate{{Serial: "1f", Label: text}, {Serial: "2f"}}}, {Slot: "Slot01", Issuer: "CN=Root"}}
+	watched := []crlwatch.Status{{Slot: "Slot01", Issuer: text, Address: text, NextUpdate: now, Due: true,
+		Listed: []crlwatch.ListedCertificate{{Serial: "1f", Label: text}, {Serial: "2f"}}}, {Slot: "Slot01", Issuer: "CN=Root"}}
 	for _, v := range []certpages.WatchedView{{}, {Lists: watched, Slots: base.Choices([]string{"Slot01"})}} {
 		list = append(list, base.Page{Name: "crlwatch", Title: "Watched CRLs", Nav: "/certificates", Data: v})
 	}
