@@ -79,9 +79,14 @@ type backups struct {
 }
 
 func createRecoveryCode(w *world.World, m *world.Machine, flags ...string) error {
+	var current []string
+	if len(w.Codes)%2 == 1 { // the current code and a second officer take turns
+		current = []string{w.Code}
+	}
+
 	args := append([]string{"backup", "code"}, flags...)
 	code, err := w.WithApprovals(m, "backup.code", func() (string, error) {
-		return w.Accepting(args, func(args []string) (string, error) { return typeBack(w, m, args) })
+		return w.Accepting(args, func(args []string) (string, error) { return typeBack(w, m, args, current...) })
 	})
 	if err == nil {
 		w.Code = code
@@ -110,6 +115,7 @@ func typeBack(w *world.World, m *world.Machine, args []string, more ...string) (
 		io.WriteString(in, line+"\n")
 	}
 
+	in.Close()
 	io.Copy(io.Discard, out)
 	if err = cmd.Wait(); err != nil {
 		err = world.Failure(m, args, err, messages.String())

@@ -118,8 +118,8 @@ func rollOver(w *world.World, t world.Target) error {
 	var made struct {
 		Chain []struct{ SHA256, PEM string }
 	}
-	err := w.ChangeInto(&made, t.M, "certificate.issue", "", "keys", "certify", t.Slot, t.K.Fingerprint, "--like", old.Fingerprint, "--self-signed")
-	if err != nil {
+	args := []string{"keys", "certify", t.Slot, t.K.Fingerprint, "--like", old.Fingerprint, "--self-signed", "--confirm"}
+	if err := w.ChangeInto(&made, t.M, "certificate.issue", "", args...); err != nil {
 		return err
 	}
 	t.K.Certs = made.Chain[0].SHA256

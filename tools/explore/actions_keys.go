@@ -209,7 +209,7 @@ func certify(w *world.World, t world.Target) error {
 	}
 	args := []string{"keys", "certify", t.Slot, name, "--name", t.K.Stem, "--purpose", "ca"}
 	if t.K.HasRealCertificate() {
-		args = append(args[:4], "--replace", "--self-signed")
+		args = append(args[:4], "--replace", "--self-signed", "--confirm")
 	}
 	var made struct{ Chain []struct{ SHA256 string } }
 	if err := w.ChangeInto(&made, t.M, "certificate.issue", "", args...); err != nil {
@@ -219,32 +219,42 @@ func certify(w *world.World, t world.Target) error {
 }
 
 func importCertificate(w *world.World, t world.Target) error {
-	der, issuer, err := issueChain(w, t.K, t.K.Public, t.How)
+	root, err := newOutsideRoot(w)
 	if err != nil {
 		return err
+	}
+	_, err = importIssuedBy(w, t, root)
+	return err
+}
+
+// importIssuedBy gives the key of a step a certificate from a root, and returns it.
+func importIssuedBy(w *world.World, t world.Target, root outsideRoot) ([]byte, error) {
+	der, err := root.issue(w, t.K, t.K.Public, t.How)
+	if err != nil {
+		return nil, err
 	}
 
 	blocks := []pem.Block{{Type: "CERTIFICATE", Bytes: der}}
 	if t.How == "chain" {
-		blocks = append(blocks, pem.Block{Type: "CERTIFICATE", Bytes: issuer.Raw})
+		blocks = append(blocks, pem.Block{Type: "CERTIFICATE", Bytes: root.certificate.Raw})
 	}
 
 	file, err := writePEM(w, t.How+"-certificate", blocks...)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := onKey(w, t, "certificate.import", "import-certificate", file, "--confirm"); err != nil {
-		return err
+		return nil, err
 	}
 
 	delete(w.Issuers, t.K.Fingerprint)
 	switch t.How {
 	case "chain":
-		w.Issuers[t.K.Fingerprint] = hex.EncodeToString(issuer.SubjectKeyId)
+		w.Issuers[t.K.Fingerprint] = hex.EncodeToString(root.certificate.SubjectKeyId)
 	case "server":
 		t.K.Use = "" // the person has confirmed what that changes
 	}
-	return replaceCertificate(w, t.M, t.K, world.Digest(der))
+	return der, replaceCertificate(w, t.M, t.K, world.Digest(der))
 }
 
 // replaceCertificate records a change of a key's certificate, and checks that the history has the one that is gone.

@@ -76,7 +76,12 @@ func revokeToken(w *world.World, t world.Target) error {
 // tokenSign lets each API token have a key sign a certificate request.
 func tokenSign(w *world.World, t world.Target) (err error) {
 	path := fmt.Sprintf("/slots/%s/key/%s/certificate/request", t.Slot, t.K.Fingerprint)
-	request := map[string]string{"common_name": t.K.Stem, "use": "ca"}
+	request := struct {
+		Name    string `json:"common_name"`
+		Use     string `json:"use"`
+		Confirm bool   `json:"confirm"`
+	}{t.K.Stem, "ca", true}
+
 	for _, c := range w.Credentials {
 		if !c.IsAPIToken() {
 			continue

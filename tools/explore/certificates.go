@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,31 +18,48 @@ import (
 // profiles are the kinds of certificates. One that is expiring has two days of ten years left. All but that for a server are for CAs.
 var profiles = []string{"lasting", "expiring", "server"}
 
-// issue returns a certificate for a key.
-func issue(w *world.World, k *world.Key, public []byte, profile string) ([]byte, error) {
-	der, _, err := issueChain(w, k, public, profile)
-	return der, err
+// An outsideRoot is a CA that the cluster does not have.
+type outsideRoot struct {
+	certificate *x509.Certificate
+	key         *ecdsa.PrivateKey
 }
 
-// issueChain also returns the certificate of the issuer, which is a new root.
-func issueChain(w *world.World, k *world.Key, public []byte, profile string) (der []byte, issuer *x509.Certificate, err error) {
-	signer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	subject, other := x509.ParsePKIXPublicKey(public)
-	if err := errors.Join(err, other); err != nil {
-		return nil, nil, err
-	}
-
-	c := &x509.Certificate{Subject: pkix.Name{CommonName: fmt.Sprint(world.OutsideCA, " ", len(w.Expiring))},
-		NotBefore: time.Now().AddDate(-10, 0, 0), NotAfter: time.Now().AddDate(10, 0, 0),
+func caTemplate(name string) *x509.Certificate {
+	return &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().AddDate(-10, 0, 0), NotAfter: time.Now().AddDate(10, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign | x509.KeyUsageDigitalSignature}
-	if der, err = x509.CreateCertificate(rand.Reader, c, c, signer.Public(), signer); err != nil {
-		return nil, nil, err
-	}
-	if issuer, err = x509.ParseCertificate(der); err != nil {
-		return nil, nil, err
+}
+
+func newOutsideRoot(w *world.World) (root outsideRoot, err error) {
+	if root.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
+		return root, err
 	}
 
-	c.Subject.CommonName = k.Stem
+	c := caTemplate(fmt.Sprint(world.OutsideCA, " ", len(w.Expiring)))
+	der, err := x509.CreateCertificate(rand.Reader, c, c, root.key.Public(), root.key)
+	if err != nil {
+		return root, err
+	}
+
+	root.certificate, err = x509.ParseCertificate(der)
+	return root, err
+}
+
+// issue returns a certificate for a key from a new root.
+func issue(w *world.World, k *world.Key, public []byte, profile string) ([]byte, error) {
+	root, err := newOutsideRoot(w)
+	if err != nil {
+		return nil, err
+	}
+	return root.issue(w, k, public, profile)
+}
+
+func (root outsideRoot) issue(w *world.World, k *world.Key, public []byte, profile string) ([]byte, error) {
+	subject, err := x509.ParsePKIXPublicKey(public)
+	if err != nil {
+		return nil, err
+	}
+
+	c := caTemplate(k.Stem)
 	switch profile {
 	case "expiring":
 		c.NotAfter = time.Now().AddDate(0, 0, 2)
@@ -54,9 +70,9 @@ func issueChain(w *world.World, k *world.Key, public []byte, profile string) (de
 		c.DNSNames = []string{"www.example.test"}
 	}
 
-	der, err = x509.CreateCertificate(rand.Reader, c, issuer, subject, signer)
+	der, err := x509.CreateCertificate(rand.Reader, c, root.certificate, subject, root.key)
 	w.Expiring[world.Digest(der)] = profile == "expiring"
-	return der, issuer, err
+	return der, err
 }
 
 func writePEM(w *world.World, name string, blocks ...pem.Block) (string, error) {

@@ -27,6 +27,7 @@ func defaultActions() []action {
 		{name: "plain-close", weight: 2, takes: aSeat, when: hasSlot, run: onSlotPlainly("deactivate")},
 		{name: "plain-open", weight: 3, takes: aSeat, when: hasSlot, run: onSlotPlainly("activate")},
 		{name: "plain-seal", weight: 1, takes: aSeat, when: hasSlot, run: onSlotPlainly("sync", "--non-extractable")},
+		{name: "plain-domain", weight: 2, takes: aSeat, when: hasSlot, run: addDomainPlainly},
 		{name: "plain-remove-slot", weight: 2, takes: aSeat, when: hasSlot, run: removeSlotPlainly},
 		{name: "plain-stop", weight: 2, takes: aNode, when: func(w *world.World, _ world.Target) bool { return len(w.Running()) == 3 },
 			run: func(w *world.World, t world.Target) error { return w.Stop(t.M, "kill") }},
@@ -111,13 +112,19 @@ func createKeyPlainly(w *world.World, t world.Target) error {
 	return nil
 }
 
-// waitPlainly has a time limit, which only shortens a refusal. A cluster of one node cannot survive its loss, so it confirms nothing.
+// addDomainPlainly gives an existing slot a key domain, for which the recovery code opens the SO PINs of its tokens.
+func addDomainPlainly(w *world.World, t world.Target) error {
+	_, err := w.Typed(t.M, w.Code, "domains", "create", t.Slot, "--yes")
+	return err
+}
+
+// waitPlainly has a time limit, which only shortens a refusal.
 func waitPlainly(w *world.World, t world.Target) error {
 	if err := typePlainly(w, t.M, "wait", t.Slot, t.K.Label, "--timeout", "20s"); err != nil {
 		return err
 	}
 
-	t.K.Confirmed = len(w.Members) > 1
+	t.K.Confirmed = true
 	return nil
 }
 

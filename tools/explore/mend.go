@@ -18,7 +18,7 @@ func wholeActions() []action {
 		{name: "finish-checklist", weight: 10, takes: aNode, run: finishChecklist,
 			when: func(w *world.World, _ world.Target) bool { return w.HasChecklist(w.Last) }},
 		{name: "restore-cluster", weight: 1, takes: aNumber, run: restoreCluster,
-			ops: "UploadBackup PreviewRestore AddRestoreFile DiscardRestoreFiles UnlockRestore ChooseHistory " +
+			ops: "AddRestoreFile DiscardRestoreFiles UnlockRestore ChooseHistory " +
 				"ChooseRehearsal RestoreCluster ContinueRestore StopRestore DismissChecklistItem"},
 	}
 }

@@ -115,7 +115,7 @@ func (w *World) Change(m *Machine, act, input string, args ...string) (string, e
 // is given, the audit log must have it once.
 func (w *World) WithApprovals(m *Machine, act string, command func() (string, error)) (string, error) {
 	out, err := command()
-	for round := 0; w.HasPolicies() && (err == nil || Refused(err)); round++ {
+	for round := 0; w.mayWait() && (err == nil || Refused(err)); round++ {
 		requests, failed := w.NewRequests(m)
 		if failed != nil {
 			return "", failed
@@ -147,8 +147,13 @@ func (w *World) WithApprovals(m *Machine, act string, command func() (string, er
 	return out, err
 }
 
-// HasPolicies reports whether a command may need approvals.
 func (w *World) HasPolicies() bool { return len(w.Policies) > 0 || w.policyLasts }
+
+// mayWait reports whether a command may need approvals. With a second officer, some do without a policy.
+func (w *World) mayWait() bool {
+	_, second := w.People[officers[1]]
+	return second || w.HasPolicies()
+}
 
 // ChangeInto is change for a command with a result in JSON.
 func (w *World) ChangeInto(result any, m *Machine, act, input string, args ...string) error {
