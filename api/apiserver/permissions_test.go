@@ -14,6 +14,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
 )
@@ -89,10 +90,12 @@ func (f *fixture) testPermissions(t *testing.T) {
 	groups := [][]caller{{{handler: stub.SocketHandler()}}, invalid}
 	head := "# operation\t\tsocket\tinvalid"
 	for _, c := range columns() {
-		f.account(t, "is-"+c.name, c.roles...)
-		group := []caller{with(f.token(t, "is-"+c.name, "all", time.Hour))}
-		if c.roles != nil {
-			group = append(group, with(f.token(t, "admin", c.name, time.Hour, c.roles...)))
+		var group []caller
+		if c.roles == nil {
+			group = []caller{with(f.tokenWithoutRoles(t))}
+		} else {
+			f.account(t, "is-"+c.name, c.roles...)
+			group = []caller{with(f.token(t, "is-"+c.name, "all", time.Hour)), with(f.token(t, "admin", c.name, time.Hour, c.roles...))}
 		}
 		groups = append(groups, group)
 		head = head + "\t" + c.name
@@ -152,4 +155,16 @@ func compareTable(t *testing.T, got string) {
 	if !t.Failed() && string(want) != got {
 		t.Errorf("%s has other lines too: run this test with -update", file)
 	}
+}
+
+// tokenWithoutRoles returns a token whose account has lost its only role.
+func (f *fixture) tokenWithoutRoles(t *testing.T) (id, secret string) {
+	t.Helper()
+	const account = "is-none"
+	f.account(t, account, model.RoleGrant{Role: model.Auditor})
+	id, secret = f.token(t, account, "all", time.Hour)
+
+	_, err := f.Cluster.Apply(t.Context(), &commands.PutAccount{Name: account}, console)
+	must(t, err)
+	return id, secret
 }
