@@ -30,6 +30,8 @@ func agentsAll(s *state.State) {
 	c := clientOnNodes("on-nodes")
 	c.SlotID = 1
 	c.TokenLabel = "payments"
+	c.OwnKeys = true
+	c.Own = map[string]bool{"key-1": true}
 	c.Owner = "wildfly"
 	c.Agents = map[string]model.NodeAgent{"node1": {Certificate: testInvite(71), PIN: testInvite(72), Ready: true, Problem: "its agent is not running"}}
 	s.Clients = cow.With(s.Clients, c.Name, c)

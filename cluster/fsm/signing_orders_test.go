@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 func testOrder(act string, der []byte, nodes ...string) *commands.OrderCertificate {
@@ -35,6 +36,7 @@ func ordersAll(s *state.State) {
 	s.AttributeRecords = map[string]model.AttributeRecord{"key-1 payments": change}
 	h := inv.List().Get("key-1")
 	h.FromClients = h.Certs
+	h.Guessed = true
 	s.Certificates[0].Label = []byte("ca")
 	s.Certificates[0].Evictable = true
 	s.Keys["payments"]["node1"] = inv.WithKey("key-1", h)
@@ -42,6 +44,7 @@ func ordersAll(s *state.State) {
 		Sealable: true, Promised: true, ImportedBy: "account/anna"}}
 	slot := s.Slots["payments"]
 	slot.DeliveryEnded = epoch
+	slot.Seats = cow.With(slot.Seats, "node8", model.Seat{Node: "node8", KnownTo: model.ListOf("nginx")})
 	s.Slots["payments"] = slot
 	act := s.Acts["act-2"]
 	act.Claims = model.ListOf("name")

@@ -387,7 +387,7 @@ func TestChange(t *testing.T) {
 	if warnings := change(ClientChange{Uses: []string{model.UseCA}}); len(warnings) != 1 || !strings.Contains(warnings[0], `key "p384": its purpose is "other"`) {
 		t.Errorf("a key of another purpose: %q", warnings)
 	}
-	if warnings := change(ClientChange{Keys: &[]string{}}); len(warnings) != 1 || !strings.Contains(warnings[0], "can use no key") {
+	if warnings := change(ClientChange{AllKeys: true}); len(warnings) != 1 || !strings.Contains(warnings[0], "can use no key") {
 		t.Errorf("all keys, of another purpose: %q", warnings)
 	}
 	if warnings := change(ClientChange{Uses: []string{model.UseOther}, PerMinute: 1}); len(warnings) > 0 || sign("p256") != nil {
