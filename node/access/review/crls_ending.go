@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/text"
 )
 
 // listEndingCRLs names the CRLs that nobody can sign any more, because the action takes away their keys.
@@ -23,9 +22,6 @@ func (c *comparison) listEndingCRLs() {
 				until.Format(time.DateOnly))
 		} else {
 			c.add(Programs, subject, "Ends. Programs that check it reject all certificates of this CA, and none can be revoked any more.")
-		}
-		if n := len(l.Unlisted()); n > 0 {
-			c.add(Programs, "Revoked certificates", "No CRL has %s yet. Sign one first.", text.Plural(n, "revocation"))
 		}
 	}
 }

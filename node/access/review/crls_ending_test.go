@@ -10,11 +10,10 @@ import (
 )
 
 func TestDestroyingACAKeyEndsItsCRL(t *testing.T) {
-	l := model.CRL{Slot: "Slot01", Key: firstKey.Fingerprint, Settings: model.CRLSettings{On: true}, Revocations: []model.Revocation{{Serial: "1", Version: 1}},
+	l := model.CRL{Slot: "Slot01", Key: firstKey.Fingerprint, Settings: model.CRLSettings{On: true},
 		Current: model.SignedCRL{DER: []byte{1}, NextUpdate: time.Date(2999, 1, 1, 0, 0, 0, 0, time.UTC)}}
 	s := changed(healthy(2), func(s *state.State) { s.CRLs = map[string]model.CRL{l.Key: l} })
 
 	r := dryRun(t, s, &commands.DestroyKey{Slot: l.Slot, Key: l.Key, Label: firstKey.Label})
 	checkSays(t, r, Programs, "The CRL of key "+firstKey.Label, "Ends on 2999-01-01")
-	checkSays(t, r, Programs, "Revoked certificates", "No CRL has 1 revocation")
 }
