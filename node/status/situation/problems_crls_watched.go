@@ -57,7 +57,7 @@ func (v *Situation) unwatchedProblems() (list []Problem) {
 
 		b := v.Catalogs[ca.Slot].Find(c.Own[0].SHA256)
 		if b != nil && b.NamesCRL() && !held[b.Issuer] && !b.IsWatchedIn(v.State, ca.Slot) {
-			list = append(list, issuerUnwatched.problem(v.Node, ca.Slot, ca.Fingerprint).
+			list = append(list, issuerUnwatched.problem("", ca.Slot, ca.Fingerprint).
 				withText("Nobody watches the CRL of %s, which has certified key %s in slot %s.", b.IssuerName, ca.Label, ca.Slot))
 		}
 	}
