@@ -150,7 +150,7 @@ func newFormOperator(s slotBench) formOperator {
 	return formOperator{s, browser}
 }
 
-// submit sends the first form of a page that has an action, and returns the next page.
+// submit sends the first form of a page that has an action, confirms its review, and returns the next page.
 func (o formOperator) submit(page, action string, entered map[string]string) (string, error) {
 	o.Helper()
 	document, err := html.Parse(strings.NewReader(page))
@@ -165,13 +165,26 @@ func (o formOperator) submit(page, action string, entered map[string]string) (st
 		for name, value := range given(entered) {
 			values.Set(name, value)
 		}
-		response, err := o.browser.client.PostForm(o.browser.webconf+action, values)
-		o.succeeds(err)
-		return o.answerOf(response)
+		next, err := o.post(action, values)
+		if strings.Contains(next, `name="review_id"`) {
+			return o.submit(next, action, nil)
+		}
+		return next, err
 	}
 
 	o.Fatalf("no form for %s in %s", action, page)
 	return "", nil
+}
+
+func (o formOperator) post(action string, values url.Values) (string, error) {
+	request, err := http.NewRequestWithContext(o.Context(), http.MethodPost, o.browser.webconf+action, strings.NewReader(values.Encode()))
+	o.succeeds(err)
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	request.Header.Set("Accept", "text/html")
+
+	response, err := o.browser.client.Do(request)
+	o.succeeds(err)
+	return o.answerOf(response)
 }
 
 func attributeOf(n *html.Node, name string) (string, bool) {
@@ -258,10 +271,6 @@ func (o formOperator) signCRL(key string) error {
 
 func (o formOperator) revoke(key, serial string) error {
 	path := paths.CRL(o.slot, o.status(key).Fingerprint) + "/revoke"
-	review, err := o.submit(o.browser.send(path+"?serial="+serial, nil), path, map[string]string{"reason": "superseded"})
-	if !strings.Contains(review, "Review: Revoke certificate") {
-		return fmt.Errorf("no review: %w", err)
-	}
-	_, err = o.submit(review, path, nil)
+	_, err := o.submit(o.browser.send(path+"?serial="+serial, nil), path, map[string]string{"reason": "superseded"})
 	return err
 }

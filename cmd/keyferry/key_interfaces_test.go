@@ -45,6 +45,8 @@ var defaultSteps = []struct {
 		want: "CN=www.example.com by CN=Issuing, 397 days, [serverAuth clientAuth] for [www.example.com], CRLs [" + issuingCRLAddress + "]"},
 	{key: "www",
 		want: "CN=www.example.com by CN=Issuing, 397 days, [serverAuth clientAuth] for [www.example.com], CRLs [" + issuingCRLAddress + "]"},
+	{key: "stated", entry: entry{issuer: "root", host: "www.example.com"}, want: "--purpose"},
+	{key: "stated", entry: entry{issuer: "root"}, want: "CN=stated by CN=Root, 3650 days, CA with path length 0, CRLs [" + rootCRLAddress + "]"},
 	{request: "ca.csr", entry: entry{issuer: "root"}, want: "--purpose"},
 	{request: "ca.csr", entry: entry{issuer: "root", purpose: "ca"},
 		want: "CN=ca.example.com by CN=Root, 3650 days, CA with path length 0, CRLs [" + rootCRLAddress + "]"},
@@ -72,6 +74,7 @@ func TestInterfacesHaveTheSameDefaults(t *testing.T) {
 		"webconf":  newFormOperator(slotBench{b, "webconf"}),
 	} {
 		b.run("slots create " + slot)
+		b.run("keys create " + slot + " stated --purpose ca")
 		s := slotBench{b, slot}
 		for _, key := range []string{"root", "issuing", "www"} {
 			s.succeeds(o.createKey(key))

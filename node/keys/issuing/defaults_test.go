@@ -14,7 +14,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/pki/certs"
 )
@@ -138,7 +137,6 @@ func TestPurposeOfAFirstCertificate(t *testing.T) {
 	t.Parallel()
 	ca := newRootCA(t)
 	unstated := ca.made(t, NewKey{Label: "unstated"})
-	stated := ca.made(t, NewKey{Label: "stated", Kind: model.UseCA})
 	withPlaceholder := ca.made(t, NewKey{Label: "java"})
 	ca.certified(t, withPlaceholder, CertifyRequest{Placeholder: true})
 	hosts := []string{"www.example.com"}
@@ -153,8 +151,6 @@ func TestPurposeOfAFirstCertificate(t *testing.T) {
 		"a root":                    {unstated, "", CertificateSpec{Name: "Other Root"}, ForCA},
 		"a host as the name":        {unstated, "", CertificateSpec{Name: hosts[0]}, ""},
 		"below a CA":                {unstated, ca.key, CertificateSpec{Terms: withCRL}, ""},
-		"a CA key below a CA":       {stated, ca.key, CertificateSpec{Terms: withCRL}, ForCA},
-		"a CA key with a host":      {stated, ca.key, CertificateSpec{Hosts: hosts}, ""},
 		"a placeholder below a CA":  {withPlaceholder, ca.key, CertificateSpec{Terms: withCRL}, ""},
 		"a placeholder with a host": {withPlaceholder, ca.key, CertificateSpec{Hosts: hosts}, ForTLS},
 	} {
@@ -240,8 +236,8 @@ func TestDoubtsNeedConfirmation(t *testing.T) {
 		}
 	}
 
-	other := ca.made(t, NewKey{Label: "other", Kind: model.UseCA})
-	for key, spec := range map[string]CertificateSpec{ca.key: {Name: "Renamed"}, other: {Country: "UK"}} {
+	other := ca.made(t, NewKey{Label: "other"})
+	for key, spec := range map[string]CertificateSpec{ca.key: {Name: "Renamed"}, other: {Use: ForCA, Country: "UK"}} {
 		_, request := ca.Request(t.Context(), nodetest.Console, "CA", key, spec)
 		_, certificate := ca.certify(t, key, CertifyRequest{CertificateSpec: spec})
 		if Field(request) != "confirm" || Field(certificate) != "confirm" {
