@@ -39,7 +39,7 @@ func Of(s *state.State, offline []string) Plan {
 		switch d := s.Labeled(label).Domain; {
 		case d.HasSpare():
 			p.Slots = append(p.Slots, label)
-		case backups.OpensWithSpare(d.Sealed):
+		case backups.OpensWithSpare(d.Sealed) && needsPrevious(s, label):
 			p.Spare = true
 		}
 	}
