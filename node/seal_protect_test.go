@@ -185,6 +185,8 @@ func TestProtectRenewsSecrets(t *testing.T) {
 	if bytes.Equal(code(), first) || len(m.OldCodes()) > 0 || m.Identity.outdated() {
 		t.Errorf("an earlier node key still opens the identity, or the codes of %v", m.OldCodes())
 	}
+
+	m.node.Close()
 	awaitSlotState(t, reopened(t, m), "auto", model.Active)
 }
 

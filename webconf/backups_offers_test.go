@@ -175,7 +175,7 @@ func TestSealAfterBackup(t *testing.T) {
 
 	alice.get("/slots/ca/sync").wants(t, http.StatusOK, "1 key is still extractable")
 	alice.get(paths.Key("ca", fp)).wants(t, http.StatusOK, "Not yet: it waits for a backup on another machine", "Ordered by "+testAccount)
-	alice.send("/slots/ca/sync", form[:8]...).wants(t, http.StatusConflict,
+	alice.send("/slots/ca/sync", slices.Concat(form[:8], []string{"backup_first", "no"})...).wants(t, http.StatusConflict,
 		"1 key (root) will become non-extractable.", "No current backup on another machine has 1 key (root)")
 	alice.send("/slots/ca/sync", append(form, "keep", fp)...).wants(t, http.StatusUnprocessableEntity, "switch that off, too")
 
