@@ -88,6 +88,7 @@ func newRSACluster(t *testing.T, hsms []rsaHSM) *rsaCluster {
 	}
 
 	newSlot(t, []*Member{c.soft}, "pki", model.Manual)
+	allowSoftware(t, c.soft, "pki")
 	travellers(t, c.soft, "pki", model.SyncPolicy{Mode: model.ByHand})
 	nodetest.CatchUp(t, c.soft, members...)
 	for _, m := range members {

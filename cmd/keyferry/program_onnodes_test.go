@@ -182,7 +182,7 @@ func TestMainJobOnNodes(t *testing.T) {
 	first.must("", "slots", "sync", "ca", "--sync", "files")
 	first.must("", "clients", "remove", "ca", "--yes")
 	users := []*formUser{first.logIn(anna.name, anna.own()), second.logIn(anna.name, anna.own()), third.logIn(anna.name, anna.own())}
-	page := users[0].post("/signing-clients", url.Values{"kind": {"nodes"}, "name": {"ca"}, "slot": {"ca"}})
+	page := users[0].post("/signing-clients", url.Values{"kind": {"nodes"}, "name": {"ca"}, "slot": {"ca"}, "which": {"all"}})
 	if pin := second.program().PIN; pin == added.PIN || !strings.Contains(string(page), pin) {
 		t.Fatalf("the page does not show a new PIN:\n%s", page)
 	}
@@ -254,7 +254,7 @@ func TestClientOnOneNode(t *testing.T) {
 
 	// A second client of the slot has a token with another label.
 	var second api.AddSigningClientResponse
-	n.decode(&second, "clients", "create", "second", "--slot", "ca", "--on-nodes")
+	n.decode(&second, "clients", "create", "second", "--slot", "ca", "--on-nodes", "--all-keys")
 	tool := n.through(n.program())
 	tool.token = second.Setup.Token
 	tool.code = second.PIN
