@@ -165,7 +165,7 @@ program_on_the_nodes_signs() {
 	local agent file=/run/keyferry/codes/clients.d/local.pin
 	local sign="runuser -u nobody -- sh -c 'PIN=\$(cat $file) pkcs11-tool --module /usr/lib/keyferry/keyferry-node-pkcs11.so --login --pin env:PIN \
 		--sign --id 01 --mechanism SHA256-RSA-PKCS --input-file /etc/os-release'"
-	expect "$file" on node1 'keyferry clients create local --slot web --on-nodes --owner nobody --yes'
+	expect "$file" on node1 'keyferry clients create local --slot web --on-nodes --all-keys --owner nobody --yes'
 	on node3 "$sign" | on node1 'openssl dgst -sha256 -verify tls.der -keyform der -signature /dev/stdin /etc/os-release'
 	fails on node3 "runuser -u daemon -- cat $file"
 	fails on node3 'runuser -u nobody -- cat /run/keyferry/codes/clients.d/0.json'
