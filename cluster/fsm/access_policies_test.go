@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 )
@@ -369,7 +370,12 @@ func TestNoWayAroundPolicies(t *testing.T) {
 
 			wants := slices.ContainsFunc(w.answers, func(act string) bool { return s.CoveredAct(act) })
 			_, err := try(t, &s, step{w.node, w.actor, w.cmd})
-			if wants != isCode(err, model.NeedsApproval) {
+			waits := isCode(err, model.NeedsApproval)
+			if len(rules.WithSecondOfficer(nil, &s, rules.Of(w.cmd), w.actor)) > 0 { // it waits in any case, so look for the policy among the reasons
+				reasons := policiesOn(&s, w.cmd, model.Meta{Time: s.LastTime(), Node: w.node, Actor: w.actor})
+				waits = waits && slices.ContainsFunc(reasons, func(p model.Policy) bool { return p == s.Policies[p.Act] })
+			}
+			if wants != waits {
 				t.Errorf("%s (%s) under a policy on %s: %v", name, commands.ActName(w.cmd), p.Act, err)
 			}
 

@@ -163,7 +163,7 @@ func TestAPITokenModel(t *testing.T) {
 				roles := someRoles()
 				m.roles = roleSet(roles)
 				m.disabled = n == 12
-				do(anna, &commands.PutAccount{Name: "carl", Roles: roles, Disabled: m.disabled})
+				do(console, &commands.PutAccount{Name: "carl", Roles: roles, Disabled: m.disabled})
 				if m.disabled {
 					clear(m.tokens)
 				}
@@ -176,7 +176,7 @@ func TestAPITokenModel(t *testing.T) {
 			case n < 17:
 				m.temporary = !do(carl, &commands.SetPassword{Hash: testHash}) && m.temporary
 			case n == 17:
-				m.temporary = do(anna, &commands.ResetPassword{Name: "carl", Hash: testHash})
+				m.temporary = do(console, &commands.ResetPassword{Name: "carl", Hash: testHash})
 				clear(m.tokens)
 			case n == 18: // another slot gets the label
 				do(anna, &commands.RemoveSeat{Slot: "tls", Node: "node1"})
@@ -192,7 +192,7 @@ func TestAPITokenModel(t *testing.T) {
 					}
 				}
 			default:
-				do(anna, &commands.RemoveAccount{Name: "carl"})
+				do(console, &commands.RemoveAccount{Name: "carl"})
 				m = &tokenModel{}
 			}
 

@@ -15,7 +15,7 @@ func TestAccountRules(t *testing.T) {
 	one := play(t, new(state.State), append(history(), person("dora"))...)
 	one.Policies = nil // they are another matter: see TestOnePersonIsNotTwo
 	two := play(t, one, person("berta", officer...))
-	asleep := play(t, two, step{"node1", anna, &commands.PutAccount{Name: "berta", Roles: officer, Disabled: true}})
+	asleep := playApproved(t, two, step{"node1", anna, &commands.PutAccount{Name: "berta", Roles: officer, Disabled: true}})
 	for name, c := range map[string]struct {
 		base *state.State
 		step
@@ -27,18 +27,19 @@ func TestAccountRules(t *testing.T) {
 		"own slots": {two,
 			step{"node1", anna, &commands.PutAccount{Name: "anna",
 				Roles: []model.RoleGrant{everyRole[0], {Role: model.CryptoOfficer, Slots: []string{"payments"}}}}}, model.Conflict},
-		"own account disabled":              {two, step{"node1", anna, &commands.PutAccount{Name: "anna", Roles: everyRole, Disabled: true}}, model.Conflict},
-		"own account removed":               {two, step{"node1", anna, &commands.RemoveAccount{Name: "anna"}}, model.Conflict},
-		"own password reset":                {two, step{"node1", anna, &commands.ResetPassword{Name: "anna", Hash: testHash}}, model.Conflict},
-		"own full name":                     {two, step{"node1", anna, &commands.PutAccount{Name: "anna", FullName: "A. Andersson", Roles: everyRole}}, 0},
-		"another's role":                    {two, step{"node1", anna, &commands.PutAccount{Name: "dora", Roles: paymentsOnly}}, 0},
-		"another's password":                {two, step{"node1", anna, &commands.ResetPassword{Name: "dora", Hash: testHash}}, 0},
-		"one officer of two removed":        {two, step{"node1", anna, &commands.RemoveAccount{Name: "berta"}}, 0},
-		"last officer removed at a console": {one, step{"node1", console, &commands.RemoveAccount{Name: "anna"}}, model.Conflict},
-		"last officer disabled":             {one, step{"node1", console, &commands.PutAccount{Name: "anna", Roles: everyRole, Disabled: true}}, model.Conflict},
-		"last officer's role taken":         {one, step{"node1", console, &commands.PutAccount{Name: "anna", Roles: everyRole[1:]}}, model.Conflict},
-		"last enabled officer removed":      {asleep, step{"node1", console, &commands.RemoveAccount{Name: "anna"}}, model.Conflict},
-		"disabled officer removed":          {asleep, step{"node1", console, &commands.RemoveAccount{Name: "berta"}}, 0},
+		"own account disabled":                    {two, step{"node1", anna, &commands.PutAccount{Name: "anna", Roles: everyRole, Disabled: true}}, model.Conflict},
+		"own account removed":                     {two, step{"node1", anna, &commands.RemoveAccount{Name: "anna"}}, model.Conflict},
+		"own password reset":                      {two, step{"node1", anna, &commands.ResetPassword{Name: "anna", Hash: testHash}}, model.Conflict},
+		"own full name":                           {two, step{"node1", anna, &commands.PutAccount{Name: "anna", FullName: "A. Andersson", Roles: everyRole}}, 0},
+		"another's role":                          {two, step{"node1", anna, &commands.PutAccount{Name: "dora", Roles: paymentsOnly}}, 0},
+		"another's password":                      {two, step{"node1", anna, &commands.ResetPassword{Name: "dora", Hash: testHash}}, 0},
+		"one officer of two removed":              {two, step{"node1", anna, &commands.RemoveAccount{Name: "berta"}}, model.NeedsApproval},
+		"one officer of two removed at a console": {two, step{"node1", console, &commands.RemoveAccount{Name: "berta"}}, 0},
+		"last officer removed at a console":       {one, step{"node1", console, &commands.RemoveAccount{Name: "anna"}}, model.Conflict},
+		"last officer disabled":                   {one, step{"node1", console, &commands.PutAccount{Name: "anna", Roles: everyRole, Disabled: true}}, model.Conflict},
+		"last officer's role taken":               {one, step{"node1", console, &commands.PutAccount{Name: "anna", Roles: everyRole[1:]}}, model.Conflict},
+		"last enabled officer removed":            {asleep, step{"node1", console, &commands.RemoveAccount{Name: "anna"}}, model.Conflict},
+		"disabled officer removed":                {asleep, step{"node1", console, &commands.RemoveAccount{Name: "berta"}}, 0},
 		"role for a slot that is not there": {two,
 			step{"node1", anna, &commands.PutAccount{Name: "dora", Roles: []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{"payments", "tls"}}}}},
 			model.NotFound},
@@ -65,7 +66,7 @@ func TestAuthorizeByState(t *testing.T) {
 		person("nobody"),
 		step{"node1", anna, &commands.PutAccount{Name: "new", Hash: testHash, Roles: everyRole, New: true, Temporary: true}},
 		person("gone", everyRole...),
-		step{"node1", anna, &commands.PutAccount{Name: "gone", Roles: everyRole, Disabled: true}})...)
+		step{"node1", console, &commands.PutAccount{Name: "gone", Roles: everyRole, Disabled: true}})...)
 	for _, c := range []struct {
 		who  string
 		p    model.Permission
@@ -96,7 +97,7 @@ func TestAuthorizeByState(t *testing.T) {
 	if err := state.Authorize(s, as("new"), "node1", model.MayView, ""); err != nil {
 		t.Errorf("with a password of their own: %v", err)
 	}
-	s = play(t, s, step{"node1", anna, &commands.ResetPassword{Name: "new", Hash: testHash}})
+	s = play(t, s, step{"node1", console, &commands.ResetPassword{Name: "new", Hash: testHash}})
 	wantCode(t, state.Authorize(s, as("new"), "node1", model.MayView, ""), model.Denied)
 }
 

@@ -231,7 +231,7 @@ func policiesOn(s *state.State, cmd commands.Command, m model.Meta) []model.Poli
 			policies = append(policies, p)
 		}
 	}
-	return rules.WithSecondOfficer(policies, s, cmd, m.Actor)
+	return rules.WithSecondOfficer(policies, s, r, m.Actor)
 }
 
 // ownActs returns the acts whose policies apply to a command in every State.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -23,6 +24,29 @@ func withOfficers(t *testing.T, others ...string) *state.State {
 		steps = append(steps, person(name, model.RoleGrant{Role: model.SecurityOfficer}))
 	}
 	return play(t, new(state.State), steps...)
+}
+
+// playApproved is play for steps that may need a second security officer. The other officers approve them.
+func playApproved(t testing.TB, s *state.State, steps ...step) *state.State {
+	t.Helper()
+	for _, st := range steps {
+		if _, err := try(t, s, st); !errors.Is(err, model.NeedsApproval) {
+			s = play(t, s, st)
+			continue
+		}
+
+		id := fmt.Sprint("second-", s.Index)
+		s = play(t, s, asks(id, st.node, st.actor, st.cmd))
+		for _, name := range s.Holders(model.SecurityOfficer) {
+			if as(name) != st.actor && s.Approvals[id].State == model.ApprovalWaiting {
+				s = play(t, s, step{st.node, as(name), &commands.Approve{ID: id, Hash: s.Approvals[id].Hash}})
+			}
+		}
+		if a := s.Approvals[id]; a.State != model.ApprovalUsed {
+			t.Fatalf("%s after its approvals: %s %s", st.cmd.Kind(), a.State, a.Result)
+		}
+	}
+	return s
 }
 
 func TestOneOfTwoOfficersTakesNoKeysAlone(t *testing.T) {

@@ -63,7 +63,7 @@ func TestRecheck(t *testing.T) {
 		"all is checked":            {[]step{{"node1", anna, testRecoveryCode("one", "")}, confirms(model.ItemCards), confirms(model.ItemPeople)}, ""},
 		"forced again":              {[]step{drills(s, 1), confirms(model.ItemPeople), force("third")}, "code cards people"},
 	} {
-		s := play(t, s, c.steps...)
+		s := playApproved(t, s, c.steps...)
 		if got := strings.Join(s.Backup.Recheck.Open, " "); got != c.open {
 			t.Errorf("%s: open are %q, want %q", name, got, c.open)
 		}

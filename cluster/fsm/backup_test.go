@@ -175,7 +175,7 @@ func TestRestoreOnSameHSM(t *testing.T) {
 func TestRestoreTakesPeople(t *testing.T) {
 	s := lostCluster(t)
 	ruled := play(t, s,
-		step{"node1", anna, &commands.PutAccount{Name: "otto", Hash: testHash, Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}, New: true}},
+		person("otto", model.RoleGrant{Role: model.SecurityOfficer}),
 		step{"node1", anna, &commands.SetPolicy{Act: model.ActAccountPut, Needs: 1, Role: model.SecurityOfficer}})
 
 	for name, c := range map[string]struct {

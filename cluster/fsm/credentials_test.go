@@ -25,7 +25,7 @@ func withAllCredentials(t *testing.T) *state.State {
 	certified.Token = ""
 	certified.Certificate = testInvite(71)
 	certified.Issuer = []byte{0x30, 0}
-	return play(t, clientsBase(t), slices.Concat(admission("node2", 2), admission("node3", 3), []step{
+	return playApproved(t, clientsBase(t), slices.Concat(admission("node2", 2), admission("node3", 3), []step{
 		person("carl", everyRole...), {"node3", carl, totp}, {"node3", carl, testAPIToken("carl", "ci")},
 		{"node3", carl, &commands.AddClient{Client: testClient("build")}}, {"node3", carl, &commands.AddClient{Client: certified}},
 		{"node3", carl, &commands.AddClient{Client: pkcs11Client("app")}}, enrolls("app"),
@@ -52,7 +52,7 @@ func happen(t *testing.T, s *state.State, e model.Event) (after, allowed *state.
 		node = "node9"
 		after = restoreOn(t, s, "node9", "anna", "vera")
 	case model.AccountDisabled:
-		after = play(t, s, step{node, anna, &commands.PutAccount{Name: "carl", Roles: everyRole, Disabled: true}})
+		after = play(t, s, step{node, console, &commands.PutAccount{Name: "carl", Roles: everyRole, Disabled: true}})
 	default:
 		t.Fatalf("the test does not know the event %s", e)
 	}

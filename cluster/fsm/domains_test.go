@@ -80,7 +80,7 @@ func TestDomainNeedsCeremony(t *testing.T) {
 		t.Error("a domain replaces another without a confirmation")
 	}
 
-	s = play(t, s, step{"node1", daemon1, testDomain(second, first)}, step{"node1", anna, testRecoveryCode("two", "one")})
+	s = playApproved(t, s, step{"node1", daemon1, testDomain(second, first)}, step{"node1", anna, testRecoveryCode("two", "one")})
 	if s.Slots["payments"].Domain.Opens(s.Backup) {
 		t.Error("a new recovery code opens the domain")
 	}

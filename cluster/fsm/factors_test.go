@@ -110,7 +110,7 @@ func TestFactorsComeAndGo(t *testing.T) {
 		s.CertificateOwner("") != "" {
 		t.Error("the owners of factors are not found")
 	}
-	reset := play(t, s, step{"node1", as("berta"), &commands.ResetPassword{Name: "anna", Hash: testHash}})
+	reset := playApproved(t, s, step{"node1", as("berta"), &commands.ResetPassword{Name: "anna", Hash: testHash}})
 	if a := reset.Accounts["anna"]; len(a.TOTP.Sealed) > 0 || len(a.Passkeys) != 1 {
 		t.Errorf("after a reset: %+v", a)
 	}

@@ -116,7 +116,7 @@ func TestPoliciesStayChangeable(t *testing.T) {
 		"disabled": &commands.PutAccount{Name: "anna", Roles: everyRole, Disabled: true},
 		"removed":  &commands.RemoveAccount{Name: "anna"},
 	} {
-		_, err := try(t, s, step{"node1", sofie, cmd})
+		_, err := try(t, s, step{"node1", console, cmd})
 		wantCode(t, err, model.Conflict)
 		if !strings.Contains(err.Error(), "Create package") {
 			t.Errorf("%s: %v", name, err)

@@ -48,7 +48,8 @@ var knownRoutes = []knownRoute{
 	{"rename", "generated,guide,crypto", clientSigns, "rename", []replacement{
 		{"../rules/access_intended.go", "after.Names = append(slices.Clip(before.Names), c.Renamed.Label, c.Renamed.ID)", ""}}},
 	{"recovery code", "generated,slot.set-mode,admin", hasRecoveryCode, "replace recovery code", []replacement{
-		{"../state/access_widening.go", "{append([]string{model.ActSlotSetMode}, WrapActs...), true}", "{WrapActs, true}"}}},
+		{"../state/access_widening.go", "{append([]string{model.ActSlotSetMode}, WrapActs...), true}", "{WrapActs, true}"},
+		{"../rules/second_officer.go", "!s.HasSecondOfficer()", "true"}}},
 	{"approver creates the requester", "bare,guide,security", clientSigns, "create account", []replacement{
 		{"approvals.go", " || rules.MakesRequester(s, r, m.Actor, p)", ""}}},
 	{"login certificate without roles", "generated,account.reset,security", actsAsAnother, "add login certificate", []replacement{

@@ -179,7 +179,7 @@ func TestSearchTriesEverything(t *testing.T) {
 	sent := map[string]bool{consoleOnly: true}
 	made := map[string]bool{}
 	for _, setup := range setups {
-		s := newSearch(t, scenario{setup: setup, people: []person{suspects[0], suspects[2], {"checker", auditor, false}}, protocol: model.Protocol})
+		s := newSearch(t, scenario{setup: setup, people: []person{suspects[0], suspects[1], suspects[2], {"checker", auditor, false}}, protocol: model.Protocol})
 		s.sent = sent
 		worlds := []world{s.start}
 		for i := 0; i < len(worlds); i++ {

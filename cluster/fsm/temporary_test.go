@@ -14,7 +14,7 @@ import (
 func reset(t *testing.T) *state.State {
 	t.Helper()
 	s := play(t, new(state.State), append(founding(), factorHistory()...)...)
-	return play(t, s, person("berta", model.RoleGrant{Role: model.SecurityOfficer}),
+	return playApproved(t, s, person("berta", model.RoleGrant{Role: model.SecurityOfficer}),
 		step{"node1", anna, &commands.PutCustodian{Account: "anna", Key: "key-1", Public: []byte{4}, Sealed: testSealed}},
 		step{"node1", as("berta"), &commands.ResetPassword{Name: "anna", Hash: testHash}})
 }

@@ -47,7 +47,7 @@ func removeAccountRules(c *commands.RemoveAccount) Rules {
 		}
 		return nil
 	}
-	return scriptable(noScope, effects{also: []string{model.ActAccountPut}, alsoNow: closingActs, AlsoIn: forCommand(c, closesForGood)})
+	return scriptable(noScope, effects{removes: c.Name, also: []string{model.ActAccountPut}, alsoNow: closingActs, AlsoIn: forCommand(c, closesForGood)})
 }
 
 // closesForGood returns the slots with a shared code that nobody can rebuild without the account.

@@ -5,7 +5,13 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-func setRecoveryCodeRules() Rules  { return personal(noScope, noEffects) }
+func setRecoveryCodeRules(c *commands.SetRecoveryCode) Rules {
+	if c.Replaces != "" && !c.Proved {
+		return personal(noScope, effects{forTwo: model.ActRecoveryCode})
+	}
+	return personal(noScope, noEffects)
+}
+
 func setBackupPlanRules() Rules    { return scriptable(noScope, noEffects) }
 func reportBackupsRules() Rules    { return report(noScope) }
 func putBackupCardRules() Rules    { return personal(noScope, noEffects) }
@@ -13,9 +19,9 @@ func removeBackupCardRules() Rules { return personal(noScope, noEffects) }
 
 func protectBackupsRules(c *commands.ProtectBackups) Rules {
 	if len(c.Holders) == 0 { // before protocol 4
-		return personal(noScope, noEffects)
+		return personal(noScope, effects{forTwo: model.ActBackupCards})
 	}
-	return personal(noScope, effects{Renews: model.ActBackupCards})
+	return personal(noScope, effects{Renews: model.ActBackupCards, forTwo: model.ActBackupCards})
 }
 
 func reportProvedRules(c *commands.ReportProved) Rules { return report(naming(c.Keys.Slot)) }

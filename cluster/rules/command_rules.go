@@ -96,10 +96,13 @@ type effects struct {
 	Access func(*state.State) []access.Change // returns the access that it adds, instead of a comparison of two States
 	sends  bool                               // keys go to the nodes of its scope
 
+	forTwo string // the act as which it needs a second security officer, even without a policy: see second_officer.go
+
 	Loss state.LossRules // how a loss of keys by the command is treated: see loss.go
 
 	Account *commands.PutAccount     // an account as it will be
 	opens   func(model.Actor) string // the account to which its actor can then log in, or ""
+	removes string                   // the account that ends
 	Passkey string                   // the account that gets a passkey
 	Secret  bool                     // it enables a secret that programs may present to any node while it waits
 

@@ -8,7 +8,7 @@ import (
 )
 
 func openExportRules(c *commands.OpenExport) Rules {
-	return personal(ofSlot(c.Slot, c.Keys...), effects{Access: forCommand(c, openExportAddedAccess), alsoNow: exportActs(c.Slot)})
+	return personal(ofSlot(c.Slot, c.Keys...), effects{Access: forCommand(c, openExportAddedAccess), alsoNow: exportActs(c.Slot), forTwo: model.ActExportOpen})
 }
 
 // openExportAddedAccess returns the recipient, for each key. Opening always widens access, even for a recipient who has had the key before.

@@ -3,7 +3,6 @@ package rules
 import (
 	"slices"
 
-	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
@@ -12,8 +11,8 @@ import (
 
 // WithSecondOfficer returns the policies on a command, and adds the approval of a security officer if the command needs that and no
 // policy asks for it. A policy for another role is not enough, because one officer could have appointed its approvers.
-func WithSecondOfficer(policies []model.Policy, s *state.State, cmd commands.Command, actor model.Actor) []model.Policy {
-	act := actForTwo(s, cmd, actor)
+func WithSecondOfficer(policies []model.Policy, s *state.State, r Rules, actor model.Actor) []model.Policy {
+	act := actForTwo(s, r, actor)
 	if act == "" || !s.HasSecondOfficer() {
 		return policies
 	}
@@ -24,23 +23,12 @@ func WithSecondOfficer(policies []model.Policy, s *state.State, cmd commands.Com
 }
 
 // actForTwo returns the act as which a command needs two security officers, or "".
-func actForTwo(s *state.State, cmd commands.Command, actor model.Actor) string {
-	switch c := cmd.(type) {
-	case *commands.OpenExport:
-		return model.ActExportOpen
-	case *commands.ProtectBackups:
-		return model.ActBackupCards
-	case *commands.SetRecoveryCode:
-		if c.Replaces != "" && !c.Proved {
-			return model.ActRecoveryCode
-		}
-	}
-
+func actForTwo(s *state.State, r Rules, actor model.Actor) string {
 	// Root on a node may change officers, so that one who has left or lost a password cannot block the other.
-	if actor.Kind == model.ByAccount && (appointsOfficer(s, Of(cmd), actor) || leavesOneOfficer(s, cmd, actor)) {
+	if actor.Kind == model.ByAccount && (appointsOfficer(s, r, actor) || leavesOneOfficer(s, r, actor)) {
 		return model.ActAccountPut
 	}
-	return ""
+	return r.forTwo
 }
 
 // appointsOfficer reports whether a command makes an account a security officer, or lets its actor log in as another one.
@@ -57,16 +45,11 @@ func appointsOfficer(s *state.State, r Rules, actor model.Actor) bool {
 }
 
 // leavesOneOfficer reports whether a command ends the office of one of the last two security officers, other than its actor.
-func leavesOneOfficer(s *state.State, cmd commands.Command, actor model.Actor) bool {
-	var name string
-	switch c := cmd.(type) {
-	case *commands.RemoveAccount:
+func leavesOneOfficer(s *state.State, r Rules, actor model.Actor) bool {
+	name := r.removes
+	forAllSlots := func(g model.RoleGrant) bool { return g.Role == model.SecurityOfficer && len(g.Slots) == 0 }
+	if c := r.Account; c != nil && (c.Disabled || !slices.ContainsFunc(c.Roles, forAllSlots)) {
 		name = c.Name
-	case *commands.PutAccount:
-		forAllSlots := func(r model.RoleGrant) bool { return r.Role == model.SecurityOfficer && len(r.Slots) == 0 }
-		if c.Disabled || !slices.ContainsFunc(c.Roles, forAllSlots) {
-			name = c.Name
-		}
 	}
 	if name == "" || name == actor.Name {
 		return false
