@@ -376,7 +376,7 @@ func TestAuthorizeBeforeCluster(t *testing.T) {
 // An account loses its permissions with the command that removes it, not a moment later.
 func TestAuthorizeAtIndex(t *testing.T) {
 	s := play(t, new(state.State), founding()...)
-	s = play(t, s,
+	s = playApproved(t, s,
 		step{"node1", anna, &commands.PutAccount{Name: "berta", Hash: testHash, Roles: everyRole, New: true}},
 		step{"node1", model.Actor{Kind: model.ByAccount, Name: "berta"}, &commands.RemoveAccount{Name: "anna"}})
 	_, err := try(t, s, step{"node1", anna, &commands.RemoveAccount{Name: "berta"}})

@@ -287,7 +287,7 @@ func Of(cmd commands.Command) Rules {
 	case *commands.SetRecipient:
 		return setRecipientRules()
 	case *commands.SetRecoveryCode:
-		return setRecoveryCodeRules()
+		return setRecoveryCodeRules(c)
 	case *commands.SetRotation:
 		return setRotationRules(c)
 	case *commands.SetSettings:
