@@ -81,7 +81,10 @@ func enterCode(ctx context.Context, a *base.App) error {
 		return err
 	}
 
-	showConfirmed(ctx, a, v)
+	showConfirmed(a, v)
+	if finding := ownerFinding(ctx, a.Client()); finding != "" {
+		return base.WithStatus(base.ExitNo, errors.New(finding))
+	}
 	return nil
 }
 
@@ -108,7 +111,10 @@ func createCode(ctx context.Context, a *base.App, replace bool) error {
 		return err
 	}
 
-	showConfirmed(ctx, a, v)
+	showConfirmed(a, v)
+	if finding := ownerFinding(ctx, a.Client()); finding != "" { // no failure, or a script would discard a code that is valid
+		a.Note("Warning: " + finding + ".")
+	}
 	showSpare(a, made)
 	if replace {
 		afterChange(ctx, a)
@@ -116,10 +122,9 @@ func createCode(ctx context.Context, a *base.App, replace bool) error {
 	return nil
 }
 
-func showConfirmed(ctx context.Context, a *base.App, v backups.View) {
+func showConfirmed(a *base.App, v backups.View) {
 	a.Result = v.Code
 	fmt.Fprintf(a.Out, "The recovery code is correct. Its check value is %s: write it on the paper, too.\n", v.Code.Check)
-	a.Note(ownerWarning(ctx, a.Client()))
 }
 
 // showSpare prints the spare code of a new recovery code. JSON has had both together.

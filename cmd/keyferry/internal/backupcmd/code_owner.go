@@ -37,17 +37,17 @@ func awaitOwner(ctx context.Context, cl *api.Client) {
 	}
 }
 
-// ownerWarning returns a warning if the code that was just entered has not confirmed the new owner, or "".
-func ownerWarning(ctx context.Context, cl *api.Client) string {
+// ownerFinding says why the code that was just entered has not confirmed the new owner, or returns "".
+func ownerFinding(ctx context.Context, cl *api.Client) string {
 	const command = `"keyferry backup code --again"`
 	if awaited := awaitedNodes(ctx, cl); len(awaited) > 0 {
-		return fmt.Sprintf("Warning: The code has not confirmed the new owner, which has yet to certify %s. "+
-			"Once it has, automatic backups stop until you run %s.", text.And(awaited), command)
+		return fmt.Sprintf("the code has not confirmed the new owner, which has yet to certify %s. "+
+			"Once it has, automatic backups stop until you run %s", text.And(awaited), command)
 	}
 
 	v, err := api.GetBackupStatus.Call(ctx, cl, api.None{})
 	if err == nil && v.Code != nil && !v.Code.Confirmed {
-		return "Warning: The owner of the cluster was replaced just after you entered the code. Automatic backups stop until you run " + command + "."
+		return "the owner of the cluster was replaced just after you entered the code. Automatic backups stop until you run " + command
 	}
 	return ""
 }

@@ -40,16 +40,16 @@ func replacingNode(t *testing.T, requests int32, confirmed bool) *api.Client {
 
 func TestCodeForANewOwner(t *testing.T) {
 	ctx := t.Context()
-	if got := ownerWarning(ctx, replacingNode(t, 1, true)); !strings.Contains(got, "has yet to certify node2") {
+	if got := ownerFinding(ctx, replacingNode(t, 1, true)); !strings.Contains(got, "has yet to certify node2") {
 		t.Errorf("during the replacement: %q", got)
 	}
-	if got := ownerWarning(ctx, replacingNode(t, 0, false)); !strings.Contains(got, "was replaced just after") {
+	if got := ownerFinding(ctx, replacingNode(t, 0, false)); !strings.Contains(got, "was replaced just after") {
 		t.Errorf("just before its end: %q", got)
 	}
 
 	cl := replacingNode(t, 2, true)
 	awaitOwner(ctx, cl)
-	if got := ownerWarning(ctx, cl); got != "" {
+	if got := ownerFinding(ctx, cl); got != "" {
 		t.Errorf("after waiting for its end: %q", got)
 	}
 }
