@@ -52,9 +52,11 @@ func slotCreate(a *base.App) *cobra.Command {
 			if c.Flags().Changed("domain") {
 				r.WithDomain = &domain
 			}
-			r.Uses = base.SplitList(uses)
-			if c.Flags().Changed("allow") && len(r.Uses) == 0 {
-				return base.UsageError("--allow is empty: name at least one purpose")
+			if c.Flags().Changed("allow") { // otherwise the list stays nil, because an empty one would override the preset
+				r.Uses = base.SplitList(uses)
+				if len(r.Uses) == 0 {
+					return base.UsageError("--allow is empty: name at least one purpose")
+				}
 			}
 			if uses == anyPurpose {
 				r.Uses = []string{}
