@@ -7,6 +7,7 @@ import (
 	"crypto/rsa"
 	"crypto/sha256"
 	"encoding/base64"
+	"net/http"
 	"net/url"
 
 	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
@@ -17,10 +18,7 @@ func (s *scenario) exchangeSteps() {
 	n := s.newNode("node1", plainNode)
 	n.ok("for exchanges", "POST /cluster/init", `{"name":"exchanges"}`)
 	n.ok("for exchanges", "POST /slots", `{"label":"payments","mode":"generated"}`)
-	for _, name := range []string{"paul", "rita"} {
-		added := n.ok("account for "+name, "POST /people", `{"name":%q,"roles":[{"role":"security-officer"},{"role":"crypto-officer","slots":["payments"]}]}`, name)
-		n.ok(name, "POST /account/password", `{"account":%q,"password":%q,"new_password":%q}`, name, added.get("temporary_password"), demoPerson{name: name}.own())
-	}
+	n.addOfficer("paul")
 	n.ok("for exchanges", "POST /slots/payments/keys", `{"label":"release","id":"01","use":"other"}`)
 	n.ok("for exchanges", "POST /slots/payments/key/release/certificate", `{"use":"code-signing","common_name":"Releases","days":365}`)
 	n.untilKey("release", "node1", "present")
@@ -29,13 +27,32 @@ func (s *scenario) exchangeSteps() {
 	s.periodSteps(n)
 	s.exportSteps(n)
 	s.importKeySteps(n)
+	n.addOfficer("rita") // only now, because an export would need her approval
 	backup, code := s.carriedSteps(n)
-	s.spareCardSteps(n)
+	n.whileDisabled("rita", func() { s.spareCardSteps(n) }) // likewise the choice of cards
 	s.policySetSteps(n)
 	n.fails("real cluster", "GET /restore/rehearsal", "")
 	n.stop()
 
 	s.rehearsalSteps(backup, code)
+}
+
+func (n *scenarioNode) addOfficer(name string) {
+	added := n.ok("account for "+name, "POST /people", `{"name":%q,"roles":[{"role":"security-officer"},{"role":"crypto-officer","slots":["payments"]}]}`, name)
+	n.ok(name, "POST /account/password", `{"account":%q,"password":%q,"new_password":%q}`, name, added.get("temporary_password"), demoPerson{name: name}.own())
+}
+
+// whileDisabled runs steps while an account is disabled. The changes of the account are no steps.
+func (n *scenarioNode) whileDisabled(name string, steps func()) {
+	set := func(body string) {
+		if e := n.roundTrip(n.prepare("", "PUT /people/"+name, body)); e.Status != http.StatusOK {
+			n.t.Fatalf("%s for %s: %d %s", body, name, e.Status, e.Body)
+		}
+	}
+
+	set(`{"disabled":true}`)
+	steps()
+	set(`{"disabled":false}`)
 }
 
 func (s *scenario) registerSteps(n *scenarioNode) {

@@ -43,7 +43,7 @@ func (s *scenario) run() {
 	s.custodySteps(node1)
 	s.escrowSteps(node1, approvers)
 	backup, code := s.backupSteps(node1)
-	s.cardSteps(node1, code)
+	s.cardSteps(node1, code, approvers)
 	s.auditSteps(node1)
 	s.commandSteps(node1)
 	s.errorSteps(node1)
@@ -599,7 +599,7 @@ func (s *scenario) backupSteps(n *scenarioNode) (file, code string) {
 	return file, code
 }
 
-func (s *scenario) cardSteps(n *scenarioNode, code string) {
+func (s *scenario) cardSteps(n *scenarioNode, code string, approvers []*approver) {
 	var holders []holder
 	for _, name := range []string{"Anna", "Berta", "Carla"} {
 		h := holder{t: s.t, known: noError(ecdh.P256().GenerateKey(rand.Reader))}
@@ -609,7 +609,7 @@ func (s *scenario) cardSteps(n *scenarioNode, code string) {
 	}
 	n.ok("new holder", "POST /backups/cards/holder", `{"card":"Carla","holder":"Dora"}`)
 	n.ok("remove", "POST /backups/cards/remove", `{"card":"Dora","holder":""}`)
-	n.ok("two of two", "PUT /backups/cards", `{"need":2,"cards":["Anna","Berta"]}`)
+	n.approved("two of two", "PUT /backups/cards", `{"need":2,"cards":["Anna","Berta"]}`, approvers)
 	file := string(n.ok("protected by cards", "POST /backups/file", "").Body)
 
 	opened := n.form("needs cards", "POST /backups/keys", "code", code, "file", file)

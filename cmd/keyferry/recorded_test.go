@@ -23,6 +23,9 @@ const answersDir = "../../testdata/answers/" + recordedCommit
 // corrections are the recorded facts that no longer hold, on purpose.
 var corrections = []struct{ step, fact, reason string }{
 	{"POST /slots/:label/key/:fingerprint/remove: last copy", `$.error.confirm[] = "last"`, "only its ID accepts a loss"},
+	{"keyferry backup verify $FILE", "$.anchored = false", "the node confirms the owner"},
+	{"DELETE /applications/:name: remove", "204", "the answer says which codes the application still knows"},
+	{"DELETE /applications/:name: remove the last", "204", "the answer says which codes the application still knows"},
 }
 
 // deletedSteps are the beginnings of the recorded routes and steps that are gone on purpose, with the reason.
@@ -30,6 +33,7 @@ var deletedSteps = map[string]string{
 	"POST /restore/file:":                           "it took an outdated backup; POST /restore/files lets the node choose",
 	"POST /restore/preview:":                        "POST /restore/code returns the plan",
 	"POST /cluster/nodes/:node/replace: wrong type": "the request has no field any more",
+	"PUT /backups/cards: two of two":                "with two security officers, it waits for approval",
 }
 
 func isDeletedStep(step string) bool {
