@@ -209,6 +209,22 @@ func (n *scenarioNode) loses(name, request, body string) exchange {
 	return n.ok(name, request+"?accept_loss="+refusal.get("error.loss"), body)
 }
 
+// approved is ok for a request that has come to need approval since the recorded release. It is then no step.
+func (n *scenarioNode) approved(name, request, body string, approvers []*approver) {
+	n.t.Helper()
+	if n.program != "" {
+		n.ok(name, request, body)
+		return
+	}
+
+	n.probe(request, body)
+	id := n.roundTrip(n.prepare(name, request, body)).get("error.approval")
+	for _, a := range approvers {
+		a.approve(id)
+	}
+	n.until("/approvals/"+id, "state", "used")
+}
+
 // fails is a step that must be refused.
 func (n *scenarioNode) fails(name, request, body string, args ...any) exchange {
 	n.t.Helper()
@@ -226,14 +242,22 @@ func (n *scenarioNode) fails(name, request, body string, args ...any) exchange {
 // withUpgradeSteps adds the fields with which a request gets what the recorded release has done by default.
 func (n *scenarioNode) withUpgradeSteps(request, body string) string {
 	fields, isObject := strings.CutSuffix(body, "}")
-	if n.program != "" || request != "POST /slots" || !isObject {
+	if n.program != "" || !isObject {
 		return body
 	}
 
-	if !strings.Contains(fields, `"domain"`) {
-		fields += `,"domain":false`
+	switch request {
+	case "POST /slots":
+		if !strings.Contains(fields, `"domain"`) {
+			fields += `,"domain":false`
+		}
+		fields += `,"no_backup":true,"only_here":true`
+	case "POST /signing-clients":
+		if !strings.Contains(fields, `"keys"`) {
+			fields += `,"all_keys":true`
+		}
 	}
-	return fields + `,"no_backup":true,"only_here":true}`
+	return fields + "}"
 }
 
 var firstField = regexp.MustCompile(`^\{"\w+":`)
