@@ -43,12 +43,13 @@ type deviceNode struct {
 func startDeviceNode(t *testing.T, name string, device *hsmtest.YubiHSM) *deviceNode {
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))
-	n := &deviceNode{name: name, device: device, module: soft, token: "ca", code: hsmtest.YubiHSMCode}
+	n := &deviceNode{name: name, device: device, module: soft, token: "ca", code: hsmtest.Code}
 	n.loneNode = configured(t, dir, name, soft, func(c *config.File, _ int) {
 		if device != nil {
 			n.module = device.Config
 			n.serial = device.Serial
 			n.token = hsmtest.YubiHSMLabel
+			n.code = hsmtest.YubiHSMCode
 			c.Modules = append(c.Modules, config.Module{Name: n.module.Name, Path: n.module.Path, Env: n.module.Env})
 		}
 	})
