@@ -121,7 +121,7 @@ func TestReplacedHSM(t *testing.T) {
 
 	b.node.Close()
 	b = joinAnew(t, a, open(t, b.node.cfg))
-	if _, err := b.Slots.Remove(t.Context(), console, "demo", true); err != nil {
+	if _, err := nodetest.RemoveSlot(t.Context(), b.Slots, console, "demo"); err != nil {
 		t.Fatal(err)
 	}
 

@@ -106,7 +106,7 @@ func TestOnlyAClusterWithoutKeysEnds(t *testing.T) {
 	newKey(t, m, "auto", ecKey("root")) // as another program does, so the cluster may not know it yet
 	refused(`slot "auto" has`)
 
-	if _, err := m.Slots.Remove(t.Context(), console, "auto", true); err != nil {
+	if _, err := nodetest.RemoveSlot(t.Context(), m.Slots, console, "auto"); err != nil {
 		t.Fatal(err)
 	}
 	refused("may still have keys")

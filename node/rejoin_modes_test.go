@@ -103,7 +103,7 @@ func TestRejoinKeepsRemovedSlot(t *testing.T) {
 	domain := m.State().Slots[vault].Domain.ID
 	need(m.Issuing.Create(t.Context(), console, vault, issuing.NewKey{Label: "root", Kind: model.UseCA, Uncertified: true}))(t)
 	need(m.Cluster.Apply(t.Context(), &commands.SetIsolation{Slot: vault, Isolated: true}, console))(t)
-	need(m.Slots.Remove(t.Context(), console, vault, true))(t)
+	need(nodetest.RemoveSlot(t.Context(), m.Slots, console, vault))(t)
 	stopAll(members...)
 	rollBack()
 	reopenAll(t, members[1:])

@@ -58,7 +58,7 @@ func TestChangedAttributesDoNotReturn(t *testing.T) {
 	// whileAway changes a key while the token of node2 is not in the slot. before runs before the token returns.
 	whileAway := func(t *testing.T, key p11client.Object, before func()) {
 		serial := second.State().Slots[objectSlot].Seats["node2"].Serial
-		if _, err := second.Slots.Remove(t.Context(), console, objectSlot, true); err != nil {
+		if _, err := nodetest.RemoveSlot(t.Context(), second.Slots, console, objectSlot); err != nil {
 			t.Fatal(err)
 		}
 		nodetest.Eventually(t, "node2 has left", func() bool { return len(first.State().Slots[objectSlot].Seats) == 1 })

@@ -123,7 +123,7 @@ func TestReturningTokenNeedsTheCodeOfATakeover(t *testing.T) {
 	c.creates(first, console, c.takeover(slots.Kept, legacyCode))
 
 	c.creates(second, console, slots.NewSlot{Label: "legacy", Mode: model.Generated, OpenAlone: true})
-	if _, err := second.Slots.Remove(t.Context(), console, "legacy", true); err != nil {
+	if _, err := nodetest.RemoveSlot(t.Context(), second.Slots, console, "legacy"); err != nil {
 		t.Fatal(err)
 	}
 	nodetest.Settle(t, c.members...)

@@ -17,7 +17,7 @@ func (r retiring) takeAgain(t *testing.T) {
 	t.Helper()
 	m := r.members[0]
 	seat := r.state().Slots["zones"].Seats["node1"]
-	if _, err := m.Slots.Remove(t.Context(), console, "zones", true); err != nil {
+	if _, err := nodetest.RemoveSlot(t.Context(), m.Slots, console, "zones"); err != nil {
 		t.Fatal(err)
 	}
 

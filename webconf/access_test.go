@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -128,7 +129,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	apply(&commands.PutApp{App: model.App{Name: "ejbca", Slots: []string{"CA"}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartNone}}})
 	alice.follow(alice.post("/applications/ejbca/remove", "name", "ejbca")).wants(t, http.StatusOK, "Application ejbca has been removed.")
 
-	left, err := a.Slots.Remove(t.Context(), root, "CA", true)
+	left, err := nodetest.RemoveSlot(t.Context(), a.Slots, root, "CA")
 	must(err)
 	page := "/escrow/keys/" + key.Fingerprint
 	carl.get(page).wants(t, http.StatusOK, "Removed tokens may still have it.")
@@ -145,7 +146,7 @@ func TestWhatStaysBehind(t *testing.T) {
 		t.Fatalf("got %v, want a request", err)
 	}
 	first := "/approvals/" + httperr.Approval(err)
-	_, err = a.Slots.Remove(t.Context(), root, "gone", true)
+	_, err = nodetest.RemoveSlot(t.Context(), a.Slots, root, "gone")
 	must(err)
 	carl.get(first).wants(t, http.StatusOK, "needs no approval now, or is no longer possible", "Withdraw request")
 

@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/syncpkg"
@@ -152,7 +153,7 @@ func TestInspectTokenOfOthers(t *testing.T) {
 	eventually(t, "node2 reports the key", func() bool { return a.State().Keys["secret"]["node2"].List().Has(fingerprint) })
 
 	serial := a.State().Slots["clone"].Seats["node1"].Serial
-	_, err := a.Slots.Remove(t.Context(), root, "clone", true)
+	_, err := nodetest.RemoveSlot(t.Context(), a.Slots, root, "clone")
 	succeeds(t, err)
 	inspect := func() (slots.Inspection, error) {
 		return a.Slots.Inspect(t.Context(), carl, slots.ExistingToken{Label: "mine", Serial: serial, Code: []byte(testCode)})

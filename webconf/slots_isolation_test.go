@@ -26,6 +26,7 @@ import (
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/keylist"
 )
@@ -140,7 +141,7 @@ func newTwoTeams(t *testing.T) twoTeams {
 	alice.post("/slots/open/isolation", "isolated", "yes").wants(t, http.StatusUnprocessableEntity, "master escrow key")
 	alice.follow(alice.post("/policies", "slot", hiddenSlot, "act", "key.destroy", "needs", "1")).wants(t, http.StatusOK, "by the slot’s own officers")
 	apply(&commands.SetIsolation{Slot: goneSlot, Isolated: true})
-	_, err = a.Slots.Remove(ctx, root, goneSlot, true)
+	_, err = nodetest.RemoveSlot(ctx, a.Slots, root, goneSlot)
 	must(err)
 	request := httperr.Approval(a.Keys.Destroy(ctx, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "ida"}), hiddenSlot, key, "zyxkey", "zyxwish"))
 	w.people["ivo"].get("/approvals/"+request).wants(t, http.StatusOK, "1 approval by the own officers of slot "+hiddenSlot)

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -36,7 +37,7 @@ func TestTextsAboutIsolatedSlot(t *testing.T) {
 	a.slot(t, "open", model.Generated)
 	a.slot(t, "former", model.Manual)
 	serial := a.State().Slots["former"].Seats["node1"].Serial
-	must(a.Slots.Remove(ctx, root, "former", true))
+	must(nodetest.RemoveSlot(ctx, a.Slots, root, "former"))
 	must(nil, a.Slots.Create(ctx, root, slots.NewSlot{Label: hiddenSlot, Mode: model.Manual, Serial: serial, Code: []byte(testCode)}))
 	must(a.Issuing.Create(ctx, root, hiddenSlot, issuing.NewKey{Label: "zyxkey"}))
 	eventually(t, "the key is listed", func() bool { return a.State().Keys[hiddenSlot]["node1"].List().Len() == 1 })

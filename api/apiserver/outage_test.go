@@ -57,7 +57,10 @@ func TestOutages(t *testing.T) {
 			}
 
 			prepare(http.MethodPost, "/slots/payments/keys", `{"label": "root-ca"}`) // the key of the examples
-			prepare(http.MethodPut, "/backups/code", prepare(http.MethodPost, "/backups/code", "{}"))
+			var made api.NewRecoveryCode
+			must(t, json.Unmarshal([]byte(prepare(http.MethodPost, "/backups/code", "{}")), &made))
+			prepare(http.MethodPut, "/backups/code", `{"code": "`+made.Code+`"}`)
+
 			cfg := f.server.cfg
 			cfg.Node.Close()
 			must(t, fail(&f.config))
