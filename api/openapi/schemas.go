@@ -157,6 +157,7 @@ var prefixes = map[string]string{
 
 // pinned has the released names of schemas whose Go type has another name. Generated clients depend on them.
 var pinned = map[string]string{
+	"api.NewRecoveryCode":     "RecoveryCode",
 	"explain.ApprovalPreview": "WhocanOutlook",
 	"issuing.CertificateSpec": "IssuingWanted",
 	"model.Client":            "ClusterSigningClient",
