@@ -74,7 +74,7 @@ func (d desk) holds(slot, fp, kind string) {
 
 func (d desk) remove(caller callers.Caller, label string) slots.RemovalPreview {
 	d.Helper()
-	l, err := d.m.Slots.Remove(d.Context(), caller, label, true)
+	l, err := nodetest.RemoveSlot(d.Context(), d.m.Slots, caller, label)
 	d.must(err)
 	return l
 }

@@ -298,7 +298,7 @@ func TestKeysInCloudKMS(t *testing.T) {
 	certificate := d.certificate(rootKey)
 	seat := d.State().Slots["ca"].Seats["node1"]
 	for _, a := range d.all {
-		_, err := a.Slots.Remove(t.Context(), root, "ca", true)
+		_, err := nodetest.RemoveSlot(t.Context(), a.Slots, root, "ca")
 		d.must(err)
 	}
 	eventually(t, "the slot is removed", func() bool { return len(d.State().Slots["ca"].Seats) == 0 })
