@@ -227,7 +227,7 @@ func (u *upgrade) removeSlot() (returns func()) {
 	u.must(2, "", "keys", "create", "safe", "--label", "stored")
 	u.must(2, "", "slots", "purposes", "safe", "--accounts", "none")
 	purposes := u.must(2, "", "slots", "purposes", "safe")
-	u.must(2, "", "slots", "remove", "safe", "--yes")
+	acceptingLoss(u.t, u.Nodes[2].Config.Socket, "", "slots", "remove", "safe", "--yes")
 	return func() {
 		u.must(1, "", "slots", "create", "safe", "--node", u.Nodes[1].Name)
 		if got := u.must(1, "", "slots", "purposes", "safe"); got != purposes {
