@@ -43,7 +43,7 @@ func TestRootAndIssuingCA(t *testing.T) {
 	w.click("Confirm recovery code", "code-code", code)
 	w.inspect("ca-slot-for")
 	w.click("Root CA, kept closed")
-	w.sees("main", "This is final", "never be kept in escrow")
+	w.sees("main", "can never be exported or kept in escrow")
 	w.inspect("ca-slot-proposed")
 
 	for _, mode := range []string{model.Generated, model.Manual} { // while the settings are folded
@@ -53,19 +53,19 @@ func TestRootAndIssuingCA(t *testing.T) {
 		}
 	}
 
-	createCA := func(name string) {
+	createCA := func(name, crl string) {
 		w.click("Create key", "key-label", name)
-		w.click("Continue", "certify-common_name", name)
+		w.click("Continue", "certify-common_name", name, "certify-crl_urls", crl)
 		w.click("Sign CA certificate")
 		w.sees("main", "Issued by CN=root")
 		w.inspect("ca-" + name)
 	}
 
 	w.click("Create slot", "slot-label", "RootCA", "slot-code", testCode, "slot-again", testCode)
-	createCA("root")
+	createCA("root", "")
 	w.click("Create issuing CA")
 	w.click("Create slot", "slot-label", "IssuingCA")
-	createCA("issuing")
+	createCA("issuing", "http://pki.example.com/root.crl")
 	w.sees("main", "Deactivate RootCA")
 	w.click("Release keys")
 	w.click("Release selected key")
@@ -145,7 +145,7 @@ func TestSlotForm(t *testing.T) {
 	has("web", "generated automatic")
 
 	create(b, b.get("/new-slot?for=online-ca"), "label", "web").wants(t, http.StatusUnprocessableEntity, "already exists, without a key domain")
-	b.get("/new-slot?for=online-ca&module=untested").wants(t, http.StatusOK, "has not passed the test")
+	b.get("/new-slot?for=online-ca&module=untested").wants(t, http.StatusOK, "Key domain Yes") // the creation tests the module
 	link := takeLink(t, b, a.legacy(t, "legacy").Serial) + "&for=online-ca"
 	eventually(t, "the form offers the token", func() bool { return strings.Contains(unescape(b.get("/new-slot?for=online-ca").body), link) })
 	create(b, b.get(link))
