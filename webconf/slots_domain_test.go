@@ -91,11 +91,11 @@ func TestMarkingFormStoresTheDomainKey(t *testing.T) {
 	a := newCluster(t, 1)[0]
 	a.administrator(t)
 	b := a.loggedIn(t)
+	a.slot(t, "ca", model.Manual) // before there is a recovery code, so that Keyferry does not keep its SO PIN
 	shown, err := a.Backups.NewCode(root.Actor, true)
 	succeeds(t, err)
 	code := string(shown)
 	succeeds(t, a.Backups.ConfirmCode(t.Context(), root, []byte(code)))
-	a.slot(t, "ca", model.Manual)
 
 	path := paths.Domain("ca")
 	b.get(path+"?step=create&with=mark").wants(t, http.StatusOK, "You mark the key with the HSM")

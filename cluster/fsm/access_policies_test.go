@@ -172,6 +172,8 @@ func ways() map[string]way {
 			[]string{model.ActKeyDestroy, model.ActKeyRemoveHere}},
 		"a certificate":              {"node1", anna, act(model.ActCertificateIssue, keys), []string{model.ActCertificateIssue}},
 		"revocation lists":           {"node1", anna, listsOn(testList, true), listActs},
+		"a watched list":             {"node1", anna, watches(1), []string{model.ActCertificateRevoke}},
+		"the end of watching":        {"node1", anna, &commands.UnwatchCRL{Slot: "payments", Issuer: "root"}, []string{model.ActCertificateRevoke}},
 		"a revocation":               {"node1", anna, revokes("1f", 1).cmd, listActs},
 		"a revocation list":          {"node1", anna, act(model.ActSignCRL, keys), listActs},
 		"an earlier revocation list": {"node1", anna, act(model.ActImportCRL, keys), listActs},
