@@ -53,7 +53,7 @@ func TestTokenForOneSlot(t *testing.T) {
 	}
 	denied(s.send(remove, "/signing-clients/other", "", nil))
 	s.refused(s.send(post, "/signing-clients/other/resume", "", nil), http.StatusForbidden, "socket_only")
-	s.ask(remove, "/signing-clients/own", nil, http.StatusNoContent, nil)
+	s.ask(remove, "/signing-clients/own", nil, http.StatusOK, nil)
 
 	for _, label := range []string{"own", "other"} {
 		if err := a.Slots.Deactivate(t.Context(), root, label); err != nil {

@@ -252,7 +252,7 @@ func TestSigning(t *testing.T) {
 		t.Error("a program is not told when to try again")
 	}
 
-	api.send(remove, "/signing-clients/build", "", nil).wants(t, http.StatusNoContent)
+	api.send(remove, "/signing-clients/build", "", nil).wants(t, http.StatusOK)
 	eventually(t, "node2 knows that the client is revoked", func() bool { return len(two.State().Clients) == 1 })
 	refused("revoked, on the other node", two.browser(t).do(post, "/api/v1/sign", strings.NewReader(order),
 		"Content-Type", "application/json", "Authorization", bearer), http.StatusUnauthorized, "unknown_client")

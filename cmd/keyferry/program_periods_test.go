@@ -104,12 +104,13 @@ func TestSigningInPeriods(t *testing.T) {
 	want("after it was closed", false)
 
 	d.killNode(t, 2)
-	d.settle(t, "two nodes close the client", func() bool { _, err := d.keyferry(0, "", "clients", "close", "ci"); return err == nil })
-	if closed := asJSON[api.CloseSigningClientResponse](t, d, 0, "clients", "close", "ci"); strings.Join(closed.Unconfirmed, ",") != "node3" {
+	d.settle(t, "two nodes close the client", func() bool { _, err := d.keyferry(0, "", "clients", "close", "ci", "--check=false"); return err == nil })
+	closed := asJSON[api.CloseSigningClientResponse](t, d, 0, "clients", "close", "ci", "--check=false")
+	if strings.Join(closed.Unconfirmed, ",") != "node3" {
 		t.Errorf("closing it without node3 is not confirmed by %v", closed.Unconfirmed)
 	}
 	_, err := d.keyferry(0, "", "clients", "change", "ci", "--record", "--check")
-	if err == nil || !strings.Contains(err.Error(), "the record is not confirmed by node3") {
+	if err == nil || !strings.Contains(err.Error(), "the change is not confirmed by node3") {
 		t.Errorf("switching its record on without node3: %v", err)
 	}
 	d.must(t, 0, "", "clients", "change", "ci", "--record=false", "--check")
