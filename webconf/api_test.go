@@ -363,7 +363,7 @@ func apiAppsTest(t *testing.T, s *socket) {
 	if len(list) != 1 || !strings.Contains(list[0].Runs["node1"].Detail, "not installed") { // node2 may have restarted it after a late import
 		t.Errorf("applications: %+v", list)
 	}
-	s.ask(remove, "/applications/ejbca", nil, http.StatusNoContent, nil)
+	s.ask(remove, "/applications/ejbca", nil, http.StatusOK, nil)
 	s.refused(s.send(remove, "/applications/ejbca", "", nil), http.StatusNotFound, "not_found")
 	s.refused(s.send(post, "/applications/ejbca/restart", "application/json", strings.NewReader("{}")), http.StatusNotFound, "not_found")
 }

@@ -256,6 +256,10 @@ func (n *scenarioNode) withUpgradeSteps(request, body string) string {
 		if !strings.Contains(fields, `"keys"`) {
 			fields += `,"all_keys":true`
 		}
+	case "PUT /signing-clients/mail":
+		if strings.Contains(fields, `"keys":[]`) {
+			fields += `,"all_keys":true`
+		}
 	}
 	return fields + "}"
 }
