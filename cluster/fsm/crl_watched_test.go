@@ -7,12 +7,21 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 // watches returns the command that brings a list which was signed in some hour.
 func watches(hour int, entries ...model.WatchedEntry) *commands.WatchCRL {
 	return &commands.WatchCRL{Slot: "payments", Issuer: model.CRLIssuer{Fingerprint: "root", Digest: "name", PublicKey: []byte{1}},
 		List: model.WatchedList{ThisUpdate: epoch.Add(time.Duration(hour) * time.Hour), Entries: entries}}
+}
+
+// watchedAll sets all fields of a watched list.
+func watchedAll(s *state.State) {
+	s.Watched = map[string]model.WatchedCRL{model.WatchedName("payments", "root"): {Slot: "payments", Address: "http://pki.example.com/root.crl", Stopped: true,
+		Issuer: model.CRLIssuer{Fingerprint: "root", Subject: "CN=Root", Digest: "name", KeyID: "id", PublicKey: []byte{1}},
+		List: model.WatchedList{Number: "7", ThisUpdate: epoch, NextUpdate: epoch, Scope: "scope",
+			Entries: []model.WatchedEntry{{Serial: "1f", Reason: 1, Time: epoch, Ours: true, Key: "key-1"}}}}}
 }
 
 func TestWatchedRevocationsStay(t *testing.T) {

@@ -41,6 +41,7 @@ func TestStateRoundTrip(t *testing.T) {
 	domainsAll(s)
 	carriedAll(s)
 	crlsAll(s)
+	watchedAll(s)
 	recheckAll(s)
 	drilledFilesAll(s)
 	exportsAll(s)
@@ -50,6 +51,9 @@ func TestStateRoundTrip(t *testing.T) {
 	s.Approvals = cow.With(s.Approvals, "running", model.Approval{ID: "running", State: model.ApprovalUsed, Running: "act-1"})
 	s.Accounts["needed"] = model.Account{Name: "needed", Disabled: true, Needed: true}
 	s.Slots["tls"].Seats["node9"] = model.Seat{Node: "node9", OldCode: true}
+	skipping := s.Slots["tls"]
+	skipping.Sync.SkipBackup = true
+	s.Slots["tls"] = skipping
 	wantAllSet(t, "State", reflect.ValueOf(*s))
 
 	var buf bytes.Buffer
