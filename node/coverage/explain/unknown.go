@@ -28,7 +28,11 @@ func (m Snapshot) unknown(grants []access.Grant) []string {
 	list = append(list, "Who has a copy that was made with other tools, before an import, or on a token that Keyferry does not remember.",
 		"Who administers the HSMs, and what their own tools allow.")
 	if has(grants, access.RecoveryCode) {
-		list = append(list, "Who has seen the recovery code or its spare code. Earlier recovery codes and smart cards still open the backups of their time.")
+		secret := "the recovery code"
+		if has(grants, access.BackupKey) { // a spare code does not stand in for smart cards
+			secret += " or its spare code"
+		}
+		list = append(list, "Who has seen "+secret+". Earlier recovery codes and smart cards still open the backups of their time.")
 	}
 	if has(grants, access.WrappingKey) {
 		list = append(list, "Who really has the shares of a wrapping key, and which other devices have it. An officer has entered the names.")
