@@ -229,7 +229,7 @@ func TestSlotRemovalLeavesOutOfflineCopies(t *testing.T) {
 	stopAll(r.members[2])
 	nodetest.Eventually(t, "it no longer counts", func() bool {
 		err := refusal()
-		return isUnconfirmed(err, "confirm") && strings.Contains(err.Error(), "offline nodes do not count: node3")
+		return model.LossID(err) != "" && strings.Contains(err.Error(), "offline nodes do not count: node3")
 	})
 }
 
