@@ -42,8 +42,8 @@ func (v *Situation) formerAppProblems() (list []Problem) {
 var softwareGetsKeys = define(Kind{Code: "software_token_gets_keys", severity: Warn, Plain: true,
 	Says:   "The software token of {node} gets the keys of an HSM in slot {subject}.",
 	plural: "Software tokens of {nodes} get the keys of HSMs in {subjects}.",
-	remedy: `It did so before the upgrade, and no security officer has decided on it. To allow it, run "keyferry slots level SLOT 1 --node NODE". ` +
-		`To stop it, give "none" instead of 1. The token keeps the keys that it has.`})
+	remedy: `It did so before the upgrade. A security officer allows it with "keyferry slots level SLOT 1 --node NODE", ` +
+		`or stops further keys with the level "none".`})
 
 // consentProblems reports the software tokens that get keys from HSMs only because they did so before the upgrade.
 func (v *Situation) consentProblems() (list []Problem) {
