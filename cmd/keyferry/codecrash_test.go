@@ -113,7 +113,7 @@ func contribute(slot, step string, refused int, agree ...string) cutOff {
 func publish(n *loneNode, slots ...string) {
 	n.t.Helper()
 	for _, slot := range slots {
-		n.must("", "slots", "custodians", slot, "--holders", strings.Join(twoCustodians, ","))
+		n.must("", "slots", "custodians", slot, "--holders", strings.Join(twoCustodians, ","), "--threshold", "2")
 	}
 }
 
