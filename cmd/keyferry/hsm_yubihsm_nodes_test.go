@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
@@ -43,7 +44,7 @@ type deviceNode struct {
 func startDeviceNode(t *testing.T, name string, device *hsmtest.YubiHSM) *deviceNode {
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, filepath.Join(dir, "softhsm"))
-	n := &deviceNode{name: name, device: device, module: soft, token: "ca", code: hsmtest.Code}
+	n := &deviceNode{name: name, device: device, module: soft, token: "ca", code: "tq7-vexil-93-orchard-b2"}
 	n.loneNode = configured(t, dir, name, soft, func(c *config.File, _ int) {
 		if device != nil {
 			n.module = device.Config
@@ -89,6 +90,12 @@ func (n *deviceNode) createSlot(flags ...string) {
 		flags = append(flags, "--mode", "manual")
 	}
 	n.must(n.code+"\n", append([]string{"slots", "create", "ca", "--module", n.module.Name, "--send-keys"}, flags...)...)
+
+	var levels map[string]int
+	n.decode(&levels, "slots", "level", "ca")
+	if levels[n.name] == model.LevelSoftware { // so that it gets the keys of the devices
+		n.must("", "slots", "level", "ca", "1")
+	}
 }
 
 func (n *deviceNode) decode(v any, args ...string) {
