@@ -10,27 +10,28 @@ func (b crlBench) refuses(command, says string) {
 func TestRevocationTakesEffect(t *testing.T) {
 	t.Parallel()
 	b := newCRLBench(t)
-	b.run("keys create CA root --purpose ca")
-	b.run("keys certify CA root --purpose ca --name Root")
-	b.save("leaf.pem", b.run("keys sign-request CA root @leaf.csr --purpose tls"))
+	b.n.must(caCode+"\n", b.args("slots create Root --mode manual")...)
+	b.run("keys create Root root --purpose ca")
+	b.run("keys certify Root root --purpose ca --name Root")
+	b.save("leaf.pem", b.run("keys sign-request Root root @leaf.csr --purpose tls"))
 
-	const revoke = "keys crl revoke CA root --file @leaf.pem --reason "
+	const revoke = "keys crl revoke Root root --file @leaf.pem --reason "
 	b.refuses(revoke+"superseded --sign=false", "not switched on")
 	b.refuses(revoke+"ca-compromise", "not the certificate of a CA")
 	b.run(revoke+"superseded", "signed the CRL with the number 1", "valid for 365 days, signed by people")
 	b.run(revoke+"superseded", "Number 1")
 
-	b.run("slots deactivate CA --backup=false")
+	b.run("slots deactivate Root --backup=false")
 	b.refuses(revoke+"cessation-of-operation", "the certificate was revoked, but no CRL lists it yet")
 	b.refuses(revoke+"cessation-of-operation", "the certificate was revoked, but no CRL lists it yet")
-	b.refuses("keys crl show CA root --file @root.crl", "lacks 1 revocation")
+	b.refuses("keys crl show Root root --file @root.crl", "lacks 1 revocation")
 
-	b.run("slots activate CA")
+	b.n.must(caCode+"\n", b.args("slots activate Root")...)
 	b.run(revoke+"cessation-of-operation", "signed the CRL with the number 2")
-	b.run("keys crl show CA root --file @root.crl")
+	b.run("keys crl show Root root --file @root.crl")
 
-	b.run("keys crl enable CA root --public", "valid for 365 days, signed by people")
-	b.run("keys crl disable CA root")
+	b.run("keys crl enable Root root --public", "valid for 365 days, signed by people")
+	b.run("keys crl disable Root root")
 	b.refuses(revoke+"key-compromise", "not switched on")
 }
 
