@@ -87,8 +87,11 @@ type Revocation struct {
 }
 
 // IsCompromise reports whether the reason says that others have the certificate's key.
-func (r Revocation) IsCompromise() bool {
-	return strings.HasSuffix(RevocationReasons[r.Reason], "-compromise")
+func (r Revocation) IsCompromise() bool { return IsCompromise(RevocationReasons[r.Reason]) }
+
+// IsCompromise is Revocation.IsCompromise for a name in RevocationReasons.
+func IsCompromise(reason string) bool {
+	return reason == "key-compromise" || reason == "ca-compromise" || reason == "aa-compromise"
 }
 
 // Repeats reports whether r would add nothing to an earlier revocation of its certificate.

@@ -37,11 +37,10 @@ var readsText = map[string]string{
 	"webconf/internal/keypages.newCoverageCell":    "does not capitalize a node's name",
 
 	// Not messages, despite their names.
-	"hsm.Unsupported":                "a format",
-	"node/status/query.Parse":        "a query",
-	"cluster/reconcile.Removed":      "JSON",
-	"cluster/reconcile.LostIssuers":  "JSON",
-	"node/keys/issuing.checkRevoked": "the code of a revocation",
+	"hsm.Unsupported":               "a format",
+	"node/status/query.Parse":       "a query",
+	"cluster/reconcile.Removed":     "JSON",
+	"cluster/reconcile.LostIssuers": "JSON",
 }
 
 var (
