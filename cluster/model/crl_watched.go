@@ -3,7 +3,6 @@ package model
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -78,5 +77,5 @@ func (l WatchedList) Precedes(other WatchedList) bool {
 
 // Compromises reports whether the entry declares the certified key compromised.
 func (e WatchedEntry) Compromises() bool {
-	return strings.HasSuffix(RevocationReasons[e.Reason], "-compromise")
+	return IsCompromise(RevocationReasons[e.Reason])
 }

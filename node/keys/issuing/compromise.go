@@ -1,8 +1,6 @@
 package issuing
 
 import (
-	"strings"
-
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -37,7 +35,7 @@ func CompromiseOf(s *state.State, fingerprint string) *Revoked {
 	}
 
 	for _, b := range knownCertificates(s, fingerprint) {
-		if r := b.RevocationIn(s); r != nil && strings.HasSuffix(r.Reason, "-compromise") {
+		if r := b.RevocationIn(s); r != nil && model.IsCompromise(r.Reason) {
 			return r
 		}
 	}

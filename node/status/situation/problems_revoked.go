@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
@@ -59,7 +59,7 @@ func (v *Situation) rejectedProblem(slot string, k *certifiedKey, b *issuing.Bri
 	p := certificateRevoked.problem("", slot, k.fingerprint).
 		withText("%s of key %s in slot %s was revoked %s (%s).", which, k.label, slot, v.relative(own.Time), own.Reason)
 
-	compromised := r.Compromised != nil || strings.HasSuffix(own.Reason, "-compromise")
+	compromised := r.Compromised != nil || model.IsCompromise(own.Reason)
 	switch {
 	case b.RevocationByIssuer(v.State) != nil: // nobody here has decided that
 		p.Severity = Bad
