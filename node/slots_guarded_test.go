@@ -125,6 +125,6 @@ func TestApproversSeeTheKeys(t *testing.T) {
 	asked("a package of both", err, "root-ca", "tls-test")
 	_, err = first.Cluster.Apply(t.Context(), &commands.DestroyKey{Slot: "demo", Key: keys["root-ca"], Label: "root-ca"}, anna)
 	asked("to destroy one", err, "root-ca")
-	_, err = first.Slots.Remove(t.Context(), anna, "demo", true)
+	_, err = nodetest.RemoveSlot(t.Context(), first.Slots, anna, "demo")
 	asked("to remove the slot", err, "root-ca", "tls-test")
 }
