@@ -101,7 +101,7 @@ func (i *Issuing) draftLink(ctx context.Context, actor model.Actor, slot, finger
 		return nil, err
 	}
 	if weakness := certs.Weakness(current.PublicKey); weakness != "" {
-		d.doubt("The key %s is %s. Whoever breaks it could then certify others in the name of the key %s.", other.key.Name(), weakness, signer.key.Name())
+		d.doubt("The key %s is %s. Anyone who breaks it could then certify others in the name of the key %s.", other.key.Name(), weakness, signer.key.Name())
 	}
 
 	d.note("This is a link certificate: programs that trust the key %s then accept what the key %s issues. Publish it, and do not import it "+
