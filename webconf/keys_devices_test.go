@@ -449,7 +449,9 @@ func TestKeysOnYubiKey(t *testing.T) {
 		return err == nil && len(s.Chain) > 0 && s.Chain[0].SHA256 == keyforms.SHA256(der)
 	})
 
-	d.must(d.Issuing.Issue(t.Context(), root, "ca", issuingKey, issuing.CertifyRequest{Replaces: s.Chain[0].SHA256, IssuerSlot: "ca", IssuerKey: rootKey}))
+	renewal := issuing.CertifyRequest{Replaces: s.Chain[0].SHA256, IssuerSlot: "ca", IssuerKey: rootKey}
+	renewal.Terms = withoutCRL
+	d.must(d.Issuing.Issue(t.Context(), root, "ca", issuingKey, renewal))
 	if s, err = d.Issuing.Status(t.Context(), "ca", issuingKey); err != nil ||
 		!slices.ContainsFunc(s.Earlier, func(k issuing.Kept) bool { return k.SHA256 == keyforms.SHA256(kept.Raw) }) {
 		t.Errorf("the displaced certificate is lost: %v", err)
