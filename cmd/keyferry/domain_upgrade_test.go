@@ -171,7 +171,7 @@ func (n *loneNode) backsUpNewKey(label, code string) {
 
 	file := filepath.Join(n.t.TempDir(), "backup.tar")
 	n.must("", "backup", "create", "--file", file)
-	if out := n.must(code, "backup", "drill", file); !regexp.MustCompile(label + `.*verified`).MatchString(out) {
+	if out := n.finds("keys only", code, "backup", "drill", file); !regexp.MustCompile(label + `.*verified`).MatchString(out) {
 		n.t.Errorf("the backup does not restore the key %q:\n%s", label, out)
 	}
 }
