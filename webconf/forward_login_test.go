@@ -183,7 +183,8 @@ func (o oneLogin) mixedModes(t *testing.T) {
 	}
 
 	o.alice.follow(o.alice.post("/on/node2"+page, "mode", model.Generated, "old", testCode)).wants(t, http.StatusOK, "no longer works")
-	send("mode", model.Manual, "new", "x", "again", "x").wants(t, http.StatusUnprocessableEntity, "node2: ")
+	tooLong := strings.Repeat("plum river 4711 ", 20) // only the node with the token knows its limit
+	send("mode", model.Manual, "new", tooLong, "again", tooLong).wants(t, http.StatusUnprocessableEntity, "node2: ")
 	results := o.alice.follow(send("mode", model.Manual, "new", testCode, "again", testCode))
 	results.wants(t, http.StatusOK, "Done on 1 of 3 nodes (2 needed no change)", "node1 No change needed", "node2 Done", "node3 No change needed",
 		"keeps its own authentication code. The new authentication code that you entered was not set there, because that needs the current one.")
