@@ -82,7 +82,7 @@ var PreviewCRL = declare[issuing.CRLPlan](Spec{
 }, exampleKey)
 
 // ImportCRL continues the CRLs that the key has signed earlier: later CRLs have their entries, and
-// higher numbers. It removes only holds that a later CRL has released. The warnings name what it leaves out.
+// higher numbers. It removes only holds that a later CRL has released. The warnings name the CRLs of other keys, which it leaves out.
 var ImportCRL = declare[CRLResult](Spec{
 	Name: "ImportCRL", Summary: "Import revocation lists",
 	Method: post, Path: "/slots/:slot/key/:key/crl/import", May: model.MayManageKeys, Reach: Network, MaxBody: MaxCRLFile * 3 / 2,

@@ -328,7 +328,7 @@ func (c CRLs) Confirm(ctx context.Context, caller callers.Caller, slot, fingerpr
 	return c.h.Apply(ctx, confirm, caller)
 }
 
-// Current returns the list of a key that can be published. It refuses one that lacks a revocation or has expired.
+// Current returns the list of a key that can be published. It refuses one that lacks a revocation, or that programs reject.
 func (c CRLs) Current(slot, fingerprint string) (model.SignedCRL, error) {
 	s := c.h.State()
 	l, err := s.ActiveCRL(slot, fingerprint)
@@ -337,10 +337,15 @@ func (c CRLs) Current(slot, fingerprint string) (model.SignedCRL, error) {
 	}
 
 	list, err := completeCRL(s, l)
-	if err == nil && crlExpired(list, c.h.Now()) {
+	switch {
+	case err != nil:
+		return model.SignedCRL{}, err
+	case crlExpired(list, c.h.Now()):
 		return model.SignedCRL{}, outdatedCRL("expired on " + day(list.NextUpdate))
+	case s.Renamed(l) || namesOtherKeyID(s, l):
+		return model.SignedCRL{}, outdatedCRL("has another name or key identifier than the CA's certificate")
 	}
-	return list, err
+	return list, nil
 }
 
 // Last is Current for a caller who has asked for the list even if it is outdated.

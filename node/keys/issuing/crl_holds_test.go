@@ -114,6 +114,9 @@ func TestAutomaticRenewalWaitsForEachPart(t *testing.T) {
 		signHere(t, s, 90)
 
 		said := importInto(t, s, Importing{File: c.list.der(t), OtherName: true})
+		if err := checkAllParts(s.CRLs["key"], ""); (err != nil) != (c.says == waits) {
+			t.Errorf("%s: signing without a preview: %v", name, err)
+		}
 		if got := s.CRLs["key"].MayLackParts(); !strings.Contains(said, c.says) || got != (c.says == waits) {
 			t.Errorf("%s: renewal waits: %t; the import says %s", name, got, said)
 		}

@@ -86,9 +86,8 @@ func draftImport(s *state.State, of model.CRLRef, in Importing, now time.Time) (
 	if d.crlFile, err = d.read(in.File); err != nil {
 		return nil, Review{}, fieldError{"file", err}
 	}
-	if s.Unconfirmed(l) && len(d.leftOut) > 0 { // the import would confirm the record without that list's entries
-		return nil, Review{}, fieldError{"file", invalid("nothing was imported, because the cluster may lack revocations, and %v. "+
-			"If that CRL does not matter, remove it from the file", d.leftOut[0])}
+	if len(d.leftOut) > 0 { // the next list would lack its entries
+		return nil, Review{}, fieldError{"file", invalid("nothing was imported, because %v. If that CRL does not matter, remove it from the file", d.leftOut[0])}
 	}
 
 	cmd := d.command(of)
@@ -260,20 +259,12 @@ func (d crlImport) explainEntries(v *Remarks, after model.CRL) {
 }
 
 func (d crlImport) explainLists(v *Remarks, after model.CRL) {
-	const named = 10
 	warn := func(format string, args ...any) {
 		if text := fmt.Sprintf(format, args...); !slices.Contains(v.Warnings, text) {
 			v.Warnings = append(v.Warnings, text)
 		}
 	}
 
-	for _, why := range d.leftOut[:min(len(d.leftOut), named)] {
-		warn("Left out: %v.", why)
-	}
-
-	if len(d.leftOut) > named {
-		warn("Left out: %s. Import them one by one to see why.", acts.Plural(len(d.leftOut)-named, "further CRL"))
-	}
 	if len(d.foreign) > 0 {
 		warn("Left out: %s that this key has not signed, of %s.", acts.Plural(len(d.foreign), "CRL"), d.foreignIssuers())
 	}

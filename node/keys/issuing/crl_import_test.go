@@ -111,7 +111,7 @@ func TestImportAccountsForEachList(t *testing.T) {
 		"base and delta":           {files: []file{{delta, base}}, want: "2=1 3=1* 10", says: "releases the hold"},
 		"base, then delta":         {files: []file{{base}, {delta}}, want: "2=1 3=1* 10", says: "releases the hold"},
 		"only the delta":           {files: []file{{delta}}, want: "1", says: "refused: the delta CRL 9"},
-		"delta of a later base":    {files: []file{{{number: 6}, delta}}, want: "7", says: "Left out: the delta CRL 9"},
+		"delta of a later base":    {files: []file{{{number: 6}, delta}}, want: "1", says: "imported, because the delta CRL 9"},
 		"released":                 {files: []file{{held}, {{number: 8}}}, want: "9", says: "releases the hold"},
 		"released in one file":     {files: []file{{held, {number: 8}}}, want: "9", says: "releases the hold"},
 		"the hold comes second":    {files: []file{{{number: 8}}, {held}}, want: "9", says: "releases the hold"},
@@ -121,16 +121,16 @@ func TestImportAccountsForEachList(t *testing.T) {
 		"a delta changes a reason": {files: []file{{base, {number: 9, entries: entries{2: 4}, more: since(7)}}}, want: "1=6 2=4* 10", says: "entries of 2"},
 		"a delta of another part": {
 			files: []file{{{number: 8, more: part('a')}, {number: 9, more: append(since(7), part('b')...)}}},
-			want:  "9",
-			says:  "Left out: the delta",
+			want:  "1",
+			says:  "imported, because the delta",
 		},
 		"no release by another name": {files: []file{{held, renamed}}, otherName: true, want: "1=6 2=1* 9", says: "stay on hold: 1"},
 		"another name":               {files: []file{{renamed}}, want: "1", says: "refused: the CRL 8 of 2026-12-28 04:00 UTC has this key's signature"},
 		"another name, accepted":     {files: []file{{renamed}}, otherName: true, want: "2=1* 9", says: "names the issuer CN=CA 2"},
 		"another key": {files: []file{{{number: 7}, {number: 8, key: 1, name: " 2"}}}, want: "8",
 			says: "1 CRL that this key has not signed, of CN=CA 2"},
-		"an unknown extension": {files: []file{{{number: 7}, unknown}}, want: "8", says: "Left out: the CRL 8"},
-		"from the future":      {files: []file{{{number: 7}, {number: 101}}}, want: "8", says: "is not valid yet"},
+		"an unknown extension": {files: []file{{{number: 7}, unknown}}, want: "1", says: "imported, because the CRL 8"},
+		"from the future":      {files: []file{{{number: 7}, {number: 101}}}, want: "1", says: "is not valid yet"},
 	} {
 		s := stateWithCA(t)
 		said := ""

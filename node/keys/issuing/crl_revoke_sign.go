@@ -195,6 +195,10 @@ func (c CRLs) draftAfter(ctx context.Context, s *state.State, actor model.Actor,
 	if err != nil {
 		return nil, err
 	}
+	if err := checkAllParts(d.record, ""); err != nil {
+		return nil, err
+	}
+
 	d.revokes = revokes
 	return &d, nil
 }

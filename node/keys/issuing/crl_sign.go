@@ -138,6 +138,9 @@ func (d crlDraft) warnings(renamed int, now time.Time) (list []string) {
 		list = append(list, fmt.Sprintf("The name of the CA has changed. Programs do not apply this CRL to the %s that it issued under another name.",
 			acts.Plural(renamed, "revoked certificate")))
 	}
+	if d.record.MayLackParts() {
+		list = append(list, "An imported CRL may be one of several parts. Sign only if you have imported all, or the certificates in the others become valid again.")
+	}
 	if ca := d.key.chain[0]; ca.Expired(now) {
 		list = append(list, "The certificate of the CA expired on "+day(ca.NotAfter)+", so most programs reject its CRLs.")
 	}
@@ -196,7 +199,21 @@ func (c CRLs) Sign(ctx context.Context, caller callers.Caller, slot, fingerprint
 	if err != nil {
 		return CRLPlan{}, err
 	}
+
+	if err := checkAllParts(d.record, planned); err != nil {
+		return CRLPlan{}, err
+	}
 	return c.signDraft(ctx, caller, d, planned)
+}
+
+// checkAllParts refuses the first list after an import that may be incomplete, unless a person has seen its preview. Only people know how
+// many parts there are.
+func checkAllParts(l model.CRL, planned string) error {
+	if !l.MayLackParts() || planned != "" {
+		return nil
+	}
+	return acts.Refuse("an imported CRL may be one of several parts, and a new CRL would make the certificates in the others valid again: " +
+		`import them. If there are none, sign from a preview ("keyferry keys crl sign" with --dry-run, then with --planned)`)
 }
 
 func (c CRLs) checkRollback(ctx context.Context) error {
