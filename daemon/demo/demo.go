@@ -67,6 +67,7 @@ func Run(ctx context.Context, opts Options) error {
 
 	steps := []func(context.Context) error{
 		c.announced("Connecting the nodes", c.JoinNodes),
+		c.setUpBackups,
 		c.announced("Activating the slots", c.OpenSlots),
 		c.createAdmin,
 		c.createHolders,

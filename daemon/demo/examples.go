@@ -64,10 +64,7 @@ func (c *Cluster) createExamples(ctx context.Context) error {
 		return err
 	}
 
-	c.announce("Setting up backups and a key domain")
-	if err := c.setUpBackups(ctx); err != nil {
-		return fmt.Errorf("setting up backups: %w", err)
-	}
+	c.announce("Creating a slot for a server, with a key domain")
 	if err := c.createDomain(ctx); err != nil {
 		return fmt.Errorf("creating a slot with a key domain: %w", err)
 	}
@@ -139,8 +136,12 @@ func (c *Cluster) awaitCopies(ctx context.Context, keys int) error {
 	})
 }
 
-// setUpBackups creates the recovery code, after which the nodes create backups automatically.
+// setUpBackups creates the recovery code of a demo with examples, whose slots need it. The nodes then create backups automatically.
 func (c *Cluster) setUpBackups(ctx context.Context) error {
+	if !c.saved.Examples || c.saved.Finished {
+		return nil
+	}
+
 	first := c.Nodes[0]
 	status, err := api.GetBackupStatus.Call(ctx, first.api.api, api.None{})
 	if err != nil {
@@ -164,7 +165,7 @@ func (c *Cluster) setUpBackups(ctx context.Context) error {
 	return nil
 }
 
-// DomainSlot is the slot of the demo that has a key domain.
+// DomainSlot is the slot of the demo that has a key domain and a generated code.
 const DomainSlot = "demo-domain"
 
 var domainKey = exampleKey{DomainSlot, "vault.example.com", "ec-p256", model.UseOther, issuing.ForTLS, IssuingLabel, 365}

@@ -80,8 +80,7 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 			var err error
 			switch {
 			case !ok:
-				// The visitor creates the recovery code, and tries exports and escrow on these slots.
-				_, err = api.CreateSlot.Call(ctx, n.api.api, slots.Request{NewSlot: s, OnlyHere: true, NoBackup: true, WithDomain: new(false)})
+				_, err = api.CreateSlot.Call(ctx, n.api.api, c.slotRequest(s))
 			case v.State == model.Active:
 			case v.Mode == model.Manual && s.Label == ManualSlot:
 				_, err = api.ActivateSlot.Call(ctx, n.api.api, api.CodeRequest{SlotRef: api.SlotRef{Slot: s.Label}, Code: []byte(c.saved.PIN)})
@@ -100,6 +99,15 @@ func (c *Cluster) OpenSlots(ctx context.Context) error {
 	}
 
 	return nil
+}
+
+// slotRequest returns the request for a slot of the demo. A demo with examples has the defaults of a real cluster, so its CA keys are in
+// a key domain. In one without, the visitor creates the recovery code, and can try exports and escrow on both slots.
+func (c *Cluster) slotRequest(n slots.NewSlot) slots.Request {
+	if c.saved.Examples {
+		return slots.Request{NewSlot: n}
+	}
+	return slots.Request{NewSlot: n, OnlyHere: true, NoBackup: true, WithDomain: new(false)}
 }
 
 // AwaitSlots waits until every node knows that the demo's slots are active everywhere and can receive packages,
