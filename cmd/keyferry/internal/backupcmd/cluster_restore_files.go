@@ -20,7 +20,8 @@ import (
 // Such a file in a directory is tried like any other, but it is no surprise if it is not a backup.
 var companions = []string{".pem", ".crt", ".cer", ".der", ".p7b", ".csr", ".crl", ".txt", ".pdf", ".toml"}
 
-// addFiles sends the backups to the node. Unusable ones among several are named, and do not stop the restore.
+// addFiles sends the backups to the node. One that the user has named must be usable, because it may be the latest. Unusable files in a
+// directory are listed, and do not stop the restore.
 func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bool) error {
 	found, err := r.findBackups(paths)
 	if err == nil && replace {
@@ -32,7 +33,8 @@ func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bo
 
 	added := 0
 	for _, path := range found {
-		f, err := openBackup(path, slices.Contains(paths, path))
+		named := slices.Contains(paths, path)
+		f, err := openBackup(path, named)
 		if err == nil {
 			_, err = api.AddRestoreFile.Call(ctx, r.Client(), api.AddRestoreFileRequest{Name: path, File: f})
 			f.Close()
@@ -43,9 +45,9 @@ func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bo
 			added++
 		case err == nil:
 			added++
-		case len(found) == 1 || ctx.Err() != nil:
+		case named || len(found) == 1 || ctx.Err() != nil:
 			return fmt.Errorf("%s: %w", path, err)
-		case !slices.Contains(paths, path) && slices.Contains(companions, strings.ToLower(filepath.Ext(path))):
+		case slices.Contains(companions, strings.ToLower(filepath.Ext(path))):
 		default:
 			r.skipped(path, err)
 		}

@@ -121,14 +121,12 @@ func repair(a *base.App, path string, scope datadir.Scope, dryRun, yes bool) err
 func confirmRepair(a *base.App, scope datadir.Scope, yes bool) error {
 	const ownChanges = "Any changes that only this node has are given up, including revocations. " +
 		`If an alert says that its data differs from that of the others, "keyferry cluster rejoin" shows those changes first.`
-	switch {
-	case scope == datadir.GiveWay:
+	switch scope {
+	case datadir.GiveWay:
 		return a.Confirm(yes, "This node gives up all changes of its cluster since the two parted, "+
 			"including revocations, copies in escrow, key domains and the shares of custodians. Its tokens keep their keys.")
-	case scope == datadir.State && a.IsTerminal():
+	case datadir.State:
 		return a.Confirm(yes, ownChanges)
-	case scope == datadir.State:
-		fmt.Fprintln(a.Err, "Warning: "+ownChanges)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func checkNoToken(ctx context.Context, a *base.App, c reader.Card) error {
 
 	all, err := api.ListHSMs.Call(ctx, api.NewSocketClient(a.Socket), api.ListHSMsRequest{})
 	if err != nil {
-		fmt.Fprintf(a.Err, "Warning: this node cannot say whether the card is the token of a slot: %s\n", base.Printable(err.Error()))
+		return fmt.Errorf("this node cannot say whether the card is the token of a slot: %w", err)
 	}
 
 	for _, h := range all.HSMs {
