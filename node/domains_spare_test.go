@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -36,10 +37,19 @@ func refusesCeremony(t *testing.T, m *Member, why, step, code string, more ...fu
 	}
 }
 
+// loseRecoveryCode replaces the recovery code without the current one. If there are two security officers, they approve.
 func loseRecoveryCode(t *testing.T, m *Member) (next string) {
 	t.Helper()
-	shown, err := m.Backups.NewCode(console.Actor, true)
-	if err := errors.Join(err, m.Backups.ConfirmCode(t.Context(), console, bytes.Clone(shown))); err != nil {
+	shown := need(m.Backups.NewCode(console.Actor, true))(t)
+	err := m.Backups.ConfirmCode(t.Context(), console, bytes.Clone(shown))
+	if waits, ok := errors.AsType[*model.Error](err); ok && waits.Code == model.NeedsApproval {
+		err = nil
+		for _, name := range m.State().Holders(model.SecurityOfficer) {
+			officer := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name})
+			err = errors.Join(err, m.Approvals.Approve(t.Context(), officer, waits.Approval, m.State().Approvals[waits.Approval].Hash))
+		}
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	return string(shown)

@@ -123,6 +123,7 @@ func TestSpareCardAfterTheLossOfAll(t *testing.T) {
 	}
 
 	_, code := saved(t, m)
+	need(m.Cluster.Apply(ctx, &commands.RemoveAccount{Name: "olga"}, console))(t) // with two officers, cards need approval
 	cards := requireCards(t, m)
 	older := backupOf(t, m)
 	spare, file := spareCardOf(t, m, cards[0])
