@@ -1,0 +1,46 @@
+// This file has the two ways in which a generated code becomes known after its slot was created. Neither gives away CA keys by default.
+
+package node
+
+import (
+	"context"
+
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/slots"
+)
+
+// PutApp is Apps.Put, but refuses to give an application a code that takes CA keys, unless the person has chosen withoutDomain.
+func (m *Member) PutApp(ctx context.Context, caller callers.Caller, app model.App, replaces *uint64, withoutDomain bool) error {
+	s := m.State()
+	exposed := slots.ExposedBy(s, app)
+
+	// The cluster denies and records the attempt of anybody else, who must not learn the settings of the slot.
+	mayDeliver := state.Authorize(s, caller.Actor, m.Name(), model.MayManageCodes, "") == nil
+	if len(exposed) > 0 && mayDeliver && !withoutDomain {
+		return refuseKnownCode("the application", exposed[0])
+	}
+	return m.Apps.Put(ctx, caller, app, replaces)
+}
+
+// SetMode is Slots.SetMode, but refuses to give people a code that takes CA keys, unless the person has chosen withoutDomain.
+func (m *Member) SetMode(ctx context.Context, caller callers.Caller, label, mode string, old, code []byte, withoutDomain bool) error {
+	defer clear(old)
+	defer clear(code)
+
+	slot := m.State().Slots[label]
+	discloses := mode == model.Manual && slot.Seats[m.Name()].Mode == model.Generated
+	if discloses && slots.SecrecyGuardsCAKeys(slot) && !withoutDomain {
+		return refuseKnownCode("people", label)
+	}
+	return m.Slots.SetMode(ctx, caller, label, mode, old, code)
+}
+
+func refuseKnownCode(who, label string) error {
+	return acts.Refuse("nothing was changed, because slot %q allows CA keys, which %s could take with its authentication code. "+
+		"First give it a key domain (\"keyferry domains create %s\"), or purposes without CA keys (\"keyferry slots purposes\"). "+
+		"To continue without a key domain, say so (--domain=false)", label, who, text.ShellWord(label))
+}
