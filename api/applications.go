@@ -57,6 +57,10 @@ type PutApplicationRequest struct {
 	After *[]string `json:"after,omitzero"` // The applications that must be running before it is restarted.
 
 	OnlyNew bool `json:"only_new,omitzero"` // Whether the call fails if the application exists. By default it is changed.
+
+	// If false, the application also gets a generated code with which it can take CA keys, because the slot has no key domain.
+	// By default, that is refused.
+	WithDomain *bool `json:"domain,omitzero"`
 }
 
 // RemoveApplication removes an application from Keyferry. The program itself is not changed. The nodes replace the

@@ -117,6 +117,9 @@ type SetModeRequest struct {
 	Old []byte `json:"old,omitzero"`
 	// The new code, for manual mode. Without it, a slot in stored mode keeps its code.
 	New []byte `json:"new,omitzero"`
+	// If false, a generated slot changes to manual mode even if people can then take CA keys, because it has no key domain.
+	// By default, that is refused.
+	WithDomain *bool `json:"domain,omitzero"`
 }
 
 // RotateCode replaces the generated code of a slot on this node. Applications that get the code from

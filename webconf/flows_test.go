@@ -384,6 +384,8 @@ func TestApplicationForms(t *testing.T) {
 		b.post("/new-application", "name", "other", "kind", c.kind, "delivery", c.delivery, "owner", c.owner, "filemode", c.mode, "after", c.after).wants(t,
 			http.StatusUnprocessableEntity, c.says)
 	}
+	b.post("/new-application", "name", "other", "kind", "none", "slots", "CA", "delivery", "file", "domain", "").wants(t, http.StatusUnprocessableEntity,
+		"allows CA keys", "Continue without a key domain")
 	b.follow(b.post("/new-application", "name", "other", "kind", "webhook", "target", "deployer", "slots", "CA", "after", "new", "delivery", "file", "owner",
 		"nobody", "group", "33", "filemode", "0440", "manual", "yes")).
 		wants(t, http.StatusOK, "pkcs11:token=CA?pin-source=file:")

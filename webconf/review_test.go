@@ -126,6 +126,11 @@ func (b *browser) send(path string, fields ...string) reply {
 		v.Set("no_backup", "yes")
 		v.Set("protection", "none")
 	}
+	// Their slots allow CA keys and have no key domain, and they give the codes to people and applications.
+	discloses := (strings.HasSuffix(path, "/mode") && v.Get("mode") == model.Manual) || v.Get("delivery") == model.DeliverFile
+	if discloses && !v.Has("domain") {
+		v.Set("domain", "false")
+	}
 	return b.do(post, path, strings.NewReader(v.Encode()), "Content-Type", "application/x-www-form-urlencoded", "Accept", "text/html")
 }
 

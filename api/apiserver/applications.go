@@ -48,7 +48,9 @@ func putApplication(c *call, q api.PutApplicationRequest) (model.App, error) {
 	if q.Version != 0 || q.OnlyNew {
 		replaces = &q.Version
 	}
-	err := c.m.Apps.Put(c.ctx, c.caller(), c.m.Apps.Completed(app), replaces)
+
+	withoutDomain := q.WithDomain != nil && !*q.WithDomain
+	err := c.m.PutApp(c.ctx, c.caller(), c.m.Apps.Completed(app), replaces, withoutDomain)
 	return c.m.State().Apps[app.Name], err
 }
 

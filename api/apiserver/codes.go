@@ -76,7 +76,8 @@ func changeCode(c *call, q api.ChangeCodeRequest) (slots.View, error) {
 }
 
 func setMode(c *call, q api.SetModeRequest) (slots.View, error) {
-	return c.slotAfter(q.Slot, c.m.Slots.SetMode(c.ctx, c.caller(), q.Slot, q.Mode, q.Old, q.New))
+	withoutDomain := q.WithDomain != nil && !*q.WithDomain
+	return c.slotAfter(q.Slot, c.m.SetMode(c.ctx, c.caller(), q.Slot, q.Mode, q.Old, q.New, withoutDomain))
 }
 
 func rotateCode(c *call, q api.SlotRef) (slots.View, error) {

@@ -252,6 +252,8 @@ func (n *scenarioNode) withUpgradeSteps(request, body string) string {
 			fields += `,"domain":false`
 		}
 		fields += `,"no_backup":true,"only_here":true`
+	case "POST /slots/archive/mode":
+		fields += `,"domain":false`
 	case "POST /signing-clients":
 		if !strings.Contains(fields, `"keys"`) {
 			fields += `,"all_keys":true`

@@ -110,7 +110,7 @@ func (c *Cluster) addUsersOfKeys(ctx context.Context) error {
 	first := c.Nodes[0].api.api
 	app := model.App{Slots: []string{GeneratedSlot}, Restart: model.Restart{Kind: model.RestartNone},
 		Delivery: model.Delivery{Kind: model.DeliverFile}}
-	request := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: "web-server"}, App: app}
+	request := api.PutApplicationRequest{ApplicationRef: api.ApplicationRef{Application: "web-server"}, App: app, WithDomain: new(false)}
 	if _, err := api.PutApplication.Call(ctx, first, request); err != nil {
 		return err
 	}

@@ -132,7 +132,7 @@ application_of_another_user_signs() {
 	END
 	top_settings node2 <<<'restart_units = ["signer.service", "ssh.service"]'
 	on node2 'systemctl daemon-reload; systemctl reload keyferry'
-	on node2 'keyferry apps add signer --slot web --unit signer.service --codes file --owner signer --node node2'
+	on node2 'keyferry apps add signer --slot web --unit signer.service --codes file --domain=false --owner signer --node node2'
 	on node2 'keyferry apps restart signer'
 	on node1 'SOFTHSM2_CONF=/etc/keyferry/softhsm2.conf runuser -u keyferry -- pkcs11-tool --module /usr/lib/softhsm/libsofthsm2.so \
 		--token-label web --read-object --type pubkey --id 01 >tls.der'

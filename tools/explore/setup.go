@@ -65,7 +65,7 @@ func setUp(w *world.World) error {
 func deliverCodes(w *world.World, m *world.Machine) error {
 	// A slot without settings in the record and without tokens no longer exists.
 	slots := slices.DeleteFunc(slices.Clone(world.SlotNames), func(slot string) bool { return w.Slots[slot].Sync == "" && len(w.Seated(slot)) == 0 })
-	args := []string{"apps", "add", world.Application, "--slot", strings.Join(slots, ","), "--codes", "file"}
+	args := []string{"apps", "add", world.Application, "--slot", strings.Join(slots, ","), "--codes", "file", "--domain=false"}
 	// The code of a shared slot is delivered only with this option.
 	if hasCustodians(w, world.Target{}) {
 		args = append(args, "--manual-codes")

@@ -94,7 +94,7 @@ func init() {
 	scenarios["applications"] = Scenario{Start: loneNode, Steps: []Step{
 		{Block: "keyferry reload", Before: func(w *World) { addSettings(w, "node1", "restart_units") }},
 		{Block: "applications create", Before: func(w *World) {
-			w.On("node1").Type("keyferry slots create web --no-backup; keyferry keys create web tls --purpose other --no-certificate")
+			w.On("node1").Type("keyferry slots create web --for servers --no-backup; keyferry keys create web tls --purpose other --no-certificate")
 
 			// The machines have no systemd, so a command stands in for the unit. make test-install restarts a real one.
 			w.On("node1").Must("install -m 755 /usr/bin/true /etc/keyferry/restart.d/nginx.service")

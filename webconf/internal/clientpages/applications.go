@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/slots/apps"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -83,6 +84,7 @@ type applicationFormView struct {
 	Slots   []string
 	Nodes   []string
 	Others  []string // applications that it can start after
+	Exposed []string // the slots whose CA keys it could newly take with their codes
 	Targets node.RestartTargets
 }
 
@@ -141,6 +143,13 @@ func ApplicationFormOf(s *situation.Situation, a *model.App, targets node.Restar
 		v.Others = slices.DeleteFunc(v.Others, func(name string) bool { return name == a.Name })
 		p.Title, p.Crumbs = "Edit "+a.Name, []base.Crumb{{Text: a.Name, Path: paths.Application(a.Name)}}
 	}
+
+	withAllCodes := model.App{Slots: v.Slots, Delivery: model.Delivery{Kind: model.DeliverFile}}
+	if a != nil {
+		withAllCodes.Name = a.Name
+	}
+	v.Exposed = slots.ExposedBy(s.State, withAllCodes)
+
 	p.Data = v
 	return p
 }
@@ -194,7 +203,7 @@ func changeApplication(c *base.Call, old model.App) error {
 
 func putApplication(c *base.Call, a model.App, old *model.App, f *base.Form, replaces *uint64) error {
 	if f.OK() {
-		err := c.Member.Apps.Put(c.Request().Context(), c.Caller(), a, replaces)
+		err := c.Member.PutApp(c.Request().Context(), c.Caller(), a, replaces, f.Has("domain", "false"))
 		if err == nil {
 			if !a.On(c.Member.Name()) && a.Restart.Kind != model.RestartNone { // otherwise the next page checks it
 				c.Warn("The restart method has not been checked, because the application does not run on " + c.Member.Name() + ". To check it, open a node in the table.")

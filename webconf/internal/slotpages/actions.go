@@ -54,6 +54,7 @@ type SlotActionView struct {
 	Test     slotTest               // for "test": the last result on this node
 	Unsaved  []unsavedOn            // for "deactivate": the keys that have no current backup
 	Removals []slots.RemovalPreview // for "remove": what each selected node would lose
+	Exposes  bool                   // for "mode": with a manual code, people could take CA keys
 }
 
 type unsavedOn struct {
@@ -75,6 +76,7 @@ func NewSlotActionView(s *situation.Situation, label, action string, here bool, 
 	}
 
 	v.Targets = SlotActions[action].targets(offered)
+	v.Exposes = action == "mode" && slots.SecrecyGuardsCAKeys(s.State.Slots[label])
 	if action == "uses" {
 		v.Uses = newUsesView(s.State, label, f)
 	}

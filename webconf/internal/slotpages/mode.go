@@ -128,7 +128,7 @@ func setMode(c *base.Call) error {
 			unchanged += " The new authentication code that you entered was not set there, because that needs the current one."
 		}
 
-		err = c.Member.Slots.SetMode(ctx, c.Caller(), label, mode, old, f.Code("new"))
+		err = c.Member.SetMode(ctx, c.Caller(), label, mode, old, f.Code("new"), f.Has("domain", "false"))
 		same, _ := errors.AsType[slots.SameModeError](err)
 		if same.Settled && mode == model.Manual && f.Secret("old") != "" && f.Secret("new") != "" { // all selected nodes are to have the new code
 			done = fmt.Sprintf("Slot %s was already in manual mode on %s, and has the new authentication code now.", label, c.Member.Name())

@@ -72,7 +72,7 @@ func codeRoutes() []base.Route {
 
 		base.Get("/slots/:label/mode", model.MayView, slotActionPage("mode")).Forwardable(),
 		base.Post("/slots/:label/mode", model.MayManageCodes, setMode).
-			Selectable("Change the mode of slot", "mode", base.NamePrefix+"old"),
+			Selectable("Change the mode of slot", "mode", "domain", base.NamePrefix+"old"),
 
 		base.Get("/slots/:label/custody", model.MayView, custodiansPage),
 		base.Post("/slots/:label/custody", model.MayManageCodes, setCustody),

@@ -11,6 +11,7 @@ import (
 
 func appAdd(a *base.App) *cobra.Command {
 	var app model.App
+	var domain bool
 	targets := map[string]*string{model.RestartCommand: new(string), model.RestartSystemd: new(string), model.RestartKubernetes: new(string),
 		model.RestartWebhook: new(string)}
 	c := &cobra.Command{
@@ -33,6 +34,9 @@ How the application gets the authentication codes of its active slots:
   --codes stdin  on standard input of --command: for each slot, a line with its label, a tab and its code
   --codes none   not from Keyferry (default)
 
+A generated slot that allows CA keys needs a key domain or non-extractable keys first, because the
+application could otherwise take those keys. To deliver its code anyway, add --domain=false.
+
 --manual-codes also delivers codes of stored, manual and shared slots, while they are active. The
 application can then use the slot without the people who have the code. A restart of Keyferry
 closes manual and shared slots.`,
@@ -50,6 +54,9 @@ closes manual and shared slots.`,
 				q, err := applicationRequest(c, a, app)
 				if err != nil {
 					return err
+				}
+				if !domain {
+					q.WithDomain = &domain
 				}
 
 				a.Result, err = api.PutApplication.Call(c.Context(), a.Client(), q)
@@ -72,6 +79,7 @@ closes manual and shared slots.`,
 		"`group` that can read the files of --codes file, with --mode 0440 (default: the owner's, or the daemon's if the owner is a number)")
 	f.StringVar(&app.Delivery.Mode, "mode", "", "`mode` of the files of --codes file: 0400 (default) or 0440")
 	f.BoolVar(&app.Delivery.Manual, "manual-codes", false, "also deliver codes of stored, manual and shared slots, while they are active")
+	f.BoolVar(&domain, "domain", true, "require a key domain if the authentication code could take CA keys")
 	base.SetChoices(c, "codes", model.DeliverNone, model.DeliverFile, model.DeliverStdin)
 	c.MarkFlagsMutuallyExclusive("command", "unit", "kubernetes", "webhook")
 	return base.AddIfNotExistsFlag(c)

@@ -20,7 +20,7 @@ func modeValue(word string) string {
 }
 
 func slotMode(a *base.App) *cobra.Command {
-	var present bool
+	var present, domain bool
 	c := &cobra.Command{
 		Use:   "mode SLOT generated|manual|stored",
 		Short: "Change who has the authentication code of a slot",
@@ -36,6 +36,9 @@ func slotMode(a *base.App) *cobra.Command {
 
 A change between manual and stored mode keeps the code. Every other change replaces it: programs that use
 the old code can no longer log in, and open sessions of applications may break, so plan their restart.
+
+A generated slot that allows CA keys needs a key domain or non-extractable keys before it changes to manual
+mode, because people could otherwise take those keys. To change it anyway, add --domain=false.
 
 If the token of a generated slot refuses the stored code, because another program has changed it, both
 "generated" and "manual" ask for the token's current code, and then replace it.
@@ -53,22 +56,28 @@ the token's current code, and needs no custodian.`,
 			default:
 				return base.UsageError("the mode must be generated, manual or stored, not %q", args[1])
 			}
-			return changeMode(c.Context(), a, args[0], mode, present)
+
+			q := api.SetModeRequest{SlotRef: base.SlotRef(args), Mode: mode}
+			if !domain {
+				q.WithDomain = &domain
+			}
+			return changeMode(c.Context(), a, q, present)
 		},
 	}
 	c.Flags().BoolVar(&present, "present-code", false,
 		"ask for the token's current authentication code; needed for a shared slot whose code another program has changed")
+	c.Flags().BoolVar(&domain, "domain", true, "require a key domain if the authentication code could take CA keys")
 	return c
 }
 
 // changeMode changes who has the code of a slot. present says that its current code will be entered instead of asking custodians.
-func changeMode(ctx context.Context, a *base.App, label, mode string, present bool) error {
-	if here, err := isShared(ctx, a, label); err != nil {
+func changeMode(ctx context.Context, a *base.App, q api.SetModeRequest, present bool) error {
+	if here, err := isShared(ctx, a, q.Slot); err != nil {
 		return err
 	} else if here && !present {
-		return leaveShared(ctx, a, label, mode)
+		return leaveShared(ctx, a, q.Slot, q.Mode)
 	}
-	q := api.SetModeRequest{SlotRef: api.SlotRef{Slot: label}, Mode: mode}
+
 	if err := askForMode(ctx, a, &q, present); err != nil {
 		return err
 	}
