@@ -70,7 +70,7 @@ func createMaster(w *world.World, t world.Target) error {
 }
 
 func escrowKey(w *world.World, t world.Target) error {
-	err := onEscrow(w, t, "add", t.Slot)
+	err := onEscrow(w, t, "add", "--yes", t.Slot)
 	t.K.Escrowed = t.K.Escrowed || err == nil
 	w.Lists = nil
 	return err

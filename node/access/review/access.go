@@ -31,6 +31,7 @@ func (c *comparison) compareAccess() {
 				changes = append(changes, access.Change{Grant: g, Key: change.Key})
 			}
 			c.warnOfWeakerEscrow("This", change.Slot, change.Terms)
+			c.review.Explicit = c.review.Explicit || c.bypassesCustodians(change.Slot, change.Terms)
 		case access.Node, access.Unattended, access.Code, access.Custodians, access.App, access.AppManual:
 			if n := escrowedWith(c.Before, change.Slot); n > 0 {
 				c.warn("Slot " + change.Slot + " has the master escrow key, so this also gives access to " + text.Plural(n, "key") + " in escrow.")
@@ -152,6 +153,13 @@ func (c *comparison) warnOfWeakerEscrow(cause, slot, master string) {
 	}
 	c.warn(cause + " undoes the protection of slot " + slot + ": " + who + ". " +
 		"To avoid that, first give the escrow slot an authentication mode that is at least as strict.")
+}
+
+// bypassesCustodians reports whether root on a node can open the copy in escrow of a key that custodians protect.
+func (c *comparison) bypassesCustodians(slot, master string) bool {
+	seats := slices.Collect(maps.Values(c.After.Slots[slot].Seats))
+	shared := slices.ContainsFunc(seats, func(s model.Seat) bool { return s.Mode == model.Shared })
+	return shared && c.peopleAfter(slot) > 0 && fewestPeople(c.After.EscrowHolders(master)) == 0
 }
 
 // fewestPeople returns how many people have to enter something to open a current token.

@@ -40,6 +40,9 @@ type Review struct {
 	Loss         string        `json:"loss,omitempty"`    // the ID that the action needs as accept_loss
 	Confirm      []string      `json:"confirm,omitempty"` // fields of the request that must be true, unless it has the digest
 	Digest       string        `json:"digest,omitempty"`  // changes with the consequences; a call with it as reviewed has exactly these
+
+	// Explicit says that a script should not go on without a confirmation either, because the action bypasses the custodians of a key.
+	Explicit bool `json:"explicit,omitempty"`
 }
 
 // A Consequence is one effect of an action.

@@ -73,6 +73,7 @@ is active now. If a policy requires approval for destroying or removing keys, yo
 copy that has failed its check.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
+			a.ReviewInScripts()
 			kept, err := api.EscrowKey.Call(c.Context(), a.Client(), base.KeyRef(args))
 			if err == nil {
 				a.Result = kept

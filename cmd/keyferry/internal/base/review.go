@@ -26,9 +26,11 @@ type ReviewState struct {
 	Ask    bool // the next call that changes something shows its consequences, and asks
 	DryRun bool // --dry-run was given
 
-	required bool     // the next such call runs only after an answer, or with --yes; see RequireAnswer
-	seen     string   // the digest and the loss of the last review that the user has confirmed
-	nodes    []string // the nodes that --node selects
+	yes       bool     // --yes was given
+	inScripts bool     // calls are reviewed although nobody is asked; see ReviewInScripts
+	required  bool     // the next such call runs only after an answer, or with --yes; see RequireAnswer
+	seen      string   // the digest and the loss of the last review that the user has confirmed
+	nodes     []string // the nodes that --node selects
 
 	stopped error          // why the command must not go on: the user has declined, or the dry run is over
 	result  *review.Review // the review that --dry-run prints
@@ -53,7 +55,7 @@ func (a *App) AddReview(c *cobra.Command) {
 			_ = yes.Set("true")
 		}
 
-		a.Review = ReviewState{Ask: yes.String() != "true" && a.IsWatched(), DryRun: dryRun}
+		a.Review = ReviewState{Ask: yes.String() != "true" && a.IsWatched(), DryRun: dryRun, yes: yes.String() == "true"}
 		err := run(c, args)
 		r := a.Review.result
 		if r == nil {
@@ -84,7 +86,7 @@ func (a *App) printDryRun(c *cobra.Command, r review.Review) error {
 	}
 	if r.Loss != "" {
 		flags = append(flags, "--accept-loss "+Printable(r.Loss))
-	} else if a.Review.required && len(flags) == 0 {
+	} else if (a.Review.required || r.Explicit) && len(flags) == 0 {
 		flags = append(flags, "--yes")
 	}
 	if len(flags) > 0 {
@@ -111,6 +113,34 @@ func (a *App) RequireAnswer(yes bool) {
 	if !yes || a.Review.DryRun {
 		a.Review.Ask = true
 		a.Review.required = true
+	}
+}
+
+// ReviewInScripts is for a command that may undo a protection. A script gets the warning of its review, and needs --yes for an explicit one.
+func (a *App) ReviewInScripts() { a.Review.inScripts = true }
+
+// reviewForScript is the review of a call after ReviewInScripts, where nobody watches or --yes was given.
+func (a *App) reviewForScript(dryRun api.DryRun) error {
+	v := &a.Review
+	r, err := dryRun(v.nodes)
+	switch {
+	case err != nil && (v.yes || slices.Contains(lastingRefusals, api.CodeOf(err))):
+		return nil
+	case err != nil:
+		return err
+	case r.Explicit && !v.yes:
+		v.stopped = a.confirmReview(r, false)
+		return v.stopped
+	}
+
+	a.noteWarning(r)
+	return nil
+}
+
+// noteWarning prints the warning of a review that is not shown.
+func (a *App) noteWarning(r review.Review) {
+	if r.Warning != "" {
+		a.Note("Warning: " + r.Warning)
 	}
 }
 
@@ -155,7 +185,12 @@ func (a *App) reviewCall(o *api.Operation, dryRun api.DryRun, changed bool) (api
 		return api.Consent{}, v.stopped
 	case v.DryRun && !o.IsRisky():
 		return api.Consent{}, errors.New("nothing was changed: with these arguments, the command has no dry run")
-	case !v.DryRun && !v.Ask && !changed:
+	}
+
+	if !v.DryRun && !v.Ask && !changed {
+		if v.inScripts && o.IsRisky() {
+			return api.Consent{}, a.reviewForScript(dryRun)
+		}
 		return api.Consent{}, nil
 	}
 
@@ -175,6 +210,7 @@ func (a *App) reviewCall(o *api.Operation, dryRun api.DryRun, changed bool) (api
 		v.stopped = errDryRun
 	case v.required && !a.IsWatched() && r.Loss != "" && model.AcceptsLoss(a.Loss, r.Loss): // the ID confirms more exactly than --yes
 		v.required = false
+		a.noteWarning(r)
 	case v.required, r.Asks() && (changed || r.Digest+r.Loss != v.seen):
 		v.stopped = a.confirmReview(r, changed)
 	}

@@ -54,3 +54,22 @@ func TestRefusalOfAScriptHasTheConsequences(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestScriptGetsTheWarningOfEscrow(t *testing.T) {
+	for _, c := range []struct{ explicit, yes, refused bool }{{}, {explicit: true, refused: true}, {explicit: true, yes: true}} {
+		var remarks bytes.Buffer
+		a := New(strings.NewReader(""), io.Discard, &remarks, "test")
+		a.Review.yes = c.yes
+		a.ReviewInScripts()
+
+		r := review.Review{Warning: "This undoes the protection.", Explicit: c.explicit}
+		_, err := a.reviewCall(api.EscrowKey.Operation, func([]string) (review.Review, error) { return r, nil }, false)
+		said := remarks.String()
+		if err != nil {
+			said = err.Error()
+		}
+		if (err != nil) != c.refused || !strings.Contains(said, r.Warning) {
+			t.Errorf("%+v: %v: %s", c, err, said)
+		}
+	}
+}

@@ -70,6 +70,10 @@ is refused, and must repeat the command with --accept-loss and the ID from the r
 
 // createKey creates a key and shows it, with the warnings that apply to it.
 func createKey(ctx context.Context, a *base.App, q *api.CreateKeyRequest) error {
+	if q.NewKey.Escrow {
+		a.ReviewInScripts()
+	}
+
 	made, err := base.SendConfirmed(a, map[string]*bool{"not_extractable": &q.NotExtractable}, "--non-extractable", func() (issuing.Created, error) {
 		return api.CreateKey.Call(ctx, a.Client(), *q)
 	})

@@ -94,6 +94,10 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 			}
 			defer clear(file.key.Private)
 
+			if n.Escrow {
+				a.ReviewInScripts()
+			}
+
 			// After an error, either the slot lacks the key, or the import reports the cause.
 			known, lookup := findInSlot(c.Context(), a, args[0], file)
 			unnamed := n.Label == ""
