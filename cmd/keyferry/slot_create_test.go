@@ -77,8 +77,29 @@ func TestSlotDefaults(t *testing.T) {
 	refuses("early --for online-ca --node node1", "--domain is off instead of on")
 	refuses("early --for online-ca --node node2", "exists without the key domain")
 	has("plain", create("plain"), 2, false, false)
+	for _, line := range []string{"slots mode plain manual", "applications create ejbca --slot plain --codes file"} {
+		_, err := exactCommandLine(first.socket, caCode+"\n", strings.Fields(line)...)
+		if err == nil || !strings.Contains(err.Error(), "keyferry domains create plain") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+
 	has("known", create("known --mode manual"), 2, true, false)
 	has("sealed", create("sealed --for root-ca --non-extractable"), 2, false, true)
+
+	rootIs := func(state model.SeatState) {
+		t.Helper()
+		first.wait("both tokens of the root are "+string(state), func() bool {
+			return slices.ContainsFunc(answerOf[api.ListSlotsResponse](first, "slots", "list").Slots, func(s model.Slot) bool {
+				return s.Label == "sealed" && s.Seats["node1"].State == state && s.Seats["node2"].State == state
+			})
+		})
+	}
+	rootIs(model.Active)
+	first.must("", "slots", "deactivate", "sealed", "--backup=false")
+	rootIs(model.Down)
+	first.must(caCode+"\n", "slots", "activate", "sealed")
+	rootIs(model.Active)
 
 	request := slots.Request{NewSlot: slots.NewSlot{Label: "by-api", Code: []byte(caCode)}, For: "root-ca"}
 	_, err := api.CreateSlot.Call(t.Context(), api.NewSocketClient(first.socket), request)

@@ -129,7 +129,7 @@ func changeMode(w *world.World, t world.Target) error {
 	if s.Mode == "generated" {
 		input = world.SlotCode
 	}
-	_, err := w.Change(t.M, "slot.set-mode", input, "slots", "mode", t.Slot, t.How)
+	_, err := w.Change(t.M, "slot.set-mode", input, "slots", "mode", t.Slot, t.How, "--domain=false")
 	if err == nil {
 		s.Mode = t.How
 	}
@@ -204,7 +204,7 @@ func setDeletions(w *world.World, t world.Target) error {
 
 func setUses(w *world.World, t world.Target) error {
 	s := w.Slots[t.Slot]
-	uses := t.How
+	uses := t.How + ",new-ocsp" // with CA keys alone, it would be a root CA's slot, which is closed and activated on all nodes
 	if s.Limited = t.How != "all"; !s.Limited {
 		uses = strings.Join(world.AllUses, ",")
 	}

@@ -43,7 +43,7 @@ func (r *Record) Covers(act, slot string) bool {
 type SlotSettings struct {
 	Sync     string // how keys are copied: automatic, approval or manual
 	Follows  bool   // if another program deletes a key from one token, the other nodes delete it too
-	Limited  bool   // it allows only new CA keys
+	Limited  bool   // it allows only new CA keys and OCSP responder keys
 	Isolated bool
 	Selected bool // only one account may work with it
 	Seals    bool // it makes keys non-extractable once they are copied

@@ -23,6 +23,7 @@ func slotActivate(a *base.App) *cobra.Command {
 is sent to those nodes encrypted, and tried on one closed token after the other. If a token refuses the code,
 the remaining tokens are not tried, unless you add --try-all.
 If one of the nodes is offline, the command still activates the slot on the others, and then fails.
+Without --node, the slot of a root CA is activated on all nodes where it is closed.
 
 Slots that custodians share are activated with "keyferry slots contribute".`,
 		Args: cobra.ExactArgs(1),

@@ -15,6 +15,7 @@ func slotDeactivate(a *base.App) *cobra.Command {
 		Short:   "Close a manual slot until its authentication code is entered again",
 		Long: `Close a manual or shared slot on this node until people activate it again. An application on this node
 that has logged in to the token keeps its own sessions, so stop it if it must no longer use the keys.
+Without --node, the slot of a root CA is closed on all nodes.
 
 The keys of a closed slot cannot be backed up, so the node first backs up those that have no current
 backup, for up to a minute. If that fails, the slot is closed anyway, and the exit status is 3. In a

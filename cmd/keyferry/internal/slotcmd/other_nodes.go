@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -38,6 +39,7 @@ var wouldChange = map[string]func(t model.Seat, args []string) bool{
 
 // mindOtherNodes extends a verb of wouldChange for the case that --node is not given, and other nodes would need the same change. At a
 // terminal, the command offers to include those nodes. Otherwise, or if the user declines, it prints the command line for them afterwards.
+// A root CA is closed and activated on all nodes without a question.
 func mindOtherNodes(a *base.App, c *cobra.Command) {
 	changes := wouldChange[c.Name()]
 	given := c.Flags().Changed
@@ -52,9 +54,20 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 			return run(c, args)
 		}
 
-		here, others := nodesToChange(a, c, args[0], func(t model.Seat) bool { return changes(t, args) })
+		slot, here, others := nodesToChange(a, c, args[0], func(t model.Seat) bool { return changes(t, args) })
 		if len(others) == 0 {
 			return run(c, args)
+		}
+
+		runOnAll := func() error {
+			if err := c.Flags().Set("node", strings.Join(append(here, others...), ",")); err != nil {
+				return err
+			}
+			return run(c, args)
+		}
+
+		if actsOnAllNodes(c.Name(), slot) {
+			return runOnAll()
 		}
 
 		if a.IsWatched() && !given("yes") {
@@ -63,10 +76,7 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 				return fmt.Errorf("nothing was changed: %w", err)
 			}
 			if slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer))) {
-				if err := c.Flags().Set("node", strings.Join(append(here, others...), ",")); err != nil {
-					return err
-				}
-				return run(c, args)
+				return runOnAll()
 			}
 		}
 
@@ -74,28 +84,38 @@ func mindOtherNodes(a *base.App, c *cobra.Command) {
 			return err
 		}
 
+		if c.Name() == "change-code" {
+			return a.Found(c, "the authentication code was not changed on %s, where the old one may still work. "+
+				"--node all changes it on all nodes at once. For the remaining nodes, run: %s", text.And(others), commandOn(c, args, others))
+		}
+
 		fmt.Fprintf(a.Err, "Note: this leaves out %s. To do it there too, run:\n  %s\n", text.And(others), base.Printable(commandOn(c, args, others)))
 		return nil
 	}
 }
 
-// nodesToChange returns the nodes whose tokens a command would change: this node in here, and the rest in others. It returns none after an
-// error, because a mere hint must not keep the command from running.
-func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(model.Seat) bool) (here, others []string) {
+// actsOnAllNodes reports whether a verb without --node is for all nodes of a slot. A root CA is closed only if it is closed everywhere,
+// while closing one node of another slot is routine maintenance.
+func actsOnAllNodes(verb string, slot model.Slot) bool {
+	return (verb == "activate" || verb == "deactivate") && presets.Of(slot) == presets.RootCA
+}
+
+// nodesToChange returns a slot, and the nodes whose tokens a command would change: this node in here, and the rest in others. It returns
+// none after an error, which must not keep the command from running on this node.
+func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(model.Seat) bool) (slot model.Slot, here, others []string) {
 	list, err := api.ListSlots.Call(c.Context(), a.Client(), api.None{})
 	if err != nil {
-		return nil, nil
+		return slot, nil, nil
 	}
 
-	var tokens map[string]model.Seat
 	if i := slices.IndexFunc(list.Slots, func(s model.Slot) bool { return s.Label == label }); i >= 0 {
-		tokens = list.Slots[i].Seats
+		slot = list.Slots[i]
 	}
 
-	for _, node := range slices.Sorted(maps.Keys(tokens)) {
+	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
 		sameToken := func(v slots.View) bool { return v.Label == label && slices.Contains(v.Same.Items(), node) }
 		switch {
-		case !changes(tokens[node]):
+		case !changes(slot.Seats[node]):
 		case node == list.Node:
 			here = []string{node}
 		case c.Name() == "change-code" && slices.ContainsFunc(list.Here, sameToken): // that token has the new code already
@@ -104,7 +124,7 @@ func nodesToChange(a *base.App, c *cobra.Command, label string, changes func(mod
 		}
 	}
 
-	return here, others
+	return slot, here, others
 }
 
 // commandOn returns the command line that repeats a command on other nodes. Confirmations are not repeated, because more may be lost there.
