@@ -54,7 +54,7 @@ func TestFirstRevocation(t *testing.T) {
 	a, ca := withRoot(t)
 	alice := a.loggedIn(t)
 	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
-	sub := newSubCA(t, a, alice, "Bad <CA>", ca, "")
+	sub := newSubCA(t, a, alice, "Bad <CA>", ca, "none")
 	web, err := a.Issuing.Create(t.Context(), root, "CA", issuing.NewKey{Label: "web"})
 	if err == nil {
 		err = a.Issuing.Issue(t.Context(), root, "CA", web.Fingerprint,
