@@ -34,7 +34,8 @@ type SetCRLRequest struct {
 
 // RevokeCertificate revokes a certificate that the CA key in the path has signed. This cannot be
 // undone. It also signs a new CRL, unless sign is false. If no CRL can be signed, as while the slot is
-// closed, the revocation is recorded, and the call fails. Repeating the call then signs the CRL.
+// closed, the call fails. The revocation is then still recorded, provided that CRLs are switched on.
+// Repeating the call signs the CRL.
 var RevokeCertificate = declare[CRLResult](Spec{
 	Name: "RevokeCertificate", Summary: "Revoke a certificate",
 	Method: post, Path: "/slots/:slot/key/:key/crl/revoke", May: model.MayManageKeys, Reach: Network,

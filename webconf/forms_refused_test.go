@@ -267,6 +267,7 @@ func clusterWithForms(t *testing.T) *appliance {
 	must(a.Signing.Add(ctx, root, signing.NewClient{Name: "theirs", Slot: "theirs", AllKeys: true}))
 	must(nil, a.Apps.Put(ctx, root, model.App{Name: "ejbca", Slots: []string{"mine"},
 		Restart: model.Restart{Kind: model.RestartCommand, Target: "restart-ok"}}, nil))
+	must(nil, a.CRLs.Confirm(ctx, root, "mine", key.Fingerprint))
 	a.sees(t, 4)
 	nodetest.Settle(t, a.Member, nodes[1].Member, nodes[2].Member)
 	return a

@@ -34,6 +34,12 @@ func applyPutApp(c *commands.PutApp, s *state.State, m model.Meta) error {
 	a.KeepTurns(old)
 	s.Apps = cow.With(s.Apps, a.Name, a)
 	endDeliveries(s, old, a, m)
+
+	for _, slot := range a.Slots {
+		if !slices.Contains(old.Slots, slot) {
+			doubtFirstCRLs(s, func(key string) bool { return s.ListsKey(slot, key) })
+		}
+	}
 	return nil
 }
 

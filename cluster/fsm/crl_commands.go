@@ -68,3 +68,13 @@ func applyConfirmCRL(c *commands.ConfirmCRL, s *state.State, m model.Meta) error
 	s.CRLs = cow.With(s.CRLs, l.Key, s.ConfirmedCRL(l, m.Time))
 	return nil
 }
+
+// doubtFirstCRLs records that a program has got some keys. It may sign their lists, so a first one needs an import or a confirmation again.
+func doubtFirstCRLs(s *state.State, got func(key string) bool) {
+	for key, l := range s.CRLs {
+		if l.NoEarlier && len(l.Current.DER) == 0 && got(key) {
+			l.NoEarlier = false
+			s.CRLs = cow.With(s.CRLs, key, l)
+		}
+	}
+}

@@ -217,14 +217,24 @@ func TestFirstListOfACAFromElsewhere(t *testing.T) {
 	}
 }
 
+func TestFirstListAfterAProgramGotTheKey(t *testing.T) {
+	s := listed(t, step{"node1", anna, &commands.AddClient{Client: testClient("program")}})
+	if !s.AwaitsFirstCRL(s.CRLs[testList.Key]) {
+		t.Error("a first list can be signed although the slot has got a client")
+	}
+
+	s = play(t, s, step{"node1", anna, &commands.ConfirmCRL{Of: testList}})
+	if s.AwaitsFirstCRL(s.CRLs[testList.Key]) {
+		t.Error("the confirmation does not count")
+	}
+}
+
 func TestCompromiseOutlastsItsReason(t *testing.T) {
 	withKey := revokes("a", 1)
 	withKey.cmd.(*commands.RevokeCertificate).Entry.Compromised = "stolen"
 	s := play(t, listed(t), revokes("a", 1), withKey, revokes("a", 4))
-	for key, want := range map[string]bool{"stolen": true, "other": false, "": false} {
-		if _, got := s.Compromised(key); got != want {
-			t.Errorf("the key %q counts as compromised: %t", key, got)
-		}
+	if r, _ := s.CRLs[testList.Key].Revocation("a"); r.Compromised != "stolen" || r.Reason != 4 {
+		t.Errorf("the entry is %+v", r)
 	}
 }
 

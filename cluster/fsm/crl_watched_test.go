@@ -38,7 +38,7 @@ func TestWatchedRevocationsStay(t *testing.T) {
 	}
 
 	s = play(t, s, step{"node1", anna, &commands.UnwatchCRL{Slot: "payments", Issuer: "root"}})
-	if _, compromised := s.CompromiseInWatched("key-1"); !compromised || len(s.WatchedCRLs()) > 0 {
+	if kept, _ := s.WatchedCRL("payments", "root"); !slices.Equal(kept.List.Entries, []model.WatchedEntry{stolen}) || len(s.WatchedCRLs()) > 0 {
 		t.Errorf("after the watch has ended: %+v", s.Watched)
 	}
 	wantReason(t, "a report after that", s, report, "crl-changed")

@@ -32,6 +32,7 @@ func applyAdoptExported(c *commands.AdoptExported, s *state.State, m model.Meta)
 func putExported(s *state.State, e model.Exported) {
 	if state.ExportAdds(e, s) {
 		s.Exported = cow.With(s.Exported, e.Name(), e)
+		doubtFirstCRLs(s, func(key string) bool { return key == e.Key })
 	}
 }
 

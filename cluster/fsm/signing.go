@@ -75,6 +75,7 @@ func applyAddClient(c *commands.AddClient, s *state.State, m model.Meta) error {
 		p.Version = s.Index
 	}
 	s.Clients = cow.With(s.Clients, p.Name, p)
+	doubtFirstCRLs(s, func(key string) bool { return s.ListsKey(p.Slot, key) })
 	return nil
 }
 

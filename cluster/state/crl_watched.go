@@ -87,16 +87,3 @@ func (s *State) WithoutWatch(slot, issuer string) map[string]model.WatchedCRL {
 	}
 	return cow.With(s.Watched, name, model.WatchedCRL{Slot: slot, Issuer: w.Issuer, List: model.WatchedList{Entries: ours}, Stopped: true})
 }
-
-// CompromiseInWatched returns the earliest entry of a watched list which declares a key compromised.
-func (s *State) CompromiseInWatched(fingerprint string) (earliest model.WatchedEntry, found bool) {
-	for _, w := range s.Whole().Watched {
-		for _, e := range w.List.Entries {
-			if e.Key == fingerprint && e.Key != "" && e.Compromises() && (!found || e.Time.Before(earliest.Time)) {
-				earliest = e
-				found = true
-			}
-		}
-	}
-	return earliest, found
-}

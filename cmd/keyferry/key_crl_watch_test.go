@@ -7,6 +7,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"math/big"
+	"strings"
 	"testing"
 	"time"
 )
@@ -92,7 +93,11 @@ func TestWatchedCRL(t *testing.T) {
 	b.refuses("keys crl watch CA http://127.0.0.1:1/root.crl", "allowed_addresses")
 
 	root.publish(4, 90, x509.RevocationListEntry{SerialNumber: sub.SerialNumber, ReasonCode: 2, RevocationTime: time.Now().AddDate(0, 0, -20)})
-	b.run(watch, "revokes 1 certificate of the slot")
+	b.run(watch+" --check=false", "revokes 1 certificate of the slot")
+	b.n.wait("the node has reported the key's certificate", func() bool {
+		return strings.Contains(b.run("keys crl watch CA --check=false -o json"), "in_use")
+	})
+	b.n.finds("has revoked the current certificate of the key sub", "", b.args(watch)...)
 	b.run("keys crl list", "CN=Root")
 	b.run("alerts", "The certificate of key sub in slot CA was revoked", "The key is compromised")
 	b.run("certificates", "issuer-revoked")

@@ -55,13 +55,36 @@ func revokeCertificate(w *world.World, t world.Target) error {
 	}
 
 	record.Revoked = append(record.Revoked, serial)
-	switch {
-	case together:
-		return awaitList(w, t)
-	case t.How == "sign":
+	if t.How == "sign" {
 		return signList(w, t)
 	}
-	return nil
+	if !together {
+		return nil
+	}
+
+	status, err := statusOfList(w, t)
+	if err != nil {
+		return err
+	}
+	if status.Unconfirmed { // a CA that a program may have used only collects revocations until its first list
+		return signList(w, t)
+	}
+	return awaitList(w, t)
+}
+
+type listStatus struct {
+	Settings    struct{ On bool }
+	Unconfirmed bool
+}
+
+func statusOfList(w *world.World, t world.Target) (status listStatus, err error) {
+	out, err := w.Run(t.M, "", "keys", "crl", "show", t.Slot, t.K.Fingerprint[:16], "-o", "json")
+	if err != nil {
+		return status, err
+	}
+
+	err = json.Unmarshal([]byte(out), &status)
+	return status, err
 }
 
 // signRequest returns the serial number of a new certificate for a key outside the cluster.
@@ -93,17 +116,11 @@ func signRequest(w *world.World, t world.Target) (string, error) {
 // signList signs a list. It gives Keyferry the last published one only when asked, and switches lists off for a key that can no longer sign them.
 func signList(w *world.World, t world.Target) error {
 	record := w.CRLs[t.K.Fingerprint]
-	var status struct {
-		Settings    struct{ On bool }
-		Unconfirmed bool
-	}
+	var status listStatus
 	err := onList(w, t, "", "sign")
 	if world.Refused(err) {
-		out, failed := w.Run(t.M, "", "keys", "crl", "show", t.Slot, t.K.Fingerprint[:16], "-o", "json")
-		if failed != nil {
-			return failed
-		}
-		if failed := json.Unmarshal([]byte(out), &status); failed != nil {
+		var failed error
+		if status, failed = statusOfList(w, t); failed != nil {
 			return failed
 		}
 		if status.Unconfirmed {

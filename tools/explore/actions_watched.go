@@ -78,7 +78,7 @@ func takeList(w *world.World, t world.Target, root outsideRoot, number int64, re
 		return err
 	}
 
-	_, err = w.Change(t.M, "crl.watch", "", "keys", "crl", "watch", t.Slot, file)
+	_, err = w.Change(t.M, "crl.watch", "", "keys", "crl", "watch", t.Slot, file, "--check=false") // a revoked certificate is a finding
 	return err
 }
 

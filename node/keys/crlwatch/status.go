@@ -26,8 +26,9 @@ type Status struct {
 
 // A ListedCertificate is a certificate of the slot that a watched CRL revokes.
 type ListedCertificate struct {
-	Serial string `json:"serial"`          // hexadecimal
-	Label  string `json:"label,omitempty"` // of its key, if the slot has that
+	Serial string `json:"serial"`           // hexadecimal
+	Label  string `json:"label,omitempty"`  // of its key, if the slot has that
+	InUse  bool   `json:"in_use,omitempty"` // it is the current certificate of that key
 	issuing.Revoked
 }
 
@@ -59,8 +60,27 @@ func statusOf(s *state.State, w model.WatchedCRL, now time.Time) Status {
 		c := ListedCertificate{Serial: e.Serial, Revoked: *issuing.RevokedBy(e)}
 		if e.Key != "" {
 			c.Label, _ = issuing.KeyLabel(s, w.Slot, e.Key)
+			current := currentCertificate(s, w.Slot, e.Key)
+			c.InUse = current.Serial == e.Serial && current.Issuer == w.Issuer.Digest
 		}
 		status.Listed = append(status.Listed, c)
 	}
 	return status
+}
+
+// currentCertificate returns the certificate of a key that expires last, on the copy that was changed last.
+func currentCertificate(s *state.State, slot, fingerprint string) (current model.CertificateSummary) {
+	var latest model.Held
+	for _, node := range s.HoldersOf(slot, fingerprint) {
+		if h := s.Keys[slot][node].List().Get(fingerprint); latest.Fingerprint == "" || h.StoredSince.After(latest.StoredSince) {
+			latest = h
+		}
+	}
+
+	for _, c := range latest.Summaries.Items() {
+		if !c.Foreign && c.Until.After(current.Until) {
+			current = c
+		}
+	}
+	return current
 }

@@ -60,9 +60,14 @@ func ProvableBriefOf(der []byte) *Brief {
 
 // revocationOf returns the revocation of a certificate, or nil.
 func (i *Issuing) revocationOf(c *certs.Certificate) *Revoked {
+	return wholeBrief(c).RevocationIn(i.h.State())
+}
+
+// wholeBrief returns a Brief whose signature can be checked.
+func wholeBrief(c *certs.Certificate) *Brief {
 	b := briefOfParsed(c)
 	b.whole = c
-	return b.RevocationIn(i.h.State())
+	return b
 }
 
 func briefOfParsed(c *certs.Certificate) *Brief {

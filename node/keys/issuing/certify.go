@@ -282,7 +282,7 @@ func (i *Issuing) Request(ctx context.Context, caller callers.Caller, slot, fing
 		return nil, err
 	}
 
-	if err := i.checkNotCompromised(fingerprintIn(c)); err != nil {
+	if err := i.checkNotCompromised(h.slot, fingerprintIn(c)); err != nil {
 		return nil, err
 	}
 

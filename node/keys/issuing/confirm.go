@@ -170,7 +170,7 @@ func (h tokenKey) rejections(chain []*certs.Certificate) (list []string) {
 
 	if r := h.node.revocationOf(chain[0]); r != nil {
 		list = append(list, "this certificate was revoked on "+day(r.Time))
-	} else if r := CompromiseOf(h.node.h.State(), fingerprintIn(chain[0])); r != nil {
+	} else if r := compromiseIn(h.node.h.State(), h.slot, fingerprintIn(chain[0])); r != nil {
 		list = append(list, "this key was compromised, and a certificate for it was revoked on "+day(r.Time))
 	}
 	for _, problem := range []string{chainLimitProblem(chain), javaProblem(chain...)} {

@@ -238,8 +238,8 @@ func fromRecord(r model.IssuedCertificate) Issued {
 	return Issued{Serial: r.Serial, Subject: r.Subject, Signed: r.Time, Until: r.Until, CA: r.CA, NoCRL: r.NoCRL, issuer: r.Issuer, key: r.Certified}
 }
 
-// A CRLChange changes the settings of a list. Fields that are absent stay as they are. At first, the list of a CA below a root is valid for
-// 7 days and automatic. That of a root, or of a CA that is kept closed like one, is valid for 365 days.
+// A CRLChange changes the settings of a list. Fields that are absent stay as they are. At first, the list of a CA below a root, or in the slot
+// of an online CA, is valid for 7 days and automatic. That of another root, or of a CA that is kept closed like one, is valid for 365 days.
 type CRLChange struct {
 	On        *bool `json:"on,omitempty"`        // Keyferry signs the CRLs of this key
 	Days      *int  `json:"days,omitempty"`      // for which a CRL is valid: 1 to 3650

@@ -1,6 +1,7 @@
 package issuing
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -14,11 +15,23 @@ import (
 
 // RevocationIn returns the revocation of the certificate by this cluster or in a watched CRL, or nil. An entry of another CA with the same name does not count.
 func (b *Brief) RevocationIn(s *state.State) *Revoked {
-	r, revoked := s.RevocationAmong(b.Issuer, b.Serial, acts.Line(b.Subject), func(l model.CRL) bool { return mayHaveKeyID(s.Whole(), l, b.Authority) })
+	r, revoked := s.RevocationAmong(b.Issuer, b.Serial, acts.Line(b.Subject), func(l model.CRL) bool { return b.mayBeSignedBy(s.Whole(), l) })
 	if !revoked {
 		return b.RevocationByIssuer(s)
 	}
 	return &Revoked{r.Time, model.RevocationReasons[r.Reason]}
+}
+
+// mayBeSignedBy reports whether the key of a list can have signed the certificate. Another CA can copy a key identifier, so a signature
+// that is at hand has to fit too.
+func (b *Brief) mayBeSignedBy(s *state.State, l model.CRL) bool {
+	if !mayHaveKeyID(s, l, b.Authority) {
+		return false
+	}
+	if b.whole == nil || len(l.PublicKey) == 0 {
+		return true
+	}
+	return !errors.Is(b.whole.CheckSignature(&certs.Certificate{PublicKey: l.PublicKey}), certs.ErrBadSignature)
 }
 
 // mayHaveKeyID reports whether the digest of a key identifier can be that of the key of a list. In doubt it can, so no revocation is hidden.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
@@ -24,7 +23,7 @@ type Hierarchy struct {
 	current map[string][]string // the digests of the certificates that keys of the cluster use, by fingerprint
 	above   map[issuerRef]*RevokedCA
 
-	compromised map[string]*Revoked // by fingerprint
+	compromised map[string][]compromise // by fingerprint
 }
 
 // An issuerRef is how a certificate names the key that has signed it.
@@ -33,7 +32,7 @@ type issuerRef struct{ name, keyID, key string }
 // NewHierarchy returns a Hierarchy without certificates. Add all of them before the first question.
 func NewHierarchy(s *state.State, now time.Time) *Hierarchy {
 	return &Hierarchy{s: s, now: now, named: map[string][]*Brief{}, current: map[string][]string{}, above: map[issuerRef]*RevokedCA{},
-		compromised: compromisedKeys(s.Whole())}
+		compromised: recordedCompromises(s.Whole())}
 }
 
 // Add adds a certificate that may be above others, such as one in a chain.
@@ -113,7 +112,8 @@ func (h *Hierarchy) standsFor(ca *Brief, ref issuerRef) bool {
 
 // revocationOf returns the revoked CA at or above ca, or nil.
 func (h *Hierarchy) revocationOf(ca *Brief) *RevokedCA {
-	if r := cmp.Or(ca.RevocationIn(h.s), h.Compromise(ca.Key)); r != nil {
+	compromised := earliestOf(h.compromised[ca.Key], func(c compromise) bool { return c.stopsCA(h.s.Whole(), ca) })
+	if r := cmp.Or(ca.RevocationIn(h.s), compromised); r != nil {
 		return &RevokedCA{Name: cmp.Or(ca.Name, ca.Subject), Revoked: *r}
 	}
 	if ca.LooksSelfSigned() {
@@ -125,41 +125,8 @@ func (h *Hierarchy) revocationOf(ca *Brief) *RevokedCA {
 // Rejected reports whether a certificate is revoked, is below a revoked CA, or has a compromised key. Its renewal is then no remedy.
 func (h *Hierarchy) Rejected(b *Brief) bool { return h.revocationOf(b) != nil }
 
-// Compromise returns the revocation which has declared a key compromised, or nil. Unlike CompromiseOf, it is quick enough for all keys of
-// a cluster, because it parses no earlier certificates.
-func (h *Hierarchy) Compromise(fingerprint string) *Revoked { return h.compromised[fingerprint] }
-
-// compromisedKeys returns the earliest compromise of each key that a revocation or the record of a signed certificate names.
-func compromisedKeys(s *state.State) map[string]*Revoked {
-	keys := map[string]*Revoked{}
-	add := func(fingerprint string, at time.Time, reason int) {
-		if known := keys[fingerprint]; fingerprint != "" && (known == nil || at.Before(known.Time)) {
-			keys[fingerprint] = &Revoked{Time: at, Reason: model.RevocationReasons[reason]}
-		}
-	}
-
-	unnamed := false
-	for _, l := range s.CRLs {
-		for _, r := range l.Revocations {
-			add(r.Compromised, r.Time, r.Reason)
-			unnamed = unnamed || (r.Compromised == "" && r.IsCompromise())
-		}
-	}
-	for _, w := range s.Watched {
-		for _, e := range w.List.Entries {
-			if e.Compromises() {
-				add(e.Key, e.Time, e.Reason)
-			}
-		}
-	}
-	if !unnamed {
-		return keys
-	}
-
-	for _, c := range s.Issued {
-		if r, revoked := s.CRLs[c.Key].Revocation(c.Serial); revoked && r.IsCompromise() {
-			add(c.Certified, r.Time, r.Reason)
-		}
-	}
-	return keys
+// Compromise returns the revocation which has declared a key compromised for all slots, or nil. Unlike compromiseIn, it is quick enough
+// for all keys of a cluster, because it parses no certificates to find a compromise.
+func (h *Hierarchy) Compromise(fingerprint string) *Revoked {
+	return earliestOf(h.compromised[fingerprint], func(c compromise) bool { return c.barsEverywhere(h.s.Whole()) })
 }

@@ -92,11 +92,10 @@ func (c CRLs) draftRevocation(s *state.State, l model.CRL, r Revoking) (*command
 		return nil, v, fieldError{"reason", invalid("this is not the certificate of a CA: if its key was compromised, the reason is key-compromise")}
 	}
 
-	entry := model.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}
-	if entry.IsCompromise() {
-		entry.Compromised = target.key
+	entry, err := entryFor(s, l, target, reason)
+	if err != nil {
+		return nil, v, err
 	}
-	s.Spare(&entry) // a revocation must not wait for the end of an upgrade
 
 	label, _ := KeyLabel(s, l.Slot, l.Key)
 	v.add("Subject", cmp.Or(target.Subject, "not known"))
@@ -118,6 +117,28 @@ func (c CRLs) draftRevocation(s *state.State, l model.CRL, r Revoking) (*command
 	}
 	v.explainRevocation(l, target, entry, c.h.Now())
 	return cmd, v, nil
+}
+
+// entryFor returns the entry that revokes a certificate. It refuses a new reason with which a compromise would be forgotten.
+func entryFor(s *state.State, l model.CRL, target Issued, reason int) (model.Revocation, error) {
+	before, revoked := l.Revocation(target.Serial)
+	onlyInReason := revoked && before.IsCompromise() && before.Compromised == "" // imported, or of an earlier release
+
+	entry := model.Revocation{Issuer: target.issuer, Serial: target.Serial, Subject: target.Subject, Reason: reason}
+	if entry.IsCompromise() || onlyInReason {
+		entry.Compromised = target.key
+	}
+	s.Spare(&entry) // a revocation must not wait for the end of an upgrade
+
+	switch {
+	case !onlyInReason || entry.IsCompromise() || entry.Compromised != "":
+		return entry, nil
+	case target.key == "":
+		return entry, acts.Refuse("this certificate was revoked as compromised, and with another reason its key could be certified again: " +
+			"give its file (--file), so that Keyferry can remember the key")
+	}
+	return entry, acts.Refuse("this certificate was revoked as compromised, and its key cannot be remembered yet: " +
+		"upgrade all nodes before you change the reason")
 }
 
 // explainRevocation says what the new entry for a certificate does, and what it does not.

@@ -142,7 +142,7 @@ func (c CRLs) planRevocation(ctx context.Context, actor model.Actor, slot, finge
 	if !l.Settings.On {
 		set, err := c.draftSwitchingOn(ctx, s, actor, l, r)
 		if err != nil {
-			return p, err
+			return p, notRevoked(err)
 		}
 		l.Settings = set.Settings
 		l.Issuer = set.Issuer
@@ -162,11 +162,14 @@ func (c CRLs) planRevocation(ctx context.Context, actor model.Actor, slot, finge
 		revokes.Entry = p.cmd.Entry
 	}
 	p.list, p.obstacle = c.draftAfter(ctx, s, actor, l, revokes)
-	if revokes.Days != 0 { // only the act can switch lists on
-		return p, p.obstacle
+	if revokes.Days != 0 && p.obstacle != nil { // only the act can switch lists on
+		return p, notRevoked(p.obstacle)
 	}
 	return p, nil
 }
+
+// notRevoked is the error of a CA's first revocation, which cannot be recorded before its lists are switched on.
+func notRevoked(why error) error { return fmt.Errorf("nothing was revoked: %w", why) }
 
 // SwitchesOn reports whether a revocation that signs would also switch on the lists of a key. It does so only if no other program can be
 // their source, and nobody has switched them off.

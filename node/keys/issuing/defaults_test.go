@@ -248,3 +248,38 @@ func TestDoubtsNeedConfirmation(t *testing.T) {
 		ca.certified(t, key, CertifyRequest{CertificateSpec: spec})
 	}
 }
+
+func TestCAEndsBeforeAnOldIssuer(t *testing.T) {
+	for left, want := range map[int]int{7300: 3650, 3651: 3650, 3650: 1825, 3000: 1460, 2990: 1460, 400: 180, 21: 10, 1: 1} {
+		end := importTime.AddDate(0, 0, left)
+		root := &certs.Certificate{NotBefore: end.AddDate(0, 0, -7300), NotAfter: end}
+		if got := daysBelow(root, importTime); got != want {
+			t.Errorf("with %d days left, the CA gets %d instead of %d", left, got, want)
+		}
+	}
+}
+
+func TestRenewalOfAForgottenCA(t *testing.T) {
+	t.Parallel()
+	ca := newRootCA(t)
+	limited := Terms{CRLs: withCRL.CRLs, Permitted: []string{"example.com"}}
+	request := requestOf(t, newRequester(t, elliptic.P256()), "Issuing")
+	if _, err := ca.sign(Signing{Request: request, Use: ForCA, Terms: limited}); err != nil {
+		t.Fatal(err)
+	}
+
+	const history = 20
+	server := requestOf(t, newRequester(t, elliptic.P256()), "www.example.com")
+	for range history {
+		if _, err := ca.sign(Signing{Request: server}); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if _, err := ca.sign(Signing{Request: request, Use: ForCA}); Field(err) != "confirm" {
+		t.Errorf("without its name constraints: %v", err)
+	}
+	if _, err := ca.sign(Signing{Request: request, Use: ForCA, Terms: limited}); err != nil {
+		t.Errorf("with them: %v", err)
+	}
+}

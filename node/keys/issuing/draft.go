@@ -129,9 +129,8 @@ func (d *draft) complete(spec CertificateSpec, now time.Time) (err error) {
 	if d.days, err = spec.lifetime(useOf(c), d.old); err != nil {
 		return err
 	}
-	// A CA that ends with its issuer could not be renewed, and a root has to outlast the CAs below it.
 	if spec.Days == 0 && c.IsCA() && !d.self && (d.old == nil || !d.old.IsCA() || d.old.SelfSigned()) {
-		d.days = max(1, min(rootDays, wantedBy(d.issuer()).Days)/2)
+		d.days = daysBelow(d.issuer(), now)
 	}
 
 	now = now.UTC().Truncate(time.Second)
@@ -171,6 +170,25 @@ func (d *draft) complete(spec CertificateSpec, now time.Time) (err error) {
 		return err
 	}
 	return d.checkLimits(spec, now)
+}
+
+// daysBelow returns the default lifetime of a CA: half of its issuer's, or else half of what is left of that. A CA that ends with its
+// issuer could not be renewed, and a root has to outlast the CAs below it.
+func daysBelow(issuer *certs.Certificate, now time.Time) int {
+	days := max(1, min(rootDays, wantedBy(issuer).Days)/2)
+	left := daysBetween(now, issuer.NotAfter)
+	if days < left {
+		return days
+	}
+
+	// An approval names the days, so they are rounded down to years or months, which seldom change before it is used.
+	half := left / 2
+	for _, unit := range []int{365, 30} {
+		if half >= unit {
+			return half - half%unit
+		}
+	}
+	return max(1, half)
 }
 
 // chooseCRLAddress gives a certificate without a CRL address the one that its issuer has used last. A renewal stays as it is.

@@ -75,6 +75,7 @@ func (d *draft) renewing(spec CertificateSpec, r *certs.Request, earlier *certs.
 	}
 
 	if earlier == nil {
+		d.doubtForgottenLimits(spec, r)
 		return spec, nil
 	}
 	spec.fillLists(before, "permitted_names", "excluded_names")
@@ -88,4 +89,25 @@ func (d *draft) renewing(spec CertificateSpec, r *certs.Request, earlier *certs.
 	}
 	spec.fillLists(before, "policies", "issuer_urls", "ocsp_urls")
 	return spec, nil
+}
+
+// doubtForgottenLimits records a doubt about the renewal of a CA whose certificate has left the history, unless spec decides on its name
+// constraints.
+func (d *draft) doubtForgottenLimits(spec CertificateSpec, r *certs.Request) {
+	removed := slices.Contains(spec.Remove, "permitted_names") || slices.Contains(spec.Remove, "excluded_names")
+	if spec.Use != ForCA || removed || len(spec.Permitted)+len(spec.Excluded) > 0 {
+		return
+	}
+
+	signer := keyforms.Fingerprint(d.signingKey.key)
+	key := fingerprintIn(d.cert)
+	subject := acts.Line(r.Subject.String())
+	renewed := func(c model.IssuedCertificate) bool {
+		return c.Key == signer && c.CA && (c.Certified == key || c.Subject == subject)
+	}
+
+	if slices.ContainsFunc(d.signingKey.node.h.State().Issued, renewed) {
+		d.doubt("This CA was certified before, but Keyferry no longer has that certificate. " +
+			"Any name constraints in it are lost, unless you enter them again.")
+	}
 }

@@ -23,7 +23,9 @@ type CRLProposal struct {
 
 // ProposeCRL returns the default settings for the CA of a list. It needs no token.
 func ProposeCRL(s *state.State, l model.CRL) CRLProposal {
-	if ca := s.CACertificate(l); ca.Issuer == ca.CAName { // also if no certificate is known
+	ca := s.CACertificate(l)
+	selfSigned := ca.Issuer == ca.CAName // also if no certificate is known
+	if selfSigned && Of(s.Slots[l.Slot]) != OnlineCA {
 		return CRLProposal{Days: rootCRLDays, Reason: "Auditors expect at most 365 days for a root, and 10 for a CA that certifies servers."}
 	}
 
@@ -34,8 +36,13 @@ func ProposeCRL(s *state.State, l model.CRL) CRLProposal {
 			"If it certifies servers, auditors expect at most 10 days."}
 	}
 
+	place := "This CA is below a root."
+	if selfSigned {
+		place = "This CA is in the slot of an online CA."
+	}
+
 	p := CRLProposal{Days: issuingCRLDays, Automatic: true,
-		Reason: "This CA is below a root. Programs may keep a CRL until it expires, so a short one tells them of revocations sooner."}
+		Reason: place + " Programs may keep a CRL until it expires, so a short one tells them of revocations sooner."}
 	if !unattended {
 		p.Reason += " People activate its slot: if that stays closed for more than 3 days, a CRL of 7 days can expire."
 	}

@@ -13,6 +13,7 @@ func TestProposeCRL(t *testing.T) {
 	manual := model.Seat{Mode: model.Manual}
 	all := model.SlotSettings{}
 	root, _ := Named(RootCA)
+	online, _ := Named(OnlineCA)
 	ca := model.IssuedCertificate{Slot: "CA", Key: "key", CA: true}
 	server := model.IssuedCertificate{Slot: "CA", Key: "key"}
 
@@ -25,6 +26,7 @@ func TestProposeCRL(t *testing.T) {
 		says   string
 	}{
 		"root":             {"own", generated, all, nil, 365, "for a root"},
+		"online root":      {"own", generated, model.SlotSettings{Uses: online.Uses, Version: 1}, nil, 7, "an online CA"},
 		"issuing CA":       {"root", generated, all, nil, 7, "below a root"},
 		"manual":           {"root", manual, all, []model.IssuedCertificate{ca, server}, 7, "People activate its slot"},
 		"policy CA":        {"root", manual, all, []model.IssuedCertificate{ca}, 365, "kept closed"},

@@ -24,8 +24,9 @@ func crlRevoke(a *base.App) *cobra.Command {
 		Use:   "revoke SLOT KEY --serial NUMBER|--file FILE --reason REASON",
 		Short: "Revoke a certificate that a CA key has signed",
 		Long: `Revoke a certificate that the CA key KEY has signed, and sign a new CRL. This cannot be undone. If no CRL
-can be signed, as while the slot is closed, the revocation is recorded, and the command fails. A compromised key
-is never certified again. "keyferry keys crl show" has the serial numbers. The reasons are:
+can be signed, as while the slot is closed, the command fails. The revocation is then still recorded, provided that
+CRLs are switched on. A compromised key is never certified again. "keyferry keys crl show" has the serial numbers.
+The reasons are:
 
 ` + strings.Join(reasons, "\n"),
 		Example: "  keyferry keys crl revoke RootCA root-2026 --file issuing.pem --reason superseded --dry-run\n" +

@@ -38,12 +38,12 @@ Its server must be in allowed_addresses. Without SOURCE, the command lists what 
 			if err := a.Show(list, err, func(row func(...any)) { watchedRows(list, row) }); err != nil {
 				return err
 			}
-			return foundExpired(a, c, list...)
+			return foundInWatched(a, c, list...)
 		},
 	}
 
 	c.Flags().StringVar(&stop, "stop", "", "stop watching the CRL of the `issuer` with this subject or fingerprint")
-	return base.AddCheckFlag(c, "a CRL has expired")
+	return base.AddCheckFlag(c, "a CRL has expired, or lists the current certificate of a key")
 }
 
 func watchCRL(a *base.App, c *cobra.Command, slot api.SlotRef, source string) (err error) {
@@ -58,11 +58,16 @@ func watchCRL(a *base.App, c *cobra.Command, slot api.SlotRef, source string) (e
 	if err := a.Show(w, err, func(row func(...any)) { watchedRows([]crlwatch.Status{w}, row) }); err != nil {
 		return err
 	}
-	return foundExpired(a, c, w)
+	return foundInWatched(a, c, w)
 }
 
-func foundExpired(a *base.App, c *cobra.Command, list ...crlwatch.Status) error {
+func foundInWatched(a *base.App, c *cobra.Command, list ...crlwatch.Status) error {
 	for _, w := range list {
+		for _, listed := range w.Listed {
+			if listed.InUse {
+				return a.Found(c, "%s has revoked the current certificate of the key %s", w.Issuer, listed.Label)
+			}
+		}
 		if w.Expired {
 			return a.Found(c, "the CRL of %s has expired: have that CA sign a new one", w.Issuer)
 		}
