@@ -64,8 +64,8 @@ func (n *Node) RestartTargets() RestartTargets {
 	return t
 }
 
-// CheckCode holds a code that people chose to the rules that are the same for every token.
-func CheckCode(code []byte) error { return tokens.CheckCode(code, 0, 0) }
+// CheckRestoredCode validates the code for a token that a restore creates, by the rules that are the same for all HSMs.
+func CheckRestoredCode(code []byte) error { return tokens.CheckRestoredCode(code, 0, 0) }
 
 // Overview describes the modules of this node.
 func (m *Member) Overview(ctx context.Context) []modules.View { return m.Modules.Overview(ctx) }

@@ -141,19 +141,22 @@ func HasStoredToken(slot model.Slot) bool {
 	return false
 }
 
-// CheckNewCode validates the code for a new token by the rules that are the same for all HSMs.
-func CheckNewCode(mode string, code []byte) error {
-	return NewSlot{Mode: mode, Code: code}.checkNewCode(0, 0)
+// CheckNewCode validates the code for a node's new token in a slot by the rules that are the same for all HSMs.
+func CheckNewCode(slot model.Slot, node, mode string, code []byte) error {
+	return NewSlot{Mode: mode, Code: code}.checkNewCode(slot, node, 0, 0)
 }
 
 // checkNewCode validates the code for a new token with some limits. The code of the slot may be short, because nobody chooses it: see
 // confirmSlotCode.
-func (n NewSlot) checkNewCode(minCode, maxCode int) error {
+func (n NewSlot) checkNewCode(slot model.Slot, node string, minCode, maxCode int) error {
+	lost, _ := slot.Vacancy(node)
 	switch {
 	case n.Mode == model.Generated:
 		return nil
 	case n.needsSlotCode():
 		return tokens.CheckGivenCode(n.Code, minCode, maxCode)
+	case lost.Mode == model.Manual:
+		return tokens.CheckRestoredCode(n.Code, minCode, maxCode)
 	}
 	return tokens.CheckCode(n.Code, minCode, maxCode)
 }

@@ -264,10 +264,10 @@ func (field codeField) read(c *base.Call, f *base.Form, answers *restoreflow.Ans
 
 	code := f.Code(field.Name)
 	if field.New {
-		if err := node.CheckCode(code); err != nil {
+		if err := node.CheckRestoredCode(code); err != nil {
 			f.Fail(field.Name, "Slot %s: %s", field.Slot, words.Sentence(err.Error()))
 		}
-		c.CheckNewCode(f, field.Name, "again-"+field.Name, "authentication code of "+field.Slot)
+		f.Twice(field.Name, "again-"+field.Name, "authentication code of "+field.Slot)
 	}
 
 	if field.Here {

@@ -207,11 +207,11 @@ func (o SlotOffer) checkCode(c *base.Call, f *base.Form) {
 		}
 		return
 	}
-	if err := slots.CheckNewCode(o.Mode, f.Code(code)); err != nil {
+	if err := slots.CheckNewCode(c.Member.State().Slots[o.Slot], c.Member.Name(), o.Mode, f.Code(code)); err != nil {
 		f.Fail(code, "Slot %s: %s", o.Slot, words.Sentence(err.Error()))
 	}
 	if !o.AsksForSlotCode() {
-		c.CheckNewCode(f, code, "again-"+o.Field(), "authentication code of "+o.Slot)
+		f.Twice(code, "again-"+o.Field(), "authentication code of "+o.Slot)
 	}
 }
 

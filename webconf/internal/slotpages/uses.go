@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -20,6 +21,7 @@ type usesView struct {
 	Values   *base.Form
 	Uses     []base.Choice
 	Accounts []base.Choice // that can be selected
+	Exposes  bool          // with its known code, CA keys could be taken if the slot allowed them
 }
 
 // newUsesView shows the current settings of a slot, or the refused input in f.
@@ -40,7 +42,7 @@ func newUsesView(s *state.State, label string, f *base.Form) *usesView {
 		values = shown
 	}
 
-	u := &usesView{Values: values, Uses: useChoices(values)}
+	u := &usesView{Values: values, Uses: useChoices(values), Exposes: slots.ExposedByCAPurposes(s, label)}
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
 		works := slices.ContainsFunc(s.Accounts[name].Roles, func(r model.RoleGrant) bool {
 			return r.Role == model.CryptoOfficer && r.Reaches(s.Slots[label])
@@ -109,7 +111,7 @@ func setUses(c *base.Call) error {
 		}
 	}
 
-	_, err = c.Member.Slots.SetSettings(c.Request().Context(), c.Caller(), q)
+	err = c.Member.SetSlotSettings(c.Request().Context(), c.Caller(), q, f.Has("domain", "false"))
 	switch {
 	case err == nil:
 		return c.Done(paths.Slot(label), fmt.Sprintf("What slot %s may be used for has been saved.", label))

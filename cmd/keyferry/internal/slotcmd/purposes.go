@@ -13,6 +13,7 @@ import (
 func slotUses(a *base.App) *cobra.Command {
 	var name, uses, accounts string
 	var replaces uint64
+	var domain bool
 	c := &cobra.Command{
 		Use:   "purposes SLOT",
 		Short: "Show or change the allowed purposes of a slot, and the accounts that may work with it",
@@ -25,6 +26,9 @@ func slotUses(a *base.App) *cobra.Command {
 If either new-ca or ca is allowed, CA keys can be certified, sign, be sent and be restored. The same holds
 for the other two pairs. The purposes restrict neither automatic copying, nor programs that use the token
 directly through the HSM's module.
+
+If people or applications have the authentication code, the slot needs a key domain or non-extractable keys
+before it allows CA keys. To allow them anyway, add --domain=false.
 
 --accounts names the accounts that may work with the keys. They also need the role crypto officer. Root
 on a node's command line can work with the keys, whichever accounts you name.`,
@@ -40,6 +44,10 @@ on a node's command line can work with the keys, whichever accounts you name.`,
 			if q.Accounts != nil && accounts != model.AllAccounts && accounts != model.NoAccounts {
 				q.Accounts = new(model.SelectedAccounts)
 				q.Selected = new(base.SplitList(accounts))
+			}
+
+			if q.Uses != nil && !domain {
+				q.WithDomain = &domain
 			}
 
 			var p model.SlotSettings
@@ -60,6 +68,7 @@ on a node's command line can work with the keys, whichever accounts you name.`,
 	c.Flags().StringVar(&name, "name", "", "display `name`")
 	c.Flags().StringVar(&uses, "allow", "", "all allowed `purposes`, separated by commas; none if empty")
 	c.Flags().StringVar(&accounts, "accounts", "", "all, none, or `names` separated by commas")
+	c.Flags().BoolVar(&domain, "domain", true, "require a key domain if the authentication code could take CA keys")
 	c.Flags().Uint64Var(&replaces, "replaces", 0, "change only this `version` of the settings, as in the JSON output")
 	return c
 }
