@@ -177,6 +177,10 @@ type SetSlotUsesRequest struct {
 	Accounts *string   `json:"accounts,omitzero"` // Which accounts may work with the keys: "all", "selected" or "none".
 	Selected *[]string `json:"selected,omitzero"` // The names of the accounts, with "selected".
 	Version  *uint64   `json:"version,omitzero"`  // Make the change only if the settings still have this version.
+
+	// If false, CA keys become allowed even if people or applications can take them with the code, because the slot has no key domain.
+	// By default, that is refused.
+	WithDomain *bool `json:"domain,omitzero"`
 }
 
 // GetSyncPolicy returns how the keys of a slot are synchronized, and how many are missing on nodes.

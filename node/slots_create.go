@@ -83,7 +83,7 @@ func (m *Member) CreateSlot(ctx context.Context, caller callers.Caller, r slots.
 	if preview.New {
 		err = m.checkNewSlot(ctx, r)
 	} else {
-		err = checkFurtherToken(m.State().Slots[r.Label], r, time.Now())
+		err = cmp.Or(checkFurtherToken(m.State().Slots[r.Label], r, time.Now()), m.checkManualToken(r, preview))
 	}
 	if err != nil {
 		return err

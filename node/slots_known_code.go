@@ -1,11 +1,13 @@
-// This file has the two ways in which a generated code becomes known after its slot was created. Neither gives away CA keys by default.
+// This file has the ways in which a known code and CA keys meet after their slot was created. None gives away those keys by default.
 
 package node
 
 import (
 	"context"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
@@ -37,6 +39,31 @@ func (m *Member) SetMode(ctx context.Context, caller callers.Caller, label, mode
 		return refuseKnownCode("people", label)
 	}
 	return m.Slots.SetMode(ctx, caller, label, mode, old, code)
+}
+
+// SetSlotSettings is Slots.SetSettings, but refuses to allow CA keys that a known code takes, unless the person has chosen withoutDomain.
+func (m *Member) SetSlotSettings(ctx context.Context, caller callers.Caller, c *commands.SetSlotSettings, withoutDomain bool) error {
+	allowsCA := slices.Contains(c.Uses, model.UseNewCA) || slices.Contains(c.Uses, model.UseCA)
+	if allowsCA && slots.ExposedByCAPurposes(m.State(), c.Slot) && !withoutDomain {
+		return acts.Refuse("nothing was changed, because people or applications have the authentication code of slot %q, and could take CA keys with it. "+
+			"First give it a key domain (\"keyferry domains create %s\"). To continue without a key domain, say so (--domain=false)",
+			c.Slot, text.ShellWord(c.Slot))
+	}
+
+	_, err := m.Slots.SetSettings(ctx, caller, c)
+	return err
+}
+
+// checkManualToken refuses a further or returning token whose code would let people take CA keys, unless the request decides
+// on a key domain itself. An existing token has its code already.
+func (m *Member) checkManualToken(r slots.Request, preview slots.Return) error {
+	if r.Mode != model.Manual || r.Serial != "" || r.WithDomain != nil {
+		return nil
+	}
+	if slots.ExposedByManualToken(m.State(), r.Label, m.Name(), preview.KeepsCode) {
+		return refuseKnownCode("people", r.Label)
+	}
+	return nil
 }
 
 func refuseKnownCode(who, label string) error {

@@ -182,7 +182,8 @@ func setSlotUses(c *call, p model.SlotSettings, q api.SetSlotUsesRequest) (model
 	setIfGiven(&p.Selected, q.Selected)
 	setIfGiven(&p.Version, q.Version)
 	change := &commands.SetSlotSettings{Slot: q.Slot, Name: p.Name, Uses: p.Uses, Accounts: p.Accounts, Selected: p.Selected, Replaces: &p.Version}
-	if _, err := c.m.Slots.SetSettings(c.ctx, c.caller(), change); err != nil {
+	withoutDomain := q.WithDomain != nil && !*q.WithDomain
+	if err := c.m.SetSlotSettings(c.ctx, c.caller(), change, withoutDomain); err != nil {
 		return model.SlotSettings{}, err
 	}
 	return getSlotUses(c, q.SlotRef)

@@ -69,7 +69,7 @@ func createTokens(c *call, r slots.Request) error {
 	if c.dryRun {
 		return nil
 	}
-	return createElsewhere(c, r.NewSlot, others)
+	return createElsewhere(c, r, others)
 }
 
 // otherNodesOf returns the other nodes that are to get a token by this call.
@@ -85,7 +85,7 @@ func otherNodesOf(c *call, r slots.Request) ([]string, error) {
 	switch {
 	case len(r.Nodes) > 0 && !slices.Contains(r.Nodes, me):
 		return nil, httperr.Invalid("\"nodes\" must include the node that is called, %s", me)
-	case r.OnlyHere, forward.Received(c.http.Request()) != nil: // a call is passed on only once
+	case r.OnlyHere:
 		return nil, nil
 	}
 
@@ -98,21 +98,26 @@ func otherNodesOf(c *call, r slots.Request) ([]string, error) {
 	if len(r.Nodes) > 0 {
 		nodes = slices.Compact(slices.Sorted(slices.Values(r.Nodes)))
 	}
-	return slices.DeleteFunc(nodes, func(node string) bool {
+	others := slices.DeleteFunc(nodes, func(node string) bool {
 		_, has := s.Slots[r.Label].Seats[node]
 		return has || node == me
-	}), nil
+	})
+
+	if len(others) > 0 && forward.Received(c.http.Request()) != nil { // a call is passed on only once
+		return nil, httperr.New(http.StatusConflict, api.Refused, "nothing was created, because a call that was passed on to %s cannot create the tokens of %s. "+
+			"Call a node directly, or ask each node with \"only_here\"", me, strings.Join(others, ", "))
+	}
+	return others, nil
 }
 
 // createElsewhere gives other nodes a token in a slot that this node has. Its error names each node that still lacks one.
-func createElsewhere(c *call, n slots.NewSlot, nodes []string) error {
+func createElsewhere(c *call, r slots.Request, nodes []string) error {
+	n := slots.Request{NewSlot: r.NewSlot}
 	n.Mode = cmp.Or(n.Mode, slots.UsualMode(c.m.State().Slots[n.Label].Seats, false))
 	n.OrNew = n.Serial != ""
-	body, err := json.Marshal(n)
-	if err != nil {
-		return fmt.Errorf("encoding the request for the other nodes: %w", err)
+	if r.DeclinesDomain() {
+		n.WithDomain = r.WithDomain
 	}
-	defer clear(body)
 
 	var failures []string
 	wrongCode := false
@@ -122,7 +127,7 @@ func createElsewhere(c *call, n slots.NewSlot, nodes []string) error {
 			continue
 		}
 
-		err := createOn(c, node, body)
+		err := createOn(c, node, n)
 		if err != nil {
 			failures = append(failures, node+": "+acts.Line(err.Error()))
 		}
@@ -138,8 +143,18 @@ func createElsewhere(c *call, n slots.NewSlot, nodes []string) error {
 		n.Label, c.m.Name(), strings.Join(failures, "; "))
 }
 
-// createOn passes the body of CreateSlot on to another node. A refusal of that node is an *api.Error.
-func createOn(c *call, node string, body []byte) error {
+// protocolOnlyHere is the first protocol whose nodes know "only_here". Older ones always create only their own token.
+const protocolOnlyHere = 8
+
+// createOn asks another node for its own token. A refusal of that node is an *api.Error.
+func createOn(c *call, node string, r slots.Request) error {
+	r.OnlyHere = c.m.State().Nodes[node].Protocol >= protocolOnlyHere
+	body, err := json.Marshal(r)
+	if err != nil {
+		return fmt.Errorf("encoding the request: %w", err)
+	}
+	defer clear(body)
+
 	q := forward.Request{Method: api.CreateSlot.Method, URI: api.Prefix + api.CreateSlot.Path, ContentType: "application/json", Caller: &c.actor}
 	answer, err := c.passOn(node, q, body)
 	if err != nil || answer.Status == http.StatusOK {

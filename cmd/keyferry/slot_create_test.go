@@ -76,6 +76,7 @@ func TestSlotDefaults(t *testing.T) {
 	refuses("early --for online-ca --if-not-exists --node node1", "--domain is off instead of on")
 	refuses("early --for online-ca --node node1", "--domain is off instead of on")
 	refuses("early --for online-ca --node node2", "exists without the key domain")
+	refuses("early --mode manual --node node2", "which people could take")
 	has("plain", create("plain"), 2, false, false)
 	for _, line := range []string{"slots mode plain manual", "applications create ejbca --slot plain --codes file"} {
 		_, err := exactCommandLine(first.socket, caCode+"\n", strings.Fields(line)...)
@@ -104,4 +105,17 @@ func TestSlotDefaults(t *testing.T) {
 	request := slots.Request{NewSlot: slots.NewSlot{Label: "by-api", Code: []byte(caCode)}, For: "root-ca"}
 	_, err := api.CreateSlot.Call(t.Context(), api.NewSocketClient(first.socket), request)
 	has("by-api", err, 2, true, false)
+
+	request.Label = "relayed"
+	_, err = api.CreateSlot.Call(t.Context(), api.NewSocketClient(first.socket).On("node2"), request)
+	if err == nil || !strings.Contains(err.Error(), "only_here") {
+		t.Errorf("a call that cannot reach all nodes: %v", err)
+	}
+
+	has("no-ca", create("no-ca --mode manual --allow other --node node1"), 1, false, false)
+	_, err = exactCommandLine(first.socket, "", "slots", "purposes", "no-ca", "--allow", "ca")
+	if err == nil || !strings.Contains(err.Error(), "could take CA keys") {
+		t.Errorf("allowing CA keys that the code takes: %v", err)
+	}
+	first.must("", "slots", "purposes", "no-ca", "--allow", "ca", "--domain=false")
 }

@@ -3,6 +3,7 @@
 package slots
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -11,8 +12,7 @@ import (
 
 // SecrecyGuardsCAKeys reports whether a slot allows CA keys that nothing but the secrecy of its generated codes keeps in the HSMs.
 func SecrecyGuardsCAKeys(slot model.Slot) bool {
-	allowsCA := slot.Settings.Allows(model.UseNewCA) || slot.Settings.Allows(model.UseCA)
-	if !allowsCA || slot.Domain.ID != "" || slot.Sync.Seal {
+	if !takesCAKeys(slot) || keepsKeysFromCode(slot) {
 		return false
 	}
 
@@ -41,3 +41,53 @@ func ExposedBy(s *state.State, app model.App) (labels []string) {
 	}
 	return labels
 }
+
+// ExposedByManualToken reports whether people could take CA keys once a node has a token in manual mode, and cannot now. returning says
+// that the token comes back with a generated code, which theirs would replace.
+func ExposedByManualToken(s *state.State, label, node string, returning bool) bool {
+	seats := map[string]model.Seat{}
+	maps.Copy(seats, s.Slots[label].Seats)
+	if _, has := seats[node]; has {
+		return false
+	}
+
+	if lost, vacant := s.Slots[label].Vacancy(node); vacant {
+		if lost.Mode != model.Generated { // the token needs a code from people
+			return false
+		}
+		seats[node] = model.Seat{Mode: model.Generated}
+	}
+	if returning {
+		seats[node] = model.Seat{Mode: model.Generated}
+	}
+
+	slot := s.Labeled(label)
+	slot.Seats = seats
+	return SecrecyGuardsCAKeys(slot)
+}
+
+// ExposedByCAPurposes reports whether a slot allows no CA keys, and people or applications could take them with its code if it did.
+func ExposedByCAPurposes(s *state.State, label string) bool {
+	slot := s.Slots[label]
+	if takesCAKeys(slot) || keepsKeysFromCode(slot) {
+		return false
+	}
+
+	for _, seat := range slot.Seats {
+		if seat.Mode == model.Manual {
+			return true
+		}
+	}
+	for _, app := range s.Apps {
+		if app.Delivery.Delivers() && slices.Contains(app.Slots, label) {
+			return true
+		}
+	}
+	return false
+}
+
+func takesCAKeys(slot model.Slot) bool {
+	return slot.Settings.Allows(model.UseNewCA) || slot.Settings.Allows(model.UseCA)
+}
+
+func keepsKeysFromCode(slot model.Slot) bool { return slot.Domain.ID != "" || slot.Sync.Seal }

@@ -31,3 +31,47 @@ func TestApplicationThatCouldTakeCAKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestManualTokenThatCouldTakeCAKeys(t *testing.T) {
+	in := func(mode string) map[string]model.Seat { return map[string]model.Seat{"node1": {Mode: mode}} }
+	lost := func(mode string) []model.Vacancy { return []model.Vacancy{{Node: "node2", Mode: mode}} }
+	for name, c := range map[string]struct {
+		slot            model.Slot
+		returning, want bool
+	}{
+		"further token":        {slot: model.Slot{Seats: in(model.Generated)}, want: true},
+		"token that returns":   {returning: true, want: true},
+		"generated one lost":   {slot: model.Slot{Vacant: lost(model.Generated)}, want: true},
+		"manual one lost":      {slot: model.Slot{Seats: in(model.Generated), Vacant: lost(model.Manual)}},
+		"people have the code": {slot: model.Slot{Seats: in(model.Manual)}, returning: true},
+		"key domain":           {slot: model.Slot{Seats: in(model.Generated), Domain: model.Domain{ID: "domain"}}},
+	} {
+		s := &state.State{Slots: map[string]model.Slot{"ca": c.slot}}
+		if got := ExposedByManualToken(s, "ca", "node2", c.returning); got != c.want {
+			t.Errorf("%s: exposed is %v", name, got)
+		}
+	}
+}
+
+func TestPurposesThatExposeCAKeys(t *testing.T) {
+	app := model.App{Slots: []string{"web"}, Delivery: model.Delivery{Kind: model.DeliverFile}}
+	for name, c := range map[string]struct {
+		mode, use, domain string
+		app               model.App
+		want              bool
+	}{
+		"secret code":          {mode: model.Generated, use: model.UseOther},
+		"application has it":   {mode: model.Generated, use: model.UseOther, app: app, want: true},
+		"people have it":       {mode: model.Manual, use: model.UseOther, want: true},
+		"key domain":           {mode: model.Manual, use: model.UseOther, domain: "domain"},
+		"CA keys were allowed": {mode: model.Manual, use: model.UseCA},
+	} {
+		slot := model.Slot{Seats: map[string]model.Seat{"node1": {Mode: c.mode}}, Domain: model.Domain{ID: c.domain},
+			Settings: model.SlotSettings{Version: 1, Uses: []string{c.use}}}
+
+		s := &state.State{Slots: map[string]model.Slot{"web": slot}, Apps: map[string]model.App{"nginx": c.app}}
+		if got := ExposedByCAPurposes(s, "web"); got != c.want {
+			t.Errorf("%s: exposed is %v", name, got)
+		}
+	}
+}

@@ -49,6 +49,9 @@ func (r Request) WantsDomain() bool {
 	return preset.Domain || (r.Mode == model.Manual && allowsCAKeys(r.Uses))
 }
 
+// DeclinesDomain reports whether the request says that the slot does without a key domain.
+func (r Request) DeclinesDomain() bool { return r.WithDomain != nil && !*r.WithDomain }
+
 // PresetWantsDomain reports whether the preset implies a key domain, and the request has not decided that itself.
 func (r Request) PresetWantsDomain() bool {
 	preset, _ := presets.Named(r.For)

@@ -401,7 +401,7 @@ func (s *Slots) resolveToken(ctx context.Context, caller callers.Caller, mod *hs
 
 	rec.MinCode = t.MinCode
 	rec.MaxCode = t.MaxCode
-	return n.checkNewCode(rec.MinCode, rec.MaxCode)
+	return n.checkNewCode(s.h.State().Slots[n.Label], s.h.Name(), rec.MinCode, rec.MaxCode)
 }
 
 // initialize creates a token. It stores the record first, so that the node finds the token after a crash.

@@ -21,10 +21,7 @@ const (
 
 // CheckCode validates a code that a user chose, before any token sees it.
 func CheckCode(code []byte, minCode, maxCode int) error {
-	if n := utf8.RuneCount(code); n < MinManual && utf8.Valid(code) {
-		return acts.Refuse("the authentication code has %d characters; it needs at least %d", n, MinManual)
-	}
-	if err := CheckGivenCode(code, minCode, maxCode); err != nil {
+	if err := CheckRestoredCode(code, minCode, maxCode); err != nil {
 		return err
 	}
 
@@ -32,6 +29,14 @@ func CheckCode(code []byte, minCode, maxCode int) error {
 		return acts.Refuse("the authentication code is easy to guess, because it %s. Use several unrelated words, or a password manager", why)
 	}
 	return nil
+}
+
+// CheckRestoredCode is CheckCode for a token that replaces a lost one. Programs may have its code already, so it may be easy to guess.
+func CheckRestoredCode(code []byte, minCode, maxCode int) error {
+	if n := utf8.RuneCount(code); n < MinManual && utf8.Valid(code) {
+		return acts.Refuse("the authentication code has %d characters; it needs at least %d", n, MinManual)
+	}
+	return CheckGivenCode(code, minCode, maxCode)
 }
 
 // CheckGivenCode is CheckCode for a code that programs use already, so that it may be short or easy to guess.

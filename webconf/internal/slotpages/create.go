@@ -307,11 +307,11 @@ func newSlot(c *base.Call) error {
 	n.OrNew = n.Serial != "" && len(c.Review.Nodes) > 0
 	if n.Serial == "" && (n.Mode == model.Manual || n.Mode == slots.Kept) {
 		n.Code = f.Code("code")
-		if err := slots.CheckNewCode(n.Mode, n.Code); err != nil {
+		if err := slots.CheckNewCode(c.Member.State().Slots[n.Label], c.Member.Name(), n.Mode, n.Code); err != nil {
 			f.Fail("code", "%s", words.Sentence(err.Error()))
 		}
 		if n.Mode == model.Manual { // in stored mode, another node confirms the code
-			c.CheckNewCode(f, "code", "again", "authentication code")
+			f.Twice("code", "again", "authentication code")
 		}
 	}
 
