@@ -32,13 +32,14 @@ type ceremony struct {
 	voucher domainkey.Voucher // confirms seals in the name of the current recovery code; nil unless that was entered
 
 	invited  []string                 // the nodes to which a first domain's key is offered
-	officers map[string]model.Officer // SO PINs that a first domain's ceremony has wrapped for the current backup key
+	officers map[string]model.Officer // SO PINs of older tokens, wrapped for the current backup key
+	earlier  []byte                   // for a joining token: the code that opens its SO PIN if an earlier lock has that
 
 	spare        []byte            // the spare code as it was entered, if it was
 	spareVoucher domainkey.Voucher // nil unless the spare code is known to be genuine
 }
 
-func (c ceremony) clear() { clear(c.officer); clear(c.spare) }
+func (c ceremony) clear() { clear(c.officer); clear(c.spare); clear(c.earlier) }
 
 // opened returns the seal that a relocking opens: that of the spare code if one was entered, and otherwise the ordinary one. The function
 // returns the copy of a stored SO PIN that is wrapped for the same lock.

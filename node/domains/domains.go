@@ -123,6 +123,7 @@ type Needs struct {
 // for the other nodes: it would wait in the session that also serves clients.
 func (n Needs) Marking(step string) Needs {
 	n.Officer = false
+	n.Previous = false // it would only open the SO PIN
 	n.Code = n.Code || step == Create
 	return n
 }
@@ -191,13 +192,13 @@ func (d *Domains) View(s *state.State, label string) (View, error) {
 	// kept and earlier say whether Keyferry keeps the SO PIN of this token under the current backup key, or under the domain's.
 	_, kept := slot.OfficerOf(me, s.Backup.KeyLock())
 	_, earlier := slot.OfficerOf(me, domain.Sealed.Lock)
+	by, known := d.officerSeal(slot, s.Backup)
 	switch {
 	case !seated:
 	case domain.ID == "":
-		by, known := d.officerSeal(slot, s.Backup)
-		v.Needs[Create] = Needs{Officer: !known, Code: known, Previous: known && !by.Cards && by.Code != s.Backup.Code.Digest()}
+		v.Needs[Create] = Needs{Officer: !known, Code: known, Previous: needsEarlierCode(by, s.Backup)}
 	case slot.OutsideDomain(me) && v.Opens:
-		v.Needs[Join] = (Needs{Officer: !kept, Code: kept || !d.mayTake(domain)})
+		v.Needs[Join] = Needs{Officer: !known, Code: known || !d.mayTake(domain), Previous: needsEarlierCode(by, s.Backup)}
 		if d.hasKey(label, domain.ID) {
 			v.Needs[Join] = Needs{} // it is only verified
 		}

@@ -8,11 +8,18 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/keyferry/keyferry/backup"
+	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/keys/domainkey"
 )
@@ -89,8 +96,7 @@ func (c ceremony) keptOfficer(ctx context.Context, lock hsm.Lock) ([]byte, error
 
 func officerLockRecord(id string) string { return "officer-lock/" + id }
 
-// officerSeal returns the lock that opens the SO PIN of this node's token in a slot without a domain. If there is none, it returns the
-// current lock and false.
+// officerSeal returns the lock that opens the SO PIN of this node's token. If there is none, it returns the current lock and false.
 func (d *Domains) officerSeal(slot model.Slot, b model.Backup) (by model.SealedDomain, kept bool) {
 	me := d.h.Name()
 	if _, kept := slot.OfficerOf(me, b.KeyLock()); kept {
@@ -102,6 +108,22 @@ func (d *Domains) officerSeal(slot model.Slot, b model.Backup) (by model.SealedD
 		return earlier, true
 	}
 	return sealedFor(b), false
+}
+
+// needsEarlierCode reports whether the lock by opens only with a recovery code that was replaced.
+func needsEarlierCode(by model.SealedDomain, b model.Backup) bool {
+	return !by.Cards && by.Code != b.Code.Digest()
+}
+
+// EarlierOfficers returns the nodes whose tokens have an SO PIN that Keyferry keeps, but only for an earlier backup key.
+func EarlierOfficers(slot model.Slot, b model.Backup) (nodes []string) {
+	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
+		o, kept := slot.Officers[node]
+		if kept && o.Serial == slot.Seats[node].Serial && o.Lock != model.LockID(b.KeyLock()) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // earlierCode verifies the code that was entered for the earlier lock of an SO PIN: its recovery code, or the spare code of that.
@@ -147,4 +169,115 @@ func (c ceremony) currentOfficers(ctx context.Context, by model.SealedDomain) (m
 		officers[node] = o
 	}
 	return officers, nil
+}
+
+// joinOlderToken lets a token join whose SO PIN is under the lock earlier, while the current lock has the domain key. An act can collect
+// smart cards for only one lock, so if the earlier one needs cards, it only wraps the SO PINs for the current one.
+func (c ceremony) joinOlderToken(ctx context.Context, s *state.State, q Request, begin *commands.BeginAct,
+	earlier model.SealedDomain) (*restore.Opened, error) {
+	code, err := c.codeOf(s, q)
+	if err != nil {
+		return nil, err
+	}
+	defer code.Clear()
+
+	typed := q.Code // it opens the earlier lock too if only the backup key has changed since
+	if needsEarlierCode(earlier, s.Backup) {
+		typed = q.Previous
+		verified, err := c.earlierCode(q.Previous, earlier)
+		if err != nil {
+			return nil, err
+		}
+		verified.Clear()
+	}
+
+	by := sealedFor(s.Backup)
+	do := ceremony.joinWithEarlierCode
+	if earlier.Cards {
+		by = earlier
+		do = ceremony.prepareJoin
+	}
+
+	lock, err := backups.ReadLock(by.Lock)
+	if err != nil {
+		return nil, err
+	}
+
+	if !earlier.Cards {
+		c.earlier = bytes.Clone(typed)
+	}
+
+	unlocking := restore.Unlocking{Caller: c.caller, Slot: c.slot.Label, Lock: lock, Code: code, Cards: by.Cards}
+	if by.Cards { // the act runs in a later request, with the last card
+		c.caller = callers.Unreviewed(c.caller.Actor)
+	}
+	unlocking.Use = func(ctx context.Context, opening *hsm.Opening) error {
+		c.running.Lock()
+		defer c.running.Unlock()
+		defer c.clear()
+
+		c.opening = opening
+		return c.h.Acts.DoAs(ctx, c.caller, begin, func() error { return do(c, ctx, earlier) })
+	}
+
+	waits, err := c.deps.Restores.Unlock(ctx, unlocking)
+	if waits == nil { // otherwise the last card needs the earlier code
+		c.clear()
+	}
+	return waits, err
+}
+
+// joinWithEarlierCode takes the SO PIN from the lock earlier, and the domain key from the current lock, which is open.
+func (c ceremony) joinWithEarlierCode(ctx context.Context, earlier model.SealedDomain) error {
+	lock, err := backups.ReadLock(earlier.Lock)
+	if err != nil {
+		return err
+	}
+
+	code, _, err := c.parse(c.earlier, "previous recovery code")
+	if err != nil {
+		return err
+	}
+	defer code.Clear()
+
+	open := func(ctx context.Context, opening *hsm.Opening) (err error) {
+		older := c
+		older.opening = opening
+		if c.officers, err = older.currentOfficers(ctx, earlier); err != nil {
+			return err
+		}
+		c.officer, err = older.keptOfficer(ctx, lock)
+		return err
+	}
+	if _, err := c.deps.Restores.Unlock(ctx, restore.Unlocking{Caller: c.caller, Slot: c.slot.Label, Lock: lock, Code: code, Use: open}); err != nil {
+		return err
+	}
+	defer clear(c.officer)
+
+	if err := c.join(ctx); err != nil {
+		return err
+	}
+	return c.recordOfficers(ctx)
+}
+
+// prepareJoin wraps the SO PINs of the lock earlier, which is open, for the current one. It ends with a refusal, because the token has not joined.
+func (c ceremony) prepareJoin(ctx context.Context, earlier model.SealedDomain) (err error) {
+	if c.officers, err = c.currentOfficers(ctx, earlier); err != nil {
+		return err
+	}
+	if err := c.recordOfficers(ctx); err != nil {
+		return err
+	}
+	return acts.Refuse("the earlier smart cards have opened the SO PIN, but the token has not joined yet: " +
+		"join again, which now needs only the current recovery code and cards")
+}
+
+// recordOfficers stores the SO PINs that the ceremony has wrapped for the current backup key.
+func (c ceremony) recordOfficers(ctx context.Context) error {
+	set := c.withoutSpare()
+	set.Officers = c.officers
+	if err := c.h.Apply(ctx, set, c.h.Self()); err != nil {
+		return fmt.Errorf("recording the SO PINs of slot %q for the current backup key: %w", c.slot.Label, err)
+	}
+	return nil
 }

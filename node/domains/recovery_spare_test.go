@@ -63,6 +63,31 @@ func TestTokensGetADomainAfterTheRecoveryCodeWasReplaced(t *testing.T) {
 	second.checkInDomain()
 }
 
+func TestOlderTokensJoinADomainThatANewerOneHasCreated(t *testing.T) {
+	t.Parallel()
+	w := newWorldWithTokens(t, 3)
+	first := w.nodes["node1"]
+	second := w.nodes["node2"]
+	newer := w.nodes["node3"]
+	first.createTokenForDomain()
+	second.createTokenForDomain()
+	w.setCode(secondCode)
+	newer.createTokenForDomain()
+
+	checkRefusal(t, newer.try(Request{Step: Create, Code: []byte(secondCode)}), "The SO PINs on node1 and node2 open only with")
+	newer.hold(Request{Step: Create, Code: []byte(secondCode), Confirm: true})
+	if needs := must(first.View(w.current(), slot)).Needs[Join]; needs != (Needs{Code: true, Previous: true}) {
+		t.Errorf("joining needs %+v, want both recovery codes", needs)
+	}
+	checkRefusal(t, first.try(Request{Step: Join, Code: []byte(secondCode)}), "enter the previous recovery code")
+	checkRefusal(t, first.try(Request{Step: Join, Code: []byte(secondCode), Previous: []byte(spareCode)}), "opens only with the recovery code")
+
+	first.hold(Request{Step: Join, Code: []byte(secondCode), Previous: []byte(firstCode)})
+	second.hold(Request{Step: Join, Code: []byte(secondCode)})
+	first.checkInDomain()
+	second.checkInDomain()
+}
+
 func TestNewDomainIsOfferedOnlyToTheNamedNodes(t *testing.T) {
 	t.Parallel()
 	w := newWorldWithTokens(t, 3)

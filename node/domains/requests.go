@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -37,7 +38,7 @@ type Request struct {
 
 	Officer  []byte `json:"officer_code,omitempty"`  // the SO PIN, unless Keyferry has it
 	Code     []byte `json:"recovery_code,omitempty"` // the current recovery code
-	Previous []byte `json:"previous_code,omitempty"` // an earlier recovery code, or its spare code: for "relock", and for "create" on an older token
+	Previous []byte `json:"previous_code,omitempty"` // an earlier recovery code, or its spare code: for "relock", and for "create" or "join" on an older token
 	Spare    []byte `json:"spare_code,omitempty"`    // for "spare": the new spare code; for "relock": instead of the previous code and cards
 	Confirm  bool   `json:"confirm,omitempty"`       // confirms "create", "replace" or "remove-spare"
 
@@ -177,6 +178,9 @@ func (c ceremony) choose(ctx context.Context, s *state.State, token *hsm.Token, 
 		if _, kept := c.officerSeal(c.slot, s.Backup); kept {
 			joining += ", which the recovery code opens if Keyferry has created the token"
 		}
+		if nodes := EarlierOfficers(c.slot, s.Backup); len(nodes) > 0 {
+			joining += ". The SO PINs on " + text.And(nodes) + " open only with the recovery code or smart cards from when their tokens were created"
+		}
 		if q.Mark {
 			joining = "The token would neither get, restore nor create private keys until its domain key is marked, so try the HSM's tool on another slot first. " +
 				"If Keyferry has created the token, nobody can log in as its security officer to mark the key"
@@ -253,6 +257,9 @@ func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *com
 	_, kept := c.slot.OfficerOf(c.h.Name(), by.Lock)
 	opensOfficer := step.officer && !c.mark && len(c.officer) == 0
 	if opensOfficer && !kept {
+		if earlier, known := c.officerSeal(c.slot, s.Backup); known && q.Step == Join {
+			return c.joinOlderToken(ctx, s, q, begin, earlier)
+		}
 		return nil, c.noOfficer()
 	}
 
@@ -301,7 +308,7 @@ func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *com
 		return nil, act(ctx, nil)
 	}
 
-	if q.Step == Create && !by.Cards && by.Code != s.Backup.Code.Digest() {
+	if q.Step == Create && needsEarlierCode(by, s.Backup) {
 		if code, err = c.earlierCode(q.Previous, by); err != nil {
 			return nil, err
 		}

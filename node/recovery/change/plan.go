@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/domains"
 )
 
 // A Plan says what is left of the last change of the recovery code or the smart cards, and what another one would need.
@@ -73,7 +74,21 @@ func Of(s *state.State, offline []string) Plan {
 			"You then give up the older backups and downloads, with any destroyed keys and old audit files that only they have."
 	}
 
+	if p.Finished && len(p.Retired) > 0 && hasEarlierOfficers(s.Whole()) {
+		p.Verdict += " Some older tokens are in no key domain, and their SO PINs open only with the recovery code or cards of their time. " +
+			"Without those, such a token keeps its keys, but must be replaced before it can be in a domain."
+	}
 	return p
+}
+
+// hasEarlierOfficers reports whether a token has an SO PIN that the current backup key does not open. Only a ceremony of a domain wraps it again.
+func hasEarlierOfficers(s *state.State) bool {
+	for _, slot := range s.Slots {
+		if len(domains.EarlierOfficers(slot, s.Backup)) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // Open reports whether a step is left whose end Keyferry can see.

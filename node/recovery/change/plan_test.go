@@ -59,6 +59,25 @@ func TestWhenToDestroy(t *testing.T) {
 	}
 }
 
+func TestVerdictNamesSOPINsThatOnlyTheOldCodeOpens(t *testing.T) {
+	node := statetest.Node(0)
+	s := statetest.New(1, 1, 1, time.Now())
+	s.Accounts = map[string]model.Account{"anna": {Name: "anna", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}}}
+	s.Backup.Runs[node][0].Guards = catalog.Guards(s)
+	s.Backup.Drills = []model.Drill{{Opens: catalog.Opens(s), Proved: 1}}
+	s.Backup.Earlier = []model.EarlierKey{{Opens: "old", Code: "old"}}
+
+	for lock, want := range map[string]bool{"old": true, model.LockID(s.Backup.KeyLock()): false} {
+		slot := s.Slots[statetest.Slot(0)]
+		slot.Officers = map[string]model.Officer{node: {Serial: slot.Seats[node].Serial, Lock: lock}}
+		s.Slots[slot.Label] = slot
+
+		if p := Of(s, nil); !p.Finished || strings.Contains(p.Verdict, "SO PINs") != want {
+			t.Errorf("an SO PIN under the lock %s: got %+v", lock, p)
+		}
+	}
+}
+
 func TestNamesTheOlderBackupOfASealedKey(t *testing.T) {
 	slot := statetest.Slot(0)
 	node := statetest.Node(0)

@@ -332,6 +332,8 @@ func (r *round) domainStep(slot model.Slot) Step {
 	switch {
 	case needs.Officer:
 		return waiting(action, Person, "The token needs its SO PIN to join the key domain.")
+	case needs.Previous && step == domains.Join:
+		return waiting(action, Person, "The token needs an earlier recovery code to join the key domain.")
 	case needs.Code && !r.f.hasCode(current):
 		return waitingForCode(action, current)
 	case needs.Previous && !r.f.hasCode(previous):
