@@ -43,6 +43,7 @@ func onLimitedDevice(t *testing.T, device hsmtest.Device, count int, more ...fun
 		nodetest.Eventually(t, "the result of the self-test is reported", func() bool {
 			return m.State().Slots[rigSlot].Seats[m.Name()].Sends != coverage.Untested
 		})
+		allowSoftware(t, m, rigSlot)
 		nodes = append(nodes, rigNode{Member: m})
 	}
 
