@@ -38,6 +38,12 @@ func putApplication(c *call, q api.PutApplicationRequest) (model.App, error) {
 	if q.Name != nil && *q.Name != q.Application {
 		return model.App{}, httperr.Invalid("the body is about application %q, the address about %q", *q.Name, q.Application)
 	}
+
+	_, exists := c.m.State().Apps[q.Application]
+	if !exists && q.Slots == nil && q.Restart.Kind == "" {
+		return model.App{}, httperr.Invalid("a new application needs its slots")
+	}
+
 	app := q.App
 	app.Name = q.Application
 	if q.After != nil {

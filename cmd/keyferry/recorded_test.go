@@ -24,6 +24,9 @@ const answersDir = "../../testdata/answers/" + recordedCommit
 var corrections = []struct{ step, fact, reason string }{
 	{"POST /slots/:label/key/:fingerprint/remove: last copy", `$.error.confirm[] = "last"`, "only its ID accepts a loss"},
 	{"keyferry backup verify $FILE", "$.anchored = false", "the node confirms the owner"},
+	{"POST /slots/:label/domain: create", "$.risk string", "the recovery code comes with a spare code"},
+	{"GET /slots/:label/domain: one token", "$.risk string", "the recovery code comes with a spare code"},
+	{"keyferry domains show archive", "$.risk string", "the recovery code comes with a spare code"},
 	{"DELETE /signing-clients/:name: revoke", "204", "the answer names the nodes that have not confirmed it"},
 	{"DELETE /applications/:name: remove", "204", "the answer says which codes the application still knows"},
 	{"DELETE /applications/:name: remove the last", "204", "the answer says which codes the application still knows"},

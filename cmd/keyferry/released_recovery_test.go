@@ -60,7 +60,7 @@ func (n *releasedNode) checkStoredTokens() {
 
 // checkSpareCode replaces the recovery code, and relocks the domain without the previous one.
 func (n *releasedNode) checkSpareCode() {
-	code := n.recoveryCode("--replace")
+	code := n.recoveryCodeAfter(n.Recovery+"\n", "--replace")
 	n.wait("the new code does not open the domain", func() bool { return n.field("opens", "domains", "show", releasedDomain) == "false" })
 
 	n.must(code+n.Spare+"\n", "domains", "relock", releasedDomain, "--spare")
