@@ -28,8 +28,9 @@ var outsideTwoPerson = map[string]string{
 // aloneUnderTwoPerson are the ways of TestNoWayAroundPolicies that a policy can cover, and that one person can still take under the set.
 var aloneUnderTwoPerson = []string{
 	"a carried backup", "a carried backup removed", "a certificate", "a destination", "a destination removed", "a recipient", "a recipient removed",
-	"a revocation", "a revocation list", "a schedule for codes", "an application removed", "an earlier revocation list", "another generated code",
-	"no later revocation list", "no schedule for codes", "one's own certificate", "one's own passkey", "revocation lists",
+	"a revocation", "a revocation list", "a schedule for codes", "a watched list", "an application removed", "an earlier revocation list",
+	"another generated code", "no later revocation list", "no schedule for codes", "one's own certificate", "one's own passkey", "revocation lists",
+	"the end of watching",
 }
 
 // A new act fails here until it is in the set, or somebody has said why it need not be.
