@@ -50,6 +50,7 @@ var newCallers = map[string]int{
 	"node/recovery/restoreflow/survivors.go": 1,
 
 	// The rest of an action whose request has passed its review: it waits for cards or custodians, or follows the creation of a token.
+	"node/domains/officers.go":      1,
 	"node/domains/requests.go":      1,
 	"node/slots/carry.go":           1,
 	"node/slots/custody/changes.go": 2,
