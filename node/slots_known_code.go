@@ -23,7 +23,7 @@ func (m *Member) PutApp(ctx context.Context, caller callers.Caller, app model.Ap
 	// The cluster denies and records the attempt of anybody else, who must not learn the settings of the slot.
 	mayDeliver := state.Authorize(s, caller.Actor, m.Name(), model.MayManageCodes, "") == nil
 	if len(exposed) > 0 && mayDeliver && !withoutDomain {
-		return refuseKnownCode("the application", exposed[0])
+		return m.refuseKnownCode("the application", exposed[0])
 	}
 	return m.Apps.Put(ctx, caller, app, replaces)
 }
@@ -35,8 +35,9 @@ func (m *Member) SetMode(ctx context.Context, caller callers.Caller, label, mode
 
 	slot := m.State().Slots[label]
 	discloses := mode == model.Manual && slot.Seats[m.Name()].Mode == model.Generated
-	if discloses && slots.SecrecyGuardsCAKeys(slot) && !withoutDomain {
-		return refuseKnownCode("people", label)
+	exposes := slots.SecrecyGuardsCAKeys(slot) || slices.Contains(slots.KeysOutsideDomain(m.State(), label), m.Name())
+	if discloses && exposes && !withoutDomain {
+		return m.refuseKnownCode("people", label)
 	}
 	return m.Slots.SetMode(ctx, caller, label, mode, old, code)
 }
@@ -61,12 +62,17 @@ func (m *Member) checkManualToken(r slots.Request, preview slots.Return) error {
 		return nil
 	}
 	if slots.ExposedByManualToken(m.State(), r.Label, m.Name(), preview.KeepsCode) {
-		return refuseKnownCode("people", r.Label)
+		return m.refuseKnownCode("people", r.Label)
 	}
 	return nil
 }
 
-func refuseKnownCode(who, label string) error {
+func (m *Member) refuseKnownCode(who, label string) error {
+	if outside := slots.KeysOutsideDomain(m.State(), label); len(outside) > 0 {
+		return acts.Refuse("nothing was changed, because the key domain of slot %q does not protect its keys on %s yet, so %s could take them. "+
+			"First run \"keyferry domains join %s\" there", label, text.And(outside), who, text.ShellWord(label))
+	}
+
 	return acts.Refuse("nothing was changed, because slot %q allows CA keys, which %s could take with its authentication code. "+
 		"First give it a key domain (\"keyferry domains create %s\"), or purposes without CA keys (\"keyferry slots purposes\"). "+
 		"To continue without a key domain, say so (--domain=false)", label, who, text.ShellWord(label))

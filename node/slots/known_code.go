@@ -26,6 +26,23 @@ func SecrecyGuardsCAKeys(slot model.Slot) bool {
 	return generated
 }
 
+// KeysOutsideDomain returns the nodes on which the key domain of a slot for CA keys protects nothing yet: their tokens have keys and a
+// generated code, and have not joined.
+func KeysOutsideDomain(s *state.State, label string) (nodes []string) {
+	slot := s.Slots[label]
+	if !takesCAKeys(slot) || slot.Sync.Seal {
+		return nil
+	}
+
+	for _, node := range slices.Sorted(maps.Keys(slot.Seats)) {
+		hasKeys := s.Keys[label][node].List().Len() > 0
+		if hasKeys && slot.OutsideDomain(node) && slot.Seats[node].Mode == model.Generated {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
 // ExposedBy returns the slots whose CA keys an application could take once it is saved, and cannot take now.
 func ExposedBy(s *state.State, app model.App) (labels []string) {
 	if !app.Delivery.Delivers() {
@@ -35,7 +52,7 @@ func ExposedBy(s *state.State, app model.App) (labels []string) {
 	old := s.Apps[app.Name]
 	for _, label := range app.Slots {
 		hasCode := old.Delivery.Delivers() && slices.Contains(old.Slots, label)
-		if !hasCode && SecrecyGuardsCAKeys(s.Slots[label]) {
+		if !hasCode && (SecrecyGuardsCAKeys(s.Slots[label]) || len(KeysOutsideDomain(s, label)) > 0) {
 			labels = append(labels, label)
 		}
 	}

@@ -75,3 +75,23 @@ func TestPurposesThatExposeCAKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestDomainProtectsOnlyTokensThatHaveJoined(t *testing.T) {
+	app := model.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: model.Delivery{Kind: model.DeliverFile}}
+	slot := model.Slot{Label: "ca", Domain: model.Domain{ID: "domain"}, Seats: map[string]model.Seat{
+		"joined": {Mode: model.Generated, Domain: "domain"},
+		"empty":  {Mode: model.Generated},
+		"older":  {Mode: model.Generated},
+	}}
+	keys := model.Inventory{}.WithKeys(map[string]model.Held{"key": {Fingerprint: "key"}})
+	s := &state.State{Slots: map[string]model.Slot{"ca": slot}, Keys: map[string]map[string]model.Inventory{"ca": {"joined": keys, "older": keys}}}
+
+	if outside := KeysOutsideDomain(s, "ca"); len(outside) != 1 || outside[0] != "older" || len(ExposedBy(s, app)) == 0 {
+		t.Errorf("the keys are unprotected on %v, and the application exposes %v", outside, ExposedBy(s, app))
+	}
+
+	slot.Seats["older"] = slot.Seats["joined"]
+	if exposed := ExposedBy(s, app); len(exposed) > 0 {
+		t.Errorf("after the join, the application exposes %v", exposed)
+	}
+}

@@ -3,6 +3,7 @@ package slotcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
@@ -180,6 +181,8 @@ func showDomain(a *base.App, v domains.View, err error) error {
 
 		if v.Offer != "" {
 			row("Joining", v.Offer)
+		} else if slices.ContainsFunc(v.Tokens, func(t domains.Seat) bool { return !t.Joined }) {
+			row("Joining", `run "keyferry domains join" on each node that is not in the domain; until then, its code can take its keys`)
 		}
 	})
 }
