@@ -153,6 +153,9 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 		return fmt.Errorf("the command has not succeeded on %s, and was not tried on %s, %s. To repeat it there, use --node %s",
 			strings.Join(failed, ", "), strings.Join(left, ", "), whyNotTried, strings.Join(slices.Concat(failed, left), ","))
 	}
+	if len(failed) > 0 && status == ExitNo { // repeating it repairs nothing
+		return WithStatus(status, fmt.Errorf("the command has found a problem on %s", strings.Join(failed, ", ")))
+	}
 	if len(failed) > 0 {
 		return WithStatus(status, fmt.Errorf("the command has not succeeded on %s. To repeat it there, use --node %s",
 			strings.Join(failed, ", "), strings.Join(failed, ",")))
