@@ -64,6 +64,8 @@ func TestCompromiseIsRemembered(t *testing.T) {
 	}
 
 	b.save("leaf.pem", b.run("keys sign-request CA root @leaf.csr --purpose tls"))
+	b.save("renewed.pem", b.run("keys sign-request CA root @leaf.csr --purpose tls"))
+	b.n.finds("1 other certificate", "", b.args("keys crl revoke CA root --reason key-compromise --file @renewed.pem")...)
 	b.run("keys crl revoke CA root --reason key-compromise --serial " + b.openssl("x509 -in @leaf.pem -noout -serial"))
 	for _, ca := range []string{"root", "other"} {
 		b.refuses("keys sign-request CA "+ca+" @leaf.csr --purpose tls", "this key was compromised")

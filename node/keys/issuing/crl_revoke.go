@@ -65,6 +65,8 @@ type Review struct {
 	Parts      []Part    `json:"parts"`
 	NextUpdate time.Time `json:"next_update,omitzero"` // of the CRL that the action signs; in a preview, if it were signed now
 	Remarks
+
+	StillValid int `json:"still_valid,omitempty"` // the number of this CA's other certificates for a compromised key that are not revoked
 }
 
 func (r *Review) add(name, value string) {
@@ -106,6 +108,11 @@ func (c CRLs) draftRevocation(s *state.State, l model.CRL, r Revoking) (*command
 	v.add("Reason", model.RevocationReasons[reason])
 	v.add("Issued by", keyInSlot(label, l.Slot))
 
+	if others := validForKey(s, l, target, c.h.Now()); entry.IsCompromise() && len(others) > 0 {
+		v.StillValid = len(others)
+		v.Warnings = append(v.Warnings, "This CA has signed further certificates for the same key. Revoke them too: "+some(others)+".")
+	}
+
 	if before, revoked := l.Revocation(target.Serial); revoked && entry.Repeats(before) {
 		v.Notes = append(v.Notes, "It was already revoked for this reason, on "+day(before.Time)+".")
 		return nil, v, nil
@@ -117,6 +124,23 @@ func (c CRLs) draftRevocation(s *state.State, l model.CRL, r Revoking) (*command
 	}
 	v.explainRevocation(l, target, entry, c.h.Now())
 	return cmd, v, nil
+}
+
+// validForKey returns the serial numbers of a CA's other certificates for the key of target, unless they are revoked or have expired.
+func validForKey(s *state.State, l model.CRL, target Issued, now time.Time) (serials []string) {
+	if target.key == "" {
+		return nil
+	}
+
+	for _, c := range s.Issued {
+		if c.Key != l.Key || c.Certified != target.key || c.Serial == target.Serial {
+			continue
+		}
+		if _, revoked := l.Revocation(c.Serial); !revoked && c.Until.After(now) {
+			serials = append(serials, "0x"+c.Serial)
+		}
+	}
+	return serials
 }
 
 // entryFor returns the entry that revokes a certificate. It refuses a new reason with which a compromise would be forgotten.

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -46,7 +47,7 @@ The reasons are:
 			if dryRun {
 				return previewRevocation(c.Context(), a, q)
 			}
-			return revoke(c.Context(), a, q)
+			return revoke(c, a, q)
 		},
 	}
 
@@ -68,8 +69,8 @@ func previewRevocation(ctx context.Context, a *base.App, q api.RevokeCertificate
 	})
 }
 
-func revoke(ctx context.Context, a *base.App, q api.RevokeCertificateRequest) error {
-	r, err := api.RevokeCertificate.Call(ctx, a.Client(), q)
+func revoke(c *cobra.Command, a *base.App, q api.RevokeCertificateRequest) error {
+	r, err := api.RevokeCertificate.Call(c.Context(), a.Client(), q)
 	if err != nil {
 		return err
 	}
@@ -81,5 +82,8 @@ func revoke(ctx context.Context, a *base.App, q api.RevokeCertificateRequest) er
 	if r.Number != "" {
 		done += ", and signed the CRL with the number " + r.Number
 	}
-	return showCRLResult(a, r, nil, done)
+	if err := showCRLResult(a, r, nil, done); err != nil || r.StillValid == 0 {
+		return err
+	}
+	return a.Found(c, "programs still accept %s for the compromised key", words.Plural(r.StillValid, "other certificate"))
 }
