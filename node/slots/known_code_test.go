@@ -78,11 +78,10 @@ func TestPurposesThatExposeCAKeys(t *testing.T) {
 
 func TestDomainProtectsOnlyTokensThatHaveJoined(t *testing.T) {
 	app := model.App{Name: "ejbca", Slots: []string{"ca"}, Delivery: model.Delivery{Kind: model.DeliverFile}}
-	slot := model.Slot{Label: "ca", Domain: model.Domain{ID: "domain"}, Seats: map[string]model.Seat{
-		"joined": {Mode: model.Generated, Domain: "domain"},
-		"empty":  {Mode: model.Generated},
-		"older":  {Mode: model.Generated},
-	}}
+	outsider := model.Seat{Mode: model.Generated}
+	joined := outsider
+	joined.Domain = "domain"
+	slot := model.Slot{Label: "ca", Domain: model.Domain{ID: "domain"}, Seats: map[string]model.Seat{"joined": joined, "empty": outsider, "older": outsider}}
 	keys := model.Inventory{}.WithKeys(map[string]model.Held{"key": {Fingerprint: "key"}})
 	s := &state.State{Slots: map[string]model.Slot{"ca": slot}, Keys: map[string]map[string]model.Inventory{"ca": {"joined": keys, "older": keys}}}
 
@@ -90,7 +89,7 @@ func TestDomainProtectsOnlyTokensThatHaveJoined(t *testing.T) {
 		t.Errorf("the keys are unprotected on %v, and the application exposes %v", outside, ExposedBy(s, app))
 	}
 
-	slot.Seats["older"] = slot.Seats["joined"]
+	slot.Seats["older"] = joined
 	if exposed := ExposedBy(s, app); len(exposed) > 0 {
 		t.Errorf("after the join, the application exposes %v", exposed)
 	}
