@@ -105,7 +105,7 @@ func init() {
 			w.On("node3").Write("web.p12.txt", w.On("node1").Must("base64 web.p12"))
 			w.On("node3").Type("base64 -di web.p12.txt >web.p12; keyferry keys import LegacyCA web.p12")
 			w.On("node1").Must("keyferry wait LegacyCA ocspKey --nodes 3; keyferry wait LegacyCA webkey --nodes 3")
-			w.On("node2").Must("keyferry backup create")
+			w.On("node2").Must("keyferry backup create --check=false") // the key of PartnerCA cannot be copied
 			w.On("node1").Await("keyferry keys show LegacyCA webkey", `(?s)Backup +backed up.*(node\d +present +webkey +\w+ +2 .*){3}`)
 
 			refuses(w, "keyferry keys import LegacyCA ocsp.key", `already has this key, with the label "ocspKey"`)

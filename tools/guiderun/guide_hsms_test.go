@@ -71,7 +71,7 @@ func init() {
 }
 
 var movingSteps = []Step{
-	{Block: "hsm probe", On: "desk", Before: attachBothHSMs},
+	{Block: "hsm probe", On: "desk", Fails: true, Before: attachBothHSMs},
 	{Block: "--show stuck", Before: func(w *World) {
 		w.On("node1").Type(`keyferry slots create IssuingCA --node all
 			keyferry keys create IssuingCA issuing-2026 --type ec-p384
