@@ -51,7 +51,12 @@ func (u *upgrade) enrollClient(name, bin string) *machine {
 	m := newMachine(t, demo.ReadyClient{Module: filepath.Join(bin, "keyferry-pkcs11.so"), PIN: "the PIN of the test",
 		Env: map[string]string{"KEYFERRY_CLIENT_SOCKET": filepath.Join(t.TempDir(), "agent.sock")}})
 	m.program = filepath.Join(bin, "keyferry-client")
-	added := u.must(0, "", "clients", "add", name, "--slot", demoCA, "--all-keys", "--pkcs11", "--rights", "sign,create")
+	args := []string{"clients", "add", name, "--slot", demoCA, "--pkcs11", "--rights", "sign,create"}
+	if !u.released[u.Nodes[0]] {
+		args = append(args, "--all-keys")
+	}
+
+	added := u.must(0, "", args...)
 	enroll := m.command(m.program, "enroll", "--dir", m.file("state"), "--pin-file", m.file("pin"))
 	enroll.Stdin = strings.NewReader(enrollmentCode.FindString(added))
 	m.output(t, enroll)

@@ -37,6 +37,7 @@ type upgrade struct {
 	*demo.Cluster
 	t            *testing.T
 	older, newer program
+	released     map[*demo.Node]bool // the nodes that run another build than this one
 	makers       []*hsmtest.Foreign
 	apps         int
 	keys         []string
@@ -111,7 +112,7 @@ func newUpgrade(t *testing.T, older program) *upgrade {
 	if err != nil {
 		t.Fatal(err)
 	}
-	u := &upgrade{Cluster: c, t: t, newer: program{os.Args[0], "serve", "--config"}, older: older}
+	u := &upgrade{Cluster: c, t: t, newer: program{os.Args[0], "serve", "--config"}, older: older, released: map[*demo.Node]bool{}}
 	t.Cleanup(func() {
 		u.Stop()
 		for _, n := range u.Nodes {
@@ -121,9 +122,15 @@ func newUpgrade(t *testing.T, older program) *upgrade {
 	for _, n := range u.Nodes {
 		u.run(n, u.older)
 	}
-	for _, step := range []func(context.Context) error{u.JoinNodes, u.OpenSlots, u.AwaitSlots} {
-		u.done(step(t.Context()))
+
+	u.done(u.JoinNodes(t.Context()))
+	for i, n := range u.Nodes {
+		u.must(i, u.PIN()+"\n", "slots", "create", demoCA, "--node", n.Name, "--mode", model.Manual)
+		u.must(i, "", "slots", "create", demoAuto, "--node", n.Name, "--mode", model.Generated)
 	}
+	u.done(u.OpenSlots(t.Context()))
+	u.done(u.AwaitSlots(t.Context()))
+
 	for _, n := range u.Nodes {
 		module := n.Config.Modules[0]
 		u.makers = append(u.makers, hsmtest.NewForeign(t, hsm.Config{Path: module.Path, Env: module.Env}, demoCA, u.PIN()))
@@ -140,6 +147,7 @@ func (u *upgrade) done(err error) {
 
 func (u *upgrade) run(n *demo.Node, p program) {
 	u.t.Helper()
+	u.released[n] = p[0] != os.Args[0]
 	u.done(n.Start(u.t.Context(), exec.Command(p[0], append(p[1:len(p):len(p)], n.ConfigPath())...)))
 }
 
@@ -176,11 +184,28 @@ func (u *upgrade) end(n *demo.Node) {
 
 func (u *upgrade) must(i int, in string, args ...string) string {
 	u.t.Helper()
-	out, err := commandLine(u.Nodes[i].Config.Socket, in, args...)
+	out, err := u.commandLine(u.Nodes[i], in, args)
 	if err != nil {
 		u.t.Fatalf("keyferry %v on %s: %v", args, u.Nodes[i].Name, err)
 	}
 	return out
+}
+
+// commandLine runs a command with the program that a node has.
+func (u *upgrade) commandLine(n *demo.Node, in string, args []string) (string, error) {
+	if !u.released[n] {
+		return commandLine(n.Config.Socket, in, args...)
+	}
+
+	var messages strings.Builder
+	cmd := exec.CommandContext(u.t.Context(), u.older[0], append([]string{"--socket", n.Config.Socket}, args...)...)
+	cmd.Stdin = strings.NewReader(in)
+	cmd.Stderr = &messages
+	out, err := cmd.Output()
+	if err != nil {
+		return string(out), fmt.Errorf("%w: %s", err, messages.String())
+	}
+	return string(out), nil
 }
 
 // works changes something through each node and makes a key on each, and waits until all nodes have all there ever was,
