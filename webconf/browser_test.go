@@ -342,7 +342,7 @@ func pagesToSee(t *testing.T, first *appliance, made string) []seen {
 		at(first, "notfound", "/nowhere"), at(first, "backup-change", base.ChangeCodePath),
 		at(first, "key", paths.Key("ManagementCA", fingerprintOf(t, first, "mgmtca-g3-sign"))),
 		at(first, "crl", paths.CRL("ManagementCA", fingerprintOf(t, first, "mgmtca-g3-sign"))),
-		at(first, "certificates", "/certificates"),
+		at(first, "certificates", "/certificates"), at(first, "watched-crls", "/watched-crls"),
 		at(first, "add-slots", "/add-slots"), at(first, "guide", "/guides/backups"), at(first, "slot-domain", "/slots/ManagementCA/domain"),
 		at(first, "wrapping-key", "/slots/ManagementCA/wrapping-key"),
 		at(first, "isolate", "/slots/ManagementCA/isolation"), at(first, "slot-policy", "/new-policy?slot=ManagementCA"),
