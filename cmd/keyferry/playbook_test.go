@@ -217,13 +217,18 @@ func (p playbook) checkBackups() {
 		expect(0, "", line+" --check=false")
 	}
 	expect(0, "", "backup verify DIR/whole.tar")
-	expect(base.ExitNo, "", "backup create --node node1")
 
 	// Once another backup has the key, a stored one may leave it out, but a file may not.
 	expect(0, "the code of the root\n", "slots activate root")
 	expect(0, "", "slots deactivate root")
 	expect(0, "", "backup create --node node1")
 	expect(base.ExitNo, "", "backup create --file DIR/later.tar")
+
+	// An automatic backup can get an extractable key at any moment, so only this key is certain to be in none.
+	expect(0, "the code of the root\n", "slots activate root")
+	expect(0, "", "keys create root fixed --non-extractable")
+	expect(base.ExitNo, "", "backup create --node node1")
+	expect(0, "", "slots deactivate root --backup=false")
 }
 
 // requestOnce expects one request for each object under a policy, however often and wherever the playbook runs.

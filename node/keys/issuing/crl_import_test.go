@@ -212,7 +212,9 @@ func TestExpiredListConfirmsNothing(t *testing.T) {
 		if l := s.CRLs["key"]; !strings.Contains(says, "confirm that there is none") || !s.Unconfirmed(l) || len(l.Revocations) != 1 {
 			t.Errorf("after an expired CRL: %s", says)
 		}
-		if says := importInto(t, s, Importing{File: oldList{number: 8}.der(t)}); s.Unconfirmed(s.CRLs["key"]) {
+
+		says = importInto(t, s, Importing{File: oldList{number: 8}.der(t)})
+		if s.Unconfirmed(s.CRLs["key"]) {
 			t.Errorf("after a valid one: %s", says)
 		}
 	}
