@@ -220,7 +220,7 @@ func (p playbook) checkBackups() {
 
 	// Once another backup has the key, a stored one may leave it out, but a file may not.
 	expect(0, "the code of the root\n", "slots activate root")
-	expect(0, "", "slots deactivate root")
+	expect(base.ExitNo, "", "slots deactivate root") // the key and its backups are on one machine
 	expect(0, "", "backup create --node node1")
 	expect(base.ExitNo, "", "backup create --file DIR/later.tar")
 
