@@ -54,7 +54,11 @@ func TestTutorial(t *testing.T) {
 			requireHealthy(t, d)
 			t.Run("navigation", func(t *testing.T) { checkNavigation(t, d) })
 		case s.commands == "make demo\n":
-			d.must(t, 0, "", "keys", "destroy", demo.GeneratedSlot, demo.SigningLabel, "--confirm", demo.SigningLabel)
+			_, err := d.keyferry(0, "", "keys", "destroy", demo.GeneratedSlot, demo.SigningLabel, "--confirm", demo.SigningLabel)
+			if err == nil || !strings.Contains(err.Error(), "not destroyed on node3 yet") { // the tutorial has killed it
+				t.Fatalf("destroying a key while node3 is away: %v", err)
+			}
+
 			d.stop(t)
 			before := d.RecoveryCode
 			if d = startDemo(t, dir, base, "--story", "--client-module", module); d.RecoveryCode != before {

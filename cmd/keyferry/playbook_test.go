@@ -218,17 +218,17 @@ func (p playbook) checkBackups() {
 	}
 	expect(0, "", "backup verify DIR/whole.tar")
 
+	// An automatic backup may have got the key before its slot was closed.
+	out, err := n.keyferry("", "backup", "create", "-o", "json")
+	if unsaved := strings.Contains(out, `"not_backed_up"`); unsaved != (err != nil) || (unsaved && base.ExitStatus(err) != base.ExitNo) {
+		p.t.Errorf("a stored backup without the closed slot: %v\n%s", err, out)
+	}
+
 	// Once another backup has the key, a stored one may leave it out, but a file may not.
 	expect(0, "the code of the root\n", "slots activate root")
 	expect(base.ExitNo, "", "slots deactivate root") // the key and its backups are on one machine
 	expect(0, "", "backup create --node node1")
 	expect(base.ExitNo, "", "backup create --file DIR/later.tar")
-
-	// An automatic backup can get an extractable key at any moment, so only this key is certain to be in none.
-	expect(0, "the code of the root\n", "slots activate root")
-	expect(0, "", "keys create root fixed --non-extractable")
-	expect(base.ExitNo, "", "backup create --node node1")
-	expect(0, "", "slots deactivate root --backup=false")
 }
 
 // requestOnce expects one request for each object under a policy, however often and wherever the playbook runs.
