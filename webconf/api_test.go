@@ -385,7 +385,7 @@ func apiWrongInputs(t *testing.T, s *socket) {
 		{post, "/slots", "application/json", `{"label":"x","mode":"secret","no_backup":true}`, 409, "refused"},
 		{post, "/slots", "application/json", `{"label":"a/b c","mode":"generated"}`, 409, "conflict"},
 		{post, "/slots", "application/json", `{"label":"` + strings.Repeat("x", 33) + `","mode":"generated"}`, 400, "invalid"},
-		{post, "/slots", "", "", 409, "refused"},
+		{post, "/slots", "", "", 400, "invalid"},
 		{post, "/slots/none/activate", "application/json", `{"code":"eA=="}`, 404, "not_found"},
 		{post, "/slots", "application/json", `{"label":"x","mode":"generated","sync":"soon","no_backup":true}`, 409, "refused"},
 		{get, "/slots/none/sync", "", "", 404, "not_found"},

@@ -12,6 +12,9 @@ import (
 
 func TestReviewNamesTheHSMBehindAProxy(t *testing.T) {
 	t.Parallel()
+	slots := new(Slots)
+	slots.h = nodetest.Host(t)
+
 	for _, several := range []bool{false, true} {
 		behind := []hsm.Config{hsmtest.SoftHSM(t, t.TempDir())}
 		if several {
@@ -20,7 +23,7 @@ func TestReviewNamesTheHSMBehindAProxy(t *testing.T) {
 
 		mod := hsmtest.Start(t, hsmtest.P11KitProxy(t, t.TempDir(), behind...))
 		caller, review := nodetest.Consenting(nodetest.Console)
-		if err := new(Slots).resolveToken(t.Context(), caller, mod, &seatRecord{}, NewSlot{Label: "ca", Mode: model.Generated}); err != nil {
+		if err := slots.resolveToken(t.Context(), caller, mod, &seatRecord{}, NewSlot{Label: "ca", Mode: model.Generated}); err != nil {
 			t.Fatal(err)
 		}
 

@@ -34,7 +34,7 @@ Its server must be in allowed_addresses. Without SOURCE, the command lists what 
 				return watchCRL(a, c, slot, args[1])
 			}
 
-			list, err := api.ListWatchedCRLs.Call(c.Context(), a.Client(), api.ListWatchedCRLsRequest{Slot: slot.Slot})
+			list, err := api.ListWatchedCRLs.Call(c.Context(), a.Client(), api.ListWatchedCRLsRequest{Slot: args[0]})
 			if err := a.Show(list, err, func(row func(...any)) { watchedRows(list, row) }); err != nil {
 				return err
 			}
