@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/callers"
@@ -40,7 +41,7 @@ func (m *Member) Remove(ctx context.Context, caller callers.Caller, node string)
 	}
 
 	s := m.State()
-	remove := &commands.RemoveNode{Node: node, GiveUp: hasSharedToken(s.Whole(), node)}
+	remove := &commands.RemoveNode{Node: node, GiveUp: len(sharedSlots(s.Whole(), node)) > 0}
 	if remove.GiveUp && caller.Reviewer == nil && !caller.HasLossID() {
 		return m.refuseGivingUp(s, remove, caller)
 	}
@@ -52,19 +53,18 @@ func (m *Member) Remove(ctx context.Context, caller callers.Caller, node string)
 	return m.host.Apply(ctx, remove, caller)
 }
 
-// hasSharedToken reports whether custodians share the code of one of a node's tokens.
-func hasSharedToken(s *state.State, node string) bool {
-	for label := range s.Slots {
-		if s.KeepsShared(label, node, false) != nil {
-			return true
-		}
-	}
-	return false
+// sharedSlots returns the slots in which custodians share the code of a node's token.
+func sharedSlots(s *state.State, node string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Slots)), func(label string) bool { return s.KeepsShared(label, node, false) == nil })
 }
 
 // refuseGivingUp returns the refusal of a removal after which nobody can activate a token, with the ID of all that is lost.
 func (m *Member) refuseGivingUp(s *state.State, remove *commands.RemoveNode, caller callers.Caller) error {
 	text := fmt.Sprintf("custodians share authentication codes of tokens of %s, which nobody can activate after its removal", remove.Node)
+	if labels := sharedSlots(s, remove.Node); len(labels) > 0 {
+		text += " (" + strings.Join(labels, ", ") + ")"
+	}
+
 	_, loss := fsm.CheckLoss(s, remove, caller.AcceptNoLoss(), m.Name())
 	if loss == nil {
 		return model.WithLossID(acts.Refuse("%s", text), model.NoLoss)
