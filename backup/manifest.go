@@ -111,6 +111,22 @@ func (m Manifest) FileName() string {
 
 const fileTime = "20060102T150405Z"
 
+// ParseFileName returns what a name from FileName says: the cluster with the node, and the time. Nothing proves them.
+func ParseFileName(name string) (source string, created time.Time, ok bool) {
+	rest, begins := strings.CutPrefix(name, "keyferry-")
+	rest, ends := strings.CutSuffix(rest, ".tar")
+	last := strings.LastIndexByte(rest, '-')
+	if !begins || !ends || last <= 0 {
+		return "", time.Time{}, false
+	}
+
+	created, err := time.Parse(fileTime, rest[last+1:])
+	if err != nil {
+		return "", time.Time{}, false
+	}
+	return rest[:last], created, true
+}
+
 // FilePrefix begins the names of all backups of a node.
 func FilePrefix(cluster, node string) string {
 	plain := strings.Map(func(r rune) rune {

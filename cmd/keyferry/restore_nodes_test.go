@@ -77,6 +77,15 @@ func TestGuidedRestoreOfOtherNodes(t *testing.T) {
 	}
 
 	first := emptyNode(t, "node1")
+	later := filepath.Join(stick, "keyferry-example-node1-20990101T000000Z.tar")
+	if err := os.WriteFile(later, []byte("cut off"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	first.refuses("is later than all usable backups", code+"\n"+password+"\n", "cluster", "restore", stick, "--as", "anna", "--yes")
+	if err := os.Rename(later, filepath.Join(stick, "damaged.tar")); err != nil {
+		t.Fatal(err)
+	}
+
 	var out bytes.Buffer
 	err := newApp(strings.NewReader(code+"\n"+password+"\n"), &out, &out).run(t.Context(),
 		[]string{"--socket", first.socket, "cluster", "restore", stick, "--as", "anna", "--yes", "--node", "node2", "--code-file", "ca=" + codeFile})

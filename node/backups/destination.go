@@ -10,8 +10,6 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/internal/errs"
@@ -142,12 +140,6 @@ func listedAs(name string, size int64) (File, bool) {
 		return File{}, false
 	}
 	f := File{Name: name, Size: size}
-	rest := strings.TrimSuffix(strings.TrimPrefix(name, filePrefix), fileSuffix)
-	if i := strings.LastIndexByte(rest, '-'); i > 0 {
-		if at, err := time.Parse("20060102T150405Z", rest[i+1:]); err == nil {
-			f.Manifest.Created = at
-			f.Manifest.Node = rest[:i] // still with the name of the cluster before it
-		}
-	}
+	f.Manifest.Node, f.Manifest.Created, _ = backup.ParseFileName(name) // the node still has the name of the cluster before it
 	return f, true
 }

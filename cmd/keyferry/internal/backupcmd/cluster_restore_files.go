@@ -14,14 +14,15 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/internal/secrets"
+	"github.com/keyferry/keyferry/node/recovery/restoreflow"
 )
 
 // companions are the extensions of what people keep beside backups: certificates, requests, CRLs, the recovery sheet and the configuration.
 // Such a file in a directory is tried like any other, but it is no surprise if it is not a backup.
 var companions = []string{".pem", ".crt", ".cer", ".der", ".p7b", ".csr", ".crl", ".txt", ".pdf", ".toml"}
 
-// addFiles sends the backups to the node. One that the user has named must be usable, because it may be the latest. Unusable files in a
-// directory are listed, and do not stop the restore.
+// addFiles sends the backups to the node. One that the user has named must be usable, because it may be the latest. So must the one in a
+// directory that is the latest by its name, if the state is still to be restored. Other unusable files are listed, and do not stop the restore.
 func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bool) error {
 	found, err := r.findBackups(paths)
 	if err == nil && replace {
@@ -31,30 +32,54 @@ func (r *guidedRestore) addFiles(ctx context.Context, paths []string, replace bo
 		return err
 	}
 
-	added := 0
+	var added []restoreflow.File
+	var unusable []string
 	for _, path := range found {
 		named := slices.Contains(paths, path)
-		f, err := openBackup(path, named)
-		if err == nil {
-			_, err = api.AddRestoreFile.Call(ctx, r.Client(), api.AddRestoreFileRequest{Name: path, File: f})
-			f.Close()
-		}
+		file, err := r.addFile(ctx, path, named)
 		switch {
 		case err == nil && files.IsStream(path):
 			r.Note("The node keeps the backup from the pipe until the restore ends, so you can repeat the command without it.")
-			added++
+			added = append(added, file)
 		case err == nil:
-			added++
+			added = append(added, file)
 		case named || len(found) == 1 || ctx.Err() != nil:
 			return fmt.Errorf("%s: %w", path, err)
 		case slices.Contains(companions, strings.ToLower(filepath.Ext(path))):
 		default:
 			r.skipped(path, err)
+			unusable = append(unusable, path)
 		}
 	}
 
-	if added == 0 {
+	if len(added) == 0 {
 		return fmt.Errorf("there is no usable backup in %s", strings.Join(paths, ", "))
+	}
+	if replace {
+		return checkLatestUsable(added, unusable)
+	}
+	return nil
+}
+
+func (r *guidedRestore) addFile(ctx context.Context, path string, named bool) (restoreflow.File, error) {
+	f, err := openBackup(path, named)
+	if err != nil {
+		return restoreflow.File{}, err
+	}
+	defer f.Close()
+
+	return api.AddRestoreFile.Call(ctx, r.Client(), api.AddRestoreFileRequest{Name: path, File: f})
+}
+
+// checkLatestUsable refuses to go on with older backups when a later one is damaged: its accounts, policies and keys would be lost unseen.
+func checkLatestUsable(usable []restoreflow.File, unusable []string) error {
+	latest := slices.MaxFunc(usable, func(a, b restoreflow.File) int { return a.Created.Compare(b.Created) })
+	for _, path := range unusable {
+		_, created, isBackup := backup.ParseFileName(filepath.Base(path))
+		if isBackup && created.After(latest.Created) {
+			return fmt.Errorf("%s is later than all usable backups: get another copy of it, "+
+				"or name the usable files instead of their directory to restore an earlier state", path)
+		}
 	}
 	return nil
 }
