@@ -72,9 +72,10 @@ func existingMasterKey(ctx context.Context, a *base.App, slot, label string, act
 	return e, nil
 }
 
+// existingEscrowCopy does not count a copy that has failed its check, so that the command replaces it.
 func existingEscrowCopy(ctx context.Context, a *base.App, key api.KeyRef) (*base.Existing, error) {
 	d, err := api.GetKey.Call(ctx, a.Client(), key)
-	if err != nil || d.Escrowed.IsZero() {
+	if err != nil || d.Escrowed.IsZero() || d.EscrowCopy.Newest().Failed() {
 		return nil, err
 	}
 	return &base.Existing{What: fmt.Sprintf("a copy of the key %q in escrow", d.Key.Label), Value: d.EscrowCopy, Note: d.EscrowCopy.Warning()}, nil
