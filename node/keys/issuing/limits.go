@@ -122,7 +122,7 @@ func (d *draft) checkPurposes(ca *certs.Certificate) error {
 		c.Extensions = c.Extensions.With(certs.NewPurposes(left...))
 		d.note("The certificate is not for %s, which the extended key usage of %s does not allow.", some(names), ca.Subject)
 	default:
-		d.warn("The extended key usage of %s does not allow %s, so programs reject the certificate for that purpose.", ca.Subject, some(names))
+		d.doubt("The extended key usage of %s does not allow %s, so programs reject the certificate for that purpose.", ca.Subject, some(names))
 	}
 	return nil
 }
