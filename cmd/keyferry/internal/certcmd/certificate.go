@@ -73,6 +73,9 @@ func showCertificate(a *base.App, s issuing.Status, err error) error {
 		if c.Placeholder {
 			row("Type", "placeholder: only lets programs such as Java find the key")
 		}
+		if c.CA {
+			row("Type", "CA: can certify other keys")
+		}
 		for _, h := range c.Hosts {
 			if strings.ContainsAny(h, "@:") && net.ParseIP(h) == nil {
 				row("Alternative name", h)
