@@ -52,7 +52,7 @@ func NewFilter(q api.AuditFilter) (f Filter, err error) {
 	if err != nil {
 		return f, httperr.Invalid("%w", err)
 	}
-	return f, nil
+	return f, audit.CheckPeriod(f.Since, f.Until)
 }
 
 // ParseFilter is NewFilter for a form of the console.

@@ -45,7 +45,7 @@ func TestFilter(t *testing.T) {
 		t.Error("an entry without an alert is shown among alerts")
 	}
 
-	for _, bad := range []string{"since=x", "until=2026-13-01", "since=01.03.2026"} {
+	for _, bad := range []string{"since=x", "until=2026-13-01", "since=01.03.2026", "since=2026-03-02&until=2026-03-01"} {
 		q, _ := url.ParseQuery(bad)
 		if _, err := ParseFilter(q); err == nil {
 			t.Errorf("%s is taken", bad)

@@ -18,6 +18,10 @@ import (
 // Export writes the entries from since to until (zero: no bound) and their signatures, including those in the archive. The
 // export is itself recorded in the audit log. It needs a role that sees all isolated slots. The caller flushes to.
 func (t *Trail) Export(ctx context.Context, caller callers.Caller, to io.Writer, since, until time.Time) error {
+	if err := CheckPeriod(since, until); err != nil {
+		return acts.Refusing(err)
+	}
+
 	pik, err := t.keys.Signer()
 	if err != nil {
 		return acts.Refusing(err)

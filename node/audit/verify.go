@@ -28,6 +28,8 @@ type Verdict struct {
 	First    uint64       `json:"first"`
 	Last     uint64       `json:"last"`
 	Entries  int          `json:"entries"`
+	Since    time.Time    `json:"since,omitzero"` // the time of the first entry
+	Until    time.Time    `json:"until,omitzero"` // the time of the last entry
 	Alerts   int          `json:"alerts"`
 	Signed   []Signatures `json:"signed"`   // one for each node
 	Said     []Signatures `json:"said"`     // likewise, but only the exporter says that the keys are of these nodes
@@ -163,6 +165,10 @@ func (v *verifier) processLine(text []byte) bool {
 	case err != nil:
 		v.chain.damaged(v.line, err)
 	case l.Entry != nil:
+		if v.Entries == 0 {
+			v.Since = l.Entry.Time
+		}
+		v.Until = l.Entry.Time
 		v.Entries++
 		if l.Entry.Alert != "" {
 			v.Alerts++

@@ -136,6 +136,7 @@ func auditVerdictTable(v *audit.Verdict, row func(...any)) {
 
 	row("Cluster", v.Name+" ("+v.Cluster+")")
 	row("Entries", fmt.Sprintf("%d, from %d to %d", v.Entries, v.First, v.Last))
+	row("Period", periodOf(v))
 	row("Alerts", v.Alerts)
 	for _, s := range v.Signed {
 		row("Signed by "+s.Node, fmt.Sprintf("up to %d at %s (%s)", s.Last, s.Time.Format(time.RFC3339), base.Count(s.Count, "signature")))
@@ -154,4 +155,12 @@ func auditVerdictTable(v *audit.Verdict, row func(...any)) {
 	for _, n := range v.Notes {
 		row("Note", n)
 	}
+}
+
+// periodOf says which time an export covers. A file that verifies proves nothing about another time.
+func periodOf(v *audit.Verdict) string {
+	if v.Entries == 0 {
+		return "NONE, because the file has no entries"
+	}
+	return v.Since.UTC().Format(time.RFC3339) + " to " + v.Until.UTC().Format(time.RFC3339)
 }
