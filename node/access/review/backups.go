@@ -24,6 +24,7 @@ func (c *comparison) compareBackups() {
 	}
 
 	c.compareCarried()
+	c.describeForgotten()
 }
 
 // compareStoredBackups tells the keys that a new backup can get from those for which the stored ones are the last.

@@ -3,6 +3,8 @@ package review
 import (
 	"slices"
 
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -28,6 +30,19 @@ func (c *comparison) compareCarried() {
 			c.add(Keys, subject, "The file with the SHA-256 %.8s… stops counting, and the other backups away from the nodes do not restore everything.",
 				was.SHA256)
 		}
+	}
+}
+
+// describeForgotten asks before the cluster forgets a carried backup or a smart card, whether or not backups depend on it today. Neither
+// comes back unless somebody fetches it.
+func (c *comparison) describeForgotten() {
+	switch cmd := c.Command.(type) {
+	case *commands.ForgetCarried:
+		if len(c.After.Backup.Files[cmd.SHA256].Places) == 0 {
+			c.add(Final, "Carried backup "+cmd.Name, "No place of it stays on record, so the recovery sheet no longer lists it. The file is not deleted.")
+		}
+	case *commands.RemoveBackupCard:
+		c.add(Final, "Card "+model.CardCheck(cmd.Point), "It is no longer registered for backups. To register it again, its holder has to present it.")
 	}
 }
 
