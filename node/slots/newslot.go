@@ -304,8 +304,21 @@ func wasKept(s *state.State, rec seatRecord) bool {
 	return slot.Label == rec.Slot && token.Kept
 }
 
-// checkLabelFree returns an error if this node has, or may have, a slot with the label.
+// checkReachable refuses a label that cannot be part of an address, because browsers and proxies resolve it, even if it is escaped.
+// A slot that has such a label already can still get further tokens.
+func checkReachable(s *state.State, label string) error {
+	if _, exists := s.Slots[label]; exists || (label != "." && label != "..") {
+		return nil
+	}
+	return acts.Refusing(model.Errorf(model.Invalid, "a slot cannot have the label %q, because no address would lead to it: choose another", label))
+}
+
+// checkLabelFree returns an error if the label cannot be used, or if this node has, or may have, a slot with it.
 func (s *Slots) checkLabelFree(label string) error {
+	if err := checkReachable(s.h.State(), label); err != nil {
+		return err
+	}
+
 	s.mu.Lock()
 	_, taken := s.seats[label]
 	looking := slices.ContainsFunc(s.unfinished, func(r seatRecord) bool { return r.Slot == label })
