@@ -28,12 +28,16 @@ var (
 
 	// attributes neither name an address nor run anything. Those that begin with aria- are allowed too. "form" cannot name a form of
 	// the frame, because those have no ID.
-	attributes = strings.Fields(`accept autocapitalize checked class colspan datetime disabled enctype for form formnovalidate hidden id
+	attributes = strings.Fields(`accept autocapitalize checked class colspan datetime disabled download enctype for form formnovalidate hidden id
 		inputmode label max maxlength method min minlength multiple name open pattern placeholder readonly required role rows rowspan scope selected
 		spellcheck step tabindex title type value data-label data-max-certificates data-still data-text data-transport data-1p-ignore data-bwignore data-lpignore`)
 
 	ariaName = regexp.MustCompile(`^aria-[a-z]+$`)
 	iconName = regexp.MustCompile(`#[a-z0-9-]+$`)
+
+	// containedFile matches a link that contains a file of which the node keeps no copy. Browsers only save this type, as they do each
+	// download from another node.
+	containedFile = regexp.MustCompile(`^data:application/octet-stream;base64,[A-Za-z0-9+/]*={0,2}$`)
 )
 
 // HTML returns the allowed markup of a block of a page.
@@ -109,7 +113,10 @@ func (c Confinement) writeIcon(b *strings.Builder, svg *html.Node) {
 func (c Confinement) attribute(n *html.Node, a html.Attribute) (string, bool) {
 	switch a.Key {
 	case "href":
-		link := c.Link(a.Val)
+		link := a.Val
+		if !containedFile.MatchString(link) {
+			link = c.Link(link)
+		}
 		return link, link != "" && n.DataAtom == atom.A
 	case "action", "formaction":
 		return c.action(a.Val), true

@@ -33,6 +33,11 @@ var confined = map[string]string{
 	`<a href="/\other.example/">a</a>`:      `<a href="/%5Cother.example/">a</a>`,
 	`<a href="https://other.example">a</a>`: `<a>a</a>`,
 
+	`<a href="data:application/octet-stream;base64,a&#43;/=" download="k.byok">a</a>`: `<a href="data:application/octet-stream;base64,a+/=" download="k.byok">a</a>`,
+	`<a href="data:text/html;base64,YQ==" download>a</a>`:                             `<a download="">a</a>`,
+	`<a href="data:application/octet-stream,a">a</a>`:                                 `<a>a</a>`,
+	`<form action="data:application/octet-stream;base64,YQ=="></form>`:                `<form action="/on/node2/"></form>`,
+
 	`<form action="/people/anna"></form>`:            `<form action="/on/node2/people/anna"></form>`,
 	`<form action="/on/node2/slots/a"></form>`:       `<form action="/on/node2/slots/a"></form>`,
 	`<form action="/on/node3/slots/a"></form>`:       `<form action="/on/node2/on/node3/slots/a"></form>`,
@@ -81,7 +86,7 @@ func FuzzConfine(f *testing.F) {
 
 			for _, a := range n.Attr {
 				sends := strings.HasSuffix(a.Key, "action")
-				if (!sends && a.Key != "href") || (strings.HasPrefix(a.Val, "#") && !sends) {
+				if (!sends && a.Key != "href") || (!sends && (strings.HasPrefix(a.Val, "#") || containedFile.MatchString(a.Val))) {
 					continue
 				}
 				ref, _, _ := strings.Cut(a.Val, "?")
