@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"html/template"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -196,6 +195,9 @@ func exportKey(c *base.Call) error {
 	case f.Text("azure") != "" && !export.SuitsAzure(f.Text("hash")):
 		f.Fail("hash", "Choose SHA-1. Azure Key Vault cannot open a file with another hash.")
 	}
+	if err := keywrap.CheckAzureKeyID(f.Text("azure")); err != nil && f.Text("azure") != "" {
+		f.Fail("azure", "%s", words.Sentence(err.Error()))
+	}
 	if !f.OK() {
 		return showExportKey(c, f)
 	}
@@ -222,10 +224,10 @@ type exportedView struct {
 func ExportedPage(w export.Wrapped, azureKey string) base.Page {
 	name := cmp.Or(w.Label, w.Key)
 	file := w.Data
-	v := exportedView{Wrapped: w, Base64: base64.StdEncoding.EncodeToString(w.Data), FileName: url.PathEscape(name) + ".wrapped"}
+	v := exportedView{Wrapped: w, Base64: base64.StdEncoding.EncodeToString(w.Data), FileName: name + ".wrapped"}
 	if azureKey != "" {
 		file = keywrap.BYOK(w.Data, azureKey)
-		v.FileName = url.PathEscape(name) + ".byok"
+		v.FileName = name + ".byok"
 	}
 	v.File = template.URL("data:application/octet-stream;base64," + base64.StdEncoding.EncodeToString(file))
 
