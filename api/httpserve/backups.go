@@ -6,6 +6,7 @@ import (
 	"io"
 	"mime/multipart"
 	"net/http"
+	"net/url"
 	"os"
 	"time"
 
@@ -76,8 +77,11 @@ func (f *backupForm) close() {
 	}
 }
 
-// read reads the form, and gets the stored backup if it names one.
+// read reads the form, and gets the stored backup if it names one. It leaves the choices in the request's PostForm, where those of a small
+// form are, so that a page can show them again after a refusal.
 func (f *backupForm) read(c echo.Context, m *node.Member) (err error) {
+	defer func() { c.Request().PostForm = url.Values{"stored": {f.stored}, "slot": f.slots} }()
+
 	ExtendDeadline(c, TransferTimeout)
 	for part, err := range Parts(c) {
 		if err != nil {

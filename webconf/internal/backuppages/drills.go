@@ -2,7 +2,6 @@ package backuppages
 
 import (
 	"cmp"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -96,7 +95,7 @@ func startDrill(c *base.Call) error {
 		return err
 	}
 
-	f := &base.Form{Name: "backup", Status: http.StatusUnprocessableEntity}
+	f := c.ReadForm("backup")
 	if err := f.Blame(v.Choice.errorField(refused), refused); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package backuppages
 
 import (
-	"net/http"
 	"slices"
 
 	"github.com/keyferry/keyferry/api/httperr"
@@ -37,7 +36,7 @@ func showRestoreCode(c *base.Call, failed error) error {
 
 	var f *base.Form
 	if failed != nil {
-		f = &base.Form{Name: "backup", Status: http.StatusUnprocessableEntity}
+		f = c.ReadForm("backup")
 		if err := f.Blame(v.Choice.errorField(failed), failed); err != nil {
 			return err
 		}

@@ -1,8 +1,6 @@
 package backuppages
 
 import (
-	"net/http"
-
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -74,7 +72,7 @@ func openBackupKeys(c *base.Call) error {
 	}
 
 	httpserve.DrainBody(c)
-	f := &base.Form{Name: "backup", Status: http.StatusUnprocessableEntity}
+	f := c.ReadForm("backup")
 	v := beforeOpening(c)
 	field := v.Choice.errorField(err)
 	if c.QueryParam("form") == restore.Uploaded && c.Member.Restores.HasUploaded() { // that form has no other field
