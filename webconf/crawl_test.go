@@ -80,8 +80,8 @@ func (o offer) kind(s *Server) string {
 		crawledName.FindAllString(o.to.RequestURI(), -1), slices.Sorted(maps.Keys(o.to.Query()))), " ")
 }
 
-// crawl follows one link of each kind, and returns one form of each.
-func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pages int) {
+// crawl follows one link of each kind. It returns one form of each kind, and the links that have led to a page or a file.
+func (b *browser) crawl(t *testing.T, who string, s *Server) (forms, links []offer) {
 	t.Helper()
 	seen := map[string]bool{}
 	for queue := []offer{{method: get, to: &url.URL{Path: "/"}}}; len(queue) > 0; queue = queue[1:] {
@@ -97,6 +97,10 @@ func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pag
 		}
 
 		r := b.get(o.to.RequestURI())
+		if r.status == http.StatusOK && !strings.HasPrefix(o.to.Path, "/guides") {
+			links = append(links, o)
+		}
+
 		switch {
 		case r.status == http.StatusSeeOther:
 			to, _ := url.Parse(r.location())
@@ -104,7 +108,9 @@ func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pag
 		case r.status != http.StatusOK:
 			t.Errorf("%s: %s links to %s, which answers %d", who, o.from, o.to, r.status)
 		case strings.HasPrefix(r.header.Get("Content-Type"), "text/html") && !strings.HasPrefix(o.to.Path, "/guides"): // their links have their own test
-			pages++
+			for _, fault := range enterFaults(t, r.body) {
+				t.Errorf("%s: %s: %s", who, o.to, fault)
+			}
 			if word := internalWord.FindString(r.text()); word != "" {
 				t.Errorf("%s: %s shows the internal words %q", who, o.to, word)
 			}
@@ -112,10 +118,11 @@ func (b *browser) crawl(t *testing.T, who string, s *Server) (forms []offer, pag
 		}
 	}
 
-	return forms, pages
+	return forms, links
 }
 
-// TestOffers walks through the console with each role. No link is dead, and no link or form leads to a refusal.
+// TestOffers walks through the console with each role. No link is dead, and no link or form leads to a refusal. Enter presses
+// the main button of each form, and each form that is sent without a session is reported.
 func TestOffers(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 2)
@@ -153,10 +160,14 @@ func TestOffers(t *testing.T) {
 
 	forms := map[string][]offer{}
 	for who, b := range people {
-		var pages int
-		if forms[who], pages = b.crawl(t, who, a.web); pages < 50 {
-			t.Errorf("%s has reached only %d pages", who, pages)
+		var links []offer
+		if forms[who], links = b.crawl(t, who, a.web); len(links) < 50 {
+			t.Errorf("%s has reached only %d pages", who, len(links))
 		}
+	}
+
+	for _, o := range slices.Concat(forms["crypto officer"], forms["security officer"]) {
+		a.dropsForm(t, o)
 	}
 
 	a.site.Config.Handler = a.web.console.Router(stubbed(consoleRoutes()), (*base.Call).FromBrowser, base.ErrorPage)

@@ -25,6 +25,7 @@ import (
 // A shownForm is a form of a page, as a browser would send it.
 type shownForm struct {
 	action  string
+	inParts bool // it is sent as multipart/form-data
 	values  url.Values
 	fields  []string            // that a person can change, in the order of the page
 	kinds   map[string]string   // their types
@@ -48,6 +49,7 @@ func formsOf(t *testing.T, body string) (list []shownForm) {
 	for n := range doc.Descendants() {
 		if a := attributes(n); a.Get("method") == "post" {
 			f := shownForm{action: a.Get("action"), values: url.Values{}, kinds: map[string]string{}, options: map[string][]string{}}
+			f.inParts = a.Get("enctype") == "multipart/form-data"
 			for control := range n.Descendants() {
 				f.add(control)
 			}
@@ -63,7 +65,7 @@ func (f *shownForm) add(n *html.Node) {
 	name := a.Get("name")
 	kind := cmp.Or(a.Get("type"), n.Data)
 	switch {
-	case name == "" || a.Has("disabled") || kind == "button" || kind == "file":
+	case name == "" || a.Has("disabled") || kind == "button" || kind == "submit" || kind == "file":
 		return
 	case kind == "select":
 		for option := range n.Descendants() {
@@ -102,6 +104,15 @@ func formTo(t *testing.T, body, action string) shownForm {
 }
 
 func (b *browser) submit(f shownForm) reply {
+	if f.inParts {
+		var fields []string
+		for name, values := range f.values {
+			for _, value := range values {
+				fields = append(fields, name, value)
+			}
+		}
+		return b.sendForm(f.action, nil, fields...)
+	}
 	return b.do(post, f.action, strings.NewReader(f.values.Encode()), "Content-Type", "application/x-www-form-urlencoded")
 }
 
@@ -160,9 +171,11 @@ var untriedForms = map[string][]string{
 }
 
 // TestRefusedForms sends each form with other values than its defaults and an error. It must come back with all of them.
+// Its cluster has the most pages, so it first opens each of them through another node.
 func TestRefusedForms(t *testing.T) {
 	t.Parallel()
-	a := clusterWithForms(t)
+	nodes := clusterWithForms(t)
+	a := nodes[0]
 	b := a.loggedIn(t)
 	routeOf := func(f shownForm) string {
 		path, _, _ := strings.Cut(throughNode.ReplaceAllString(f.action, ""), "?")
@@ -176,7 +189,8 @@ func TestRefusedForms(t *testing.T) {
 	pages := []string{"/new-slot?for=servers", alertpages.NewRecipientPath + "?kind=mail", // the crawl opens only one page of each kind
 		paths.CRL("mine", ca), paths.CRL("mine", ca) + "/revoke", paths.Certificate("mine", ca) + "?do=certify",
 		paths.Conflict("mine", one, other), "/sync?slot=mine", "/keys?view=nodes&slot=mine"}
-	offers, _ := b.crawl(t, testAccount, a.web)
+	offers, links := b.crawl(t, testAccount, a.web)
+	checkThroughNode(t, a, b, nodes[2].loggedIn(t), links)
 	for _, o := range offers {
 		pages = append(pages, o.from)
 	}
@@ -227,8 +241,8 @@ func (b *browser) refuse(t *testing.T, page string, f shownForm) {
 	}
 }
 
-// clusterWithForms returns a node whose pages show as many forms as possible.
-func clusterWithForms(t *testing.T) *appliance {
+// clusterWithForms returns nodes of which the first shows as many forms as possible.
+func clusterWithForms(t *testing.T) []*appliance {
 	nodes := newCluster(t, 3, func(c *node.Config) {
 		c.Libraries = []libraries.Listed{{Name: "second", Path: c.Modules[0].Path, Ask: []string{"SOFTHSM2_CONF"}}}
 	})
@@ -270,5 +284,5 @@ func clusterWithForms(t *testing.T) *appliance {
 	must(nil, a.CRLs.Confirm(ctx, root, "mine", key.Fingerprint))
 	a.sees(t, 4)
 	nodetest.Settle(t, a.Member, nodes[1].Member, nodes[2].Member)
-	return a
+	return nodes
 }

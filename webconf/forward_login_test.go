@@ -243,6 +243,7 @@ func (o oneLogin) pages(t *testing.T) {
 		}
 
 		blocks := drawn.Page.Lead + drawn.Page.Actions + drawn.Page.Content
+		shown = strings.ReplaceAll(shown, `<input type="submit" hidden`, "") // this node adds the buttons for Enter
 		for _, tag := range []string{"<h2", "<table", "<form", "<input", "<select", "<button", "<details"} {
 			if a, b := strings.Count(shown, tag), strings.Count(blocks, tag); a != b {
 				t.Errorf("%s: %d times %s, and node2 has drawn %d", page, a, tag, b)

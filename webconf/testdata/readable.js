@@ -78,7 +78,7 @@
   for (const { parentElement: e, data } of textsIn(document.body)) {
     if (!e.closest(":disabled, option")) checkContrast(e, data);
   }
-  for (const field of document.querySelectorAll("select:enabled, input:enabled:not([type=hidden], [type=checkbox], [type=radio])")) {
+  for (const field of document.querySelectorAll("select:enabled, input:enabled:not([type=hidden], [type=submit][hidden], [type=checkbox], [type=radio])")) {
     checkContrast(field, field.value || field.name);
   }
 

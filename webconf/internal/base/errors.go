@@ -42,8 +42,10 @@ func ErrorPage(c *Call, err error) {
 		return
 	case errors.Is(err, errNoSession):
 		err = c.toLogin()
-	case errors.Is(err, errMustChange), errors.Is(err, errNeedsPasskey):
-		err = c.SeeOther("/account")
+	case errors.Is(err, errMustChange):
+		err = c.toOwnAccount("you have to change your temporary password first")
+	case errors.Is(err, errNeedsPasskey):
+		err = c.toOwnAccount("it needs a login with a passkey or certificate")
 	case c.Member != nil && c.Member.StillMember() != nil && c.Request().Method == http.MethodGet && c.Request().URL.Path != "/removed":
 		err = c.SeeOther("/removed")
 	default:

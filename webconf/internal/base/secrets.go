@@ -116,9 +116,11 @@ func (c *Call) recordSecret() {
 }
 
 // nearestPage returns the address of the nearest page at or above that of this form.
-func (c *Call) nearestPage() string {
-	page := c.Request().URL.EscapedPath()
-	for page != "/" && c.Console.RouteOf(http.MethodGet, page).Handle == nil {
+func (c *Call) nearestPage() string { return c.Console.pageAtOrAbove(c.Request().URL.EscapedPath()) }
+
+// pageAtOrAbove returns the nearest page at or above an escaped path.
+func (s *Console) pageAtOrAbove(page string) string {
+	for page != "/" && s.RouteOf(http.MethodGet, page).Handle == nil {
 		page = path.Dir(page)
 	}
 	return page

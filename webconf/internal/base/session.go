@@ -107,6 +107,9 @@ func (c *Call) toLogin() error {
 	if !c.Member.Accounts.Any() {
 		where = "/setup"
 	}
+	if r.Method == http.MethodPost && r.URL.Path != "/logout" { // whoever logs out has what they wanted
+		c.DropForm()
+	}
 	if r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
 		return c.ShowWithStatus(http.StatusOK, Page{Name: "onward", Title: "One moment", Data: where})
 	}

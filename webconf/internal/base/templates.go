@@ -150,6 +150,8 @@ func (v *Views) RenderLayout(f RenderedPage) (Document, error) {
 	}
 	f.chooseScripts()
 	var b bytes.Buffer
-	err := v.set.ExecuteTemplate(&b, "layout", f)
-	return Document{words.InZone(b.Bytes(), f.zone), f.Scripts}, err
+	if err := v.set.ExecuteTemplate(&b, "layout", f); err != nil {
+		return Document{}, err
+	}
+	return Document{withEnterButtons(words.InZone(b.Bytes(), f.zone)), f.Scripts}, nil
 }

@@ -1,6 +1,7 @@
 package peoplepages
 
 import (
+	"cmp"
 	"net/url"
 
 	"github.com/keyferry/keyferry/api/authn"
@@ -25,6 +26,7 @@ type LoginView struct {
 	Next        string
 	Again       bool   // somebody is logged in, and needs a fresh login
 	Ended       bool   // a session was open in this browser, and has ended
+	Dropped     bool   // a form was not carried out, for lack of a session
 	Notice      string // for everybody who comes here
 	Idle        string
 	Life        string
@@ -37,7 +39,7 @@ func loginPage(c *base.Call) error {
 	if !c.Member.Accounts.Any() {
 		return c.SeeOther("/setup")
 	}
-	next := base.LocalPath(c.QueryParam("next"))
+	next := base.LocalPath(cmp.Or(c.QueryParam("next"), c.DroppedForm()))
 	if c.Actor.Kind != "" && c.QueryParams().Has("again") {
 		return showLogin(c, base.NewForm("login", map[string]string{"next": next, "name": c.Actor.Name}), false)
 	}
@@ -61,7 +63,7 @@ func showLogin(c *base.Call, f *base.Form, ended bool) error {
 	return c.Show(base.Page{Name: "login", Title: title, Form: f, Data: LoginView{Next: base.LocalPath(f.Value("next")), Again: again, Ended: ended,
 		Notice: c.Member.Settings.Notice(), Idle: words.Span(c.Member.Settings.SessionIdle()),
 		Life: words.Span(authn.SessionLifetime), Passkeys: c.Member.Passkeys.Offered() == nil, Certificate: shownCertificate(c),
-		NeedsKey: c.Member.State().Settings.RequirePasskey}})
+		NeedsKey: c.Member.State().Settings.RequirePasskey, Dropped: c.DroppedForm() != ""}})
 }
 
 func login(c *base.Call) error {
@@ -169,7 +171,10 @@ func restoresSlots(c *base.Call) bool {
 
 // startSession logs an account in, under a new cookie whatever the browser had before.
 func startSession(c *base.Call, l *people.Login) error {
-	return c.Session.Replace(c.Response(), c.Request(), authn.NewLogin(l, c.RealIP(), c.Request().UserAgent()))
+	if err := c.Session.Replace(c.Response(), c.Request(), authn.NewLogin(l, c.RealIP(), c.Request().UserAgent())); err != nil {
+		return err
+	}
+	return c.TellOfDroppedForm()
 }
 
 // renewSession goes on under a new cookie, after a change that ended all sessions of the account.

@@ -100,6 +100,7 @@ func CreatedTokenPage(t TokenRow, secret, url string, ownerCA bool, err error) b
 func createToken(c *base.Call) error {
 	f := c.ReadForm("token")
 	if !c.Session.Data.Fresh() {
+		c.DropForm()
 		return toFreshLogin(c, NewTokenPath+"?"+tokenQuery(f).Encode())
 	}
 

@@ -124,6 +124,10 @@ The slot must be active on this node.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			q.KeyRef = base.KeyRef(args)
 			if azureKey != "" {
+				if err := keywrap.CheckAzureKeyID(azureKey); err != nil {
+					return base.UsageError("--azure-key-id: %w", err)
+				}
+
 				q.Hash = cmp.Or(q.Hash, export.AzureHash)
 				if !export.SuitsAzure(q.Hash) {
 					return base.UsageError("Azure Key Vault takes only the hash sha1: leave out --hash")
