@@ -81,6 +81,7 @@ func (p *Peers) handler() http.Handler {
 		}
 		acts.Respond(w, http.StatusOK, h)
 	})
+	mux.HandleFunc("POST "+announcePath, p.serveAnnounce)
 	mux.HandleFunc("POST "+certifyPath, serveCertify(func(r *http.Request, q certifyRequest) ([]byte, error) {
 		return p.m.renewal.certifyHere(link.PeerOf(r), q)
 	}))
@@ -132,7 +133,7 @@ func (n *Node) SetPeerProblems(find func(*Member) *acts.PeerProblems) { n.findin
 func (p *Peers) own() acts.Health {
 	h := acts.Health{Node: p.m.Name(), Version: p.m.node.cfg.Version, Time: p.m.node.cfg.Now().UTC(), HoldsOwner: p.m.Identity.HoldsOwner(),
 		Admin: p.m.Identity.Open(), Index: p.m.State().Index, Needs: p.m.Custody.Needs(),
-		Overdue: p.m.Overdue(), Unlisted: p.m.Keys.Unlisted(), Undelivered: p.m.Signing.Undelivered()}
+		Overdue: p.m.Overdue(), Unlisted: p.m.Keys.Unlisted(), Undelivered: p.m.Signing.Undelivered(), Unfinished: p.m.Jobs.Unfinished()}
 	h.DiskFull, h.Uptime = full(p.m.node.cfg.Dir), p.m.node.Uptime()
 	p.mu.Lock()
 	for name, s := range p.seen {

@@ -16,7 +16,7 @@ func (n *Node) ServeForwardedCalls(api http.Handler) { n.api.Store(&api) }
 
 func forwardDeps(m *Member) forward.Deps {
 	return forward.Deps{
-		Client: m.Peers.Client, PeerOf: link.PeerOf, Seen: m.Peers.Seen,
+		Client: m.Peers.Client, PeerOf: link.PeerOf, Seen: m.Peers.Seen, Announce: m.Peers.announce,
 		Console: &m.node.console, API: &m.node.api, Refuses: func() bool { return m.node.currentConfig().RefuseForwarded },
 		Restore: m.node.RestoreFlow().Serve,
 		Sealing: m.Identity.Sealing, Signer: m.Identity.Signer,

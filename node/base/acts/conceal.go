@@ -22,6 +22,7 @@ func (j Job) Conceal(h access.Hidden) (Job, bool) {
 
 	j.Report = report
 	j.Openings = openings
+	j.Turns = access.Shown(h, j.Turns)
 	j.Log = access.Shown(h, slices.DeleteFunc(slices.Clone(j.Log), func(l JobLine) bool { return h.NamesSlot(l.Text) }))
 	j.Error = h.Redact(j.Error)
 	if j.Kind == "drill" { // its progress counts and names the keys of all slots

@@ -22,12 +22,15 @@ type Jobs struct {
 	running map[string]*Job
 	tasks   int       // goroutines that Close waits for; a WaitGroup would not allow one to start during the wait
 	ended   sync.Cond // signals the end of a task
+
+	loaded     sync.Once             // the interrupted jobs of earlier processes are in unfinished
+	unfinished map[string]Unfinished // by job
 }
 
 // A Job is work that continues on a node after the request that started it. Only that node knows it.
 type Job struct {
 	ID     string        `json:"id"`
-	Kind   string        `json:"kind"`         // "build" (of a package), "import", "activate", "restart", "drill", "create" (a slot) or "test" (its HSM)
+	Kind   string        `json:"kind"`         // "build" (a package), "import", "activate", "restart", "drill", "create" (a slot), "test" (its HSM) or "nodes"
 	Object string        `json:"object"`       // what it works on, such as "slot/payments"
 	Actor  model.Actor   `json:"actor"`        // who started it
 	For    model.Actor   `json:"for,omitzero"` // the person for whom a node has started it
@@ -35,7 +38,7 @@ type Job struct {
 	Began  time.Time     `json:"began"`
 	Ended  time.Time     `json:"ended,omitzero"`   // zero while it is running
 	Done   int           `json:"done"`             // how many of Total are finished
-	Total  int           `json:"total"`            // the number of keys or tokens to work on, or of the steps in the current part of a test
+	Total  int           `json:"total"`            // the number of keys, tokens or nodes to work on, or of the steps in the current part of a test
 	Log    []JobLine     `json:"log"`              // progress messages, for display
 	Error  string        `json:"error,omitempty"`  // why it failed
 	Result string        `json:"result,omitempty"` // SHA-256 of the package that it has created or imported
@@ -45,13 +48,18 @@ type Job struct {
 
 	From string `json:"from,omitempty"` // for an import: "backup" or "escrow", unless the keys are from another node
 
+	Act   string `json:"act,omitempty"`   // for an action on several nodes: its name in the audit log, such as "slot.set-mode"
+	Turns []Turn `json:"turns,omitempty"` // for an action on several nodes: the result for each node
+
 	err  error
 	done chan struct{}
 
-	inRequest bool // see Run
+	inRequest bool   // see Run
+	after     uint64 // see Unfinished
+	discarded bool   // see Progress.Finish
 }
 
-// Work returns the job's Kind, or "restore" or "recover" for an import from a backup or from escrow.
+// Work returns the job's Kind, or "restore" or "recover" for an import from a backup or from escrow, or the Act of several nodes.
 func (j Job) Work() string {
 	switch j.From {
 	case "backup":
@@ -59,8 +67,11 @@ func (j Job) Work() string {
 	case "escrow":
 		return "recover"
 	}
-	return j.Kind
+	return cmp.Or(j.Act, j.Kind)
 }
+
+// Finished returns a channel that is closed at the end of a job that this process has started.
+func (j *Job) Finished() <-chan struct{} { return j.done }
 
 // JobLine is one line of a job's log.
 type JobLine struct {
@@ -85,7 +96,7 @@ func (j Job) Starter() model.Actor { return cmp.Or(j.For, j.Actor) }
 
 func newJobs(h *Host) *Jobs {
 	ctx, cancel := context.WithCancel(context.Background())
-	j := &Jobs{h: h, ctx: ctx, cancel: cancel, running: map[string]*Job{}}
+	j := &Jobs{h: h, ctx: ctx, cancel: cancel, running: map[string]*Job{}, unfinished: map[string]Unfinished{}}
 	j.ended.L = &j.mu
 	return j
 }
@@ -173,9 +184,14 @@ func (j *Jobs) begin(job *Job) (end func(error)) {
 		}
 
 		ended := *job
+		_, interrupted := j.unfinished[job.ID]
 		j.mu.Unlock()
-		if err := j.h.Store.Put(store.Jobs, ended.Began.Format("20060102150405.000000000")+ended.ID, ended); err != nil {
-			j.h.Log.Error("a job cannot be stored", "error", err)
+
+		switch {
+		case ended.discarded:
+			j.drop(ended)
+		case !interrupted:
+			j.put(storedJob{Job: ended})
 		}
 
 		j.prune()
@@ -186,9 +202,25 @@ func (j *Jobs) begin(job *Job) (end func(error)) {
 	}
 }
 
-// On finds a job that is running on an object, and that other work on it has to wait for. Those of Run only show progress.
+// key orders the stored jobs by their beginning.
+func (j Job) key() string { return j.Began.Format("20060102150405.000000000") + j.ID }
+
+func (j *Jobs) put(job storedJob) {
+	if err := j.h.Store.Put(store.Jobs, job.key(), job); err != nil {
+		j.h.Log.Error("a job cannot be stored", "error", err)
+	}
+}
+
+func (j *Jobs) drop(job Job) {
+	if err := j.h.Store.Drop(store.Jobs, job.key()); err != nil {
+		j.h.Log.Error("a job cannot be forgotten", "error", err)
+	}
+}
+
+// On finds a job that is running on an object, and that other work on it has to wait for. Those of Run only show progress, and
+// one for several nodes only asks them.
 func (j *Jobs) On(object string) (Job, bool) {
-	return j.find(func(job *Job) bool { return job.Object == object && !job.inRequest })
+	return j.find(func(job *Job) bool { return job.Object == object && !job.inRequest && job.Kind != OnNodes })
 }
 
 // find returns a running job that matches.
@@ -263,12 +295,20 @@ func (j *Jobs) List() ([]Job, error) {
 	}
 	j.mu.Unlock()
 
-	list, err := store.All[Job](j.h.Store, store.Jobs)
-	for _, job := range running {
-		if !slices.ContainsFunc(list, func(stored Job) bool { return stored.ID == job.ID }) {
-			list = append(list, job)
+	stored, err := store.All[storedJob](j.h.Store, store.Jobs)
+	var list []Job
+	for _, job := range stored {
+		at := slices.IndexFunc(running, func(r Job) bool { return r.ID == job.ID })
+		if at >= 0 && job.Unfinished != nil { // only its checkpoint
+			continue
 		}
+		if at >= 0 {
+			running = slices.Delete(running, at, at+1)
+		}
+		list = append(list, job.Job)
 	}
+
+	list = append(list, running...)
 	slices.SortFunc(list, func(a, b Job) int { return b.Began.Compare(a.Began) })
 	return list, err
 }

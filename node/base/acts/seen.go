@@ -84,6 +84,8 @@ type Health struct {
 
 	Undelivered int `json:"undelivered,omitempty"` // records and counts of uses that wait on it for the audit log
 
+	Unfinished []Unfinished `json:"unfinished,omitempty"` // its jobs for several nodes
+
 	Overdue  []Overdue      `json:"overdue,omitempty"`
 	Unlisted map[string]int `json:"unlisted,omitempty"` // by slot: the number of keys beyond the cluster's limit
 

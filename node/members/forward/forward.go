@@ -1,5 +1,5 @@
 // Package forward carries a request to the console from the node where a user is logged in to another node, the target, and brings the
-// answer back. It does the same for some calls of the API, and for the guided restore.
+// answer back. It does the same for some calls of the API, and for the guided restore. An action on several nodes is a job: see Plan.
 //
 // The node of the login vouches for who is logged in, and for nothing else: the target checks the login and the permission against its
 // own state. The node of the login in turn trusts nothing in the answer: see Confinement.
@@ -32,6 +32,9 @@ type Peer struct {
 
 	mu     sync.Mutex
 	signed signedKey // kept, so that the HSM signs it only once
+
+	jobsMu sync.Mutex
+	jobs   []*Job // the latest, for their answers
 }
 
 // Deps holds the dependencies of a Peer.
@@ -42,6 +45,8 @@ type Deps struct {
 	Console *atomic.Pointer[http.Handler] // runs requests; see Received
 	API     *atomic.Pointer[http.Handler] // runs those that have a Caller
 	Refuses func() bool                   // the configuration forbids forwarded requests
+
+	Announce func(context.Context) // lets other nodes know the unfinished jobs of this one
 
 	Restore func(ctx context.Context, from string, m RestoreMessage) (json.RawMessage, error) // answers SendRestore
 

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"bytes"
+	"context"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -248,8 +249,9 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-func TestEach(t *testing.T) {
+func TestTurns(t *testing.T) {
 	t.Parallel()
+	p := newStarter(t, newStore(t))
 	back := func(text string) Answer {
 		return Answer{Status: http.StatusUnprocessableEntity, Page: &Page{Form: "f", Errors: []FieldError{{"code", text}}}}
 	}
@@ -274,12 +276,13 @@ func TestEach(t *testing.T) {
 		{"down done", "failed skipped", ""},
 		{"off off", "offline offline", ""},
 	} {
-		results := Each(strings.Fields(c.nodes), strings.HasSuffix(c.outcomes, "skipped"), func(node string) (Answer, error) {
+		turn := func(_ context.Context, node string) Result {
 			if node == "off" {
-				return Answer{}, ErrOffline
+				return ResultOf(node, Answer{}, ErrOffline)
 			}
-			return answers[node], nil
-		})
+			return ResultOf(node, answers[node], nil)
+		}
+		results := finish(p.Start(Plan{Nodes: strings.Fields(c.nodes), TriesCode: strings.HasSuffix(c.outcomes, "skipped"), Turn: turn}))
 
 		var outcomes, texts []string
 		for _, r := range results {

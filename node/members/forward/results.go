@@ -3,6 +3,7 @@ package forward
 import (
 	"cmp"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"net/url"
@@ -45,7 +46,12 @@ type Result struct {
 	Lines    []string // notes, or reasons
 	Warnings []string
 	Next     string         // for Done, the page to which the node has led; for Waiting, the ID of the request
-	Review   *review.Review // for Refused
+	Review   *review.Review // that the node asks for
+
+	Halts string // why the remaining nodes are not tried, as after a wrong code; empty if they are
+
+	Status int             // of the answer to a call of the API
+	JSON   json.RawMessage // its body
 
 	form   string
 	errors []FieldError // if the node has shown the form again
@@ -69,6 +75,10 @@ func Lines(texts []string) []string {
 // ResultOf classifies a node's answer to a form, or the error of Send. The outcome is Done only if the node says so.
 func ResultOf(node string, a Answer, err error) Result {
 	r := Result{Node: node, Outcome: Unknown, Reached: err == nil, Warnings: Lines(a.Warnings)}
+	if a.WrongCode {
+		r.Halts = guess.NotTried
+	}
+
 	switch {
 	case errors.Is(err, ErrOffline):
 		r.Outcome = Offline
@@ -118,22 +128,6 @@ func (r *Result) classifyError(a Answer) {
 	}
 }
 
-// Each runs a form on one node after the other, so that each node sees the earlier changes. triesCode says that the form contains an
-// authentication code. The remaining nodes are skipped once a node asks for a review, or its token has refused the code or may have. So
-// a typing error uses up an attempt on only one token.
-func Each(nodes []string, triesCode bool, run func(node string) (Answer, error)) (results []Result) {
-	left := guess.InTurn(nodes, func(node string) bool {
-		a, err := run(node)
-		r := ResultOf(node, a, err)
-		results = append(results, r)
-		return a.WrongCode || r.Review != nil || (triesCode && (r.Outcome == Unknown || r.Outcome == Failed))
-	})
-	for _, node := range left {
-		results = append(results, Result{Node: node, Outcome: Skipped})
-	}
-	return results
-}
-
 // Rejection returns the name of the form and its errors, if every node that tried the form has sent it back with errors. An error begins
 // with the name of its node, unless several nodes tried the form and all of them found that error.
 func Rejection(results []Result) (form string, list []FieldError) {
@@ -175,6 +169,8 @@ type Run struct {
 	Values  url.Values // to fill in again; a field without values was left empty
 	Errors  []FieldError
 	Results []Result
+
+	job *Job // that has the current results; may be nil
 }
 
 // Ended reports whether all nodes have had their turn.
@@ -203,22 +199,23 @@ type Runs struct {
 
 // Add keeps a run, and returns it with its ID and time.
 func (k *Runs) Add(r Run) Run {
-	k.mu.Lock()
-	defer k.mu.Unlock()
 	r.ID = rand.Text()
 	r.Time = time.Now()
-	k.list = append(slices.Delete(k.list, 0, max(0, len(k.list)+1-maxRuns)), r)
+	k.keep(r)
 	return r
 }
 
-// Update replaces the results of a run that was added before it had ended.
-func (k *Runs) Update(id string, results []Result) {
+// Follow keeps a run under the ID of its job, whose current results it then has.
+func (k *Runs) Follow(r Run, job *Job) {
+	r.ID = job.ID
+	r.job = job
+	k.keep(r)
+}
+
+func (k *Runs) keep(r Run) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if i := slices.IndexFunc(k.list, func(r Run) bool { return r.ID == id }); i >= 0 {
-		k.list[i].Results = slices.Clone(results)
-		k.list[i].Time = time.Now()
-	}
+	k.list = append(slices.Delete(k.list, 0, max(0, len(k.list)+1-maxRuns)), r)
 }
 
 // Get returns a run to the account that made it.
@@ -226,9 +223,13 @@ func (k *Runs) Get(account, id string) (Run, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, r := range k.list {
-		if r.ID == id && r.Account == account {
-			return r, true
+		if r.ID != id || r.Account != account {
+			continue
 		}
+		if r.job != nil {
+			r.Results, r.Time = r.job.Results()
+		}
+		return r, true
 	}
 	return Run{}, false
 }

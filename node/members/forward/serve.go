@@ -20,6 +20,7 @@ type Incoming struct {
 	Login  Login
 	Review Reviewing
 	Caller *model.Actor // of the API
+	Own    bool         // it comes from a job of this node: see CallHere
 	Answer Answer
 
 	restore json.RawMessage // see Request.Restore
@@ -69,6 +70,14 @@ func (p *Peer) Serve(w http.ResponseWriter, r *http.Request) {
 	answer.Index = p.h.State().Index
 	w.Header().Set(kindHeader, kindAnswer)
 	acts.Respond(w, http.StatusOK, answer)
+}
+
+// CallHere runs a call of the API on this node, as its turn in a job of the caller.
+func (p *Peer) CallHere(r *http.Request, caller model.Actor) Answer {
+	in := &Incoming{From: p.h.Name(), Caller: &caller, Own: true}
+	handler := *p.deps.API.Load() // it has started the job
+	handler.ServeHTTP(nil, r.WithContext(context.WithValue(r.Context(), incomingKey{}, in)))
+	return in.Answer
 }
 
 func refuse(w http.ResponseWriter, reason error) {

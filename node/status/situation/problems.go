@@ -52,6 +52,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).Obstacles, (*Situation).cloneProblems, (*Situation).recheckProblems, (*Situation).strangerProblems,
 	(*Situation).quorumProblems, (*Situation).upgradeProblems, (*Situation).theftProblems, (*Situation).restoreProblems,
 	(*Situation).vanishedProblems, (*Situation).tokenProblems, (*Situation).outageProblems,
+	(*Situation).jobProblems,
 	(*Situation).reportProblems, (*Situation).listingProblems, (*Situation).slotProblems, (*Situation).custodyProblems, (*Situation).LimitProblems,
 	(*Situation).selfTestProblems, (*Situation).admissionProblems, (*Situation).oldCodeProblems, (*Situation).domainProblems,
 	(*Situation).conflictProblems, (*Situation).vanishedCertificateProblems,

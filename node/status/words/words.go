@@ -245,6 +245,23 @@ var jobWords = map[string]string{
 	"drill":    "Drill",
 	"create":   "Create slot",
 	"test":     "HSM test",
+
+	// Those for several nodes, by their act.
+	"app.restart":      "Restart application on nodes",
+	"backup.create":    "Back up nodes",
+	"backup.test":      "Test destinations on nodes",
+	"custody.request":  "Leave shared mode on nodes",
+	"seat.remove":      "Remove slot from nodes",
+	"slot.activate":    "Activate slot on nodes",
+	"slot.change-code": "Change authentication code on nodes",
+	"slot.create":      "Create slot on nodes",
+	"slot.deactivate":  "Deactivate slot on nodes",
+	"slot.prepare":     "Enter authentication code on nodes",
+	"slot.rotate":      "Replace authentication code on nodes",
+	"slot.set-mode":    "Change mode on nodes",
+	"slot.test":        "Test HSM on nodes",
+	"slot.try-code":    "Check authentication code on nodes",
+	"sync.import":      "Import package on nodes",
 }
 
 // jobNoun returns the unit that a job counts.
@@ -254,6 +271,8 @@ func jobNoun(kind string) string {
 		return "token"
 	case "test":
 		return "step"
+	case "nodes":
+		return "node"
 	}
 	return "key"
 }

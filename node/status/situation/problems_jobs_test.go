@@ -1,0 +1,45 @@
+package situation
+
+import (
+	"testing"
+
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/base/acts"
+)
+
+func TestUnfinishedJobSaysWhatIsLeft(t *testing.T) {
+	const stopped = "node1 has stopped in the middle of the job “Change mode on nodes” for ca. "
+	const twoLeft = stopped + "It is done on node1, and left on node2 and node3."
+	on := func(seq uint64, node, act, result string) model.Entry {
+		return model.Entry{Seq: seq, Node: node, Act: act, Object: "slot/ca", Result: result, Actor: model.Actor{Kind: model.ByAccount, Name: "anna"}}
+	}
+
+	const mode = model.ActSlotSetMode
+	for name, c := range map[string]struct {
+		answers, interrupted bool
+		log                  []model.Entry
+		want                 string
+	}{
+		"running":        {answers: true},
+		"offline":        {want: twoLeft},
+		"restarted":      {answers: true, interrupted: true, want: twoLeft},
+		"before the job": {log: []model.Entry{on(10, "node2", mode, model.Done)}, want: twoLeft},
+		"something else": {log: []model.Entry{on(11, "node2", "slot.activate", model.Done), on(12, "node3", mode, model.Failed)}, want: twoLeft},
+		"one more":       {log: []model.Entry{on(11, "node2", mode, model.Done)}, want: stopped + "It is done on node1 and node2, and left on node3."},
+		"completed":      {log: []model.Entry{on(11, "node2", mode, model.Done), on(12, "node3", mode, model.Done)}},
+	} {
+		job := acts.Unfinished{Job: "j", Act: mode, Object: "slot/ca", After: 10, Done: []string{"node1"}, Left: []string{"node2", "node3"},
+			Interrupted: c.interrupted}
+		v := &Situation{Node: "node2", State: &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}, "node3": {}}, Audit: c.log},
+			Seen: map[string]acts.Seen{"node1": {Answers: c.answers, Health: acts.Health{Unfinished: []acts.Unfinished{job}}}}}
+
+		got := ""
+		for _, p := range v.jobProblems() {
+			got += p.Text
+		}
+		if got != c.want {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
