@@ -11,6 +11,7 @@ import (
 	"mime/multipart"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"reflect"
 	"syscall"
@@ -33,6 +34,8 @@ type Client struct {
 	reviewer Reviewer
 	reviewed string   // the digest of the review that the user has confirmed
 	alsoOn   []string // the further nodes of that review, or of a dry run
+
+	collect Collector // may be nil
 }
 
 // NewSocketClient returns a client for the daemon at a Unix socket.
@@ -84,6 +87,10 @@ func (c *Client) call(ctx context.Context, o *Operation, q, a any) error {
 	target, err := o.Target(q)
 	if err != nil {
 		return err
+	}
+
+	if c.collects(o) {
+		return c.callInJob(ctx, target, q, a)
 	}
 
 	body, mediaType, done, err := o.encode(q)
@@ -144,14 +151,7 @@ func (c *Client) send(ctx context.Context, method, target, mediaType string, bod
 		return nil, err
 	}
 
-	query := req.URL.Query()
-	if c.loss != "" || c.reviewed != "" || len(c.alsoOn) > 0 {
-		query[LossParam] = []string{c.loss}
-		query[ReviewedParam] = []string{c.reviewed}
-		query[AlsoOnParam] = c.alsoOn
-		req.URL.RawQuery = query.Encode()
-	}
-
+	c.addConsent(req.URL)
 	if body != nil {
 		req.Header.Set("Content-Type", mediaType)
 	}
@@ -181,6 +181,19 @@ func (c *Client) send(ctx context.Context, method, target, mediaType string, bod
 		return nil, c.unexpected(resp.StatusCode)
 	}
 	return nil, &refusal.Error
+}
+
+// addConsent adds what the user has agreed to, to the query of a call.
+func (c *Client) addConsent(u *url.URL) {
+	if c.loss == "" && c.reviewed == "" && len(c.alsoOn) == 0 {
+		return
+	}
+
+	query := u.Query()
+	query[LossParam] = []string{c.loss}
+	query[ReviewedParam] = []string{c.reviewed}
+	query[AlsoOnParam] = c.alsoOn
+	u.RawQuery = query.Encode()
 }
 
 // unexpected explains a response that is not from the API.

@@ -59,6 +59,7 @@ func (c *Client) callReviewed(ctx context.Context, o *Operation, q, a any) error
 		dry := *c
 		dry.base = c.base + DryRunPrefix
 		dry.alsoOn = alsoOn
+		dry.collect = nil
 		err = dry.call(ctx, o, q, &r)
 		return r, err
 	}

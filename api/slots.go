@@ -54,7 +54,8 @@ var InspectToken = declare[slots.Inspection](Spec{
 // adds that node. The token of this node is a new one, or the existing one that serial names.
 //
 // The response describes the token of this node. If another node is offline or fails, the error names it,
-// and the other tokens stay. A call that another node has passed on creates only one token.
+// and the other tokens stay. A call that another node has passed on creates only one token. For several nodes, the work is a
+// job of the kind "nodes", which continues if the caller gives up.
 //
 // The mode is "generated", "manual" or "kept". All but a new token in generated mode need the code,
 // in base64. If the request must be confirmed, the error lists the fields to set.

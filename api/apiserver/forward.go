@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/members/forward"
 )
 
@@ -42,36 +44,38 @@ func relay(c *call) error {
 	defer clear(body) // it may contain codes
 
 	q := forward.Request{Method: req.Method, URI: uri, ContentType: req.Header.Get("Content-Type"), Caller: &c.actor}
-	answer, err := c.passOn(node, q, body)
+	c.extendDeadline(relayTimeout)
+	answer, err := passOn(c.ctx, c.m, node, q, body)
 	switch {
 	case err != nil:
 		return err
 	case answer.Status == http.StatusNoContent:
 		return c.http.NoContent(answer.Status)
-	case answer.Status != http.StatusOK && answer.Status != http.StatusAccepted && (answer.Status < 400 || answer.Status > 599):
-		return relayError(node, forward.ErrLost)
 	}
 
 	return c.http.JSONBlob(answer.Status, answer.JSON)
 }
 
 // passOn sends a call to another node, and returns its answer, which has JSON.
-func (c *call) passOn(node string, q forward.Request, body []byte) (forward.Answer, error) {
-	if !c.m.Peers.AnswersNow(c.ctx, node) {
-		return forward.Answer{}, relayError(node, forward.ErrOffline)
+func passOn(ctx context.Context, m *node.Member, to string, q forward.Request, body []byte) (forward.Answer, error) {
+	if !m.Peers.AnswersNow(ctx, to) {
+		return forward.Answer{}, relayError(to, forward.ErrOffline)
 	}
 
-	c.extendDeadline(relayTimeout)
-	answer, file, err := c.m.Forward.Send(c.ctx, node, q, bytes.NewReader(body))
+	answer, file, err := m.Forward.Send(ctx, to, q, bytes.NewReader(body))
 	switch {
 	case err != nil:
-		return forward.Answer{}, relayError(node, err)
+		return forward.Answer{}, relayError(to, err)
 	case file != nil:
-		return forward.Answer{}, relayError(node, errors.Join(forward.ErrLost, file.Close()))
-	case answer.Uncertain, answer.JSON == nil:
-		return forward.Answer{}, relayError(node, forward.ErrLost)
+		return forward.Answer{}, relayError(to, errors.Join(forward.ErrLost, file.Close()))
+	case answer.Uncertain, answer.JSON == nil, !isStatusOfAPI(answer.Status):
+		return forward.Answer{}, relayError(to, forward.ErrLost)
 	}
 	return answer, nil
+}
+
+func isStatusOfAPI(status int) bool {
+	return status == http.StatusOK || status == http.StatusAccepted || status == http.StatusNoContent || (status >= 400 && status <= 599)
 }
 
 func relayError(node string, err error) error {
@@ -105,6 +109,7 @@ func admitForwarded(c *call, op *api.Operation) error {
 		return c.notMember
 	case c.http.Param(onParam) != "":
 		return httperr.Invalid("a call is passed on only once: name one node")
+	case in.Own:
 	case caller.Kind == model.ByConsole:
 		*caller = forward.CallerFrom(in.From, *caller)
 	case caller.Kind != model.ByAccount || caller.Token == "":
@@ -115,7 +120,9 @@ func admitForwarded(c *call, op *api.Operation) error {
 	if err := c.m.State().CheckAPIToken(c.actor, time.Now()); err != nil {
 		return err
 	}
-	if err := c.admitActor(op); err != nil || op.Method == http.MethodGet || strings.HasPrefix(c.http.Path(), api.Prefix+api.DryRunPrefix) {
+
+	changes := op.Method != http.MethodGet && !strings.HasPrefix(c.http.Path(), api.Prefix+api.DryRunPrefix)
+	if err := c.admitActor(op); err != nil || !changes || in.Own {
 		return err
 	}
 	return c.m.Forward.Record(c.http.Request())

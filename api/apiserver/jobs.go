@@ -12,6 +12,7 @@ func jobRoutes() []route {
 	return []route{
 		handle(api.ListJobs, listJobs),
 		handle(api.GetJob, getJob),
+		handle(api.StartJob, startJob),
 	}
 }
 
@@ -26,7 +27,8 @@ func listJobs(c *call, p api.Page) ([]acts.Job, error) {
 func getJob(c *call, q api.GetJobRequest) (acts.Job, error) {
 	wait := waitTime(q.Wait)
 	c.extendDeadline(wait + 10*time.Second)
-	return c.awaitJob(q.ID, wait)
+	job, err := c.awaitJob(q.ID, wait)
+	return c.m.Forward.WithAnswers(job, c.actor), err
 }
 
 // awaitJob returns a copy of a job once it has ended or the wait is over.

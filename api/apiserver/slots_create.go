@@ -3,9 +3,8 @@ package apiserver
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/forward"
 	"github.com/keyferry/keyferry/node/slots"
@@ -53,23 +53,23 @@ func createTokens(c *call, r slots.Request) error {
 		return err
 	}
 
+	own := r
+	own.Code = bytes.Clone(r.Code)
+	own.OrNew = r.OrNew || (r.Serial != "" && len(others) > 0)
+
 	_, repeated := c.m.State().Slots[r.Label].Seats[c.m.Name()]
 	switch {
-	case !repeated || len(others) == 0:
-		own := r
-		own.Code = bytes.Clone(r.Code)
-		own.OrNew = r.OrNew || (r.Serial != "" && len(others) > 0)
-		if err := c.m.CreateSlot(c.ctx, c.caller(), own); err != nil {
-			return err
-		}
-	case c.dryRun || c.http.QueryParam(api.ReviewedParam) != "":
-		return httperr.Invalid("this node has the slot, and a review shows the token of one node: call %s%s", api.OnPrefix, others[0])
+	case len(others) == 0, c.dryRun && !repeated:
+		return c.m.CreateSlot(c.ctx, c.caller(), own)
+	case !repeated:
+		return createInJob(c, r, &own, others)
 	}
 
-	if c.dryRun {
-		return nil
+	clear(own.Code)
+	if c.dryRun || c.http.QueryParam(api.ReviewedParam) != "" {
+		return httperr.Invalid("this node has the slot, and a review shows the token of one node: call %s%s", api.OnPrefix, others[0])
 	}
-	return createElsewhere(c, r, others)
+	return createInJob(c, r, nil, others)
 }
 
 // otherNodesOf returns the other nodes that are to get a token by this call.
@@ -110,29 +110,64 @@ func otherNodesOf(c *call, r slots.Request) ([]string, error) {
 	return others, nil
 }
 
-// createElsewhere gives other nodes a token in a slot that this node has. Its error names each node that still lacks one.
-func createElsewhere(c *call, r slots.Request, nodes []string) error {
-	n := slots.Request{NewSlot: r.NewSlot}
-	n.Mode = cmp.Or(n.Mode, slots.UsualMode(c.m.State().Slots[n.Label].Seats, false))
-	n.OrNew = n.Serial != ""
-	if r.DeclinesDomain() {
-		n.WithDomain = r.WithDomain
+// createInJob creates the tokens of several nodes, and waits for that. own is the request for this node, or nil if it has its token. The
+// error is that of this node, or names each node that still lacks a token.
+func createInJob(c *call, r slots.Request, own *slots.Request, others []string) error {
+	r.Code = bytes.Clone(r.Code) // the job may outlast the request
+	j := c.inJob()
+	caller := c.caller()
+	plan := forward.Plan{Act: model.ActSlotCreate, Object: "slot/" + r.Label, Actor: c.actor, Nodes: others, Wipe: func() { clear(r.Code) }}
+	if own != nil {
+		plan.Nodes = slices.Concat([]string{c.m.Name()}, others)
 	}
 
-	var failures []string
-	wrongCode := false
-	for _, node := range nodes {
-		if wrongCode { // it must not use up an attempt on every token
-			failures = append(failures, node+": not tried")
-			continue
+	var ownErr error
+	plan.Trivial = func(results []forward.Result) bool { return ownErr != nil && results[0].Outcome == forward.Refused }
+	plan.Turn = func(ctx context.Context, node string) forward.Result {
+		if node != j.m.Name() {
+			return createOn(ctx, j, node, r)
 		}
+		ownErr = j.m.CreateSlot(ctx, caller, *own)
+		return ownResult(node, ownErr)
+	}
 
-		err := createOn(c, node, n)
-		if err != nil {
-			failures = append(failures, node+": "+acts.Line(err.Error()))
-		}
-		if refusal, ok := errors.AsType[*api.Error](err); ok {
-			wrongCode = refusal.Reason == acts.WrongCode || refusal.Reason == acts.CodeLocked
+	job := c.m.Forward.Start(plan)
+	c.extendDeadline(time.Duration(len(plan.Nodes)) * relayTimeout)
+	select {
+	case <-job.Finished:
+	case <-c.ctx.Done():
+		return c.ctx.Err()
+	}
+
+	results, _ := job.Results()
+	return cmp.Or(ownErr, lackingTokens(r.Label, c.m.Name(), results))
+}
+
+// ownResult is the result of this node's turn. The other nodes build on it, so each error ends the job.
+func ownResult(node string, err error) forward.Result {
+	if err == nil {
+		return forward.Result{Node: node, Outcome: forward.Done}
+	}
+
+	r := httperr.Classify(err)
+	result := forward.Result{Node: node, Outcome: outcomeOf(r.Status, &api.Error{Code: r.Code}), Lines: []string{r.Message}}
+	result.Halts = forward.NotTriedAfter(node)
+	if _, stopped := review.Of(err); stopped {
+		result.Outcome = forward.Refused
+	}
+	return result
+}
+
+// lackingTokens returns an error that names each node that has not created its token.
+func lackingTokens(label, here string, results []forward.Result) error {
+	var failures []string
+	for _, r := range results {
+		switch r.Outcome {
+		case forward.Done:
+		case forward.Skipped:
+			failures = append(failures, r.Node+": not tried")
+		default:
+			failures = append(failures, r.Node+": "+acts.Line(strings.Join(r.Lines, " ")))
 		}
 	}
 
@@ -140,30 +175,29 @@ func createElsewhere(c *call, r slots.Request, nodes []string) error {
 		return nil
 	}
 	return httperr.New(http.StatusConflict, api.Refused, "slot %q is on %s, but not on all of its nodes (%s). Repeat the request with them in \"nodes\"",
-		n.Label, c.m.Name(), strings.Join(failures, "; "))
+		label, here, strings.Join(failures, "; "))
 }
 
 // protocolOnlyHere is the first protocol whose nodes know "only_here". Older ones always create only their own token.
 const protocolOnlyHere = 8
 
-// createOn asks another node for its own token. A refusal of that node is an *api.Error.
-func createOn(c *call, node string, r slots.Request) error {
-	r.OnlyHere = c.m.State().Nodes[node].Protocol >= protocolOnlyHere
-	body, err := json.Marshal(r)
+// createOn asks another node for its own token in a slot that this node has.
+func createOn(ctx context.Context, j jobCaller, node string, r slots.Request) forward.Result {
+	s := j.m.State()
+	n := slots.Request{NewSlot: r.NewSlot}
+	n.Mode = cmp.Or(n.Mode, slots.UsualMode(s.Slots[n.Label].Seats, false))
+	n.OrNew = n.Serial != ""
+	n.OnlyHere = s.Nodes[node].Protocol >= protocolOnlyHere
+	if r.DeclinesDomain() {
+		n.WithDomain = r.WithDomain
+	}
+
+	body, err := json.Marshal(n)
 	if err != nil {
-		return fmt.Errorf("encoding the request: %w", err)
+		return forward.Result{Node: node, Outcome: forward.Failed, Lines: []string{"encoding the request: " + err.Error()}}
 	}
 	defer clear(body)
 
-	q := forward.Request{Method: api.CreateSlot.Method, URI: api.Prefix + api.CreateSlot.Path, ContentType: "application/json", Caller: &c.actor}
-	answer, err := c.passOn(node, q, body)
-	if err != nil || answer.Status == http.StatusOK {
-		return err
-	}
-
-	var refusal api.ErrorResponse
-	if json.Unmarshal(answer.JSON, &refusal) != nil || refusal.Error.Message == "" {
-		return relayError(node, forward.ErrLost)
-	}
-	return &refusal.Error
+	result, _ := j.call(ctx, api.NodeCall{Node: node, Path: api.CreateSlot.Path, Body: body}) // the result has the error
+	return result
 }

@@ -19,9 +19,14 @@ var slotActions = []action{
 		}},
 	{name: "open-slot", weight: 8, takes: aSeat, ops: "ActivateSlot", run: openSlot,
 		when: func(_ *world.World, t world.Target) bool { return t.M.Seats[t.Slot] != nil && !t.M.Open(t.Slot) }},
-	{name: "test-slot", weight: 2, takes: aSeat, ops: "TestSlot", when: func(_ *world.World, t world.Target) bool { return t.M.Open(t.Slot) },
+	{name: "test-slot", weight: 2, takes: aSeat, hows: []string{"", "everywhere"}, ops: "TestSlot StartJob",
+		when: func(_ *world.World, t world.Target) bool { return t.M.Open(t.Slot) },
 		run: func(w *world.World, t world.Target) error {
-			_, err := w.Run(t.M, "", "slots", "test", t.Slot)
+			args := []string{"slots", "test", t.Slot}
+			if t.How == "everywhere" {
+				args = append(args, "--node", "all")
+			}
+			_, err := w.Run(t.M, "", args...)
 			return err
 		}},
 	{name: "change-mode", weight: 3, takes: aSeat, hows: []string{"manual", "kept", "generated"}, ops: "SetMode", run: changeMode,
