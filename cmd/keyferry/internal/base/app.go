@@ -27,10 +27,11 @@ type App struct {
 	Result   any    // what -o json prints when the command ends
 	Answered bool   // the command has written its result to standard output itself
 
-	Progress    *Progress         // nil unless progress is shown
-	entered     map[string][]byte // secrets by their prompt, while a command may need them again
-	padded      bool              // a secret has begun or ended with a space
-	CurrentNode string            // the node whose turn it is, while a command runs on several
+	Progress *Progress         // nil unless progress is shown
+	entered  map[string][]byte // secrets by their prompt, while a command may need them again
+	padded   bool              // a secret has begun or ended with a space
+	output   *nodeOutput       // of the current node, while a command runs on several
+	noted    []string          // see NoteOnce
 
 	AdjustNode func(*node.Config) // set only by tests: see daemon.Options
 }

@@ -96,54 +96,32 @@ func hasToken(list []model.Slot, label, node string) bool {
 	})
 }
 
-// runOnEach calls run for one node after the other, with the client of that node. Each code is asked for once.
+// runOnEach runs a command for each node, with the client of that node. Each code is asked for once. For several nodes, the changes are a job.
 func (a *App) runOnEach(here string, nodes []string, run func() error) error {
-	own := a.Node
 	a.Review.nodes = nodes
 	defer a.keepSecrets()()
-	defer func() { a.Node = own }()
+
+	n := a.newNodeRuns(here, nodes, run)
+	tried, err := n.finish()
+	n.close()
+	if err != nil {
+		return err
+	}
 
 	var results []NodeResult
 	var failed []string
 	status := ExitNo // as long as each error is the finding of a check
-	runOn := func(node string, run func() error) error {
-		a.Node = own
-		a.CurrentNode = node
-		a.Result = nil
-		if node != here {
-			a.Node = own.On(node)
+	for _, r := range n.runs[:tried] {
+		result := NodeResult{Node: r.node, Result: r.result}
+		if r.err != nil {
+			result.Error = r.err.Error()
+			failed = append(failed, r.node)
+			status = min(status, ExitStatus(r.err))
 		}
-		if a.Format != FormatJSON && !a.Review.DryRun {
-			fmt.Fprintf(a.Out, "%sOn %s:\n", strings.Repeat("\n", min(len(results), 1)), node)
-		}
-
-		err := run()
-		if a.endsAll(err) {
-			return err
-		}
-
-		r := NodeResult{Node: node, Result: a.Result}
-		if err != nil {
-			r.Error = err.Error()
-			failed = append(failed, node)
-			status = min(status, ExitStatus(err))
-			fmt.Fprintf(a.Err, "Error on %s: %s\n", node, Printable(r.Error))
-		}
-		results = append(results, r)
-		return err
+		results = append(results, result)
 	}
 
-	var last error
-	left := guess.InTurn(nodes, func(node string) bool {
-		last = runOn(node, run)
-		// After an error that may come from a wrong code, skip the remaining nodes, so that the code does not use up an attempt on each token.
-		return a.endsAll(last) || (last != nil && len(a.entered) > 0 && !leavesCodeUntried(last))
-	})
-
-	if a.endsAll(last) {
-		return last
-	}
-
+	left := nodes[tried:]
 	for _, node := range left {
 		results = append(results, NodeResult{Node: node, Error: "not tried, " + whyNotTried})
 	}
@@ -163,6 +141,14 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 	return nil
 }
 
+// NoteOnce is Note for a text that would be the same for each node of a command.
+func (a *App) NoteOnce(text string) {
+	if !slices.Contains(a.noted, text) {
+		a.noted = append(a.noted, text)
+		a.Note(text)
+	}
+}
+
 // keepSecrets makes each prompt for a secret ask only once, until forget is called.
 func (a *App) keepSecrets() (forget func()) {
 	a.entered = map[string][]byte{}
@@ -178,8 +164,3 @@ func (a *App) keepSecrets() (forget func()) {
 func (a *App) endsAll(err error) bool { return ExitStatus(err) == ExitUsage || a.Review.stopped != nil }
 
 const whyNotTried = "so that a wrong authentication code does not use up an attempt on every token"
-
-// leavesCodeUntried reports whether an error is certain not to come from a wrong code.
-func leavesCodeUntried(err error) bool {
-	return slices.Contains([]api.Code{api.Offline, api.NeedsApproval, api.Upgrade}, api.CodeOf(err))
-}

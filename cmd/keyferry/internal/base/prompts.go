@@ -42,7 +42,7 @@ func (a *App) once(prompt string, ask func(prompt string) ([]byte, error)) ([]by
 
 // ReadSecret asks for one secret. Unlike Secrets, it asks again for each node of a command.
 func (a *App) ReadSecret(prompt string) ([]byte, error) {
-	defer a.Progress.Pause()()
+	defer a.pauseForPrompt()()
 
 	in := a.Input()
 	if _, taken := a.In.(fileOnInput); taken {
@@ -66,12 +66,20 @@ func (a *App) ReadSecret(prompt string) ([]byte, error) {
 	return secret, nil
 }
 
+// pauseForPrompt lets a person see a prompt: no progress covers it, and it does not wait for the output of other nodes.
+func (a *App) pauseForPrompt() (resume func()) {
+	if a.IsTerminal() {
+		a.output.show()
+	}
+	return a.Progress.Pause()
+}
+
 // IsTerminal reports whether the command can prompt a user.
 func (a *App) IsTerminal() bool { return TerminalOf(a.In) != nil }
 
 // Ask prompts at the terminal, and returns the answer without its line break. It does not read ahead, so later prompts get the rest.
 func (a *App) Ask(prompt string) (string, error) {
-	defer a.Progress.Pause()()
+	defer a.pauseForPrompt()()
 	fmt.Fprint(a.Err, prompt)
 	line, err := a.Input().Line()
 	return string(line), err

@@ -2,6 +2,7 @@ package nodecmd
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
@@ -49,6 +50,9 @@ func jobRows(j acts.Job, row func(...any)) {
 		state += fmt.Sprintf(", %d of %d", j.Done, j.Total)
 	}
 	row("State", state)
+	for _, turn := range j.Turns {
+		row("On "+turn.Node, strings.TrimSuffix(turn.Result+": "+turn.Detail, ": "))
+	}
 	for _, line := range j.Log {
 		row("", line.Text)
 	}

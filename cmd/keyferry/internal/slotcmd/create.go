@@ -170,10 +170,10 @@ func prepareRequest(ctx context.Context, a *base.App, r *slots.Request) error {
 		if r.Uses == nil {
 			r.Uses = p.Uses
 		}
-		a.Note("Settings: " + flagsOfSlot(presets.Proposal{Mode: r.Mode, Sync: r.Sync, Domain: r.WantsDomain(), Uses: r.Uses}))
+		a.NoteOnce("Settings: " + flagsOfSlot(presets.Proposal{Mode: r.Mode, Sync: r.Sync, Domain: r.WantsDomain(), Uses: r.Uses}))
 	}
 	for _, note := range p.Notes {
-		a.Note(base.Printable(note))
+		a.NoteOnce(base.Printable(note))
 	}
 
 	if len(preview.Nodes) > 0 || p.Sync != "" {
@@ -290,9 +290,7 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 	if err != nil {
 		return err
 	}
-	if back.Note != "" {
-		fmt.Fprintln(a.Err, base.Printable(back.Note))
-	}
+	a.NoteOnce(back.Note)
 
 	chosen := cmp.Or(n.Mode, back.Mode)
 	var lost model.Vacancy
