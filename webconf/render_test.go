@@ -222,6 +222,8 @@ func jobPages(v *situation.Situation, text string) []base.Page {
 				{Slot: text, Node: "node1", Result: acts.Opened}, {Slot: text, Node: "node2", Result: acts.NotOpened, Detail: text},
 				{Slot: text, Node: "node3", Result: acts.Waits, Detail: "1 of 2"},
 				{Slot: text, Node: "node4", Result: acts.Unreachable, Detail: text}, {Slot: text, Node: "node5", Result: acts.Changed}}},
+		{ID: "h", Kind: acts.OnNodes, Act: model.ActSlotSetMode, Object: "slot/" + text, Actor: actor, State: acts.JobFailed, Began: v.Now, Ended: v.Now,
+			Done: 1, Total: 2, Error: text, Turns: []acts.Turn{{Node: "node1", Result: "done"}, {Node: "node2", Result: "refused", Detail: text}}},
 		{ID: "g", Kind: "activate", Object: "cluster/" + text, Actor: actor, State: acts.JobRunning, Began: v.Now, Done: 1, Total: 5},
 		{ID: "e", Kind: text, Object: text, Actor: actor, State: acts.JobDone, Began: v.Now, Report: &acts.ImportReport{Package: "p"}},
 	}

@@ -7,10 +7,12 @@ import (
 
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/members/forward"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/forwardpages"
 	"github.com/keyferry/keyferry/webconf/internal/listing"
 )
 
@@ -48,6 +50,12 @@ func jobPage(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+
+	// Whoever has sent the form can also repeat it from there.
+	if _, sent := c.Console.Runs.Get(c.Actor.Name, id); sent && c.Via == nil {
+		return c.SeeOther(base.ResultsPath(id))
+	}
+
 	var staged *coverage.Staged
 	if s, err := c.Member.Sync.Get(j.Result); err == nil {
 		staged = &s
@@ -94,6 +102,13 @@ type jobView struct {
 	MoreKeys int                 // that are not shown
 	Total    int
 	Waiting  []string // the other receivers that have not imported the package
+	Turns    []turnRow
+}
+
+// A turnRow is the result of one node in a job for several.
+type turnRow struct {
+	acts.Turn
+	Mark words.Mark
 }
 
 // NewJobView returns the data of a job's page. staged is the package that the job has created, or nil.
@@ -109,6 +124,11 @@ func NewJobView(j acts.Job, staged *coverage.Staged) jobView {
 	} else if noun == "drill" && !j.Ended.IsZero() {
 		v.Drill = paths.Drills + "/" + label
 	}
+
+	for _, turn := range j.Turns {
+		v.Turns = append(v.Turns, turnRow{turn, forwardpages.OutcomeMark(forward.Outcome(turn.Result))})
+	}
+
 	if j.Report == nil {
 		return v
 	}

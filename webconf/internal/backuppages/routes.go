@@ -19,7 +19,7 @@ func Routes() []base.Route {
 func backupRoutes() []base.Route {
 	return []base.Route{
 		base.Get("/backups", model.MayView, backupsPage),
-		base.Post("/backups", model.MayMakeBackups, createBackup).Selectable("Back up now"),
+		base.Post("/backups", model.MayMakeBackups, createBackup).Selectable("Back up now").Performs("backup.create"),
 		base.Post("/backups/file", model.MayMakeBackups, base.FileOf(api.DownloadBackup)).Forwardable(),
 		base.Post("/backups/plan", model.MayManageBackups, planBackups),
 		base.Get("/backups/code", model.MayManageBackups, recoveryCodePage),
@@ -94,7 +94,7 @@ func destinationRoutes() []base.Route {
 	return []base.Route{
 		base.Post(testDestinationPath, model.MayMakeBackups, testDestination).Forwardable(),
 		base.Get(paths.Destinations, model.MayView, destinationsPage),
-		base.Post(destinationRoute+"/test", model.MayMakeBackups, checkDestination).Selectable("Test destination"),
+		base.Post(destinationRoute+"/test", model.MayMakeBackups, checkDestination).Selectable("Test destination").Performs("backup.test"),
 		base.Get(NewDestinationPath, model.MayManageBackups, newDestinationPage),
 		base.Post(NewDestinationPath, model.MayManageBackups, saveDestination),
 		base.Get(destinationRoute, model.MayManageBackups, base.WithObject(findDestination, changeDestinationPage)),

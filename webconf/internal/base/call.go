@@ -36,6 +36,8 @@ type Call struct {
 	Review    forward.Reviewing
 	asked     callers.Caller // the accepted loss and the review of a form, without the actor: see Caller
 
+	submission *submission // if the form may start a job
+
 	OnNode    string            // the other node whose answer is shown
 	Via       *forward.Incoming // if the person is logged in on another node; there is no session then
 	Answer    *forward.Answer   // if it is collected, and not written to a browser

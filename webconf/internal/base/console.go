@@ -54,6 +54,8 @@ type Console struct {
 	Runs      forward.Runs // results of forms for several nodes
 	secrets   *shownSecrets
 
+	submissions *submissions // forms that have started jobs
+
 	forwarded *echo.Echo       // for people who are logged in on other nodes
 	Routes    map[string]Route // of the console, by key
 	proxies   atomic.Pointer[proxies.Trusted]
@@ -77,6 +79,7 @@ func NewConsole(ctx context.Context, cfg Config) (*Console, error) {
 		starts:      authn.NewStore[startState]("start-"+cfg.Node.Name()+"-"+rand.Text()[:8], nil), // new nodes often have the same name
 		Tries:       authn.NewThrottle(),
 		secrets:     newShownSecrets(),
+		submissions: newSubmissions(),
 	}
 	s.Situations.Console = cfg.Certificate
 	s.Pending = authn.NewPending(s.Sessions.CookieName)

@@ -31,6 +31,7 @@ type NodeOffer struct {
 type NodeChoice struct {
 	Form  string // as for ReadForm
 	Page  string // address of the page with the form
+	Stamp string // see jobStampField
 	Error string
 	Nodes []NodeOption // empty if the form acts on the node that shows it
 }
@@ -72,6 +73,8 @@ func (c *Call) ChooseNodes(form string, offer func(node string) NodeOffer) NodeC
 	}
 
 	choice := NewNodeChoice(c.Glance(), form, offer)
+	choice.Stamp = c.Console.submissions.stamp()
+
 	// The selection comes from the query or, if this very form was just posted, from its fields. given is false if neither has one.
 	selected, given := c.QueryParams()[OnField]
 	sent := c.Request().PostForm

@@ -13,9 +13,9 @@ import (
 	"github.com/keyferry/keyferry/node/status/paths"
 )
 
-// Some forms let the user select the nodes on which they act. The node of the login sends such a form to one selected node after the other,
-// and collects the answers. One such submission, with its results, is a "run" (forward.Run). Runs are kept in memory, for the page of results
-// and to fill in the form again.
+// Some forms let the user select the nodes on which they act. Such a form starts a job on the node of the login, which sends it to one
+// selected node after the other. The form with its results is a "run" (forward.Run). Runs are kept in memory, for the page of results and to
+// fill in the form again.
 
 // againParam names the run whose values and errors a form shows.
 const againParam = "again"
@@ -46,60 +46,33 @@ func (r Route) run(c *Call) error {
 	return r.runOn(c, guess.HereFirst(nodes, here))
 }
 
-// runOn sends the form to each of the nodes in turn, and answers the browser.
+// runOn starts the job of a form, and answers the browser.
 func (r Route) runOn(c *Call, nodes []string) error {
 	run := r.selection.newRun(c)
 	c.Review.Nodes = nodes
-	if r.showsProgress(c, nodes) {
-		return r.runWithProgress(c, run, nodes)
+	turns := r.newTurns(c, nodes)
+	if len(nodes) == 0 {
+		return c.showOutcome(run, nodes, turns.local)
 	}
 
-	var local *Call
-	run.Results, local = r.takeTurns(c, nodes, func(forward.Result) {})
-	return c.finishRun(run, nodes, local)
-}
+	job := c.Member.Forward.Start(turns.plan())
+	c.Console.Runs.Follow(run, job)
+	if !r.await(c, job) {
+		c.StartedJob(ResultsPath(job.ID), job.Finished)
+		return c.SeeOther(ResultsPath(job.ID))
+	}
 
-// takeTurns sends the form to each of the nodes in turn, and passes each result to ended. local is as in showOutcome.
-func (r Route) takeTurns(c *Call, nodes []string, ended func(forward.Result)) (results []forward.Result, local *Call) {
-	sent := c.Request().PostForm
-	here := c.Member.Name()
-	// This node's own turn uses a copy of the call, which collects the response instead of writing it to the browser.
-	local = new(*c)
-	local.Answer = &forward.Answer{}
-
-	// A form that sends an existing authentication code stops early, so that a wrong code does not use up an attempt on every token. In the
-	// form for a new slot, "code" is the code to set, and is not tried.
-	triesCode := sent.Get("old") != "" || (sent.Get("code") != "" && r.Path != "/new-slot")
-	results = forward.Each(nodes, triesCode, func(node string) (a forward.Answer, err error) {
-		// A redirect means that the node has acted. Its review has covered all selected nodes, except for what only they know.
-		defer func() {
-			if c.Review.Wanted && a.Redirect != "" {
-				c.Review.Wanted = false
-				c.Review.Further = true
-			}
-			ended(forward.ResultOf(node, a, err))
-		}()
-
-		if c.Review.Further {
-			c.Review.Nodes = nodes[slices.Index(nodes, node):]
-		}
-		c.ExtendDeadline(UploadTime)
-		if node != here {
-			return c.sendForm(node)
-		}
-		if err := r.handleReviewed(local); err != nil {
-			ErrorPage(local, err)
-		}
-		return *local.Answer, nil
-	})
-	return results, local
+	run.ID = job.ID
+	run.Results, run.Time = job.Results()
+	c.Review = turns.call.Review
+	return c.finishRun(run, nodes, turns.local)
 }
 
 // finishRun answers the browser after the last turn: with a review that a node has asked for, or with the outcome.
 func (c *Call) finishRun(run forward.Run, nodes []string, local *Call) error {
 	c.ExtendDeadline(UploadTime)
 	c.Review.Nodes = nodes
-	if at := slices.IndexFunc(run.Results, func(r forward.Result) bool { return r.Review != nil }); at >= 0 {
+	if at := slices.IndexFunc(run.Results, hasReview); at >= 0 {
 		return c.askReviewOn(run, at)
 	}
 	return c.showOutcome(run, nodes, local)
@@ -128,7 +101,7 @@ func (c *Call) showOutcome(run forward.Run, nodes []string, local *Call) error {
 		return c.Done(LocalPath(run.Results[0].Next), forward.Summary(run.Results))
 	}
 
-	return c.SeeOther("/results/" + c.Console.Runs.Add(run).ID)
+	return c.SeeOther(ResultsPath(run.ID))
 }
 
 // warnOf passes the warnings of nodes on to the next page. One that several nodes have is shown once.

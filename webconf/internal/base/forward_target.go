@@ -115,6 +115,5 @@ func (c *Call) collectCause(err error) {
 		return
 	}
 	c.Answer.WrongCode = errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked)
-	c.Answer.Uncertain = errors.Is(err, context.DeadlineExceeded) ||
-		slices.Contains([]api.Code{api.Internal, api.Uncertain, api.Behind, api.DiskFull, api.DiskError}, httperr.Classify(err).Code)
+	c.Answer.Uncertain = errors.Is(err, context.DeadlineExceeded) || httperr.Classify(err).Code.IsUncertain()
 }

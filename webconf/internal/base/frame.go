@@ -12,19 +12,20 @@ import (
 
 // A Frame holds the data of the layout around every page.
 type Frame struct {
-	Node    string
-	Via     string // in a forwarded request: the node of the login; the page must then offer only forwardable forms
-	On      string // on the node of the login: the other node whose page is shown under /on/NODE/
-	Cluster string
-	Account string // empty before a login
-	Theme   string // "light", "dark" or "" for the system setting
-	Back    string // the path of this page
-	Stamp   string // for forms that are answered with a secret
-	Nodes   []nodeLink
-	Others  []Crumb   // WebConf on other nodes
-	Menu    []Section // nil for users who may not view the cluster
-	Notes   []string
-	Undone  []string // warnings about what the last action left undone
+	Node     string
+	Via      string // in a forwarded request: the node of the login; the page must then offer only forwardable forms
+	On       string // on the node of the login: the other node whose page is shown under /on/NODE/
+	Cluster  string
+	Account  string // empty before a login
+	Theme    string // "light", "dark" or "" for the system setting
+	Back     string // the path of this page
+	Stamp    string // for forms that are answered with a secret
+	JobStamp string // for forms that start a job
+	Nodes    []nodeLink
+	Others   []Crumb   // WebConf on other nodes
+	Menu     []Section // nil for users who may not view the cluster
+	Notes    []string
+	Undone   []string // warnings about what the last action left undone
 
 	Rehearsal bool // the cluster only rehearses a restore
 
@@ -68,6 +69,7 @@ func (c *Call) Frame(p Page) Frame {
 		f.Via = c.Via.From
 	} else {
 		f.Stamp = c.Console.secrets.stamp()
+		f.JobStamp = c.Console.submissions.stamp()
 	}
 
 	f.Cluster = c.Member.State().Cluster.Name

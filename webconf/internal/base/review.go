@@ -148,7 +148,7 @@ func (c *Call) askReviewOn(run forward.Run, at int) error {
 	if !c.Review.Wanted && at > 0 {
 		v.Nodes = v.Nodes[at:]
 		run.Results = run.Results[:at]
-		v.Results = "/results/" + c.Console.Runs.Add(run).ID
+		v.Results = ResultsPath(c.Console.Runs.Add(run).ID)
 		c.Request().PostForm[OnField] = v.Nodes
 	}
 	run.Results = nil

@@ -18,6 +18,9 @@ type Route struct {
 
 	forwarded bool           // see Forwardable
 	selection selectableForm // see Selectable
+	act       string         // see Performs
+	lengthy   bool           // see Lengthy
+	startsJob bool           // see StartsJob
 	exemption string         // see Unreviewed
 	addsKey   bool           // see AddsLoginKey
 	prepares  bool           // see Prepares
@@ -34,7 +37,6 @@ const (
 type selectableForm struct {
 	title string   // of its results; the label of the slot follows
 	plain []string // its fields that are not secret, and are filled in again
-	act   string   // see Route.Lengthy
 }
 
 // Get returns the route of a page or a file.
@@ -73,9 +75,24 @@ func (r Route) Selectable(title string, plain ...string) Route {
 	return r.Forwardable()
 }
 
-// Lengthy declares that a selectable form carries out an act that can take minutes on each node. The browser then sees its progress.
-func (r Route) Lengthy(act string) Route {
-	r.selection.act = act
+// Performs names the act that the audit log records for a selectable form. It names the job, and shows when an interrupted one is complete.
+func (r Route) Performs(act string) Route {
+	r.act = act
+	return r
+}
+
+// Act returns what Performs has declared.
+func (r Route) Act() string { return r.act }
+
+// Lengthy declares that a selectable form can take minutes on each node. The browser then sees its progress.
+func (r Route) Lengthy() Route {
+	r.lengthy = true
+	return r
+}
+
+// StartsJob declares that the handler of a form starts a job itself, and calls Call.StartedJob.
+func (r Route) StartsJob() Route {
+	r.startsJob = true
 	return r
 }
 

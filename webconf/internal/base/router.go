@@ -73,6 +73,13 @@ func (s *Console) guard(r Route) echo.HandlerFunc {
 			if c.cancelsReview() {
 				return c.cancelReview()
 			}
+
+			jobPage, done := r.submit(c)
+			defer done()
+			if jobPage != "" {
+				return c.SeeOther(jobPage)
+			}
+
 			if err := c.resumeReviewed(); err != nil {
 				return err
 			}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/members/forward"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -45,7 +44,7 @@ func ResultsOf(title string, v ResultsView) base.Page {
 func resultsPage(c *base.Call) error {
 	run, ok := c.Console.Runs.Get(c.Actor.Name, c.Param("id"))
 	if !ok {
-		return httperr.NotFound("these results are no longer kept: the audit log shows what was done")
+		return toJob(c)
 	}
 
 	v := ResultsView{Run: run}
@@ -102,6 +101,15 @@ func resultsPage(c *base.Call) error {
 	return c.Show(p)
 }
 
+// toJob leads from results that are no longer in memory to what the node has stored of their job.
+func toJob(c *base.Call) error {
+	job, err := c.AwaitJob(c.Param("id"), 0)
+	if err != nil || job.Actor != c.Actor {
+		return httperr.NotFound("these results are no longer kept: the audit log shows what was done")
+	}
+	return c.SeeOther(paths.Job(job.ID))
+}
+
 // follow shows the current state of the request that a node has made, and reports whether that request can still be used.
 func (row *resultRow) follow(a approvals.View) (open bool) {
 	switch {
@@ -122,9 +130,25 @@ func (row *resultRow) follow(a approvals.View) (open bool) {
 	return false
 }
 
+// OutcomeMark shows the outcome of an action on one node.
+func OutcomeMark(o forward.Outcome) words.Mark { return outcomeMarks[o] }
+
+var outcomeMarks = map[forward.Outcome]words.Mark{
+	forward.Done:      {Tone: words.OK, Icon: "ok", Word: "Done"},
+	forward.Unchanged: {Tone: words.Mute, Icon: "info", Word: "No change needed"},
+	forward.Waiting:   {Tone: words.Warn, Icon: "wait", Word: "Waiting for approval"},
+	forward.Refused:   {Tone: words.Bad, Icon: "none", Word: "Refused"},
+	forward.Failed:    {Tone: words.Bad, Icon: "bad", Word: "Failed"},
+	forward.Offline:   {Tone: words.Warn, Icon: "warn", Word: "Offline"},
+	forward.Skipped:   {Tone: words.Mute, Icon: "info", Word: "Not tried"},
+	forward.Running:   {Tone: words.Mute, Icon: "wait", Word: "In progress"},
+	forward.Queued:    {Tone: words.Mute, Icon: "info", Word: "Not started yet"},
+	forward.Unknown:   {Tone: words.Warn, Icon: "alert", Word: "Outcome unknown"},
+}
+
 // NewResultRow puts a result into words. page is the one that was asked for, or has the form.
 func NewResultRow(s *situation.Situation, r forward.Result, page string) resultRow {
-	row := resultRow{Result: r}
+	row := resultRow{Result: r, Mark: OutcomeMark(r.Outcome)}
 	switch address := s.State.Nodes[r.Node].WebURL; {
 	case r.Node == s.Node:
 	case r.Reached:
@@ -135,36 +159,15 @@ func NewResultRow(s *situation.Situation, r forward.Result, page string) resultR
 
 	say := func(text string) { row.Lines = append(slices.Clip(row.Lines), text) }
 	switch r.Outcome {
-	case forward.Done:
-		row.Mark = words.Mark{Tone: words.OK, Icon: "ok", Word: "Done"}
-		row.Link = base.Crumb{}
-	case forward.Unchanged:
-		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "No change needed"}
+	case forward.Done, forward.Unchanged, forward.Skipped, forward.Queued:
 		row.Link = base.Crumb{}
 	case forward.Waiting:
-		row.Mark = words.Mark{Tone: words.Warn, Icon: "wait", Word: "Waiting for approval"}
 		row.Link = base.Crumb{Text: "Show request", Path: paths.Approval(r.Next)}
-	case forward.Refused:
-		row.Mark = words.Mark{Tone: words.Bad, Icon: "none", Word: "Refused"}
-	case forward.Failed:
-		row.Mark = words.Mark{Tone: words.Bad, Icon: "bad", Word: "Failed"}
 	case forward.Offline:
-		row.Mark = words.Mark{Tone: words.Warn, Icon: "warn", Word: "Offline"}
 		say("Node " + r.Node + " does not answer " + s.Node + ", so nothing was done there.")
-	case forward.Skipped:
-		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not tried"}
-		row.Link = base.Crumb{}
-		if len(r.Lines) == 0 {
-			say(guess.NotTried)
-		}
 	case forward.Running:
-		row.Mark = words.Mark{Tone: words.Mute, Icon: "wait", Word: "In progress"}
 		row.Link = base.Crumb{Text: "Show the steps on " + r.Node, Path: base.PathOn(s.Node, r.Node, "/jobs")}
-	case forward.Queued:
-		row.Mark = words.Mark{Tone: words.Mute, Icon: "info", Word: "Not started yet"}
-		row.Link = base.Crumb{}
 	case forward.Unknown:
-		row.Mark = words.Mark{Tone: words.Warn, Icon: "alert", Word: "Outcome unknown"}
 		row.Link = base.Crumb{Text: "Open audit log", Path: "/audit"}
 		say("It is not known whether " + r.Node + " has carried out the action. Check before you repeat it.")
 	}

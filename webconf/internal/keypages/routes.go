@@ -92,7 +92,7 @@ func syncRoutes() []base.Route {
 		base.Get("/sync/packages/:digest", model.MayView, packagePage).Forwardable(),
 		base.Get("/sync/packages/:digest/file", model.MaySynchronize, base.FileOf(api.DownloadPackage)).Forwardable(),
 		base.Head("/sync/packages/:digest/file", model.MaySynchronize, base.FileOf(api.HeadPackage)),
-		base.Post("/sync/packages/:digest/import", model.MaySynchronize, importPackage).Selectable("Import package"),
+		base.Post("/sync/packages/:digest/import", model.MaySynchronize, importPackage).Selectable("Import package").Performs("sync.import"),
 		base.Get("/sync/receipts/:package/:node/jws", model.MayView, base.FileOf(api.DownloadReceipt)),
 
 		base.Get("/sync/packages/:digest/receivers", model.MayView, receiversPage),

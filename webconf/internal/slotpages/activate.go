@@ -266,6 +266,8 @@ func activateAll(c *base.Call) error {
 		}
 		return c.ShowAgain(f, field, err, showActivate)
 	}
+
+	c.StartedJob(paths.Job(job.ID), job.Finished())
 	return c.SeeOther(paths.Job(job.ID))
 }
 

@@ -23,7 +23,7 @@ func slotRoutes() []base.Route {
 		base.Post("/new-slot", model.MayManageSlots, newSlot).
 			Selectable("Create slot", "for", "label", "module", "serial", "mode", "sync", "protection", "domain", "no_backup",
 				"use", "replace_code", "open_alone", "send_keys").
-			Lengthy("slot.create"),
+			Performs(model.ActSlotCreate).Lengthy(),
 		base.Get("/add-slots", model.MayManageSlots, addSlotsPage).Forwardable(),
 		base.Post("/add-slots", model.MayManageSlots, addSlots).Forwardable().
 			Unreviewed("it creates several empty tokens, each in the mode that its slot has on the other nodes"),
@@ -31,10 +31,10 @@ func slotRoutes() []base.Route {
 		base.Get("/slots/:label/token", model.MayView, slotTokenPage).Forwardable(),
 
 		base.Get("/slots/:label/test", model.MayManageSlots, slotActionPage("test")).Forwardable(),
-		base.Post("/slots/:label/test", model.MayManageSlots, testSlot).Selectable("Test slot"),
+		base.Post("/slots/:label/test", model.MayManageSlots, testSlot).Selectable("Test slot").Performs("slot.test"),
 
 		base.Get("/slots/:label/remove", model.MayManageSlots, slotActionPage("remove")).Forwardable(),
-		base.Post("/slots/:label/remove", model.MayManageSlots, removeSlot).Selectable("Remove slot"),
+		base.Post("/slots/:label/remove", model.MayManageSlots, removeSlot).Selectable("Remove slot").Performs(model.ActSeatRemove),
 		base.Get("/slots/:label/forget", model.MayManageCodes, forgetPage).Forwardable(),
 		base.Post("/slots/:label/forget", model.MayManageCodes, forgetSlot).Forwardable(),
 
@@ -51,14 +51,19 @@ func slotRoutes() []base.Route {
 func codeRoutes() []base.Route {
 	return []base.Route{
 		base.Get("/slots/:label/activate", model.MayActivate, slotActionPage("activate")).Forwardable(),
-		base.Post("/slots/:label/activate", model.MayActivate, activateSlot).Selectable("Activate slot", base.NamePrefix+"code"),
+		base.Post("/slots/:label/activate", model.MayActivate, activateSlot).
+			Selectable("Activate slot", base.NamePrefix+"code").Performs("slot.activate"),
 		base.Get("/slots/:label/deactivate", model.MayActivate, slotActionPage("deactivate")).Forwardable(),
-		base.Post("/slots/:label/deactivate", model.MayActivate, deactivateSlot).Selectable("Deactivate slot", "backup"),
+		base.Post("/slots/:label/deactivate", model.MayActivate, deactivateSlot).
+			Selectable("Deactivate slot", "backup").Performs("slot.deactivate"),
 		base.Get("/slots/:label/code", model.MayManageSlots, slotActionPage("code")).Forwardable(),
-		base.Post("/slots/:label/code", model.MayManageSlots, changeCode).Selectable("Change the authentication code of slot"),
+		base.Post("/slots/:label/code", model.MayManageSlots, changeCode).
+			Selectable("Change the authentication code of slot").Performs(model.ActSlotChangeCode),
 		base.Get("/slots/:label/rotate", model.MayTendCodes, slotActionPage("rotate")).Forwardable(),
-		base.Post("/slots/:label/rotate", model.MayTendCodes, rotateCode).Selectable("Replace the authentication code of slot"),
-		base.Post("/slots/:label/try", model.MayTendCodes, tryCode).Selectable("Check the authentication code of slot"),
+		base.Post("/slots/:label/rotate", model.MayTendCodes, rotateCode).
+			Selectable("Replace the authentication code of slot").Performs(model.ActSlotRotate),
+		base.Post("/slots/:label/try", model.MayTendCodes, tryCode).
+			Selectable("Check the authentication code of slot").Performs("slot.try-code"),
 		base.Post("/slots/:label/rotation", model.MayManageCodes, setRotation).Forwardable(),
 
 		base.Get("/slots/:label/wrapping-key", model.MayView, wrappingKeyPage).Forwardable(),
@@ -72,17 +77,17 @@ func codeRoutes() []base.Route {
 
 		base.Get("/slots/:label/mode", model.MayView, slotActionPage("mode")).Forwardable(),
 		base.Post("/slots/:label/mode", model.MayManageCodes, setMode).
-			Selectable("Change the mode of slot", "mode", "domain", base.NamePrefix+"old"),
+			Selectable("Change the mode of slot", "mode", "domain", base.NamePrefix+"old").Performs(model.ActSlotSetMode),
 
 		base.Get("/slots/:label/custody", model.MayView, custodiansPage),
 		base.Post("/slots/:label/custody", model.MayManageCodes, setCustody),
 		base.Post("/slots/:label/custody/withdraw", model.MayManageCodes, withdrawCustody),
 		base.Post("/slots/:label/custody/leave", model.MayManageCodes, leaveCustody).
-			Selectable("Ask the custodians to leave shared mode of slot", "mode"),
+			Selectable("Ask the custodians to leave shared mode of slot", "mode").Performs("custody.request"),
 		base.Post("/slots/:label/prepare", model.MayActivate, prepareCode).
-			Selectable("Enter the current authentication code of slot"),
+			Selectable("Enter the current authentication code of slot").Performs("slot.prepare"),
 
-		base.Post("/activate", model.MayActivate, activateAll),
+		base.Post("/activate", model.MayActivate, activateAll).StartsJob(),
 	}
 }
 
