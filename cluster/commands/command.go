@@ -167,6 +167,9 @@ var Kinds = map[string]Kind{
 	ActEscrowVerify:       {func() Command { return new(ReportEscrowed) }, model.MayReport, true},
 	"escrow.drop":         {func() Command { return new(DropEscrowed) }, model.MayManageEscrow, false},
 
+	"import-key.record": {func() Command { return new(RecordImportKey) }, model.MayReport, true},
+	"import-key.report": {func() Command { return new(ReportImportKeys) }, model.MayReport, true},
+
 	model.ActExportOpen:  {func() Command { return new(OpenExport) }, model.MayManageCodes, false},
 	model.ActExportClose: {func() Command { return new(CloseExport) }, model.MayCloseExports, false},
 
@@ -204,4 +207,7 @@ var KindsSince = map[string]int{
 	"crl.watch":        8,
 	"key.order-change": 8,
 	"signing.agent":    8,
+
+	"import-key.record": 8,
+	"import-key.report": 8,
 }

@@ -144,6 +144,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyRecordAct(c, s, m)
 	case *commands.RecordDrill:
 		return applyRecordDrill(c, s, m)
+	case *commands.RecordImportKey:
+		return applyRecordImportKey(c, s, m)
 	case *commands.RecordIssued:
 		return applyRecordIssued(c, s, m)
 	case *commands.RecordNote:
@@ -214,6 +216,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyReportEscrowed(c, s, m)
 	case *commands.ReportFactor:
 		return applyReportFactor(c, s)
+	case *commands.ReportImportKeys:
+		return applyReportImportKeys(c, s, m)
 	case *commands.ReportKeyAgain:
 		return applyReportKeyAgain(c, s)
 	case *commands.ReportKeys:

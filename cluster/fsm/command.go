@@ -59,6 +59,7 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 	next.AssumeConsents(s)
 	trackSeals(&next, s, e.Command, m)
 	trackAttributes(&next, s, e.Command, m)
+	trackImportKeys(&next, m)
 	trackAgents(&next, s)
 	endExpiredExports(&next, m)
 	return &next, nil

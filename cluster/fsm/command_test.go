@@ -298,6 +298,9 @@ func TestAuthorization(t *testing.T) {
 		"backup.tested": {&commands.ReportTested{Slot: "payments", Opens: strings.Repeat("1", 64), Result: model.TestVerified,
 			Keys: []string{"key-1"}}, nodes},
 
+		"import-key.record": {&commands.RecordImportKey{Slot: "payments", Key: testImportKey(1)}, nodes},
+		"import-key.report": {&commands.ReportImportKeys{Slot: "payments", Serial: "100"}, nodes},
+
 		model.ActCertificateRevoke: {revokes("1f", 1).cmd, operators},
 		"certificate.record": {&commands.RecordIssued{Certificate: model.IssuedCertificate{Slot: "payments", Key: "key-1", Issuer: "name", Serial: "1f"}},
 			nodes},

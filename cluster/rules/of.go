@@ -148,6 +148,8 @@ func Of(cmd commands.Command) Rules {
 		return recordActRules()
 	case *commands.RecordDrill:
 		return recordDrillRules()
+	case *commands.RecordImportKey:
+		return recordImportKeyRules(c)
 	case *commands.RecordIssued:
 		return recordIssuedRules(c)
 	case *commands.RecordNote:
@@ -218,6 +220,8 @@ func Of(cmd commands.Command) Rules {
 		return reportEscrowedRules()
 	case *commands.ReportFactor:
 		return reportFactorRules()
+	case *commands.ReportImportKeys:
+		return reportImportKeysRules(c)
 	case *commands.ReportKeyAgain:
 		return reportKeyAgainRules(c)
 	case *commands.ReportKeys:

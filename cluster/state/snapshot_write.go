@@ -111,6 +111,7 @@ func (s *State) encode(w *recordWriter) {
 	s.encodeLost(w)
 	putAll(w, "export", s.Exports)
 	putAll(w, "exported", s.Exported)
+	putAll(w, "import-key", s.ImportKeys)
 	s.encodeBackup(w)
 	s.encodeNotices(w)
 	putAll(w, "destination", s.Destinations)

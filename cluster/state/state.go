@@ -50,6 +50,8 @@ type State struct {
 	Exports  map[string]model.Export   `json:"exports,omitempty"`  // by recipient and slot: the exports that are open
 	Exported map[string]model.Exported `json:"exported,omitempty"` // by key and recipient: who has got a key; never removed
 
+	ImportKeys map[string]model.ImportKey `json:"import_keys,omitempty" since:"8"` // by model.ImportKeyName
+
 	Removed map[string]model.Slot `json:"removed,omitempty"` // by Slot.ID: slots that have lost their last token
 
 	Backup model.Backup `json:"backup,omitzero"`

@@ -224,6 +224,9 @@ var actWords = map[string]string{
 	"key.import":           "Key imported",
 	"key.prepare-import":   "Import key created",
 	"key.end-import":       "Import keys destroyed",
+	"import-key.record":    "Import key recorded",
+	"import-key.report":    "Import keys reported",
+	"import-key.end":       "Import key ended",
 	"key.rename":           "Key renamed",
 
 	"certificate.issue":   "Certificate created",
