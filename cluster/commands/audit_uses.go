@@ -54,10 +54,3 @@ func (c *ReportUses) Validate() error {
 		model.Optional(c.After, model.CheckToken("item id", c.After)),
 	)
 }
-
-// LosesUses reports whether records of uses may have been lost with the event of an entry, because a node had not delivered them, or the
-// cluster has returned to a backup. recording says whether an earlier entry shows a client with a record. A restore or a forced recovery
-// counts without that, because it may also have lost the entry that switched the record on.
-func LosesUses(e model.Entry, recording bool) bool {
-	return e.Result == model.Done && (e.Act == ActRestored || e.Act == new(ForceRule).Kind() || (recording && e.Act == "node.remove"))
-}

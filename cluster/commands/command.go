@@ -142,6 +142,7 @@ var Kinds = map[string]Kind{
 	ActBackupCarry:        {func() Command { return new(CarryBackup) }, model.MayManageBackups, false},
 	ActBackupForget:       {func() Command { return new(ForgetCarried) }, model.MayManageBackups, false},
 	ActBackupRollback:     {func() Command { return new(ReportRollback) }, model.MayReport, true},
+	ActReturned:           {func() Command { return new(ReportReturn) }, model.MayReport, true},
 	model.ActBackupCards:  {func() Command { return new(ProtectBackups) }, model.MayManageBackups, false},
 	"backup.card":         {func() Command { return new(PutBackupCard) }, model.MayManageBackups, false},
 	"backup.card-gone":    {func() Command { return new(RemoveBackupCard) }, model.MayManageBackups, false},
@@ -202,6 +203,7 @@ var Kinds = map[string]Kind{
 
 // KindsSince has the protocols of the commands that came after MinProtocol.
 var KindsSince = map[string]int{
+	"cluster.returned": 8,
 	"crl.report":       8,
 	"crl.unwatch":      8,
 	"crl.watch":        8,

@@ -80,8 +80,8 @@ func (c *CloseExport) Validate() error {
 	return model.Check(model.CheckLabel(c.Slot), model.Optional(c.Recipient, model.About("recipient", model.CheckRecipientName(c.Recipient))))
 }
 
-// AdoptExported adds the records that keys from a backup bring with them. A node sends them during the act of the restore, before it
-// records the package, so that no key arrives without them. Those of a large slot do not fit in one command.
+// AdoptExported adds records of exports from another history or cluster. A node sends those that its ledger has and the cluster lacks. It
+// sends those of restored keys before it records the package, so that no key arrives without them. A large slot takes several commands.
 type AdoptExported struct {
 	Slot     string           `json:"slot"`
 	Exported []model.Exported `json:"exported"`
@@ -92,7 +92,7 @@ func (c *AdoptExported) Describe() (string, string) { return "slot/" + c.Slot, "
 
 func (c *AdoptExported) Validate() error {
 	if slices.ContainsFunc(c.Exported, func(e model.Exported) bool { return e.Slot != c.Slot }) {
-		return model.Errorf(model.Invalid, "the record of an export names another slot than the one that is restored")
+		return model.Errorf(model.Invalid, "the record of an export names another slot than its command")
 	}
 	return model.Check(
 		model.CheckLabel(c.Slot),

@@ -22,7 +22,7 @@ type ExpectKeys struct {
 
 	Access model.LostAccess `json:"access,omitzero"` // counts only with AsOf, or for a slot that the checklist lacks
 
-	Exported []model.Exported `json:"exported,omitempty"` // the records of exports that the restored state lacks
+	Exported []model.Exported `json:"exported,omitempty"` // only in logs from before protocol 8: see AdoptExported
 }
 
 func (c *ExpectKeys) Kind() string               { return ActRestoreExpect }

@@ -228,6 +228,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyReportOrders(c, s, m)
 	case *commands.ReportProved:
 		return applyReportProved(c, s, m)
+	case *commands.ReportReturn:
+		return applyReportReturn(c, s, m)
 	case *commands.ReportRollback:
 		return applyReportRollback(c, s, m)
 	case *commands.ReportRun:

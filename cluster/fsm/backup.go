@@ -93,8 +93,8 @@ func applyReportRollback(c *commands.ReportRollback, s *state.State, m model.Met
 	if !s.Reveals(c.Later) {
 		return nil
 	}
+	loseHistory(s, s, model.LostHistory{Cause: model.LostInRollback}, m)
 	s.Backup.Rollback = model.Rollback{Time: m.Time, Later: c.Later}
-	beginRecheck(s, m, true)
 	doubtExports(s, state.Incident{Meta: m, Why: "the cluster was rolled back"})
 	record(s, m, model.Entry{Act: commands.ActBackupRollback, Object: "backup/" + c.Later.ID, Result: model.Done,
 		Detail: model.ClipTo("the cluster lacks changes that are in "+c.Later.File, model.MaxText)})

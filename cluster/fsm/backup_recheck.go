@@ -9,7 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-// A forced recovery or a rollback can undo changes that people rely on, such as a new recovery code or the removal of an account. The
+// Lost history can undo changes that people rely on, such as a new recovery code or the removal of an account. The
 // cluster cannot know which, so people check them again. Package node/coverage/checklist shows the items with those of a restore.
 
 var recheckItems = []string{model.ItemChanges, model.ItemCode, model.ItemCards, model.ItemPeople}

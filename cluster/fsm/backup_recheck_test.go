@@ -22,6 +22,7 @@ func recheckAll(s *state.State) {
 	s.Backup.Earlier = []model.EarlierKey{{Opens: "opens", Code: "code", Need: 1, Cards: s.Backup.Cards.Known}}
 	s.Backup.Rollback = model.Rollback{Time: epoch, Later: testPoint()}
 	s.Backup.Rollback.Later.Generation = "g"
+	s.Backup.Lost = []model.LostHistory{{Cause: model.LostInRejoin, Time: epoch, Node: "node2", After: 1, Since: epoch}}
 	for name, a := range s.Accepted {
 		a.Backup = model.BackupNone
 		s.Accepted[name] = a

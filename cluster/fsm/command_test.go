@@ -292,6 +292,7 @@ func TestAuthorization(t *testing.T) {
 		"destruction.withdraw":     {&commands.WithdrawDestruction{Slot: "payments", Key: "key-8"}, operators},
 		"destructions.forget":      {&commands.ForgetDestroyed{Before: epoch}, operators},
 		commands.ActBackupRollback: {&commands.ReportRollback{Later: testPoint()}, nodes},
+		commands.ActReturned:       {&commands.ReportReturn{Until: epoch}, nodes},
 		commands.ActBackupProved:   {testProved(1, strings.Repeat("1", 64), "key-1"), nodes},
 		commands.ActBackupCarry:    {carries(1, "safe").cmd, operators},
 		commands.ActBackupForget:   {forgets(1, "").cmd, operators},

@@ -13,6 +13,12 @@ func applyForceRule(c *commands.ForceRule, s *state.State, m model.Meta) error {
 	if err := checkForceAgreed(c, s, m); err != nil {
 		return err
 	}
+
+	lost := model.LostHistory{Cause: model.LostInRecovery, Node: m.Node, After: state.LastAuditSeq(s)}
+	if last, logged := s.EntryAt(lost.After); logged {
+		lost.Since = last.Time
+	}
+
 	f := model.Forced{Generation: c.Generation, Node: m.Node, Time: m.Time, By: m.Actor.String(), Agreed: c.Agreeing(), Index: s.Index,
 		Left: s.RecordsOfLeaving(s.MembersExcept(m.Node))}
 	for _, l := range f.Left {
@@ -28,7 +34,7 @@ func applyForceRule(c *commands.ForceRule, s *state.State, m model.Meta) error {
 	}
 	handleIncident(s, state.Incident{Meta: m, Event: model.ForcedRecovery, Protocol: s.Protocol(), Why: "node " + m.Node + " continues alone",
 		Accounts: cow.SortedKeys(s.Accounts), Trusted: trusted})
-	beginRecheck(s, m, false)
+	loseHistory(s, s, lost, m)
 	s.Cluster.Generation = c.Generation
 	s.Forced = append(slices.Clone(s.Forced), f)
 	s.Forced = s.Forced[max(0, len(s.Forced)-model.MaxForced):]

@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/access"
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/cluster/views"
@@ -271,7 +272,7 @@ func TestLostHistoryClosesExports(t *testing.T) {
 
 	later := play(t, exportBase(t), opensRoot, exportsRoot, endsExport(model.Done))
 	restored := play(t, restoreOn(t, exportBase(t), "node9", "anna"),
-		step{"node9", model.Actor{Kind: model.ByNode, Name: "node9"}, &commands.ExpectKeys{Slot: "ca", Exported: ExportedAfterLoss(later)}})
+		step{"node9", model.Actor{Kind: model.ByNode, Name: "node9"}, &commands.AdoptExported{Slot: "ca", Exported: histories.Exported(later)}})
 	if got := resultOfExport(t, restored); got != model.Done || len(restored.Exports) > 0 {
 		t.Errorf("with a later backup, the export is %q, and %d are open", got, len(restored.Exports))
 	}
@@ -280,7 +281,7 @@ func TestLostHistoryClosesExports(t *testing.T) {
 func TestRestoredKeyBringsItsRecipients(t *testing.T) {
 	record := state.ExportedKeys(play(t, exportBase(t), opensRoot, exportsRoot, endsExport(model.Done)), "root")[0]
 	adopts := &commands.AdoptExported{Slot: "ca", Exported: []model.Exported{record}}
-	s := exportBase(t)
+	s := speaking(exportBase(t), model.MinProtocol) // later protocols take records at any time
 	wantReason(t, "without a restore", s, step{"node1", daemon1, adopts}, "export-adopt")
 
 	s = play(t, s, step{"node1", anna, &commands.BeginAct{ID: "act-restore", Act: model.ActBackupRestore, Object: "slot/ca", Slot: "ca",

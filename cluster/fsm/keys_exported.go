@@ -7,24 +7,35 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
+// applyAdoptExported takes records from any node, because a record gives no access: it only says that a key may have left.
 func applyAdoptExported(c *commands.AdoptExported, s *state.State, m model.Meta) error {
 	restores := func(a model.Act) bool {
 		return a.Act == model.ActBackupRestore && a.Node == m.Node && a.Object == "slot/"+c.Slot
 	}
-	if !slices.ContainsFunc(slices.Collect(maps.Values(s.Acts)), restores) {
+	merges := s.Protocol() >= histories.Protocol
+	if !merges && !slices.ContainsFunc(slices.Collect(maps.Values(s.Acts)), restores) {
 		return model.Refuse("export-adopt", c.Slot)
 	}
 
+	added := 0
 	for _, e := range c.Exported {
 		if err := s.CheckRoomToExport(e.Key, e.Fingerprint); err != nil {
 			return err
 		}
+		if state.ExportAdds(e, s) {
+			added++
+		}
 		putExported(s, e)
+	}
+
+	if merges && added > 0 {
+		record(s, m, model.Entry{Act: model.ActExportAdopt, Object: "slot/" + c.Slot, Result: model.Done, Detail: model.Plural(added, "record")})
 	}
 	return nil
 }
@@ -62,25 +73,8 @@ func finishExport(s *state.State, act model.Act, result string) {
 // doubtExports is the CredentialRule.Apply for an event that loses a part of the history. It closes the exports, and records that their
 // keys may have been exported in that part.
 func doubtExports(s *state.State, in state.Incident) {
-	recordOpenExports(s)
-	closeExports(s, in)
-}
-
-// ExportedAfterLoss returns the records of exports that a restore of s would have.
-func ExportedAfterLoss(s *state.State) []model.Exported {
-	lost := *s
-	recordOpenExports(&lost)
-	return state.ExportedKeys(&lost, "")
-}
-
-func recordOpenExports(s *state.State) {
-	for _, name := range cow.SortedKeys(s.Exports) {
-		e := s.Exports[name]
-		for _, fp := range e.Keys {
-			record := s.NewExported(e, fp)
-			record.Time = e.Opened
-			record.Result = model.ExportUnknown
-			putExported(s, record)
-		}
+	for _, e := range histories.Doubted(s) {
+		putExported(s, e)
 	}
+	closeExports(s, in)
 }

@@ -35,8 +35,7 @@ func AfterRestore(s *state.State, r model.Restoring, m model.Meta) (*state.State
 	})
 
 	next.Backup.After = &model.Restored{Time: m.Time, By: m.Actor.String(), Backup: r.Backup, From: r.From, Made: r.Made, Closed: closed}
-	voidDrilledFiles(&next, "", model.VoidHistory)
-	markRechecked(&next, model.ItemCode, model.ItemPeople) // the code has opened the backup, and the accounts are disabled
+	loseHistory(&next, s, model.LostHistory{Cause: model.LostInRestore, After: state.LastAuditSeq(s), Since: r.Made}, m)
 
 	next.Clients = clients
 	recordLostCluster(&next, s, r.Node.Name)

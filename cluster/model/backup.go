@@ -43,6 +43,8 @@ type Backup struct {
 	Recheck  Recheck  `json:"recheck,omitzero"`
 	Rollback Rollback `json:"rollback,omitzero"` // the last one
 
+	Lost []LostHistory `json:"lost,omitempty" since:"8"` // the oldest first; read it with histories.Of
+
 	Earlier []EarlierKey `json:"earlier,omitempty"` // the newest first
 
 	Files  map[string]DrilledFile `json:"files,omitempty"`  // by SHA-256: see backup_carried.go
@@ -52,7 +54,7 @@ type Backup struct {
 // IsZero reports whether nothing is known of backups.
 func (b Backup) IsZero() bool {
 	return b.Code.By == "" && b.Cards.IsZero() && b.Plan == (BackupPlan{}) && len(b.Runs) == 0 && b.After == nil && len(b.Drills) == 0 &&
-		len(b.Keys) == 0 && len(b.Tested) == 0 && len(b.Recheck.Items) == 0 && len(b.Files) == 0
+		len(b.Keys) == 0 && len(b.Tested) == 0 && len(b.Recheck.Items) == 0 && len(b.Files) == 0 && len(b.Lost) == 0
 }
 
 // KeyLock returns the lock of the current backup key, or nil.

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
@@ -23,6 +24,11 @@ const ExportUnknown = "unknown"
 
 // ExportResults are the results of a record, from the least to the most certain.
 var ExportResults = []string{ExportUnknown, Started, Done}
+
+// Outweighs reports whether e is more certain than another record of the same key and recipient, which may be zero.
+func (e Exported) Outweighs(other Exported) bool {
+	return slices.Index(ExportResults, e.Result) > slices.Index(ExportResults, other.Result)
+}
 
 func (e Exported) Name() string { return ExportedName(e.Key, e.Fingerprint) }
 

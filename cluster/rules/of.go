@@ -232,6 +232,8 @@ func Of(cmd commands.Command) Rules {
 		return reportOrdersRules(c)
 	case *commands.ReportProved:
 		return reportProvedRules(c)
+	case *commands.ReportReturn:
+		return reportReturnRules()
 	case *commands.ReportRollback:
 		return reportRollbackRules()
 	case *commands.ReportRun:

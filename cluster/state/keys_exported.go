@@ -17,7 +17,7 @@ const maxExported = 20_000
 
 // ExportAdds reports whether s lacks the record, or has a less certain one.
 func ExportAdds(e model.Exported, s *State) bool {
-	return slices.Index(model.ExportResults, e.Result) > slices.Index(model.ExportResults, s.Exported[e.Name()].Result)
+	return e.Outweighs(s.Exported[e.Name()])
 }
 
 // ExportedKeys returns the records of a key, or those of all keys if the fingerprint is empty. The oldest is first.

@@ -1,0 +1,3 @@
+package rules
+
+func reportReturnRules() Rules { return report(noScope) }
