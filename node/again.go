@@ -45,7 +45,7 @@ func (m *Member) LeaveAs(ctx context.Context, caller callers.Caller) error {
 		return err
 	}
 
-	if err := m.Slots.Pack(context.Background(), time.Time{}); err != nil {
+	if err := errors.Join(m.Slots.Pack(context.Background(), time.Time{}), m.Ledger.GiveUp(s, 0, time.Time{})); err != nil {
 		return err
 	}
 	m.Identity.mu.Lock()

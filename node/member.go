@@ -42,6 +42,7 @@ import (
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/members/forward"
+	"github.com/keyferry/keyferry/node/members/ledger"
 	"github.com/keyferry/keyferry/node/members/settings"
 	"github.com/keyferry/keyferry/node/outbound"
 	"github.com/keyferry/keyferry/node/recovery"
@@ -70,6 +71,7 @@ type Member struct {
 	Signing    *signing.Signing
 	Escrow     *escrow.Escrow
 	Exports    *export.Exports
+	Ledger     *ledger.Ledger
 	Accounts   *people.Accounts
 	Passkeys   *people.Passkeys
 	Custody    *custody.Custody
@@ -146,7 +148,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 
 	n.recordName(rec)
 	n.RestoreFlow().Enter(restoreflow.Member{Host: m.host, Slots: m.Slots, Keys: m.Keys, Domains: m.Domains,
-		Backups: m.Backups, Restores: m.Restores, Approvals: m.Approvals, Peers: m.Forward})
+		Backups: m.Backups, Restores: m.Restores, Approvals: m.Approvals, Ledger: m.Ledger, Peers: m.Forward})
 	m.ready.Store(true)
 	m.run()
 
@@ -263,6 +265,7 @@ func (m *Member) createRecoveryParts() {
 	id := m.Identity
 	m.Recovery = recovery.New(m.host, recovery.Deps{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})
 	m.Divergence = recovery.NewDivergence(m.host, m.Peers, m.replica.LastCommon)
+	m.Ledger = ledger.New(m.host, m.CatchUp)
 	m.Backups = backups.New(m.host, backupsDeps(m))
 	m.Issuing.CheckRollback = m.Backups.CheckRollback
 	m.Outbound = outbound.NewManager(n.outbound, m.host, outboundDeps(m))
@@ -437,6 +440,7 @@ func (m *Member) run() {
 		m.CRLWatch.Run,         // revocation lists of issuers elsewhere
 		m.Outbound.Follow,      // destinations and recipients that people have added
 		m.Backups.Watch,        // by schedule
+		m.Ledger.Run,           // records of exports that the cluster has lost
 		m.Restores.Finish,      // the checklist after a restore
 		restoring.Run,          // the slots and keys of a lost cluster
 		m.Trail.Watch,          // checks and signs the audit trail

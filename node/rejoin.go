@@ -87,7 +87,7 @@ func (m *Member) Rejoin(ctx context.Context, caller callers.Caller) (Rejoined, e
 	}
 
 	err = m.host.Acts.DoLocally(ctx, act, func() error {
-		if err := errors.Join(m.saveAudit(ctx, file), m.Slots.Pack(ctx, split.Since)); err != nil {
+		if err := errors.Join(m.saveAudit(ctx, file), m.Slots.Pack(ctx, split.Since), m.Ledger.GiveUp(m.State(), split.Common, split.Since)); err != nil {
 			return err
 		}
 		m.Identity.mu.Lock()

@@ -76,13 +76,14 @@ func backupsDeps(m *Member) backups.Deps {
 	id := m.Identity
 	return backups.Deps{Dir: cfg.Dir, Version: cfg.Version, Destinations: m.node.currentConfig().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots,
 		Signer: id.Signer, Certificates: id.certificates, Admin: id.adminToken, AdminSecrets: id.secrets, Reattest: m.Slots.Reattest, Audit: m.Archive,
-		Added: m.node.outbound.Destinations()}
+		Added: m.node.outbound.Destinations(), Ledger: m.Ledger, CatchUp: m.CatchUp, StateIn: restore.StateIn}
 }
 
 func restoreDeps(m *Member) restore.Deps {
 	return restore.Deps{Slots: m.slots, Sync: m.Sync, Peers: m.Peers, Identity: m.Identity, Admin: m.Identity.adminToken, AdminModule: m.Identity.module,
 		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys, Dir: m.node.cfg.Dir, Modules: m.node.modulesUp, Learn: m.Backups.Learn,
-		TakeCode: m.restoreCode, Deactivate: m.Slots.Deactivate, HasKeysToSeal: m.Sync.HasKeysToSeal, RestoreCertificate: m.Issuing.RestoreCertificate}
+		TakeCode: m.restoreCode, Deactivate: m.Slots.Deactivate, HasKeysToSeal: m.Sync.HasKeysToSeal, RestoreCertificate: m.Issuing.RestoreCertificate,
+		ReadLost: m.Backups.ReadLost}
 }
 
 // modulesUp names the PKCS#11 modules that respond or are still starting, since a call waits for those.

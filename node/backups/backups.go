@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -66,6 +67,11 @@ type Deps struct {
 	Admin        func() (*hsm.Token, error)                 // where backup keys are created
 	AdminSecrets func() (AdminSecrets, error)               // the caller clears them
 	Reattest     func(module string)                        // makes the module's seats report a change to the cluster
+
+	// For ReadLost, which does nothing without a Ledger.
+	Ledger  Ledger
+	CatchUp func(context.Context) bool                             // reports whether the state is current
+	StateIn func(*backup.File, *backup.Code) (*state.State, error) // verifies a backup
 }
 
 // Slots are the slots of this node.

@@ -226,11 +226,18 @@ func (b *Backups) confirmCode(ctx context.Context, caller callers.Caller, typed,
 		return err
 	}
 
-	_, err = b.h.Cluster.Apply(ctx, cmd, caller)
-	if err == nil {
-		b.codes.forget(caller.Actor)
+	if _, err := b.h.Cluster.Apply(ctx, cmd, caller); err != nil {
+		return err
 	}
-	return err
+	b.codes.forget(caller.Actor)
+
+	if old == backup.Digest(public) {
+		b.ReadLost(ctx, c)
+	} else if replaced, err := backup.ParseCode(current); err == nil { // a new code opens no stored backup, but the one before may
+		defer replaced.Clear()
+		b.ReadLost(ctx, replaced)
+	}
+	return nil
 }
 
 // checkNewCode refuses a typed code that is not the cluster's, unless it is the new one that was shown to the actor. group and shown are

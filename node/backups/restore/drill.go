@@ -76,6 +76,10 @@ func (rs *Restores) Drill(ctx context.Context, caller callers.Caller, from io.Re
 		return nil, nil, err
 	}
 
+	if rs.deps.ReadLost != nil && rs.h.State().Backup.Recheck.Asks(model.ItemCode) { // the drill ends that item, so nobody enters the code again
+		rs.deps.ReadLost(ctx, code)
+	}
+
 	d.plan = plan
 	if b.file.Manifest.Level == backup.LevelCards {
 		waits, err := rs.askDrillCards(ctx, caller, d, code)

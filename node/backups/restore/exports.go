@@ -9,7 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster/commands"
-	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
@@ -28,10 +28,19 @@ func exportsIn(s *state.State, m backup.Manifest, then func() (*state.State, err
 	}
 
 	records := map[string][]model.Exported{}
-	for _, e := range fsm.ExportedAfterLoss(state) {
+	for _, e := range histories.Exported(state) {
 		records[e.Key] = append(records[e.Key], e)
 	}
 	return records, nil
+}
+
+// StateIn verifies a backup, and returns its state.
+func StateIn(from *backup.File, code *backup.Code) (*state.State, error) {
+	c, err := Inspect(from, code)
+	if err != nil {
+		return nil, err
+	}
+	return c.State, nil
 }
 
 // newExports returns the records that some keys bring into a slot, and that s lacks.

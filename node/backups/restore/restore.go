@@ -45,6 +45,8 @@ type Deps struct {
 
 	Learn func(backup.Manifest, *state.State, map[string][]string) // receives the keys that a drill found in a backup; may be nil
 
+	ReadLost func(context.Context, *backup.Code) // receives the recovery code of a drill that the checklist waits for; may be nil
+
 	TakeCode func(ctx context.Context, caller callers.Caller, backup string, from slots.Secret, then *state.State) error
 
 	RestoreCertificate func(ctx context.Context, caller callers.Caller, slot, fingerprint string, chain [][]byte, foreign bool) error

@@ -45,6 +45,8 @@ var (
 	Notices      = []byte("notices")       // what the node has reported without the cluster
 	Domains      = []byte("domains")       // the genuine backup keys, and the key domains of each token
 	Clients      = []byte("clients")       // hash of a PIN -> the sealed credential of a client on the nodes
+	Exported     = []byte("exported")      // cluster, key and recipient -> the record of an export
+	GivenUp      = []byte("given-up")      // hash of the last audit entry -> a state that the node has given up
 )
 
 // Single is the key of a bucket with one record.
@@ -70,7 +72,7 @@ func Open(dir string, write func(place string, write func() error) error) (*Stor
 	err = db.Update(func(tx *bbolt.Tx) error {
 		for _, b := range [][]byte{Identity, Seats, Journal, Staged, Receipts, Outbox, Jobs, Modules, Apps, Trail, Syslog,
 			SyslogCursor, Followed, Changes, Start, Marks, Backups, BackupFiles, Drills, Registered, HSMs, Certificates, Notices, Domains, addresses,
-			uses, periods, Clients} {
+			uses, periods, Clients, Exported, GivenUp} {
 			if _, err := tx.CreateBucketIfNotExists(b); err != nil {
 				return err
 			}

@@ -30,6 +30,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 	"github.com/keyferry/keyferry/node/domains"
+	"github.com/keyferry/keyferry/node/members/ledger"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -196,7 +197,7 @@ func newMember(t *testing.T, s *state.State) *machine {
 	h := acts.NewHost(acts.Host{Node: "node1", Cluster: m.replica, Store: db, Log: slog.New(slog.DiscardHandler), Now: time.Now,
 		Removed: func() time.Time { return time.Time{} }})
 	m.Enter(Member{Host: h, Slots: slots.New(h, slots.Deps{Module: m.module}), Domains: domains.New(h, domains.Deps{}),
-		Restores: restore.New(h, restore.Deps{}), Approvals: approvals.New(h, nil)})
+		Restores: restore.New(h, restore.Deps{}), Approvals: approvals.New(h, nil), Ledger: ledger.New(h, nil)})
 	return m
 }
 

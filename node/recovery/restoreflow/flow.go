@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/node/domains"
 	"github.com/keyferry/keyferry/node/keys/inventory"
 	"github.com/keyferry/keyferry/node/members/keyless"
+	"github.com/keyferry/keyferry/node/members/ledger"
 	"github.com/keyferry/keyferry/node/slots"
 )
 
@@ -69,6 +70,7 @@ type Member struct {
 	Backups   *backups.Backups
 	Restores  *restore.Restores
 	Approvals *approvals.Approvals
+	Ledger    *ledger.Ledger
 	Peers     Peers
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
-	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
@@ -33,10 +32,23 @@ func (r *round) compareSteps(ctx context.Context, list []*file) map[string]Step 
 		steps[label] = r.after(step, r.attempts[step.task()])
 	}
 
-	if len(steps) == 0 {
+	learned := r.learnExports(found.ends)
+	if learned && len(steps) == 0 {
 		found.markCompared(outside)
 	}
 	return steps
+}
+
+// learnExports gives the ledger the records of exports in some ends, and reports whether it has stored them. A key has left, in whichever
+// history that was.
+func (r *round) learnExports(ends []end) bool {
+	for _, e := range ends {
+		if err := r.m.Ledger.Learn(e.State); err != nil {
+			r.m.Log.Warn("the records of exports in a later backup are not stored yet", "file", e.FileName(), "error", err)
+			return false
+		}
+	}
+	return true
 }
 
 // A comparison is the result of compareSteps for one file. It outlasts the recovery code, so that nobody is asked for that again.
@@ -163,30 +175,7 @@ func (e end) reportOn(s *state.State, label string, newest bool) (report command
 		}
 	}
 
-	report.Exported = e.exportsBeyond(s, label)
-	return report, len(report.Keys)+len(report.Exported) > 0 || (known && report.AsOf > recorded.AsOf)
-}
-
-// exportsBeyond returns the records of exports that s lacks, for the report on a slot. Those that do not fit follow in the next report.
-// A slot that was removed has no report, so its records go with the others. If it was isolated, only those of their keys do, without its name.
-func (e end) exportsBeyond(s *state.State, label string) (list []model.Exported) {
-	recorded, known := s.Backup.After.Slots[label]
-	for _, record := range fsm.ExportedAfterLoss(e.State) {
-		_, current := e.State.Slots[record.Slot]
-		_, awaited := s.Backup.After.Slots[record.Slot]
-		_, listed := recorded.Keys[record.Key]
-		switch {
-		case !state.ExportAdds(record, s.Whole()):
-		case record.Slot == label:
-			list = append(list, record)
-		case current || awaited: // the report on that slot has it
-		case known && !e.State.Labeled(record.Slot).Isolated:
-			list = append(list, record)
-		case listed || e.has(slotKey{label, record.Key}):
-			list = append(list, record.In(label))
-		}
-	}
-	return list[:min(len(list), maxReported)]
+	return report, len(report.Keys) > 0 || (known && report.AsOf > recorded.AsOf)
 }
 
 // uncompared returns a file with keys of a slot that the restored state does not include, and whose recovery code is missing. It returns

@@ -97,11 +97,17 @@ func TestLaterBackupBringsRecordsOfExports(t *testing.T) {
 	m := newMember(t, s)
 	m.add(archive{state: last})
 	m.unlock(recoveryCode)
-	m.round().compare(t.Context(), must(m.files.list()))
+	r := m.round()
+	r.compare(t.Context(), must(m.files.list()))
+
+	m.replica.commands = nil
+	if err := r.m.Ledger.Merge(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 
 	var got []string
 	for _, c := range m.replica.commands {
-		for _, e := range c.(*commands.ExpectKeys).Exported {
+		for _, e := range c.(*commands.AdoptExported).Exported {
 			got = append(got, e.Fingerprint+" "+e.Slot+" "+e.Result)
 		}
 	}
