@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
@@ -29,6 +30,7 @@ type Search struct {
 	recording bool            // some client has had a record
 	counted   map[string]bool // the clients that have signed without one
 	losses    []string        // the numbers of the entries with which records may have been lost
+	causes    []string        // the words for what these entries show, each once
 }
 
 // NewSearch reads a file. Its error completes a sentence on that file.
@@ -53,6 +55,7 @@ func (s *Search) Add(e model.Entry) {
 	s.recording = s.recording || records || e.Act == model.ActUse
 
 	_, wanted := s.related[e.Related]
+	cause, lost := histories.CauseIn(e)
 	switch {
 	case e.Act == model.ActUse && wanted:
 		s.related[e.Related] = true
@@ -63,8 +66,17 @@ func (s *Search) Add(e model.Entry) {
 		}
 	case e.Act == model.ActCounts && e.Result == model.Done && countsSignatures(e):
 		s.counted[strings.TrimPrefix(e.Object, "signing-client/")] = true
-	case commands.LosesUses(e, s.recording):
-		s.losses = append(s.losses, fmt.Sprint(e.Seq))
+	case lost: // also without s.recording, because the entry that switched a record on may be lost too
+		s.addLoss(e, histories.Name(cause))
+	case e.Act == new(commands.RemoveNode).Kind() && e.Result == model.Done && s.recording: // the node may not have delivered its records
+		s.addLoss(e, "a removed node")
+	}
+}
+
+func (s *Search) addLoss(e model.Entry, cause string) {
+	s.losses = append(s.losses, fmt.Sprint(e.Seq))
+	if !slices.Contains(s.causes, cause) {
+		s.causes = append(s.causes, cause)
 	}
 }
 
@@ -93,7 +105,7 @@ func (s *Search) Result(gaps ...string) api.SignatureSearch {
 		r.Gaps = append(r.Gaps, "The search does not cover the signatures that were only counted, of "+clients+".")
 	}
 	if len(s.losses) > 0 {
-		r.Gaps = append(r.Gaps, "Records may have been lost with a removed node, a restore or a forced recovery: see entry "+text.Some(s.losses, maxNames)+".")
+		r.Gaps = append(r.Gaps, "Records may have been lost with "+text.And(s.causes)+": see entry "+text.Some(s.losses, maxNames)+".")
 	}
 	return r
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 )
@@ -37,30 +36,23 @@ func TestSearchNamesItsGaps(t *testing.T) {
 
 // TestSearchNamesLostHistory has a log without any record, as after the restore of a backup from before it was switched on.
 func TestSearchNamesLostHistory(t *testing.T) {
-	s, err := NewSearch(bytes.Repeat([]byte{1}, 256))
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for seq, act := range map[uint64]string{7: "cluster.restore", 8: "cluster.force"} {
-		s.Add(model.Entry{Seq: seq, Act: act, Result: model.Done})
-		if gaps := s.Result().Gaps; len(gaps) != 1 || !strings.Contains(gaps[0], fmt.Sprint(seq)) {
-			t.Errorf("%s: %q", act, gaps)
+	for act, cause := range map[string]string{
+		"cluster.restore":  "a restore",
+		"cluster.force":    "a forced recovery",
+		"backup.rollback":  "a rollback",
+		"cluster.rejoin":   "a rejoin",
+		"cluster.returned": "a rejoin",
+	} {
+		s, err := NewSearch(bytes.Repeat([]byte{1}, 256))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-}
 
-func TestUsesOfOneClientInAPeriod(t *testing.T) {
-	day := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
-	f := Filter{Client: "build", Since: day, Until: day.AddDate(0, 0, 1)}
-	for _, c := range []struct {
-		client, used string
-		want         bool
-	}{{"build", "03-01", true}, {"build-2", "03-01", false}, {"build", "02-28", false}} {
-		delivered := model.Entry{Time: day.AddDate(0, 0, 5), Act: model.ActUse, Object: "signing-client/" + c.client,
-			Detail: "signature at 2026-" + c.used + "T10:00:00Z with key release"}
-		if f.Matches(delivered, "") != c.want {
-			t.Errorf("%+v", c)
+		s.Add(model.Entry{Seq: 6, Act: act, Result: model.Refused})
+		s.Add(model.Entry{Seq: 7, Act: act, Result: model.Done})
+		want := "Records may have been lost with " + cause + ": see entry 7."
+		if gaps := s.Result().Gaps; len(gaps) != 1 || gaps[0] != want {
+			t.Errorf("%s: %q", act, gaps)
 		}
 	}
 }

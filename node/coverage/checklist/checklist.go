@@ -1,4 +1,4 @@
-// Package checklist derives from the replicated state what is left to do after a restore, a forced recovery or a rollback.
+// Package checklist derives from the replicated state what is left to do after the cluster has lost a part of its history.
 package checklist
 
 import (
@@ -20,7 +20,7 @@ const (
 	Dismissed State = "dismissed"
 )
 
-// A List is the checklist of the last restore, forced recovery or rollback. The fields on the restore are empty if there was none.
+// A List is the checklist of the last restore, forced recovery, rollback or rejoin. The fields on the restore are empty if there was none.
 type List struct {
 	Restored time.Time `json:"restored"`
 	By       string    `json:"by"`
@@ -32,7 +32,10 @@ type List struct {
 	Open     int       `json:"open"`     // number of open items
 	Items    []Item    `json:"items"`
 
-	Recovered time.Time `json:"recovered,omitzero"` // when a recovery was forced or a rollback was found
+	Recovered time.Time   `json:"recovered,omitzero"` // when a recovery was forced, a rollback was found or a node rejoined
+	Cause     model.Cause `json:"cause,omitempty"`    // which of these it was: "recovery", "rollback" or "rejoin"
+
+	Gaps []string `json:"gaps,omitempty"` // which records the cluster may lack since the events of this checklist
 
 	Held []string `json:"held,omitempty"` // what nodes do not do automatically until the restore is finished
 

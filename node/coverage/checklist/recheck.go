@@ -6,12 +6,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
-// recheckRules has the items after a forced recovery or a rollback. The state says which of them are open.
+// recheckRules has the items after a forced recovery, a rollback or a rejoin. The state says which of them are open.
 var recheckRules = []rule{
 	{model.ItemChanges, "Lost changes", "A person has dealt with the lost changes.", inputs.changes},
 	{model.ItemCode, "Recovery code", "The recovery code was entered.", inputs.code},
@@ -19,24 +20,38 @@ var recheckRules = []rule{
 	{model.ItemPeople, "Accounts and roles", "The accounts were checked.", inputs.people},
 }
 
-// Current returns the checklist of the last restore, after the items of a forced recovery or rollback that is later or not finished.
-// It has no items if none of them has happened.
+// Current returns the checklist of the last restore, after the items of another loss of history that is later or not finished.
+// It has no items if the cluster has lost none.
 func Current(s *state.State, running []string) (l List) {
-	r := s.Backup.Recheck
 	if Exists(s) {
 		l = Of(s, running)
 	}
-	if len(r.Open) == 0 && !r.Time.After(l.Restored) {
-		return l
+
+	if r := s.Backup.Recheck; len(r.Open) > 0 || r.Time.After(l.Restored) {
+		l.Recovered = r.Time
+		l.Finished = time.Time{}
+		l.Items = append(Rechecks(s), l.Items...)
+		l.Open += len(r.Open)
 	}
-	l.Recovered = r.Time
-	l.Finished = time.Time{}
-	l.Items = append(Rechecks(s), l.Items...)
-	l.Open += len(r.Open)
+
+	l.addGaps(s)
 	return l
 }
 
-// Rechecks returns the items of the last forced recovery or rollback.
+// addGaps names the events that the list is about. A rehearsal has lost nothing, because the real cluster goes on.
+func (l *List) addGaps(s *state.State) {
+	for _, lost := range histories.Of(s) {
+		rechecked := lost.Cause != model.LostInRestore && lost.Time.Equal(l.Recovered)
+		if rechecked {
+			l.Cause = lost.Cause
+		}
+		if !l.Rehearsal && (rechecked || lost.Time.Equal(l.Restored)) {
+			l.Gaps = append(l.Gaps, histories.Warning(lost, "Records of exports, of uses of keys and of signed certificates"))
+		}
+	}
+}
+
+// Rechecks returns the items of the last forced recovery, rollback or rejoin.
 func Rechecks(s *state.State) (items []Item) {
 	recheck := s.Backup.Recheck
 	for _, r := range recheckRules {
@@ -79,7 +94,9 @@ func (f inputs) code() (tasks []Task, summary string) {
 	c := f.s.Backup.Code
 	task := Task{Name: "Check value " + model.CheckValue(c.Digest()), Need: EnterCode,
 		Text: fmt.Sprintf("Backups need the code of %s. Enter it, or replace it if it was replaced since then.", c.Set.UTC().Format(time.DateOnly))}
-	return []Task{task}, "The recovery code may be an earlier one, so backups do not count until it is entered."
+	exports := Task{Name: "Exports", Need: EnterCode,
+		Text: "The node on which you enter the code takes the records of exports from the later backups in its destinations."}
+	return []Task{task, exports}, "The recovery code may be an earlier one, so backups do not count until it is entered."
 }
 
 func (f inputs) cards() (tasks []Task, summary string) {

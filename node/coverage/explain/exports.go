@@ -2,8 +2,10 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
@@ -62,8 +64,15 @@ func unknownExports(s *state.State, grants []access.Grant) (list []string) {
 	if has(grants, access.Export) || has(grants, access.Exported) {
 		list = append(list, "Who has the private key of a recipient, and whom it has given an exported key. A security officer has entered its name.")
 	}
-	if s.Era() != "" {
-		list = append(list, "Which exports were opened in the changes that a restore, a forced recovery or a rollback has lost.")
+
+	var causes []string
+	for _, lost := range histories.Of(s) {
+		if name := histories.Name(lost.Cause); !slices.Contains(causes, name) {
+			causes = append(causes, name)
+		}
+	}
+	if len(causes) > 0 {
+		list = append(list, "Which exports were opened in the changes that were lost with "+text.And(causes)+".")
 	}
 	return list
 }

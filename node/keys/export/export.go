@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
@@ -35,12 +36,13 @@ func New(h *acts.Host, slots Slots) *Exports { return &Exports{h: h, slots: slot
 // An Overview lists what may leave the cluster, and what has left it.
 type Overview struct {
 	Open     []model.Export   `json:"open"`
-	Exported []model.Exported `json:"exported"` // oldest first
+	Exported []model.Exported `json:"exported"`       // oldest first
+	Gaps     []string         `json:"gaps,omitempty"` // why records may be missing: one text for each time that the cluster has lost changes
 }
 
 // List returns the exports in the view of an actor.
 func (x *Exports) List(view *state.State) Overview {
-	return Overview{Open: state.OpenExports(view, x.h.Now()), Exported: state.ExportedKeys(view, "")}
+	return Overview{Open: state.OpenExports(view, x.h.Now()), Exported: state.ExportedKeys(view, ""), Gaps: histories.Warnings(view, "Records of exports")}
 }
 
 // An Opening is the request to open an export.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
+	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -14,7 +14,7 @@ import (
 
 // A Gap says what a list of certificates may lack.
 type Gap struct {
-	Code string `json:"code"` // one of closed, unread, names, full, upgrade, restore, recovery or rollback
+	Code string `json:"code"` // one of closed, unread, names, full, upgrade, restore, recovery, rollback or rejoin
 	Note string `json:"note"` // for people
 }
 
@@ -85,7 +85,6 @@ func slotNames(slots map[string]bool) string {
 // lostRecords returns the reasons why the cluster may have signed certificates that it has no record of.
 func lostRecords(s *state.State) (gaps []Gap) {
 	add := func(code, format string, args ...any) { gaps = append(gaps, Gap{code, fmt.Sprintf(format, args...)}) }
-	minute := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
 	if len(s.Issued) >= model.MaxIssued {
 		add("full", "The cluster keeps %d records of signed certificates, and drops those that expire first. An export of the audit log has all.", model.MaxIssued)
@@ -93,22 +92,8 @@ func lostRecords(s *state.State) (gaps []Gap) {
 		add("upgrade", "Of the certificates that an early release has signed, only the last 20 of each CA are listed. An export of the audit log has all.")
 	}
 
-	restore := s.Backup.After
-	if restore != nil {
-		add("restore", "The cluster was restored from a backup of %s. Certificates that it signed between then and the restore are not listed.",
-			minute(restore.Made))
-	}
-
-	for _, f := range s.Forced {
-		if restore == nil || !f.Time.Equal(restore.Time) { // a restore is recorded there too
-			add("recovery", "The cluster was recovered on %s. Certificates that it signed shortly before, or on nodes that were left behind, may be missing.",
-				minute(f.Time))
-		}
-	}
-
-	if found := s.Backup.Rollback.Time; !found.IsZero() {
-		add("rollback", "On %s, the cluster was found to have gone back to an earlier state. Certificates that it had signed since that state are not listed.",
-			minute(found))
+	for _, lost := range histories.Of(s) {
+		gaps = append(gaps, Gap{string(lost.Cause), histories.Warning(lost, "Signed certificates")})
 	}
 	return gaps
 }

@@ -304,7 +304,7 @@ func TestGaps(t *testing.T) {
 	w.state.Issued = make([]model.IssuedCertificate, model.MaxIssued)
 	w.state.Backup.After = &model.Restored{Time: now}
 	w.state.Forced = []model.Forced{{Time: now}, {Time: now.Add(time.Hour)}}
-	w.state.Backup.Rollback.Time = now
+	w.state.Backup.Rollback.Time = now.Add(2 * time.Hour)
 	w.hasGaps(Filter{}, "full", "restore", "recovery", "rollback")
 	w.hasGaps(Filter{Slot: otherSlot})
 }

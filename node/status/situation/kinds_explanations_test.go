@@ -390,7 +390,7 @@ var explanations = map[*Kind]string{
 		"The Notifications page of WebConf shows the cause.",
 	codeOutdated: "After you [replace the owner key](../guides/identity.md#replace-the-owner), the recovery code has to confirm the new one. " +
 		"Until a security officer has entered the recovery code with `keyferry backup code --again`, the nodes create no backup that can be restored.",
-	recoveryUnchecked: "In a forced recovery or a rollback to a snapshot, the cluster can lose its latest changes, such as the removal of an " +
+	recoveryUnchecked: "In a forced recovery, a rollback to a snapshot or a rejoin, the cluster can lose changes, such as the removal of an " +
 		"account. Run `keyferry backup checklist`, and deal with each open item of [that checklist](node-recovery.md#the-checklist).",
 	reloadFailed: "The node [keeps running with its earlier settings](configuration.md#reloads). To see the error, run `keyferry reload` on the node. " +
 		"Correct the error, and run that command again. Until you have corrected the error, the daemon may also fail to start after a restart.",

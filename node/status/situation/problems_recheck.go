@@ -14,11 +14,11 @@ var (
 		remedy: "Closed or revoked clients and removed accounts may work again, and CRLs may lack revocations. " +
 			`Keep that backup, and work through "keyferry backup checklist".`})
 	recoveryUnchecked = define(Kind{Code: "recovery_unchecked", severity: Warn, Plain: true, link: openChecklist,
-		Says:   "The checks after a forced recovery or a rollback are not finished.",
+		Says:   "The checks after a forced recovery, a rollback or a rejoin are not finished.",
 		remedy: `Work through "keyferry backup checklist".`})
 )
 
-// recheckProblems reports the open items after a forced recovery or a rollback.
+// recheckProblems reports the open items after a forced recovery, a rollback or a rejoin.
 func (v *Situation) recheckProblems() (list []Problem) {
 	p := recoveryUnchecked.problem("", "")
 	open := false

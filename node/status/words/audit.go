@@ -174,6 +174,7 @@ var actWords = map[string]string{
 	"cluster.rejoin":       "Node takes the data of the others",
 	"node.locate":          "New address of a node entered",
 	"identity.revive":      "Identity certificate renewed without a majority",
+	"cluster.returned":     "Node returned without its own changes",
 	"cluster.stay":         "Node continues although it was left behind",
 	"syslog.gap":           "Entries deleted before they were sent to syslog",
 	"session.forward":      "Sent a form through another node",

@@ -17,8 +17,8 @@ func backupChecklist(a *base.App) *cobra.Command {
 		Use:   "checklist",
 		Short: "Show what is left to do after a restore, a forced recovery or a rollback",
 		Long: `Show the checklist of the last restore: it has an item for each difference from the lost cluster,
-and one for creating a new backup. After a forced recovery or a rollback, its items are to repeat
-lost changes, to enter the recovery code, and to check the smart cards and the accounts.
+and one for creating a new backup. After a forced recovery, a rollback or a rejoin, its items are
+to repeat lost changes, to enter the recovery code, and to check the smart cards and the accounts.
 
 Until each item is done or dismissed, "keyferry status" reports a problem, and nodes put off
 automatic steps that cannot be undone, such as deleting old backups. More in
@@ -57,6 +57,9 @@ func checklistTable(l checklist.List, row func(...any)) {
 	}
 
 	row("")
+	for _, gap := range l.Gaps {
+		row(gap)
+	}
 	if len(l.Held) > 0 {
 		row("What cannot be undone waits until each item is done or dismissed: " + strings.Join(l.Held, "; ") + ".")
 	}

@@ -222,11 +222,24 @@ func closeExports(ctx context.Context, a *base.App, q api.CloseExportRequest) er
 var exportStates = map[string]string{model.Done: "exported", model.Started: "possibly exported", model.ExportUnknown: "possibly exported"}
 
 func exportsTable(list export.Overview, row func(...any)) {
-	if len(list.Open)+len(list.Exported) == 0 {
+	switch {
+	case len(list.Open)+len(list.Exported) > 0:
+		exportRows(list, row)
+	case len(list.Gaps) > 0:
+		row("No export is open, and the cluster has no record of one.")
+	default:
 		row("No export is open, and no key was exported.")
-		return
 	}
 
+	if len(list.Gaps) > 0 {
+		row("")
+	}
+	for _, gap := range list.Gaps {
+		row(gap)
+	}
+}
+
+func exportRows(list export.Overview, row func(...any)) {
 	row("SLOT", "KEY", "RECIPIENT", "STATE", "TIME", "SHA-256 OF THE RECIPIENT", base.IfEmpty("No exports were found."))
 	for _, e := range list.Open {
 		row(e.Slot, text.Plural(len(e.Keys), "key"), e.Recipient, "open until", e.Until.Local().Format(time.DateTime), e.Fingerprint)
