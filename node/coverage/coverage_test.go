@@ -204,6 +204,9 @@ func TestFindKey(t *testing.T) {
 			t.Errorf("%q: %s, %v", name, got, err)
 		}
 	}
+	if _, err := FindKey(s, "ca", strings.Repeat("x", 100_000)); err == nil || len(err.Error()) > 200 {
+		t.Errorf("a very long name is refused with %.300v", err)
+	}
 	if _, err := FindKey(s, "nowhere", "ca"); err == nil || !strings.Contains(err.Error(), "no slot") {
 		t.Error(err)
 	}

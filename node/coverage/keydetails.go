@@ -142,7 +142,7 @@ func (c *KeyCert) complete(summaries []model.CertificateSummary) {
 // HeldIn returns some node's record of a key, or an error that says whether the slot or the key is unknown.
 func HeldIn(s *state.State, slot, fingerprint string) (model.Held, error) {
 	if _, ok := s.Slots[slot]; !ok {
-		return model.Held{}, refuse(model.NotFound, "there is no slot %q", slot)
+		return model.Held{}, refuse(model.NotFound, "there is no slot %q", acts.Clipped(slot))
 	}
 	for _, inv := range s.Keys[slot] {
 		if h, ok := inv.List().Lookup(fingerprint); ok {
@@ -180,7 +180,7 @@ func HasName(h model.Held, name string) bool {
 // FindKey returns the fingerprint of the one key of a slot that has a name, as HasName defines it.
 func FindKey(s *state.State, slot, name string) (string, error) {
 	if _, ok := s.Slots[slot]; !ok {
-		return "", refuse(model.NotFound, "there is no slot %q", slot)
+		return "", refuse(model.NotFound, "there is no slot %q", acts.Clipped(slot))
 	}
 
 	found := map[string]model.Held{}
@@ -194,7 +194,7 @@ func FindKey(s *state.State, slot, name string) (string, error) {
 
 	fp, err := onlyKey(slot, found)
 	if err == nil && fp == "" {
-		err = refuse(model.NotFound, "no node holds a key with the label, ID or fingerprint %q in slot %q", name, slot)
+		err = refuse(model.NotFound, "no node holds a key with the label, ID or fingerprint %q in slot %q", acts.Clipped(name), slot)
 	}
 	return fp, err
 }

@@ -110,7 +110,7 @@ func find(held map[string]model.Held, name string) (fingerprint string, err erro
 	slices.Sort(found)
 	switch len(found) {
 	case 0:
-		return "", fmt.Errorf("this node has no key %q in the slot", name)
+		return "", fmt.Errorf("this node has no key %q in the slot", acts.Clipped(name))
 	case 1:
 		return found[0], nil
 	}

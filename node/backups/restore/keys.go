@@ -320,7 +320,7 @@ func (r openBackup) choose(q Choice) (wanted map[slotKey]Key, blocked slotErrors
 	var unknown []string
 	for _, n := range names {
 		if !used[n] {
-			unknown = append(unknown, fmt.Sprintf("the backup has no key %q", n))
+			unknown = append(unknown, fmt.Sprintf("the backup has no key %q", acts.Clipped(n)))
 		}
 	}
 
