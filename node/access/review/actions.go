@@ -70,6 +70,7 @@ func (c *comparison) describeDestruction(cmd *commands.DestroyKey) {
 
 	c.add(Next, "Its signatures stay valid", "Revoke its certificates if they should no longer be trusted.")
 	c.add(Next, "Other copies", "Downloaded backups, backups for an earlier recovery code, and those made with the HSM's tools may still have the key.")
+	c.describeRecipients(cmd.Key)
 }
 
 // describeGivingUp names the vanished keys whose loss a person confirms.
