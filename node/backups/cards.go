@@ -19,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
 
 // cardRequestLife is the lifetime of a request to a card.
@@ -136,6 +137,8 @@ type CardsView struct {
 	Set   time.Time  `json:"set,omitzero"`
 	By    string     `json:"by,omitempty"`
 	Cards []CardView `json:"cards"`
+
+	Earlier []catalog.EarlierCards `json:"earlier,omitempty"` // the slots with keys whose backups need other people than new backups
 }
 
 // A CardView is a smart card that is registered for backups.
@@ -167,6 +170,13 @@ func (v CardsView) Holders() (names []string) {
 		}
 	}
 	return names
+}
+
+// differing returns those of some earlier cards that need other people than the current ones.
+func (v CardsView) differing(earlier []catalog.EarlierCards) []catalog.EarlierCards {
+	return slices.DeleteFunc(earlier, func(e catalog.EarlierCards) bool {
+		return e.Need == v.Need && len(e.Holders) == len(v.Holders()) // its holders are among the current ones
+	})
 }
 
 func cardsView(c model.BackupCards) CardsView {

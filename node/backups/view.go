@@ -148,6 +148,7 @@ func OverviewWith(s *state.State, c catalog.Coverage, now time.Time) View {
 	v.Drills = append([]model.Drill{}, s.Backup.Drills...)
 	slices.Reverse(v.Drills)
 	v.Cards = cardsView(s.Backup.Cards)
+	v.Cards.Earlier = v.Cards.differing(catalog.EarlierCardsOf(s.Backup, c.Keys))
 	v.Coverage.Drilled = catalog.DrilledKeys(s, c.Keys, v.Changed(), now)
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := NodeView{Node: name, Runs: s.Backup.Runs[name], Next: Scheduled(s.Backup.Plan, name, now).Add(Every(s.Backup.Plan))}

@@ -91,7 +91,8 @@ type Key struct {
 
 	Since time.Time `json:"-"` // of a key that is Pending: since when a backup could have been created
 
-	listed time.Time // since when a node has had it
+	listed       time.Time // since when a node has had it
+	earlierOpens string    // with Earlier: what opens its backup; see model.BackupOpens
 }
 
 // Restorable reports whether a backup restores the key as it is now.
@@ -353,6 +354,11 @@ func (j evaluator) restoredBy(k Key, status Status, f File, needs model.StoredBa
 	k.Status = status
 	k.Backup = f
 	k.Earlier = slices.Contains(j.needs.Earlier, needs.Opens)
+	k.earlierOpens = ""
+	if k.Earlier {
+		k.earlierOpens = needs.Opens
+	}
+
 	k.WrappingKey = ""
 	if needs.Under != "" {
 		k.WrappingKey = j.s.Labeled(j.slot).WrappingKey().Name

@@ -108,6 +108,9 @@ func planRows(v backups.View, row func(...any)) {
 	if v.Cards.Need > 0 {
 		row("Smart cards needed", fmt.Sprintf("%d, of %s", v.Cards.Need, words.And(v.Cards.Holders())))
 	}
+	for _, e := range v.Cards.Earlier {
+		row("Smart cards for slot "+e.Slot, fmt.Sprintf("%d, of %s, until it has a new backup", e.Need, words.And(e.Holders)))
+	}
 	if c.Unproved {
 		row("Not proved", `that anybody has the recovery code or smart cards: see "keyferry backup checklist"`)
 	}
