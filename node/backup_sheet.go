@@ -12,7 +12,11 @@ import (
 )
 
 // RecoverySheet returns the recovery sheet, without the slots that an actor does not see. c is the coverage of that actor's view.
-func (m *Member) RecoverySheet(ctx context.Context, actor model.Actor, c backups.Coverage) sheet.Sheet {
+func (m *Member) RecoverySheet(ctx context.Context, actor model.Actor, c backups.Coverage) (sheet.Sheet, error) {
+	if err := m.host.RefuseInRehearsal("has no recovery sheet"); err != nil {
+		return sheet.Sheet{}, err
+	}
+
 	var details []sheet.Row
 	add := func(name, detail string) {
 		if row := (sheet.Row{Name: name, Detail: detail}); detail != "" && !slices.Contains(details, row) {
@@ -31,5 +35,5 @@ func (m *Member) RecoverySheet(ctx context.Context, actor model.Actor, c backups
 	add("passkey_domain", cfg.PasskeyDomain)
 	add("allowed_addresses", strings.Join(m.Outbound.Allowed(), ", "))
 	add("Other settings", "No backup has the configuration files of the nodes, so keep copies.")
-	return sheet.Of(m.host.StateFor(actor), c, cfg.Now(), details...)
+	return sheet.Of(m.host.StateFor(actor), c, cfg.Now(), details...), nil
 }

@@ -115,9 +115,11 @@ func (p *Peers) reporterFor(w http.ResponseWriter, r *http.Request, question any
 	return reporter
 }
 
+const notificationTestAct = "notification.test"
+
 // TestNotifications sends a test message to a recipient or, without a name, to all. It works without a majority, too.
 func (m *Member) TestNotifications(ctx context.Context, caller callers.Caller, name string) (results []notify.TestResult, err error) {
-	if err := m.host.RefuseInRehearsal("notifies nobody"); err != nil {
+	if err := m.host.Acts.CheckRehearsal(notificationTestAct); err != nil { // its reporter has no recipients
 		return nil, err
 	}
 
@@ -136,7 +138,7 @@ func (m *Member) TestNotifications(ctx context.Context, caller callers.Caller, n
 			Message: `there is no recipient "` + acts.Line(name) + `": "keyferry notifications" lists them`})
 	}
 
-	err = m.host.Acts.DoLocally(ctx, acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: "notification.test", Object: object}, func() error {
+	err = m.host.Acts.DoLocally(ctx, acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: notificationTestAct, Object: object}, func() error {
 		results = reporter.Test(ctx, recipients, caller.Actor, m.node.cfg.WebURL+"/notifications")
 		var failed []string
 		for _, r := range results {

@@ -78,10 +78,8 @@ func (m *Member) checkModuleForSlot(ctx context.Context, mod *hsm.Module) error 
 
 // restoreCode takes the code of a token from a backup. In a rehearsal, that would open a token of the real cluster.
 func (m *Member) restoreCode(ctx context.Context, caller callers.Caller, backup string, from slots.Secret, then *state.State) error {
-	if !then.IsRehearsal() {
-		if err := m.host.RefuseInRehearsal("opens no token that the real cluster has created"); err != nil {
-			return err
-		}
+	if err := m.host.RefuseInRehearsal("opens no token that the real cluster has created"); err != nil {
+		return err
 	}
 	return m.Slots.RestoreCode(ctx, caller, backup, from, then)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -79,15 +80,11 @@ func TestRehearsal(t *testing.T) {
 	checkRehearsalError(t, joined.connected(ctx), "")
 
 	for _, m := range []*Member{first, joined} {
-		checkHasNoEffect(t, m, result.Keys[1].Fingerprint)
+		checkHasNoEffect(t, m)
 	}
 	if files := need(os.ReadDir(nas))(t); len(files) > 0 {
 		t.Errorf("the real destination has %v", files)
 	}
-
-	later := open(t, testConfig(t, t.TempDir(), "later"))
-	need(later.Entrance().Backup().Take(bytes.NewReader(backupOf(t, joined))))(t)
-	checkRehearsalError(t, later.Restore(ctx, console.Actor, []byte(code), anna), "is from a rehearsal")
 }
 
 // beginRehearsal leads a new node through the flow, until it has all that it can get.
@@ -116,7 +113,7 @@ func beginRehearsal(t *testing.T, n *Node, file []byte, code string) *Member {
 }
 
 // checkHasNoEffect tries each way out of a node of a rehearsal, after a reload of its configuration.
-func checkHasNoEffect(t *testing.T, m *Member, key string) {
+func checkHasNoEffect(t *testing.T, m *Member) {
 	t.Helper()
 	ctx := t.Context()
 	reporter := notify.NewReporter(m.Name(), withoutNotices{}, notify.Default, m.log)
@@ -128,24 +125,33 @@ func checkHasNoEffect(t *testing.T, m *Member, key string) {
 		t.Errorf("%s sends to the syslog server %s", m.Name(), address)
 	}
 
-	need(m.Backups.Run(ctx, console))(t)
+	const noPart = "only what is part of a restore"
+	_, err := m.Backups.Run(ctx, console)
+	checkRehearsalError(t, err, noPart)
+	_, _, err = m.Backups.Download(ctx, console)
+	checkRehearsalError(t, err, noPart)
+	_, err = m.RecoverySheet(ctx, console.Actor, backups.Coverage{})
+	checkRehearsalError(t, err, "has no recovery sheet")
+	if unsaved := m.Backups.Unsaved("ca"); len(unsaved.Keys) > 0 {
+		t.Errorf("%s would wait for a backup before it closes the slot: %s", m.Name(), unsaved)
+	}
+
 	if apps := m.Apps.Using("ca"); len(apps) > 0 {
 		t.Errorf("%s would restart %v", m.Name(), apps)
 	}
-	_, err := m.Apps.Restart(ctx, console, "ejbca")
-	checkRehearsalError(t, err, "restarts no application")
+	_, err = m.Apps.Restart(ctx, console, "ejbca")
+	checkRehearsalError(t, err, noPart)
 
 	_, err = m.Signing.Sign(ctx, signing.Credential{Token: "secret"}, signing.Request{})
 	checkRehearsalError(t, err, "serves no client")
 	_, err = m.Signing.Identify(p11client.Caller{})
 	checkRehearsalError(t, err, "serves no client")
-	_, err = m.CRLs.Sign(ctx, console, "ca", key, "")
-	checkRehearsalError(t, err, "signs no CRL")
+	checkRehearsalError(t, m.host.Apply(ctx, &commands.CloseExport{Slot: "ca"}, console), noPart)
 
 	if len(m.Slots.Here()) > 0 {
 		nodetest.Eventually(t, "the slot is active", func() bool { return m.Slots.IsOpen("ca") })
 		_, err = m.Issuing.Create(ctx, console, "ca", issuing.NewKey{Label: "key", Uncertified: true})
-		checkRehearsalError(t, err, "creates no keys, certificates or requests")
+		checkRehearsalError(t, err, noPart)
 	}
 }
 

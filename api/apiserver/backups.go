@@ -49,7 +49,7 @@ func (c *call) backupStatus(err error) (backups.View, error) {
 func getBackupStatus(c *call, _ api.None) (backups.View, error) { return c.backupStatus(nil) }
 
 func getRecoverySheet(c *call, _ api.None) (sheet.Sheet, error) {
-	return c.m.RecoverySheet(c.ctx, c.actor, c.cfg.Situation.Backups(c.m.State()).Coverage), nil
+	return c.m.RecoverySheet(c.ctx, c.actor, c.cfg.Situation.Backups(c.m.State()).Coverage)
 }
 
 func createBackup(c *call, _ api.None) (backups.NodeView, error) {

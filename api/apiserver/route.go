@@ -84,7 +84,12 @@ func bind(op *api.Operation, find func(c *call, q any) (any, error), handler fun
 
 // handleFile binds a download to a handler that writes the response.
 func handleFile[Q any](op api.Op[Q, api.File], handler func(*call, Q) error) route {
-	return handle(op, func(c *call, q Q) (api.File, error) { return api.File{}, handler(c, q) })
+	return handle(op, func(c *call, q Q) (api.File, error) {
+		if err := httpserve.CheckDownload(c.cfg.Node, op.Operation); err != nil {
+			return api.File{}, err
+		}
+		return api.File{}, handler(c, q)
+	})
 }
 
 // readRequest returns the request with its parameters, and its JSON body.

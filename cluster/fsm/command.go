@@ -77,6 +77,9 @@ func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
 	if err := state.Authorize(s, m.Actor, m.Node, p, r.Slot); err != nil {
 		return err
 	}
+	if err := rules.CheckRehearsal(s, cmd); err != nil && s.Protocol() >= rules.ProtocolRehearsal {
+		return err
+	}
 	if err := rules.CheckIsolation(s, cmd, m); err != nil {
 		return err
 	}

@@ -200,6 +200,9 @@ var Refusals = map[string]refusal{
 	"too-many-destinations": {Full, "a cluster can have %s added destinations: remove one first"},
 	"too-many-recipients":   {Full, "a cluster can have %s added recipients: remove one first"},
 
+	// A rehearsal.
+	"rehearsal": {Conflict, "this cluster is a rehearsal, which does only what is part of a restore: use the real cluster"},
+
 	// An offline machine.
 	"offline-has-nodes":   {Conflict, "the cluster has %s nodes, and an offline machine has one: give the root a machine of its own"},
 	"offline-has-clients": {Conflict, "the cluster has clients on other machines, which cannot use an offline machine: revoke them first"},

@@ -64,10 +64,14 @@ func (b *Backups) UnsavedOn(node, slot string) Unsaved {
 	return b.unsaved(catalog.Catalog{}, node, slot, remote)
 }
 
-// unsaved is catalog.Catalog.Unsaved without the keys that a person has accepted.
+// unsaved is catalog.Catalog.Unsaved without the keys that a person has accepted. No key of a rehearsal needs a backup.
 func (b *Backups) unsaved(own catalog.Catalog, node, slot string, remote bool) Unsaved {
 	s := b.h.State()
 	u := Unsaved{Keys: []catalog.Key{}, NoCode: !catalog.Possible(s)}
+	if s.IsRehearsal() {
+		return u
+	}
+
 	for _, k := range own.Unsaved(s, node, slot, remote) {
 		if k.Status != catalog.Accepted {
 			u.Keys = append(u.Keys, k)
@@ -116,7 +120,7 @@ func (b *Backups) AwaitSecondCopy(ctx context.Context, slot string) error {
 	for {
 		s := b.h.State()
 		keys := catalog.SingleCopies(s, b.h.Name(), slot)
-		if len(keys) == 0 || len(s.Nodes) < 2 {
+		if len(keys) == 0 || len(s.Nodes) < 2 || s.IsRehearsal() {
 			return nil
 		}
 

@@ -85,7 +85,7 @@ func (b *Backups) pendingReports(s *state.State) (reports []commands.Command) {
 		}
 	}
 
-	if s.Backup.Code.Digest() == "" && b.all()[0].builtIn {
+	if s.Backup.Code.Digest() == "" && len(runs) > 0 && b.all()[0].builtIn {
 		runs = nil // the built-in destination is not reported until there is a recovery code
 	}
 	if !slices.Equal(runs, s.Backup.Runs[me]) {

@@ -45,11 +45,10 @@ func (b *Backups) active() []*target {
 	return slices.DeleteFunc(slices.Clone(b.all()), func(t *target) bool { return t.retired })
 }
 
-// newTargets returns the targets for these settings, with the built-in one where it is needed.
+// newTargets returns the targets for these settings, with the built-in one where it is needed. Only a rehearsal has none.
 func (b *Backups) newTargets(settings []DestinationConfig, added []Added) (list []*target) {
-	if b.h.IsRehearsal() { // the destinations are those of the real cluster
-		settings = nil
-		added = nil
+	if b.h.IsRehearsal() { // it creates no backups, and the destinations are those of the real cluster
+		return nil
 	}
 
 	for _, t := range settings {

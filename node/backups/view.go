@@ -43,6 +43,9 @@ type Coverage struct {
 	Drilled catalog.Drilled  `json:"drilled,omitzero"` // what drills have shown of the keys
 }
 
+// IsRehearsal reports whether the view is of a rehearsal, which has no backups.
+func (v View) IsRehearsal() bool { return v.After != nil && v.After.Rehearsal }
+
 // Drilled returns the last drill that has passed with the current recovery code and cards, or nil.
 func (v View) Drilled() *model.Drill {
 	for i, d := range v.Drills {
@@ -137,6 +140,12 @@ func OverviewWith(s *state.State, c catalog.Coverage, now time.Time) View {
 	v.Opens = catalog.Opens(s)
 	v.Coverage = Coverage{Coverage: c, Complete: c.Complete() && !restoring, Elsewhere: c.Survives() && !restoring, Restoring: restoring,
 		Count: map[catalog.Status]int{}, Files: c.Needed()}
+	if s.IsRehearsal() { // what it remembers of the real cluster's backups is no verdict on them
+		v.Coverage.Complete = false
+		v.Coverage.Elsewhere = false
+		v.Coverage.Files = []catalog.Needed{}
+	}
+
 	for _, k := range c.Keys {
 		v.Coverage.Count[k.Status]++
 	}

@@ -19,9 +19,6 @@ import (
 // save applies cmd. id points to the field of cmd that names its secrets. If that field is empty, save first stores s, and sets the
 // field to their ID.
 func (m *Manager) save(ctx context.Context, caller callers.Caller, cmd commands.Command, s secrets, id *string) error {
-	if err := m.h.RefuseInRehearsal("uses no destinations and no recipients"); err != nil {
-		return err
-	}
 	if content := s.encode(); content != nil && *id == "" {
 		*id = idOf(content)
 		if err := caller.Review(ctx, m.h.State(), cmd); err != nil { // before anything is stored

@@ -111,6 +111,15 @@ func as(names ...string) (who []Credentials) {
 	return who
 }
 
+// The rehearsals of release 1.2.0 have created backups.
+func TestBackupOfARehearsalRestoresNoCluster(t *testing.T) {
+	t.Parallel()
+	s := lostCluster()
+	s.Backup.After = &model.Restored{Rehearsal: true}
+	err := upload(t, backupOf(t, s)).Restore(t.Context(), []byte(recoveryCode), as("sam"), func(*Contents, []string) error { return nil })
+	checkRefusal(t, err, "is from a rehearsal")
+}
+
 func TestWhoCanRestoreACluster(t *testing.T) {
 	t.Parallel()
 	twoPeople := lostCluster()

@@ -290,6 +290,9 @@ func (a *Recorder) doAlone(ctx context.Context, act Act, f func() error) error {
 	if err := state.Authorize(a.h.State(), act.Caller.Actor, a.h.Name(), act.Permission, act.slot()); err != nil {
 		return err
 	}
+	if err := a.CheckRehearsal(act.Name); err != nil {
+		return err
+	}
 
 	if err := rules.CheckUses(a.h.State(), act.Begin(""), act.Caller.Actor); err != nil {
 		return err

@@ -109,7 +109,7 @@ func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (
 		err = model.About("certificate", acts.Refuse("a PKCS#11 client creates its own certificate: leave this one out"))
 	case n.OnNodes:
 		c.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
-		added.PIN, c.Code.Hash, err = s.newPIN()
+		added.PIN, c.Code.Hash, err = s.OnNodes.NewPIN()
 	case n.PKCS11:
 		c.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
 		added.EnrollmentCode, c.Code.Hash, err = s.newCode()

@@ -24,10 +24,6 @@ import (
 
 // newCode creates an enrollment code that leads to this node, and returns it with its hash.
 func (s *Signing) newCode() (text, hash string, err error) {
-	if err := s.h.RefuseInRehearsal("serves no client"); err != nil {
-		return "", "", err
-	}
-
 	node := s.h.State().Nodes[s.h.Name()]
 	code := p11client.EnrollmentCode{Address: addressOf(node)}
 	if code.Address == "" {
@@ -51,7 +47,7 @@ func (s *Signing) NewCode(ctx context.Context, caller callers.Caller, name strin
 	var added Added
 	issue := &commands.IssueClientCode{Name: name, Slot: c.Slot, Replaces: c.Version, PIN: c.OnNodes}
 	if c.OnNodes {
-		added.PIN, issue.Code, err = s.newPIN()
+		added.PIN, issue.Code, err = s.OnNodes.NewPIN()
 	} else {
 		added.EnrollmentCode, issue.Code, err = s.newCode()
 	}

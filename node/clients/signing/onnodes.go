@@ -19,14 +19,6 @@ type OnNodes interface {
 	Await(ctx context.Context, client string) // until its nodes serve it, or have reported why they cannot
 }
 
-// newPIN creates the PIN of a client on the nodes, and returns it with its hash.
-func (s *Signing) newPIN() (pin, hash string, err error) {
-	if err := s.h.RefuseInRehearsal("serves no client"); err != nil {
-		return "", "", err
-	}
-	return s.OnNodes.NewPIN()
-}
-
 // withNodeDefaults fills in what the request for a client on the nodes leaves open.
 func withNodeDefaults(n NewClient, slot model.Slot) NewClient {
 	if len(n.Uses) == 0 && !n.UsesOfKeys {

@@ -49,9 +49,6 @@ func signPermission(actor model.Actor) model.Permission {
 
 // draft prepares the next list of a key from the state s.
 func (c CRLs) draft(ctx context.Context, s *state.State, actor model.Actor, slot, fingerprint string) (d crlDraft, err error) {
-	if err := c.h.RefuseInRehearsal("signs no CRL"); err != nil {
-		return d, err
-	}
 	if d.record, err = s.SignableCRL(slot, fingerprint, actor); err != nil {
 		return d, err
 	}

@@ -72,10 +72,6 @@ func (i *Issuing) change(ctx context.Context, slot, what string, act acts.Act, f
 
 // do runs f as an act on a slot. f ignores the cancellation of ctx: otherwise a key could exist and be recorded as failed.
 func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(context.Context) error) error {
-	if err := i.h.RefuseInRehearsal("creates no keys, certificates or requests"); err != nil {
-		return err
-	}
-
 	act.Permission = cmp.Or(act.Permission, model.MayManageKeys)
 	act.Object = "slot/" + slot
 

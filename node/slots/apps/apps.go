@@ -236,7 +236,7 @@ func (a *Apps) RestartJob(actor model.Actor, name string) (*acts.Job, error) {
 
 // restartable refuses an application that cannot be restarted on this node.
 func (a *Apps) restartable(name string) error {
-	if err := a.h.RefuseInRehearsal("restarts no application"); err != nil {
+	if err := a.h.Acts.CheckRehearsal(actRestart); err != nil { // no application counts as local there
 		return err
 	}
 

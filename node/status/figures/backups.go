@@ -120,6 +120,10 @@ func (b Backups) stateWithoutBackup() (list []string) {
 // BackupFigure counts the keys that are backed up, and names what the backups lack.
 func (c *Cluster) BackupFigure() Figure {
 	b := c.Backups
+	if b.IsRehearsal() {
+		return Figure{Mark: Neutral("None in a rehearsal")}
+	}
+
 	f := Figure{Mark: b.UnlessFollowing(c.backupMark())}
 	if all := b.Keys.Total(); all > 0 && b.Coverage.Known {
 		f = fraction(b.Keys.BackedUp(), all, "backed up", f.Mark)

@@ -9,8 +9,11 @@ import (
 )
 
 // verdict summarizes whether the keys are usable and backed up. It is no better than the worst alert, and green only if
-// nothing is unknown.
+// nothing is unknown. A rehearsal has no verdict, which people could take for that of the real cluster.
 func (c *Cluster) verdict(alerts []situation.Alert) words.Mark {
+	if c.v.State.IsRehearsal() {
+		return Neutral("This is a rehearsal. Its result says which keys are restored.")
+	}
 	if c.Ceremony != nil {
 		return c.ceremonyVerdict(alerts)
 	}

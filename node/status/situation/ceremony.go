@@ -50,9 +50,9 @@ func (c Ceremony) IsOpen() bool {
 	return slices.ContainsFunc(c.Steps, func(s CeremonyStep) bool { return s.State == StepOpen })
 }
 
-// Ceremony returns the next ceremony, or nil unless the cluster is an offline machine.
+// Ceremony returns the next ceremony, or nil unless the cluster is an offline machine. A rehearsal has none, because it is erased.
 func (v *Situation) Ceremony() *Ceremony {
-	if !v.IsOfflineMachine() {
+	if !v.IsOfflineMachine() || v.State.IsRehearsal() {
 		return nil
 	}
 
@@ -78,7 +78,7 @@ func (v *Situation) Ceremony() *Ceremony {
 	switch {
 	case clock.State == StepOpen:
 		c.Summary = "Set the clock before you sign anything."
-	case v.State.Unfinished() && !v.State.IsRehearsal():
+	case v.State.Unfinished():
 		c.Summary = "Finish the restore before you switch this machine off."
 	case len(left) > 0:
 		c.Summary = "Before you switch this machine off, " + words.And(left) + "."

@@ -63,6 +63,10 @@ func (v BackupsView) Headings(may bool) []listing.Heading {
 }
 
 func showBackups(c *base.Call, f *base.Form) error {
+	if c.Member.State().IsRehearsal() { // it has no backups
+		return c.SeeOther(base.RehearsalPath)
+	}
+
 	r, err := c.Listing(paths.Backups)
 	if err != nil {
 		return err

@@ -11,7 +11,11 @@ func sheetPage(c *base.Call) error {
 	s := c.LoadSituation()
 	coverage := situation.NewBackups(s).Coverage
 	coverage.People = s.Restorers()
-	return c.Show(SheetPageOf(c.Member.RecoverySheet(c.Request().Context(), c.Actor, coverage)))
+	content, err := c.Member.RecoverySheet(c.Request().Context(), c.Actor, coverage)
+	if err != nil {
+		return err
+	}
+	return c.Show(SheetPageOf(content))
 }
 
 // SheetPageOf returns the recovery sheet as a page.

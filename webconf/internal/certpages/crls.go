@@ -162,6 +162,10 @@ func signCRL(c *base.Call) error {
 }
 
 func downloadCRL(c *base.Call) error {
+	if err := httpserve.CheckDownload(c.Console.Node, api.DownloadCRL.Operation); err != nil {
+		return err
+	}
+
 	slot, fp := c.KeyInPath()
 	get := c.Member.CRLs.Current
 	if c.QueryParam("outdated") == "yes" {

@@ -235,7 +235,7 @@ func (s *survey) backupCell(slot string) Cell {
 	n := s.figures.Backups.BySlot[slot]
 	figure := fmt.Sprintf("%d of %d", n.BackedUp(), n.Total())
 	switch {
-	case n.Total() == 0:
+	case n.Total() == 0 || s.State.IsRehearsal():
 		return Cell{}
 	case n[catalog.Missing]+n[catalog.Outdated] > 0:
 		return s.cell(warn, figure, "keys lack a current backup")

@@ -54,6 +54,11 @@ func failureRow(nodes []backups.NodeView, row func(...any)) {
 }
 
 func backupsTable(v backups.View, row func(...any)) {
+	if v.IsRehearsal() {
+		row("Backups", `none, because this is a rehearsal: "keyferry cluster rehearsal" shows its result`)
+		return
+	}
+
 	row("NODE", "DESTINATION", "LAST GOOD BACKUP", "SIZE", "LAST ERROR")
 	for _, n := range v.Nodes {
 		if len(n.Runs) == 0 {

@@ -9,6 +9,14 @@ import (
 	"github.com/keyferry/keyferry/node/backups"
 )
 
+func TestRehearsalHasNoVerdict(t *testing.T) {
+	var out strings.Builder
+	backupsTable(backups.View{After: &model.Restored{Rehearsal: true}}, func(cells ...any) { fmt.Fprintln(&out, cells...) })
+	if got := out.String(); !strings.HasPrefix(got, "Backups none, because this is a rehearsal") || strings.Count(got, "\n") != 1 {
+		t.Error(got)
+	}
+}
+
 func TestFailedDestinationIsNamedOnce(t *testing.T) {
 	runs := []model.BackupRun{{Target: "local"}, {Target: "vault", Error: "the disk is full"}}
 	var out strings.Builder
