@@ -38,7 +38,6 @@ var otherActs = []struct {
 }{
 	{model.MayManageKeys, "key.create key.import key.try-management"}, // of other keys: nobody has the guarded ones in a file
 	{model.MayManageKeys, "key.freeze key.describe key.restrict"},     // they change no name
-	{model.MayManageKeys, "key.prepare-import key.end-import"},        // an import key only lets keys in
 	{model.MayManageKeys, "certificate.change"},                       // it changes no purpose
 	{model.MayManageKeys, "crl.sign crl.import"},                      // a list gives nobody a signature of their choice
 	{model.MayManageSlots, "module.register module.change module.remove module.reload slot.test"},

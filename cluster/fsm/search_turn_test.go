@@ -193,6 +193,8 @@ func (t *turn) settle() {
 		}
 	}
 
+	t.settleImportKeys()
+
 	for _, p := range places {
 		if !t.recoveryCode || !t.has(p, root) {
 			continue
