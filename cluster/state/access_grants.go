@@ -219,7 +219,7 @@ func (s *State) SlotAccess(label string, now time.Time) []access.Grant {
 			grants[i] = s.WithClientKeys(g)
 		}
 	}
-	return slices.Concat(grants, s.formerAppGrants(label), effectiveGrants(s.slotExportGrants(slot), now))
+	return slices.Concat(grants, s.formerAppGrants(label), effectiveGrants(s.slotExportGrants(slot), now), s.SlotImportGrants(label))
 }
 
 // RemovedAccess is SlotAccess for the removed slots with a label.
@@ -229,7 +229,7 @@ func (s *State) RemovedAccess(label string, now time.Time) (grants []access.Gran
 			grants = slices.Concat(grants, s.withTokenLocations(slot, s.accessInputsOf(slot).all(slot, nil)), slot.LostPlaces(), s.slotExportGrants(slot))
 		}
 	}
-	return effectiveGrants(asRemoved(grants), now)
+	return append(effectiveGrants(asRemoved(grants), now), s.SlotImportGrants(label)...)
 }
 
 // asRemoved marks the grants as Removed, in place, and returns them.
@@ -265,7 +265,7 @@ func effectiveGrants(grants []access.Grant, now time.Time) []access.Grant {
 }
 
 // KeyAccess returns who can use or obtain a key at the time now: in each current or removed slot that has or had it, by an export,
-// and through escrow.
+// through escrow, and with an import key.
 func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Grant) {
 	for _, slot := range s.AllSlots() {
 		if s.Knows(slot, fingerprint) || (s.IsCurrent(slot) && s.KnowsKey(slot.Label, fingerprint)) {
@@ -284,11 +284,11 @@ func (s *State) KeyAccess(fingerprint string, now time.Time) (grants []access.Gr
 	}
 
 	grants = append(grants, s.exportGrants(func(_, fp string) bool { return fp == fingerprint })...)
-	if !kept {
-		return effectiveGrants(grants, now)
+	if kept {
+		grants = append(grants, s.EscrowGrant(e.Slot, e.Master))
+		grants = append(grants, s.EscrowHolders(e.Master)...)
 	}
-	grants = append(grants, s.EscrowGrant(e.Slot, e.Master))
-	return effectiveGrants(append(grants, s.EscrowHolders(e.Master)...), now)
+	return append(effectiveGrants(grants, now), s.KeyImportGrants(fingerprint)...)
 }
 
 // accessIn returns the grants of a slot as they apply to one key.

@@ -60,6 +60,9 @@ type guard struct {
 	verdict error
 }
 
+// IsDryRun is for local.IsDryRun.
+func (g *guard) IsDryRun() bool { return g.gate.DryRun }
+
 // Review implements callers.Reviewer.
 func (g *guard) Review(ctx context.Context, s *state.State, cmd commands.Command, actor model.Actor) error {
 	if act, _ := cmd.(*commands.BeginAct); act != nil && act.Act == "module.reload" { // it only prepares the action, by finding a token

@@ -51,6 +51,7 @@ var (
 	shares   = heading{7, "Wrapping keys"}
 	inEscrow = heading{8, "Escrow"}
 	exports  = heading{8, "Exports to other systems"}
+	imports  = heading{8, "Import keys"}
 	limits   = heading{9, "Limits of the slot"}
 )
 
@@ -169,7 +170,7 @@ func (m Snapshot) Key(label, fp string) Answer {
 	a := m.answer(label, keyTraits{keys: "the key", secret: copies.secret || master, nonExtractable: copies.nonExtractable() && !escrowed,
 		taking: copies.taking(m.State.Slots[label])}, grants, notes)
 	a.Key = fp
-	a.Summary = copies.summary() + exportSummary(grants)
+	a.Summary = copies.summary() + importSummary(grants) + exportSummary(grants)
 	if master {
 		a.Summary += " This is a master escrow key: anyone who can use it on a token can also open the keys in escrow that are wrapped for it."
 	}
@@ -179,6 +180,7 @@ func (m Snapshot) Key(label, fp string) Answer {
 // answer turns grants into the sections of an answer about the slot with a label. notes are added to the sections that they name.
 func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes map[heading]string) Answer {
 	w.wrapped = has(grants, access.WrappingKey)
+	w.imported = nodesWithImportKeys(grants, label)
 	var s sectionBuilder
 	shown := distinct(grants, func(g access.Grant) access.Grant { return g })
 	type holder struct {
@@ -246,6 +248,8 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 	switch {
 	case g.Way == access.Export || g.Way == access.Exported:
 		return exports, true
+	case g.Way == access.ImportKey:
+		return imports, true
 	case g.Way == access.Copy: // the limits say that keys are copied, and the tokens are listed
 		return heading{}, false
 	case g.Way == access.Node && g.Removed: // no node opens it any more, so only holders of its code have access
