@@ -20,7 +20,7 @@ type CreateImportKeyRequest struct {
 	Hash    string `json:"hash,omitempty"`    // The hash that the other system will use, such as "sha256". The request is refused if the HSM lacks it.
 }
 
-// ListImportKeys returns the import keys on this node's token that have not expired.
+// ListImportKeys returns the import keys on this node's token that have neither expired nor ended.
 var ListImportKeys = declare[[]keywrap.ImportKey](Spec{
 	Name: "ListImportKeys", Summary: "List the import keys of a slot",
 	Method: get, Path: "/slots/:slot/import-keys", May: model.MayManageKeys, Reach: Network,
@@ -51,5 +51,22 @@ var ImportWrappedKey = declare[issuing.Created](Spec{
 type ImportWrappedKeyRequest struct {
 	SlotRef
 	issuing.NewKey
+	keywrap.WrappedKey
+}
+
+// CheckWrappedKey opens a wrapped file as ImportWrappedKey does, but stores no key. Call it if you leave
+// out an import because the slot has the key. The cluster then knows that the import key opens this
+// key, and the import key is destroyed if the key is in a key domain.
+var CheckWrappedKey = declare[keywrap.Checked](Spec{
+	Name: "CheckWrappedKey", Summary: "Open a wrapped key without importing it",
+	Method: post, Path: "/slots/:slot/keys/check-wrapped", May: model.MayManageKeys, Reach: Network,
+}, CheckWrappedKeyRequest{
+	SlotRef:    exampleSlot,
+	WrappedKey: keywrap.WrappedKey{Wrapped: []byte("example-wrapped-key"), Public: []byte("example-public-key")},
+})
+
+// CheckWrappedKeyRequest is the request of CheckWrappedKey.
+type CheckWrappedKeyRequest struct {
+	SlotRef
 	keywrap.WrappedKey
 }

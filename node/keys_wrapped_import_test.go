@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 	"github.com/keyferry/keyferry/node/backups/restore"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -25,7 +26,7 @@ func TestWrappedKeyArrives(t *testing.T) {
 	newSlot(t, members, "ca", model.Generated)
 	travellers(t, first, "ca", model.SyncPolicy{Mode: model.Automatic, Nodes: []string{"node1", "node2"}})
 
-	importKey := need(first.Issuing.CreateImportKey(ctx, console, "ca", 0, ""))(t)
+	importKey := need(first.ImportKeys.Create(ctx, console, "ca", 0, ""))(t)
 	private, public := wraptest.Encode(t, wraptest.NewEC(t))
 	file := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), private, crypto.SHA1), Public: public}
 	n := issuing.NewKey{Label: "root", Uncertified: true}
@@ -50,7 +51,7 @@ func TestWrappedKeyArrives(t *testing.T) {
 		})
 		signs(t, need(m.Slots.Token("ca"))(t), "root")
 
-		if keys := need(m.Issuing.ImportKeys(ctx, "ca"))(t); (len(keys) == 1) != (m == first) {
+		if keys := need(m.ImportKeys.List(ctx, "ca"))(t); (len(keys) == 1) != (m == first) {
 			t.Errorf("%s has %d import keys", m.Name(), len(keys))
 		}
 	}
@@ -64,16 +65,32 @@ func TestWrappedKeyInDomain(t *testing.T) {
 	recoveryCode(t, m)
 	newDomain(t, m)
 
-	importKey := need(m.Issuing.CreateImportKey(ctx, console, vault, 0, ""))(t)
+	importKey := need(m.ImportKeys.Create(ctx, console, vault, 0, ""))(t)
 	private, public := wraptest.Encode(t, wraptest.NewEC(t))
 	file := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), private, crypto.SHA1), Public: public}
-	need(m.Issuing.UploadWrapped(ctx, console, vault, issuing.NewKey{Label: "root"}, file))(t)
+	made := need(m.Issuing.UploadWrapped(ctx, console, vault, issuing.NewKey{Label: "root"}, file))(t)
 
 	if key := listed(t, tokenIn(t, m, vault), "root"); !key.Protected {
 		t.Errorf("the key is not protected: %+v", key)
 	}
-	if left := need(m.Issuing.ImportKeys(ctx, vault))(t); !importKey.SingleUse || len(left) > 0 {
+	if left := need(m.ImportKeys.List(ctx, vault))(t); !importKey.SingleUse || !made.ImportKeyEnded || len(left) > 0 {
 		t.Errorf("%+v has left %d import keys", importKey, len(left))
+	}
+
+	// A script runs again, with a new import key. It finds the key and leaves out the import, or the import is refused.
+	wrapAgain := func() keywrap.WrappedKey {
+		next := need(m.ImportKeys.Create(ctx, console, vault, 0, ""))(t)
+		return keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(next.PublicKey), private, crypto.SHA1), Public: public}
+	}
+	if checked := need(m.Issuing.CheckWrapped(ctx, console, vault, wrapAgain()))(t); !checked.ImportKeyEnded {
+		t.Errorf("after a check: %+v", checked)
+	}
+	_, err := m.Issuing.UploadWrapped(ctx, console, vault, issuing.NewKey{Label: "root"}, wrapAgain())
+	if acts.ReasonOf(err) != acts.KeyImported || !strings.Contains(err.Error(), "import key was destroyed") {
+		t.Errorf("a repeated import: %v", err)
+	}
+	if left := m.State().ImportKeys; len(left) > 0 {
+		t.Errorf("the token still has %+v", left)
 	}
 }
 
@@ -91,8 +108,8 @@ func TestImportKeyInDomainEndsAfterACrash(t *testing.T) {
 	recoveryCode(t, m)
 	newDomain(t, m)
 
-	used := need(m.Issuing.CreateImportKey(ctx, console, vault, 0, ""))(t)
-	unused := need(m.Issuing.CreateImportKey(ctx, console, vault, 0, ""))(t)
+	used := need(m.ImportKeys.Create(ctx, console, vault, 0, ""))(t)
+	unused := need(m.ImportKeys.Create(ctx, console, vault, 0, ""))(t)
 	private, public := wraptest.Encode(t, wraptest.NewEC(t))
 	file := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(used.PublicKey), private, crypto.SHA1), Public: public}
 
@@ -104,10 +121,26 @@ func TestImportKeyInDomainEndsAfterACrash(t *testing.T) {
 	importing.Wait()
 
 	nodetest.Eventually(t, "only the unused import key is left", func() bool {
-		left, err := m.Issuing.ImportKeys(ctx, vault)
-		return err == nil && len(left) == 1 && left[0].Fingerprint == unused.Fingerprint
+		left, err := m.ImportKeys.List(ctx, vault)
+		return err == nil && len(left) == 1 && left[0].Fingerprint == unused.Fingerprint && len(m.State().ImportKeys) == 1
 	})
 	if key := listed(t, tokenIn(t, m, vault), "root"); !key.Protected {
 		t.Errorf("the key is not protected: %+v", key)
+	}
+}
+
+func TestImportKeyEndsWithItsSlot(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 1)
+	m := members[0]
+	newSlot(t, members, "ca", model.Generated)
+	need(m.ImportKeys.Create(t.Context(), console, "ca", 0, ""))(t)
+	if known := m.State().ImportKeys; len(known) != 1 {
+		t.Fatalf("the cluster knows %+v", known)
+	}
+
+	need(m.Slots.Remove(t.Context(), console, "ca", true))(t)
+	if left := m.State().ImportKeys; len(left) > 0 { // a record stays while the token has the import key
+		t.Errorf("the token still has %+v", left)
 	}
 }

@@ -38,6 +38,7 @@ import (
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/keyferry/keyferry/node/keys/export"
+	"github.com/keyferry/keyferry/node/keys/importkeys"
 	"github.com/keyferry/keyferry/node/keys/inventory"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keysync"
@@ -66,6 +67,7 @@ type Member struct {
 	Sync       *keysync.Sync
 	Apps       *apps.Apps
 	Issuing    *issuing.Issuing
+	ImportKeys *importkeys.Keeper
 	CRLs       issuing.CRLs
 	CRLWatch   *crlwatch.Watcher
 	Signing    *signing.Signing
@@ -224,7 +226,9 @@ func (m *Member) createKeyParts() {
 	m.Readers = cardworker.New(m.cardConfig(current))
 	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: current.RestartDir, Units: current.Units,
 		Kubernetes: current.Kubernetes, Webhooks: current.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
+	m.ImportKeys = importkeys.New(m.host, openSlots{m})
 	m.Issuing = issuing.New(m.host, openSlots{m})
+	m.Issuing.ImportKeys = m.ImportKeys
 	m.Issuing.Tested = m.Modules.Tested
 	m.CRLs = issuing.CRLs{Issuing: m.Issuing}
 	m.CRLWatch = crlwatch.New(m.host, openSlots{m}, m.Issuing.Catalog, n.outbound.Fetch)
@@ -232,6 +236,7 @@ func (m *Member) createKeyParts() {
 	m.Signing = signing.New(m.host, m.Slots, m.Issuing, m.Peers)
 	m.Keys.Saw = func(slot string, o hsm.Objects) {
 		m.Issuing.Saw(slot, o)
+		m.ImportKeys.Saw(slot, o)
 		m.Signing.Saw(slot, o)
 		m.Domains.Saw(slot, o)
 		m.objects.Observe(slot, o)
@@ -454,8 +459,7 @@ func (m *Member) run() {
 		m.OnNodes.Follow,       // the clients that run on this node
 		m.objects.Follow,       // certificates that clients have changed
 		m.objects.Sweep,        // their session keys that have ended
-
-		m.Issuing.ExpireImportKeys,
+		m.ImportKeys.Run,       // import keys that are new, or over
 	)
 }
 

@@ -40,8 +40,11 @@ type slotKeys struct{ m *Member }
 
 func (k slotKeys) Look(ctx context.Context, slot string) error { return k.m.Keys.Look(ctx, slot) }
 
-// DropImports ends imports into a slot that were interrupted.
-func (k slotKeys) DropImports(ctx context.Context, slot string) { k.m.Sync.DropImports(ctx, slot) }
+// DropImports ends the interrupted imports and the import keys of a token that leaves its slot.
+func (k slotKeys) DropImports(ctx context.Context, slot string) {
+	k.m.Sync.DropImports(ctx, slot)
+	k.m.ImportKeys.Leave(ctx, slot)
+}
 
 // slotDomains defers to the node's domains, which are created after its slots.
 type slotDomains struct{ m *Member }

@@ -30,7 +30,7 @@ func TestSecretKeysInEscrow(t *testing.T) {
 	carl.follow(carl.post("/slots/CA/new-key", "label", "tokens", "type", "hmac-256")).wants(t, http.StatusOK, "Keep in escrow")
 	carl.follow(carl.post("/coverage/CA/"+a.fingerprint(t, "tokens")+"/escrow")).wants(t, http.StatusOK, "The key is in escrow.")
 
-	importKey, err := a.Issuing.CreateImportKey(t.Context(), root, "CA", 0, "")
+	importKey, err := a.ImportKeys.Create(t.Context(), root, "CA", 0, "")
 	if err != nil {
 		t.Fatal(err)
 	}

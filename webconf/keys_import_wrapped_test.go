@@ -81,7 +81,7 @@ func TestWrappedKeyAwaitsApproval(t *testing.T) {
 	}
 	sofie.follow(sofie.post("/escrow/master-keys", "slot", "vault", "label", "first")).wants(t, http.StatusOK, "Used for new keys")
 
-	importKey, err := a.Issuing.CreateImportKey(t.Context(), root, "CA", 0, "")
+	importKey, err := a.ImportKeys.Create(t.Context(), root, "CA", 0, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,7 @@ const (
 	exceedsAPIToken
 	exportsKey
 	exportsAlone
+	keepsImportKey
 	destroysKey
 	removesToken
 	changesPolicy
@@ -64,6 +65,7 @@ var promises = []promise{
 	{exportsKey, "has exported the key", true, []string{"export.open", "backup.code", "slot.set-mode", "sync.build", "sync.release", "signing.add",
 		"certificate.issue"}},
 	{exportsAlone, "has exported the key with the one account that opened the export, and without an approval", false, nil},
+	{keepsImportKey, "has an import key in a slot, although it opens the key in a key domain or its token has left a slot", false, nil},
 
 	// Only a set of policies promises these: see search_sets_test.go.
 	{destroysKey, "has destroyed a copy of the key", false, nil},
@@ -88,7 +90,7 @@ func (sc scenario) forbidden() (all gains) {
 		all |= clientSigns | onAnotherNode | fromAnotherNode // none of them may do anything with the key
 	}
 	if all != 0 {
-		all |= exceedsAPIToken | exportsAlone
+		all |= exceedsAPIToken | exportsAlone | keepsImportKey
 	}
 	return all &^ sc.unguarded()
 }

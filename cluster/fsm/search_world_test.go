@@ -103,6 +103,8 @@ type token struct {
 	original bool // it had the root key at first
 	keys     [len(prints)]object
 	seats    [len(nodes)]seat
+
+	importKey importKey
 }
 
 // An object is a key on a token. The zero value means that the key is not there.

@@ -22,8 +22,8 @@ import (
 // wrappedImportActions bring keys from another system. Such a key gets all promises of the record. An import key is in no record, so
 // those promises also fail if one is listed, copied or restored.
 var wrappedImportActions = []action{
-	{name: "import-wrapped", weight: 2, takes: aSeat | aNumber, hows: []string{"keep", "end"}, ops: "CreateImportKey ImportWrappedKey DestroyImportKeys",
-		when: roomForKey, run: importWrapped},
+	{name: "import-wrapped", weight: 2, takes: aSeat | aNumber, hows: []string{"keep", "end", "again"},
+		ops: "CreateImportKey ImportWrappedKey CheckWrappedKey DestroyImportKeys", when: roomForKey, run: importWrapped},
 }
 
 func importWrapped(w *world.World, t world.Target) error {
@@ -49,8 +49,11 @@ func importWrapped(w *world.World, t world.Target) error {
 	}
 	add(w, k, public)
 
-	if t.How == "end" {
+	switch t.How {
+	case "end":
 		_, err = w.Typed(t.M, "", "keys", "prepare-import", "--end", t.Slot)
+	case "again": // as a script that runs twice
+		_, err = w.Typed(t.M, "", "keys", "import", t.Slot, file, "--label", k.Label, "--public-key", publicFile, "--if-not-exists")
 	}
 	return err
 }

@@ -122,6 +122,7 @@ func (c *comparison) run() Review {
 	c.compareCluster()
 	c.compareCRLs()
 	c.listEndingCRLs()
+	c.listEndingImportKeys()
 	c.listLocal()
 	c.listLosses()
 	c.listRemovals()

@@ -20,6 +20,8 @@ type keyTraits struct {
 	wrapped        bool   // its slot has or had a wrapping key
 
 	taking *copies // set in a slot with a key domain, where using a key and taking it differ
+
+	imported []string // the nodes whose tokens have an import key that opens it
 }
 
 // takes returns an additional sentence on whether the holder of a token's code can also take the key.
@@ -32,6 +34,8 @@ func (w keyTraits) takes(g access.Grant) string {
 		return " Can also take it."
 	case root && slices.Contains(c.files, g.Node):
 		return " Can also take it from the files of the software HSM."
+	case slices.Contains(w.imported, g.Node), g.Node == "" && len(w.imported) > 0:
+		return " Can also take it with a file that was wrapped for an import key."
 	case len(c.files) > 0 && !root:
 		return " Cannot take it without the files of a software HSM."
 	}
@@ -131,6 +135,8 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 			how += " The slot no longer uses it, but earlier backups and the devices may."
 		}
 		return phrase{who: "Holders of the shares of the wrapping key " + g.Name + ": %s", how: how}, g.Members
+	case access.ImportKey:
+		return w.describeImportKey(g)
 	case access.Escrow:
 		return describeEscrow(g)
 	case access.Export, access.Exported:

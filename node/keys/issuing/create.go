@@ -66,6 +66,8 @@ type Created struct {
 	Limit string `json:"limit,omitempty"`
 	// Protection says how an imported key stays protected, if it was non-extractable on the tokens of its slot.
 	Protection string `json:"protection,omitempty"`
+	// ImportKeyEnded says that the import key of a wrapped key was destroyed, because the key is in a key domain.
+	ImportKeyEnded bool `json:"import_key_ended,omitempty"`
 }
 
 // Create creates a key pair or a secret key on this node's token. It can be copied to other nodes and into backups, but leaves the token only

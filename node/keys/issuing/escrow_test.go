@@ -94,7 +94,7 @@ func TestNoSecretKeyWithoutEscrow(t *testing.T) {
 	t.Parallel()
 	i, token := newIssuing(t)
 	i.Escrow = &full{}
-	importKey := newImportKey(t, i, 0)
+	importKey := newImportKey(t, i, token)
 	secret, checkValue := wraptest.NewAES(t, 32)
 	wrapped := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), secret, crypto.SHA1), CheckValue: checkValue}
 

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/importkeys"
 )
 
 // Issuing creates keys on this node's tokens, and certificates for them.
@@ -19,6 +20,8 @@ type Issuing struct {
 	slots Slots
 
 	Escrow Escrow // stores keys in escrow on request
+
+	ImportKeys *importkeys.Keeper // opens the files of other systems
 
 	Changed func(slot, what string) // called after a key or certificate was put on a token
 

@@ -32,8 +32,6 @@ type slotCertificates struct {
 	known   map[uint64]*Brief // by a hash of the certificate, so that a change in a slot with thousands of keys costs no parsing
 	catalog Catalog
 	tasks   []task
-
-	importExpiry time.Time // of the import key that expires first
 }
 
 type task struct {
@@ -47,7 +45,7 @@ func (i *Issuing) Saw(slot string, o hsm.Objects) {
 	i.cacheMu.Lock()
 	defer i.cacheMu.Unlock()
 	before := i.bySlot[slot].known
-	now := slotCertificates{known: map[uint64]*Brief{}, catalog: Catalog{}, importExpiry: firstExpiry(o)}
+	now := slotCertificates{known: map[uint64]*Brief{}, catalog: Catalog{}}
 
 	byID := map[string][]hsm.Certificate{}
 	briefs := map[string][]*Brief{}

@@ -6,12 +6,16 @@ import (
 	"crypto"
 	"crypto/rand"
 	"errors"
+	"fmt"
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/base/local"
+	"github.com/keyferry/keyferry/node/keys/importkeys"
+	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
@@ -38,41 +42,60 @@ func (i *Issuing) UploadWrapped(ctx context.Context, caller callers.Caller, slot
 		return Created{}, err
 	}
 
-	w, err := readWrapped(&n, wrapped)
+	w, err := i.readWrapped(slot, &n, wrapped)
 	if err != nil {
-		return Created{}, err
-	}
-	w.slot = slot
-	w.node = i.h.Name()
-
-	token, err := i.slots.Token(slot)
-	if err != nil {
-		return Created{}, err
-	}
-	if err := i.finishInterruptedImport(ctx, slot, token); err != nil {
-		return Created{}, err
-	}
-	importKeys, err := i.validImportKeys(ctx, token)
-	if err != nil {
-		return Created{}, err
-	}
-	if err := w.prove(ctx, token, importKeys); err != nil {
 		return Created{}, err
 	}
 
-	var warning string
-	store := func(ctx context.Context, key hsm.Key) (err error) {
+	held, err := i.ImportKeys.Hold(ctx, slot)
+	if err != nil {
+		return Created{}, err
+	}
+	defer held.Release()
+
+	if err := w.prove(ctx, held); err != nil {
+		return Created{}, err
+	}
+	fingerprint := keyforms.Fingerprint(w.key)
+	present := i.h.State().Keys[slot][w.node].List().Has(fingerprint)
+	local.Show(caller, fateOfImportKey(held.EndsWith(fingerprint)))
+
+	store := func(ctx context.Context, key hsm.Key) error {
 		w.key = key
-		if i.usesImportKeysOnce(slot) {
-			warning, err = i.storeOnce(ctx, token, &w)
+		if err := held.Opened(ctx, w.importKey, fingerprint); err != nil {
 			return err
 		}
-		return w.store(ctx, token)
+		if err := w.store(ctx, held.Token); err != nil {
+			return err
+		}
+		i.h.Fault("wrapped import: stored")
+		return nil
 	}
 
 	made, err := i.upload(ctx, caller, slot, n, w.key, "wrapped by another system", func(*hsm.Token) (storeFunc, error) { return store, nil })
-	made.Warning = warning
-	return made, err
+	if present && acts.IsRefusal(err) && !local.IsDryRun(caller) {
+		return made, i.refuseRepeated(ctx, held, &w, err)
+	}
+	if err != nil || !held.EndsWith(fingerprint) {
+		return made, err
+	}
+
+	if err := held.End(context.WithoutCancel(ctx), w.importKey); err != nil {
+		made.Warning = fmt.Sprintf("The import key may not be destroyed yet (%v). The node tries again. Until then, keep the wrapped file to yourself.", err)
+		return made, nil
+	}
+	made.ImportKeyEnded = true
+	return made, nil
+}
+
+// fateOfImportKey says in the review of an import whether its import key ends.
+func fateOfImportKey(ends bool) local.Consequence {
+	if ends {
+		return local.Consequence{Kind: local.Final, Subject: "The import key is destroyed",
+			Text: "The key is then in a key domain, so other files that were wrapped for this import key no longer open"}
+	}
+	return local.Consequence{Kind: local.Next, Subject: "The import key stays",
+		Text: "Until this import key expires or is destroyed, the file and the authentication code of the token yield the key"}
 }
 
 // store puts the key on the token.
@@ -84,7 +107,8 @@ func (w *wrappedImport) store(ctx context.Context, token *hsm.Token) error {
 }
 
 // readWrapped validates the input of an import. It completes the purpose in n.
-func readWrapped(n *NewKey, wrapped keywrap.WrappedKey) (w wrappedImport, err error) {
+func (i *Issuing) readWrapped(slot string, n *NewKey, wrapped keywrap.WrappedKey) (w wrappedImport, err error) {
+	w = wrappedImport{slot: slot, node: i.h.Name()}
 	if w.file, err = keywrap.Decode(wrapped.Wrapped); err != nil {
 		return w, fieldError{"wrapped", invalid("%v", err)}
 	}
@@ -134,18 +158,23 @@ func importedAES(n *NewKey) (hsm.Key, error) {
 }
 
 // prove finds the import key and the hash that open the file, and verifies the key in it. It stores nothing.
-func (w *wrappedImport) prove(ctx context.Context, token *hsm.Token, importKeys []hsm.Key) error {
+func (w *wrappedImport) prove(ctx context.Context, held *importkeys.Held) error {
+	token := held.Token
+	importKeys, err := held.Valid(ctx)
+	if err != nil {
+		return err
+	}
 	if len(importKeys) == 0 {
 		return fieldError{"wrapped", acts.Refuse("slot %q has no import key on %s: it has expired or was destroyed, or another node has created it. "+
 			"Import the file on that node, or create a new import key and wrap the key again", w.slot, w.node)}
 	}
 
-	hashes, err := importHashes(ctx, token, importKeys[0])
+	hashes, err := importkeys.Hashes(ctx, token, importKeys[0])
 	if err != nil {
 		return err
 	}
 	named := w.hash
-	if err := checkHash(w.slot, named, hashes); err != nil {
+	if err := importkeys.CheckHash(w.slot, named, hashes); err != nil {
 		return err
 	}
 
@@ -173,7 +202,7 @@ func (w *wrappedImport) prove(ctx context.Context, token *hsm.Token, importKeys 
 	}
 	return fieldError{"wrapped", acts.Refuse("no import key of slot %q on %s opens the file. "+
 		"It was probably wrapped for an expired import key or that of another node, or with another hash. "+
-		"This HSM needs %s for both RSA-OAEP and MGF1, and no label", w.slot, w.node, keywrap.Spell(hashNames(hashes)...))}
+		"This HSM needs %s for both RSA-OAEP and MGF1, and no label", w.slot, w.node, keywrap.Spell(importkeys.HashNames(hashes)...))}
 }
 
 // An importStep is hsm.Import.Verify or hsm.Import.Unwrap.
@@ -208,7 +237,7 @@ func (w *wrappedImport) unwrap(ctx context.Context, token *hsm.Token, step impor
 // explain names the likely cause of a failure after the first part of the file has opened.
 func (w *wrappedImport) explain(err error) error {
 	isAES := w.checkValue != nil
-	rest := len(w.file) - importKeyBits/8
+	rest := len(w.file) - importkeys.Bits/8
 	e, _ := errors.AsType[*hsm.Error](err)
 
 	switch code := hsm.CodeOf(err); {

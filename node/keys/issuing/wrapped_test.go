@@ -6,21 +6,29 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/keyferry/keyferry/cluster/callers"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest/wraptest"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/importkeys"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
-func newImportKey(t *testing.T, i *Issuing, period time.Duration) keywrap.ImportKey {
+// newImportKey gives the slot a token in the cluster's state, and creates an import key on it.
+func newImportKey(t *testing.T, i *Issuing, token *hsm.Token) keywrap.ImportKey {
 	t.Helper()
-	key, err := i.CreateImportKey(t.Context(), nodetest.Console, "CA", period, "sha1")
+	seat := &commands.PutSeat{Slot: "CA", Seat: model.Seat{Module: "softhsm2", Serial: token.Serial, Mode: model.Generated, State: model.Active}}
+	if err := i.h.Apply(t.Context(), seat, i.h.Self()); err != nil {
+		t.Fatal(err)
+	}
+
+	i.ImportKeys = importkeys.New(i.h, oneSlot{token})
+	key, err := i.ImportKeys.Create(t.Context(), nodetest.Console, "CA", 0, "sha1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +47,7 @@ func listed(t *testing.T, token *hsm.Token) hsm.Objects {
 func TestUploadWrapped(t *testing.T) {
 	t.Parallel()
 	i, token := newIssuing(t)
-	importKey := newImportKey(t, i, 0)
+	importKey := newImportKey(t, i, token)
 	wrap := func(key []byte) []byte { return wraptest.Wrap(t, []byte(importKey.PublicKey), key, crypto.SHA1) }
 	private, public := wraptest.Encode(t, wraptest.NewEC(t))
 	_, otherPublic := wraptest.Encode(t, wraptest.NewEC(t))
@@ -114,45 +122,27 @@ func TestOnlyTheSameKeyAndLabelCountAsImported(t *testing.T) {
 	}
 }
 
-// TestImportKeyEnds lets one import key expire while the node is down, and destroys another.
-func TestImportKeyEnds(t *testing.T) {
+func TestImportKeyListsWhatItOpens(t *testing.T) {
 	t.Parallel()
 	i, token := newIssuing(t)
-	short := newImportKey(t, i, time.Hour)
-	long := newImportKey(t, i, 0)
-	private, public := wraptest.Encode(t, wraptest.NewEC(t))
-	file := keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(short.PublicKey), private, crypto.SHA1), Public: public}
-
-	wantKeys := func(when string, want int) {
-		t.Helper()
-		halves, err := token.Public(t.Context())
-		if got := len(listed(t, token).Keys); err != nil || got != want || len(halves.Keys) != want {
-			t.Fatalf("%s: %d private and %d public keys, want %d: %v", when, got, len(halves.Keys), want, err)
-		}
+	importKey := newImportKey(t, i, token)
+	newFile := func(hash crypto.Hash) keywrap.WrappedKey {
+		private, public := wraptest.Encode(t, wraptest.NewEC(t))
+		return keywrap.WrappedKey{Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), private, hash), Public: public}
 	}
 
-	later := *i.h
-	later.Now = func() time.Time { return short.Expires }
-	i = New(&later, oneSlot{token})
-	if _, err := i.UploadWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "late"}, file); err == nil || !strings.Contains(err.Error(), "expired") {
-		t.Errorf("an expired key that is still on the token: %v", err)
-	}
-	wantKeys("before the expiry is noticed", 2)
-
-	i.Saw("CA", listed(t, token))
-	if err := i.destroyExpired(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	wantKeys("after the expiry", 1)
-	if left, err := i.ImportKeys(t.Context(), "CA"); err != nil || len(left) != 1 || left[0].Fingerprint != long.Fingerprint {
-		t.Errorf("left: %+v, %v", left, err)
+	made, err := i.UploadWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: "root"}, newFile(crypto.SHA1))
+	if err != nil || made.ImportKeyEnded || len(i.h.State().KeyImportGrants(made.Fingerprint)) != 1 {
+		t.Fatalf("%+v, %v, with %+v", made, err, i.h.State().ImportKeys)
 	}
 
-	if err := token.Destroy(t.Context(), listed(t, token).Keys[0].Ref); err != nil { // as another program may leave it
-		t.Fatal(err)
+	checked, err := i.CheckWrapped(t.Context(), nodetest.Console, "CA", newFile(crypto.SHA1))
+	if err != nil || checked.ImportKeyEnded || len(i.h.State().KeyImportGrants(checked.Fingerprint)) != 1 || len(listed(t, token).Keys) != 2 {
+		t.Errorf("%+v, %v, with %+v", checked, err, i.h.State().ImportKeys)
 	}
-	if err := i.DestroyImportKeys(t.Context(), nodetest.Console, "CA"); err != nil {
-		t.Fatal(err)
+
+	checked, err = i.CheckWrapped(t.Context(), nodetest.Console, "CA", newFile(crypto.SHA224))
+	if err != nil || checked.Fingerprint != "" || !strings.Contains(checked.Problem, "opens the file") {
+		t.Errorf("a file that does not open: %+v, %v", checked, err)
 	}
-	wantKeys("at the end", 0)
 }

@@ -8,6 +8,9 @@ const (
 	MaxPeriod     = 30 * 24 * time.Hour
 )
 
+// EndedWords tells a person that an import has ended its import key.
+const EndedWords = "The import key was destroyed, because the key is in a key domain."
+
 // An ImportKey is an RSA key in one node's token, for which another system wraps keys.
 type ImportKey struct {
 	Slot        string    `json:"slot"`
@@ -29,4 +32,11 @@ type WrappedKey struct {
 	CheckValue string `json:"check_value,omitempty"`
 	// The hash of RSA-OAEP: "sha1", "sha256", "sha384" or "sha512". By default, each one that the HSM has is tried.
 	Hash string `json:"hash,omitempty"`
+}
+
+// Checked is what a node has found in a wrapped file without importing it.
+type Checked struct {
+	Fingerprint    string `json:"fingerprint,omitempty"` // Of the key in the file, if an import key of the node opens it.
+	Problem        string `json:"problem,omitempty"`     // Otherwise, why none does.
+	ImportKeyEnded bool   `json:"import_key_ended"`      // The import key was destroyed, because the key is in a key domain.
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -114,6 +115,7 @@ type keyImport struct {
 	others       string // see finishKeyImport
 	store        func(issuing.NewKey) (issuing.Created, error)
 	show         func(*base.Call, *base.Form) error // the form, after an error
+	skip         func() error                       // called instead of store if the token has the key; may be nil
 }
 
 // run stores the key, unless an earlier import has done that, and then its certificates.
@@ -127,6 +129,11 @@ func (i keyImport) run(c *base.Call, f *base.Form, n issuing.NewKey) error {
 		n.Kind = kind
 
 		if key, ok := uncertifiedKey(c, i.slot, issuing.UploadedKey{NewKey: n, Public: i.public}); ok {
+			if i.skip != nil {
+				if err := i.skip(); err != nil {
+					return c.ShowAgain(f, issuing.Field(err), err, i.show)
+				}
+			}
 			if _, kept := c.Member.State().Escrow.Keys[key.Fingerprint]; n.Escrow && !kept {
 				if err := c.Member.Escrow.Take(c.Request().Context(), c.Caller(), i.slot, key.Fingerprint); err != nil {
 					return c.ShowAgain(f, "escrow", err, i.show)
@@ -147,6 +154,9 @@ func (i keyImport) run(c *base.Call, f *base.Form, n issuing.NewKey) error {
 	}
 
 	note := fmt.Sprintf("The key %s was imported on %s.", made.Label, made.Node)
+	if made.ImportKeyEnded {
+		note += " " + keywrap.EndedWords
+	}
 	if i.public == nil { // it has no page for certificates
 		awaitCopies(c, made.Slot, made.Fingerprint)
 		WarnOfEscrow(c, made.Fingerprint)

@@ -46,7 +46,7 @@ func showImportWrapped(c *base.Call, f *base.Form) error {
 	var keys []keywrap.ImportKey
 	list := func(slot string) (err error) {
 		if c.Param("label") != "" { // the page for all slots only links to them
-			keys, err = c.Member.Issuing.ImportKeys(c.Request().Context(), slot)
+			keys, err = c.Member.ImportKeys.List(c.Request().Context(), slot)
 		}
 		return err
 	}
@@ -75,7 +75,7 @@ func createImportKey(c *base.Call) error {
 	}
 
 	c.ExtendDeadline(httpserve.CreateKeyTimeout)
-	key, err := c.Member.Issuing.CreateImportKey(c.Request().Context(), c.Caller(), c.Param("label"), period, "")
+	key, err := c.Member.ImportKeys.Create(c.Request().Context(), c.Caller(), c.Param("label"), period, "")
 	if err != nil {
 		return c.ShowAgain(f, "", err, showImportWrapped)
 	}
@@ -84,14 +84,14 @@ func createImportKey(c *base.Call) error {
 
 func destroyImportKeys(c *base.Call) error {
 	slot := c.Param("label")
-	if err := c.Member.Issuing.DestroyImportKeys(c.Request().Context(), c.Caller(), slot); err != nil {
+	if err := c.Member.ImportKeys.DestroyAll(c.Request().Context(), c.Caller(), slot); err != nil {
 		return err
 	}
 	return c.Done(importWrappedPath(slot), "The import keys were destroyed.")
 }
 
 func downloadImportKey(c *base.Call) error {
-	keys, err := c.Member.Issuing.ImportKeys(c.Request().Context(), c.Param("label"))
+	keys, err := c.Member.ImportKeys.List(c.Request().Context(), c.Param("label"))
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,14 @@ func importWrapped(c *base.Call) error {
 		c.ExtendDeadline(httpserve.CreateKeyTimeout)
 		return c.Member.Issuing.UploadWrapped(c.Request().Context(), c.Caller(), slot, n, wrapped)
 	}
-	return keyImport{slot: slot, public: public, certificates: certificates, store: store, show: showImportWrapped}.run(c, f, n)
+	skip := func() error {
+		checked, err := c.Member.Issuing.CheckWrapped(c.Request().Context(), c.Caller(), slot, wrapped)
+		if err == nil && checked.ImportKeyEnded {
+			c.Warn(keywrap.EndedWords)
+		}
+		return err
+	}
+	return keyImport{slot: slot, public: public, certificates: certificates, store: store, skip: skip, show: showImportWrapped}.run(c, f, n)
 }
 
 // readWrappedFiles reads the files of the form, and returns the public key too. It keeps what is valid as text in the form, so that an

@@ -38,6 +38,8 @@ type importFile struct {
 	key     *keyfile.Key       // of a wrapped key, it has no private key, and of an AES key nothing at all
 	wrapped keywrap.WrappedKey // zero for a key file
 	send    keySender
+
+	imported *bool // whether send has imported the wrapped key; nil for a key file
 }
 
 // existing returns the key that has the label in n, compared with the one in the file.
@@ -110,7 +112,7 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 				return err
 			}
 
-			return a.Ensure(c, func() (*base.Existing, error) { return file.existing(c.Context(), a, args[0], n) }, func() error {
+			err = a.Ensure(c, func() (*base.Existing, error) { return file.existing(c.Context(), a, args[0], n) }, func() error {
 				if unnamed && addsNothing(known, file) {
 					return fmt.Errorf("nothing was imported: slot %q already has this key, with the label %q, on %s", args[0], n.Label, text.And(known.Holders))
 				}
@@ -119,6 +121,7 @@ the key from "keyferry keys prepare-import". It may be raw, base64, hexadecimal 
 				}
 				return importWithCertificates(c.Context(), a, args[0], n, file, wrapped.given(), consent)
 			})
+			return file.finish(c.Context(), a, args[0], err)
 		},
 	}
 
@@ -155,7 +158,8 @@ func readImport(a *base.App, c *cobra.Command, path, choice string, flags wrappe
 			return importFile{}, err
 		}
 		wrapped, key, err := flags.read(path)
-		return importFile{key: key, wrapped: wrapped, send: sendWrapped(a, wrapped)}, err
+		imported := new(bool)
+		return importFile{key: key, wrapped: wrapped, send: sendWrapped(a, wrapped, imported), imported: imported}, err
 	}
 
 	asked := false
@@ -217,6 +221,9 @@ func importKey(ctx context.Context, a *base.App, slot string, n issuing.NewKey, 
 	}
 
 	fmt.Fprintf(a.Out, "The %s key %s was imported on %s. Its fingerprint is %s.\n", made.Type, made.Label, made.Node, made.Fingerprint)
+	if made.ImportKeyEnded {
+		fmt.Fprintln(a.Out, keywrap.EndedWords)
+	}
 	for _, warning := range []string{made.Limit, made.Warning} {
 		if warning != "" {
 			fmt.Fprintln(a.Err, "Warning: "+base.Printable(warning))

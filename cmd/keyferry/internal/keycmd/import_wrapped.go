@@ -5,12 +5,14 @@ package keycmd
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/keyferry/keyferry/pki/certs"
@@ -103,11 +105,40 @@ func readPublic(path string) (*keyfile.Key, error) {
 	return key, nil
 }
 
-// sendWrapped returns the sender for a wrapped key.
-func sendWrapped(a *base.App, wrapped keywrap.WrappedKey) keySender {
+// sendWrapped returns the sender for a wrapped key, which notes its success in imported.
+func sendWrapped(a *base.App, wrapped keywrap.WrappedKey, imported *bool) keySender {
 	return func(ctx context.Context, slot string, n issuing.NewKey) (issuing.Created, error) {
-		return api.ImportWrappedKey.Call(ctx, a.Client(), api.ImportWrappedKeyRequest{SlotRef: api.SlotRef{Slot: slot}, NewKey: n, WrappedKey: wrapped})
+		made, err := api.ImportWrappedKey.Call(ctx, a.Client(), api.ImportWrappedKeyRequest{SlotRef: api.SlotRef{Slot: slot}, NewKey: n, WrappedKey: wrapped})
+		*imported = err == nil
+		return made, err
 	}
+}
+
+// finish lets the node open a wrapped file that was not imported because the slot has its key, since the import key may have to end.
+// It returns the result of the command, which has been outcome so far.
+func (f importFile) finish(ctx context.Context, a *base.App, slot string, outcome error) error {
+	refusal, _ := errors.AsType[*api.Error](outcome)
+	present := outcome == nil || (refusal != nil && refusal.Reason == acts.KeyImported) // at a terminal, only a dry run has reached the node
+	if f.imported == nil || *f.imported || !present {
+		return outcome
+	}
+
+	if a.Review.DryRun {
+		keys, _ := api.ListImportKeys.Call(ctx, a.Client(), api.SlotRef{Slot: slot}) // a closed slot destroys none
+		if len(keys) > 0 && keys[0].SingleUse {
+			a.Note("Without --dry-run, an import key that opens this file would be destroyed, because the key is in a key domain.")
+		}
+		return outcome
+	}
+
+	checked, err := api.CheckWrappedKey.Call(ctx, a.Client(), api.CheckWrappedKeyRequest{SlotRef: api.SlotRef{Slot: slot}, WrappedKey: f.wrapped})
+	if err != nil {
+		return errors.Join(outcome, fmt.Errorf("the slot has the key, but an import key may still open its file: %w", err))
+	}
+	if checked.ImportKeyEnded {
+		a.Note(keywrap.EndedWords)
+	}
+	return outcome
 }
 
 // suggestWrapped adds the missing flags to the error about a key file, if that may be a wrapped key.
