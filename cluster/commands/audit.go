@@ -10,9 +10,10 @@ import (
 
 // The acts of audit entries that follow from other commands.
 const (
-	ActClientClosedByEvent = "signing.suspend" // an event has closed a client
-	ActVanished            = "key.vanished"    // the last copy of a key is gone
-	ActRestored            = "cluster.restore" // the cluster was restored from a backup
+	ActClientClosedByEvent = "signing.suspend"  // an event has closed a client
+	ActCodeEnded           = "signing.end-code" // an enrollment code has ended with its author's right
+	ActVanished            = "key.vanished"     // the last copy of a key is gone
+	ActRestored            = "cluster.restore"  // the cluster was restored from a backup
 )
 
 // TrailActs lists what apply can write as the act of an audit entry by itself: the kinds of commands, of which the quiet ones stand there
@@ -20,7 +21,7 @@ const (
 func TrailActs() []string {
 	acts := slices.DeleteFunc(cow.SortedKeys(Kinds), func(kind string) bool { return kind == model.ActKindBeginAct }) // it stands under the act's name
 	acts = append(acts, ActOwnerReplaced, ActStolen, model.ActDeleted, model.ActPostponed, ActVanished, model.ActLoss, ActRestored, ActClientClosedByEvent)
-	acts = append(acts, model.ActOrderRefused, model.NoteWrongCard, model.ActCountGap, model.ActUseLimit)
+	acts = append(acts, model.ActOrderRefused, model.NoteWrongCard, model.ActCountGap, model.ActUseLimit, ActCodeEnded)
 	return slices.Concat(acts, noteActs, HSMNotes, []string{model.ActKeysGone, model.ActKeysBack, model.ActKeysGivenUp})
 }
 
@@ -70,7 +71,7 @@ var noteActs = []string{
 	model.NoteLogin, model.NoteLogout, model.NoteLoginRefused, model.NoteLocked,
 	model.NoteShareEntered, model.NoteShareRefused, model.NoteShareExpired,
 	model.NoteCodeDiffers, model.NoteAuditDiffers, model.NoteSyslogGap, model.NotePackageRefused,
-	model.NoteStays, model.NoteVoteMoved, model.NoteForged, model.NoteForwarded,
+	model.NoteStays, model.NoteVoteMoved, model.NoteForged, model.NoteForwarded, model.NoteDenied,
 	model.NoteRestoreFile, model.NoteRestoreCode, model.NoteRestoreStop,
 }
 

@@ -3,11 +3,16 @@ package commands
 import (
 	"reflect"
 	"strconv"
+
+	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // Protocol returns the protocol that cmd needs, or 0 if MinProtocol is enough.
 func Protocol(cmd Command) int {
 	need := max(KindsSince[cmd.Kind()], FieldsSince(reflect.ValueOf(cmd)))
+	if note, ok := cmd.(*RecordNote); ok && note.Act == model.NoteDenied { // an older node would record it without its alert
+		need = max(need, 8)
+	}
 	if request, ok := cmd.(*RequestApproval); ok {
 		if asked, err := request.Decode(); err == nil {
 			need = max(need, Protocol(asked))

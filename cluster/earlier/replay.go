@@ -107,3 +107,9 @@ const (
 	RemovedTokensNotStolen    Rule = 7 // a theft does not cover removed tokens, or a node that a forced recovery has left behind
 	SealOrdersUnrecorded      Rule = 7 // the orders to make keys non-extractable are not stored
 )
+
+// The rules that protocol 8 has replaced.
+const (
+	DenialsUnlimited      Rule = 8 // each denied command gets an audit entry, however many there are
+	HandoutsOutliveRights Rule = 8 // what a person has handed out ends only with their account, and a request outlives its object and its policy
+)

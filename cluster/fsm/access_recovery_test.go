@@ -45,6 +45,7 @@ func TestApprovalIsBoundToWhoGains(t *testing.T) {
 	recovering := recoveryInto("tmp")
 	asked := play(t, rootInEscrow(t, model.Generated, model.SecurityOfficer),
 		step{"node1", carl, &commands.PutSeat{Slot: "tmp", Seat: seatIn(model.Generated, "200")}},
+		step{"node2", carl, &commands.PutSeat{Slot: "tmp", Seat: seatIn(model.Generated, "202")}}, // or the request would end with the slot
 		step{"node1", daemon1, &commands.ReportKeys{Slot: "tmp", Complete: true}}, asks("a", "node1", carl, recovering))
 	vote := approves("vera", "a", "node1", carl, recovering)
 	swap := []step{{"node1", daemon1, &commands.LeaveSlot{Slot: "tmp", Serial: "200"}},

@@ -424,9 +424,7 @@ func TestAPITokenApprovedCommand(t *testing.T) {
 	if done := play(t, s, approve); done.Approvals["a"].State != model.ApprovalUsed || done.Audit[len(done.Audit)-1].Actor != carlsToken {
 		t.Errorf("request %+v, entry %+v", done.Approvals["a"], done.Audit[len(done.Audit)-1])
 	}
-	if late := play(t, after(s, 25*time.Hour), approve).Approvals["a"]; late.State != model.ApprovalFailed || late.Reason != "api-token-expired" {
-		t.Errorf("after the token has expired: %+v", late)
-	}
+	wantReason(t, "after the token has expired", after(s, 25*time.Hour), approve, "request-expired")
 }
 
 // Under a policy, a token exists only after the approval, and the approvers see which keys it reaches.

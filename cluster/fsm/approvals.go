@@ -138,7 +138,7 @@ func applyRequestApproval(c *commands.RequestApproval, s *state.State, m model.M
 		detail = model.ClipTo(strings.TrimSuffix("accepted loss: "+lost+"; "+detail, "; "), model.MaxText)
 	}
 	a := model.Approval{ID: c.ID, Hash: hash, Kind: c.Command, Act: commands.ActName(cmd), Object: object, Detail: detail,
-		Slot: rules.SlotOf(cmd), Node: m.Node, Asker: m.Actor, Created: m.Time, Expires: m.Time.Add(model.ApprovalLife),
+		Slot: rules.SlotOf(cmd), Node: m.Node, Asker: m.Actor, Created: m.Time, Expires: requestExpiry(s, m),
 		State: model.ApprovalWaiting, Gains: gainsDigest(s, cmd, m, m.Time), Loss: m.Loss}
 	a.ClientKeys = model.ListOf(namedClientKeys(s, cmd, m)...)
 	if m.Actor.Kind == model.ByAccount {

@@ -40,6 +40,11 @@ func unruled(t testing.TB, s *state.State, steps ...step) *state.State {
 	free.Policies = nil
 	next := *playLosing(t, &free, steps...)
 	next.Policies = s.Policies
+	for id, a := range s.Approvals { // the policies were never meant to be gone
+		if next.Approvals[id].Result == withoutPolicy {
+			next.Approvals = cow.With(next.Approvals, id, a)
+		}
+	}
 	return &next
 }
 

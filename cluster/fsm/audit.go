@@ -37,7 +37,7 @@ func record(s *state.State, m model.Meta, e model.Entry) {
 
 var noteAlerts = map[string]string{
 	model.NoteLocked: model.AlertLockout, model.NoteCodeDiffers: model.AlertCodeDiffers, model.NoteAuditDiffers: model.AlertTrail,
-	model.NoteSyslogGap: model.AlertGap, model.NoteForged: model.AlertForged,
+	model.NoteSyslogGap: model.AlertGap, model.NoteForged: model.AlertForged, model.NoteDenied: model.AlertDenied,
 }
 
 func applyRecordNote(c *commands.RecordNote, s *state.State, m model.Meta) error {

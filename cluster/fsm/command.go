@@ -46,10 +46,8 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 		if alert == "" && refusal.Code == model.Denied && !s.CrossedRemoval(refusal, m) {
 			alert = model.AlertDenied
 		}
-		if act, begins := e.Command.(*commands.BeginAct); begins {
-			record(&next, m, s.RefusalEntry(model.Entry{Act: act.Act, Object: object, ActID: act.ID, Alert: alert, Scope: rules.ScopeOf(s, e.Command)}, refusal))
-		} else if (!commands.Kinds[e.Kind].Quiet || refusal.Code == model.Denied) && !s.LostSendRace(refusal) {
-			record(&next, m, s.RefusalEntry(model.Entry{Act: e.Kind, Object: object, Alert: alert, Scope: rules.ScopeOf(s, e.Command)}, refusal))
+		if refusal.Code != model.Denied || s.LogsDenial(m, alert) {
+			refusal = recordRefusal(&next, e.Command, m, refusal, alert)
 		}
 		endExpiredExports(&next, m)
 		return &next, refusal
@@ -62,7 +60,28 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 	trackImportKeys(&next, m)
 	trackAgents(&next, s)
 	endExpiredExports(&next, m)
+	endLapsed(&next, s, e.Command, m)
 	return &next, nil
+}
+
+// recordRefusal writes the audit entry of a refused command, unless that is routine, and returns the refusal for its sender.
+func recordRefusal(s *state.State, cmd commands.Command, m model.Meta, refusal *model.Error, alert string) *model.Error {
+	object, _ := cmd.Describe()
+	e := model.Entry{Act: cmd.Kind(), Object: object, Alert: alert}
+	denied := refusal.Code == model.Denied
+	if act, begins := cmd.(*commands.BeginAct); begins {
+		e.Act = act.Act
+		e.ActID = act.ID
+	} else if (commands.Kinds[cmd.Kind()].Quiet && !denied) || s.LostSendRace(refusal) {
+		return refusal
+	}
+
+	e.Scope = rules.ScopeOf(s, cmd)
+	record(s, m, s.RefusalEntry(e, refusal))
+
+	marked := *refusal
+	marked.Logged = denied && !s.Replays(earlier.DenialsUnlimited)
+	return &marked
 }
 
 // authorize tells whether the actor of a command may do it, and knows what it replaces, before policies are asked.

@@ -141,6 +141,7 @@ var afterRemoval = map[model.Credential]state.CredentialRule{
 		"The export ends only if the removed node had the slot's last token."),
 }
 
+// What the account has handed out ends by the rule in handouts.go.
 var afterDisabling = map[model.Credential]state.CredentialRule{
 	model.Passwords: {Fate: model.Suspended, Why: "The account's password does not work until the account is enabled again. " +
 		"If somebody else may know the password, reset it before you enable the account."},
@@ -153,16 +154,16 @@ var afterDisabling = map[model.Credential]state.CredentialRule{
 	model.SigningCerts:  stay(ofTheSlot),
 	model.Enrollments:   stay(ofTheSlot),
 	model.EnrollmentCodes: {Fate: model.Ends, Why: "The unused enrollment codes that the account has created end, because the account's owner knows " +
-		"them.", Unless: earlier.CredentialsOutliveEvents, Apply: endEnrollmentCodes},
+		"them.", Unless: earlier.CredentialsOutliveEvents, Apply: untilRightsCount(endEnrollmentCodes)},
 	model.Invitations: {Fate: model.Ends, Why: "The unused invitations that the account has created end, because the account's owner knows them.",
-		Unless: earlier.CredentialsOutliveEvents, Apply: endInvitations},
+		Unless: earlier.CredentialsOutliveEvents, Apply: untilRightsCount(endInvitations)},
 	model.PendingRequests: {Fate: model.Ends, Why: "The requests that the account has made end. " +
 		"The account's approvals of other people's requests do not count while the account is disabled.",
-		Unless: earlier.CredentialsOutliveEvents, Apply: endRequests},
+		Unless: earlier.CredentialsOutliveEvents, Apply: untilRightsCount(endRequests)},
 	model.RecoveryCodes: stay("The recovery code belongs to the cluster, not to an account. " +
 		"Replace the code if the account's owner could have copied it."),
 	model.CardsForBackups: stay("The cards belong to the cluster, not to an account. " +
 		"If the account's owner still has one of the cards, choose the cards for backups again, without that card."),
 	model.ExportsOfKeys: {Fate: model.Ends, Why: "The exports that the account has opened end, because somebody who had taken over the account may have " +
-		"opened them.", Unless: earlier.ExportsOutliveEvents, Apply: closeExports},
+		"opened them.", Unless: earlier.ExportsOutliveEvents, Apply: untilRightsCount(closeExports)},
 }

@@ -20,6 +20,7 @@ const (
 	NoteForged         = "node.forged"     // the log has a command in a node's name that it did not send
 
 	NoteForwarded = "session.forward" // a person who is logged in on another node sent a form to this one
+	NoteDenied    = "access.denied"   // a request was refused for lack of permission; since protocol 8
 )
 
 // The acts in which somebody can enter a wrong secret that no act records.

@@ -73,6 +73,8 @@ type Error struct {
 	Reason string `json:"reason,omitempty"` // code of a refusal by apply; see Sentence
 	Values string `json:"values,omitempty"` // what its sentence names, separated by tabs
 
+	Logged bool `json:"logged,omitempty"` // Denied: the audit log has the refusal already; only since protocol 8
+
 	field    string // see FieldOf
 	Recorded string `json:"-"` // the sentence that protocol 2 records
 	Alert    string `json:"-"` // of the audit entry that records it; empty: that of the code

@@ -47,7 +47,8 @@ func shownEntries(s *state.State, all []model.Entry) []model.Entry {
 		case h.Objects[e.Object], unplaced, slots != e.Slots && (slots == none || noun == "approval"):
 			continue
 		case slots != e.Slots, // the people of the visible slots must see what was done with them
-			c.reveals(e), failed && slots == none, e.Act == model.NoteForwarded, e.Act == model.NoteForged: // errors and paths can name anything
+			c.reveals(e), failed && slots == none, // errors and paths can name anything
+			e.Act == model.NoteForwarded, e.Act == model.NoteForged, e.Act == model.NoteDenied:
 			e = withhold(s, e, slots, "")
 		case failed || noun != "slot":
 			e.Detail = h.Redact(e.Detail)
