@@ -115,6 +115,7 @@ func (c *comparison) run() Review {
 	c.compareOfficers()
 	c.listLastOfficers()
 	c.compareAPITokens()
+	c.listLapses()
 	c.compareKnownCodes()
 	c.compareRecords()
 	c.listUncopied()
