@@ -3,10 +3,12 @@ package clientpages
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/clients/onnodes"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -41,6 +43,7 @@ type clientView struct {
 	Command   string // that takes an enrollment code for replicas
 	URL       string // to which it sends requests
 	Usage     *UsageView
+	Waiting   []model.Approval // the requests for approval about it
 
 	Unserved []string           // why programs on some nodes cannot use a client on the nodes
 	Setup    onnodes.Setup      // what its programs on this node need
@@ -199,8 +202,8 @@ func (v clientView) Advice() string {
 	switch v.State {
 	case signing.CodeExpired:
 		if v.Code.Until.IsZero() {
-			return "The enrollment code has ended, because the cluster was restored or recovered, a node was stolen, or the account that created it was disabled. " +
-				"Create a new one."
+			return "The enrollment code has ended, because the cluster was restored or recovered, a node was stolen, " +
+				"or the person who created it has lost that right. Create a new one."
 		}
 		return "No machine has enrolled while the enrollment code was valid. Create a new one."
 	case signing.CertificateExpired:
@@ -258,6 +261,7 @@ func signingClientPage(c *base.Call) error {
 	v := NewClientView(c.Glance(), client, c.Member.Signing)
 	v.URL = signURL(c)
 	v.Usage = usageOf(c, client)
+	v.Waiting = approvals.WaitingOnClient(c.Member.State(), client.Name, time.Now())
 	if client.OnNodes {
 		v.Setup = c.Member.OnNodes.Setup(client)
 		v.Failures = c.Member.OnNodes.Failures(c.Request().Context(), client)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/explain"
@@ -37,6 +38,8 @@ type KeyView struct {
 	Cert    keylist.Certified
 	Request *issuing.PendingRequest
 	Escrow  bool // it can be taken into escrow here
+
+	Waiting []model.Approval // the requests for approval that name it
 
 	NotOnToken bool // applications do not find its certificate on this node's token
 	Vanished   bool // it had a certificate, and no node has one now
@@ -122,6 +125,7 @@ func ShowKey(c *base.Call, f *base.Form) error {
 // NewKeyView returns the data of a key's page.
 func NewKeyView(s *situation.Situation, d coverage.KeyDetails) KeyView {
 	v := KeyView{Details: d, Now: s.Now, Node: s.Node, Decide: s.Decisions(d.Slot, d.Key.Fingerprint)}
+	v.Waiting = approvals.WaitingOnKey(s.State, d.Slot, d.Key.Fingerprint, s.Now)
 	v.Key = KeyRow{KeyCoverage: &d.KeyCoverage, Copies: keylist.CopiesOf(s, &d.KeyCoverage).WithoutRepeats()}
 	v.Key.addNodes(s, false)
 	v.Cert, v.Holder, v.History = keylist.New(s).Certified(&d.KeyCoverage), ActiveOn(s, d.Slot, d.Holders), keylist.History(s.State, &d.KeyCoverage, historyRows)
