@@ -88,7 +88,7 @@ func (s *Server) newRouter(admit func(*call, *api.Operation) error, serves func(
 			}
 
 			err = admit(c, r.op)
-			httpserve.LogActor(ec, c.actor)
+			httpserve.Identify(ec, c.m, c.actor)
 			switch {
 			case err != nil:
 				return err

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/node/access/people"
@@ -84,6 +85,8 @@ func (l socketLogins) logIn(c *call, q api.Credentials) (model.Actor, error) {
 	if err != nil {
 		return model.Actor{}, err
 	}
+
+	httpserve.Identify(c.http, c.m, login.Actor())
 	return login.Actor(), nil
 }
 

@@ -75,31 +75,43 @@ func CheckVisible(c echo.Context, m *node.Member) error {
 		return nil
 	}
 
-	unknown := func(label string) bool { return label != "" && !hasSlot(s, label) }
-	if unknown(c.Param("label")) || unknown(c.Param("slot")) || slices.ContainsFunc(c.QueryParams()["slot"], unknown) {
+	labels := slices.Concat([]string{c.Param("label"), c.Param("slot")}, c.QueryParams()["slot"])
+	if err := CheckSlots(c, labels...); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(labels, func(label string) bool { return label != "" && !hasSlot(s, label) }) {
 		return errNoSlot
 	}
 
 	shown := true
+	object := "" // as in the audit log
 	switch {
 	case path == "/new-slot":
 		return CheckNewLabel(c, c.QueryParam("label"))
 	case strings.HasPrefix(path, "/signing-clients/:name"):
 		_, shown = s.Clients[c.Param("name")]
+		object = "signing-client/" + c.Param("name")
 	case strings.HasPrefix(path, "/applications/:name"):
 		_, shown = s.Apps[c.Param("name")]
 		shown = shown || c.Request().Method == echo.PUT // it creates one
+		object = "app/" + c.Param("name")
 	case strings.HasPrefix(path, "/escrow/keys/:fingerprint"):
 		_, shown = s.Escrow.Keys[c.Param("fingerprint")]
+		object = "escrow/" + c.Param("fingerprint")
 	case c.Param("digest") != "":
 		staged, err := m.Sync.Get(c.Param("digest"))
-		shown = err != nil || !s.Hidden().Slot(staged.Header.Slot)
+		if err == nil && s.Hidden().Slot(staged.Header.Slot) {
+			return hiddenSlotError{errNoObject, staged.Header.Slot}
+		}
 	}
 
-	if !shown {
-		return errNoObject
+	switch {
+	case shown:
+		return nil
+	case s.Hidden().Objects[object]:
+		return hiddenSlotError{errNoObject, s.Whole().SlotsOfObject(object)[0]}
 	}
-	return nil
+	return errNoObject
 }
 
 func hasSlot(s *state.State, label string) bool {
@@ -112,8 +124,8 @@ func hasSlot(s *state.State, label string) bool {
 
 // CheckSlots refuses a request whose body names a hidden slot.
 func CheckSlots(c echo.Context, labels ...string) error {
-	if slices.ContainsFunc(labels, Hidden(c).Slot) {
-		return errNoSlot
+	if i := slices.IndexFunc(labels, Hidden(c).Slot); i >= 0 {
+		return hiddenSlotError{errNoSlot, labels[i]}
 	}
 	return nil
 }

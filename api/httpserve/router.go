@@ -15,7 +15,6 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/labstack/echo/v4"
 )
 
@@ -36,18 +35,8 @@ func NewRouter(cfg Config, onError echo.HTTPErrorHandler) *echo.Echo {
 	return e
 }
 
-// Keys of the Echo context.
-const (
-	actorKey = "httpserve actor"
-	quietKey = "httpserve quiet"
-)
-
-// LogActor names the caller in the log line of a request.
-func LogActor(c echo.Context, a model.Actor) {
-	if a.Kind != "" {
-		c.Set(actorKey, a.String()+a.Via())
-	}
-}
+// quietKey is a key of the Echo context.
+const quietKey = "httpserve quiet"
 
 // LogQuietly logs a request at the debug level, like those that change nothing.
 func LogQuietly(c echo.Context) { c.Set(quietKey, true) }
@@ -78,7 +67,10 @@ func logRequests(log *slog.Logger) echo.MiddlewareFunc {
 				level = slog.LevelDebug
 			}
 
-			actor, _ := c.Get(actorKey).(string)
+			actor := ""
+			if caller, known := c.Get(callerKey).(knownCaller); known {
+				actor = caller.actor.String() + caller.actor.Via()
+			}
 			log.Log(r.Context(), level, "request", "method", r.Method, "path", loggedPath(r),
 				"status", c.Response().Status, "from", c.RealIP(), "actor", actor, "took", time.Since(began).Round(time.Millisecond))
 			return nil
@@ -128,11 +120,13 @@ func originOf(address string) string {
 	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), ":443")
 }
 
-// Report returns the response for err, and sets Retry-After. It logs an internal error with a reference that the message repeats.
+// Report returns the response for err, and sets Retry-After. It logs an internal error with a reference that the message repeats, and
+// writes a refusal for lack of permission to the audit log.
 func Report(c echo.Context, log *slog.Logger, err error) httperr.Response {
 	r := httperr.Classify(err)
 	r.Message = Hidden(c).Redact(authn.Redact(r.Message))
 	SetRetryAfter(c, r.RetryAfter)
+	recordDenial(c, err, r)
 	if r.Code == api.DiskFull || r.Code == api.DiskError { // the message lacks the path
 		log.Error("a file cannot be used", "method", c.Request().Method, "path", loggedPath(c.Request()), "error", err)
 	}

@@ -24,7 +24,7 @@ const (
 // A WrongSecret is an attempt with a secret that was not accepted. It must not contain the secret.
 type WrongSecret struct {
 	Actor  model.Actor // the node itself if a stranger has sent it
-	Act    string      // one of cluster.NoteWrong…
+	Act    string      // one of model.NoteWrong…, or model.NoteDenied for a refusal that is limited in the same way
 	Object string
 	Detail string
 }
@@ -51,17 +51,9 @@ type wrongSecrets struct {
 func (l *wrongSecrets) admit(w WrongSecret, summarize func(last WrongSecret, count int)) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	who := guesser{w.Actor, w.Act}
-	if l.by == nil {
-		l.by = map[guesser]*guesses{}
-	}
-	if l.by[who] == nil {
-		l.by[who] = new(guesses)
-	}
 
-	g := l.by[who]
-	if now := time.Now(); !now.Before(g.entries.Until) {
-		g.entries = guess.Rule{Burst: wrongSecretEntries, Interval: wrongSecretPeriod}.Next(g.entries, now)
+	g := l.guessesOf(w)
+	if g.takeEntry() {
 		return true
 	}
 
@@ -72,6 +64,35 @@ func (l *wrongSecrets) admit(w WrongSecret, summarize func(last WrongSecret, cou
 	}
 
 	return false
+}
+
+// spend counts an attempt that has got its entry in another way.
+func (l *wrongSecrets) spend(w WrongSecret) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.guessesOf(w).takeEntry()
+}
+
+// guessesOf returns the record that an attempt counts for. An account shares it with its API tokens. The caller holds l.mu.
+func (l *wrongSecrets) guessesOf(w WrongSecret) *guesses {
+	who := guesser{w.Actor.Owner(), w.Act}
+	if l.by == nil {
+		l.by = map[guesser]*guesses{}
+	}
+	if l.by[who] == nil {
+		l.by[who] = new(guesses)
+	}
+	return l.by[who]
+}
+
+// takeEntry reports whether there is room for another audit entry, and uses that room.
+func (g *guesses) takeEntry() bool {
+	now := time.Now()
+	if now.Before(g.entries.Until) {
+		return false
+	}
+	g.entries = guess.Rule{Burst: wrongSecretEntries, Interval: wrongSecretPeriod}.Next(g.entries, now)
+	return true
 }
 
 // report calls summarize if there are attempts that have not been reported.
@@ -106,13 +127,15 @@ func (w WrongSecret) summary(count int) WrongSecret {
 
 // RecordWrongSecret writes an attempt to the audit log, or counts and delays it.
 func (a *Recorder) RecordWrongSecret(w WrongSecret) {
-	admitted := a.wrong.admit(w, func(last WrongSecret, count int) { a.noteWrongSecret(last.summary(count)) })
-	if !admitted {
+	if !a.wrong.admit(w, a.noteSummary) {
 		time.Sleep(wrongSecretDelay)
 		return
 	}
 	a.noteWrongSecret(w)
 }
+
+// noteSummary records the attempts that have got no entries of their own.
+func (a *Recorder) noteSummary(last WrongSecret, count int) { a.noteWrongSecret(last.summary(count)) }
 
 // keepWrongSecrets puts the counts that are only in memory into the outbox when the node stops. Its next start delivers them.
 func (a *Recorder) keepWrongSecrets() {
@@ -135,6 +158,6 @@ func (a *Recorder) noteWrongSecret(w WrongSecret) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	if err := a.Note(ctx, w.Actor, w.Act, w.Object, model.Refused, w.Detail); err != nil {
-		a.h.Log.Error("a wrong secret was not recorded", "act", w.Act, "object", w.Object, "error", err)
+		a.h.Log.Error("a refused attempt was not recorded", "act", w.Act, "object", w.Object, "error", err)
 	}
 }

@@ -159,7 +159,7 @@ func codeProblem(k *clientEntry, now time.Time) error {
 		return fail(401, "expired", "this enrollment code was used on %s by the machine %s: %s", formatMinute(k.Machine.Enrolled), k.Machine.Name, again)
 	case k.Code.Until.IsZero():
 		return fail(401, "expired", "this enrollment code has ended, because the cluster was restored or recovered, a node was stolen, "+
-			"or the account that created it was disabled: %s", again)
+			"or the person who created it has lost that right: %s", again)
 	case !k.Code.Works(now):
 		return fail(401, "expired", "this enrollment code expired on %s: %s", formatMinute(k.Code.Until), again)
 	}

@@ -40,7 +40,8 @@ func (s *Console) identified(who func(*Call) error) echo.MiddlewareFunc {
 				return err
 			}
 			c.Member = httpserve.View(ec, c.Member, c.Actor)
-			defer func() { httpserve.LogActor(ec, c.Actor) }()
+			httpserve.Identify(ec, c.Member, c.Actor)
+			defer func() { httpserve.Identify(ec, c.Member, c.Actor) }() // a login changes the actor
 			return next(ec)
 		}
 	}
