@@ -13,13 +13,19 @@ var ListPolicySets = declare[[]approvals.SetView](Spec{
 }, None{})
 
 // AdoptPolicySet switches a set on, and returns all sets. In one step, each of its actions that has no
-// policy gets one that needs the approval of one security officer. Existing policies stay as they are.
-// It needs two security officers who have replaced their temporary passwords.
+// policy gets one that needs the approval of one security officer. Existing policies stay as they are,
+// unless the set is to require passkeys. It needs two security officers who have replaced their temporary passwords.
 var AdoptPolicySet = declare[[]approvals.SetView](Spec{
 	Name: "AdoptPolicySet", Summary: "Switch on a set of policies",
 	Method: put, Path: "/policy-sets/:set", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies set"},
-}, examplePolicySet)
+}, AdoptPolicySetRequest{PolicySetRef: examplePolicySet})
+
+// AdoptPolicySetRequest is the request of AdoptPolicySet.
+type AdoptPolicySetRequest struct {
+	PolicySetRef
+	Signed bool `query:"signed" json:"-"` // Require passkeys for all approvals under the set, also where a policy exists.
+}
 
 // LeavePolicySet switches a set off, together with a larger one that is in force. That needs one
 // request with the approvals of all policies that it removes. A smaller set stays in force, and so
@@ -45,12 +51,19 @@ var ListSlotPolicySets = declare[[]approvals.SetView](Spec{
 }, exampleSlot)
 
 // AdoptSlotPolicySet switches a set on for one slot, and returns all sets. The slot's own officers
-// approve, so it needs two crypto officers whose role names the slot. Existing policies stay as they are.
+// approve, so it needs two crypto officers whose role names the slot. Existing policies stay as they are,
+// unless the set is to require passkeys.
 var AdoptSlotPolicySet = declare[[]approvals.SetView](Spec{
 	Name: "AdoptSlotPolicySet", Summary: "Switch on a set of policies for a slot",
 	Method: put, Path: "/slots/:slot/policy-sets/:set", May: model.MayManagePolicies, Reach: Network,
 	Risky: []string{"policies set"},
-}, exampleSlotPolicySet)
+}, AdoptSlotPolicySetRequest{exampleSlot, AdoptPolicySetRequest{PolicySetRef: examplePolicySet}})
+
+// AdoptSlotPolicySetRequest is the request of AdoptSlotPolicySet.
+type AdoptSlotPolicySetRequest struct {
+	SlotRef
+	AdoptPolicySetRequest
+}
 
 // LeaveSlotPolicySet switches a set off for one slot. That needs the approval of its own officers.
 var LeaveSlotPolicySet = declare[None](Spec{

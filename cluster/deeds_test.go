@@ -112,7 +112,9 @@ func (w *world) ground() {
 	}
 	w.apply("node1", &commands.PutAccount{Name: "bert", Hash: samples.PasswordHash, Roles: everyRole, New: true}, anna)
 	// Whoever knows the password of another cannot ask for their approval.
-	w.apply("node1", &commands.SetPassword{Hash: samples.PasswordHash}, callers.Unreviewed(as("bert")))
+	bert := callers.Unreviewed(as("bert"))
+	w.apply("node1", samples.FirstKey("bert"), bert)
+	w.apply("node1", samples.Sign(w.node("node1").State(), &commands.SetPassword{Hash: samples.PasswordHash}, "bert", "node1"), bert)
 	w.apply("node1", &commands.PutAccount{Name: "carl", Hash: samples.PasswordHash, Roles: everyRole, New: true},
 		callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: "root"})) // anna would need the approval of bert
 	w.apply("node1", &commands.SetPolicy{Act: "invite.add", Needs: 1, Role: model.SecurityOfficer}, anna)

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/samples"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/testenv"
 )
@@ -118,6 +119,9 @@ func (h *chronicle) play(t *testing.T, r *rand.Rand) {
 				if at == "" {
 					at = fmt.Sprintf("node%d", 1+r.IntN(nodes))
 				}
+				if vote, approves := cmd.(*commands.Approve); approves {
+					cmd = samples.Sign(w.node("node1").State(), vote, by.Name, at)
+				}
 				o := porcupine.Operation{ClientId: id, Input: d, Call: int64(time.Since(began))}
 				what := w.node(at).carryOut(t, cmd, callers.Unreviewed(by))
 				o.Output, o.Return = result{what: what}, int64(time.Since(began))
@@ -211,6 +215,9 @@ func (m *member) carryOut(t *testing.T, cmd commands.Command, by callers.Caller)
 	_, err := m.Apply(ctx, cmd, by)
 	if err == nil {
 		return wasDone
+	}
+	if model.AsError(err).Reason == "not-their-key" { // it was signed before the request was known, and has no effect
+		return -1
 	}
 	switch e := model.AsError(err); e.Code {
 	case model.NotFound, model.Conflict:

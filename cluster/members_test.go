@@ -13,6 +13,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/samples"
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
@@ -213,6 +214,7 @@ func TestVoteStaysUntilRemovalIsApproved(t *testing.T) {
 		w.grow(2)
 		leader, other := w.leader(), w.follower()
 		w.apply(leader.name, newAuditor("heidi"), console)
+		w.apply(leader.name, samples.FirstKey("heidi"), callers.Unreviewed(as("heidi")))
 		w.apply(leader.name, &commands.SetPolicy{Act: "node.remove", Needs: 1, Role: model.Auditor}, anna)
 		r := leader.part.Load().raft
 		term, first := r.CurrentTerm(), r.LastIndex()
@@ -229,7 +231,7 @@ func TestVoteStaysUntilRemovalIsApproved(t *testing.T) {
 				t.Fatalf("a request has changed the votes or the lead: entry %d is a %s of term %d", i, l.Type, l.Term)
 			}
 		}
-		last := &commands.Approve{ID: id, Hash: leader.State().Approvals[id].Hash}
+		last := samples.Sign(leader.State(), &commands.Approve{ID: id, Hash: leader.State().Approvals[id].Hash}, "heidi", leader.name)
 		if fsm.WouldRemove(leader.State(), other.name, last, model.Meta{Time: time.Now(), Node: leader.name, Actor: as("heidi"), Voter: other.name}) {
 			t.Error("a node is removed although its vote is needed")
 		}

@@ -11,12 +11,13 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/nodetest"
 )
 
 // newPerson makes an account that can act at once.
 func newPerson(t testing.TB, m *Member, name string, roles ...string) model.Actor {
 	t.Helper()
-	cmd := &commands.PutAccount{Name: name, Hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA", New: true}
+	cmd := &commands.PutAccount{Name: name, Hash: nodetest.PasswordHash, New: true}
 	for _, role := range roles {
 		cmd.Roles = append(cmd.Roles, model.RoleGrant{Role: role})
 	}
@@ -24,6 +25,19 @@ func newPerson(t testing.TB, m *Member, name string, roles ...string) model.Acto
 		t.Fatal(err)
 	}
 	return model.Actor{Kind: model.ByAccount, Name: name}
+}
+
+// approveAs approves a request as somebody whom newPerson has made, or who has the password of anna.
+func approveAs(t testing.TB, m *Member, approver model.Actor, id string) error {
+	if m.State().Accounts[approver.Name].Hash == nodetest.PasswordHash {
+		return nodetest.Approve(t.Context(), m.Cluster, m.Name(), approver, id)
+	}
+
+	key, err := m.Accounts.OpenKey(t.Context(), approver, annasPassword)
+	if err != nil {
+		return err
+	}
+	return m.Approvals.Approve(t.Context(), callers.Unreviewed(approver), key, id, m.State().Approvals[id].Hash)
 }
 
 // TestApprovedPackage: a package under a policy is made once others have approved exactly its keys for
@@ -53,7 +67,7 @@ func TestApprovedPackage(t *testing.T) {
 	approve := func(id string, people ...model.Actor) {
 		t.Helper()
 		for _, p := range people {
-			if err := first.Approvals.Approve(t.Context(), callers.Unreviewed(p), id, first.State().Approvals[id].Hash); err != nil {
+			if err := approveAs(t, first, p, id); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -66,7 +80,7 @@ func TestApprovedPackage(t *testing.T) {
 	if again := ask(); again != id {
 		t.Errorf("after one approval it asks for %s", again)
 	}
-	if err := first.Approvals.Approve(t.Context(), anna, id, first.State().Approvals[id].Hash); !errors.Is(err, model.Denied) {
+	if err := approveAs(t, first, anna.Actor, id); !errors.Is(err, model.Denied) {
 		t.Errorf("the requester approves: %v", err)
 	}
 	approve(id, otto)

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/backup"
-	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -45,8 +44,7 @@ func loseRecoveryCode(t *testing.T, m *Member) (next string) {
 	if waits, ok := errors.AsType[*model.Error](err); ok && waits.Code == model.NeedsApproval {
 		err = nil
 		for _, name := range m.State().Holders(model.SecurityOfficer) {
-			officer := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name})
-			err = errors.Join(err, m.Approvals.Approve(t.Context(), officer, waits.Approval, m.State().Approvals[waits.Approval].Hash))
+			err = errors.Join(err, approveAs(t, m, model.Actor{Kind: model.ByAccount, Name: name}, waits.Approval))
 		}
 	}
 	if err != nil {

@@ -42,7 +42,7 @@ func recovered(t testing.TB, m *Member, caller callers.Caller, r escrow.Recovery
 		return job, err // others may have approved it already
 	}
 	for _, a := range approvers {
-		if err := m.Approvals.Approve(t.Context(), callers.Unreviewed(a), e.Approval, m.State().Approvals[e.Approval].Hash); err != nil {
+		if err := approveAs(t, m, a, e.Approval); err != nil {
 			return nil, err
 		}
 	}

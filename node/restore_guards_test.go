@@ -137,7 +137,7 @@ func TestRestoreKeepsGuards(t *testing.T) {
 	if err := sign(); err == nil || !strings.Contains(err.Error(), "is closed") || refused == nil || refused.Code != model.NeedsApproval {
 		t.Fatalf("before the client is resumed: %v, %v", err, refused)
 	}
-	apply(m, &commands.Approve{ID: refused.Approval, Hash: m.State().Approvals[refused.Approval].Hash}, callers.Unreviewed(as("olga")))
+	must(approveAs(t, m, as("olga"), refused.Approval))
 	must(sign())
 
 	// A cluster that has never heard of the key takes its purpose from the backup.

@@ -203,7 +203,7 @@ func TestRemoveSlotByOthersLeave(t *testing.T) {
 	if !ok || e.Code != model.NeedsApproval || e.Approval == "" {
 		t.Fatalf("a slot with the only copy of a key: %v", err)
 	}
-	if err := m.Approvals.Approve(ctx, vera, e.Approval, m.State().Approvals[e.Approval].Hash); err != nil {
+	if err := approveAs(t, m, vera.Actor, e.Approval); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := nodetest.RemoveSlot(ctx, m.Slots, anna, "CA"); err != nil || len(m.Slots.Here()) > 0 {

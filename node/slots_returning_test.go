@@ -93,7 +93,7 @@ func (d desk) approve(err error) model.Approval {
 		d.Fatalf("got %v, want a request for approval", err)
 	}
 	a := d.m.State().Approvals[e.Approval]
-	d.must(d.m.Approvals.Approve(d.Context(), callers.Unreviewed(d.sofie), a.ID, a.Hash))
+	d.must(approveAs(d.T, d.m, d.sofie, a.ID))
 	return a
 }
 

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/keyferry/keyferry/cluster/callers"
-	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 )
@@ -49,8 +47,7 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 	// A policy needs somebody to spare, so another officer has a passkey, too.
 	dora := a.colleague(t, "dora", officer)
 	device := model.Passkey{ID: []byte("dora's"), Key: a.State().Accounts[testAccount].Passkeys[0].Key, Name: "red key"}
-	if _, err := a.Cluster.Apply(t.Context(), &commands.AddPasskey{Name: "dora", Passkey: device},
-		callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "dora"})); err != nil {
+	if err := a.addPasskey(t, "dora", device); err != nil {
 		t.Fatal(err)
 	}
 	bob.follow(bob.post("/policies", "act", "app.remove", "needs", "1", "role", model.SecurityOfficer, "signed", "yes")).
@@ -75,8 +72,8 @@ func TestSignedApprovalInABrowser(t *testing.T) {
 
 	// A passkey for somebody who approves takes approvals as well.
 	bob.get("/policies").wants(t, http.StatusOK, "signed with passkeys")
-	if _, err := a.Cluster.Apply(t.Context(), &commands.AddPasskey{Name: "emil", Passkey: model.Passkey{ID: []byte("emil's"), Key: device.Key, Name: "x"}},
-		callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "emil"})); err == nil || !strings.Contains(err.Error(), "needs the approval") {
+	err := a.addPasskey(t, "emil", model.Passkey{ID: []byte("emil's"), Key: device.Key, Name: "x"})
+	if err == nil || !strings.Contains(err.Error(), "needs the approval") {
 		t.Errorf("a passkey for an approver: %v", err)
 	}
 }

@@ -23,11 +23,11 @@ func variety(t *testing.T, a *appliance) {
 	for i, name := range []string{testAccount, "bob"} {
 		person := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name})
 		cert := clientCertificate(t, "Person "+name, nil)
-		for _, cmd := range []commands.Command{
-			&commands.AddPasskey{Name: name, Passkey: model.Passkey{ID: []byte{byte(i)}, Key: []byte("key"), Name: "blue security key"}},
-			&commands.AddPasskey{Name: name, Passkey: model.Passkey{ID: []byte{byte(i), 1}, Key: []byte("key"), Name: "telephone", Synced: true}},
+		for _, passkey := range []model.Passkey{
+			{ID: []byte{byte(i)}, Key: []byte("key"), Name: "blue security key"},
+			{ID: []byte{byte(i), 1}, Key: []byte("key"), Name: "telephone", Synced: true},
 		} {
-			if _, err := a.Cluster.Apply(t.Context(), cmd, person); err != nil {
+			if err := a.addPasskey(t, name, passkey); err != nil {
 				t.Fatal(err)
 			}
 		}

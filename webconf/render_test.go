@@ -191,6 +191,11 @@ func approvalPages(v *situation.Situation, text string) []base.Page {
 		{Name: "approvals", Title: "Approvals", Nav: "/approvals",
 			Data: peoplepages.NewApprovalsView(listing.Request{}, all, overview.Waits(v, model.Actor{Kind: model.ByAccount, Name: "alice"}), policies)},
 	}
+	for _, sign := range []approvals.Signing{{Password: true}, {Password: true, Passkey: "{}"}} {
+		data := peoplepages.NewRequestView(v, change(func(a *approvals.View) { a.MayDecide = true }), base.SavedForm{})
+		data.Sign = sign
+		list = append(list, base.Page{Name: "approval", Title: "Approval", Nav: "/approvals", Data: data})
+	}
 	for _, a := range all {
 		for _, f := range []*base.Form{nil, failed("reject", text), failed("approve", text)} {
 			list = append(list, base.Page{Name: "approval", Title: "Approval", Nav: "/approvals", Form: f, Data: peoplepages.NewRequestView(v, a, base.SavedForm{})})

@@ -9,8 +9,8 @@ func listPolicySets(c *call, _ api.None) ([]approvals.SetView, error) {
 	return listSlotPolicySets(c, api.SlotRef{})
 }
 
-func adoptPolicySet(c *call, q api.PolicySetRef) ([]approvals.SetView, error) {
-	return adoptSlotPolicySet(c, api.SlotPolicySetRef{PolicySetRef: q})
+func adoptPolicySet(c *call, q api.AdoptPolicySetRequest) ([]approvals.SetView, error) {
+	return adoptSlotPolicySet(c, api.AdoptSlotPolicySetRequest{AdoptPolicySetRequest: q})
 }
 
 func leavePolicySet(c *call, q api.PolicySetRef) (api.None, error) {
@@ -21,8 +21,8 @@ func listSlotPolicySets(c *call, q api.SlotRef) ([]approvals.SetView, error) {
 	return approvals.Sets(c.m.State(), q.Slot), c.checkSlotFilter(q.Slot)
 }
 
-func adoptSlotPolicySet(c *call, q api.SlotPolicySetRef) ([]approvals.SetView, error) {
-	if err := c.m.Approvals.AdoptSet(c.ctx, c.caller(), q.Slot, q.Set); err != nil {
+func adoptSlotPolicySet(c *call, q api.AdoptSlotPolicySetRequest) ([]approvals.SetView, error) {
+	if err := c.m.Approvals.AdoptSet(c.ctx, c.caller(), q.Slot, q.Set, q.Signed); err != nil {
 		return nil, err
 	}
 	return listSlotPolicySets(c, q.SlotRef)

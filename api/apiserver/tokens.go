@@ -113,5 +113,6 @@ func (l socketLogins) changePassword(c *call, q api.ChangePasswordRequest) (api.
 	if err != nil {
 		return api.None{}, err
 	}
-	return api.None{}, c.m.Accounts.ChangePassword(c.ctx, c.asked.As(person), q.Password, q.NewPassword)
+	_, err = c.m.Accounts.ChangePassword(c.ctx, c.asked.As(person), q.Password, q.NewPassword)
+	return api.None{}, err
 }

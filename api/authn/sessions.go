@@ -27,12 +27,14 @@ type Login struct {
 	// account, so a new password or "end all sessions" takes effect on every node.
 	Hash  string
 	Epoch uint64
+
+	Key *people.SigningKey // signs approvals; nil until the person has entered their password
 }
 
 // NewLogin returns the session data for a completed login by the client at address.
 func NewLogin(l *people.Login, address, userAgent string) Login {
 	return Login{Account: l.Account, Time: time.Now(), Method: l.Method, Address: address, Browser: BrowserName(userAgent),
-		ByPassword: l.ByPassword, Hash: l.Hash, Epoch: l.Epoch}
+		ByPassword: l.ByPassword, Hash: l.Hash, Epoch: l.Epoch, Key: l.Key}
 }
 
 // ValidFor reports whether the account is enabled and has not ended its sessions since the login.

@@ -33,7 +33,7 @@ func TestTokens(t *testing.T) {
 
 	account := func(name, role string) model.Actor {
 		apply(t, &commands.PutAccount{Name: name, Roles: []model.RoleGrant{{Role: role}}, New: true,
-			Hash: "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"}, nodetest.Console)
+			Hash: nodetest.PasswordHash}, nodetest.Console)
 		return model.Actor{Kind: model.ByAccount, Name: name}
 	}
 
@@ -150,14 +150,16 @@ func TestTokens(t *testing.T) {
 	})
 
 	t.Run("under policies", func(t *testing.T) {
-		requests := approvals.New(h, nil)
+		requests := approvals.New(h, nil, nil)
 		approve := func(refusal error) approvals.View {
 			t.Helper()
 			e, ok := errors.AsType[*model.Error](refusal)
 			if !ok || e.Code != model.NeedsApproval {
 				t.Fatalf("error %v, want a request for approval", refusal)
 			}
-			apply(t, &commands.Approve{ID: e.Approval, Hash: h.State().Approvals[e.Approval].Hash}, callers.Unreviewed(vera))
+			if err := nodetest.Approve(ctx, h.Cluster, h.Name(), vera, e.Approval); err != nil {
+				t.Fatal(err)
+			}
 			view, err := requests.Get(carl.Actor, e.Approval)
 			if err != nil {
 				t.Fatal(err)

@@ -59,17 +59,25 @@ func (c *PutAccount) Validate() error {
 type SetPassword struct {
 	Hash string              `json:"hash"`
 	TOTP *model.ResealedTOTP `json:"totp,omitempty"` // where the account has one-time passwords
+
+	Key       []byte           `json:"key,omitempty" since:"8"`       // the signing key that is derived from the new password
+	Signature *model.Signature `json:"signature,omitempty" since:"8"` // by the signing key of the old one
 }
 
 func (c *SetPassword) Kind() string               { return "account.password" }
 func (c *SetPassword) Describe() (string, string) { return "account", "own password" }
 
 func (c *SetPassword) Validate() error {
-	return model.Check(checkPasswordHash("in use", c.Hash), c.TOTP.Validate())
+	if c.Signature != nil || len(c.Key) > 0 {
+		if err := checkSigningKey(c.Key); err != nil {
+			return err
+		}
+	}
+	return model.Check(checkPasswordHash("in use", c.Hash), c.TOTP.Validate(), c.Signature.Validate())
 }
 
 // ResetPassword gives another's account a temporary password, which has to be changed at the next log in.
-// The secret of the one-time passwords is lost with it: it was sealed under the old password. Locks are
+// The signing key and the secret of the one-time passwords are lost: they need the old password. Locks are
 // lifted: they were of guesses at the old one. Passkeys and certificates stay, and none can be added or
 // removed by whoever logs in with the temporary password.
 type ResetPassword struct {

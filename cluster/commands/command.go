@@ -185,6 +185,7 @@ var Kinds = map[string]Kind{
 
 	"account.put":      {func() Command { return new(PutAccount) }, model.MayManageAccounts, false},
 	"account.password": {func() Command { return new(SetPassword) }, model.MayKeepAccount, false},
+	ActAccountKey:      {func() Command { return new(SetFirstKey) }, model.MayKeepAccount, false},
 	"account.reset":    {func() Command { return new(ResetPassword) }, model.MayManageAccounts, false},
 	"account.remove":   {func() Command { return new(RemoveAccount) }, model.MayManageAccounts, false},
 
@@ -203,6 +204,7 @@ var Kinds = map[string]Kind{
 
 // KindsSince has the protocols of the commands that came after MinProtocol.
 var KindsSince = map[string]int{
+	ActAccountKey:      8,
 	"cluster.returned": 8,
 	"crl.report":       8,
 	"crl.unwatch":      8,

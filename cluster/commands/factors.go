@@ -26,6 +26,8 @@ func (c *SetTOTP) Validate() error {
 type AddPasskey struct {
 	Name    string        `json:"name"`
 	Passkey model.Passkey `json:"passkey"` // Created is not taken from here
+
+	Signature *model.Signature `json:"signature,omitempty" since:"8"` // by the account's signing key
 }
 
 func (c *AddPasskey) Kind() string { return model.ActFactorPasskey }
@@ -40,6 +42,7 @@ func (c *AddPasskey) Validate() error {
 		model.CheckRange("the size of a passkey's id", len(c.Passkey.ID), 1, model.MaxCredential),
 		model.CheckRange("the size of a passkey's public key", len(c.Passkey.Key), 1, model.MaxPublicKey),
 		model.CheckLine("the passkey's name", c.Passkey.Name, model.MaxFactorName),
+		c.Signature.Validate(),
 	)
 }
 

@@ -67,7 +67,8 @@ const (
 	ActPolicyLeaveSet = "policy.leave-set"
 )
 
-// AdoptPolicySet gives each act of a set a policy, unless it has one. It never changes a policy, so it cannot weaken any.
+// AdoptPolicySet gives each act of a set a policy, unless it has one. If it is Signed, all of them require passkeys from then on. It
+// changes nothing else in a policy, so it cannot weaken any.
 // For a slot, it also gives the cluster a policy on removing nodes: see state.GuardsNodes.
 type AdoptPolicySet struct{ model.PolicySetChange }
 

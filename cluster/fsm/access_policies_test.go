@@ -274,6 +274,7 @@ var free = map[string]string{
 	"custody.ask-card": "opening never waits", "card.answer": "what the answer is for decides", "card.pin": "it takes the current PIN",
 	"custodian.put":        "one's own passphrase",
 	"account.password":     "one's own password",
+	"account.key":          "it takes the password",
 	"account.unlock":       "it takes the password",
 	"account.end-sessions": "whoever has the password comes back",
 	"factor.totp":          "only the owner adds it", "factor.remove": "the password stays",

@@ -55,14 +55,25 @@ func applySetPassword(c *commands.SetPassword, s *state.State, m model.Meta) err
 	if !ok || m.Actor.Kind != model.ByAccount {
 		return model.Refuse("no-own-account", m.Actor)
 	}
+	if err := rules.CheckSigned(s, c, m); err != nil {
+		return err
+	}
 	totp, err := a.TOTP.Reseal(c.TOTP)
 	if err != nil {
 		return err
 	}
 	a.Hash, a.MustChange, a.TOTP = c.Hash, false, totp
+	a.SigningKey = c.Key
 	if a.Given.InUse() {
 		a.Given.Replaced = m.Time
 	}
+	s.Accounts = cow.With(s.Accounts, a.Name, a)
+	return nil
+}
+
+func applySetFirstKey(c *commands.SetFirstKey, s *state.State) error {
+	a := s.Accounts[c.Name]
+	a.SigningKey = c.Key
 	s.Accounts = cow.With(s.Accounts, a.Name, a)
 	return nil
 }
@@ -76,6 +87,7 @@ func applyResetPassword(c *commands.ResetPassword, s *state.State, m model.Meta)
 		return model.Refuse("own-password", c.Name)
 	}
 	a.Hash, a.MustChange, a.TOTP, a.Locks, a.Given = c.Hash, true, model.TOTP{}, nil, s.GivenPassword(m)
+	a.SigningKey = nil
 	before := *s
 	s.Accounts = cow.With(s.Accounts, c.Name, a)
 	endAPITokens(s, m, "the password of the account was reset", c.Name)

@@ -280,6 +280,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applySetNode(c, s, m)
 	case *commands.SetSlotSettings:
 		return applySetSlotSettings(c, s, m)
+	case *commands.SetFirstKey:
+		return applySetFirstKey(c, s)
 	case *commands.SetPassword:
 		return applySetPassword(c, s, m)
 	case *commands.SetPolicy:
@@ -338,6 +340,8 @@ func checkConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 	switch c := cmd.(type) { // these try their change on a copy of s
 	case *commands.AddClient:
 		return addClientAllowed(c, s, m)
+	case *commands.AdoptPolicySet:
+		return adoptPolicySetAllowed(c, s, m)
 	case *commands.BeginAct:
 		return beginActAllowed(c, s, m)
 	case *commands.SetPolicy:

@@ -16,6 +16,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
@@ -52,17 +53,22 @@ func (d *device) signature(challenge []byte) *model.Signature {
 // signedVote approves the removal as somebody, with a passkey.
 func signedVote(s *state.State, name string, d *device) step {
 	st := vote(name)
-	st.cmd.(*commands.Approve).Signature = d.signature(s.VoteChallenge(s.Approvals["a"]))
+	st.cmd.(*commands.Approve).Signature = d.signature(rules.VoteChallenge(s, s.Approvals["a"], name, st.node))
 	return st
+}
+
+// passkeyVote is a step whose passkey signs once the step's State is known: see signedByActor.
+type passkeyVote struct {
+	*commands.Approve
+	device *device
 }
 
 // signedHistory sets what signed approvals need somewhere.
 func signedHistory() []step {
 	d := newDevice("approval key")
-	s := &state.State{Cluster: model.Info{ID: "c1"}}
 	vote := func(id string, cmd commands.Command) step {
 		vote := approves("vera", id, "node1", anna, cmd)
-		vote.cmd.(*commands.Approve).Signature = d.signature(s.VoteChallenge(model.Approval{ID: id, Hash: vote.cmd.(*commands.Approve).Hash}))
+		vote.cmd = &passkeyVote{vote.cmd.(*commands.Approve), d}
 		return vote
 	}
 
@@ -95,7 +101,7 @@ func TestSignedApprovals(t *testing.T) {
 	s = play(t, s, asks("b", "node1", anna, removal), step{"node1", anna, &commands.Withdraw{ID: "b"}}, asks("a", "node1", anna, removal))
 
 	other := signedVote(s, "vera", vera)
-	other.cmd.(*commands.Approve).Signature = vera.signature(s.VoteChallenge(s.Approvals["b"]))
+	other.cmd.(*commands.Approve).Signature = vera.signature(rules.VoteChallenge(s, s.Approvals["b"], "vera", other.node))
 	asleep := *vera
 	touched := *vera
 	asleep.flags = 0
@@ -106,7 +112,7 @@ func TestSignedApprovals(t *testing.T) {
 	broken.cmd.(*commands.Approve).Signature.Client = append(broken.cmd.(*commands.Approve).Signature.Client, ' ')
 
 	for name, st := range map[string]step{
-		"not signed":                 vote("vera"),
+		"signed without a passkey":   vote("vera"),
 		"by another person's device": signedVote(s, "vera", heidi),
 		"of another request":         other,
 		"nobody there":               signedVote(s, "vera", &asleep),
@@ -220,7 +226,7 @@ func TestPasskeysThatSign(t *testing.T) {
 	s = play(t, s, step{"node1", anna, &commands.Withdraw{ID: "a"}}, asks("a2", "node1", anna, removal))
 	again := vote("heidi")
 	again.cmd.(*commands.Approve).ID = "a2"
-	again.cmd.(*commands.Approve).Signature = d.signature(s.VoteChallenge(s.Approvals["a2"]))
+	again.cmd.(*commands.Approve).Signature = d.signature(rules.VoteChallenge(s, s.Approvals["a2"], "heidi", again.node))
 	_, err = try(t, s, again)
 	wantCode(t, err, model.Denied)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/samples"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 )
@@ -227,6 +228,7 @@ func TestAuthorization(t *testing.T) {
 		"package.undelivered":       {&commands.RefusePackage{Package: "pkg-3", Reason: "no"}, nodes},
 		"account.put":               {&commands.PutAccount{Name: "berta", Hash: testHash, Roles: everyRole, New: true}, operators},
 		"account.password":          {&commands.SetPassword{Hash: testHash}, []string{"account"}},
+		"account.key":               {samples.FirstKey("anna"), []string{"account"}},
 		"account.reset":             {&commands.ResetPassword{Name: "otto", Hash: testHash}, operators},
 		"account.remove":            {&commands.RemoveAccount{Name: "clara"}, operators},
 		"app.put":                   {&commands.PutApp{App: model.App{Name: "nginx", Restart: model.Restart{Kind: model.RestartNone}}}, operators},

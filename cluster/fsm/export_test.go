@@ -15,7 +15,14 @@ import (
 
 // Branch applies a command as the leader and the state machine do. It cuts off the audit log, whose array States share, so
 // several States can follow from one. It accepts each loss, because a confirmation does not stop an attacker.
+// The actor signs what needs a signature.
 func Branch(s *state.State, node string, actor model.Actor, cmd commands.Command) (*state.State, error) {
+	from, signed := signedByActor(s, step{node, actor, cmd})
+	return BranchAsSent(from, node, actor, signed.cmd)
+}
+
+// BranchAsSent is Branch without the help of the actor.
+func BranchAsSent(s *state.State, node string, actor model.Actor, cmd commands.Command) (*state.State, error) {
 	if err := model.Check(actor.Validate(), cmd.Validate()); err != nil {
 		return s, err
 	}

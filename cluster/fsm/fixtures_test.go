@@ -395,8 +395,19 @@ func play(t testing.TB, s *state.State, steps ...step) *state.State {
 	return s
 }
 
-// try applies one step to s, through the encoding of the log.
+// try applies one step to s, through the encoding of the log. Its actor signs what needs a signature.
 func try(t testing.TB, s *state.State, st step) (*state.State, error) {
+	t.Helper()
+	from, signed := signedByActor(s, st)
+	next, err := tryAsSent(t, from, signed)
+	if err != nil {
+		next.Accounts = s.Accounts
+	}
+	return next, err
+}
+
+// tryAsSent is try without the help of the actor.
+func tryAsSent(t testing.TB, s *state.State, st step) (*state.State, error) {
 	t.Helper()
 	if err := model.Check(st.actor.Validate(), st.cmd.Validate()); err != nil {
 		t.Fatalf("%s is not valid: %v", st.cmd.Kind(), err)

@@ -59,22 +59,33 @@ func applyRemovePolicy(c *commands.RemovePolicy, s *state.State) error {
 	return nil
 }
 
+// adoptPolicySetAllowed is setPolicyAllowed for a set. One that requires passkeys also needs enough approvers who have one.
+func adoptPolicySetAllowed(c *commands.AdoptPolicySet, s *state.State, m model.Meta) error {
+	if err := rules.CheckConditions(c, s, m); err != nil || !c.Signed {
+		return err
+	}
+	return applyAdoptPolicySet(c, s.ScratchCopy(), m)
+}
+
 func applyAdoptPolicySet(c *commands.AdoptPolicySet, s *state.State, m model.Meta) error {
 	for _, act := range c.Acts {
-		if err := ensurePolicy(s, c.Slot, act, m); err != nil {
+		if err := ensurePolicy(s, c.Slot, act, c.Signed, m); err != nil {
 			return err
 		}
 	}
-	return ensurePolicy(s, "", "node.remove", m)
+	return ensurePolicy(s, "", "node.remove", false, m)
 }
 
-// ensurePolicy gives an act the policy of a set, unless it has one.
-func ensurePolicy(s *state.State, label, act string, m model.Meta) error {
-	if _, covered := s.Policy(label, act); covered {
+// ensurePolicy gives an act the policy of a set, unless it has one. With signed, either then requires passkeys.
+func ensurePolicy(s *state.State, label, act string, signed bool, m model.Meta) error {
+	p, covered := s.Policy(label, act)
+	if covered && (p.Signed || !signed) {
 		return nil
 	}
-	p := model.PolicyOfSets(label, act)
-	return applySetPolicy(&commands.SetPolicy{Act: act, Needs: p.Needs, Role: p.Role, Slot: label}, s, m)
+	if !covered {
+		p = model.PolicyOfSets(label, act)
+	}
+	return applySetPolicy(&commands.SetPolicy{Act: act, Needs: p.Needs, Role: p.Role, Slot: label, Signed: signed}, s, m)
 }
 
 func applyLeavePolicySet(c *commands.LeavePolicySet, s *state.State) error {

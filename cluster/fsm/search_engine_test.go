@@ -28,7 +28,7 @@ func sends(cmd commands.Command) func(*turn) bool {
 	return func(t *turn) bool { return t.command(cmd) }
 }
 
-var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, apiMoves, clientMoves, recordMoves, exportMoves, importKeyMoves, setMoves, otherMoves)
+var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, apiMoves, clientMoves, recordMoves, exportMoves, importKeyMoves, setMoves, signingMoves, otherMoves)
 
 // topics are groups of generators.
 type topics uint8

@@ -75,7 +75,7 @@ func searchUnderSet(t *testing.T, sc scenario, label string, forbidden gains) *s
 	if !u.command(commands.AdoptSet(set, label)) {
 		t.Fatalf("adopting the set: %v", u.refusal)
 	}
-	u.ruled = slices.DeleteFunc(u.s.AllPolicies(), func(p model.Policy) bool { return !model.AsInSets(p) })
+	u.ruled = slices.DeleteFunc(u.s.AllPolicies(), func(p model.Policy) bool { return !model.AsInSets(p, false) })
 	return searchFrom(sc, u.world, forbidden)
 }
 

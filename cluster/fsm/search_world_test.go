@@ -42,7 +42,7 @@ type apiToken struct {
 
 // actors are the names under which the coalition makes moves: its logins, and the IDs of its API tokens.
 func (w *world) actors() []string {
-	names := slices.Clip(w.logins)
+	names := slices.Concat(w.logins, w.forgedNames())
 	for _, t := range w.api {
 		names = append(names, t.id)
 	}

@@ -54,8 +54,8 @@ func MayDecide(s *state.State, a model.Approval, actor model.Actor) error {
 	return model.Refuse("approver-role", model.LegacyValue{Value: strings.Join(roles, ", "), Text: strings.Join(roles, " or ")}, actor)
 }
 
-// NeedsSignature reports whether an approval counts only when it is signed with a passkey.
-func NeedsSignature(s *state.State, a model.Approval) bool {
+// NeedsPasskey reports whether an approval counts only when it is signed with a passkey.
+func NeedsPasskey(s *state.State, a model.Approval) bool {
 	return slices.ContainsFunc(policiesOfRequest(s, a), func(p model.Policy) bool { return p.Signed })
 }
 
@@ -92,7 +92,7 @@ func applyApprove(c *commands.Approve, s *state.State, m model.Meta) error {
 	if a.Repeats() && RequestOutdated(s, a) { // for a command, see afterApprove
 		return model.Refuse("request-outdated", c.ID)
 	}
-	if c.Signature == nil && NeedsSignature(s, a) {
+	if !c.Signature.ByPasskey() && NeedsPasskey(s, a) {
 		return model.Refuse("approval-unsigned")
 	}
 	since := s.Accounts[m.Actor.Name].Created
@@ -108,10 +108,8 @@ func applyApprove(c *commands.Approve, s *state.State, m model.Meta) error {
 	if len(votes) >= model.MaxVotes {
 		return model.Refuse("votes-full", len(votes))
 	}
-	if c.Signature != nil {
-		if err := checkSignature(s, a, s.Accounts[m.Actor.Name], c.Signature); err != nil {
-			return err
-		}
+	if err := checkSignature(s, c, m); err != nil {
+		return err
 	}
 	vote := model.Vote{Account: m.Actor.Name, Since: since, Node: m.Node, Time: m.Time, Signature: c.Signature}
 	if !s.Replays(earlier.VotesOutliveNodes) {
@@ -122,15 +120,21 @@ func applyApprove(c *commands.Approve, s *state.State, m model.Meta) error {
 	return nil
 }
 
-// checkSignature verifies the signature of an account's vote, and stores the counter of its passkey.
-func checkSignature(s *state.State, a model.Approval, account model.Account, signature *model.Signature) error {
+// checkSignature verifies the signature of a vote. For a passkey, it also stores the counter.
+func checkSignature(s *state.State, c *commands.Approve, m model.Meta) error {
+	signature := c.Signature
+	if !signature.ByPasskey() {
+		return rules.CheckSigned(s, c, m)
+	}
+
+	account := s.Accounts[m.Actor.Name]
 	i := slices.IndexFunc(account.Passkeys, func(p model.Passkey) bool { return bytes.Equal(p.ID, signature.Passkey) })
 	if i < 0 {
 		return model.Refuse("signer-unknown", account.Name)
 	}
 
 	p := account.Passkeys[i]
-	count, err := signature.Verify(p, s.VoteChallenge(a))
+	count, err := signature.Verify(p, rules.Challenge(s, c, account.Name, m.Node))
 	if err != nil {
 		return err
 	}

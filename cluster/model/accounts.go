@@ -19,6 +19,9 @@ type Account struct {
 	Version    uint64      `json:"version"` // of who it is and what it may do: see cluster/rules/replaces.go
 
 	Given Given `json:"given,omitzero"` // the last password that somebody else has chosen
+
+	SigningKey []byte `json:"signing_key,omitempty" since:"8"` // Ed25519, derived from the password; none until somebody logs in with that
+
 	Factors
 	SessionEpoch uint64 `json:"session_epoch,omitempty"` // how often all sessions were ended: one from before is over
 	Locks        []Lock `json:"locks,omitempty"`         // by node

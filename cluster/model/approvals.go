@@ -54,7 +54,7 @@ type Vote struct {
 	Time    time.Time `json:"time"`
 	Joined  time.Time `json:"joined,omitzero"` // when the node joined
 
-	Signature *Signature `json:"signature,omitempty"` // created with the person's passkey
+	Signature *Signature `json:"signature,omitempty"` // none in approvals from before protocol 8, unless a passkey has signed
 }
 
 // ApprovalState is how far an approval has come.

@@ -15,21 +15,31 @@ import (
 	"slices"
 )
 
-// A policy can require that approvals are signed with passkeys. This file verifies those signatures without a WebAuthn library, because
-// all versions of the program must reach the same result.
+// This file verifies the signatures of passkeys without a WebAuthn library, because all versions of the program must reach the same result.
 
-// Signature is a passkey's signature over one request for approval (WebAuthn level 3, section 7.2). Every node
-// checks it, so no node can approve in the name of a person.
+// Signature is a person's signature, by the signing key of their account (Ed25519) or by a passkey (WebAuthn level 3, section 7.2).
+// Every node checks it, so no node can approve in the name of a person.
 type Signature struct {
-	Passkey       []byte `json:"passkey"`       // the ID of the passkey
-	Client        []byte `json:"client"`        // the client data in JSON, with the challenge and the address where it was signed
-	Authenticator []byte `json:"authenticator"` // the authenticator data
+	Key           []byte `json:"key,omitempty" since:"8"` // the public signing key of the account; empty for a passkey
+	Passkey       []byte `json:"passkey,omitempty"`       // the ID of the passkey
+	Client        []byte `json:"client,omitempty"`        // the passkey's client data in JSON, with the challenge and the address where it was signed
+	Authenticator []byte `json:"authenticator,omitempty"` // the passkey's authenticator data
 	Signature     []byte `json:"signature"`
 }
+
+// ByPasskey reports whether there is a signature, and a passkey has made it.
+func (s *Signature) ByPasskey() bool { return s != nil && len(s.Key) == 0 }
 
 func (s *Signature) Validate() error {
 	if s == nil {
 		return nil
+	}
+	if !s.ByPasskey() {
+		return Check(
+			CheckRange("the size of a signing key", len(s.Key), ed25519.PublicKeySize, ed25519.PublicKeySize),
+			CheckRange("the size of a signature", len(s.Signature), ed25519.SignatureSize, ed25519.SignatureSize),
+			CheckRange("the size of a passkey's data beside a signing key", len(s.Passkey)+len(s.Client)+len(s.Authenticator), 0, 0),
+		)
 	}
 	return Check(
 		CheckRange("the size of a passkey's id", len(s.Passkey), 1, MaxCredential),

@@ -63,10 +63,10 @@ func PolicyOfSets(label, act string) Policy {
 	return Policy{Act: act, Needs: 1, Role: SecurityOfficer}
 }
 
-// AsInSets reports whether a policy requires exactly what those of a set require.
-func AsInSets(p Policy) bool {
+// AsInSets reports whether a policy requires no more than those of a set. signed says whether the set requires passkeys.
+func AsInSets(p Policy, signed bool) bool {
 	usual := PolicyOfSets(p.Slot, p.Act)
-	return p.Needs == usual.Needs && p.Role == usual.Role && !p.Signed
+	return p.Needs == usual.Needs && p.Role == usual.Role && (signed || !p.Signed)
 }
 
 // A PolicySetChange names the policies that a command about a set adds or removes.
@@ -74,6 +74,8 @@ type PolicySetChange struct {
 	Set  string   `json:"set"`
 	Slot string   `json:"slot,omitempty"` // empty: the policies are the cluster's
 	Acts []string `json:"acts"`
+
+	Signed bool `json:"signed,omitempty" since:"8"` // the set requires approvals that are signed with passkeys
 }
 
 func (c *PolicySetChange) Validate() error {
@@ -89,6 +91,9 @@ func (c *PolicySetChange) Validate() error {
 // DescribeAs returns the object of the command, and a detail that ends with what happens to the acts.
 func (c *PolicySetChange) DescribeAs(effect string) (string, string) {
 	detail := Plural(len(c.Acts), "action") + " " + effect
+	if c.Signed {
+		detail += "; the set requires passkeys"
+	}
 	if c.Slot != "" {
 		return "slot/" + c.Slot, "its own set " + c.Set + ": " + detail
 	}

@@ -159,6 +159,11 @@ var Refusals = map[string]refusal{
 		"the device with the passkey %q did not ask for a fingerprint or PIN, so its signature does not count: use one that does"},
 	"signature-wrong": {Denied, "the signature of the passkey %q is not valid: try again"},
 	"signer-unknown":  {Denied, "this was signed with a passkey that the account %q does not have"},
+	"not-signed":      {Denied, "this needs the signature of the account %q, and has none: log in again, and repeat it"},
+	"not-their-key":   {Denied, "this does not have a valid signature by the current signing key of the account %q: log in again, and repeat it"},
+	"signing-key-set": {Conflict, "the account %q already has a signing key"},
+	"password-unproved": {Denied,
+		"the signing key for the account %q does not come with a proof of its current password: log in again"},
 	"too-few-approvers": {Conflict, "%s other {account|accounts} with the role %s could approve, and the policy needs %s, " +
 		"so nothing could be approved: give the role to more people first. A new account counts once its temporary password has been changed"},
 	"too-few-passkeys": {Conflict,

@@ -69,8 +69,10 @@ func addPasskeyRules(c *commands.AddPasskey) Rules {
 }
 
 func addPasskeyAllowed(c *commands.AddPasskey, s *state.State, m model.Meta) error {
-	_, err := s.FindOwnAccount(c.Name, m)
-	return err
+	if _, err := s.FindOwnAccount(c.Name, m); err != nil {
+		return err
+	}
+	return CheckSigned(s, c, m)
 }
 
 func addCertificateRules(c *commands.AddCertificate) Rules {

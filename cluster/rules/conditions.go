@@ -52,6 +52,8 @@ func CheckConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 		return revokeCertificateAllowed(c, s)
 	case *commands.SetCRL:
 		return setCRLAllowed(c, s, m)
+	case *commands.SetFirstKey:
+		return setFirstKeyAllowed(c, s, m)
 	case *commands.SetPurpose:
 		return setPurposeAllowed(c, s, m)
 	case *commands.SetSettings:

@@ -284,6 +284,8 @@ func Of(cmd commands.Command) Rules {
 		return setNodeRules()
 	case *commands.SetSlotSettings:
 		return setSlotSettingsRules(c)
+	case *commands.SetFirstKey:
+		return setFirstKeyRules()
 	case *commands.SetPassword:
 		return setPasswordRules()
 	case *commands.SetPolicy:

@@ -23,6 +23,9 @@ func policyChange(label string, acts ...string) effects {
 }
 
 func adoptPolicySetRules(c *commands.AdoptPolicySet) Rules {
+	if c.Signed { // it changes the policies that exist
+		return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Acts...))
+	}
 	return scriptable(ofSlot(c.Slot), effects{Is: []string{model.ActPolicySet}})
 }
 
@@ -43,7 +46,7 @@ func leavePolicySetRules(c *commands.LeavePolicySet) Rules {
 // unnoticed. Nor must one that has become necessary in that time.
 func leavePolicySetAllowed(c *commands.LeavePolicySet, s *state.State) error {
 	for _, act := range c.Acts {
-		if p, _ := s.Policy(c.Slot, act); !model.AsInSets(p) {
+		if p, _ := s.Policy(c.Slot, act); !model.AsInSets(p, c.Signed) {
 			return model.Refuse("set-changed", act)
 		}
 		if s.OutlastsSet(c.Slot, act) {

@@ -21,7 +21,8 @@ var partOfRestore = []string{
 	"act.end", "act.record", "note", "notices.record", "audit.sign", "audit.import", "audit.accept-gap",
 
 	// People come back, and log in.
-	"account.put", "account.remove", "account.reset", "account.password", "account.lock", "account.unlock", "account.end-sessions", "session.end",
+	"account.put", "account.remove", "account.reset", "account.password", "account.key", "account.lock", "account.unlock",
+	"account.end-sessions", "session.end",
 	"factor.totp", "factor.passkey", "factor.certificate", "factor.remove", "factor.used", "api-token.create", "api-token.revoke",
 
 	// They approve the steps, and replace a policy whose approvers are gone.

@@ -17,8 +17,8 @@ import (
 // Epoch is when test histories begin.
 var Epoch = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// PasswordHash has the form of a password's hash.
-const PasswordHash = "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA"
+// PasswordHash is the hash of no known password. Its proof has only zeros: see FirstKey.
+const PasswordHash = "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$A39GCKZyBHNOLZd2Hcud/A"
 
 // InviteHash returns the hash of the nth invitation.
 func InviteHash(n int) string { return fmt.Sprintf("%064x", n) }

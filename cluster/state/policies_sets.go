@@ -20,6 +20,14 @@ func MissingPolicies(set model.PolicySet, s *State, label string) []string {
 	})
 }
 
+// SetIsSigned reports whether each act of the set has a policy that requires passkeys.
+func SetIsSigned(set model.PolicySet, s *State, label string) bool {
+	return !slices.ContainsFunc(set.Acts(label), func(act string) bool {
+		p, _ := s.Policy(label, act)
+		return !p.Signed
+	})
+}
+
 // LeaveSet returns the command that ends the set, and any larger one that is in force. A smaller set stays. So do policies that differ from
 // those of a set, the one without which no key could be recovered from escrow, and the one on which the set of a slot depends.
 // The command has no acts if nothing is to be removed.
@@ -32,12 +40,13 @@ func LeaveSet(set model.PolicySet, s *State, label string) *commands.LeavePolicy
 		}
 	}
 
+	signed := SetIsSigned(set, s, label)
 	acts = slices.DeleteFunc(acts, func(act string) bool {
 		p, _ := s.Policy(label, act)
 		inSmaller := at > 0 && slices.Contains(model.PolicySetTable[at-1].AllActs, act)
-		return !model.AsInSets(p) || inSmaller || s.OutlastsSet(label, act)
+		return !model.AsInSets(p, signed) || inSmaller || s.OutlastsSet(label, act)
 	})
-	return &commands.LeavePolicySet{PolicySetChange: model.PolicySetChange{Set: set.Name, Slot: label, Acts: acts}}
+	return &commands.LeavePolicySet{PolicySetChange: model.PolicySetChange{Set: set.Name, Slot: label, Acts: acts, Signed: signed}}
 }
 
 // OutlastsSet reports whether a policy has to stay when its set ends, because a key in escrow or the set of a slot depends on it.

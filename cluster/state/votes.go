@@ -1,8 +1,6 @@
 package state
 
 import (
-	"crypto/sha256"
-	"encoding/json"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -11,10 +9,10 @@ import (
 )
 
 // VoteCounts tells whether the vote of an account counts now for an approval, under a policy: the person still has the account, may
-// use it, has the role, did not ask, and has signed where that is asked for; and the node still vouches for it.
+// use it, has the role, did not ask, and has used a passkey where that is asked for; and the node still vouches for it.
 func (s *State) VoteCounts(v model.Vote, a model.Approval, p model.Policy) bool {
 	account, ok := s.Accounts[v.Account]
-	return ok && account.Created.Equal(v.Since) && s.EligibleUnder(account, a, p) && (v.Signature != nil || !p.Signed) && s.Vouches(v)
+	return ok && account.Created.Equal(v.Since) && s.EligibleUnder(account, a, p) && (v.Signature.ByPasskey() || !p.Signed) && s.Vouches(v)
 }
 
 // Eligible tells whether somebody may decide about an approval.
@@ -58,13 +56,6 @@ func (s *State) MissingVotes(a model.Approval, rules []model.Policy) int {
 		return 1
 	}
 	return most
-}
-
-// VoteChallenge returns the challenge that a passkey signs to approve exactly this request and its act.
-func (s *State) VoteChallenge(a model.Approval) []byte {
-	said, _ := json.Marshal([]string{"keyferry-vote-1", s.Cluster.ID, a.ID, a.Hash}) // strings always marshal
-	sum := sha256.Sum256(said)
-	return sum[:]
 }
 
 // Vouches reports whether the node of a vote is still the same member. A node vouches for the users logged in on it, so their votes are

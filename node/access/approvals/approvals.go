@@ -24,11 +24,12 @@ import (
 // Approvals manages the requests for approval, and the policies that require them.
 type Approvals struct {
 	h        *acts.Host
+	accounts *people.Accounts
 	passkeys *people.Passkeys
 }
 
-func New(h *acts.Host, passkeys *people.Passkeys) *Approvals {
-	return &Approvals{h: h, passkeys: passkeys}
+func New(h *acts.Host, accounts *people.Accounts, passkeys *people.Passkeys) *Approvals {
+	return &Approvals{h: h, accounts: accounts, passkeys: passkeys}
 }
 
 // A View is a request for approval, as one caller sees it. Unless Repeats is true, the last approval performs the action.
@@ -224,11 +225,6 @@ func commandJSON(a model.Approval) string {
 		return ""
 	}
 	return string(b)
-}
-
-// Approve approves exactly the act with the hash that the person saw.
-func (a *Approvals) Approve(ctx context.Context, caller callers.Caller, id, hash string) error {
-	return a.h.Apply(ctx, &commands.Approve{ID: id, Hash: hash}, caller)
 }
 
 // Reject ends a request.

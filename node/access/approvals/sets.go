@@ -18,6 +18,8 @@ type SetView struct {
 	InForce bool     `json:"in_force"`       // whether each of its actions has a policy
 	Actions []string `json:"actions"`        // the kinds of actions that it covers
 
+	Signed bool `json:"signed,omitempty"` // whether it is in force, and all its policies require passkeys
+
 	Lacks   []string `json:"lacks,omitempty"`   // its actions that have no policy
 	Differs []string `json:"differs,omitempty"` // its actions whose policy needs more approvals, another role, or passkeys
 	Further []string `json:"further,omitempty"` // other actions that have a policy
@@ -31,6 +33,7 @@ type SetView struct {
 func CompareSets(policies []PolicyView, label string) (list []SetView) {
 	for _, set := range model.PolicySets() {
 		v := SetView{Name: set.Name, Title: set.Title, Slot: label, Actions: set.Acts(label), Lacks: set.Acts(label)}
+		v.Signed = allSigned(policies, label, v.Actions)
 		for _, p := range policies {
 			if p.Slot != label {
 				continue
@@ -39,7 +42,7 @@ func CompareSets(policies []PolicyView, label string) (list []SetView) {
 			v.Lacks = slices.DeleteFunc(v.Lacks, func(act string) bool { return act == p.Act })
 			if !slices.Contains(v.Actions, p.Act) {
 				v.Further = append(v.Further, p.Act)
-			} else if !model.AsInSets(p.Policy) {
+			} else if !model.AsInSets(p.Policy, v.Signed) {
 				v.Differs = append(v.Differs, p.Act)
 			}
 		}
@@ -48,6 +51,16 @@ func CompareSets(policies []PolicyView, label string) (list []SetView) {
 		list = append(list, v)
 	}
 	return list
+}
+
+// allSigned reports whether each of some actions has a policy that requires passkeys.
+func allSigned(policies []PolicyView, label string, actions []string) bool {
+	for _, act := range actions {
+		if !slices.ContainsFunc(policies, func(p PolicyView) bool { return p.Slot == label && p.Act == act && p.Signed }) {
+			return false
+		}
+	}
+	return true
 }
 
 // Sets is CompareSets for a state, with the approvers.
@@ -79,24 +92,29 @@ func Nearest(sets []SetView) SetView {
 
 // Explains reports whether the set is in force, and a policy is exactly what it asks for.
 func (v SetView) Explains(p PolicyView) bool {
-	return v.InForce && p.Slot == v.Slot && slices.Contains(v.Actions, p.Act) && model.AsInSets(p.Policy)
+	return v.InForce && p.Slot == v.Slot && slices.Contains(v.Actions, p.Act) && model.AsInSets(p.Policy, v.Signed)
 }
 
 // Partial reports whether the set is not in force, although most of its actions have a policy.
 func (v SetView) Partial() bool { return !v.InForce && 2*len(v.Lacks) < len(v.Actions) }
 
-// AdoptSet puts a set in force for a slot, or for the cluster if the label is empty. If it is in force already, nobody is asked to approve.
-func (a *Approvals) AdoptSet(ctx context.Context, caller callers.Caller, label, name string) error {
+// AdoptSet puts a set in force for a slot, or for the cluster if the label is empty. With signed, all its policies require passkeys.
+// If that changes nothing, nobody is asked to approve.
+func (a *Approvals) AdoptSet(ctx context.Context, caller callers.Caller, label, name string, signed bool) error {
 	set, err := model.PolicySetNamed(name)
 	if err != nil {
 		return err
 	}
 
 	s := a.h.StateFor(caller.Actor)
-	if len(state.MissingPolicies(set, s, label)) == 0 && state.GuardsNodes(s) {
+	inForce := len(state.MissingPolicies(set, s, label)) == 0 && state.GuardsNodes(s)
+	if inForce && (!signed || state.SetIsSigned(set, s, label)) {
 		return nil
 	}
-	return a.h.Apply(ctx, commands.AdoptSet(set, label), caller)
+
+	adopt := commands.AdoptSet(set, label)
+	adopt.Signed = signed
+	return a.h.Apply(ctx, adopt, caller)
 }
 
 // LeaveSet removes the policies of a set, as state.LeaveSet describes.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/go-webauthn/webauthn/protocol"
 
@@ -11,24 +12,47 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
-// SignOptions returns PublicKeyCredentialRequestOptionsJSON for the browser, or "" if the actor's approval needs no signature.
-// The challenge is derived from the request, so a passkey signs exactly what was requested, and every node can verify that.
-func (a *Approvals) SignOptions(actor model.Actor, id string) (string, error) {
+// A Signing says what a person needs to sign their approval. The zero value means that they need nothing more.
+type Signing struct {
+	Passkey  string // PublicKeyCredentialRequestOptionsJSON for the browser, if a passkey can sign
+	Password bool   // their password can open a key that signs
+}
+
+// Signing returns how the actor can sign an approval. key is that of their session, or nil. The error says why they cannot.
+func (a *Approvals) Signing(actor model.Actor, key *people.SigningKey, id string) (Signing, error) {
 	s := a.h.State()
 	approval, ok := s.Approvals[id]
-	if !ok || actor.Kind != model.ByAccount || !fsm.NeedsSignature(s, approval) {
-		return "", nil
+	if !ok || actor.Kind != model.ByAccount {
+		return Signing{}, nil
 	}
+
+	if fsm.NeedsPasskey(s, approval) {
+		options, err := a.passkeyOptions(s, approval, actor)
+		return Signing{Passkey: options}, err
+	}
+	if key != nil || !rules.NeedsSignatures(s) {
+		return Signing{}, nil
+	}
+
+	options, _ := a.passkeyOptions(s, approval, actor) // without a passkey, the password remains
+	return Signing{Passkey: options, Password: true}, nil
+}
+
+// passkeyOptions returns the options for the browser. The challenge is derived from the request, so a passkey signs exactly what was
+// requested, and every node can verify that.
+func (a *Approvals) passkeyOptions(s *state.State, approval model.Approval, actor model.Actor) (string, error) {
 	if err := a.passkeys.Offered(); err != nil {
 		return "", err
 	}
 
 	options := protocol.PublicKeyCredentialRequestOptions{
-		Challenge: s.VoteChallenge(approval), RelyingPartyID: a.passkeys.Domain(),
+		Challenge: rules.VoteChallenge(s, approval, actor.Name, a.h.Name()), RelyingPartyID: a.passkeys.Domain(),
 		Timeout: int(people.LoginTime.Milliseconds()), UserVerification: protocol.VerificationRequired,
 	}
 
@@ -49,8 +73,15 @@ func (a *Approvals) SignOptions(actor model.Actor, id string) (string, error) {
 	return string(b), nil
 }
 
-// ApproveSigned approves with the authenticator's response to SignOptions.
-func (a *Approvals) ApproveSigned(ctx context.Context, caller callers.Caller, id, hash string, answer []byte) error {
+// Approve approves exactly the act with the hash that the person saw, and signs that with the key of their account.
+func (a *Approvals) Approve(ctx context.Context, caller callers.Caller, key *people.SigningKey, id, hash string) error {
+	// The signature covers more of the request than its hash, so this node has to know it.
+	acts.AwaitState(ctx, a.h.Cluster, time.Second, func(s *state.State) bool { return s.Approvals[id].ID != "" })
+	return a.accounts.ApplySigned(ctx, &commands.Approve{ID: id, Hash: hash}, caller, key)
+}
+
+// ApproveWithPasskey is Approve with the authenticator's response to Signing.Passkey.
+func (a *Approvals) ApproveWithPasskey(ctx context.Context, caller callers.Caller, id, hash string, answer []byte) error {
 	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {
 		return acts.Refuse("the browser sent an invalid answer: try again")

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/internal/weak"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -116,27 +117,41 @@ func firstRoles() []model.RoleGrant {
 	return []model.RoleGrant{{Role: model.SecurityOfficer}, {Role: model.CryptoOfficer}}
 }
 
-// ChangePassword sets a new password for the account that is logged in.
-func (a *Accounts) ChangePassword(ctx context.Context, caller callers.Caller, old, password string) error {
+// ChangePassword sets a new password for the account that is logged in, and returns its new signing key. The old key signs the change.
+func (a *Accounts) ChangePassword(ctx context.Context, caller callers.Caller, old, password string) (*SigningKey, error) {
 	account, err := a.confirm(ctx, caller.Actor, old)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := CheckPassword(password); err != nil {
-		return err
+		return nil, err
 	}
 	if canonical(password) == canonical(old) { // the officer who set a temporary password would still know it
-		return acts.Refuse("the new password is the same as the current one")
+		return nil, acts.Refuse("the new password is the same as the current one")
 	}
-	hash, err := a.hash(ctx, password)
+
+	change := new(commands.SetPassword)
+	if change.Hash, err = a.hash(ctx, password); err != nil {
+		return nil, err
+	}
+	if change.TOTP, err = a.reseal(ctx, account, old, password); err != nil {
+		return nil, err
+	}
+
+	current, err := a.deriveKey(ctx, account, old)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	totp, err := a.reseal(ctx, account, old, password)
+	account.Hash = change.Hash
+	next, err := a.deriveKey(ctx, account, password)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return a.h.Apply(ctx, &commands.SetPassword{Hash: hash, TOTP: totp}, caller)
+
+	if rules.NeedsSignatures(a.h.State()) {
+		change.Key = next.public()
+	}
+	return next, a.ApplySigned(ctx, change, caller, current)
 }
 
 // CheckPassword refuses a new password that is too short, too long or easy to guess.
@@ -181,34 +196,54 @@ func (a *Accounts) hash(ctx context.Context, password string) (string, error) {
 }
 
 func (a *Accounts) verify(ctx context.Context, encoded, password string) (bool, error) {
+	stored, err := parseHash(encoded)
+	if err != nil {
+		return false, err
+	}
+	return a.matches(ctx, password, stored.salt, stored.cost, stored.sum)
+}
+
+// A storedHash holds the parts of a password's hash.
+type storedHash struct {
+	cost      hashCost
+	salt, sum []byte
+}
+
+func parseHash(encoded string) (storedHash, error) {
 	var v, memory, passes, threads int
 	parts := strings.Split(encoded, "$")
 	if len(parts) != 6 || parts[1] != "argon2id" {
-		return false, errors.New("a stored password has an unknown form")
+		return storedHash{}, errors.New("a stored password has an unknown form")
 	}
 	if _, err := fmt.Sscanf(parts[2]+","+parts[3], "v=%d,m=%d,t=%d,p=%d", &v, &memory, &passes, &threads); err != nil || v != argon2.Version {
-		return false, errors.New("a stored password has unknown parameters")
+		return storedHash{}, errors.New("a stored password has unknown parameters")
 	}
 	cost, err := readCost(memory, passes, threads)
 	if err != nil {
-		return false, fmt.Errorf("a stored password: %w", err)
+		return storedHash{}, fmt.Errorf("a stored password: %w", err)
 	}
 	salt, err1 := base64.RawStdEncoding.DecodeString(parts[4])
-	want, err2 := base64.RawStdEncoding.DecodeString(parts[5])
-	if err1 != nil || err2 != nil || len(want) < 16 || len(want) > 64 {
-		return false, errors.New("a stored password has an unknown form")
+	sum, err2 := base64.RawStdEncoding.DecodeString(parts[5])
+	if err1 != nil || err2 != nil || len(sum) < 16 || len(sum) > 64 {
+		return storedHash{}, errors.New("a stored password has an unknown form")
 	}
-	return a.matches(ctx, password, salt, cost, want)
+	return storedHash{cost, salt, sum}, nil
 }
 
-// argon2 derives a key once a hashing slot is free, and returns the memory to the system if no other hash is running.
 func (a *Accounts) argon2(ctx context.Context, password string, salt []byte, cost hashCost, size uint32) ([]byte, error) {
+	return a.inTurn(ctx, cost, func() []byte {
+		return argon2.IDKey([]byte(password), salt, cost.passes, cost.memory, cost.threads, size)
+	})
+}
+
+// inTurn runs a hash once a hashing slot is free, and returns the memory to the system if no other hash is running.
+func (a *Accounts) inTurn(ctx context.Context, cost hashCost, hash func() []byte) ([]byte, error) {
 	select {
 	case a.hashing <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	sum := argon2.IDKey([]byte(password), salt, cost.passes, cost.memory, cost.threads, size)
+	sum := hash()
 	<-a.hashing
 	if len(a.hashing) == 0 && cost != minCost { // 8 KiB are not worth a collection of the whole heap
 		debug.FreeOSMemory()

@@ -20,6 +20,8 @@ type Login struct {
 	ByPassword bool   // and not by a passkey or certificate
 	Epoch      uint64 // how often all sessions were ended
 
+	Key *SigningKey // nil unless ByPassword
+
 	from   string // the client's address
 	trying sync.Mutex
 	secret []byte // of the one-time password that is still required
@@ -111,6 +113,10 @@ func (a *Accounts) checkInTurn(ctx context.Context, name, password, from string)
 func (a *Accounts) admit(ctx context.Context, account model.Account, password, from string) (l *Login, err error) {
 	l = newLogin(account, "password", from)
 	l.ByPassword = true
+	if l.Key, err = a.deriveKey(ctx, account, password); err != nil {
+		return nil, err
+	}
+
 	if len(account.TOTP.Sealed) == 0 {
 		a.resetFailures(account.Name)
 		return l, a.recordLogin(ctx, l)
@@ -186,6 +192,7 @@ func (a *Accounts) Code(ctx context.Context, l *Login, code string) error {
 // recordLogin records a complete login.
 func (a *Accounts) recordLogin(ctx context.Context, l *Login) error {
 	a.queue.remember(l.from)
+	a.registerAtLogin(ctx, l.Key)
 	return a.h.Acts.Note(ctx, l.Actor(), model.NoteLogin, "account/"+l.Account, model.Done, "by "+l.Method+" from "+l.from)
 }
 

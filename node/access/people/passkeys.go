@@ -88,6 +88,8 @@ type Ceremony struct {
 	session webauthn.SessionData
 	account string // registration: the account
 	name    string // registration: the name of the passkey
+
+	key *SigningKey // registration: signs for the passkey
 }
 
 // webauthnUser adapts an account to webauthn.User.
@@ -204,17 +206,17 @@ func (p *Passkeys) BeginRegister(ctx context.Context, actor model.Actor, passwor
 	if err := model.CheckFactorName(name); err != nil {
 		return nil, acts.Refusing(err)
 	}
-	account, err := p.accounts.confirm(ctx, actor, password)
+	key, err := p.accounts.OpenKey(ctx, actor, password)
 	if err != nil {
 		return nil, err
 	}
-	who := p.person(account.Name)
+	who := p.person(actor.Name)
 	options, session, err := p.web.BeginRegistration(who, webauthn.WithExclusions(webauthn.Credentials(who.WebAuthnCredentials()).CredentialDescriptors()))
 	if err != nil {
 		return nil, fmt.Errorf("passkey: %w", err)
 	}
 	b, err := json.Marshal(options.Response)
-	return &Ceremony{Options: string(b), session: *session, account: account.Name, name: name}, err
+	return &Ceremony{Options: string(b), session: *session, account: actor.Name, name: name, key: key}, err
 }
 
 // FinishRegister adds the new passkey to the actor's account.
@@ -235,5 +237,5 @@ func (p *Passkeys) FinishRegister(ctx context.Context, caller callers.Caller, c 
 		return acts.Refuse("the passkey was refused: it is not for this address, or your device did not ask for your fingerprint or PIN")
 	}
 	key := model.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
-	return p.h.Apply(ctx, &commands.AddPasskey{Name: caller.Name, Passkey: key}, caller)
+	return p.accounts.ApplySigned(ctx, &commands.AddPasskey{Name: caller.Name, Passkey: key}, caller, c.key)
 }

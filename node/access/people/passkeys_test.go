@@ -86,7 +86,7 @@ func TestPasskeys(t *testing.T) {
 	good := authenticator{key: key, id: []byte("a passkey"), handle: m.Passkeys.person(aliceName).WebAuthnID(), count: 5, domain: "localhost",
 		origin: console, flags: 1 | 4}
 	passkey := model.Passkey{ID: good.id, Key: good.cose(t), Count: 4, Name: "blue key"}
-	if _, err := m.Cluster.Apply(t.Context(), &commands.AddPasskey{Name: aliceName, Passkey: passkey}, alice); err != nil {
+	if err := m.Accounts.ApplySigned(t.Context(), &commands.AddPasskey{Name: aliceName, Passkey: passkey}, alice, alicesKey(t, m)); err != nil {
 		t.Fatal(err)
 	}
 	try := func(change func(*authenticator)) error {
@@ -164,17 +164,18 @@ func TestLostPasskey(t *testing.T) {
 		t.Fatal(err)
 	}
 	alice, root := model.Actor{Kind: model.ByAccount, Name: aliceName}, model.Actor{Kind: model.ByConsole, Name: "root"}
-	add := func(id string) commands.Command {
-		return &commands.AddPasskey{Name: aliceName, Passkey: model.Passkey{ID: []byte(id), Key: (&authenticator{key: key}).cose(t), Name: id}}
-	}
-	for _, step := range []struct {
-		do commands.Command
-		by model.Actor
-	}{{add("lost"), alice}, {&commands.RemoveFactor{Name: aliceName, Factor: model.FactorPasskey, ID: "6c6f7374"}, root}, {add("new"), alice}} {
-		if _, err := m.Cluster.Apply(t.Context(), step.do, callers.Unreviewed(step.by)); err != nil {
-			t.Fatalf("%s: %v", step.do.Kind(), err)
+	add := func(id string) {
+		cmd := &commands.AddPasskey{Name: aliceName, Passkey: model.Passkey{ID: []byte(id), Key: (&authenticator{key: key}).cose(t), Name: id}}
+		if err := m.Accounts.ApplySigned(t.Context(), cmd, callers.Unreviewed(alice), alicesKey(t, m)); err != nil {
+			t.Fatal(err)
 		}
 	}
+
+	add("lost")
+	if err := m.Apply(t.Context(), &commands.RemoveFactor{Name: aliceName, Factor: model.FactorPasskey, ID: "6c6f7374"}, callers.Unreviewed(root)); err != nil {
+		t.Fatal(err)
+	}
+	add("new")
 	if s := m.State(); len(s.Accounts) != 1 || !s.Accounts[aliceName].Has(model.SecurityOfficer) || s.Accounts[aliceName].Passkeys[0].Name != "new" {
 		t.Errorf("the accounts are %+v", s.Accounts)
 	}

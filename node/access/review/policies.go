@@ -78,6 +78,12 @@ func (c *comparison) describeSet(cmd *commands.AdoptPolicySet) {
 		labels = []string{cmd.Slot}
 	}
 
+	if cmd.Signed {
+		approvers = slices.DeleteFunc(approvers, func(name string) bool { return !c.Before.Accounts[name].CanSignApprovals() })
+		who += " who have a passkey"
+		c.add(Final, "Passkeys", "Each approval under the set must be signed with a passkey. A new passkey for an approver needs approval too.")
+	}
+
 	added := state.MissingPolicies(set, c.Before, cmd.Slot)
 	c.add(Final, set.Title, "You cannot switch this off alone. The approvers are %s: %s. "+
 		"Nobody approves their own request, and one from a node's command line needs two approvals.", who, text.And(approvers))
@@ -97,7 +103,8 @@ func (c *comparison) describeSet(cmd *commands.AdoptPolicySet) {
 
 	kept := slices.DeleteFunc(set.Acts(cmd.Slot), func(act string) bool {
 		p, exists := c.Before.Policy(cmd.Slot, act)
-		return !exists || model.AsInSets(p)
+		changes := cmd.Signed && !p.Signed
+		return !exists || changes || model.AsInSets(p, cmd.Signed)
 	})
 	if len(kept) > 0 {
 		c.add(Next, "Policies that stay as they are", "%s.", explain.Acts(kept))

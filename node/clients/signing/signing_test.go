@@ -335,7 +335,7 @@ func TestApproved(t *testing.T) {
 	for _, name := range []string{"anna", "vera"} {
 		s.apply(t, nodetest.Console, &commands.PutAccount{
 			Name:  name,
-			Hash:  "$argon2id$v=19$m=65536,t=3,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA",
+			Hash:  nodetest.PasswordHash,
 			New:   true,
 			Roles: []model.RoleGrant{{Role: model.CryptoOfficer}, {Role: model.Auditor}},
 		})
@@ -352,8 +352,9 @@ func TestApproved(t *testing.T) {
 
 	_, err = s.Sign(t.Context(), Credential{Token: made.Token}, good)
 	wants(t, "before it is approved", err, 401, "unknown_client", "")
-	s.apply(t, callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "vera"}),
-		&commands.Approve{ID: asked.Approval, Hash: s.h.State().Approvals[asked.Approval].Hash})
+	if err := nodetest.Approve(t.Context(), s.h.Cluster, s.h.Name(), model.Actor{Kind: model.ByAccount, Name: "vera"}, asked.Approval); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := s.Sign(t.Context(), Credential{Token: made.Token}, good); err != nil {
 		t.Errorf("after it was approved: %v", err)
 	}

@@ -16,7 +16,7 @@ var routineActs = []string{
 	"session.", "lease.", "approval.", "invite.", "share.", "package.",
 	"audit.export", "backup.create", "backup.test", "backup.drill", "backup.drilled", "backup.open", "backup.ask-cards",
 	"backup.read-card", "card.answer", "custody.ask-card", "module.reload", "node.configure", "node.unseal", "notification.test",
-	"factor.used", "slot.activate", "slot.test", model.NoteRestoreFile, model.NoteRestoreCode, model.NoteRestoreStop,
+	"account.key", "factor.used", "slot.activate", "slot.test", model.NoteRestoreFile, model.NoteRestoreCode, model.NoteRestoreStop,
 }
 
 // restoringActs are the steps of a restore. A second restore takes them again.

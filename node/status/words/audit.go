@@ -95,6 +95,7 @@ var actWords = map[string]string{
 	"approval.withdraw":    "Request withdrawn",
 	"account.put":          "Account created or changed",
 	"account.password":     "Own password changed",
+	"account.key":          "Signing key registered",
 	"account.reset":        "Temporary password set",
 	"account.remove":       "Account removed",
 	"app.put":              "Application added or changed",

@@ -99,9 +99,11 @@ func changePassword(c *base.Call) error {
 	if f.Twice("new", "again", "new password"); !f.OK() {
 		return showAccount(c, f)
 	}
-	if err := c.Member.Accounts.ChangePassword(c.Request().Context(), c.Caller(), f.Secret("old"), f.Secret("new")); err != nil {
+	key, err := c.Member.Accounts.ChangePassword(c.Request().Context(), c.Caller(), f.Secret("old"), f.Secret("new"))
+	if err != nil {
 		return c.ShowAgain(f, "old", err, showAccount)
 	}
+	c.Session.Data.Key = key
 	if err := renewSession(c); err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/listing"
@@ -104,11 +106,11 @@ func showApproval(c *base.Call, f *base.Form) error {
 	v := NewRequestView(c.Glance(), a, c.Console.Saved.Get(id))
 	p := base.Page{Name: "approval", Title: base.PolicyWord(a.Act), Nav: paths.Approvals, Live: !a.MayDecide, Form: f} // what somebody approves does not change under their eyes
 	if a.MayDecide && !a.Voted {
-		if v.Sign, err = c.Member.Approvals.SignOptions(c.Actor, id); err != nil {
+		if v.Sign, err = c.Member.Approvals.Signing(c.Actor, sessionKey(c), id); err != nil {
 			v.NoSign = err.Error()
 		}
 	}
-	if v.Sign != "" {
+	if v.Sign.Passkey != "" {
 		p.Script = PasskeyScript
 	}
 	p.Data = v
@@ -118,7 +120,7 @@ func showApproval(c *base.Call, f *base.Form) error {
 // approvalForm does what a form of a request's page asks for.
 func approvalForm(c *base.Call, name string, act func(id string, f *base.Form) (done string, err error)) error {
 	id := c.Param("id")
-	f := c.ReadForm(name)
+	f := c.ReadForm(name, "password")
 	done, err := act(id, f)
 	if err != nil {
 		return c.ShowAgain(f, "", err, showApproval)
@@ -132,10 +134,43 @@ func approve(c *base.Call) error {
 	return approvalForm(c, "approve", func(id string, f *base.Form) (string, error) {
 		const done = "Your approval has been recorded."
 		if answer := f.Value("answer"); answer != "" {
-			return done, c.Member.Approvals.ApproveSigned(c.Request().Context(), c.Caller(), id, f.Value("hash"), []byte(answer))
+			return done, c.Member.Approvals.ApproveWithPasskey(c.Request().Context(), c.Caller(), id, f.Value("hash"), []byte(answer))
 		}
-		return done, c.Member.Approvals.Approve(c.Request().Context(), c.Caller(), id, f.Value("hash"))
+
+		if err := openSessionKey(c, id, f.Secret("password")); err != nil {
+			return "", err
+		}
+		return done, c.Member.Approvals.Approve(c.Request().Context(), c.Caller(), sessionKey(c), id, f.Value("hash"))
 	})
+}
+
+// sessionKey returns the signing key of the session, or nil.
+func sessionKey(c *base.Call) *people.SigningKey {
+	if c.Session == nil { // the request comes through another node
+		return nil
+	}
+	return c.Session.Data.Key
+}
+
+// openSessionKey gives a session that began without the password its signing key, if an approval needs that.
+func openSessionKey(c *base.Call, id, password string) error {
+	signing, _ := c.Member.Approvals.Signing(c.Actor, sessionKey(c), id) // the cluster refuses an approval that lacks a required passkey
+	if !signing.Password {
+		return nil
+	}
+	if password == "" {
+		return acts.Refuse("enter your password, which signs the approval")
+	}
+	if !c.Console.Tries.Allow(c.RealIP()) {
+		return base.ErrTooFast
+	}
+
+	key, err := c.Member.Accounts.OpenKey(c.Request().Context(), c.Actor, password)
+	if err != nil {
+		return err
+	}
+	c.Session.Data.Key = key
+	return c.Session.Save(c.Response(), c.Request())
 }
 
 func rejectApproval(c *base.Call) error {

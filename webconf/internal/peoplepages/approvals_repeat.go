@@ -25,8 +25,8 @@ type RequestView struct {
 	Page   string // the page on which to run it manually
 	There  bool   // that page is on another node
 
-	Sign   string // options for the authenticator, where an approval has to be signed
-	NoSign string // why it cannot be signed here
+	Sign   approvals.Signing
+	NoSign string // why an approval cannot be signed here
 }
 
 // NewRequestView returns the data of the page of a request. form is the one that has made it, if that is kept.

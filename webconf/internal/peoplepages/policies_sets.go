@@ -88,7 +88,8 @@ func policiesPath(label string) string {
 
 func adoptSet(c *base.Call) error {
 	label := c.QueryParam("slot")
-	if err := c.Member.Approvals.AdoptSet(c.Request().Context(), c.Caller(), label, c.QueryParam("set")); err != nil {
+	signed := c.QueryParam("signed") == "yes"
+	if err := c.Member.Approvals.AdoptSet(c.Request().Context(), c.Caller(), label, c.QueryParam("set"), signed); err != nil {
 		return c.ShowAgain(c.ReadForm("set"), "", err, showPolicies)
 	}
 	return c.Done(policiesPath(label), "The set of policies is in force.")

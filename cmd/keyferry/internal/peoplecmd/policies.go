@@ -132,7 +132,7 @@ func policySet(a *base.App) *cobra.Command {
 		Short:   "Switch on the two-person rule, or set how many people must approve one action",
 		Long: `ACTION is one action, or a set of policies: "keyferry policies --help" lists both. The set
 two-person requires a second person for each action in Keyferry that gives away or destroys a key. A
-set leaves existing policies as they are.
+set leaves existing policies as they are, except that --signed makes all of them require passkeys.
 
 To switch a set on, the cluster needs two security officers. Have three: if one of only two can no
 longer log in, nobody can reset that password or switch the set off.`,
@@ -150,7 +150,7 @@ longer log in, nobody can reset that password or switch the set off.`,
 	}
 	c.Flags().IntVar(&needs, "needs", 1, "`number` of people besides the requester who must approve, 1 to 10; required unless ACTION is a set")
 	c.Flags().StringVar(&role, "role", model.SecurityOfficer, "`role` that the approvers must have; an existing policy keeps its own by default")
-	c.Flags().BoolVar(&signed, "signed", false, "approvals must be signed with passkeys, which every node checks")
+	c.Flags().BoolVar(&signed, "signed", false, "approvals must be signed with passkeys; a password is not enough")
 	var slot api.SlotRef
 	orOfSlot(c, &slot.Slot, base.Call(a, api.SetSlotPolicy, func(c *cobra.Command, args []string) (api.SetSlotPolicyRequest, error) {
 		ref := api.SlotPolicyRef{SlotRef: slot, Act: args[0]}
@@ -173,7 +173,7 @@ longer log in, nobody can reset that password or switch the set off.`,
 	a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
 		return existingPolicy(a, c, model.Policy{Act: args[0], Slot: slot.Slot, Needs: needs, Role: role, Signed: signed})
 	})
-	return orOfSet(c, adoptSet(a, &slot))
+	return orOfSet(c, adoptSet(a, &slot, &signed))
 }
 
 // futureApprovers returns the people whom only a temporary password keeps from approving: in a role, or as the officers of a slot.

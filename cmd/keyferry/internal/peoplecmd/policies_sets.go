@@ -3,6 +3,7 @@
 package peoplecmd
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/keyferry/keyferry/api"
@@ -46,7 +47,7 @@ func actionOrSet(c *cobra.Command, args []string) error {
 		return nil
 	}
 
-	for _, flag := range []string{"needs", "role", "signed"} {
+	for _, flag := range []string{"needs", "role"} {
 		if c.Flags().Changed(flag) {
 			return fmt.Errorf("--%s is for one action: switch the set on without it, and then make single policies stricter", flag)
 		}
@@ -55,14 +56,18 @@ func actionOrSet(c *cobra.Command, args []string) error {
 }
 
 // adoptSet changes nothing if the set is in force, so it is the same with and without --if-not-exists.
-func adoptSet(a *base.App, slot *api.SlotRef) base.RunFunc {
+func adoptSet(a *base.App, slot *api.SlotRef, signed *bool) base.RunFunc {
 	return func(c *cobra.Command, args []string) (err error) {
+		if c.Flags().Changed("signed") && !*signed {
+			return errors.New("switching a set on never weakens a policy: to stop requiring passkeys, switch the set off, and then on again")
+		}
+
 		var sets []approvals.SetView
-		ref := api.PolicySetRef{Set: args[0]}
+		q := api.AdoptPolicySetRequest{PolicySetRef: api.PolicySetRef{Set: args[0]}, Signed: *signed}
 		if c.Flags().Changed("slot") {
-			sets, err = api.AdoptSlotPolicySet.Call(c.Context(), a.Client(), api.SlotPolicySetRef{SlotRef: *slot, PolicySetRef: ref})
+			sets, err = api.AdoptSlotPolicySet.Call(c.Context(), a.Client(), api.AdoptSlotPolicySetRequest{SlotRef: *slot, AdoptPolicySetRequest: q})
 		} else {
-			sets, err = api.AdoptPolicySet.Call(c.Context(), a.Client(), ref)
+			sets, err = api.AdoptPolicySet.Call(c.Context(), a.Client(), q)
 		}
 		return a.Show(sets, err, func(row func(...any)) { setSummary(approvals.Nearest(sets), row) })
 	}
@@ -87,6 +92,10 @@ func setSummary(set approvals.SetView, row func(...any)) {
 		where = " in slot " + set.Slot
 		flag = " --slot " + set.Slot
 		who = "one of the slot's own officers"
+	}
+
+	if set.Signed {
+		who += ", signed with a passkey"
 	}
 
 	switch {
