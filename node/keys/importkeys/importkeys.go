@@ -103,7 +103,8 @@ func (k *Keeper) Create(ctx context.Context, caller callers.Caller, slot string,
 	}
 
 	var created keywrap.ImportKey
-	act := actOn(slot, caller, "key.prepare-import", fmt.Sprintf("valid for %s, on node/%s", period, k.h.Name()))
+	act := acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: "key.prepare-import", Object: "slot/" + slot,
+		Detail: fmt.Sprintf("valid for %s, on node/%s", period, k.h.Name())}
 	act.OutcomeOf = func() string { return "import key with the fingerprint " + created.Fingerprint }
 	err = k.h.Acts.Do(ctx, act, func() (err error) {
 		created, err = held.create(context.WithoutCancel(ctx), k.h.Now().Add(period), hash)
@@ -166,11 +167,8 @@ func (k *Keeper) DestroyAll(ctx context.Context, caller callers.Caller, slot str
 	}
 	defer held.Release()
 
-	return k.h.Acts.Do(ctx, actOn(slot, caller, "key.end-import", "on node/"+k.h.Name()), func() error {
+	act := acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: "key.end-import", Object: "slot/" + slot, Detail: "on node/" + k.h.Name()}
+	return k.h.Acts.Do(ctx, act, func() error {
 		return held.destroy(context.WithoutCancel(ctx), anyID)
 	})
-}
-
-func actOn(slot string, caller callers.Caller, name, detail string) acts.Act {
-	return acts.Act{Caller: caller, Permission: model.MayManageKeys, Name: name, Object: "slot/" + slot, Detail: detail}
 }
