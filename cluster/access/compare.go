@@ -8,10 +8,14 @@ type Change struct {
 	Was *Grant `json:"was,omitempty"` // the narrower grant; nil if there was none
 
 	Key  string `json:"key,omitempty"`  // fingerprint; empty if the change is about all keys that are in the slot now or later
-	From string `json:"from,omitempty"` // label of the slot that the keys come from; empty if they stay where they are
+	From string `json:"from,omitempty"` // label of the slot that the keys come from; empty if they stay where they are. For escrow and import keys: the slot of the key that opens them
 
 	NewToken bool `json:"-"` // the grant is about a token that did not have the keys
+	OnlyCopy bool `json:"-"` // the holder can reach the key in its own slot already, so only the copy in escrow is new
 }
+
+// ByMasterKey reports whether the change follows from access to a master escrow key in the slot From.
+func (c Change) ByMasterKey() bool { return c.ViaEscrow && c.From != "" }
 
 // Eased reports whether the only change is that fewer people must approve.
 func (c Change) Eased() bool {

@@ -34,6 +34,16 @@ const (
 
 	Export   Way = "export"   // crypto officers can wrap the Keys for the recipient Name, until Until
 	Exported Way = "exported" // the Keys were wrapped for the recipient Name
+
+	Trust       Way = "trust"       // Node accepts key packages and forms from the nodes in Members
+	Extractable Way = "extractable" // the code of a token can take the Keys, which were or were to become non-extractable; Name says why
+)
+
+// The names of grants of the way Extractable.
+const (
+	OrderWithdrawn   = "order"   // the order to make the keys non-extractable has ended
+	PromiseWithdrawn = "promise" // the keys no longer get such an order when people or programs get a code
+	CopyImported     = "import"  // the new copies of a non-extractable key are extractable at first
 )
 
 // Limits on what those who have access may do. A wider limit is a change like a new grant.

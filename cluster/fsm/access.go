@@ -92,7 +92,7 @@ func accessRules(s *state.State, cmd commands.Command, m model.Meta) (acts []str
 			}
 		}
 		waits := commands.ActName(cmd) == model.ActSlotCreate && c.From == "" // the token is created, and gets no keys until an officer admits it
-		if decides || waits || len(amounts) == 0 || !state.Guards[c.Way].Officer {
+		if decides || waits || len(amounts) == 0 || !state.NeedsOfficer(c) {
 			continue
 		}
 		if p := (model.Policy{Act: amounts[0], Needs: 1, Role: model.SecurityOfficer}); !slices.Contains(officers, p) {
@@ -103,8 +103,19 @@ func accessRules(s *state.State, cmd commands.Command, m model.Meta) (acts []str
 	return acts, officers
 }
 
-// addedAccess returns the access that a command would add; none if the command would be refused.
+// addedAccess returns the part of allAddedAccess that decides about approvals. That is all of it, except during an upgrade.
 func addedAccess(s *state.State, cmd commands.Command, m model.Meta) []access.Change {
+	return s.Guarded(allAddedAccess(s, cmd, m))
+}
+
+// allAddedAccess returns the access that a command would add; none if the command would be refused. Approvals and reviews both use it.
+func allAddedAccess(s *state.State, cmd commands.Command, m model.Meta) []access.Change {
+	changes := directAccess(s, cmd, m)
+	return slices.Concat(changes, s.ThroughEscrow(changes), s.ThroughImportKeys(changes))
+}
+
+// directAccess is allAddedAccess without the keys that a master escrow key or an import key opens.
+func directAccess(s *state.State, cmd commands.Command, m model.Meta) []access.Change {
 	if act, begins := cmd.(*commands.BeginAct); begins {
 		return intendedAccess(act, s, m)
 	}
@@ -115,5 +126,6 @@ func addedAccess(s *state.State, cmd commands.Command, m model.Meta) []access.Ch
 	if apply(cmd, after, m) != nil {
 		return nil
 	}
+	trackSeals(after, s, cmd, m)
 	return rules.CompareAccess(s, after)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/access"
@@ -62,7 +63,10 @@ func TestCompareMissesNothing(t *testing.T) {
 			}
 		}
 
-		if got := rules.CompareAccess(s, next); !reflect.DeepEqual(got, want) {
+		got := slices.DeleteFunc(rules.CompareAccess(s, next), func(c access.Change) bool { // these have no shortcuts
+			return c.Way == access.Trust || c.Way == access.Extractable
+		})
+		if len(got)+len(want) > 0 && !reflect.DeepEqual(got, want) {
 			t.Errorf("%s widens\n%+v, want\n%+v", st.cmd.Kind(), got, want)
 		}
 		s = next

@@ -72,10 +72,12 @@ func applyAdmitNode(c *commands.AdmitNode, s *state.State, m model.Meta) error {
 	if err := s.CheckNode(n); err != nil {
 		return err
 	}
-	if _, again := s.Nodes[n.Name]; !again {
-		trustAll(s, n.Name, m)
-	}
+	_, again := s.Nodes[n.Name]
 	s.Nodes = cow.With(s.Nodes, n.Name, n)
+	if !again {
+		trustAll(s, n.Name, m)
+		distrustAgain(s, n.Name, m)
+	}
 	invite := s.Invites[c.Invite]
 	invite.Used = n.Key
 	s.Invites = cow.With(s.Invites, c.Invite, invite)

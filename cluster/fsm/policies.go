@@ -22,6 +22,9 @@ func setPolicyAllowed(c *commands.SetPolicy, s *state.State, m model.Meta) error
 
 func applySetPolicy(c *commands.SetPolicy, s *state.State, m model.Meta) error {
 	p := model.Policy{Act: c.Act, Needs: c.Needs, Role: c.Role, Set: m.Time, By: m.Actor.String(), Version: s.Index, Signed: c.Signed, Slot: c.Slot}
+	if s.GuardsAllAccess() {
+		endExports(s, m, "it was opened before a policy that covers it", func(e model.Export) bool { return s.NewlyGuards(p, e) })
+	}
 	if c.Slot != "" {
 		return putSlotPolicy(s, p, m)
 	}

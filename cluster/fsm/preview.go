@@ -36,11 +36,11 @@ func PreviewOf(s *state.State, cmd commands.Command, actor model.Actor, nodes, o
 	if act, begins := cmd.(*commands.BeginAct); begins {
 		for _, node := range nodes {
 			m.Node = node
-			p.Access = append(p.Access, addedAccess(s, cmd, m)...)
+			p.Access = append(p.Access, allAddedAccess(s, cmd, m)...)
 			intendAct(act, p.After, m)
 		}
 	} else {
-		p.Access = addedAccess(s, cmd, m)
+		p.Access = allAddedAccess(s, cmd, m)
 	}
 
 	trackSeals(p.After, s, cmd, m)

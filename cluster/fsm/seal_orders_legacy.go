@@ -12,8 +12,8 @@ import (
 // Before ProtocolPromises, a client's request for a non-extractable key led to an order only if the client had a right for that. This file
 // keeps that behavior for the logs of those protocols, and takes the right from stored clients afterwards.
 
-// trackSealingClients orders the keys of a client that gains the right to have them sealed. The orders outlast the client. Only taking the
-// right from it withdraws those that have not begun.
+// trackSealingClients orders the keys of a client that gains the right to have them sealed. The orders outlast the client. Before
+// ProtocolPromises, taking the right from it withdraws those that have not begun.
 func trackSealingClients(s, before *state.State, m model.Meta) {
 	for _, name := range cow.SortedKeys(before.Clients) {
 		was := before.Clients[name]
@@ -22,7 +22,7 @@ func trackSealingClients(s, before *state.State, m model.Meta) {
 			storeSealsOfSlot(s, before, was.Slot, m)
 		}
 
-		if stays && was.May(model.RightSeal) && !is.May(model.RightSeal) {
+		if s.Protocol() < model.ProtocolPromises && stays && was.May(model.RightSeal) && !is.May(model.RightSeal) {
 			by := model.Actor{Kind: model.ByClient, Name: name}.String()
 			dropSeals(s, func(o model.SealOrder) bool {
 				return o.Slot == was.Slot && o.Cause == model.SealForClient && o.By == by && !o.Begun

@@ -59,19 +59,11 @@ func (w *world) harms() (all gains) {
 func searchUnderSet(t *testing.T, sc scenario, label string, forbidden gains) *search {
 	t.Helper()
 	if label != "" {
-		both := []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{ca, vault}}}
-		sc.staff = []person{{"olga", both, true}, {"oscar", both, true}}
+		sc.staff = officersOfCA
 	}
 
 	u := &turn{world: sc.start(t), who: founder}
 	set := model.PolicySets()[0]
-	if label != "" {
-		if u.command(commands.AdoptSet(set, label)) || u.refusal.Reason != "set-needs-escrow-slot" {
-			t.Fatalf("the set for a slot whose escrow one person can open: %v", u.refusal)
-		}
-		u.command(commands.AdoptSet(set, vault))
-	}
-
 	if !u.command(commands.AdoptSet(set, label)) {
 		t.Fatalf("adopting the set: %v", u.refusal)
 	}

@@ -56,6 +56,21 @@ func trustAll(s *state.State, node string, m model.Meta) {
 	}
 }
 
+// distrustAgain removes the edges from and to a returning node that the lost cluster had removed.
+func distrustAgain(s *state.State, node string, m model.Meta) {
+	for _, other := range s.MembersExcept(node) {
+		for _, c := range []commands.SetTrust{{Trusting: node, Trusted: other}, {Trusting: other, Trusted: node}} {
+			if !s.GuardsAllAccess() || !s.DistrustedBeforeRestore(c.Trusting, c.Trusted) {
+				continue
+			}
+
+			setEdge(s, c.Trusting, model.Edge{Node: c.Trusted, Since: m.Time, Removed: m.Time, By: s.Backup.After.By})
+			object, detail := c.Describe()
+			record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Done, Detail: detail + ", as before the restore"})
+		}
+	}
+}
+
 // removeTrust forgets every edge from and to node.
 func removeTrust(s *state.State, node string) {
 	s.Trust = cow.Without(s.Trust, node)

@@ -47,14 +47,17 @@ func RestoredKeyAccess(c *commands.BeginAct, s *state.State, slot model.Slot, no
 	return changes
 }
 
-// ChangedKeyAccess returns the access that is added to a key that gets other names, another purpose, or a copy in escrow.
+// ChangedKeyAccess returns the access that is added to a key that gets other names, another purpose, or a copy in escrow or from its file.
 func ChangedKeyAccess(c *commands.BeginAct, s *state.State, slot model.Slot) (changes []access.Change) {
 	fp := ""
 	if keys := c.Keys.Items(); len(keys) > 0 {
 		fp = keys[0].Fingerprint
 	}
 	if c.Escrow != "" {
-		changes = append(changes, access.Change{Grant: s.EscrowGrant(slot.Label, c.Escrow), Key: fp})
+		changes = s.AccessByEscrow(slot, fp, c.Escrow)
+	}
+	if c.Act == commands.ActKeyImport {
+		changes = append(changes, s.AccessByImport(slot.Label, fp)...)
 	}
 	if fp == "" || !slices.Contains([]string{commands.ActKeyRename, model.ActCertificateIssue, commands.ActCertificateImport, model.ActEscrowRecover}, c.Act) {
 		return changes

@@ -44,6 +44,10 @@ var Guards = map[access.Way]guard{
 	access.Node:   {[]string{model.ActSlotCreate}, false},
 	access.Copy:   {copyActs, false},
 	access.Travel: {copyActs, false},
+	access.Trust:  {[]string{model.ActTrustSet}, true},
+
+	access.ImportKey:   {[]string{model.ActSlotSetMode}, false}, // it comes with a code, about which an officer decides
+	access.Extractable: {[]string{model.ActSlotSync}, false},
 
 	access.Client:  {SignActs, false},
 	access.Purpose: {SignActs, false},
@@ -66,6 +70,8 @@ func ActsOf(c access.Change) []string {
 	switch {
 	case c.Eased(): // only fewer approvals are needed, and a change of a policy needs that policy's approvals
 		return nil
+	case c.OnlyCopy:
+		return slices.Clip(WrapActs)
 	case c.Way == access.Custodians && (c.Was == nil || c.Was.Terms != c.Terms): // another code, not only other holders
 		return []string{model.ActSlotSetMode, model.ActSlotChangeCode}
 	case c.Way == access.Node && c.Was != nil, c.NewToken && c.Way != access.Node:
@@ -74,6 +80,41 @@ func ActsOf(c access.Change) []string {
 		return append(acts, model.ActSlotChangeCode)
 	}
 	return acts
+}
+
+// NeedsOfficer reports whether only a security officer may decide about a change of access. Who has a master escrow key is decided once,
+// in its own slot, and not again for each key under it.
+func NeedsOfficer(c access.Change) bool { return Guards[c.Way].Officer && !c.ByMasterKey() }
+
+// protocolAllAccess is the first protocol in which master escrow keys, orders to seal, open exports and trust count as access.
+const protocolAllAccess = 8
+
+// GuardsAllAccess reports whether all members speak protocolAllAccess.
+func (s *State) GuardsAllAccess() bool { return s.Protocol() >= protocolAllAccess }
+
+// Guarded returns the changes that all members know. Only those decide anything, because each node must decide alike.
+func (s *State) Guarded(changes []access.Change) []access.Change {
+	if s.GuardsAllAccess() {
+		return changes
+	}
+	return slices.DeleteFunc(changes, func(c access.Change) bool {
+		return c.ByMasterKey() || c.Way == access.Trust || c.Way == access.Extractable
+	})
+}
+
+// NewlyGuards reports whether opening an export would need approvals under p that it does not need in s.
+func (s *State) NewlyGuards(p model.Policy, e model.Export) bool {
+	if p.Slot != "" && p.Slot != e.Slot {
+		return false
+	}
+
+	leavesLevel := p.Act == model.ActSeatLevel && LeavesLevel(s, e.Slot) > 0
+	if !leavesLevel && !slices.Contains(Guards[access.Export].Acts, p.Act) {
+		return false
+	}
+
+	was, _ := s.Policy(p.Slot, p.Act)
+	return p.Needs > was.Needs || p.Role != was.Role || (p.Signed && !was.Signed)
 }
 
 // GuardedLabels returns the labels for which access is compared: those of all slots, those that applications name for future slots, and

@@ -67,7 +67,7 @@ func SetGap(s *State, label string) error {
 		return model.Errorf(model.Conflict, "one security officer can declare a node stolen, which takes its token from the slot: "+
 			"give the cluster a policy on removing nodes")
 	}
-	return s.checkSetEscrow(label)
+	return nil
 }
 
 // SetApprovers returns the accounts that could approve under a set now, and those that could once their temporary password is changed.
@@ -88,30 +88,14 @@ func SetApprovers(s *State, label string) (ready, waiting []string) {
 // CheckPolicySet returns why a set could not keep its promise in a slot, or in the cluster if the label is empty.
 func CheckPolicySet(s *State, label string) error {
 	if label != "" && !GuardsNodes(s) {
-		return model.Check(s.checkSetApprovers(label), s.checkSetApprovers(""), s.checkSetEscrow(label))
+		return model.Check(s.checkSetApprovers(label), s.checkSetApprovers(""), s.legacySetRefusal(label))
 	}
-	return model.Check(s.checkSetApprovers(label), s.checkSetEscrow(label))
+	return model.Check(s.checkSetApprovers(label), s.legacySetRefusal(label))
 }
 
 // GuardsNodes reports whether removing a node needs approval. The set of a slot depends on that: a node that is declared stolen leaves
 // with its tokens, and does not wait for the officers of their slots.
 func GuardsNodes(s *State) bool { return s.CoveredAct("node.remove") }
-
-// checkSetEscrow refuses a set for a slot whose keys are in escrow, while one person could take the master escrow key that opens them.
-func (s *State) checkSetEscrow(label string) error {
-	for _, fp := range cow.SortedKeys(s.Escrow.Keys) {
-		e := s.Escrow.Keys[fp]
-		vault := s.Escrow.Masters[e.Master].Slot
-		if label == "" || e.Slot != label || vault == label {
-			continue
-		}
-
-		if slices.ContainsFunc(model.KeyActs, func(act string) bool { return slices.Contains(model.SlotActs, act) && !s.Covers(vault, act) }) {
-			return model.Refuse("set-needs-escrow-slot", label, vault)
-		}
-	}
-	return nil
-}
 
 // checkSetApprovers refuses a set for which there are too few people. It takes two approvers, because either may be the requester.
 func (s *State) checkSetApprovers(label string) error {

@@ -35,6 +35,7 @@ func LostAccessOf(s *State, label string) (a model.LostAccess) {
 	for _, g := range s.lastingGrants(slot) {
 		a.Grants = append(a.Grants, lostGrantOf(g))
 	}
+	a.Grants = append(a.Grants, s.limitedTrust(slot)...)
 	return a
 }
 
@@ -47,8 +48,15 @@ func (s *State) lostTokenOn(slot model.Slot, node string) model.LostToken {
 // lastingGrants returns the grants of a slot that are not about one token. API tokens are left out: they end with a restore, and have no
 // more access than their accounts.
 func (s *State) lastingGrants(slot model.Slot) []access.Grant {
-	return slices.DeleteFunc(append(s.AccessInputs().HolderGrants(slot, nil), slot.TokenGrants()...), func(g access.Grant) bool {
-		return g.Node != "" || g.Barred || g.Removed || g.Way == access.APIRole || g.Way == access.APIOfficer
+	grants := append(s.AccessInputs().HolderGrants(slot, nil), slot.TokenGrants()...)
+	for _, master := range s.MastersOf(slot.Label) {
+		grants = append(grants, s.EscrowGrant(slot.Label, master))
+	}
+	grants = slices.Concat(grants, s.slotExportGrants(slot), s.SlotImportGrants(slot.Label))
+
+	return slices.DeleteFunc(grants, func(g access.Grant) bool {
+		past := g.Removed || g.Way == access.Exported
+		return g.Node != "" || g.Barred || past || g.Way == access.APIRole || g.Way == access.APIOfficer
 	})
 }
 
@@ -59,6 +67,9 @@ func lostGrantOf(g access.Grant) model.LostGrant {
 	case access.RecoveryCode, access.BackupKey, access.SpareCode, access.Cards, access.Custodians:
 		g.Name = ""
 		g.Terms = ""
+	case access.Escrow: // those who approve a recovery have grants of their own
+		members = nil
+		g.Approvals = 0
 	case access.Client:
 		members = slices.Concat(g.Rights, g.Uses)
 		g.Terms = model.EncodeTerms(g.KeyNames...)
@@ -130,6 +141,24 @@ func (s *State) replacedTokens(slot model.Slot, lost []model.LostToken) (pairs m
 // Widenings returns the access to a slot that is wider than in the lost cluster, and that nobody has accepted.
 func (s *State) Widenings(label string) []access.Change {
 	s = s.Whole()
+	changes := s.widerInSlot(label)
+	for _, other := range cow.SortedKeys(s.Slots) {
+		if !slices.ContainsFunc(s.MastersOf(label), func(master string) bool { return s.hasMaster(other, master) }) {
+			continue
+		}
+		further := s.ThroughEscrow(s.widerInSlot(other))
+		changes = append(changes, slices.DeleteFunc(further, func(c access.Change) bool { return c.Slot != label })...)
+	}
+
+	accepted := s.LostSlot(label).Accepted
+	return slices.DeleteFunc(s.Guarded(changes), func(c access.Change) bool {
+		unknown := !s.GuardsAllAccess() && (c.Way == access.Escrow || c.Way == access.Export) // older nodes do not compare these after a restore
+		return unknown || slices.Contains(accepted, wideningID(c))
+	})
+}
+
+// widerInSlot compares a slot with the lost one.
+func (s *State) widerInSlot(label string) []access.Change {
 	lost := s.LostSlot(label)
 	slot, there := s.Slots[label]
 	if !there || len(lost.Access.Tokens) == 0 {
@@ -138,16 +167,29 @@ func (s *State) Widenings(label string) []access.Change {
 
 	pairs, _ := s.replacedTokens(slot, lost.Access.Tokens)
 	ofTokens := widerTokens(slot, pairs)
-	changes := slices.Concat(s.widerGrants(slot, lost.Access), ofTokens, s.widerKeys(slot, ofTokens))
+	changes := slices.Concat(s.widerGrants(slot, lost.Access), ofTokens, s.widerKeys(slot, ofTokens), s.widerTrust(lost.Access, pairs), s.unsealedKeys(lost))
 	for i := range changes {
 		changes[i].Slot = label
 	}
-	return slices.DeleteFunc(changes, func(c access.Change) bool { return slices.Contains(lost.Accepted, wideningID(c)) })
+	return changes
+}
+
+// unsealedKeys returns the keys that were non-extractable in the lost cluster, and now stay extractable.
+func (s *State) unsealedKeys(lost model.LostSlot) []access.Change {
+	prints := slices.DeleteFunc(cow.SortedKeys(lost.Keys), func(fp string) bool { return !lost.Keys[fp].Sealed || !s.StaysExtractable(lost.Label, fp) })
+	if len(prints) == 0 {
+		return nil
+	}
+	return []access.Change{{Grant: access.Grant{Way: access.Extractable, Name: access.OrderWithdrawn, Keys: prints}}}
 }
 
 // wideningID identifies a widening. The keys that have the same one on a token share it, which keeps the list of accepted ones short.
 func wideningID(c access.Change) string {
-	return shortDigest(fmt.Sprintln(lostGrantOf(c.Grant), c.Node, c.Key != ""))
+	text := fmt.Sprintln(lostGrantOf(c.Grant), c.Node, c.Key != "")
+	if c.ByMasterKey() || c.Way == access.Extractable || c.Way == access.Export {
+		text += fmt.Sprintln(c.From, c.Keys)
+	}
+	return shortDigest(text)
 }
 
 // widerGrants compares the people, programs and limits of a slot.

@@ -58,10 +58,23 @@ func (s *State) MustWait(slot model.Slot, seat model.Seat, m model.Meta) bool {
 	// officers decide needs an officer's decision even without a policy.
 	created, _ := s.CreatingAct(slot.Label, m.Node)
 	passed := created.Passed.Items()
+	if s.bypassesEscrowed(slot, seat, passed) {
+		return true
+	}
 	decided := Authorize(s, m.Actor, m.Node, model.MayManageCodes, "") == nil || slices.Contains(passed, model.ActSeatAdmit)
 	return slices.ContainsFunc(s.admissionActs(slot, seat), func(act string) bool {
 		return !slices.Contains(passed, act) && (s.coversIn(slot, act) || (!decided && slices.Contains(officersActs, act)))
 	})
+}
+
+// bypassesEscrowed reports whether a token would get a master escrow key without the approvals that the slots of the keys under it require.
+func (s *State) bypassesEscrowed(slot model.Slot, seat model.Seat, passed []string) bool {
+	for _, c := range s.Guarded(s.ThroughEscrow(s.AccessByJoining(slot, seat))) {
+		if slices.ContainsFunc(ActsOf(c), func(act string) bool { return !slices.Contains(passed, act) && s.Covers(c.Slot, act) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // ChoosesMode reports whether a person is choosing the mode of a node's token in a running act. Without such an act, a token that a

@@ -1,7 +1,6 @@
 package sealing
 
 import (
-	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
@@ -11,21 +10,10 @@ import (
 func OriginalGetsOrder(s *state.State, label, fingerprint string) bool {
 	key := s.LastKnown(label, "", fingerprint)
 	key.Extractable = true
-	key.Protected = key.Class == model.PrivateKey && arrivesInDomain(s, label, fingerprint)
+	key.Protected = s.ArrivesInDomain(label, fingerprint)
 
 	_, ordered := state.SealOrderOf(s, label, key)
 	return ordered
-}
-
-// arrivesInDomain reports whether each token that lacks a key is in the key domain of its slot.
-func arrivesInDomain(s *state.State, label, fingerprint string) bool {
-	slot := s.Slots[label]
-	for node := range slot.Seats {
-		if slot.OutsideDomain(node) && !s.Keys[label][node].List().Has(fingerprint) {
-			return false
-		}
-	}
-	return slot.Domain.ID != ""
 }
 
 // ForOriginal says how such a key stays protected.
