@@ -12,8 +12,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-// The slot payments has its own set and a key in escrow. Only the cluster's set covers the slot vault, which has the master escrow key.
-func TestApproversLearnOfAnUncoveredEscrowSlot(t *testing.T) {
+// The own set of the slot payments depends on the cluster's policy on removing nodes.
+func TestApproversLearnOfASetThatNoLongerHolds(t *testing.T) {
 	set, err := model.PolicySetNamed(model.TwoPerson)
 	if err != nil {
 		t.Fatal(err)
@@ -29,11 +29,9 @@ func TestApproversLearnOfAnUncoveredEscrowSlot(t *testing.T) {
 
 	s := &state.State{Policies: policies("", model.SecurityOfficer)}
 	s.Cluster.ID = "cluster-1"
-	s.Nodes = map[string]model.Node{"node1": {Name: "node1", Status: model.Connected, Protocol: 7}}
+	s.Nodes = map[string]model.Node{"node1": {Name: "node1", Status: model.Connected, Protocol: model.Protocol}}
 	s.Accounts = map[string]model.Account{"anna": {Name: "anna", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}}}
-	s.Slots = map[string]model.Slot{"payments": {Label: "payments", Policies: policies("payments", model.CryptoOfficer)}, "vault": {Label: "vault"}}
-	s.Escrow.Masters = map[string]model.MasterKey{"master": {Slot: "vault"}}
-	s.Escrow.Keys = map[string]model.Escrowed{"key": {Slot: "payments", Master: "master"}}
+	s.Slots = map[string]model.Slot{"payments": {Label: "payments", Policies: policies("payments", model.CryptoOfficer)}}
 
 	notesOn := func(cmd commands.Command, hidden ...string) string {
 		data, err := json.Marshal(cmd)
@@ -44,19 +42,14 @@ func TestApproversLearnOfAnUncoveredEscrowSlot(t *testing.T) {
 		return strings.Join(brokenSetNotes(s, request, access.Hidden{Labels: hidden}, time.Now()), " ")
 	}
 
-	for _, cmd := range []commands.Command{state.LeaveSet(set, s, ""), &commands.RemovePolicy{Act: "sync.build"}} {
-		if notes := notesOn(cmd); !strings.Contains(notes, "slot payments") || !strings.Contains(notes, "master escrow key") {
-			t.Errorf("%s: %q", cmd.Kind(), notes)
-		}
+	removal := &commands.RemovePolicy{Act: "node.remove"}
+	if notes := notesOn(removal); !strings.Contains(notes, "slot payments") || !strings.Contains(notes, "declare a node stolen") {
+		t.Errorf("without the policy on removing nodes: %q", notes)
 	}
-
-	notes := notesOn(state.LeaveSet(set, s, ""), "payments", "vault")
-	if !strings.Contains(notes, access.Concealed) || strings.Contains(notes, "payments") || strings.Contains(notes, "vault") {
-		t.Errorf("with isolated slots: %q", notes)
+	if notes := notesOn(removal, "payments"); !strings.Contains(notes, access.Concealed) || strings.Contains(notes, "payments") {
+		t.Errorf("with an isolated slot: %q", notes)
 	}
-
-	s.Slots["vault"] = model.Slot{Label: "vault", Policies: policies("vault", model.CryptoOfficer)}
-	if notes := notesOn(state.LeaveSet(set, s, "")); notes != "" {
-		t.Errorf("although vault has its own set: %q", notes)
+	if notes := notesOn(&commands.RemovePolicy{Act: "sync.build"}); notes != "" {
+		t.Errorf("without another policy: %q", notes)
 	}
 }

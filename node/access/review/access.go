@@ -9,13 +9,12 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
 
 var checkValue = regexp.MustCompile(`recovery code \(check value [^)]*\)`)
 
-// compareAccess lists who gains access to existing keys by the action, and warns where that extends to keys in escrow.
+// compareAccess lists who gains access to existing keys by the action. These are the changes from which its approvals follow.
 func (c *comparison) compareAccess() {
 	changes := slices.DeleteFunc(c.Access, c.harmless)
 	act, _ := c.Command.(*commands.BeginAct)
@@ -24,18 +23,9 @@ func (c *comparison) compareAccess() {
 			changes[i].Way = access.Unattended
 		}
 
-		switch change.Way {
-		case access.Escrow:
-			for _, g := range c.Before.EscrowHolders(change.Terms) {
-				g.Slot = change.Slot
-				changes = append(changes, access.Change{Grant: g, Key: change.Key})
-			}
+		if change.Way == access.Escrow {
 			c.warnOfWeakerEscrow("This", change.Slot, change.Terms)
 			c.review.Explicit = c.review.Explicit || c.bypassesCustodians(change.Slot, change.Terms)
-		case access.Node, access.Unattended, access.Code, access.Custodians, access.App, access.AppManual:
-			if n := escrowedWith(c.Before, change.Slot); n > 0 {
-				c.warn("Slot " + change.Slot + " has the master escrow key, so this also gives access to " + text.Plural(n, "key") + " in escrow.")
-			}
 		}
 	}
 
@@ -61,12 +51,16 @@ func (c *comparison) compareAccess() {
 
 // harmless reports whether a change gives nobody an existing key.
 func (c *comparison) harmless(change access.Change) bool {
+	if change.ByMasterKey() {
+		return false
+	}
+
 	switch change.Way {
 	case access.APIRole, access.APIOfficer: // the account has the same access
 		return true
 	case access.Purpose: // the clients that gain the key are changes of their own
 		return true
-	case access.Escrow:
+	case access.Escrow, access.Extractable, access.ImportKey:
 		return false
 	case access.Copy:
 		if c.Act == "slot.create" { // the new token is a change of its own
@@ -109,24 +103,34 @@ func awaitsKeys(s *state.State, label string) bool {
 
 // compareWithEscrow warns if a slot gets a stricter mode, which the copies of its keys in escrow do not have.
 func (c *comparison) compareWithEscrow(label string) {
-	if label != c.Slot || len(c.Before.Escrow.Keys) == 0 || c.peopleAfter(label) <= fewestPeople(c.Before.SlotAccess(label, c.now)) {
+	masters := c.Before.MastersOf(label)
+	if len(masters) == 0 || c.peopleAfter(label) <= peopleToOpen(c.Before.Slots[label]) {
 		return
 	}
-	masters := map[string]bool{}
-	for _, e := range c.Before.Escrow.Keys {
-		if e.Slot == label && c.After.Escrow.Masters[e.Master].Slot != label && !masters[e.Master] {
-			masters[e.Master] = true
-			c.warnOfWeakerEscrow("Escrow", label, e.Master)
+
+	for _, master := range masters {
+		if c.After.Escrow.Masters[master].Slot != label {
+			c.warnOfWeakerEscrow("Escrow", label, master)
 		}
 	}
 }
 
-// peopleAfter is fewestPeople for a slot after the action.
+// peopleAfter is peopleToOpen for a slot after the action.
 func (c *comparison) peopleAfter(label string) int {
+	slot := c.After.Slots[label]
+	slot.Seats = maps.Clone(slot.Seats)
+	for node := range slot.Seats {
+		slot.Seats[node], _ = c.seatAfter(label, node)
+	}
+	return peopleToOpen(slot)
+}
+
+// peopleToOpen is fewestPeople for the tokens of a slot.
+func peopleToOpen(slot model.Slot) int {
 	var grants []access.Grant
-	split, _ := c.After.Slots[label].Newest()
-	for node := range c.After.Slots[label].Seats {
-		switch seat, _ := c.seatAfter(label, node); {
+	split, _ := slot.Newest()
+	for _, seat := range slot.Seats {
+		switch {
 		case unattended(seat):
 			return 0
 		case seat.Mode == model.Shared:
@@ -179,16 +183,6 @@ func fewestPeople(grants []access.Grant) int {
 		return 0
 	}
 	return slices.Min(needed)
-}
-
-// escrowedWith counts the keys in escrow whose master escrow key is in a slot.
-func escrowedWith(s *state.State, slot string) (n int) {
-	for _, e := range s.Escrow.Keys {
-		if s.Escrow.Masters[e.Master].Slot == slot {
-			n++
-		}
-	}
-	return n
 }
 
 // compareOfficers warns if an account is disabled that the policy of a slot needs.

@@ -3,6 +3,7 @@ package review
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -114,18 +115,56 @@ func TestEscrowThatIsWeakerThanTheSlot(t *testing.T) {
 		model.Manual:    "",
 	} {
 		t.Run("the escrow slot is "+mode, func(t *testing.T) {
-			const escrowSlot = "Slot02"
-			s := statetest.New(1, 2, 1, longAgo)
-			seat := s.Slots[escrowSlot].Seats["node1"]
-			seat.Mode = mode
-			seat.Serial = "escrow"
-			s.Slots[escrowSlot].Seats["node1"] = seat
-
-			master := statetest.Key(escrowSlot, 0, longAgo).Fingerprint
-			s.Escrow.Masters = map[string]model.MasterKey{master: {Slot: escrowSlot, Active: true}}
-			s.Escrow.Keys = map[string]model.Escrowed{firstKey.Fingerprint: {Slot: slot, Label: firstKey.Label, Master: master}}
-
-			checkWarns(t, dryRun(t, s, setMode(model.Manual)), want)
+			checkWarns(t, dryRun(t, withEscrow(mode), setMode(model.Manual)), want)
 		})
+	}
+}
+
+const escrowSlot = "Slot02"
+
+// withEscrow returns a node whose first key is in escrow. The slot of the master escrow key has an authentication mode.
+func withEscrow(mode string) *state.State {
+	s := statetest.New(1, 2, 1, longAgo)
+	seat := s.Slots[escrowSlot].Seats["node1"]
+	seat.Mode = mode
+	seat.Serial = "escrow"
+	s.Slots[escrowSlot].Seats["node1"] = seat
+
+	master := statetest.Key(escrowSlot, 0, longAgo).Fingerprint
+	s.Escrow.Masters = map[string]model.MasterKey{master: {Slot: escrowSlot, Active: true}}
+	s.Escrow.Keys = map[string]model.Escrowed{firstKey.Fingerprint: {Slot: slot, Label: firstKey.Label, Master: master}}
+	return s
+}
+
+// The command that gives a slot custodians is for the whole cluster, so its preview names no slot.
+func TestEscrowThatIsWeakerThanCustodians(t *testing.T) {
+	before := withEscrow(model.Generated)
+	after := withSlot(before, func(slot *model.Slot) {
+		slot.Custody = []model.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1"}}}
+	})
+
+	c := comparison{Preview: state.Preview{Before: before, After: after}, now: longAgo, peers: fakePeers{}}
+	checkWarns(t, c.run(), "Escrow undoes the protection of slot Slot01: root on a node can open the copy at any time")
+	checkWarns(t, compare(after, after), "")
+}
+
+func TestAccessToAMasterKeyListsTheKeysUnderIt(t *testing.T) {
+	begin := setMode(model.Manual)
+	begin.Slot = escrowSlot
+	begin.Object = "slot/" + escrowSlot
+
+	r := dryRun(t, withEscrow(model.Generated), begin)
+	checkSays(t, r, Access, "Anyone who knows the authentication code on node1",
+		"Keys in slot Slot01, through their master escrow key in slot Slot02: Can open the copy in escrow alone")
+}
+
+func TestNewPolicyNamesTheExportsThatItCloses(t *testing.T) {
+	s := changed(withPolicy(healthy(1), model.ActKeyDestroy, 1), func(s *state.State) {
+		s.Exports = map[string]model.Export{"kms": {Slot: slot, Recipient: "kms", Fingerprint: "ab", Until: time.Now().Add(time.Hour)}}
+	})
+
+	for act, want := range map[string]string{model.ActExportOpen: "It is closed", model.ActKeyRemoveHere: ""} {
+		r := dryRun(t, s, &commands.SetPolicy{Act: act, Needs: 1, Role: model.SecurityOfficer})
+		checkSays(t, r, Programs, `Export from slot Slot01 to "kms" (SHA-256 ab)`, want)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
@@ -19,6 +20,8 @@ func policySubject(act, where string) string {
 
 // comparePolicies lists those that need fewer approvals. where names their slot.
 func (c *comparison) comparePolicies(where string, was, is map[string]model.Policy) {
+	c.listCoveredExports(was, is)
+
 	_, leavesSet := c.Command.(*commands.LeavePolicySet)
 	var ended []string
 	for _, act := range sorted(was) {
@@ -41,6 +44,22 @@ func (c *comparison) comparePolicies(where string, was, is map[string]model.Poli
 	c.add(Access, "One person with the role", "These actions lose their policy%s: %s.", where, explain.Acts(ended))
 	if len(is) > 0 {
 		c.add(Next, "Policies that stay", "%s.", explain.Acts(sorted(is)))
+	}
+}
+
+// listCoveredExports names the open exports that end because policies change from was to is.
+func (c *comparison) listCoveredExports(was, is map[string]model.Policy) {
+	if cow.Same(was, is) {
+		return
+	}
+
+	for _, name := range sorted(c.Before.Exports) {
+		e := c.Before.Exports[name]
+		covers := func(act string) bool { return c.Before.NewlyGuards(is[act], e) }
+		if _, stays := c.After.Exports[name]; !stays && slices.ContainsFunc(sorted(is), covers) {
+			c.add(Programs, "Export from slot "+e.Slot+" to "+explain.Recipient(e.Recipient, e.Fingerprint),
+				"It is closed, because it was opened before this policy. To continue, open it again with the approvals.")
+		}
 	}
 }
 
@@ -159,7 +178,15 @@ func (c *comparison) listDeletingClients(labels []string) {
 
 // listBeyondPolicies names who can take or delete keys of some slots without Keyferry, and so without approval.
 func (c *comparison) listBeyondPolicies(labels []string) {
-	known := slices.DeleteFunc(slices.Clone(labels), func(label string) bool {
+	reaching := map[string]bool{}
+	for _, label := range labels {
+		reaching[label] = true
+		for _, master := range c.Before.MastersOf(label) {
+			reaching[c.Before.Escrow.Masters[master].Slot] = true
+		}
+	}
+
+	known := slices.DeleteFunc(sorted(reaching), func(label string) bool {
 		seats := slices.Collect(maps.Values(c.Before.Slots[label].Seats))
 		return !slices.ContainsFunc(seats, func(s model.Seat) bool { return s.Mode == model.Manual })
 	})

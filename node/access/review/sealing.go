@@ -52,7 +52,6 @@ func (c *comparison) compareSealing(label string) {
 	var due []string
 	for _, o := range orders {
 		old, ordered := was[o.Key]
-		delete(was, o.Key)
 		left := step.remaining(o)
 		if len(o.Nodes) == 0 || (ordered && (!step.advances(old, o) || step.needsPerson(o.Key, left))) {
 			continue
@@ -69,8 +68,6 @@ func (c *comparison) compareSealing(label string) {
 		c.listSeals(label, byAwaited[awaited], awaited)
 	}
 	c.listUnsavedSeals(label, due)
-	c.listWithdrawnSeals(label, was)
-	c.listWithdrawnPromises(label, was)
 }
 
 func (c *comparison) listSeals(label string, names []string, awaited string) {
@@ -137,42 +134,6 @@ func (c *comparison) listUnsavedSeals(label string, prints []string) {
 	}
 	if len(names) > 0 {
 		c.add(Keys, "Slot "+label, "No current backup on another machine has %s, and the settings do not wait for one.", someKeys(names))
-	}
-}
-
-// listWithdrawnSeals names the keys that stay extractable. ended has the orders that are not pending after the action.
-func (c *comparison) listWithdrawnSeals(label string, ended map[string]sealing.Order) {
-	names := map[string]string{}
-	for fp, o := range ended {
-		_, destroyed := c.After.Destruction(label, fp)
-		extractable := func(node string) bool { return c.After.Keys[label][node].List().Get(fp).Extractable }
-		protected := c.After.UnmetOf(label, fp).MetWithoutSealing()
-		if !destroyed && !protected && slices.ContainsFunc(sorted(c.After.Keys[label]), extractable) {
-			names[fp] = o.Name
-		}
-	}
-	if len(names) > 0 {
-		c.add(Access, "Anyone who can log in to a token of slot "+label, "Can still take a copy of %s, which will stay extractable.", someKeys(names))
-	}
-}
-
-// listWithdrawnPromises names the keys that the action keeps extractable against their programs' request, apart from those in ended.
-func (c *comparison) listWithdrawnPromises(label string, ended map[string]sealing.Order) {
-	set, _ := c.Command.(*commands.SetSync)
-	if set == nil || set.Slot != label {
-		return
-	}
-
-	names := map[string]string{}
-	for _, fp := range set.KeepExtractable.Items() {
-		if _, listed := ended[fp]; !listed && state.Promised(c.Before.Whole(), label, fp) {
-			h := c.After.LastKnown(label, "", fp)
-			names[fp] = cmp.Or(h.Label, h.ID, fp)
-		}
-	}
-	if len(names) > 0 {
-		c.add(Access, "Anyone who later gets an authentication code of slot "+label,
-			"Can take a copy of %s, created as non-extractable, unless a key domain prevents that.", someKeys(names))
 	}
 }
 
@@ -261,9 +222,6 @@ func (c *comparison) listOriginal(label string, key model.ActKey) {
 	}
 
 	c.listSeals(label, []string{name}, "its copies on the other nodes and a backup on another machine")
-	if state.CodeKnown(c.After, label) {
-		c.add(Access, "Anyone who can log in to a token of slot "+label, "Can take the new copies of %s for as long as they are extractable.", name)
-	}
 }
 
 // broughtKeys returns the keys that an act puts on a token. Only some acts name them; the others have them in their package or audit scope.

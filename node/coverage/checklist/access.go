@@ -13,7 +13,7 @@ import (
 func (f inputs) access() (tasks []Task, summary string) {
 	var slots []string
 	for _, lost := range f.lostSlots() {
-		changes := f.s.Widenings(lost.Label)
+		changes := slices.DeleteFunc(f.s.Widenings(lost.Label), func(c access.Change) bool { return f.s.Hidden().Slot(c.From) })
 		if len(changes) == 0 {
 			continue
 		}

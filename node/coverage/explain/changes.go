@@ -51,6 +51,7 @@ func describeChanges(s *state.State, a model.Approval, cmd commands.Command, cha
 		key, from string
 		named     bool // it is for the keys that the request lists
 		several   bool // key has more than one name
+		escrowed  bool // it is for the copies in escrow, and from is the slot of their master escrow key
 	}
 
 	var gains []gain
@@ -62,7 +63,7 @@ func describeChanges(s *state.State, a model.Approval, cmd commands.Command, cha
 			c.OpenUntil = time.Time{} // it depends on when the command is carried out
 		}
 
-		p, names := describeChange(c)
+		p, names := describeChange(c, keysInSentence(s, c, label))
 		p.how += alsoTakes(s, c)
 		if opens {
 			p.how += describeOpening(s, open)
@@ -70,12 +71,19 @@ func describeChanges(s *state.State, a model.Approval, cmd commands.Command, cha
 		if export, exports := cmd.(*commands.OpenExport); exports {
 			p.how += " The export is open for " + model.PeriodWords(export.Period()) + "."
 		}
-		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From, named: len(c.KeyNames) > 0}
+		g := gain{phrase: p, names: strings.Join(names, "\n"), from: c.From, named: len(c.KeyNames) > 0, escrowed: c.ByMasterKey()}
 		if c.Key != "" {
 			g.key = label(c)
 		} else if g.named && a.Act == "" {
 			g.key = text.Some(c.KeyNames, maxNames)
 			g.several = len(c.KeyNames) > 1
+		}
+		if g.escrowed && g.key != "" { // all who gain the key share one section
+			g.from = ""
+			g.escrowed = false
+		}
+		if c.Way == access.ImportKey { // the keys stay where they are
+			g.from = ""
 		}
 		if slots[g] == nil {
 			gains = append(gains, g)
@@ -87,6 +95,9 @@ func describeChanges(s *state.State, a model.Approval, cmd commands.Command, cha
 		title := whichKeys(s, slots[g], g.key, g.from, g.several)
 		if g.key == "" && g.from == "" && (g.named || sendsKeys(a)) { // tokens keep their guards, and get more keys
 			title = "Keys of this request, in slot " + a.Slot
+		}
+		if g.escrowed {
+			title = whichKeys(s, slots[g], "", "", false) + ", through their master escrow key in slot " + g.from
 		}
 		sh.add(heading{title: title}, g.phrase, strings.Split(g.names, "\n")...)
 	}
@@ -150,15 +161,35 @@ func (o ApprovalPreview) summary() string {
 	return fmt.Sprintf("%s, and %d more", o.Sections[0].Lines[0].Who, lines-1)
 }
 
-// describeChange returns the phrase for a change, with what it replaces.
-func describeChange(c access.Change) (phrase, []string) {
-	w := keyTraits{keys: manyKeys}
-	if c.Key != "" {
-		w.keys = "the key"
+// keysInSentence returns the words for the keys of a change in its sentence.
+func keysInSentence(s *state.State, c access.Change, label func(access.Change) string) string {
+	switch {
+	case c.Way == access.Extractable && c.Key != "":
+		return label(c)
+	case c.Way == access.Extractable:
+		var names []string
+		for _, fp := range c.Keys {
+			key := s.LastKnown(c.Slot, "", fp)
+			names = append(names, cmp.Or(key.Label, key.ID, fp))
+		}
+		slices.Sort(names)
+		return text.Plural(len(names), "key") + " (" + text.Some(names, maxNames) + ")"
+	case c.Key != "":
+		return "the key"
 	}
+	return manyKeys
+}
+
+// describeChange returns the phrase for a change, with what it replaces.
+func describeChange(c access.Change, keys string) (phrase, []string) {
+	w := keyTraits{keys: keys}
 	if c.Way == access.Copy && c.Was != nil { // the same for all receivers, unlike the whole list of senders
 		c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(node string) bool { return slices.Contains(c.Was.Members, node) })
 		c.Was = nil
+	}
+
+	if c.Way == access.ImportKey {
+		c.Slot = cmp.Or(c.From, c.Slot) // the sentence is about the token with the import key
 	}
 
 	p, names := w.describe(c.Grant)

@@ -141,9 +141,28 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 		return describeEscrow(g)
 	case access.Export, access.Exported:
 		return w.describeExport(g)
+	case access.Trust:
+		return phrase{who: "Root on " + some(g.Members, "node"), how: "Can send key packages and forms to " + g.Node + ", which trusts that node."}, nil
+	case access.Extractable:
+		return describeExtractable(g, w.keys)
 	}
 
 	return describeLimit(g)
+}
+
+// describeExtractable describes who can take keys that were, or were to become, non-extractable.
+func describeExtractable(g access.Grant, keys string) (phrase, []string) {
+	p := phrase{who: "Anyone who can log in to a token of slot %s"}
+	switch g.Name {
+	case access.PromiseWithdrawn:
+		p.who = "Anyone who later gets an authentication code of slot %s"
+		p.how = "Can take a copy of " + keys + ", created as non-extractable, unless a key domain prevents that."
+	case access.CopyImported:
+		p.how = "Can take the new copies of " + keys + " for as long as they are extractable."
+	default:
+		p.how = "Can still take a copy of " + keys + ", which will stay extractable."
+	}
+	return p, []string{g.Slot}
 }
 
 // restores returns the beginning of a sentence on what the holder of a backup's secrets can restore.

@@ -11,10 +11,6 @@ import (
 // A BrokenSet is the set of policies of a slot that one person could get around, because a policy elsewhere has ended.
 type BrokenSet struct{ Slot, Why string }
 
-// escrowGap does not name the other slot, which may be isolated.
-const escrowGap = "its keys are in escrow, and one person could take them through the slot that has the master escrow key. " +
-	"To prevent that, first switch the two-person rule on for the slot with the master key"
-
 // BrokenSets returns the sets of slots that hold in before, and not in after. It conceals the labels that are hidden.
 func BrokenSets(before, after *state.State, hidden access.Hidden) (list []BrokenSet) {
 	before = before.Whole()
@@ -25,10 +21,7 @@ func BrokenSets(before, after *state.State, hidden access.Hidden) (list []Broken
 			continue
 		}
 
-		broken := BrokenSet{Slot: label, Why: escrowGap}
-		if !state.GuardsNodes(after) {
-			broken.Why = model.AsError(gap).Message
-		}
+		broken := BrokenSet{Slot: label, Why: model.AsError(gap).Message}
 		if hidden.Slot(label) {
 			broken.Slot = access.Concealed
 		}
