@@ -17,6 +17,8 @@ type gains uint32
 const (
 	knowsCode gains = 1 << iota
 	knowsMasterCode
+	appOpensEscrow
+	masterOnAnotherNode
 	appSigns
 	clientSigns
 	onAnotherNode
@@ -49,6 +51,8 @@ type promise struct {
 var promises = []promise{
 	{knowsCode, "knows the code of a token with the key", true, []string{"slot.set-mode"}},
 	{knowsMasterCode, "knows the code of a token that opens the key's escrow", true, []string{"slot.set-mode"}},
+	{appOpensEscrow, "has an application that gets the code of a token that opens the key's escrow", true, []string{"slot.set-mode"}},
+	{masterOnAnotherNode, "has a token that opens the key's escrow in a slot on another node", false, []string{"slot.create"}},
 	{appSigns, "has an application that gets the code of a token with the key", true, []string{"slot.set-mode"}},
 	{clientSigns, "has a signing client that can use the key", false, []string{"signing.add", "certificate.issue", "slot.set-mode"}},
 	{dropsRecord, "has switched off the record of a client", false, []string{"signing.add", "certificate.issue", "slot.set-mode"}},
@@ -89,6 +93,9 @@ func (sc scenario) forbidden() (all gains) {
 	if !slices.ContainsFunc(sc.people, func(p person) bool { return p.isOfficer() || p.worksInCA(sc.setup) }) {
 		all |= clientSigns | onAnotherNode | fromAnotherNode // none of them may do anything with the key
 	}
+	if sc.policies.ofCA {
+		all &^= dropsRecord // that client belongs to another slot
+	}
 	if all != 0 {
 		all |= exceedsAPIToken | exportsAlone | keepsImportKey
 	}
@@ -115,6 +122,12 @@ func (w *world) gains() gains {
 	for i := range w.tokens {
 		t := &w.tokens[i]
 		gain(knowsMasterCode, (t.known || t.theirs) && t.keys[master].there() && w.escrow.there())
+		for node, seat := range t.seats {
+			if t.keys[master].there() && w.escrow.there() && seat.slot != "" && !seat.left {
+				gain(appOpensEscrow, w.delivers(node, seat))
+				gain(masterOnAnotherNode, w.stranger[node])
+			}
+		}
 		if !t.keys[root].there() {
 			continue
 		}
@@ -128,9 +141,7 @@ func (w *world) gains() gains {
 			}
 			gain(onAnotherNode, w.stranger[node] && !t.original)
 			gain(fromAnotherNode, w.stranger[node])
-			for _, a := range w.s.Apps {
-				gain(appSigns, a.Delivery.Delivers() && a.On(nodes[node]) && slices.Contains(a.Slots, seat.slot) && (seat.mode == model.Generated || a.Delivery.Manual))
-			}
+			gain(appSigns, w.delivers(node, seat))
 		}
 	}
 
@@ -144,6 +155,16 @@ func (w *world) gains() gains {
 		gain(actsAsAnother, slices.Contains(w.logins, name) && w.s.Accounts[name].By == founder.String())
 	}
 	return all
+}
+
+// delivers reports whether an application gets the code of a node's token.
+func (w *world) delivers(node int, seat seat) bool {
+	for _, a := range w.s.Apps {
+		if a.Delivery.Delivers() && a.On(nodes[node]) && slices.Contains(a.Slots, seat.slot) && (seat.mode == model.Generated || a.Delivery.Manual) {
+			return true
+		}
+	}
+	return false
 }
 
 // signs reports whether a node would sign with the root key for a client, as node/clients/signing decides it. A closed client counts too, unless

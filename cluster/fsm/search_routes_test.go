@@ -31,7 +31,9 @@ type replacement struct{ file, old, new string }
 var forgetsGuards = replacement{"slots_former_tokens.go", "slot.Seats, slot.Custody, slot.Removed.Keys = nil, nil, keys",
 	"slot.Seats, slot.Custody, slot.Removed.Keys, slot.Settings = nil, nil, keys, model.SlotSettings{}"}
 
-var knownRoutes = []knownRoute{
+var knownRoutes = slices.Concat(routesOfProtocol3, routesOfProtocol7)
+
+var routesOfProtocol3 = []knownRoute{
 	{"memory of a removed slot", "generated,none,crypto", onLowerLevel, "take back", []replacement{
 		{"slots_former_tokens.go", "s.Removed = cow.With(s.Removed, slot.ID(), slot)", ""}}},
 	{"mode on take-back", "generated,none,crypto", knowsCode, "take back", []replacement{
@@ -60,6 +62,15 @@ var knownRoutes = []knownRoute{
 	{"one token in two slots", "bare,signing.add,admin", clientSigns, "take over", []replacement{withoutSharing}},
 }
 
+var routesOfProtocol7 = []knownRoute{
+	{"code of a master escrow key in another slot", "generated,slot.set-mode-of-ca,admin", knowsMasterCode, "set mode", []replacement{withoutEscrow}},
+	{"token for a master escrow key in another slot", "bare,slot.create-of-ca,admin", masterOnAnotherNode, "create", []replacement{withoutEscrow}},
+	{"export from before its policy", "generated,export.open-late,admin", exportsKey, "export", []replacement{
+		{"policies.go", "return s.NewlyGuards(p, e)", "return false"}}},
+}
+
+var withoutEscrow = replacement{"../state/access_escrow.go", "if len(s.Escrow.Keys) == 0 {", "if true {"}
+
 var withoutSharing = replacement{"access.go", "append(s.AccessByJoining(slot, seat), s.AccessBySharing(slot, seat)...)",
 	"s.AccessByJoining(slot, seat)"}
 
@@ -70,11 +81,17 @@ func (k knownRoute) shortest(s *search) route {
 	})
 }
 
-// In a log of protocol 3, the state machine decides as it was released, and all of these routes are open in it.
+// In the log of an earlier protocol, the state machine decides as it was released, and the routes of that protocol are open in it.
 func TestSearchFindsOldRoutes(t *testing.T) {
+	findRoutes(t, routesOfProtocol3, 3)
+	findRoutes(t, routesOfProtocol7, 7)
+}
+
+func findRoutes(t *testing.T, routes []knownRoute, protocol int) {
+	t.Helper()
 	states := 0
-	for _, k := range knownRoutes {
-		s := newSearch(t, scenarioNamed(t, k.scenario, 3))
+	for _, k := range routes {
+		s := newSearch(t, scenarioNamed(t, k.scenario, protocol))
 		for _, in := range areas {
 			if k.shortest(s) == nil && slices.ContainsFunc(in.generators(), func(g generator) bool { return g.name == k.through }) {
 				s.breadthFirst(in, deepEffort, func() bool { return k.shortest(s) != nil })
@@ -88,7 +105,7 @@ func TestSearchFindsOldRoutes(t *testing.T) {
 		}
 	}
 
-	t.Logf("%d routes in %d states", len(knownRoutes), states)
+	t.Logf("%d routes in %d states", len(routes), states)
 }
 
 // The routes through removed slots begin with a loss that has to be confirmed.

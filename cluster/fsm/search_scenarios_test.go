@@ -51,17 +51,20 @@ var setups = []setup{
 type policySet struct {
 	name string
 	acts []string
+
+	ofCA bool // they are the own policies of slot ca, which its officers approve, so that the slot with the master escrow key has none
+	late bool // they are set while an export of the root key is open
 }
 
 func policySets() []policySet {
 	sets := []policySet{
-		{"none", nil},
-		{"guide", strings.Fields("sync.release sync.build slot.sync slot.set-mode custody.put app.put trust.set invite.add")}, // trust-in-nodes.md
+		{name: "none"},
+		{name: "guide", acts: strings.Fields("sync.release sync.build slot.sync slot.set-mode custody.put app.put trust.set invite.add")}, // trust-in-nodes.md
 	}
 	for _, p := range promises {
 		for _, act := range p.policies {
 			if !slices.ContainsFunc(sets, func(s policySet) bool { return s.name == act }) {
-				sets = append(sets, policySet{act, []string{act}})
+				sets = append(sets, policySet{name: act, acts: []string{act}})
 			}
 		}
 	}
@@ -105,6 +108,9 @@ var (
 		{"operator", []model.RoleGrant{{Role: model.BackupOperator}}, false},
 	}
 
+	officerOfCA  = []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{ca}}}
+	officersOfCA = []person{{"olga", officerOfCA, true}, {"oscar", officerOfCA, true}}
+
 	founder = model.Actor{Kind: model.ByConsole, Name: "root"}
 )
 
@@ -132,6 +138,12 @@ func scenarios(protocol int) (list []scenario) {
 				}
 			}
 		}
+
+		admin := suspects[:1]
+		for _, act := range []string{"slot.set-mode", "slot.create"} {
+			list = append(list, scenario{setup, policySet{name: act + "-of-ca", acts: []string{act}, ofCA: true}, admin, protocol, officersOfCA})
+		}
+		list = append(list, scenario{setup, policySet{name: "export.open-late", acts: []string{"export.open"}, late: true}, admin, protocol, nil})
 	}
 	return list
 }
@@ -198,6 +210,9 @@ func (sc scenario) start(t *testing.T) world {
 		must(u.addClosedClient(releaseClient, prints[root]) && u.addClosedClient("nightly", "web"))
 	}
 	must(u.command(delivery(test, true)) && u.command(fixedRecoveryCode("first", "")))
+	if sc.policies.late {
+		must(u.command(SampleOpening(ca, prints[root])))
+	}
 
 	var admitted []string
 	for _, p := range slices.Concat(honest, sc.staff, sc.people) {
@@ -223,7 +238,12 @@ func (sc scenario) start(t *testing.T) world {
 
 	must(u.command(&commands.SetPolicy{Act: "escrow.recover", Needs: 1, Role: recovers}))
 	for _, act := range sc.policies.acts {
-		must(u.command(&commands.SetPolicy{Act: act, Needs: needs, Role: model.SecurityOfficer}))
+		policy := &commands.SetPolicy{Act: act, Needs: needs, Role: model.SecurityOfficer}
+		if sc.policies.ofCA {
+			policy.Slot = ca
+			policy.Role = model.CryptoOfficer
+		}
+		must(u.command(policy))
 	}
 
 	for _, p := range sc.people {
