@@ -43,6 +43,9 @@ func TestPolicySetCommands(t *testing.T) {
 		n.must(added.Password+"\nthe long secret of somebody\n", "people", "change-password", name)
 	}
 
+	says(false, "policies set two-person --signed", "register passkeys first")
+	says(false, "policies set two-person --signed=false", "never weakens a policy")
+
 	n.must("", "policies", "set", "key.destroy", "--needs", "2")
 	says(true, "policies set two-person --slot payments", "two-person is in force in slot payments")
 	says(true, "policies", "Remove node")

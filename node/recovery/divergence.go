@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -94,6 +95,7 @@ func (v *Split) addChanges(audit []model.Entry) {
 		case e.Result == model.Started:
 			begun[e.ActID] = e.Detail
 		case e.Seq <= v.Common, e.Result != model.Done, e.Actor.Kind == model.ByNode, e.Act == model.NoteLogin, e.Act == model.NoteLogout:
+		case e.Act == commands.ActAccountKey: // the next login repeats it
 		case len(v.Changes) == maxChanges:
 			v.More++
 		default:
