@@ -8,7 +8,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -63,7 +66,8 @@ func awaitWhole(t *testing.T, members []*Member) {
 	nodetest.Eventually(t, "all have the same data", func() bool { return members[0].Peers.Compare(t.Context()).Agree })
 }
 
-// split returns a cluster in which node2 and node3 were rolled back. Only node1 knows the key "lost", and the slot "later" with its key.
+// split returns a cluster in which node2 and node3 were rolled back. Only node1 knows the key "lost", and the slot "later" with its key. It alone has the
+// record of an export, too.
 func split(t *testing.T) []*Member {
 	t.Helper()
 	members := newCluster(t, 3)
@@ -81,6 +85,14 @@ func split(t *testing.T) []*Member {
 	newKey(t, members[0], "payments", ecKey("lost"))
 	waitFor(t, members[0], "in-later", "node1", coverage.Present)
 	waitFor(t, members[0], "lost", "node1", coverage.Present)
+
+	exported := model.Exported{Key: "exported", Slot: "payments", Recipient: "cloud", Fingerprint: strings.Repeat("ab", 32), Time: time.Now().UTC(),
+		Result: model.Done}
+	adopt := &commands.AdoptExported{Slot: "payments", Exported: []model.Exported{exported}}
+	if err := members[0].host.Apply(t.Context(), adopt, members[0].self()); err != nil {
+		t.Fatal(err)
+	}
+
 	stopAll(members...)
 	rollBack()
 	reopenAll(t, members[1:])
@@ -134,6 +146,18 @@ func wantsNoAlarm(t *testing.T, members []*Member, rejoins int) {
 	}
 }
 
+// wantsOneLoss checks that the cluster records one rejoin, however many nodes took part, and has the record of the export.
+func wantsOneLoss(t *testing.T, m *Member) {
+	t.Helper()
+	nodetest.Eventually(t, "the cluster knows of the lost history and of the export", func() bool {
+		list := m.Exports.List(m.State())
+		return len(list.Gaps) > 0 && len(list.Exported) == 1
+	})
+	if events := histories.Of(m.State()); len(events) != 1 || events[0].Cause != model.LostInRejoin || events[0].After == 0 {
+		t.Errorf("the lost history: %+v", events)
+	}
+}
+
 func TestRejoinMinority(t *testing.T) {
 	t.Parallel()
 	members := split(t)
@@ -165,6 +189,7 @@ func TestRejoinMinority(t *testing.T) {
 	waitFor(t, two, "lost", "node3", coverage.Present)
 	waitFor(t, two, "in-later", "node1", coverage.Present)
 	wantsNoAlarm(t, members, 1)
+	wantsOneLoss(t, two)
 	if _, err := two.Rejoin(t.Context(), console); !acts.IsRefusal(err) {
 		t.Errorf("a node of a healthy cluster gives up its data: %v", err)
 	}
@@ -179,4 +204,5 @@ func TestRejoinMajority(t *testing.T) {
 	awaitWhole(t, members)
 	waitFor(t, members[2], "in-later", "node1", coverage.Present)
 	wantsNoAlarm(t, members, 2)
+	wantsOneLoss(t, members[0])
 }
