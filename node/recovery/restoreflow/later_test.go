@@ -3,6 +3,7 @@ package restoreflow
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -92,6 +93,7 @@ func TestLaterBackupBringsRecordsOfExports(t *testing.T) {
 	}
 
 	s := restored(base)
+	s.Backup.After.Time = time.Now() // a slot knows the keys that it waits for only if it is older than the restore
 	known := rootKey.Fingerprint + " known"
 	s.Exported = map[string]model.Exported{known: last.Exported[known]}
 	m := newMember(t, s)
