@@ -1,10 +1,7 @@
 package fsm
 
 import (
-	"os"
-	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/access"
@@ -12,24 +9,13 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-// A compromised node can act as any account. The policies that the guide recommends against it cover each way to keys.
+// A compromised node can act as any account. The two-person rule, which the guide recommends against it, covers each way to keys.
 func TestPoliciesOfTheTrustGuide(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/guides/trust-in-nodes.md")
+	set, err := model.PolicySetNamed(model.TwoPerson)
 	if err != nil {
 		t.Fatal(err)
 	}
-
-	list := regexp.MustCompile(`for act in (.*); do`).FindSubmatch(guide)
-	if list == nil {
-		t.Fatal("the guide recommends no policies")
-	}
-
-	recommended := strings.Fields(string(list[1]))
-	for _, act := range recommended {
-		if err := model.CheckPolicyAct(act); err != nil {
-			t.Error(err)
-		}
-	}
+	recommended := set.Acts("")
 
 	// These give no key, but let somebody ask for the acts that do.
 	indirect := map[access.Way][]string{

@@ -75,6 +75,9 @@ var promises = map[string]string{
 	"widen access without the approvals of the policies that cover it": search +
 		" cluster/fsm/TestNoWayAroundPolicies cluster/fsm/TestCompareMissesNothing " +
 		"cluster/fsm/TestForceUnderPolicies node/TestRenameForSigningClient",
+	"keep a right beyond its end, by an invitation, enrollment code, open export or waiting request": "cluster/fsm/TestHandoutsEndWithTheirRight " +
+		"cluster/fsm/TestEndedHandoutsAreRecordedAndStayEnded",
+	"get a key out of a rehearsal through Keyferry": "cluster/fsm/TestRehearsalRefusesWhatIsNoPartOfARestore node/TestRehearsal",
 	"use a removed node's invitation, approvals or shares, for that node or its successor": "cluster/fsm/TestRemovedNodeNeedsAnotherInvitation " +
 		"cluster/fsm/TestRequestsEndWithTheNodesTheyName cluster/fsm/TestNamesakeGetsNoShares",
 	"approve a request": "cluster/fsm/TestWhoMayVote",
@@ -99,6 +102,10 @@ var promises = map[string]string{
 
 	"get a certificate in another node's name, or for any web site, without the owner key": "node/TestCertifyNobodyTwice identity/TestHosts",
 
+	"approve without an approver's password or passkey, or use an approval again for another request": "cluster/fsm/TestApprovalNeedsItsApproversSignature " +
+		"cluster/fsm/TestSearchAsRoot",
+	"give an approver's account a password, signing key or passkey without that account's password or the approvals of the policy": "" +
+		"cluster/fsm/TestKeysThatApproveNeedAProof cluster/fsm/TestNewPasswordsOfApproversNeedApproval",
 	"approve without an approver's passkey, or get the keys and shares of more slots by any command": "cluster/fsm/TestSignedApprovals " +
 		"cluster/fsm/TestPasskeyOfAnApprover cluster/fsm/TestPoliciesOfTheTrustGuide cluster/fsm/TestNoWayAroundPolicies " +
 		"cluster/fsm/TestForgedRecovery cluster/fsm/TestNamesakeGetsNoShares node/slots/custody/TestSharesForTheirSplit",
