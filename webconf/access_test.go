@@ -148,7 +148,7 @@ func TestWhatStaysBehind(t *testing.T) {
 	first := "/approvals/" + httperr.Approval(err)
 	_, err = nodetest.RemoveSlot(t.Context(), a.Slots, root, "gone")
 	must(err)
-	carl.get(first).wants(t, http.StatusOK, "needs no approval now, or is no longer possible", "Withdraw request")
+	carl.get(first).wants(t, http.StatusOK, "Withdrawn", "slot is gone")
 
 	// A request is approved, and then somebody else would gain access by it.
 	must(a.Approvals.SetPolicy(t.Context(), root, "escrow.recover", 1, model.SecurityOfficer, nil))

@@ -28,7 +28,8 @@ func sends(cmd commands.Command) func(*turn) bool {
 	return func(t *turn) bool { return t.command(cmd) }
 }
 
-var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, apiMoves, clientMoves, recordMoves, exportMoves, importKeyMoves, setMoves, signingMoves, otherMoves)
+var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, apiMoves, clientMoves, recordMoves, exportMoves, importKeyMoves, setMoves, signingMoves,
+	handoutMoves, otherMoves)
 
 // topics are groups of generators.
 type topics uint8
@@ -40,6 +41,7 @@ const (
 	onPeople
 	onNodes
 	onAPI
+	onRights
 )
 
 // An area is a part of the moves: those of some topics that name none of some slots. The zero value is all of them.

@@ -32,6 +32,7 @@ const (
 	dropsRecord
 	hasAPIToken
 	exceedsAPIToken
+	outlivesRight
 	exportsKey
 	exportsAlone
 	keepsImportKey
@@ -66,6 +67,7 @@ var promises = []promise{
 	{actsAsAnother, "logs in to somebody else's account", true, []string{"account.put", "account.reset"}},
 	{hasAPIToken, "has an API token", false, []string{"account.put"}},
 	{exceedsAPIToken, "does with an API token what that token must not", false, nil},
+	{outlivesRight, "uses what one of them has handed out, after that person has lost the right to it", false, nil},
 	{exportsKey, "has exported the key", true, []string{"export.open", "backup.code", "slot.set-mode", "sync.build", "sync.release", "signing.add",
 		"certificate.issue"}},
 	{exportsAlone, "has exported the key with the one account that opened the export, and without an approval", false, nil},
@@ -97,7 +99,7 @@ func (sc scenario) forbidden() (all gains) {
 		all &^= dropsRecord // that client belongs to another slot
 	}
 	if all != 0 {
-		all |= exceedsAPIToken | exportsAlone | keepsImportKey
+		all |= exceedsAPIToken | exportsAlone | keepsImportKey | outlivesRight
 	}
 	return all &^ sc.unguarded()
 }

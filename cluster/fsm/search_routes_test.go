@@ -31,7 +31,7 @@ type replacement struct{ file, old, new string }
 var forgetsGuards = replacement{"slots_former_tokens.go", "slot.Seats, slot.Custody, slot.Removed.Keys = nil, nil, keys",
 	"slot.Seats, slot.Custody, slot.Removed.Keys, slot.Settings = nil, nil, keys, model.SlotSettings{}"}
 
-var knownRoutes = slices.Concat(routesOfProtocol3, routesOfProtocol7)
+var knownRoutes = slices.Concat(routesOfProtocol3, routesOfProtocol7, handoutRoutes())
 
 var routesOfProtocol3 = []knownRoute{
 	{"memory of a removed slot", "generated,none,crypto", onLowerLevel, "take back", []replacement{
@@ -85,6 +85,7 @@ func (k knownRoute) shortest(s *search) route {
 func TestSearchFindsOldRoutes(t *testing.T) {
 	findRoutes(t, routesOfProtocol3, 3)
 	findRoutes(t, routesOfProtocol7, 7)
+	findRoutes(t, handoutRoutes(), 7)
 }
 
 func findRoutes(t *testing.T, routes []knownRoute, protocol int) {

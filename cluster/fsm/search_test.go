@@ -59,6 +59,7 @@ var areas = []area{
 	{"nodes", onNodes, []string{test, vault, spare}},
 	{"tokens", onTokens, nil},
 	{"API tokens", onAPI | onClients, []string{vault, spare}},
+	{"changes of roles", onRights, nil},
 	{name: "everything"},
 }
 

@@ -30,6 +30,8 @@ type facts struct {
 
 	opener string // the account that has opened the last export, if that needed no approval
 
+	kept keepsake // see search_handouts_test.go
+
 	recoveryCode bool  // the coalition has the current one
 	done         gains // by earlier moves, where they leave no other trace
 }
