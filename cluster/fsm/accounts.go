@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -163,7 +164,7 @@ func applyReportLock(c *commands.ReportLock, s *state.State, m model.Meta) error
 	slices.SortFunc(a.Locks, func(a, b model.Lock) int { return strings.Compare(a.Node, b.Node) })
 	s.Accounts = cow.With(s.Accounts, c.Name, a)
 	object, detail := c.Describe()
-	record(s, m, model.Entry{Act: model.NoteLocked, Object: object, Result: model.Done, Detail: detail, Alert: model.AlertLockout})
+	trail.Record(s, m, model.Entry{Act: model.NoteLocked, Object: object, Result: model.Done, Detail: detail, Alert: model.AlertLockout})
 	return nil
 }
 

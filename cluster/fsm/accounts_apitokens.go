@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -72,7 +73,7 @@ func removeAPITokens(s *state.State, account string, m model.Meta, which func(mo
 // revokeAPITokens removes the matching tokens of an account as a side effect of another command, and records why.
 func revokeAPITokens(s *state.State, account string, m model.Meta, why string, which func(model.APIToken) bool) {
 	for _, t := range removeAPITokens(s, account, m, which) {
-		record(s, m, model.Entry{Act: commands.ActAPITokenRevoke, Object: "account/" + account, Result: model.Done, Detail: "API token " + t.ID + ", because " + why})
+		trail.Record(s, m, model.Entry{Act: commands.ActAPITokenRevoke, Object: "account/" + account, Result: model.Done, Detail: "API token " + t.ID + ", because " + why})
 	}
 }
 

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -27,7 +28,7 @@ func withoutForeignCertificates(s *state.State, a model.Account, m model.Meta) m
 	}
 	for _, c := range foreign {
 		a.Certificates, _ = model.DeleteFrom(a.Certificates, func(o model.ClientCertificate) bool { return o.Fingerprint == c.Fingerprint })
-		record(s, m, model.Entry{Act: "factor.remove", Object: "account/" + a.Name, Result: model.Done,
+		trail.Record(s, m, model.Entry{Act: "factor.remove", Object: "account/" + a.Name, Result: model.Done,
 			Detail: model.ClipTo("certificate "+c.Fingerprint+", which "+c.By+" had added: the account approves from now on", model.MaxText)})
 	}
 	a.SessionEpoch++

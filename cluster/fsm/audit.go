@@ -4,36 +4,10 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
 )
-
-// record appends to the audit trail. The States of one line share the array: see Next. Before there
-// is a cluster there is no trail: its first entry is bound to the cluster's id.
-func record(s *state.State, m model.Meta, e model.Entry) {
-	if s.Cluster.ID == "" {
-		return
-	}
-	if len(s.Audit) == 0 {
-		s.AuditBase = model.ChainStart(s.Cluster.ID)
-	}
-	e.Seq, e.Time, e.Node, e.Actor = state.LastAuditSeq(s)+1, m.Time, m.Node, m.Actor
-	e.Scope = rules.RecordedScope(s, e, m)
-	e.Word()
-	prev := s.AuditBase
-	if n := len(s.Audit); n > 0 {
-		prev = s.Audit[n-1].Hash
-	}
-	e.Hash = e.Chained(prev)
-	if len(s.Audit) >= model.MaxAudit {
-		const gone = model.MaxAudit / 10
-		s.AuditBase = s.Audit[gone-1].Hash
-		kept := make([]model.Entry, 0, model.MaxAudit+1)
-		s.Audit = append(kept, s.Audit[gone:]...)
-	}
-	s.Audit = append(s.Audit, e)
-}
 
 var noteAlerts = map[string]string{
 	model.NoteLocked: model.AlertLockout, model.NoteCodeDiffers: model.AlertCodeDiffers, model.NoteAuditDiffers: model.AlertTrail,
@@ -49,7 +23,7 @@ func applyRecordNote(c *commands.RecordNote, s *state.State, m model.Meta) error
 		recordHSMEvent(s, c, m)
 		return nil
 	}
-	record(s, m, model.Entry{Act: c.Act, Object: c.Object, Result: c.Result, Detail: c.Detail, Alert: noteAlerts[c.Act]})
+	trail.Record(s, m, model.Entry{Act: c.Act, Object: c.Object, Result: c.Result, Detail: c.Detail, Alert: noteAlerts[c.Act]})
 	return nil
 }
 
@@ -66,7 +40,7 @@ func recordHSMEvent(s *state.State, c *commands.RecordNote, m model.Meta) {
 	if c.Act != model.NoteTokenWorks && c.Act != model.NoteModuleWorks {
 		e.Alert = model.AlertHSM
 	}
-	record(s, m, e)
+	trail.Record(s, m, e)
 }
 
 func applyRecordNotices(c *commands.RecordNotices, s *state.State) (err error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -23,7 +24,7 @@ func recordKeyUse(u *model.KeyUse, s *state.State, m model.Meta) {
 	}
 
 	m.Actor = model.Actor{Kind: model.ByClient, Name: u.Client}
-	record(s, m, model.Entry{Act: model.ActUse, Object: "signing-client/" + u.Client, Result: result, Detail: u.Detail(), Scope: scope})
+	trail.Record(s, m, model.Entry{Act: model.ActUse, Object: "signing-client/" + u.Client, Result: result, Detail: u.Detail(), Scope: scope})
 
 	if c, there := s.Clients[u.Client]; there && u.Operation == model.Signatures {
 		c.Signed = cow.With(c.Signed, m.Node, model.Signed{Count: c.Signed[m.Node].Count + 1, Last: m.Time})
@@ -39,7 +40,7 @@ func recordUseLimit(l *model.UseLimit, s *state.State, m model.Meta) {
 		who = "the client"
 	}
 
-	record(s, m, model.Entry{Act: model.ActUseLimit, Object: object, Result: model.Refused, Alert: model.AlertDenied,
+	trail.Record(s, m, model.Entry{Act: model.ActUseLimit, Object: object, Result: model.Refused, Alert: model.AlertDenied,
 		Detail: fmt.Sprintf("the daily limit of recorded uses is reached: %s refuses %s until %s", m.Node, who, l.Until.UTC().Format(time.RFC3339))})
 }
 
@@ -60,7 +61,7 @@ func applyReportUses(c *commands.ReportUses, s *state.State, m model.Meta) error
 				return err
 			}
 		default:
-			record(s, m, model.Entry{Act: model.ActCountGap, Object: "node/" + m.Node, Result: model.Failed,
+			trail.Record(s, m, model.Entry{Act: model.ActCountGap, Object: "node/" + m.Node, Result: model.Failed,
 				Detail: "the node stopped unexpectedly, and last stored its counts at " + item.Gap.UTC().Format(time.RFC3339) +
 					": later uses of keys may be missing from them"})
 		}

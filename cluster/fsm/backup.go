@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -96,7 +97,7 @@ func applyReportRollback(c *commands.ReportRollback, s *state.State, m model.Met
 	loseHistory(s, s, model.LostHistory{Cause: model.LostInRollback}, m)
 	s.Backup.Rollback = model.Rollback{Time: m.Time, Later: c.Later}
 	doubtExports(s, state.Incident{Meta: m, Why: "the cluster was rolled back"})
-	record(s, m, model.Entry{Act: commands.ActBackupRollback, Object: "backup/" + c.Later.ID, Result: model.Done,
+	trail.Record(s, m, model.Entry{Act: commands.ActBackupRollback, Object: "backup/" + c.Later.ID, Result: model.Done,
 		Detail: model.ClipTo("the cluster lacks changes that are in "+c.Later.File, model.MaxText)})
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
@@ -64,6 +65,6 @@ func confirmItem(s *state.State, c *commands.DismissItem, m model.Meta) error {
 	markRechecked(s, c.Item)
 	r := &s.Backup.Recheck
 	r.Dismissed = append(slices.Clip(r.Dismissed), model.Dismissal{Item: c.Item, Time: m.Time, By: m.Actor.String(), Reason: c.Reason})
-	record(s, m, model.Entry{Act: commands.ActRestoreDismiss, Object: "checklist/" + c.Item, Result: model.Done, Detail: c.Reason})
+	trail.Record(s, m, model.Entry{Act: commands.ActRestoreDismiss, Object: "checklist/" + c.Item, Result: model.Done, Detail: c.Reason})
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
@@ -156,7 +157,7 @@ func TestCheckpointsAreBounded(t *testing.T) {
 	s := play(t, new(state.State), history()...)
 	m := model.Meta{Time: epoch, Node: "node1", Actor: console}
 	for range 3 * model.MaxCheckpoints {
-		record(s, m, model.Entry{Act: "x"})
+		trail.Record(s, m, model.Entry{Act: "x"})
 	}
 	sign := func(node string, seq uint64) error {
 		c := commands.SignAudit{Seq: seq, Hash: s.Audit[seq-1].Hash, Signer: signerOf(node), Statement: "eyJ.c.s"}

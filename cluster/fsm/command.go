@@ -3,6 +3,8 @@ package fsm
 import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -29,7 +31,7 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 	}
 	if err == nil {
 		if !commands.Kinds[e.Kind].Quiet {
-			record(&next, m, model.Entry{Act: e.Kind, Object: object, Result: model.Done, Detail: detail, Scope: rules.ScopeOf(s, e.Command)})
+			trail.Record(&next, m, model.Entry{Act: e.Kind, Object: object, Result: model.Done, Detail: detail, Scope: rules.ScopeOf(s, e.Command)})
 		}
 		if c, ok := e.Command.(*commands.Approve); ok { // its consequences come after it in the audit log
 			afterApprove(c, &next, m)
@@ -52,8 +54,8 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 		endExpiredExports(&next, m)
 		return &next, refusal
 	}
-	trackKeys(&next, s, e.Command, m)
-	trackGivenUp(&next, s, m)
+	whereabouts.TrackKeys(&next, s, e.Command, m)
+	whereabouts.TrackGivenUp(&next, s, m)
 	next.AssumeConsents(s)
 	trackSeals(&next, s, e.Command, m)
 	trackAttributes(&next, s, e.Command, m)
@@ -77,7 +79,7 @@ func recordRefusal(s *state.State, cmd commands.Command, m model.Meta, refusal *
 	}
 
 	e.Scope = rules.ScopeOf(s, cmd)
-	record(s, m, s.RefusalEntry(e, refusal))
+	trail.Record(s, m, s.RefusalEntry(e, refusal))
 
 	marked := *refusal
 	marked.Logged = denied && !s.Replays(earlier.DenialsUnlimited)

@@ -3,6 +3,8 @@ package fsm
 import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -71,8 +73,8 @@ func applyBeginAct(c *commands.BeginAct, s *state.State, m model.Meta) error {
 	if err := revokeInAct(c, s, m); err != nil {
 		return err
 	}
-	expectRemoval(s, c, m)
-	beginRemoval(s, c, m)
+	whereabouts.ExpectRemoval(s, c, m)
+	whereabouts.BeginRemoval(s, c, m)
 	beginCreation(s, c, m.Node)
 	if slot, there := s.Slots[c.Slot]; there && c.Act != model.ActSlotCreate && act.From != (model.List[string]{}) {
 		s.Slots = cow.With(s.Slots, c.Slot, s.WithInheritedGuards(slot, s.SlotsWithIDs(act.From.Items())))
@@ -111,7 +113,7 @@ func beginAct(c *commands.BeginAct, s *state.State, m model.Meta, act model.Act,
 	e := model.Entry{Act: c.Act, Object: c.Object, Result: model.Started, Detail: detail, ActID: c.ID, Alert: alert, Scope: rules.ScopeOf(s, c)}
 	act.Scope = rules.RecordedScope(s, e, m)
 	s.Acts = cow.With(s.Acts, c.ID, act)
-	record(s, m, e)
+	trail.Record(s, m, e)
 	return nil
 }
 
@@ -127,7 +129,7 @@ func applyEndAct(c *commands.EndAct, s *state.State, m model.Meta) error {
 	dropParts(s)
 	settleApproval(s, c, m)
 	finishExport(s, act, c.Result)
-	record(s, m, model.Entry{Act: act.Act, Object: act.Object, Result: c.Result, Detail: c.Detail, ActID: c.ID, Scope: act.Scope.With(nil, c.Key)})
+	trail.Record(s, m, model.Entry{Act: act.Act, Object: act.Object, Result: c.Result, Detail: c.Detail, ActID: c.ID, Scope: act.Scope.With(nil, c.Key)})
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -68,7 +69,7 @@ func suspendClients(kind model.Credential) func(*state.State, state.Incident) {
 			c.Agents = nil
 			if !earlier.CredentialsOutliveEvents.AppliesIn(in.Protocol) {
 				c.ClosedByEvent = in.Event
-				record(s, in.Meta, model.Entry{Act: commands.ActClientClosedByEvent, Object: "signing-client/" + name, Result: model.Done, Detail: "because " + in.Why})
+				trail.Record(s, in.Meta, model.Entry{Act: commands.ActClientClosedByEvent, Object: "signing-client/" + name, Result: model.Done, Detail: "because " + in.Why})
 			}
 			s.Clients = cow.With(s.Clients, name, c)
 		}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -47,7 +48,7 @@ func revokeInAct(c *commands.BeginAct, s *state.State, m model.Meta) error {
 	s.CRLs = after.CRLs
 	for _, cmd := range c.Revocation() {
 		object, detail := cmd.Describe()
-		record(s, m, model.Entry{Act: cmd.Kind(), Object: object, Result: model.Done, Detail: detail, Scope: rules.ScopeOf(s, cmd)})
+		trail.Record(s, m, model.Entry{Act: cmd.Kind(), Object: object, Result: model.Done, Detail: detail, Scope: rules.ScopeOf(s, cmd)})
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -68,6 +69,6 @@ func applyReportDestroyed(c *commands.ReportDestroyed, s *state.State, m model.M
 	d.Nodes = cow.With(d.Nodes, m.Node, now)
 	s.Destroyed = cow.With(s.Destroyed, d.Name(), d)
 	object, detail := c.Describe()
-	record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: result, Detail: detail, Scope: rules.ScopeOf(s, c)})
+	trail.Record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: result, Detail: detail, Scope: rules.ScopeOf(s, c)})
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -48,18 +49,9 @@ func orderDestruction(s *state.State, ender model.Ender, orders ...model.Destruc
 		return r.Slot == slot && ended[r.Key] && (!current || all[model.DestructionName(slot, r.Key)].Open() == 0)
 	})
 
-	forgetVanished(s, slot, maps.Keys(ended))
-	forgetRemovals(s, slot, ended)
+	whereabouts.ForgetVanished(s, slot, maps.Keys(ended))
+	whereabouts.ForgetRemovals(s, slot, ended)
 	return nil
-}
-
-// forgetRemovals drops, on all nodes, the records that keys were removed there or were released for them.
-func forgetRemovals(s *state.State, slot string, keys map[string]bool) {
-	for _, node := range cow.SortedKeys(s.Keys[slot]) {
-		inv := s.Keys[slot][node]
-		inv.Gone, inv.Released = cow.WithoutAll(inv.Gone, keys), cow.WithoutAll(inv.Released, keys)
-		s.Keys = cow.With(s.Keys, slot, cow.With(s.Keys[slot], node, inv))
-	}
 }
 
 // makeRoomForOrders forgets the oldest orders that may be forgotten, if n more would not fit. Only a person's orders can use the reserve
@@ -115,7 +107,7 @@ func applyWithdrawDestruction(c *commands.WithdrawDestruction, s *state.State) e
 	}
 
 	s.Destroyed = cow.Without(s.Destroyed, d.Name())
-	keepCopies(s, c.Slot, c.Key)
+	whereabouts.KeepCopies(s, c.Slot, c.Key)
 	return nil
 }
 

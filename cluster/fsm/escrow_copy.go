@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -81,7 +82,7 @@ func resolveReplacement(s *state.State, fingerprint string, m model.Meta) {
 		detail = "the failed copy of key " + old.Label + " is replaced by the one with SHA-256 " + next.SHA256
 	}
 	dropReplacement(s, fingerprint)
-	record(s, m, model.Entry{Act: commands.ActEscrowVerify, Object: "escrow/" + fingerprint, Result: model.Done,
+	trail.Record(s, m, model.Entry{Act: commands.ActEscrowVerify, Object: "escrow/" + fingerprint, Result: model.Done,
 		Detail: model.ClipTo(detail, model.MaxText), Scope: model.NewScope(nil, fingerprint)})
 }
 
@@ -146,5 +147,5 @@ func recordChecks(s *state.State, m model.Meta, e model.Entry, results []model.E
 		e.Detail = model.ClipTo(e.Detail+": "+first.Problem, model.MaxText)
 	}
 
-	record(s, m, e)
+	trail.Record(s, m, e)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -25,7 +26,7 @@ func applyForceRule(c *commands.ForceRule, s *state.State, m model.Meta) error {
 		if err := applyRemoveNode(&commands.RemoveNode{Node: l.Node, GiveUp: true}, s, m); err != nil {
 			return err
 		}
-		record(s, m, model.Entry{Act: "node.remove", Object: "node/" + l.Node, Result: model.Done,
+		trail.Record(s, m, model.Entry{Act: "node.remove", Object: "node/" + l.Node, Result: model.Done,
 			Detail: "left behind; " + model.Plural(l.Alone, "key") + " of it on no node that stays"})
 	}
 	trusted := c.Agreeing()

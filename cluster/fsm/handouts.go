@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -90,7 +91,7 @@ func endLapsed(s, before *state.State, cmd commands.Command, m model.Meta) {
 // endHandout ends a handout, and records why.
 func endHandout(s *state.State, l Lapse, m model.Meta) {
 	recordEnd := func(act, object string) {
-		record(s, m, model.Entry{Act: act, Object: object, Result: model.Done, Detail: "because " + l.Why})
+		trail.Record(s, m, model.Entry{Act: act, Object: object, Result: model.Done, Detail: "because " + l.Why})
 	}
 
 	switch l.Kind {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -38,6 +39,6 @@ func applyReportReturn(c *commands.ReportReturn, s *state.State, m model.Meta) e
 	}
 
 	loseHistory(s, s, model.LostHistory{Cause: model.LostInRejoin, Node: m.Node, After: c.After, Since: c.Since}, m)
-	record(s, m, model.Entry{Act: commands.ActReturned, Object: "node/" + m.Node, Result: model.Done, Detail: detail})
+	trail.Record(s, m, model.Entry{Act: commands.ActReturned, Object: "node/" + m.Node, Result: model.Done, Detail: detail})
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -55,12 +56,12 @@ func applyReportKeys(c *commands.ReportKeys, s *state.State, m model.Meta) error
 			return model.Refuse("keys-full", c.Slot, m.Node, n, model.MaxKeys)
 		}
 
-		recordDeletions(s, c, &held, m)
-		trackLosses(s, c, s.Keys[c.Slot][m.Node], &held, m)
-		forgetKept(&held, c)
+		whereabouts.RecordDeletions(s, c, &held, m)
+		whereabouts.TrackLosses(s, c, s.Keys[c.Slot][m.Node], &held, m)
+		whereabouts.ForgetKept(&held, c)
 	}
 
-	settleRemovals(&held, c)
+	whereabouts.SettleRemovals(&held, c)
 	s.DropSurvivors(c, s.Keys[c.Slot][m.Node], &held)
 	held.Revision = max(held.Revision, c.Revision)
 	if c.Complete {
@@ -76,7 +77,7 @@ func applyReportKeys(c *commands.ReportKeys, s *state.State, m model.Meta) error
 		dropRegainedKeys(s, c.Slot, m.Node)
 	}
 	if c.LogLosses {
-		logLosses(s, c.Slot, m)
+		whereabouts.LogLosses(s, c.Slot, m)
 	}
 	return nil
 }
@@ -98,7 +99,7 @@ func notePut(s *state.State, c *commands.ReportKeys, held *model.Inventory, m mo
 			held.CancelDeletion(h.Fingerprint)
 		}
 		if !was {
-			handleNewKey(s, c.Slot, h.Fingerprint, m)
+			whereabouts.HandleNewKey(s, c.Slot, h.Fingerprint, m)
 		}
 		destroyFoundCopy(s, c.Slot, h.Fingerprint, m.Node)
 	}

@@ -7,13 +7,15 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// This file has the commands that end a pending deletion (keys_deletions.go): a node confirms it after the delay, or a user keeps the key
+// This file has the commands that end a pending deletion (internal/whereabouts/deletions.go): a node confirms it after the delay, or a user keeps the key
 // or confirms the deletion at once.
 
 func applyFollowDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta) error {
@@ -37,7 +39,7 @@ func applyFollowDeletion(c *commands.FollowDeletion, s *state.State, m model.Met
 		inv.CancelDeletion(c.Key)
 		s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], m.Node, inv))
 		object, detail := c.Describe()
-		record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Failed, Detail: detail, Scope: rules.ScopeOf(s, c)})
+		trail.Record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Failed, Detail: detail, Scope: rules.ScopeOf(s, c)})
 		return nil
 	}
 	return followDeletion(s, c.Slot, c.Key, m.Node, m)
@@ -64,7 +66,7 @@ func postponeDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta) 
 	}
 
 	s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], c.Missed, inv))
-	record(s, m, model.Entry{Act: model.ActPostponed, Object: "slot/" + c.Slot, Result: model.Done, Scope: rules.ScopeOf(s, c),
+	trail.Record(s, m, model.Entry{Act: model.ActPostponed, Object: "slot/" + c.Slot, Result: model.Done, Scope: rules.ScopeOf(s, c),
 		Detail: model.ClipTo(fmt.Sprintf("node/%s did not confirm the deletion at %s, so the other nodes keep until somebody decides: %s (%s)",
 			c.Missed, due.UTC().Format(time.RFC3339), what, c.Key), model.MaxText-10)})
 	return nil
@@ -81,7 +83,7 @@ func followCertDeletion(c *commands.FollowDeletion, s *state.State, m model.Meta
 	}
 	inv.ConfirmCertsDeleted(c.Key, m.Time)
 	s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], m.Node, inv))
-	record(s, m, model.Entry{Act: model.ActKeyFollow, Object: "slot/" + c.Slot, Result: model.Done, Scope: rules.ScopeOf(s, c),
+	trail.Record(s, m, model.Entry{Act: model.ActKeyFollow, Object: "slot/" + c.Slot, Result: model.Done, Scope: rules.ScopeOf(s, c),
 		Detail: model.ClipTo(fmt.Sprintf("the certificates of %s (%s), which another program has deleted on node/%s, are deleted on the other nodes",
 			inv.List().Get(c.Key).Label, c.Key, m.Node), model.MaxText-10)})
 	return nil
@@ -108,7 +110,7 @@ func followDeletion(s *state.State, slot, fp, deletedOn string, m model.Meta) er
 		return err
 	}
 
-	record(s, m, model.Entry{Act: model.ActKeyFollow, Object: "slot/" + slot, Result: model.Done, Scope: model.NewScope(nil, fp),
+	trail.Record(s, m, model.Entry{Act: model.ActKeyFollow, Object: "slot/" + slot, Result: model.Done, Scope: model.NewScope(nil, fp),
 		Detail: model.ClipTo(fmt.Sprintf("key %s (%s), which another program has deleted on node/%s at %s, is destroyed on %s",
 			g.Key.Label, fp, deletedOn, g.At.UTC().Format(time.RFC3339), commands.FewNames(cow.SortedKeys(d.Nodes))), model.MaxText-10)})
 	return nil
@@ -164,7 +166,7 @@ func applyKeepKeys(c *commands.KeepKeys, s *state.State, m model.Meta) error {
 		}
 	}
 
-	keepCopies(s, c.Slot, c.Keys...)
+	whereabouts.KeepCopies(s, c.Slot, c.Keys...)
 	return nil
 }
 

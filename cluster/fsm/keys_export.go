@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -55,7 +56,7 @@ func dropExports(s *state.State, which func(model.Export) bool) (dropped []model
 // endExports closes some exports as a side effect of another command, and records why.
 func endExports(s *state.State, m model.Meta, why string, which func(model.Export) bool) {
 	for _, e := range dropExports(s, which) {
-		record(s, m, model.Entry{Act: model.ActExportClose, Object: "slot/" + e.Slot, Result: model.Done, Scope: model.NewScope(nil, e.Keys...),
+		trail.Record(s, m, model.Entry{Act: model.ActExportClose, Object: "slot/" + e.Slot, Result: model.Done, Scope: model.NewScope(nil, e.Keys...),
 			Detail: model.ClipTo("for "+commands.DescribeRecipient(e.Recipient, e.Fingerprint)+", because "+why, model.MaxText)})
 	}
 }

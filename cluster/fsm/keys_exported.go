@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/histories"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -35,7 +36,7 @@ func applyAdoptExported(c *commands.AdoptExported, s *state.State, m model.Meta)
 	}
 
 	if merges && added > 0 {
-		record(s, m, model.Entry{Act: model.ActExportAdopt, Object: "slot/" + c.Slot, Result: model.Done, Detail: model.Plural(added, "record")})
+		trail.Record(s, m, model.Entry{Act: model.ActExportAdopt, Object: "slot/" + c.Slot, Result: model.Done, Detail: model.Plural(added, "record")})
 	}
 	return nil
 }

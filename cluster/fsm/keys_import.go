@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -95,7 +96,7 @@ func trackImportKeys(s *state.State, m model.Meta) {
 		if why := s.EndOfImportKey(k); why != "" && k.Ended.IsZero() {
 			k.Ended = m.Time
 			putImportKey(s, k)
-			record(s, m, model.Entry{Act: commands.ActImportKeyEnd, Object: "slot/" + k.Slot, Result: model.Done,
+			trail.Record(s, m, model.Entry{Act: commands.ActImportKeyEnd, Object: "slot/" + k.Slot, Result: model.Done,
 				Detail: "import key " + k.Name() + ": " + string(why)})
 		}
 

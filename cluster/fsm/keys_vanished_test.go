@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -77,10 +78,10 @@ func TestLastCopy(t *testing.T) {
 	}
 }
 
-// playLate applies a step when removalLife has long passed.
+// playLate applies a step when whereabouts.RemovalLife has long passed.
 func playLate(t *testing.T, s *state.State, st step) *state.State {
 	t.Helper()
-	m := model.Meta{Time: clockOf(s).Add(2 * removalLife), Node: st.node, Actor: st.actor}
+	m := model.Meta{Time: clockOf(s).Add(2 * whereabouts.RemovalLife), Node: st.node, Actor: st.actor}
 	next, err := Next(s, s.Index+1, &commands.LogEntry{Kind: st.cmd.Kind(), Command: st.cmd, Meta: m})
 	if err != nil {
 		t.Fatalf("%s: %v", st.cmd.Kind(), err)

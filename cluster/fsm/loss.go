@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/access"
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -47,7 +48,7 @@ func recordLosses(s *state.State, losses []model.LossOfKey, m model.Meta) {
 	}
 	for _, slot := range cow.SortedKeys(bySlot) {
 		keys, detail := describeLosses(bySlot[slot])
-		record(s, m, model.Entry{Act: model.ActLoss, Object: "slot/" + slot, Result: model.Done, Detail: detail, Scope: model.NewScope(nil, keys...)})
+		trail.Record(s, m, model.Entry{Act: model.ActLoss, Object: "slot/" + slot, Result: model.Done, Detail: detail, Scope: model.NewScope(nil, keys...)})
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -91,7 +93,7 @@ func foresee(s *state.State, cmd commands.Command, m model.Meta) []model.LossOfK
 	case model.ActSeatRemove:
 		after.Acts = cow.With(s.Acts, "", model.Act{Act: model.ActSeatRemove, Object: act.Object, Node: m.Node})
 	case model.ActKeyRemoveHere:
-		if !markRemoval(after, act, m.Node) { // a new key on a YubiKey may overwrite what its module does not list
+		if !whereabouts.MarkRemoval(after, act, m.Node) { // a new key on a YubiKey may overwrite what its module does not list
 			return []model.LossOfKey{{Slot: act.Slot, Key: act.Detail, Name: "objects that the HSM does not list"}}
 		}
 	default:
@@ -146,4 +148,33 @@ func CheckRejoin(s *state.State, caller callers.Caller, forked time.Time) (accep
 		_, accepted = describeLosses(losses)
 	}
 	return accepted, nil
+}
+
+func applyConfirmLoss(c *commands.ConfirmLoss, s *state.State, m model.Meta) error {
+	find := s.VanishedKey
+	if c.Certificates {
+		find = s.VanishedCertificate
+	}
+
+	var orders []model.Destruction
+	for _, fp := range c.Keys {
+		v, found := find(c.Slot, fp)
+		if !found {
+			return model.Refuse("not-vanished", model.Clip(fp), c.Slot)
+		}
+		orders = append(orders, model.Destruction{Slot: c.Slot, Key: v.Key, Time: m.Time, By: m.Actor.String(), Reason: c.Reason,
+			DeletedOn: v.Node, DeletedAt: v.Time})
+	}
+
+	for keys := range slices.Chunk(c.Keys[min(len(c.Keys), commands.DescribedKeys):], commands.KeysPerEntry) {
+		further := slices.DeleteFunc(slices.Clone(keys), func(fp string) bool { return slices.Contains(c.Keys[:min(len(c.Keys), model.MaxEntryKeys)], fp) })
+		trail.Record(s, m, model.Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope(nil, further...),
+			Detail: model.ClipTo("further keys: "+strings.Join(keys, " "), model.MaxText)})
+	}
+
+	if c.Certificates {
+		whereabouts.ConfirmUncertified(s, c.Slot, c.Keys)
+		return nil
+	}
+	return orderDestruction(s, model.EndedByLoss, orders...)
 }

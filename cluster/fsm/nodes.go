@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -38,7 +39,7 @@ func applySetNode(c *commands.SetNode, s *state.State, m model.Meta) error {
 	n.Identity = old.Identity
 	if changed := n.Changes(old); changed != "" {
 		s.Nodes = cow.With(s.Nodes, n.Name, n)
-		record(s, m, model.Entry{Act: c.Kind(), Object: "node/" + n.Name, Result: model.Done, Detail: "changed: " + changed})
+		trail.Record(s, m, model.Entry{Act: c.Kind(), Object: "node/" + n.Name, Result: model.Done, Detail: "changed: " + changed})
 	}
 	return nil
 }
@@ -50,7 +51,7 @@ func applyConnectNode(c *commands.ConnectNode, s *state.State, m model.Meta) err
 	}
 	n.Status = c.Status
 	s.Nodes = cow.With(s.Nodes, n.Name, n)
-	record(s, m, model.Entry{Act: c.Kind(), Object: "node/" + n.Name, Result: model.Done, Detail: string(c.Status)})
+	trail.Record(s, m, model.Entry{Act: c.Kind(), Object: "node/" + n.Name, Result: model.Done, Detail: string(c.Status)})
 	return nil
 }
 
@@ -109,7 +110,7 @@ func forgetNode(s *state.State, node string, m model.Meta) {
 	for _, id := range cow.SortedKeys(s.Acts) {
 		if act := s.Acts[id]; act.Node == node {
 			s.Acts = cow.Without(s.Acts, id)
-			record(s, m, model.Entry{Act: act.Act, Object: act.Object, Result: model.Failed, Detail: "the node was removed", ActID: id, Scope: act.Scope})
+			trail.Record(s, m, model.Entry{Act: act.Act, Object: act.Object, Result: model.Failed, Detail: "the node was removed", ActID: id, Scope: act.Scope})
 		}
 	}
 	forgetBackups(s, node)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/cluster/views"
@@ -88,7 +89,7 @@ func TestRecordedRefusalsAreConcealed(t *testing.T) {
 
 	m := model.Meta{Time: epoch, Node: "node1", Actor: anna}
 	failApproval(s, model.Approval{ID: "a"}, m, model.AsError(err), model.Entry{Act: "key.destroy", Object: "slot/open"})
-	record(s, m, s.RefusalEntry(model.Entry{Act: "key.destroy", Object: "slot/open"}, model.AsError(err)))
+	trail.Record(s, m, s.RefusalEntry(model.Entry{Act: "key.destroy", Object: "slot/open"}, model.AsError(err)))
 	for _, state := range []*state.State{s, withoutScopes(s)} {
 		view := new(views.Cache).For(state, as("carl"))
 		if text := fmt.Sprint(view.Audit, view.Approvals, views.ResultFor(state, s.Approvals["a"], as("carl"))); strings.Contains(text, "zyx") {
@@ -103,7 +104,7 @@ func TestRecordedRefusalsAreConcealed(t *testing.T) {
 		t.Errorf("the slot's own officer reads %q", result)
 	}
 
-	record(s, m, s.RefusalEntry(model.Entry{Act: "key.purpose", Object: "slot/open"}, model.Refuse("purpose-fixed", "secret")))
+	trail.Record(s, m, s.RefusalEntry(model.Entry{Act: "key.purpose", Object: "slot/open"}, model.Refuse("purpose-fixed", "secret")))
 	if !slices.Contains(new(views.Cache).For(s, as("carl")).Audit, s.Audit[len(s.Audit)-1]) {
 		t.Error("a visible key is hidden because it has the label of an isolated slot")
 	}

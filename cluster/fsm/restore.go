@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -45,10 +47,10 @@ func AfterRestore(s *state.State, r model.Restoring, m model.Meta) (*state.State
 	next.Backup.After.Seq = state.LastAuditSeq(s)
 	next.Backup.After.Rehearsal = r.Rehearsal
 
-	logLastLosses(&next, s, m)
+	whereabouts.LogLastLosses(&next, s, m)
 	recallDeliveries(&next, s)
 	next.AssumeConsents(s)
-	record(&next, m, model.Entry{Act: commands.ActRestored, Object: "backup/" + r.Backup, Result: model.Done,
+	trail.Record(&next, m, model.Entry{Act: commands.ActRestored, Object: "backup/" + r.Backup, Result: model.Done,
 		Detail: "from the backup that node " + r.From + " created at " + r.Made.UTC().Format(time.RFC3339) + "; " + model.Plural(len(closed), "account") + " closed"})
 	return &next, nil
 }
@@ -156,7 +158,7 @@ func endActs(s *state.State, from string, m model.Meta) {
 			e.Result = model.Done
 			e.Detail = "the backup from which the cluster was restored"
 		}
-		record(s, m, e)
+		trail.Record(s, m, e)
 	}
 	s.Acts = nil
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -98,7 +100,7 @@ func applyExpectKeys(c *commands.ExpectKeys, s *state.State, m model.Meta) error
 	after.Slots = cow.With(after.Slots, c.Slot, slot)
 	s.Backup.After = &after
 	if len(c.Keys) > 0 {
-		record(s, m, model.Entry{Act: commands.ActRestoreExpect, Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope([]string{c.Slot}),
+		trail.Record(s, m, model.Entry{Act: commands.ActRestoreExpect, Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope([]string{c.Slot}),
 			Detail: model.ClipTo(model.Plural(len(c.Keys), "key")+", according to "+c.File, model.MaxText)})
 	}
 	return nil
@@ -143,14 +145,14 @@ func applyDismissItem(c *commands.DismissItem, s *state.State, m model.Meta) err
 		}
 
 		after.Slots = cow.With(after.Slots, c.Slot, slot)
-		forgetVanished(s, c.Slot, slices.Values(c.Keys))
+		whereabouts.ForgetVanished(s, c.Slot, slices.Values(c.Keys))
 	}
 
 	after.Dismissed = append(slices.Clip(after.Dismissed),
 		model.Dismissal{Item: c.Item, Slot: c.Slot, Keys: len(c.Keys), Time: m.Time, By: m.Actor.String(), Reason: c.Reason})
 	s.Backup.After = &after
 	for _, e := range entries {
-		record(s, m, model.Entry{Act: commands.ActRestoreDismiss, Object: "checklist/" + c.Item, Result: model.Done, Detail: e.Detail, Scope: e.Scope})
+		trail.Record(s, m, model.Entry{Act: commands.ActRestoreDismiss, Object: "checklist/" + c.Item, Result: model.Done, Detail: e.Detail, Scope: e.Scope})
 	}
 	return nil
 }
@@ -162,7 +164,7 @@ func applyFinishRestore(s *state.State, m model.Meta) error {
 	after := *s.Backup.After
 	after.Finished = m.Time
 	s.Backup.After = &after
-	record(s, m, model.Entry{Act: commands.ActRestoreFinish, Object: "backup/" + after.Backup, Result: model.Done,
+	trail.Record(s, m, model.Entry{Act: commands.ActRestoreFinish, Object: "backup/" + after.Backup, Result: model.Done,
 		Detail: model.Plural(len(after.Dismissed), "dismissal")})
 	return nil
 }

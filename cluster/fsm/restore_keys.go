@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -61,7 +62,7 @@ func admitRestoredKeys(s *state.State, p *model.Package, m model.Meta) error {
 
 	sealed := slices.DeleteFunc(slices.Clone(p.Keys), func(fp string) bool { return !state.WasSealed(s, p.Slot, fp) })
 	orderSealsAgain(s, p.Slot, sealed, m.Actor.String(), m.Time)
-	keepCopies(s, p.Slot, p.Keys...)
+	whereabouts.KeepCopies(s, p.Slot, p.Keys...)
 	return nil
 }
 

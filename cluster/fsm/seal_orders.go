@@ -27,7 +27,7 @@ func trackSeals(s, before *state.State, cmd commands.Command, m model.Meta) {
 		return
 	}
 	first := before.Replays(earlier.SealOrdersUnrecorded)
-	if first && !upgrades { // see trackKeys
+	if first && !upgrades { // see whereabouts.TrackKeys
 		return
 	}
 

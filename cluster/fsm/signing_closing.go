@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -56,6 +57,6 @@ func applyEndPeriod(c *commands.EndPeriod, s *state.State, m model.Meta) error {
 
 func recordEndOfPeriod(s *state.State, p model.Client, m model.Meta) {
 	m.Actor = model.Actor{Kind: model.ByNode, Name: m.Node}
-	record(s, m, model.Entry{Act: model.ActSigningClose, Object: "signing-client/" + p.Name, Result: model.Done,
+	trail.Record(s, m, model.Entry{Act: model.ActSigningClose, Object: "signing-client/" + p.Name, Result: model.Done,
 		Detail: "its period ended at " + p.OpenUntil.UTC().Format(time.RFC3339)})
 }

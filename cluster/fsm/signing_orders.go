@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -97,7 +98,7 @@ func refuseOrder(s *state.State, slot, sha256 string, o model.CertificateOrder, 
 			}
 		}
 	}
-	record(s, m, model.Entry{Act: model.ActOrderRefused, Object: "slot/" + slot, Result: model.Refused, Detail: detail, Alert: model.AlertDenied,
+	trail.Record(s, m, model.Entry{Act: model.ActOrderRefused, Object: "slot/" + slot, Result: model.Refused, Detail: detail, Alert: model.AlertDenied,
 		Scope: model.NewScope(nil, key)})
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -28,7 +29,7 @@ func applyReportSigned(c *commands.ReportSigned, s *state.State, m model.Meta) e
 			key = fmt.Sprintf("key %s (%s)", k.Label, k.Key)
 		}
 		count += k.Count
-		record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Done, Scope: model.NewScope(nil, k.Key),
+		trail.Record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Done, Scope: model.NewScope(nil, k.Key),
 			Detail: model.ClipTo(fmt.Sprintf("%s with %s since %s", model.Plural(k.Count, what), key, c.Since.UTC().Format(time.RFC3339)), model.MaxText-10)})
 	}
 
@@ -60,7 +61,7 @@ func applyReportAgent(c *commands.ReportAgent, s *state.State, m model.Meta) err
 		}
 
 		object, _ := c.Describe()
-		record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Done, Scope: rules.ScopeOf(s, c),
+		trail.Record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Done, Scope: rules.ScopeOf(s, c),
 			Detail: fmt.Sprintf("node %s, with certificate %s", m.Node, c.Agent.Certificate)})
 	}
 
@@ -93,7 +94,7 @@ func trackAgents(s, before *state.State) {
 func applyReportContacts(c *commands.ReportContacts, s *state.State, m model.Meta) error {
 	for _, r := range c.Clients {
 		if n := r.Contact.WrongPINs; n > 0 {
-			record(s, m, model.Entry{Act: c.Kind(), Object: "signing-client/" + r.Client, Result: model.Refused, Detail: model.Plural(n, "wrong PIN")})
+			trail.Record(s, m, model.Entry{Act: c.Kind(), Object: "signing-client/" + r.Client, Result: model.Refused, Detail: model.Plural(n, "wrong PIN")})
 		}
 
 		p, ok := s.Clients[r.Client]

@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -154,7 +155,7 @@ func applyReportSeat(c *commands.ReportSeat, s *state.State, m model.Meta) error
 		return nil
 	}
 	if seat.CodeRefused && !old.CodeRefused {
-		record(s, m, model.Entry{Act: model.NoteCodeDiffers, Object: "slot/" + c.Slot, Result: model.Failed,
+		trail.Record(s, m, model.Entry{Act: model.NoteCodeDiffers, Object: "slot/" + c.Slot, Result: model.Failed,
 			Detail: "the token of node " + m.Node + " does not take the stored code: another program has changed it; it is not tried again"})
 	}
 	if seat.State != old.State {
@@ -163,7 +164,7 @@ func applyReportSeat(c *commands.ReportSeat, s *state.State, m model.Meta) error
 		if seat.Reason != "" {
 			detail += ": " + seat.Reason
 		}
-		record(s, m, model.Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: model.Done, Detail: detail})
+		trail.Record(s, m, model.Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: model.Done, Detail: detail})
 	}
 	putSeat(s, slot, seat)
 	return nil

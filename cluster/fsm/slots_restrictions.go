@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -21,7 +22,7 @@ func restrictSlot(s *state.State, slot *model.Slot, r *model.Restrictions, m mod
 	}
 
 	record := func(act, detail string) {
-		record(s, m, model.Entry{Act: act, Object: "slot/" + slot.Label, Result: model.Done, Detail: detail + ", as node " + m.Node + " had it before it returned"})
+		trail.Record(s, m, model.Entry{Act: act, Object: "slot/" + slot.Label, Result: model.Done, Detail: detail + ", as node " + m.Node + " had it before it returned"})
 	}
 
 	if r.Isolated && !slot.Isolated {

@@ -10,7 +10,7 @@ import (
 // sourceFiles returns the files of all layers of the state machine, without their tests.
 func sourceFiles(t *testing.T) (files []string) {
 	t.Helper()
-	for _, layer := range []string{"earlier", "model", "commands", "state", "callers", "rules", "views", "fsm"} {
+	for _, layer := range []string{"earlier", "model", "commands", "state", "callers", "rules", "views", "histories", "fsm", "fsm/internal/*"} {
 		found, err := filepath.Glob("../" + layer + "/*.go")
 		if err != nil || len(found) == 0 {
 			t.Fatalf("%s has no source files: %v", layer, err)

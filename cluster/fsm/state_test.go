@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -265,10 +266,10 @@ func TestAuditIsBounded(t *testing.T) {
 	s := &state.State{Cluster: model.Info{ID: "c1"}}
 	m := model.Meta{Time: epoch, Node: "node1", Actor: console}
 	for range model.MaxAudit {
-		record(s, m, model.Entry{Act: "x"})
+		trail.Record(s, m, model.Entry{Act: "x"})
 	}
 	full := *s
-	record(s, m, model.Entry{Act: "y"})
+	trail.Record(s, m, model.Entry{Act: "y"})
 	if n := len(s.Audit); n != model.MaxAudit-model.MaxAudit/10+1 {
 		t.Errorf("%d entries are left", n)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -43,7 +44,7 @@ func recordTheft(s *state.State, n model.Node, m model.Meta) error {
 	handleIncident(s, state.Incident{Meta: m, Event: model.NodeStolen, Protocol: s.Protocol(), Why: "node " + n.Name + " was stolen", Node: n,
 		Accounts: cow.SortedKeys(s.Accounts)})
 	withdrawStolenNode(s, n.Name, m)
-	record(s, m, model.Entry{Act: commands.ActStolen, Object: "node/" + n.Name, Result: model.Done,
+	trail.Record(s, m, model.Entry{Act: commands.ActStolen, Object: "node/" + n.Name, Result: model.Done,
 		Detail: "it held " + model.Plural(r.Held, "key") + "; identity key " + n.Key + " and its tokens are barred"})
 	return nil
 }

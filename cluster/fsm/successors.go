@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -48,7 +49,7 @@ func applyRetireIdentity(c *commands.RetireIdentity, s *state.State, m model.Met
 	}
 	n.Changing = false
 	s.Nodes = cow.With(s.Nodes, n.Name, n)
-	record(s, m, model.Entry{Act: c.Kind(), Object: "node/" + n.Name, Result: model.Done, Detail: "key " + n.Past[len(n.Past)-1].Key})
+	trail.Record(s, m, model.Entry{Act: c.Kind(), Object: "node/" + n.Name, Result: model.Done, Detail: "key " + n.Past[len(n.Past)-1].Key})
 	return nil
 }
 
@@ -84,7 +85,7 @@ func applyCertifyUnder(c *commands.CertifyUnder, s *state.State, m model.Meta) e
 	}
 	n.Renewed = c.Identity
 	s.Nodes = cow.With(s.Nodes, n.Name, n)
-	record(s, m, model.Entry{Act: c.Kind(), Object: "node/" + n.Name, Result: model.Done, Detail: "owner " + c.Owner})
+	trail.Record(s, m, model.Entry{Act: c.Kind(), Object: "node/" + n.Name, Result: model.Done, Detail: "owner " + c.Owner})
 	finishOwner(s, m)
 	return nil
 }
@@ -104,6 +105,6 @@ func finishOwner(s *state.State, m model.Meta) {
 			endApproval(s, a, m, model.ApprovalWithdrawn, "the owner of the cluster was replaced meanwhile: ask again")
 		}
 	}
-	record(s, m, model.Entry{Act: commands.ActOwnerReplaced, Object: "owner/" + model.CertificateHash(s.Cluster.Owner), Result: model.Done,
+	trail.Record(s, m, model.Entry{Act: commands.ActOwnerReplaced, Object: "owner/" + model.CertificateHash(s.Cluster.Owner), Result: model.Done,
 		Detail: "before: " + model.CertificateHash(former[len(former)-1])})
 }

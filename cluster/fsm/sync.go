@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -27,6 +28,6 @@ func applySetSync(c *commands.SetSync, s *state.State, m model.Meta) error {
 	slot.Sync = c.Sync
 	slot.Sync.Set, slot.Sync.By, slot.Sync.Version = m.Time, m.Actor.String(), s.Index
 	s.Slots = cow.With(s.Slots, c.Slot, slot)
-	pruneDeletions(s, c.Slot)
+	whereabouts.PruneDeletions(s, c.Slot)
 	return nil
 }

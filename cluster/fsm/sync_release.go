@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -66,7 +67,7 @@ func applyRestoreKeys(c *commands.RestoreKeys, s *state.State, m model.Meta) err
 
 	inv.Released = withTimes(inv.Released, c.Keys, m.Time)
 	s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], c.Node, inv))
-	keepCopies(s, c.Slot, c.Keys...)
+	whereabouts.KeepCopies(s, c.Slot, c.Keys...)
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -66,7 +67,7 @@ func distrustAgain(s *state.State, node string, m model.Meta) {
 
 			setEdge(s, c.Trusting, model.Edge{Node: c.Trusted, Since: m.Time, Removed: m.Time, By: s.Backup.After.By})
 			object, detail := c.Describe()
-			record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Done, Detail: detail + ", as before the restore"})
+			trail.Record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Done, Detail: detail + ", as before the restore"})
 		}
 	}
 }

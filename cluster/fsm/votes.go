@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -177,7 +178,7 @@ func afterApprove(c *commands.Approve, s *state.State, m model.Meta) {
 	*s = trial
 	endApproval(s, a, m, model.ApprovalUsed, "done with the last approval")
 	e.Result, e.Detail = model.Done, model.ClipTo(strings.TrimPrefix(detail+", approved as "+a.ID, ", "), model.MaxText)
-	record(s, m, e)
+	trail.Record(s, m, e)
 }
 
 // failApproval ends an approval of something that has turned out not to be possible.
@@ -192,7 +193,7 @@ func failApproval(s *state.State, a model.Approval, m model.Meta, why *model.Err
 		endApproval(s, a, m, model.ApprovalFailed, why.Message)
 		e.Reason, e.Values = model.RefusedAfterApproval, strings.Join([]string{a.ID, why.Reason, why.Values}, model.ValueSeparator)
 	}
-	record(s, m, e)
+	trail.Record(s, m, e)
 }
 
 // carryOut applies an approved command with the rights that its requester has now.

@@ -1,7 +1,7 @@
 package model
 
 // This file names the audit entries about what happens to an HSM without an order. A node observes its tokens and modules, and sends
-// notes. The entries about keys follow from its reports instead: see cluster/fsm/keys_lost.go.
+// notes. The entries about keys follow from its reports instead: see cluster/fsm/internal/whereabouts/lost.go.
 
 // AlertHSM marks the entry with which an event begins.
 const AlertHSM = "hsm"

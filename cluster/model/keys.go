@@ -41,14 +41,14 @@ type Inventory struct {
 
 	Ending map[string]time.Time `json:"ending,omitempty"` // by fingerprint: last copies that a person is removing, and until when
 
-	Removing map[string]string `json:"removing,omitempty"` // by fingerprint: IDs of acts that remove the key; see cluster/fsm/loss_removals.go
+	Removing map[string]string `json:"removing,omitempty"` // by fingerprint: IDs of acts that remove the key; see package whereabouts
 
 	RemovingAlike map[string]string `json:"removing_alike,omitempty"` // likewise, for acts on a token that may be this one; see fsm.expectRemoval
 
 	Kept map[string]bool `json:"kept,omitempty"` // by fingerprint: keys that were to stay, and that the node has not reported since; see fsm.keepCopies
 
 	Unlogged map[string]bool   `json:"unlogged,omitempty"` // by fingerprint: keys that are gone without an order, and not yet in the audit log
-	Lost     map[string]uint64 `json:"lost,omitempty"`     // by fingerprint: the audit entries of such keys; see cluster/fsm/keys_lost.go
+	Lost     map[string]uint64 `json:"lost,omitempty"`     // by fingerprint: the audit entries of such keys; see package whereabouts
 
 	Losing bool `json:"losing,omitempty"` // a mass deletion has raised an alert, and the node has not said yet that no more keys follow
 

@@ -7,7 +7,7 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// The node where a key or its certificates were deleted must confirm the deletion when the delay ends (keys_deletions.go). If it cannot,
+// The node where a key or its certificates were deleted must confirm the deletion when the delay ends. If it cannot,
 // the deletion is postponed: the other nodes keep their copies until a person decides, however soon the node is back.
 
 // unconfirmed is the value in Inventory.CertificatesDeleted until the deletion is confirmed, so that no node follows by its clock alone.

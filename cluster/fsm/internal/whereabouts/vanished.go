@@ -1,4 +1,4 @@
-package fsm
+package whereabouts
 
 import (
 	"fmt"
@@ -9,14 +9,15 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// trackKeys records the keys that a command has taken from their last token, and forgets those that are back. It compares the
+// TrackKeys records the keys that a command has taken from their last token, and forgets those that are back. It compares the
 // states, so that it also covers commands that remove nodes or tokens indirectly.
-func trackKeys(s, before *state.State, cmd commands.Command, m model.Meta) {
+func TrackKeys(s, before *state.State, cmd commands.Command, m model.Meta) {
 	var gone []model.Vanished
 	report, reports := cmd.(*commands.ReportKeys)
 	_, upgrades := cmd.(*commands.SetNode)
@@ -34,7 +35,7 @@ func trackKeys(s, before *state.State, cmd commands.Command, m model.Meta) {
 		welcomeBack(s, report, m.Node)
 	case !cow.Same(before.Keys, s.Keys):
 		gone = s.GoneWithTokens(before)
-		logLastLosses(s, before, m)
+		LogLastLosses(s, before, m)
 	}
 
 	recordVanished(s, before, slices.DeleteFunc(gone, func(v model.Vanished) bool { return s.AccountsFor(before, v) }), m)
@@ -56,9 +57,9 @@ func welcomeBack(s *state.State, r *commands.ReportKeys, node string) {
 		}
 	}
 
-	forgetVanished(s, r.Slot, maps.Keys(back))
+	ForgetVanished(s, r.Slot, maps.Keys(back))
 	if len(restored) > 0 {
-		forgetRemovals(s, r.Slot, restored)
+		ForgetRemovals(s, r.Slot, restored)
 	}
 }
 
@@ -83,27 +84,27 @@ func recordVanished(s, before *state.State, keys []model.Vanished, m model.Meta)
 		if len(all) < model.MaxVanished || (v.Key.Use != "" && len(all) < 2*model.MaxVanished) {
 			all[model.DestructionName(v.Slot, fp)] = v
 		}
-		if s.AboutToFollow(v.Slot, fp) { // recordDeletions has written the audit entry
+		if s.AboutToFollow(v.Slot, fp) { // RecordDeletions has written the audit entry
 			continue
 		}
 
 		told[v.Slot]++
 		if told[v.Slot] <= commands.MaxVanishedEntries {
-			record(s, m, model.Entry{Act: commands.ActVanished, Object: "slot/" + v.Slot, Result: model.Failed, Scope: model.NewScope(nil, fp),
+			trail.Record(s, m, model.Entry{Act: commands.ActVanished, Object: "slot/" + v.Slot, Result: model.Failed, Scope: model.NewScope(nil, fp),
 				Detail: fmt.Sprintf("key %s (%s), last on node/%s: %s", strings.Map(model.Printable, model.Clip(v.Key.Label)), fp, v.Node, v.Cause)})
 		}
 	}
 
 	for _, slot := range cow.SortedKeys(told) {
 		if more := told[slot] - commands.MaxVanishedEntries; more > 0 {
-			record(s, m, model.Entry{Act: commands.ActVanished, Object: "slot/" + slot, Result: model.Failed, Detail: model.Plural(more, "more key")})
+			trail.Record(s, m, model.Entry{Act: commands.ActVanished, Object: "slot/" + slot, Result: model.Failed, Detail: model.Plural(more, "more key")})
 		}
 	}
 	s.Vanished = model.OrNil(all)
 }
 
-// forgetVanished removes keys from State.Vanished.
-func forgetVanished(s *state.State, slot string, fingerprints iter.Seq[string]) {
+// ForgetVanished removes keys from State.Vanished.
+func ForgetVanished(s *state.State, slot string, fingerprints iter.Seq[string]) {
 	var rest map[string]model.Vanished
 	for fp := range fingerprints {
 		if _, found := s.Vanished[model.DestructionName(slot, fp)]; found {
@@ -116,33 +117,4 @@ func forgetVanished(s *state.State, slot string, fingerprints iter.Seq[string]) 
 	if rest != nil {
 		s.Vanished = model.OrNil(rest)
 	}
-}
-
-func applyConfirmLoss(c *commands.ConfirmLoss, s *state.State, m model.Meta) error {
-	find := s.VanishedKey
-	if c.Certificates {
-		find = s.VanishedCertificate
-	}
-
-	var orders []model.Destruction
-	for _, fp := range c.Keys {
-		v, found := find(c.Slot, fp)
-		if !found {
-			return model.Refuse("not-vanished", model.Clip(fp), c.Slot)
-		}
-		orders = append(orders, model.Destruction{Slot: c.Slot, Key: v.Key, Time: m.Time, By: m.Actor.String(), Reason: c.Reason,
-			DeletedOn: v.Node, DeletedAt: v.Time})
-	}
-
-	for keys := range slices.Chunk(c.Keys[min(len(c.Keys), commands.DescribedKeys):], commands.KeysPerEntry) {
-		further := slices.DeleteFunc(slices.Clone(keys), func(fp string) bool { return slices.Contains(c.Keys[:min(len(c.Keys), model.MaxEntryKeys)], fp) })
-		record(s, m, model.Entry{Act: c.Kind(), Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope(nil, further...),
-			Detail: model.ClipTo("further keys: "+strings.Join(keys, " "), model.MaxText)})
-	}
-
-	if c.Certificates {
-		confirmUncertified(s, c.Slot, c.Keys)
-		return nil
-	}
-	return orderDestruction(s, model.EndedByLoss, orders...)
 }

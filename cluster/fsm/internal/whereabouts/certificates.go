@@ -1,4 +1,4 @@
-package fsm
+package whereabouts
 
 import (
 	"maps"
@@ -32,7 +32,7 @@ func trackCertificates(s, before *state.State, cmd commands.Command, m model.Met
 			}
 		}
 	} else if c, confirms := cmd.(*commands.ConfirmDeletions); confirms {
-		confirmUncertified(s, c.Slot, c.Keys)
+		ConfirmUncertified(s, c.Slot, c.Keys)
 	} else {
 		changed = s.GoneWithTokens(before)
 	}
@@ -59,8 +59,8 @@ func trackCertificates(s, before *state.State, cmd commands.Command, m model.Met
 	s.Uncertified = model.OrNil(all)
 }
 
-// confirmUncertified records a person's decision that keys need no certificate.
-func confirmUncertified(s *state.State, slot string, keys []string) {
+// ConfirmUncertified records a person's decision that keys need no certificate.
+func ConfirmUncertified(s *state.State, slot string, keys []string) {
 	all := map[string]model.Vanished{}
 	maps.Copy(all, s.Uncertified)
 	for _, fp := range keys {

@@ -1,4 +1,4 @@
-package fsm
+package whereabouts
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -16,9 +17,9 @@ import (
 // cluster in many reports. So the keys are collected in Inventory.Unlogged, and get one entry when the node says that no more follow.
 // The state machine decides this, because a node that lags behind could miss the order that explains a removal.
 
-// trackLosses updates the lost keys of a node's token, after its report has changed its keys from before to held.Keys. It must run
+// TrackLosses updates the lost keys of a node's token, after its report has changed its keys from before to held.Keys. It must run
 // while held.Removing still has the removals that the report ends.
-func trackLosses(s *state.State, c *commands.ReportKeys, before model.Inventory, held *model.Inventory, m model.Meta) {
+func TrackLosses(s *state.State, c *commands.ReportKeys, before model.Inventory, held *model.Inventory, m model.Meta) {
 	if s.Replays(earlier.LostKeysUnlogged) {
 		return
 	}
@@ -36,7 +37,7 @@ func trackLosses(s *state.State, c *commands.ReportKeys, before model.Inventory,
 		old, had := before.List().Lookup(fp)
 		_, ordered := s.Destruction(c.Slot, fp)
 		g := held.Gone[fp]
-		followed := !g.Due.IsZero() // recordDeletions has logged it
+		followed := !g.Due.IsZero() // RecordDeletions has logged it
 		if had && c.Loses(old) && !ordered && !followed && !g.Confirmed && held.Removing[fp] == "" && !s.RemovedOn(c.Slot, others, old) {
 			lost[fp] = true
 		}
@@ -76,14 +77,14 @@ func welcomeKeys(s *state.State, slot, node string, keys []model.Held, held *mod
 
 	held.Unlogged = model.OrNil(cow.WithoutAll(held.Unlogged, back))
 	for _, seq := range held.ForgetLost(back) {
-		record(s, m, model.Entry{Act: model.ActKeysBack, Object: "slot/" + slot, Result: model.Done,
+		trail.Record(s, m, model.Entry{Act: model.ActKeysBack, Object: "slot/" + slot, Result: model.Done,
 			Detail: fmt.Sprintf("the token of node/%s has the keys of entry %d again, except any that were destroyed or confirmed as lost", node, seq)})
 	}
 }
 
-// trackGivenUp forgets the lost keys that can no longer come back, and logs the end of each loss whose last key is among them. It runs after
+// TrackGivenUp forgets the lost keys that can no longer come back, and logs the end of each loss whose last key is among them. It runs after
 // each command, because a key can also be destroyed before its loss is logged.
-func trackGivenUp(s, before *state.State, m model.Meta) {
+func TrackGivenUp(s, before *state.State, m model.Meta) {
 	if before.Replays(earlier.LostKeysUnlogged) {
 		return
 	}
@@ -102,7 +103,7 @@ func trackGivenUp(s, before *state.State, m model.Meta) {
 	}
 }
 
-// giveUpKeys is trackGivenUp for the token of one node. A key stays lost while the order to destroy it can be withdrawn.
+// giveUpKeys is TrackGivenUp for the token of one node. A key stays lost while the order to destroy it can be withdrawn.
 func giveUpKeys(s *state.State, slot, node string, m model.Meta) {
 	inv := s.Keys[slot][node]
 	ended := map[string]bool{}
@@ -116,15 +117,15 @@ func giveUpKeys(s *state.State, slot, node string, m model.Meta) {
 	}
 
 	for _, seq := range inv.ForgetLost(ended) {
-		record(s, m, model.Entry{Act: model.ActKeysGivenUp, Object: "slot/" + slot, Result: model.Done,
+		trail.Record(s, m, model.Entry{Act: model.ActKeysGivenUp, Object: "slot/" + slot, Result: model.Done,
 			Detail: fmt.Sprintf("the keys of entry %d that the token of node/%s still lacks were destroyed or confirmed as lost", seq, node)})
 	}
 	s.Keys = cow.With(s.Keys, slot, cow.With(s.Keys[slot], node, inv))
 }
 
-// logLosses writes one entry for the unlogged keys of the reporting node's token, including those that other nodes have reported for it.
+// LogLosses writes one entry for the unlogged keys of the reporting node's token, including those that other nodes have reported for it.
 // That ends the event, so keys that go later raise another alert.
-func logLosses(s *state.State, slot string, m model.Meta) {
+func LogLosses(s *state.State, slot string, m model.Meta) {
 	defer endMassLoss(s, slot, m.Node)
 
 	var keys []model.Gone
@@ -147,7 +148,7 @@ func logLosses(s *state.State, slot string, m model.Meta) {
 		stopAwaiting(s, slot, inv.LossEntries(), fmt.Sprintf("the token of node/%s has lost more than %d keys", m.Node, model.MaxKeys), m)
 	}
 
-	record(s, m, s.LossEntry(slot, m.Node, keys))
+	trail.Record(s, m, s.LossEntry(slot, m.Node, keys))
 	for _, g := range keys {
 		lost[g.Key.Fingerprint] = state.LastAuditSeq(s)
 	}
@@ -158,7 +159,7 @@ func logLosses(s *state.State, slot string, m model.Meta) {
 // stopAwaiting logs the end of losses whose keys are no longer tracked.
 func stopAwaiting(s *state.State, slot string, entries []uint64, reason string, m model.Meta) {
 	for _, seq := range entries {
-		record(s, m, model.Entry{Act: model.ActKeysGivenUp, Object: "slot/" + slot, Result: model.Done,
+		trail.Record(s, m, model.Entry{Act: model.ActKeysGivenUp, Object: "slot/" + slot, Result: model.Done,
 			Detail: fmt.Sprintf("the keys of entry %d are no longer awaited, because %s", seq, reason)})
 	}
 }
@@ -171,9 +172,9 @@ func endMassLoss(s *state.State, slot, node string) {
 	}
 }
 
-// logLastLosses logs the unlogged keys of the tokens that a command has taken out of their slots. It ends their losses, except those that
+// LogLastLosses logs the unlogged keys of the tokens that a command has taken out of their slots. It ends their losses, except those that
 // another node can go on watching.
-func logLastLosses(s, before *state.State, m model.Meta) {
+func LogLastLosses(s, before *state.State, m model.Meta) {
 	for _, slot := range cow.SortedKeys(before.Keys) {
 		for _, node := range cow.SortedKeys(before.Keys[slot]) {
 			inv := before.Keys[slot][node]
@@ -186,7 +187,7 @@ func logLastLosses(s, before *state.State, m model.Meta) {
 			maps.Copy(lost, inv.Lost)
 			open := inv.LossEntries()
 			if keys := before.ProvedLosses(slot, node); len(keys) > 0 {
-				record(s, m, before.LossEntry(slot, node, keys))
+				trail.Record(s, m, before.LossEntry(slot, node, keys))
 				open = append(open, state.LastAuditSeq(s))
 				for _, g := range keys {
 					lost[g.Key.Fingerprint] = state.LastAuditSeq(s)

@@ -1,4 +1,4 @@
-package fsm
+package whereabouts
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -22,11 +23,11 @@ import (
 // deleted because a token was exchanged, restored or cannot be read, or because its node is offline when the delay ends
 // (postponeDeletion).
 //
-// This file records the deletions that nodes report. keys_deletions_commands.go has the commands that follow or cancel them.
+// This file records the deletions that nodes report. Package fsm has the commands that follow or cancel them.
 
-// recordDeletions handles the keys in a report that another program has deleted, or whose certificates it has all deleted. It sets the
+// RecordDeletions handles the keys in a report that another program has deleted, or whose certificates it has all deleted. It sets the
 // time at which the other nodes follow, and writes the audit entry. If the token looks damaged, they wait for a person instead.
-func recordDeletions(s *state.State, c *commands.ReportKeys, held *model.Inventory, m model.Meta) {
+func RecordDeletions(s *state.State, c *commands.ReportKeys, held *model.Inventory, m model.Meta) {
 	slot := s.Slots[c.Slot]
 	due := m.Time.Add(slot.Sync.Delay())
 	var names, keys []string
@@ -71,20 +72,20 @@ func recordDeletions(s *state.State, c *commands.ReportKeys, held *model.Invento
 		}
 
 		held.Losing = !s.Replays(earlier.LostKeysUnlogged)
-		record(s, m, model.Entry{Act: model.ActDeleted, Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope(nil, keys...), Alert: alert,
+		trail.Record(s, m, model.Entry{Act: model.ActDeleted, Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope(nil, keys...), Alert: alert,
 			Detail: model.ClipTo(fmt.Sprintf("most keys are gone from the token of node/%s at once, so no other node follows before a person says so: %s",
 				m.Node, what), model.MaxText-10)})
 		return
 	}
 
-	record(s, m, model.Entry{Act: model.ActDeleted, Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope(nil, keys...),
+	trail.Record(s, m, model.Entry{Act: model.ActDeleted, Object: "slot/" + c.Slot, Result: model.Done, Scope: model.NewScope(nil, keys...),
 		Detail: model.ClipTo(fmt.Sprintf("by another program on node/%s; other nodes follow at %s, unless somebody keeps it: %s",
 			m.Node, due.UTC().Format(time.RFC3339), what), model.MaxText-10)})
 }
 
-// keepCopies notes a decision that keys stay. A closed token may have lost one of them before the decision, and its node finds that out
+// KeepCopies notes a decision that keys stay. A closed token may have lost one of them before the decision, and its node finds that out
 // only later. So no deletion of such a key is followed until the node has seen the key on its token again.
-func keepCopies(s *state.State, slot string, keys ...string) {
+func KeepCopies(s *state.State, slot string, keys ...string) {
 	if s.Replays(earlier.KeptKeysUnmarked) {
 		return
 	}
@@ -105,8 +106,8 @@ func keepCopies(s *state.State, slot string, keys ...string) {
 	}
 }
 
-// forgetKept clears the marks of keepCopies for the keys in a report.
-func forgetKept(i *model.Inventory, c *commands.ReportKeys) {
+// ForgetKept clears the marks of KeepCopies for the keys in a report.
+func ForgetKept(i *model.Inventory, c *commands.ReportKeys) {
 	if len(i.Kept) == 0 {
 		return
 	}
@@ -120,8 +121,8 @@ func forgetKept(i *model.Inventory, c *commands.ReportKeys) {
 	i.Kept = model.OrNil(kept)
 }
 
-// pruneDeletions cancels the pending deletions that the slot's policy no longer calls for.
-func pruneDeletions(s *state.State, label string) {
+// PruneDeletions cancels the pending deletions that the slot's policy no longer calls for.
+func PruneDeletions(s *state.State, label string) {
 	slot := s.Slots[label]
 	for _, node := range cow.SortedKeys(s.Keys[label]) {
 		inv := s.Keys[label][node]
@@ -146,9 +147,9 @@ func pruneDeletions(s *state.State, label string) {
 	}
 }
 
-// handleNewKey handles a key that is new on a node. If a program has created it again, its pending deletion on other nodes is
+// HandleNewKey handles a key that is new on a node. If a program has created it again, its pending deletion on other nodes is
 // canceled. A key from a package cancels nothing, because it was sent before the deletion.
-func handleNewKey(s *state.State, slot, fp string, m model.Meta) {
+func HandleNewKey(s *state.State, slot, fp string, m model.Meta) {
 	d, ordered := s.Destruction(slot, fp)
 	followed := ordered && d.DeletedOn != ""
 	if s.Slots[slot].Sync.Deletions == 0 && !followed { // fast path: this is called for every key
@@ -186,7 +187,7 @@ func handleNewKey(s *state.State, slot, fp string, m model.Meta) {
 		s.Keys = cow.With(s.Keys, slot, cow.With(s.Keys[slot], node, inv))
 	}
 
-	keepCopies(s, slot, fp)
-	record(s, m, model.Entry{Act: model.ActKeysKeep, Object: "slot/" + slot, Result: model.Done, Scope: model.NewScope(nil, fp),
+	KeepCopies(s, slot, fp)
+	trail.Record(s, m, model.Entry{Act: model.ActKeysKeep, Object: "slot/" + slot, Result: model.Done, Scope: model.NewScope(nil, fp),
 		Detail: "key " + fp + " was created again on node/" + m.Node + ", so its deletion is not followed"})
 }

@@ -1,4 +1,4 @@
-package fsm
+package whereabouts
 
 import (
 	"maps"
@@ -12,15 +12,15 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// removalLife limits how long after a person's act the removal of a last copy counts as that person's decision. For the
-// exception, see ../state/keys_last_copy.go.
-const removalLife = 10 * time.Minute
+// RemovalLife limits how long after a person's act the removal of a last copy counts as that person's decision. For the
+// exception, see cluster/state/keys_last_copy.go.
+const RemovalLife = 10 * time.Minute
 
-// expectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
+// ExpectRemoval notes that a person is about to remove a key from a node's token, and knows that it is the last copy. The note is needed
 // because the node reports the removal only after the act, when it is sure that the key is gone. It also goes to the nodes that are
 // removing the key already, because any of them may be the last to report, and to the nodes that may see the same token. Their next
 // listing shows whether they do.
-func expectRemoval(s *state.State, c *commands.BeginAct, m model.Meta) {
+func ExpectRemoval(s *state.State, c *commands.BeginAct, m model.Meta) {
 	keys := c.Keys.Items()
 	if !c.Last || len(keys) != 1 || (c.Act != model.ActKeyRemoveHere && c.Act != commands.ActKeyRename) ||
 		!s.Keys[c.Slot][m.Node].List().Has(keys[0].Fingerprint) {
@@ -40,7 +40,7 @@ func expectRemoval(s *state.State, c *commands.BeginAct, m model.Meta) {
 			continue
 		}
 
-		inv.Ending = cow.With(inv.Ending, fp, m.Time.Add(removalLife))
+		inv.Ending = cow.With(inv.Ending, fp, m.Time.Add(RemovalLife))
 		maps.DeleteFunc(inv.Ending, func(other string, until time.Time) bool { return until.Before(m.Time) && !s.IsUnsettled(inv, other) })
 		s.Keys = cow.With(s.Keys, c.Slot, cow.With(s.Keys[c.Slot], node, inv))
 	}
