@@ -40,8 +40,11 @@ type slotKeys struct{ m *Member }
 
 func (k slotKeys) Look(ctx context.Context, slot string) error { return k.m.Keys.Look(ctx, slot) }
 
-// DropImports ends imports into a slot that were interrupted.
-func (k slotKeys) DropImports(ctx context.Context, slot string) { k.m.Sync.DropImports(ctx, slot) }
+// DropImports ends the interrupted imports and the import keys of a token that leaves its slot.
+func (k slotKeys) DropImports(ctx context.Context, slot string) {
+	k.m.Sync.DropImports(ctx, slot)
+	k.m.ImportKeys.Leave(ctx, slot)
+}
 
 // slotDomains defers to the node's domains, which are created after its slots.
 type slotDomains struct{ m *Member }
@@ -76,13 +79,14 @@ func backupsDeps(m *Member) backups.Deps {
 	id := m.Identity
 	return backups.Deps{Dir: cfg.Dir, Version: cfg.Version, Destinations: m.node.currentConfig().Backups, Quiet: cfg.BackupQuiet, Slots: m.Slots,
 		Signer: id.Signer, Certificates: id.certificates, Admin: id.adminToken, AdminSecrets: id.secrets, Reattest: m.Slots.Reattest, Audit: m.Archive,
-		Added: m.node.outbound.Destinations()}
+		Added: m.node.outbound.Destinations(), Ledger: m.Ledger, CatchUp: m.CatchUp, StateIn: restore.StateIn}
 }
 
 func restoreDeps(m *Member) restore.Deps {
 	return restore.Deps{Slots: m.slots, Sync: m.Sync, Peers: m.Peers, Identity: m.Identity, Admin: m.Identity.adminToken, AdminModule: m.Identity.module,
 		PackageLife: m.Settings.PackageLife, MemberKeys: m.Trust.memberKeys, Dir: m.node.cfg.Dir, Modules: m.node.modulesUp, Learn: m.Backups.Learn,
-		TakeCode: m.restoreCode, Deactivate: m.Slots.Deactivate, HasKeysToSeal: m.Sync.HasKeysToSeal, RestoreCertificate: m.Issuing.RestoreCertificate}
+		TakeCode: m.restoreCode, Deactivate: m.Slots.Deactivate, HasKeysToSeal: m.Sync.HasKeysToSeal, RestoreCertificate: m.Issuing.RestoreCertificate,
+		ReadLost: m.Backups.ReadLost}
 }
 
 // modulesUp names the PKCS#11 modules that respond or are still starting, since a call waits for those.

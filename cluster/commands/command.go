@@ -142,6 +142,7 @@ var Kinds = map[string]Kind{
 	ActBackupCarry:        {func() Command { return new(CarryBackup) }, model.MayManageBackups, false},
 	ActBackupForget:       {func() Command { return new(ForgetCarried) }, model.MayManageBackups, false},
 	ActBackupRollback:     {func() Command { return new(ReportRollback) }, model.MayReport, true},
+	ActReturned:           {func() Command { return new(ReportReturn) }, model.MayReport, true},
 	model.ActBackupCards:  {func() Command { return new(ProtectBackups) }, model.MayManageBackups, false},
 	"backup.card":         {func() Command { return new(PutBackupCard) }, model.MayManageBackups, false},
 	"backup.card-gone":    {func() Command { return new(RemoveBackupCard) }, model.MayManageBackups, false},
@@ -167,6 +168,9 @@ var Kinds = map[string]Kind{
 	ActEscrowVerify:       {func() Command { return new(ReportEscrowed) }, model.MayReport, true},
 	"escrow.drop":         {func() Command { return new(DropEscrowed) }, model.MayManageEscrow, false},
 
+	"import-key.record": {func() Command { return new(RecordImportKey) }, model.MayReport, true},
+	"import-key.report": {func() Command { return new(ReportImportKeys) }, model.MayReport, true},
+
 	model.ActExportOpen:  {func() Command { return new(OpenExport) }, model.MayManageCodes, false},
 	model.ActExportClose: {func() Command { return new(CloseExport) }, model.MayCloseExports, false},
 
@@ -181,6 +185,7 @@ var Kinds = map[string]Kind{
 
 	"account.put":      {func() Command { return new(PutAccount) }, model.MayManageAccounts, false},
 	"account.password": {func() Command { return new(SetPassword) }, model.MayKeepAccount, false},
+	ActAccountKey:      {func() Command { return new(SetFirstKey) }, model.MayKeepAccount, false},
 	"account.reset":    {func() Command { return new(ResetPassword) }, model.MayManageAccounts, false},
 	"account.remove":   {func() Command { return new(RemoveAccount) }, model.MayManageAccounts, false},
 
@@ -199,9 +204,14 @@ var Kinds = map[string]Kind{
 
 // KindsSince has the protocols of the commands that came after MinProtocol.
 var KindsSince = map[string]int{
+	ActAccountKey:      8,
+	"cluster.returned": 8,
 	"crl.report":       8,
 	"crl.unwatch":      8,
 	"crl.watch":        8,
 	"key.order-change": 8,
 	"signing.agent":    8,
+
+	"import-key.record": 8,
+	"import-key.report": 8,
 }

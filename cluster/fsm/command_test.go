@@ -9,6 +9,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/samples"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 )
@@ -227,6 +228,7 @@ func TestAuthorization(t *testing.T) {
 		"package.undelivered":       {&commands.RefusePackage{Package: "pkg-3", Reason: "no"}, nodes},
 		"account.put":               {&commands.PutAccount{Name: "berta", Hash: testHash, Roles: everyRole, New: true}, operators},
 		"account.password":          {&commands.SetPassword{Hash: testHash}, []string{"account"}},
+		"account.key":               {samples.FirstKey("anna"), []string{"account"}},
 		"account.reset":             {&commands.ResetPassword{Name: "otto", Hash: testHash}, operators},
 		"account.remove":            {&commands.RemoveAccount{Name: "clara"}, operators},
 		"app.put":                   {&commands.PutApp{App: model.App{Name: "nginx", Restart: model.Restart{Kind: model.RestartNone}}}, operators},
@@ -292,11 +294,15 @@ func TestAuthorization(t *testing.T) {
 		"destruction.withdraw":     {&commands.WithdrawDestruction{Slot: "payments", Key: "key-8"}, operators},
 		"destructions.forget":      {&commands.ForgetDestroyed{Before: epoch}, operators},
 		commands.ActBackupRollback: {&commands.ReportRollback{Later: testPoint()}, nodes},
+		commands.ActReturned:       {&commands.ReportReturn{Until: epoch}, nodes},
 		commands.ActBackupProved:   {testProved(1, strings.Repeat("1", 64), "key-1"), nodes},
 		commands.ActBackupCarry:    {carries(1, "safe").cmd, operators},
 		commands.ActBackupForget:   {forgets(1, "").cmd, operators},
 		"backup.tested": {&commands.ReportTested{Slot: "payments", Opens: strings.Repeat("1", 64), Result: model.TestVerified,
 			Keys: []string{"key-1"}}, nodes},
+
+		"import-key.record": {&commands.RecordImportKey{Slot: "payments", Key: testImportKey(1)}, nodes},
+		"import-key.report": {&commands.ReportImportKeys{Slot: "payments", Serial: "100"}, nodes},
 
 		model.ActCertificateRevoke: {revokes("1f", 1).cmd, operators},
 		"certificate.record": {&commands.RecordIssued{Certificate: model.IssuedCertificate{Slot: "payments", Key: "key-1", Issuer: "name", Serial: "1f"}},

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
@@ -53,6 +54,21 @@ func trustAll(s *state.State, node string, m model.Meta) {
 	for _, other := range s.MembersExcept(node) {
 		addTrust(s, node, other, m)
 		addTrust(s, other, node, m)
+	}
+}
+
+// distrustAgain removes the edges from and to a returning node that the lost cluster had removed.
+func distrustAgain(s *state.State, node string, m model.Meta) {
+	for _, other := range s.MembersExcept(node) {
+		for _, c := range []commands.SetTrust{{Trusting: node, Trusted: other}, {Trusting: other, Trusted: node}} {
+			if !s.GuardsAllAccess() || !s.DistrustedBeforeRestore(c.Trusting, c.Trusted) {
+				continue
+			}
+
+			setEdge(s, c.Trusting, model.Edge{Node: c.Trusted, Since: m.Time, Removed: m.Time, By: s.Backup.After.By})
+			object, detail := c.Describe()
+			trail.Record(s, m, model.Entry{Act: c.Kind(), Object: object, Result: model.Done, Detail: detail + ", as before the restore"})
+		}
 	}
 }
 

@@ -20,6 +20,14 @@ func MissingPolicies(set model.PolicySet, s *State, label string) []string {
 	})
 }
 
+// SetIsSigned reports whether each act of the set has a policy that requires passkeys.
+func SetIsSigned(set model.PolicySet, s *State, label string) bool {
+	return !slices.ContainsFunc(set.Acts(label), func(act string) bool {
+		p, _ := s.Policy(label, act)
+		return !p.Signed
+	})
+}
+
 // LeaveSet returns the command that ends the set, and any larger one that is in force. A smaller set stays. So do policies that differ from
 // those of a set, the one without which no key could be recovered from escrow, and the one on which the set of a slot depends.
 // The command has no acts if nothing is to be removed.
@@ -32,12 +40,13 @@ func LeaveSet(set model.PolicySet, s *State, label string) *commands.LeavePolicy
 		}
 	}
 
+	signed := SetIsSigned(set, s, label)
 	acts = slices.DeleteFunc(acts, func(act string) bool {
 		p, _ := s.Policy(label, act)
 		inSmaller := at > 0 && slices.Contains(model.PolicySetTable[at-1].AllActs, act)
-		return !model.AsInSets(p) || inSmaller || s.OutlastsSet(label, act)
+		return !model.AsInSets(p, signed) || inSmaller || s.OutlastsSet(label, act)
 	})
-	return &commands.LeavePolicySet{PolicySetChange: model.PolicySetChange{Set: set.Name, Slot: label, Acts: acts}}
+	return &commands.LeavePolicySet{PolicySetChange: model.PolicySetChange{Set: set.Name, Slot: label, Acts: acts, Signed: signed}}
 }
 
 // OutlastsSet reports whether a policy has to stay when its set ends, because a key in escrow or the set of a slot depends on it.
@@ -58,7 +67,7 @@ func SetGap(s *State, label string) error {
 		return model.Errorf(model.Conflict, "one security officer can declare a node stolen, which takes its token from the slot: "+
 			"give the cluster a policy on removing nodes")
 	}
-	return s.checkSetEscrow(label)
+	return nil
 }
 
 // SetApprovers returns the accounts that could approve under a set now, and those that could once their temporary password is changed.
@@ -79,30 +88,14 @@ func SetApprovers(s *State, label string) (ready, waiting []string) {
 // CheckPolicySet returns why a set could not keep its promise in a slot, or in the cluster if the label is empty.
 func CheckPolicySet(s *State, label string) error {
 	if label != "" && !GuardsNodes(s) {
-		return model.Check(s.checkSetApprovers(label), s.checkSetApprovers(""), s.checkSetEscrow(label))
+		return model.Check(s.checkSetApprovers(label), s.checkSetApprovers(""), s.legacySetRefusal(label))
 	}
-	return model.Check(s.checkSetApprovers(label), s.checkSetEscrow(label))
+	return model.Check(s.checkSetApprovers(label), s.legacySetRefusal(label))
 }
 
 // GuardsNodes reports whether removing a node needs approval. The set of a slot depends on that: a node that is declared stolen leaves
 // with its tokens, and does not wait for the officers of their slots.
 func GuardsNodes(s *State) bool { return s.CoveredAct("node.remove") }
-
-// checkSetEscrow refuses a set for a slot whose keys are in escrow, while one person could take the master escrow key that opens them.
-func (s *State) checkSetEscrow(label string) error {
-	for _, fp := range cow.SortedKeys(s.Escrow.Keys) {
-		e := s.Escrow.Keys[fp]
-		vault := s.Escrow.Masters[e.Master].Slot
-		if label == "" || e.Slot != label || vault == label {
-			continue
-		}
-
-		if slices.ContainsFunc(model.KeyActs, func(act string) bool { return slices.Contains(model.SlotActs, act) && !s.Covers(vault, act) }) {
-			return model.Refuse("set-needs-escrow-slot", label, vault)
-		}
-	}
-	return nil
-}
 
 // checkSetApprovers refuses a set for which there are too few people. It takes two approvers, because either may be the requester.
 func (s *State) checkSetApprovers(label string) error {

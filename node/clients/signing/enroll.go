@@ -24,10 +24,6 @@ import (
 
 // newCode creates an enrollment code that leads to this node, and returns it with its hash.
 func (s *Signing) newCode() (text, hash string, err error) {
-	if err := s.h.RefuseInRehearsal("serves no client"); err != nil {
-		return "", "", err
-	}
-
 	node := s.h.State().Nodes[s.h.Name()]
 	code := p11client.EnrollmentCode{Address: addressOf(node)}
 	if code.Address == "" {
@@ -51,7 +47,7 @@ func (s *Signing) NewCode(ctx context.Context, caller callers.Caller, name strin
 	var added Added
 	issue := &commands.IssueClientCode{Name: name, Slot: c.Slot, Replaces: c.Version, PIN: c.OnNodes}
 	if c.OnNodes {
-		added.PIN, issue.Code, err = s.newPIN()
+		added.PIN, issue.Code, err = s.OnNodes.NewPIN()
 	} else {
 		added.EnrollmentCode, issue.Code, err = s.newCode()
 	}
@@ -163,7 +159,7 @@ func codeProblem(k *clientEntry, now time.Time) error {
 		return fail(401, "expired", "this enrollment code was used on %s by the machine %s: %s", formatMinute(k.Machine.Enrolled), k.Machine.Name, again)
 	case k.Code.Until.IsZero():
 		return fail(401, "expired", "this enrollment code has ended, because the cluster was restored or recovered, a node was stolen, "+
-			"or the account that created it was disabled: %s", again)
+			"or the person who created it has lost that right: %s", again)
 	case !k.Code.Works(now):
 		return fail(401, "expired", "this enrollment code expired on %s: %s", formatMinute(k.Code.Until), again)
 	}
