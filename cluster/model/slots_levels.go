@@ -20,10 +20,14 @@ const (
 )
 
 // RefusesUnrated reports whether the token is software that gets no keys from tokens without a level.
-func (s Seat) RefusesUnrated() bool { return s.Consent == ConsentMissing || s.Consent == ConsentWithdrawn }
+func (s Seat) RefusesUnrated() bool {
+	return s.Consent == ConsentMissing || s.Consent == ConsentWithdrawn
+}
 
 // HasUnrated reports whether the token has no level, or may have got keys from such a token. Those must not pass through it to other software.
-func (s Seat) HasUnrated() bool { return s.Level == 0 || (s.Consent != "" && s.Consent != ConsentMissing) }
+func (s Seat) HasUnrated() bool {
+	return s.Level == 0 || (s.Consent != "" && s.Consent != ConsentMissing)
+}
 
 // Lowers reports whether copying keys from the token to another would lower their security level.
 func (s Seat) Lowers(to Seat) bool {
