@@ -198,7 +198,8 @@ func (d *disturbance) sendTo(nodes []string, page, action string, fields ...stri
 // clicks come from timers, because a browser answers no question while it waits for a page.
 const pressScript = `((action, nodes, fields, twice) => {
   const leadsTo = (b) => new URL(b.getAttribute("formaction") ?? b.form.getAttribute("action") ?? "", location).pathname;
-  const button = [...document.querySelectorAll("button")].find((b) => b.type === "submit" && b.form?.method === "post" && leadsTo(b) === action);
+  const buttons = [...document.querySelectorAll("button:enabled:not([hidden], [aria-hidden])")];
+  const button = buttons.find((b) => b.type === "submit" && b.form?.method === "post" && leadsTo(b) === action);
   if (!button) return false;
 
   for (const input of button.form.elements) {

@@ -39,6 +39,7 @@ func (r Route) newTurns(c *Call, nodes []string) *formTurns {
 	call.SetParamNames(slices.Clone(c.ParamNames())...)
 	call.SetParamValues(c.ParamValues()...)
 	httpserve.View(call, c.Member, c.Actor)
+	httpserve.Identify(call, c.Member, c.Actor)
 
 	return &formTurns{route: r, nodes: nodes, call: call, local: &Call{Answer: &forward.Answer{}}}
 }
