@@ -82,7 +82,8 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	fresh, empty := newAppliance(t, "node9")
 	b = withCode(t, fresh, empty)
 	b.follow(b.upload("/restore/file", "package", "pki.tar", string(file))).wants(t, http.StatusOK, "The file is intact")
-	b.follow(b.post("/restore/code", "code", code)).wants(t, http.StatusOK, "This is a new HSM", "2 of Anna, Bob and Carla")
+	b.follow(b.post("/restore/code", "code", code)).wants(t, http.StatusOK, "This is a new HSM", "2 of Anna, Bob and Carla",
+		"They answer 2 requests on this node", "to join the key domain of slot Bank")
 	b.post("/restore", "name1", testAccount, "password1", testPassword).wants(t, http.StatusSeeOther)
 	b.arrives()
 	var err error
@@ -94,14 +95,15 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	b.get("/slots").wants(t, http.StatusOK, "on any node since the restore", "Create again : slot CA")
 	b.get("/slots/CA").wants(t, http.StatusOK, "No node has a token in this slot")
 	b.post(base.RestoreFlowPath).wants(t, http.StatusSeeOther)
-	fresh.rests(t, 0) // the domain waits for cards, and the next token restarts the module
+	fresh.rests(t, 0)
+	b.get(base.RestoreFlowPath).wants(t, http.StatusOK, "The smart cards are asked once all new tokens have their codes")
 	b.post(base.RestoreFlowPath, "new-code-4341", testCode, "again-new-code-4341", "other").wants(t, http.StatusUnprocessableEntity, "differ")
 	b.post(base.RestoreFlowPath, "new-code-4341", testCode, "again-new-code-4341", testCode).wants(t, http.StatusSeeOther)
 
-	for done := range 2 {
+	for done, purpose := range []string{"the key domain of slot Bank", "the keys in the backup"} {
 		fresh.rests(t, done)
 		asked := b.get(base.RestoreFlowPath)
-		asked.wants(t, http.StatusOK, "2 cards still needed")
+		asked.wants(t, http.StatusOK, "2 cards still needed", "This request is for", purpose)
 		for _, card := range []ecdh.KeyExchanger{cards[2], cards[0]} {
 			asked = b.follow(b.post(base.RestoreFlowPath+"/card", "answer", answers(t, asked, card)))
 		}

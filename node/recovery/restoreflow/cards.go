@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -41,11 +40,11 @@ func (f *Flow) addSpare(content []byte, known model.Backup) (File, error) {
 	return File{Name: spare.Name()}, nil
 }
 
-// needCards adds the holders of a backup key to a plan, with the spares that can stand in for them.
-func (f *Flow) needCards(p *Plan, lost *state.State, encoded []byte) {
+// cardHolders names the holders of a backup key for a plan, with the spares that can stand in for them. It returns "" for a damaged lock.
+func (f *Flow) cardHolders(p *Plan, lost *state.State, encoded []byte) string {
 	lock, err := backups.ReadLock(encoded)
 	if err != nil { // the step that uses it reports this
-		return
+		return ""
 	}
 
 	kept, err := spares.Kept(f.node.Dir)
@@ -61,7 +60,5 @@ func (f *Flow) needCards(p *Plan, lost *state.State, encoded []byte) {
 		}
 	}
 
-	if cards := fmt.Sprintf("%d of %s", lock.Need, text.And(names)); !slices.Contains(p.Cards, cards) {
-		p.Cards = append(p.Cards, cards)
-	}
+	return fmt.Sprintf("%d of %s", lock.Need, text.And(names))
 }

@@ -22,7 +22,7 @@ type Plan struct {
 	Files    []File              `json:"files"` // those that it uses; the first has the accounts and settings
 	Slots    []SlotPlan          `json:"slots"`
 	Officers []string            `json:"crypto_officers"`    // in WebConf, one of them creates the tokens and restores the keys
-	Cards    []string            `json:"cards,omitempty"`    // the smart cards that are needed, for display
+	Cards    []string            `json:"cards,omitempty"`    // the smart cards that are needed, and how often, for display
 	Missing  int                 `json:"missing"`            // the number of keys that the files do not restore as they were
 	Warnings []string            `json:"warnings,omitempty"` // for display
 
@@ -114,6 +114,7 @@ func (p *Plan) use(from *file) {
 func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 	lost := base.State
 	used := map[*file]bool{}
+	cards := cardRequests{}
 	types := plannedTypes{}
 	for _, label := range lost.Labels() {
 		slot, current := lost.Slots[label]
@@ -154,6 +155,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 
 			one.Keys++
 			used[from.file] = true
+			cards.addKeys(from.file, label, isLate(lost, slot, here, kept))
 			types.add(here.Module, held.Type, from.name())
 			if wanted.NeedsMoreThan(here) {
 				waiting.add(from, "not restored on this node, but only to "+guardedPlace(slot, tokens, wanted))
@@ -163,8 +165,8 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 			}
 		}
 
-		if slot.Domain.Sealed.Cards && !kept {
-			f.needCards(p, lost, slot.Domain.Sealed.Lock)
+		if !kept {
+			cards.addDomain(lost.Backup, slot)
 		}
 		for _, sentence := range waiting.sentences() {
 			p.warn("Slot %s, %s", label, sentence)
@@ -174,20 +176,12 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 	}
 
 	f.warnOfTypes(ctx, p, types)
-	f.planFiles(p, lost, list, used)
-}
-
-// planFiles adds the files from which keys come, and the cards that open them.
-func (f *Flow) planFiles(p *Plan, lost *state.State, list []*file, used map[*file]bool) {
 	for _, from := range list {
-		if !used[from] {
-			continue
-		}
-		p.use(from)
-		if from.Level == backup.LevelCards {
-			f.needCards(p, lost, from.Lock)
+		if used[from] {
+			p.use(from)
 		}
 	}
+	p.Cards = cards.sentences(func(lock []byte) string { return f.cardHolders(p, lost, lock) })
 }
 
 // wrappingKey returns the one that the keys of a slot in a file need; zero if any HSM will do.

@@ -72,6 +72,7 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 		steps = append(steps, r.after(step, r.attempts[step.task()]))
 	}
 
+	r.awaitNewTokens(steps)
 	r.takeTurns(steps)
 	return steps
 }
