@@ -136,6 +136,32 @@ func Checks(s hsm.Share) (checks []string) {
 	return checks
 }
 
+// Cards returns the cards to present for a share, with their holders if they are registered. It names removed cards only if the share
+// has no other.
+func Cards(b model.Backup, s hsm.Share) []model.BackupCard {
+	var all, left []model.BackupCard
+	for _, h := range s.Holders {
+		if slices.ContainsFunc(all, func(k model.BackupCard) bool { return bytes.Equal(k.Point, h.Point) }) {
+			continue
+		}
+
+		k := model.BackupCard{Point: h.Point}
+		if i := b.Cards.Find(h.Point); i >= 0 {
+			k = b.Cards.Known[i]
+		}
+
+		all = append(all, k)
+		if !Removed(b, h.Point) {
+			left = append(left, k)
+		}
+	}
+
+	if len(left) == 0 {
+		return all
+	}
+	return left
+}
+
 // Removed reports whether a card was reported lost, or has opened new backups and no longer does.
 func Removed(b model.Backup, point []byte) bool {
 	is := func(k model.BackupCard) bool { return bytes.Equal(k.Point, point) }

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 )
@@ -103,13 +105,26 @@ func (s survey) downloadTask() Task {
 func (s survey) opens(d model.Domain) string {
 	what := codeWords(d.Sealed.Code)
 	if lock, err := backups.ReadLock(d.Sealed.Lock); err == nil && d.Sealed.Cards {
-		names := backups.HolderNames(lock, s.Backup.Cards.Known)
-		for i, share := range lock.Shares {
-			names[i] = model.CardCheck(share.Holders[0].Point) + " (" + cmp.Or(names[i], "removed") + ")"
+		var names []string
+		for _, share := range spares.Extend(lock, spares.Usable(s.Backup)).Shares {
+			names = append(names, cardsWords(spares.Cards(s.Backup, share)))
 		}
 		what += fmt.Sprintf(" and %d of the cards %s", lock.Need, text.And(names))
 	}
 	return what
+}
+
+// cardsWords names the cards of one share.
+func cardsWords(cards []model.BackupCard) string {
+	var names []string
+	for _, k := range cards {
+		holder := cmp.Or(k.Holder, "removed")
+		if k.Lost {
+			holder += ", lost"
+		}
+		names = append(names, k.Check()+" ("+holder+")")
+	}
+	return strings.Join(names, " or ")
 }
 
 // suffices reports whether a new backup is as good as a stored one can be.

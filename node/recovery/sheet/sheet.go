@@ -246,17 +246,40 @@ func people(s *state.State, c backups.Coverage) (rows []Row) {
 	}
 
 	if cards := s.Backup.Cards; cards.Need > 0 {
-		var holders []string
-		for _, k := range cards.Known {
-			if k.Share > 0 && !k.Lost {
-				holders = append(holders, fmt.Sprintf("%s (card %s)", k.Holder, k.Check()))
-			}
-		}
 		rows = append(rows, Row{Name: "Smart cards", Detail: "A card opens only the backups since it was chosen.",
-			Text: fmt.Sprintf("%d of these people, with their PINs and a card reader: %s.", cards.Need, text.And(holders))})
+			Text: fmt.Sprintf("%d of these people, with their PINs and a card reader: %s.", cards.Need, text.And(cardHolders(cards)))})
 	}
 
 	return rows
+}
+
+// cardHolders returns one entry for each share of the backup key. The cards of a share count as one person, whoever has them.
+func cardHolders(cards model.BackupCards) (list []string) {
+	var shares []int
+	byShare := map[int][]model.BackupCard{}
+	for _, k := range cards.Known {
+		if k.Share == 0 || k.Lost {
+			continue
+		}
+		if len(byShare[k.Share]) == 0 {
+			shares = append(shares, k.Share)
+		}
+		byShare[k.Share] = append(byShare[k.Share], k)
+	}
+
+	for _, share := range shares {
+		first := byShare[share][0]
+		var checks []string
+		for _, k := range byShare[share] {
+			check := k.Check()
+			if k.Holder != first.Holder { // since a hand-over
+				check += " of " + k.Holder
+			}
+			checks = append(checks, check)
+		}
+		list = append(list, fmt.Sprintf("%s (card %s)", first.Holder, strings.Join(checks, " or ")))
+	}
+	return list
 }
 
 // codeHolders lists who opens the slots that nodes do not open automatically.

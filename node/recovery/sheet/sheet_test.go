@@ -45,3 +45,23 @@ func TestEdition(t *testing.T) {
 		}
 	}
 }
+
+func TestCardsOfOneShareAreOnePerson(t *testing.T) {
+	cards := []model.BackupCard{
+		{Point: []byte{0}, Holder: "Anna", Share: 1},
+		{Point: []byte{1}, Holder: "Bert", Share: 2},
+		{Point: []byte{2}, Holder: "Cleo", Share: 3, Lost: true},
+		{Point: []byte{3}, Holder: "Anna", Share: 1},
+		{Point: []byte{4}, Holder: "Dora", Share: 2}, // Bert has handed his spare over
+		{Point: []byte{5}, Holder: "Cleo", Share: 3},
+		{Point: []byte{6}, Holder: "Emil"},
+	}
+	s := new(state.State)
+	s.Backup.Cards = model.BackupCards{Need: 2, Known: cards}
+
+	want := fmt.Sprintf("2 of these people, with their PINs and a card reader: Anna (card %s or %s), Bert (card %s or %s of Dora) and Cleo (card %s).",
+		cards[0].Check(), cards[3].Check(), cards[1].Check(), cards[4].Check(), cards[5].Check())
+	if got := people(s, backups.Coverage{}); len(got) != 1 || got[0].Text != want {
+		t.Errorf("got %+v, want %q", got, want)
+	}
+}
