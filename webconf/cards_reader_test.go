@@ -310,6 +310,14 @@ func TestBackupCardsInTheReader(t *testing.T) {
 	}
 
 	path := b.sendBackup(older, code).location()
+	b.get(path).wants(t, http.StatusOK, "Anna, card "+checks[1]) // and not its lost original
+
+	// The chosen reader holds for later pages.
+	b.get(path+"?at=desk").wants(t, http.StatusOK, "Answer of the card")
+	path = b.sendBackup(older, code).location()
+	b.get(path).wants(t, http.StatusOK, "Answer of the card")
+	b.get(path+"?at=node").wants(t, http.StatusOK, "Use a reader at your desk")
+	b.get(path).wants(t, http.StatusOK, "Use a reader at your desk")
 	b.follow(uses(path+"/card", 1)).wants(t, http.StatusOK, "Enough cards have been read")
 
 	path = b.sendBackup([]byte(b.post("/backups/file").body), code).location()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/keyferry/keyferry/card"
 	"github.com/keyferry/keyferry/card/reader"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/backups"
@@ -83,7 +84,7 @@ func cardPages(v *situation.Situation, opened restore.Opened, text string) (list
 	list = append(list, step.Page(nil))
 	opened.Cards = &restore.Cards{Need: 2, Missing: 1, Text: text, Number: text, Cards: []restore.Card{{Holder: text, Check: "1", Read: true}, {Check: "2"}}}
 	waiting := backuppages.NewOpenedView(opened)
-	waiting.Prompt = &cardprompt.Prompt{Asked: &asked, AtDesk: true, Button: "Read card"}
+	waiting.Prompt = &cardprompt.Prompt{Asked: &asked, AtDesk: true, Button: "Read card", Cancels: true}
 	for _, f := range []*base.Form{base.NewForm("restore", nil), failed("card", text)} {
 		list = append(list, base.Page{Name: "restorekeys", Title: "Restore keys from a backup", Nav: "/backups", Data: waiting, Form: f})
 	}
@@ -164,7 +165,26 @@ func TestCardsByPages(t *testing.T) {
 	b.follow(b.post("/backups/cards", append([]string{"need", "2", "known", "yes"}, chosen...)...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
 	b.post("/backups/cards", append([]string{"need", "1", "known", "yes"}, chosen...)...).wants(t, http.StatusUnprocessableEntity, "cannot weaken")
 
+	again := b.post("/backups/cards/request", "holder", "Dora")
+	b.post(again.location(), "answer", answers(t, b.follow(again), cards[0])).wants(t, http.StatusConflict, "already registered for Anna")
+	if known := a.State().Backup.Cards.Known; len(known) != 3 || known[0].Holder != "Anna" {
+		t.Errorf("after registering the card of Anna for Dora: %+v", known)
+	}
+
 	file := b.post("/backups/file").body
+	_, drill, err := a.Restores.Drill(t.Context(), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: testAccount}),
+		strings.NewReader(file), int64(len(file)), []byte(code), nil)
+	succeeds(t, err)
+
+	cancelled := b.sendBackup([]byte(file), code).location()
+	for page, form := range map[string]string{cancelled: "/card", backuppages.DrillCardsPath + drill.ID: ""} {
+		asked := b.get(page)
+		asked.wants(t, http.StatusOK, "Cancel")
+		b.follow(b.post(page+form, "answer", answers(t, asked, cards[0]))).wants(t, http.StatusOK, "1 card still needed")
+		b.follow(b.post(page+form, "cancel", "yes")).wants(t, http.StatusOK, "The request for smart cards has ended")
+		b.post(page+form, "answer", answers(t, asked, cards[1])).wants(t, http.StatusConflict, "any more")
+	}
+
 	if _, err := token.DestroyKeys(t.Context(), []hsm.Key{key}); err != nil {
 		t.Fatal(err)
 	}

@@ -48,11 +48,18 @@ func (b *Backups) AskCard(actor model.Actor, holder string) (CardRequest, error)
 	return CardRequest{a.Text(), a.Number(), a.Until}, err
 }
 
-// AddCard registers the card that gave this answer, and returns its check value. A card that is known gets another holder.
+// AddCard registers the card that gave this answer, and returns its check value. A card that is known keeps its holder: only a
+// hand-over changes that.
 func (b *Backups) AddCard(ctx context.Context, caller callers.Caller, answer []byte) (string, error) {
 	r, point, err := b.cardRequests.Registered(answer, caller.String(), b.h.Now())
 	if err != nil {
 		return "", b.h.Acts.RefuseCardAnswer(caller.Actor, err)
+	}
+
+	cards := b.h.State().Backup.Cards
+	if i := cards.Find(point); i >= 0 && cards.Known[i].Holder != r.Holder {
+		return "", acts.Refuse("the card %s is already registered for %s: begin again with another card, or hand this one over",
+			model.CardCheck(point), cards.Known[i].Holder)
 	}
 	return model.CardCheck(point), b.h.Apply(ctx, &commands.PutBackupCard{Point: point, Holder: r.Holder}, caller)
 }
@@ -113,11 +120,14 @@ func (b *Backups) Protect(ctx context.Context, caller callers.Caller, need int, 
 	return b.h.Apply(ctx, cmd, caller)
 }
 
-// FindCard finds a card by its check value, with or without blanks, or by its holder.
+// FindCard finds a card by its check value, with or without blanks, or else by its holder.
 func FindCard(s *state.State, name string) (model.BackupCard, error) {
 	var found []model.BackupCard
 	for _, c := range s.Backup.Cards.Known {
-		if c.Holder == name || strings.EqualFold(strings.ReplaceAll(c.Check(), " ", ""), strings.ReplaceAll(name, " ", "")) {
+		if strings.EqualFold(strings.ReplaceAll(c.Check(), " ", ""), strings.ReplaceAll(name, " ", "")) {
+			return c, nil
+		}
+		if c.Holder == name {
 			found = append(found, c)
 		}
 	}

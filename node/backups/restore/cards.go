@@ -66,6 +66,7 @@ type cardRound struct {
 	round *card.Round
 	lock  hsm.Lock
 	names []string
+	cards [][]string                                // for each share, the check values of the cards to present
 	use   func(context.Context, *hsm.Opening) error // what GiveCard does with the backup key once it is open
 	end   *time.Timer
 
@@ -102,6 +103,17 @@ func (rs *Restores) askCards(ctx context.Context, caller callers.Caller, b backu
 // holderNames returns the holder of each share of a lock, or "". A spare names the holder after its original was removed.
 func holderNames(lock hsm.Lock, b model.Backup) []string {
 	return backups.HolderNames(spares.Extend(lock, spares.Usable(b)), b.Cards.Known)
+}
+
+// cardsToPresent returns the check values of the cards for each share of a lock. A spare takes the place of a lost original.
+func cardsToPresent(lock hsm.Lock, b model.Backup) [][]string {
+	checks := make([][]string, len(lock.Shares))
+	for i, share := range lock.Shares {
+		for _, k := range spares.Cards(b, share) {
+			checks[i] = append(checks[i], k.Check())
+		}
+	}
+	return checks
 }
 
 // withSpares adds to a lock the spare cards that the state, the given files and those of a guided restore name.
@@ -162,7 +174,7 @@ func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, fi
 		return nil, err
 	}
 
-	r := &cardRound{round: round, lock: lock, names: names,
+	r := &cardRound{round: round, lock: lock, names: names, cards: cardsToPresent(lock, rs.h.State().Backup),
 		read: acts.Act{Permission: by.permission, Name: "backup.read-card", Object: by.object, Detail: detail}}
 
 	r.mu.Lock() // the timer can fire before it is assigned
@@ -218,10 +230,10 @@ func (r *cardRound) view() *Cards {
 	v.Missing = max(1, r.round.Missing())
 	v.Text = r.round.Text()
 	v.Number = r.round.Number()
-	for i, s := range r.lock.Shares {
+	for i, checks := range r.cards {
 		again := r.unused != nil && r.unused.Share == i
-		v.Cards = append(v.Cards, Card{Holder: r.names[i], Check: model.CardCheck(s.Holders[0].Point), Read: r.round.Given(i) && !again,
-			Spares: strings.Join(spares.Checks(s), " or ")})
+		v.Cards = append(v.Cards, Card{Holder: r.names[i], Check: checks[0], Read: r.round.Given(i) && !again,
+			Spares: strings.Join(checks[1:], " or ")})
 	}
 	return v
 }
@@ -250,6 +262,21 @@ func (rs *Restores) GiveCard(ctx context.Context, caller callers.Caller, id stri
 	}
 
 	return rs.Opened(caller.Actor, id)
+}
+
+// CancelCards ends the actor's request of Open, Unlock or Drill, and destroys the shares that cards have given for it. It reports
+// whether there was such a request.
+func (rs *Restores) CancelCards(actor model.Actor, id string) bool {
+	if d, err := rs.cardDrills.find(id, actor); err == nil {
+		rs.cardDrills.drop(d)
+		return true
+	}
+
+	if _, err := rs.waiting.find(id, actor, rs.h.Now()); err != nil {
+		return false
+	}
+	rs.waiting.drop(id)
+	return true
 }
 
 // takeCard accepts a card's answer as an audited act. After the last required card it calls opened, which must end the round.

@@ -88,7 +88,7 @@ func showChangeCards(c *base.Call, f *base.Form) error {
 // submitChangeCard accepts the answer of a card. The last one relocks its domain, and the next domain follows.
 func submitChangeCard(c *base.Call) error {
 	id := c.Param("id")
-	return cardprompt.GiveToBackup(c, id, changeCardsPath+id, showChangeCards, func() error {
+	return cardprompt.GiveToBackup(c, id, changeCardsPath+id, base.ChangeCodePath, showChangeCards, func() error {
 		if codes, held := c.Console.HeldCodes.Take(id); held {
 			return continueChange(c, base.NewForm("change", nil), codes)
 		}

@@ -125,10 +125,15 @@ func showDrillCards(c *base.Call, f *base.Form) error {
 
 // submitDrillCard accepts the answer of a card. The last one starts the drill.
 func submitDrillCard(c *base.Call) error {
+	f := cardprompt.ReadForm(c)
+	if cardprompt.Cancelled(f) {
+		return cardprompt.Cancel(c, c.Param("id"), paths.Drills)
+	}
+
 	asked := func() (card.Asked, error) {
 		return cardprompt.BackupRequest(c.Member.Restores.WaitingDrill(c.Actor, c.Param("id")))
 	}
-	return cardprompt.Handle(c, asked, showDrillCards, func(answer []byte) error {
+	return cardprompt.AnswerWith(c, f, asked, showDrillCards, func(answer []byte) error {
 		r, err := c.Member.Restores.GiveDrillCard(c.Request().Context(), c.Caller(), c.Param("id"), answer)
 		switch {
 		case err != nil:

@@ -149,7 +149,7 @@ func awaitApprovals(c *base.Call, why error) error {
 // submitRestoreCard accepts the answer of a card while keys are restored.
 func submitRestoreCard(c *base.Call) error {
 	path := base.RestoreKeysPath + "/" + c.Param("id")
-	return cardprompt.GiveToBackup(c, c.Param("id"), path, showOpenedBackup, func() error {
+	return cardprompt.GiveToBackup(c, c.Param("id"), path, base.RestoreKeysPath, showOpenedBackup, func() error {
 		return c.Done(path, "Enough cards have been read. Select the keys to restore.")
 	})
 }

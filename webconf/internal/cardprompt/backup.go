@@ -26,13 +26,31 @@ func ForBackup(c *base.Call, r restore.Opened, path string, f *base.Form) *Promp
 		return nil
 	}
 	read := func(point []byte) bool { return r.Cards.HasRead(a, point) }
-	return Complete(c, Prompt{Asked: &a, Button: "Read card", Path: path, read: read}, f)
+	return Complete(c, Prompt{Asked: &a, Button: "Read card", Path: path, Cancels: true, read: read}, f)
+}
+
+// Cancelled reports whether the form of a prompt was sent with "Cancel".
+func Cancelled(f *base.Form) bool { return f.Text("cancel") != "" }
+
+// Cancel ends the request for cards with an ID, and leads to back.
+func Cancel(c *base.Call, id, back string) error {
+	if c.Member.Restores.CancelCards(c.Actor, id) {
+		codes, _ := c.Console.HeldCodes.Take(id)
+		codes.Clear()
+	}
+	return c.Done(back, "The request for smart cards has ended. Its answers no longer count.")
 }
 
 // GiveToBackup accepts the answer of a card for the opened backup id. It returns to path while cards are missing, and then calls enough.
-func GiveToBackup(c *base.Call, id, path string, show func(*base.Call, *base.Form) error, enough func() error) error {
+// "Cancel" leads to back.
+func GiveToBackup(c *base.Call, id, path, back string, show func(*base.Call, *base.Form) error, enough func() error) error {
+	f := ReadForm(c)
+	if Cancelled(f) {
+		return Cancel(c, id, back)
+	}
+
 	asked := func() (card.Asked, error) { return BackupRequest(c.Member.Restores.Opened(c.Actor, id)) }
-	return Handle(c, asked, show, func(answer []byte) error {
+	return AnswerWith(c, f, asked, show, func(answer []byte) error {
 		r, err := c.Member.Restores.GiveCard(c.Request().Context(), c.Caller(), id, answer)
 		if err != nil {
 			return err

@@ -34,6 +34,9 @@ type Prompt struct {
 	Back   string                  // where "Cancel" leads
 	read   func(point []byte) bool // reports whether a card has answered already; may be nil
 
+	// Cancels says that "Cancel" sends the form instead, because the node keeps the answers of several cards until the request ends.
+	Cancels bool
+
 	// HasReader says that the user can use a reader of this node. AtDesk says that the page shows the request as text instead, which the
 	// holder answers with "keyferry card answer" on another machine.
 	HasReader, AtDesk bool
@@ -57,11 +60,28 @@ func (k Card) Why() string {
 }
 
 // DeskPath returns the page that shows the request for a reader on another machine.
-func (p Prompt) DeskPath() string {
+func (p Prompt) DeskPath() string { return p.pathAt(desk) }
+
+// ReaderPath returns the page that waits for the card in a reader of this node.
+func (p Prompt) ReaderPath() string { return p.pathAt(onNode) }
+
+func (p Prompt) pathAt(place string) string {
 	if strings.Contains(p.Path, "?") {
-		return p.Path + "&at=desk"
+		return p.Path + "&at=" + place
 	}
-	return p.Path + "?at=desk"
+	return p.Path + "?at=" + place
+}
+
+// Purpose says what the cards open with a request for a backup key, or returns "" for another request.
+func (p Prompt) Purpose() string {
+	switch a := p.Asked; {
+	case a == nil || a.Backup == nil:
+		return ""
+	case a.Domain != "":
+		return "the key domain of slot " + a.Domain + " on " + a.Node
+	default:
+		return "the keys in the backup that " + a.Backup.Node + " created on " + a.Backup.Created.UTC().Format("2006-01-02 15:04 UTC")
+	}
 }
 
 // Ready reports whether a card in a reader can be used.
@@ -85,7 +105,7 @@ func hasReader(c *base.Call) bool { return c.Member.Readers.Enabled() && c.Via =
 func Complete(c *base.Call, p Prompt, f *base.Form) *Prompt {
 	p.HasReader = hasReader(c)
 	// Show the request as text if there is no reader, if the user has asked for that, or if the form came with a pasted answer.
-	if p.AtDesk = !p.HasReader || c.QueryParam("at") == "desk" || (f.Of(cardForm) != nil && f.HasSecret("answer")); p.AtDesk {
+	if p.AtDesk = !p.HasReader || (p.Asked != nil && prefersDesk(c)) || (f.Of(cardForm) != nil && f.HasSecret("answer")); p.AtDesk {
 		return &p
 	}
 

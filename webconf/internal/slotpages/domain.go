@@ -209,7 +209,8 @@ func submitDomainCard(c *base.Call) error {
 		result = markNext
 	}
 
-	return cardprompt.GiveToBackup(c, c.Param("id"), domainCardsPath(label, c.Param("id"), endsWithMark(c)), showDomainCards, func() error {
+	path := domainCardsPath(label, c.Param("id"), endsWithMark(c))
+	return cardprompt.GiveToBackup(c, c.Param("id"), path, paths.Domain(label), showDomainCards, func() error {
 		return c.Done(paths.Domain(label), result)
 	})
 }
