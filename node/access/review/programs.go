@@ -54,13 +54,15 @@ func (c *comparison) compareKnownCodes() {
 	}
 }
 
-// listNewCodes names the tokens whose authentication code people have, and that get another.
+// listNewCodes names all tokens that get another authentication code, if people have the current one of any of them.
 func (c *comparison) listNewCodes(label string) {
-	changed := slices.DeleteFunc(sorted(c.Before.Slots[label].Seats), func(node string) bool {
+	seats := c.Before.Slots[label].Seats
+	changed := slices.DeleteFunc(sorted(seats), func(node string) bool {
 		_, newCode := c.seatAfter(label, node)
-		return !newCode || c.Before.Slots[label].Seats[node].Mode != model.Manual
+		return !newCode
 	})
-	if len(changed) > 0 {
+
+	if slices.ContainsFunc(changed, func(node string) bool { return seats[node].Mode == model.Manual }) {
 		c.add(Next, "Authentication code of slot "+label, "It is replaced on %s. Programs can no longer log in with the current one.", text.Some(changed, maxNames))
 	}
 }
