@@ -175,7 +175,7 @@ func dismissesSteps(t *testing.T, b, other *browser) {
 
 // addsSlots gives node2 the slots that only the node of b has: "CA" in manual mode, and "Web" in generated mode.
 func addsSlots(t *testing.T, b, approver *browser, node2 *appliance) {
-	const path, code = "/on/node2/add-slots", "a code for node2"
+	const path, code, other = "/on/node2/add-slots", testCode, "a code for node2"
 	ca := slotpages.SlotOffer{Slot: "CA"}.Field()
 	web := slotpages.SlotOffer{Slot: "Web"}.Field()
 	eventually(t, "the overview offers the slots", func() bool {
@@ -187,6 +187,7 @@ func addsSlots(t *testing.T, b, approver *browser, node2 *appliance) {
 	b.post(path).wants(t, http.StatusUnprocessableEntity, "Select at least one slot.")
 	b.post(path, "slots", web, "slots", "00").wants(t, http.StatusUnprocessableEntity, "nothing was created")
 	b.post(path, "slots", ca, "slots", web, "code-"+ca, code, "again-"+ca, code+"!").wants(t, http.StatusUnprocessableEntity, "authentication code of CA differ")
+	b.post(path, "slots", ca, "code-"+ca, other, "again-"+ca, other).wants(t, http.StatusUnprocessableEntity, "is not that of slot", "has created no token")
 
 	// A slot that needs approval does not hold up the others.
 	b.follow(b.post("/policies", "act", "slot.create", "slot", "CA", "needs", "1")).wants(t, http.StatusOK, "now needs approval")

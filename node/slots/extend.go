@@ -11,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/errs"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -59,17 +60,37 @@ func (s *Slots) confirmingNodes(module string, n NewSlot) (nodes []string) {
 	return nodes
 }
 
+// comparingNodes lists the nodes that can check SameCode for the node me: those on which the slot is active with its usual manual code.
+func (n NewSlot) comparingNodes(s *state.State, me string) (nodes []string) {
+	seats := s.Slots[n.Label].Seats
+	if !n.SameCode || n.Mode != model.Manual || UsualMode(seats, false) != model.Manual {
+		return nil
+	}
+
+	for node, seat := range seats {
+		usualCode := seat.Mode == model.Manual && !seat.Waits && !seat.OldCode
+		if node != me && usualCode && seat.State == model.Active && s.Nodes[node].Protocol >= protocolCompare {
+			nodes = append(nodes, node)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
 // confirmSlotCode refuses a new token that needs the code of its slot, unless another node confirms the code. No token of this node can
 // check it. A mistyped one would lock the programs out, and a short one would protect the keys that the token gets. One node is enough,
 // because tokens that were each taken over can have different codes. It must be called within the act that creates the token.
 func (s *Slots) confirmSlotCode(ctx context.Context, module string, n NewSlot) error {
+	nodes := s.confirmingNodes(module, n)
 	if !n.needsSlotCode() {
-		return nil
+		if nodes = n.comparingNodes(s.h.State(), s.h.Name()); len(nodes) == 0 {
+			return nil
+		}
 	}
 
 	var differing []string
 	cause := errors.New("no other node has a token with that code")
-	for _, node := range s.confirmingNodes(module, n) {
+	for _, node := range nodes {
 		same, err := s.compareCode(ctx, node, n)
 		switch {
 		case err != nil:
@@ -86,7 +107,7 @@ func (s *Slots) confirmSlotCode(ctx context.Context, module string, n NewSlot) e
 			"the authentication code is not that of slot %q on %s, so %s has created no token", n.Label, coverage.ListOf(differing), s.h.Name()))
 	}
 	return acts.Refuse("%s has created no token, because no node could confirm the authentication code of slot %q: %v. "+
-		"Try again when a node has the slot active. If none will, create the token in manual mode, without a serial number", s.h.Name(), n.Label, cause)
+		"Try again when a node has the slot active. If none will, create this slot alone, in manual mode and without a serial number", s.h.Name(), n.Label, cause)
 }
 
 // compareCode asks another node whether its token in the slot has the code of n.

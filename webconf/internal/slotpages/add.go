@@ -78,7 +78,11 @@ func newSlotOffer(s *situation.Situation, label string, modules []string, back s
 		return separate("This node has several modules: choose one.")
 	}
 
-	if o.Mode == model.Shared {
+	switch o.Mode {
+	case model.Manual:
+		o.Notes = append(o.Notes, "Enter the authentication code that the slot has on the other nodes, so that one code activates it everywhere. "+
+			"It is compared if the slot is active on one of them.")
+	case model.Shared:
 		o.Mode = model.Manual
 		o.Notes = append(o.Notes, "Custodians share the authentication code on other nodes. Choose a temporary one, and then set the custodians again. "+
 			"Until they have replaced it, it alone activates this token.")
@@ -173,7 +177,7 @@ func addSlots(c *base.Call) error {
 	var created []string
 	for _, o := range chosen {
 		c.ExtendDeadline(base.UploadTime)
-		n := slots.NewSlot{Label: o.Slot, Module: o.Module, Mode: o.Mode, Code: f.Code("code-" + o.Field())}
+		n := slots.NewSlot{Label: o.Slot, Module: o.Module, Mode: o.Mode, Code: f.Code("code-" + o.Field()), SameCode: true}
 		switch err := c.Member.Slots.Create(c.Request().Context(), c.Caller(), n); {
 		case err == nil:
 			created = append(created, o.Slot)
