@@ -75,6 +75,8 @@ type identityRecord struct {
 	Made         []byte // owner certificate for a key that was made here to be the next owner, DER
 	MadeKey      string // its CKA_ID; stored before the key is made
 
+	OwnerSeen ownerSighting `json:",omitzero"` // see OwnerKeyNode
+
 	Refused bool // the admin token has refused Code, which is not tried again automatically
 }
 

@@ -36,9 +36,9 @@ func (rn *renewal) requestCertificate(ctx context.Context, q certifyRequest) ([]
 
 	holder := rn.m.Peers.ownerHolder()
 	if holder == "" {
-		return nil, errs.Mark(errs.ErrUnavailable, "no node with the owner key answers, so no new node can be certified: "+
-			"start the node that has it. "+
-			"If the owner key is offline, the new node must bring its certificate (\"keyferry join --identity\")")
+		remedy := ownerRemedy(rn.m.State(), rn.m.OwnerKeyNode(), "the new node must bring its certificate (\"keyferry join --identity\")")
+		return nil, errs.Mark(errs.ErrUnavailable, "no node with the owner key answers, so no new node can be certified: %s. "+
+			"A new owner needs a new invitation", remedy)
 	}
 
 	var a certifyAnswer

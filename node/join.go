@@ -234,7 +234,8 @@ func (m *Member) Invite(ctx context.Context, caller callers.Caller, node string,
 		err = applied
 	}
 	return Invitation{Code: code, Fingerprint: f, Address: m.node.cfg.PeerAddress, Node: node, Expires: m.State().Invites[hash].Expires, Seconds: cmd.Seconds,
-		Certified: !m.Identity.HoldsOwner() && m.Peers.ownerHolder() == "", Rehearsal: m.node.IsRehearsal()}, err
+		Certified: !m.Identity.HoldsOwner() && m.Peers.ownerHolder() == "", OwnerGone: OwnerKeyGone(m.State(), m.OwnerKeyNode()),
+		Rehearsal: m.node.IsRehearsal()}, err
 }
 
 // Invitation is what the administrator of a new node needs.
@@ -247,6 +248,8 @@ type Invitation struct {
 	Seconds     int       `json:"seconds"`          // how long it is valid; counted from the approval, if it needs one
 	// Certified says that the new node brings its certificate: no node with the owner key answers.
 	Certified bool `json:"certified,omitempty"`
+	// OwnerGone says that the owner key was on a removed node. Nobody can join until the owner is replaced, and then needs a new invitation.
+	OwnerGone bool `json:"owner_gone,omitempty"`
 	// Rehearsal says that the cluster is a rehearsal. The text to paste leaves it out, so that a person has to ask for that.
 	Rehearsal bool `json:"rehearsal,omitempty"`
 }

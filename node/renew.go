@@ -161,8 +161,8 @@ func (rn *renewal) recertified(ctx context.Context, key crypto.Signer) (*x509.Ce
 	}
 	holder := rn.m.Peers.ownerHolder()
 	if holder == "" {
-		return nil,
-			acts.Refuse("no node with the owner key answers: start the one that has it. If the owner key is offline, have it sign this node's request, and bring the certificate")
+		remedy := ownerRemedy(rn.m.State(), rn.m.OwnerKeyNode(), "have it sign this node's request, and bring the certificate")
+		return nil, acts.Refuse("no node with the owner key answers: %s", remedy)
 	}
 	var a certifyAnswer
 	if err := rn.m.Peers.Post(ctx, holder, renewPath, certifyRequest{Request: r.Raw}, &a); err != nil {

@@ -59,6 +59,7 @@ type Situation struct {
 	ClockLimit      time.Duration // how far clocks may be apart
 	CertificateEnds time.Time     // of this node's TLS certificate
 	OwnerEnds       time.Time
+	OwnerKeyNode    string               // where the owner key was last seen; see node.Member.OwnerKeyNode
 	IdentityEnds    map[string]time.Time // by node
 	IdentityBegins  time.Time            // of this node
 	NewAddress      string               // of this node, while the cluster has recorded another
@@ -165,6 +166,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 	v.IdentityEnds, v.Unnamed = s.identities.of(v.State.Nodes)
 	v.NewAddress = m.Peers.NewAddress()
 	v.IdentityBegins = m.Identity.Begins()
+	v.OwnerKeyNode = m.OwnerKeyNode()
 	if c, err := m.Identity.Certificate(); err == nil {
 		v.CertificateEnds = c.Leaf.NotAfter
 	}

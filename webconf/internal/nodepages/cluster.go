@@ -225,7 +225,12 @@ func InvitationPage(made node.Invitation, err error) base.Page {
 		Commands: []base.Given{{Name: "Without a browser, run this on the new node:",
 			Value: node.Invitation{Certified: made.Certified, Rehearsal: made.Rehearsal}.Command()}},
 		Links: []base.Crumb{{Text: "Back to overview", Path: "/"}}}
-	if made.Certified {
+	switch {
+	case made.OwnerGone:
+		v.Notes = append(v.Notes, "No node can join with this invitation, because the owner key was on a removed node. "+
+			"Replace the owner of the cluster, and then create a new invitation.")
+		v.Links = append([]base.Crumb{{Text: "Replace owner", Path: situation.ReplaceOwnerPath}}, v.Links...)
+	case made.Certified:
 		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. "+
 			"If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry identity gen-csr” there.")
 	}

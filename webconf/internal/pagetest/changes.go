@@ -197,8 +197,13 @@ func SomeUse(now time.Time, node string) []signing.HourOfUse {
 	return day
 }
 
-// CloseSeat has a slot be closed on a node, as that node and the cluster know it.
+// CloseSeat has a slot be closed on a node, as that node and the cluster know it. All its tokens get the mode, so that none is weaker.
 func CloseSeat(v *situation.Situation, label, name, mode, by string) {
+	for other, seat := range v.State.Slots[label].Seats {
+		seat.Mode = mode
+		v.State.Slots[label].Seats[other] = seat
+	}
+
 	seat := v.State.Slots[label].Seats[name]
 	seat.Mode = mode
 	seat.State = model.Down

@@ -39,7 +39,10 @@ func showInvitation(a *base.App, i api.Invitation, err error) error {
 	}
 	err = a.Print(i, func(row func(...any)) {
 		row("Invitation to paste", i.Text())
-		if i.Certified {
+		switch {
+		case i.OwnerGone:
+			row("First", "run \"keyferry identity replace-owner\" and invite the node again, because the owner key was on a removed node")
+		case i.Certified:
 			row("First", "run \"keyferry identity gen-csr\" on it and have the owner sign the request, because no node with the owner key is online")
 		}
 		until := "until " + i.Expires.UTC().Format(time.RFC3339)

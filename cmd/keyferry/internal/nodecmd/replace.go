@@ -16,7 +16,8 @@ key would have no copy and no backup, the command is refused in a script, even w
 repeat the command with --accept-loss and the ID from the refusal.
 
 Then let the new machine join and create its slots. Keys are copied there as each slot
-synchronizes them.`,
+synchronizes them. If the broken node had the owner key, first run "keyferry identity replace-owner",
+and invite the machine again.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			q := api.ReplaceNodeRequest{NodeRef: api.NodeRef{Node: args[0]}}
