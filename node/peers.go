@@ -185,6 +185,7 @@ func (p *Peers) watch(ctx context.Context) {
 			}
 		}
 		asked.Wait()
+		p.m.noteOwnerHolder()
 		p.dropLocated()
 		p.handOver()
 		acts.AwaitState(ctx, p.m.Cluster, pollInterval-time.Since(began), func(s *state.State) bool {

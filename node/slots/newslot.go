@@ -38,6 +38,8 @@ type NewSlot struct {
 	// OrNew creates a token with the same code if another node has taken over the token that Serial names, and this node's HSM does not
 	// show it. So one request takes over a token on its node, and extends the slot on all others.
 	OrNew bool `json:"or_new,omitempty"`
+	// SameCode refuses a new token in manual mode whose code is not that of the slot. A node on which the slot is active compares them.
+	SameCode bool `json:"same_code,omitempty"`
 	// Sync selects how keys are copied if this creates the slot: model.Automatic, model.OnApproval or model.ByHand; see UsualSync.
 	// In the API, the default is model.Automatic, unless a policy requires approval for that or the token already has keys. A token
 	// that comes back keeps the setting of its earlier slot.

@@ -55,6 +55,7 @@ var detectors = []func(*Situation) []Problem{
 	(*Situation).jobProblems,
 	(*Situation).reportProblems, (*Situation).listingProblems, (*Situation).slotProblems, (*Situation).custodyProblems, (*Situation).LimitProblems,
 	(*Situation).selfTestProblems, (*Situation).admissionProblems, (*Situation).oldCodeProblems, (*Situation).domainProblems,
+	(*Situation).weakerTokenProblems, (*Situation).ownerProblems,
 	(*Situation).conflictProblems, (*Situation).vanishedCertificateProblems,
 	(*Situation).appCodeProblems, (*Situation).restartProblems, (*Situation).postponedRestarts, (*Situation).missingKeyProblems,
 	(*Situation).incompleteProblems, (*Situation).importProblems, (*Situation).AloneProblems, (*Situation).StuckProblems,

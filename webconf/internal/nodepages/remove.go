@@ -4,13 +4,11 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"time"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -150,91 +148,7 @@ func guideReplacing(s *situation.Situation, v *nodeRemovalView) {
 	if v.Member && !v.Answers {
 		v.Button = "Review replacement"
 	}
-	v.Steps = replacingSteps(s, v)
-}
-
-// replacementTime is the period after joining in which a machine is shown as a replacement.
-const replacementTime = 7 * 24 * time.Hour
-
-// isReplacement reports whether a member has joined recently, after a node with its name was removed.
-func isReplacement(s *situation.Situation, name string) bool {
-	return s.Now.Sub(s.State.Nodes[name].Joined) < replacementTime && slices.ContainsFunc(s.State.Audit, func(e model.Entry) bool {
-		return e.Act == "node.remove" && e.Object == "node/"+name && e.Result == model.Done
-	})
-}
-
-// replacingSteps returns the steps of a replacement with their progress.
-func replacingSteps(s *situation.Situation, v *nodeRemovalView) []step {
-	entered := v.Member && v.Answers && isReplacement(s, v.Node) // the new machine has joined
-	invited := false
-	for _, i := range s.State.Invites {
-		invited = invited || (!v.Member && i.Node == v.Node && i.Used == "" && s.Now.Before(i.Expires))
-	}
-
-	// missing lists the slots that the new machine needs. While the broken node is still a member, those are the slots that it has. Its
-	// removal deletes that record, so afterwards they are all slots of other nodes in which the name has no token.
-	var missing []string
-	for label, slot := range s.State.Slots {
-		if _, has := slot.Seats[v.Node]; has == (v.Member && !entered) && len(slot.Seats) > 0 {
-			missing = append(missing, label)
-		}
-	}
-
-	slices.Sort(missing)
-	gaps := slices.ContainsFunc(s.Coverage, func(k coverage.KeyCoverage) bool {
-		p, ok := k.Nodes[v.Node]
-		return ok && p != coverage.Present && p != coverage.Unknown
-	})
-
-	remove := step{Do: "Remove " + v.Node + ".",
-		Text: "The button above does this and the next step. If its HSM still works, first copy the keys that only it has."}
-	switch {
-	case !v.Member:
-		remove = step{Do: remove.Do, Text: "The cluster has no node with this name.", Done: true}
-	case entered:
-		remove.Text = "The earlier machine was removed."
-		remove.Done = true
-	case v.Answers:
-		remove.Text = "The node is online. Stop its daemon, then open this page again."
-	}
-
-	invite := step{Do: "Invite " + v.Node + ".", Done: entered || invited}
-	switch {
-	case !invite.Done && v.Member:
-		invite.Text = "You get the invitation when you remove the node. It is valid for one day."
-	case !invite.Done:
-		invite.Text = "Create an invitation for the same name."
-		invite.Link = "Add node"
-		invite.Path = "/cluster/invitations?node=" + url.QueryEscape(v.Node)
-		invite.Manages = true
-	case !entered:
-		invite.Text = "There is an open invitation for this name."
-	}
-
-	labels := ""
-	if len(missing) > 0 {
-		labels = ": " + words.And(missing)
-	}
-
-	later := []step{
-		{Do: "Join the new machine to the cluster.", Done: entered,
-			Text: "Install Keyferry, write a configuration with the name " + v.Node +
-				" and the same addresses, and open WebConf on the new machine. It asks for the values from the invitation."},
-		{Do: "Create its slots.", Done: entered && len(missing) == 0,
-			Text: "Create each slot on it with the same label" + labels + ". For slots in shared mode, then set the custodians again."},
-		{Do: "Copy the keys.", Done: entered && len(missing) == 0 && !gaps, Link: "Key synchronization", Path: "/sync",
-			Text: "Slots that are synchronized automatically need no action. " +
-				"For each other slot, create a package for " + v.Node + " on a node that has the keys, and import it on " + v.Node + "."},
-		{Do: "Check the result.", Text: "When no keys are missing, start the applications on the new machine.", Link: "Key coverage",
-			Path: paths.KeysByNode + "&show=gaps"},
-	}
-
-	for i, s := range later {
-		if s.Done {
-			later[i] = step{Do: s.Do, Done: true}
-		}
-	}
-	return append([]step{remove, invite}, later...)
+	v.Steps = replacingSteps(s, v.Losses)
 }
 
 // storedCodes says who can open the slots of a machine, by what protects the codes that it has stored.
@@ -262,6 +176,6 @@ func guideStolen(s *situation.Situation, v *nodeRemovalView) {
 		{Do: "Replace the keys", Text: "in these slots and revoke their certificates."},
 		{Do: "Change codes and passwords", Text: "that people entered there: authentication codes of manual slots, passwords of accounts."},
 		{Do: "Change the authentication codes of applications:", Text: "applications on that machine may have stored codes that are also used on other nodes."},
-		{Do: "If it held the owner key,", Text: "replace the owner of the cluster after this.", Link: "Identity keys", Path: "/identity/keys", Manages: true},
+		{Do: "If it held the owner key,", Text: "replace the owner of the cluster after this.", Link: "Identity keys", Path: situation.ReplaceOwnerPath, Manages: true},
 	}
 }

@@ -30,6 +30,7 @@ type CustodiansView struct {
 	Some     bool     // there are custodians
 	Live     int      // holders of the newest split who can still give their share
 	Stray    []string // cards that have a share of a code, and are no custodian's
+	LeftOut  []string // nodes whose tokens do not get the newest code
 	Holders  []holderRow
 	Seats    []custodySeat
 	People   []custodianRow
@@ -111,16 +112,22 @@ func showCustody(c *base.Call, label string, f *base.Form) error {
 	v.Prepare.choose(c, "prepare")
 	v.Leave.choose(c, "leave")
 	if f == nil {
-		f = base.NewForm("custody", map[string]string{"what": "replace"})
-		if v.Newest.Cards {
-			f.Values.Set("cards", "yes")
-		}
-		if len(v.Stray) > 0 {
-			f.Values.Set("what", "code")
-		}
+		f = v.proposal()
 	}
 	return c.Show(base.Page{Name: "custodians", Title: "Custodians of " + label, Nav: "/slots", Live: true, Form: f, Data: v,
 		Crumbs: []base.Crumb{{Text: label, Path: paths.Slot(label)}}})
+}
+
+// proposal returns the form that changes the custodians. It proposes a new code if the slot has a problem that only that solves.
+func (v CustodiansView) proposal() *base.Form {
+	f := base.NewForm("custody", map[string]string{"what": "replace"})
+	if v.Newest.Cards {
+		f.Values.Set("cards", "yes")
+	}
+	if len(v.Stray) > 0 || len(v.LeftOut) > 0 {
+		f.Values.Set("what", "code")
+	}
+	return f
 }
 
 // NewCustodiansView returns the data of the page of a slot's custodians.
@@ -134,6 +141,7 @@ func NewCustodiansView(s *situation.Situation, label string, f *base.Form) (Cust
 	v.Newest, v.Some = slot.Newest()
 	v.Live, v.Holders = s.State.Live(label, v.Newest), holderRows(s.State, label, v.Newest)
 	v.Stray = s.State.StrayCards(v.Newest)
+	v.LeftOut = slots.LeftOutOfCustody(slot)
 	for _, token := range s.Tokens(label) {
 		name, seat := token.Node, slot.Seats[token.Node]
 		v.Seats = append(v.Seats, custodySeat{name, token.AuthMode(), token.Mark(), seat.Generation, slot.Due(name), slot.RequiresCards(seat)})

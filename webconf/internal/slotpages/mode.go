@@ -1,6 +1,7 @@
 package slotpages
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,8 +37,9 @@ type modeChoice struct {
 func (v SlotActionView) ModeChoices(f *base.Form) []modeChoice {
 	var list []modeChoice
 	var possible []int
+	chosen := cmp.Or(f.Value("mode"), v.proposedMode())
 	for i, mode := range []string{model.Generated, model.Manual, slots.Kept} {
-		c := modeChoice{Mode: mode, Checked: f.Value("mode") == mode, Off: true}
+		c := modeChoice{Mode: mode, Checked: chosen == mode, Off: true}
 		// A mode can be chosen if at least one token can switch to it. Otherwise its note is the first obstacle other than currentMode, if
 		// any.
 		for _, t := range v.Targets {
@@ -60,6 +62,16 @@ func (v SlotActionView) ModeChoices(f *base.Form) []modeChoice {
 		list[possible[0]].Checked = true
 	}
 	return list
+}
+
+// proposedMode returns manual mode if that would make a token as strong as the others of its slot, and otherwise "".
+func (v SlotActionView) proposedMode() string {
+	for _, t := range v.Targets {
+		if slots.WeaknessOf(v.Slot, t.Node) == slots.Unattended {
+			return model.Manual
+		}
+	}
+	return ""
 }
 
 const currentMode = "current mode"

@@ -263,6 +263,7 @@ func createLackingSlots(ctx context.Context, a *base.App, n slots.NewSlot) error
 		return err
 	}
 
+	n.SameCode = true
 	created := []api.CreateSlotResponse{}
 	var failed []error
 	for i, label := range base.LackingSlots(list) {
