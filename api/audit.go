@@ -33,7 +33,7 @@ type ListAuditEntriesRequest struct {
 // An AuditFilter selects the entries that match all of its fields. For the record of a use, times are those of the use.
 type AuditFilter struct {
 	Text   string `query:"text" json:"-"`   // Only entries that contain this text, in upper or lower case.
-	Who    string `query:"who" json:"-"`    // Only entries by the person or node with this name, or the API token with this ID.
+	Who    string `query:"who" json:"-"`    // Only entries by the person or node with this name, the API token with this ID, or an actor such as account/anna.
 	By     string `query:"by" json:"-"`     // Only entries by people (login or command line), programs (API token or client) or nodes (automatic).
 	Client string `query:"client" json:"-"` // Only what the client with this name has done, and what was done with it.
 	Node   string `query:"node" json:"-"`   // Only entries of this node.

@@ -116,7 +116,9 @@ func lastLogins(s *state.State) map[string]time.Time {
 		if !ok || e.Act != model.NoteLogin || e.Result != model.Done {
 			continue
 		}
-		if _, known := s.Accounts[name]; known && seen[name].IsZero() {
+
+		account, known := s.Accounts[name]
+		if known && seen[name].IsZero() && !e.Time.Before(account.Created) { // earlier logins are those of a removed account
 			seen[name] = e.Time
 		}
 	}

@@ -26,6 +26,8 @@ func Routes() []base.Route {
 func Functions() template.FuncMap {
 	return template.FuncMap{
 		"alertMark":   alertMark,
+		"actionsPath": actionsPath,
+		"historyPath": historyPath,
 		"objectNoun":  objectNoun,
 		"objectWords": objectWords,
 	}
