@@ -89,6 +89,9 @@ func testLaterCertificate(t *testing.T, a, b *Member, id string) {
 		if err != nil || done.Report.Imported != 0 || done.Report.There != len(p.Keys) {
 			t.Fatalf("%+v, %v", done.Report, err)
 		}
+		if first && done.Report.Updated == 0 {
+			t.Errorf("the report does not count the key that got a certificate: %+v", done.Report)
+		}
 		said := slices.ContainsFunc(done.Log, func(l acts.JobLine) bool { return strings.Contains(l.Text, "1 certificate added to it") })
 		if told != (p.Certificates == 1) || told != first || said != first {
 			t.Errorf("foretold %v, told %v; want both %v", told, said, first)

@@ -24,6 +24,8 @@ func renameByPages(t *testing.T, first *appliance, one, two *browser) {
 		t.Errorf("the page is green: %s", page)
 	}
 
+	one.get("/sync").wants(t, http.StatusOK, "Names and certificates of 1 key from node1 for node2", "Download certificate package")
+
 	job, err := first.Jobs.Await(t.Context(), path.Base(one.post("/sync/certificates", "slot", "CA").location()))
 	if err != nil || job.State != acts.JobDone {
 		t.Fatalf("%+v, %v", job, err)
@@ -31,7 +33,10 @@ func renameByPages(t *testing.T, first *appliance, one, two *browser) {
 
 	uploaded := two.upload("/sync/uploads", "package", "x.keyferry", one.get("/sync/packages/"+job.Result+"/file").body)
 	two.follow(uploaded).wants(t, http.StatusOK, "1 key to update", "Update 1 key")
-	two.post(uploaded.location() + "/import")
+	imported := two.post(uploaded.location() + "/import")
+	eventually(t, "the result counts the updated key", func() bool {
+		return strings.Contains(two.follow(imported).text(), "Names or certificates updated")
+	})
 	eventually(t, "the key is present again", func() bool {
 		return strings.Contains(one.get(paths.KeysByNode).text(), "All 2 keys are on every node.")
 	})

@@ -74,6 +74,7 @@ func packagePages(v *situation.Situation, text string) []base.Page {
 		{Slot: text, Offer: situation.Offer{From: "node1", To: []string{"node2"}, Keys: 1}},
 		{Slot: "b", Offer: situation.Offer{From: "node2", To: []string{"a", "b", "c", "d", "e"}, Keys: 9}},
 	}
+	offered.Updates = []situation.SlotCopies{{Slot: text, Update: situation.Offer{From: "node1", To: []string{"node2"}, Keys: 1}}}
 	list := []base.Page{
 		keypages.SyncPageOf(offered, nil),
 		keypages.SyncPageOf(here, failed("upload", text)),

@@ -10,10 +10,11 @@ import (
 type ImportReport struct {
 	Package   string              `json:"package"` // the ID of the package
 	Slot      string              `json:"slot"`
-	Imported  int                 `json:"imported"`      // the number of keys that were imported
-	There     int                 `json:"already_there"` // the number of keys that the token already had
-	Conflicts int                 `json:"conflicts"`     // the number of keys whose ID another key has, or a label that they may not share
-	Failed    int                 `json:"failed"`        // the number of keys that could not be imported for other reasons
+	Imported  int                 `json:"imported"`          // the number of keys that were imported
+	There     int                 `json:"already_there"`     // the number of keys that the token already had
+	Updated   int                 `json:"updated,omitempty"` // the number of those that got other names or certificates
+	Conflicts int                 `json:"conflicts"`         // the number of keys whose ID another key has, or a label that they may not share
+	Failed    int                 `json:"failed"`            // the number of keys that could not be imported for other reasons
 	Keys      []syncpkg.KeyResult `json:"keys"`
 	Unkept    string              `json:"unkept,omitempty"` // attributes that the token has stored differently than the package says
 	Receipt   bool                `json:"receipt"`          // whether the receipt is signed and recorded in the cluster

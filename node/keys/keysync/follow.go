@@ -171,11 +171,11 @@ func (r *importRun) write(ctx context.Context, list []hsm.Adaptation) (done []st
 				r.fail(fp, changed[i].Err)
 			} else {
 				done = append(done, fp)
+				r.updated[fp] = true
 			}
 		}
 	}
 
-	r.changed = r.changed || len(done) > 0
 	return done, stopped
 }
 

@@ -125,7 +125,7 @@ type importRun struct {
 	reports   *entries.Slot                // the entries of all nodes when the import began
 	begun     map[string]bool              // fingerprints that an interrupted run had begun
 	results   map[string]syncpkg.KeyResult // by fingerprint
-	changed   bool                         // keys that were there have new names or certificates
+	updated   map[string]bool              // fingerprints of the keys that were there, and have new names or certificates
 }
 
 // maxAttempts limits the tries of an import during which the module restarts.
@@ -144,7 +144,8 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor model.Actor
 		return err
 	}
 
-	r := &importRun{y: y, pkg: pkg, slot: slot, token: token, pr: pr, begun: map[string]bool{}, results: map[string]syncpkg.KeyResult{}}
+	r := &importRun{y: y, pkg: pkg, slot: slot, token: token, pr: pr, begun: map[string]bool{}, results: map[string]syncpkg.KeyResult{},
+		updated: map[string]bool{}}
 	head := journal.Head{Package: s.Header.ID, File: s.SHA256, Slot: slot, Serial: token.Serial, Actor: actor, Began: time.Now().UTC()}
 	if r.journal, err = journal.Open(y.h.Store, head); err != nil {
 		return fmt.Errorf("the journal cannot be written, so the import was not started: %w", err)
@@ -193,7 +194,7 @@ func (y *Importer) run(ctx context.Context, s coverage.Staged, actor model.Actor
 	}
 
 	switch {
-	case report.Imported == 0 && !r.changed:
+	case report.Imported == 0 && len(r.updated) == 0:
 	case y.h.State().Packages[s.Header.ID].Auto: // more automatic packages may follow in a moment
 		y.deps.Apps.RestartUsersSoon(slot, pr)
 	default:

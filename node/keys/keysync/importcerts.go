@@ -64,7 +64,7 @@ func (r *importRun) addCertificates(ctx context.Context, k syncpkg.Key, objects 
 	case err != nil:
 		r.pr.Say("key %q already exists, but %s could not be added: %v", keyforms.Label(k), acts.Plural(len(missing), "certificate"), err)
 	default:
-		r.changed = true
+		r.updated[k.Fingerprint()] = true
 		r.pr.Say("key %q already exists; %s added to it", keyforms.Label(k), acts.Plural(len(missing), "certificate"))
 	}
 

@@ -28,6 +28,9 @@ func (r *importRun) report() *acts.ImportReport {
 			rep.Imported++
 		case syncpkg.AlreadyThere:
 			rep.There++
+			if r.updated[k.Fingerprint()] {
+				rep.Updated++
+			}
 		case syncpkg.Conflict:
 			rep.Conflicts++
 		default:

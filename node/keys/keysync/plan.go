@@ -15,7 +15,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
-	"github.com/keyferry/keyferry/node/coverage/entries"
 	"github.com/keyferry/keyferry/pki/pubkey"
 	"github.com/keyferry/keyferry/syncpkg"
 )
@@ -28,14 +27,10 @@ func (y *Builder) Plan(slot string, to []string) (coverage.Plan, error) {
 
 // PlanCertificates returns the keys of this node whose names or certificates other nodes do not have yet.
 func (y *Builder) PlanCertificates(slot string, to []string) (coverage.Plan, error) {
-	s := y.h.State()
-	reports := entries.In(s, s.Slots[slot], y.h.Now())
+	updates := coverage.UpdatesIn(y.h.State(), slot, y.h.Now())
 	p := coverage.Plan{Slot: slot, Receivers: []coverage.Receiver{}, Keys: []coverage.PlannedKey{}, Certificates: true}
 	return y.plan(p, to, func(node string, mine, theirs model.Held) bool {
-		if !theirs.Entry.IsZero() {
-			return mine.Entry != theirs.Entry && reports.Helps(y.h.Name(), node, mine.Fingerprint)
-		}
-		return theirs.Fingerprint != "" && theirs.Behind(mine) && theirs.Behind(coverage.RemovalsOf(s.Keys[slot], mine.Fingerprint).Offered(mine))
+		return updates.Helps(y.h.Name(), node, mine, theirs)
 	})
 }
 

@@ -23,7 +23,8 @@ type SlotCopies struct {
 	Incomplete int       // keys that a node has with other names or certificates
 	Unknown    int       // keys with a node that is offline, or whose slot is closed
 	Absent     SomeNodes // that do not have the slot
-	Offer      Offer
+	Offer      Offer     // of missing keys
+	Update     Offer     // of the names and certificates of incomplete keys
 
 	closed   int // those of Unknown for which only a closed slot is the reason
 	updating int // keys that are being copied
@@ -85,12 +86,8 @@ func (v *Situation) Copies() (list []SlotCopies) {
 			v.offer(offers, k)
 		}
 
-		for _, name := range append([]string{v.Node}, slices.Sorted(maps.Keys(offers))...) { // this node wins a tie
-			if offers[name].Keys > s.Offer.Keys {
-				s.Offer = offers[name]
-			}
-		}
-		slices.Sort(s.Offer.To)
+		s.Offer = v.bestOffer(offers)
+		s.Update = v.bestOffer(v.updateOffers(label, keys[label]))
 		list = append(list, s)
 	}
 
@@ -141,15 +138,62 @@ func (v *Situation) offer(offers map[string]Offer, k coverage.Group) {
 		if seats[from].State != model.Active || !v.Seen[from].Answers || reports[from].List().Get(k.Key.Fingerprint).Obstacle != "" {
 			continue
 		}
-		o := offers[from]
-		o.From, o.Keys = from, o.Keys+k.Keys
-		for _, name := range to {
-			if !slices.Contains(o.To, name) {
-				o.To = append(o.To, name)
+		addToOffer(offers, from, to, k.Keys)
+	}
+}
+
+// updateOffers returns the offer of each node that has names or certificates which other copies of its keys lack.
+func (v *Situation) updateOffers(slot string, keys []coverage.Group) map[string]Offer {
+	offers := map[string]Offer{}
+	if v.State.Slots[slot].Sync.Mode == model.ByDevice { // such a slot takes no packages
+		return offers
+	}
+
+	seats := v.State.Slots[slot].Seats
+	reports := v.State.Keys[slot]
+	updates := coverage.UpdatesIn(v.State, slot, v.Now)
+	for _, k := range keys {
+		if !k.Incomplete() {
+			continue
+		}
+
+		for _, from := range k.Holders {
+			mine := reports[from].List().Get(k.Key.Fingerprint)
+			to := slices.DeleteFunc(slices.Clone(k.Holders), func(name string) bool {
+				theirs := reports[name].List().Get(k.Key.Fingerprint)
+				return k.Nodes[name] != coverage.Incomplete || seats[name].Receiver == "" || !updates.Helps(from, name, mine, theirs)
+			})
+			if len(to) > 0 && seats[from].State == model.Active && v.Seen[from].Answers {
+				addToOffer(offers, from, to, k.Keys)
 			}
 		}
-		offers[from] = o
 	}
+	return offers
+}
+
+func addToOffer(offers map[string]Offer, from string, to []string, keys int) {
+	o := offers[from]
+	o.From = from
+	o.Keys += keys
+	for _, name := range to {
+		if !slices.Contains(o.To, name) {
+			o.To = append(o.To, name)
+		}
+	}
+	offers[from] = o
+}
+
+// bestOffer returns the offer with the most keys. This node wins a tie.
+func (v *Situation) bestOffer(offers map[string]Offer) Offer {
+	best := offers[v.Node]
+	for _, name := range slices.Sorted(maps.Keys(offers)) {
+		if offers[name].Keys > best.Keys {
+			best = offers[name]
+		}
+	}
+
+	slices.Sort(best.To)
+	return best
 }
 
 // A Lack counts the keys that a new backup of one node would not contain.

@@ -15,6 +15,8 @@ import (
 // syncView is where packages are downloaded and uploaded.
 type syncView struct {
 	Offers   []situation.SlotCopies // the first slots for which a package can be created
+	Updates  []situation.SlotCopies // likewise, for a package of names and certificates
+	Missing  bool                   // a node is known to lack a key
 	Settled  bool                   // all participating nodes are known to have all keys
 	Targets  []uploadTarget
 	Arrived  []coverage.PackageView // uploaded here and not imported yet
@@ -61,11 +63,15 @@ func NewSyncView(s *situation.Situation, kept []coverage.Staged, r listing.Reque
 	slots, needs := s.Copies(), map[string]bool{}
 	for _, slot := range slots {
 		v.Settled = v.Settled && slot.Missing+slot.Incomplete+slot.Unknown+slot.Accepted == 0
+		v.Missing = v.Missing || slot.Missing > 0
 		v.Waiting += s.WaitingNow(slot.Slot)
 		if slot.Offer.Keys > 0 && len(v.Offers) < mostOffers {
 			v.Offers = append(v.Offers, slot)
 		}
-		for _, name := range slot.Offer.To {
+		if slot.Update.Keys > 0 && len(v.Updates) < mostOffers {
+			v.Updates = append(v.Updates, slot)
+		}
+		for _, name := range slices.Concat(slot.Offer.To, slot.Update.To) {
 			needs[name] = true
 		}
 	}

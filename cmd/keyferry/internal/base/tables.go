@@ -40,6 +40,9 @@ func ReportTable(r *acts.ImportReport, row func(...any)) {
 	row("")
 	row("Imported", r.Imported)
 	row("Already there", r.There)
+	if r.Updated > 0 {
+		row("Names or certificates updated", r.Updated)
+	}
 	row("Conflicts", r.Conflicts)
 	row("Failed", r.Failed)
 	attributeRow(r, row)
