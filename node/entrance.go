@@ -222,7 +222,7 @@ func (e *Entrance) found(name, account, password string, offline bool, c *Certif
 		}
 	}
 
-	caller := callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: people.FirstStart})
+	caller := callers.Unreviewed(acts.FirstStart())
 	return e.begin(Entry{Founding: true, Account: account}, func(ctx context.Context) error {
 		f, err := found(ctx, caller, name)
 		if err != nil {
@@ -283,9 +283,14 @@ func (e *Entrance) Rehearse(ctx context.Context, who []restore.Credentials) erro
 
 func (e *Entrance) restore(ctx context.Context, who []restore.Credentials,
 	do func(context.Context, model.Actor, []byte, []restore.Credentials) error) error {
+	var accounts []string
+	for _, person := range who {
+		accounts = append(accounts, person.Name)
+	}
+
 	return e.backup.Begin(ctx, who, func(code []byte) error {
 		return e.begin(Entry{Restoring: true, Account: who[0].Name}, func(ctx context.Context) error {
-			return do(ctx, model.Actor{Kind: model.ByConsole, Name: people.FirstStart}, code, who)
+			return do(ctx, acts.FirstStart(accounts...), code, who)
 		})
 	})
 }
