@@ -12,6 +12,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/coverage/checklist"
 	"github.com/keyferry/keyferry/node/members/forward"
 )
 
@@ -197,11 +198,21 @@ func (r *round) reword(node string, step Step, all map[string]report) Step {
 	own, here := all[r.m.Name()].step(step.Slot)
 	imports := here && own.State != Done && (own.Action != Import || own.Need != Person) // some keys are only for a better protected token
 	needsCode := step.Need == RecoveryCode || step.Need == Code || step.Need == NewCode
+	awaitsKeys := step.State == Waiting && (step.Need == Files || step.Need == Decision) && imports
+	stuck := own.Action == Import && (own.State == Failed || own.Need == Files || own.Need == Decision)
 	switch {
-	case step.State == Waiting && (step.Need == Files || step.Need == Decision) && imports:
+	case awaitsKeys && stuck && hasRestoredKeys(r.s, step.Slot, node): // what is left is this node's step
+		return Step{Slot: step.Slot, State: Done, Text: "The token has all keys that were restored."}
+	case awaitsKeys:
 		return Step{Slot: step.Slot, State: Waiting, Action: Copy, Text: "The token gets its keys once " + r.m.Name() + " has them."}
 	case step.Need == Files || step.Need == Cards || (needsCode && !isEntitled(r.s, node, step)):
 		step.Need = Visit
 	}
 	return step
+}
+
+// hasRestoredKeys reports whether keys of a slot are back, and a node has all of them that can be copied.
+func hasRestoredKeys(s *state.State, slot, node string) bool {
+	lacking, _ := checklist.Lacking(s, s.Slots[slot], node)
+	return lacking == 0 && s.Keys[slot][node].List().Len() > 0
 }
