@@ -25,7 +25,7 @@ import (
 type Filter struct {
 	Result string
 	Text   string // anywhere in the entry, in upper or lower case
-	Who    string // name of an actor, or ID of an API token
+	Who    string // see isBy
 	By     ActorGroup
 	Client string // name of a client that is the actor or the object
 	Node   string
@@ -88,13 +88,13 @@ func FormatBound(t time.Time) string {
 	case t.Equal(t.Truncate(24 * time.Hour)), t.Equal(t.Truncate(24*time.Hour).AddDate(0, 0, 1).Add(-1)):
 		return t.UTC().Format(time.DateOnly)
 	}
-	return t.UTC().Format(time.RFC3339)
+	return t.UTC().Format(time.RFC3339Nano)
 }
 
 // Matches reports whether the filter selects an entry. Text is also searched in extra, which the caller shows with the entry.
 func (f Filter) Matches(e model.Entry, extra string) bool {
 	switch {
-	case f.Result != "" && e.Result != f.Result, f.Who != "" && e.Actor.Name != f.Who && e.Actor.Token != f.Who,
+	case f.Result != "" && e.Result != f.Result, f.Who != "" && !isBy(e, f.Who),
 		f.Node != "" && e.Node != f.Node, f.Act != "" && e.Act != f.Act, f.Alerts && e.Alert == "", f.By != "" && GroupOf(e) != f.By,
 		f.Client != "" && e.Object != "signing-client/"+f.Client && e.Actor != model.Actor{Kind: model.ByClient, Name: f.Client}, !f.covers(e):
 		return false
@@ -115,6 +115,9 @@ func (f Filter) covers(e model.Entry) bool {
 
 	from := model.UseTime(e)
 	to := from
+	if e.Act == model.ActUse { // its record has whole seconds
+		to = from.Truncate(time.Second).Add(time.Second - 1)
+	}
 	if f.Client != "" && e.Act == model.ActCounts {
 		first, err := time.Parse(time.RFC3339, e.Detail[strings.LastIndex(e.Detail, " ")+1:])
 		if err == nil {

@@ -105,7 +105,7 @@ func (a *Accounts) CreateFirst(ctx context.Context, code, name, password string)
 	if err != nil {
 		return err
 	}
-	caller := callers.Unreviewed(model.Actor{Kind: model.ByConsole, Name: FirstStart})
+	caller := callers.Unreviewed(acts.FirstStart())
 	if _, err := a.h.Cluster.Apply(ctx, &commands.PutAccount{Name: name, Hash: hash, Roles: firstRoles(), New: true}, caller); err != nil {
 		return err
 	}
@@ -250,9 +250,6 @@ func (a *Accounts) inTurn(ctx context.Context, cost hashCost, hash func() []byte
 	}
 	return sum, nil
 }
-
-// FirstStart is the actor name for actions with the one-time code of the first start.
-const FirstStart = "first start"
 
 // NewFirstCode creates the one-time code for the first administrator. It fails once an account exists.
 func (a *Accounts) NewFirstCode() (string, error) {

@@ -198,6 +198,9 @@ func (r *drillRun) sign(ctx context.Context, id string, actor model.Actor) error
 	s := h.State()
 	result := r.list.Result(s.Cluster.ID, h.Name(), h.Now())
 	excused := drills.Explain(result, s)
+	if n := len(drills.Uncovered(result, r.partial, s)); n > 0 {
+		r.pr.Say("the backup lacks %s that %s did not have at the time", acts.Plural(n, "key"), result.Backup.Node)
+	}
 
 	jws, err := syncpkg.SignDrill(result, pik)
 	if err != nil {

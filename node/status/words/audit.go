@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // actWords holds the display names of the actions in the audit log. The object follows in its own column.
@@ -303,6 +304,10 @@ func ActWord(act string) string { return cmp.Or(actWords[act], act) }
 
 // actorWord names the actor of an audit entry.
 func actorWord(a model.Actor) string {
+	if acts.IsFirstStart(a) {
+		return a.Name + " (WebConf)"
+	}
+
 	switch a.Kind {
 	case model.ByConsole:
 		return a.Name + " (command line)"

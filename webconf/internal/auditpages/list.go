@@ -166,6 +166,9 @@ func NewAuditView(s *situation.Situation, f auditlog.Filter, before uint64, cove
 		v.Rows[i].Seal = NewSeal(s.Audit, v.Rows[i].Seq, cover)
 	}
 	v.People, v.Nodes, v.Acts = auditChoices(s.State)
+	if f.Who != "" && !slices.Contains(v.People, f.Who) { // or the form would drop it
+		v.People = append(v.People, f.Who)
+	}
 	return v
 }
 
@@ -173,7 +176,7 @@ func NewAuditView(s *situation.Situation, f auditlog.Filter, before uint64, cove
 func auditChoices(s *state.State) (people, nodes, acts []string) {
 	who, where, what := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, e := range s.Audit {
-		who[e.Actor.Name], where[e.Node], what[e.Act] = true, true, true
+		who[e.Actor.String()], where[e.Node], what[e.Act] = true, true, true
 		if e.Actor.Token != "" {
 			who[e.Actor.Token] = true
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/node/backups/drills"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -153,6 +154,8 @@ type drillResultView struct {
 	Path     string
 	KeyPath  string // the address of the identity key that signed the result
 	Carry    carryOffer
+
+	Uncovered []catalog.Key // see drills.Uncovered
 }
 
 func drillResultPage(c *base.Call) error { return showDrillResult(c, nil) }
@@ -169,6 +172,7 @@ func showDrillResult(c *base.Call, f *base.Form) error {
 		}
 	}
 
+	v.Uncovered = drills.Uncovered(v.Drill, v.Sum.Partial, c.Member.State())
 	v.Carry = offerToCarry(c.Member.State(), v.Sum)
 	page := DrillResultPageOf(v)
 	page.Form = cmp.Or(f, base.NewForm("carry", map[string]string{"file": v.Carry.Name}))
@@ -188,6 +192,12 @@ func DrillResultPageOf(v drillResultView) base.Page {
 
 // Verified counts the keys that the token of their slot has verified.
 func (v drillResultView) Verified() int { return v.Sum.Proved - v.Sum.OpenedOnly }
+
+// Lacking counts the keys that are not in the backup.
+func (v drillResultView) Lacking() int { return v.Sum.Absent + len(v.Uncovered) }
+
+// UncoveredNames names the first of the keys about which the drill says nothing.
+func (v drillResultView) UncoveredNames() string { return catalog.Named(v.Uncovered) }
 
 // TokenWords is drills.TokenWords for the template.
 func (drillResultView) TokenWords(t syncpkg.DrillToken) string { return drills.TokenWords(t) }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -60,6 +61,7 @@ type custodySeat struct {
 	Mode       string
 	Mark       words.Mark
 	Generation int
+	CodeSince  time.Time // a split is younger than its code after a change of custodians
 	Due        bool
 	Cards      bool // only smart cards open its code
 }
@@ -144,7 +146,8 @@ func NewCustodiansView(s *situation.Situation, label string, f *base.Form) (Cust
 	v.LeftOut = slots.LeftOutOfCustody(slot)
 	for _, token := range s.Tokens(label) {
 		name, seat := token.Node, slot.Seats[token.Node]
-		v.Seats = append(v.Seats, custodySeat{name, token.AuthMode(), token.Mark(), seat.Generation, slot.Due(name), slot.RequiresCards(seat)})
+		v.Seats = append(v.Seats, custodySeat{name, token.AuthMode(), token.Mark(), seat.Generation, seat.CodeSince,
+			slot.Due(name), slot.RequiresCards(seat)})
 		v.Used = v.Used || v.Some && (seat.Generation == v.Newest.Generation || seat.Next == v.Newest.Generation)
 		if token.Mode == model.Shared {
 			v.Leave.On = append(v.Leave.On, name)
