@@ -33,7 +33,7 @@ var confined = map[string]string{
 	`<a href="/\other.example/">a</a>`:      `<a href="/%5Cother.example/">a</a>`,
 	`<a href="https://other.example">a</a>`: `<a>a</a>`,
 
-	`<a href="data:application/octet-stream;base64,a&#43;/=" download="k.byok">a</a>`: `<a href="data:application/octet-stream;base64,a+/=" download="k.byok">a</a>`,
+	`<a href="data:application/octet-stream;base64,a&#43;/=" download="k.byok">a</a>`: `<a download="k.byok" href="data:application/octet-stream;base64,a+/=">a</a>`,
 	`<a href="data:text/html;base64,YQ==" download>a</a>`:                             `<a download="">a</a>`,
 	`<a href="data:application/octet-stream,a">a</a>`:                                 `<a>a</a>`,
 	`<form action="data:application/octet-stream;base64,YQ=="></form>`:                `<form action="/on/node2/"></form>`,
