@@ -42,8 +42,8 @@ func TestPasswordFieldsInTemplates(t *testing.T) {
 				t.Errorf("%s: a browser would fill the login password into %s", name, tag)
 			}
 		}
-		if bytes.Contains(source, []byte(`"own" true`)) != slices.Contains([]string{"login.html", "setup.html", "found.html"}, name) {
-			t.Errorf("%s: only the pages that log in or create the first account ask for the person's own password", name)
+		if bytes.Contains(source, []byte(`"own" true`)) != slices.Contains([]string{"login.html", "setup.html", "found.html", "approval.html"}, name) {
+			t.Errorf("%s: only the pages that log in, create the first account or sign an approval ask for the person's own password", name)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func wantForgery(t *testing.T, s *state.State, what string, st step, reason stri
 }
 
 func TestApprovalNeedsItsApproversSignature(t *testing.T) {
-	s := play(t, asked(t), logsIn("vera"))
+	s := asked(t) // vera has signed before, and heidi has not logged in yet
 	_, good := signedByActor(s, vote("vera"))
 	signature := good.cmd.(*commands.Approve).Signature
 
@@ -89,7 +89,7 @@ func TestApprovalNeedsItsApproversSignature(t *testing.T) {
 
 // Root on a node can send these in anybody's name. None may give it a key that approves.
 func TestKeysThatApproveNeedAProof(t *testing.T) {
-	s := play(t, asked(t), logsIn("vera"))
+	s := asked(t) // vera has signed before, and heidi has not logged in yet
 	rootsKey := samples.PublicKey("root")
 	for _, name := range []string{"vera", "heidi"} { // with and without a key
 		password := step{"node3", as(name), &commands.SetPassword{Hash: testHash, Key: rootsKey}}
@@ -122,7 +122,7 @@ func TestKeysThatApproveNeedAProof(t *testing.T) {
 
 // Whoever chooses a password gets its key. So that needs the approvals which the account could give.
 func TestNewPasswordsOfApproversNeedApproval(t *testing.T) {
-	s := play(t, asked(t), logsIn("vera"), logsIn("heidi"))
+	s := play(t, asked(t), logsIn("heidi"))
 	reset := &commands.ResetPassword{Name: "vera", Hash: testHash}
 	puppet := &commands.PutAccount{Name: "puppet", Hash: testHash, Roles: []model.RoleGrant{{Role: model.Auditor}}, New: true}
 	for _, actor := range []model.Actor{console, anna} {

@@ -46,6 +46,11 @@ func TestStateRoundTrip(t *testing.T) {
 	recheckAll(s)
 	drilledFilesAll(s)
 	exportsAll(s)
+	s.ImportKeys = map[string]model.ImportKey{model.ImportKeyName("payments", testInvite(1)): {
+		ListedImportKey: model.ListedImportKey{ID: testInvite(1), Fingerprint: testInvite(2), Expires: epoch},
+		Slot:            "payments", Tokens: []model.ImportToken{{Node: "node1", Serial: "100"}},
+		Opens: []string{"key-1"}, OpensAny: true, Era: "first", Ended: epoch,
+	}}
 	retireIdentityKeys(s, []model.PastIdentity{{Key: testNode("node9").Key}})
 	s.Settings.RequirePasskey = true
 	s.Settings.Offline = true
