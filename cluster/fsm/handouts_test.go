@@ -96,7 +96,7 @@ func TestHandoutsOutliveRolesUntilTheUpgrade(t *testing.T) {
 
 func TestRequestEndsWithItsObjectOrPolicy(t *testing.T) {
 	destroy := &commands.DestroyKey{Slot: "payments", Key: "key-export", Label: "key-export"}
-	accept := &commands.AcceptKey{Slot: "payments", Key: "key-export", Label: "key-export", Reason: "on purpose"}
+	purpose := &commands.SetPurpose{Slot: "payments", Key: "key-export", Label: "key-export", Use: model.UseCA}
 	removal := &commands.RemoveAccount{Name: "gerd"}
 	code := newCode("new", "payments")
 
@@ -106,7 +106,7 @@ func TestRequestEndsWithItsObjectOrPolicy(t *testing.T) {
 		result      string // empty if it goes on waiting
 	}{
 		"key destroyed":   {model.ActKeyDestroy, destroy, destroy, "its key is gone"},
-		"key changed":     {model.ActKeyDestroy, destroy, accept, ""},
+		"key changed":     {model.ActKeyDestroy, destroy, purpose, ""},
 		"account removed": {"account.remove", removal, removal, "its account is gone"},
 		"client revoked":  {model.ActSigningAdd, code, &commands.RevokeClient{Name: "new", Slot: "payments"}, "its client is gone"},
 		"policy removed":  {"account.remove", removal, &commands.RemovePolicy{Act: "account.remove"}, "no policy asks for its approval any more"},

@@ -73,6 +73,7 @@ func (h handout) tryToUse(w *world, add adder) {
 		trial := *t
 		if h.use(&trial) && t.kept.lapsed {
 			t.done |= outlivesRight
+			return true // with the keepsake, or the routes of two kinds would end in one state
 		}
 		t.kept = keepsake{}
 		return true
@@ -150,8 +151,14 @@ func useExport(t *turn) bool {
 
 const keptRequest = "kept"
 
+// keepRequest asks to remove a policy, which needs that policy's approvals.
 func keepRequest(t *turn) bool {
-	cmd := &commands.RemovePolicy{Act: model.ActEscrowRecover}
+	policies := t.s.AllPolicies()
+	if len(policies) == 0 {
+		return false
+	}
+
+	cmd := &commands.RemovePolicy{Act: policies[0].Act, Slot: policies[0].Slot}
 	data, _ := json.Marshal(cmd)
 	return t.send(t.members()[0], t.who, &commands.RequestApproval{ID: keptRequest, Command: cmd.Kind(), Data: data})
 }
