@@ -228,6 +228,7 @@ func readsKeyFiles(t *testing.T, p importPage) {
 	}{
 		{"openssl.p12", pw, "www", 3}, {"base64.p12", pw, "www", 3}, {"empty.p12", "", "www", 1}, {"key-only.p12", pw, "www", 0}, {"no-mac.p12", pw, "www", 1},
 		{"sha1.p12", pw, "www", 1}, {"sha512.p12", pw, "www", 1}, {"windows.p12", pw, "www", 1},
+		{"legacy.p12", pw, "www", 1}, {"legacy-empty.p12", "", "www", 1}, {"legacy-rare.p12", pw, "www", 1}, {"des3.pem", pw, "www", 0},
 		{"keytool.p12", "changeit", "", 1}, {"pk12util.p12", pw, "www", 3}, {"certtool.p12", pw, "www", 1}, {"null.p12", "", "www", 1},
 		{"aes.pem", pw, "www", 0}, {"aes-sha1.der", pw, "www", 0}, {"plain.der", "", "www", 0}, {"www.key", "needless", "www", 0}, {"pkcs1.der", "", "www", 0},
 		{"sec1.pem", "", "root", 0}, {"ed25519.pem", "", "", 0}, {"ca.key", "", "ca", 0}, {"mislabelled.pem", "", "www", 0},
@@ -284,9 +285,8 @@ func refusesKeyFiles(t *testing.T, p importPage) {
 	f.write("crowd.pem", crowd)
 
 	for _, want := range []struct{ file, password, field, problem string }{
-		{"legacy.p12", "wrong", "file", "The key is encrypted with 3DES" + elsewhere},
-		{"legacy-certificates.p12", pw, "file", "The certificates in the file are encrypted with 40-bit RC2" + elsewhere},
-		{"des3.pem", pw, "file", "3DES" + elsewhere},
+		{"rc4.p12", "wrong", "file", "The key is encrypted with 128-bit RC4" + elsewhere},
+		{"rc4-certificates.p12", pw, "file", "The certificates in the file are encrypted with 40-bit RC4" + elsewhere},
 		{"aes192.pem", pw, "file", "AES-192" + elsewhere},
 		{"scrypt.pem", pw, "file", "scrypt" + elsewhere},
 		{"dek-info.pem", pw, "file", "(DEK-Info: AES-256-CBC)" + elsewhere},
@@ -310,6 +310,7 @@ func refusesKeyFiles(t *testing.T, p importPage) {
 		{"aes.pem", "", "password", "protected by a password"},
 		{"openssl.p12", "", "password", "protected by a password"},
 		{"aes.pem", "wrong", "password", "The password is wrong, or the file is damaged."},
+		{"legacy.p12", "wrong", "password", "The password is wrong."},
 		{"no-mac.p12", "wrong", "password", "The password is wrong."},
 		{"sha512.p12", "wrong", "password", "The password is wrong, or the file is damaged."},
 		{"openssl.p12", "wrong", "password", "The password is wrong."},

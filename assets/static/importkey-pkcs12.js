@@ -1,7 +1,8 @@
 // Reads PKCS #12 (RFC 7292). The bags are walked here, because PKI.js rejects a whole file for one bag that it does not know.
 import { AuthenticatedSafe, ContentInfo, EncryptedData, PFX, PKCS8ShroudedKeyBag, sha1, sha256, sha384, sha512 } from "./pkijs.js";
-import { Refusal, bytes, children, decode, octets, unsupported } from "./importkey-parts.js";
-import { WrongPassword, iterationsOf } from "./importkey-password.js";
+import { derive, encodingsOf, forMAC } from "./importkey-kdf.js";
+import { Refusal, children, decode, octets, unsupported } from "./importkey-parts.js";
+import { WrongPassword, schemeOf } from "./importkey-password.js";
 
 const [keyBag, encryptedKeyBag, certificateBag, nestedBag] = [1, 2, 3, 6].map((n) => "1.2.840.113549.1.12.10.1." + n);
 const x509 = "1.2.840.113549.1.9.22.1";
@@ -10,23 +11,15 @@ const certificatesAre = "The certificates in the file are";
 const hashes = { "1.3.14.3.2.26": ["SHA-1", sha1], "2.16.840.1.101.3.4.2.1": ["SHA-256", sha256], "2.16.840.1.101.3.4.2.2": ["SHA-384", sha384], "2.16.840.1.101.3.4.2.3": ["SHA-512", sha512] };
 const otherChecks = { "1.2.840.113549.1.5.14": "PBMAC1", "1.2.840.113549.2.5": "MD5", "2.16.840.1.101.3.4.2.4": "SHA-224" };
 
-// macKey is appendix B.2 for a key as long as the hash. PKI.js has it too, but cannot express the absent password of Windows and GnuTLS.
-const macKey = (hash, salt, password, iterations) => {
-  const repeated = (b) => Uint8Array.from({ length: hash.blockLen * Math.ceil(b.length / hash.blockLen) }, (_, i) => b[i % b.length]);
-  let key = bytes(repeated([3]), repeated(salt), repeated(password));
-  for (let i = 0; i < iterations; i++) key = hash(key);
-  return key;
-};
-
 // macFits reports whether the integrity check of the file succeeds with the password.
 const macFits = async ({ mac, macSalt, iterations = 1 }, content, password) => {
   const id = mac.digestAlgorithm.algorithmId;
   if (!hashes[id]) throw unsupported(`The integrity check of the file uses ${otherChecks[id] ?? "the algorithm " + id}`);
   const [name, hash] = hashes[id];
-  const utf16 = (password.text + "\0").split("").flatMap((c) => [c.charCodeAt(0) >> 8, c.charCodeAt(0) & 0xff]);
-  for (const encoded of password.text ? [utf16] : [utf16, []]) {
+  for (const encoded of encodingsOf(password.text)) {
     password.spend(iterations);
-    const key = await crypto.subtle.importKey("raw", macKey(hash, octets(macSalt), encoded, iterations), { name: "HMAC", hash: name }, false, ["verify"]);
+    const derived = derive({ hash, salt: octets(macSalt), password: encoded, iterations }, forMAC, hash.outputLen);
+    const key = await crypto.subtle.importKey("raw", derived, { name: "HMAC", hash: name }, false, ["verify"]);
     if (await crypto.subtle.verify("HMAC", key, octets(mac.digest), content)) return true;
   }
   return false;
@@ -61,8 +54,8 @@ export const readPKCS12 = async (element, password, found) => {
     else throw unsupported("The PKCS #12 file is encrypted for a public key");
   }
   // The ciphers come first, so that nobody is asked for a password in vain.
-  for (const { type, value } of bags) if (type === encryptedKeyBag) iterationsOf(value.encryptionAlgorithm, "The key is");
-  for (const part of encrypted) iterationsOf(part.contentEncryptionAlgorithm, certificatesAre);
+  for (const { type, value } of bags) if (type === encryptedKeyBag) schemeOf(value.encryptionAlgorithm, "The key is");
+  for (const part of encrypted) schemeOf(part.contentEncryptionAlgorithm, certificatesAre);
 
   const intact = macData && (await macFits(macData, content, password));
   let rejected = 0;

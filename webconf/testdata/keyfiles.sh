@@ -33,7 +33,10 @@ p12 sha1.p12 -macalg sha1 -nomaciter
 p12 sha512.p12 -macalg sha512 -keypbe NONE -certpbe NONE
 p12 windows.p12 -keyex -LMK -CSP 'Microsoft Software Key Storage Provider' -iter 2000 # the attributes that Windows writes
 p12 legacy.p12 -legacy
-p12 legacy-certificates.p12 -legacy -keypbe AES-256-CBC
+p12 legacy-empty.p12 -legacy -passout pass:
+p12 legacy-rare.p12 -legacy -keypbe PBE-SHA1-2DES -certpbe PBE-SHA1-RC2-128
+p12 rc4.p12 -legacy -keypbe PBE-SHA1-RC4-128
+p12 rc4-certificates.p12 -legacy -certpbe PBE-SHA1-RC4-40
 p12 no-key.p12 -nokeys
 base64 openssl.p12 >base64.p12
 head -c 1500 openssl.p12 >cut.p12
