@@ -6,6 +6,11 @@
   // The node writes times in this zone, also on pages without a script.
   document.cookie = `__Host-keyferry-zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}; Path=/; Secure; SameSite=Lax; Max-Age=31536000`;
 
+  // The steps before a certificate is signed answer a form, and are not stored, so "Back" would show the browser's error page.
+  // It leads to the page on which they began instead.
+  const step = location.pathname.match(/^(.*\/coverage\/[^/]+\/[^/]+\/certificate)(\/sign)?\/preview$/);
+  if (step) history.replaceState(null, "", step[1]);
+
   const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
 
   // enhance adds the controls to a document. Their events are handled below, so that updates can replace them.
