@@ -31,6 +31,7 @@ func TestSearchFindsTasks(t *testing.T) {
 		"sign CSR": paths.Certificate("Slot01", "0a") + "?do=sign", "All keys": paths.Keys, "Coverage": paths.KeysByNode, "Destroyed": paths.DestroyedKeys,
 		"Activation": paths.Activation, "Code holders": paths.CodeHolders, "Restart forecast": paths.RestartForecast, "Roles": paths.Roles,
 		"Jobs": "/jobs", "Notifications": paths.Notifications, "Escrow": paths.Escrow, "Trust": "/identity", "isolation": "/slots/Slot01/isolation",
+		"wrapped": "/import-wrapped", "export wrapped key": paths.Keys, "pkcs12": "/import-key", "PKCS #12": "/import-key",
 		"own policies Slot02": "/policies?slot=Slot02"} {
 		if groups := NewSearchPage(v, query.Parse(text), pagetest.MayAll).Data.(searchView).Groups; len(groups) == 0 || groups[0].Hits[0].Path != want {
 			t.Errorf("%q finds %+v, want %s first", text, groups, want)
