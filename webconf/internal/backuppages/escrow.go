@@ -53,10 +53,10 @@ func nodeWith(s *situation.Situation, fits func(model.Slot) bool) (node string, 
 func EscrowList(r listing.Request, keys []escrow.Key) listing.List[escrow.Key] {
 	type column = listing.Column[escrow.Key]
 	return listing.New(r, keys, backupRows,
-		column{Title: "Key", Key: "key", Compare: func(a, b escrow.Key) int { return cmp.Compare(a.Label, b.Label) }},
+		column{Title: "Key", Key: "key", Compare: func(a, b escrow.Key) int { return listing.CompareNames(a.Label, b.Label) }},
 		column{Title: "Copy", Key: "copy", Compare: func(a, b escrow.Key) int { return cmp.Compare(a.Copy.State, b.Copy.State) }},
 		column{Title: "In the HSMs of", Key: "nodes", Compare: func(a, b escrow.Key) int { return len(a.Nodes) - len(b.Nodes) }},
-		column{Title: "Slot", Class: "extra", Key: "slot", Compare: func(a, b escrow.Key) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Slot", Class: "extra", Key: "slot", Compare: func(a, b escrow.Key) int { return listing.CompareNames(a.Slot, b.Slot) }},
 		column{Title: "Added", Class: "extra", Key: "added", Compare: func(a, b escrow.Key) int { return a.Since.Compare(b.Since) }})
 }
 

@@ -127,7 +127,7 @@ var certificateColumns = []listing.Column[*register.Certificate]{
 }
 
 func byText(text func(*register.Certificate) string) func(a, b *register.Certificate) int {
-	return func(a, b *register.Certificate) int { return strings.Compare(text(a), text(b)) }
+	return func(a, b *register.Certificate) int { return listing.CompareNames(text(a), text(b)) }
 }
 
 func issuerName(c *register.Certificate) string {

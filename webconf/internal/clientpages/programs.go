@@ -88,9 +88,9 @@ func NewProgramTable(s *situation.Situation, slot string, all []Program, keys cl
 }
 
 var programColumns = []listing.Column[Program]{
-	{Title: "Program", Key: "name", Compare: func(a, b Program) int { return cmp.Compare(a.Name, b.Name) }},
+	{Title: "Program", Key: "name", Compare: func(a, b Program) int { return listing.CompareNames(a.Name, b.Name) }},
 	{Title: "State"},
-	{Title: "Slot", Key: "slot", Compare: func(a, b Program) int { return slices.Compare(a.Slots, b.Slots) }},
+	{Title: "Slot", Key: "slot", Compare: func(a, b Program) int { return slices.CompareFunc(a.Slots, b.Slots, listing.CompareNames) }},
 	{Title: "May"},
 	{Title: "Valid until", Class: "extra"},
 	{Title: "Last use", Class: "extra", Key: "used", Compare: func(a, b Program) int { return a.used.Compare(b.used) }},

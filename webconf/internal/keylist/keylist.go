@@ -71,7 +71,7 @@ func (l List) Columns() []listing.Column[Key] {
 
 	return []listing.Column[Key]{
 		{Title: "Key", Key: "key", Compare: by(l, func(k Key) string { return strings.ToLower(situation.KeyName(k.Key)) })},
-		{Title: "Slot", Key: "slot", Compare: func(a, b Key) int { return cmp.Compare(a.Slot, b.Slot) }},
+		{Title: "Slot", Key: "slot", Compare: func(a, b Key) int { return listing.CompareNames(a.Slot, b.Slot) }},
 		{Title: "Copies", Key: "copies", Compare: by(l, func(k Key) int { return slices.Index(tones, copiesTone(k.KeyCoverage, l.s.Updating(k.KeyCoverage))) })},
 		{Title: "Certificate", Key: "certificate", Compare: by(l, func(k Key) int64 { return l.Certified(k.KeyCoverage).urgency() })},
 		{Title: "Backup", Key: "backup", Compare: by(l, func(k Key) int { return slices.Index(backupOrder, backups()[nameOf(k.KeyCoverage)]) })},

@@ -1,7 +1,6 @@
 package keypages
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -143,8 +142,8 @@ func showVanished(c *base.Call, f *base.Form) error {
 func NewVanishedPage(r listing.Request, all []model.Vanished, f *base.Form) base.Page {
 	type column = listing.Column[model.Vanished]
 	list := listing.New(r, all, base.CoverageRows,
-		column{Title: "Key", Key: "key", Compare: func(a, b model.Vanished) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
-		column{Title: "Slot", Key: "slot", Compare: func(a, b model.Vanished) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Key", Key: "key", Compare: func(a, b model.Vanished) int { return listing.CompareNames(a.Key.Label, b.Key.Label) }},
+		column{Title: "Slot", Key: "slot", Compare: func(a, b model.Vanished) int { return listing.CompareNames(a.Slot, b.Slot) }},
 		column{Title: "Vanished", Key: "time", Compare: func(a, b model.Vanished) int { return a.Time.Compare(b.Time) }})
 	return base.Page{Name: "vanished", Title: "Vanished keys", Nav: "/keys", Form: f, Data: list}
 }

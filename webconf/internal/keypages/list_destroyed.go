@@ -1,7 +1,6 @@
 package keypages
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -16,8 +15,8 @@ import (
 const showDestroyed = "destroyed"
 
 var destroyedColumns = []listing.Column[model.Destruction]{
-	{Title: "Key", Key: "key", Compare: func(a, b model.Destruction) int { return cmp.Compare(a.Key.Label, b.Key.Label) }},
-	{Title: "Slot", Key: "slot", Compare: func(a, b model.Destruction) int { return cmp.Compare(a.Slot, b.Slot) }},
+	{Title: "Key", Key: "key", Compare: func(a, b model.Destruction) int { return listing.CompareNames(a.Key.Label, b.Key.Label) }},
+	{Title: "Slot", Key: "slot", Compare: func(a, b model.Destruction) int { return listing.CompareNames(a.Slot, b.Slot) }},
 	{Title: "Ordered", Key: "time", Compare: func(a, b model.Destruction) int { return a.Time.Compare(b.Time) }},
 	{Title: "State", Key: "state", Compare: func(a, b model.Destruction) int { return b.Open() - a.Open() }},
 }

@@ -53,7 +53,7 @@ func PackageList(r listing.Request, rows []coverage.PackageView) listing.List[co
 	return listing.New(r, rows, packageRows,
 		column{Title: "Package", Key: "created", Compare: func(a, b row) int { return a.Created.Compare(b.Created) }},
 		column{Title: "State", Key: "state", Compare: func(a, b row) int { return cmp.Compare(a.State, b.State) }},
-		column{Title: "Slot", Class: "extra", Key: "slot", Compare: func(a, b row) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Slot", Class: "extra", Key: "slot", Compare: func(a, b row) int { return listing.CompareNames(a.Slot, b.Slot) }},
 		column{Title: "From", Class: "extra", Key: "from", Compare: func(a, b row) int { return cmp.Compare(a.Source, b.Source) }},
 		column{Title: "For", Class: "extra"},
 		column{Title: "Keys", Class: "num extra", Key: "keys", Compare: func(a, b row) int { return a.Keys - b.Keys }},

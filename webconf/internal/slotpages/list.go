@@ -1,7 +1,6 @@
 package slotpages
 
 import (
-	"cmp"
 	"maps"
 	"net/url"
 	"slices"
@@ -135,7 +134,7 @@ func newSlotList(s *situation.Situation, r listing.Request) listing.List[slotRow
 		rows = append(rows, row)
 	}
 	return listing.New(r, rows, base.SlotRows, []listing.Column[slotRow]{
-		{Title: "Slot", Key: "slot", Compare: func(a, b slotRow) int { return cmp.Compare(a.Label, b.Label) }},
+		{Title: "Slot", Key: "slot", Compare: func(a, b slotRow) int { return listing.CompareNames(a.Label, b.Label) }},
 		{Title: "State", Key: "state", Compare: func(a, b slotRow) int { return a.active() - b.active() }},
 		{Title: "Authentication mode", Class: "extra"},
 		{Title: "Keys", Class: "num extra", Key: "keys", Compare: func(a, b slotRow) int { return a.Keys - b.Keys }},
