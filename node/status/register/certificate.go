@@ -132,6 +132,9 @@ func (c *Certificate) Certifies() string {
 // Endless reports whether the certificate says that it does not expire (RFC 5280, section 4.1.2.5).
 func (c *Certificate) Endless() bool { return c.Until.Year() >= 9999 }
 
+// Renewed reports whether a later certificate is known to replace this one. Without its content, an equal subject is not enough.
+func (c *Certificate) Renewed() bool { return c.HasLater && c.SHA256 != "" }
+
 // IsCurrent reports whether the certificate is the one that its key uses.
 func (c *Certificate) IsCurrent() bool { return c.Kind == OfKey && c.retired == "" }
 

@@ -3,6 +3,7 @@ package register
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // An Authority is a CA at its place in the tree of CAs.
@@ -18,8 +19,7 @@ func (r *Register) Authorities() (tree []*Authority) {
 	var all []*Authority
 	of := map[*Certificate]*Authority{}
 	for _, c := range r.All {
-		renewed := c.HasLater && c.SHA256 != "" // the later one is then known to be for the same key, and so for the same CA
-		signed := !c.Signed.IsZero() && c.retired == "" && !renewed && r.s.Now.Sub(c.Until) < Grace
+		signed := !c.Signed.IsZero() && c.retired == "" && !c.Renewed() && r.s.Now.Sub(c.Until) < Grace
 		if !c.CA || !(c.IsCurrent() || signed) {
 			continue
 		}
@@ -30,7 +30,7 @@ func (r *Register) Authorities() (tree []*Authority) {
 	}
 
 	slices.SortStableFunc(all, func(a, b *Authority) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), b.Until.Compare(a.Until), cmp.Compare(a.Slot, b.Slot))
+		return cmp.Or(cmp.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)), b.Until.Compare(a.Until), cmp.Compare(a.Slot, b.Slot))
 	})
 
 	below := map[*Authority][]*Authority{}

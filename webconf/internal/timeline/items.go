@@ -85,17 +85,36 @@ func (t *Timeline) tone(ends time.Time, due bool) string {
 func (t *Timeline) addCertificates(r *register.Register) {
 	authorities := t.newLane("CAs", "/certificates#cas")
 	others := t.newLane("Certificates", "/certificates#all")
+
+	inTable := map[*register.Certificate]bool{} // of the CAs
+	var list []*register.Certificate            // the CAs first, so that they stand for their copies in other slots
+	for _, a := range r.Authorities() {
+		inTable[a.Certificate] = true
+		list = append(list, a.Certificate)
+	}
 	for _, c := range r.All {
+		if !inTable[c] {
+			list = append(list, c)
+		}
+	}
+
+	shown := map[string]bool{} // by SHA-256
+	for _, c := range list {
 		if c.State == register.Unknown {
 			t.Unknown++
 		}
-		if !c.Watched(t.now) || c.Endless() {
+		if !c.Watched(t.now) || c.Endless() || c.Renewed() || shown[c.SHA256] {
 			continue
+		}
+		if c.SHA256 != "" {
+			shown[c.SHA256] = true
 		}
 
 		item := Item{Kind: "Certificate", Name: c.Name, Ends: c.Until, Tone: t.tone(c.Until, c.State == register.Expiring), certificate: c}
 		if c.CA {
 			item.Kind = "CA certificate"
+		}
+		if inTable[c] {
 			t.add(authorities, item)
 		} else {
 			t.add(others, item)

@@ -165,3 +165,28 @@ func TestCache(t *testing.T) {
 		t.Errorf("after a signature, the lane has %d certificates", l.Total)
 	}
 }
+
+func TestEachCertificateCountsOnce(t *testing.T) {
+	s := &situation.Situation{Now: now, Node: "node1", State: statetest.New(1, 1, 0, now)}
+	r := register.Of(s)
+	r.All = []*register.Certificate{
+		{Name: "root", SHA256: "01", Kind: register.Keyless, Slot: "a", CA: true, State: register.Valid, Until: inDays(900)},
+		{Name: "root", SHA256: "01", Kind: register.OfKey, Slot: "b", CA: true, State: register.Valid, Until: inDays(900)},
+		{Name: "partner", SHA256: "02", Kind: register.Keyless, CA: true, State: register.Valid, Until: inDays(800)},
+		{Name: "renewed", SHA256: "03", Kind: register.Signed, Signed: now, CA: true, HasLater: true, State: register.Valid, Until: inDays(10)},
+		{Name: "web", SHA256: "04", Kind: register.OfKey, Slot: "a", State: register.Valid, Until: inDays(90)},
+		{Name: "web", SHA256: "04", Kind: register.OfKey, Slot: "b", State: register.Valid, Until: inDays(90)},
+	}
+	line := For(s, r, model.Actor{})
+
+	var next []string
+	for _, item := range line.Upcoming {
+		next = append(next, item.Name)
+	}
+	if want := []string{"web", "partner", "root"}; !slices.Equal(next, want) {
+		t.Errorf("the next are %q, want %q", next, want)
+	}
+	if cas := line.Lanes[0]; cas.Total != 1 || cas.Next.Name != "root" {
+		t.Errorf("the lane of the CAs has %d, and the next is %s", cas.Total, cas.Next.Name)
+	}
+}
