@@ -29,6 +29,8 @@ type Trial struct {
 	Left    string      `json:"left,omitempty"` // the test file, if it could not be removed
 
 	Local bool `json:"local,omitempty"` // it works, but is on the machine of the node, so its backups are lost with that
+
+	OtherMachine bool `json:"other_machine,omitempty"` // it is local although its settings have other_machine
 }
 
 // Caveat says what a destination that has passed the test does not protect against, or returns "".
@@ -40,6 +42,9 @@ func (t Trial) Caveat() string {
 	text := "The destination " + t.Target + " is on the machine of the node, so its backups count as local, and are lost with it."
 	if t.Target == builtIn {
 		return text
+	}
+	if t.OtherMachine {
+		return text + " other_machine has no effect on the file system of the node's data. Use a mounted share or another server."
 	}
 	return text + " Use a mounted share or another server. If it only looks local, set other_machine in a [[backup]] section for it."
 }
@@ -97,6 +102,7 @@ func (b *Backups) Test(ctx context.Context, caller callers.Caller, name string) 
 			all.Go(func() {
 				if trials[i] = testDestination(ctx, t.Name, t.Destination, b.h.Name()); trials[i].Good {
 					trials[i].Local = b.isLocal(ctx, t)
+					trials[i].OtherMachine = trials[i].Local && t.OtherMachine
 					b.retryFailed(t)
 				}
 			})

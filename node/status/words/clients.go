@@ -52,7 +52,7 @@ func StillKnown(known []state.FormerApp) string {
 	for _, app := range known {
 		places = append(places, "slot "+app.Slot+" on "+app.Node)
 		if !app.Generated {
-			remedy = `Change a code that people have with "keyferry slots change-code"`
+			remedy = `Change a code that people have on the page of its slot, or with "keyferry slots change-code"`
 		}
 	}
 	return "the application still knows the authentication code of " + And(places) + ". " + remedy

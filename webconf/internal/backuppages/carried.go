@@ -22,6 +22,15 @@ func offerToCarry(s *state.State, d model.Drill) carryOffer {
 	return carryOffer{f, drilled && d.Good() && f.Void == "" && f.Opens == s.Backup.Opens()}
 }
 
+// recordedName returns the name that a person has recorded for the file, or "". The name that the node gave the backup is not proposed,
+// because the drilled file can be an archive around it.
+func (o carryOffer) recordedName() string {
+	if len(o.Places) == 0 {
+		return ""
+	}
+	return o.Places[0].File
+}
+
 func carryBackup(c *base.Call) error {
 	f := c.ReadForm("carry")
 	if f.Text("file") == "" {
