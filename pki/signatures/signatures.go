@@ -36,7 +36,7 @@ type Signature struct {
 
 // ErrUnknown is the error for a file without a signature that can be read.
 var ErrUnknown = fmt.Errorf("it is neither a signature of %d to %d bytes, nor a certificate, CRL, certificate request, PKCS #7 signature or JWS, "+
-	"in binary, hexadecimal, base64 or PEM. Extract the signature from a signed file first, as with \"osslsigncode extract-signature\"", minSize, maxSize)
+	"in binary, hexadecimal, base64 or PEM, nor a signed JAR. Extract the signature from another signed file first, as with \"osslsigncode extract-signature\"", minSize, maxSize)
 
 // Read returns the signatures in a file: at least one, or ErrUnknown.
 func Read(file []byte) (found []Signature, err error) {
@@ -51,6 +51,13 @@ func Read(file []byte) (found []Signature, err error) {
 
 // decode returns the binary contents of a file. It returns none for text in an unknown form.
 func decode(file []byte) (contents [][]byte) {
+	if bytes.HasPrefix(file, []byte(zipMagic)) { // a small one must not pass as a bare signature
+		return signatureBlocks(file)
+	}
+	if isContainer(file) {
+		return nil
+	}
+
 	file = fromUnicode(file)
 	if !isText(file) {
 		return [][]byte{file}

@@ -15,7 +15,7 @@ func showSignatureForm(c *base.Call, f *base.Form) error {
 	return c.Show(base.Dialog{Title: "Find a signature", Nav: "/audit", Guide: signatureGuide, Action: signaturePath, Button: "Find signature",
 		Text: []string{"Find out which client has created a signature, and when. This works for clients with a record of each use."},
 		Fields: []base.Input{
-			{Name: "file", Label: "File", Type: "file", Optional: true, Hint: "A signature, certificate, CRL or PKCS #7 signature."},
+			{Name: "file", Label: "File", Type: "file", Optional: true, Hint: "A signature, certificate, CRL, signed JAR or PKCS #7 signature."},
 			{Name: "text", Label: "Or paste it", Rows: 4, Optional: true, Hint: "In hexadecimal, base64 or PEM."},
 		},
 	}.Page(f))

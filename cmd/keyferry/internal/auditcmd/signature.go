@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-const signatureUsage = "`file`: a plain signature, a certificate, a CRL or a PKCS #7 signature"
+const signatureUsage = "`file`: a plain signature, a certificate, a CRL, a signed JAR or a PKCS #7 signature"
 
 // readSignature reads the file of --signature.
 func readSignature(path string) ([]byte, *auditlog.Search, error) {
