@@ -28,6 +28,7 @@ var Functions = template.FuncMap{
 	"jobNoun":         jobNoun,
 	"seatMark":        SeatMark,
 	"resultMark":      resultMark,
+	"shownResult":     ShownResult,
 	"jobMark":         JobMark,
 	"keyMark":         keyMark,
 	"previewMark":     previewMark,

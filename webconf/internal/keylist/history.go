@@ -35,7 +35,7 @@ func History(s *state.State, k *coverage.KeyCoverage, limit int) []Event {
 			event.What = what + " on " + e.Node
 		}
 		if e.Result != model.Done {
-			event.Result = e.Result
+			event.Result = words.ShownResult(e.Result, e.Reason)
 		}
 		list = append(list, event)
 	}

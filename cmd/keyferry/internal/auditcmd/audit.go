@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/api/auditlog"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -123,7 +124,7 @@ func entriesTable(entries []api.AuditEntry) func(row func(...any)) {
 			if e.AccountRemoved != 0 {
 				who += fmt.Sprintf(" (removed in entry %d)", e.AccountRemoved)
 			}
-			row(e.Seq, e.Time.UTC().Format(time.RFC3339), e.Node, who, e.Act, e.Object, e.Result, base.OrDash(e.Alert), e.Detail)
+			row(e.Seq, e.Time.UTC().Format(time.RFC3339), e.Node, who, e.Act, e.Object, words.ShownResult(e.Result, e.Reason), base.OrDash(e.Alert), e.Detail)
 		}
 	}
 }
