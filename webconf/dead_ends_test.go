@@ -79,11 +79,11 @@ func TestBackFromSigningInABrowser(t *testing.T) {
 	}
 
 	c.do(chromedp.Navigate(site.URL + start))
-	c.do(chromedp.Click("#start"), chromedp.WaitVisible("#preview"))
+	c.do(chromedp.Click(chromedp.ID("start")), chromedp.WaitVisible(chromedp.ID("preview")))
 	shows("preview")
-	c.do(chromedp.Click("#preview"), chromedp.WaitVisible("#signed"))
+	c.do(chromedp.Click(chromedp.ID("preview")), chromedp.WaitVisible(chromedp.ID("signed")))
 	shows("signed")
 
 	evaluate[int](c, "setTimeout(() => history.back())")
-	c.do(chromedp.WaitVisible("#start"))
+	c.do(chromedp.WaitVisible(chromedp.ID("start")))
 }

@@ -146,6 +146,9 @@ func detailedView(s *state.State, a model.Approval, actor model.Actor, node stri
 	v.Keys = requestedKeys(s, a)
 	v.From = a.From.Items()
 	if v.State == model.ApprovalWaiting {
+		if put, ok := commands.Requested(a).(*commands.PutAccount); ok && !put.New {
+			v.Detail = cmp.Or(describeAccountChange(s.Accounts[put.Name], put), v.Detail)
+		}
 		v.Requires = requirements(s, a)
 		v.Access = new(explain.Request(s, a))
 		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))

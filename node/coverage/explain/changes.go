@@ -75,7 +75,7 @@ func describeChanges(s *state.State, a model.Approval, cmd commands.Command, cha
 		if c.Key != "" {
 			g.key = label(c)
 		} else if g.named && a.Act == "" {
-			g.key = text.Some(c.KeyNames, maxNames)
+			g.key = text.Some(namedKeys(s, c.Grant), maxNames)
 			g.several = len(c.KeyNames) > 1
 		}
 		if g.escrowed && g.key != "" { // all who gain the key share one section

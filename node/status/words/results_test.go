@@ -7,7 +7,7 @@ import (
 )
 
 func TestWaitingIsNotShownAsRefused(t *testing.T) {
-	if model.Refusals[needsApproval].Code != model.NeedsApproval {
+	if model.Refuse(needsApproval, 1, "auditor").Code != model.NeedsApproval {
 		t.Errorf("the cluster has no reason %q for waiting", needsApproval)
 	}
 

@@ -198,6 +198,7 @@ var resultMarks = map[string]Mark{
 	model.Refused: {Warn, "none", "Refused"},
 	model.Failed:  {Bad, "bad", "Failed"},
 	model.Started: {Mute, "wait", "In progress"},
+	needsApproval: {Mute, "wait", "Needs approval"},
 }
 
 func packageMark(s coverage.PackageState) Mark {
@@ -450,7 +451,7 @@ var backupAdvice = map[catalog.Cause]string{
 		"Allow unwrapping on the HSM and repeat its self-test, or back it up with its own tools.",
 	catalog.NoRelay: "The HSM wraps keys only with RSA, and the node's admin token refuses RSA-OAEP with SHA-256. " +
 		"Allow that mechanism there and create a backup, or copy the key to another node.",
-	catalog.Refused: `The HSM does not wrap such a key, or does not open it again to test it. "keyferry backup create" and "keyferry slots test" name the call. ` +
+	catalog.Refused: "The HSM does not wrap such a key, or does not open it again to test it. A new backup and the HSM's self-test name the call. " +
 		"Allow it on the HSM and repeat both, or back the key up with the HSM's own tools, or replace it with another type.",
 	catalog.NoDomain: "Only the previous recovery code or smart cards open the key domain of the slot. Relock it; then a backup follows automatically.",
 	catalog.Unproved: "After a forced recovery or a rollback, backups count only once the recovery code and any smart cards are checked. See the checklist.",

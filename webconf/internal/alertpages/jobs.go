@@ -38,7 +38,9 @@ func jobsPage(c *base.Call, r listing.Request) error {
 // JobColumns are the columns of the list of jobs.
 var JobColumns = []listing.Column[acts.Job]{
 	{Title: "Job", Key: "job", Compare: func(a, b acts.Job) int { return cmp.Compare(words.JobWord(a.Work()), words.JobWord(b.Work())) }},
-	{Title: "Object", Key: "object", Compare: func(a, b acts.Job) int { return cmp.Compare(base.ObjectName(a.Object), base.ObjectName(b.Object)) }},
+	{Title: "Object", Key: "object", Compare: func(a, b acts.Job) int {
+		return listing.CompareNames(base.ObjectName(a.Object), base.ObjectName(b.Object))
+	}},
 	{Title: "State", Key: "state", Compare: func(a, b acts.Job) int { return cmp.Compare(a.State, b.State) }},
 	{Title: "Started", Class: "extra", Key: "started", Compare: func(a, b acts.Job) int { return a.Began.Compare(b.Began) }},
 	{Title: "Started by", Class: "extra", Key: "by", Compare: func(a, b acts.Job) int { return cmp.Compare(a.Actor.Name, b.Actor.Name) }},
@@ -69,7 +71,7 @@ func jobPage(c *base.Call) error {
 			}
 		}
 	}
-	p := base.Page{Name: "job", Title: words.JobWord(j.Work()), Nav: "/jobs", Data: v}
+	p := base.Page{Name: "job", Title: words.JobWord(j.Work()), Nav: jobTab(j), Data: v}
 	if j.State == acts.JobRunning {
 		p.Refresh, p.Live = 1, true
 	}

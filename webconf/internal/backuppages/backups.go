@@ -227,7 +227,7 @@ func confirmRecoveryCode(c *base.Call) error {
 	} else {
 		done += " Nodes now create backups."
 	}
-	return c.Done(next, done+" Check value: "+model.CheckValue(now))
+	return c.Done(next, done+" The check value is "+model.CheckValue(now)+": write it on the paper, too.")
 }
 
 // ownerWarning returns a warning if the recovery code that was just entered has not confirmed the new owner, or "".

@@ -175,7 +175,7 @@ func showDrillResult(c *base.Call, f *base.Form) error {
 	v.Uncovered = drills.Uncovered(v.Drill, v.Sum.Partial, c.Member.State())
 	v.Carry = offerToCarry(c.Member.State(), v.Sum)
 	page := DrillResultPageOf(v)
-	page.Form = cmp.Or(f, base.NewForm("carry", map[string]string{"file": v.Carry.Name}))
+	page.Form = cmp.Or(f, base.NewForm("carry", map[string]string{"file": v.Carry.recordedName()}))
 	return c.Show(page)
 }
 

@@ -98,6 +98,7 @@ func ShowKey(c *base.Call, f *base.Form) error {
 		return err
 	}
 	v := NewKeyView(c.LoadSituation(), d)
+	v.Exports.Refusals = exportRefusals(c.LoadSituation(), c.Actor, d.Slot, d.Key.Fingerprint)
 	v.Programs = clientpages.NewProgramTable(c.LoadSituation(), d.Slot, clientpages.ProgramsOfKey(c.LoadSituation(), d.Slot, d.Key.Fingerprint), c.Member.Signing)
 	v.Remedies = c.Member.Issuing.RemediesFor(d.Slot, d.Key.Fingerprint, c.Member.Peers.Answers)
 	if v.Closed {

@@ -27,6 +27,19 @@ type ExportCard struct {
 	Exported []string // a sentence for each recipient
 	Obstacle string   // why the key cannot be exported
 	Path     string   // of the page that exports it, on a node that can; empty if there is none
+
+	Refusals map[string]string // by recipient: why the user cannot export the key to it
+}
+
+// exportRefusals says, by recipient, why the user cannot use the open exports of a key.
+func exportRefusals(s *situation.Situation, user model.Actor, slot, fp string) map[string]string {
+	refusals := map[string]string{}
+	for _, e := range export.OpenFor(s.State, slot, fp, s.Now) {
+		if err := export.CheckExporter(s.State, user, s.Node, e, fp, s.Now); err != nil {
+			refusals[e.Recipient] = words.Stopped(words.Sentence(err.Error()))
+		}
+	}
+	return refusals
 }
 
 func newExportCard(s *situation.Situation, slot, fp, holder string) ExportCard {
@@ -164,12 +177,21 @@ func showExportKey(c *base.Call, f *base.Form) error {
 	}
 
 	slot, fp := c.KeyInPath()
+	open := export.OpenFor(c.Member.State(), slot, fp, c.Glance().Now)
+	if len(open) == 0 {
+		return c.Done(paths.Key(slot, fp), "No export of this key is open. A security officer can open one.")
+	}
+
+	refusals := exportRefusals(c.Glance(), c.Actor, slot, fp)
 	var recipients []string
-	for _, e := range export.OpenFor(c.Member.State(), slot, fp, c.Glance().Now) {
-		recipients = append(recipients, e.Recipient)
+	for _, e := range open {
+		if refusals[e.Recipient] == "" {
+			recipients = append(recipients, e.Recipient)
+		}
 	}
 	if len(recipients) == 0 {
-		return c.Done(paths.Key(slot, fp), "No export of this key is open. A security officer can open one.")
+		c.Warn(refusals[open[0].Recipient])
+		return c.SeeOther(paths.Key(slot, fp) + "#export")
 	}
 
 	hashes, err := c.Member.Exports.Hashes(c.Request().Context(), slot)

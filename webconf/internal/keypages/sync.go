@@ -77,7 +77,7 @@ func NewSyncView(s *situation.Situation, kept []coverage.Staged, r listing.Reque
 	}
 	type column = listing.Column[situation.SlotCopies]
 	v.Slots = listing.New(r, slots, syncSlotRows,
-		column{Title: "Slot", Key: "slot", Compare: func(a, b situation.SlotCopies) int { return cmp.Compare(a.Slot, b.Slot) }},
+		column{Title: "Slot", Key: "slot", Compare: func(a, b situation.SlotCopies) int { return listing.CompareNames(a.Slot, b.Slot) }},
 		column{Title: "State", Key: "missing", Compare: func(a, b situation.SlotCopies) int { return b.Missing - a.Missing }},
 		column{Title: "Synchronization", Key: "mode", Compare: func(a, b situation.SlotCopies) int { return cmp.Compare(a.Policy.Mode, b.Policy.Mode) }},
 		column{Title: "Keys", Class: "num extra", Key: "keys", Compare: func(a, b situation.SlotCopies) int { return a.Keys - b.Keys }})

@@ -86,7 +86,7 @@ func byEnd(a, b approvals.View) int {
 var pastColumns = []listing.Column[approvals.View]{
 	{Title: "Action", Key: "action", Compare: func(a, b approvals.View) int { return cmp.Compare(base.PolicyWord(a.Act), base.PolicyWord(b.Act)) }},
 	{Title: "Object", Key: "object", Compare: func(a, b approvals.View) int {
-		return cmp.Compare(base.ObjectName(a.Object), base.ObjectName(b.Object))
+		return listing.CompareNames(base.ObjectName(a.Object), base.ObjectName(b.Object))
 	}},
 	{Title: "Requested by", Class: "extra", Key: "by", Compare: func(a, b approvals.View) int { return cmp.Compare(a.Asker.Name, b.Asker.Name) }},
 	{Title: "Result", Key: "result", Compare: func(a, b approvals.View) int {
