@@ -21,7 +21,7 @@ const (
 func TrailActs() []string {
 	acts := slices.DeleteFunc(cow.SortedKeys(Kinds), func(kind string) bool { return kind == model.ActKindBeginAct }) // it stands under the act's name
 	acts = append(acts, ActOwnerReplaced, ActStolen, model.ActDeleted, model.ActPostponed, ActVanished, model.ActLoss, ActRestored, ActClientClosedByEvent)
-	acts = append(acts, model.ActOrderRefused, model.NoteWrongCard, model.ActCountGap, model.ActUseLimit, ActCodeEnded)
+	acts = append(acts, model.ActOrderRefused, model.NoteWrongCard, model.ActCountGap, model.ActUseLimit, ActCodeEnded, ActImportKeyEnd)
 	return slices.Concat(acts, noteActs, HSMNotes, []string{model.ActKeysGone, model.ActKeysBack, model.ActKeysGivenUp})
 }
 
