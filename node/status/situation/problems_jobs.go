@@ -12,8 +12,8 @@ import (
 var jobUnfinished = define(Kind{Code: "job_unfinished", severity: Warn, Plain: true, link: showNodes, visible: nodeOnline,
 	Says:   "{node} has stopped in the middle of an action on several nodes.",
 	plural: "{count} actions on several nodes were not finished.",
-	remedy: "The nodes may now differ, for example in their authentication codes. The action does not continue automatically, because codes are not stored. " +
-		"Repeat it on the nodes that are left. The alert ends then, or after seven days."})
+	remedy: "The nodes may now differ, for example in their authentication codes. " +
+		"Repeat the action on the nodes that are left, because it cannot continue without its codes. The alert ends then, or after seven days."})
 
 // jobProblems reports the jobs for several nodes whose own node has restarted, or is offline.
 func (v *Situation) jobProblems() (list []Problem) {
