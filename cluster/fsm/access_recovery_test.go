@@ -49,7 +49,8 @@ func TestApprovalIsBoundToWhoGains(t *testing.T) {
 		step{"node1", daemon1, &commands.ReportKeys{Slot: "tmp", Complete: true}}, asks("a", "node1", carl, recovering))
 	vote := approves("vera", "a", "node1", carl, recovering)
 	swap := []step{{"node1", daemon1, &commands.LeaveSlot{Slot: "tmp", Serial: "200"}},
-		{"node1", carl, &commands.PutSeat{Slot: "tmp", Seat: seatIn(model.Manual, "201")}}}
+		{"node1", carl, &commands.PutSeat{Slot: "tmp", Seat: seatIn(model.Manual, "201")}},
+		{"node1", anna, &commands.AdmitSeat{Slot: "tmp", Node: "node1", Serial: "201"}}}
 	play(t, asked, vote, person("otmar", model.RoleGrant{Role: model.CryptoOfficer}), step{"node1", carl, recovering}) // other work changes nothing
 
 	if _, err := try(t, play(t, asked, swap...), vote); !strings.HasPrefix(reasonOf(err), "request-outdated") {

@@ -69,6 +69,10 @@ func (s *State) AccessByEscrow(slot model.Slot, fp, master string) []access.Chan
 		compared := g
 		compared.Removed = g.Lost // a token that has left its slot, or waits for admission, has the master escrow key all the same
 		compared.Waits = false
+		if g.Way == access.Unattended { // root on a node is one holder, whichever token it opens
+			compared.Token = slot.Seats[g.Node].Serial
+		}
+
 		c := access.Change{Grant: g, Key: fp, From: g.Slot, OnlyCopy: len(access.Widened(own, []access.Grant{compared})) == 0}
 		c.Slot = slot.Label
 		changes = append(changes, c)
