@@ -29,7 +29,7 @@ func TestSlotOffers(t *testing.T) {
 		"generated":         {mode(model.Generated), "luna softhsm", "generated softhsm", ""},
 		"another module":    {mode(model.Generated), "luna", "generated luna", ""},
 		"unknown modules":   {mode(model.Generated), "luna nss", "/new-slot?label=Slot01", "several modules"},
-		"manual":            {mode(model.Manual), "softhsm", "manual softhsm", ""},
+		"manual":            {mode(model.Manual), "softhsm", "manual softhsm", "one code activates it everywhere"},
 		"shared":            {mode(model.Shared), "softhsm", "manual softhsm", "set the custodians"},
 		"a key domain":      {func(s *model.Slot) { s.Domain.ID = "d" }, "softhsm", "generated softhsm", "key domain"},
 		"by package file":   {func(s *model.Slot) { s.Sync.Mode = model.ByHand }, "softhsm", "generated softhsm", "not copied until"},
