@@ -1,6 +1,6 @@
 // Decrypts the parts of a file with its password: by PBES2 with PBKDF2 (RFC 8018), or by the older schemes of PKCS #12 (RFC 7292).
 import { EncryptedContentInfo, EncryptedData, PBES2Params, PBKDF2Params, sha1 } from "./pkijs.js";
-import { blockSize, decryptCBC, rc2, tripleDES } from "./importkey-ciphers.js";
+import { blockSize, rc2, tripleDES } from "./importkey-ciphers.js";
 import { derive, encodingsOf, forIV, forKey } from "./importkey-kdf.js";
 import { Refusal, children, decode, octets, unsupported } from "./importkey-parts.js";
 
@@ -37,7 +37,7 @@ const pkcs12Scheme = ({ cipher, keySize }, parameters) => {
   const iterations = count.valueBlock.valueDec;
   const decrypt = (info, password) => {
     const source = { hash: sha1, salt: octets(salt), password, iterations };
-    return decryptCBC(cipher(derive(source, forKey, keySize)), derive(source, forIV, blockSize), contentOf(info));
+    return cipher(derive(source, forKey, keySize), derive(source, forIV, blockSize), contentOf(info));
   };
   return { iterations, blockSize, encode: encodingsOf, decrypt };
 };
@@ -59,7 +59,7 @@ const pbes2Scheme = (parameters, accept) => {
     const secret = await crypto.subtle.importKey("raw", password, "PBKDF2", false, ["deriveBits"]);
     const hash = prf ? hashes[prf.algorithmId] : "SHA-1";
     const key = await crypto.subtle.deriveBits({ name: "PBKDF2", hash, salt: octets(salt), iterations }, secret, 192);
-    return decryptCBC(tripleDES(new Uint8Array(key)), octets(encryptionScheme.algorithmParams), contentOf(info));
+    return tripleDES(new Uint8Array(key), octets(encryptionScheme.algorithmParams), contentOf(info));
   };
   return { iterations, blockSize, encode, decrypt };
 };
