@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/nodetest"
 )
 
 // Each exemption is a place where a person may confirm less than what happens.
@@ -39,6 +40,7 @@ func TestNewRecoveryCodeIsReviewedOnce(t *testing.T) {
 	_, err = a.Issuing.Create(t.Context(), root, "ca", issuing.NewKey{Label: "root"})
 	succeeds(t, err)
 	a.sees(t, 1)
+	nodetest.Settle(t, a.Member) // the backup of the new key changes the review
 	before := a.State().Backup.Code.Digest()
 
 	asked := b.send("/backups/code", "replace", "yes")

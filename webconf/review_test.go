@@ -237,7 +237,7 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	v.press("main", "Keep in escrow")
 	v.press("main", "Confirm")
 	v.sees("main", "The key is in escrow.")
-	b.send("/slots/vault/mode", "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "access to 1 key in escrow")
+	b.send("/slots/vault/mode", "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Keys in slot CA, through their master escrow key in slot vault")
 	b.follow(b.post("/slots/CA/mode", "mode", model.Generated, "old", testCode))
 	nodetest.Settle(t, a.Member)
 	b.send("/slots/CA/mode", "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Escrow undoes the protection")

@@ -487,7 +487,7 @@ func (s *scenario) peopleSteps(n *scenarioNode) (approvers []*approver) {
 	n.ok("needs approval", "POST /cluster/invitations", `{"node":"node9","hours":1}`)
 	n.ok("needs approval", "POST /signing-clients", `{"name":"nightly","slot":"payments"}`)
 	n.ok("needs approval", "POST /people", `{"name":"dora","roles":[{"role":"auditor"}]}`)
-	for _, act := range append(covered, "key.destroy") {
+	removePolicy := func(act string) {
 		id := n.fails("remove "+act, "DELETE /policies/"+act, "").get("error.approval")
 		for _, a := range approvers {
 			a.approve(id)
@@ -495,7 +495,11 @@ func (s *scenario) peopleSteps(n *scenarioNode) (approvers []*approver) {
 		n.until("/approvals/"+id, "state", "used")
 	}
 
-	n.ok("ended requests", "GET /approvals", "")
+	removePolicy("invite.add")
+	removePolicy("account.put")
+	removePolicy("key.destroy")
+	n.ok("ended requests", "GET /approvals", "") // the client's request still waits
+	removePolicy("signing.add")
 	return approvers
 }
 

@@ -30,6 +30,7 @@ var corrections = []struct{ step, fact, reason string }{
 	{"DELETE /signing-clients/:name: revoke", "204", "the answer names the nodes that have not confirmed it"},
 	{"DELETE /applications/:name: remove", "204", "the answer says which codes the application still knows"},
 	{"DELETE /applications/:name: remove the last", "204", "the answer says which codes the application still knows"},
+	{"GET /approvals: ended requests", "$[].stalled string", "a request ends with its policy"},
 }
 
 // deletedSteps are the beginnings of the recorded routes and steps that are gone on purpose, with the reason.
