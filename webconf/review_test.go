@@ -183,7 +183,7 @@ func TestReviewOfPrograms(t *testing.T) {
 	addApp("haproxy")
 	again := b.confirmReview(asked)
 	again.wants(t, http.StatusConflict, "The consequences have changed", "Application haproxy")
-	b.confirmReview(asked).wants(t, http.StatusConflict, "already confirmed")
+	b.follow(b.confirmReview(asked)).wants(t, http.StatusOK, "There are further consequences")
 	if strings.Contains(again.body, testCode) || a.State().Slots["web"].Seats["node1"].Mode != model.Generated {
 		t.Fatal("the review has the code, or comes too late")
 	}
