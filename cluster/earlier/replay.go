@@ -112,4 +112,5 @@ const (
 const (
 	DenialsUnlimited      Rule = 8 // each denied command gets an audit entry, however many there are
 	HandoutsOutliveRights Rule = 8 // what a person has handed out ends only with their account, and a request outlives its object and its policy
+	VotesOutliveResets    Rule = 8 // the approvals of an account count again after a reset of its password
 )

@@ -92,6 +92,7 @@ func applyResetPassword(c *commands.ResetPassword, s *state.State, m model.Meta)
 	before := *s
 	s.Accounts = cow.With(s.Accounts, c.Name, a)
 	endAPITokens(s, m, "the password of the account was reset", c.Name)
+	dropVotes(s, c.Name)
 	return s.KeepsApprovers(&before, c.Name)
 }
 

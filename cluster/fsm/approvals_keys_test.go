@@ -137,6 +137,20 @@ func TestNewPasswordsOfApproversNeedApproval(t *testing.T) {
 	wantForgery(t, s, "the key from before a reset", step{"node3", as("vera"), old}, "not-their-key")
 }
 
+// A password is reset when somebody else may know it.
+func TestResetEndsEarlierApprovals(t *testing.T) {
+	s := play(t, asked(t), vote("vera"))
+	if len(s.Approvals["a"].Votes) != 1 {
+		t.Fatalf("before the reset: %+v", s.Approvals["a"])
+	}
+
+	s.Policies = nil // so that the reset needs no approval
+	s = play(t, s, step{"node1", console, &commands.ResetPassword{Name: "vera", Hash: testHash}})
+	if votes := s.Approvals["a"].Votes; len(votes) > 0 {
+		t.Errorf("after the reset: %+v", votes)
+	}
+}
+
 // While a member runs the last release, approvals need no signature. They still count afterwards.
 func TestApprovalsDuringAnUpgrade(t *testing.T) {
 	s := asked(t)

@@ -234,3 +234,18 @@ func applyWithdraw(c *commands.Withdraw, s *state.State, m model.Meta) error {
 	endApproval(s, a, m, model.ApprovalWithdrawn, "withdrawn by "+m.Actor.String()+m.Actor.Via()+" after "+model.Plural(len(a.Votes), "approval"))
 	return nil
 }
+
+// dropVotes takes an account's approvals from the waiting requests, because somebody else may have given them with its old password.
+func dropVotes(s *state.State, account string) {
+	if s.Replays(earlier.VotesOutliveResets) {
+		return
+	}
+
+	theirs := func(v model.Vote) bool { return v.Account == account }
+	for _, id := range cow.SortedKeys(s.Approvals) {
+		if a := s.Approvals[id]; a.State == model.ApprovalWaiting && slices.ContainsFunc(a.Votes, theirs) {
+			a.Votes = slices.DeleteFunc(slices.Clone(a.Votes), theirs)
+			s.Approvals = cow.With(s.Approvals, id, a)
+		}
+	}
+}

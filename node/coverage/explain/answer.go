@@ -232,7 +232,7 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 	s.add(codes, phrase{who: "Programs and people who had an authentication code earlier",
 		how: "Keep it until it is replaced, even if the application or account was removed." + m.replacementNote(grants)})
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. " +
-		"By taking the node over, root can also act and approve as any account, unless approvals are signed with passkeys."})
+		"By taking the node over, root can also act as any account, and approve with each password that it learns."})
 	notes[removed] = "Keyferry no longer sees these tokens. They stay in the list until a security officer tells it to forget them."
 	if w.wrapped {
 		notes[backups] = strings.TrimSpace(notes[backups] + " Keys that are backed up under a wrapping key also need its shares, or a device that has it.")
