@@ -20,6 +20,9 @@ func (c *comparison) listEndingImportKeys() {
 	for _, name := range sorted(c.Before.ImportKeys) {
 		k := c.Before.ImportKeys[name]
 		why := after.EndOfImportKey(k)
+		if why == "" && c.importsIntoDomain(k.Opens) {
+			why = state.ImportKeyOpensDomain
+		}
 		if why == "" || why == c.Before.EndOfImportKey(k) {
 			continue
 		}
@@ -43,6 +46,15 @@ func (c *comparison) listEndingImportKeys() {
 				"Until then, anyone with the token's authentication code can take the keys in files that were wrapped for it.", cause, text.And(away))
 		}
 	}
+}
+
+// importsIntoDomain reports whether the action imports one of the keys into a slot with a key domain. The preview does not list that key yet.
+func (c *comparison) importsIntoDomain(fingerprints []string) bool {
+	act, _ := c.Command.(*commands.BeginAct)
+	if act == nil || act.Act != commands.ActKeyImport || c.After.Slots[c.Slot].Domain.ID == "" {
+		return false
+	}
+	return slices.ContainsFunc(act.Scope.Keys.Items(), func(fp string) bool { return slices.Contains(fingerprints, fp) })
 }
 
 // afterCeremony returns the state after the action, with the first domain that a ceremony is to give its slot.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/base/local"
@@ -26,6 +27,28 @@ func TestNewDomainEndsImportKeys(t *testing.T) {
 	checkSays(t, dryRun(t, withImportKey(healthy(2), firstKey.Fingerprint), create), Final, importKeySubject,
 		"is destroyed, because a key that it opens is then in a key domain")
 	checkSays(t, dryRun(t, withImportKey(healthy(2)), create), Final, importKeySubject, "")
+}
+
+func TestImportIntoDomainEndsImportKeysOfOtherSlots(t *testing.T) {
+	vault := statetest.Slot(1)
+	key := strings.Repeat("cd", 32)
+	plain := withImportKey(statetest.New(1, 2, 0, longAgo), key)
+	domain := changed(plain, func(s *state.State) {
+		target := s.Slots[vault]
+		target.Domain.ID = "domain"
+		s.Slots = statetest.Set(s.Slots, vault, target)
+	})
+
+	importing := func(s *state.State, fingerprint string) Review {
+		cmd := &commands.BeginAct{Act: commands.ActKeyImport, Slot: vault, Scope: model.NewScope(nil, fingerprint)}
+		c := comparison{Preview: state.Preview{Command: cmd, Slot: vault, Before: s, After: s}}
+		c.listEndingImportKeys()
+		return c.review
+	}
+
+	checkSays(t, importing(domain, key), Final, importKeySubject, "because a key that it opens is then in a key domain")
+	checkSays(t, importing(domain, strings.Repeat("ef", 32)), Final, importKeySubject, "")
+	checkSays(t, importing(plain, key), Final, importKeySubject, "")
 }
 
 func TestLeavingTokenEndsImportKeys(t *testing.T) {
