@@ -67,6 +67,7 @@ type ChangePersonRequest struct {
 var ResetPassword = declare[TemporaryPassword](Spec{
 	Name: "ResetPassword", Summary: "Set a temporary password",
 	Method: post, Path: "/people/:name/password", May: model.MayManageAccounts,
+	Risky: []string{"people reset-password"},
 }, examplePerson)
 
 // RemovePerson removes an account. Its name stays in the audit log.

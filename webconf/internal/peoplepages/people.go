@@ -204,7 +204,8 @@ func showPerson(c *base.Call, p people.Person, f *base.Form) error {
 		d.Title, d.Button = "Set temporary password for "+p.Name, "Set temporary password"
 		d.Once = true
 		d.Text = []string{"The current password and authenticator codes stop working, and all sessions and API tokens of the account end now. " +
-			"The new password is shown to you once."}
+			"The new password is shown to you once.",
+			"The person's invitations, enrollment codes, open exports and waiting requests end too. If there are any, a review names them first."}
 	case "enable":
 		d.Title, d.Button = "Enable "+p.Name, "Enable account"
 		d.Text = []string{"The person can log in again, with the same password and roles as before."}
