@@ -97,7 +97,8 @@ func (a *Approvals) List(actor model.Actor) []View {
 
 // Get returns one request.
 func (a *Approvals) Get(actor model.Actor, id string) (View, error) {
-	s := a.h.StateFor(actor)
+	view := a.h.StateFor(actor)
+	s := view
 	hidden := s.Hidden()
 	approval, ok := s.Whole().Approvals[id]
 	if ok {
@@ -116,6 +117,7 @@ func (a *Approvals) Get(actor model.Actor, id string) (View, error) {
 	if v.State == model.ApprovalWaiting {
 		v.Notes = append(v.Notes, brokenSetNotes(s, approval, hidden, time.Now())...)
 		v.Notes = append(v.Notes, consequences(s, approval)...)
+		v.Notes = append(v.Notes, endingNotes(view, approval, time.Now())...)
 		reset, resets := commands.Requested(approval).(*commands.ResetPassword)
 		v.Futile = resets && s.LastApprover(reset.Name)
 		if remove, _ := commands.Requested(approval).(*commands.RemoveNode); remove != nil && remove.Node == a.h.Name() {

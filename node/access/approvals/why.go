@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
@@ -85,6 +86,14 @@ func consequences(s *state.State, a model.Approval) (notes []string) {
 
 	notes = append(lossNotes(s, a, time.Now()), notes...)
 	return slices.DeleteFunc(slices.Compact(notes), func(note string) bool { return note == "" })
+}
+
+// endingNotes name what would end with a request, in the words of its review.
+func endingNotes(view *state.State, a model.Approval, now time.Time) (notes []string) {
+	for _, c := range review.EndsWithRequest(view, a, now) {
+		notes = append(notes, c.Subject+": "+c.Text)
+	}
+	return notes
 }
 
 // lastApproverNote says why the password of an account cannot be reset and what helps, or returns "" if it can.

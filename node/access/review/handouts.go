@@ -3,11 +3,35 @@ package review
 import (
 	"cmp"
 	"slices"
+	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 )
+
+// EndsWithRequest returns the invitations, enrollment codes, open exports and other requests that would end if a request were carried out
+// now. It names only those that the reader's view of the state has.
+func EndsWithRequest(view *state.State, a model.Approval, now time.Time) []Consequence {
+	cmd := commands.Requested(a)
+	if cmd == nil {
+		return nil
+	}
+
+	p, err := fsm.PreviewOf(view.Whole(), cmd, a.Asker, []string{a.Node}, nil, now)
+	if err != nil { // an action that is refused ends nothing
+		return nil
+	}
+
+	p.Before = view
+	p.After.Approvals = cow.Without(p.After.Approvals, a.ID)
+	c := comparison{Preview: p, now: now}
+	c.listLapses()
+	return c.review.Consequences
+}
 
 // listLapses names the invitations, enrollment codes, open exports and requests that end with the action. Taking somebody's right to one
 // needs a confirmation. A request that ends with its object or its policy has nothing left to do, so it needs none.

@@ -1,6 +1,8 @@
 package review
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +31,35 @@ func TestChangeOfRolesNamesWhatEnds(t *testing.T) {
 	for _, subject := range []string{"Invitation abababab for node4", "Export from slot Slot01 to kms", "Request r1 (" + model.PlainAct("account.remove") + ")"} {
 		checkSays(t, loses, Final, subject, "carl loses the right to it")
 		checkSays(t, keeps, Final, subject, "")
+	}
+}
+
+func TestRequestNamesWhatEnds(t *testing.T) {
+	later := time.Now().Add(time.Hour)
+	hash := strings.Repeat("ab", 32)
+	request := model.Approval{ID: "r1", Node: "node1", Asker: model.By("account/anna"), Expires: later, State: model.ApprovalWaiting}
+	officers := withAccount(withAccount(withAccount(healthy(1), "anna", model.SecurityOfficer), "bert", model.SecurityOfficer), "carl", model.SecurityOfficer)
+
+	for _, cmd := range []commands.Command{
+		&commands.PutAccount{Name: "carl", Roles: []model.RoleGrant{{Role: model.Auditor}}},
+		&commands.ResetPassword{Name: "carl", Hash: "hash"},
+		&commands.RemoveAccount{Name: "carl"},
+	} {
+		data, err := json.Marshal(cmd)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		request.Kind, request.Act, request.Data = cmd.Kind(), commands.ActName(cmd), data
+		s := changed(officers, func(s *state.State) {
+			s.Invites = map[string]model.Invite{hash: {Hash: hash, Node: "node4", Expires: later, By: "account/carl"}}
+			s.Approvals = map[string]model.Approval{request.ID: request}
+		})
+
+		want := []Consequence{{Final, "Invitation abababab for node4", "It ends, because carl loses the right to it. Giving the right back does not renew it."}}
+		if got := EndsWithRequest(s, request, time.Now()); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", cmd.Kind(), got, want)
+		}
 	}
 }
 
