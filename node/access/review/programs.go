@@ -67,6 +67,24 @@ func (c *comparison) listNewCodes(label string) {
 	}
 }
 
+// listCodesToEnter names the tokens that a slot's custodians cannot give their next code, until somebody has entered the current one.
+func (c *comparison) listCodesToEnter(label string) {
+	before := c.Before.Slots[label]
+	was, shared := before.Newest()
+	is, _ := c.After.Slots[label].Newest()
+	if !shared || is.Generation <= was.Generation {
+		return
+	}
+
+	manual := slices.DeleteFunc(slices.Clone(is.Nodes), func(node string) bool {
+		return before.Seats[node].Mode != model.Manual || before.Seats[node].Kept
+	})
+	if len(manual) > 0 {
+		c.add(Next, "Custodians of slot "+label, "They can replace the code on %s only after you have entered the current one, "+
+			"with “Save code for custodians” or \"keyferry slots prepare\".", text.Some(manual, maxNames))
+	}
+}
+
 // compareSharedTokens lists the nodes on which a slot closes, because they see a token whose code another node changes.
 func (c *comparison) compareSharedTokens(label string) {
 	var closed []string

@@ -20,4 +20,5 @@ func TestNewSharedCodeNamesAllItsNodes(t *testing.T) {
 
 	checkSays(t, compare(before, after), Next, "Authentication code of slot "+slot,
 		"It is replaced on node1, node2, node3. Programs can no longer log in with the current one.")
+	checkSays(t, compare(before, after), Next, "Custodians of slot "+slot, "They can replace the code on node3 only after")
 }

@@ -142,6 +142,7 @@ func (c *comparison) compareSlot(label string) {
 	c.compareApplicationKeys(label)
 	c.compareClients(label)
 	c.listNewCodes(label)
+	c.listCodesToEnter(label)
 	c.compareSharedTokens(label)
 	c.compareCustodians(label)
 	c.compareWithEscrow(label)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
@@ -27,6 +28,17 @@ func (v *Situation) weakerTokenProblems() (list []Problem) {
 	return list
 }
 
+// AwaitsCurrentCode reports whether custodians cannot give a token their code yet, because its node does not have the one to replace.
+func (v *Situation) AwaitsCurrentCode(label, node string) bool {
+	slot := v.State.Slots[label]
+	seat := slot.Seats[node]
+	if !slot.Due(node) || seat.Mode != model.Manual || seat.Kept {
+		return false
+	}
+
+	return !slices.ContainsFunc(v.NeedsOf(node), func(n acts.ShareNeed) bool { return n.Slot == label && n.Purpose == acts.ForSwitching })
+}
+
 func (v *Situation) weakerProblem(label, node string, weakness slots.Weakness) Problem {
 	slot := v.State.Slots[label]
 	p := tokenWeaker.problem(node, label)
@@ -43,6 +55,11 @@ func (v *Situation) weakerProblem(label, node string, weakness slots.Weakness) P
 		p = p.withText("%s activates slot %s automatically, although other nodes need its custodians.", node, label)
 	}
 
+	if v.AwaitsCurrentCode(label, node) {
+		return p.withLink(paths.Custody(label)+"#prepare", "Enter the current code").
+			withRemedy("First enter the current code of this token, and choose “Save code for custodians”. " +
+				"It then gets the shared code once enough custodians have taken part under Slots.")
+	}
 	if slot.Due(node) {
 		return p.withLink(paths.Custody(label), "Show custodians").
 			withRemedy("The token gets the new shared code once enough custodians have taken part under Slots.")

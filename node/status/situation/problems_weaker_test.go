@@ -6,6 +6,8 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/slots"
 )
 
 func TestWeakerToken(t *testing.T) {
@@ -40,5 +42,21 @@ func TestWeakerToken(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestWeakerTokenAwaitsItsCurrentCode(t *testing.T) {
+	slot := model.Slot{
+		Seats:   map[string]model.Seat{"node1": {Mode: model.Manual}, "node2": {Mode: model.Shared, Generation: 1}},
+		Custody: []model.Split{{Generation: 1, Threshold: 2, Nodes: []string{"node1", "node2"}}},
+	}
+	v := &Situation{Node: "node1", State: &state.State{Slots: map[string]model.Slot{"ca": slot}}}
+	if p := v.weakerProblem("ca", "node1", slots.WeaknessOf(slot, "node1")); p.Path != "/slots/ca/custody#prepare" {
+		t.Errorf("without the code, the alert leads to %s", p.Path)
+	}
+
+	v.Needs = []acts.ShareNeed{{Slot: "ca", Purpose: acts.ForSwitching}}
+	if v.AwaitsCurrentCode("ca", "node1") {
+		t.Error("the node has the code, but it is asked for again")
 	}
 }
