@@ -1,9 +1,11 @@
 package situation
 
 import (
+	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -54,8 +56,13 @@ func (v *Situation) unfinishedProblem(node string, job acts.Unfinished) Problem 
 	}
 
 	p := jobUnfinished.problem(node, subject, job.Job).withText("%s has stopped in the middle of the job %s. %s.", node, action, state)
-	if _, exists := v.State.Slots[subject]; exists && noun == "slot" {
-		return p.withLink(paths.Slot(subject), "Show slot")
+	if _, exists := v.State.Slots[subject]; !exists || noun != "slot" {
+		return p
 	}
-	return p
+
+	// A node that is done would refuse the old code, and its token would count a failed attempt.
+	if job.Act == model.ActSlotChangeCode {
+		return p.withLink(paths.Slot(subject)+"/code?"+url.Values{"on": job.Left}.Encode(), "Change code")
+	}
+	return p.withLink(paths.Slot(subject), "Show slot")
 }

@@ -43,3 +43,12 @@ func TestUnfinishedJobSaysWhatIsLeft(t *testing.T) {
 		}
 	}
 }
+
+func TestUnfinishedChangeOfCodeSelectsTheNodesLeft(t *testing.T) {
+	v := &Situation{Node: "node2", State: &state.State{Slots: map[string]model.Slot{"ca": {}}}}
+	job := acts.Unfinished{Job: "j", Act: model.ActSlotChangeCode, Object: "slot/ca", Done: []string{"node1", "node2"}, Left: []string{"node3"}}
+
+	if p := v.unfinishedProblem("node1", job); p.Path != "/slots/ca/code?on=node3" {
+		t.Errorf("the alert leads to %s", p.Path)
+	}
+}
