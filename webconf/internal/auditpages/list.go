@@ -114,7 +114,7 @@ type auditView struct {
 func auditPage(c *base.Call) error {
 	f, err := auditlog.ParseFilter(c.QueryParams())
 	if err != nil {
-		return err
+		return showRefusedFilter(c, f, err)
 	}
 	before, err := optionalNumber(c.QueryParam("before"))
 	if err != nil {
@@ -126,6 +126,18 @@ func auditPage(c *base.Call) error {
 		v.Gaps = auditlog.Undelivered(c.Member)
 	}
 	return c.Show(base.Page{Name: "audit", Title: "Audit log", Nav: "/audit", Live: before == 0, Data: v})
+}
+
+// showRefusedFilter shows the form again with what is wrong, and without entries.
+func showRefusedFilter(c *base.Call, f auditlog.Filter, cause error) error {
+	form := base.NewForm("filter", nil)
+	form.Fail("", "%s", words.Sentence(httperr.Classify(cause).Message))
+	form.Status = http.StatusBadRequest
+
+	v := NewAuditView(c.Glance(), f, 0, coveringOf(c))
+	v.Rows = nil
+	v.Next = 0
+	return c.Show(base.Page{Name: "audit", Title: "Audit log", Nav: "/audit", Form: form, Data: v})
 }
 
 func exportAuditPage(c *base.Call) error {
