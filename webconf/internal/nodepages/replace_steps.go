@@ -40,11 +40,16 @@ func replacingSteps(s *situation.Situation, l coverage.Losses) []step {
 	r.entered = l.Member && l.Answers && isReplacement(s, l.Node)
 
 	steps := []step{r.remove()}
-	if r.takesOwnerKey() {
-		steps = append(steps, r.replaceOwner())
+	if r.takesOwnerKey() || r.ownerWasReplaced() {
+		steps = append(steps, r.replaceOwner().doneIf(!r.takesOwnerKey()))
 	}
 
-	steps = append(steps, r.invite(), r.join(), r.createSlots(), r.copyKeys())
+	steps = append(steps, r.invite(), r.join(), r.createSlots())
+	for _, label := range r.domainSlots() {
+		steps = append(steps, r.joinDomain(label))
+	}
+
+	steps = append(steps, r.copyKeys())
 	for _, label := range r.sharedSlots() {
 		steps = append(steps, r.share(label))
 	}
@@ -63,6 +68,24 @@ func (s step) doneIf(done bool) step {
 
 // takesOwnerKey reports whether the owner key is on the broken machine.
 func (r replacement) takesOwnerKey() bool { return !r.entered && r.s.OwnerKeyNode == r.node }
+
+// ownerWasReplaced reports whether the cluster has got another owner between the removal of the node and the arrival of the new machine.
+func (r replacement) ownerWasReplaced() bool {
+	if r.member && !r.entered {
+		return false
+	}
+
+	replaced := false
+	for _, e := range slices.Backward(r.s.State.Audit) {
+		if e.Act == "node.remove" && e.Object == "node/"+r.node && e.Result == model.Done {
+			return replaced
+		}
+		if e.Act == commands.ActOwnerReplaced && (!r.entered || !e.Time.After(r.s.State.Nodes[r.node].Joined)) {
+			replaced = true
+		}
+	}
+	return false
+}
 
 func (r replacement) remove() step {
 	s := step{Do: "Remove " + r.node + ".", Done: !r.member || r.entered}
@@ -153,7 +176,31 @@ func (r replacement) createSlots() step {
 	if missing := r.missingSlots(); len(missing) > 0 {
 		text += ": " + words.And(missing)
 	}
-	return step{Do: "Create its slots.", Text: text + "."}.doneIf(r.hasSlots())
+
+	s := step{Do: "Create its slots.", Text: text + "."}
+	if r.entered {
+		s.Link = "Add slots"
+		s.Path = r.s.PageOn(r.node, "/add-slots")
+	}
+	return s.doneIf(r.hasSlots())
+}
+
+// domainSlots lists the slots with a key domain that the new machine has or needs.
+func (r replacement) domainSlots() []string {
+	return slices.DeleteFunc(r.slotLabels(), func(label string) bool { return r.s.State.Slots[label].Domain.ID == "" })
+}
+
+func (r replacement) joinDomain(label string) step {
+	slot := r.s.State.Slots[label]
+	_, has := slot.Seats[r.node]
+
+	s := step{Do: "Join the key domain of slot " + label + ".",
+		Text: "Until its token on " + r.node + " has joined, it gets no private keys, even if the slot is synchronized automatically."}
+	if r.entered && has {
+		s.Link = "Key domain"
+		s.Path = r.s.PageOn(r.node, paths.Domain(label))
+	}
+	return s.doneIf(r.entered && has && !slot.OutsideDomain(r.node))
 }
 
 func (r replacement) copyKeys() step {
@@ -168,24 +215,37 @@ func (r replacement) copyKeys() step {
 	}.doneIf(r.hasSlots() && !unconfirmed)
 }
 
-// sharedSlots lists the slots in shared mode that the new machine has or needs.
-func (r replacement) sharedSlots() (labels []string) {
+// slotLabels lists the slots that the new machine has or needs.
+func (r replacement) slotLabels() (labels []string) {
 	missing := r.missingSlots()
 	for _, label := range slices.Sorted(maps.Keys(r.s.State.Slots)) {
-		seats := r.s.State.Slots[label].Seats
-		_, has := seats[r.node]
-		if (has || slices.Contains(missing, label)) && slots.UsualMode(seats, false) == model.Shared {
+		_, has := r.s.State.Slots[label].Seats[r.node]
+		if has || slices.Contains(missing, label) {
 			labels = append(labels, label)
 		}
 	}
 	return labels
 }
 
+// sharedSlots lists the slots in shared mode that the new machine has or needs.
+func (r replacement) sharedSlots() []string {
+	return slices.DeleteFunc(r.slotLabels(), func(label string) bool {
+		return slots.UsualMode(r.s.State.Slots[label].Seats, false) != model.Shared
+	})
+}
+
 func (r replacement) share(label string) step {
 	slot := r.s.State.Slots[label]
 	s := step{Do: "Share slot " + label + " again.", Link: "Custodians", Path: paths.Custody(label),
-		Text: "Set its custodians again, with a new code. Until they have taken part, the temporary code alone activates the slot on " + r.node + "."}
-	if r.entered && slot.Due(r.node) {
+		Text: "Set its custodians again, with a new code. Then enter the temporary code, and choose “Save code for custodians”. " +
+			"Until they have taken part, the temporary code alone activates the slot on " + r.node + "."}
+	switch {
+	case r.entered && r.s.AwaitsCurrentCode(label, r.node):
+		s.Text = "The custodians are set. Before they take part, enter the temporary code of " + r.node +
+			", and choose “Save code for custodians”. Until then, they cannot give that token the shared code."
+		s.Link = "Enter the current code"
+		s.Path += "#prepare"
+	case r.entered && slot.Due(r.node):
 		s.Text = "The custodians are set. Until enough of them have taken part, the temporary code alone activates the slot on " + r.node + "."
 	}
 	return s.doneIf(r.entered && slot.Seats[r.node].Mode == model.Shared)

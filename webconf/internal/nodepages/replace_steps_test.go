@@ -53,6 +53,9 @@ func TestStepsOfAReplacement(t *testing.T) {
 	s.OwnerKeyNode = "node2"
 	record(commands.ActOwnerReplaced, "owner/new")
 	openFrom("Invite node1.")
+	if owner := replacingSteps(s, l)[1]; owner.Do != all[1] || !owner.Done {
+		t.Errorf("the step for the owner is %+v", owner)
+	}
 
 	invite(now.Add(time.Second))
 	openFrom("Join the new machine to the cluster.")
@@ -70,4 +73,23 @@ func TestStepsOfAReplacement(t *testing.T) {
 
 	seats["node1"] = shared
 	openFrom("Check the result.")
+}
+
+func TestReplacementJoinsKeyDomains(t *testing.T) {
+	seats := map[string]model.Seat{"node1": {}}
+	s := &situation.Situation{Node: "node2", State: &state.State{
+		Slots: map[string]model.Slot{"ca": {Seats: seats, Domain: model.Domain{ID: "d"}}, "plain": {Seats: seats}}}}
+	r := replacement{s: s, node: "node1", member: true, answers: true, entered: true}
+
+	if labels := r.domainSlots(); !slices.Equal(labels, []string{"ca"}) {
+		t.Errorf("the slots with a step are %q", labels)
+	}
+	if got := r.joinDomain("ca"); got.Done || got.Path != "/on/node1/slots/ca/domain" {
+		t.Errorf("outside the domain: %+v", got)
+	}
+
+	seats["node1"] = model.Seat{Wrapping: model.Wrapping{Domain: "d"}}
+	if got := r.joinDomain("ca"); !got.Done {
+		t.Errorf("in the domain: %+v", got)
+	}
 }
