@@ -37,6 +37,7 @@ type Call struct {
 	asked     callers.Caller // the accepted loss and the review of a form, without the actor: see Caller
 
 	submission *submission // if the form may start a job
+	body       []byte      // of a small form: see BufferForm
 
 	OnNode    string            // the other node whose answer is shown
 	Via       *forward.Incoming // if the person is logged in on another node; there is no session then

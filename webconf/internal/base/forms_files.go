@@ -10,7 +10,7 @@ import (
 
 // parseForm reads a small form: its fields into the request's PostForm, and its files into c.Files.
 func (c *Call) parseForm() error {
-	if _, err := httpserve.BufferBody(c); err != nil {
+	if err := c.BufferForm(); err != nil {
 		return err
 	}
 	r := c.Request()

@@ -27,17 +27,18 @@ type submission struct {
 	finished <-chan struct{} // closed at the end of the job
 }
 
-// submissions remembers the forms that have started jobs, by a keyed digest of their values.
+// submissions remembers the forms that have started jobs, and the latest form of each session, by a keyed digest of their values.
 type submissions struct {
 	key string
 
 	mu    sync.Mutex
 	count uint64
 	sent  map[string]*submission
+	last  map[string]*lastForm // by session
 }
 
 func newSubmissions() *submissions {
-	return &submissions{key: rand.Text(), sent: map[string]*submission{}}
+	return &submissions{key: rand.Text(), sent: map[string]*submission{}, last: map[string]*lastForm{}}
 }
 
 // stamp returns the stamp for a form that is rendered now.

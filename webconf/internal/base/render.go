@@ -109,6 +109,7 @@ func WhileComparing(p Page, v *situation.Situation) Page {
 
 // Send answers with a drawn page.
 func (c *Call) Send(status int, d Document) error {
+	c.countPage()
 	c.Response().Header().Set("Content-Security-Policy", PolicyOf(d.Scripts))
 	return c.HTMLBlob(status, d.HTML)
 }

@@ -68,26 +68,34 @@ func (s *Console) guard(r Route) echo.HandlerFunc {
 			return err
 		}
 		if c.beginReview(); r.ReadsForm() {
-			if err := c.parseForm(); err != nil {
-				return err
-			}
-			if c.cancelsReview() {
-				return c.cancelReview()
-			}
-
-			jobPage, done := r.submit(c)
-			defer done()
-			if jobPage != "" {
-				return c.SeeOther(jobPage)
-			}
-
-			if err := c.resumeReviewed(); err != nil {
-				return err
-			}
-			if err := c.checkForm(); err != nil {
-				return err
-			}
+			return r.answerForm(c)
 		}
 		return r.runOnce(c)
 	}
+}
+
+// answerForm reads a small form, and handles it unless it repeats an earlier one.
+func (r Route) answerForm(c *Call) error {
+	if err := c.parseForm(); err != nil {
+		return err
+	}
+	if c.cancelsReview() {
+		return c.AnswerOnce(c.cancelReview)
+	}
+
+	jobPage, done := r.submit(c)
+	defer done()
+	if jobPage != "" {
+		return c.SeeOther(jobPage)
+	}
+
+	return c.AnswerOnce(func() error {
+		if err := c.resumeReviewed(); err != nil {
+			return err
+		}
+		if err := c.checkForm(); err != nil {
+			return err
+		}
+		return r.runOnce(c)
+	})
 }

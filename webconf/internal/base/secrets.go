@@ -107,8 +107,8 @@ func (r Route) runOnce(c *Call) error {
 	return c.SeeOther(c.nearestPage())
 }
 
-// recordSecret notes that the answer to this form shows a secret. After a double click, the browser has abandoned the first request, and
-// nobody sees its secret. The second one must then get another.
+// recordSecret notes that the answer to this form shows a secret. If the request was abandoned and AnswerOnce keeps no answer for it,
+// nobody sees its secret. The next one must then get another.
 func (c *Call) recordSecret() {
 	if c.Request().Context().Err() == nil {
 		c.Console.secrets.add(c.secretFor())

@@ -45,14 +45,20 @@ func relay(c *base.Call) error {
 	}
 
 	httpserve.LimitBody(c, r.Body)
-	if r.ReadsForm() {
-		if _, err := httpserve.BufferBody(c); err != nil {
-			return err
-		}
+	if !r.ReadsForm() {
+		return relayTo(c, node, there)
 	}
 
+	if err := c.BufferForm(); err != nil {
+		return err
+	}
+	return c.AnswerOnce(func() error { return relayTo(c, node, there) })
+}
+
+// relayTo passes the request to a node, and shows its answer.
+func relayTo(c *base.Call, node string, there *url.URL) error {
 	c.ExtendDeadline(base.UploadTime)
-	answer, file, err := c.Forward(node, c.RequestFor(there.RequestURI()), req.Body)
+	answer, file, err := c.Forward(node, c.RequestFor(there.RequestURI()), c.Request().Body)
 	switch {
 	case err != nil:
 		return showRelayError(c, there, err)
