@@ -10,6 +10,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"os"
+	"os/signal"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -202,13 +204,18 @@ func nextBatch(runs []*nodeRun) (batch []*nodeRun) {
 
 // send has the calls of some runs carried out, and gives them their answers. The calls that the job has skipped stay.
 func (n *nodeRuns) send(batch []*nodeRun) error {
-	ctx := batch[0].callCtx
+	ctx, stop := untilInterrupt(batch[0].callCtx)
+	defer stop()
+
 	var q api.StartJobRequest
 	for _, r := range batch {
 		q.Calls = append(q.Calls, *r.call)
 	}
 
 	started, err := api.StartJob.Call(ctx, n.own, q)
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return errors.New(`interrupted, and it is not known whether the job has started. If it has, it continues, and "keyferry jobs list" shows it`)
+	}
 	if err != nil && api.CodeOf(err) == "" { // the job may have started
 		return err
 	}
@@ -219,6 +226,9 @@ func (n *nodeRuns) send(batch []*nodeRun) error {
 	}
 
 	job, err := n.await(ctx, started.ID)
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return fmt.Errorf("interrupted, but the job %s continues, and \"keyferry jobs show %[1]s\" has its results", started.ID)
+	}
 	if err != nil {
 		return fmt.Errorf("the job continues unless its node has stopped, and \"keyferry jobs show %s\" has its results: %w", started.ID, err)
 	}
@@ -240,6 +250,14 @@ func (n *nodeRuns) send(batch []*nodeRun) error {
 		}
 	}
 	return nil
+}
+
+// untilInterrupt returns a context that Ctrl-C ends in place of the program, so that the command can say what becomes of its job.
+func untilInterrupt(ctx context.Context) (_ context.Context, stop func()) {
+	if signal.Ignored(os.Interrupt) { // as in the background of a script
+		return ctx, func() {}
+	}
+	return signal.NotifyContext(ctx, os.Interrupt)
 }
 
 func isSkipped(turn acts.Turn) bool { return turn.Result == string(forward.Skipped) }
