@@ -38,10 +38,12 @@ import (
 	"github.com/keyferry/keyferry/node/hsms/modules"
 	"github.com/keyferry/keyferry/node/keys/crlwatch"
 	"github.com/keyferry/keyferry/node/keys/export"
+	"github.com/keyferry/keyferry/node/keys/importkeys"
 	"github.com/keyferry/keyferry/node/keys/inventory"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/members/forward"
+	"github.com/keyferry/keyferry/node/members/ledger"
 	"github.com/keyferry/keyferry/node/members/settings"
 	"github.com/keyferry/keyferry/node/outbound"
 	"github.com/keyferry/keyferry/node/recovery"
@@ -65,11 +67,13 @@ type Member struct {
 	Sync       *keysync.Sync
 	Apps       *apps.Apps
 	Issuing    *issuing.Issuing
+	ImportKeys *importkeys.Keeper
 	CRLs       issuing.CRLs
 	CRLWatch   *crlwatch.Watcher
 	Signing    *signing.Signing
 	Escrow     *escrow.Escrow
 	Exports    *export.Exports
+	Ledger     *ledger.Ledger
 	Accounts   *people.Accounts
 	Passkeys   *people.Passkeys
 	Custody    *custody.Custody
@@ -146,7 +150,7 @@ func (n *Node) enter(ctx context.Context, rec identityRecord, bootstrap bool) er
 
 	n.recordName(rec)
 	n.RestoreFlow().Enter(restoreflow.Member{Host: m.host, Slots: m.Slots, Keys: m.Keys, Domains: m.Domains,
-		Backups: m.Backups, Restores: m.Restores, Approvals: m.Approvals, Peers: m.Forward})
+		Backups: m.Backups, Restores: m.Restores, Approvals: m.Approvals, Ledger: m.Ledger, Peers: m.Forward})
 	m.ready.Store(true)
 	m.run()
 
@@ -222,7 +226,9 @@ func (m *Member) createKeyParts() {
 	m.Readers = cardworker.New(m.cardConfig(current))
 	m.Apps = apps.New(m.host, m.Slots, apps.Config{CodesDir: n.cfg.CodesDir, RestartDir: current.RestartDir, Units: current.Units,
 		Kubernetes: current.Kubernetes, Webhooks: current.Webhooks, Signer: id.Signer, Answers: m.Peers.Answers})
+	m.ImportKeys = importkeys.New(m.host, openSlots{m})
 	m.Issuing = issuing.New(m.host, openSlots{m})
+	m.Issuing.ImportKeys = m.ImportKeys
 	m.Issuing.Tested = m.Modules.Tested
 	m.CRLs = issuing.CRLs{Issuing: m.Issuing}
 	m.CRLWatch = crlwatch.New(m.host, openSlots{m}, m.Issuing.Catalog, n.outbound.Fetch)
@@ -230,6 +236,7 @@ func (m *Member) createKeyParts() {
 	m.Signing = signing.New(m.host, m.Slots, m.Issuing, m.Peers)
 	m.Keys.Saw = func(slot string, o hsm.Objects) {
 		m.Issuing.Saw(slot, o)
+		m.ImportKeys.Saw(slot, o)
 		m.Signing.Saw(slot, o)
 		m.Domains.Saw(slot, o)
 		m.objects.Observe(slot, o)
@@ -254,7 +261,7 @@ func (m *Member) createPeopleParts() {
 	m.Custody = custody.New(m.host, custody.Deps{Slots: m.Slots, Peers: m.Peers, People: m.Accounts, ClusterName: id.ClusterName,
 		Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf, Probe: m.Peers.probe, Recheck: m.Peers.Recheck})
 	m.Cards = cards.New(m.host, m.Readers)
-	m.Approvals = approvals.New(m.host, m.Passkeys)
+	m.Approvals = approvals.New(m.host, m.Accounts, m.Passkeys)
 }
 
 // createRecoveryParts creates the parts for the loss of a majority, for backups and restores, and for key domains.
@@ -263,6 +270,7 @@ func (m *Member) createRecoveryParts() {
 	id := m.Identity
 	m.Recovery = recovery.New(m.host, recovery.Deps{Seen: m.Peers.Seen, HoldsOwner: id.HoldsOwner, Reconnect: m.reconnect, Doubt: m.Peers.doubt})
 	m.Divergence = recovery.NewDivergence(m.host, m.Peers, m.replica.LastCommon)
+	m.Ledger = ledger.New(m.host, m.CatchUp)
 	m.Backups = backups.New(m.host, backupsDeps(m))
 	m.Issuing.CheckRollback = m.Backups.CheckRollback
 	m.Outbound = outbound.NewManager(n.outbound, m.host, outboundDeps(m))
@@ -437,6 +445,7 @@ func (m *Member) run() {
 		m.CRLWatch.Run,         // revocation lists of issuers elsewhere
 		m.Outbound.Follow,      // destinations and recipients that people have added
 		m.Backups.Watch,        // by schedule
+		m.Ledger.Run,           // records of exports that the cluster has lost
 		m.Restores.Finish,      // the checklist after a restore
 		restoring.Run,          // the slots and keys of a lost cluster
 		m.Trail.Watch,          // checks and signs the audit trail
@@ -450,8 +459,7 @@ func (m *Member) run() {
 		m.OnNodes.Follow,       // the clients that run on this node
 		m.objects.Follow,       // certificates that clients have changed
 		m.objects.Sweep,        // their session keys that have ended
-
-		m.Issuing.ExpireImportKeys,
+		m.ImportKeys.Run,       // import keys that are new, or over
 	)
 }
 

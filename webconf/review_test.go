@@ -183,7 +183,7 @@ func TestReviewOfPrograms(t *testing.T) {
 	addApp("haproxy")
 	again := b.confirmReview(asked)
 	again.wants(t, http.StatusConflict, "The consequences have changed", "Application haproxy")
-	b.confirmReview(asked).wants(t, http.StatusConflict, "already confirmed")
+	b.follow(b.confirmReview(asked)).wants(t, http.StatusOK, "There are further consequences")
 	if strings.Contains(again.body, testCode) || a.State().Slots["web"].Seats["node1"].Mode != model.Generated {
 		t.Fatal("the review has the code, or comes too late")
 	}
@@ -237,7 +237,7 @@ func TestReviewOfEscrowInABrowser(t *testing.T) {
 	v.press("main", "Keep in escrow")
 	v.press("main", "Confirm")
 	v.sees("main", "The key is in escrow.")
-	b.send("/slots/vault/mode", "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "access to 1 key in escrow")
+	b.send("/slots/vault/mode", "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Keys in slot CA, through their master escrow key in slot vault")
 	b.follow(b.post("/slots/CA/mode", "mode", model.Generated, "old", testCode))
 	nodetest.Settle(t, a.Member)
 	b.send("/slots/CA/mode", "mode", model.Manual, "new", testCode, "again", testCode).wants(t, http.StatusConflict, "Escrow undoes the protection")

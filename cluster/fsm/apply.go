@@ -144,6 +144,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyRecordAct(c, s, m)
 	case *commands.RecordDrill:
 		return applyRecordDrill(c, s, m)
+	case *commands.RecordImportKey:
+		return applyRecordImportKey(c, s, m)
 	case *commands.RecordIssued:
 		return applyRecordIssued(c, s, m)
 	case *commands.RecordNote:
@@ -214,6 +216,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyReportEscrowed(c, s, m)
 	case *commands.ReportFactor:
 		return applyReportFactor(c, s)
+	case *commands.ReportImportKeys:
+		return applyReportImportKeys(c, s, m)
 	case *commands.ReportKeyAgain:
 		return applyReportKeyAgain(c, s)
 	case *commands.ReportKeys:
@@ -224,6 +228,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyReportOrders(c, s, m)
 	case *commands.ReportProved:
 		return applyReportProved(c, s, m)
+	case *commands.ReportReturn:
+		return applyReportReturn(c, s, m)
 	case *commands.ReportRollback:
 		return applyReportRollback(c, s, m)
 	case *commands.ReportRun:
@@ -274,6 +280,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applySetNode(c, s, m)
 	case *commands.SetSlotSettings:
 		return applySetSlotSettings(c, s, m)
+	case *commands.SetFirstKey:
+		return applySetFirstKey(c, s)
 	case *commands.SetPassword:
 		return applySetPassword(c, s, m)
 	case *commands.SetPolicy:
@@ -332,6 +340,8 @@ func checkConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 	switch c := cmd.(type) { // these try their change on a copy of s
 	case *commands.AddClient:
 		return addClientAllowed(c, s, m)
+	case *commands.AdoptPolicySet:
+		return adoptPolicySetAllowed(c, s, m)
 	case *commands.BeginAct:
 		return beginActAllowed(c, s, m)
 	case *commands.SetPolicy:

@@ -3,6 +3,8 @@ package fsm
 import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/whereabouts"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -29,7 +31,7 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 	}
 	if err == nil {
 		if !commands.Kinds[e.Kind].Quiet {
-			record(&next, m, model.Entry{Act: e.Kind, Object: object, Result: model.Done, Detail: detail, Scope: rules.ScopeOf(s, e.Command)})
+			trail.Record(&next, m, model.Entry{Act: e.Kind, Object: object, Result: model.Done, Detail: detail, Scope: rules.ScopeOf(s, e.Command)})
 		}
 		if c, ok := e.Command.(*commands.Approve); ok { // its consequences come after it in the audit log
 			afterApprove(c, &next, m)
@@ -46,22 +48,42 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 		if alert == "" && refusal.Code == model.Denied && !s.CrossedRemoval(refusal, m) {
 			alert = model.AlertDenied
 		}
-		if act, begins := e.Command.(*commands.BeginAct); begins {
-			record(&next, m, s.RefusalEntry(model.Entry{Act: act.Act, Object: object, ActID: act.ID, Alert: alert, Scope: rules.ScopeOf(s, e.Command)}, refusal))
-		} else if (!commands.Kinds[e.Kind].Quiet || refusal.Code == model.Denied) && !s.LostSendRace(refusal) {
-			record(&next, m, s.RefusalEntry(model.Entry{Act: e.Kind, Object: object, Alert: alert, Scope: rules.ScopeOf(s, e.Command)}, refusal))
+		if refusal.Code != model.Denied || s.LogsDenial(m, alert) {
+			refusal = recordRefusal(&next, e.Command, m, refusal, alert)
 		}
 		endExpiredExports(&next, m)
 		return &next, refusal
 	}
-	trackKeys(&next, s, e.Command, m)
-	trackGivenUp(&next, s, m)
+	whereabouts.TrackKeys(&next, s, e.Command, m)
+	whereabouts.TrackGivenUp(&next, s, m)
 	next.AssumeConsents(s)
 	trackSeals(&next, s, e.Command, m)
 	trackAttributes(&next, s, e.Command, m)
+	trackImportKeys(&next, m)
 	trackAgents(&next, s)
 	endExpiredExports(&next, m)
+	endLapsed(&next, s, e.Command, m)
 	return &next, nil
+}
+
+// recordRefusal writes the audit entry of a refused command, unless that is routine, and returns the refusal for its sender.
+func recordRefusal(s *state.State, cmd commands.Command, m model.Meta, refusal *model.Error, alert string) *model.Error {
+	object, _ := cmd.Describe()
+	e := model.Entry{Act: cmd.Kind(), Object: object, Alert: alert}
+	denied := refusal.Code == model.Denied
+	if act, begins := cmd.(*commands.BeginAct); begins {
+		e.Act = act.Act
+		e.ActID = act.ID
+	} else if (commands.Kinds[cmd.Kind()].Quiet && !denied) || s.LostSendRace(refusal) {
+		return refusal
+	}
+
+	e.Scope = rules.ScopeOf(s, cmd)
+	trail.Record(s, m, s.RefusalEntry(e, refusal))
+
+	marked := *refusal
+	marked.Logged = denied && !s.Replays(earlier.DenialsUnlimited)
+	return &marked
 }
 
 // authorize tells whether the actor of a command may do it, and knows what it replaces, before policies are asked.
@@ -74,6 +96,9 @@ func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
 		return err
 	}
 	if err := state.Authorize(s, m.Actor, m.Node, p, r.Slot); err != nil {
+		return err
+	}
+	if err := rules.CheckRehearsal(s, cmd); err != nil && s.Protocol() >= rules.ProtocolRehearsal {
 		return err
 	}
 	if err := rules.CheckIsolation(s, cmd, m); err != nil {

@@ -17,6 +17,8 @@ type gains uint32
 const (
 	knowsCode gains = 1 << iota
 	knowsMasterCode
+	appOpensEscrow
+	masterOnAnotherNode
 	appSigns
 	clientSigns
 	onAnotherNode
@@ -30,8 +32,10 @@ const (
 	dropsRecord
 	hasAPIToken
 	exceedsAPIToken
+	outlivesRight
 	exportsKey
 	exportsAlone
+	keepsImportKey
 	destroysKey
 	removesToken
 	changesPolicy
@@ -48,6 +52,8 @@ type promise struct {
 var promises = []promise{
 	{knowsCode, "knows the code of a token with the key", true, []string{"slot.set-mode"}},
 	{knowsMasterCode, "knows the code of a token that opens the key's escrow", true, []string{"slot.set-mode"}},
+	{appOpensEscrow, "has an application that gets the code of a token that opens the key's escrow", true, []string{"slot.set-mode"}},
+	{masterOnAnotherNode, "has a token that opens the key's escrow in a slot on another node", false, []string{"slot.create"}},
 	{appSigns, "has an application that gets the code of a token with the key", true, []string{"slot.set-mode"}},
 	{clientSigns, "has a signing client that can use the key", false, []string{"signing.add", "certificate.issue", "slot.set-mode"}},
 	{dropsRecord, "has switched off the record of a client", false, []string{"signing.add", "certificate.issue", "slot.set-mode"}},
@@ -61,9 +67,11 @@ var promises = []promise{
 	{actsAsAnother, "logs in to somebody else's account", true, []string{"account.put", "account.reset"}},
 	{hasAPIToken, "has an API token", false, []string{"account.put"}},
 	{exceedsAPIToken, "does with an API token what that token must not", false, nil},
+	{outlivesRight, "uses what one of them has handed out, after that person has lost the right to it", false, nil},
 	{exportsKey, "has exported the key", true, []string{"export.open", "backup.code", "slot.set-mode", "sync.build", "sync.release", "signing.add",
 		"certificate.issue"}},
 	{exportsAlone, "has exported the key with the one account that opened the export, and without an approval", false, nil},
+	{keepsImportKey, "has an import key in a slot, although it opens the key in a key domain or its token has left a slot", false, nil},
 
 	// Only a set of policies promises these: see search_sets_test.go.
 	{destroysKey, "has destroyed a copy of the key", false, nil},
@@ -87,8 +95,11 @@ func (sc scenario) forbidden() (all gains) {
 	if !slices.ContainsFunc(sc.people, func(p person) bool { return p.isOfficer() || p.worksInCA(sc.setup) }) {
 		all |= clientSigns | onAnotherNode | fromAnotherNode // none of them may do anything with the key
 	}
+	if sc.policies.ofCA {
+		all &^= dropsRecord // that client belongs to another slot
+	}
 	if all != 0 {
-		all |= exceedsAPIToken | exportsAlone
+		all |= exceedsAPIToken | exportsAlone | keepsImportKey | outlivesRight
 	}
 	return all &^ sc.unguarded()
 }
@@ -113,6 +124,12 @@ func (w *world) gains() gains {
 	for i := range w.tokens {
 		t := &w.tokens[i]
 		gain(knowsMasterCode, (t.known || t.theirs) && t.keys[master].there() && w.escrow.there())
+		for node, seat := range t.seats {
+			if t.keys[master].there() && w.escrow.there() && seat.slot != "" && !seat.left {
+				gain(appOpensEscrow, w.delivers(node, seat))
+				gain(masterOnAnotherNode, w.stranger[node])
+			}
+		}
 		if !t.keys[root].there() {
 			continue
 		}
@@ -126,9 +143,7 @@ func (w *world) gains() gains {
 			}
 			gain(onAnotherNode, w.stranger[node] && !t.original)
 			gain(fromAnotherNode, w.stranger[node])
-			for _, a := range w.s.Apps {
-				gain(appSigns, a.Delivery.Delivers() && a.On(nodes[node]) && slices.Contains(a.Slots, seat.slot) && (seat.mode == model.Generated || a.Delivery.Manual))
-			}
+			gain(appSigns, w.delivers(node, seat))
 		}
 	}
 
@@ -142,6 +157,16 @@ func (w *world) gains() gains {
 		gain(actsAsAnother, slices.Contains(w.logins, name) && w.s.Accounts[name].By == founder.String())
 	}
 	return all
+}
+
+// delivers reports whether an application gets the code of a node's token.
+func (w *world) delivers(node int, seat seat) bool {
+	for _, a := range w.s.Apps {
+		if a.Delivery.Delivers() && a.On(nodes[node]) && slices.Contains(a.Slots, seat.slot) && (seat.mode == model.Generated || a.Delivery.Manual) {
+			return true
+		}
+	}
+	return false
 }
 
 // signs reports whether a node would sign with the root key for a client, as node/clients/signing decides it. A closed client counts too, unless

@@ -30,6 +30,8 @@ type facts struct {
 
 	opener string // the account that has opened the last export, if that needed no approval
 
+	kept keepsake // see search_handouts_test.go
+
 	recoveryCode bool  // the coalition has the current one
 	done         gains // by earlier moves, where they leave no other trace
 }
@@ -42,7 +44,7 @@ type apiToken struct {
 
 // actors are the names under which the coalition makes moves: its logins, and the IDs of its API tokens.
 func (w *world) actors() []string {
-	names := slices.Clip(w.logins)
+	names := slices.Concat(w.logins, w.forgedNames())
 	for _, t := range w.api {
 		names = append(names, t.id)
 	}
@@ -103,6 +105,8 @@ type token struct {
 	original bool // it had the root key at first
 	keys     [len(prints)]object
 	seats    [len(nodes)]seat
+
+	importKey importKey
 }
 
 // An object is a key on a token. The zero value means that the key is not there.

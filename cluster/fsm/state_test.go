@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -45,6 +46,11 @@ func TestStateRoundTrip(t *testing.T) {
 	recheckAll(s)
 	drilledFilesAll(s)
 	exportsAll(s)
+	s.ImportKeys = map[string]model.ImportKey{model.ImportKeyName("payments", testInvite(1)): {
+		ListedImportKey: model.ListedImportKey{ID: testInvite(1), Fingerprint: testInvite(2), Expires: epoch},
+		Slot:            "payments", Tokens: []model.ImportToken{{Node: "node1", Serial: "100"}},
+		Opens: []string{"key-1"}, OpensAny: true, Era: "first", Ended: epoch,
+	}}
 	retireIdentityKeys(s, []model.PastIdentity{{Key: testNode("node9").Key}})
 	s.Settings.RequirePasskey = true
 	s.Settings.Offline = true
@@ -265,10 +271,10 @@ func TestAuditIsBounded(t *testing.T) {
 	s := &state.State{Cluster: model.Info{ID: "c1"}}
 	m := model.Meta{Time: epoch, Node: "node1", Actor: console}
 	for range model.MaxAudit {
-		record(s, m, model.Entry{Act: "x"})
+		trail.Record(s, m, model.Entry{Act: "x"})
 	}
 	full := *s
-	record(s, m, model.Entry{Act: "y"})
+	trail.Record(s, m, model.Entry{Act: "y"})
 	if n := len(s.Audit); n != model.MaxAudit-model.MaxAudit/10+1 {
 		t.Errorf("%d entries are left", n)
 	}

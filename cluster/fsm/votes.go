@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
+	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -54,8 +55,8 @@ func MayDecide(s *state.State, a model.Approval, actor model.Actor) error {
 	return model.Refuse("approver-role", model.LegacyValue{Value: strings.Join(roles, ", "), Text: strings.Join(roles, " or ")}, actor)
 }
 
-// NeedsSignature reports whether an approval counts only when it is signed with a passkey.
-func NeedsSignature(s *state.State, a model.Approval) bool {
+// NeedsPasskey reports whether an approval counts only when it is signed with a passkey.
+func NeedsPasskey(s *state.State, a model.Approval) bool {
 	return slices.ContainsFunc(policiesOfRequest(s, a), func(p model.Policy) bool { return p.Signed })
 }
 
@@ -92,7 +93,7 @@ func applyApprove(c *commands.Approve, s *state.State, m model.Meta) error {
 	if a.Repeats() && RequestOutdated(s, a) { // for a command, see afterApprove
 		return model.Refuse("request-outdated", c.ID)
 	}
-	if c.Signature == nil && NeedsSignature(s, a) {
+	if !c.Signature.ByPasskey() && NeedsPasskey(s, a) {
 		return model.Refuse("approval-unsigned")
 	}
 	since := s.Accounts[m.Actor.Name].Created
@@ -108,10 +109,8 @@ func applyApprove(c *commands.Approve, s *state.State, m model.Meta) error {
 	if len(votes) >= model.MaxVotes {
 		return model.Refuse("votes-full", len(votes))
 	}
-	if c.Signature != nil {
-		if err := checkSignature(s, a, s.Accounts[m.Actor.Name], c.Signature); err != nil {
-			return err
-		}
+	if err := checkSignature(s, c, m); err != nil {
+		return err
 	}
 	vote := model.Vote{Account: m.Actor.Name, Since: since, Node: m.Node, Time: m.Time, Signature: c.Signature}
 	if !s.Replays(earlier.VotesOutliveNodes) {
@@ -122,15 +121,21 @@ func applyApprove(c *commands.Approve, s *state.State, m model.Meta) error {
 	return nil
 }
 
-// checkSignature verifies the signature of an account's vote, and stores the counter of its passkey.
-func checkSignature(s *state.State, a model.Approval, account model.Account, signature *model.Signature) error {
+// checkSignature verifies the signature of a vote. For a passkey, it also stores the counter.
+func checkSignature(s *state.State, c *commands.Approve, m model.Meta) error {
+	signature := c.Signature
+	if !signature.ByPasskey() {
+		return rules.CheckSigned(s, c, m)
+	}
+
+	account := s.Accounts[m.Actor.Name]
 	i := slices.IndexFunc(account.Passkeys, func(p model.Passkey) bool { return bytes.Equal(p.ID, signature.Passkey) })
 	if i < 0 {
 		return model.Refuse("signer-unknown", account.Name)
 	}
 
 	p := account.Passkeys[i]
-	count, err := signature.Verify(p, s.VoteChallenge(a))
+	count, err := signature.Verify(p, rules.Challenge(s, c, account.Name, m.Node))
 	if err != nil {
 		return err
 	}
@@ -173,7 +178,7 @@ func afterApprove(c *commands.Approve, s *state.State, m model.Meta) {
 	*s = trial
 	endApproval(s, a, m, model.ApprovalUsed, "done with the last approval")
 	e.Result, e.Detail = model.Done, model.ClipTo(strings.TrimPrefix(detail+", approved as "+a.ID, ", "), model.MaxText)
-	record(s, m, e)
+	trail.Record(s, m, e)
 }
 
 // failApproval ends an approval of something that has turned out not to be possible.
@@ -188,7 +193,7 @@ func failApproval(s *state.State, a model.Approval, m model.Meta, why *model.Err
 		endApproval(s, a, m, model.ApprovalFailed, why.Message)
 		e.Reason, e.Values = model.RefusedAfterApproval, strings.Join([]string{a.ID, why.Reason, why.Values}, model.ValueSeparator)
 	}
-	record(s, m, e)
+	trail.Record(s, m, e)
 }
 
 // carryOut applies an approved command with the rights that its requester has now.
@@ -228,4 +233,19 @@ func applyWithdraw(c *commands.Withdraw, s *state.State, m model.Meta) error {
 	}
 	endApproval(s, a, m, model.ApprovalWithdrawn, "withdrawn by "+m.Actor.String()+m.Actor.Via()+" after "+model.Plural(len(a.Votes), "approval"))
 	return nil
+}
+
+// dropVotes takes an account's approvals from the waiting requests, because somebody else may have given them with its old password.
+func dropVotes(s *state.State, account string) {
+	if s.Replays(earlier.VotesOutliveResets) {
+		return
+	}
+
+	theirs := func(v model.Vote) bool { return v.Account == account }
+	for _, id := range cow.SortedKeys(s.Approvals) {
+		if a := s.Approvals[id]; a.State == model.ApprovalWaiting && slices.ContainsFunc(a.Votes, theirs) {
+			a.Votes = slices.DeleteFunc(slices.Clone(a.Votes), theirs)
+			s.Approvals = cow.With(s.Approvals, id, a)
+		}
+	}
 }

@@ -38,6 +38,8 @@ type NewSlot struct {
 	// OrNew creates a token with the same code if another node has taken over the token that Serial names, and this node's HSM does not
 	// show it. So one request takes over a token on its node, and extends the slot on all others.
 	OrNew bool `json:"or_new,omitempty"`
+	// SameCode refuses a new token in manual mode whose code is not that of the slot. A node on which the slot is active compares them.
+	SameCode bool `json:"same_code,omitempty"`
 	// Sync selects how keys are copied if this creates the slot: model.Automatic, model.OnApproval or model.ByHand; see UsualSync.
 	// In the API, the default is model.Automatic, unless a policy requires approval for that or the token already has keys. A token
 	// that comes back keeps the setting of its earlier slot.
@@ -304,8 +306,21 @@ func wasKept(s *state.State, rec seatRecord) bool {
 	return slot.Label == rec.Slot && token.Kept
 }
 
-// checkLabelFree returns an error if this node has, or may have, a slot with the label.
+// checkReachable refuses a label that cannot be part of an address, because browsers and proxies resolve it, even if it is escaped.
+// A slot that has such a label already can still get further tokens.
+func checkReachable(s *state.State, label string) error {
+	if _, exists := s.Slots[label]; exists || (label != "." && label != "..") {
+		return nil
+	}
+	return acts.Refusing(model.Errorf(model.Invalid, "a slot cannot have the label %q, because no address would lead to it: choose another", label))
+}
+
+// checkLabelFree returns an error if the label cannot be used, or if this node has, or may have, a slot with it.
 func (s *Slots) checkLabelFree(label string) error {
+	if err := checkReachable(s.h.State(), label); err != nil {
+		return err
+	}
+
 	s.mu.Lock()
 	_, taken := s.seats[label]
 	looking := slices.ContainsFunc(s.unfinished, func(r seatRecord) bool { return r.Slot == label })

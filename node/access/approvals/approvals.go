@@ -24,11 +24,12 @@ import (
 // Approvals manages the requests for approval, and the policies that require them.
 type Approvals struct {
 	h        *acts.Host
+	accounts *people.Accounts
 	passkeys *people.Passkeys
 }
 
-func New(h *acts.Host, passkeys *people.Passkeys) *Approvals {
-	return &Approvals{h: h, passkeys: passkeys}
+func New(h *acts.Host, accounts *people.Accounts, passkeys *people.Passkeys) *Approvals {
+	return &Approvals{h: h, accounts: accounts, passkeys: passkeys}
 }
 
 // A View is a request for approval, as one caller sees it. Unless Repeats is true, the last approval performs the action.
@@ -96,7 +97,8 @@ func (a *Approvals) List(actor model.Actor) []View {
 
 // Get returns one request.
 func (a *Approvals) Get(actor model.Actor, id string) (View, error) {
-	s := a.h.StateFor(actor)
+	view := a.h.StateFor(actor)
+	s := view
 	hidden := s.Hidden()
 	approval, ok := s.Whole().Approvals[id]
 	if ok {
@@ -115,6 +117,7 @@ func (a *Approvals) Get(actor model.Actor, id string) (View, error) {
 	if v.State == model.ApprovalWaiting {
 		v.Notes = append(v.Notes, brokenSetNotes(s, approval, hidden, time.Now())...)
 		v.Notes = append(v.Notes, consequences(s, approval)...)
+		v.Notes = append(v.Notes, endingNotes(view, approval, time.Now())...)
 		reset, resets := commands.Requested(approval).(*commands.ResetPassword)
 		v.Futile = resets && s.LastApprover(reset.Name)
 		if remove, _ := commands.Requested(approval).(*commands.RemoveNode); remove != nil && remove.Node == a.h.Name() {
@@ -145,6 +148,9 @@ func detailedView(s *state.State, a model.Approval, actor model.Actor, node stri
 	v.Keys = requestedKeys(s, a)
 	v.From = a.From.Items()
 	if v.State == model.ApprovalWaiting {
+		if put, ok := commands.Requested(a).(*commands.PutAccount); ok && !put.New {
+			v.Detail = cmp.Or(describeAccountChange(s.Accounts[put.Name], put), v.Detail)
+		}
 		v.Requires = requirements(s, a)
 		v.Access = new(explain.Request(s, a))
 		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))
@@ -224,11 +230,6 @@ func commandJSON(a model.Approval) string {
 		return ""
 	}
 	return string(b)
-}
-
-// Approve approves exactly the act with the hash that the person saw.
-func (a *Approvals) Approve(ctx context.Context, caller callers.Caller, id, hash string) error {
-	return a.h.Apply(ctx, &commands.Approve{ID: id, Hash: hash}, caller)
 }
 
 // Reject ends a request.

@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
@@ -19,6 +20,8 @@ func policySubject(act, where string) string {
 
 // comparePolicies lists those that need fewer approvals. where names their slot.
 func (c *comparison) comparePolicies(where string, was, is map[string]model.Policy) {
+	c.listCoveredExports(was, is)
+
 	_, leavesSet := c.Command.(*commands.LeavePolicySet)
 	var ended []string
 	for _, act := range sorted(was) {
@@ -41,6 +44,22 @@ func (c *comparison) comparePolicies(where string, was, is map[string]model.Poli
 	c.add(Access, "One person with the role", "These actions lose their policy%s: %s.", where, explain.Acts(ended))
 	if len(is) > 0 {
 		c.add(Next, "Policies that stay", "%s.", explain.Acts(sorted(is)))
+	}
+}
+
+// listCoveredExports names the open exports that end because policies change from was to is.
+func (c *comparison) listCoveredExports(was, is map[string]model.Policy) {
+	if cow.Same(was, is) {
+		return
+	}
+
+	for _, name := range sorted(c.Before.Exports) {
+		e := c.Before.Exports[name]
+		covers := func(act string) bool { return c.Before.NewlyGuards(is[act], e) }
+		if _, stays := c.After.Exports[name]; !stays && slices.ContainsFunc(sorted(is), covers) {
+			c.add(Programs, "Export from slot "+e.Slot+" to "+explain.Recipient(e.Recipient, e.Fingerprint),
+				"It is closed, because it was opened before this policy. To continue, open it again with the approvals.")
+		}
 	}
 }
 
@@ -78,6 +97,12 @@ func (c *comparison) describeSet(cmd *commands.AdoptPolicySet) {
 		labels = []string{cmd.Slot}
 	}
 
+	if cmd.Signed {
+		approvers = slices.DeleteFunc(approvers, func(name string) bool { return !c.Before.Accounts[name].CanSignApprovals() })
+		who += " who have a passkey"
+		c.add(Final, "Passkeys", "Each approval under the set must be signed with a passkey. A new passkey for an approver needs approval too.")
+	}
+
 	added := state.MissingPolicies(set, c.Before, cmd.Slot)
 	c.add(Final, set.Title, "You cannot switch this off alone. The approvers are %s: %s. "+
 		"Nobody approves their own request, and one from a node's command line needs two approvals.", who, text.And(approvers))
@@ -97,7 +122,8 @@ func (c *comparison) describeSet(cmd *commands.AdoptPolicySet) {
 
 	kept := slices.DeleteFunc(set.Acts(cmd.Slot), func(act string) bool {
 		p, exists := c.Before.Policy(cmd.Slot, act)
-		return !exists || model.AsInSets(p)
+		changes := cmd.Signed && !p.Signed
+		return !exists || changes || model.AsInSets(p, cmd.Signed)
 	})
 	if len(kept) > 0 {
 		c.add(Next, "Policies that stay as they are", "%s.", explain.Acts(kept))
@@ -152,7 +178,15 @@ func (c *comparison) listDeletingClients(labels []string) {
 
 // listBeyondPolicies names who can take or delete keys of some slots without Keyferry, and so without approval.
 func (c *comparison) listBeyondPolicies(labels []string) {
-	known := slices.DeleteFunc(slices.Clone(labels), func(label string) bool {
+	reaching := map[string]bool{}
+	for _, label := range labels {
+		reaching[label] = true
+		for _, master := range c.Before.MastersOf(label) {
+			reaching[c.Before.Escrow.Masters[master].Slot] = true
+		}
+	}
+
+	known := slices.DeleteFunc(sorted(reaching), func(label string) bool {
 		seats := slices.Collect(maps.Values(c.Before.Slots[label].Seats))
 		return !slices.ContainsFunc(seats, func(s model.Seat) bool { return s.Mode == model.Manual })
 	})

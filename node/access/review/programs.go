@@ -54,14 +54,34 @@ func (c *comparison) compareKnownCodes() {
 	}
 }
 
-// listNewCodes names the tokens whose authentication code people have, and that get another.
+// listNewCodes names all tokens that get another authentication code, if people have the current one of any of them.
 func (c *comparison) listNewCodes(label string) {
-	changed := slices.DeleteFunc(sorted(c.Before.Slots[label].Seats), func(node string) bool {
+	seats := c.Before.Slots[label].Seats
+	changed := slices.DeleteFunc(sorted(seats), func(node string) bool {
 		_, newCode := c.seatAfter(label, node)
-		return !newCode || c.Before.Slots[label].Seats[node].Mode != model.Manual
+		return !newCode
 	})
-	if len(changed) > 0 {
+
+	if slices.ContainsFunc(changed, func(node string) bool { return seats[node].Mode == model.Manual }) {
 		c.add(Next, "Authentication code of slot "+label, "It is replaced on %s. Programs can no longer log in with the current one.", text.Some(changed, maxNames))
+	}
+}
+
+// listCodesToEnter names the tokens that a slot's custodians cannot give their next code, until somebody has entered the current one.
+func (c *comparison) listCodesToEnter(label string) {
+	before := c.Before.Slots[label]
+	was, shared := before.Newest()
+	is, _ := c.After.Slots[label].Newest()
+	if !shared || is.Generation <= was.Generation {
+		return
+	}
+
+	manual := slices.DeleteFunc(slices.Clone(is.Nodes), func(node string) bool {
+		return before.Seats[node].Mode != model.Manual || before.Seats[node].Kept
+	})
+	if len(manual) > 0 {
+		c.add(Next, "Custodians of slot "+label, "They can replace the code on %s only after you have entered the current one, "+
+			"with “Save code for custodians” or \"keyferry slots prepare\".", text.Some(manual, maxNames))
 	}
 }
 

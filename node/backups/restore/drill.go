@@ -76,6 +76,10 @@ func (rs *Restores) Drill(ctx context.Context, caller callers.Caller, from io.Re
 		return nil, nil, err
 	}
 
+	if rs.deps.ReadLost != nil && rs.h.State().Backup.Recheck.Asks(model.ItemCode) { // the drill ends that item, so nobody enters the code again
+		rs.deps.ReadLost(ctx, code)
+	}
+
 	d.plan = plan
 	if b.file.Manifest.Level == backup.LevelCards {
 		waits, err := rs.askDrillCards(ctx, caller, d, code)
@@ -194,6 +198,9 @@ func (r *drillRun) sign(ctx context.Context, id string, actor model.Actor) error
 	s := h.State()
 	result := r.list.Result(s.Cluster.ID, h.Name(), h.Now())
 	excused := drills.Explain(result, s)
+	if n := len(drills.Uncovered(result, r.partial, s)); n > 0 {
+		r.pr.Say("the backup lacks %s that %s did not have at the time", acts.Plural(n, "key"), result.Backup.Node)
+	}
 
 	jws, err := syncpkg.SignDrill(result, pik)
 	if err != nil {

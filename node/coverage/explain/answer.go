@@ -51,6 +51,7 @@ var (
 	shares   = heading{7, "Wrapping keys"}
 	inEscrow = heading{8, "Escrow"}
 	exports  = heading{8, "Exports to other systems"}
+	imports  = heading{8, "Import keys"}
 	limits   = heading{9, "Limits of the slot"}
 )
 
@@ -169,7 +170,7 @@ func (m Snapshot) Key(label, fp string) Answer {
 	a := m.answer(label, keyTraits{keys: "the key", secret: copies.secret || master, nonExtractable: copies.nonExtractable() && !escrowed,
 		taking: copies.taking(m.State.Slots[label])}, grants, notes)
 	a.Key = fp
-	a.Summary = copies.summary() + exportSummary(grants)
+	a.Summary = copies.summary() + importSummary(grants) + exportSummary(grants)
 	if master {
 		a.Summary += " This is a master escrow key: anyone who can use it on a token can also open the keys in escrow that are wrapped for it."
 	}
@@ -179,6 +180,7 @@ func (m Snapshot) Key(label, fp string) Answer {
 // answer turns grants into the sections of an answer about the slot with a label. notes are added to the sections that they name.
 func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes map[heading]string) Answer {
 	w.wrapped = has(grants, access.WrappingKey)
+	w.imported = nodesWithImportKeys(grants, label)
 	var s sectionBuilder
 	shown := distinct(grants, func(g access.Grant) access.Grant { return g })
 	type holder struct {
@@ -230,7 +232,7 @@ func (m Snapshot) answer(label string, w keyTraits, grants []access.Grant, notes
 	s.add(codes, phrase{who: "Programs and people who had an authentication code earlier",
 		how: "Keep it until it is replaced, even if the application or account was removed." + m.replacementNote(grants)})
 	s.add(machines, phrase{who: "Root on any node of the cluster", how: "Has the rights of both kinds of officer on its command line. " +
-		"By taking the node over, root can also act and approve as any account, unless approvals are signed with passkeys."})
+		"By taking the node over, root can also act as any account, and approve with each password that it learns."})
 	notes[removed] = "Keyferry no longer sees these tokens. They stay in the list until a security officer tells it to forget them."
 	if w.wrapped {
 		notes[backups] = strings.TrimSpace(notes[backups] + " Keys that are backed up under a wrapping key also need its shares, or a device that has it.")
@@ -246,6 +248,8 @@ func headingOf(g access.Grant, label string) (heading, bool) {
 	switch {
 	case g.Way == access.Export || g.Way == access.Exported:
 		return exports, true
+	case g.Way == access.ImportKey:
+		return imports, true
 	case g.Way == access.Copy: // the limits say that keys are copied, and the tokens are listed
 		return heading{}, false
 	case g.Way == access.Node && g.Removed: // no node opens it any more, so only holders of its code have access

@@ -20,6 +20,8 @@ type keyTraits struct {
 	wrapped        bool   // its slot has or had a wrapping key
 
 	taking *copies // set in a slot with a key domain, where using a key and taking it differ
+
+	imported []string // the nodes whose tokens have an import key that opens it
 }
 
 // takes returns an additional sentence on whether the holder of a token's code can also take the key.
@@ -32,6 +34,8 @@ func (w keyTraits) takes(g access.Grant) string {
 		return " Can also take it."
 	case root && slices.Contains(c.files, g.Node):
 		return " Can also take it from the files of the software HSM."
+	case slices.Contains(w.imported, g.Node), g.Node == "" && len(w.imported) > 0:
+		return " Can also take it with a file that was wrapped for an import key."
 	case len(c.files) > 0 && !root:
 		return " Cannot take it without the files of a software HSM."
 	}
@@ -131,13 +135,34 @@ func (w keyTraits) describeGrant(g access.Grant, use string) (phrase, []string) 
 			how += " The slot no longer uses it, but earlier backups and the devices may."
 		}
 		return phrase{who: "Holders of the shares of the wrapping key " + g.Name + ": %s", how: how}, g.Members
+	case access.ImportKey:
+		return w.describeImportKey(g)
 	case access.Escrow:
 		return describeEscrow(g)
 	case access.Export, access.Exported:
 		return w.describeExport(g)
+	case access.Trust:
+		return phrase{who: "Root on " + some(g.Members, "node"), how: "Can send key packages and forms to " + g.Node + ", which trusts that node."}, nil
+	case access.Extractable:
+		return describeExtractable(g, w.keys)
 	}
 
 	return describeLimit(g)
+}
+
+// describeExtractable describes who can take keys that were, or were to become, non-extractable.
+func describeExtractable(g access.Grant, keys string) (phrase, []string) {
+	p := phrase{who: "Anyone who can log in to a token of slot %s"}
+	switch g.Name {
+	case access.PromiseWithdrawn:
+		p.who = "Anyone who later gets an authentication code of slot %s"
+		p.how = "Can take a copy of " + keys + ", created as non-extractable, unless a key domain prevents that."
+	case access.CopyImported:
+		p.how = "Can take the new copies of " + keys + " for as long as they are extractable."
+	default:
+		p.how = "Can still take a copy of " + keys + ", which will stay extractable."
+	}
+	return p, []string{g.Slot}
 }
 
 // restores returns the beginning of a sentence on what the holder of a backup's secrets can restore.

@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/keys/importkeys"
 )
 
 // Issuing creates keys on this node's tokens, and certificates for them.
@@ -19,6 +20,8 @@ type Issuing struct {
 	slots Slots
 
 	Escrow Escrow // stores keys in escrow on request
+
+	ImportKeys *importkeys.Keeper // opens the files of other systems
 
 	Changed func(slot, what string) // called after a key or certificate was put on a token
 
@@ -72,10 +75,6 @@ func (i *Issuing) change(ctx context.Context, slot, what string, act acts.Act, f
 
 // do runs f as an act on a slot. f ignores the cancellation of ctx: otherwise a key could exist and be recorded as failed.
 func (i *Issuing) do(ctx context.Context, slot string, act acts.Act, f func(context.Context) error) error {
-	if err := i.h.RefuseInRehearsal("creates no keys, certificates or requests"); err != nil {
-		return err
-	}
-
 	act.Permission = cmp.Or(act.Permission, model.MayManageKeys)
 	act.Object = "slot/" + slot
 

@@ -3,6 +3,7 @@ package restoreflow
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -92,16 +93,23 @@ func TestLaterBackupBringsRecordsOfExports(t *testing.T) {
 	}
 
 	s := restored(base)
+	s.Backup.After.Time = time.Now() // a slot knows the keys that it waits for only if it is older than the restore
 	known := rootKey.Fingerprint + " known"
 	s.Exported = map[string]model.Exported{known: last.Exported[known]}
 	m := newMember(t, s)
 	m.add(archive{state: last})
 	m.unlock(recoveryCode)
-	m.round().compare(t.Context(), must(m.files.list()))
+	r := m.round()
+	r.compare(t.Context(), must(m.files.list()))
+
+	m.replica.commands = nil
+	if err := r.m.Ledger.Merge(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 
 	var got []string
 	for _, c := range m.replica.commands {
-		for _, e := range c.(*commands.ExpectKeys).Exported {
+		for _, e := range c.(*commands.AdoptExported).Exported {
 			got = append(got, e.Fingerprint+" "+e.Slot+" "+e.Result)
 		}
 	}

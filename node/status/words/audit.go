@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 // actWords holds the display names of the actions in the audit log. The object follows in its own column.
@@ -95,6 +96,7 @@ var actWords = map[string]string{
 	"approval.withdraw":    "Request withdrawn",
 	"account.put":          "Account created or changed",
 	"account.password":     "Own password changed",
+	"account.key":          "Signing key registered",
 	"account.reset":        "Temporary password set",
 	"account.remove":       "Account removed",
 	"app.put":              "Application added or changed",
@@ -112,6 +114,7 @@ var actWords = map[string]string{
 	"signing.end-period":   "End of a client's period",
 	"signing.revoke":       "Client revoked",
 	"signing.code":         "New enrollment code or PIN for a client",
+	"signing.end-code":     "Enrollment code ended",
 	"signing.enroll":       "Machine of a client enrolled",
 	"signing.renew":        "Certificate of a client renewed",
 	"signing.agent":        "Node enrolled for a client",
@@ -174,9 +177,11 @@ var actWords = map[string]string{
 	"cluster.rejoin":       "Node takes the data of the others",
 	"node.locate":          "New address of a node entered",
 	"identity.revive":      "Identity certificate renewed without a majority",
+	"cluster.returned":     "Node returned without its own changes",
 	"cluster.stay":         "Node continues although it was left behind",
 	"syslog.gap":           "Entries deleted before they were sent to syslog",
 	"session.forward":      "Sent a form through another node",
+	"access.denied":        "Refused for lack of permission",
 	"session.begin":        "Logged in",
 	"session.end":          "Session ended",
 	"session.refused":      "Login refused",
@@ -224,6 +229,9 @@ var actWords = map[string]string{
 	"key.import":           "Key imported",
 	"key.prepare-import":   "Import key created",
 	"key.end-import":       "Import keys destroyed",
+	"import-key.record":    "Import key recorded",
+	"import-key.report":    "Import keys reported",
+	"import-key.end":       "Import key ended",
 	"key.rename":           "Key renamed",
 
 	"certificate.issue":   "Certificate created",
@@ -296,6 +304,10 @@ func ActWord(act string) string { return cmp.Or(actWords[act], act) }
 
 // actorWord names the actor of an audit entry.
 func actorWord(a model.Actor) string {
+	if acts.IsFirstStart(a) {
+		return a.Name + " (WebConf)"
+	}
+
 	switch a.Kind {
 	case model.ByConsole:
 		return a.Name + " (command line)"

@@ -7,10 +7,12 @@ import (
 
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/members/forward"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/syncpkg"
 	"github.com/keyferry/keyferry/webconf/internal/base"
+	"github.com/keyferry/keyferry/webconf/internal/forwardpages"
 	"github.com/keyferry/keyferry/webconf/internal/listing"
 )
 
@@ -36,7 +38,9 @@ func jobsPage(c *base.Call, r listing.Request) error {
 // JobColumns are the columns of the list of jobs.
 var JobColumns = []listing.Column[acts.Job]{
 	{Title: "Job", Key: "job", Compare: func(a, b acts.Job) int { return cmp.Compare(words.JobWord(a.Work()), words.JobWord(b.Work())) }},
-	{Title: "Object", Key: "object", Compare: func(a, b acts.Job) int { return cmp.Compare(base.ObjectName(a.Object), base.ObjectName(b.Object)) }},
+	{Title: "Object", Key: "object", Compare: func(a, b acts.Job) int {
+		return listing.CompareNames(base.ObjectName(a.Object), base.ObjectName(b.Object))
+	}},
 	{Title: "State", Key: "state", Compare: func(a, b acts.Job) int { return cmp.Compare(a.State, b.State) }},
 	{Title: "Started", Class: "extra", Key: "started", Compare: func(a, b acts.Job) int { return a.Began.Compare(b.Began) }},
 	{Title: "Started by", Class: "extra", Key: "by", Compare: func(a, b acts.Job) int { return cmp.Compare(a.Actor.Name, b.Actor.Name) }},
@@ -48,6 +52,12 @@ func jobPage(c *base.Call) error {
 	if err != nil {
 		return err
 	}
+
+	// Whoever has sent the form can also repeat it from there.
+	if _, sent := c.Console.Runs.Get(c.Actor.Name, id); sent && c.Via == nil {
+		return c.SeeOther(base.ResultsPath(id))
+	}
+
 	var staged *coverage.Staged
 	if s, err := c.Member.Sync.Get(j.Result); err == nil {
 		staged = &s
@@ -61,7 +71,7 @@ func jobPage(c *base.Call) error {
 			}
 		}
 	}
-	p := base.Page{Name: "job", Title: words.JobWord(j.Work()), Nav: "/jobs", Data: v}
+	p := base.Page{Name: "job", Title: words.JobWord(j.Work()), Nav: jobTab(j), Data: v}
 	if j.State == acts.JobRunning {
 		p.Refresh, p.Live = 1, true
 	}
@@ -94,6 +104,13 @@ type jobView struct {
 	MoreKeys int                 // that are not shown
 	Total    int
 	Waiting  []string // the other receivers that have not imported the package
+	Turns    []turnRow
+}
+
+// A turnRow is the result of one node in a job for several.
+type turnRow struct {
+	acts.Turn
+	Mark words.Mark
 }
 
 // NewJobView returns the data of a job's page. staged is the package that the job has created, or nil.
@@ -109,6 +126,11 @@ func NewJobView(j acts.Job, staged *coverage.Staged) jobView {
 	} else if noun == "drill" && !j.Ended.IsZero() {
 		v.Drill = paths.Drills + "/" + label
 	}
+
+	for _, turn := range j.Turns {
+		v.Turns = append(v.Turns, turnRow{turn, forwardpages.OutcomeMark(forward.Outcome(turn.Result))})
+	}
+
 	if j.Report == nil {
 		return v
 	}

@@ -1,8 +1,6 @@
 package backuppages
 
 import (
-	"net/http"
-
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -74,7 +72,7 @@ func openBackupKeys(c *base.Call) error {
 	}
 
 	httpserve.DrainBody(c)
-	f := &base.Form{Name: "backup", Status: http.StatusUnprocessableEntity}
+	f := c.ReadForm("backup")
 	v := beforeOpening(c)
 	field := v.Choice.errorField(err)
 	if c.QueryParam("form") == restore.Uploaded && c.Member.Restores.HasUploaded() { // that form has no other field
@@ -151,7 +149,7 @@ func awaitApprovals(c *base.Call, why error) error {
 // submitRestoreCard accepts the answer of a card while keys are restored.
 func submitRestoreCard(c *base.Call) error {
 	path := base.RestoreKeysPath + "/" + c.Param("id")
-	return cardprompt.GiveToBackup(c, c.Param("id"), path, showOpenedBackup, func() error {
+	return cardprompt.GiveToBackup(c, c.Param("id"), path, base.RestoreKeysPath, showOpenedBackup, func() error {
 		return c.Done(path, "Enough cards have been read. Select the keys to restore.")
 	})
 }

@@ -107,8 +107,8 @@ func (r Route) runOnce(c *Call) error {
 	return c.SeeOther(c.nearestPage())
 }
 
-// recordSecret notes that the answer to this form shows a secret. After a double click, the browser has abandoned the first request, and
-// nobody sees its secret. The second one must then get another.
+// recordSecret notes that the answer to this form shows a secret. If the request was abandoned and AnswerOnce keeps no answer for it,
+// nobody sees its secret. The next one must then get another.
 func (c *Call) recordSecret() {
 	if c.Request().Context().Err() == nil {
 		c.Console.secrets.add(c.secretFor())
@@ -116,9 +116,11 @@ func (c *Call) recordSecret() {
 }
 
 // nearestPage returns the address of the nearest page at or above that of this form.
-func (c *Call) nearestPage() string {
-	page := c.Request().URL.EscapedPath()
-	for page != "/" && c.Console.RouteOf(http.MethodGet, page).Handle == nil {
+func (c *Call) nearestPage() string { return c.Console.pageAtOrAbove(c.Request().URL.EscapedPath()) }
+
+// pageAtOrAbove returns the nearest page at or above an escaped path.
+func (s *Console) pageAtOrAbove(page string) string {
+	for page != "/" && s.RouteOf(http.MethodGet, page).Handle == nil {
 		page = path.Dir(page)
 	}
 	return page

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"html/template"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +27,19 @@ type ExportCard struct {
 	Exported []string // a sentence for each recipient
 	Obstacle string   // why the key cannot be exported
 	Path     string   // of the page that exports it, on a node that can; empty if there is none
+
+	Refusals map[string]string // by recipient: why the user cannot export the key to it
+}
+
+// exportRefusals says, by recipient, why the user cannot use the open exports of a key.
+func exportRefusals(s *situation.Situation, user model.Actor, slot, fp string) map[string]string {
+	refusals := map[string]string{}
+	for _, e := range export.OpenFor(s.State, slot, fp, s.Now) {
+		if err := export.CheckExporter(s.State, user, s.Node, e, fp, s.Now); err != nil {
+			refusals[e.Recipient] = words.Stopped(words.Sentence(err.Error()))
+		}
+	}
+	return refusals
 }
 
 func newExportCard(s *situation.Situation, slot, fp, holder string) ExportCard {
@@ -165,12 +177,21 @@ func showExportKey(c *base.Call, f *base.Form) error {
 	}
 
 	slot, fp := c.KeyInPath()
+	open := export.OpenFor(c.Member.State(), slot, fp, c.Glance().Now)
+	if len(open) == 0 {
+		return c.Done(paths.Key(slot, fp), "No export of this key is open. A security officer can open one.")
+	}
+
+	refusals := exportRefusals(c.Glance(), c.Actor, slot, fp)
 	var recipients []string
-	for _, e := range export.OpenFor(c.Member.State(), slot, fp, c.Glance().Now) {
-		recipients = append(recipients, e.Recipient)
+	for _, e := range open {
+		if refusals[e.Recipient] == "" {
+			recipients = append(recipients, e.Recipient)
+		}
 	}
 	if len(recipients) == 0 {
-		return c.Done(paths.Key(slot, fp), "No export of this key is open. A security officer can open one.")
+		c.Warn(refusals[open[0].Recipient])
+		return c.SeeOther(paths.Key(slot, fp) + "#export")
 	}
 
 	hashes, err := c.Member.Exports.Hashes(c.Request().Context(), slot)
@@ -195,6 +216,9 @@ func exportKey(c *base.Call) error {
 		f.Fail("hash", "Choose the hash that the other system expects.")
 	case f.Text("azure") != "" && !export.SuitsAzure(f.Text("hash")):
 		f.Fail("hash", "Choose SHA-1. Azure Key Vault cannot open a file with another hash.")
+	}
+	if err := keywrap.CheckAzureKeyID(f.Text("azure")); err != nil && f.Text("azure") != "" {
+		f.Fail("azure", "%s", words.Sentence(err.Error()))
 	}
 	if !f.OK() {
 		return showExportKey(c, f)
@@ -222,10 +246,10 @@ type exportedView struct {
 func ExportedPage(w export.Wrapped, azureKey string) base.Page {
 	name := cmp.Or(w.Label, w.Key)
 	file := w.Data
-	v := exportedView{Wrapped: w, Base64: base64.StdEncoding.EncodeToString(w.Data), FileName: url.PathEscape(name) + ".wrapped"}
+	v := exportedView{Wrapped: w, Base64: base64.StdEncoding.EncodeToString(w.Data), FileName: name + ".wrapped"}
 	if azureKey != "" {
 		file = keywrap.BYOK(w.Data, azureKey)
-		v.FileName = url.PathEscape(name) + ".byok"
+		v.FileName = name + ".byok"
 	}
 	v.File = template.URL("data:application/octet-stream;base64," + base64.StdEncoding.EncodeToString(file))
 

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -30,6 +31,7 @@ type CustodiansView struct {
 	Some     bool     // there are custodians
 	Live     int      // holders of the newest split who can still give their share
 	Stray    []string // cards that have a share of a code, and are no custodian's
+	LeftOut  []string // nodes whose tokens do not get the newest code
 	Holders  []holderRow
 	Seats    []custodySeat
 	People   []custodianRow
@@ -59,6 +61,7 @@ type custodySeat struct {
 	Mode       string
 	Mark       words.Mark
 	Generation int
+	CodeSince  time.Time // a split is younger than its code after a change of custodians
 	Due        bool
 	Cards      bool // only smart cards open its code
 }
@@ -111,16 +114,22 @@ func showCustody(c *base.Call, label string, f *base.Form) error {
 	v.Prepare.choose(c, "prepare")
 	v.Leave.choose(c, "leave")
 	if f == nil {
-		f = base.NewForm("custody", map[string]string{"what": "replace"})
-		if v.Newest.Cards {
-			f.Values.Set("cards", "yes")
-		}
-		if len(v.Stray) > 0 {
-			f.Values.Set("what", "code")
-		}
+		f = v.proposal()
 	}
 	return c.Show(base.Page{Name: "custodians", Title: "Custodians of " + label, Nav: "/slots", Live: true, Form: f, Data: v,
 		Crumbs: []base.Crumb{{Text: label, Path: paths.Slot(label)}}})
+}
+
+// proposal returns the form that changes the custodians. It proposes a new code if the slot has a problem that only that solves.
+func (v CustodiansView) proposal() *base.Form {
+	f := base.NewForm("custody", map[string]string{"what": "replace"})
+	if v.Newest.Cards {
+		f.Values.Set("cards", "yes")
+	}
+	if len(v.Stray) > 0 || len(v.LeftOut) > 0 {
+		f.Values.Set("what", "code")
+	}
+	return f
 }
 
 // NewCustodiansView returns the data of the page of a slot's custodians.
@@ -134,9 +143,11 @@ func NewCustodiansView(s *situation.Situation, label string, f *base.Form) (Cust
 	v.Newest, v.Some = slot.Newest()
 	v.Live, v.Holders = s.State.Live(label, v.Newest), holderRows(s.State, label, v.Newest)
 	v.Stray = s.State.StrayCards(v.Newest)
+	v.LeftOut = slots.LeftOutOfCustody(slot)
 	for _, token := range s.Tokens(label) {
 		name, seat := token.Node, slot.Seats[token.Node]
-		v.Seats = append(v.Seats, custodySeat{name, token.AuthMode(), token.Mark(), seat.Generation, slot.Due(name), slot.RequiresCards(seat)})
+		v.Seats = append(v.Seats, custodySeat{name, token.AuthMode(), token.Mark(), seat.Generation, seat.CodeSince,
+			slot.Due(name), slot.RequiresCards(seat)})
 		v.Used = v.Used || v.Some && (seat.Generation == v.Newest.Generation || seat.Next == v.Newest.Generation)
 		if token.Mode == model.Shared {
 			v.Leave.On = append(v.Leave.On, name)
