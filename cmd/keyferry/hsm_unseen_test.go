@@ -146,7 +146,7 @@ func TestMainJobWithP11KitAndUnknownModule(t *testing.T) {
 
 	restores := map[string]tokenMaker{download(users[1]): likeKryoptic, download(users[2]): behindP11Kit}
 	for _, n := range nodes {
-		n.calm("backups_local", "key_backups_local", "code_takes_ca_keys")
+		n.calm("backups_local", "key_backups_local", "code_takes_ca_keys", "token_weaker") // only node1 is in manual mode
 	}
 
 	for _, n := range nodes {
