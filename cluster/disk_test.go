@@ -11,14 +11,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // A disk that takes nothing keeps a node from voting, and does not end its process.
 func TestTermOnFullDisk(t *testing.T) {
 	dir := t.TempDir()
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var full atomic.Bool
 		full.Store(true)
 		c, err := Open(Config{Dir: dir, Write: func(_ string, write func() error) error {

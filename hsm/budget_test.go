@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/internal/retry"
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // An idleNode uses a budget as a node does, and counts its calls. TestCallsOfPolls shows that they do not grow with the token.
@@ -84,7 +84,7 @@ func TestBudgetOfIdleNode(t *testing.T) {
 		{1000, 12, minPollPause},
 	} {
 		t.Run(fmt.Sprintf("%d calls for %d slots", c.limit, c.slots), func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), period)
 				defer cancel()
 				n := runIdleNode(ctx, c.limit, c.slots)
@@ -111,7 +111,7 @@ func TestBudgetOfIdleNode(t *testing.T) {
 }
 
 func TestPollsContinueWithAnyDebt(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := &budget{line: make(chan struct{}, 1)}
 		b.charge(1_000_000)
 		for range 3 {

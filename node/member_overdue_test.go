@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -47,7 +47,7 @@ func TestKeysOverdue(t *testing.T) {
 
 // What is overdue is told once it is for longer than a moment, with its first failure and its last reason.
 func TestOverdue(t *testing.T) {
-	testenv.Bubble(t, testOverdue) // so that time passes
+	synctest.Test(t, testOverdue) // so that time passes
 }
 
 func testOverdue(t *testing.T) {

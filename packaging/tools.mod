@@ -2,7 +2,7 @@
 // To change one: go get -modfile=packaging/tools.mod -tool PACKAGE@VERSION
 module github.com/keyferry/keyferry
 
-go 1.26.4
+go 1.27.0
 
 tool (
 	github.com/goreleaser/nfpm/v2/cmd/nfpm

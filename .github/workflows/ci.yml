@@ -31,7 +31,7 @@ jobs:
       GOCACHE: /go/cache
       GOMODCACHE: /go/pkg/mod
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # Tests create namespaces and mounts, and kill daemons whose children somebody has to reap.
       options: --privileged --init
     steps:

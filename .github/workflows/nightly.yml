@@ -18,7 +18,7 @@ jobs:
       matrix:
         run: [explorer, race, stress, soak, search, crash, fuzz, devices, suites, guides, install, release, upgrades]
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # devices, guides, install and release create namespaces, and install also control groups.
       options: --privileged --init
     steps:

@@ -2,7 +2,6 @@ package apiserver
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"mime"
@@ -87,9 +86,6 @@ func isBinary(code []byte) bool {
 func explainDecodeError(err error) error {
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return explainTypeError(wrong)
-	}
-	if _, ok := errors.AsType[base64.CorruptInputError](err); ok {
-		return httperr.Invalid("a field of the JSON body is not in base64: codes and other binary values must be")
 	}
 	if _, ok := errors.AsType[*time.ParseError](err); ok {
 		return httperr.Invalid("a time in the JSON body is not like 2026-12-31T12:00:00Z")

@@ -1,7 +1,6 @@
 package apiserver
 
 import (
-	"go/build"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -31,11 +30,6 @@ func checkSafe(t testing.TB, what string, w *httptest.ResponseRecorder) {
 }
 
 func (f *fixture) testDecoding(t *testing.T) {
-	notBase64 := "is not in base64"
-	if slices.Contains(build.Default.ReleaseTags, "go1.27") { // its decoder names the field
-		notBase64 = `"code" of the JSON body must be a string in base64`
-	}
-
 	_, token := f.token(t, "admin", "decoding", time.Hour)
 	c := caller{handler: f.server.NetworkHandler(), token: token}
 	for _, test := range []struct{ path, body, want string }{
@@ -45,7 +39,7 @@ func (f *fixture) testDecoding(t *testing.T) {
 		{"/slots/payments/rotation", `{"days": "30"}`, `"days" of the JSON body must be an integer`},
 		{"/slots/payments/rotation", `{"dais": 30}`, "unknown field"},
 		{"/slots/payments/keys", `{"label": 1}`, `"label" of the JSON body must be a string`},
-		{"/slots/payments/activate", `{"code": "hunter2!x"}`, notBase64},
+		{"/slots/payments/activate", `{"code": "hunter2!x"}`, `"code" of the JSON body must be a string in base64`},
 		{"/slots/payments/activate", `{"code": "6ubv5et57qal"}`, "was not tried"},
 		{"/activate", `{"codes": [{"slot": "payments", "code": "aHVudGVyMiF4Cg=="}]}`, "without a line break"},
 		{"/slots", `{"label": "new", "mode": "manual", "code": "6ubv5et57qal6ubv"}`, "encode it in base64"},

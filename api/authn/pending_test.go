@@ -3,14 +3,13 @@ package authn
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // TestPending: what was begun is there for a few minutes, once where it is taken, and never for nobody.
 func TestPending(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := newPendingTable[int](3)
 		p.Put("a", 1)
 		time.Sleep(pendingTimeout - time.Second)

@@ -2,15 +2,15 @@ package authn
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/access/people"
 )
 
 func TestRenewedLoginIsNotFresh(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		if (Login{}).Fresh() {
 			t.Error("no login at all is fresh")
 		}

@@ -6,9 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // open begins a session and returns its cookie.
@@ -47,7 +46,7 @@ func whose(t *testing.T, s *Store[string], c *http.Cookie) string {
 
 // TestSessionEnds: after a while without a click, and after a working day in any case.
 func TestSessionEnds(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewStore[string]("node1", nil)
 		c := open(t, s, "alice")
 		time.Sleep(DefaultSessionIdle - time.Second)
@@ -100,7 +99,7 @@ func TestSessionCookie(t *testing.T) {
 
 // TestSessionsAreBounded: the one idle for longest makes room.
 func TestSessionsAreBounded(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := NewStore[string]("node1", nil)
 		first := open(t, s, "first")
 		second := open(t, s, "second")
@@ -143,7 +142,7 @@ func TestSavingAnEndedSession(t *testing.T) {
 
 // TestIdleTimeIsASetting: it holds for sessions that are open when it changes.
 func TestIdleTimeIsASetting(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		idle := time.Hour
 		s := NewStore[string]("node1", func() time.Duration { return idle })
 		c := open(t, s, "alice")

@@ -3,14 +3,13 @@ package authn
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // TestThrottle bounds tries by address, whatever the account.
 func TestThrottle(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		th := NewThrottle()
 		count := func(address string) (n int) {
 			for range 100 {

@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/labstack/echo/v4"
 )
 
@@ -28,7 +28,7 @@ func TestOriginOf(t *testing.T) {
 
 // An incomplete body is refused after a while. A complete one leaves its handler unlimited time.
 func TestSlowForm(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var began time.Time
 		e := echo.New()
 		served := make(chan error, 1)

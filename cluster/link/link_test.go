@@ -17,10 +17,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/link/linktest"
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // fabric is a set of links on loopback.
@@ -355,7 +355,7 @@ func TestLinkExpires(t *testing.T) {
 
 // What was proved once does not hold for longer than the certificates, nor under another owner.
 func TestProvedAgain(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) { // so that hours pass
+	synctest.Test(t, func(t *testing.T) { // so that hours pass
 		f := newFabric(t)
 		l := f.link(t, "node1", f.Identity("node1").NewLeaf(t, "node1", nil))
 		node2 := f.Identity("node2")

@@ -19,10 +19,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/pkcs11/agent"
 	"github.com/keyferry/keyferry/pkcs11/cryptoki"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -84,7 +84,7 @@ const releasedPIN = "the PIN of the fixture"
 // inThePast runs an agent whose clock stands at a time when the certificates are valid: virtual time does not pass while it waits
 // for a socket.
 func (n *releasedNode) inThePast(runAgent func()) {
-	testenv.Bubble(n.t, func(*testing.T) {
+	synctest.Test(n.t, func(*testing.T) {
 		time.Sleep(time.Until(n.began().Add(time.Hour)))
 		runAgent()
 	})
@@ -334,8 +334,8 @@ var variableInFrame = anyOf(
 	` head\.3\.2$`, // the message of an error
 	`^(hello|announce) body\.(7|6\[\]\.2)$|^list body\.[13]$|^(generate|store|rename|destroy) body\.2$`, // indexes, versions and addresses
 	`^generate body\.1\[\]\.[26]$|^random body\.1$`,                                                     // random
-	`^list body\.2\[\]\.[246]$`,                // recorded after the module's changes
-	`^(enroll|renew) body\.(5|7|9|6\[\]\..*)$`, // answered by a restored node
+	`^list body\.2\[\]\.[246]$`,                                                                         // recorded after the module's changes
+	`^(enroll|renew) body\.(5|7|9|6\[\]\..*)$`,                                                          // answered by a restored node
 )
 
 // frameFacts lists the type and the value of each field, by its numbers. The elements of an array share one path.

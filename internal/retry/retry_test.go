@@ -4,9 +4,8 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 func TestBackoff(t *testing.T) {
@@ -24,7 +23,7 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestWait(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := Backoff{First: time.Minute, Most: time.Hour}
 		began := time.Now()
 		if err := b.Wait(t.Context()); err != nil || time.Since(began) != time.Minute {

@@ -1,4 +1,4 @@
-// Package testenv gives tests their tier, virtual time, a seed for random choices, an unprivileged process and a directory on a disk.
+// Package testenv gives tests their tier, a seed for random choices, an unprivileged process and a directory on a disk.
 package testenv
 
 import (
@@ -6,50 +6,11 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"runtime"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 )
-
-// Bubble is synctest.Test, but on one processor under the race detector. In Go 1.26, all timers of a bubble share one context of
-// the detector, and the process can crash when two processors run such timers at once (https://go.dev/issue/78156).
-// The detector still finds races: it compares the order of accesses, which need not be simultaneous.
-func Bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	if Race {
-		enter()
-		defer leave()
-	}
-	synctest.Test(t, f)
-}
-
-var (
-	mu         sync.Mutex
-	running    int // bubbles of parallel tests
-	processors int // before the first of them
-)
-
-func enter() {
-	mu.Lock()
-	defer mu.Unlock()
-	running++
-	if running == 1 {
-		processors = runtime.GOMAXPROCS(1)
-	}
-}
-
-func leave() {
-	mu.Lock()
-	defer mu.Unlock()
-	running--
-	if running == 0 {
-		runtime.GOMAXPROCS(processors)
-	}
-}
 
 // Nobody is the user and group ID that AsNobody uses.
 const Nobody = 65534

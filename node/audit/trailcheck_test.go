@@ -3,11 +3,11 @@ package audit
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -58,7 +58,7 @@ func TestTrailCheck(t *testing.T) {
 
 // A node signs ten minutes after the first new entry, or when there are 500; a young trail sooner.
 func TestTrailDue(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		trail := NewTrail(&acts.Host{Node: "node1"}, nil, nil)
 		s := &state.State{}
 		if _, some := trail.due(s, time.Now()); some {

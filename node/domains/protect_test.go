@@ -2,10 +2,10 @@ package domains
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 func TestWhichKeysNeedProtection(t *testing.T) {
@@ -28,7 +28,7 @@ func TestWhichKeysNeedProtection(t *testing.T) {
 }
 
 func TestWhenTheKeysOfOtherProgramsAreProtected(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) { // time is virtual
+	synctest.Test(t, func(t *testing.T) { // time is virtual
 		n := newWorld(t, 1).nodes["node1"]
 		domainKey := hsm.Key{Class: hsm.SecretKey, ID: []byte(hsm.DomainKey + "/" + domainA)}
 		first := hsm.Key{Class: hsm.PrivateKey, Ref: hsm.Ref{Handle: 1}}

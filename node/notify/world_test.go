@@ -12,11 +12,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // A world is a model of a cluster in virtual time. Its reporters are real; Raft, the network, problems and recipients are stand-ins.
@@ -79,7 +79,7 @@ type process struct {
 // play runs a story in a cluster of so many nodes, of which node1 leads.
 func play(t *testing.T, nodes int, story func(*world)) {
 	t.Helper()
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, nodes: map[string]*machine{}, leader: "node1", problems: map[string]Problem{}, history: map[string][]span{},
 			delay: map[string]time.Duration{}, broken: map[string]bool{}, limited: map[string]Interrupted{},
 			tries: map[string][]time.Time{}, inbox: map[string][]Message{}}

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
@@ -40,7 +39,7 @@ func briefly(t *testing.T, config Config, d time.Duration) {
 }
 
 func TestRenewal(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const day = 24 * time.Hour
 		f, config := enrolled(t)
 		first := stored(t, config).Certificate.Leaf
@@ -82,7 +81,7 @@ func TestRenewal(t *testing.T) {
 }
 
 func TestLearnsOfNodes(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f, config := enrolled(t)
 		c := newClient(config, stored(t, config))
 		defer c.slot.Close()

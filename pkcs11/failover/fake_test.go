@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/retry"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
@@ -206,7 +205,7 @@ type rig struct {
 // inRig runs a test with the nodes a, b and c, once they are connected.
 func inRig(t *testing.T, name string, test func(r *rig)) {
 	t.Run(name, func(t *testing.T) {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r := &rig{T: t, a: newFake("a"), b: newFake("b"), c: newFake("c")}
 			r.fakes = []*fake{r.a, r.b, r.c}
 			r.restart()

@@ -170,7 +170,7 @@ func (l *CRL) Sign(ca *Certificate, algorithm []byte, signer crypto.Signer) ([]b
 		issuer.SubjectKeyId = KeyIDOf(ca.PublicKey)
 	}
 
-	// crypto/x509 encodes the list, but cannot sign with Brainpool or ML-DSA keys. So it gets a key whose signature is discarded.
+	// crypto/x509 encodes the list, but cannot sign with Brainpool keys, or those of CIRCL. So it gets a key whose signature is discarded.
 	der, err := x509.CreateRevocationList(rand.Reader, template, issuer, ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
 	if err != nil {
 		return nil, err

@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
-
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // TestCrowd: strangers wait in a line that has an end, and people who were here before do not wait behind them.
 func TestCrowd(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newLoginQueue()
 		c.remember("192.0.2.1, Firefox")
 		ctx, cancel := context.WithCancel(t.Context())

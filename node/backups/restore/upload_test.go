@@ -17,13 +17,13 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
@@ -212,7 +212,7 @@ func TestRefusedRestoreCommitsAndKeepsNothing(t *testing.T) {
 
 func TestUploadKeepsTheRecoveryCodeForALimitedTime(t *testing.T) {
 	file := backupOf(t, lostCluster())
-	testenv.Bubble(t, func(t *testing.T) { // time is virtual
+	synctest.Test(t, func(t *testing.T) { // time is virtual
 		u := upload(t, file)
 		if err := u.Unlock(t.Context(), []byte(recoveryCode)); err != nil {
 			t.Fatal(err)

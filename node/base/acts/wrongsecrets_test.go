@@ -2,14 +2,14 @@ package acts
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 func TestWrongSecretsAreLimited(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var limit wrongSecrets
 		summaries := make(chan int, 2)
 		entries := 0

@@ -3,10 +3,10 @@ package period
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // A node has a disk, and a clock that can be wrong.
@@ -81,7 +81,7 @@ func TestEndOfPeriod(t *testing.T) {
 		}, 30 * minute, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				n := &node{disk: map[string]Record{}}
 				n.restart(0, 0)
 				n.client = model.Client{Name: "ci", Switched: model.ClientSwitch{Index: 1, Time: n.now()}, OpenUntil: n.now().Add(30 * minute)}

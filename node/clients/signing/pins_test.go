@@ -7,13 +7,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 // Parallel guesses get no more answers than those in a row, and do not slow down a connection that has proved the PIN.
 func TestParallelGuesses(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newPINGuard()
 		began := time.Now()
 		g.mayAnswer("program", true, began)

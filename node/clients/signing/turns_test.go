@@ -5,16 +5,15 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/keyferry/keyferry/internal/testenv"
 )
 
 const maxConcurrentCalls = 8
 
 // TestTurnsAreFair has one client with 100 threads and slow keys, one with 8 threads, and one with a single thread.
 func TestTurnsAreFair(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var all scheduler
 		var work sync.WaitGroup
 		var running atomic.Int32
@@ -63,7 +62,7 @@ func TestTurnsAreFair(t *testing.T) {
 }
 
 func TestTurnsEndWaiting(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var all scheduler
 		for range maxConcurrentCalls {
 			all.acquire(t.Context(), "frozen", "first", maxConcurrentCalls)

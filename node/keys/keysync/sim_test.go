@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -20,7 +21,7 @@ func simulate(t *testing.T, size simSize, f func(w *simWorld, r *rand.Rand)) {
 		dir = t.TempDir()
 	}
 	defer os.RemoveAll(dir)
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newSimWorld(t, dir, size)
 		defer w.close()
 		f(w, rand.New(rand.NewPCG(testenv.Seed(t), 0)))

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/backups/restore"
 )
 
@@ -55,7 +55,7 @@ func TestRecoveryCodeIsKeptOnlyIfSomethingNeedsIt(t *testing.T) {
 }
 
 func TestCodesAreForgottenAfterTwoHours(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) { // time is virtual
+	synctest.Test(t, func(t *testing.T) { // time is virtual
 		m := newMember(t, restored(lostCluster(rootKey)))
 		m.unlock(recoveryCode)
 

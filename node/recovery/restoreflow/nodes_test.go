@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 	"github.com/keyferry/keyferry/node/members/forward"
@@ -229,7 +229,7 @@ func TestFollowerForgetsTheCodes(t *testing.T) {
 		"a person continues here": func(m *machine) { m.answer(cleo, Answers{}) },
 		"a person stops it here":  func(m *machine) { m.StopEverywhere(m.t.Context(), cleo); _ = m.hears(cleo, ours, codes) },
 	} {
-		testenv.Bubble(t, func(t *testing.T) { // time is virtual
+		synctest.Test(t, func(t *testing.T) { // time is virtual
 			m := newMember(t, restored(lostCluster(rootKey)))
 			if m.hears(sam, ours, codes) == nil || m.view(cleo).Unlocked {
 				t.Fatal("the node follows a person who may not create slots")

@@ -13,7 +13,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/nodetest"
 )
 
@@ -31,7 +30,7 @@ type stage struct {
 
 // playRunner runs f beside a runner, in a bubble.
 func playRunner(t *testing.T, after map[string][]string, f func(t *testing.T, s *stage)) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &stage{runner: newRunner(), began: time.Now(), all: map[string]model.App{}, wait: map[string]string{}, fail: map[string]int{}}
 		for name, after := range after {
 			s.all[name] = model.App{Name: name, After: after, Restart: model.Restart{Kind: model.RestartCommand, Target: "x"}}

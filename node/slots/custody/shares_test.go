@@ -14,7 +14,6 @@ import (
 	"crypto/hpke"
 
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/tokens"
 )
@@ -199,7 +198,7 @@ func TestNodeCodes(t *testing.T) {
 
 // Shares are wiped when the time is over, and it is told once.
 func TestSharesExpire(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var expired []needKey
 		c := newShareCollector()
 		c.expired = func(k needKey) { expired = append(expired, k) }

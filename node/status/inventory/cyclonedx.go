@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"uuid"
 
 	cdx "github.com/CycloneDX/cyclonedx-go"
-	"github.com/google/uuid"
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
@@ -45,7 +45,7 @@ func (inv Inventory) WriteCycloneDX(w io.Writer) error {
 
 	// The library defaults to a later version. No field that is set here is newer than 1.6, which a test checks with the schema.
 	bom := cdx.BOM{JSONSchema: "http://cyclonedx.org/schema/bom-1.6.schema.json", BOMFormat: cdx.BOMFormat, SpecVersion: cdx.SpecVersion1_6,
-		SerialNumber: uuid.New().URN(), Version: 1, Metadata: inv.metadata(), Components: &components, Dependencies: &dependencies}
+		SerialNumber: "urn:uuid:" + uuid.New().String(), Version: 1, Metadata: inv.metadata(), Components: &components, Dependencies: &dependencies}
 	return cdx.NewBOMEncoder(w, cdx.BOMFileFormatJSON).SetPretty(true).SetEscapeHTML(false).Encode(&bom)
 }
 

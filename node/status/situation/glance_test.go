@@ -7,13 +7,12 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
 )
 
 // A page waits only briefly for a comparison, and knows if it got an earlier one or none. Complete never returns such a result.
 func TestGlance(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := newHistory(nil, 2, 1, 3)
 		source := new(Source)
 		slot := statetest.Slot(0)
@@ -64,7 +63,7 @@ func TestGlance(t *testing.T) {
 
 // A comparison that began before a request may lack a change that the person has just made, so it is not taken as current.
 func TestGlanceWaitsForALaterRound(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		before := newHistory(nil, 2, 1, 3)
 		source := new(Source)
 		slot := statetest.Slot(0)
