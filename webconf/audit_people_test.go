@@ -47,8 +47,9 @@ func TestAuditByPeople(t *testing.T) {
 
 	page := b.get("/audit?by=people")
 	page.has(t, `href="/audit.csv?by=people"`)
-	if text := page.text(); !strings.Contains(text, "root (command line)") || strings.Contains(text, "(automatic)") {
-		t.Errorf("the page of people: %s", text)
+	_, entries, _ := strings.Cut(page.body, "<tbody") // the filter above them offers all actors
+	if !strings.Contains(entries, "root (command line)") || strings.Contains(entries, "(automatic)") {
+		t.Errorf("the page of people: %s", page.text())
 	}
 	b.get("/audit.csv?by=alice").wants(t, http.StatusBadRequest, "people, programs or nodes")
 }
