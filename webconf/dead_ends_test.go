@@ -49,19 +49,21 @@ func TestBackFromSigningInABrowser(t *testing.T) {
 		}
 
 		name, action := "start", start+"/sign/preview"
+		frame := base.Frame{Node: "node1", Account: "alice", Menu: base.Menu}
 		switch {
 		case r.URL.Path == start+"/sign":
 			http.Redirect(w, r, start+"?signed=0b", http.StatusSeeOther)
 			return
 		case r.Method == http.MethodPost:
 			name, action = "preview", start+"/sign"
+			frame.FormPage = start
 		case r.URL.Query().Has("signed"):
 			name = "signed"
 		}
 
 		form := fmt.Sprintf(`<form method="post" action="%s"><button class="btn primary" id="%s">Continue</button></form>`, action, name)
 		d, err := views.RenderLayout(base.RenderedPage{Content: template.HTML(form),
-			Page: base.Page{Title: "Certificate", Frame: base.Frame{Node: "node1", Account: "alice", Menu: base.Menu}}})
+			Page: base.Page{Title: "Certificate", Frame: frame}})
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return

@@ -172,6 +172,7 @@ func TestReviewOfPrograms(t *testing.T) {
 	for to, fields := range map[string][]string{"/on/node2" + mode: fields, mode: selecting("mode", mode, "node2", fields...)} {
 		asked := b.send(to, fields...)
 		asked.wants(t, http.StatusConflict, "Application nginx")
+		asked.has(t, `data-form-page="`+to+`"`) // where "Back" leads
 		b.follow(b.confirmReview(asked, "cancel", "yes")).wants(t, http.StatusOK, "node2", "web")
 		b.confirmReview(asked).wants(t, http.StatusConflict, "or cancelled")
 	}

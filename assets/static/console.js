@@ -6,10 +6,9 @@
   // The node writes times in this zone, also on pages without a script.
   document.cookie = `__Host-keyferry-zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}; Path=/; Secure; SameSite=Lax; Max-Age=31536000`;
 
-  // The steps before a certificate is signed answer a form, and are not stored, so "Back" would show the browser's error page.
-  // It leads to the page on which they began instead.
-  const step = location.pathname.match(/^(.*\/coverage\/[^/]+\/[^/]+\/certificate)(\/sign)?\/preview$/);
-  if (step) history.replaceState(null, "", step[1]);
+  // The answer to a form is not stored, so "Back" to it would show the browser's error page. It leads to the page of the form instead.
+  const { formPage } = document.body.dataset;
+  if (formPage) history.replaceState(null, "", formPage);
 
   const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
 

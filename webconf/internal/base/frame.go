@@ -19,6 +19,7 @@ type Frame struct {
 	Account  string // empty before a login
 	Theme    string // "light", "dark" or "" for the system setting
 	Back     string // the path of this page
+	FormPage string // if this page answers a form: the page that takes its place in the browser's history
 	Stamp    string // for forms that are answered with a secret
 	JobStamp string // for forms that start a job
 	Nodes    []nodeLink
@@ -60,6 +61,7 @@ func (c *Call) Frame(p Page) Frame {
 	f := Frame{Node: c.Console.Node.Name(), On: c.OnNode, Theme: c.theme(), zone: c.Zone(), Back: c.Request().URL.RequestURI()}
 	if c.Request().Method != http.MethodGet {
 		f.Back = "/"
+		f.FormPage = c.pageOfForm()
 	}
 	f.Rehearsal = c.Console.Node.IsRehearsal()
 	if c.Member == nil {
