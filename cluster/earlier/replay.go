@@ -110,7 +110,8 @@ const (
 
 // The rules that protocol 8 has replaced.
 const (
-	DenialsUnlimited      Rule = 8 // each denied command gets an audit entry, however many there are
-	HandoutsOutliveRights Rule = 8 // what a person has handed out ends only with their account, and a request outlives its object and its policy
-	VotesOutliveResets    Rule = 8 // the approvals of an account count again after a reset of its password
+	ApprovedCommandsUntracked Rule = 8 // a command that its last approval carries out withdraws no orders, and confirms no lost certificates
+	DenialsUnlimited          Rule = 8 // each denied command gets an audit entry, however many there are
+	HandoutsOutliveRights     Rule = 8 // what a person has handed out ends only with their account, and a request outlives its object and its policy
+	VotesOutliveResets        Rule = 8 // the approvals of an account count again after a reset of its password
 )

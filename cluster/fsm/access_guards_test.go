@@ -220,6 +220,23 @@ func TestWithdrawnOrderIsAccess(t *testing.T) {
 	}
 }
 
+func TestApprovedWithdrawalEndsTheOrder(t *testing.T) {
+	officer := model.RoleGrant{Role: model.SecurityOfficer}
+	s := play(t, clientsBase(t), person("gerd", officer), person("hilde", officer), setsSealing(true), listsInPayments(extractableKey()),
+		step{"node1", anna, &commands.SetPolicy{Act: model.ActSlotSync, Needs: 1, Role: model.SecurityOfficer}})
+
+	keep := setsSealing(false, "new")
+	order := s.Seals["new payments"]
+	order.Cause = model.SealForClient // the slot's setting does not end such an order
+	s.Seals = cow.With(s.Seals, "new payments", order)
+
+	_, err := try(t, s, keep)
+	wantCode(t, err, model.NeedsApproval)
+	if order, stays := playApproved(t, s, keep).Seals["new payments"]; stays {
+		t.Errorf("the order stays: %+v", order)
+	}
+}
+
 // A client from before the upgrade may still have the right. Taking it needs no approval, so it must not withdraw the order.
 func TestOrderOutlastsTheRightOfItsClient(t *testing.T) {
 	old := withOlderNode(play(t, clientsBase(t), setsSealing(false)), "node2", 7)

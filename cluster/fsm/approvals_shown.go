@@ -56,7 +56,7 @@ func gains(s *state.State, cmd commands.Command, m model.Meta) []access.Change {
 
 // gainsDigest identifies who would gain access by a command, and to which keys. requested is the time of the request. The digest leaves out
 // what other work changes without giving anybody new access: the slots in which a grant applies, the routes for copying between admitted
-// tokens, and which keys still wait to be sealed.
+// tokens, which keys still wait to be sealed, and which import keys have not ended yet.
 func gainsDigest(s *state.State, cmd commands.Command, m model.Meta, requested time.Time) string {
 	if s.Replays(earlier.AccessByList) {
 		return ""
@@ -64,7 +64,7 @@ func gainsDigest(s *state.State, cmd commands.Command, m model.Meta, requested t
 
 	var lines []string
 	for _, c := range gains(s, cmd, m) {
-		if c.Way != access.Copy && c.Way != access.Extractable && !c.Eased() {
+		if !slices.Contains([]access.Way{access.Copy, access.Extractable, access.ImportKey}, c.Way) && !c.Eased() {
 			sum := sha256.Sum256([]byte(c.Terms))
 			lines = append(lines, model.EncodeTerms(slices.Concat([]string{string(c.Way), c.Name, c.Node, c.Token, c.From,
 				strconv.Itoa(c.Together), hex.EncodeToString(sum[:])}, c.Members, s.ApprovedKeys(c.Grant, requested))...))

@@ -21,6 +21,7 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 	if s.Replays(earlier.EntriesLackScope) {
 		m.Unscoped = len(s.Nodes) > 0
 	}
+	done := carriedOut{e.Command, m}
 	object, detail := e.Command.Describe()
 	err := authorize(s, e.Command, m)
 	if err == nil {
@@ -34,7 +35,9 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 			trail.Record(&next, m, model.Entry{Act: e.Kind, Object: object, Result: model.Done, Detail: detail, Scope: rules.ScopeOf(s, e.Command)})
 		}
 		if c, ok := e.Command.(*commands.Approve); ok { // its consequences come after it in the audit log
-			afterApprove(c, &next, m)
+			if approved, ran := afterApprove(c, &next, m); ran && !s.Replays(earlier.ApprovedCommandsUntracked) {
+				done = approved
+			}
 		}
 		if _, stays := next.Nodes[m.Voter]; m.Voter != "" && !stays {
 			err = model.Refuse("vote-needed", m.Voter)
@@ -54,16 +57,22 @@ func Next(s *state.State, index uint64, e *commands.LogEntry) (*state.State, err
 		endExpiredExports(&next, m)
 		return &next, refusal
 	}
-	whereabouts.TrackKeys(&next, s, e.Command, m)
-	whereabouts.TrackGivenUp(&next, s, m)
+	whereabouts.TrackKeys(&next, s, done.cmd, done.meta)
+	whereabouts.TrackGivenUp(&next, s, done.meta)
 	next.AssumeConsents(s)
-	trackSeals(&next, s, e.Command, m)
-	trackAttributes(&next, s, e.Command, m)
-	trackImportKeys(&next, m)
+	trackSeals(&next, s, done.cmd, done.meta)
+	trackAttributes(&next, s, done.cmd, done.meta)
+	trackImportKeys(&next, s, m)
 	trackAgents(&next, s)
 	endExpiredExports(&next, m)
 	endLapsed(&next, s, e.Command, m)
 	return &next, nil
+}
+
+// carriedOut is the command whose effects a log entry has. That of a last approval is the approved one.
+type carriedOut struct {
+	cmd  commands.Command
+	meta model.Meta
 }
 
 // recordRefusal writes the audit entry of a refused command, unless that is routine, and returns the refusal for its sender.

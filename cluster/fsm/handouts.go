@@ -33,6 +33,7 @@ func Lapses(before, after *state.State, now time.Time) (list []Lapse) {
 		return nil
 	}
 
+	rightsChanged := mayChangeRights(before, after)
 	for _, h := range rules.Handouts(after, now) {
 		isRequest := h.Kind == model.PendingRequests
 		if isRequest {
@@ -43,13 +44,20 @@ func Lapses(before, after *state.State, now time.Time) (list []Lapse) {
 		}
 
 		switch {
-		case !authorKeepsRight(after, h, now):
+		case rightsChanged && !authorKeepsRight(after, h, now):
 			list = append(list, Lapse{Handout: h, Why: h.Author.String() + h.Author.Via() + " no longer has the right to it", RightEnded: true})
 		case isRequest && lostPolicy(before, after, after.Approvals[h.ID]):
 			list = append(list, Lapse{Handout: h, Why: withoutPolicy})
 		}
 	}
 	return list
+}
+
+// mayChangeRights is false for most reports of nodes, which so need not decode each waiting request.
+func mayChangeRights(before, after *state.State) bool {
+	samePeople := cow.Same(before.Accounts, after.Accounts) && cow.Same(before.Approvals, after.Approvals)
+	samePlaces := cow.Same(before.Nodes, after.Nodes) && cow.Same(before.Slots, after.Slots)
+	return !samePeople || !samePlaces
 }
 
 // authorKeepsRight reports whether the author of a handout would be allowed to create it now.
@@ -66,14 +74,14 @@ func authorKeepsRight(s *state.State, h rules.Handout, now time.Time) bool {
 	return !errors.Is(authorize(s, cmd, model.Meta{Time: now, Node: a.Node, Actor: a.Asker}), model.Denied)
 }
 
-// lostPolicy reports whether a change of policies or accounts has left a request without a need for approval. Other changes do not count:
-// an action also seems to need none while it is impossible, which may pass.
+// lostPolicy reports whether a change of policies or accounts has left a request without a need for approval. Other changes do not count,
+// nor does a request that had no such need before: an action also seems to need none while it is impossible, which may pass.
 func lostPolicy(before, after *state.State, a model.Approval) bool {
 	sameVersion := func(x, y model.Account) bool { return x.Version == y.Version }
 	if slices.Equal(before.AllPolicies(), after.AllPolicies()) && maps.EqualFunc(before.Accounts, after.Accounts, sameVersion) {
 		return false
 	}
-	return len(policiesOfRequest(after, a)) == 0
+	return len(policiesOfRequest(after, a)) == 0 && len(policiesOfRequest(before, a)) > 0
 }
 
 // endLapsed follows each command that was carried out.

@@ -29,6 +29,7 @@ func loseHistory(s, before *state.State, lost model.LostHistory, m model.Meta) {
 // applyReportReturn closes no export and ends no credential: unlike after the other events, the people who gave up the history have seen
 // its changes, and the node brings its records of exports.
 func applyReportReturn(c *commands.ReportReturn, s *state.State, m model.Meta) error {
+	doubtImportKeys(s, m.Node)
 	if histories.Covers(s, c) {
 		return nil
 	}

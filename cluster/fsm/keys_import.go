@@ -82,8 +82,19 @@ func forgetImportTokens(s *state.State, k model.ImportKey, gone func(model.Impor
 	}
 }
 
+// doubtImportKeys is for a node that has given up changes. The import keys on its tokens may have opened files in them.
+func doubtImportKeys(s *state.State, node string) {
+	for _, name := range cow.SortedKeys(s.ImportKeys) {
+		k := s.ImportKeys[name]
+		if slices.ContainsFunc(k.Tokens, func(t model.ImportToken) bool { return t.Node == node }) {
+			k.OpensAny = true
+			putImportKey(s, k)
+		}
+	}
+}
+
 // trackImportKeys ends the import keys that must end after a command. The end is stored, so that a token which returns does not undo it.
-func trackImportKeys(s *state.State, m model.Meta) {
+func trackImportKeys(s, before *state.State, m model.Meta) {
 	m.Actor = model.Actor{Kind: model.ByNode, Name: m.Node}
 	for _, name := range cow.SortedKeys(s.ImportKeys) {
 		k := s.ImportKeys[name]
@@ -93,15 +104,27 @@ func trackImportKeys(s *state.State, m model.Meta) {
 			putImportKey(s, k)
 		}
 
-		if why := s.EndOfImportKey(k); why != "" && k.Ended.IsZero() {
-			k.Ended = m.Time
-			putImportKey(s, k)
-			trail.Record(s, m, model.Entry{Act: commands.ActImportKeyEnd, Object: "slot/" + k.Slot, Result: model.Done,
-				Detail: "import key " + k.Name() + ": " + string(why)})
+		unchanged := cow.Same(before.ImportKeys, s.ImportKeys) && cow.Same(before.Slots, s.Slots) && cow.Same(before.Keys, s.Keys)
+		if k.Ended.IsZero() && !unchanged { // the search for its keys takes too long for each command
+			k = endIfDue(s, k, m)
 		}
 
 		forgetImportTokens(s, k, func(t model.ImportToken) bool { return forgetsImportToken(s, k, t, m) })
 	}
+}
+
+// endIfDue returns an import key with its end, if it has a reason for one.
+func endIfDue(s *state.State, k model.ImportKey, m model.Meta) model.ImportKey {
+	why := s.EndOfImportKey(k)
+	if why == "" {
+		return k
+	}
+
+	k.Ended = m.Time
+	putImportKey(s, k)
+	trail.Record(s, m, model.Entry{Act: commands.ActImportKeyEnd, Object: "slot/" + k.Slot, Result: model.Done,
+		Detail: "import key " + k.Name() + ": " + string(why)})
+	return k
 }
 
 // forgetsImportToken reports whether a token that has left the slot needs no place in the record of an import key. That is so if another

@@ -43,12 +43,14 @@ func listsImported(slot, fingerprint string) step {
 	return step{"node1", daemon1, &commands.ReportKeys{Slot: slot, Put: []model.Held{testHeld(fingerprint)}, Complete: true}}
 }
 
-// afterDomain returns the State after the first command that follows a slot's first domain.
+// afterDomain returns the State after a slot has got its first domain.
 func afterDomain(t *testing.T, s *state.State, label string) *state.State {
 	next := *s
 	slot := s.Slots[label]
 	slot.Domain.ID = strings.Repeat("d", commands.DomainIDLength)
 	next.Slots = cow.With(s.Slots, label, slot)
+	next.Audit = slices.Clip(s.Audit)
+	trackImportKeys(&next, s, model.Meta{Time: epoch, Node: "node1"})
 	return play(t, &next, step{"node1", daemon1, &commands.ReportData{Slot: label}})
 }
 
@@ -95,6 +97,15 @@ func TestImportKeyEndsWhenItsKeyIsInADomain(t *testing.T) {
 		s := play(t, afterDomain(t, used(), "other"), listsImported("other", "root"))
 		wantEndedImportKeys(t, s, "ca", 1)
 	})
+}
+
+// A node that rejoins may have imported files in the changes that it has given up.
+func TestImportKeyOfAReturningNodeMayOpenAnyKey(t *testing.T) {
+	s := play(t, withImportSlots(t), listsImported("ca", "root"), recordsImportKey(1, ""))
+	wantEndedImportKeys(t, afterDomain(t, s, "ca"), "ca")
+
+	s = play(t, s, step{"node1", daemon1, &commands.ReportReturn{After: 3, Until: epoch}})
+	wantEndedImportKeys(t, afterDomain(t, s, "ca"), "ca", 1)
 }
 
 func TestImportKeyWithoutARecordMayOpenAnyKey(t *testing.T) {

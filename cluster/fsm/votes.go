@@ -151,19 +151,19 @@ func checkSignature(s *state.State, c *commands.Approve, m model.Meta) error {
 
 // afterApprove carries out what the last vote allows. It cannot fail: what is not possible any more ends the
 // approval and nothing else.
-func afterApprove(c *commands.Approve, s *state.State, m model.Meta) {
+func afterApprove(c *commands.Approve, s *state.State, m model.Meta) (approved carriedOut, ran bool) {
 	a := s.Approvals[c.ID]
 	if a.Repeats() {
-		return
+		return carriedOut{}, false
 	}
 	outdated := RequestOutdated(s, a) // it ends with any vote, with the cause if there is one
 	if !outdated && s.MissingVotes(a, policiesOfRequest(s, a)) > 0 {
-		return
+		return carriedOut{}, false
 	}
 	cmd, err := commands.DecodeCommand(a.Kind, a.Data)
 	if err != nil {
 		endApproval(s, a, m, model.ApprovalFailed, err.Error())
-		return
+		return carriedOut{}, false
 	}
 	m.Node, m.Actor, m.Request, m.Loss = a.Node, a.Asker, "", a.Loss
 	object, detail := cmd.Describe()
@@ -173,12 +173,13 @@ func afterApprove(c *commands.Approve, s *state.State, m model.Meta) {
 	}
 	if err != nil {
 		failApproval(s, a, m, model.AsError(err), e)
-		return
+		return carriedOut{}, false
 	}
 	*s = trial
 	endApproval(s, a, m, model.ApprovalUsed, "done with the last approval")
 	e.Result, e.Detail = model.Done, model.ClipTo(strings.TrimPrefix(detail+", approved as "+a.ID, ", "), model.MaxText)
 	trail.Record(s, m, e)
+	return carriedOut{cmd, m}, true
 }
 
 // failApproval ends an approval of something that has turned out not to be possible.
@@ -243,7 +244,9 @@ func dropVotes(s *state.State, account string) {
 
 	theirs := func(v model.Vote) bool { return v.Account == account }
 	for _, id := range cow.SortedKeys(s.Approvals) {
-		if a := s.Approvals[id]; a.State == model.ApprovalWaiting && slices.ContainsFunc(a.Votes, theirs) {
+		a := s.Approvals[id]
+		open := a.State == model.ApprovalWaiting || a.Running != "" // the request of an act that is refused waits again
+		if open && slices.ContainsFunc(a.Votes, theirs) {
 			a.Votes = slices.DeleteFunc(slices.Clone(a.Votes), theirs)
 			s.Approvals = cow.With(s.Approvals, id, a)
 		}

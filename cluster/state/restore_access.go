@@ -142,8 +142,9 @@ func (s *State) replacedTokens(slot model.Slot, lost []model.LostToken) (pairs m
 func (s *State) Widenings(label string) []access.Change {
 	s = s.Whole()
 	changes := s.widerInSlot(label)
+	masters := s.MastersOf(label)
 	for _, other := range cow.SortedKeys(s.Slots) {
-		if !slices.ContainsFunc(s.MastersOf(label), func(master string) bool { return s.hasMaster(other, master) }) {
+		if !slices.ContainsFunc(masters, func(master string) bool { return s.hasMaster(other, master) }) {
 			continue
 		}
 		further := s.ThroughEscrow(s.widerInSlot(other))
