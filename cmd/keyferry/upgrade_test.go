@@ -81,6 +81,7 @@ func (u *upgrade) test(long bool) {
 	u.must(0, "", "cluster", "compare")
 	if long {
 		u.forwards()
+		u.createsSlotsOnOlderNodes()
 		u.lead(0)
 		u.works("led by the newer program")
 		u.behind(2)
@@ -267,6 +268,13 @@ func (u *upgrade) removeSlot() (returns func()) {
 			}), err
 		}))
 	}
+}
+
+// createsSlotsOnOlderNodes has the newer node1 ask the others, which refuse fields that they do not know.
+func (u *upgrade) createsSlotsOnOlderNodes() {
+	u.must(0, "", "slots", "create", "everywhere", "--for", "servers")
+	u.must(0, "", "slots", "create", "later", "--node", u.Nodes[0].Name)
+	u.must(0, "", "slots", "create", "--all", "--node", u.Nodes[1].Name+","+u.Nodes[2].Name)
 }
 
 // noAlerts checks that no node took a command of another version for a forged one.

@@ -176,7 +176,7 @@ func prepareRequest(ctx context.Context, a *base.App, r *slots.Request) error {
 		a.NoteOnce(base.Printable(note))
 	}
 
-	if len(preview.Nodes) > 0 || p.Sync != "" {
+	if len(preview.Nodes) > 0 {
 		r.Nodes = a.SelectedNodes()
 		r.OnlyHere = true
 	} else { // the node still runs 1.2.0, and would refuse the other fields
@@ -292,6 +292,9 @@ func codeOfNewSlot(ctx context.Context, a *base.App, n *slots.NewSlot) error {
 		return err
 	}
 	a.NoteOnce(back.Note)
+	if len(back.Nodes) == 0 { // the node still runs 1.2.0, and would refuse the field
+		n.SameCode = false
+	}
 
 	chosen := cmp.Or(n.Mode, back.Mode)
 	var lost model.Vacancy
