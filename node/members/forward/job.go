@@ -142,10 +142,15 @@ func (p *Peer) run(ctx context.Context, plan Plan, job *Job, progress *acts.Prog
 	progress.Finish(plan.Trivial == nil || !plan.Trivial(results))
 	p.deps.Announce(ctx)
 
-	if len(left) > 0 {
+	if slices.ContainsFunc(results, hasFailed) {
 		return fmt.Errorf("it is not done on %s", text.And(left))
 	}
 	return nil
+}
+
+// hasFailed is false for a turn that waits for approval, which is not an error.
+func hasFailed(r Result) bool {
+	return !slices.Contains([]Outcome{Done, Unchanged, Waiting}, r.Outcome)
 }
 
 // takeTurn recovers from a panic, which must not end the daemon, as in a request.

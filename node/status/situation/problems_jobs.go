@@ -28,13 +28,25 @@ func (v *Situation) jobProblems() (list []Problem) {
 
 			job = job.Considering(v.State.Audit)
 			job.Done = v.membersAmong(job.Done)
-			job.Left = v.membersAmong(job.Left)
+			job.Left = slices.DeleteFunc(v.membersAmong(job.Left), func(node string) bool { return v.hadModeAlready(job, node) })
 			if len(job.Left) > 0 {
 				list = append(list, v.unfinishedProblem(name, job))
 			}
 		}
 	}
 	return list
+}
+
+// hadModeAlready reports whether a job that changes a slot's mode has nothing to do on a node. Repeating it there leaves no audit entry.
+func (v *Situation) hadModeAlready(job acts.Unfinished, node string) bool {
+	if job.Act != model.ActSlotSetMode || len(job.Done) == 0 {
+		return false
+	}
+
+	seats := v.State.Slots[strings.TrimPrefix(job.Object, "slot/")].Seats
+	seat, has := seats[node]
+	wanted := seats[job.Done[0]]
+	return has && seat.Mode == wanted.Mode && seat.Kept == wanted.Kept
 }
 
 func (v *Situation) membersAmong(nodes []string) []string {

@@ -1,6 +1,7 @@
 package situation
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -41,6 +42,17 @@ func TestUnfinishedJobSaysWhatIsLeft(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: %q", name, got)
 		}
+	}
+}
+
+func TestUnfinishedChangeOfModeOmitsNodesThatHaveIt(t *testing.T) {
+	seats := map[string]model.Seat{"node1": {Mode: model.Manual}, "node2": {Mode: model.Generated}, "node3": {Mode: model.Manual}}
+	job := acts.Unfinished{Job: "j", Act: model.ActSlotSetMode, Object: "slot/ca", Done: []string{"node1"}, Left: []string{"node2", "node3"}}
+	v := &Situation{Node: "node2", Seen: map[string]acts.Seen{"node1": {Health: acts.Health{Unfinished: []acts.Unfinished{job}}}},
+		State: &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}, "node3": {}}, Slots: map[string]model.Slot{"ca": {Seats: seats}}}}
+
+	if got := v.jobProblems(); len(got) != 1 || !strings.HasSuffix(got[0].Text, "left on node2.") {
+		t.Errorf("%+v", got)
 	}
 }
 

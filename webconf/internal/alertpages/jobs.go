@@ -89,6 +89,8 @@ func jobOutcome(j acts.Job) words.Mark {
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Not all activated"}
 	case has(acts.Waits):
 		return openingMark(acts.Waits)
+	case slices.ContainsFunc(j.Turns, func(t acts.Turn) bool { return t.Result == string(forward.Waiting) }):
+		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Needs approval"}
 	}
 	return words.JobMark(j.State)
 }
