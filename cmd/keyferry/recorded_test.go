@@ -31,6 +31,7 @@ var corrections = []struct{ step, fact, reason string }{
 	{"DELETE /applications/:name: remove", "204", "the answer says which codes the application still knows"},
 	{"DELETE /applications/:name: remove the last", "204", "the answer says which codes the application still knows"},
 	{"GET /approvals: ended requests", "$[].stalled string", "a request ends with its policy"},
+	{"GET /approvals: ended requests", `$[].object = "policy/signing.add"`, "that policy is removed later, so that a request still waits"},
 }
 
 // deletedSteps are the beginnings of the recorded routes and steps that are gone on purpose, with the reason.
