@@ -121,6 +121,8 @@ func (d *draft) checkPurposes(ca *certs.Certificate) error {
 	case d.old == nil:
 		c.Extensions = c.Extensions.With(certs.NewPurposes(left...))
 		d.note("The certificate is not for %s, which the extended key usage of %s does not allow.", some(names), ca.Subject)
+	case d.sameIssuer() && unchanged(c, d.old, certs.ExtendedKeyUsages):
+		d.note("As before, programs reject the certificate for %s, which the extended key usage of %s does not allow.", some(names), ca.Subject)
 	default:
 		d.doubt("The extended key usage of %s does not allow %s, so programs reject the certificate for that purpose.", ca.Subject, some(names))
 	}
