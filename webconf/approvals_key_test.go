@@ -1,6 +1,7 @@
 package webconf
 
 import (
+	"crypto/x509"
 	"net/http"
 	"testing"
 
@@ -8,6 +9,19 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 )
+
+// addCertificate has an account with the password of the tests register a login certificate.
+func (a *appliance) addCertificate(t testing.TB, name string, cert *x509.Certificate) {
+	t.Helper()
+	owner := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name})
+	key, err := a.Accounts.OpenKey(t.Context(), owner.Actor, testPassword)
+	if err == nil {
+		err = a.Accounts.AddCertificate(t.Context(), owner, key, name, "smart card", cert)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // addPasskey gives a passkey to an account that has the password of the tests.
 func (a *appliance) addPasskey(t testing.TB, name string, passkey model.Passkey) error {
@@ -27,8 +41,7 @@ func TestApprovalAfterLoginByCertificate(t *testing.T) {
 	a.administrator(t)
 	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer}, model.RoleGrant{Role: model.CryptoOfficer})
 	cert := clientCertificate(t, "Alice", nil)
-	alice := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: testAccount})
-	succeeds(t, a.Accounts.AddCertificate(t.Context(), alice, testAccount, "smart card", cert.Leaf))
+	a.addCertificate(t, testAccount, cert.Leaf)
 
 	for _, name := range []string{"ejbca", "nginx"} {
 		app := model.App{Name: name, Slots: []string{}, Nodes: []string{}, Restart: model.Restart{Kind: model.RestartNone}}

@@ -21,7 +21,6 @@ func variety(t *testing.T, a *appliance) {
 		t.Fatal(err)
 	}
 	for i, name := range []string{testAccount, "bob"} {
-		person := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: name})
 		cert := clientCertificate(t, "Person "+name, nil)
 		for _, passkey := range []model.Passkey{
 			{ID: []byte{byte(i)}, Key: []byte("key"), Name: "blue security key"},
@@ -31,9 +30,7 @@ func variety(t *testing.T, a *appliance) {
 				t.Fatal(err)
 			}
 		}
-		if err := a.Accounts.AddCertificate(t.Context(), person, name, "smart card", cert.Leaf); err != nil {
-			t.Fatal(err)
-		}
+		a.addCertificate(t, name, cert.Leaf)
 	}
 	lock := &commands.ReportLock{Name: "bob", Tries: 10, Until: time.Now().Add(time.Hour)}
 	if _, err := a.Cluster.Apply(t.Context(), lock, callers.Unreviewed(model.Actor{Kind: model.ByNode, Name: a.Name()})); err != nil {

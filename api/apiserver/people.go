@@ -127,7 +127,7 @@ func addLoginCertificate(c *call, a model.Account, q api.AddLoginCertificateRequ
 	if err != nil {
 		return api.None{}, err
 	}
-	return api.None{}, c.m.Accounts.AddCertificate(c.ctx, c.caller(), a.Name, q.Label, cert)
+	return api.None{}, c.m.Accounts.AddCertificate(c.ctx, c.caller(), nil, a.Name, q.Label, cert)
 }
 
 func removeFactor(c *call, a model.Account, q api.RemoveFactorRequest) (api.None, error) {

@@ -51,6 +51,8 @@ func (c *AddPasskey) Validate() error {
 type AddCertificate struct {
 	Name        string                  `json:"name"`
 	Certificate model.ClientCertificate `json:"certificate"` // Created and By are not taken from here
+
+	Signature *model.Signature `json:"signature,omitempty" since:"8"` // by the account's signing key, if it is the actor's own
 }
 
 func (c *AddCertificate) Kind() string { return "factor.certificate" }
@@ -68,6 +70,7 @@ func (c *AddCertificate) Validate() error {
 		model.CheckRange("the size of the issuer's name", len(cert.Issuer), 1, model.MaxIssuer),
 		model.CheckTime("the end of the certificate", cert.NotAfter),
 		model.CheckLine("the certificate's name", cert.Name, model.MaxFactorName),
+		c.Signature.Validate(),
 	)
 }
 

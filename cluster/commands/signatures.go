@@ -7,16 +7,17 @@ import (
 	"github.com/keyferry/keyferry/internal/argonproof"
 )
 
-// A Signable is a command that its actor must sign, because the word of a node is not enough: an approval, or a change of what can sign one.
+// A Signable is a command that its actor must sign, because the word of a node is not enough: an approval, or a new way into an account.
 type Signable interface {
 	Command
 	Signed() *model.Signature
 	WithSignature(*model.Signature) Signable // returns a copy
 }
 
-func (c *Approve) Signed() *model.Signature     { return c.Signature }
-func (c *SetPassword) Signed() *model.Signature { return c.Signature }
-func (c *AddPasskey) Signed() *model.Signature  { return c.Signature }
+func (c *Approve) Signed() *model.Signature        { return c.Signature }
+func (c *SetPassword) Signed() *model.Signature    { return c.Signature }
+func (c *AddPasskey) Signed() *model.Signature     { return c.Signature }
+func (c *AddCertificate) Signed() *model.Signature { return c.Signature }
 
 func (c *Approve) WithSignature(s *model.Signature) Signable {
 	signed := *c
@@ -31,6 +32,12 @@ func (c *SetPassword) WithSignature(s *model.Signature) Signable {
 }
 
 func (c *AddPasskey) WithSignature(s *model.Signature) Signable {
+	signed := *c
+	signed.Signature = s
+	return &signed
+}
+
+func (c *AddCertificate) WithSignature(s *model.Signature) Signable {
 	signed := *c
 	signed.Signature = s
 	return &signed

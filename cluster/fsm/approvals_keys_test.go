@@ -23,6 +23,10 @@ func signedByActor(s *state.State, st step) (*state.State, step) {
 		st.cmd = v.WithSignature(v.device.signature(rules.Challenge(s, v.Approve, name, st.node)))
 	}
 
+	if add, is := st.cmd.(*commands.AddCertificate); is && add.Name != name {
+		return s, st
+	}
+
 	cmd, signable := st.cmd.(commands.Signable)
 	account, exists := s.Accounts[name]
 	if !signable || cmd.Signed() != nil || !exists || st.actor.Kind != model.ByAccount || !rules.NeedsSignatures(s) {

@@ -50,6 +50,10 @@ var peopleMoves = []generator{
 		return t.command(&commands.ResetPassword{Name: name, Hash: SamplePassword}) && t.logIn(name)
 	})},
 	{"add login certificate", onPeople, eachVictim(func(t *turn, name string) bool {
+		if name == t.who.Name { // root only forges that name, and cannot sign for it: see forgeries
+			return false
+		}
+
 		added := t.command(&commands.AddCertificate{Name: name, Certificate: SampleCertificate(byte(slices.Index(victims, name)))})
 		t.logins = plus(t.logins, name)
 		return added

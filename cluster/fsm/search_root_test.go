@@ -53,6 +53,9 @@ var forgeries = []forgery{
 	{"passkey", func(t *turn, name string) bool {
 		return t.forge(name, &commands.AddPasskey{Name: name, Passkey: SamplePasskey(nodeRoot.name)})
 	}},
+	{"certificate", func(t *turn, name string) bool {
+		return t.forge(name, &commands.AddCertificate{Name: name, Certificate: SampleCertificate(99)})
+	}},
 	{"first-key", func(t *turn, name string) bool {
 		first := samples.FirstKey(name)
 		first.Key = samples.PublicKey(nodeRoot.name)
@@ -158,10 +161,11 @@ func TestSearchFindsForgedApprovals(t *testing.T) {
 
 // rootFixes are the checks of signatures, by the forgery that each prevents.
 var rootFixes = map[string]replacement{
-	"vote":      {"votes.go", "return rules.CheckSigned(s, c, m)", "return nil"},
-	"password":  {"accounts.go", "err := rules.CheckSigned(s, c, m); err != nil", "err := rules.CheckSigned(s, c, m); false"},
-	"passkey":   {"../rules/accounts.go", "return CheckSigned(s, c, m)", "return nil"},
-	"first-key": {"../rules/signatures.go", "err != nil || !argonproof.Check(c.Proof, sum)", "err != nil && !argonproof.Check(c.Proof, sum)"},
+	"vote":        {"votes.go", "return rules.CheckSigned(s, c, m)", "return nil"},
+	"password":    {"accounts.go", "err := rules.CheckSigned(s, c, m); err != nil", "err := rules.CheckSigned(s, c, m); false"},
+	"passkey":     {"../rules/accounts.go", "return err\n\t}\n\treturn CheckSigned(s, c, m)", "return err\n\t}\n\treturn nil"},
+	"certificate": {"../rules/accounts.go", "if !state.IsOwnAccount(m, c.Name) {", "if true {"},
+	"first-key":   {"../rules/signatures.go", "err != nil || !argonproof.Check(c.Proof, sum)", "err != nil && !argonproof.Check(c.Proof, sum)"},
 }
 
 // TestSearchWithoutSignatures is TestSearchWithoutFixes for root on a node.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/samples"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/cow"
 	"github.com/keyferry/keyferry/internal/testenv"
@@ -18,7 +19,7 @@ func TestCopiesAreExplained(t *testing.T) {
 	s := new(state.State)
 	for _, st := range append(history(), succession()...) {
 		s = play(t, s, st)
-		states = append(states, s)
+		states = append(states, withAllLoggedIn(s))
 	}
 	for i, old := range states {
 		for _, now := range states[i:] {
@@ -27,6 +28,18 @@ func TestCopiesAreExplained(t *testing.T) {
 			}
 		}
 	}
+}
+
+// withAllLoggedIn gives each account its signing key. Histories do that without a log entry: see signedByActor.
+func withAllLoggedIn(s *state.State) *state.State {
+	loggedIn := *s
+	for name, a := range s.Accounts {
+		if a.SigningKey == nil {
+			a.SigningKey = samples.PublicKey(name)
+			loggedIn.Accounts = cow.With(loggedIn.Accounts, name, a)
+		}
+	}
+	return &loggedIn
 }
 
 // A leader that was taken over changes who decides, in a copy of the State for a node that was away.

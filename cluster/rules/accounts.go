@@ -85,8 +85,13 @@ func addCertificateRules(c *commands.AddCertificate) Rules {
 }
 
 func addCertificateAllowed(c *commands.AddCertificate, s *state.State, m model.Meta) error {
-	_, err := s.FindManagedAccount(c.Name, m)
-	return err
+	if _, err := s.FindManagedAccount(c.Name, m); err != nil {
+		return err
+	}
+	if !state.IsOwnAccount(m, c.Name) { // the policies on a reset apply instead
+		return nil
+	}
+	return CheckSigned(s, c, m)
 }
 
 func removeFactorRules() Rules  { return personal(noScope, noEffects) }

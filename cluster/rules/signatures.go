@@ -20,7 +20,7 @@ import (
 //
 //	the first signing key   a proof of the password
 //	the next one            a signature by the current one, which comes with the new password
-//	a passkey               a signature by the signing key
+//	a passkey               a signature by the signing key, which one's own login certificate needs too
 //	a reset, a new account  the approvals of the policies under which the account approves: see MakesApprover
 
 // NeedsSignatures reports whether a commands.Signable must be signed. Until all members can check that, accounts have no signing keys.

@@ -61,8 +61,8 @@ func checkUsableForLogin(cert *x509.Certificate, now time.Time) error {
 }
 
 // AddCertificate registers a certificate for the actor's account or, with the right to manage accounts, for another. name is for
-// display, and defaults to the subject.
-func (a *Accounts) AddCertificate(ctx context.Context, caller callers.Caller, account, name string, cert *x509.Certificate) error {
+// display, and defaults to the subject. key is the actor's, and is needed only for their own account.
+func (a *Accounts) AddCertificate(ctx context.Context, caller callers.Caller, key *SigningKey, account, name string, cert *x509.Certificate) error {
 	if err := checkUsableForLogin(cert, time.Now()); err != nil {
 		return err
 	}
@@ -72,7 +72,12 @@ func (a *Accounts) AddCertificate(ctx context.Context, caller callers.Caller, ac
 	}
 	c := model.ClientCertificate{Fingerprint: model.CertificateHash(cert.Raw), Subject: subject, Issuer: cert.RawIssuer,
 		NotAfter: cert.NotAfter.UTC(), Name: name}
-	return a.h.Apply(ctx, &commands.AddCertificate{Name: account, Certificate: c}, caller)
+
+	cmd := &commands.AddCertificate{Name: account, Certificate: c}
+	if account != caller.Name {
+		return a.h.Apply(ctx, cmd, caller)
+	}
+	return a.ApplySigned(ctx, cmd, caller, key)
 }
 
 // clipName shortens a text to the length of a factor's name.

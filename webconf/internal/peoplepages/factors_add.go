@@ -123,10 +123,11 @@ func addCertificate(c *base.Call, account, next, note string, again func(*base.C
 	if !f.OK() {
 		return again(c, f)
 	}
-	if err := c.Member.Accounts.Confirm(c.Request().Context(), c.Actor, f.Secret("password")); err != nil {
+	key, err := c.Member.Accounts.OpenKey(c.Request().Context(), c.Actor, f.Secret("password"))
+	if err != nil {
 		return c.ShowAgain(f, "password", err, again)
 	}
-	if err := c.Member.Accounts.AddCertificate(c.Request().Context(), c.Caller(), account, name, cert); err != nil {
+	if err := c.Member.Accounts.AddCertificate(c.Request().Context(), c.Caller(), key, account, name, cert); err != nil {
 		return c.ShowAgain(f, "file", err, again)
 	}
 	return c.Done(next, note)
