@@ -54,7 +54,7 @@ var forgeries = []forgery{
 		return t.forge(name, &commands.AddPasskey{Name: name, Passkey: SamplePasskey(nodeRoot.name)})
 	}},
 	{"certificate", func(t *turn, name string) bool {
-		return t.forge(name, &commands.AddCertificate{Name: name, Certificate: SampleCertificate(99)})
+		return t.forge(name, &commands.AddCertificate{Name: name, Certificate: SampleCertificate(15)})
 	}},
 	{"first-key", func(t *turn, name string) bool {
 		first := samples.FirstKey(name)
