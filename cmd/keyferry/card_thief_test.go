@@ -93,8 +93,10 @@ func (th *thief) shares(slot string, p model.Split) (list []secretsharing.Share)
 	for _, share := range p.Shares {
 		info := fmt.Appendf(nil, "keyferry share v1\n%s, split %s, index %d, account %s", th.nameOf(slot, p.Generation), p.ID, share.Index, share.Account)
 		plain, err := hpke.Open(th.keys[share.Account], hpke.HKDFSHA512(), hpke.AES256GCM(), info, share.Sealed)
-		if value := curves.P521.NewScalar(); err == nil && value.UnmarshalBinary(plain) == nil {
-			list = append(list, secretsharing.Share{ID: curves.P521.NewScalar().SetUint64(uint64(share.Index)), Value: value})
+		//lint:ignore SA1019 shares use only the field of this curve
+		field := curves.P521
+		if value := field.NewScalar(); err == nil && value.UnmarshalBinary(plain) == nil {
+			list = append(list, secretsharing.Share{ID: field.NewScalar().SetUint64(uint64(share.Index)), Value: value})
 		}
 	}
 	return list

@@ -14,6 +14,7 @@ import (
 	//lint:ignore SA1019 old CAs have DSA keys, and their signatures are only verified
 	"crypto/dsa"
 
+	//lint:ignore SA1019 certificates of other CAs have such signatures, which are only verified
 	"github.com/cloudflare/circl/sign/ed448"
 	"golang.org/x/crypto/cryptobyte"
 	"golang.org/x/crypto/cryptobyte/asn1"

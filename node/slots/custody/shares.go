@@ -21,6 +21,8 @@ import (
 // The secret of a generation is a random scalar of P-521, split by Shamir's scheme; only the group's field is used. Shares
 // and secret are checked with hashes. Feldman's commitments are curve points, which would reveal the secret if elliptic
 // curves were ever broken.
+//
+//lint:ignore SA1019 the curve is deprecated, but not its field
 var shareField = group.P521
 
 // shareSize is the length of a share and of a secret in bytes.
