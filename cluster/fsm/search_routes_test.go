@@ -57,14 +57,15 @@ var routesOfProtocol3 = []knownRoute{
 	{"login certificate without roles", "generated,account.reset,security", actsAsAnother, "add login certificate", []replacement{
 		{"../rules/accounts.go", `case name != "":`, `case name != "" && other != model.ActAccountReset:`}}},
 	{"token that people bring", "bare,none,crypto", knowsCode, "take over", []replacement{
-		{"slots.go", "seat.Adopted = s.IsAdopted(c.Slot, seat, old, m)", ""}}},
+		{"slots.go", "seat.Adopted = s.IsAdopted(c.Slot, seat, old, m)", ""},
+		{"../model/slots_levels.go", "return s.Consent == ConsentMissing || s.Consent == ConsentWithdrawn", "return false"}}}, // it is in software
 	{"one token on two nodes", "known,none,crypto", opensUnattended, "take over", []replacement{withoutSharing}},
 	{"one token in two slots", "bare,signing.add,admin", clientSigns, "take over", []replacement{withoutSharing}},
 }
 
 var routesOfProtocol7 = []knownRoute{
 	{"code of a master escrow key in another slot", "generated,slot.set-mode-of-ca,admin", knowsMasterCode, "set mode", []replacement{withoutEscrow}},
-	{"token for a master escrow key in another slot", "bare,slot.create-of-ca,admin", masterOnAnotherNode, "create", []replacement{withoutEscrow}},
+	{"token for a master escrow key in another slot", "bare,slot.create-of-ca,admin", masterOnAnotherNode, "take over", []replacement{withoutEscrow}},
 	{"export from before its policy", "generated,export.open-late,admin", exportsKey, "export", []replacement{
 		{"policies.go", "return s.NewlyGuards(p, e)", "return false"}}},
 }

@@ -59,7 +59,7 @@ type policySet struct {
 func policySets() []policySet {
 	sets := []policySet{
 		{name: "none"},
-		{name: "guide", acts: strings.Fields("sync.release sync.build slot.sync slot.set-mode custody.put app.put trust.set invite.add")}, // trust-in-nodes.md
+		{name: "guide", acts: strings.Fields("sync.release sync.build slot.sync slot.set-mode custody.put app.put trust.set invite.add")}, // fewer than two-person
 	}
 	for _, p := range promises {
 		for _, act := range p.policies {
