@@ -337,6 +337,9 @@ func (w *World) NoAlertsBut(v *View, excused ...string) error {
 	if w.HasReplicas() { // their credential may name nodes that were replaced since
 		excused = append(slices.Clone(excused), "client_credential_due")
 	}
+	if w.hasMixedModes() {
+		excused = append(slices.Clone(excused), "token_weaker")
+	}
 
 	if (w.Drilled && w.Find(func(k *Key) bool { return k.Expected() && !k.Stays() && !k.Tested }) != nil) || w.DrillMissed {
 		excused = append(slices.Clone(excused), "drill_failed", "drill_due")
@@ -358,4 +361,18 @@ func (w *World) NoAlertsBut(v *View, excused ...string) error {
 	}
 
 	return nil
+}
+
+// hasMixedModes reports whether the history has given the tokens of some slot different modes.
+func (w *World) hasMixedModes() bool {
+	modes := map[string]string{} // by slot
+	for _, m := range w.Members {
+		for slot, seat := range m.Seats {
+			if mode, seen := modes[slot]; seen && mode != seat.Mode {
+				return true
+			}
+			modes[slot] = seat.Mode
+		}
+	}
+	return false
 }
