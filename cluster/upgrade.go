@@ -3,9 +3,11 @@ package cluster
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/retry"
 )
 
 // ErrTooOld reports that another node runs a program from before model.MinProtocol. Raft exchanges nothing with such a node.
@@ -68,8 +70,21 @@ func (c *Cluster) snapshotUpgrades(p *part) {
 			return
 		}
 
-		if err := p.await(p.raft.Snapshot()); err != nil {
+		if err := p.snapshotPatiently(); err != nil {
 			c.log.Warn("no snapshot was taken after the upgrade", "error", err)
 		}
 	}
+}
+
+// snapshotPatiently tries for some minutes. Raft refuses a snapshot while a change of its members is not applied yet, and the removal of the
+// last older node is such a change.
+func (p *part) snapshotPatiently() (err error) {
+	const attempts = 10
+	pause := retry.Backoff{First: time.Second, Most: time.Minute}
+	for range attempts {
+		if err = p.await(p.raft.Snapshot()); err == nil || pause.Wait(p.ctx) != nil {
+			break
+		}
+	}
+	return err
 }
