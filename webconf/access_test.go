@@ -139,13 +139,17 @@ func TestWhatStaysBehind(t *testing.T) {
 	// The slot of a request is removed. The record with which a restore begins stands in for a whole one.
 	a.slot(t, "gone", model.Manual)
 	apply(&commands.SetSlotSettings{Slot: "gone", Uses: model.Uses(), Accounts: model.AllAccounts})
-	restore := acts.Act{Permission: model.MaySynchronize, Name: "backup.restore", Object: "slot/gone",
-		Key: model.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
-	_, err = a.Cluster.Apply(t.Context(), restore.Begin(model.NewID()), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}))
-	if httperr.Approval(err) == "" {
-		t.Fatalf("got %v, want a request", err)
+	requestRestore := func(slot string) (page string) {
+		restore := acts.Act{Permission: model.MaySynchronize, Name: "backup.restore", Object: "slot/" + slot,
+			Key: model.ActKey{Fingerprint: key.Fingerprint, Label: "root"}}
+		_, err := a.Cluster.Apply(t.Context(), restore.Begin(model.NewID()), callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "carl"}))
+		if httperr.Approval(err) == "" {
+			t.Fatalf("got %v, want a request", err)
+		}
+		return "/approvals/" + httperr.Approval(err)
 	}
-	first := "/approvals/" + httperr.Approval(err)
+
+	first := requestRestore("gone")
 	_, err = nodetest.RemoveSlot(t.Context(), a.Slots, root, "gone")
 	must(err)
 	carl.get(first).wants(t, http.StatusOK, "Withdrawn", "slot is gone")
@@ -183,6 +187,8 @@ func TestWhatStaysBehind(t *testing.T) {
 	if !v.Outdated || v.Stalled == "" || v.Ready() {
 		t.Errorf("in the API: %+v", v)
 	}
+
+	waiting := requestRestore("vault")
 	alice.approves(carl.post(page+"/recover", "slot", "spare").location())
 	carl.follow(carl.post(page+"/recover", "slot", "spare")).wants(t, http.StatusOK, "Slot spare takes over the purposes and accounts", "Accounts: carl.")
 
@@ -191,7 +197,7 @@ func TestWhatStaysBehind(t *testing.T) {
 		t.Errorf("a token that is in another slot: %s", r.text())
 	}
 	eventually(t, "a request names the slots that have got its key since", func() bool {
-		return strings.Contains(carl.get(first).body, "slots <b>CA, moved and spare</b>")
+		return strings.Contains(carl.get(waiting).body, "slots <b>CA, moved and spare</b>")
 	})
 
 	must(a.Approvals.SetPolicy(t.Context(), root, "slot.partition", 1, model.SecurityOfficer, nil))
