@@ -50,6 +50,45 @@ func TestOldRootKeepsPurpose(t *testing.T) {
 	}
 }
 
+// earlyScan lets a scan find each new key before the node has noted what it is for.
+type earlyScan struct {
+	openSlots
+	scan func()
+}
+
+func (s earlyScan) Intend(fingerprint, kind string) {
+	s.scan()
+	s.openSlots.Intend(fingerprint, kind)
+}
+
+func TestPurposeAfterEarlyScan(t *testing.T) {
+	t.Parallel()
+	members := newCluster(t, 1)
+	m := members[0]
+	newSlot(t, members, "pki", model.Generated)
+
+	creator := issuing.New(m.host, earlyScan{openSlots{m}, func() {
+		if err := m.Keys.Look(t.Context(), "pki"); err != nil {
+			t.Error(err)
+		}
+	}})
+
+	for _, kind := range model.KeyKinds() {
+		made, err := creator.Create(t.Context(), console, "pki", issuing.NewKey{Label: kind, Kind: kind})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		s := m.State()
+		if got := s.KeyKind("pki", made.Fingerprint); got != kind {
+			t.Errorf("a key that was created for %q is for %q", kind, got)
+		}
+		if len(s.Certificates.Of("pki", made.Fingerprint, model.KeptPurpose)) != 1 {
+			t.Errorf("the purpose %q is not recorded as chosen", kind)
+		}
+	}
+}
+
 func versionOne(t *testing.T, token *hsm.Token, key hsm.Key) *certs.Certificate {
 	t.Helper()
 	name := certs.Name{}.With(certs.CommonName, key.Label)

@@ -149,17 +149,31 @@ func (i *Issuing) CreateWith(ctx context.Context, caller callers.Caller, slot st
 func (i *Issuing) completeNewKey(slot string, act acts.Act, n NewKey, spec hsm.KeySpec, what string, subject certs.Name) afterCreation {
 	return func(ctx context.Context, token *hsm.Token, key hsm.Key) error {
 		i.slots.Intend(keyforms.Fingerprint(key), what)
-		if n.Kind != "" && !spec.Secret() {
-			i.recordPurpose(ctx, slot, keyforms.Fingerprint(key))
-		}
 		if !n.Uncertified && !slices.Equal(key.PublicStored.Subject, subject) {
 			i.markAwaitingCertificate(ctx, slot, token, key, subject)
 		}
+
 		if n.Escrow {
-			return i.Escrow.Keep(ctx, act, slot, token, key, what)
+			if err := i.Escrow.Keep(ctx, act, slot, token, key, what); err != nil {
+				return err
+			}
+		}
+
+		if n.Kind != "" && !spec.Secret() {
+			i.settlePurpose(ctx, slot, keyforms.Fingerprint(key))
 		}
 		return nil
 	}
+}
+
+// settlePurpose reports the purpose of a new key, and only then records that it was chosen. A scan can find the key before its purpose is
+// known. The cluster then guesses one, and the record would make that guess final.
+func (i *Issuing) settlePurpose(ctx context.Context, slot, fingerprint string) {
+	if err := i.slots.Look(ctx, slot); err != nil { // the next scan reports the purpose
+		i.h.Log.Warn("the purpose of a key was not recorded as chosen", "slot", slot, "key", fingerprint, "error", err)
+		return
+	}
+	i.recordPurpose(ctx, slot, fingerprint)
 }
 
 // An afterCreation completes a new key, within its act.
