@@ -44,7 +44,20 @@ func Reference(doc *openapi3.T) map[string]string {
 }
 
 // tagTitles has the titles that are more than the tag with a capital letter.
-var tagTitles = map[string]string{"hsms": "HSMs", "openapi": "OpenAPI", "signingclients": "Clients", "tokens": "API tokens", "waiting": "Waiting keys"}
+var tagTitles = map[string]string{
+	"carried":        "Carried backups",
+	"crls":           "CRLs",
+	"crls_watched":   "Watched CRLs",
+	"custodiancards": "Cards of custodians",
+	"hsms":           "HSMs",
+	"jobs_nodes":     "Jobs on several nodes",
+	"keys_absent":    "Vanished and destroyed keys",
+	"openapi":        "OpenAPI",
+	"policysets":     "Sets of policies",
+	"signingclients": "Clients",
+	"tokens":         "API tokens",
+	"waiting":        "Waiting keys",
+}
 
 func tagTitle(tag string) string {
 	return cmp.Or(tagTitles[tag], strings.ToUpper(tag[:1])+tag[1:])
