@@ -261,7 +261,7 @@ func (m *Member) createPeopleParts() {
 	m.Custody = custody.New(m.host, custody.Deps{Slots: m.Slots, Peers: m.Peers, People: m.Accounts, ClusterName: id.ClusterName,
 		Sealing: id.Sealing, SealingOf: m.Trust.sealingKeyOf, Probe: m.Peers.probe, Recheck: m.Peers.Recheck})
 	m.Cards = cards.New(m.host, m.Readers)
-	m.Approvals = approvals.New(m.host, m.Accounts, m.Passkeys)
+	m.Approvals = approvals.New(m.host, m.Accounts, m.Passkeys, m.Peers)
 }
 
 // createRecoveryParts creates the parts for the loss of a majority, for backups and restores, and for key domains.

@@ -1,12 +1,16 @@
 package webconf
 
 import (
+	"errors"
+	"maps"
 	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/clientpages"
 )
 
@@ -36,4 +40,25 @@ func TestPagesShowTheirWaitingRequests(t *testing.T) {
 	} {
 		b.get(page).has(t, "A request for approval is open", `href="`+request+`"`)
 	}
+}
+
+func TestApproverSeesThatTheOwnerKeyLeaves(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 2)
+	two := nodes[1]
+	two.administrator(t)
+	two.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
+	two.colleague(t, "carl", model.RoleGrant{Role: model.SecurityOfficer})
+	succeeds(t, two.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, model.SecurityOfficer, nil))
+	eventually(t, "node2 knows who has the owner key", func() bool { return two.OwnerKeyNode() == "node1" })
+
+	if err := two.Remove(t.Context(), root, "node1"); !errors.Is(err, model.NeedsApproval) {
+		t.Fatalf("the removal: %v", err)
+	}
+
+	requests := slices.Collect(maps.Keys(two.State().Approvals))
+	if len(requests) != 1 {
+		t.Fatalf("the requests: %v", requests)
+	}
+	two.loggedIn(t).get(paths.Approval(requests[0])).wants(t, http.StatusOK, "Owner key: Only node1 has it.")
 }

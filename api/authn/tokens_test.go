@@ -150,7 +150,7 @@ func TestTokens(t *testing.T) {
 	})
 
 	t.Run("under policies", func(t *testing.T) {
-		requests := approvals.New(h, nil, nil)
+		requests := approvals.New(h, nil, nil, nil)
 		approve := func(refusal error) approvals.View {
 			t.Helper()
 			e, ok := errors.AsType[*model.Error](refusal)

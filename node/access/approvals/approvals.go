@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/cluster/views"
 	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/explain"
 )
@@ -26,10 +27,11 @@ type Approvals struct {
 	h        *acts.Host
 	accounts *people.Accounts
 	passkeys *people.Passkeys
+	peers    review.Peers
 }
 
-func New(h *acts.Host, accounts *people.Accounts, passkeys *people.Passkeys) *Approvals {
-	return &Approvals{h: h, accounts: accounts, passkeys: passkeys}
+func New(h *acts.Host, accounts *people.Accounts, passkeys *people.Passkeys, peers review.Peers) *Approvals {
+	return &Approvals{h: h, accounts: accounts, passkeys: passkeys, peers: peers}
 }
 
 // A View is a request for approval, as one caller sees it. Unless Repeats is true, the last approval performs the action.
@@ -120,8 +122,8 @@ func (a *Approvals) Get(actor model.Actor, id string) (View, error) {
 		v.Notes = append(v.Notes, endingNotes(view, approval, time.Now())...)
 		reset, resets := commands.Requested(approval).(*commands.ResetPassword)
 		v.Futile = resets && s.LastApprover(reset.Name)
-		if remove, _ := commands.Requested(approval).(*commands.RemoveNode); remove != nil && remove.Node == a.h.Name() {
-			v.Notes = append(v.Notes, "You are on the node that this removes. After the last approval it refuses you, so check the result on another node.")
+		if remove, _ := commands.Requested(approval).(*commands.RemoveNode); remove != nil {
+			v.Notes = append(v.Notes, a.removalNotes(s, remove.Node)...)
 		}
 	}
 
@@ -138,6 +140,17 @@ func (a *Approvals) Get(actor model.Actor, id string) (View, error) {
 	}
 
 	return v, nil
+}
+
+// removalNotes returns what only this node knows about the removal of a node.
+func (a *Approvals) removalNotes(s *state.State, node string) (notes []string) {
+	if loss := review.OwnerKeyLoss(s, a.peers, node); loss != "" {
+		notes = append(notes, "Owner key: "+loss)
+	}
+	if node == a.h.Name() {
+		notes = append(notes, "You are on the node that this removes. After the last approval it refuses you, so check the result on another node.")
+	}
+	return notes
 }
 
 // detailedView returns the view of a request with its keys. It adds the reasons and consequences only while the request waits: later they

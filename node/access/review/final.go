@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -52,7 +53,9 @@ func (c *comparison) compareCluster() {
 			c.add(Final, "Node "+node, "Leaves the cluster, and needs a new invitation to come back. Its HSM keeps its keys.")
 		}
 
-		c.checkOwner(node)
+		if loss := OwnerKeyLoss(c.Before, c.peers, node); loss != "" {
+			c.add(Final, "Owner key", "%s", loss)
+		}
 		if left := sorted(c.After.Nodes); len(left) == 1 {
 			c.add(Next, "Only "+left[0]+" remains", "If it fails, programs stop signing, and its keys are at best in backups.")
 		}
@@ -85,16 +88,23 @@ func (c *comparison) compareCluster() {
 	}
 }
 
-// checkOwner says if the owner key leaves with a node.
-func (c *comparison) checkOwner(node string) {
+// OwnerKeyLoss says that the owner key leaves the cluster if a member is removed, or may. Otherwise it returns "".
+func OwnerKeyLoss(s *state.State, peers Peers, node string) string {
 	const effect = "Without it, no node can join or renew its certificate until you replace the owner."
-	switch holds, known := c.peers.HoldsOwner(node); {
-	case slices.ContainsFunc(sorted(c.After.Nodes), func(other string) bool { has, _ := c.peers.HoldsOwner(other); return has }):
-	case holds:
-		c.add(Final, "Owner key", "Only %s has it. "+effect, node)
-	case !known:
-		c.add(Final, "Owner key", "No other online node has it, so %s may. "+effect, node)
+	for other := range s.Nodes {
+		if has, _ := peers.HoldsOwner(other); has && other != node {
+			return ""
+		}
 	}
+
+	_, member := s.Nodes[node]
+	switch holds, known := peers.HoldsOwner(node); {
+	case member && holds:
+		return "Only " + node + " has it. " + effect
+	case member && !known:
+		return "No other online node has it, so " + node + " may. " + effect
+	}
+	return ""
 }
 
 // listNodesLeftOut names the tokens that an action for some nodes leaves as they are.

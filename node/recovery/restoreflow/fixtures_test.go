@@ -197,7 +197,7 @@ func newMember(t *testing.T, s *state.State) *machine {
 	h := acts.NewHost(acts.Host{Node: "node1", Cluster: m.replica, Store: db, Log: slog.New(slog.DiscardHandler), Now: time.Now,
 		Removed: func() time.Time { return time.Time{} }})
 	m.Enter(Member{Host: h, Slots: slots.New(h, slots.Deps{Module: m.module}), Domains: domains.New(h, domains.Deps{}),
-		Restores: restore.New(h, restore.Deps{}), Approvals: approvals.New(h, nil, nil), Ledger: ledger.New(h, nil)})
+		Restores: restore.New(h, restore.Deps{}), Approvals: approvals.New(h, nil, nil, nil), Ledger: ledger.New(h, nil)})
 	return m
 }
 
