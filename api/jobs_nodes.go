@@ -22,7 +22,8 @@ import (
 // code uses up an attempt on only one token. If this node stops, the job does not continue, and an alert says what is left.
 //
 // The operation is one of CreateSlot, RemoveSlot, DeactivateSlot, TestSlot, ChangeCode, SetMode, RotateCode, TryCode,
-// PrepareCustody, LeaveCustody, CreateBackup, TestDestinations and RestartApplication.
+// PrepareCustody, LeaveCustody, CreateBackup, TestDestinations, RestartApplication and SetLevel. This node runs each call of
+// SetLevel itself, so its request must name the node of the call, which may be offline.
 var StartJob = declare[StartedJob](Spec{
 	Name: "StartJob", Summary: "Call an operation on several nodes",
 	Method: post, Path: "/jobs", May: model.MayView, Reach: Network, MaxBody: 1 << 20,
@@ -62,7 +63,13 @@ func actions() []Action {
 		{Operation: CreateBackup.Operation, Act: "backup.create"},
 		{Operation: TestDestinations.Operation, Act: "backup.test"},
 		{Operation: RestartApplication.Operation, Act: "app.restart"},
+		{Operation: SetLevel.Operation, Act: model.ActSeatLevel},
 	}
+}
+
+// IsAction reports whether StartJob accepts an operation.
+func (o *Operation) IsAction() bool {
+	return slices.ContainsFunc(actions(), func(a Action) bool { return a.Operation == o })
 }
 
 // Action returns what a call does, or false if a job cannot make that call.
@@ -124,10 +131,7 @@ func (c *Client) Collecting(collect Collector) *Client {
 }
 
 // collects reports whether the calls of an operation go to the client's Collector.
-func (c *Client) collects(o *Operation) bool {
-	_, isAction := NodeCall{Path: o.Path}.Action()
-	return c.collect != nil && o.Method == post && isAction
-}
+func (c *Client) collects(o *Operation) bool { return c.collect != nil && o.IsAction() }
 
 // callInJob is call through the client's Collector.
 func (c *Client) callInJob(ctx context.Context, target string, q, a any) error {

@@ -1,13 +1,19 @@
 package webconf
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"mime/multipart"
+	"net/http"
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -109,8 +115,8 @@ func (d *disturbance) keyForms() {
 	}
 
 	file := d.alice.get(paths.On("node2", paths.Package(built.Result)+"/file"))
-	previews := d.alice.upload("/sync/uploads?to=receivers", "package", "a", file.body).location()
-	d.sendTo([]string{"node1", "node3"}, previews, paths.Package(built.Result)+"/import")
+	d.abortUpload(file.body, built.Result)
+	d.sendTo([]string{"node1", "node3"}, paths.Package(built.Result)+"/receivers", paths.Package(built.Result)+"/import")
 	eventually(t, "all nodes have the key", func() bool {
 		return !slices.ContainsFunc(d.nodes, func(a *appliance) bool { return one.State().Keys["ca"][a.Name()].List().Len() != 1 })
 	})
@@ -119,6 +125,42 @@ func (d *disturbance) keyForms() {
 	d.send(paths.Destinations, paths.Destinations+"/nas/test")
 	d.send("/slots/ca/remove?on=node1&on=node2&on=node3", "/slots/ca/remove")
 	eventually(t, "no node has the slot", func() bool { return len(one.State().Slots["ca"].Seats) == 0 })
+}
+
+// abortUpload sends a package for its receivers, and gives up the request before node3 has read it.
+func (d *disturbance) abortUpload(file, digest string) {
+	t := d.t
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	part, err := form.CreateFormFile("package", "a")
+	succeeds(t, err)
+	_, err = io.WriteString(part, file)
+	succeeds(t, errors.Join(err, form.Close()))
+
+	ctx, abort := context.WithCancel(t.Context())
+	defer abort()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, d.nodes[0].site.URL+"/sync/uploads?to=receivers", &body)
+	succeeds(t, err)
+	request.Header.Set("Content-Type", form.FormDataContentType())
+
+	reached, release := d.gate.hold("node3")
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		if response, err := d.alice.client.Do(request); err == nil {
+			t.Errorf("the upload has not waited for node3: %s", response.Status)
+			response.Body.Close()
+		}
+	})
+	eventually(t, "the upload reaches node3", reached)
+	abort()
+	sending.Wait()
+	release()
+
+	eventually(t, "the job of the upload ends", func() bool { return d.nodes[0].jobsOnNodes(t)[0].State != acts.JobRunning })
+	job := d.nodes[0].jobsOnNodes(t)[0]
+	if _, err := d.nodes[2].Sync.Get(digest); err != nil || job.Act != acts.Upload || job.State != acts.JobDone {
+		t.Fatalf("the package on node3: %v. The job: %+v", err, job)
+	}
 }
 
 func (d *disturbance) custodyForms() {

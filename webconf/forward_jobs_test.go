@@ -44,7 +44,7 @@ func newTurnGate(t *testing.T, nodes []*appliance) *turnGate {
 		routes := slices.Clone(consoleRoutes())
 		for i, r := range routes {
 			routes[i].Handle = func(c *base.Call) error {
-				if turn := g.current.Load(); turn != nil && turn.node == a.Name() && r.Selects() {
+				if turn := g.current.Load(); turn != nil && turn.node == a.Name() && (r.Selects() || r.Path == "/sync/uploads") {
 					turn.reached.Store(true)
 					<-turn.held.Done()
 				}
@@ -170,28 +170,26 @@ func TestInterruptedJobIsAnAlert(t *testing.T) {
 	eventually(t, "the alert ends", func() bool { return !strings.Contains(elsewhere.get("/alerts").text(), alert) })
 }
 
+// scriptClient returns a client with a new API token that has the roles of the administrator.
+func (a *appliance) scriptClient(t *testing.T, name string) *api.Client {
+	alice := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: testAccount})
+	request := authn.TokenRequest{Name: name, Roles: a.State().Accounts[testAccount].Roles}
+	_, secret, err := authn.CreateToken(t.Context(), a.Cluster, alice, request, time.Now())
+	succeeds(t, err)
+
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(a.OwnerPEM())
+	c, err := api.NewRemoteClient(api.Remote{URL: a.site.URL, Token: secret, RootCAs: roots})
+	succeeds(t, err)
+	return c
+}
+
 func TestJobOfTheAPI(t *testing.T) {
 	t.Parallel()
 	nodes, _ := manualOnAll(t)
 	one := nodes[0]
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(one.OwnerPEM())
 
-	client := func(name string) *api.Client {
-		alice := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: testAccount})
-		request := authn.TokenRequest{Name: name, Roles: one.State().Accounts[testAccount].Roles}
-		_, secret, err := authn.CreateToken(t.Context(), one.Cluster, alice, request, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
-		c, err := api.NewRemoteClient(api.Remote{URL: one.site.URL, Token: secret, RootCAs: roots})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return c
-	}
-
-	c := client("script")
+	c := one.scriptClient(t, "script")
 	changeCode := func(old string) (job acts.Job, results string) {
 		body, err := json.Marshal(api.ChangeCodeRequest{Old: []byte(old), New: []byte("another horse 2")})
 		if err != nil {
@@ -223,7 +221,7 @@ func TestJobOfTheAPI(t *testing.T) {
 	if err := json.Unmarshal(job.Turns[2].Answer, &token); err != nil || token.Node != "node3" {
 		t.Errorf("the answer of node3: %s, %v", job.Turns[2].Answer, err)
 	}
-	if seen := mustCall(t, client("other"), api.GetJob, api.GetJobRequest{ID: job.ID}); seen.Turns[2].Answer != nil {
+	if seen := mustCall(t, one.scriptClient(t, "other"), api.GetJob, api.GetJobRequest{ID: job.ID}); seen.Turns[2].Answer != nil {
 		t.Errorf("another caller gets the answer %s", seen.Turns[2].Answer)
 	}
 

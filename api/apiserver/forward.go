@@ -88,10 +88,17 @@ func relayError(node string, err error) error {
 	return err
 }
 
-// forwardedHandler serves the calls that other nodes pass on.
+// forwardedHandler serves the calls that other nodes pass on, and the turns that this node takes in its own jobs.
 func (s *Server) forwardedHandler() http.Handler {
-	router := s.newRouter(admitForwarded, (*api.Operation).Forwards)
+	forOthers := s.newRouter(admitForwarded, (*api.Operation).Forwards)
+	forJobs := s.newRouter(admitForwarded, (*api.Operation).IsAction)
+
 	return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		router := forOthers
+		if forward.Received(r).Own {
+			router = forJobs
+		}
+
 		w := &collector{header: http.Header{}}
 		router.ServeHTTP(w, r)
 		if w.Len() == 0 {

@@ -80,10 +80,19 @@ func checkCalls(c *call, calls []api.NodeCall) (action api.Action, nodes []strin
 			return action, nil, httperr.NotFound("\"calls\" names a node that is not in this cluster")
 		case slices.Contains(nodes, call.Node):
 			return action, nil, httperr.Invalid("\"calls\" names %s twice", call.Node)
+		case !action.Forwards() && nodeIn(call.Body) != call.Node:
+			return action, nil, httperr.Invalid("the body of the call for %s must have that name as its \"node\"", call.Node)
 		}
 		nodes = append(nodes, call.Node)
 	}
 	return action, nodes, nil
+}
+
+// nodeIn returns the node that the body of a call names, or "".
+func nodeIn(body []byte) string {
+	var q struct{ Node string }
+	_ = json.Unmarshal(body, &q) // a malformed body names none
+	return q.Node
 }
 
 // authorizeAction refuses a job whose calls no node would accept. Each node decides again.
@@ -151,6 +160,7 @@ func (j jobCaller) call(ctx context.Context, call api.NodeCall) (forward.Result,
 	refusal := api.ErrorIn(answer.JSON)
 	result.Outcome = outcomeOf(answer.Status, refusal)
 	result.Lines = forward.Lines([]string{refusal.Message})
+	result.Next = acts.Line(refusal.Approval)
 	if isWrongCode(refusal) {
 		result.Halts = guess.NotTried
 	}
@@ -159,12 +169,12 @@ func (j jobCaller) call(ctx context.Context, call api.NodeCall) (forward.Result,
 
 func (j jobCaller) send(ctx context.Context, call api.NodeCall) (forward.Answer, error) {
 	uri := api.Prefix + call.Path
-	if call.Node != j.m.Name() {
+	if action, _ := call.Action(); call.Node != j.m.Name() && action.Forwards() {
 		q := forward.Request{Method: http.MethodPost, URI: uri, ContentType: api.JSON, Caller: &j.actor}
 		return passOn(ctx, j.m, call.Node, q, call.Body)
 	}
 
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+call.Node+uri, bytes.NewReader(call.Body))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+j.m.Name()+uri, bytes.NewReader(call.Body))
 	if err != nil {
 		return forward.Answer{}, httperr.Invalid("the path of the call is not well-formed")
 	}

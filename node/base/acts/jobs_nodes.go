@@ -11,12 +11,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/base/store"
 )
 
 // OnNodes is the kind of a job in which several nodes take turns.
 const OnNodes = "nodes"
+
+// Upload is the Act of a job that passes a package on to its receivers. An upload changes nothing, so the audit log does not have it.
+const Upload = "sync.upload"
 
 // unfinishedTime is how long an interrupted job is reported. Somebody may decide not to complete it.
 const unfinishedTime = 7 * 24 * time.Hour
@@ -28,6 +32,9 @@ type Turn struct {
 	// "skipped" (not tried) or "unknown" (check before you repeat it).
 	Result string `json:"result"`
 	Detail string `json:"detail,omitempty" isolation:"message"` // why it is not done, for display
+
+	// Request is the ID of the request for approval that the turn has made. That request says whether it is still waiting.
+	Request string `json:"request,omitempty"`
 
 	// Status is the HTTP status of the node's answer to a call. Only the caller who has started the job gets it, until the node restarts.
 	Status int `json:"status,omitempty"`
@@ -56,7 +63,7 @@ func (u Unfinished) Considering(log []model.Entry) Unfinished {
 			break
 		}
 
-		sameAction := e.Act == u.Act && (anyObject || e.Object == u.Object)
+		sameAction := e.Act == u.proof() && (anyObject || e.Object == u.Object)
 		at := slices.Index(u.Left, e.Node)
 		if sameAction && at >= 0 && e.Result == model.Done && e.Actor.Kind != model.ByNode {
 			u.Left = slices.Delete(slices.Clone(u.Left), at, at+1)
@@ -64,6 +71,17 @@ func (u Unfinished) Considering(log []model.Entry) Unfinished {
 		}
 	}
 	return u
+}
+
+// proof returns the act whose audit entry on a node shows that nothing is left to do there, or "".
+func (u Unfinished) proof() string {
+	switch u.Act {
+	case Upload:
+		return commands.ActSyncImport
+	case model.ActSeatLevel: // any node can set the level of a token
+		return ""
+	}
+	return u.Act
 }
 
 // A storedJob is a job in the store.

@@ -214,6 +214,9 @@ func turnsOf(results []Result) (turns []acts.Turn) {
 		if r.Outcome != Done {
 			turn.Detail = acts.Line(strings.Join(r.Lines, " "))
 		}
+		if r.Outcome == Waiting {
+			turn.Request = r.Next
+		}
 		turns = append(turns, turn)
 	}
 	return turns

@@ -28,7 +28,7 @@ func (v *Situation) jobProblems() (list []Problem) {
 
 			job = job.Considering(v.State.Audit)
 			job.Done = v.membersAmong(job.Done)
-			job.Left = slices.DeleteFunc(v.membersAmong(job.Left), func(node string) bool { return v.hadModeAlready(job, node) })
+			job.Left = slices.DeleteFunc(v.membersAmong(job.Left), func(node string) bool { return v.isAlike(job, node) })
 			if len(job.Left) > 0 {
 				list = append(list, v.unfinishedProblem(name, job))
 			}
@@ -37,16 +37,22 @@ func (v *Situation) jobProblems() (list []Problem) {
 	return list
 }
 
-// hadModeAlready reports whether a job that changes a slot's mode has nothing to do on a node. Repeating it there leaves no audit entry.
-func (v *Situation) hadModeAlready(job acts.Unfinished, node string) bool {
-	if job.Act != model.ActSlotSetMode || len(job.Done) == 0 {
+// isAlike reports whether the token of a node has the mode or level that a job has given to others. The audit log does not always show that.
+func (v *Situation) isAlike(job acts.Unfinished, node string) bool {
+	seats := v.State.Slots[strings.TrimPrefix(job.Object, "slot/")].Seats
+	seat, has := seats[node]
+	if !has || len(job.Done) == 0 {
 		return false
 	}
 
-	seats := v.State.Slots[strings.TrimPrefix(job.Object, "slot/")].Seats
-	seat, has := seats[node]
 	wanted := seats[job.Done[0]]
-	return has && seat.Mode == wanted.Mode && seat.Kept == wanted.Kept
+	switch job.Act {
+	case model.ActSlotSetMode:
+		return seat.Mode == wanted.Mode && seat.Kept == wanted.Kept
+	case model.ActSeatLevel:
+		return seat.Level == wanted.Level
+	}
+	return false
 }
 
 func (v *Situation) membersAmong(nodes []string) []string {

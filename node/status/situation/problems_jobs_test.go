@@ -56,6 +56,19 @@ func TestUnfinishedChangeOfModeOmitsNodesThatHaveIt(t *testing.T) {
 	}
 }
 
+func TestUnfinishedChangeOfLevelsFollowsTheTokens(t *testing.T) {
+	seats := map[string]model.Seat{"node1": {Level: 3}, "node2": {}, "node3": {Level: 3}}
+	job := acts.Unfinished{Job: "j", Act: model.ActSeatLevel, Object: "slot/ca", Done: []string{"node1"}, Left: []string{"node2", "node3"}}
+	v := &Situation{Node: "node2", Seen: map[string]acts.Seen{"node1": {Health: acts.Health{Unfinished: []acts.Unfinished{job}}}},
+		State: &state.State{Nodes: map[string]model.Node{"node1": {}, "node2": {}, "node3": {}}, Slots: map[string]model.Slot{"ca": {Seats: seats}}}}
+
+	// Somebody on node2 has set the level of node3's token.
+	v.State.Audit = []model.Entry{{Seq: 1, Node: "node2", Act: model.ActSeatLevel, Object: "slot/ca", Result: model.Done}}
+	if got := v.jobProblems(); len(got) != 1 || !strings.HasSuffix(got[0].Text, "left on node2.") {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestUnfinishedChangeOfCodeSelectsTheNodesLeft(t *testing.T) {
 	v := &Situation{Node: "node2", State: &state.State{Slots: map[string]model.Slot{"ca": {}}}}
 	job := acts.Unfinished{Job: "j", Act: model.ActSlotChangeCode, Object: "slot/ca", Done: []string{"node1", "node2"}, Left: []string{"node3"}}

@@ -252,6 +252,7 @@ var jobWords = map[string]string{
 	"backup.create":    "Back up nodes",
 	"backup.test":      "Test destinations on nodes",
 	"custody.request":  "Leave shared mode on nodes",
+	"seat.level":       "Set security level of tokens",
 	"seat.remove":      "Remove slot from nodes",
 	"slot.activate":    "Activate slot on nodes",
 	"slot.change-code": "Change authentication code on nodes",
@@ -263,6 +264,7 @@ var jobWords = map[string]string{
 	"slot.test":        "Test HSM on nodes",
 	"slot.try-code":    "Check authentication code on nodes",
 	"sync.import":      "Import package on nodes",
+	"sync.upload":      "Upload package to nodes",
 }
 
 // jobNoun returns the unit that a job counts.

@@ -90,9 +90,20 @@ func jobOutcome(j acts.Job) words.Mark {
 	case has(acts.Waits):
 		return openingMark(acts.Waits)
 	case slices.ContainsFunc(j.Turns, func(t acts.Turn) bool { return t.Result == string(forward.Waiting) }):
-		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Needs approval"}
+		return approvalRequested
 	}
 	return words.JobMark(j.State)
+}
+
+// approvalRequested stays true after the request has ended, as the record of a job must.
+var approvalRequested = words.Mark{Tone: words.Mute, Icon: "info", Word: "Approval requested"}
+
+func newTurnRow(turn acts.Turn) turnRow {
+	if turn.Result == string(forward.Waiting) {
+		turn.Detail = "" // it says that the request is waiting
+		return turnRow{turn, approvalRequested}
+	}
+	return turnRow{turn, forwardpages.OutcomeMark(forward.Outcome(turn.Result))}
 }
 
 type jobView struct {
@@ -130,7 +141,7 @@ func NewJobView(j acts.Job, staged *coverage.Staged) jobView {
 	}
 
 	for _, turn := range j.Turns {
-		v.Turns = append(v.Turns, turnRow{turn, forwardpages.OutcomeMark(forward.Outcome(turn.Result))})
+		v.Turns = append(v.Turns, newTurnRow(turn))
 	}
 
 	if j.Report == nil {

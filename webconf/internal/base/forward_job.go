@@ -31,8 +31,33 @@ type formTurns struct {
 	local *Call // with which this node has handled its own turn; it collects the response instead of writing it to the browser
 }
 
-// newTurns copies the call, because Echo reuses its context after the request.
 func (r Route) newTurns(c *Call, nodes []string) *formTurns {
+	return &formTurns{route: r, nodes: nodes, call: c.copyForJob(), local: &Call{Answer: &forward.Answer{}}}
+}
+
+// AskInJob sends a request to one node after the other as a job, and returns its results. ask gets a copy of the call.
+func (c *Call) AskInJob(act, object string, nodes []string, ask func(job *Call, node string) (forward.Answer, error)) []forward.Result {
+	if len(nodes) == 0 {
+		return nil
+	}
+
+	call := c.copyForJob()
+	turn := func(ctx context.Context, node string) forward.Result {
+		call.SetRequest(call.Request().WithContext(ctx))
+		answer, err := ask(call, node)
+		return forward.ResultOf(node, answer, err)
+	}
+
+	job := c.Member.Forward.Start(forward.Plan{Act: act, Object: object, Actor: c.Actor, Nodes: nodes, Turn: turn})
+	c.ExtendDeadline(time.Duration(len(nodes)) * UploadTime)
+	<-job.Finished
+
+	results, _ := job.Results()
+	return results
+}
+
+// copyForJob copies the call, because Echo reuses its context after the request.
+func (c *Call) copyForJob() *Call {
 	call := new(*c)
 	call.Context = c.Echo().NewContext(c.Request(), noResponse{http.Header{}})
 	call.SetPath(c.Path())
@@ -40,8 +65,7 @@ func (r Route) newTurns(c *Call, nodes []string) *formTurns {
 	call.SetParamValues(c.ParamValues()...)
 	httpserve.View(call, c.Member, c.Actor)
 	httpserve.Identify(call, c.Member, c.Actor)
-
-	return &formTurns{route: r, nodes: nodes, call: call, local: &Call{Answer: &forward.Answer{}}}
+	return call
 }
 
 func (t *formTurns) plan() forward.Plan {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"mime/multipart"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -35,14 +36,14 @@ func passOn(c *base.Call, s coverage.Staged) error {
 		return err
 	}
 
-	for _, node := range s.Header.Receivers {
-		if node == c.Member.Name() {
-			continue
-		}
-		c.ExtendDeadline(base.UploadTime)
-		answer, err := uploadTo(c, node, s)
-		if r := forward.ResultOf(node, answer, err); r.Outcome != forward.Done {
-			c.Warn("The upload to " + node + " has not succeeded. " + failureReason(c, r))
+	others := slices.DeleteFunc(slices.Clone(s.Header.Receivers), func(node string) bool { return node == c.Member.Name() })
+	results := c.AskInJob(acts.Upload, "slot/"+s.Header.Slot, others, func(job *base.Call, node string) (forward.Answer, error) {
+		return uploadTo(job, node, s)
+	})
+
+	for _, r := range results {
+		if r.Outcome != forward.Done {
+			c.Warn("The upload to " + r.Node + " has not succeeded. " + failureReason(c, r))
 		}
 	}
 

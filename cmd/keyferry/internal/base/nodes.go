@@ -101,7 +101,33 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 	a.Review.nodes = nodes
 	defer a.keepSecrets()()
 
-	n := a.newNodeRuns(here, nodes, run)
+	n := a.newNodeRuns(a.Format != FormatJSON && !a.Review.DryRun)
+	for _, node := range nodes {
+		client := a.Node
+		if node != here {
+			client = a.Node.On(node)
+		}
+		n.add(node, client, run)
+	}
+	return n.complete()
+}
+
+// ForNodes calls change for each node, with the client of this node. It is for replicated settings, which also an offline node can get.
+// The changes are a job.
+func (a *App) ForNodes(nodes []string, change func(node string) error) error {
+	if len(nodes) == 1 {
+		return change(nodes[0])
+	}
+
+	n := a.newNodeRuns(false)
+	for _, node := range nodes {
+		n.add(node, a.Node, func() error { return change(node) })
+	}
+	return n.complete()
+}
+
+// complete lets all runs end, and makes their results that of the command.
+func (n *nodeRuns) complete() error {
 	tried, err := n.finish()
 	n.close()
 	if err != nil {
@@ -121,12 +147,12 @@ func (a *App) runOnEach(here string, nodes []string, run func() error) error {
 		results = append(results, result)
 	}
 
-	left := nodes[tried:]
+	left := Each(n.runs[tried:], func(r *nodeRun) string { return r.node })
 	for _, node := range left {
 		results = append(results, NodeResult{Node: node, Error: "not tried, " + whyNotTried})
 	}
 
-	a.Result = results
+	n.a.Result = results
 	if len(left) > 0 {
 		return fmt.Errorf("the command has not succeeded on %s, and was not tried on %s, %s. To repeat it there, use --node %s",
 			strings.Join(failed, ", "), strings.Join(left, ", "), whyNotTried, strings.Join(slices.Concat(failed, left), ","))

@@ -39,33 +39,30 @@ type nodeRun struct {
 
 // A nodeRuns is a command for several nodes.
 type nodeRuns struct {
-	a    *App
-	own  *api.Client // of the node that runs the jobs
-	runs []*nodeRun
+	a      *App
+	own    *api.Client // of the node that runs the jobs
+	screen *screen
+	runs   []*nodeRun
 }
 
 var errNotSent = errors.New("the call was not sent")
 
-// newNodeRuns prepares a run for each node. The caller calls close.
-func (a *App) newNodeRuns(here string, nodes []string, command func() error) *nodeRuns {
-	n := &nodeRuns{a: a, own: a.Node}
-	screen := &screen{out: a.Out, err: a.Err, headings: a.Format != FormatJSON && !a.Review.DryRun}
-	for _, node := range nodes {
-		r := &nodeRun{node: node, client: a.Node, output: &nodeOutput{screen: screen, node: node}}
-		if node != here {
-			r.client = a.Node.On(node)
-		}
+// newNodeRuns returns a command without runs. If headings is true, the output of each run begins with the name of its node.
+func (a *App) newNodeRuns(headings bool) *nodeRuns {
+	return &nodeRuns{a: a, own: a.Node, screen: &screen{out: a.Out, err: a.Err, headings: headings}}
+}
 
-		r.resume, r.stop = iter.Pull(func(pause func(struct{}) bool) {
-			if len(nodes) > 1 {
-				a.Node = a.Node.Collecting(r.collector(pause))
-			}
-			r.err = command()
-			r.ended = true
-		})
-		n.runs = append(n.runs, r)
-	}
-	return n
+// add prepares the run for a node.
+func (n *nodeRuns) add(node string, client *api.Client, command func() error) {
+	r := &nodeRun{node: node, client: client, output: &nodeOutput{screen: n.screen, node: node}}
+	r.resume, r.stop = iter.Pull(func(pause func(struct{}) bool) {
+		if len(n.runs) > 1 {
+			n.a.Node = n.a.Node.Collecting(r.collector(pause))
+		}
+		r.err = command()
+		r.ended = true
+	})
+	n.runs = append(n.runs, r)
 }
 
 // collector pauses the run at a call, until that has its answer.

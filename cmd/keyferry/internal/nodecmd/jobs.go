@@ -51,7 +51,7 @@ func jobRows(j acts.Job, row func(...any)) {
 	}
 	row("State", state)
 	for _, turn := range j.Turns {
-		row("On "+turn.Node, strings.TrimSuffix(turn.Result+": "+turn.Detail, ": "))
+		row("On "+turn.Node, turnText(turn))
 	}
 	for _, line := range j.Log {
 		row("", line.Text)
@@ -59,4 +59,11 @@ func jobRows(j acts.Job, row func(...any)) {
 	if j.Error != "" {
 		row("Error", j.Error)
 	}
+}
+
+func turnText(turn acts.Turn) string {
+	if turn.Request != "" { // it may have ended since
+		return "approval requested: " + turn.Request
+	}
+	return strings.TrimSuffix(turn.Result+": "+turn.Detail, ": ")
 }

@@ -52,11 +52,12 @@ set level 1 for the software token yourself. "none" takes that permission back.`
 				}
 			}
 
-			for _, name := range names {
-				q := api.SetLevelRequest{SlotRef: base.SlotRef(args), Node: name, Level: level}
-				if _, err := api.SetLevel.Call(c.Context(), a.Client(), q); err != nil {
-					return err
-				}
+			err = a.ForNodes(names, func(name string) error {
+				_, err := api.SetLevel.Call(c.Context(), a.Client(), api.SetLevelRequest{SlotRef: base.SlotRef(args), Node: name, Level: level})
+				return err
+			})
+			if err != nil {
+				return err
 			}
 			return showLevels(c.Context(), a, args[0])
 		},
