@@ -207,6 +207,27 @@ func TestHandOverCard(t *testing.T) {
 	wantCards(t, play(t, s, successor), 3, 4)
 }
 
+// A new account with the name of a removed one is another person.
+func TestNamesakeGetsNoCardWithoutTheApprovalOfAHandOver(t *testing.T) {
+	s, _ := onCards(t)
+	s = play(t, s, step{"node1", anna, &commands.RemoveAccount{Name: "dora"}}, person("dora", model.RoleGrant{Role: model.CryptoUser}))
+	wantCards(t, s, 2, 3)
+
+	s = play(t, s, step{"node1", anna, &commands.SetPolicy{Act: model.ActCustodyPut, Needs: 1, Role: model.Auditor}})
+	inherits := addsCard("dora", 3)
+	_, err := try(t, s, inherits)
+	wantCode(t, err, model.NeedsApproval)
+	wantCards(t, play(t, s, addsCard("dora", 9)), 2, 3)
+
+	approval := approves("otto", "a", "node1", inherits.actor, inherits.cmd)
+	approval.node = "node1"
+	wantCards(t, play(t, s, asks("a", "node1", inherits.actor, inherits.cmd), approval), 3)
+
+	// The account that had a card gets it back alone.
+	s = playLosing(t, s, step{"node1", as("clara"), &commands.RemoveCustodianCard{Account: "clara", Point: testCard(2)}})
+	wantCards(t, play(t, s, addsCard("clara", 2)), 2, 3)
+}
+
 // cardsAll sets the fields about custodians' cards.
 func cardsAll(s *state.State) {
 	addCard(s, "frida", model.CustodianCard{Point: testCard(7), Added: epoch, Software: true})

@@ -27,7 +27,7 @@ func Of(cmd commands.Command) Rules {
 	case *commands.AddCertificate:
 		return addCertificateRules(c)
 	case *commands.AddCustodianCard:
-		return addCustodianCardRules()
+		return addCustodianCardRules(c)
 	case *commands.AddInvite:
 		return addInviteRules(c)
 	case *commands.AddMaster:
