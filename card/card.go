@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 // Kinds of requests.
@@ -41,6 +42,8 @@ type Request struct {
 
 	Holder string   `json:"holder,omitempty"` // Register: the future holder of the card
 	Points [][]byte `json:"points,omitempty"` // Register, Give: one for each curve that a card may have
+
+	Beside []string `json:"beside,omitempty"` // Register: the check values of the cards for backups that Holder has already
 
 	Custodian string   `json:"custodian,omitempty"` // Register, Give: the account whose card it is to be, or is
 	Cards     [][]byte `json:"cards,omitempty"`     // Register, Give: only these may answer. Register has one if that card changes hands.
@@ -237,6 +240,15 @@ func (a Asked) Names(point []byte) bool {
 
 // NewHolder returns the person who gets the card in a request to register.
 func (a Asked) NewHolder() string { return cmp.Or(a.Custodian, a.Holder) }
+
+// FurtherCard says that the card will count as one person with others, or returns "".
+func (r Request) FurtherCard() string {
+	if len(r.Beside) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("This is a further card of %s, who already has %s. For backups, these cards count as one person. "+
+		"If it is for another person, begin again with a name that tells them apart.", r.Holder, text.And(r.Beside))
+}
 
 // HandsOver reports whether the request records that another person has a card.
 func (a Asked) HandsOver() bool { return a.Do == Register && len(a.Cards) > 0 }

@@ -69,11 +69,7 @@ func downloadSpareFile(c *call, q api.SpareCardRef) error {
 }
 
 func setCardHolder(c *call, q api.SetCardHolderRequest) (backups.View, error) {
-	card, err := backups.FindCard(c.m.State(), q.Card)
-	if err == nil {
-		_, err = c.m.Cluster.Apply(c.ctx, &commands.PutBackupCard{Point: card.Point, Holder: q.Holder}, c.caller())
-	}
-	return c.backupStatus(err)
+	return c.backupStatus(c.m.Backups.SetHolder(c.ctx, c.caller(), q.Card, q.Holder))
 }
 
 func removeCard(c *call, q api.RemoveCardRequest) (backups.View, error) {

@@ -8,7 +8,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/card"
@@ -20,6 +19,7 @@ import (
 	"github.com/keyferry/keyferry/node/backups/spares"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
+	"github.com/keyferry/keyferry/node/slots/custody"
 )
 
 // cardRequestLife is the lifetime of a request to a card.
@@ -32,19 +32,21 @@ type CardRequest struct {
 	Until  time.Time `json:"until"`
 }
 
-// AskCard creates a request to register a card for holder.
+// AskCard creates a request to register a card for holder. The request says so if that person has cards already.
 func (b *Backups) AskCard(actor model.Actor, holder string) (CardRequest, error) {
 	s := b.h.State()
 	now := b.h.Now().UTC()
 	if err := state.Authorize(s, actor, b.h.Name(), model.MayManageBackups, ""); err != nil {
 		return CardRequest{}, err
 	}
-	holder = strings.TrimSpace(holder)
-	if holder == "" {
-		return CardRequest{}, acts.Refuse("name the person who has the card")
+
+	person, err := custody.FindHolder(s.Backup.Cards, holder, nil)
+	if err != nil {
+		return CardRequest{}, err
 	}
+
 	a, err := b.cardRequests.Register(card.Request{Cluster: s.Cluster.Name, Node: b.h.Name(), By: actor.String(), Until: now.Add(cardRequestLife),
-		Holder: holder}, now)
+		Holder: person.Name, Beside: person.Cards}, now)
 	return CardRequest{a.Text(), a.Number(), a.Until}, err
 }
 
@@ -57,11 +59,37 @@ func (b *Backups) AddCard(ctx context.Context, caller callers.Caller, answer []b
 	}
 
 	cards := b.h.State().Backup.Cards
-	if i := cards.Find(point); i >= 0 && cards.Known[i].Holder != r.Holder {
+	i := cards.Find(point)
+	if i >= 0 && cards.Known[i].Holder != r.Holder {
 		return "", acts.Refuse("the card %s is already registered for %s: begin again with another card, or hand this one over",
 			model.CardCheck(point), cards.Known[i].Holder)
 	}
+
+	if i < 0 {
+		person, err := custody.FindHolder(cards, r.Holder, nil)
+		if err == nil {
+			err = person.CheckShown(r)
+		}
+		if err != nil {
+			return "", err
+		}
+	}
 	return model.CardCheck(point), b.h.Apply(ctx, &commands.PutBackupCard{Point: point, Holder: r.Holder}, caller)
+}
+
+// SetHolder records that another person has a card now.
+func (b *Backups) SetHolder(ctx context.Context, caller callers.Caller, name, holder string) error {
+	s := b.h.State()
+	k, err := FindCard(s, name)
+	if err != nil {
+		return err
+	}
+
+	person, err := custody.FindHolder(s.Backup.Cards, holder, k.Point)
+	if err != nil {
+		return err
+	}
+	return b.h.Apply(ctx, &commands.PutBackupCard{Point: k.Point, Holder: person.Name}, caller)
 }
 
 // futureLock is a placeholder for the lock (the encrypted backup key) in a review, which comes before the HSM creates that key.
@@ -89,6 +117,11 @@ func (b *Backups) Protect(ctx context.Context, caller callers.Caller, need int, 
 		if i := slices.Index(people, c.Holder); i >= 0 {
 			copies = append(copies, hsm.Copy{Share: i, Point: c.Point})
 			continue
+		}
+
+		if i := slices.IndexFunc(people, func(other string) bool { return custody.SameHolder(other, c.Holder) }); i >= 0 {
+			return acts.Refuse("%q and %q are two spellings of one name, and would get two shares. If that is one person, choose only one of the cards. "+
+				"Otherwise hand the card %s over to a name that tells them apart", people[i], c.Holder, c.Check())
 		}
 		people = append(people, c.Holder)
 		points = append(points, c.Point)
@@ -120,14 +153,14 @@ func (b *Backups) Protect(ctx context.Context, caller callers.Caller, need int, 
 	return b.h.Apply(ctx, cmd, caller)
 }
 
-// FindCard finds a card by its check value, with or without blanks, or else by its holder.
+// FindCard finds a card by its check value, with or without blanks, or else by the whole name of its holder, in any spelling.
 func FindCard(s *state.State, name string) (model.BackupCard, error) {
 	var found []model.BackupCard
 	for _, c := range s.Backup.Cards.Known {
-		if strings.EqualFold(strings.ReplaceAll(c.Check(), " ", ""), strings.ReplaceAll(name, " ", "")) {
+		if custody.HasCheck(c, name) {
 			return c, nil
 		}
-		if c.Holder == name {
+		if custody.SameHolder(c.Holder, name) {
 			found = append(found, c)
 		}
 	}

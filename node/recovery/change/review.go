@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/local"
 )
@@ -16,7 +17,8 @@ func ShowSteps(caller callers.Caller, p Plan) {
 	}
 }
 
-// ShowChoice adds to the review of a choice of cards what the loss of one would cost. v has the registered cards, and names the chosen ones.
+// ShowChoice adds to the review of a choice of cards which of them count as one person, and what the loss of one would cost.
+// v has the registered cards, and names the chosen ones.
 func ShowChoice(caller callers.Caller, s *state.State, v backups.CardsView, need int, names []string) {
 	v.Need = need
 	v.Cards = slices.Clone(v.Cards)
@@ -25,6 +27,18 @@ func ShowChoice(caller callers.Caller, s *state.State, v backups.CardsView, need
 			card, err := backups.FindCard(s, name)
 			return err == nil && card.Check() == k.Check
 		})
+	}
+
+	for _, holder := range v.Holders() {
+		var checks []string
+		for _, k := range v.Cards {
+			if k.Used && k.Holder == holder {
+				checks = append(checks, k.Check)
+			}
+		}
+		if len(checks) > 1 {
+			local.Show(caller, local.Consequence{Kind: local.Keys, Subject: "Cards of " + holder, Text: "These count as one person: " + text.And(checks)})
+		}
 	}
 
 	if risk := OneLoss(v); risk != "" {

@@ -214,6 +214,14 @@ type HandOver struct {
 	Holder  string // for a card that is registered for backups
 }
 
+// holder returns who gets the card for backups. It is zero for a card that is not registered for those, and without a name.
+func (o HandOver) holder(s *state.State) (Holder, error) {
+	if s.Backup.Cards.Find(o.Point) < 0 || strings.TrimSpace(o.Holder) == "" {
+		return Holder{}, nil
+	}
+	return FindHolder(s.Backup.Cards, o.Holder, o.Point)
+}
+
 // command returns the command for a hand-over. A card that is only registered for backups just gets a new holder.
 func (o HandOver) command(s *state.State, software bool) (commands.Command, error) {
 	known := KnownCard(s, o.Point)
@@ -234,7 +242,12 @@ func (o HandOver) command(s *state.State, software bool) (commands.Command, erro
 // AskHandOver asks a card to prove its presence. It first runs the checks of HandOver, so that no PIN is entered in vain.
 func (k *Cards) AskHandOver(actor model.Actor, o HandOver) (card.Asked, error) {
 	s := k.c.h.State()
-	o.Holder = strings.TrimSpace(o.Holder)
+	holder, err := o.holder(s)
+	if err != nil {
+		return card.Asked{}, err
+	}
+
+	o.Holder = holder.Name
 	cmd, err := o.command(s, false)
 	if err != nil {
 		return card.Asked{}, err
@@ -248,6 +261,7 @@ func (k *Cards) AskHandOver(actor model.Actor, o HandOver) (card.Asked, error) {
 
 	r := k.request(actor, o.Account, registerLife)
 	r.Holder = o.Holder
+	r.Beside = holder.Cards
 	r.Cards = [][]byte{o.Point}
 	return k.requests.Register(r, k.c.h.Now())
 }
@@ -265,7 +279,18 @@ func (k *Cards) HandOver(ctx context.Context, caller callers.Caller, answer []by
 	if err != nil {
 		return nil, k.c.h.Acts.RefuseCardAnswer(caller.Actor, err)
 	}
-	cmd, err := HandOver{t.Point, t.Custodian, t.Holder}.command(k.c.h.State(), t.File)
+
+	s := k.c.h.State()
+	o := HandOver{t.Point, t.Custodian, t.Holder}
+	holder, err := o.holder(s)
+	if err == nil {
+		err = holder.CheckShown(t.Request)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	cmd, err := o.command(s, t.File)
 	if err != nil {
 		return nil, err
 	}

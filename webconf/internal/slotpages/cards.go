@@ -79,6 +79,10 @@ func showBackupCard(c *base.Call, f *base.Form) error {
 	}
 
 	step := cardprompt.Step{Title: "Register the card of " + a.Holder, Nav: base.CardsPath, Text: "Present the new card. Nothing on it is changed."}
+	if further := a.FurtherCard(); further != "" && c.QueryParam(spareOf) == "" && c.QueryParam(insteadOf) == "" { // those have said it
+		step.Text = further + " " + step.Text
+	}
+
 	button := "Register card"
 	if a.CopiesShares() {
 		step = copyStep(a)

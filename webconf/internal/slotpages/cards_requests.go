@@ -44,6 +44,9 @@ func CardStepOf(a card.Asked) (cardprompt.Step, cardprompt.Prompt) {
 		s.Nav = base.CardsPath
 		s.Guide = "custodians-and-cards#hand-a-card-over"
 		s.Text = "The current holder enters the PIN of the card " + card.Check(a.Cards[0]) + ", and the new holder chooses another."
+		if further := a.FurtherCard(); further != "" {
+			s.Text = further + " " + s.Text
+		}
 		p.Button = "Hand over"
 		p.NewPIN = true
 		p.Back = base.CardsPath

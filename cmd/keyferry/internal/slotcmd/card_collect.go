@@ -64,6 +64,10 @@ func PrintCardRequest(a *base.App, r card.Asked) {
 		say("Answer only if you know who %s, and why: everybody who has enough answers gets the keys.", who)
 	}
 
+	if further := r.FurtherCard(); further != "" {
+		say("%s", further)
+	}
+
 	where := "If the request is from WebConf or another terminal, compare it with the number there."
 	if r.Do != card.Register { // anyone with a backup or a node's disk can write such a request, for a key of their own
 		where = "Look it up in the audit log of the cluster: if it is not there, the request may not be from a node."
@@ -92,7 +96,15 @@ func (q *CardSourceFlags) AddFlags(c *cobra.Command) *cobra.Command {
 
 // GetCardAnswer returns a card's answer to a request, from a local reader or from pasted text.
 func GetCardAnswer(a *base.App, q CardSourceFlags, r backups.CardRequest) (string, error) {
+	asked, err := card.ParseRequest([]byte(r.Text))
+	if err != nil {
+		return "", err
+	}
+
 	if !q.here {
+		if further := asked.FurtherCard(); further != "" {
+			fmt.Fprintln(a.Err, base.Printable(further))
+		}
 		fmt.Fprintf(a.Err, "Give this request to the holder of the card, who runs \"keyferry card answer\".\nRequest number: %s\n\n%s\n", r.Number, r.Text)
 		for { // after a wrong paste the request is still open, and the holder need not answer again
 			text, err := readPasted(a, "the answer of the card", nil)
@@ -106,10 +118,6 @@ func GetCardAnswer(a *base.App, q CardSourceFlags, r backups.CardRequest) (strin
 		}
 	}
 
-	asked, err := card.ParseRequest([]byte(r.Text))
-	if err != nil {
-		return "", err
-	}
 	PrintCardRequest(a, asked)
 	return awaitAnswer(a, q.CardFlags, asked, nil)
 }
