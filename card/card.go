@@ -61,6 +61,37 @@ type Request struct {
 	Lock   *Lock   `json:"lock,omitempty"`   // Open
 	Drill  bool    `json:"drill,omitempty"`  // Open: the keys are only verified. Older programs ignore this, and answer as for a restore.
 	Domain string  `json:"domain,omitempty"` // Open: the slot whose key domain is opened, instead of a backup. Likewise.
+
+	// Domains and Backups list all that is opened, if that is more than one thing. The fields above then name the first.
+	Domains []string `json:"domains,omitempty"`
+	Backups []Backup `json:"backups,omitempty"`
+}
+
+// SetOpens names the slots whose key domains a request opens, and the backups. Without a backup, r.Backup must describe the asking node.
+func (r *Request) SetOpens(domains []string, backups []Backup) {
+	if len(backups) > 0 {
+		r.Backup = &backups[0]
+	} else {
+		r.Domain = domains[0]
+	}
+
+	if len(domains)+len(backups) > 1 {
+		r.Domains = domains
+		r.Backups = backups
+	}
+}
+
+// Opens returns the slots whose key domains a request opens, and the backups.
+func (r Request) Opens() (domains []string, backups []Backup) {
+	switch {
+	case len(r.Domains)+len(r.Backups) > 0:
+		return r.Domains, r.Backups
+	case r.Domain != "":
+		return []string{r.Domain}, nil
+	case r.Backup != nil:
+		return nil, []Backup{*r.Backup}
+	}
+	return nil, nil
 }
 
 // Backup names the backup whose keys are to be opened.

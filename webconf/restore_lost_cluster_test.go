@@ -69,6 +69,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 		choice = append(choice, "card", model.CardCheck(cards[i].PublicKey().Bytes()))
 	}
 
+	b.follow(b.post("/backups/cards/request", "holder", "ANNA")).wants(t, http.StatusOK, "This is a further card of Anna")
 	b.follow(b.post("/backups/cards", choice...)).wants(t, http.StatusOK, "the cards of 2 of 3 people")
 	succeeds(t, a.Slots.Create(t.Context(), root, slots.NewSlot{Label: "Bank", Mode: model.Generated, Domain: true}))
 	file := []byte(b.post("/backups/file").body)
@@ -83,7 +84,7 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	b = withCode(t, fresh, empty)
 	b.follow(b.upload("/restore/file", "package", "pki.tar", string(file))).wants(t, http.StatusOK, "The file is intact")
 	b.follow(b.post("/restore/code", "code", code)).wants(t, http.StatusOK, "This is a new HSM", "2 of Anna, Bob and Carla",
-		"They answer 2 requests on this node", "to join the key domain of slot Bank")
+		"They answer 1 request on this node", "to join the key domain of slot Bank")
 	b.post("/restore", "name1", testAccount, "password1", testPassword).wants(t, http.StatusSeeOther)
 	b.arrives()
 	var err error
@@ -100,13 +101,11 @@ func TestLostClusterSignsAgain(t *testing.T) {
 	b.post(base.RestoreFlowPath, "new-code-4341", testCode, "again-new-code-4341", "other").wants(t, http.StatusUnprocessableEntity, "differ")
 	b.post(base.RestoreFlowPath, "new-code-4341", testCode, "again-new-code-4341", testCode).wants(t, http.StatusSeeOther)
 
-	for done, purpose := range []string{"the key domain of slot Bank", "the keys in the backup"} {
-		fresh.rests(t, done)
-		asked := b.get(base.RestoreFlowPath)
-		asked.wants(t, http.StatusOK, "2 cards still needed", "This request is for", purpose)
-		for _, card := range []ecdh.KeyExchanger{cards[2], cards[0]} {
-			asked = b.follow(b.post(base.RestoreFlowPath+"/card", "answer", answers(t, asked, card)))
-		}
+	fresh.rests(t, 0)
+	asked := b.get(base.RestoreFlowPath)
+	asked.wants(t, http.StatusOK, "2 cards still needed", "This request is for", "the key domain of slot Bank", "the keys in the backup")
+	for _, card := range []ecdh.KeyExchanger{cards[2], cards[0]} {
+		asked = b.follow(b.post(base.RestoreFlowPath+"/card", "answer", answers(t, asked, card)))
 	}
 
 	fresh.rests(t, 2)

@@ -45,6 +45,9 @@ type Request struct {
 	// Mark stores the domain key without the SO PIN. The token stays outside the domain until its security officer has marked that
 	// key as trusted with the HSM's tool, and a further "join" has verified that. "create" then needs the recovery code.
 	Mark bool `json:"mark,omitempty"`
+
+	// Shared is used instead of a request to smart cards, unless it is nil.
+	Shared *restore.SharedKey `json:"-"`
 }
 
 // Run holds a ceremony for the open token of a slot, and clears the secrets of the request. If it needs smart cards, it returns with
@@ -318,8 +321,8 @@ func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *com
 		return nil, err
 	}
 
-	unlocking := restore.Unlocking{Caller: c.caller, Slot: c.slot.Label, Lock: lock, Code: code, Cards: by.Cards, Use: act}
-	if by.Cards { // the act runs in a later request, with the last card
+	unlocking := restore.Unlocking{Caller: c.caller, Slot: c.slot.Label, Lock: lock, Code: code, Cards: by.Cards, Shared: q.Shared, Use: act}
+	if by.Cards && q.Shared == nil { // the act runs in a later request, with the last card
 		c.caller = callers.Unreviewed(c.caller.Actor)
 	}
 	return c.deps.Restores.Unlock(ctx, unlocking)

@@ -40,15 +40,16 @@ var newCallers = map[string]int{
 	"node/slots/custody/serving.go":   2,
 
 	// Jobs, and the background work of a guided restore.
-	"node/backups/restore/drill.go":          1,
-	"node/keys/keysync/build.go":             2,
-	"node/keys/keysync/import.go":            1,
-	"node/slots/apps/apps.go":                1,
-	"node/slots/custody/opening.go":          2,
-	"node/recovery/restoreflow/imports.go":   2,
-	"node/recovery/restoreflow/release.go":   1,
-	"node/recovery/restoreflow/steps.go":     5,
-	"node/recovery/restoreflow/survivors.go": 1,
+	"node/backups/restore/drill.go":              1,
+	"node/keys/keysync/build.go":                 2,
+	"node/keys/keysync/import.go":                1,
+	"node/slots/apps/apps.go":                    1,
+	"node/slots/custody/opening.go":              2,
+	"node/recovery/restoreflow/cards_opening.go": 1,
+	"node/recovery/restoreflow/imports.go":       2,
+	"node/recovery/restoreflow/release.go":       1,
+	"node/recovery/restoreflow/steps.go":         5,
+	"node/recovery/restoreflow/survivors.go":     1,
 
 	// The rest of an action whose request has passed its review: it waits for cards or custodians, or follows the creation of a token.
 	"node/domains/officers.go":      1,

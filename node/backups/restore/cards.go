@@ -70,6 +70,8 @@ type cardRound struct {
 	use   func(context.Context, *hsm.Opening) error // what GiveCard does with the backup key once it is open
 	end   *time.Timer
 
+	shared *SharedKey // instead of use: the key waits here until TakeKey
+
 	read   acts.Act     // the act of reading a card, without its caller
 	unused *card.Answer // the last answer, if it did not open the keys: its share is requested again
 }
@@ -78,26 +80,41 @@ type cardRound struct {
 func (rs *Restores) askCards(ctx context.Context, caller callers.Caller, b backupKeys, code *backup.Code, until time.Time,
 	packages []*syncpkg.Package, drill bool) (*cardRound, error) {
 	m := b.file.Manifest
-	names := holderNames(b.lock, rs.h.State().Backup)
-	if slices.Contains(names, "") { // the backup may be from a time with other cards, or from another cluster
-		then, err := backupState(b.file, code)
-		if err != nil {
-			return nil, err
-		}
-		for i, name := range backups.HolderNames(b.lock, then.Backup.Cards.Known) {
-			names[i] = cmp.Or(names[i], name)
-		}
+	names, err := rs.holdersOf(b, code)
+	if err != nil {
+		return nil, err
 	}
 
-	by := cardAsker{caller, model.MayDrill, "backup/" + m.ID, "for a drill; backup " + m.ID}
+	by := cardAsker{caller: caller, permission: model.MayDrill, object: "backup/" + m.ID, purpose: "for a drill; backup " + m.ID}
 	if !drill { // the first slot stands for all: Open has audited each slot, and Restore authorizes each again
 		by.permission = model.MaySynchronize
 		by.object = "slot/" + packages[0].Head.Header.Slot
 		by.purpose = "to restore keys; backup " + m.ID
 	}
 
-	request := card.Request{Until: until, Drill: drill, Backup: &card.Backup{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created}}
+	request := card.Request{Until: until, Drill: drill, Backup: new(cardBackup(m))}
 	return rs.collect(ctx, by, b.lock, b.spareCards, request, names)
+}
+
+func cardBackup(m backup.Manifest) card.Backup {
+	return card.Backup{Cluster: m.Cluster.Name, Node: m.Node, Created: m.Created}
+}
+
+// holdersOf is holderNames for the lock of a backup, which may be from a time with other cards, or from another cluster.
+func (rs *Restores) holdersOf(b backupKeys, code *backup.Code) ([]string, error) {
+	names := holderNames(b.lock, rs.h.State().Backup)
+	if !slices.Contains(names, "") {
+		return names, nil
+	}
+
+	then, err := backupState(b.file, code)
+	if err != nil {
+		return nil, err
+	}
+	for i, name := range backups.HolderNames(b.lock, then.Backup.Cards.Known) {
+		names[i] = cmp.Or(names[i], name)
+	}
+	return names, nil
 }
 
 // holderNames returns the holder of each share of a lock, or "". A spare names the holder after its original was removed.
@@ -145,6 +162,7 @@ type cardAsker struct {
 	caller          callers.Caller
 	permission      model.Permission
 	object, purpose string
+	scope           model.Scope // the slots of a request for several
 }
 
 // collect starts a request to the cards that open a lock. It audits the request's number before anyone sees it, so that card holders
@@ -168,14 +186,14 @@ func (rs *Restores) collect(ctx context.Context, by cardAsker, lock hsm.Lock, fi
 	}
 
 	detail := fmt.Sprintf("request number %s, %s", round.Number(), by.purpose)
-	ask := acts.Act{Caller: by.caller, Permission: by.permission, Name: "backup.ask-cards", Object: by.object, Detail: detail}
+	ask := acts.Act{Caller: by.caller, Permission: by.permission, Name: "backup.ask-cards", Object: by.object, Detail: detail, Scope: by.scope}
 	if err := rs.h.Acts.DoLocally(ctx, ask, func() error { return nil }); err != nil {
 		round.Close()
 		return nil, err
 	}
 
 	r := &cardRound{round: round, lock: lock, names: names, cards: cardsToPresent(lock, rs.h.State().Backup),
-		read: acts.Act{Permission: by.permission, Name: "backup.read-card", Object: by.object, Detail: detail}}
+		read: acts.Act{Permission: by.permission, Name: "backup.read-card", Object: by.object, Detail: detail, Scope: by.scope}}
 
 	r.mu.Lock() // the timer can fire before it is assigned
 	defer r.mu.Unlock()
@@ -211,7 +229,11 @@ func (r *cardRound) close() {
 		r.round.Close()
 		r.use = nil
 	}
+	if r.shared != nil && r.shared.opening != nil {
+		r.shared.Close()
+	}
 	r.round = nil
+	r.shared = nil
 }
 
 // view returns the progress of the round. After the last card it contains no request.
@@ -238,8 +260,8 @@ func (r *cardRound) view() *Cards {
 	return v
 }
 
-// GiveCard accepts a card's answer to the request of Open or Unlock. The last required card opens the backup key, and finishes the
-// work of that call.
+// GiveCard accepts a card's answer to the request of Open, Unlock or AskCards. The last required card opens the backup key, and
+// finishes the work of Open or Unlock.
 func (rs *Restores) GiveCard(ctx context.Context, caller callers.Caller, id string, answer []byte) (Opened, error) {
 	open, err := rs.waiting.find(id, caller.Actor, rs.h.Now())
 	if err != nil {
@@ -247,6 +269,13 @@ func (rs *Restores) GiveCard(ctx context.Context, caller callers.Caller, id stri
 	}
 
 	if err := rs.takeCard(ctx, caller, open.cards, answer, func(r *cardRound, opening *hsm.Opening) error {
+		if r.shared != nil {
+			r.shared.opening = opening
+			r.round = nil
+			r.end.Reset(sharedKeyLife)
+			return nil
+		}
+
 		if err := r.use(ctx, opening); err != nil {
 			return err
 		}
@@ -264,8 +293,8 @@ func (rs *Restores) GiveCard(ctx context.Context, caller callers.Caller, id stri
 	return rs.Opened(caller.Actor, id)
 }
 
-// CancelCards ends the actor's request of Open, Unlock or Drill, and destroys the shares that cards have given for it. It reports
-// whether there was such a request.
+// CancelCards ends the actor's request of Open, Unlock, AskCards or Drill, and destroys the shares that cards have given for it.
+// It reports whether there was such a request.
 func (rs *Restores) CancelCards(actor model.Actor, id string) bool {
 	if d, err := rs.cardDrills.find(id, actor); err == nil {
 		rs.cardDrills.drop(d)

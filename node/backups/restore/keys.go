@@ -86,7 +86,9 @@ type openBackup struct {
 	view  Opened
 	actor model.Actor
 	parts []part
-	cards *cardRound // nil: the recovery code was enough
+	cards *cardRound // nil: the recovery code or a SharedKey was enough
+
+	request string // the ID of the entry whose SharedKey has opened it, or "". It ends with that entry.
 
 	chains map[slotKey][][]byte // see Key.Certificate
 
@@ -104,22 +106,27 @@ type part struct {
 
 const (
 	openBackupLife = time.Hour // others may have to approve the restore
-	maxOpenBackups = 3         // each open backup keeps the packages of a node in memory
+	maxOpenBackups = 3         // each keeps the packages of a node in memory; those of one SharedKey count as one
 )
 
-// waitingRestores holds the open backups, at most one for each user.
+// waitingRestores holds the open backups, at most one for each user, or those of one SharedKey.
 type waitingRestores struct {
 	mu   sync.Mutex
 	list []openBackup // the oldest first
 }
 
 func (r *waitingRestores) add(one openBackup, now time.Time) {
-	r.remove(func(o openBackup) bool { return now.After(o.view.Until) || o.actor == one.actor })
+	r.remove(func(o openBackup) bool {
+		together := one.request != "" && cmp.Or(o.request, o.view.ID) == one.request
+		return now.After(o.view.Until) || (o.actor == one.actor && !together)
+	})
+
 	r.mu.Lock()
 	r.list = append(r.list, one)
+	counted := slices.DeleteFunc(slices.Clone(r.list), func(o openBackup) bool { return o.request != "" })
 	var oldest string
-	if len(r.list) > maxOpenBackups {
-		oldest = r.list[0].view.ID
+	if len(counted) > maxOpenBackups {
+		oldest = counted[0].view.ID
 	}
 	r.mu.Unlock()
 	r.drop(oldest)
@@ -137,7 +144,7 @@ func (r *waitingRestores) find(id string, actor model.Actor, now time.Time) (ope
 }
 
 func (r *waitingRestores) drop(id string) {
-	r.remove(func(o openBackup) bool { return o.view.ID == id })
+	r.remove(func(o openBackup) bool { return o.view.ID == id || (id != "" && o.request == id) })
 }
 
 // remove forgets restores, and the cards that were read for them.
@@ -217,7 +224,9 @@ func (rs *Restores) Restore(ctx context.Context, caller callers.Caller, r Choice
 	if held = slices.Concat(held, heldImports, blocked); len(held) > 0 {
 		return jobs, held
 	}
-	rs.waiting.drop(r.ID)
+	if open.request == "" { // otherwise its other slots may follow, without new cards
+		rs.waiting.drop(r.ID)
+	}
 	return jobs, nil
 }
 

@@ -34,22 +34,36 @@ import (
 // open the backup.
 func (rs *Restores) Open(ctx context.Context, caller callers.Caller, from io.ReaderAt, size int64, typed []byte,
 	spareCards []spares.File, slots ...string) (Opened, error) {
-	defer clear(typed)
+	return rs.open(ctx, caller, backupInput{from: from, size: size, typed: typed, spareCards: spareCards}, slots)
+}
+
+// A backupInput is a backup file with what opens it.
+type backupInput struct {
+	from       io.ReaderAt
+	size       int64
+	typed      []byte // the recovery code
+	spareCards []spares.File
+	key        *SharedKey // nil: the backup gets its own request to smart cards
+}
+
+func (rs *Restores) open(ctx context.Context, caller callers.Caller, src backupInput, slots []string) (Opened, error) {
+	defer clear(src.typed)
 	if err := rs.mayRestore(caller.Actor, slots); err != nil {
 		return Opened{}, err
 	}
 
-	code, err := rs.parseCode(caller.Actor, model.NoteWrongToOpen, typed)
+	code, err := rs.parseCode(caller.Actor, model.NoteWrongToOpen, src.typed)
 	if err != nil {
 		return Opened{}, err
 	}
 	defer code.Clear()
 
-	b, err := rs.openKeys(caller.Actor, model.NoteWrongToOpen, from, size, code, slots)
+	b, err := rs.openKeys(caller.Actor, model.NoteWrongToOpen, src.from, src.size, code, slots)
 	if err != nil {
 		return Opened{}, err
 	}
-	b.spareCards = spareCards
+	b.spareCards = src.spareCards
+	b.shared = src.key
 
 	m := b.file.Manifest
 	now := rs.h.Now().UTC()
@@ -84,6 +98,14 @@ func (rs *Restores) Open(ctx context.Context, caller callers.Caller, from io.Rea
 			ready = append(ready, p)
 		}
 		r.view.Slots = append(r.view.Slots, slot)
+	}
+
+	if b.shared != nil {
+		r.request = b.shared.request
+	}
+	if b.shared != nil && len(ready) > 0 && m.Level == backup.LevelCards && !b.shared.opensBackup(b) {
+		names, err := rs.holdersOf(b, code)
+		return Opened{}, cmp.Or[error](err, &NeedsCards{b.lock, names})
 	}
 
 	if err := rs.recordOpening(ctx, caller, b, ready, func() error { return rs.rewrapOrAsk(ctx, caller, &r, b, code, ready) }); err != nil {
@@ -124,6 +146,10 @@ func (rs *Restores) rewrapOrAsk(ctx context.Context, caller callers.Caller, r *o
 	}
 	if b.file.Manifest.Level != backup.LevelCards {
 		r.parts, err = rs.rewrapWithCode(ctx, b, code, ready)
+		return err
+	}
+	if b.shared != nil {
+		r.parts, err = rs.rewrapPackages(ctx, b.shared.opening, b, ready)
 		return err
 	}
 
@@ -239,6 +265,7 @@ type backupKeys struct {
 	under    map[string]model.WrappingKey // by slot
 
 	spareCards []spares.File // that came with the request
+	shared     *SharedKey    // likewise; may be nil
 }
 
 // readKeys verifies a backup, its origin, and each package with keys.

@@ -5,6 +5,7 @@ package restore
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/card"
@@ -21,15 +22,22 @@ type Unlocking struct {
 	Lock   hsm.Lock
 	Code   *backup.Code // needed only during Unlock
 	Cards  bool         // smart cards open the lock
+	Shared *SharedKey   // if set, it is used instead of a request to the cards
 	Use    func(context.Context, *hsm.Opening) error
 }
 
 // Unlock opens a backup key and calls u.Use with it. If opening needs smart cards, it returns an Opened instead, and GiveCard does
 // both when the last card has answered.
 func (rs *Restores) Unlock(ctx context.Context, u Unlocking) (*Opened, error) {
-	if u.Cards {
+	switch {
+	case u.Cards && u.Shared == nil:
 		return rs.unlockWithCards(ctx, u)
+	case u.Cards && u.Shared.opensDomain(u.Lock, u.Slot):
+		return nil, u.Use(ctx, u.Shared.opening)
+	case u.Cards:
+		return nil, &NeedsCards{u.Lock, holderNames(u.Lock, rs.h.State().Backup)}
 	}
+
 	opening, err := rs.openBackupKey(ctx, u.Lock, u.Code)
 	if errors.Is(err, hsm.WrongHolder) {
 		return nil, rs.WrongCode(u.Caller.Actor, u.Slot, "this recovery code does not open the key domain")
@@ -51,13 +59,18 @@ func (rs *Restores) WrongCode(actor model.Actor, slot, why string) error {
 // RefuseCode returns a refusal that is about the entered recovery code.
 func RefuseCode(why string) error { return acts.Refusing(WrongCode{errors.New(why)}) }
 
+// newRequest returns the entry for a request to cards that has no keys of its own.
+func (rs *Restores) newRequest(actor model.Actor, now time.Time) openBackup {
+	view := Opened{ID: model.NewID(), Until: now.Add(openBackupLife), Cluster: rs.h.State().Cluster.Name, Node: rs.h.Name(), Created: now, Slots: []Slot{}}
+	return openBackup{actor: actor, progress: &progress{steps: map[string]step{}}, view: view}
+}
+
 func (rs *Restores) unlockWithCards(ctx context.Context, u Unlocking) (*Opened, error) {
 	s := rs.h.State()
 	now := rs.h.Now().UTC()
-	r := openBackup{actor: u.Caller.Actor, progress: &progress{steps: map[string]step{}},
-		view: Opened{ID: model.NewID(), Until: now.Add(openBackupLife), Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now, Slots: []Slot{}}}
+	r := rs.newRequest(u.Caller.Actor, now)
 	request := card.Request{Until: r.view.Until, Domain: u.Slot, Backup: &card.Backup{Cluster: s.Cluster.Name, Node: rs.h.Name(), Created: now}}
-	by := cardAsker{u.Caller, model.MayManageSlots, "slot/" + u.Slot, "for the key domain of slot " + u.Slot}
+	by := cardAsker{caller: u.Caller, permission: model.MayManageSlots, object: "slot/" + u.Slot, purpose: "for the key domain of slot " + u.Slot}
 	var err error
 	if r.cards, err = rs.collect(ctx, by, u.Lock, nil, request, holderNames(u.Lock, s.Backup)); err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func TestFailedStepIsRepeatedOnlyForAPerson(t *testing.T) {
@@ -48,13 +49,16 @@ func TestOrderOfSteps(t *testing.T) {
 	t.Parallel()
 	best := new(file)
 	second := new(file)
-	r := round{files: []*file{best, second}}
+	r := round{files: []*file{best, second}, s: new(state.State)}
+	r.s.Backup.Cards = model.BackupCards{Need: 1, Lock: []byte("current")}
+	r.s.Slots = map[string]model.Slot{"earlier": {Domain: model.Domain{Sealed: model.SealedDomain{Cards: true, Lock: []byte("earlier")}}}}
 	steps := []Step{
 		{Action: Create}, // it restarts the module
+		{Action: Relock}, // without cards, so that its join shares their request
 		{Action: Join},
 		{Action: Import, from: best}, // by now, the file can be opened once for all its slots
 		{Action: Import, from: second},
-		{Action: Relock}, // its cards may be lost
+		{Action: Relock, Slot: "earlier"}, // its cards may be lost
 	}
 
 	for i, step := range steps[1:] {
@@ -69,7 +73,7 @@ func TestEndedRequestForCardsIsRepeatedOnlyForAPerson(t *testing.T) {
 	t.Parallel()
 	r := newMember(t, restored(lostCluster(rootKey))).round()
 	from := new(file)
-	r.open = &opening{id: "ended", action: Import, from: from, slots: []string{slot}}
+	r.open = &opening{id: "ended", uses: cardUses{{slot: slot, action: Import, from: from}}}
 	steps := []Step{{Slot: slot, State: Pending, Action: Import, from: from}, {Slot: "another", State: Pending, Action: Join}}
 
 	r.takeTurns(steps)

@@ -1,62 +1,41 @@
 package restoreflow
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/backup"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
-// This file counts the requests that the holders of smart cards have to answer, and keeps that number low. A request opens one key domain
-// or one file, in the HSM of one node.
+// This file announces in the plan how many requests the holders of smart cards have to answer.
 
-// A cardRequest is a request for cards that a plan expects on this node.
-type cardRequest struct {
-	lock      []byte
-	purpose   string
-	elsewhere int  // how many tokens of other nodes need such a request too
-	late      bool // it is not needed if its slot is ready as early as the others of its file
+// plannedCards collects the uses of cards that a plan expects.
+type plannedCards struct {
+	ready   cardUses        // of the slots that are ready together
+	late    []cardUses      // for each slot that may be ready later, and then needs requests of its own
+	joining map[string]bool // the lost nodes that had a token in a key domain which a new token joins
 }
 
-type cardRequests []cardRequest
-
-func (l *cardRequests) add(q cardRequest) {
-	if !slices.ContainsFunc(*l, func(other cardRequest) bool { return other.purpose == q.purpose && bytes.Equal(other.lock, q.lock) }) {
-		*l = append(*l, q)
-	}
-}
-
-// addDomain adds the requests that bring a new token into the key domain of a slot.
-func (l *cardRequests) addDomain(b model.Backup, slot model.Slot) {
-	d := slot.Domain
-	if d.ID == "" {
-		return
-	}
-
-	if d.Sealed.Cards && !d.Opens(b) {
-		l.add(cardRequest{lock: d.Sealed.Lock, purpose: "to relock the key domain of slot " + slot.Label})
-	}
-	if b.Cards.Need > 0 {
-		l.add(cardRequest{lock: b.Cards.Lock, purpose: "to join the key domain of slot " + slot.Label, elsewhere: max(0, len(slot.Seats)-1)})
-	}
-}
-
-// addKeys adds the request for the keys of a slot in a file. The slots that are not late share one.
-func (l *cardRequests) addKeys(from *file, label string, late bool) {
-	if from.Level != backup.LevelCards {
-		return
-	}
-
-	purpose := "to open " + from.FileName()
+// add adds the uses of a slot.
+func (p *plannedCards) add(slot model.Slot, uses cardUses, late bool) {
 	if late {
-		purpose += " for slot " + label
+		p.late = append(p.late, uses)
+	} else {
+		p.ready = append(p.ready, uses...)
 	}
-	l.add(cardRequest{lock: from.Lock, purpose: purpose, late: late})
+
+	if len(uses.slots(Join)) == 0 {
+		return
+	}
+	if p.joining == nil {
+		p.joining = map[string]bool{}
+	}
+	for node := range slot.Seats {
+		p.joining[node] = true
+	}
 }
 
 // isLate reports whether the token of a slot can still wait for people when the other tokens get their keys.
@@ -64,80 +43,95 @@ func isLate(lost *state.State, slot model.Slot, was model.Vacancy, kept bool) bo
 	if kept {
 		return was.Guarded()
 	}
-	return was.Mode == model.Shared || lost.Covers(slot.Label, "slot.create")
+
+	approved := []string{model.ActSlotCreate}
+	if slot.Domain.ID != "" {
+		approved = slices.Concat(approved, []string{model.ActSeatAdmit}, state.WrapActs)
+	}
+	return was.Mode == model.Shared || slices.ContainsFunc(approved, func(act string) bool { return lost.Covers(slot.Label, act) })
 }
 
-// sentences says for each group of holders how often they are needed. holders names those of a lock, or returns "".
-func (l cardRequests) sentences(holders func(lock []byte) string) (list []string) {
-	var groups []string
-	byGroup := map[string]cardRequests{}
-	byLock := map[string]string{}
-	for _, q := range l {
-		group, named := byLock[string(q.lock)]
-		if !named {
-			group = holders(q.lock)
-			byLock[string(q.lock)] = group
-		}
+// elsewhere counts the requests on other nodes. This one takes the place of a lost node, even if it has a new name.
+func (p *plannedCards) elsewhere(lost *state.State, me string) int {
+	if _, member := lost.Nodes[me]; member && !p.joining[me] {
+		return len(p.joining)
+	}
+	return max(0, len(p.joining)-1)
+}
 
-		if group != "" && !slices.Contains(groups, group) {
-			groups = append(groups, group)
+// A cardGroup has the requests that the same people answer.
+type cardGroup struct {
+	holders   string
+	purposes  []string // one for each request on this node
+	late      bool
+	elsewhere int
+}
+
+// sentences says for each group of holders how often they are needed on the node me. holders names those of a lock, or returns "".
+func (p *plannedCards) sentences(lost *state.State, me string, files []*file, holders func(lock []byte) string) (list []string) {
+	var groups []*cardGroup
+	names := map[string]string{}
+	for i, uses := range append([]cardUses{p.ready}, p.late...) {
+		for _, request := range uses.requests(lost.Backup, files) {
+			lock := request[0].lock
+			if _, named := names[string(lock)]; !named {
+				names[string(lock)] = holders(lock)
+			}
+
+			at := slices.IndexFunc(groups, func(g *cardGroup) bool { return g.holders == names[string(lock)] })
+			if at < 0 {
+				at = len(groups)
+				groups = append(groups, &cardGroup{holders: names[string(lock)]})
+			}
+			groups[at].add(request, i > 0, p.elsewhere(lost, me))
 		}
-		byGroup[group] = append(byGroup[group], q)
 	}
 
-	for _, group := range groups {
-		list = append(list, group+". "+byGroup[group].howOften())
+	for _, g := range groups {
+		if g.holders != "" {
+			list = append(list, g.holders+". "+g.howOften())
+		}
 	}
 	return list
 }
 
-// howOften counts and lists the requests, without a final period.
-func (l cardRequests) howOften() string {
-	var purposes []string
-	elsewhere := 0
-	for _, q := range l {
-		purposes = append(purposes, q.purpose)
-		elsewhere += q.elsewhere
+func (g *cardGroup) add(request cardUses, late bool, elsewhere int) {
+	var parts []string
+	for _, action := range []Action{Relock, Join} {
+		if labels := request.slots(action); len(labels) == 1 {
+			parts = append(parts, fmt.Sprintf("to %s the key domain of slot %s", action, labels[0]))
+		} else if len(labels) > 1 {
+			parts = append(parts, fmt.Sprintf("to %s the key domains of the slots %s", action, text.And(labels)))
+		}
 	}
-	slices.Sort(purposes)
 
-	count := text.Plural(len(l), "request")
-	if len(l) > 1 && slices.ContainsFunc(l, func(q cardRequest) bool { return q.late }) {
+	var names []string
+	for _, from := range request.files() {
+		names = append(names, from.FileName())
+	}
+	if len(names) > 0 && late {
+		parts = append(parts, "to open "+text.And(names)+" for slot "+request[0].slot)
+	} else if len(names) > 0 {
+		parts = append(parts, "to open "+text.And(names))
+	}
+
+	g.purposes = append(g.purposes, strings.Join(parts, ", and "))
+	g.late = g.late || late
+	if len(request.slots(Join)) > 0 {
+		g.elsewhere = elsewhere
+	}
+}
+
+// howOften counts and lists the requests, without a final period.
+func (g *cardGroup) howOften() string {
+	count := text.Plural(len(g.purposes), "request")
+	if len(g.purposes) > 1 && g.late {
 		count = "up to " + count
 	}
 
-	said := fmt.Sprintf("They answer %s on this node: %s", count, strings.Join(purposes, "; "))
-	if elsewhere > 0 {
-		said += fmt.Sprintf(". On the other nodes they answer %d more, one for each new token that joins a key domain", elsewhere)
+	said := fmt.Sprintf("They answer %s on this node: %s", count, strings.Join(g.purposes, "; "))
+	if g.elsewhere > 0 {
+		said += fmt.Sprintf(". On the other nodes they answer %d more, one for each node with a new token in a key domain", g.elsewhere)
 	}
 	return said
-}
-
-// awaitNewTokens holds back the requests for cards while a person has yet to choose the code of a new token. Creating that token restarts
-// the module, which forgets the answers, and its keys would need another request for the same file.
-func (r *round) awaitNewTokens(steps []Step) {
-	if !slices.ContainsFunc(steps, func(s Step) bool { return s.Need == NewCode }) {
-		return
-	}
-
-	for i, s := range steps {
-		if s.State == Pending && r.needsCards(s) && !r.open.covers(s) {
-			steps[i].State = Waiting
-			steps[i].Need = Cards
-			steps[i].Text = s.Text + " The smart cards are asked once all new tokens have their codes."
-		}
-	}
-}
-
-// needsCards reports whether a step opens a backup key that smart cards protect.
-func (r *round) needsCards(s Step) bool {
-	switch s.Action {
-	case Relock:
-		return r.s.Slots[s.Slot].Domain.Sealed.Cards
-	case Join:
-		return r.s.Backup.Cards.Need > 0
-	case Import:
-		return s.from != nil && s.from.Level == backup.LevelCards
-	}
-	return false
 }

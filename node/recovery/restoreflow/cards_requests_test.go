@@ -18,54 +18,62 @@ func fileWithLock(level, lock string) *file {
 
 func TestPlanCountsTheRequestsForCards(t *testing.T) {
 	t.Parallel()
-	b := model.Backup{Cards: model.BackupCards{Need: 2, Lock: []byte("current")}}
+	lost := new(state.State)
+	lost.Backup.Cards = model.BackupCards{Need: 2, Lock: []byte("current")}
 	inDomain := func(label, lock string, nodes ...string) model.Slot {
 		s := model.Slot{Label: label, Seats: map[string]model.Seat{}}
-		s.Domain = model.Domain{ID: "d", Sealed: model.SealedDomain{Cards: true, Lock: []byte(lock), Code: b.Code.Digest()}}
+		s.Domain = model.Domain{ID: "d", Sealed: model.SealedDomain{Cards: true, Lock: []byte(lock), Code: lost.Backup.Code.Digest()}}
 		for _, node := range nodes {
 			s.Seats[node] = model.Seat{}
 		}
 		return s
 	}
 
-	from := fileWithLock(backup.LevelCards, "current")
-	open := "to open " + from.FileName()
-	var l cardRequests
+	first := fileWithLock(backup.LevelCards, "current")
+	second := fileWithLock(backup.LevelCards, "current")
+	second.Node = "node2"
+	plain := fileWithLock(backup.LevelSecret, "code")
+	files := []*file{first, second, plain}
+
+	var p plannedCards
+	add := func(slot model.Slot, from *file, late bool) {
+		p.add(slot, append(domainUses(lost.Backup, slot), importUses(slot.Label, files, map[*file][]string{from: {"key"}})...), late)
+	}
 	check := func(after string, want ...string) {
 		t.Helper()
-		if got := l.sentences(func(lock []byte) string { return string(lock) + " holders" }); !slices.Equal(got, want) {
+		if got := p.sentences(lost, "node1", files, func(lock []byte) string { return string(lock) + " holders" }); !slices.Equal(got, want) {
 			t.Errorf("after %s:\ngot  %q\nwant %q", after, got, want)
 		}
 	}
 
-	l.addDomain(b, model.Slot{Label: "plain"})
-	l.addKeys(fileWithLock(backup.LevelSecret, "code"), "plain", false)
+	add(model.Slot{Label: "plain"}, plain, false)
 	check("what needs no cards")
 
-	l.addKeys(from, "plain", false)
-	l.addKeys(from, "ca", false)
-	check("two slots in one file", "current holders. They answer 1 request on this node: "+open)
+	add(model.Slot{Label: "web"}, first, false)
+	add(model.Slot{Label: "mail"}, second, false)
+	purposes := "to open " + first.FileName() + " and " + second.FileName()
+	check("two files with one lock", "current holders. They answer 1 request on this node: "+purposes)
 
-	l.addDomain(b, inDomain("ca", "current", "node1", "node2", "node3"))
-	others := ". On the other nodes they answer 2 more, one for each new token that joins a key domain"
-	purposes := "to join the key domain of slot ca; " + open
-	check("a domain on three nodes", "current holders. They answer 2 requests on this node: "+purposes+others)
+	add(inDomain("bank", "current", "node1", "node2"), first, false)
+	add(inDomain("ca", "current", "node1", "node2", "node3"), first, false)
+	purposes = "to join the key domains of the slots bank and ca, and " + purposes
+	others := ". On the other nodes they answer 2 more, one for each node with a new token in a key domain"
+	check("two domains on three nodes", "current holders. They answer 1 request on this node: "+purposes+others)
 
-	l.addKeys(from, "root", true)
-	purposes += "; " + open + " for slot root"
-	check("a slot that waits for people", "current holders. They answer up to 3 requests on this node: "+purposes+others)
+	add(model.Slot{Label: "root"}, first, true)
+	late := "; to open " + first.FileName() + " for slot root"
+	check("a slot that waits for people", "current holders. They answer up to 2 requests on this node: "+purposes+late+others)
 
-	l.addDomain(b, inDomain("old", "earlier", "node1"))
-	check("a domain of earlier cards",
-		"current holders. They answer up to 4 requests on this node: to join the key domain of slot ca; to join the key domain of slot old; "+
-			open+"; "+open+" for slot root"+others,
+	add(inDomain("old", "earlier", "node1"), nil, false)
+	check("a domain of cards that may be lost",
+		"current holders. They answer up to 3 requests on this node: "+purposes+"; to join the key domain of slot old"+late+others,
 		"earlier holders. They answer 1 request on this node: to relock the key domain of slot old")
 }
 
 func TestCardsAreAskedAfterTheLastNewToken(t *testing.T) {
 	t.Parallel()
 	r := round{s: new(state.State)}
-	r.s.Backup.Cards.Need = 2
+	r.s.Backup.Cards = model.BackupCards{Need: 2, Lock: []byte("cards")}
 	steps := []Step{
 		{Slot: "a", State: Pending, Action: Join},
 		{Slot: "b", State: Pending, Action: Import, from: fileWithLock(backup.LevelCards, "cards")},

@@ -14,71 +14,6 @@ import (
 	"github.com/keyferry/keyferry/node/keys/keysync"
 )
 
-// An opening is a backup key for which the flow has asked for smart cards. A person can have only one at a time: opening another backup key
-// would end it, and its cards would be needed again.
-type opening struct {
-	id     string // of the restore.Opened
-	action Action
-	from   *file // nil for a key domain, whose ceremony runs with the last card
-	slots  []string
-}
-
-// covers reports whether the opening was made for a step. o may be nil.
-func (o *opening) covers(s Step) bool {
-	return o != nil && s.Action == o.action && s.from == o.from && slices.Contains(o.slots, s.Slot)
-}
-
-// dropOpening makes the steps of the opening ask for cards again.
-func (s *session) dropOpening() {
-	if s.open != nil {
-		for _, label := range s.open.slots {
-			delete(s.attempts, task{slotKey{slot: label}, s.open.action})
-		}
-	}
-	s.open = nil
-}
-
-// takeTurns holds back the steps that open a backup key, as long as an opening is in use.
-func (r *round) takeTurns(steps []Step) {
-	if r.open == nil {
-		return
-	}
-
-	opens := func(s Step) bool { return s.Action == Relock || s.Action == Join || s.from != nil }
-	opened, err := r.m.Restores.Opened(r.actor, r.open.id)
-	for i, s := range steps {
-		if err != nil && r.open.covers(s) { // asking again could replace a backup that the person has opened by hand
-			steps[i].State = Failed
-			steps[i].Need = ""
-			steps[i].Problems = []string{"the request for smart cards has ended: continue to ask again"}
-		}
-	}
-
-	inUse := slices.ContainsFunc(steps, func(s Step) bool { return opens(s) && r.open.covers(s) && s.State != Failed })
-	if err != nil || !inUse || (opened.Cards.Missing == 0 && r.open.from == nil) {
-		r.open = nil
-		return
-	}
-	if opened.Cards.Missing > 0 {
-		r.cards = &opened
-	}
-
-	for i, s := range steps {
-		switch own := r.open.covers(s); {
-		case !opens(s):
-		case own && r.cards != nil:
-			steps[i].State = Waiting
-			steps[i].Need = Cards
-			steps[i].Problems = nil
-			steps[i].Text = s.Text + " This needs smart cards."
-		case !own && s.State == Pending:
-			steps[i].State = Waiting
-			steps[i].Need = Cards
-			steps[i].Text = s.Text + " The smart cards are in use for another slot first."
-		}
-	}
-}
-
 // missingKeys returns the keys that the checklist waits for, by slot.
 func (r *round) missingKeys() map[string][]source {
 	missing := map[string][]source{}
@@ -99,12 +34,12 @@ func (r *round) isUndecided(k source) bool {
 	return r.s.Backup.After.Slots[k.Slot].Keys[k.Fingerprint].Offered && !r.otherKeys
 }
 
-// importStep imports the keys of the best file that has some. When no file has more, it says what is left.
-func (r *round) importStep(label string, missing []source) Step {
-	left := waiting(Import, Files, "Not restored: "+text.Plural(len(missing), "key")+".")
+// importable sorts the missing keys of a slot by the files that can give them now. left says why the others wait, and locked is the
+// digest of a recovery code that may help with those.
+func (r *round) importable(label string, missing []source) (byFile map[*file][]string, left Step, locked string) {
+	left = waiting(Import, Files, "Not restored: "+text.Plural(len(missing), "key")+".")
 	why := gaps{}
-	byFile := map[*file][]string{}
-	locked := ""
+	byFile = map[*file][]string{}
 	for _, k := range missing {
 		a := r.attempts[task{slotKey{label, k.Fingerprint}, Import}]
 		switch guards := r.awaitsGuards(k); {
@@ -131,6 +66,12 @@ func (r *round) importStep(label string, missing []source) Step {
 	}
 
 	left.Problems = why.sentences()
+	return byFile, left, locked
+}
+
+// importStep imports the keys of the best file that has some. When no file has more, it says what is left.
+func (r *round) importStep(label string, missing []source) Step {
+	byFile, left, locked := r.importable(label, missing)
 	switch {
 	case len(byFile) > 0:
 	case locked != "" && !r.unlocked:
@@ -142,7 +83,11 @@ func (r *round) importStep(label string, missing []source) Step {
 		return left
 	}
 
-	from := r.files[slices.IndexFunc(r.files, func(f *file) bool { return len(byFile[f]) > 0 })]
+	useful := slices.DeleteFunc(slices.Clone(r.files), func(f *file) bool { return len(byFile[f]) == 0 })
+	from := useful[0]
+	if i := slices.IndexFunc(useful, func(f *file) bool { return r.open.covers(Step{Slot: label, Action: Import, from: f}) }); i >= 0 {
+		from = useful[i] // another file would end the opening
+	}
 	if !r.f.hasCode(from.Domain) {
 		return waitingForCode(Import, from.Domain)
 	}
@@ -169,33 +114,48 @@ func (r *round) importKeys(ctx context.Context, steps []Step) {
 		}
 	}
 
-	opened, err := r.openFile(ctx, steps[0], slots)
-	if err == nil && opened.Cards != nil && opened.Cards.Missing > 0 {
-		r.update(func(s *session) { s.open = &opening{opened.ID, Import, steps[0].from, slots} })
+	var opened restore.Opened
+	var err error
+	from := steps[0].from
+	if r.open.covers(steps[0]) {
+		opened, err = r.m.Restores.Opened(r.actor, r.open.files[from])
+	} else {
+		opened, err = r.openFile(ctx, new(restore.SharedKey), from, slots)
+	}
+
+	if err = r.askIfNeeded(ctx, steps[0], err); errors.Is(err, errAsked) {
 		return
 	}
 	if err == nil {
 		err = r.restore(ctx, opened, results)
 	}
 
+	awaitsApproval := map[string]bool{}
 	for k, a := range results {
 		if a.ended.IsZero() {
 			a = attemptOf(cmp.Or(err, errors.New("the import has left it out")))
 		}
+		if a.approval != "" {
+			awaitsApproval[k.slot] = true
+		}
 		r.record(task{k, Import}, a)
+	}
+
+	if r.open.covers(steps[0]) { // each part can be imported only once
+		used := func(u cardUse) bool {
+			return u.from == from && slices.Contains(slots, u.slot) && !awaitsApproval[u.slot]
+		}
+		r.keepOpen(&opening{r.open.id, slices.DeleteFunc(slices.Clone(r.open.uses), used), r.open.files})
 	}
 }
 
-func (r *round) openFile(ctx context.Context, step Step, slots []string) (restore.Opened, error) {
-	if r.open.covers(step) {
-		return r.m.Restores.Opened(r.actor, r.open.id)
-	}
-	from, size, err := files.OpenRegular(step.from.path)
+func (r *round) openFile(ctx context.Context, key *restore.SharedKey, from *file, slots []string) (restore.Opened, error) {
+	content, size, err := files.OpenRegular(from.path)
 	if err != nil {
 		return restore.Opened{}, err
 	}
-	defer from.Close()
-	return r.m.Restores.Open(ctx, callers.Unreviewed(r.actor), from, size, r.f.code(step.from.Domain), nil, slots...)
+	defer content.Close()
+	return r.m.Restores.OpenWith(ctx, callers.Unreviewed(r.actor), key, content, size, r.f.code(from.Domain), slots...)
 }
 
 // restore imports the keys that results lists, and stores the outcome for each key there. The error applies to the keys that are left without
@@ -214,11 +174,9 @@ func (r *round) restore(ctx context.Context, opened restore.Opened, results map[
 		}
 	}
 
-	approvals := false
 	for _, s := range opened.Slots {
 		for _, k := range s.Keys {
 			if why := cmp.Or(s.Problem, k.Why, k.Skipped()); k.Approval != "" {
-				approvals = true
 				set(s.Slot, k.Key.Fingerprint, attempt{approval: k.Approval})
 			} else if why != "" || k.Action == keysync.ActionSkip {
 				set(s.Slot, k.Key.Fingerprint, attempt{problem: why})
@@ -238,9 +196,6 @@ func (r *round) restore(ctx context.Context, opened restore.Opened, results map[
 		err = errors.Join(err, r.m.Keys.Look(ctx, done.Report.Slot))
 	}
 
-	if !approvals { // each part can be imported only once
-		r.update(func(s *session) { s.open = nil })
-	}
 	if err != nil { // not wrapped: a request for approval in it is that of another slot
 		return errors.New(err.Error())
 	}

@@ -114,7 +114,7 @@ func (p *Plan) use(from *file) {
 func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 	lost := base.State
 	used := map[*file]bool{}
-	cards := cardRequests{}
+	var cards plannedCards
 	types := plannedTypes{}
 	for _, label := range lost.Labels() {
 		slot, current := lost.Slots[label]
@@ -132,6 +132,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 		one := SlotPlan{Slot: label, Needs: f.needsOf(ctx, lost, slot, kept)}
 		missing := gaps{}
 		waiting := gaps{}
+		byFile := map[*file][]string{}
 		tokens := state.LostAccessOf(lost, label).Tokens
 		here := slot.VacancyAfterLoss(f.node.Name)
 		for id, wanted := range base.keys {
@@ -155,7 +156,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 
 			one.Keys++
 			used[from.file] = true
-			cards.addKeys(from.file, label, isLate(lost, slot, here, kept))
+			byFile[from.file] = append(byFile[from.file], k.Fingerprint)
 			types.add(here.Module, held.Type, from.name())
 			if wanted.NeedsMoreThan(here) {
 				waiting.add(from, "not restored on this node, but only to "+guardedPlace(slot, tokens, wanted))
@@ -165,9 +166,14 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 			}
 		}
 
-		if !kept {
-			cards.addDomain(lost.Backup, slot)
+		var uses cardUses
+		late := isLate(lost, slot, here, kept)
+		if !kept && slot.Domain.ID != "" {
+			uses = domainUses(lost.Backup, slot)
+			late = late || !f.hasCode(slot.Domain.Sealed.Code)
 		}
+		cards.add(slot, append(uses, importUses(label, list, byFile)...), late)
+
 		for _, sentence := range waiting.sentences() {
 			p.warn("Slot %s, %s", label, sentence)
 		}
@@ -181,7 +187,7 @@ func (f *Flow) planSlots(ctx context.Context, p *Plan, base end, list []*file) {
 			p.use(from)
 		}
 	}
-	p.Cards = cards.sentences(func(lock []byte) string { return f.cardHolders(p, lost, lock) })
+	p.Cards = cards.sentences(lost, f.node.Name, list, func(lock []byte) string { return f.cardHolders(p, lost, lock) })
 }
 
 // wrappingKey returns the one that the keys of a slot in a file need; zero if any HSM will do.

@@ -57,7 +57,11 @@ type round struct {
 	busy     []Step
 	started  int
 	files    []*file
-	cards    *restore.Opened
+
+	uses     cardUses           // of the slots whose next step can be taken
+	cards    *restore.Opened    // the request that waits for cards
+	answered bool               // the cards have opened a backup key, which waits to be used
+	key      *restore.SharedKey // that key while it is used; closed otherwise
 }
 
 func (f *Flow) newRound(m *Member) *round {
@@ -69,6 +73,7 @@ func (f *Flow) newRound(m *Member) *round {
 	r.lead = r.lead.withoutCodes()
 	r.attempts = maps.Clone(r.attempts)
 	r.started = f.started
+	r.key = new(restore.SharedKey)
 	if m != nil {
 		r.s = m.State()
 	}
@@ -132,6 +137,10 @@ func (r *round) advance(ctx context.Context) bool {
 	}
 
 	v := View{Restored: true, Steps: r.steps(ctx, list)}
+	if r.answered {
+		served := slices.DeleteFunc(v.Steps, func(s Step) bool { return !r.open.covers(s) })
+		return r.work(served, func() { r.useKey(ctx) })
+	}
 	if v.Complete() {
 		r.finish()
 		return false
@@ -147,10 +156,17 @@ func (r *round) advance(ctx context.Context) bool {
 		return false // another token is about to be ready
 	}
 	if first.Action != Import {
-		return r.work([]Step{first}, func() { r.record(first.task(), attemptOf(first.do(ctx))) })
+		return r.work([]Step{first}, func() { r.take(ctx, first) })
 	}
 	steps = slices.DeleteFunc(steps, func(s Step) bool { return s.from != first.from })
 	return r.work(steps, func() { r.importKeys(ctx, steps) })
+}
+
+// take takes a step other than an import, and records its result.
+func (r *round) take(ctx context.Context, s Step) {
+	if err := r.askIfNeeded(ctx, s, s.do(ctx)); !errors.Is(err, errAsked) {
+		r.record(s.task(), attemptOf(err))
+	}
 }
 
 // finish forgets the codes once this node has all keys. A leader keeps them for the other nodes, and ends the flow for all.
@@ -163,18 +179,18 @@ func (r *round) finish() {
 	r.f.stopIf(func(s *session) bool { return s.lead == nil && s.leader == nil })
 }
 
-// order puts new tokens first, because they restart the module. Imports follow the other steps, so that a file is opened once for all
-// its slots. Relocking comes last: its cards may be lost.
+// order puts new tokens first, because they restart the module. Imports and steps with smart cards follow the others, so that a file or a
+// backup key is opened once for all its slots.
 func (r *round) order(s Step) int {
-	switch s.Action {
-	case Compare:
+	switch lock := r.lockOf(s); {
+	case s.Action == Compare:
 		return -3
-	case Create:
+	case s.Action == Create:
 		return -2
-	case Relock:
-		return len(r.files)
+	case s.Action == Import || lock != nil:
+		return cardUse{action: s.Action, lock: lock, from: s.from}.rank(r.s.Backup, r.files)
 	}
-	return slices.Index(r.files, s.from)
+	return -1
 }
 
 func (s Step) task() task { return task{slotKey{slot: s.Slot}, s.Action} }

@@ -39,6 +39,7 @@ func waitingForCode(a Action, digest string) Step {
 // steps returns the next step for each slot of the lost cluster that belongs on this node.
 func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 	r.files = candidates(list, r.s)
+	r.uses = nil
 	missing := r.missingKeys()
 	unreported := r.compareSteps(ctx, list)
 	labels := slices.AppendSeq(slices.Collect(maps.Keys(unreported)), maps.Keys(r.s.Backup.After.Slots))
@@ -69,7 +70,9 @@ func (r *round) steps(ctx context.Context, list []*file) (steps []Step) {
 		}
 		step.Slot = label
 		step.Problems = slices.Concat(step.Problems, r.leftOut(label), r.unreadable(label))
-		steps = append(steps, r.after(step, r.attempts[step.task()]))
+		step = r.after(step, r.attempts[step.task()])
+		steps = append(steps, step)
+		r.uses = append(r.uses, r.usesOf(step, slot, missing[label])...)
 	}
 
 	r.awaitNewTokens(steps)
@@ -228,9 +231,11 @@ func (r *round) tokenStep(ctx context.Context, slot model.Slot, was model.Vacanc
 
 func (r *round) create(ctx context.Context, n slots.NewSlot) error {
 	err := r.m.Slots.Create(ctx, callers.Unreviewed(r.actor), n)
-	if err == nil && n.Serial == "" { // a new token restarts the module, which forgets the cards
-		r.update((*session).dropOpening)
-	}
+	r.update(func(s *session) {
+		if err == nil && n.Serial == "" && s.open != nil && s.open.files == nil { // a new token restarts the module, which forgets the cards
+			s.dropOpening()
+		}
+	})
 	return err
 }
 
@@ -348,16 +353,21 @@ func (r *round) domainStep(slot model.Slot) Step {
 			}
 		}
 
-		q := domains.Request{Step: step, Code: r.f.code(current)}
+		q := domains.Request{Step: step, Code: r.f.code(current), Shared: r.key}
 		if needs.Previous {
 			q.Previous = r.f.code(previous)
 		}
 
 		v, err := r.m.Domains.Run(ctx, callers.Unreviewed(r.actor), slot.Label, q)
-		if v.Cards != nil {
-			r.update(func(s *session) { s.open = &opening{id: v.Cards.ID, action: action, slots: []string{slot.Label}} })
+		if v.Cards == nil {
+			return err
 		}
-		return err
+
+		// An older token, whose SO PIN is under another lock than the domain key, has asked for cards itself.
+		r.update(func(s *session) {
+			s.open = &opening{id: v.Cards.ID, uses: cardUses{{slot: slot.Label, action: action}}}
+		})
+		return errAsked
 	})
 }
 

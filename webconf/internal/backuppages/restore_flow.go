@@ -313,7 +313,7 @@ func submitFlowCard(c *base.Call) error {
 		return cmp.Or(err, acts.Refuse("the restore needs no smart card from you now: open its page again"))
 	}
 	return cardprompt.GiveToBackup(c, v.Cards.ID, base.RestoreFlowPath, base.RestoreFlowPath, showFlow, func() error {
-		return c.Done(base.RestoreFlowPath, "This request has enough cards. Each further key domain or backup file has a request of its own.")
+		return c.Done(base.RestoreFlowPath, "This request has enough cards.")
 	})
 }
 

@@ -74,14 +74,19 @@ func (p Prompt) pathAt(place string) string {
 
 // Purpose says what the cards open with a request for a backup key, or returns "" for another request.
 func (p Prompt) Purpose() string {
-	switch a := p.Asked; {
-	case a == nil || a.Backup == nil:
+	if p.Asked == nil {
 		return ""
-	case a.Domain != "":
-		return "the key domain of slot " + a.Domain + " on " + a.Node
-	default:
-		return "the keys in the backup that " + a.Backup.Node + " created on " + a.Backup.Created.UTC().Format("2006-01-02 15:04 UTC")
 	}
+
+	var list []string
+	domains, files := p.Asked.Opens()
+	for _, slot := range domains {
+		list = append(list, "the key domain of slot "+slot+" on "+p.Asked.Node)
+	}
+	for _, b := range files {
+		list = append(list, "the keys in the backup that "+b.Node+" created on "+b.Created.UTC().Format("2006-01-02 15:04 UTC"))
+	}
+	return words.And(list)
 }
 
 // Ready reports whether a card in a reader can be used.

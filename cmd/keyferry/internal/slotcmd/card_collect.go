@@ -46,8 +46,11 @@ func PrintCardRequest(a *base.App, r card.Asked) {
 		}
 		say("Answer only if you have asked for this yourself, or know who has: the requester gets your shares of these slots.")
 	default:
-		if r.Domain != "" {
-			say("Cluster %s asks to open the key domain of slot %s, for a ceremony on %s.", r.Cluster, r.Domain, r.Node)
+		domains, files := r.Opens()
+		for _, slot := range domains {
+			say("Cluster %s asks to open the key domain of slot %s, for a ceremony on %s.", r.Cluster, slot, r.Node)
+		}
+		if len(files) == 0 {
 			say("Answer only if you know who holds it, and why: everybody who has enough answers gets the keys, also those in backups.")
 			break
 		}
@@ -59,8 +62,10 @@ func PrintCardRequest(a *base.App, r card.Asked) {
 			who = "runs the drill"
 		}
 
-		say("Cluster %s asks for the keys in a backup that %s created on %s (%s), %s.",
-			r.Cluster, r.Backup.Node, r.Backup.Created.Format("2006-01-02 15:04 UTC"), base.Ago(r.Backup.Created), purpose)
+		for _, b := range files {
+			say("Cluster %s asks for the keys in a backup that %s created on %s (%s), %s.",
+				r.Cluster, b.Node, b.Created.Format("2006-01-02 15:04 UTC"), base.Ago(b.Created), purpose)
+		}
 		say("Answer only if you know who %s, and why: everybody who has enough answers gets the keys.", who)
 	}
 
