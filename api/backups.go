@@ -168,9 +168,9 @@ var GetBackupChange = declare[change.Plan](Spec{
 	Method: get, Path: "/backups/change", May: model.MayView, Reach: Network,
 }, None{})
 
-// ContinueBackupChange relocks each key domain, which needs the permission to manage its slot, and creates a backup.
+// ContinueBackupChange relocks each key domain and SO PIN, which needs the permission to manage its slot, and creates a backup.
 // Codes are in base64. If the response has "cards", give their answers to AnswerBackupCard, and repeat the request.
 var ContinueBackupChange = declare[change.Plan](Spec{
-	Name: "ContinueBackupChange", Summary: "Relock all key domains and create a backup",
+	Name: "ContinueBackupChange", Summary: "Relock all key domains and SO PINs, and create a backup",
 	Method: post, Path: "/backups/change", May: model.MayMakeBackups, Reach: Network,
 }, change.Codes{})

@@ -60,6 +60,7 @@ var Kinds = map[string]Kind{
 	ActSlotIsolate:         {func() Command { return new(SetIsolation) }, model.MayManageCodes, false},
 	ActSlotForget:          {func() Command { return new(ForgetSlot) }, model.MayManageCodes, false},
 	"domain.set":           {func() Command { return new(SetDomain) }, model.MayReport, false},
+	"domain.officers":      {func() Command { return new(RelockOfficers) }, model.MayReport, false},
 	"seat.leave":           {func() Command { return new(LeaveSlot) }, model.MayReport, true},
 	"slot.rotation":        {func() Command { return new(SetRotation) }, model.MayManageCodes, false},
 	model.ActKeyDestroy:    {func() Command { return new(DestroyKey) }, model.MayManageKeys, false},
@@ -209,6 +210,7 @@ var KindsSince = map[string]int{
 	"crl.report":       8,
 	"crl.unwatch":      8,
 	"crl.watch":        8,
+	"domain.officers":  8,
 	"key.order-change": 8,
 	"signing.agent":    8,
 

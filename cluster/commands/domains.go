@@ -2,8 +2,10 @@ package commands
 
 import (
 	"crypto/sha256"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/cow"
 )
 
 // DomainIDLength is the length of a check value in hexadecimal.
@@ -36,12 +38,8 @@ func (c *SetDomain) Validate() error {
 	if c.Sealed.Carried != nil {
 		return model.Errorf(model.Invalid, "a ceremony wraps a domain key for one backup key only")
 	}
-	for node, o := range c.Officers {
-		if err := model.Check(model.CheckName("node name", node), o.Validate()); err != nil {
-			return err
-		}
-	}
 	return model.Check(
+		checkOfficers(c.Officers),
 		model.CheckLabel(c.Slot),
 		c.By.Validate(),
 		c.Sealed.Spare.Validate(),
@@ -53,4 +51,29 @@ func (c *SetDomain) Validate() error {
 		model.CheckRange("size of the confirmation", len(c.Sealed.Vouch), min(len(c.Replaces), 1), sha256.Size),
 		model.CheckHash("digest of the code", c.Sealed.Code),
 	)
+}
+
+// RelockOfficers is a node's report of a ceremony that has wrapped SO PINs for the current backup key, and changed no domain.
+type RelockOfficers struct {
+	Slot     string                   `json:"slot"`
+	Officers map[string]model.Officer `json:"officers"` // by node
+}
+
+func (c *RelockOfficers) Kind() string { return "domain.officers" }
+
+func (c *RelockOfficers) Describe() (string, string) {
+	return "slot/" + c.Slot, "tokens on " + strings.Join(cow.SortedKeys(c.Officers), ", ")
+}
+
+func (c *RelockOfficers) Validate() error {
+	return model.Check(model.CheckLabel(c.Slot), checkOfficers(c.Officers))
+}
+
+func checkOfficers(officers map[string]model.Officer) error {
+	for _, node := range cow.SortedKeys(officers) {
+		if err := model.Check(model.CheckName("node name", node), officers[node].Validate()); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -164,6 +164,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyReleaseKeys(c, s, m)
 	case *commands.ReleaseLease:
 		return applyReleaseLease(s, m)
+	case *commands.RelockOfficers:
+		return applyRelockOfficers(c, s, m)
 	case *commands.RemoveAccount:
 		return applyRemoveAccount(c, s, m)
 	case *commands.RemoveApp:

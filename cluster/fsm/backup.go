@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"bytes"
+
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/earlier"
 	"github.com/keyferry/keyferry/cluster/fsm/internal/trail"
@@ -31,6 +33,9 @@ func applySetRecoveryCode(c *commands.SetRecoveryCode, s *state.State, m model.M
 
 	if s.Backup.Cards.Need > 0 {
 		next.Lock = nil // only the cards open the backup key: see BackupCards.Lock
+	}
+	if !bytes.Equal(next.Lock, old.Lock) {
+		keepOfficerLock(s)
 	}
 
 	s.Backup.Code = next

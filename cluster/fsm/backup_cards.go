@@ -90,6 +90,7 @@ func applyProtectBackups(c *commands.ProtectBackups, s *state.State, m model.Met
 	}
 
 	retireBackupKey(s)
+	keepOfficerLock(s)
 	s.Backup.Cards = model.BackupCards{Known: known, Need: c.Need, Lock: c.Lock, Set: m.Time, By: m.Actor.String()}
 	s.Backup.Code.Lock = nil // no backup is made for the code alone any more
 	markRechecked(s, model.ItemCards)

@@ -45,7 +45,7 @@ var accessOfReports = map[string]string{
 	"access is decided when a token is admitted, whatever it holds": `seat.report keys.report data.report certificate.report key.unmet escrow.verify`,
 	"it takes something away": `seat.leave key.destroyed key.abandon key.follow signing.end-period account.lock factor.used node.retire`,
 	"it follows an act that was authorized": `domain.set key.order-freeze key.order-change certificate.order crl.reserve crl.stage crl.store crl.merge
-		import-key.record`,
+		import-key.record domain.officers`,
 	"it follows a command that was authorized": `node.admit node.connect owner.certified signing.enroll signing.renew crl.report app.turn`,
 	"a node describes itself":                  `node.set`,
 }

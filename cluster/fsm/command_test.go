@@ -284,6 +284,7 @@ func TestAuthorization(t *testing.T) {
 		commands.ActEscrowVerify: {&commands.ReportEscrowed{Results: []model.EscrowResult{{Key: "key-2", Copy: model.Escrowed{}.Digest()}}}, nodes},
 		"escrow.drop":            {&commands.DropEscrowed{Key: "key-2", Label: "key-2"}, operators},
 		"backup.keys":            {&commands.ReportBackedUp{Slot: "payments"}, nodes},
+		"domain.officers":        {&commands.RelockOfficers{Slot: "payments"}, nil},         // only within a ceremony
 		"domain.set":             {testDomain("0123456789abcdef0123456789abcdef", ""), nil}, // only within a ceremony: see domains_test.go
 		"backup.drilled":         {&commands.RecordDrill{Drill: testDrill("drill-1")}, nodes},
 		"backup.card":            {&commands.PutBackupCard{Point: testCard(9), Holder: "Otto"}, operators},

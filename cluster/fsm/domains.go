@@ -4,7 +4,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
-	"github.com/keyferry/keyferry/internal/cow"
 )
 
 func applySetDomain(c *commands.SetDomain, s *state.State, m model.Meta) error {
@@ -24,22 +23,19 @@ func applySetDomain(c *commands.SetDomain, s *state.State, m model.Meta) error {
 		return refused
 	case slot.Domain.ID == "" && slot.WrappingKey().ID != "":
 		return model.Refuse("wrapping-key-in-domain", c.Slot)
+	case slot.Domain.ID == "" && s.Protocol() >= model.ProtocolOfficerLocks && s.HasEscrowed(c.Slot): // the act may only relock SO PINs
+		return model.Refuse("domain-after-escrow", c.Slot)
 	case c.ID == c.Replaces: // the same domain key with a new seal
 		slot.Domain.Sealed = c.Sealed
 	default:
 		slot.Domain = next
 	}
 
-	// Take an SO PIN that was wrapped again only if the slot still has the SO PIN of the same token.
-	for _, node := range cow.SortedKeys(c.Officers) {
-		if slot.Officers[node].Serial == c.Officers[node].Serial {
-			slot.Officers = cow.With(slot.Officers, node, c.Officers[node])
-		}
-	}
-
+	takeOfficers(&slot, c.Officers)
 	slot.Domain.Sealed.Spare = spare
 	slot.DropStaleSpares()
 	putLabeled(s, slot)
+	dropUnusedOfficerLocks(s)
 	return nil
 }
 

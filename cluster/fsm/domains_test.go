@@ -29,6 +29,7 @@ func domainsAll(s *state.State) {
 	slot := s.Slots["payments"]
 	slot.Domain = model.Domain{ID: "0123456789abcdef0123456789abcdef", Created: epoch, By: "account/anna", Node: "node1", Sealed: testDomain("", "earlier").Sealed}
 	slot.Domain.Sealed.Cards = true
+	s.Backup.OfficerLocks = []model.SealedDomain{{Lock: []byte("replaced"), Code: "code"}}
 	slot.Officers = map[string]model.Officer{"node1": {Serial: "100", Lock: model.LockID(nil), Key: "6b6579", SpareLock: model.LockID(nil), SpareKey: "6b6579"}}
 	slot.Domain.Sealed.Spare = testSpare(epoch)
 	seat := slot.Seats["node1"]

@@ -47,6 +47,8 @@ type Backup struct {
 
 	Earlier []EarlierKey `json:"earlier,omitempty"` // the newest first
 
+	OfficerLocks []SealedDomain `json:"officer_locks,omitempty" since:"8"` // replaced locks, without Key, that still have the SO PIN of a token
+
 	Files  map[string]DrilledFile `json:"files,omitempty"`  // by SHA-256: see backup_carried.go
 	Proved map[string]ProvedKeys  `json:"proved,omitempty"` // by that and slot
 }

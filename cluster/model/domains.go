@@ -65,7 +65,10 @@ func (s Slot) SealedFor(code string) Slot {
 	return s
 }
 
-// An Officer is the SO PIN of a token that Keyferry has created for a domain, in a form that only the backup key and the spare code open.
+// ProtocolOfficerLocks is the protocol from which SO PINs are relocked without a domain.
+const ProtocolOfficerLocks = 8
+
+// An Officer is the SO PIN of a token that Keyferry has created, in a form that only the backup key and the spare code open.
 type Officer struct {
 	Serial string `json:"serial"`
 	Lock   string `json:"lock"` // the SHA-256 of the lock of the backup key

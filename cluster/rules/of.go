@@ -168,6 +168,8 @@ func Of(cmd commands.Command) Rules {
 		return releaseKeysRules(c)
 	case *commands.ReleaseLease:
 		return releaseLeaseRules()
+	case *commands.RelockOfficers:
+		return relockOfficersRules(c)
 	case *commands.RemoveAccount:
 		return removeAccountRules(c)
 	case *commands.RemoveApp:

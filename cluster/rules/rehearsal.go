@@ -36,7 +36,7 @@ var partOfRestore = []string{
 	"slot.create", "slot.activate", "slot.deactivate", "slot.try-code", "slot.change-code", "slot.set-mode", "slot.test",
 	"slot.partition", "slot.isolate", "slot.sync", "slot.wrapping-key",
 	"seat.put", "seat.report", "seat.admit", "seat.level", "seat.leave", "seat.remove",
-	"domain.join", "domain.relock", "domain.set",
+	"domain.join", "domain.relock", "domain.set", "domain.officers",
 
 	// Custodians give their shares, and new ones replace those who are gone.
 	"slot.prepare", "slot.share", "custody.request", "custody.put", "custody.remove", "custody.ask-card",

@@ -11,6 +11,8 @@ import (
 
 func setDomainRules(c *commands.SetDomain) Rules { return report(naming(c.Slot)) }
 
+func relockOfficersRules(c *commands.RelockOfficers) Rules { return report(naming(c.Slot)) }
+
 func putSeatRules(c *commands.PutSeat) Rules { // the result of an act; the token waits if that was not approved
 	return scriptable(ofSlot(c.Slot), effects{Access: addsNoAccess, Loss: anyLoss})
 }

@@ -56,12 +56,13 @@ func (s *State) DomainEffects(c *commands.BeginAct) []string {
 
 // CheckDomainAct refuses escrow in a slot with a domain, and a ceremony for a token that waits for admission.
 func (s *State) CheckDomainAct(c *commands.BeginAct, m model.Meta) error {
+	relocks := c.Act == "domain.relock" && s.Protocol() >= model.ProtocolOfficerLocks // without a domain, only SO PINs
 	switch slot, node := s.Labeled(c.Slot), m.Node; {
 	case c.Escrow != "" && slot.Domain.ID != "":
 		return model.Refuse("domain-no-escrow", c.Slot)
 	case c.Domain && (c.Permission != model.MayManageSlots || c.Object != "slot/"+c.Slot):
 		return model.Refuse("domain-no-ceremony", node, c.Slot)
-	case c.Domain && slot.Domain.ID == "" && s.HasEscrowed(c.Slot):
+	case c.Domain && slot.Domain.ID == "" && s.HasEscrowed(c.Slot) && !relocks:
 		return model.Refuse("domain-after-escrow", c.Slot)
 	case c.Domain && c.Act != model.ActSlotCreate && slot.Seats[node].Waits:
 		return model.Refuse("outside", node, c.Slot)

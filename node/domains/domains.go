@@ -180,6 +180,9 @@ func (d *Domains) View(s *state.State, label string) (View, error) {
 	if domain.ID != "" && !v.Opens {
 		v.Needs[Relock] = Needs{Code: true, Previous: domain.Sealed.Code != s.Backup.Code.Digest(), Spare: backups.HasAnySpare(domain)}
 	}
+	if relocksOfficers(slot, s.Backup) {
+		v.Needs[Relock] = OfficerNeeds(OfficerLocks(slot, s.Backup), s.Backup)
+	}
 
 	_, seated := slot.Seats[me]
 	if seated && v.Opens {
@@ -196,9 +199,9 @@ func (d *Domains) View(s *state.State, label string) (View, error) {
 	switch {
 	case !seated:
 	case domain.ID == "":
-		v.Needs[Create] = Needs{Officer: !known, Code: known, Previous: needsEarlierCode(by, s.Backup)}
+		v.Needs[Create] = Needs{Officer: !known, Code: known, Previous: NeedsEarlierCode(by, s.Backup)}
 	case slot.OutsideDomain(me) && v.Opens:
-		v.Needs[Join] = Needs{Officer: !known, Code: known || !d.mayTake(domain), Previous: needsEarlierCode(by, s.Backup)}
+		v.Needs[Join] = Needs{Officer: !known, Code: known || !d.mayTake(domain), Previous: NeedsEarlierCode(by, s.Backup)}
 		if d.hasKey(label, domain.ID) {
 			v.Needs[Join] = Needs{} // it is only verified
 		}

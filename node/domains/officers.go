@@ -91,8 +91,8 @@ func (c ceremony) keptOfficer(ctx context.Context, lock hsm.Lock) ([]byte, error
 	return domainkey.OfficerCode(ctx, key, c.slot.Seats[me].MaxCode)
 }
 
-// A slot without a domain is not relocked when the recovery code or the cards change, and the state forgets the earlier lock. So the
-// node keeps each lock for which it has wrapped the SO PIN of such a slot.
+// The state has no lock that was replaced while this node was apart from the cluster, or during an upgrade. So the node also keeps each
+// lock for which it has wrapped the SO PIN of a slot without a domain.
 
 func officerLockRecord(id string) string { return "officer-lock/" + id }
 
@@ -103,6 +103,12 @@ func (d *Domains) officerSeal(slot model.Slot, b model.Backup) (by model.SealedD
 		return sealedFor(b), true
 	}
 
+	for _, l := range OfficerLocks(slot, b) {
+		if _, kept := slot.OfficerOf(me, l.Lock); kept {
+			return l, true
+		}
+	}
+
 	earlier, err := store.Get[model.SealedDomain](d.h.Store, store.Domains, officerLockRecord(slot.Officers[me].Lock))
 	if _, kept := slot.OfficerOf(me, earlier.Lock); err == nil && kept {
 		return earlier, true
@@ -110,8 +116,8 @@ func (d *Domains) officerSeal(slot model.Slot, b model.Backup) (by model.SealedD
 	return sealedFor(b), false
 }
 
-// needsEarlierCode reports whether the lock by opens only with a recovery code that was replaced.
-func needsEarlierCode(by model.SealedDomain, b model.Backup) bool {
+// NeedsEarlierCode reports whether the lock by opens only with a recovery code that was replaced.
+func NeedsEarlierCode(by model.SealedDomain, b model.Backup) bool {
 	return !by.Cards && by.Code != b.Code.Digest()
 }
 
@@ -136,7 +142,7 @@ func (c ceremony) earlierCode(typed []byte, by model.SealedDomain) (*backup.Code
 	if digest != by.Code && !isRecoverySpare(typed, by) {
 		code.Clear()
 		return nil, WrongPrevious{c.deps.Restores.WrongCode(c.caller.Actor, c.slot.Label,
-			"the SO PIN of this token opens only with the recovery code that has the check value "+model.CheckValue(by.Code)+", or with its spare code")}
+			"the SO PIN opens only with the recovery code that has the check value "+model.CheckValue(by.Code)+", or with its spare code")}
 	}
 	return code, nil
 }
@@ -182,7 +188,7 @@ func (c ceremony) joinOlderToken(ctx context.Context, s *state.State, q Request,
 	defer code.Clear()
 
 	typed := q.Code // it opens the earlier lock too if only the backup key has changed since
-	if needsEarlierCode(earlier, s.Backup) {
+	if NeedsEarlierCode(earlier, s.Backup) {
 		typed = q.Previous
 		verified, err := c.earlierCode(q.Previous, earlier)
 		if err != nil {

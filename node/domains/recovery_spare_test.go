@@ -5,6 +5,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -107,4 +109,27 @@ func (w *world) setCodeWithSpare(code string) {
 	spare := hsm.Copy{Point: must(must(parsed(code).Spare()).SharePoint())}
 	lock := must(w.admin.MakeLock(w.t.Context(), 1, [][]byte{must(parsed(code).SharePoint())}, spare))
 	w.setLock(code, must(json.Marshal(lock)))
+}
+
+func TestSOPINsAreRelockedOnlyForABackupKeyThatTheNodeKnows(t *testing.T) {
+	t.Parallel()
+	w := newWorldWithTokens(t, 2)
+	first := w.nodes["node1"]
+	second := w.nodes["node2"]
+	second.createTokenForDomain()
+
+	replaced := sealedFor(w.current().Backup)
+	w.setCode(secondCode)
+	w.edit(func(s *state.State) {
+		s.Backup.OfficerLocks = []model.SealedDomain{replaced}
+		s.Escrow.Keys = map[string]model.Escrowed{"key": {Slot: slot}} // that rules out a domain, but only for now
+	})
+
+	checkRefusal(t, second.try(Request{Step: Relock, Code: []byte(secondCode), Previous: []byte(firstCode)}), "cannot verify the current backup key")
+	checkRefusal(t, first.try(Request{Step: Relock, Code: []byte(firstCode), Previous: []byte(firstCode)}), "not the current recovery code")
+	first.hold(Request{Step: Relock, Code: []byte(secondCode), Previous: []byte(firstCode)})
+
+	w.edit(func(s *state.State) { s.Escrow.Keys = nil })
+	second.hold(Request{Step: Create, Code: []byte(secondCode), Confirm: true})
+	second.checkInDomain()
 }

@@ -26,7 +26,7 @@ const (
 	Create  = "create"  // give a slot its first domain
 	Join    = "join"    // give this node's token the key of the domain
 	Replace = "replace" // give the slot a new domain, which the other tokens must join
-	Relock  = "relock"  // let the current recovery code or smart cards open the domain
+	Relock  = "relock"  // let the current recovery code or smart cards open the domain, or else the SO PINs
 
 	AddSpare    = "spare" // let the code from NewSpare open the domain, instead of any earlier spare code
 	RemoveSpare = "remove-spare"
@@ -139,6 +139,8 @@ func (c ceremony) detail(step string, token *hsm.Token) string {
 	}
 
 	switch spare := model.CheckValue(c.slot.Domain.Sealed.Spare.Code); {
+	case step == Relock && relocksOfficers(c.slot, c.backup):
+		return "the SO PINs of its tokens" + risk
 	case step == AddSpare:
 		risk = "; a new spare code opens it without the recovery code or smart cards" + risk
 	case step == Relock && len(c.spare) > 0:
@@ -194,6 +196,8 @@ func (c ceremony) choose(ctx context.Context, s *state.State, token *hsm.Token, 
 		}
 		return step{do: ceremony.create, officer: true, vouches: q.Mark}, c.confirm(q, local.Final,
 			"The private keys of slot "+label+" could then go only to tokens in its domain, and that cannot be undone. "+joining)
+	case q.Step == Relock && relocksOfficers(c.slot, s.Backup):
+		return step{opened: true}, nil // see relockOfficers
 	case d.ID == "":
 		return step{}, acts.Refuse("slot %q has no key domain: create one first", label)
 	case q.Step == AddSpare || q.Step == RemoveSpare:
@@ -247,6 +251,10 @@ func mustRelock(label string) error {
 
 // run gathers the secrets for a step, and runs it as an act.
 func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *commands.BeginAct, step step) (*restore.Opened, error) {
+	if q.Step == Relock && relocksOfficers(c.slot, s.Backup) {
+		return c.relockOfficers(ctx, s, q, begin)
+	}
+
 	// by is the seal whose lock has to be opened: that of the current backup key, except when relocking, or for the SO PIN of an older token.
 	by := sealedFor(s.Backup)
 	switch q.Step {
@@ -311,7 +319,7 @@ func (c ceremony) run(ctx context.Context, s *state.State, q Request, begin *com
 		return nil, act(ctx, nil)
 	}
 
-	if q.Step == Create && needsEarlierCode(by, s.Backup) {
+	if q.Step == Create && NeedsEarlierCode(by, s.Backup) {
 		if code, err = c.earlierCode(q.Previous, by); err != nil {
 			return nil, err
 		}
@@ -343,7 +351,7 @@ func (c *ceremony) codeOf(s *state.State, q Request) (*backup.Code, error) {
 		return nil, err
 	}
 	if c.voucher, err = domainkey.NewVoucher(code, c.slot.Label); err == nil && digest != s.Backup.Code.Digest() {
-		err = c.deps.Restores.WrongCode(c.caller.Actor, c.slot.Label, "this is not the current recovery code of the cluster")
+		err = c.notCurrentCode()
 	}
 
 	confirms := c.voucher
@@ -386,6 +394,10 @@ func (c *ceremony) codeOf(s *state.State, q Request) (*backup.Code, error) {
 		return nil, err
 	}
 	return code, nil
+}
+
+func (c ceremony) notCurrentCode() error {
+	return c.deps.Restores.WrongCode(c.caller.Actor, c.slot.Label, "this is not the current recovery code of the cluster")
 }
 
 // unknownLock returns the refusal for a backup key that this node cannot verify, with the remedy.

@@ -84,8 +84,9 @@ func removeSpare(w *world.World, t world.Target) error {
 
 // relockDomain follows a new recovery code. If there is a spare code, it acts as if the previous one were lost.
 func relockDomain(w *world.World, m *world.Machine, previous string) error {
-	if !w.Domain {
-		return nil
+	othersLeft, err := relockOfficers(w, m, previous)
+	if err != nil || !w.Domain {
+		return err
 	}
 
 	w.Snapshot = nil // the record does not say which code opens the domain
@@ -103,11 +104,11 @@ func relockDomain(w *world.World, m *world.Machine, previous string) error {
 	if previous != w.Code {
 		input += "\n" + previous
 	}
-	if len(w.Codes)%2 == 1 { // both ways get their turn
+	if len(w.Codes)%2 == 1 || othersLeft { // both ways get their turn
 		return ceremony(w, m, "relock", input)
 	}
 
-	_, err := w.Change(m, "domain.relock", input, "backup", "change", "finish")
+	_, err = w.Change(m, "domain.relock", input, "backup", "change", "finish")
 	if world.Refused(err) {
 		return w.Broken(remedyFails, "%v", err)
 	}

@@ -28,7 +28,7 @@ type Plan struct {
 	Previous bool            `json:"previous_code"`         // and the previous one
 	Spare    bool            `json:"spare_code,omitempty"`  // the spare code of the previous one can be given in its place
 	Slots    []string        `json:"spare_codes,omitempty"` // the slots whose spare codes can stand in for the previous code and cards
-	Cards    *restore.Opened `json:"cards,omitempty"`       // a key domain waits for smart cards: give their answers to this opened backup
+	Cards    *restore.Opened `json:"cards,omitempty"`       // a slot waits for smart cards: give their answers to this opened backup
 }
 
 // Of returns the plan for a state, which may be a view. offline names the nodes that do not answer.
@@ -43,6 +43,13 @@ func Of(s *state.State, offline []string) Plan {
 		case backups.OpensWithSpare(d.Sealed) && needsPrevious(s, label):
 			p.Spare = true
 		}
+	}
+
+	for _, slot := range s.Slots {
+		needs := domains.OfficerNeeds(domains.OfficerLocks(slot, s.Backup), s.Backup)
+		p.Code = p.Code || needs.Code
+		p.Previous = p.Previous || needs.Previous
+		p.Spare = p.Spare || needs.Spare
 	}
 
 	if len(s.Backup.Earlier) == 0 && !p.Code {
@@ -67,28 +74,13 @@ func Of(s *state.State, offline []string) Plan {
 		p.Verdict = "The change is finished, but the new backups away from the nodes count only on a person's word. " +
 			"Keep what was replaced until you have checked that they are there, and for any keys below."
 	case len(p.Left) > 0:
-		p.Verdict = "The change is finished, but keep what was replaced for as long as you need the older backups of the keys below."
+		p.Verdict = "The change is finished, but keep what was replaced for as long as you need what is listed below."
 	default:
 		p.Destroy = true
 		p.Verdict = "The change is finished, and you may destroy what was replaced. " +
 			"You then give up the older backups and downloads, with any destroyed keys and old audit files that only they have."
 	}
-
-	if p.Finished && len(p.Retired) > 0 && hasEarlierOfficers(s.Whole()) {
-		p.Verdict += " Some older tokens are in no key domain, and their SO PINs open only with the recovery code or cards of their time. " +
-			"Without those, such a token keeps its keys, but must be replaced before it can be in a domain."
-	}
 	return p
-}
-
-// hasEarlierOfficers reports whether a token has an SO PIN that the current backup key does not open. Only a ceremony of a domain wraps it again.
-func hasEarlierOfficers(s *state.State) bool {
-	for _, slot := range s.Slots {
-		if len(domains.EarlierOfficers(slot, s.Backup)) > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // Open reports whether a step is left whose end Keyferry can see.

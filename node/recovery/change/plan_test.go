@@ -59,21 +59,27 @@ func TestWhenToDestroy(t *testing.T) {
 	}
 }
 
-func TestVerdictNamesSOPINsThatOnlyTheOldCodeOpens(t *testing.T) {
+func TestSOPINsThatOnlyTheOldCodeOpensKeepItsPaper(t *testing.T) {
 	node := statetest.Node(0)
 	s := statetest.New(1, 1, 1, time.Now())
 	s.Accounts = map[string]model.Account{"anna": {Name: "anna", Roles: []model.RoleGrant{{Role: model.SecurityOfficer}}}}
 	s.Backup.Runs[node][0].Guards = catalog.Guards(s)
 	s.Backup.Drills = []model.Drill{{Opens: catalog.Opens(s), Proved: 1}}
 	s.Backup.Earlier = []model.EarlierKey{{Opens: "old", Code: "old"}}
+	s.Backup.OfficerLocks = []model.SealedDomain{{Lock: []byte("replaced"), Code: "old"}}
 
-	for lock, want := range map[string]bool{"old": true, model.LockID(s.Backup.KeyLock()): false} {
+	for lock, want := range map[string]string{"replaced": Relock, "only its node has it": Keep, string(s.Backup.KeyLock()): ""} {
 		slot := s.Slots[statetest.Slot(0)]
-		slot.Officers = map[string]model.Officer{node: {Serial: slot.Seats[node].Serial, Lock: lock}}
+		slot.Officers = map[string]model.Officer{node: {Serial: slot.Seats[node].Serial, Lock: model.LockID([]byte(lock))}}
 		s.Slots[slot.Label] = slot
 
-		if p := Of(s, nil); !p.Finished || strings.Contains(p.Verdict, "SO PINs") != want {
-			t.Errorf("an SO PIN under the lock %s: got %+v", lock, p)
+		p := Of(s, nil)
+		var kinds []string
+		for _, task := range p.Left {
+			kinds = append(kinds, task.Kind)
+		}
+		if strings.Join(kinds, " ") != want || p.Destroy != (want == "") || p.Finished == (want == Relock) || p.Previous != (want == Relock) {
+			t.Errorf("an SO PIN under the lock %q: got %+v, want the task %q", lock, p, want)
 		}
 	}
 }

@@ -52,12 +52,9 @@ func (s survey) tasks() (list []Task) {
 			if backups.HasAnySpare(d) {
 				otherwise = "If that is lost, use its spare code."
 			}
-			needs := s.opens(d)
-			if len(s.AllPolicies()) > 0 {
-				needs += ", and any approvals that your policies require"
-			}
-			list = append(list, Task{Relock, label, fmt.Sprintf("Relock the key domain of slot %s, which needs %s. %s", label, needs, otherwise)})
+			list = append(list, Task{Relock, label, fmt.Sprintf("Relock the key domain of slot %s, which needs %s. %s", label, s.needs(d.Sealed), otherwise)})
 		}
+		list = append(list, s.officerTasks(s.Slots[label])...)
 		list = append(list, s.keyTasks(label, c)...)
 	}
 
@@ -101,15 +98,18 @@ func (s survey) downloadTask() Task {
 		`run "keyferry backup create --file FILE" and "keyferry backup drill FILE --kept-at PLACE", and take that file there.`}
 }
 
-// opens names what opens a domain.
-func (s survey) opens(d model.Domain) string {
-	what := codeWords(d.Sealed.Code)
-	if lock, err := backups.ReadLock(d.Sealed.Lock); err == nil && d.Sealed.Cards {
+// needs names what it takes to relock a seal.
+func (s survey) needs(sealed model.SealedDomain) string {
+	what := codeWords(sealed.Code)
+	if lock, err := backups.ReadLock(sealed.Lock); err == nil && sealed.Cards {
 		var names []string
 		for _, share := range spares.Extend(lock, spares.Usable(s.Backup)).Shares {
 			names = append(names, cardsWords(spares.Cards(s.Backup, share)))
 		}
 		what += fmt.Sprintf(" and %d of the cards %s", lock.Need, text.And(names))
+	}
+	if len(s.AllPolicies()) > 0 {
+		what += ", and any approvals that your policies require"
 	}
 	return what
 }

@@ -67,7 +67,7 @@ func TestRelockNamesTheCardsThatAreLeft(t *testing.T) {
 		s.Backup.Cards = c.cards
 		s.Backup.Earlier = []model.EarlierKey{{Cards: []model.BackupCard{original}}}
 
-		if got := (survey{State: s}).opens(domain); !strings.HasSuffix(got, " and 1 of the cards "+c.want) {
+		if got := (survey{State: s}).needs(domain.Sealed); !strings.HasSuffix(got, " and 1 of the cards "+c.want) {
 			t.Errorf("%s: got %q, want the cards %q", c.name, got, c.want)
 		}
 	}

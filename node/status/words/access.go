@@ -51,7 +51,7 @@ var policyWords = map[string]string{
 	"domain.create":        "Give a slot a key domain",
 	"domain.join":          "Let a token join a key domain",
 	"domain.replace":       "Replace a key domain",
-	"domain.relock":        "Let the current recovery code open a key domain",
+	"domain.relock":        "Let the current recovery code open a key domain or SO PINs",
 	"domain.spare":         "Create spare code of a key domain",
 	"domain.remove-spare":  "Remove spare code of a key domain",
 	"slot.wrapping-key":    "Choose the wrapping key of a slot",

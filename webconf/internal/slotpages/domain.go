@@ -56,7 +56,12 @@ const markNext = "The domain key is stored on the token. Mark it as trusted with
 // NewDomainView shows the form for a step, or for the one that is due on this node.
 func NewDomainView(s *situation.Situation, d domains.View, step string) domainView {
 	v := domainView{View: d, s: s, Path: paths.Domain(d.Slot)}
-	for _, step := range []string{step, domains.Relock, domains.Join, domains.Create} {
+	due := []string{step, domains.Join, domains.Create} // SO PINs alone are relocked on the page of the change
+	if d.Check != "" && !d.Opens {
+		due = []string{step, domains.Relock, domains.Join}
+	}
+
+	for _, step := range due {
 		if _, possible := d.Needs[step]; possible {
 			v.Step = step
 			break

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// After the recovery code or the smart cards for backups have changed, each key domain must be "relocked": its key is wrapped again, so that
+// After the recovery code or the smart cards for backups have changed, each key domain and SO PIN must be "relocked": it is wrapped again, so that
 // the new code or cards open it. That takes the previous code, its spare code, or a spare code of that one domain.
 
 func backupChange(a *base.App) *cobra.Command {
@@ -19,11 +19,11 @@ func backupChange(a *base.App) *cobra.Command {
 	var reader, spare bool
 	finish := &cobra.Command{
 		Use:   "finish",
-		Short: "Relock all key domains, and create a backup",
-		Long: `Relock all key domains for the new recovery code or smart cards, create a backup, and show what is
-left. Run the command on the node on which the code or the cards were changed. If a domain needs
+		Short: "Relock all key domains and SO PINs, and create a backup",
+		Long: `Relock all key domains and SO PINs for the new recovery code or smart cards, create a backup, and show
+what is left. Run the command on the node on which the code or the cards were changed. If a slot needs
 them, the command asks once for the current recovery code, and then for the previous one. Smart
-cards answer once for each domain. You can repeat the command at any time.`,
+cards answer once for each slot. You can repeat the command at any time.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			p, err := finishChange(c.Context(), a, cards, reader, spare)
@@ -75,7 +75,7 @@ func taskRows(title string, tasks []change.Task, row func(...any)) {
 	}
 }
 
-// finishChange asks for the codes that the node needs, and continues the change until no domain waits for smart cards. reader and spare are
+// finishChange asks for the codes that the node needs, and continues the change until no slot waits for smart cards. reader and spare are
 // the flags of "backup change finish".
 func finishChange(ctx context.Context, a *base.App, cards slotcmd.CardFlags, reader, spare bool) (change.Plan, error) {
 	codes := change.Codes{Spares: map[string][]byte{}}
@@ -116,7 +116,7 @@ func noteRows(a *base.App) func(cells ...any) {
 func afterChange(ctx context.Context, a *base.App) {
 	p, err := api.GetBackupChange.Call(ctx, a.Client(), api.None{})
 	if err == nil && p.Code && a.IsTerminal() {
-		if now, _ := a.Offer("Relock the key domains now?"); now {
+		if now, _ := a.Offer("Finish the change now?"); now {
 			p, err = finishChange(ctx, a, slotcmd.CardFlags{}, false, false)
 		}
 	}

@@ -47,7 +47,7 @@ with the HSM's tool, and run "keyferry domains join SLOT", which verifies that y
 				return existingDomain(c.Context(), a, base.SlotRef(args))
 			}),
 		ceremonyCommand(a, domains.Join, "Let this node's token join the key domain of its slot"),
-		ceremonyCommand(a, domains.Relock, "Let a new recovery code or new smart cards open a key domain"),
+		ceremonyCommand(a, domains.Relock, "Let a new recovery code or new smart cards open a key domain and SO PINs"),
 		ceremonyCommand(a, domains.Replace, "Give a slot a new key domain, as after the theft of an HSM"),
 		spareCommand(a),
 	)
