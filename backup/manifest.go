@@ -78,7 +78,7 @@ type Part struct {
 	Kind   string `json:"kind"`
 	Slot   string `json:"slot,omitempty"`          // of KindKeys
 	Keys   int    `json:"keys,omitempty"`          // how many, of KindKeys
-	Guard  int    `json:"securityLevel,omitempty"` // of the token that they were on, 1 to 3; 0 if not set
+	Guard  int    `json:"securityLevel,omitempty"` // of the token that they were on, 1 to 3; 0 if not set, or if they may come from such a token
 	Size   int64  `json:"size"`
 	SHA256 string `json:"sha256"`
 

@@ -128,6 +128,19 @@ func TestLevelKeepsKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, one, "ca", "node2", coverage.Present)
+
+	// The key of the HSM must not reach other software through the backup of a software token either.
+	nodetest.Settle(t, one, two)
+	saved, _ = keysBackedUp(t, two, code)
+	if opened, err = openKeys(t, two, saved, code); err != nil || opened.Slots[0].Problem != "" {
+		t.Errorf("a backup of SoftHSM, with consent: %+v, %v", opened, err)
+	}
+	if _, err := two.Slots.SetLevel(t.Context(), console, "demo", "node2", 0); err != nil {
+		t.Fatal(err)
+	}
+	if opened, err = openKeys(t, two, saved, code); err != nil || !strings.Contains(opened.Slots[0].Problem, "whose token is software") {
+		t.Errorf("a backup of SoftHSM, without consent: %+v, %v", opened, err)
+	}
 }
 
 // allowSoftware lets the node's token in a slot get keys from HSMs, if it is software.

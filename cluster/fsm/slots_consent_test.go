@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 )
 
 func joinsInSoftware() []step {
@@ -51,5 +52,18 @@ func TestUpgradeAssumesConsentInMixedSlots(t *testing.T) {
 	after.AssumeConsents(before)
 	if slot := after.Slots["rootca"]; slot.Seats["node3"].Consent != model.ConsentAssumed || slot.Lowers("node1", "node3") {
 		t.Errorf("after the upgrade: %+v", slot.Seats["node3"])
+	}
+}
+
+// Such a token has recorded level 1 in its earlier backups, also for the keys of the HSM.
+func TestEarlierBackupOfAMixedSlotNeedsConsent(t *testing.T) {
+	for consent, refused := range map[model.Consent]bool{model.ConsentAssumed: true, model.ConsentMissing: false} {
+		s := &state.State{Slots: map[string]model.Slot{"rootca": {Seats: map[string]model.Seat{
+			"node1": {Level: model.LevelSoftware, Consent: consent},
+			"node2": {Level: model.LevelSoftware, Consent: model.ConsentMissing},
+		}}}}
+		if err := s.CheckRestore("rootca", "node1", model.LevelSoftware, "node2"); (err != nil) != refused {
+			t.Errorf("from a token whose consent is %s: %v", consent, err)
+		}
 	}
 }

@@ -29,6 +29,14 @@ func (s Seat) HasUnrated() bool {
 	return s.Level == 0 || (s.Consent != "" && s.Consent != ConsentMissing)
 }
 
+// LevelOfKeys is the level that a backup of the token records. Keys from a token without a level have none, also after a stay in software.
+func (s Seat) LevelOfKeys() int {
+	if s.HasUnrated() {
+		return 0
+	}
+	return s.Level
+}
+
 // Lowers reports whether copying keys from the token to another would lower their security level.
 func (s Seat) Lowers(to Seat) bool {
 	return LowersLevel(s.Level, to.Level) || (to.RefusesUnrated() && s.HasUnrated())

@@ -42,7 +42,9 @@ func lacksConsent(p model.Package, from, to model.Seat) bool {
 // node that created the backup. If that token had no level then, its current level counts.
 func (s *State) CheckRestore(slot, source string, level int, to string) error {
 	seat := s.Slots[slot].Seats[to]
-	if high := s.backupLevel(slot, source, level); model.LowersLevel(high, seat.Level) || (level == 0 && seat.RefusesUnrated()) {
+	assumed := s.Slots[slot].Seats[source].Consent == model.ConsentAssumed // its backups from before the upgrade have level 1 for all keys
+	unrated := level == 0 || (level == model.LevelSoftware && assumed)
+	if high := s.backupLevel(slot, source, level); model.LowersLevel(high, seat.Level) || (unrated && seat.RefusesUnrated()) {
 		return model.RefuseLowLevel(slot, source, high, to, seat.Level)
 	}
 	return nil

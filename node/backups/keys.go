@@ -120,7 +120,7 @@ type keyPart struct {
 	slot  string
 	file  []byte
 	keys  []string // fingerprints
-	level int      // security level of the token
+	level int      // security level of the keys
 	under string   // the ID of the wrapping key that the keys need, if any
 }
 
@@ -340,7 +340,7 @@ func (b *slotBackup) pack(ctx context.Context, token *hsm.Token, keys []hsm.Key,
 	}
 
 	b.done += len(content.Keys)
-	part := keyPart{slot: b.slot, file: file, level: seat.Level, under: b.under.ID}
+	part := keyPart{slot: b.slot, file: file, level: seat.LevelOfKeys(), under: b.under.ID}
 	for _, k := range content.Keys {
 		part.keys = append(part.keys, k.Fingerprint())
 	}
