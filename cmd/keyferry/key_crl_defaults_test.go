@@ -71,3 +71,23 @@ func TestCompromiseIsRemembered(t *testing.T) {
 		b.refuses("keys sign-request CA "+ca+" @leaf.csr --purpose tls", "this key was compromised")
 	}
 }
+
+func TestRevocationThatProgramsDoNotLearnOfIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	b := newCRLBench(t)
+	b.openssl("req -x509 -newkey rsa:2048 -nodes -keyout @old.key -out @old.pem -subj /CN=Old -days 3650 " +
+		"-addext basicConstraints=critical,CA:TRUE -addext keyUsage=critical,keyCertSign,cRLSign")
+	b.save("old.both", b.openssl("pkey -in @old.key")+b.openssl("x509 -in @old.pem"))
+	b.run("keys import CA @old.both --confirm --label old")
+	b.run("keys crl enable CA old")
+
+	const revoke = "keys crl revoke CA old --unrecorded --reason superseded --serial "
+	b.refuses(revoke+"0x1f", "the certificate was revoked, but no CRL lists it yet")
+	b.run(revoke + "0x2f --sign=false")
+	b.run("keys crl confirm CA old")
+	b.run("keys crl sign CA old", "Entries 2")
+
+	b.run("keys certify CA old --replace --name Renamed --confirm")
+	b.n.finds("2 revoked certificates that the CA issued under another name", "", b.args("keys crl sign CA old")...)
+	b.n.finds("under another name", "", b.args(revoke+"0x3f")...)
+}

@@ -48,28 +48,26 @@ func revokeCertificate(w *world.World, t world.Target) error {
 		return err
 	}
 
-	together := t.How == "together"
+	status, err := statusOfList(w, t)
+	if err != nil {
+		return err
+	}
+
+	// A CA that a program may have used only collects revocations until its first list.
+	together := t.How == "together" && !status.Unconfirmed
 	flags := []string{"--serial", "0x" + serial, "--reason", "superseded", fmt.Sprint("--sign=", together)}
 	if err := onList(w, t, "certificate.revoke", "revoke", flags...); err != nil {
 		return err
 	}
 
 	record.Revoked = append(record.Revoked, serial)
-	if t.How == "sign" {
+	switch {
+	case together:
+		return awaitList(w, t)
+	case t.How == "sign", t.How == "together":
 		return signList(w, t)
 	}
-	if !together {
-		return nil
-	}
-
-	status, err := statusOfList(w, t)
-	if err != nil {
-		return err
-	}
-	if status.Unconfirmed { // a CA that a program may have used only collects revocations until its first list
-		return signList(w, t)
-	}
-	return awaitList(w, t)
+	return nil
 }
 
 type listStatus struct {

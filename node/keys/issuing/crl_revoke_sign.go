@@ -85,12 +85,6 @@ func (c CRLs) Revoke(ctx context.Context, caller callers.Caller, slot, fingerpri
 			return p.review, number, nil
 		}
 	}
-
-	// Until its last list is imported, the lists of a CA from elsewhere are not Keyferry's to publish. Its revocations are collected meanwhile.
-	if s := c.h.State(); s.AwaitsFirstCRL(s.CRLs[fingerprint]) {
-		p.review.Warnings = append(p.review.Warnings, describeObstacle(p.obstacle))
-		return p.review, "", nil
-	}
 	return p.review, "", &Unpublished{p.obstacle}
 }
 

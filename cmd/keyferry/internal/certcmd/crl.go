@@ -4,6 +4,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/keys/issuing"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -75,8 +76,12 @@ func crlSign(a *base.App) *cobra.Command {
 			q.KeyRef = base.KeyRef(args)
 			if !dryRun {
 				r, err := api.SignCRL.Call(c.Context(), a.Client(), q)
-				return showCRLResult(a, r, err, "signed the CRL with the number "+r.Number)
+				if err := showCRLResult(a, r, err, "signed the CRL with the number "+r.Number); err != nil {
+					return err
+				}
+				return checkCoverage(c, a, r)
 			}
+
 			p, err := api.PreviewCRL.Call(c.Context(), a.Client(), q.KeyRef)
 			return a.Show(p, err, func(row func(...any)) {
 				row("Number", p.Number)
@@ -89,4 +94,13 @@ func crlSign(a *base.App) *cobra.Command {
 
 	previewFlags(c, "CRL", &dryRun, &q.Planned)
 	return a.AddOutputFlag(c)
+}
+
+// checkCoverage reports the revocations that a new CRL does not publish, because programs apply a CRL only to the certificates of its issuer's name.
+func checkCoverage(c *cobra.Command, a *base.App, r api.CRLResult) error {
+	if r.Number == "" || r.CRL.Uncovered == 0 {
+		return nil
+	}
+	return a.Found(c, "programs still accept %s that the CA issued under another name. For a CRL with that name, put the CA's certificate of that time back",
+		words.Plural(r.CRL.Uncovered, "revoked certificate"))
 }

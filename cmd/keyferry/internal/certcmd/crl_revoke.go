@@ -82,8 +82,11 @@ func revoke(c *cobra.Command, a *base.App, q api.RevokeCertificateRequest) error
 	if r.Number != "" {
 		done += ", and signed the CRL with the number " + r.Number
 	}
-	if err := showCRLResult(a, r, nil, done); err != nil || r.StillValid == 0 {
+	if err := showCRLResult(a, r, nil, done); err != nil {
 		return err
+	}
+	if r.StillValid == 0 {
+		return checkCoverage(c, a, r)
 	}
 	return a.Found(c, "programs still accept %s for the compromised key", words.Plural(r.StillValid, "other certificate"))
 }
