@@ -41,7 +41,8 @@ var AddSigningClient = declare[AddSigningClientResponse](Spec{
 type AddSigningClientResponse struct {
 	signing.Added
 	Pending
-	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
+	Warnings []string `json:"warnings,omitempty"`      // Why the client cannot use keys that it names, or rights that it has.
+	Unusable []string `json:"unusable_keys,omitempty"` // The keys that it names, and cannot use.
 
 	Setup *onnodes.Setup `json:"setup,omitempty"` // What a program on this node needs, for a client on the nodes.
 }
@@ -76,7 +77,8 @@ type ChangeSigningClientRequest struct {
 // ChangeSigningClientResponse is the response of ChangeSigningClient.
 type ChangeSigningClientResponse struct {
 	model.Client
-	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
+	Warnings []string `json:"warnings,omitempty"`      // Why the client cannot use keys that it names, or rights that it has.
+	Unusable []string `json:"unusable_keys,omitempty"` // The keys that it names, and cannot use.
 
 	// If the request takes something from the client, or switches the record on: the nodes that have not confirmed it. They may serve the
 	// client as before until they reach the others.

@@ -57,6 +57,7 @@ func (c *call) credential(added signing.Added, err error) (api.AddSigningClientR
 	}
 	if err == nil {
 		r.Warnings = c.m.Signing.AllWarnings(r.Client)
+		r.Unusable = c.m.Signing.Unusable(r.Client)
 	}
 	if err == nil && r.OnNodes {
 		r.Setup = new(c.m.OnNodes.Setup(r.Client))
@@ -70,6 +71,7 @@ func changeSigningClient(c *call, q api.ChangeSigningClientRequest) (r api.Chang
 	}
 	r.Client, err = c.m.Signing.Client(q.Name)
 	r.Warnings = c.m.Signing.AllWarnings(r.Client)
+	r.Unusable = c.m.Signing.Unusable(r.Client)
 	return r, err
 }
 

@@ -47,7 +47,7 @@ should keep. A change that allows more needs the same approvals as creating a cl
 
 			a.Note(words.RecordNote(false, q.Record)) // the answer does not say whether it was on before
 			if len(now.Unconfirmed) == 0 {
-				return nil
+				return checkKeys(c, a, now.Name, now.Unusable)
 			}
 			return a.Found(c, "the change is not confirmed by %s. A node that is cut off serves the client as before until it reaches the others",
 				words.And(now.Unconfirmed))
@@ -69,7 +69,7 @@ should keep. A change that allows more needs the same approvals as creating a cl
 	c.MarkFlagsMutuallyExclusive("key", "all-keys", "own-keys")
 	usesOfKeysFlag(c, &q.UsesOfKeys)
 	c.MarkFlagsOneRequired("slot", "key", "all-keys", "own-keys", "purpose", "purposes-of-keys", "rights", "days", "per-minute", "new-keys", "record", "owner")
-	return base.AddCheckFlag(c, "a node has not confirmed a change that takes something away, or --record")
+	return base.AddCheckFlag(c, "the client cannot use a key that it names, or a node has not confirmed --record or a change that takes something away")
 }
 
 func changedRows(now api.ChangeSigningClientResponse, row func(...any)) {

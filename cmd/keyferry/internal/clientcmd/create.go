@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -53,10 +54,15 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 				}
 			}
 
-			return a.Ensure(c, func() (*base.Existing, error) { return existingClient(a, c, n) }, func() error {
-				made, err := api.AddSigningClient.Call(c.Context(), a.Client(), n)
+			var made api.AddSigningClientResponse
+			err := a.Ensure(c, func() (*base.Existing, error) { return existingClient(a, c, n) }, func() (err error) {
+				made, err = api.AddSigningClient.Call(c.Context(), a.Client(), n)
 				return showCredential(a, made, err)
 			})
+			if err != nil {
+				return err
+			}
+			return checkKeys(c, a, made.Name, made.Unusable)
 		},
 	}
 
@@ -86,4 +92,13 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 	c.MarkFlagsMutuallyExclusive("on-nodes", "pkcs11")
 	usesOfKeysFlag(c, &n.UsesOfKeys)
 	return base.AddIfNotExistsFlag(c)
+}
+
+// checkKeys reports the keys that a saved client names and cannot use. Its warnings have the reasons.
+func checkKeys(c *cobra.Command, a *base.App, client string, unusable []string) error {
+	if len(unusable) == 0 {
+		return nil
+	}
+	return a.Found(c, `the client %s is saved, but cannot use %s. Remove the cause, or correct the client with "keyferry clients change"`,
+		client, words.And(unusable))
 }
