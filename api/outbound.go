@@ -18,7 +18,7 @@ type Destinations struct {
 	Allowed []string            `json:"allowed_addresses"` // What this node may reach for added destinations and recipients.
 }
 
-// PutDestination adds a destination for the backups of all nodes, or replaces its settings. Each node
+// PutDestination adds a destination for the backups of all nodes, or changes the settings that it names. Each node
 // uses it only if allowed_addresses in its configuration has the address. For an SFTP server, add the
 // public key in the response to the authorized_keys of the user.
 var PutDestination = declare[model.Destination](Spec{
@@ -53,13 +53,13 @@ var ListRecipients = declare[[]model.Recipient](Spec{
 	Method: get, Path: "/notifications/recipients", May: model.MayView, Reach: Network,
 }, Page{})
 
-// PutRecipient adds a recipient of notifications for all nodes, or replaces its settings. Each node
+// PutRecipient adds a recipient of notifications for all nodes, or changes the settings that it names. Each node
 // uses it only if allowed_addresses in its configuration has the server.
 var PutRecipient = declare[model.Recipient](Spec{
 	Name: "PutRecipient", Summary: "Add or change a recipient",
 	Method: put, Path: "/notifications/recipients/:name", May: model.MayManageNodes, Reach: Network,
 }, PutRecipientRequest{RecipientRef{"pki-team"},
-	outbound.RecipientSettings{Kind: "mail", To: []string{"pki@example.com"}, From: "keyferry@example.com", SMTP: "mail.example.com:587"}})
+	outbound.RecipientSettings{Kind: "mail", To: []string{"pki@example.com"}, From: new("keyferry@example.com"), SMTP: new("mail.example.com:587")}})
 
 // PutRecipientRequest is the request of PutRecipient.
 type PutRecipientRequest struct {

@@ -17,26 +17,26 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// DestinationSettings describe a destination for backups.
+// DestinationSettings describe a destination for backups. One that exists keeps each setting that is left out, unless it becomes another kind.
 type DestinationSettings struct {
 	Address string `json:"address"` // A directory, https://host/bucket/prefix for S3, or sftp://user@host/directory.
 
-	Region          string `json:"region,omitzero"`            // For S3. The default is the one in an address of AWS, otherwise us-east-1.
-	AccessKeyID     string `json:"access_key_id,omitzero"`     // For S3.
-	SecretAccessKey string `json:"secret_access_key,omitzero"` // For S3.
-	Issuers         string `json:"issuers,omitzero"`           // For S3: CA certificates in PEM format, if the nodes do not trust the store.
+	Region          *string `json:"region,omitzero"`            // For S3. The default is the one in an address of AWS, otherwise us-east-1.
+	AccessKeyID     string  `json:"access_key_id,omitzero"`     // For S3.
+	SecretAccessKey string  `json:"secret_access_key,omitzero"` // For S3.
+	Issuers         *string `json:"issuers,omitzero"`           // For S3: CA certificates in PEM format, if the nodes do not trust the store.
 
-	HostKey string `json:"host_key,omitzero"` // For SFTP: the public key of the server, as ssh-keyscan prints it.
+	HostKey *string `json:"host_key,omitzero"` // For SFTP: the public key of the server, as ssh-keyscan prints it.
 
-	KeepSecrets bool `json:"keep_secrets,omitzero"` // An SFTP key stays. So does an access key that is left out, unless the server changes.
+	KeepSecrets *bool `json:"keep_secrets,omitzero"` // True by default: an SFTP key stays. So does an access key that is left out, unless the server changes.
 
 	Version *uint64 `json:"version,omitzero"` // The version to replace, or 0 for a new name. The default is any.
 }
 
-// SetDestination adds a destination for all nodes, or replaces the one with this name.
+// SetDestination adds a destination for all nodes, or changes the one with this name.
 func (m *Manager) SetDestination(ctx context.Context, caller callers.Caller, name string, q DestinationSettings) (model.Destination, error) {
 	old := m.h.State().Destinations[name]
-	d, s, err := q.destination(name)
+	d, s, err := q.destination(name, old)
 	if err != nil {
 		return d, err
 	}
@@ -47,7 +47,7 @@ func (m *Manager) SetDestination(ctx context.Context, caller callers.Caller, nam
 	kind := KindOf(d.Address)
 	kept, missing := m.vault.get(old.Secret)
 	// Stored secrets are kept only if that cannot disclose them to another server. s has the secrets that were entered now.
-	switch stays := q.KeepSecrets && missing == nil && kind == KindOf(old.Address); {
+	switch stays := given(q.KeepSecrets, true) && missing == nil && kind == KindOf(old.Address); {
 	case kind == SFTP && stays: // no server learns the private key
 		s = kept
 		d.Secret = old.Secret
@@ -76,25 +76,32 @@ func (m *Manager) SetDestination(ctx context.Context, caller callers.Caller, nam
 	return m.h.State().Destinations[name], nil
 }
 
-// destination checks each field, and separates the secrets.
-func (q DestinationSettings) destination(name string) (d model.Destination, s secrets, err error) {
-	d = model.Destination{Name: name, Address: strings.TrimSpace(q.Address), Region: strings.TrimSpace(q.Region)}
+// destination checks each field, takes those that are left out from old, and separates the secrets.
+func (q DestinationSettings) destination(name string, old model.Destination) (d model.Destination, s secrets, err error) {
+	d = model.Destination{Name: name, Address: strings.TrimSpace(q.Address)}
 	s = secrets{AccessKeyID: strings.TrimSpace(q.AccessKeyID), AccessKey: strings.TrimSpace(q.SecretAccessKey)}
 	kind := KindOf(d.Address)
+	if kind != KindOf(old.Address) {
+		old = model.Destination{}
+	}
+
+	d.Region = strings.TrimSpace(given(q.Region, old.Region))
+	trusted := given(q.Issuers, old.Issuers)
+	server := given(q.HostKey, old.HostKey)
 	switch {
 	case kind == "":
 		return d, s, invalid("address", "the address must be an absolute path, https://host/bucket/prefix for S3, or sftp://user@host/directory")
-	case kind != S3 && (d.Region+q.Issuers != "" || s != secrets{}):
+	case kind != S3 && (d.Region+trusted != "" || s != secrets{}):
 		return d, s, invalid("address", "a region, an access key and CA certificates are only for an S3 store, whose address begins with https://")
-	case kind != SFTP && q.HostKey != "":
+	case kind != SFTP && server != "":
 		return d, s, invalid("address", "a host key is only for an SFTP server, whose address begins with sftp://")
 	case kind == Directory:
 		d.Address = filepath.Clean(d.Address)
 	case kind == SFTP:
-		d.HostKey, err = hostKey(q.HostKey)
+		d.HostKey, err = hostKey(server)
 	default:
 		d.Address = strings.TrimRight(d.Address, "/")
-		d.Issuers, err = issuers(q.Issuers)
+		d.Issuers, err = issuers(trusted)
 	}
 
 	if u, err := url.Parse(d.Address); kind != Directory && (err != nil || u.RawQuery+u.Fragment != "") {
@@ -130,7 +137,7 @@ func hostKey(text string) (string, error) {
 	}
 
 	if best == nil {
-		return "", invalid("host_key", `enter the public key of the server, such as "ssh-ed25519 AAAA…", not its fingerprint. `+
+		return "", invalid("host_key", `enter the public key of the server (--host-key), such as "ssh-ed25519 AAAA…", not its fingerprint. `+
 			`It is in /etc/ssh/ssh_host_ed25519_key.pub on the server`)
 	}
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(best))), nil

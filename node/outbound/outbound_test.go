@@ -51,9 +51,9 @@ func TestWrongSettings(t *testing.T) {
 		{"d", DestinationSettings{Address: "https://a.example/b?key=hunter2", AccessKeyID: "i", SecretAccessKey: "s"}, "address", "without a query"},
 		{"d", DestinationSettings{Address: "https://u:hunter2@a.example/b", AccessKeyID: "i", SecretAccessKey: "s"}, "address", "without a password"},
 		{"d", DestinationSettings{Address: "https://a.example/b", AccessKeyID: "i", SecretAccessKey: "hunter2\nrole_arn = x"}, "secret_access_key", "one line"},
-		{"d", DestinationSettings{Address: "https://a.example/b", AccessKeyID: "i", SecretAccessKey: "s", Issuers: "text"}, "issuers", "cannot be read"},
-		{"d", DestinationSettings{Address: "sftp://u@a.example/d", HostKey: "SHA256:abc"}, "host_key", "not its fingerprint"},
-		{"d", DestinationSettings{Address: "sftp://u:hunter2@a.example/d", HostKey: testHostKey}, "address", "without a password"},
+		{"d", DestinationSettings{Address: "https://a.example/b", AccessKeyID: "i", SecretAccessKey: "s", Issuers: new("text")}, "issuers", "cannot be read"},
+		{"d", DestinationSettings{Address: "sftp://u@a.example/d", HostKey: new("SHA256:abc")}, "host_key", "not its fingerprint"},
+		{"d", DestinationSettings{Address: "sftp://u:hunter2@a.example/d", HostKey: new(testHostKey)}, "address", "without a password"},
 	} {
 		_, err := m.SetDestination(t.Context(), root, c.name, c.q)
 		wantField(err, c.field, c.text)
@@ -73,10 +73,11 @@ func TestWrongSettings(t *testing.T) {
 		{"r", RecipientSettings{Kind: "json", URL: "http://a.example/hunter2"}, "url", "https://"},
 		{"r", RecipientSettings{Kind: "json", URL: "https://a.example", Severity: "all"}, "severity", "warn"},
 		{"r", RecipientSettings{Kind: "mail", To: []string{"nobody"}}, "to", "not a mail address"},
-		{"r", RecipientSettings{Kind: "mail", To: to, From: "k", SMTP: "a.example"}, "from", "sender"},
-		{"r", RecipientSettings{Kind: "mail", To: to, From: to[0], SMTP: "smtp://a.example"}, "smtp", "host:port"},
-		{"r", RecipientSettings{Kind: "mail", To: to, From: to[0], SMTP: "a.example", User: "u"}, "password", "enter"},
-		{"r", RecipientSettings{Kind: "mail", To: to, From: to[0], SMTP: "a.example", User: "u", Password: "hunter2", TLS: "none"}, "tls", "without encryption"},
+		{"r", RecipientSettings{Kind: "mail", To: to, From: new("k"), SMTP: new("a.example")}, "from", "sender"},
+		{"r", RecipientSettings{Kind: "mail", To: to, From: new(to[0]), SMTP: new("smtp://a.example")}, "smtp", "host:port"},
+		{"r", RecipientSettings{Kind: "mail", To: to, From: new(to[0]), SMTP: new("a.example"), User: new("u")}, "password", "enter"},
+		{"r", RecipientSettings{Kind: "mail", To: to, From: new(to[0]), SMTP: new("a.example"),
+			User: new("u"), Password: "hunter2", TLS: new("none")}, "tls", "without encryption"},
 	} {
 		_, err := m.SetRecipient(t.Context(), root, c.name, c.q)
 		wantField(err, c.field, c.text)
@@ -89,8 +90,8 @@ func TestWrongSettings(t *testing.T) {
 
 func TestSecrets(t *testing.T) {
 	m := newManager(t)
-	q := RecipientSettings{Kind: "mail", To: []string{`"Doe, Jo" <jo@example.com>; b@example.com,`}, From: "k@example.com", SMTP: "a.example",
-		User: "u", Password: "hunter2"}
+	q := RecipientSettings{Kind: "mail", To: []string{`"Doe, Jo" <jo@example.com>; b@example.com,`}, From: new("k@example.com"), SMTP: new("a.example"),
+		User: new("u"), Password: "hunter2"}
 	first, err := m.SetRecipient(t.Context(), root, "pki", q)
 	if err != nil || first.Address != "a.example:587" || first.To != model.ListOf("jo@example.com", "b@example.com") {
 		t.Fatalf("got %+v, %v", first, err)
@@ -103,12 +104,11 @@ func TestSecrets(t *testing.T) {
 
 	q.Password = ""
 	q.Severity = "bad"
-	q.KeepSecrets = true
 	if r, err := m.SetRecipient(t.Context(), root, "pki", q); err != nil || r.Secret != first.Secret {
 		t.Errorf("the password did not stay: %+v, %v", r, err)
 	}
 
-	q.SMTP = "b.example"
+	q.SMTP = new("b.example")
 	if _, err := m.SetRecipient(t.Context(), root, "pki", q); model.FieldOf(err) != "password" {
 		t.Errorf("the password may go to another server: %v", err)
 	}
@@ -149,29 +149,10 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
-func TestEachSecretStays(t *testing.T) {
-	m := newManager(t)
-	for _, c := range []struct {
-		q    RecipientSettings
-		want string
-	}{
-		{RecipientSettings{URL: "https://a.example/1", BearerSecret: "b", SigningSecret: "s"}, "URL, bearer secret, signing secret"},
-		{RecipientSettings{URL: "https://a.example/2", KeepSecrets: true}, "URL, bearer secret, signing secret"},
-		{RecipientSettings{URL: "https://a.example/2", BearerSecret: "b"}, "URL, bearer secret"},
-		{RecipientSettings{URL: "https://b.example/2", KeepSecrets: true}, "URL"},
-	} {
-		c.q.Kind = "json"
-		r, err := m.SetRecipient(t.Context(), root, "hook", c.q)
-		if s, _ := m.vault.get(r.Secret); err != nil || s.URL != c.q.URL || strings.Join(m.StoredSecrets(r), ", ") != c.want {
-			t.Errorf("%+v: %v, with the secrets %v", c.q, err, m.StoredSecrets(r))
-		}
-	}
-}
-
 func TestSFTPKeyStays(t *testing.T) {
 	m := newManager(t)
 	scanned := "# a.example:22 SSH-2.0-OpenSSH_9.2\r\na.example " + testHostKey + "\r\n"
-	first, err := m.SetDestination(t.Context(), root, "vault", DestinationSettings{Address: "sftp://u@a.example/d", HostKey: scanned})
+	first, err := m.SetDestination(t.Context(), root, "vault", DestinationSettings{Address: "sftp://u@a.example/d", HostKey: new(scanned)})
 	if err != nil || first.HostKey != testHostKey || !strings.HasPrefix(first.PublicKey, "ssh-ed25519 ") {
 		t.Fatalf("got %+v, %v", first, err)
 	}
@@ -179,7 +160,7 @@ func TestSFTPKeyStays(t *testing.T) {
 		t.Errorf("it cannot be used: %v, %v", d.Unusable, d.CheckFiles())
 	}
 
-	moved := DestinationSettings{Address: "sftp://u@a.example/other", HostKey: testHostKey, KeepSecrets: true}
+	moved := DestinationSettings{Address: "sftp://u@a.example/other", HostKey: new(testHostKey)}
 	if d, err := m.SetDestination(t.Context(), root, "vault", moved); err != nil || d.PublicKey != first.PublicKey {
 		t.Errorf("another directory gives %+v, %v", d, err)
 	}
@@ -193,7 +174,7 @@ func TestSFTPKeyStays(t *testing.T) {
 		t.Errorf("saving it again does not replace a lost key: %+v, %v", d, err)
 	}
 
-	moved.KeepSecrets = false
+	moved.KeepSecrets = new(false)
 	first = m.h.State().Destinations["vault"]
 	if d, err := m.SetDestination(t.Context(), root, "vault", moved); err != nil || d.PublicKey == first.PublicKey {
 		t.Errorf("replacing it keeps the key: %+v, %v", d, err)

@@ -15,36 +15,37 @@ import (
 	"github.com/keyferry/keyferry/node/notify/send"
 )
 
-// RecipientSettings describe a recipient of notifications.
+// RecipientSettings describe a recipient of notifications. One that exists keeps each setting that is left out, and an empty value takes it
+// away. If it becomes another kind, it keeps only the choice of what is sent.
 type RecipientSettings struct {
-	Kind string `json:"kind"` // One of mail, slack, teams, alertmanager and json.
+	Kind string `json:"kind,omitzero"` // One of mail, slack, teams, alertmanager and json. The default is mail.
 
 	To   []string `json:"to,omitzero"`   // For mail: the addresses.
-	From string   `json:"from,omitzero"` // For mail: the sender.
-	SMTP string   `json:"smtp,omitzero"` // For mail: host:port of the server. The default port is 587.
+	From *string  `json:"from,omitzero"` // For mail: the sender.
+	SMTP *string  `json:"smtp,omitzero"` // For mail: host:port of the server. The default port is 587.
 
-	URL           string `json:"url,omitzero"`            // For a webhook. It is a secret.
-	BearerSecret  string `json:"bearer_secret,omitzero"`  // For a webhook: sent in the header Authorization.
-	SigningSecret string `json:"signing_secret,omitzero"` // For json: signs each request.
+	URL           string  `json:"url,omitzero"`            // For a webhook. It is a secret.
+	BearerSecret  *string `json:"bearer_secret,omitzero"`  // For a webhook: sent in the header Authorization.
+	SigningSecret *string `json:"signing_secret,omitzero"` // For json: signs each request.
 
-	User     string `json:"user,omitzero"`     // For a login at the server.
-	Password string `json:"password,omitzero"` // Of that user.
-	TLS      string `json:"tls,omitzero"`      // For mail: starttls, implicit or none. For a webhook, none allows an http URL.
-	Issuers  string `json:"issuers,omitzero"`  // CA certificates in PEM format, if the nodes do not trust the server.
+	User     *string `json:"user,omitzero"`     // For a login at the server.
+	Password string  `json:"password,omitzero"` // Of that user.
+	TLS      *string `json:"tls,omitzero"`      // For mail: starttls, implicit or none. For a webhook, none allows an http URL.
+	Issuers  *string `json:"issuers,omitzero"`  // CA certificates in PEM format, if the nodes do not trust the server.
 
 	Severity  string `json:"severity,omitzero"`   // The least severe problems that are sent: bad, warn or info. The default is warn.
 	Approvals *bool  `json:"approvals,omitzero"`  // Whether requests that wait for approval are sent. The default is true.
-	KeyLabels bool   `json:"key_labels,omitzero"` // Whether messages may contain the labels of keys.
+	KeyLabels *bool  `json:"key_labels,omitzero"` // Whether messages may contain the labels of keys.
 
-	KeepSecrets bool `json:"keep_secrets,omitzero"` // Each secret that is left out stays, unless the server, user or encryption changes.
+	KeepSecrets *bool `json:"keep_secrets,omitzero"` // True by default: a secret that is left out stays. Another address, user or encryption needs it again.
 
 	Version *uint64 `json:"version,omitzero"` // The version to replace, or 0 for a new name. The default is any.
 }
 
-// SetRecipient adds a recipient for all nodes, or replaces the one with this name.
+// SetRecipient adds a recipient for all nodes, or changes the one with this name.
 func (m *Manager) SetRecipient(ctx context.Context, caller callers.Caller, name string, q RecipientSettings) (model.Recipient, error) {
 	old := m.h.State().Recipients[name]
-	r, s, err := q.recipient(name)
+	r, s, err := q.recipient(name, old)
 	if err = cmp.Or(err, checkNew("recipient", name, q.Version, old.Saved)); err != nil {
 		return r, err
 	}
@@ -55,16 +56,13 @@ func (m *Manager) SetRecipient(ctx context.Context, caller callers.Caller, name 
 	field := "smtp"
 	if r.Kind != mail {
 		field = "url"
-		r.Address = cmp.Or(r.Address, old.Address)
 	}
 
-	// Stored secrets are kept only while the server, the user and the encryption stay the same. Otherwise anyone who may change a
-	// recipient could have its password sent to another server.
-	same := r.Kind == old.Kind && r.Address == old.Address && r.User == old.User && r.TLS == old.TLS && r.Issuers == old.Issuers
-	if kept, missing := m.vault.get(old.Secret); q.KeepSecrets && same && missing == nil {
-		s = secrets{Salt: kept.Salt, URL: cmp.Or(s.URL, kept.URL), Password: cmp.Or(s.Password, kept.Password), Bearer: cmp.Or(s.Bearer, kept.Bearer),
-			Signing: cmp.Or(s.Signing, kept.Signing)}
-		if s == kept {
+	if stored, missing := m.vault.get(old.Secret); given(q.KeepSecrets, true) && r.Kind == old.Kind && missing == nil {
+		if s, err = q.withStored(s, stored, r, old); err != nil {
+			return r, err
+		}
+		if s == stored {
 			r.Secret = old.Secret
 		}
 	}
@@ -73,7 +71,7 @@ func (m *Manager) SetRecipient(ctx context.Context, caller callers.Caller, name 
 	case r.Kind != mail && s.URL == "":
 		return r, invalid("url", "enter the URL of the webhook")
 	case r.User != "" && s.Password == "":
-		return r, invalid("password", "enter the password of the user")
+		return r, invalid("password", "enter the password of the user (on the command line, with --user)")
 	case r.User == "" && s.Password != "":
 		return r, invalid("user", "enter the user for the password")
 	case r.User != "" && s.Bearer != "":
@@ -131,25 +129,34 @@ func (m *Manager) StoredSecrets(r model.Recipient) (names []string) {
 // RecipientKinds returns the kinds of recipients.
 func RecipientKinds() []string { return []string{mail, "slack", "teams", "alertmanager", "json"} }
 
-// recipient checks each field, and separates the secrets.
-func (q RecipientSettings) recipient(name string) (r model.Recipient, s secrets, err error) {
-	r = model.Recipient{Name: name, Kind: q.Kind, User: strings.TrimSpace(q.User), TLS: q.TLS, Severity: cmp.Or(q.Severity, "warn"),
-		Approvals: q.Approvals == nil || *q.Approvals, KeyLabels: q.KeyLabels}
-	s = secrets{URL: strings.TrimSpace(q.URL), Password: q.Password, Bearer: strings.TrimSpace(q.BearerSecret), Signing: strings.TrimSpace(q.SigningSecret)}
+// recipient checks each field, takes those that are left out from old, and separates the secrets.
+func (q RecipientSettings) recipient(name string, old model.Recipient) (r model.Recipient, s secrets, err error) {
+	r = model.Recipient{Name: name, Kind: cmp.Or(q.Kind, old.Kind, mail), Severity: cmp.Or(q.Severity, old.Severity, "warn"),
+		Approvals: given(q.Approvals, old.Approvals || old.Kind == ""), KeyLabels: given(q.KeyLabels, old.KeyLabels)}
+	if r.Kind != old.Kind {
+		old = model.Recipient{}
+	}
+
+	r.User = strings.TrimSpace(given(q.User, old.User))
+	r.TLS = given(q.TLS, old.TLS)
+	s = secrets{URL: strings.TrimSpace(q.URL), Password: q.Password,
+		Bearer: strings.TrimSpace(given(q.BearerSecret, "")), Signing: strings.TrimSpace(given(q.SigningSecret, ""))}
 	switch {
-	case !slices.Contains(RecipientKinds(), q.Kind):
+	case !slices.Contains(RecipientKinds(), r.Kind):
 		err = invalid("kind", "the kind must be one of %s", strings.Join(RecipientKinds(), ", "))
 	case !slices.Contains([]string{"bad", "warn", "info"}, r.Severity):
 		err = invalid("severity", "the severity must be bad, warn or info")
-	case q.Kind == mail && s.URL+s.Bearer+s.Signing != "", q.Kind != mail && (len(q.To) > 0 || q.From+q.SMTP != ""):
+	case r.Kind == mail && s.URL+s.Bearer+s.Signing != "", r.Kind != mail && (len(q.To) > 0 || given(q.From, "")+given(q.SMTP, "") != ""):
 		err = invalid("kind", "addresses and a mail server are for mail, and a URL with its secrets is for a webhook: add one recipient for each")
-	case q.Kind == mail:
-		err = q.readMail(&r)
+	case r.Kind == mail:
+		err = q.readMail(&r, old)
 	case s.URL != "":
 		r.Address, err = webhookServer(s.URL)
+	default:
+		r.Address = old.Address
 	}
 
-	trusted, unreadable := issuers(q.Issuers)
+	trusted, unreadable := issuers(given(q.Issuers, old.Issuers))
 	r.Issuers = trusted
 	return r, s, cmp.Or(checkName(name), err, unreadable, checkSecret("url", s.URL), checkSecret("password", s.Password),
 		checkSecret("bearer_secret", s.Bearer), checkSecret("signing_secret", s.Signing))
@@ -166,7 +173,11 @@ func webhookServer(address string) (string, error) {
 }
 
 // readMail accepts addresses as mail programs list them: separated by commas, semicolons or lines.
-func (q RecipientSettings) readMail(r *model.Recipient) error {
+func (q RecipientSettings) readMail(r *model.Recipient, old model.Recipient) error {
+	if q.To == nil {
+		q.To = old.To.Items()
+	}
+
 	lines := strings.FieldsFunc(strings.Join(q.To, "\n"), func(c rune) bool { return c == '\n' || c == '\r' || c == ';' })
 	var to []string
 	for _, line := range lines {
@@ -187,8 +198,8 @@ func (q RecipientSettings) readMail(r *model.Recipient) error {
 	}
 
 	r.To = model.ListOf(to...)
-	r.From = strings.TrimSpace(q.From)
-	r.Address = strings.TrimSpace(q.SMTP)
+	r.From = strings.TrimSpace(given(q.From, old.From))
+	r.Address = strings.TrimSpace(given(q.SMTP, old.Address))
 	if _, err := netmail.ParseAddress(r.From); err != nil {
 		return invalid("from", "the sender must be one mail address, such as keyferry@example.com")
 	}

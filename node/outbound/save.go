@@ -47,6 +47,14 @@ func invalid(field, format string, args ...any) error {
 	return model.About(field, acts.Refusing(&model.Error{Code: model.Invalid, Message: fmt.Sprintf(format, args...)}))
 }
 
+// given returns a setting of a request, or otherwise if it was left out.
+func given[T any](setting *T, otherwise T) T {
+	if setting == nil {
+		return otherwise
+	}
+	return *setting
+}
+
 func clip(text string) string { return acts.Clip(text, 60) }
 
 func checkName(name string) error {

@@ -1,6 +1,7 @@
 package alertpages
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -62,10 +63,19 @@ func showRecipientForm(c *base.Call, f *base.Form) error {
 	d := outboundform.Dialog(c, f, "recipient", RecipientsPath, NewRecipientPath)
 	d.Nav = paths.Notifications
 	d.Guide = recipientGuide
-	if stored := c.Member.Outbound.StoredSecrets(c.Member.State().Recipients[c.Param("name")]); len(stored) > 0 {
+	stored := c.Member.Outbound.StoredSecrets(c.Member.State().Recipients[c.Param("name")])
+	if len(stored) > 0 {
 		d.Text = append(d.Text, "Stored secrets: "+strings.Join(stored, ", ")+".")
 	}
+
 	d.Fields = append(d.Fields, recipientInputs(f.Value("kind"), c.Param("name") != "")...)
+	if slices.Contains(stored, "bearer secret") {
+		d.Fields = append(d.Fields, base.Input{Name: "remove_bearer_secret", Label: "Remove the stored bearer secret", Type: "checkbox"})
+	}
+	if slices.Contains(stored, "signing secret") {
+		d.Fields = append(d.Fields, base.Input{Name: "remove_signing_secret", Label: "Remove the stored signing secret", Type: "checkbox"})
+	}
+
 	d.Fields = append(d.Fields,
 		base.Input{Name: "severity", Label: "What to send", Type: "select", Choices: []base.Choice{{Value: "bad", Words: "Urgent problems"},
 			{Value: "warn", Words: "Urgent problems and warnings"}, {Value: "info", Words: "Urgent problems, warnings and notes"}}},
@@ -104,6 +114,15 @@ func recipientInputs(kind string, changes bool) []base.Input {
 	return []base.Input{address, outboundform.IssuersInput}
 }
 
+// optionalSecret returns what was entered for a secret that a recipient can do without, or nil if the stored one is to stay.
+func optionalSecret(f *base.Form, field string) *string {
+	secret := f.Secret(field)
+	if secret == "" && f.Text("remove_"+field) == "" {
+		return nil
+	}
+	return &secret
+}
+
 func saveRecipient(c *base.Call) error {
 	f := c.ReadForm("recipient", "url", "password", "bearer_secret", "signing_secret")
 	name, version, err := outboundform.Target(c, f)
@@ -111,11 +130,11 @@ func saveRecipient(c *base.Call) error {
 		return err
 	}
 
-	approvals := f.Text("approvals") != ""
 	_, err = c.Member.Outbound.SetRecipient(c.Request().Context(), c.Caller(), name, outbound.RecipientSettings{Kind: f.Text("kind"), To: f.Values["to"],
-		From: f.Text("from"), SMTP: f.Text("smtp"), URL: f.Secret("url"), BearerSecret: f.Secret("bearer_secret"), SigningSecret: f.Secret("signing_secret"),
-		User: f.Text("user"), Password: f.Secret("password"), TLS: f.Text("tls"), Issuers: f.Text("issuers"), Severity: f.Text("severity"),
-		Approvals: &approvals, KeyLabels: f.Text("key_labels") != "", Version: version, KeepSecrets: true})
+		From: new(f.Text("from")), SMTP: new(f.Text("smtp")), URL: f.Secret("url"), User: new(f.Text("user")), Password: f.Secret("password"),
+		BearerSecret: optionalSecret(f, "bearer_secret"), SigningSecret: optionalSecret(f, "signing_secret"),
+		TLS: new(f.Text("tls")), Issuers: new(f.Text("issuers")), Severity: f.Text("severity"),
+		Approvals: new(f.Text("approvals") != ""), KeyLabels: new(f.Text("key_labels") != ""), Version: version})
 
 	if current, exists := c.Member.State().Recipients[name]; exists && f.Outdated(err) {
 		f.Values = recipientForm(current).Values

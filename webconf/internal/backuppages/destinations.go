@@ -178,8 +178,8 @@ func saveDestination(c *base.Call) error {
 	}
 
 	d, err := c.Member.Outbound.SetDestination(c.Request().Context(), c.Caller(), name, outbound.DestinationSettings{Address: f.Text("address"),
-		Region: f.Text("region"), AccessKeyID: f.Secret("access_key_id"), SecretAccessKey: f.Secret("secret_access_key"), Issuers: f.Text("issuers"),
-		HostKey: f.Text("host_key"), Version: version, KeepSecrets: f.Text("new_key") == ""})
+		Region: new(f.Text("region")), AccessKeyID: f.Secret("access_key_id"), SecretAccessKey: f.Secret("secret_access_key"), Issuers: new(f.Text("issuers")),
+		HostKey: new(f.Text("host_key")), Version: version, KeepSecrets: new(f.Text("new_key") == "")})
 	if current, exists := c.Member.State().Destinations[name]; exists && f.Outdated(err) {
 		f.Values = destinationForm(current).Values
 		return showDestinationForm(c, f)

@@ -82,7 +82,7 @@ func Target(c *base.Call, f *base.Form) (name string, version *uint64, err error
 func SecretInput(name, label string, stored bool) base.Input {
 	in := base.Input{Name: name, Label: label, Type: "password", Autocomplete: "new-password", Optional: stored}
 	if stored {
-		in.Hint = "If empty, it stays as it is, unless you change the server, user or encryption."
+		in.Hint = "If empty, it stays as it is. Enter it again if you change the address, user or encryption."
 	}
 	return in
 }

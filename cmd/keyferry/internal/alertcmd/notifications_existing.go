@@ -11,11 +11,19 @@ import (
 	"github.com/keyferry/keyferry/node/outbound"
 )
 
+func findRecipient(ctx context.Context, a *base.App, name string) (r model.Recipient, exists bool, err error) {
+	list, err := api.ListRecipients.Call(ctx, a.Client(), api.Page{})
+	i := slices.IndexFunc(list, func(r model.Recipient) bool { return r.Name == name })
+	if i < 0 {
+		return r, false, err
+	}
+	return list[i], true, nil
+}
+
 // existingRecipient compares an existing recipient with the one that a request would create, for --if-not-exists.
 func existingRecipient(ctx context.Context, a *base.App, q api.PutRecipientRequest) (*base.Existing, error) {
-	list, err := api.ListRecipients.Call(ctx, a.Client(), api.Page{})
-	i := slices.IndexFunc(list, func(r model.Recipient) bool { return r.Name == q.Recipient })
-	if i < 0 {
+	has, exists, err := findRecipient(ctx, a, q.Recipient)
+	if !exists {
 		return nil, err
 	}
 
@@ -24,7 +32,6 @@ func existingRecipient(ctx context.Context, a *base.App, q api.PutRecipientReque
 		return nil, err
 	}
 
-	has := list[i]
 	e := &base.Existing{What: fmt.Sprintf("the recipient %q", has.Name), Value: has}
 	base.Compare(e, "--kind", has.Kind, wanted.Kind)
 	base.Compare(e, "its server", has.Address, wanted.Address)

@@ -91,8 +91,24 @@ func destinationsTable(v api.Destinations, row func(...any)) {
 }
 
 func destinationCreate(a *base.App) *cobra.Command {
-	var q api.PutDestinationRequest
 	var shared base.OutboundFlags
+	var region, hostKey string
+	var keepKey bool
+	request := func(c *cobra.Command, args []string) (q api.PutDestinationRequest, err error) {
+		q.Destination = args[0]
+		q.Address = args[1]
+		q.Region = base.IfChanged(c, "region", region)
+		q.HostKey = base.IfChanged(c, "host-key", hostKey)
+		q.KeepSecrets = base.IfChanged(c, "keep-key", keepKey)
+		if q.KeepSecrets != nil && (!shared.Replace || outbound.KindOf(q.Address) != outbound.SFTP) {
+			return q, base.UsageError("--keep-key is only for an SFTP server, together with --replace")
+		}
+
+		q.Issuers, q.Version, err = shared.Read(c)
+		return q, err
+	}
+
+	var before model.Destination
 	c := a.AddOutputFlag(&cobra.Command{
 		Use:   "create NAME ADDRESS",
 		Short: "Add a destination for the backups of all nodes",
@@ -101,53 +117,63 @@ or sftp://user@host/directory. The directory or server must be in allowed_addres
 configuration file of each node.
 
 For S3, the command asks for the ID of the access key and for its secret. For SFTP, it prints a
-public key to authorize on the server. --replace creates a new SSH key, which you must authorize
-again, unless you add --keep-key.`,
+public key to authorize on the server.
+
+With --replace, a destination keeps its SSH key and each setting that you leave out. An empty value
+takes a setting away. The access key stays if you enter none, but another server needs it again.`,
 		Example: `  keyferry backup destinations create nas /mnt/nas/keyferry
   keyferry backup destinations create s3 https://s3.eu-central-1.amazonaws.com/bucket/keyferry
   keyferry backup destinations create vault sftp://backup@vault.example.com/~/keyferry --host-key "ssh-ed25519 AAAA"`,
 		Args: cobra.ExactArgs(2),
-		RunE: base.Call(a, api.PutDestination, func(c *cobra.Command, args []string) (_ api.PutDestinationRequest, err error) {
-			q.Destination = args[0]
-			q.Address = args[1]
-			if outbound.KindOf(q.Address) == outbound.SFTP && q.HostKey == "" {
-				return q, base.UsageError(`an SFTP server needs --host-key with its public key, such as "ssh-ed25519 AAAA…". ` +
-					`It is in /etc/ssh/ssh_host_ed25519_key.pub on the server`)
-			}
-			if q.KeepSecrets && (!shared.Replace || outbound.KindOf(q.Address) != outbound.SFTP) {
-				return q, base.UsageError("--keep-key is only for an SFTP server, together with --replace")
-			}
-			if q.Issuers, q.Version, err = shared.Read(c); err != nil {
+		RunE: base.Call(a, api.PutDestination, func(c *cobra.Command, args []string) (api.PutDestinationRequest, error) {
+			q, err := request(c, args)
+			if err != nil {
 				return q, err
 			}
 
-			s3 := outbound.KindOf(q.Address) == outbound.S3
-			if err := a.SecretLine(s3, "Access key ID", &q.AccessKeyID); err != nil {
+			if shared.Replace {
+				if before, _, err = findDestination(c.Context(), a, q.Destination); err != nil {
+					return q, err
+				}
+			}
+			if outbound.KindOf(q.Address) != outbound.S3 {
+				return q, nil
+			}
+
+			if q.AccessKeyID, err = shared.Secret(a, "Access key ID"); err != nil {
 				return q, err
 			}
-			err = a.SecretLine(s3, "Secret access key", &q.SecretAccessKey)
+			q.SecretAccessKey, err = shared.Secret(a, "Secret access key")
 			return q, err
 		}, func(d model.Destination, row func(...any)) {
 			if d.PublicKey != "" {
-				switch {
-				case q.KeepSecrets: // a node that lacks the key has created another
-					row("Check that ~/.ssh/authorized_keys of the user on the server has this line:")
-				case shared.Replace:
-					row("The SSH key is new. Backups there fail until you put this line into ~/.ssh/authorized_keys of the user on the server:")
-				default:
-					row("Add this line to ~/.ssh/authorized_keys of the user on the server:")
-				}
+				row(authorizeWords(before, d))
 				row(d.PublicKey)
 			}
 			row(fmt.Sprintf(`The destination %s is saved. Test it with "keyferry backup test %[1]s".`, d.Name))
 		}),
 	})
 
-	c.Flags().StringVar(&q.Region, "region", "", "`region` of the S3 store (default: the one in an address of AWS, or us-east-1)")
-	c.Flags().StringVar(&q.HostKey, "host-key", "", "public `key` of the SFTP server, as ssh-keyscan prints it")
-	c.Flags().BoolVar(&q.KeepSecrets, "keep-key", false, "with --replace: keep the SSH key that the SFTP server has authorized")
+	c.Flags().StringVar(&region, "region", "", "`region` of the S3 store (default: the one in an address of AWS, or us-east-1)")
+	c.Flags().StringVar(&hostKey, "host-key", "", "public `key` of the SFTP server, as ssh-keyscan prints it")
+	c.Flags().BoolVar(&keepKey, "keep-key", true, "with --replace: keep the SSH key that the SFTP server has authorized; --keep-key=false creates a new one")
 	shared.AddFlags(c)
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
-		return existingDestination(a, c, args, q.DestinationSettings, &shared)
+		q, err := request(c, args)
+		if err != nil {
+			return nil, err
+		}
+		return existingDestination(c.Context(), a, q)
 	})
+}
+
+// authorizeWords says what to do with the public key of a destination that was saved. before is zero for a new one.
+func authorizeWords(before, d model.Destination) string {
+	switch before.PublicKey {
+	case "":
+		return "Add this line to ~/.ssh/authorized_keys of the user on the server:"
+	case d.PublicKey:
+		return "The SSH key stays. ~/.ssh/authorized_keys of the user on the server must have this line:"
+	}
+	return "The SSH key is new. Backups there fail until you put this line into ~/.ssh/authorized_keys of the user on the server:"
 }

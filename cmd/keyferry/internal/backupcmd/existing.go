@@ -12,27 +12,28 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/backups/escrow"
 	"github.com/keyferry/keyferry/node/outbound"
-	"github.com/spf13/cobra"
 )
 
-func existingDestination(a *base.App, c *cobra.Command, args []string, q outbound.DestinationSettings, shared *base.OutboundFlags) (*base.Existing, error) {
-	list, err := api.ListDestinations.Call(c.Context(), a.Client(), api.None{})
-	i := slices.IndexFunc(list.Added, func(d model.Destination) bool { return d.Name == args[0] })
+func findDestination(ctx context.Context, a *base.App, name string) (d model.Destination, exists bool, err error) {
+	list, err := api.ListDestinations.Call(ctx, a.Client(), api.None{})
+	i := slices.IndexFunc(list.Added, func(d model.Destination) bool { return d.Name == name })
 	if i < 0 {
+		return d, false, err
+	}
+	return list.Added[i], true, nil
+}
+
+func existingDestination(ctx context.Context, a *base.App, q api.PutDestinationRequest) (*base.Existing, error) {
+	has, exists, err := findDestination(ctx, a, q.Destination)
+	if !exists {
 		return nil, err
 	}
 
-	q.Address = args[1]
-	if q.Issuers, _, err = shared.Read(c); err != nil {
-		return nil, err
-	}
-
-	wanted, err := outbound.DestinationOf(args[0], q)
+	wanted, err := outbound.DestinationOf(q.Destination, q.DestinationSettings)
 	if err != nil {
 		return nil, err
 	}
 
-	has := list.Added[i]
 	e := &base.Existing{What: fmt.Sprintf("the destination %q", has.Name), Value: has}
 	base.Compare(e, "its address", has.Address, wanted.Address)
 	base.Compare(e, "--region", has.Region, wanted.Region)

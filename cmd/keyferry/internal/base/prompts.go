@@ -167,18 +167,6 @@ func (a *App) AskManagementKey() (string, error) {
 	return string(key[0]), nil
 }
 
-// SecretLine asks for a secret if it is wanted.
-func (a *App) SecretLine(wanted bool, prompt string, into *string) error {
-	if !wanted {
-		return nil
-	}
-	lines, err := a.Secrets(prompt)
-	if err == nil {
-		*into = string(lines[0])
-	}
-	return err
-}
-
 // AskSentence has somebody type what they are about to do.
 func (a *App) AskSentence(want string) (string, error) {
 	prompt := ""
