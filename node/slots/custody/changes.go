@@ -37,14 +37,15 @@ type NewCustody struct {
 const usualThreshold = 2
 
 // withThreshold returns n with the default threshold if it has none: that of the current split, but never one that a single custodian
-// reaches. It refuses a default that would not survive the loss of one custodian.
+// reaches. It refuses a default that would not survive the loss of one custodian, unless the current split has the same numbers.
 func (n NewCustody) withThreshold(current model.Split) (NewCustody, error) {
 	if n.Threshold != 0 {
 		return n, nil
 	}
 
 	n.Threshold = max(current.Threshold, usualThreshold)
-	if n.Threshold == len(n.Holders) {
+	asBefore := n.Threshold == current.Threshold && len(n.Holders) == len(current.Shares)
+	if n.Threshold == len(n.Holders) && !asBefore {
 		return n, acts.Refuse("by default, %d custodians are needed. Name at least %d, so that one lost passphrase or card does not close the slot "+
 			"for good, or say how many are needed (--threshold)", n.Threshold, n.Threshold+1)
 	}
