@@ -62,3 +62,23 @@ func TestApproverSeesThatTheOwnerKeyLeaves(t *testing.T) {
 	}
 	two.loggedIn(t).get(paths.Approval(requests[0])).wants(t, http.StatusOK, "Owner key: Only node1 has it.")
 }
+
+func TestReplacementContinuesAfterItsApproval(t *testing.T) {
+	t.Parallel()
+	nodes := newCluster(t, 3)
+	one := nodes[0]
+	one.administrator(t)
+	alice := one.loggedIn(t)
+	bob := one.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
+	succeeds(t, one.Approvals.SetPolicy(t.Context(), root, "node.remove", 1, model.SecurityOfficer, nil))
+
+	const steps = "/cluster/replace/node3"
+	request := alice.post("/cluster/remove/node3", "name", "node3").location()
+	alice.get(steps).has(t, "A request for approval is open", `href="`+request+`"`)
+
+	bob.approves(request)
+	for _, page := range []string{request, "/cluster"} {
+		alice.get(page).has(t, `href="`+steps+`"`)
+	}
+	alice.get(steps).wants(t, http.StatusOK, "Create an invitation for the same name.")
+}

@@ -22,6 +22,11 @@ func WaitingOnClient(s *state.State, name string, now time.Time) []model.Approva
 	return waiting(s, now, func(a model.Approval) bool { return a.Object == "signing-client/"+name })
 }
 
+// WaitingOnRemoval returns the waiting requests to remove a node.
+func WaitingOnRemoval(s *state.State, node string, now time.Time) []model.Approval {
+	return waiting(s, now, func(a model.Approval) bool { return a.Act == "node.remove" && a.Object == "node/"+node })
+}
+
 func waiting(s *state.State, now time.Time, which func(model.Approval) bool) (list []model.Approval) {
 	for _, id := range cow.SortedKeys(s.Approvals) {
 		if a := s.Approvals[id]; a.StateAt(now) == model.ApprovalWaiting && which(a) {

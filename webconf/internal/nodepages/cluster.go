@@ -30,6 +30,7 @@ type clusterView struct {
 	Votes   coverage.Votes
 	Invites []inviteRow
 	Older   []string // nodes that an upgrade has not come to yet
+	Removed []string // nodes that a new machine may be about to replace
 	Stolen  bool     // a node was declared stolen
 	Slots   bool     // the cluster has some
 	Keyless bool     // it has one node, and no keys that it knows of
@@ -108,6 +109,7 @@ func ClusterPageOf(s *situation.Situation, r listing.Request, programs func() []
 // NewClusterView returns the data of the list of nodes.
 func NewClusterView(s *situation.Situation, r listing.Request) clusterView {
 	v := clusterView{Quorum: s.Status.Quorum, Votes: s.Votes(), Older: s.State.Older(), Stolen: len(s.State.Stolen) > 0}
+	v.Removed = replaceableNodes(s)
 	v.Slots = len(s.State.Slots) > 0
 	v.Keyless = keyless.Check(s.State) == nil
 	var rows []nodeRow

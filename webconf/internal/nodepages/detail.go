@@ -28,6 +28,7 @@ type nodeView struct {
 	Alone    bool                   // it is the only node
 	Lacks    int                    // the number of slots that other nodes have and this one lacks
 
+	Replaces    bool   // it has recently taken the place of another machine
 	Fingerprint string // of its TLS certificate; known only for this node
 }
 
@@ -70,6 +71,7 @@ func nodePage(c *base.Call, n model.Node) error {
 // NewNodeView shows the state of modules only if the report is current, and that of applications only if the node is online.
 func NewNodeView(s *situation.Situation, name string, report hsms.Report, current bool) nodeView {
 	v := nodeView{nodeRow: newNodeRow(s, s.State.Nodes[name]), Reported: report.Time, Base: s.PageOn(name, ""), Alone: len(s.State.Nodes) == 1}
+	v.Replaces = isReplacement(s, name)
 	v.Lacks = len(overview.LackedSlots(s, name))
 	alerts := s.Alerts()
 	v.Health = s.NodeMarks(alerts)[name]

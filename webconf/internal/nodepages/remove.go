@@ -8,6 +8,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -67,6 +68,8 @@ type nodeRemovalView struct {
 	Button  string       // empty if the node cannot be removed now
 	Cannot  string       // the reason for that, if Steps do not give it
 	Steps   []step
+
+	Waiting []model.Approval // the requests to remove the node
 }
 
 // An alternative is a link after "If …".
@@ -100,6 +103,7 @@ func (d *nodeRemoval) PageOf(s *situation.Situation, t coverage.Theft, f *base.F
 	if n, ok := s.State.Nodes[t.Node]; ok {
 		v.Mark = words.MemberMark(n, s.Seen[t.Node])
 	}
+	v.Waiting = approvals.WaitingOnRemoval(s.State, t.Node, s.Now)
 	d.guide(s, v)
 	return base.Page{Name: "gone", Title: v.Title, Nav: "/cluster", Guide: d.help, Form: f, Data: v}
 }
@@ -145,7 +149,7 @@ func guideReplacing(s *situation.Situation, v *nodeRemovalView) {
 		v.Instead = &alternative{"If the node has been compromised,", "declare it stolen", nodeRemovalPath("stolen", v.Node)}
 	}
 
-	if v.Member && !v.Answers {
+	if v.Member && !v.Answers && len(v.Waiting) == 0 {
 		v.Button = "Review replacement"
 	}
 	v.Steps = replacingSteps(s, v.Losses)

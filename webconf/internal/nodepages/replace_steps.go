@@ -4,10 +4,12 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -23,6 +25,20 @@ func isReplacement(s *situation.Situation, name string) bool {
 	return s.Now.Sub(s.State.Nodes[name].Joined) < replacementTime && slices.ContainsFunc(s.State.Audit, func(e model.Entry) bool {
 		return e.Act == "node.remove" && e.Object == "node/"+name && e.Result == model.Done
 	})
+}
+
+// replaceableNodes returns the nodes that were removed recently, and whose names no machine has taken.
+func replaceableNodes(s *situation.Situation) (names []string) {
+	for _, e := range s.State.Audit {
+		name := strings.TrimPrefix(e.Object, "node/")
+		_, member := s.State.Nodes[name]
+		if e.Act == "node.remove" && e.Result == model.Done && !member && s.Now.Sub(e.Time) < replacementTime {
+			names = append(names, name)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // A replacement computes the steps that replace a node, and how far they are.
@@ -96,6 +112,8 @@ func (r replacement) remove() step {
 		s.Text = "The earlier machine was removed."
 	case r.answers:
 		s.Text = "The node is online. Stop its daemon, then open this page again."
+	case len(approvals.WaitingOnRemoval(r.s.State, r.node, r.s.Now)) > 0:
+		s.Text = "This waits for approval."
 	default:
 		s.Text = "Use the button above. If its HSM still works, first copy the keys that only it has."
 	}
@@ -120,7 +138,7 @@ func (r replacement) invite() step {
 	case r.takesOwnerKey():
 		s.Text = "Create the invitation after the owner is replaced. An earlier one does not work."
 	case r.member:
-		s.Text = "You get the invitation when you remove the node. It is valid for one day."
+		s.Text = "You get the invitation when you remove the node. It is valid for one day. If the removal needs approval, create it here afterwards."
 	case r.invited():
 		s.Text = "There is an open invitation for this name."
 		s.Done = true

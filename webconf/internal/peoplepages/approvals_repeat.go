@@ -44,6 +44,14 @@ func NewRequestView(v *situation.Situation, a approvals.View, form base.SavedFor
 	return r
 }
 
+// RemovedNode returns the node that the request has removed, or "".
+func (r RequestView) RemovedNode() string {
+	if r.Act != "node.remove" || r.State != model.ApprovalUsed {
+		return ""
+	}
+	return strings.TrimPrefix(r.Object, "node/")
+}
+
 // Ending returns the Result of the request, with the user named as on other pages.
 func (r RequestView) Ending() string {
 	for _, how := range []string{"done by ", "rejected by ", "withdrawn by "} {
