@@ -170,6 +170,8 @@ type Run struct {
 	Errors  []FieldError
 	Results []Result
 
+	Cancelled bool // the user has cancelled its review, so it has no results
+
 	job *Job // that has the current results; may be nil
 }
 

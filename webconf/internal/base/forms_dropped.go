@@ -3,7 +3,6 @@ package base
 import (
 	"net/http"
 	"net/url"
-	"strings"
 )
 
 // A form that arrives without a session is dropped, and its sender is led to the login. A cookie remembers the page of that form until the
@@ -24,16 +23,6 @@ func (c *Call) DropForm() {
 		cookie.Value = url.QueryEscape("/")
 	}
 	c.SetCookie(cookie)
-}
-
-// pageOfForm returns the nearest page at or above the address of this form, on the node that the form is for.
-func (c *Call) pageOfForm() string {
-	sent := c.Request().URL.EscapedPath()
-	if rest, relayed := strings.CutPrefix(sent, "/on/"); relayed {
-		node, there, _ := strings.Cut(rest, "/")
-		return "/on/" + node + c.Console.pageAtOrAbove("/"+there)
-	}
-	return c.Console.pageAtOrAbove(sent)
 }
 
 // DroppedForm returns the page of the form that this browser has sent without a session, or "" if there is none.

@@ -2,6 +2,7 @@ package base
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -160,12 +161,31 @@ func (c *Call) ResumedRun() (forward.Run, bool) {
 	return c.Console.Runs.Get(c.Actor.Name, c.QueryParam(againParam))
 }
 
+// CancelledOr returns the form with a name whose review the user has just cancelled, or else f. It is for pages that compute their
+// choices from a form, for which refill comes too late.
+func (c *Call) CancelledOr(name string, f *Form) *Form {
+	run, ok := c.ResumedRun()
+	if !ok || !run.Cancelled || run.Form != name {
+		return f
+	}
+
+	entered := NewForm(name, nil)
+	maps.Copy(entered.Values, run.Values)
+	return entered
+}
+
 // refill fills in the form of a page as it was sent for a run.
 func (c *Call) refill(p *Page) {
 	run, ok := c.ResumedRun()
 	if !ok {
 		return
 	}
+
+	other := p.Form != nil && p.Form.Name != run.Form
+	if run.Cancelled && other { // that one keeps its proposals
+		return
+	}
+
 	if p.Form.Of(run.Form) == nil {
 		p.Form = NewForm(run.Form, nil)
 	}

@@ -126,19 +126,20 @@ func (c *Call) askReview(err error) error {
 	return c.showReview(ReviewView{Review: r, Back: c.backFromReview()})
 }
 
-// backFromReview returns the address to which "Cancel" leads: the one that the form names, or else the nearest page at or above its own.
-// If that is the page of the form itself, the address fills the form in again with what was entered.
+// backFromReview returns the address to which "Cancel" leads: the one that the form names, or else its page, which is then filled in
+// with what was entered.
 func (c *Call) backFromReview() string {
 	if from := c.Request().PostForm.Get(fromField); from != "" {
 		return LocalPath(from)
 	}
 
-	sent := c.Request().URL.EscapedPath()
-	back := c.nearestPage()
-	if back != sent || c.Form == nil || c.Via != nil {
+	back := c.pageOfForm()
+	if c.Form == nil || c.Via != nil {
 		return back
 	}
-	return FormAgain(c.Console.Runs.Add(forward.Run{Account: c.Actor.Name, Page: back, Form: c.Form.Name, Values: c.Form.Values}), []string{c.Member.Name()})
+
+	run := forward.Run{Account: c.Actor.Name, Page: back, Form: c.Form.Name, Values: c.Form.Values, Cancelled: true}
+	return FormAgain(c.Console.Runs.Add(run), []string{c.Member.Name()})
 }
 
 // askReviewOn shows the review that has stopped a form for selected nodes. at is the index of the result that has the review.

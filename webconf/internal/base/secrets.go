@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"math/rand/v2"
-	"net/http"
-	"path"
 	"slices"
 	"strconv"
 	"sync"
@@ -104,7 +102,7 @@ func (r Route) runOnce(c *Call) error {
 	if err := c.Session.Save(c.Response(), c.Request()); err != nil {
 		return err
 	}
-	return c.SeeOther(c.nearestPage())
+	return c.SeeOther(c.pageOfForm())
 }
 
 // recordSecret notes that the answer to this form shows a secret. If the request was abandoned and AnswerOnce keeps no answer for it,
@@ -113,15 +111,4 @@ func (c *Call) recordSecret() {
 	if c.Request().Context().Err() == nil {
 		c.Console.secrets.add(c.secretFor())
 	}
-}
-
-// nearestPage returns the address of the nearest page at or above that of this form.
-func (c *Call) nearestPage() string { return c.Console.pageAtOrAbove(c.Request().URL.EscapedPath()) }
-
-// pageAtOrAbove returns the nearest page at or above an escaped path.
-func (s *Console) pageAtOrAbove(page string) string {
-	for page != "/" && s.RouteOf(http.MethodGet, page).Handle == nil {
-		page = path.Dir(page)
-	}
-	return page
 }

@@ -160,6 +160,7 @@ func clientKeyWords(k signing.Key) string {
 }
 
 func showClientForm(c *base.Call, client *model.Client, f *base.Form) error {
+	f = c.CancelledOr("client", f)
 	slots := managedSlots(c)
 	if len(slots) == 1 && f.Value("slot") == "" {
 		f.Values.Set("slot", slots[0])

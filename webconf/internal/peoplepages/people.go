@@ -189,7 +189,7 @@ func personFormPage(name string) func(*base.Call) error {
 		}
 		f := PersonForm(p)
 		f.Name = name
-		return showPerson(c, p, f)
+		return showPerson(c, p, c.CancelledOr(name, f))
 	}
 }
 
