@@ -37,7 +37,7 @@ func (m *Member) SetMode(ctx context.Context, caller callers.Caller, label, mode
 	discloses := mode == model.Manual && slot.Seats[m.Name()].Mode == model.Generated
 	exposes := slots.SecrecyGuardsCAKeys(slot) || slices.Contains(slots.KeysOutsideDomain(m.State(), label), m.Name())
 	if discloses && exposes && !withoutDomain {
-		return m.refuseKnownCode("people", label)
+		return model.About("domain", m.refuseKnownCode("people", label))
 	}
 	return m.Slots.SetMode(ctx, caller, label, mode, old, code)
 }

@@ -1,6 +1,7 @@
 package slotpages
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -105,7 +106,7 @@ func actsHere(c *base.Call) bool {
 
 // slotActionPage returns the handler that shows one of SlotActions.
 func slotActionPage(action string) func(*base.Call) error {
-	return func(c *base.Call) error { return showSlotAction(action)(c, nil) }
+	return func(c *base.Call) error { return showSlotAction(action)(c, c.CancelledOr(action, nil)) }
 }
 
 func showSlotAction(action string) func(*base.Call, *base.Form) error {
@@ -174,7 +175,7 @@ func sameAs(t situation.Token, all situation.Tokens) string {
 	return ""
 }
 
-func inMode(t situation.Token) string { return t.AuthMode() + " mode" }
+func inMode(t situation.Token) string { return slots.ModeName(t.AuthMode()) + " mode" }
 
 // A slotForm describes how a form about a slot is read and shown again.
 type slotForm struct {
@@ -218,7 +219,7 @@ func codeErrorField(f *base.Form, err error) string {
 	if errors.Is(err, hsm.WrongCode) || errors.Is(err, hsm.CodeLocked) || f.Text("mode") != model.Manual {
 		return "old"
 	}
-	return "new"
+	return cmp.Or(model.FieldOf(err), "new")
 }
 
 func offerTest(t situation.Token, _ situation.Tokens) base.NodeOffer {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
 	"github.com/keyferry/keyferry/node/status/situation"
@@ -183,6 +184,8 @@ func addSlots(c *base.Call) error {
 			created = append(created, o.Slot)
 		case httperr.Approval(err) != "":
 			f.Fail("", "Slot %s waits for approval under “Approvals”. Send this form again once it is approved.", o.Slot)
+		case acts.ReasonOf(err) == acts.WrongCode:
+			f.Fail("code-"+o.Field(), "Slot %s: %s", o.Slot, words.Sentence(c.Explain(err).Message))
 		default:
 			f.Fail("", "Slot %s: %s", o.Slot, words.Sentence(c.Explain(err).Message))
 		}

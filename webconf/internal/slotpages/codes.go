@@ -102,7 +102,7 @@ func offerRotate(t situation.Token, _ situation.Tokens) base.NodeOffer {
 	case t.CodeRefused:
 		return base.NodeOffer{Cannot: "code rejected"}
 	case t.Kept:
-		return base.NodeOffer{Selected: t.Online, Note: "kept: can only be checked"}
+		return base.NodeOffer{Selected: t.Online, Note: "stored: can only be checked"}
 	}
 	return base.NodeOffer{Selected: t.Online}
 }
