@@ -413,7 +413,7 @@ func TestPeopleInABrowser(t *testing.T) {
 
 	dark := `getComputedStyle(document.documentElement).colorScheme`
 	c.theme("light")
-	c.do(chromedp.Click(chromedp.CSS(".personal summary")), chromedp.Click(chromedp.CSS(`.personal button[value="dark"]`)),
+	c.do(chromedp.Click(chromedp.CSS(".personal")), chromedp.Click(chromedp.CSS(`#personal button[value="dark"]`)),
 		chromedp.WaitVisible(chromedp.CSS(`html[data-theme="dark"]`)))
 	if scheme, where := evaluate[string](c, dark), evaluate[string](c, "location.pathname + location.search"); scheme != "dark" || where != "/slots?x=1" {
 		t.Errorf("the color scheme is %s, at %s", scheme, where)

@@ -35,7 +35,7 @@ func TestTabs(t *testing.T) {
 }
 
 var (
-	navigationPart = regexp.MustCompile(`(?s)<nav class="(?:side|tabs|counters)".*?</nav>|<details class="menu personal">.*?</details>`)
+	navigationPart = regexp.MustCompile(`(?s)<nav class="(?:side|tabs|counters)".*?</nav>|id="personal" popover>.*?</div>`)
 	linkTarget     = regexp.MustCompile(`<a href="([^"]+)"`)
 )
 

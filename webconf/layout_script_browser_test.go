@@ -6,11 +6,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -105,6 +107,41 @@ func TestScriptInABrowser(t *testing.T) {
 	// A form that was sent without leaving the page, as for a download, is updated again.
 	evaluate[chromedp.Void](c, `document.querySelector("main form").dispatchEvent(new Event("submit", {bubbles: true})); undefined`)
 	until(status + ` == "" && document.querySelector("[name=key]").value == "a"`)
+
+	// Rows are sorted anew while one has the focus. None may show twice.
+	showNodes := func(state, control string, names ...string) {
+		rows := ""
+		for _, name := range names {
+			rows += "<tr><th>" + fmt.Sprintf(control, name) + "</th></tr>"
+		}
+		show(state, `<table id="nodes"><tbody>`+rows+`</tbody></table>`)
+	}
+	const order = `[...nodes.rows].map(row => row.textContent).join()`
+	const focused = `document.activeElement.textContent`
+
+	const asLink = `<a href="/%s">%[1]s</a>`
+	showNodes("links", asLink, "x", "y", "z")
+	until(order + ` == "x,y,z"`)
+	evaluate[chromedp.Void](c, `nodes.querySelector('[href="/z"]').focus()`)
+	showNodes("links", asLink, "z", "x", "y")
+	until(order + ` == "z,x,y" && ` + focused + ` == "z" && ` + status + ` == ""`)
+
+	const asButton = `<button>%s</button>`
+	showNodes("buttons", asButton, "x", "y", "z")
+	until(`state.textContent == "buttons" && ` + order + ` == "x,y,z"`)
+	evaluate[chromedp.Void](c, `nodes.rows[2].querySelector("button").focus()`)
+	showNodes("moved", asButton, "z", "x", "y")
+	until(`state.textContent == "moved" && ` + order + ` == "x,y,z" && ` + focused + ` == "z" && ` + status + `.includes("while you are using it")`)
+
+	// A menu closes with Escape, and when the focus leaves it.
+	const menuIsOpen = `personal.checkVisibility()`
+	evaluate[chromedp.Void](c, `document.querySelector("button.personal").focus()`)
+	for _, closing := range []string{kb.Escape, strings.Repeat("\t", 7)} {
+		c.do(chromedp.KeyEvent("\r"))
+		until(menuIsOpen)
+		c.do(chromedp.KeyEvent(closing))
+		until(`!` + menuIsOpen)
+	}
 
 	show("fourth", `<input type="password">`)
 	until(`state.textContent == "fourth" && document.scripts.length == 0`)

@@ -53,14 +53,19 @@
 
   enhance(document);
 
+  // An open menu would cover what gets the focus next.
+  document.addEventListener("focusin", ({ target }) => {
+    const menu = document.querySelector(":popover-open");
+    if (menu && !menu.contains(target) && target.popoverTargetElement !== menu) menu.hidePopover();
+  });
+
   // Live updates: the page is fetched again, and its parts with data-live are changed to match.
 
   const edited = new WeakSet(); // forms
   document.addEventListener("input", ({ target }) => { if (target.form?.method === "post") edited.add(target.form); });
 
-  // A link or button that has started a download keeps the focus, but is no longer in use.
+  // A button that has started a download keeps the focus, but is no longer in use.
   let spent;
-  document.addEventListener("click", ({ target }) => { spent = target.closest("a[href]"); });
   document.addEventListener("submit", ({ target, defaultPrevented }) => {
     if (defaultPrevented) return;
     spent = document.activeElement;
@@ -69,6 +74,18 @@
 
   const selected = (node) => getSelection().type === "Range" && getSelection().containsNode(node, true);
   const sameKind = (a, b) => a.nodeName === b.nodeName && a.id === b.id;
+
+  // A focused link is not in use, because update finds it again by its address.
+  function isInUse(node) {
+    if (node.nodeType !== Node.ELEMENT_NODE) return false;
+    const focused = node.contains(document.activeElement) && !document.activeElement.matches("a[href]");
+    return focused || [node, ...node.querySelectorAll("form")].some((form) => edited.has(form));
+  }
+
+  // Rows are compared by position. If one that is in use has moved, its neighbors must stay too, or it would be there twice.
+  function hasMoved(row, fresh) {
+    return row.matches?.("tr, li") && isInUse(row) && row.firstElementChild?.textContent !== fresh.firstElementChild?.textContent;
+  }
 
   // patch changes a node to match another, and reports whether it is current then. It leaves alone what the person is using, so
   // that a ticked box or a focused button never comes to mean another row.
@@ -79,7 +96,7 @@
       node.replaceWith(fresh);
       return true;
     }
-    const inUse = node.nodeType === Node.ELEMENT_NODE && (node.contains(document.activeElement) || [node, ...node.querySelectorAll("form")].some((e) => edited.has(e)));
+    const inUse = isInUse(node);
     if (edited.has(node) || (inUse && node.matches("tr, li, form[method=post]"))) return sameExceptTimes(node, fresh);
     if (sameKind(node, fresh) && node.hasChildNodes() && node.childNodes.length === fresh.childNodes.length) {
       for (const name of new Set([...node.getAttributeNames(), ...fresh.getAttributeNames()])) {
@@ -87,6 +104,7 @@
         else if (node.getAttribute(name) !== fresh.getAttribute(name)) node.setAttribute(name, fresh.getAttribute(name));
       }
       const children = [...fresh.childNodes];
+      if ([...node.childNodes].some((child, i) => hasMoved(child, children[i]))) return false;
       return [...node.childNodes].map((child, i) => patch(child, children[i])).every(Boolean);
     }
     if (inUse || selected(node) || node.querySelector?.("[data-still]")) return false;
@@ -100,15 +118,30 @@
     return x.isEqualNode(y);
   }
 
+  const focus = (target) => (target ?? document.getElementById("main")).focus({ preventScroll: true });
+  const linksTo = (address) => [...document.querySelectorAll("a[href]")].filter((link) => link.getAttribute("href") === address);
+
+  // keepingFocus makes a change, after which a link that had the focus has it again, even in another row.
+  function keepingFocus(change) {
+    const link = document.activeElement.closest("a[href]");
+    if (!link) return change();
+
+    const address = link.getAttribute("href");
+    const index = linksTo(address).indexOf(link);
+    const result = change();
+    if (!link.isConnected || link.getAttribute("href") !== address) focus(linksTo(address)[index] ?? linksTo(address).at(-1));
+    return result;
+  }
+
   // update patches the live parts of the page, and reports whether all are current.
   function update(next) {
     const all = () => [...document.querySelectorAll("[data-live][id]")].map((part) => {
       const fresh = next.getElementById(part.id);
       return !fresh || patch(part, fresh.cloneNode(true));
     }).every(Boolean);
-    if (all()) return true;
+    if (keepingFocus(all)) return true;
     if (spent !== document.activeElement) return false;
-    document.getElementById("main").focus({ preventScroll: true });
+    focus();
     return all();
   }
 
