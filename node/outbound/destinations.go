@@ -28,7 +28,9 @@ type DestinationSettings struct {
 
 	HostKey *string `json:"host_key,omitzero"` // For SFTP: the public key of the server, as ssh-keyscan prints it.
 
-	KeepSecrets *bool `json:"keep_secrets,omitzero"` // True by default: an SFTP key stays. So does an access key that is left out, unless the server changes.
+	// An SFTP key stays. So does an access key that is left out, unless the server changes. The default is true, except for a request
+	// that changes no setting of an SFTP destination.
+	KeepSecrets *bool `json:"keep_secrets,omitzero"`
 
 	Version *uint64 `json:"version,omitzero"` // The version to replace, or 0 for a new name. The default is any.
 }
@@ -46,8 +48,12 @@ func (m *Manager) SetDestination(ctx context.Context, caller callers.Caller, nam
 
 	kind := KindOf(d.Address)
 	kept, missing := m.vault.get(old.Secret)
+
+	// Saving an SFTP destination unchanged has no other use than to replace its key, as after a theft.
+	renews := kind == SFTP && d.Address == old.Address && d.HostKey == old.HostKey
+
 	// Stored secrets are kept only if that cannot disclose them to another server. s has the secrets that were entered now.
-	switch stays := given(q.KeepSecrets, true) && missing == nil && kind == KindOf(old.Address); {
+	switch stays := given(q.KeepSecrets, !renews) && missing == nil && kind == KindOf(old.Address); {
 	case kind == SFTP && stays: // no server learns the private key
 		s = kept
 		d.Secret = old.Secret
