@@ -52,11 +52,12 @@ var newCallers = map[string]int{
 	"node/recovery/restoreflow/survivors.go":     1,
 
 	// The rest of an action whose request has passed its review: it waits for cards or custodians, or follows the creation of a token.
-	"node/domains/officers.go":      1,
-	"node/domains/requests.go":      1,
-	"node/slots/carry.go":           1,
-	"node/slots/custody/changes.go": 2,
-	"node/slots/slots.go":           2,
+	"node/domains/officers.go":        1,
+	"node/domains/officers_relock.go": 1,
+	"node/domains/requests.go":        1,
+	"node/slots/carry.go":             1,
+	"node/slots/custody/changes.go":   2,
+	"node/slots/slots.go":             2,
 }
 
 // A step that makes its own caller escapes the review, and so would turn a dry run into an act.
