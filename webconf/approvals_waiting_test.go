@@ -42,6 +42,20 @@ func TestPagesShowTheirWaitingRequests(t *testing.T) {
 	}
 }
 
+func TestFormThatMustFailAsksNobodyForApproval(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t, 1)[0]
+	a.administrator(t)
+	b := a.loggedIn(t)
+	a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
+	succeeds(t, a.Approvals.SetPolicy(t.Context(), root, model.ActAccountPut, 1, model.SecurityOfficer, nil))
+
+	b.send("/new-person", "name", "bob", "role", model.CryptoOfficer).wants(t, http.StatusUnprocessableEntity, "already an account")
+	if requests := a.State().Approvals; len(requests) > 0 {
+		t.Errorf("the requests: %+v", requests)
+	}
+}
+
 func TestApproverSeesThatTheOwnerKeyLeaves(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t, 2)

@@ -99,8 +99,9 @@ func (g Gate) check(ctx context.Context, s *state.State, cmd commands.Command, a
 	}
 
 	repeated := c.Approved && g.Seen == "" // its review was confirmed with the request for approval
+	refused := err != nil && !c.Waits      // the cluster will record that; under a policy, it would ask people to approve in vain
 	switch {
-	case !g.DryRun && !mustShow && (err != nil || repeated): // after an error, the cluster will refuse it and record that
+	case !g.DryRun && !mustShow && (refused || repeated):
 		return nil
 	case err != nil:
 		return err

@@ -39,8 +39,9 @@ func SlotsThroughSoftware(s *state.State) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Slots)), func(label string) bool { return len(coverage.ThroughSoftware(s.Slots[label])) == 0 })
 }
 
-// Levels returns the selectable security levels.
-func (SlotActionView) Levels() (list []base.Choice) {
+// Levels returns the selectable security levels. None is preselected, because it is a person's statement about the HSM.
+func (SlotActionView) Levels() []base.Choice {
+	list := []base.Choice{{Words: "Choose a level"}}
 	for level := model.LevelHighest; level >= 0; level-- {
 		list = append(list, base.Choice{Value: strconv.Itoa(level), Words: levelWord(level)})
 	}
