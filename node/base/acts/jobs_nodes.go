@@ -42,6 +42,11 @@ type Turn struct {
 	Answer json.RawMessage `json:"answer,omitempty"`
 }
 
+// RequestedApproval reports whether a job has ended without a failure, but has only asked for approval on some node.
+func (j Job) RequestedApproval() bool {
+	return j.State == JobDone && slices.ContainsFunc(j.Turns, func(t Turn) bool { return t.Request != "" })
+}
+
 // An Unfinished is a job for several nodes that is running, or that its node has stopped in the middle of.
 type Unfinished struct {
 	Job         string    `json:"job"`

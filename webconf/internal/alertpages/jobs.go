@@ -89,7 +89,7 @@ func jobOutcome(j acts.Job) words.Mark {
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Not all activated"}
 	case has(acts.Waits):
 		return openingMark(acts.Waits)
-	case slices.ContainsFunc(j.Turns, func(t acts.Turn) bool { return t.Result == string(forward.Waiting) }):
+	case j.RequestedApproval():
 		return approvalRequested
 	}
 	return words.JobMark(j.State)
@@ -99,7 +99,7 @@ func jobOutcome(j acts.Job) words.Mark {
 var approvalRequested = words.Mark{Tone: words.Mute, Icon: "info", Word: "Approval requested"}
 
 func newTurnRow(turn acts.Turn) turnRow {
-	if turn.Result == string(forward.Waiting) {
+	if turn.Request != "" {
 		turn.Detail = "" // it says that the request is waiting
 		return turnRow{turn, approvalRequested}
 	}

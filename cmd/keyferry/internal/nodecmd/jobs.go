@@ -23,7 +23,7 @@ func JobsCommand(a *base.App) *cobra.Command {
 				if isCounted(j) {
 					count = fmt.Sprintf("%d/%d", j.Done, j.Total)
 				}
-				row(j.ID, j.Work(), j.Object, j.State, count, base.Ago(j.Began), j.Error)
+				row(j.ID, j.Work(), j.Object, jobState(j), count, base.Ago(j.Began), j.Error)
 			}
 		}),
 	}
@@ -45,7 +45,7 @@ func jobRows(j acts.Job, row func(...any)) {
 	row("Kind", j.Work())
 	row("Object", j.Object)
 	row("Started", base.Ago(j.Began)+" by "+j.Starter().String())
-	state := j.State
+	state := jobState(j)
 	if isCounted(j) {
 		state += fmt.Sprintf(", %d of %d", j.Done, j.Total)
 	}
@@ -59,6 +59,13 @@ func jobRows(j acts.Job, row func(...any)) {
 	if j.Error != "" {
 		row("Error", j.Error)
 	}
+}
+
+func jobState(j acts.Job) string {
+	if j.RequestedApproval() {
+		return "approval requested"
+	}
+	return j.State
 }
 
 func turnText(turn acts.Turn) string {
