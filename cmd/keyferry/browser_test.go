@@ -227,7 +227,7 @@ func browserStory(t *testing.T, d *testDemo) {
 	b.visit(d.Nodes[0].WebConf + "/sync")
 	b.reloadUntil("Imported on both nodes")
 	signAfterStory(t, d)
-	b.do("open the menu", chromedp.Click(chromedp.CSS(".personal summary")))
+	b.do("open the menu", chromedp.Click(chromedp.CSS(".personal")))
 	b.click("Log out")
 	b.see("Log in")
 }

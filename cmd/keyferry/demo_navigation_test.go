@@ -13,7 +13,7 @@ func checkNavigation(t *testing.T, d *testDemo) {
 	b := openBrowser(t, d.CAFile)
 	b.login(d.Nodes[0].WebConf, d.Admin)
 
-	const links = `[...document.querySelectorAll(".side a, .tabs a, .counters a, .personal a")].map((a) => a.getAttribute("href"))`
+	const links = `[...document.querySelectorAll(".side a, .tabs a, .counters a, #personal a")].map((a) => a.getAttribute("href"))`
 	pages := []string{"/"}
 	for i := 0; i < len(pages); i++ {
 		b.visit(d.Nodes[0].WebConf + pages[i])
