@@ -45,6 +45,7 @@ func (c *SetDestination) Validate() error {
 		model.About("region", model.CheckText("the region", d.Region, model.MaxLabel)),
 		model.About("host_key", model.CheckText("the host key", d.HostKey, model.MaxHostKey)),
 		model.CheckText("the public key", d.PublicKey, model.MaxHostKey),
+		model.CheckText("the last retired identity key", d.KeyAfter, model.MaxAddress),
 	)
 }
 

@@ -27,6 +27,8 @@ type Destination struct {
 	PublicKey string `json:"public_key,omitempty"` // the key with which the nodes log in to an SFTP server, for its authorized_keys
 	Secret    string `json:"secret_id,omitempty"`  // identifies its secrets, which only the nodes have; empty if it needs none
 	Saved     Saved  `json:"saved,omitzero"`
+
+	KeyAfter string `json:"key_after,omitempty" since:"8"` // the last of Info.Retired when the SSH key was created
 }
 
 // A Recipient gets notifications, from any node.

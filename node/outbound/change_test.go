@@ -91,7 +91,7 @@ func TestChangeOfADestinationKeepsWhatItDoesNotName(t *testing.T) {
 	if err != nil || !strings.HasSuffix(d.Address, "/two") || d.HostKey != testHostKey || d.PublicKey != sftp.PublicKey {
 		t.Errorf("another directory: %+v, %v", d, err)
 	}
-	if d, err := set(DestinationSettings{Address: d.Address}); err != nil || d.PublicKey == sftp.PublicKey {
-		t.Errorf("without a change, the key must be new: %+v, %v", d, err)
+	if d, err := set(DestinationSettings{Address: d.Address}); err != nil || d.PublicKey != sftp.PublicKey {
+		t.Errorf("the same settings again: %+v, %v", d, err)
 	}
 }

@@ -3,8 +3,6 @@ package outbound
 import (
 	"cmp"
 	"context"
-	"crypto/ed25519"
-	"encoding/pem"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -28,8 +26,8 @@ type DestinationSettings struct {
 
 	HostKey *string `json:"host_key,omitzero"` // For SFTP: the public key of the server, as ssh-keyscan prints it.
 
-	// An SFTP key stays. So does an access key that is left out, unless the server changes. The default is true, except for a request
-	// that changes no setting of an SFTP destination.
+	// An SFTP key stays. So does an access key that is left out, unless the server changes. The default is true, except for an SFTP
+	// key that a removed node may know.
 	KeepSecrets *bool `json:"keep_secrets,omitzero"`
 
 	Version *uint64 `json:"version,omitzero"` // The version to replace, or 0 for a new name. The default is any.
@@ -37,7 +35,8 @@ type DestinationSettings struct {
 
 // SetDestination adds a destination for all nodes, or changes the one with this name.
 func (m *Manager) SetDestination(ctx context.Context, caller callers.Caller, name string, q DestinationSettings) (model.Destination, error) {
-	old := m.h.State().Destinations[name]
+	now := m.h.State()
+	old := now.Destinations[name]
 	d, s, err := q.destination(name, old)
 	if err != nil {
 		return d, err
@@ -49,16 +48,15 @@ func (m *Manager) SetDestination(ctx context.Context, caller callers.Caller, nam
 	kind := KindOf(d.Address)
 	kept, missing := m.vault.get(old.Secret)
 
-	// Saving an SFTP destination unchanged has no other use than to replace its key, as after a theft.
-	renews := kind == SFTP && d.Address == old.Address && d.HostKey == old.HostKey
-
 	// Stored secrets are kept only if that cannot disclose them to another server. s has the secrets that were entered now.
-	switch stays := given(q.KeepSecrets, !renews) && missing == nil && kind == KindOf(old.Address); {
+	switch stays := given(q.KeepSecrets, !KeyIsExposed(now, old)) && missing == nil && kind == KindOf(old.Address); {
 	case kind == SFTP && stays: // no server learns the private key
 		s = kept
 		d.Secret = old.Secret
 		d.PublicKey = old.PublicKey
+		d.KeyAfter = old.KeyAfter
 	case kind == SFTP:
+		d.KeyAfter = lastRetired(now)
 		if s.SSHKey, d.PublicKey, err = newSSHKey(name); err != nil {
 			return d, err
 		}
@@ -75,6 +73,7 @@ func (m *Manager) SetDestination(ctx context.Context, caller callers.Caller, nam
 		return d, invalid("address", "%v", err)
 	}
 
+	now.Spare(&d)
 	cmd := &commands.SetDestination{Destination: d, Replaces: q.Version}
 	if err := m.save(ctx, caller, cmd, s, &cmd.Destination.Secret); err != nil {
 		return d, err
@@ -147,23 +146,6 @@ func hostKey(text string) (string, error) {
 			`It is in /etc/ssh/ssh_host_ed25519_key.pub on the server`)
 	}
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(best))), nil
-}
-
-// newSSHKey creates the key with which all nodes log in, so that no private key has to pass through a browser.
-func newSSHKey(name string) (private, public string, err error) {
-	pub, key, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		return "", "", err
-	}
-	block, err := ssh.MarshalPrivateKey(key, "")
-	if err != nil {
-		return "", "", err
-	}
-	authorized, err := ssh.NewPublicKey(pub)
-	if err != nil {
-		return "", "", err
-	}
-	return string(pem.EncodeToMemory(block)), strings.TrimSpace(string(ssh.MarshalAuthorizedKey(authorized))) + " keyferry-" + name, nil
 }
 
 // RemoveDestination removes a destination from all nodes. The backups in it stay.

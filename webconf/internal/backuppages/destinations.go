@@ -159,7 +159,9 @@ func showDestinationForm(c *base.Call, f *base.Form) error {
 			base.Input{Name: "address", Label: "Address",
 				Hint: "Such as sftp://backup@nas.example.com/~/keyferry, where ~ is the home directory. The directory must exist."},
 			base.Input{Name: "host_key", Label: "Host key of the server", Hint: "The content of /etc/ssh/ssh_host_ed25519_key.pub on the server.", Rows: 3})
-		if changes {
+		if s := c.Member.State(); outbound.KeyIsExposed(s, s.Destinations[c.Param("name")]) {
+			d.Text = append(d.Text, "A removed node may know the SSH key, so saving creates a new one. Backups there fail until you authorize it on the server.")
+		} else if changes {
 			d.Fields = append(d.Fields, base.Input{Name: "new_key", Label: "Create a new key for the nodes, which you then authorize on the server", Type: "checkbox"})
 		}
 	default:
@@ -177,9 +179,14 @@ func saveDestination(c *base.Call) error {
 		return err
 	}
 
-	d, err := c.Member.Outbound.SetDestination(c.Request().Context(), c.Caller(), name, outbound.DestinationSettings{Address: f.Text("address"),
-		Region: new(f.Text("region")), AccessKeyID: f.Secret("access_key_id"), SecretAccessKey: f.Secret("secret_access_key"), Issuers: new(f.Text("issuers")),
-		HostKey: new(f.Text("host_key")), Version: version, KeepSecrets: new(f.Text("new_key") == "")})
+	q := outbound.DestinationSettings{Address: f.Text("address"), Region: new(f.Text("region")), AccessKeyID: f.Secret("access_key_id"),
+		SecretAccessKey: f.Secret("secret_access_key"), Issuers: new(f.Text("issuers")), HostKey: new(f.Text("host_key")), Version: version}
+	if f.Text("new_key") != "" {
+		q.KeepSecrets = new(false)
+	}
+
+	before := c.Member.State().Destinations[name]
+	d, err := c.Member.Outbound.SetDestination(c.Request().Context(), c.Caller(), name, q)
 	if current, exists := c.Member.State().Destinations[name]; exists && f.Outdated(err) {
 		f.Values = destinationForm(current).Values
 		return showDestinationForm(c, f)
@@ -188,7 +195,7 @@ func saveDestination(c *base.Call) error {
 	}
 
 	next := "Test it."
-	if d.PublicKey != "" {
+	if d.PublicKey != "" && d.PublicKey != before.PublicKey {
 		next = "Authorize its public key on the server, and then test it."
 	}
 	return c.Done(paths.Destinations, "The destination "+name+" is saved. "+next)

@@ -120,8 +120,8 @@ For S3, the command asks for the ID of the access key and for its secret. For SF
 public key to authorize on the server.
 
 With --replace, a destination keeps each setting that you leave out. An empty value takes a setting
-away. The access key stays if you enter none, but another server needs it again. If no setting of
-an SFTP destination changes, it gets a new SSH key, which you must authorize again.`,
+away. The access key stays if you enter none, but another server needs it again. An SSH key stays,
+unless a node was removed since it was created: then you get a new one to authorize.`,
 		Example: `  keyferry backup destinations create nas /mnt/nas/keyferry
   keyferry backup destinations create s3 https://s3.eu-central-1.amazonaws.com/bucket/keyferry
   keyferry backup destinations create vault sftp://backup@vault.example.com/~/keyferry --host-key "ssh-ed25519 AAAA"`,
@@ -157,7 +157,7 @@ an SFTP destination changes, it gets a new SSH key, which you must authorize aga
 
 	c.Flags().StringVar(&region, "region", "", "`region` of the S3 store (default: the one in an address of AWS, or us-east-1)")
 	c.Flags().StringVar(&hostKey, "host-key", "", "public `key` of the SFTP server, as ssh-keyscan prints it")
-	c.Flags().BoolVar(&keepKey, "keep-key", false, "with --replace: keep the SSH key that the SFTP server has authorized (default: if a setting changes)")
+	c.Flags().BoolVar(&keepKey, "keep-key", false, "with --replace: keep the SSH key that the SFTP server has authorized (default: unless a removed node may know it)")
 	shared.AddFlags(c)
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
 		q, err := request(c, args)
