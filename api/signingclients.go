@@ -22,7 +22,8 @@ var GetSigningClient = declare[GetSigningClientResponse](Spec{
 // GetSigningClientResponse is the response of GetSigningClient.
 type GetSigningClientResponse struct {
 	signing.ClientStatus
-	Warnings []string `json:"warnings,omitempty"` // Why the client cannot use keys that it names, or rights that it has.
+	Warnings []string `json:"warnings,omitempty"`      // Why the client cannot use keys that it names, or rights that it has.
+	Unusable []string `json:"unusable_keys,omitempty"` // The keys that it names, and cannot use.
 
 	Setup    *onnodes.Setup     `json:"setup,omitempty"`    // What a program on this node needs, for a client on the nodes.
 	Failures []failover.Failure `json:"failures,omitempty"` // The latest failed requests of its programs on this node.

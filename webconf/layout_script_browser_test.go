@@ -108,7 +108,7 @@ func TestScriptInABrowser(t *testing.T) {
 	evaluate[chromedp.Void](c, `document.querySelector("main form").dispatchEvent(new Event("submit", {bubbles: true})); undefined`)
 	until(status + ` == "" && document.querySelector("[name=key]").value == "a"`)
 
-	// Rows are sorted anew while one has the focus. None may show twice.
+	// Rows are sorted again while one has the focus. None may show twice.
 	showNodes := func(state, control string, names ...string) {
 		rows := ""
 		for _, name := range names {

@@ -34,6 +34,7 @@ func getSigningClient(c *call, q api.SigningClientRef) (r api.GetSigningClientRe
 	}
 
 	r = api.GetSigningClientResponse{ClientStatus: signing.StatusOf(c.m.State(), client, time.Now()), Warnings: c.m.Signing.AllWarnings(client)}
+	r.Unusable = c.m.Signing.Unusable(client)
 	if client.OnNodes {
 		r.Setup = new(c.m.OnNodes.Setup(client))
 		r.Failures = c.m.OnNodes.Failures(c.ctx, client)

@@ -43,6 +43,9 @@ type Review struct {
 
 	// Explicit says that a script should not go on without a confirmation either, because the action bypasses the custodians of a key.
 	Explicit bool `json:"explicit,omitempty"`
+
+	// Finding says that the action would not give the result that it is for, such as a client that can use the keys that it names.
+	Finding bool `json:"finding,omitempty"`
 }
 
 // A Consequence is one effect of an action.
@@ -199,6 +202,7 @@ func (c *comparison) listLater() {
 func (c *comparison) listLocal() {
 	for _, k := range c.local {
 		c.add(Kind(k.Kind), k.Subject, "%s.", strings.TrimRight(k.Text, "."))
+		c.review.Finding = c.review.Finding || k.Finding
 		if k.Field != "" && !k.Confirmed && !slices.Contains(c.review.Confirm, k.Field) {
 			c.review.Confirm = append(c.review.Confirm, k.Field)
 		}

@@ -27,6 +27,7 @@ type Consequence struct {
 	Kind    Kind
 	Subject string // whom or what it affects
 	Text    string // sentences; the last full stop is optional
+	Finding bool   // the action would not give the result that it is for
 
 	Field     string // the JSON field with which a request without a review confirms it; empty if it needs none
 	Confirmed bool   // the request has set that field

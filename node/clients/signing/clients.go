@@ -123,6 +123,7 @@ func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (
 		return Added{}, err
 	}
 
+	s.showUnusable(caller, c)
 	_, err = s.h.Cluster.Apply(ctx, &commands.AddClient{Client: c, Closed: n.Closed}, caller)
 	if n.Closed { // also in the answer to a request that waits for approval
 		c.Closed = true
@@ -325,6 +326,8 @@ func (s *Signing) Change(ctx context.Context, caller callers.Caller, name string
 	if err := s.checkKeys(c.Slot, added); err != nil {
 		return err
 	}
+
+	s.showUnusable(caller, c.AppliedTo(old))
 	return attributeError(s.h.Apply(ctx, c, caller))
 }
 

@@ -2,7 +2,6 @@ package signing
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -188,70 +187,6 @@ func (s *Signing) Keys(slot string) (list []Key) {
 		return cmp.Or(cmp.Compare(a.Label, b.Label), cmp.Compare(a.Fingerprint, b.Fingerprint))
 	})
 	return list
-}
-
-// Warnings returns a sentence for each key that a client names and cannot use. For a client of all keys, it has one if the slot has
-// keys and the client can use none.
-func (s *Signing) Warnings(c model.Client) (list []string) {
-	state := s.h.State()
-	for _, name := range c.Keys {
-		if n := s.usableByName(state, c, name); c.PKCS11 && n > 1 {
-			list = append(list, fmt.Sprintf("%d keys of slot %q are called %q, and the client can use all of them: "+
-				"list a fingerprint instead, or rename the others", n, c.Slot, name))
-		} else if why := s.whyUnusable(state, c, name); why != "" {
-			list = append(list, why)
-		}
-	}
-
-	all := s.names.of(s.h.State(), c.Slot)
-	if len(c.Keys) > 0 || len(all) == 0 || c.OwnKeys {
-		return list
-	}
-
-	for name := range all {
-		if _, err := s.resolveKey(c, "", name); err == nil {
-			return nil
-		}
-	}
-	return []string{fmt.Sprintf("the client %s can use no key of slot %q: none has a purpose that both the client and the slot allow", c.Name, c.Slot)}
-}
-
-// Unusable returns the names of the keys that a client names and cannot use.
-func (s *Signing) Unusable(c model.Client) (names []string) {
-	state := s.h.State()
-	for _, name := range c.Keys {
-		namesakes := len(s.names.find(state, c.Slot, name)) > 1
-		if c.PKCS11 && namesakes && s.usableByName(state, c, name) > 0 { // such a program chooses among them itself
-			continue
-		}
-		if s.whyUnusable(state, c, name) != "" {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// usableByName counts the keys with a name that a client may use.
-func (s *Signing) usableByName(state *state.State, c model.Client, name string) (n int) {
-	for _, h := range s.names.find(state, c.Slot, name) {
-		if MayUse(state, c, h) == nil {
-			n++
-		}
-	}
-	return n
-}
-
-// whyUnusable says why a client cannot use the key with a name, or returns "".
-func (s *Signing) whyUnusable(state *state.State, c model.Client, name string) string {
-	switch h, err := s.resolveKey(c, "", name); {
-	case err != nil:
-		return err.Error()
-	case !refusesSecret(state, c, h):
-		return deriveWarning(state, c, h, name)
-	case coverage.OnlyWraps(state, c.Slot, h.Fingerprint):
-		return fmt.Sprintf("the key %q only wraps other keys: that needs the right %q", name, model.RightWrap)
-	}
-	return fmt.Sprintf("no client can use the key %q, because it may wrap, unwrap or derive keys: create another one in Keyferry", name)
 }
 
 // refusesSecret reports whether a secret key is of no use to a client because it protects other keys. The exception is a key that only wraps,

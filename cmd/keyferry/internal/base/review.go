@@ -63,11 +63,16 @@ func (a *App) AddReview(c *cobra.Command) {
 		}
 
 		a.Result = r
-		if a.Format == FormatJSON {
-			return nil
+		if a.Format != FormatJSON {
+			if err := a.printDryRun(c, *r); err != nil {
+				return err
+			}
 		}
 
-		return a.printDryRun(c, *r)
+		if r.Finding {
+			return a.Found(c, "the command would not give the result that it is for, as its consequences say")
+		}
+		return nil
 	}
 }
 

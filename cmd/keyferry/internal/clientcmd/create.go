@@ -59,8 +59,11 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 				made, err = api.AddSigningClient.Call(c.Context(), a.Client(), n)
 				return showCredential(a, made, err)
 			})
-			if err != nil {
+			switch {
+			case err != nil:
 				return err
+			case made.Name == "": // it existed already
+				return checkExisting(c, a, n.Name)
 			}
 			return checkKeys(c, a, made.Name, made.Unusable)
 		},
@@ -92,6 +95,19 @@ With --closed, the client can use keys only after "keyferry clients open".`,
 	c.MarkFlagsMutuallyExclusive("on-nodes", "pkcs11")
 	usesOfKeysFlag(c, &n.UsesOfKeys)
 	return base.AddIfNotExistsFlag(c)
+}
+
+// checkExisting gives a repeated command the same finding as its first run.
+func checkExisting(c *cobra.Command, a *base.App, client string) error {
+	has, err := api.GetSigningClient.Call(c.Context(), a.Client(), api.SigningClientRef{Name: client})
+	if err != nil {
+		return err
+	}
+
+	for _, warning := range has.Warnings {
+		a.Note("Warning: " + base.Printable(warning) + ".")
+	}
+	return checkKeys(c, a, client, has.Unusable)
 }
 
 // checkKeys reports the keys that a saved client names and cannot use. Its warnings have the reasons.
