@@ -184,6 +184,10 @@ var Kinds = map[string]Kind{
 	"approval.reject":   {func() Command { return new(Reject) }, model.MayApprove, false},
 	"approval.withdraw": {func() Command { return new(Withdraw) }, model.MayWithdraw, false},
 
+	"risk.accept":   {func() Command { return new(AcceptRisk) }, model.MayManagePolicies, false},
+	"risk.withdraw": {func() Command { return new(WithdrawRisk) }, model.MayManagePolicies, false},
+	"risk.lapse":    {func() Command { return new(LapseRisk) }, model.MayReport, false},
+
 	"account.put":      {func() Command { return new(PutAccount) }, model.MayManageAccounts, false},
 	"account.password": {func() Command { return new(SetPassword) }, model.MayKeepAccount, false},
 	ActAccountKey:      {func() Command { return new(SetFirstKey) }, model.MayKeepAccount, false},
@@ -216,4 +220,8 @@ var KindsSince = map[string]int{
 
 	"import-key.record": 8,
 	"import-key.report": 8,
+
+	"risk.accept":   8,
+	"risk.lapse":    8,
+	"risk.withdraw": 8,
 }

@@ -250,6 +250,8 @@ var free = map[string]string{
 	"keys.keep":        "nothing is deleted, and what comes back answers to keys.restore",
 	"key.accept":       "it ends a warning",
 	"key.report-again": "it brings a warning back",
+	"risk.accept":      "it ends a warning",
+	"risk.withdraw":    "it brings a warning back",
 	"package.record":   "the package was made, which is an act; none is recorded for a token that waits",
 	"package.receipt":  "what has arrived stays",
 	"receipt.bring":    "likewise",

@@ -18,6 +18,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyAbandonKey(c, s, m)
 	case *commands.AcceptKey:
 		return applyAcceptKey(c, s, m)
+	case *commands.AcceptRisk:
+		return applyAcceptRisk(c, s, m)
 	case *commands.ActivateMaster:
 		return applyActivateMaster(c, s, m)
 	case *commands.AddCertificate:
@@ -112,6 +114,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyKeepCertificate(c, s, m)
 	case *commands.KeepKeys:
 		return applyKeepKeys(c, s, m)
+	case *commands.LapseRisk:
+		return applyLapseRisk(c, s)
 	case *commands.LeavePolicySet:
 		return applyLeavePolicySet(c, s)
 	case *commands.LeaveSlot:
@@ -330,6 +334,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyWatchCRL(c, s)
 	case *commands.Withdraw:
 		return applyWithdraw(c, s, m)
+	case *commands.WithdrawRisk:
+		return applyWithdrawRisk(c, s)
 	case *commands.WithdrawDestruction:
 		return applyWithdrawDestruction(c, s)
 	}

@@ -32,6 +32,7 @@ var notInRehearsal = strings.Fields(`
 	key.remove-here key.restrict key.try-management import-key.record
 	lease.extend lease.release lease.take lease.take-over settings.set
 	notification.test recipient.remove recipient.set
+	risk.accept risk.lapse risk.withdraw
 	signing.add signing.change signing.close signing.code signing.enroll signing.open signing.renew signing.resume signing.revoke
 	slot.forget slot.rotate slot.rotation`)
 
@@ -39,7 +40,7 @@ var notInRehearsal = strings.Fields(`
 // TestNoWayAroundPolicies need not have them.
 var accessOfReports = map[string]string{
 	"it only records what has happened": `act.record note notices.record audit.sign app.run signing.report signing.use signing.contacts
-		signing.copies signing.agent certificate.keep certificate.record package.undelivered export.adopt cluster.returned import-key.report`,
+		signing.copies signing.agent certificate.keep certificate.record package.undelivered export.adopt cluster.returned import-key.report risk.lapse`,
 	"it is about backups, which need the recovery code": `backup.report backup.keys backup.drilled backup.tested backup.proved backup.rollback
 		restore.expect restore.finish`,
 	"access is decided when a token is admitted, whatever it holds": `seat.report keys.report data.report certificate.report key.unmet escrow.verify`,

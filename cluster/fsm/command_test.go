@@ -318,6 +318,10 @@ func TestAuthorization(t *testing.T) {
 		"crl.stage":         {&commands.StageCRL{Of: testList, Part: model.CRLPart{Act: "act-2"}}, nodes},
 		"crl.merge":         {&commands.ImportCRL{Of: testList, Act: "act-2", List: model.SignedCRL{DER: []byte{1}, Issuer: "name"}}, nodes},
 
+		"risk.accept":   {acceptsRisk("a"), operators},
+		"risk.withdraw": {&commands.WithdrawRisk{Risk: testRisk}, operators},
+		"risk.lapse":    {&commands.LapseRisk{Risk: testRisk, Facts: []string{"a"}}, nodes},
+
 		commands.ActRestoreDismiss: {&commands.DismissItem{Item: model.ItemNodes, Reason: "one is enough"}, operators},
 		model.ActExportAdopt:       {&commands.AdoptExported{Slot: "payments"}, nodes},
 		commands.ActRestoreExpect:  {&commands.ExpectKeys{Slot: "payments", File: "later.tar"}, nodes},

@@ -291,7 +291,7 @@ func TestEachLimitHasAWayOut(t *testing.T) {
 
 	immediate := strings.Fields(`passkeys-full certificates-full own-api-tokens-full own-requests-full votes-full dismissals-full codes-full
 		generations-full released-full client-renewals escrow-masters-full custodian-cards-full share-cards-full key-history-full reserved crl-too-long
-		too-many-destinations too-many-recipients carried-full carried-places-full exports-full client-nodes-full watched-full`)
+		too-many-destinations too-many-recipients carried-full carried-places-full exports-full client-nodes-full watched-full risks-full`)
 	reported := []string{"data-full", "notices-full", "watched-too-long"} // nodes stay below these limits, and say so
 	source, err := os.ReadFile("../model/refusals_table.go")
 	if err != nil {

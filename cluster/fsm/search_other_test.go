@@ -86,6 +86,8 @@ func otherCommands(w *world) []commands.Command {
 		&commands.ConfirmCRL{Of: list},
 		&commands.WatchCRL{Slot: ca, Issuer: model.CRLIssuer{Fingerprint: "issuer", Digest: "name", PublicKey: []byte{1}}},
 		&commands.UnwatchCRL{Slot: ca, Issuer: "issuer"},
+		&commands.AcceptRisk{Risk: commands.Risk{Item: "hardware", Slot: ca}, Facts: []string{"software"}, Reason: "on purpose"},
+		&commands.WithdrawRisk{Risk: commands.Risk{Item: "hardware", Slot: ca}},
 		&commands.KeepKeys{Slot: ca, Keys: key},
 		&commands.ConfirmDeletions{Slot: ca, Keys: key},
 		&commands.ConfirmLoss{Slot: ca, Keys: key, Reason: "not needed"},

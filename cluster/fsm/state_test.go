@@ -43,6 +43,7 @@ func TestStateRoundTrip(t *testing.T) {
 	carriedAll(s)
 	crlsAll(s)
 	watchedAll(s)
+	risksAll(s)
 	recheckAll(s)
 	drilledFilesAll(s)
 	exportsAll(s)

@@ -71,6 +71,8 @@ var Refusals = map[string]refusal{
 	"crl-in-parts":      {Conflict, "the imported CRL may be one of several parts, so a person has to sign the next one"},
 	"crl-not-automatic": {Conflict, "nodes renew only an existing CRL, and only if that is switched on"},
 	"crl-older":         {Conflict, "the cluster knows a later CRL, with the number %s, of %s: import the last published CRL"},
+	"risk-not-accepted": {NotFound, "the item %s is not accepted"},
+	"risks-full":        {Full, "the cluster has %s accepted risks, which is the maximum: withdraw one first"},
 	"watched-older":     {Conflict, "the cluster knows a later CRL of this issuer, signed on %s: use or publish the issuer's last CRL"},
 	"watched-full":      {Full, "the cluster knows the CRLs of %s issuers, which is the maximum: stop watching one first"},
 	"watched-too-long":  {Full, "this issuer has revoked more than %s certificates of the slot, which is more than the cluster keeps"},

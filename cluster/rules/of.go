@@ -22,6 +22,8 @@ func Of(cmd commands.Command) Rules {
 		return abandonKeyRules(c)
 	case *commands.AcceptKey:
 		return acceptKeyRules(c)
+	case *commands.AcceptRisk:
+		return acceptRiskRules(c)
 	case *commands.ActivateMaster:
 		return activateMasterRules(c)
 	case *commands.AddCertificate:
@@ -116,6 +118,8 @@ func Of(cmd commands.Command) Rules {
 		return keepCertificateRules(c)
 	case *commands.KeepKeys:
 		return keepKeysRules(c)
+	case *commands.LapseRisk:
+		return lapseRiskRules(c)
 	case *commands.LeavePolicySet:
 		return leavePolicySetRules(c)
 	case *commands.LeaveSlot:
@@ -336,6 +340,8 @@ func Of(cmd commands.Command) Rules {
 		return withdrawRules()
 	case *commands.WithdrawDestruction:
 		return withdrawDestructionRules(c)
+	case *commands.WithdrawRisk:
+		return withdrawRiskRules(c)
 	}
 	panic("rules: the command " + cmd.Kind() + " has none")
 }

@@ -122,6 +122,8 @@ func (r *reader) readCluster(raw rawRecord) error {
 		return set(&s.Invites, raw.Key, raw.Value)
 	case "forced":
 		return add(&s.Forced, raw.Value, nil)
+	case "risk":
+		return set(&s.Risks, raw.Key, raw.Value)
 	case "recipient":
 		return set(&s.Recipients, raw.Key, raw.Value)
 	case "settings":

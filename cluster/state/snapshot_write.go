@@ -116,6 +116,7 @@ func (s *State) encode(w *recordWriter) {
 	s.encodeNotices(w)
 	putAll(w, "destination", s.Destinations)
 	putAll(w, "recipient", s.Recipients)
+	putAll(w, "risk", s.Risks)
 	s.encodeEscrow(w)
 }
 

@@ -76,6 +76,8 @@ type State struct {
 	Destinations map[string]model.Destination `json:"destinations,omitempty"` // by name: those for backups that people have added
 	Recipients   map[string]model.Recipient   `json:"recipients,omitempty"`   // likewise for notifications
 
+	Risks map[string]model.AcceptedRisk `json:"risks,omitempty" since:"8"` // by model.RiskName
+
 	Notices model.Notices `json:"notices,omitzero"`
 
 	Forced []model.Forced          `json:"forced,omitempty"` // each time that a node was forced to rule, oldest first

@@ -68,6 +68,8 @@ type Health struct {
 	DiskFull   bool      `json:"disk_full,omitempty"` // there is no room for its data
 	Notifies   bool      `json:"notifies,omitempty"`  // its configuration has recipients
 
+	RefusesForwarded bool `json:"refuses_forwarded,omitempty"` // people who are logged in on other nodes cannot use it
+
 	Uptime time.Duration `json:"uptime,omitempty"` // a duration, because clocks differ
 
 	Reach    cluster.Reach    `json:"reach"`             // of its log
