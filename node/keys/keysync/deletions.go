@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/retry"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -216,23 +217,14 @@ func deletions(s *state.State, label string) []WaitingKey {
 }
 
 // ReadDelay parses the delay of deletions: "stay", or a number with a unit.
-func ReadDelay(text string) (seconds int, err error) {
-	text = strings.ToLower(strings.TrimSpace(text))
-	if text == "stay" {
+func ReadDelay(typed string) (seconds int, err error) {
+	if strings.EqualFold(strings.TrimSpace(typed), "stay") {
 		return 0, nil
 	}
 
-	number, days := strings.CutSuffix(text, "d")
-	if days {
-		number += "h"
-	}
-
-	d, err := time.ParseDuration(number)
-	if days && d < 365*24*time.Hour { // avoid overflow: a larger number is also too long as hours
-		d *= 24
-	}
-	if err != nil || d <= 0 || d%time.Second != 0 {
-		return 0, acts.Refuse("deletions must be stay, or a time such as 30s, 15m, 24h or 7d, not %q", acts.Clipped(text))
+	d, err := text.ParsePeriod(typed)
+	if err != nil || d == 0 || d%time.Second != 0 {
+		return 0, acts.Refuse("deletions must be stay, or a time such as 30s, 15m, 24h or 7d, not %q", acts.Clipped(typed))
 	}
 	return int(d / time.Second), nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -134,19 +135,19 @@ func yesOrNo(key, text string) (bool, error) {
 }
 
 // number reads a number of the setting's unit.
-func (d setting) number(text string) (int, error) {
-	if text == "" {
+func (d setting) number(typed string) (int, error) {
+	if typed == "" {
 		return 0, nil
 	}
-	n, err := strconv.Atoi(text)
+	n, err := strconv.Atoi(typed)
 	if err == nil && n > 0 {
 		return n, nil
 	}
-	if t, err := time.ParseDuration(text); err == nil && t > 0 && t%d.unit == 0 {
+	if t, err := text.ParsePeriod(typed); err == nil && t > 0 && t%d.unit == 0 {
 		return int(t / d.unit), nil
 	}
 	return 0, acts.Refuse("%q is not a value for %s: enter a whole number of %s, at least 1, or nothing for the default",
-		acts.Clipped(text), d.key, unitWords[d.unit])
+		acts.Clipped(typed), d.key, unitWords[d.unit])
 }
 
 // Value is the current value of one setting.

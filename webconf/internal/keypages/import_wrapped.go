@@ -6,12 +6,12 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net/http"
-	"time"
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 	"github.com/keyferry/keyferry/node/keys/keywrap"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -68,7 +68,7 @@ func NewImportWrappedPage(s *state.State, k KeyForm, keys []keywrap.ImportKey, f
 
 func createImportKey(c *base.Call) error {
 	f := c.ReadForm("prepare")
-	period, err := time.ParseDuration(f.Text("period"))
+	period, err := text.ParsePeriod(f.Text("period"))
 	if err != nil {
 		f.Fail("period", "Choose how long the import key is valid.")
 		return showImportWrapped(c, f)

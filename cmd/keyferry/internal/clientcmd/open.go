@@ -1,13 +1,11 @@
 package clientcmd
 
 import (
-	"cmp"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/spf13/cobra"
 )
 
@@ -24,8 +22,8 @@ needed. Each node stops serving the client when the period ends, even if that no
 For a client that is open, --for sets the time that is left. Shortening that time needs no approval.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			length, valid := parsePeriod(period)
-			if c.Flags().Changed("for") && !valid {
+			length, err := text.ParsePeriod(period)
+			if c.Flags().Changed("for") && (err != nil || length < time.Second) {
 				return base.UsageError("--for must be a time of at least one second, such as 30m, 8h or 7d")
 			}
 
@@ -47,23 +45,4 @@ For a client that is open, --for sets the time that is left. Shortening that tim
 	c.Flags().StringVar(&period, "for", "", "how much `time` it is open, such as 30m, 8h or 7d, up to 30d (default: until it is closed)")
 	c.Flags().StringVar(&q.Reason, "reason", "", "`text` for the approvers and the audit log")
 	return c
-}
-
-// parsePeriod is time.ParseDuration for a time of at least one second, which may begin with a whole number of days, as in 1d12h.
-func parsePeriod(text string) (length time.Duration, valid bool) {
-	if number, rest, hasDays := strings.Cut(text, "d"); hasDays {
-		days, err := strconv.ParseUint(number, 10, 16) // more could overflow
-		if err != nil {
-			return 0, false
-		}
-		length = time.Duration(days) * 24 * time.Hour
-		text = cmp.Or(rest, "0")
-	}
-
-	more, err := time.ParseDuration(text)
-	if err != nil || more < 0 {
-		return 0, false
-	}
-	length += more
-	return length, length >= time.Second
 }

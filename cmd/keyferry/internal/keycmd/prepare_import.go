@@ -44,7 +44,7 @@ wrapped for them no longer open. Keys that were imported stay.`,
 			}
 
 			if period < time.Second || period > keywrap.MaxPeriod {
-				return base.UsageError("--for must be between 1s and 720h, as in --for 8h")
+				return base.UsageError("--for must be between 1s and 30d, as in --for 8h")
 			}
 			if _, err := keywrap.ParseHash(q.Hash); err != nil {
 				return base.UsageError("%v", err)
@@ -57,7 +57,7 @@ wrapped for them no longer open. Keys that were imported stay.`,
 	}
 
 	c.Flags().StringVar(&file, "file", "", base.FileUsage)
-	c.Flags().DurationVar(&period, "for", keywrap.DefaultPeriod, "how much `time` the key is valid, up to 720h")
+	base.PeriodFlag(c, &period, "for", keywrap.DefaultPeriod, "how much `time` the key is valid, such as 8h or 2d, up to 30d")
 	c.Flags().StringVar(&q.Hash, "hash", "", "fail unless the HSM has this `hash` for RSA-OAEP: "+keywrap.HashNames)
 	c.Flags().BoolVar(&end, "end", false, "destroy the import keys of a slot before they expire")
 	for _, flag := range []string{"file", "for", "hash"} {

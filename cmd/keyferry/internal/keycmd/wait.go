@@ -58,9 +58,6 @@ Exit status:
 			if nodes < 0 || c.Flags().Changed("nodes") && nodes == 0 {
 				return base.UsageError("--nodes must be 1 or more")
 			}
-			if timeout < 0 {
-				return base.UsageError("--timeout cannot be negative")
-			}
 			q := api.WaitForKeysRequest{SlotRef: api.SlotRef{Slot: slot}, Labels: labels, IDs: ids, Nodes: uint64(nodes)}
 			one, all, err := waitForKeys(c.Context(), a, q, timeout)
 			if err != nil {
@@ -77,7 +74,7 @@ Exit status:
 	c.Flags().Var(c.Flag("label").Value, "key", "the same as --label")
 	c.Flags().StringArrayVar(&ids, "id", nil, "`ID` of a key (CKA_ID), hexadecimal; can be repeated")
 	c.Flags().IntVar(&nodes, "nodes", 0, "on how `many` nodes (default: as the synchronization settings say, or all); 1 accepts a single copy")
-	c.Flags().DurationVar(&timeout, "timeout", time.Minute, "how `long` to wait; 0: check once")
+	base.PeriodFlag(c, &timeout, "timeout", time.Minute, "how `long` to wait; 0: check once")
 	return c
 }
 
