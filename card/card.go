@@ -10,19 +10,19 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
-	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/pki/pemtext"
 )
 
 // Kinds of requests.
@@ -181,29 +181,24 @@ func ParseRequest(text []byte) (a Asked, err error) {
 	return a, nil
 }
 
-var (
-	block     = regexp.MustCompile(`(?s)-----BEGIN([^-]*)-----(.*?)-----END`)
-	notBase64 = regexp.MustCompile(`[^A-Za-z0-9+/=]`)
-)
-
-// decodeBlock finds a block in a text. Mail programs quote, indent and join its lines, and editors save it as UTF-16. A reply can quote the
-// request above its answer.
+// decodeBlock finds a block in a text. A reply can quote the request above its answer, also in part.
 func decodeBlock(text []byte, want, what string) ([]byte, error) {
-	text = bytes.ReplaceAll(text[:min(len(text), maxText)], []byte{0}, nil)
-	err := fmt.Errorf("this is not %s: copy all of it, from \"-----BEGIN\" to the last line", what)
-	for _, m := range block.FindAllSubmatch(text, -1) {
-		if kind := strings.Join(strings.Fields(string(m[1])), " "); kind != want {
-			err = fmt.Errorf("this is not %s, but %.40q", what, strings.ToLower(kind))
-			continue
+	blocks, err := pemtext.Decode(text[:min(len(text), maxText)])
+	for _, b := range blocks {
+		if b.Type == want {
+			return b.Bytes, nil
 		}
-		b, damage := base64.StdEncoding.DecodeString(string(notBase64.ReplaceAll(m[2], nil)))
-		if damage != nil {
-			return nil, fmt.Errorf("this text has been changed or cut, and is no longer %s: copy it again, or send it as a file", what)
-		}
-		return b, nil
 	}
 
-	return nil, err
+	switch {
+	case errors.Is(err, files.ErrNotText):
+		return nil, err
+	case err != nil:
+		return nil, fmt.Errorf("this text has been changed or cut, and is no longer %s: copy all of it again, or send it as a file", what)
+	case len(blocks) > 0:
+		return nil, fmt.Errorf("this is not %s, but %.40q", what, strings.ToLower(blocks[0].Type))
+	}
+	return nil, fmt.Errorf("this is not %s: copy all of it, from \"-----BEGIN\" to the last line", what)
 }
 
 // Text returns the answer as text for users to copy.

@@ -25,7 +25,7 @@ var (
 // classify labels an object by its content: programs label requests "NEW CERTIFICATE REQUEST", and "certutil -encode" calls
 // everything a certificate. PKCS #7 becomes the certificates in it.
 func classify(b *pem.Block) ([]*pem.Block, error) {
-	if strings.HasSuffix(b.Type, typePrivateKey) {
+	if strings.HasSuffix(b.Type, typePrivateKey) || strings.HasSuffix(b.Type, "PARAMETERS") { // those of a curve can begin like a key
 		return []*pem.Block{b}, nil
 	}
 

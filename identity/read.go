@@ -4,15 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/x509"
-	"encoding/base64"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/pki/certs"
+	"github.com/keyferry/keyferry/pki/pemtext"
 )
 
 // PEM labels of the objects that can be requested (RFC 7468).
@@ -28,10 +27,6 @@ var errEmpty = errors.New("the file is empty")
 
 // ErrPKCS12 means that a file is in PKCS #12, which this package does not open.
 var ErrPKCS12 = errors.New("this is a PKCS #12 file, which contains a private key: export only the certificate")
-
-// Text converts a text file to UTF-8 with line feeds and without a byte-order mark. Editors on Windows add one, or write
-// UTF-16, which is detected by the mark or by the zero byte in its first character.
-func Text(b []byte) ([]byte, error) { return files.Text(b) }
 
 // Certificates parses the certificates in a file: PEM with text around it, DER or PKCS #7. It returns each before its
 // issuer. A file with a private key is refused, so that users do not get used to sending one.
@@ -121,13 +116,6 @@ func kindName(kind string) string {
 	return fmt.Sprintf("a %q", kind)
 }
 
-var (
-	pemLine = regexp.MustCompile(`(-----(?:BEGIN|END) [^-\n]+-----)\s*`) // an empty line would hide the headers of an encrypted key
-	// Mail programs quote and indent lines, and write "=" as "=3D"; JSON has "\n".
-	pemQuoted = regexp.MustCompile(`(?m)^[ \t>]+`)
-	pemMarks  = strings.NewReplacer("=3D", "=", `\n`, "\n", "\u00a0", " ", "\u200b", "")
-)
-
 // Objects returns the objects in a file, labeled by their content. With an error, it also returns those that it could read.
 func Objects(b []byte) (list []*pem.Block, err error) {
 	sections, err := certs.Sections(b)
@@ -144,33 +132,19 @@ func parseSection(b []byte) ([]*pem.Block, error) {
 		return parseDER(b)
 	}
 
-	decoded, err := Text(b)
-	if err != nil {
-		return nil, err
+	blocks, err := pemtext.Decode(b)
+	if len(blocks) == 0 && err == nil {
+		return parseBase64(files.Decode(b))
 	}
 
-	text := []byte(pemMarks.Replace(string(decoded)))
-	begun := max(bytes.Count(text, []byte("-----BEGIN ")), bytes.Count(text, []byte("-----END ")))
-	if begun == 0 {
-		return parseBase64(text)
-	}
-
-	text = pemQuoted.ReplaceAll(pemLine.ReplaceAll(text, []byte("\n$1\n")), nil)
 	var list []*pem.Block
 	var errs []error
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		begun--
-		found, err := classify(block)
+	for _, block := range blocks {
+		found, err := classify(&block.Block)
 		list = append(list, found...)
 		errs = append(errs, err)
 	}
-
-	if begun > 0 {
-		errs = append(errs, errors.New("the file is damaged or cut off between \"-----BEGIN\" and \"-----END\": copy it again"))
-	} else {
-		errs = append(errs, certs.CheckAroundPEM(string(text)))
-	}
-	return list, errors.Join(errs...)
+	return list, errors.Join(append(errs, err)...)
 }
 
 // foreignFormats lists the formats that users mistake for certificates, by their first bytes.
@@ -193,8 +167,8 @@ func parseBase64(text []byte) ([]*pem.Block, error) {
 		}
 	}
 
-	der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(string(text)), ""))
-	if err != nil || !certs.IsBinary(der) {
+	der, ok := pemtext.Base64(string(text))
+	if !ok || !certs.IsBinary(der) {
 		return nil, nil
 	}
 	return Objects(der)

@@ -34,29 +34,11 @@ func saved(t *testing.T, text []byte) map[string][]byte {
 		"byte-order mark":           append([]byte("\xef\xbb\xbf"), text...),
 		"UTF-16, little-endian":     as(unicode.LittleEndian, unicode.UseBOM),
 		"UTF-16, big-endian":        as(unicode.BigEndian, unicode.UseBOM),
-		"UTF-16 without its mark":   as(unicode.LittleEndian, unicode.IgnoreBOM),
-		"UTF-16BE without a mark":   as(unicode.BigEndian, unicode.IgnoreBOM),
 		"line ends of Windows":      replace("\n", "\r\n"),
 		"line ends of old Macs":     replace("\n", "\r"),
 		"every line end twice":      replace("\n", "\r\n\r\n"),
 		"without the last line end": bytes.TrimRight(text, "\n"),
 	}
-}
-
-func TestSavedText(t *testing.T) {
-	const want = "name = \"node1\"\n# Gerät\n"
-	for name, b := range saved(t, []byte(want)) {
-		text, err := Text(b)
-		if name == "every line end twice" {
-			text = bytes.ReplaceAll(text, []byte("\n\n"), []byte("\n"))
-		}
-		if err != nil || strings.TrimRight(string(text), "\n") != strings.TrimRight(want, "\n") {
-			t.Errorf("%s: %q, %v", name, text, err)
-		}
-	}
-	cut := saved(t, []byte(want))["UTF-16, little-endian"]
-	_, err := Text(cut[:len(cut)-1])
-	refused(t, "half a character", err, "save it again as UTF-8")
 }
 
 // samples are files with the certificate of node1 and its request, most of them made by OpenSSL.
@@ -209,6 +191,7 @@ func TestNotCertificates(t *testing.T) {
 		"the second cut off":      {s.chain[:len(s.chain)-100], "cut off"},
 		"the first cut off":       {s.chain[100:], "cut off"},
 		"two encodings":           {slices.Concat(saved(t, s.alone)["UTF-16, little-endian"], s.alone), "save all parts as UTF-8"},
+		"UTF-16 without its mark": {saved(t, s.alone)["UTF-16, little-endian"][2:], "UTF-16 with a byte order mark"},
 		"data after DER":          {slices.Concat(s.pic.Raw, s.poc.Raw[1:]), "neither DER nor PEM"},
 		"cut off in DER":          {s.pic.Raw[:200], "cut off"},
 		"another text":            {[]byte("owner = node1\n"), "this is not a certificate in PEM, DER or PKCS #7"},

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // decodeBody sets the fields of q that are sent in the body. The handler of a form reads it itself, part by part.
@@ -51,7 +52,12 @@ func checkMediaType(c *call, want string) error {
 // decodeJSON accepts an empty body, or one value without unknown fields. Its errors quote nothing
 // from the body, which may contain codes.
 func decodeJSON(c *call, body []byte, v any) error {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	body, err := files.Text(body) // encoding/json would replace what is invalid, also in a password
+	if err != nil {
+		return httperr.Invalid("the body cannot be read: %v", err)
+	}
+	defer clear(body)
+
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil
 	}

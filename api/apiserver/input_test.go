@@ -34,7 +34,8 @@ func (f *fixture) testDecoding(t *testing.T) {
 	c := caller{handler: f.server.NetworkHandler(), token: token}
 	for _, test := range []struct{ path, body, want string }{
 		{"/slots/payments/rotation", "\ufeff{\"days\": 30}\r\n", ""},
-		{"/slots/payments/rotation", "\xff\xfe{\x00}\x00", "in UTF-8"},
+		{"/slots/payments/rotation", "{\x00}\x00", "convert it to UTF-8"},
+		{"/slots/payments/keys", "{\"label\": \"Schl\xfcssel\"}", "convert it to UTF-8"},
 		{"/slots/payments/rotation", `{"days": 30,}`, "at byte 13"},
 		{"/slots/payments/rotation", `{"days": "30"}`, `"days" of the JSON body must be an integer`},
 		{"/slots/payments/rotation", `{"dais": 30}`, "unknown field"},

@@ -23,11 +23,6 @@ func readCode(c *cobra.Command) (p11client.EnrollmentCode, error) {
 		return pipedCode(in)
 	}
 
-	show, err := in.Hide()
-	if err != nil {
-		return p11client.EnrollmentCode{}, err
-	}
-	defer show()
 	defer in.DiscardPaste()
 	return askCode(in, c.ErrOrStderr())
 }
@@ -93,10 +88,8 @@ func askCode(in *secrets.Reader, out io.Writer) (p11client.EnrollmentCode, error
 // readPaste returns one typed line, or all lines of a paste, except the empty ones.
 func readPaste(in *secrets.Reader) (lines [][]byte, err error) {
 	for {
-		line, err := in.Line()
-		if errors.Is(err, io.EOF) {
-			return lines, nil
-		} else if err != nil {
+		line, err := in.HiddenLine()
+		if err != nil {
 			return nil, err
 		}
 

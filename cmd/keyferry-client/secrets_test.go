@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/keyferry/keyferry/internal/secrets"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
@@ -20,18 +21,25 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// A typist answers each prompt with its next paste.
+// A typist answers each prompt with its next paste. Like a person, it is slower than the program, which turns off the echo.
 type typist struct {
-	keyboard io.Writer
+	keyboard *os.File
 	pastes   []string
 }
 
 func (p *typist) Write(output []byte) (int, error) {
 	if strings.HasSuffix(string(output), ": ") {
-		must(io.WriteString(p.keyboard, p.pastes[0]))
+		go p.paste(p.pastes[0])
 		p.pastes = p.pastes[1:]
 	}
 	return len(output), nil
+}
+
+func (p *typist) paste(text string) {
+	for must(unix.IoctlGetTermios(int(p.keyboard.Fd()), unix.TCGETS)).Lflag&unix.ECHO != 0 {
+		time.Sleep(time.Millisecond)
+	}
+	must(io.WriteString(p.keyboard, text))
 }
 
 func TestCodeAtTerminal(t *testing.T) {
@@ -50,7 +58,6 @@ func TestCodeAtTerminal(t *testing.T) {
 		"Enter for the last": {[]string{head + "\r\n" + tail, "\r"}, ""},
 		"again from the top": {[]string{head + "\r", code + "\r"}, ""},
 		"cut off":            {[]string{head + "\r", "\r"}, "copy it again"},
-		"Ctrl-D":             {[]string{head + "\r", "\x04"}, "copy it again"},
 		"something else":     {[]string{"ls\rpwd\r"}, "not an enrollment code"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -43,7 +43,7 @@ func TestSecretsAndFilesOfShells(t *testing.T) {
 	}
 
 	n.must("", "slots", "deactivate", "ca")
-	n.refuses("byte order mark", "\ufeffanother code\n", "slots", "activate", "ca")
+	n.refuses("convert it to UTF-8", "gr\xfcne M\xf6we\n", "slots", "activate", "ca")
 
 	export, err := commandLine(n.socket, "", "audit", "export", "--file", "-", "-o", "json")
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/backups"
@@ -87,13 +88,13 @@ func Read(path string) (File, error) {
 	return c, nil
 }
 
-// readText reads a file, in whatever encoding an editor has saved it.
+// readText reads a file as an editor has saved it.
 func readText(path string) ([]byte, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("configuration: %w", err)
 	}
-	text, err := identity.Text(b)
+	text, err := files.Text(b)
 	if err != nil {
 		return nil, fmt.Errorf("configuration %s: %w", path, err)
 	}
@@ -201,7 +202,7 @@ func (c *File) clockLimit() (time.Duration, error) {
 	if c.ClockLimit == "" {
 		return 0, nil
 	}
-	d, err := time.ParseDuration(c.ClockLimit)
+	d, err := text.ParsePeriod(c.ClockLimit)
 	if err != nil || d < time.Second || d > syncpkg.MaxSkew {
 		return 0, fmt.Errorf("clock_limit must be from 1s to 5m, such as 30s, not %q", c.ClockLimit)
 	}

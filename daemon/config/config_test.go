@@ -52,7 +52,9 @@ func TestSavedConfig(t *testing.T) {
 	}
 
 	for says, file := range map[string]string{
-		"Save it in that encoding": strings.ReplaceAll(text, "ü", "\xfc"), "no-break spaces": strings.Replace(text, " = ", " =\u00a0", 1), "is empty": "\ufeff\r\n",
+		"line 1: the text is neither": strings.ReplaceAll(text, "ü", "\xfc"),
+		"no-break spaces":             strings.Replace(text, " = ", " =\u00a0", 1),
+		"is empty":                    "\ufeff\r\n",
 	} {
 		if _, err := read(file); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v, which does not say %q", err, says)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
-	"unicode/utf8"
 
 	toml "github.com/pelletier/go-toml/v2"
 )
@@ -58,8 +57,6 @@ func topLevel(name string) bool {
 // decodeHint returns a hint for invisible characters and the most common errors of the decoder, or "".
 func decodeHint(text []byte, why string) string {
 	switch {
-	case !utf8.Valid(text):
-		return "\nThe file is not in UTF-8. Save it in that encoding."
 	case bytes.ContainsRune(text, '\u00a0'):
 		return "\nThe file contains no-break spaces, perhaps copied from a web page. Replace them with spaces."
 	case strings.HasSuffix(why, "of type []string"):

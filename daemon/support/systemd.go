@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // Unit is the name of the daemon's systemd unit.
@@ -50,7 +52,7 @@ func UnitFiles(f *Filter) (string, error) {
 			errs = append(errs, err)
 			continue
 		}
-		fmt.Fprintf(&all, "# %s\n%s\n", path, f.unit(string(b)))
+		fmt.Fprintf(&all, "# %s\n%s\n", path, f.unit(string(files.Decode(b))))
 	}
 
 	return all.String(), errors.Join(errs...)
@@ -73,7 +75,7 @@ var (
 
 // unit returns the text of a unit file or drop-in without its comments, and with every value hidden that is not known to be harmless.
 func (f *Filter) unit(text string) string {
-	text = strings.TrimPrefix(strings.ReplaceAll(text, "\r\n", "\n"), "\ufeff")
+	text = strings.ReplaceAll(text, "\r\n", "\n")
 	text = strings.ReplaceAll(unitComment.ReplaceAllString(text, ""), "\\\n", " ")
 	var out strings.Builder
 	for line := range strings.Lines(text) {

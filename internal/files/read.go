@@ -1,7 +1,6 @@
 package files
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,10 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"unicode"
-	"unicode/utf8"
-
-	encoding "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 // maxSecret leaves room for private keys and long bearer tokens.
@@ -74,26 +69,4 @@ func ReadSecretLine(path string, policy Policy) (string, error) {
 		return "", fmt.Errorf("%s must contain only the secret, as one line of text", path)
 	}
 	return secret, nil
-}
-
-// Text converts a text file to UTF-8 with line feeds and without a byte-order mark. Editors on Windows add such a mark, or write
-// UTF-16, which is recognized by the mark or by the zero byte in its first character.
-func Text(b []byte) ([]byte, error) {
-	fallback := transform.Transformer(transform.Nop)
-	if len(b) > 1 && (b[0] == 0) != (b[1] == 0) {
-		order := encoding.LittleEndian
-		if b[0] == 0 {
-			order = encoding.BigEndian
-		}
-		fallback = encoding.UTF16(order, encoding.IgnoreBOM).NewDecoder()
-	}
-
-	text, _, err := transform.Bytes(encoding.BOMOverride(fallback), b)
-	if err != nil {
-		return nil, err
-	}
-	if !bytes.Equal(text, b) && bytes.ContainsRune(text, utf8.RuneError) {
-		return nil, errors.New("the file is cut off, or its text is in two encodings: save it again as UTF-8")
-	}
-	return bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n")), nil
 }

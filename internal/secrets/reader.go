@@ -12,11 +12,8 @@ import (
 	"golang.org/x/term"
 )
 
-// The byte order marks of UTF-16.
-const (
-	littleEndian = "\xff\xfe"
-	bigEndian    = "\xfe\xff"
-)
+// unitSize is the size of a code unit of UTF-16.
+const unitSize = 2
 
 // A Reader reads lines from a terminal or a pipe. It reads nothing beyond the end of a line, so the rest is left for the next command of a
 // shell. Each line may begin with a byte order mark, as in the output of cat for several files.
@@ -24,8 +21,7 @@ type Reader struct {
 	in       io.Reader
 	terminal *os.File // in, if that is a terminal
 	peeked   []byte
-	utf16    string // the mark of the last line's byte order, or empty for UTF-8
-	marked   bool
+	mark     []byte // the byte order mark of the last line in UTF-16, which also holds for the next
 }
 
 // NewReader returns a Reader for in, or in itself if that is one.
@@ -44,9 +40,6 @@ func NewReader(in io.Reader) *Reader {
 // IsTerminal reports whether a person types the input.
 func (r *Reader) IsTerminal() bool { return r.terminal != nil }
 
-// SkippedMark reports whether a line has begun with the byte order mark of UTF-8.
-func (r *Reader) SkippedMark() bool { return r.marked }
-
 // Read returns the input as it is, without decoding it.
 func (r *Reader) Read(b []byte) (int, error) {
 	if len(r.peeked) == 0 {
@@ -62,18 +55,13 @@ func (r *Reader) Read(b []byte) (int, error) {
 // Secret reads one line. At a terminal, it first writes the prompt to out, and does not show what is typed.
 func (r *Reader) Secret(out io.Writer, prompt string) ([]byte, error) {
 	if r.IsTerminal() {
-		show, err := r.Hide()
-		if err != nil {
-			return nil, err
-		}
-		defer show()
-
 		fmt.Fprintf(out, "%s: ", prompt)
 		defer fmt.Fprintln(out)
+		return r.HiddenLine()
 	}
 
 	line, err := r.Line()
-	if err == nil && bytes.ContainsAny(line, "\n\x00") { // a token would count it as a wrong PIN
+	if bytes.ContainsRune(line, '\n') { // a token would count it as a wrong PIN
 		clear(line)
 		return nil, ErrNotOneLine
 	}
@@ -84,21 +72,17 @@ func (r *Reader) Secret(out io.Writer, prompt string) ([]byte, error) {
 func (r *Reader) Line() ([]byte, error) {
 	raw, err := r.rawLine()
 	defer clear(raw)
-	if err != nil && (len(raw) == 0 || !errors.Is(err, io.EOF)) {
+	switch {
+	case err == nil:
+	case len(raw) == 0, !errors.Is(err, io.EOF):
 		return nil, err
+	case raw[len(raw)-1] == '\n': // it did not end the line, so UTF-8 follows UTF-16
+		return nil, files.ErrNotText
 	}
-
-	// Text in UTF-8 after text in UTF-16 decodes to other characters, and ends with half a line end.
-	if r.utf16 != "" && err != nil && raw[len(raw)-1] == '\n' {
-		return nil, errors.New("the input is cut off, or has both UTF-16 and UTF-8: give all of it in UTF-8")
-	}
-
-	r.marked = r.marked || bytes.HasPrefix(raw, []byte(byteOrderMark))
-	line, err := r.decode(raw)
-	return bytes.TrimRight(line, "\n"), err
+	return r.text(raw)
 }
 
-// rawLine reads up to a line feed, and notes the encoding. A line without a sign of its own has the encoding of the one before it.
+// rawLine reads up to the end of a line.
 func (r *Reader) rawLine() ([]byte, error) {
 	raw := make([]byte, 0, 1024) // so that growing leaves no copies of usual secrets
 	for len(raw) < maxLine {
@@ -107,8 +91,8 @@ func (r *Reader) rawLine() ([]byte, error) {
 			return raw[:len(raw)-1], err
 		}
 
-		if len(raw) == 2 {
-			r.detect(raw[0], raw[1])
+		if len(raw) == unitSize && isMark(raw) {
+			r.mark = bytes.Clone(raw)
 		}
 		if r.endsLine(raw) {
 			return raw, nil
@@ -118,40 +102,31 @@ func (r *Reader) rawLine() ([]byte, error) {
 	return raw, fmt.Errorf("a line of the input is longer than %d KiB", maxLine>>10)
 }
 
-// detect finds the encoding from the first two bytes of a line.
-func (r *Reader) detect(first, second byte) {
-	switch start := string([]byte{first, second}); {
-	case start == littleEndian, start == bigEndian:
-		r.utf16 = start
-	case start == byteOrderMark[:2]:
-		r.utf16 = ""
-	case r.utf16 != "":
-	case first != 0 && second == 0:
-		r.utf16 = littleEndian
-	case first == 0 && second != 0:
-		r.utf16 = bigEndian
-	}
-}
+// isMark reports whether a code unit is a byte order mark, which is the only one that decodes to nothing.
+func isMark(unit []byte) bool { return len(files.Decode(unit)) == 0 }
 
 func (r *Reader) endsLine(raw []byte) bool {
-	switch r.utf16 {
-	case littleEndian:
-		return len(raw)%2 == 0 && bytes.HasSuffix(raw, []byte("\n\x00"))
-	case bigEndian:
-		return len(raw)%2 == 0 && bytes.HasSuffix(raw, []byte("\x00\n"))
+	if r.mark == nil {
+		return raw[len(raw)-1] == '\n'
 	}
-	return raw[len(raw)-1] == '\n'
+	if len(raw)%unitSize != 0 {
+		return false
+	}
+
+	last := raw[len(raw)-unitSize:]
+	return string(files.Decode(slices.Concat(r.mark, last))) == "\n"
 }
 
-// decode converts bytes in the current encoding.
-func (r *Reader) decode(raw []byte) ([]byte, error) {
-	if bytes.HasPrefix(raw, []byte(r.utf16)) {
-		return files.Text(raw)
-	}
-
-	marked := slices.Concat([]byte(r.utf16), raw)
+// text converts a part of the input, without the line ends after it.
+func (r *Reader) text(raw []byte) ([]byte, error) {
+	marked := slices.Concat(r.mark, bytes.TrimPrefix(raw, r.mark))
 	defer clear(marked)
-	return files.Text(marked)
+
+	text, err := files.Text(marked)
+	if err != nil {
+		return nil, files.ErrNotText // without its number of a line, which does not count the earlier ones
+	}
+	return bytes.TrimRight(text, "\n"), nil
 }
 
 // Waiting returns the text that has arrived and was not read yet. Later calls of r still get it, but other programs do not.
@@ -166,5 +141,5 @@ func (r *Reader) Waiting() ([]byte, error) {
 		clear(b)
 	}
 
-	return r.decode(r.peeked)
+	return r.text(r.peeked)
 }

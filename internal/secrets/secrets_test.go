@@ -7,8 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/keyferry/keyferry/internal/files"
 	"golang.org/x/text/encoding/unicode"
 )
+
+const byteOrderMark = "\ufeff"
 
 func utf16(order unicode.Endianness, mark unicode.BOMPolicy, text string) string {
 	encoded, _ := unicode.UTF16(order, mark).NewEncoder().String(text) // the texts are valid
@@ -19,13 +22,14 @@ func TestSecretsInEachEncoding(t *testing.T) {
 	const text = " pin 1 \r\nਊ пароль\r\n" // the first letter of the second line consists of two line feeds in UTF-16
 	want := []string{" pin 1 ", "ਊ пароль"}
 	for name, input := range map[string]string{
-		"CRLF":                text,
-		"no final line end":   " pin 1 \nਊ пароль",
-		"mark":                byteOrderMark + text,
-		"a file for each":     byteOrderMark + " pin 1 \r\n" + utf16(unicode.LittleEndian, unicode.UseBOM, "ਊ пароль"),
-		"UTF-16":              utf16(unicode.LittleEndian, unicode.UseBOM, text),
-		"big-endian":          utf16(unicode.BigEndian, unicode.UseBOM, text),
-		"UTF-16 with no mark": utf16(unicode.LittleEndian, unicode.IgnoreBOM, text),
+		"CRLF":              text,
+		"no final line end": " pin 1 \nਊ пароль",
+		"mark":              byteOrderMark + text,
+		"a file for each":   byteOrderMark + " pin 1 \r\n" + utf16(unicode.LittleEndian, unicode.UseBOM, "ਊ пароль"),
+		"UTF-16":            utf16(unicode.LittleEndian, unicode.UseBOM, text),
+		"big-endian":        utf16(unicode.BigEndian, unicode.UseBOM, text),
+		"two in UTF-16":     utf16(unicode.LittleEndian, unicode.UseBOM, " pin 1 \r\n") + utf16(unicode.BigEndian, unicode.UseBOM, "ਊ пароль"),
+		"two with a mark":   byteOrderMark + " pin 1 \r\n" + byteOrderMark + "ਊ пароль\r\n",
 	} {
 		r := NewReader(strings.NewReader(input))
 		for _, line := range want {
@@ -40,7 +44,7 @@ func TestSecretsInEachEncoding(t *testing.T) {
 }
 
 func TestReaderLeavesTheRest(t *testing.T) {
-	in := strings.NewReader("one\n\n" + utf16(unicode.LittleEndian, unicode.UseBOM, "two\r\nthree\r\n"))
+	in := strings.NewReader("one\n\n" + utf16(unicode.LittleEndian, unicode.UseBOM, "two\r\n") + "three\n")
 	for _, want := range []string{"one", "", "two", "three"} {
 		if got, err := NewReader(in).Line(); string(got) != want || err != nil {
 			t.Errorf("got %q, want %q: %v", got, want, err)
@@ -51,7 +55,7 @@ func TestReaderLeavesTheRest(t *testing.T) {
 // A token whose code was set with a mark needs a way to get one.
 func TestOnlyOneMarkIsSkipped(t *testing.T) {
 	r := NewReader(strings.NewReader(byteOrderMark + byteOrderMark + "pin\n"))
-	if got, err := r.Line(); string(got) != byteOrderMark+"pin" || !r.SkippedMark() {
+	if got, err := r.Line(); string(got) != byteOrderMark+"pin" || err != nil {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
@@ -64,18 +68,32 @@ func TestGarbageIsNoSecret(t *testing.T) {
 	}
 }
 
+func TestOtherEncodingsAreNamed(t *testing.T) {
+	for name, input := range map[string]string{
+		"Windows-1252":          "gr\xfcn\n",
+		"that after a mark":     byteOrderMark + "gr\xfcn\n",
+		"UTF-16 with no mark":   utf16(unicode.LittleEndian, unicode.IgnoreBOM, "pin\r\n"),
+		"big-endian, likewise":  utf16(unicode.BigEndian, unicode.IgnoreBOM, "pin\r\n"),
+		"half a surrogate pair": "\xff\xfep\x00\x3d\xd8i\x00\n\x00",
+	} {
+		if got, err := NewReader(strings.NewReader(input)).Secret(io.Discard, ""); got != nil || !errors.Is(err, files.ErrNotText) {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+}
+
 func TestWaitingTextIsReadLater(t *testing.T) {
 	r := NewReader(strings.NewReader("one\r\ntwo\r\n"))
 	waiting, err := r.Waiting()
 	line, _ := r.Line()
-	if string(waiting) != "one\ntwo\n" || string(line) != "one" || err != nil {
+	if string(waiting) != "one\ntwo" || string(line) != "one" || err != nil {
 		t.Errorf("got %q, and then %q: %v", waiting, line, err)
 	}
 }
 
 func TestForms(t *testing.T) {
 	const composed, decomposed = "gr\u00fcn", "gru\u0308n"
-	for _, typed := range []string{composed, decomposed, byteOrderMark + decomposed + "\r\n", "gr\xfcn"} {
+	for _, typed := range []string{composed, decomposed, byteOrderMark + decomposed + "\r\n"} {
 		forms := Forms([]byte(typed))
 		for _, stored := range []string{composed, decomposed, byteOrderMark + composed, byteOrderMark + decomposed, typed} {
 			if !slices.ContainsFunc(forms, func(form []byte) bool { return string(form) == stored }) {

@@ -8,37 +8,30 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 )
 
 // pasteGap is the silence that ends a paste. Its lines follow each other faster, also over SSH.
 const pasteGap = 200 * time.Millisecond
 
-// Hide turns off the echo of a terminal until show is called, or a signal ends the program. It does nothing for other input.
-func (r *Reader) Hide() (show func(), err error) {
-	if !r.IsTerminal() {
-		return func() {}, nil
-	}
-
+// HiddenLine reads a line at the terminal, and does not show it.
+func (r *Reader) HiddenLine() ([]byte, error) {
 	fd := int(r.terminal.Fd())
-	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	before, err := term.GetState(fd)
 	if err != nil {
 		return nil, err
 	}
 
-	restore := func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) } // it fails only if the terminal is gone
-	stop := beforeInterrupt(restore)
-	hidden := *before
-	hidden.Lflag = hidden.Lflag&^unix.ECHO | unix.ICANON | unix.ISIG
-	hidden.Iflag |= unix.ICRNL
-	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
-		stop()
+	// After Ctrl-C, ReadPassword leaves the echo off, and not every shell turns it on again.
+	stop := beforeInterrupt(func() { _ = term.Restore(fd, before) }) // it fails only if the terminal is gone
+	defer stop()
+
+	typed, err := term.ReadPassword(fd)
+	defer clear(typed)
+	if err != nil {
 		return nil, err
 	}
-
-	return func() {
-		restore()
-		stop()
-	}, nil
+	return r.text(typed)
 }
 
 // beforeInterrupt calls f if SIGINT or SIGTERM arrives before stop is called. The signal then has its usual effect, so that a shell's

@@ -1,8 +1,7 @@
 // Package secrets reads passwords, passphrases and PINs from terminals, pipes, files and forms, as editors and shells write them.
 //
-// A secret is one line of text in UTF-8 or UTF-16. Its line end and one byte order mark before it are not part of it. Nothing else is
-// changed, because a token counts each wrong PIN. Passwords and passphrases, which the program checks itself, also match in other Unicode
-// forms: see Canonical and Forms.
+// A secret is one line of text, as files.Text reads it. Its line end is not part of it. Nothing else is changed, because a token counts
+// each wrong PIN. Passwords and passphrases, which the program checks itself, also match in other Unicode forms: see Canonical and Forms.
 package secrets
 
 import (
@@ -20,7 +19,7 @@ const maxLine = 64 << 10
 // ErrNotOneLine reports text that cannot be a secret.
 var ErrNotOneLine = errors.New("it must be one line of text")
 
-// Decode returns the secret in the bytes of a line or of a form's field. Bytes that are not text are returned as they are.
+// Decode returns the secret in a field of a form or request. Bytes that are not text are returned as they are.
 func Decode(raw []byte) []byte {
 	text, err := files.Text(raw)
 	if err != nil {

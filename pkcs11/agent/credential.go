@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 
 	"github.com/keyferry/keyferry/internal/files"
-	"github.com/keyferry/keyferry/internal/secrets"
 	"github.com/keyferry/keyferry/pkcs11/failover"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 	"golang.org/x/sys/unix"
@@ -49,12 +48,16 @@ func parseCredential(path string, content []byte, err error) (enrollment, error)
 		err = cause.Err
 	}
 
+	if err == nil {
+		content, err = files.Text(content)
+	}
+
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return e, fmt.Errorf("this user (uid %d) may not read the credential %s: change its mode or group, in Kubernetes with fsGroup", os.Geteuid(), path)
 	case err != nil:
 		return e, fmt.Errorf(`the credential %s cannot be read (%w): name the file that "keyferry-client credential create" has written`, path, err)
-	case json.Unmarshal(secrets.Decode(content), &e) != nil || !e.complete(): // the error could quote a secret
+	case json.Unmarshal(content, &e) != nil || !e.complete(): // the error could quote a secret
 		return e, fmt.Errorf(`%s is not a whole credential: use the file as "keyferry-client credential create" has written it, not encoded in Base64`, path)
 	case !e.Replicas && !e.OnNode:
 		return e, fmt.Errorf("%s is the enrollment of one machine, which cannot be shared: have a crypto officer add a client for replicas", path)

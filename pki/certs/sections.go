@@ -2,19 +2,15 @@ package certs
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"regexp"
-	"strings"
-	"unicode"
 )
 
 const padding = " \t\r\n\x00\x1a" // as editors and transfers add it
 
 var (
-	pemBegin     = []byte("-----BEGIN")
-	widePEMBegin = []byte("-\x00-\x00B\x00E\x00G\x00I\x00N")
-	pemEnd       = regexp.MustCompile(`^-----END [^-\n]+-----\s*`)
+	pemBegin = []byte("-----BEGIN")
+	pemEnd   = regexp.MustCompile(`^-----END [^-\n]+-----\s*`)
 )
 
 // IsBinary distinguishes a SEQUENCE in BER or DER from text that begins with "0".
@@ -29,9 +25,6 @@ func Sections(file []byte) (sections [][]byte, err error) {
 	const smallestObject = 40
 	for rest := file; ; {
 		section := firstSection(rest)
-		if bytes.Contains(section, widePEMBegin) && bytes.Contains(section, pemBegin) {
-			return nil, errors.New("one part of the file is in UTF-16, and another is not: save all parts as UTF-8, and join them again")
-		}
 		sections = append(sections, section)
 		switch rest = bytes.TrimLeft(rest[len(section):], padding); {
 		case IsBinary(rest), bytes.Contains(rest, pemBegin):
@@ -59,28 +52,4 @@ func firstSection(file []byte) []byte {
 			return file[:at]
 		}
 	}
-}
-
-// CheckAroundPEM fails if the text around PEM blocks has what may be another object, which a reader of PEM would overlook.
-func CheckAroundPEM(text string) error {
-	const line = 60 // of base64
-	isBinary := func(r rune) bool { return r >= 1 && r <= 8 }
-	separates := func(r rune) bool {
-		return r != '+' && r != '/' && (r > unicode.MaxASCII || (!unicode.IsLetter(r) && !unicode.IsDigit(r)))
-	}
-
-	for text != "" {
-		around, block, _ := strings.Cut(text, "-----BEGIN")
-		_, text, _ = strings.Cut(block, "-----END")
-		if strings.ContainsFunc(around, isBinary) {
-			return errors.New("the file has binary data around its PEM text, as an archive has: extract it, or put each object in its own file")
-		}
-		for word := range strings.FieldsFuncSeq(around, separates) {
-			if len(word) >= line && word[0] == 'M' && word[1] >= 'A' && word[1] <= 'I' { // a SEQUENCE
-				return errors.New(`the file has base64 outside the lines "-----BEGIN" and "-----END": correct those lines, or put each object in its own file`)
-			}
-		}
-	}
-
-	return nil
 }

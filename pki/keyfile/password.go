@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"unicode/utf16"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/unicode/norm"
@@ -27,10 +26,6 @@ func newPassword(typed []byte) password {
 	}
 
 	text := string(typed)
-	if !utf8.Valid(typed) { // from a terminal in a Western code page
-		text, _ = charmap.Windows1252.NewDecoder().String(text) // it replaces what is invalid
-	}
-
 	composed := norm.NFC.String(text)
 	p := password{octets: [][]byte{bytes.Clone(typed)}}
 	for _, s := range []string{text, composed, norm.NFD.String(text)} {

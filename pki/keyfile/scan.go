@@ -1,9 +1,7 @@
 package keyfile
 
 import (
-	"bytes"
-	"cmp"
-	"encoding/base64"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"regexp"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/pki/certs"
+	"github.com/keyferry/keyferry/pki/pemtext"
 )
 
 // scan finds the keys and certificates in a file. It goes by content: file names and PEM labels are often wrong.
@@ -33,22 +32,22 @@ func (f *file) scanSection(data []byte) error {
 		return err
 	}
 
-	decoded, err := files.Text(data)
-	if err != nil {
-		return err
-	}
-
-	text := strings.TrimSpace(string(decoded))
+	text := strings.TrimSpace(string(files.Decode(data)))
 	if err := f.foreignText(text); err != nil {
 		return err
 	}
-	if strings.Contains(text, "-----BEGIN") || strings.Contains(text, "-----END") {
-		return cmp.Or(f.scanPEM(text), certs.CheckAroundPEM(text))
-	}
-	if strings.HasPrefix(text, "{") {
+
+	blocks, err := pemtext.Decode(data)
+	switch {
+	case err != nil:
+		return err
+	case len(blocks) > 0:
+		return f.scanPEM(blocks)
+	case strings.HasPrefix(text, "{"):
 		return f.scanJWK([]byte(text))
 	}
-	if der, ok := fromBase64(text); ok && certs.IsBinary(der) {
+
+	if der, ok := pemtext.Base64(text); ok && certs.IsBinary(der) {
 		return f.scan(der)
 	}
 	return nil
@@ -105,52 +104,28 @@ func (f *file) object(v value, name string) (known bool, err error) {
 	return true, nil
 }
 
-var (
-	pemBlock     = regexp.MustCompile(`(?s)-----BEGIN ([^-\n]{1,64})-----(.*?)-----END [^-\n]{1,64}-----`)
-	pemHeader    = regexp.MustCompile(`Proc-Type:\s*4,\s*ENCRYPTED|DEK-Info:\s*([\w-]+),?[ \t]*([0-9A-Fa-f]*)|[\w-]+:.*`)
-	pemIndent    = regexp.MustCompile(`(?m)^[ \t>]+`)
-	friendlyName = regexp.MustCompile(`(?m)^friendlyName: (.*)$`)
-	// JSON and environment files escape line ends; mail programs and web pages add the rest.
-	pemMarks = strings.NewReplacer(`\r`, "", `\n`, "\n", `\/`, "/", "=3D\n", "=\n", "=3D=3D", "==", "\u00a0", " ", "\u200b", "", "\ufeff", "")
-)
+// friendlyName finds the name of a key in OpenSSL's "Bag Attributes".
+var friendlyName = regexp.MustCompile(`(?m)^[\s>]*friendlyName: (.*)$`)
 
-// scanPEM is more tolerant than encoding/pem, which also skips a damaged block silently.
-func (f *file) scanPEM(text string) error {
-	text = pemIndent.ReplaceAllString(pemMarks.Replace(text), "")
-	blocks := pemBlock.FindAllStringSubmatchIndex(text, -1)
-	if len(blocks) != strings.Count(text, "-----BEGIN") || len(blocks) != strings.Count(text, "-----END") {
-		return errors.New("the file is damaged or cut off between \"-----BEGIN\" and \"-----END\": copy it again")
-	}
-
-	end := 0
-	for _, at := range blocks {
+func (f *file) scanPEM(blocks []pemtext.Block) error {
+	for _, b := range blocks {
 		name := ""
-		if m := friendlyName.FindStringSubmatch(text[end:at[0]]); m != nil { // in OpenSSL's "Bag Attributes"
+		if m := friendlyName.FindStringSubmatch(b.Before); m != nil {
 			name = strings.TrimSpace(m[1])
 		}
-		if err := f.block(text[at[2]:at[3]], text[at[4]:at[5]], name); err != nil {
+		if err := f.block(b.Block, name); err != nil {
 			return err
 		}
-		end = at[1]
 	}
 
 	return nil
 }
 
-func (f *file) block(label, body, name string) error {
-	var cipher, iv string
-	for _, m := range pemHeader.FindAllStringSubmatch(body, -1) {
-		if m[1] != "" {
-			cipher = m[1]
-			iv = m[2]
-		}
-	}
-
-	der, ok := fromBase64(pemHeader.ReplaceAllString(body, ""))
-	broken := damagedError(fmt.Sprintf("the block %q", label))
+func (f *file) block(b pem.Block, name string) error {
+	label := b.Type
+	der := b.Bytes
+	cipher, iv, _ := strings.Cut(b.Headers["DEK-Info"], ",")
 	switch {
-	case !ok:
-		return broken
 	case cipher != "":
 		return f.add(entry{name, der, func() (*Key, error) { return f.openDEK(cipher, iv, der) }})
 	case label == openSSHLabel:
@@ -169,7 +144,7 @@ func (f *file) block(label, body, name string) error {
 	case known || err != nil:
 		return err
 	case certs.IsBinary(der) && parse(der).items() == nil, strings.HasSuffix(label, "CERTIFICATE"), standardKey.MatchString(label):
-		return broken
+		return damagedError(fmt.Sprintf("the block %q", label))
 	}
 
 	f.actualType = fmt.Sprintf("a PEM file with %q, which is not supported", label)
@@ -178,9 +153,3 @@ func (f *file) block(label, body, name string) error {
 }
 
 var standardKey = regexp.MustCompile(`^(RSA |EC |ENCRYPTED )?PRIVATE KEY$`)
-
-func fromBase64(text string) ([]byte, bool) {
-	b := bytes.Join(bytes.Fields([]byte(text)), nil)
-	der, err := base64.RawStdEncoding.AppendDecode(nil, bytes.TrimRight(b, "="))
-	return der, err == nil
-}

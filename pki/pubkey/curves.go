@@ -136,6 +136,10 @@ func NewEC(params, point []byte) (*Key, error) {
 	c := curves[name]
 	size := (c.Params().BitSize + 7) / 8
 	point = rawPoint(point, 1+2*size)
+	if len(point) > 0 && slices.Contains([]byte{2, 3, 6, 7}, point[0]) { // SEC 1, section 2.3.3, and X9.62
+		return nil, errors.New("its point is in compressed or hybrid form, but the uncompressed form is needed")
+	}
+
 	notOn := fmt.Errorf("its point is not on %s", name)
 	if len(point) != 1+2*size || point[0] != 4 {
 		return nil, notOn

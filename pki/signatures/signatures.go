@@ -10,13 +10,13 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"math/big"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/pki/pemtext"
 )
 
 // MaxFile is the size of the largest file, which is enough for a CRL with half a million entries.
@@ -38,9 +38,14 @@ type Signature struct {
 var ErrUnknown = fmt.Errorf("it is neither a signature of %d to %d bytes, nor a certificate, CRL, certificate request, PKCS #7 signature or JWS, "+
 	"in binary, hexadecimal, base64 or PEM, nor a signed JAR. Extract the signature from another signed file first, as with \"osslsigncode extract-signature\"", minSize, maxSize)
 
-// Read returns the signatures in a file: at least one, or ErrUnknown.
+// Read returns the signatures in a file: at least one, or an error.
 func Read(file []byte) (found []Signature, err error) {
-	for _, data := range decode(file) {
+	contents, err := decode(file)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, data := range contents {
 		found = append(found, parse(data)...)
 	}
 	if len(found) == 0 {
@@ -50,28 +55,39 @@ func Read(file []byte) (found []Signature, err error) {
 }
 
 // decode returns the binary contents of a file. It returns none for text in an unknown form.
-func decode(file []byte) (contents [][]byte) {
-	if bytes.HasPrefix(file, []byte(zipMagic)) { // a small one must not pass as a bare signature
-		return signatureBlocks(file)
-	}
-	if isContainer(file) {
-		return nil
-	}
-
-	file = fromUnicode(file)
-	if !isText(file) {
-		return [][]byte{file}
+func decode(file []byte) (contents [][]byte, err error) {
+	switch {
+	case bytes.HasPrefix(file, []byte(zipMagic)): // a small one must not pass as a bare signature
+		return signatureBlocks(file), nil
+	case isContainer(file):
+		return nil, nil
+	case len(parseSigned(file)) > 0, !pemtext.IsText(file):
+		return [][]byte{file}, nil
 	}
 
-	for block, rest := pem.Decode(file); block != nil; block, rest = pem.Decode(rest) {
+	blocks, err := pemtext.Decode(file)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, block := range blocks {
 		if len(parseSigned(block.Bytes)) > 0 { // keys and other blocks must not pass as bare signatures
 			contents = append(contents, block.Bytes)
 		}
 	}
-	if len(contents) > 0 {
-		return contents
+	if len(blocks) > 0 {
+		return contents, nil
 	}
 
+	text, err := files.Text(file)
+	if err != nil {
+		return nil, err
+	}
+	return decodeText(text), nil
+}
+
+// decodeText returns the signature in a text that has no PEM.
+func decodeText(file []byte) [][]byte {
 	var response struct{ Signature []byte } // of the signing API
 	if json.Unmarshal(file, &response) == nil {
 		return [][]byte{response.Signature}
@@ -91,23 +107,6 @@ func decode(file []byte) (contents [][]byte) {
 		}
 	}
 	return nil
-}
-
-// fromUnicode removes the byte order mark from text that a Windows program has saved, and converts ASCII in UTF-16.
-func fromUnicode(file []byte) []byte {
-	if text, marked := bytes.CutPrefix(file, []byte("\xef\xbb\xbf")); marked && isText(text) {
-		return text
-	}
-
-	wide, marked := bytes.CutPrefix(file, []byte("\xff\xfe"))
-	if text := bytes.ReplaceAll(wide, []byte{0}, nil); marked && 2*len(text) == len(wide) && isText(text) {
-		return text
-	}
-	return file
-}
-
-func isText(data []byte) bool {
-	return utf8.Valid(data) && !bytes.ContainsFunc(data, func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) })
 }
 
 // parse returns the signatures in binary data.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 // This file has the small file that is kept with a spare card.
@@ -61,23 +62,25 @@ func (f File) Check(b model.Backup) error {
 	return nil
 }
 
-// byteOrderMark is what editors may put before a text.
-var byteOrderMark = []byte("\xef\xbb\xbf")
-
 // IsFile reports whether a text is meant to be the file of a spare card, even a damaged one.
 func IsFile(text []byte) bool {
-	text = bytes.TrimSpace(bytes.TrimPrefix(text, byteOrderMark))
+	text = bytes.TrimSpace(files.Decode(text))
 	return bytes.HasPrefix(text, []byte("{")) && bytes.Contains(text, []byte(`"keyferry-spare-card-`))
 }
 
 // Parse reads the file of a spare card.
-func Parse(text []byte) (f File, err error) {
-	if !IsFile(text) {
+func Parse(content []byte) (f File, err error) {
+	if !IsFile(content) {
 		return File{}, errors.New("this is not the file of a spare card, which is named keyferry-spare-card-….json")
 	}
 
+	text, err := files.Text(content)
+	if err != nil {
+		return File{}, fmt.Errorf("this file of a spare card cannot be read: %w", err)
+	}
+
 	damaged := errors.New("this file of a spare card is damaged: use another copy, or a backup that is newer than the card")
-	if len(text) > MaxFile || json.Unmarshal(bytes.TrimPrefix(text, byteOrderMark), &f) != nil {
+	if len(content) > MaxFile || json.Unmarshal(text, &f) != nil {
 		return File{}, damaged
 	}
 	if f.Format != format {

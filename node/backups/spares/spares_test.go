@@ -136,7 +136,7 @@ func TestParse(t *testing.T) {
 		return string(text)
 	}
 
-	mailed := string(byteOrderMark) + strings.ReplaceAll(file(share), "\n", "\r\n")
+	mailed := "\ufeff" + strings.ReplaceAll(file(share), "\n", "\r\n")
 	if f, err := Parse([]byte(mailed)); err != nil || !reflect.DeepEqual(f.Shares, []Share{share}) {
 		t.Errorf("a file that an editor has saved: %+v, %v", f, err)
 	}

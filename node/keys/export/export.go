@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/keys/keywrap"
 )
 
 // Exports opens, closes and carries out exports on one node.
@@ -50,14 +51,14 @@ type Opening struct {
 	Slot      string
 	Keys      []string // labels, IDs or fingerprints
 	Recipient string
-	PublicKey []byte // a file that ReadRecipient takes
+	PublicKey []byte // a file that keywrap.ParseRecipient takes
 	Seconds   int
 	Reason    string
 }
 
 // Open opens an export, or asks for its approval.
 func (x *Exports) Open(ctx context.Context, caller callers.Caller, o Opening) (model.Export, error) {
-	recipient, err := ReadRecipient(o.PublicKey)
+	recipient, err := keywrap.ParseRecipient(o.PublicKey)
 	if err != nil {
 		return model.Export{}, model.About("public_key", model.Errorf(model.Invalid, "%v", err))
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -39,7 +40,7 @@ func explainWrongFile(first []byte, err error) error {
 	if _, verdict := errors.AsType[syncpkg.Kind](err); !verdict {
 		return err
 	}
-	first = bytes.ToLower(bytes.TrimPrefix(first, []byte("\xef\xbb\xbf")))
+	first = bytes.ToLower(files.Decode(first))
 	for _, m := range wrongFileTypes {
 		if bytes.HasPrefix(first, bytes.ToLower([]byte(m.begin))) {
 			return &syncpkg.Error{Kind: syncpkg.ErrMalformed, Err: fmt.Errorf("the file is %s", m.what)}

@@ -6,15 +6,14 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/pki/pemtext"
 )
 
 // shortest is the size of an AES-128 key that is wrapped for an RSA key of 2048 bits.
@@ -31,9 +30,9 @@ func Decode(file []byte) ([]byte, error) {
 	}
 
 	wrapped := file
-	if text, ok := asText(file); ok {
+	if !isDER(file) && pemtext.IsText(file) {
 		var err error
-		if wrapped, err = decodeText(text); err != nil {
+		if wrapped, err = decodeText(file); err != nil {
 			return nil, err
 		}
 	}
@@ -49,16 +48,20 @@ func Decode(file []byte) ([]byte, error) {
 	return wrapped, nil
 }
 
-func decodeText(text string) ([]byte, error) {
-	if block, _ := pem.Decode([]byte(text)); block != nil {
-		if strings.Contains(block.Type, "PRIVATE") {
-			return nil, ErrNotWrapped
+func decodeText(file []byte) ([]byte, error) {
+	if !isJSON(file) {
+		if blocks, err := pemtext.Decode(file); len(blocks) > 0 || err != nil {
+			return onlyBlock(blocks, err)
 		}
-		return block.Bytes, nil
 	}
 
-	if strings.HasPrefix(text, "{") {
-		var err error
+	content, err := files.Text(file)
+	if err != nil {
+		return nil, err
+	}
+
+	text := string(content)
+	if isJSON(file) {
 		if text, err = ciphertextOf(text); err != nil {
 			return nil, err
 		}
@@ -69,6 +72,24 @@ func decodeText(text string) ([]byte, error) {
 		return nil, errors.New("the file of the wrapped key is text, but neither base64 nor hexadecimal: remove everything else from it")
 	}
 	return data, nil
+}
+
+func isJSON(file []byte) bool {
+	return bytes.HasPrefix(bytes.TrimSpace(files.Decode(file)), []byte("{"))
+}
+
+// onlyBlock returns the wrapped key in the result of pemtext.Decode.
+func onlyBlock(blocks []pemtext.Block, err error) ([]byte, error) {
+	isOther := func(b pemtext.Block) bool { return strings.Contains(b.Type, "PRIVATE") || isDER(b.Bytes) }
+	switch {
+	case err != nil:
+		return nil, err
+	case slices.ContainsFunc(blocks, isOther):
+		return nil, ErrNotWrapped
+	case len(blocks) > 1:
+		return nil, fmt.Errorf("the file has %d wrapped keys: save one in each file", len(blocks))
+	}
+	return blocks[0].Bytes, nil
 }
 
 // ciphertextOf finds the wrapped key in a JSON file.
@@ -90,13 +111,6 @@ func ciphertextOf(text string) (string, error) {
 		return "", fmt.Errorf("the JSON file has %d wrapped keys: save the base64 text of one", len(found))
 	}
 	return found[0], nil
-}
-
-// asText returns a file without the space around it, if it is ASCII. Windows adds a byte order mark, and may write UTF-16.
-func asText(file []byte) (string, bool) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), file)
-	binary := bytes.ContainsFunc(text, func(r rune) bool { return r > '~' || (r < ' ' && !strings.ContainsRune("\t\r\n", r)) })
-	return strings.TrimSpace(string(text)), err == nil && !binary
 }
 
 // fromDigits decodes hexadecimal digits, or base64 in either alphabet.

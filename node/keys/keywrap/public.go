@@ -1,6 +1,7 @@
 package keywrap
 
 import (
+	"bytes"
 	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/x509"
@@ -9,10 +10,14 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/pki/certs"
+	"github.com/keyferry/keyferry/pki/pemtext"
+	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
 var (
@@ -64,39 +69,79 @@ type Public struct {
 	Certificates []*certs.Certificate // in the order of the file
 }
 
-// ParsePublic reads a public key (SubjectPublicKeyInfo or PKCS #1) or certificates, in PEM, DER, base64 or hexadecimal. The key of a chain
-// is that of its lowest certificate.
+// Certifies reports whether a certificate is for the key.
+func (p Public) Certifies(c *certs.Certificate) bool {
+	return bytes.Equal(usualForm(c.PublicKey), p.DER)
+}
+
+// ParsePublic reads a public key (SubjectPublicKeyInfo or PKCS #1) or certificates, in PEM, DER, base64, hexadecimal or JSON. The key of a
+// chain is that of its lowest certificate.
 func ParsePublic(file []byte) (Public, error) {
-	if len(file) > MaxFile {
-		return Public{}, fmt.Errorf("the file has more than %d KiB: use one with only the public key or its chain", MaxFile>>10)
+	objects, err := publicObjects(file)
+	if err != nil {
+		return Public{}, err
 	}
 
-	text, isText := asText(file)
-	if strings.Contains(string(file)+text, "PRIVATE KEY-----") {
-		return Public{}, errPrivate
-	}
-
-	der := file
-	if isText {
-		der, _ = fromDigits(text)
-		file = []byte(text)
-	}
-	if block, rest := pem.Decode(file); block != nil {
-		der = block.Bytes
-		if strings.Contains(string(rest), "PUBLIC KEY-----") {
-			return Public{}, errors.New("this file has more than one key: use one with a single public key, or only certificates")
+	var keys [][]byte
+	var chain []*certs.Certificate
+	for _, o := range objects {
+		if key := publicKeyInfo(o.Bytes); key != nil {
+			keys = append(keys, usualForm(key))
+		} else if c, err := certs.Parse(o.Bytes); err == nil {
+			chain = append(chain, c)
+		} else if o.Type == "CERTIFICATE" || strings.HasSuffix(o.Type, "PUBLIC KEY") {
+			return Public{}, pemtext.ErrDamaged
 		}
-	} else if len(der) > 0 {
+	}
+
+	switch {
+	case len(keys) == 0 && len(chain) == 0:
+		return Public{}, errNoPublic
+	case len(keys) == 0:
+		return Public{DER: usualForm(lowest(chain).PublicKey), Certificates: chain}, nil
+	}
+
+	public := Public{DER: keys[0]}
+	if len(keys) > 1 || (len(chain) > 0 && !public.Certifies(lowest(chain))) {
+		return Public{}, errors.New("this file has more than one key: use one with a single public key, or only certificates")
+	}
+	return public, nil
+}
+
+// publicObjects returns the objects in a file, unless one of them is a private key.
+func publicObjects(file []byte) (objects []*pem.Block, err error) {
+	if len(file) > MaxFile {
+		return nil, fmt.Errorf("the file has more than %d KiB: use one with only the public key or its chain", MaxFile>>10)
+	}
+
+	if isJSON(file) {
+		if file, err = keyInJSON(file); err != nil {
+			return nil, err
+		}
+	}
+
+	text := strings.TrimSpace(string(files.Decode(file)))
+	if text == "" {
+		return nil, errNoPublic
+	}
+	if der, ok := fromDigits(text); ok && certs.IsBinary(der) {
 		file = der
 	}
 
-	if key := publicKeyInfo(der); key != nil {
-		return Public{DER: key}, nil
+	objects, err = identity.Objects(file)
+	isPrivate := func(o *pem.Block) bool { return strings.HasSuffix(o.Type, "PRIVATE KEY") }
+	if slices.ContainsFunc(objects, isPrivate) {
+		return nil, errPrivate
 	}
-	if _, err := x509.ParsePKCS8PrivateKey(der); err == nil {
-		return Public{}, errPrivate
+	return objects, err
+}
+
+// usualForm expands the compressed point of an EC key, and names its curve, so that each key has one fingerprint.
+func usualForm(info []byte) []byte {
+	if key, err := pubkey.OfInfo(info); err == nil && key.Type == pubkey.EC {
+		return key.DER()
 	}
-	return parseChain(file)
+	return info
 }
 
 // publicKeyInfo returns a public key as SubjectPublicKeyInfo, or nil if der is none.
@@ -114,29 +159,15 @@ func publicKeyInfo(der []byte) []byte {
 	return der[:len(der)-len(rest)]
 }
 
-func parseChain(file []byte) (Public, error) {
-	list, err := identity.CertificatesDER(file)
-	if err != nil || len(list) == 0 {
-		return Public{}, errNoPublic
-	}
-
-	var public Public
-	for _, der := range list {
-		c, err := certs.Parse(der)
-		if err != nil {
-			return Public{}, errNoPublic
-		}
-		public.Certificates = append(public.Certificates, c)
-	}
-
-	lowest := public.Certificates[0]
-	for range public.Certificates { // each round goes down at least one level, if there is one
-		for _, c := range public.Certificates {
-			if c.Issuer.Equal(lowest.Subject) && !c.SelfIssued() {
-				lowest = c
+// lowest returns the certificate at the end of a chain.
+func lowest(chain []*certs.Certificate) *certs.Certificate {
+	found := chain[0]
+	for range chain { // each round goes down at least one level, if there is one
+		for _, c := range chain {
+			if c.Issuer.Equal(found.Subject) && !c.SelfIssued() {
+				found = c
 			}
 		}
 	}
-	public.DER = lowest.PublicKey
-	return public, nil
+	return found
 }

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/internal/secrets"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"golang.org/x/crypto/argon2"
@@ -83,7 +84,12 @@ func readPassphrases(path string) ([][]byte, error) {
 	}
 	defer clear(b)
 
-	line := secrets.Decode(b)
+	text, err := files.Text(b)
+	if err != nil {
+		return nil, fmt.Errorf("the file with the passphrase of the node key, %s: %w", path, err)
+	}
+
+	line := bytes.TrimRight(text, "\n")
 	return slices.CompactFunc([][]byte{line, bytes.Clone(bytes.TrimSpace(line))}, bytes.Equal), nil
 }
 

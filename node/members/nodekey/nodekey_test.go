@@ -55,6 +55,7 @@ func TestPassphraseFile(t *testing.T) {
 		{passphrase0 + "\nx\n", "not the passphrase"},
 		{strings.Repeat("x", 1<<20), "not the passphrase"},
 		{"\xff\xfe", "not the passphrase"},
+		{"gr\xfcne M\xf6we am Dach\n", "convert it to UTF-8"},
 	} {
 		write(c.content)
 		k, err := Open(dir, SealConfig{PassphraseFile: file})

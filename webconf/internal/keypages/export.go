@@ -120,7 +120,7 @@ func openExport(c *base.Call) error {
 // private key is not shown again.
 func readRecipient(c *base.Call, f *base.Form) []byte {
 	content := c.FileOrText(f, "public_key")
-	recipient, err := export.ReadRecipient(content)
+	recipient, err := keywrap.ParseRecipient(content)
 	switch {
 	case len(content) == 0:
 		f.Fail("file", "Choose the file with the public key, or paste its text.")

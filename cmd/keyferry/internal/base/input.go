@@ -62,12 +62,7 @@ func (a *App) explainWrongCode(err error) error {
 	}
 
 	if a.padded {
-		err = fmt.Errorf("%w\n%s", err, words.PaddedCode)
+		return fmt.Errorf("%w\n%s", err, words.PaddedCode)
 	}
-	if !a.Input().SkippedMark() {
-		return err
-	}
-
-	return fmt.Errorf("%w\nThe byte order mark of the input was ignored. If the code was set from such input with Keyferry 1.1.0 or earlier, "+
-		`it begins with that mark: send two, as with "printf '\357\273\277' | cat - FILE", and then change the code`, err)
+	return err
 }

@@ -22,7 +22,7 @@ func TestNewSecretLosesByteOrderMark(t *testing.T) {
 }
 
 func TestWrongCodeIsExplained(t *testing.T) {
-	for input, hint := range map[string]string{"\ufeffcode\n": "byte order mark", "code \n": "ends with a space", "a code\r\n": ""} {
+	for input, hint := range map[string]string{"code \n": "ends with a space", "a code\r\n": ""} {
 		a := New(strings.NewReader(input), io.Discard, io.Discard, "test")
 		err := a.WithInput(func(*cobra.Command, []string) error {
 			if _, err := a.ReadSecret("Code"); err != nil {

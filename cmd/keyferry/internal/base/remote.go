@@ -15,7 +15,6 @@ import (
 	"github.com/keyferry/keyferry/api/authn"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/files"
-	"github.com/keyferry/keyferry/internal/secrets"
 	"github.com/spf13/cobra"
 )
 
@@ -106,10 +105,13 @@ var tokenPattern = regexp.MustCompile(`\bkf[a-z]_[0-9A-Za-z_-]+`)
 
 // findToken returns the one token in a text, such as a line of a shell script or the JSON of
 // "keyferry api-tokens create".
-func findToken(text []byte, source string) (string, error) {
-	tokens := slices.Compact(tokenPattern.FindAllString(string(secrets.Decode(text)), -1))
+func findToken(content []byte, source string) (string, error) {
+	tokens := slices.Compact(tokenPattern.FindAllString(string(files.Decode(content)), -1))
 	switch len(tokens) {
 	case 0:
+		if _, err := files.Text(content); err != nil {
+			return "", fmt.Errorf("%s: %w", source, err)
+		}
 		return "", fmt.Errorf("%s contains no API token: one starts with %s", source, authn.TokenPrefix)
 	case 1:
 		return tokens[0], nil

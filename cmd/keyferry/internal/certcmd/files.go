@@ -2,11 +2,13 @@ package certcmd
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/pki/pemtext"
 	"github.com/spf13/cobra"
 )
 
@@ -40,7 +42,15 @@ func readCertificateFile(path string) ([]byte, error) {
 // readPublicFile reads a file of a kind that has no private key, or standard input.
 func readPublicFile(path, kind string, most int) ([]byte, error) {
 	b, err := files.Read(path, most, kind)
-	if err == nil && bytes.Contains(identity.PEM(b), []byte("PRIVATE KEY-----")) { // a private key must not reach the daemon
+	if err != nil {
+		return nil, err
+	}
+
+	// A private key must not reach the daemon, so neither does text that cannot be searched for one.
+	if _, err := pemtext.Decode(b); errors.Is(err, files.ErrNotText) {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	if bytes.Contains(identity.PEM(b), []byte("PRIVATE KEY-----")) {
 		err = fmt.Errorf("%s contains a private key: use a copy without it, or \"keyferry keys import\" to import the key", path)
 	}
 	return b, err

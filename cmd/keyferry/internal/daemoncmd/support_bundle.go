@@ -16,7 +16,6 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/daemon/support"
-	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
@@ -131,7 +130,7 @@ func redactedConfig(path string, filter *support.Filter) (cfg config.File, redac
 	cfg, err = config.Read(path)
 	if err != nil {
 		if b, unread := os.ReadFile(path); unread == nil {
-			text, _ := identity.Text(b) // if that fails, no error quotes the file
+			text, _ := files.Text(b) // if that fails, no error quotes the file
 			filter.HideValues(string(text), support.Unit)
 		}
 		return config.File{}, "", fmt.Errorf("the file is left out, because its secrets cannot be told from the rest: %w", err)

@@ -35,7 +35,7 @@ Azure Key Vault or OpenBao.`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if period < time.Second || period > model.MaxExportPeriod {
-				return base.UsageError("--for must be between 1s and 168h, as in --for 8h")
+				return base.UsageError("--for must be between 1s and 7d, as in --for 8h")
 			}
 			if err := readPublicKey(file, &q); err != nil {
 				return err
@@ -56,7 +56,7 @@ Azure Key Vault or OpenBao.`,
 
 	c.Flags().StringVar(&q.Recipient, "recipient", "", "a `name` for the other system, which stays in the record of each exported key")
 	c.Flags().StringVar(&file, "public-key", "", "`file` with the RSA public key of the other system")
-	c.Flags().DurationVar(&period, "for", 24*time.Hour, "how much `time` the export is open, up to 168h")
+	base.PeriodFlag(c, &period, "for", 24*time.Hour, "how much `time` the export is open, such as 8h or 2d, up to 7d")
 	c.Flags().StringVar(&q.Reason, "reason", "", "`text` for the approvers and the audit log")
 	c.MarkFlagRequired("recipient")
 	c.MarkFlagRequired("public-key")
@@ -79,7 +79,7 @@ func readPublicKey(path string, q *api.OpenExportRequest) error {
 	if err != nil {
 		return err
 	}
-	recipient, err := export.ReadRecipient(content)
+	recipient, err := keywrap.ParseRecipient(content)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

@@ -3,7 +3,6 @@
 package keycmd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +92,7 @@ func readPublic(path string) (*keyfile.Key, error) {
 
 	for _, c := range public.Certificates {
 		switch {
-		case bytes.Equal(c.PublicKey, public.DER):
+		case public.Certifies(c):
 			key.Own = append(key.Own, c)
 		case slices.ContainsFunc(public.Certificates, func(below *certs.Certificate) bool { return below != c && below.Issuer.Equal(c.Subject) }):
 			key.Issuers = append(key.Issuers, c)

@@ -1,4 +1,4 @@
-package export
+package keywrap
 
 import (
 	"crypto/rand"
@@ -14,7 +14,7 @@ import (
 )
 
 // Each form of one key has the fingerprint that approvers see, and each other file is refused with its cause.
-func TestReadRecipient(t *testing.T) {
+func TestRecipientInJSON(t *testing.T) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
@@ -39,7 +39,7 @@ func TestReadRecipient(t *testing.T) {
 		"Azure":   fmt.Sprintf(`{"key": {"kty": "RSA-HSM", "d": null, "n": %q, "e": "AQAB"}}`, base64.StdEncoding.EncodeToString(key.N.Bytes())),
 		"OpenBao": fmt.Sprintf(`{"data": {"public_key": %q}}`, inPEM),
 	} {
-		if r, err := ReadRecipient([]byte(file)); err != nil || r.Fingerprint != model.RecipientFingerprint(der) {
+		if r, err := ParseRecipient([]byte(file)); err != nil || r.Fingerprint != model.RecipientFingerprint(der) {
 			t.Errorf("%s: fingerprint %q, %v", name, r.Fingerprint, err)
 		}
 	}
@@ -55,7 +55,7 @@ func TestReadRecipient(t *testing.T) {
 		{"{" + good, "no RSA public key"},
 		{"", "no public key"},
 	} {
-		if _, err := ReadRecipient([]byte(c.file)); err == nil || !strings.Contains(err.Error(), c.says) {
+		if _, err := ParseRecipient([]byte(c.file)); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%.40q: %v, want %q", c.file, err, c.says)
 		}
 	}

@@ -1,7 +1,6 @@
-package export
+package keywrap
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/rsa"
 	"crypto/x509"
@@ -11,27 +10,13 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/keyferry/keyferry/node/keys/keywrap"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/keyferry/keyferry/internal/files"
 )
 
 var (
-	errNoKeyInJSON = errors.New("this JSON file has no RSA public key: save only the key, in PEM or as a JWK")
+	errNoKeyInJSON = errors.New("this JSON file has no RSA public key: save only the key, in PEM")
 	errPrivateJWK  = errors.New("this JWK has a private key: use only its members kty, n and e")
 )
-
-// ReadRecipient reads the RSA public key of another system. Besides the files that keywrap.ParseRecipient takes, it reads a JWK, and the
-// JSON with which AWS KMS, Google Cloud KMS, Azure Key Vault and OpenBao hand out a wrapping key.
-func ReadRecipient(file []byte) (keywrap.Recipient, error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), file) // PowerShell writes UTF-16
-	if err == nil && len(file) <= keywrap.MaxFile && bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
-		if file, err = keyInJSON(text); err != nil {
-			return keywrap.Recipient{}, err
-		}
-	}
-	return keywrap.ParseRecipient(file)
-}
 
 type jwk struct {
 	Modulus  string `json:"n"`
@@ -39,7 +24,14 @@ type jwk struct {
 	Private  string `json:"d"`
 }
 
-func keyInJSON(text []byte) ([]byte, error) {
+// keyInJSON returns the public key in a JWK for RSA, or in the JSON with which AWS KMS, Google Cloud KMS, Azure Key Vault and OpenBao
+// hand out a key.
+func keyInJSON(content []byte) ([]byte, error) {
+	text, err := files.Text(content)
+	if err != nil {
+		return nil, err
+	}
+
 	var file struct {
 		jwk
 		Azure   jwk             `json:"key"`
@@ -57,7 +49,7 @@ func keyInJSON(text []byte) ([]byte, error) {
 	var google struct{ PEM string }
 	switch {
 	case len(file.Set) > 1:
-		return nil, errors.New("this file has several keys: use one with only the key of the recipient")
+		return nil, errors.New("this file has several keys: use one with a single public key")
 	case len(file.Set) == 1:
 		return file.Set[0].der()
 	case file.OpenBao.PEM != "":
