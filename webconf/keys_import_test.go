@@ -232,7 +232,7 @@ func readsKeyFiles(t *testing.T, p importPage) {
 		{"keytool.p12", "changeit", "", 1}, {"pk12util.p12", pw, "www", 3}, {"certtool.p12", pw, "www", 1}, {"null.p12", "", "www", 1},
 		{"aes.pem", pw, "www", 0}, {"aes-sha1.der", pw, "www", 0}, {"plain.der", "", "www", 0}, {"www.key", "needless", "www", 0}, {"pkcs1.der", "", "www", 0},
 		{"sec1.pem", "", "root", 0}, {"ed25519.pem", "", "", 0}, {"ca.key", "", "ca", 0}, {"mislabelled.pem", "", "www", 0},
-		{"bags.pem", pw, "www", 3}, {"bom-crlf.pem", "", "www", 3}, {"utf16.pem", pw, "www", 3},
+		{"bags.pem", pw, "www", 3}, {"bom-crlf.pem", "", "www", 3}, {"utf16.pem", pw, "www", 3}, {"quoted.pem", "", "www", 0}, {"escaped.pem", "", "www", 0},
 	} {
 		got := p.read(want.file, want.password)
 		found := keypages.ReadKeyCertificates(got.Certificates, got.Public)
@@ -303,6 +303,7 @@ func refusesKeyFiles(t *testing.T, p importPage) {
 		{"empty", "", "file", "The file is empty."},
 		{"large", "", "file", "larger than 1 MiB"},
 		{"letter", "", "file", "not a key file"},
+		{"unmarked.pem", "", "file", "UTF-16 without a byte order mark"},
 		{"cut.pem", "", "file", "incomplete"},
 		{"cut.p12", pw, "file", "damaged"},
 		{"flipped.p12", pw, "file", "The password is correct, but the file is damaged"},

@@ -18,12 +18,23 @@ const foreign = [
   [/^\s*\{[^]*"kty"/, "a JSON Web Key"],
 ];
 
+// textOf decodes a file by its byte order mark. Without one, each byte becomes a character, so that binary formats can be recognized.
+const textOf = (raw) => new Promise((resolve, reject) => {
+  const reader = new FileReader();
+  reader.onload = () => resolve(reader.result);
+  reader.onerror = () => reject(reader.error);
+  reader.readAsText(new Blob([raw]), "latin1");
+});
+
+// unquoted removes what JSON and mail programs add to the lines of PEM.
+const unquoted = (body) => body.replace(/\\[rn]|[\\>|\s]/g, "");
+
 // objectsIn returns the binary objects of a file in PEM, base64, DER or BER.
-const objectsIn = (raw) => {
-  // Without byte order marks and zero bytes, UTF-16 reads like ASCII.
-  const text = Array.from(raw, (c) => (c ? String.fromCharCode(c) : "")).join("").replace(/\xff\xfe|\xfe\xff|\xef\xbb\xbf/g, "");
+const objectsIn = async (raw) => {
+  const text = await textOf(raw);
   if (raw[0] === 0x30 && (raw[1] >= 0x80 || !text.includes("-----BEGIN "))) return [raw];
   for (const [pattern, name] of foreign) if (pattern.test(text)) throw unsupported(`This is ${name}`);
+  if (text.includes("-\0B\0E\0G\0I\0N")) throw new Refusal("The file has text in UTF-16 without a byte order mark. Save it as UTF-8.");
   const cipher = text.match(/DEK-Info: *([\w-]{1,40})/);
   if (cipher) throw unsupported(`The key uses the legacy PEM encryption (DEK-Info: ${cipher[1]})`);
   const blocks = text.split("-----BEGIN ").slice(1);
@@ -32,7 +43,7 @@ const objectsIn = (raw) => {
   return blocks.map((block) => {
     const found = block.match(/^[^-]*-----([^-]*)-----END /);
     if (!found) throw new Refusal("The file is incomplete or damaged: a BEGIN line has no END line. Get a new copy of it.");
-    return fromBase64(found[1]);
+    return fromBase64(unquoted(found[1]));
   });
 };
 
@@ -78,7 +89,7 @@ export const readFile = async (file, typed) => {
   const found = new Contents();
   const password = new Password(typed);
   try {
-    for (const data of objectsIn(new Uint8Array(raw))) await found.add(data, password);
+    for (const data of await objectsIn(new Uint8Array(raw))) await found.add(data, password);
     const { keys, certificates, others } = found;
     if (keys.length > 1) throw new Refusal(`The file contains ${keys.length} private keys. Export each to a separate file, and import them one by one.`);
     if (keys.length === 0 && certificates.length > 0) throw new Refusal("The file contains certificates, but no private key. Export it again with the private key.");

@@ -69,6 +69,9 @@ openssl genpkey -algorithm ed448 -out ed448.pem
 openssl pkcs12 -in openssl.p12 -passin env:PASS -passout env:PASS -out bags.pem
 { printf '\xef\xbb\xbf'; cat www.key www.crt chain.crt | sed 's/$/\r/'; } >bom-crlf.pem
 iconv -f UTF-8 -t UTF-16 bags.pem >utf16.pem
+iconv -f UTF-8 -t UTF-16LE www.key >unmarked.pem
+sed 's/^/> /' www.key >quoted.pem
+sed -z 's/\n/\\n/g' www.key >escaped.pem
 cat www.key other.key >two-keys.pem
 head -c 600 www.key | cat - www.crt >cut.pem
 sed 's/RSA PRIVATE KEY/CERTIFICATE/' www.key >mislabelled.pem
