@@ -125,11 +125,12 @@ func (d *daemon) serve(ctx context.Context, opts Options, recent *support.Log, h
 	return d.listen(ctx, hangup)
 }
 
-// startNotifications sends notifications until stop is called.
+// startNotifications sends notifications, and ends the acceptances that have lapsed, until stop is called.
 func (d *daemon) startNotifications(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var reporter sync.WaitGroup
 	reporter.Go(func() { d.node.Reporter().Run(ctx) })
+	reporter.Go(func() { d.web.EndLapsedRisks(ctx, d.log) })
 	return func() {
 		cancel()
 		reporter.Wait()

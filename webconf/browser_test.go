@@ -318,6 +318,7 @@ func pagesToSee(t *testing.T, first *appliance, made string) []seen {
 	t.Helper()
 	mine, theirs := conflictOf(t, first, "mgmtca-g3-sign")
 	return []seen{
+		at(first, "readiness", paths.Readiness), at(first, "accept-risk", paths.Readiness+"/hardware/accept"),
 		at(first, "status", "/"), at(first, "hsm", "/hsm"), at(first, "protection", "/protection"),
 		at(first, "slots-restart", paths.RestartForecast), at(first, "slots-codes", paths.CodeHolders), at(first, "slots-activation", paths.Activation),
 		at(first, "custodians", "/slots/ManagementCA/custody"), at(first, "slots", "/slots"), at(first, "slot-manual", "/slots/ManagementCA"),

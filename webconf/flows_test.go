@@ -60,7 +60,7 @@ func TestFirstStart(t *testing.T) {
 		}
 	}
 	b.follow(b.post("/setup", "code", strings.ToLower(code), "name", "alice", "password", testPassword, "again", testPassword)).wants(t,
-		http.StatusOK, "First steps", "alice")
+		http.StatusOK, "Not ready for production", "alice")
 	if r := b.get("/setup"); r.status != http.StatusSeeOther || r.location() != "/login" {
 		t.Errorf("setup is still there: %d", r.status)
 	}

@@ -80,8 +80,8 @@ func parseReadinessQuery(query string) (d readinessQuery, ok bool) {
 	return d, true
 }
 
-// readiness holds the facts from which readiness is derived. The zero value is a new node.
-type readiness struct {
+// healthFacts holds the facts from which readiness is derived. The zero value is a new node.
+type healthFacts struct {
 	sealed, member, removed, joined, majority bool
 
 	modules map[string]modules.Health
@@ -89,19 +89,19 @@ type readiness struct {
 	overdue []acts.Overdue
 }
 
-func readinessOf(c *base.Call) readiness {
+func readinessOf(c *base.Call) healthFacts {
 	m := c.Member
 	if m == nil {
-		return readiness{sealed: errors.Is(c.NoMember, nodekey.ErrSealed)}
+		return healthFacts{sealed: errors.Is(c.NoMember, nodekey.ErrSealed)}
 	}
-	return readiness{
+	return healthFacts{
 		member: true, removed: m.StillMember() != nil, joined: m.State().Nodes[m.Name()].Status == model.Connected, majority: m.Cluster.Status().Quorum,
 		modules: m.Node().ModuleHealth(), slots: m.Slots.Here(), overdue: m.Overdue(),
 	}
 }
 
 // notReadyReason returns the first reason why the node is not ready, or "".
-func (v readiness) notReadyReason(want readinessQuery) string {
+func (v healthFacts) notReadyReason(want readinessQuery) string {
 	switch {
 	case v.sealed:
 		return "sealed"
@@ -128,7 +128,7 @@ func (v readiness) notReadyReason(want readinessQuery) string {
 }
 
 // usable reports whether a slot is open on this node and its HSM responds.
-func (v readiness) usable(label string) bool {
+func (v healthFacts) usable(label string) bool {
 	open := func(s slots.View) bool {
 		return s.Label == label && s.State == model.Active && v.modules[s.Module].Up
 	}

@@ -11,10 +11,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
-	"github.com/keyferry/keyferry/webconf/internal/alertpages"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keypages"
-	"github.com/keyferry/keyferry/webconf/internal/overview"
 )
 
 // TestTabs: a tab is shown to exactly the people who may open it, and every page is below one.
@@ -134,30 +132,9 @@ var closedBadge = regexp.MustCompile(`<span class="badge (\w+)"><svg[^>]*><use[^
 
 func isNotGray(badge []string) bool { return badge[1] != "mute" }
 
-// TestFoldedParts: the first steps are one line when most are done, and the settings of synchronization are folded until one is used.
+// TestFoldedParts: the settings of synchronization are folded until one is used.
 func TestFoldedParts(t *testing.T) {
 	t.Parallel()
-	files, err := base.NewStatic()
-	if err != nil {
-		t.Fatal(err)
-	}
-	views, err := newViews(files)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	done := overview.Step{Title: "A slot", State: overview.Done}
-	open := overview.Step{Title: "A drill", State: overview.Open}
-	for want, steps := range map[string]overview.Steps{
-		"<p>1 of 3 done</p>":                          {done, open, open},
-		"2 of 3 done. Next: A drill</span></summary>": {done, open, done},
-		"2 of 3 done, 1 of them not confirmed now.":   {done, open, {Title: "Three nodes", State: overview.Unconfirmed}},
-	} {
-		page := base.Page{Name: "overview", Data: alertpages.OverviewView{Steps: steps}}
-		if drawn, err := views.RenderBlocks(page); err != nil || !strings.Contains(string(drawn.Content), want) {
-			t.Errorf("want %s: %v\n%s", want, err, drawn.Content)
-		}
-	}
 
 	var settings keypages.SlotSyncView
 	for _, most := range []int{0, 5} {

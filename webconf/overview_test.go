@@ -224,12 +224,12 @@ func TestOverviewOfARealCluster(t *testing.T) {
 	auditor := a.colleague(t, "otto", model.RoleGrant{Role: model.Auditor})
 	links := func(b *browser, path string) bool { return strings.Contains(b.get("/").body, `href="`+path+`"`) }
 
-	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "First steps", "0 of 9 done", "2 so far", "Create slot")
-	if !links(alice, "/new-slot") || links(auditor, "/new-slot") {
+	alice.get("/").wants(t, http.StatusOK, "There are no keys yet.", "Not ready for production", "2 so far")
+	if !links(alice, "/cluster/invitations") || links(auditor, "/cluster/invitations") {
 		t.Error("the next step is not offered to exactly those who may take it")
 	}
 	eventually(t, "node2 has reported", func() bool { return strings.Contains(alice.get("/").text(), "Healthy, but neither may fail") })
-	dismissesSteps(t, alice, auditor)
+	acceptsRisk(t, alice, auditor)
 
 	a.slot(t, "CA", model.Manual)
 	generate(t, a.application(t, "CA"), ecKey("root"))

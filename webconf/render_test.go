@@ -119,7 +119,7 @@ func plainPages(v *situation.Situation, text string) []base.Page {
 		{Node: "node2", Member: true, Answers: true}, {Node: "node9"}} {
 		list = append(list, nodepages.ReplacingRemoval.PageOf(v, coverage.Theft{Losses: l}, base.NewForm("replace", nil)))
 	}
-	list = append(list, firstStepsPages(v, text)...)
+	list = append(list, readinessPages(v, text)...)
 	list = append(list, nodePages(v, text)...)
 	list = append(list, stolenPages(v, text)...)
 	list = append(list, recoverPages(v, text)...)

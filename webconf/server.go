@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/api/proxies"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/members/webcert"
+	"github.com/keyferry/keyferry/node/status/readiness"
 	"github.com/keyferry/keyferry/node/status/source"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/unrolled/secure"
@@ -119,6 +120,11 @@ func headers() secure.Options {
 		CrossOriginResourcePolicy: "same-origin",
 		PermissionsPolicy:         "camera=(), microphone=(), geolocation=(), payment=(), usb=()",
 	}
+}
+
+// EndLapsedRisks keeps the accepted risks current until ctx ends, from the same source as the pages.
+func (s *Server) EndLapsedRisks(ctx context.Context, log *slog.Logger) {
+	readiness.EndLapsed(ctx, s.console.Node, &s.console.Situations, log)
 }
 
 // EndStreams ends what waits for news, so that a shutdown need not wait for it. Call it once, when the server stops.

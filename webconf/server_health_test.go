@@ -15,26 +15,28 @@ func TestReadiness(t *testing.T) {
 	const slot, both, majority = "slot=ca", "slot=ca&slot=t%2Fl+s", "majority=true"
 	closed := "slot not open"
 	for name, c := range map[string]struct {
-		change func(*readiness)
+		change func(*healthFacts)
 		want   map[string]string // by query
 	}{
-		"all is well": {func(*readiness) {}, map[string]string{"": "", slot: "", both + "&" + majority: "", "slot=absent": closed}},
-		"new":         {func(v *readiness) { *v = readiness{} }, map[string]string{"": "new", slot: "new"}},
-		"sealed":      {func(v *readiness) { *v = readiness{sealed: true} }, map[string]string{"": "sealed"}},
-		"removed":     {func(v *readiness) { v.removed = true }, map[string]string{"": "removed", slot: "removed"}},
-		"joining":     {func(v *readiness) { v.joined = false }, map[string]string{"": "joining"}},
-		"no majority": {func(v *readiness) { v.majority = false },
+		"all is well": {func(*healthFacts) {}, map[string]string{"": "", slot: "", both + "&" + majority: "", "slot=absent": closed}},
+		"new":         {func(v *healthFacts) { *v = healthFacts{} }, map[string]string{"": "new", slot: "new"}},
+		"sealed":      {func(v *healthFacts) { *v = healthFacts{sealed: true} }, map[string]string{"": "sealed"}},
+		"removed":     {func(v *healthFacts) { v.removed = true }, map[string]string{"": "removed", slot: "removed"}},
+		"joining":     {func(v *healthFacts) { v.joined = false }, map[string]string{"": "joining"}},
+		"no majority": {func(v *healthFacts) { v.majority = false },
 			map[string]string{"": "", slot: "", majority: "no majority", slot + "&" + majority: "no majority"}},
-		"a closed slot":      {func(v *readiness) { v.slots[1].State = model.Down }, map[string]string{"": "", slot: "", both: closed}},
-		"its module is down": {func(v *readiness) { v.modules["a"] = modules.Health{} }, map[string]string{"": "module down", slot: closed}},
-		"another is down":    {func(v *readiness) { v.modules["b"] = modules.Health{} }, map[string]string{"": "module down", slot: "", both: closed}},
-		"the HSM hangs": {func(v *readiness) { v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseHSM}} },
+		"a closed slot":      {func(v *healthFacts) { v.slots[1].State = model.Down }, map[string]string{"": "", slot: "", both: closed}},
+		"its module is down": {func(v *healthFacts) { v.modules["a"] = modules.Health{} }, map[string]string{"": "module down", slot: closed}},
+		"another is down":    {func(v *healthFacts) { v.modules["b"] = modules.Health{} }, map[string]string{"": "module down", slot: "", both: closed}},
+		"the HSM hangs": {func(v *healthFacts) {
+			v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseHSM}}
+		},
 			map[string]string{slot: closed}},
-		"keys are not told": {func(v *readiness) {
+		"keys are not told": {func(v *healthFacts) {
 			v.overdue = []acts.Overdue{{What: acts.DueKeys, Name: "ca", Cause: acts.CauseMajority}}
 		}, map[string]string{slot: ""}},
 	} {
-		v := readiness{member: true, joined: true, majority: true, modules: map[string]modules.Health{"a": {Up: true}, "b": {Up: true}},
+		v := healthFacts{member: true, joined: true, majority: true, modules: map[string]modules.Health{"a": {Up: true}, "b": {Up: true}},
 			slots: []slots.View{{Label: "ca", Module: "a", State: model.Active}, {Label: "t/l s", Module: "b", State: model.Active}}}
 		c.change(&v)
 		for query, want := range c.want {

@@ -37,7 +37,7 @@ func TestRootAndIssuingCA(t *testing.T) {
 	w.fill("login-name", testAccount, "login-password", testPassword)
 	w.press("main", "Log in")
 	w.inspect("ca-first-steps")
-	w.click(w.text(".nextsteps li:not([class]) :is(a, button)")) // the first open step
+	w.click(w.text(".nextsteps :is(a, button)")) // the first open item
 	code := w.text(".paper")
 	w.click("Continue")
 	w.click("Confirm recovery code", "code-code", code)

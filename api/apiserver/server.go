@@ -72,7 +72,7 @@ func allRoutes() []route {
 		hsmRoutes(), identityRoutes(), inventoryRoutes(), isolationRoutes(), jobRoutes(), keyRoutes(), notificationRoutes(), openAPIRoutes(), outboundRoutes(),
 		keyImportRoutes(),
 		packageRoutes(), peopleRoutes(), restoreRoutes(), restoreFlowRoutes(), settingsRoutes(), setupRoutes(), signingClientRoutes(),
-		signRoutes(), slotRoutes(), statusRoutes(), tokenRoutes(), waitingRoutes(),
+		readinessRoutes(), signRoutes(), slotRoutes(), statusRoutes(), tokenRoutes(), waitingRoutes(),
 	)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/keyferry/keyferry/node/status/figures"
+	"github.com/keyferry/keyferry/node/status/readiness"
 	"github.com/keyferry/keyferry/node/status/situation"
 )
 
@@ -85,7 +86,8 @@ func nodeStatus(v *situation.Situation, name string) api.NodeStatus {
 
 func getOverview(c *call, _ api.None) (figures.Lines, error) {
 	v := c.confirmedSituation()
-	return figures.Of(v, v.Alerts()).Lines(), nil
+	f, _ := readiness.Of(v, v.Alerts())
+	return f.Lines(), nil
 }
 
 func listAlerts(c *call, _ api.None) ([]situation.Problem, error) {

@@ -25,6 +25,7 @@ var nouns = map[string]string{
 	"notifications recipients": "recipient webhook",
 	"people":                   "admin administrator operator officer",
 	"policies":                 "rule",
+	"readiness":                "ready production hardening risk",
 	"slots":                    "partition",
 	"sync":                     "package synchronization replication",
 

@@ -390,7 +390,7 @@ protect_the_node_key() {
 	expect 'keyferry unseal' on node2 'systemctl show --property=StatusText keyferry'
 	on node2 'keyferry unseal' <<<"$passphrase"
 	on node2 'systemd-creds encrypt --name=node-passphrase - /etc/keyferry/node-passphrase.cred' <<<"$passphrase"
-	from_guide node2 trust-in-nodes.md /etc/systemd/system/keyferry.service.d/passphrase.conf
+	from_guide node2 ../reference/node-key.md /etc/systemd/system/keyferry.service.d/passphrase.conf
 	settings node2 <<-END
 		[seal]
 		passphrase_file = "/run/credentials/keyferry.service/node-passphrase"

@@ -43,7 +43,7 @@ func init() {
 	actions = slices.Concat(keyActions, wrappedImportActions,
 		programActions, clientActions, replicaActions, onNodesActions, recordActions, grantActions(), closingActions(), purposeActions(), slotActions,
 		peopleActions, teamActions, tokenActions, backupActions, carriedActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions,
-		custodianActions, cardActions, escrowActions, exportActions, watchActions(), trialActions, sealingActions, scriptActions, placeholderActions,
+		custodianActions, cardActions, escrowActions, exportActions, watchActions(), riskActions, trialActions, sealingActions, scriptActions, placeholderActions,
 		existingCAActions, returnActions(), restoreActions(), wholeActions())
 }
 

@@ -30,26 +30,18 @@ func signRequest(w *World, name string) {
 }
 
 func init() {
-	scenarios["trust-in-nodes"] = Scenario{Start: loneNode, Answers: passphrases, Steps: []Step{
-		{Block: "protect passphrase"},
-		{Block: "keyferry unseal"},
-		{Block: "systemd-creds", Skip: "the machines have no systemd; make test-install tries the drop-in"},
-		{Block: "usermod", Skip: "the machines have only the user root"},
+	scenarios["production"] = Scenario{Start: loneNode, Answers: passphrases, Steps: []Step{
+		{Block: "keyferry readiness"},
 		{Block: "protect tpm", Before: func(w *World) {
 			node1 := w.On("node1")
 			startTPM(w, node1)
-			appendSettings(node1, w.Block("tpm ="))
-			node1.Type("systemctl restart keyferry; keyferry unseal")
-			awaitNodes(w, "node1")
-		}, After: func(w *World) {
-			w.On("node1").Must("systemctl restart keyferry")
+			appendSettings(node1, "[seal]\ntpm = \"/run/tpm.sock\"\n")
+			node1.Must("systemctl restart keyferry")
 			awaitNodes(w, "node1")
 		}},
+		{Block: "protect passphrase"},
 		{Block: "policies set", Skip: "passkeys need a browser; TestPoliciesOfTheTrustGuide checks the actions"},
-		{Block: "identity list"},
-		{Block: "keyferry reload", Before: func(w *World) {
-			w.On("node1").Must(`sed -i '/^\[webconf\]/r /dev/stdin' `+settingsFile, w.Block("refuse_forwarded"))
-		}},
+		{Block: "--accept"},
 	}}
 
 	scenarios["identity"] = Scenario{Start: backedUpPKI, Steps: []Step{

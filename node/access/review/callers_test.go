@@ -29,6 +29,8 @@ var newCallers = map[string]int{
 	"node/slots/apps/runner.go":  1,
 	"node/status/source/host.go": 1,
 
+	"node/status/readiness/lapse.go": 1,
+
 	// Callers that have no review: a signal, the first start, a PKCS#11 client, and another node.
 	"daemon/listen.go":                1,
 	"node/access/people/accounts.go":  1,

@@ -139,7 +139,7 @@ func (c *comparison) describeSet(cmd *commands.AdoptPolicySet) {
 	c.warnOfSharedLogins()
 }
 
-// listUnfinishedSetup names the first steps that are quicker before the set is in force.
+// listUnfinishedSetup names the steps of the setup that are quicker before the set is in force.
 func (c *comparison) listUnfinishedSetup() {
 	var steps []string
 	if len(c.Before.Nodes) == 1 {

@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/keyferry/keyferry/node/members/webcert"
+	"github.com/keyferry/keyferry/node/status/readiness"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -48,6 +49,9 @@ var (
 		"Number of urgent problems and warnings of each kind that keyferry status lists. "+
 			"The label node names the node that has the problem, and is empty if the problem is not about one node. "+
 			"Left out for kinds without problems.", "kind", "node", "severity")
+	gaugeReadiness = gauge("readiness_item",
+		"1 for the state that an item of keyferry readiness has, and 0 for the other two. The states are open, accepted and closed. "+
+			"Left out for items that do not apply to the cluster.", "item", "state")
 	gaugeQuorum = gauge("cluster_quorum",
 		"1 if the reporting node reaches a majority of the cluster. "+
 			"Without a majority, the cluster's accounts, slots and settings cannot be changed.")
@@ -216,6 +220,7 @@ func measureNode(n *node.Node, source *situation.Source, put Sink) {
 func MeasureSituation(v *situation.Situation, put Sink) {
 	put(gaugeMember, 1)
 	measureProblems(v.Problems(), put)
+	measureReadiness(readiness.ReportOf(v), put)
 	put(gaugeQuorum, boolValue(v.Status.Quorum))
 	for name := range v.State.Nodes {
 		put(gaugeLeader, boolValue(v.Status.Leader == name), name)
@@ -253,6 +258,14 @@ func MeasureSituation(v *situation.Situation, put Sink) {
 		measureKeys(t, put)
 	}
 	measureOutages(v, put)
+}
+
+func measureReadiness(r readiness.Report, put Sink) {
+	for _, item := range r.Items {
+		for _, state := range []readiness.State{readiness.Open, readiness.Accepted, readiness.Closed} {
+			put(gaugeReadiness, boolValue(item.State == state), item.ID, string(state))
+		}
+	}
 }
 
 func measureOutages(v *situation.Situation, put Sink) {

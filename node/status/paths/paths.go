@@ -30,6 +30,12 @@ func Key(label, fingerprint string) string {
 
 func Certificate(slot, fingerprint string) string { return Key(slot, fingerprint) + "/certificate" }
 
+// Readiness is the page that lists what is open before production.
+const Readiness = "/readiness"
+
+// AddSlots is the page on which a node creates the slots that other nodes have.
+const AddSlots = "/add-slots"
+
 // WatchedCRLs is the page of the revocation lists that are signed elsewhere.
 const WatchedCRLs = "/watched-crls"
 

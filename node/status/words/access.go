@@ -111,7 +111,7 @@ var rights = map[model.Permission]string{
 	model.MaySynchronize:    "Release keys and create or import packages",
 	model.MayManageApps:     "Add, change and remove applications",
 	model.MayRestartApps:    "Restart applications",
-	model.MayManagePolicies: "Set approval policies",
+	model.MayManagePolicies: "Set approval policies, and accept risks",
 	model.MayApprove:        "Approve requests (each policy names a role)",
 	model.MayTendCodes:      "Check stored codes and replace generated codes",
 	model.MayExportAudit:    "Export the audit log",

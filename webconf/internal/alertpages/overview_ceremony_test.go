@@ -18,9 +18,9 @@ func TestOverviewOfAnOfflineMachine(t *testing.T) {
 		t.Fatalf("the overview is not the ceremony: %+v", o.Overview)
 	}
 
-	for _, step := range o.FirstSteps("officer") {
-		if text := step.Title + step.Action; strings.Contains(text, "node") || strings.Contains(text, "recipient") || strings.Contains(text, "destination") {
-			t.Errorf("a first step asks for this: %+v", step)
+	for _, item := range o.Readiness.Items {
+		if text := item.Title + item.Action; strings.Contains(text, "node") || strings.Contains(text, "recipient") || strings.Contains(text, "destination") {
+			t.Errorf("an item asks for this: %+v", item)
 		}
 	}
 }

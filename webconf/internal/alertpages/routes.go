@@ -12,7 +12,10 @@ import (
 func Routes() []base.Route {
 	return []base.Route{
 		base.Get("/", model.MayView, overviewPage),
-		base.Post("/first-steps", model.MayView, dismissSteps),
+		base.Get(paths.Readiness, model.MayView, readinessPage),
+		base.Get(paths.Readiness+"/:item/accept", model.MayManagePolicies, acceptRiskPage),
+		base.Post(paths.Readiness+"/:item/accept", model.MayManagePolicies, acceptRisk),
+		base.Post(paths.Readiness+"/:item/withdraw", model.MayManagePolicies, withdrawRisk),
 		base.Get(paths.Alerts, model.MayView, alertsPage),
 		base.Get("/jobs", model.MayView, base.WithList("/jobs", jobsPage)).Forwardable(),
 		base.Get("/jobs/:id", model.MayView, jobPage).Forwardable(),

@@ -217,7 +217,7 @@ func confirmRecoveryCode(c *base.Call) error {
 	now := c.Member.State().Backup.Code.Digest()
 	if before != "" && before != now {
 		next = base.ChangeCodePath
-	} else if before == "" && len(c.Member.State().Slots) == 0 && c.May(model.MayManageSlots, "") { // the next of the first steps
+	} else if before == "" && len(c.Member.State().Slots) == 0 && c.May(model.MayManageSlots, "") { // the next step of the setup
 		next = "/new-slot"
 	}
 

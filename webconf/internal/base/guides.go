@@ -20,7 +20,7 @@ var GuideOfTemplate = map[string]string{
 	"keys-replace": "identity",
 	"newtoken":     "api#create-an-api-token",
 	"node":         "change-nodes",
-	"protection":   "trust-in-nodes#protect-the-codes-that-a-node-stores",
+	"protection":   "production#protect-the-stored-codes",
 	"recover":      "lost-quorum",
 	"renew":        "identity",
 	"restore":      "restore-a-cluster",

@@ -75,6 +75,7 @@ type lowerPage struct {
 }
 
 var lowerPages = []lowerPage{
+	{tab{"Readiness", paths.Readiness, "readiness", "production", model.MayView}, "/"},
 	{tab{"Jobs", "/jobs", "jobs", "console", model.MayView}, "/audit"},
 	{tab{"Notifications", paths.Notifications, "notifications", "notifications", model.MayView}, paths.Alerts},
 }

@@ -64,6 +64,7 @@ var synonyms = map[string]string{
 	base.RestoreKeysPath: "recover keys backup",
 	paths.Destinations:   "backup S3 SFTP NAS",
 	paths.Drills:         "test verify backup",
+	paths.Readiness:      "production checklist hardening first steps risks",
 	paths.Notifications:  "email SMTP webhook Slack Teams Alertmanager",
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/figures"
 	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/readiness"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/keylist"
@@ -36,7 +37,7 @@ type Overview struct {
 
 	Ceremony *situation.Ceremony // of an offline machine, which has no tiles and no list of nodes
 
-	survey *survey
+	Readiness readiness.Report
 }
 
 // A Tile is one figure of the cluster.
@@ -86,9 +87,9 @@ type survey struct {
 
 // Of summarizes a situation with its alerts.
 func Of(v *situation.Situation, alerts []situation.Alert) Overview {
-	f := figures.Of(v, alerts)
+	f, report := readiness.Of(v, alerts)
 	s := &survey{Situation: v, figures: f, backups: f.Backups.Backups}
-	o := Overview{Verdict: f.Verdict, Slots: s.slotRows(), Keys: f.Keys.All, Backups: f.Backups.Code != nil, Ceremony: f.Ceremony, survey: s}
+	o := Overview{Verdict: f.Verdict, Slots: s.slotRows(), Keys: f.Keys.All, Backups: f.Backups.Code != nil, Ceremony: f.Ceremony, Readiness: report}
 	if o.Ceremony != nil {
 		return o
 	}

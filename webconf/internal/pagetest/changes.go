@@ -145,7 +145,7 @@ func Certified(v *situation.Situation, text string) *situation.Situation {
 	return &with
 }
 
-// SafeSituation is a cluster that has taken all first steps.
+// SafeSituation is a cluster that has taken all steps of its setup.
 func SafeSituation() *situation.Situation {
 	v := PlainSituation(3, 1, 1)
 	for _, name := range []string{"officer", "second"} {

@@ -84,7 +84,7 @@ func policiesPath(label string) string {
 	return "/policies?slot=" + url.QueryEscape(label)
 }
 
-// The forms for sets have their values in the address, so that the first steps can post to it.
+// The forms for sets have their values in the address, so that the items of the readiness can post to it.
 
 func adoptSet(c *base.Call) error {
 	label := c.QueryParam("slot")

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/figures"
+	"github.com/keyferry/keyferry/node/status/readiness"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
@@ -28,6 +29,7 @@ type statusOutput struct {
 
 	Elsewhere []situation.Problem `json:"problems_of_other_nodes"` // those that only other nodes can detect, such as a stopped module
 	Overview  *figures.Lines      `json:"overview,omitempty"`      // the verdict and the figures, as WebConf shows them
+	Readiness *readiness.Report   `json:"readiness,omitempty"`     // never counts for --check
 }
 
 // votesText says what the loss of a node means.
@@ -61,9 +63,12 @@ it shows the steps of the next ceremony, and whether you can switch the machine 
 				return err
 			}
 
-			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role, problemsElsewhere(c.Context(), a, s), nil}
+			out := statusOutput{s, s.Cluster, s.WebConf, s.Fingerprint, s.Leader, s.Role, problemsElsewhere(c.Context(), a, s), nil, nil}
 			if s.Member && s.Removed.IsZero() {
 				out.Overview = a.Overview(c.Context())
+			}
+			if out.Overview != nil && !s.Rehearsal {
+				out.Readiness = readinessOf(c.Context(), a)
 			}
 
 			err = a.Print(out, func(row func(...any)) {
@@ -71,6 +76,7 @@ it shows the steps of the next ceremony, and whether you can switch the machine 
 				for _, p := range out.Elsewhere {
 					row(base.SeverityWord(p)+" on "+p.Node, p.Text+" "+p.Remedy)
 				}
+				readinessRow(out.Readiness, row)
 			})
 			if err != nil || !check {
 				return err
@@ -102,6 +108,26 @@ func problemsElsewhere(ctx context.Context, a *base.App, s api.Status) []situati
 		}
 	}
 	return list
+}
+
+// readinessOf returns nil if the node does not give its readiness.
+func readinessOf(ctx context.Context, a *base.App) *readiness.Report {
+	r, err := api.GetReadiness.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		a.Note("Warning: the readiness of the cluster cannot be read: " + err.Error())
+		return nil
+	}
+	return &r
+}
+
+func readinessRow(r *readiness.Report, row func(...any)) {
+	switch {
+	case r == nil:
+	case r.Open > 0:
+		row("Readiness", r.Summary()+`. "keyferry readiness" lists them.`)
+	default:
+		row("Readiness", r.Summary()+".")
+	}
 }
 
 // checkStatus fails unless the node is a member without problems. Notes do not count.

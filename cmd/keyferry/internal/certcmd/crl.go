@@ -9,13 +9,15 @@ import (
 )
 
 func keysCRL(a *base.App) *cobra.Command {
+	list := crlList(a)
 	c := &cobra.Command{
 		Use:   "crl",
-		Short: "Revoke certificates, and sign the revocation lists (CRLs) of a CA key",
+		Short: "List the revocation lists (CRLs) of CA keys; revoke certificates, and sign CRLs",
 		Long: `Revoke the certificates that a CA key has signed, and sign its revocation list (CRL). SLOT and KEY always
 name the key of the CA. Only "enable" and signing need its slot to be active.`,
+		RunE: list.RunE,
 	}
-	c.AddCommand(crlList(a), crlShow(a), crlEnable(a), crlDisable(a), crlRevoke(a), crlSign(a), crlImport(a), crlConfirm(a), crlWatch(a))
+	c.AddCommand(list, crlShow(a), crlEnable(a), crlDisable(a), crlRevoke(a), crlSign(a), crlImport(a), crlConfirm(a), crlWatch(a))
 	return c
 }
 

@@ -1,0 +1,51 @@
+package readiness
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/keyferry/keyferry/node/notify"
+	"github.com/keyferry/keyferry/node/status/paths"
+)
+
+func (s *survey) recipient() finding {
+	reached := map[string]bool{}
+	failing := map[string]bool{}
+	names := slices.Sorted(maps.Keys(s.State.Recipients))
+	for _, r := range s.State.Notices.Recipients {
+		reached[r.Name] = !r.Delivered.IsZero()
+		names = append(names, r.Name)
+		failing[r.Name] = r.Failures > 0
+	}
+
+	for _, o := range s.NodeRecipients { // newer than the ledger
+		names = append(names, o.Name)
+		reached[o.Name] = reached[o.Name] || !o.Delivered.IsZero()
+		failing[o.Name] = failing[o.Name] || o.Unusable != "" || o.Failed.After(s.lastDelivery(o))
+	}
+
+	const none = "no message has reached a recipient"
+	works := slices.IndexFunc(names, func(name string) bool { return reached[name] && !failing[name] })
+	switch {
+	case len(names) == 0:
+		return lacks(none, Advice{Detail: "There is none yet.",
+			Action: "Add recipient", Path: paths.Notifications + "/new", Command: "keyferry notifications recipients create NAME"})
+	case works >= 0:
+		return closed("A message has reached " + names[works] + ".")
+	case slices.ContainsFunc(names, func(name string) bool { return reached[name] }):
+		return unconfirmed("Messages cannot be delivered now.", "Show notifications", paths.Notifications)
+	}
+
+	return lacks(none, Advice{Detail: "No message has reached one yet.", Action: "Send a test", Path: paths.Notifications, Command: "keyferry notifications test"})
+}
+
+// lastDelivery returns when a recipient last accepted a message from any node.
+func (s *survey) lastDelivery(o notify.NodeRecipient) time.Time {
+	for _, r := range s.State.Notices.Recipients {
+		if r.Name == o.Name && r.Delivered.After(o.Delivered) {
+			return r.Delivered
+		}
+	}
+	return o.Delivered
+}
