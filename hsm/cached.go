@@ -59,7 +59,7 @@ func (s *objectSource) written() time.Time {
 func (m *Module) learnCache(ctx context.Context, l *lease, info Info) {
 	m.learnProfile(info)
 	if m.Profile().Family == FamilySmartCardHSM && m.lacks.known.Load() == nil { // Lacks would ask a second child, which ends the login
-		if r, err := call[ProbeReply](ctx, l, OpProbe, Empty{}, openDeadline); err == nil {
+		if r, err := call[ProbeReply](ctx, l, OpProbe, ProbeArgs{}, openDeadline); err == nil {
 			m.lacks.known.Store(&r.Missing)
 		}
 	}

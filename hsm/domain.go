@@ -70,7 +70,7 @@ func (t *Token) In(domain string) *Token {
 // ProveDomain tries to take a test key out of the token's domain in each known way, and checks that no other trusted key could.
 // It fails with NoDomainKey, Unmarked or Unprotected. Without a domain, it tests whether the token could be in one.
 func (t *Token) ProveDomain(ctx context.Context) error {
-	_, err := runTest[Empty](ctx, t, domainTest, DomainArgs{t.Serial, t.domain})
+	_, err := runTest[Empty](ctx, t, domainTest, func(FatalSteps) any { return DomainArgs{t.Serial, t.domain} })
 	return err
 }
 

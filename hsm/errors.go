@@ -115,6 +115,8 @@ type Error struct {
 	Advice string // the likely cause on this device and the way out, as sentences without the last full stop
 
 	Attribute string // which attribute the module refuses or does not keep, and why Keyferry needs it; in the form of Advice
+
+	fatal FatalCall // with Down, if the child has reported one
 }
 
 func (e *Error) Error() string {

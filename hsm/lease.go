@@ -99,6 +99,10 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 			return &Error{Code: Timeout, Object: "module " + l.m.cfg.Name, Detail: op}
 		}
 
+		if CodeOf(err) == Down {
+			err = l.p.nameFatalCall(op, err)
+		}
+
 		if !l.free && !retryableOps[op] {
 			l.m.cache.worked.Store(time.Now().UnixNano())
 		}

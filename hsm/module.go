@@ -184,7 +184,7 @@ func (m *Module) supervise(ctx context.Context) {
 			m.cfg.Log.Error("HSM worker ended", "why", why)
 			m.cfg.Changed(Event{Err: &Error{Code: Down, Detail: why}})
 		}
-		if p.asked.Load() || p.worked.Load() {
+		if p.asked.Load() || p.worked.Load() || p.fatalCall().Step != "" { // a test leaves out its fatal steps
 			again.Reset()
 			continue
 		}
@@ -210,11 +210,12 @@ func (m *Module) begin(ctx context.Context) (*process, []Event, error) {
 		return nil, nil, err
 	}
 	l := &lease{m: m, p: p, free: true}
-	args := OpenArgs{Path: m.cfg.Path, InitArgs: m.cfg.InitArgs, Epoch: epoch, Files: m.cfg.Folder(), Journal: m.cfg.Lock, Room: m.cfg.rewrittenFolder()}
+	args := OpenArgs{Path: m.cfg.Path, InitArgs: m.cfg.InitArgs, Epoch: epoch, Files: m.cfg.Folder(), Journal: m.cfg.Lock, Room: m.cfg.rewrittenFolder(),
+		Fatal: p.fatalFile}
 	info, err := call[Info](ctx, l, OpOpen, args, openDeadline)
 	if err != nil {
 		why := p.end()
-		if CodeOf(err) == Down {
+		if CodeOf(err) == Down && fatalCallOf(err).Function == "" {
 			err = fmt.Errorf("%w: %s", err, why)
 		}
 		return nil, nil, err

@@ -56,15 +56,15 @@ const (
 	OpRewrap          = "rewrap"     // ImportArgs -> ExportReply: as hand-on, with a key that is on the token
 	OpEnd             = "end"        // EndArgs -> Empty: ends an export, an import or the opening of a lock
 	OpTouch           = "touch"      // TouchArgs -> Empty: writes, and leaves nothing
-	OpSelfTest        = "self-test"  // TokenArgs -> SelfTestReply
-	OpRecheck         = "recheck"    // TokenArgs -> SelfTestReply
+	OpSelfTest        = "self-test"  // TestArgs -> SelfTestReply
+	OpRecheck         = "recheck"    // TestArgs -> SelfTestReply
 
 	OpTestProgress = "test-progress" // TokenArgs -> progress.Report, of a running self-test or recheck
 
 	OpCreates  = "creates"   // TokenArgs -> CreatesReply
 	OpPIVSlots = "piv-slots" // TokenArgs -> PIVSlotsReply
 	OpWritePIV = "write-piv" // PIVWriteArgs -> PIVWriteReply
-	OpProbe    = "probe"     // Empty -> ProbeReply: while no token is open
+	OpProbe    = "probe"     // ProbeArgs -> ProbeReply: while no token is open
 )
 
 // Arguments and replies. Bytes named Code are wiped by both sides after use.
@@ -83,6 +83,14 @@ type (
 		Files    string // the folder in which the module keeps its tokens, if that is known
 		Journal  string // the beginning of the paths of the journal's files; none are written if it is empty
 		Room     string // calls that write to a token are refused unless there is space in this folder
+		Fatal    string // the file to which the child writes a FatalCall
+	}
+	TestArgs struct {
+		Serial string
+		Fatal  FatalSteps
+	}
+	ProbeArgs struct {
+		Fatal FatalSteps
 	}
 	InitTokenArgs struct {
 		Label       string

@@ -73,7 +73,8 @@ func (m *Module) apart(ctx context.Context) (l *lease, end func(), err error) {
 		return nil, nil, err
 	}
 	l = &lease{m: m, p: p, free: true}
-	if _, err := call[Info](ctx, l, OpOpen, OpenArgs{Path: cfg.Path, InitArgs: cfg.InitArgs, Room: cfg.rewrittenFolder()}, openDeadline); err != nil {
+	args := OpenArgs{Path: cfg.Path, InitArgs: cfg.InitArgs, Room: cfg.rewrittenFolder(), Fatal: p.fatalFile}
+	if _, err := call[Info](ctx, l, OpOpen, args, openDeadline); err != nil {
 		p.end()
 		return nil, nil, err
 	}

@@ -23,6 +23,7 @@ type Probe struct {
 
 	profile  Profile
 	indirect bool // see Info
+	fatal    FatalSteps
 }
 
 // A ProbedToken is a token, or an empty slot for one.
@@ -43,26 +44,38 @@ type ProbedToken struct {
 }
 
 // Probe queries the capabilities of a module in a separate child. It neither opens nor creates a token.
+// A function in which the child ends counts as missing.
 func (m *Module) Probe(ctx context.Context) (Probe, error) {
+	var crashed crashes
+	for {
+		r, err := m.probeOnce(ctx, crashed.steps)
+		if CodeOf(err) == Down && crashed.retry(err) {
+			continue
+		}
+		if err != nil {
+			return Probe{}, err
+		}
+		return r.probe(crashed.steps), nil
+	}
+}
+
+func (m *Module) probeOnce(ctx context.Context, fatal FatalSteps) (ProbeReply, error) {
 	l, end, err := m.apart(ctx)
 	if err != nil {
-		return Probe{}, err
+		return ProbeReply{}, err
 	}
 	defer end()
-	r, err := call[ProbeReply](ctx, l, OpProbe, Empty{}, openDeadline)
-	if err != nil {
-		return Probe{}, err
-	}
-	return r.probe(), nil
+	return call[ProbeReply](ctx, l, OpProbe, ProbeArgs{fatal}, openDeadline)
 }
 
 // probe converts the reply, and omits everything that identifies the module's owner.
-func (r ProbeReply) probe() Probe {
+func (r ProbeReply) probe(fatal FatalSteps) Probe {
 	i := r.Info
 	p := Probe{Manufacturer: i.Manufacturer, Description: i.Description, Version: i.Version, Cryptoki: i.Cryptoki,
 		Maker: MakerOf(i), Missing: append([]string{}, r.Missing...), Tokens: []ProbedToken{}}
 	p.profile = ProfileOf(i)
 	p.indirect = i.Indirect
+	p.fatal = fatal
 
 	p.Proxy = p.profile.proxied
 	p.Source = p.profile.Source

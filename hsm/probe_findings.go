@@ -57,6 +57,10 @@ func (p *Probe) addFindings() {
 		p.Findings = append(p.Findings, Finding{what, answer, strings.Join(why, " ")})
 	}
 
+	for _, call := range p.fatal {
+		add("Call "+call.Function, Fails, sentence(call.String()), "The function counts as missing.")
+	}
+
 	use, how := p.untried(p.profile.Complete)
 	if len(p.Tried) > 0 {
 		use = Works

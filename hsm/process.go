@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -40,6 +41,9 @@ type process struct {
 	began  time.Time
 
 	overlooks bool // see Info
+
+	fatalFile string           // see OpenArgs
+	fatalCall func() FatalCall // for use after the connection has ended
 
 	asked  atomic.Bool // its end was asked for
 	worked atomic.Bool // it answered a call
@@ -92,6 +96,12 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 		rw.Close()
 		return nil, err
 	}
+	fatal, err := newFatalFile()
+	if err != nil {
+		rw.Close()
+		return nil, err
+	}
+	fatalFile := passFile(cmd, fatal)
 	if program != nil { // the child resolves the path, after its descriptors have got their new numbers
 		cmd.Path, cmd.Args[0] = passFile(cmd, program), program.Name()
 	}
@@ -102,10 +112,15 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 	cmd.WaitDelay = helperDelay
 	if err := proc.Start(cmd); err != nil {
 		rw.Close()
+		fatal.Close()
 		return nil, fmt.Errorf("starting the HSM worker: %w", err)
 	}
 	c := newConn(rawsock.Wrap(rw))
-	return &process{cmd: cmd, output: logTo, conn: c, epoch: epoch, gone: c.gone, began: time.Now()}, nil
+	fatalCall := sync.OnceValue(func() FatalCall {
+		defer fatal.Close()
+		return readFatalCall(fatal)
+	})
+	return &process{cmd: cmd, output: logTo, conn: c, epoch: epoch, gone: c.gone, began: time.Now(), fatalFile: fatalFile, fatalCall: fatalCall}, nil
 }
 
 // kill ends the child now.
@@ -123,8 +138,12 @@ func (p *process) end() string {
 	if p.cmd.ProcessState == nil {
 		p.cmd.Wait() // its text says less than the state
 	}
+	fatal := p.fatalCall()
 	if p.cmd.ProcessState == nil {
 		return "unknown"
+	}
+	if fatal.Function != "" {
+		return fmt.Sprintf("%s (%s)", fatal, p.cmd.ProcessState)
 	}
 	return p.cmd.ProcessState.String()
 }

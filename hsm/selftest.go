@@ -27,21 +27,23 @@ var (
 
 // selfTest runs the self-test of the token.
 func (t *Token) selfTest(ctx context.Context) (SelfTestReply, error) {
-	return runTest[SelfTestReply](ctx, t, fullTest, TokenArgs{t.Serial})
+	return runTest[SelfTestReply](ctx, t, fullTest, func(fatal FatalSteps) any { return TestArgs{t.Serial, fatal} })
 }
 
 // runTest runs a test of a token. The test can take minutes, and an activation that needs a restart of the module must not fail
-// because of it. So the test stops for each restart, and begins again. It also begins again after one crash of the child.
-func runTest[R any](ctx context.Context, t *Token, which test, args any) (none R, _ error) {
-	crashed := false
+// because of it. So the test stops for each restart, and begins again. It also begins again after a crash of the child, and
+// args then gets the steps to leave out.
+func runTest[R any](ctx context.Context, t *Token, which test, args func(FatalSteps) any) (none R, _ error) {
+	var crashed crashes
 	for began := time.Now(); time.Since(began) < selfDeadline; {
 		if which.stage != "" {
 			progress.Stage(ctx, which.stage)
 		}
-		r, yielded, err := testUntilRestart[R](ctx, t, which, args)
-		if CodeOf(err) == Down && !crashed {
-			crashed = true
-		} else if !yielded {
+		r, yielded, err := testUntilRestart[R](ctx, t, which, args(crashed.steps))
+		if CodeOf(err) == Down && crashed.retry(err) {
+			continue
+		}
+		if !yielded {
 			return r, err
 		}
 	}

@@ -429,7 +429,7 @@ func (t *Token) Sweep(ctx context.Context, ids [][]byte, settle time.Duration) (
 func (t *Token) HidesOwnKeys() bool { return t.Profile().Terse && t.listed().Unread == 0 }
 
 // SelfTest creates, exports and imports test keys as real ones, and compares the results with software. If a key cannot be destroyed,
-// it reports that instead of any ability. A full or unplugged device is an error. The token must be open.
+// it reports that instead of any ability. A step that crashes the module fails. A full or unplugged device is an error. The token must be open.
 func (t *Token) SelfTest(ctx context.Context) ([]Ability, error) {
 	if why, err := t.outdated(ctx); err != nil {
 		return nil, err

@@ -38,6 +38,8 @@ type Fault struct {
 // What a Fault does.
 const (
 	Crash   = "crash"
+	Exit    = "exit" // the module calls exit with the status Value
+	Null    = "null" // the function list has NULL for it, in processes that load the module later
 	Hang    = "hang"
 	Slow    = "slow"
 	Return  = "return"  // Value, without making the call

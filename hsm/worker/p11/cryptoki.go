@@ -22,7 +22,8 @@ import (
 // attributes are there, and the calls with codes, from bytes that can be wiped.
 type Cryptoki struct {
 	list   *C.list_t
-	Folder string // must have room before each call that writes to a token
+	null   []string // the functions that the module's list lacks
+	Folder string   // must have room before each call that writes to a token
 
 	throttles throttles
 	absences  absences
@@ -32,18 +33,36 @@ type Cryptoki struct {
 	Unfinished atomic.Uint64
 }
 
-// loadCryptoki shares the function list of a context, which miekg/pkcs11 does not export. A second C_GetFunctionList would not do:
-// p11-kit answers each one with a new instance, which is not initialized.
-func loadCryptoki(ctx *pkcs11.Ctx, path string) (*Cryptoki, error) {
+// loadCryptoki initializes a module, and shares the function list of its context, which miekg/pkcs11 does not export. A second
+// C_GetFunctionList would not do: p11-kit answers each one with a new instance, which is not initialized.
+func loadCryptoki(ctx *pkcs11.Ctx, a hsm.OpenArgs) (*Cryptoki, error) {
 	context := *(**C.context_t)(unsafe.Pointer(ctx))
-	if context.handle != LoadedLibrary(path) || context.list == nil { // the handle shows that the context has the expected layout
+	if context.handle != LoadedLibrary(a.Path) || context.list == nil { // the handle shows that the context has the expected layout
 		return nil, errors.New("the library has no function list")
 	}
+
+	null := nullFunctions(context.list)
+	if err := checkEssential(null); err != nil {
+		return nil, err
+	}
 	context.list = (*C.list_t)(withCounts(unsafe.Pointer(context.list)))
+
+	var opts []pkcs11.InitializeOption
+	if a.InitArgs != "" {
+		opts = append(opts, pkcs11.InitializeWithReserved(cString(a.InitArgs)))
+	}
+	if err := ctx.Initialize(opts...); err != nil {
+		return nil, err
+	}
+
+	// p11-kit's proxy has loaded its modules only now.
+	if LoadedLibrary(P11KitClientLibrary) != nil {
+		expectP11KitClient()
+	}
 	if LoadedLibrary(Pkcs11ProxyLibrary) != nil {
 		context.list = (*C.list_t)(withoutPointers(unsafe.Pointer(context.list)))
 	}
-	return &Cryptoki{list: context.list}, nil
+	return &Cryptoki{list: context.list, null: null}, nil
 }
 
 // Configure adapts the calls to the profile of the module. It is called once, before any token is open.

@@ -43,6 +43,12 @@ func (c *Cryptoki) getAttributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, 
 	})
 }
 
+// isInvalid reports whether the module knows no object with a handle. It asks only for a size, because the server of Caml Crush
+// dies if it is asked for a value of such an object.
+func (c *Cryptoki) isInvalid(s pkcs11.SessionHandle, o pkcs11.ObjectHandle) bool {
+	return !InFile(o) && Returned(c.getAttributes(s, o, []C.attr_t{{_type: pkcs11.CKA_CLASS}}), pkcs11.CKR_OBJECT_HANDLE_INVALID)
+}
+
 // MostAttribute bounds one attribute value.
 const MostAttribute = 64 << 10
 

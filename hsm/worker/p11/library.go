@@ -63,20 +63,16 @@ type libraryState struct {
 
 // Load loads and initializes a module, and reads the files that earlier workers have left for it.
 func Load(a hsm.OpenArgs) (*Library, error) {
+	if err := reportFatalCalls(a.Fatal); err != nil {
+		return nil, err
+	}
+
 	ctx := pkcs11.New(a.Path)
 	if ctx == nil {
 		return nil, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: "not a PKCS#11 library, or one it depends on is missing"}
 	}
 
-	var opts []pkcs11.InitializeOption
-	if a.InitArgs != "" {
-		opts = append(opts, pkcs11.InitializeWithReserved(cString(a.InitArgs)))
-	}
-	if err := ctx.Initialize(opts...); err != nil {
-		return nil, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
-	}
-
-	direct, err := loadCryptoki(ctx, a.Path)
+	direct, err := loadCryptoki(ctx, a)
 	if err != nil {
 		return nil, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: err.Error()}
 	}

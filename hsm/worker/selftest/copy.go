@@ -86,7 +86,7 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 		return own, nil, nil
 	}
 
-	sendErr = t.step(func(tr *transfer.Transfer) (err error) {
+	sendErr = t.step(id, func(tr *transfer.Transfer) (err error) {
 		created := false
 		create := func() (hsm.Key, error) {
 			key, err := t.create(tr.Session, spec, true)
@@ -112,6 +112,9 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 		return err
 	})
 
+	if _, fatal := t.fatal.Of(t.nameOf(id)); fatal { // a backup makes the same calls
+		backupErr = sendErr
+	}
 	if sendErr == nil && backupErr == nil {
 		t.notePassed(id, own)
 	}
@@ -122,14 +125,14 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 // work, it moves to the token the certificates that the worker has kept in files for it. It returns one result, or none for a full
 // token that stores no test keys: the results for its keys are valid all the same.
 func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability {
-	onToken := func(f func(pkcs11.SessionHandle) error) error {
-		return t.step(func(tr *transfer.Transfer) error {
+	onToken := func(action string, f func(pkcs11.SessionHandle) error) error {
+		return t.step(stepID{action: action}, func(tr *transfer.Transfer) error {
 			return t.w.WithWriteLock(func() error { return f(tr.Session) })
 		})
 	}
 
 	var full bool
-	err := onToken(func(s pkcs11.SessionHandle) error {
+	err := onToken("store certificate", func(s pkcs11.SessionHandle) error {
 		err := t.w.Lib.TryCertificate(s)
 		full = carrier.Type == "" && p11.Returned(err, pkcs11.CKR_DEVICE_MEMORY)
 		if full {
@@ -148,7 +151,7 @@ func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability
 		err = t.receiveNew(in.scheme, carrier, withCertificate)
 	}
 	if err == nil {
-		err = onToken(t.w.Lib.MoveCertificates)
+		err = onToken("move certificates", t.w.Lib.MoveCertificates)
 	}
 	return []hsm.Ability{ability(hsm.HoldCertificates, err, err)}
 }
@@ -202,7 +205,7 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 func (t *selfTest) testSendScheme(scheme string, spec hsm.KeySpec) error {
 	spec.Label = hsm.Temporary
 	spec.Extractable = true
-	return t.step(func(tr *transfer.Transfer) error {
+	return t.step(stepID{action: "send", scheme: scheme, kind: spec.Kind()}, func(tr *transfer.Transfer) error {
 		create := func() (hsm.Key, error) { return t.generateTemporary(tr.Session, spec) }
 		_, _, err := t.send(tr, scheme, create)
 		return err

@@ -60,7 +60,7 @@ func (t *selfTest) stepUnlessPassed(id stepID, test func(*transfer.Transfer) err
 		return nil
 	}
 
-	err := t.step(test)
+	err := t.step(id, test)
 	if err == nil {
 		t.notePassed(id, plainKey{})
 	}

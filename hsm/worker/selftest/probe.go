@@ -15,7 +15,7 @@ import (
 )
 
 // Probe queries the module's capabilities. It never calls C_InitToken, which needs no session and may destroy a token.
-func Probe(w *tokens.Worker, _ hsm.Empty) (hsm.ProbeReply, error) {
+func Probe(w *tokens.Worker, a hsm.ProbeArgs) (hsm.ProbeReply, error) {
 	if w.HasOpenTokens() {
 		return hsm.ProbeReply{}, &hsm.Error{Code: hsm.Internal, Detail: "a module is probed before a token is open"}
 	}
@@ -26,7 +26,12 @@ func Probe(w *tokens.Worker, _ hsm.Empty) (hsm.ProbeReply, error) {
 			return err
 		}
 
-		reply.Missing = w.Direct.Missing()
+		reply.Missing = w.Direct.Missing(a.Fatal)
+		if slices.Contains(reply.Missing, "C_GetMechanismList") {
+			return nil
+		}
+
+		defer p11.BeginStep("C_GetMechanismList")()
 		for _, t := range reply.Info.Tokens {
 			list, err := w.Lib.GetMechanismList(t.SlotID)
 			if err != nil {

@@ -9,16 +9,16 @@ import (
 )
 
 // beginTest returns a new test of a token, and the function that ends it.
-func beginTest(w *tokens.Worker, serial string) (t *selfTest, end func()) {
-	t = &selfTest{w: w, exclusive: w, serial: serial, stops: w.TestStops.Load(), count: new(tokens.StepCount),
+func beginTest(w *tokens.Worker, a hsm.TestArgs) (t *selfTest, end func()) {
+	t = &selfTest{w: w, exclusive: w, serial: a.Serial, fatal: a.Fatal, stops: w.TestStops.Load(), count: new(tokens.StepCount),
 		transports: &transportKeys{byScheme: map[string]transportKey{}}, ahead: &passedSteps{keys: map[stepID]plainKey{}}}
 	if w.Profile.Networked {
 		w.Tests.Turn.Lock()
 	}
-	w.Tests.Counts.Store(serial, t.count)
+	w.Tests.Counts.Store(a.Serial, t.count)
 
 	return t, func() {
-		w.Tests.Counts.CompareAndDelete(serial, t.count)
+		w.Tests.Counts.CompareAndDelete(a.Serial, t.count)
 		if w.Profile.Networked {
 			w.Tests.Turn.Unlock()
 		}

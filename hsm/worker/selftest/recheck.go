@@ -15,12 +15,12 @@ import (
 )
 
 // Recheck implements hsm.Token.Recheck.
-func Recheck(w *tokens.Worker, a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) {
-	if w.Profile.NoOwnKeys || w.Lib.StoresSessionObjects() {
+func Recheck(w *tokens.Worker, a hsm.TestArgs) (reply hsm.SelfTestReply, err error) {
+	if w.Profile.NoOwnKeys || w.Lib.StoresSessionObjects() || len(a.Fatal) > 0 {
 		return reply, nil
 	}
 
-	t, end := beginTest(w, a.Serial)
+	t, end := beginTest(w, a)
 	defer end()
 	var schemes []string
 	err = w.WithSession(a.Serial, func(_ *tokens.OpenToken, s pkcs11.SessionHandle) error {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"crypto/ecdh"
 	"crypto/rand"
+	"fmt"
 	"slices"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -24,6 +25,7 @@ type selfTest struct {
 	transportSession pkcs11.SessionHandle // has the transport keys
 	transports       *transportKeys
 	ahead            *passedSteps
+	fatal            hsm.FatalSteps
 	count            *tokens.StepCount
 	advised          bool // a note has the profile's advice, which the others need not repeat
 
@@ -31,13 +33,13 @@ type selfTest struct {
 	aborted     error // says nothing about what the token can do
 }
 
-func Run(w *tokens.Worker, a hsm.TokenArgs) (reply hsm.SelfTestReply, err error) {
+func Run(w *tokens.Worker, a hsm.TestArgs) (reply hsm.SelfTestReply, err error) {
 	reply.Abilities = hsm.Untried()
 	if w.Profile.NoOwnKeys { // also while another program has ended the login
 		return reply, nil
 	}
 
-	t, end := beginTest(w, a.Serial)
+	t, end := beginTest(w, a)
 	defer end()
 	err = w.WithSession(a.Serial, func(token *tokens.OpenToken, s pkcs11.SessionHandle) error {
 		t.transportSession = s
@@ -64,11 +66,17 @@ func (t *selfTest) discard(s pkcs11.SessionHandle) {
 	t.leftoverErr = cmp.Or(t.leftoverErr, t.w.WithWriteLock(func() error { return t.w.Lib.DestroyTemporary(s) }))
 }
 
-// step runs a test in a session of its own, and destroys its keys.
-func (t *selfTest) step(test func(*transfer.Transfer) error) (err error) {
+// step runs a test in a session of its own, and destroys its keys. A step that has ended an earlier worker fails at once.
+func (t *selfTest) step(id stepID, test func(*transfer.Transfer) error) (err error) {
 	if err := cmp.Or(t.checkStop(), t.aborted, t.leftoverErr); err != nil {
 		return err
 	}
+
+	if call, found := t.fatal.Of(t.nameOf(id)); found {
+		t.countDone()
+		return &hsm.Error{Code: hsm.Device, Detail: call.String()} // not Unsupported, which promises that a real attempt is refused
+	}
+	defer p11.BeginStep(t.nameOf(id))()
 
 	closed := t.w.WithSession(t.serial, func(token *tokens.OpenToken, s pkcs11.SessionHandle) error {
 		t.w.Lib.MarkTestSession(s)
@@ -83,12 +91,20 @@ func (t *selfTest) step(test func(*transfer.Transfer) error) (err error) {
 		t.aborted = cmp.Or(t.aborted, closed, err)
 	}
 
-	if !t.isLane() { // there, only a step that has passed is done
-		t.count.Done.Add(1)
-	}
+	t.countDone()
 	t.w.ExtendDeadlines()
 	return cmp.Or(closed, err)
 }
+
+// countDone counts a step that has ended. In a lane, only one that has passed is done.
+func (t *selfTest) countDone() {
+	if !t.isLane() {
+		t.count.Done.Add(1)
+	}
+}
+
+// nameOf names a step among those of all tokens, because their tests can run at the same time.
+func (t *selfTest) nameOf(id stepID) string { return fmt.Sprintf("%v on %.64s", id, t.serial) }
 
 func ability(name string, sent, received error) hsm.Ability {
 	a := hsm.Ability{Name: name, OK: sent == nil && received == nil, Note: p11.NoteOf(cmp.Or(sent, received))}
@@ -121,7 +137,7 @@ func (t *selfTest) all() (tested []hsm.Ability) {
 	kinds := kindsToTest(w, t.transportSession)
 	t.count.Total.Store(int64(countSteps(schemes, kinds)))
 
-	err := t.step(func(tr *transfer.Transfer) error {
+	err := t.step(stepID{action: "wrap"}, func(tr *transfer.Transfer) error {
 		return w.WithWriteLock(func() error { return w.TestKWP(tr.Session, w.KWP(tr.Session)) })
 	})
 	tested = append(tested, ability("wrap by RFC 5649", err, err))
@@ -190,7 +206,7 @@ func countSteps(schemes []string, kinds []hsm.KeySpec) int {
 
 // testDomain tests whether the token could be in a key domain. opens has the schemes by which it receives keys.
 func (t *selfTest) testDomain(opens []string) error {
-	return t.step(func(tr *transfer.Transfer) error {
+	return t.step(stepID{action: "domain"}, func(tr *transfer.Transfer) error {
 		if err := t.w.Lib.CheckConfinement(tr.Session); err != nil {
 			return err
 		}

@@ -1,0 +1,58 @@
+// This file tells the daemon in which call of the module the process has ended (hsm/fatal.go). Only the thread that crashes
+// reports, so a call that merely ran at the same time is never blamed. The report has no arguments and no registers.
+
+#include <signal.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "fatal.h"
+
+// current has the layout of hsm.fatalRecord.
+static _Thread_local struct {
+	int32_t function, lost;
+	char step[248];
+} current = { NO_FUNCTION };
+
+static int report_file = -1;
+static pid_t worker;
+
+void fatal_enter(int function) { current.function = function; }
+
+void fatal_step(const char *step) { snprintf(current.step, sizeof current.step, "%s", step); }
+
+int fatal_in_step(void) { return current.step[0] != 0; }
+
+// report is safe in a signal handler. If several threads report, the daemon reads the first.
+static void report(void) {
+	if (current.function == NO_FUNCTION) return;
+	if (getpid() != worker) return; // the module has forked
+
+	ssize_t written = write(report_file, &current, sizeof current);
+	(void)written; // the daemon then knows only that the process has ended
+}
+
+void fatal_lost(void) {
+	current.lost = 1;
+	report();
+	_exit(1);
+}
+
+// crashed lets the signal end the process as it would without a handler.
+static void crashed(int number) {
+	report();
+	raise(number);
+}
+
+int fatal_watch(int fd) {
+	report_file = fd;
+	worker = getpid();
+
+	const int signals[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP };
+	struct sigaction action = { .sa_handler = crashed, .sa_flags = SA_ONSTACK | SA_RESETHAND };
+	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++) {
+		if (sigaction(signals[i], &action, NULL) != 0) return -1;
+	}
+	return atexit(report) == 0 ? 0 : -1;
+}
