@@ -16,6 +16,10 @@ const (
 	OpOpenWrapped  = "open-wrapped"
 )
 
+// GCMCheckSize is the size of a check value that is a block of zeros under AES-GCM: a nonce of 12 bytes, the ciphertext and a tag of
+// 16 bytes. The transit engines of Vault and OpenBao can give no other. All other check values have at most 16 bytes.
+const GCMCheckSize = 12 + 16 + 16
+
 // WrappedArgs are the arguments of the operations for keys of other systems.
 type WrappedArgs struct {
 	Serial     string

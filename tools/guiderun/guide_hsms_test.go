@@ -122,4 +122,12 @@ var wrappingSteps = []Step{
 	{Block: "head -c 384", On: "node3", After: func(w *World) {
 		w.On("node3").Must("cmp <(openssl pkey -inform DER -in key.der -pubout) <(openssl pkey -in ca.key -pubout)")
 	}},
+	{Block: "public_key=@import.pem", Skip: noVault},
+	{Block: "byok-export", Skip: noVault},
+	{Block: "--check-value", Skip: noVault},
+	{Block: "export/public-key", Skip: noVault},
+	{Block: "transit/wrapping_key", Skip: noVault},
+	{Block: "hash_function", Skip: noVault},
 }
+
+const noVault = "the machines have no Vault: make test-vault runs these commands"

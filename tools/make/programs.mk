@@ -38,6 +38,13 @@ bin/minio/bin/minio:
 test-s3: $(MINIO) ## backups to a real S3 server: MinIO from conda-forge (needs micromamba), or the program at the path MINIO
 	KEYFERRY_MINIO=$(abspath $(MINIO)) $(GO) test -run '^TestMinIO$$' -count=1 -v ./node/backups
 
+VAULT ?= bin/vault/bin/vault
+bin/vault/bin/vault:
+	.ci/conda bin/vault vault=2.0.1
+test-vault: deps-test $(VAULT) ## the guide's commands move keys to and from Vault from conda-forge (needs micromamba), or the Vault or OpenBao at the path VAULT
+	@.ci/install jq
+	KEYFERRY_VAULT=$(abspath $(VAULT)) $(GO) test -run '^TestVaultTransit$$' -count=1 -v ./cmd/keyferry
+
 test-suites: deps-demo build ## the suites of crypto11, miekg/pkcs11 and OpenSC on the PKCS#11 module, compared with plain SoftHSM; results in bin/suite-results
 	@.ci/install jq gnutls-bin libssl-dev libcmocka-dev debian-archive-keyring
 	@test -e bin/suites || GO=$(GO) pkcs11/suites/fetch bin/suites

@@ -4,10 +4,12 @@ package wraptest
 import (
 	"crypto"
 	"crypto/aes"
+	"crypto/cipher"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/hex"
 	"os"
 	"os/exec"
@@ -97,12 +99,26 @@ func NewAES(t testing.TB, size int) (key []byte, checkValue string) {
 	t.Helper()
 	key = make([]byte, size)
 	rand.Read(key)
-	cipher, err := aes.NewCipher(key)
+	encrypter, err := aes.NewCipher(key)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	block := make([]byte, aes.BlockSize)
-	cipher.Encrypt(block, block)
+	encrypter.Encrypt(block, block)
 	return key, hex.EncodeToString(block[:3])
+}
+
+// TransitCiphertext encrypts a text as the transit engines of Vault and OpenBao do.
+func TransitCiphertext(t testing.TB, key, text []byte) string {
+	t.Helper()
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	gcm, err := cipher.NewGCMWithRandomNonce(block)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return "vault:v1:" + base64.StdEncoding.EncodeToString(gcm.Seal(nil, nil, text, nil))
 }

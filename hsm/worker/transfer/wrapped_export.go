@@ -140,8 +140,11 @@ func proveWrapped(w *tokens.Worker, tr *Transfer, k hsm.Incoming) (checkValue []
 
 	switch {
 	case trial == nil && k.Class == hsm.SecretKey:
-		values, _ := checkValuesOf(w, reverse, k.Blob) // the key is proved, and has its Check in any case
-		return values.encrypted[:min(3, len(values.encrypted))], nil
+		_ = withWrappedAES(w, reverse, k.Blob, hsm.UseSign|hsm.UseEncrypt, func(h pkcs11.ObjectHandle) error {
+			checkValue = encryptZeros(w, tr.Session, h)
+			return nil
+		}) // the key is proved, and has its Check in any case
+		return checkValue[:min(3, len(checkValue))], nil
 	case trial == nil:
 		return nil, nil
 	case !errors.Is(trial, hsm.NotProved):

@@ -112,55 +112,93 @@ func identifyAES(w *tokens.Worker, tr *Transfer, blob, checkValue []byte) (hsm.K
 		return hsm.Key{}, &hsm.Error{Code: hsm.BadWrapped, Detail: fmt.Sprintf("%d bytes is no length of a wrapped AES key", n)}
 	}
 
-	values, err := checkValuesOf(w, tr, blob)
+	byGCM := len(checkValue) == hsm.GCMCheckSize
+	usage := hsm.UseSign | hsm.UseEncrypt
+	if byGCM {
+		usage = hsm.UseSign | hsm.UseDecrypt
+	}
+
+	var own []byte
+	err := withWrappedAES(w, tr, blob, usage, func(h pkcs11.ObjectHandle) (err error) {
+		if own, err = w.MacWith(tr.Session, h, pkcs11.CKM_AES_CMAC); err != nil {
+			return err
+		}
+		if byGCM {
+			return verifyGCMCheck(w, tr.Session, h, checkValue)
+		}
+		return verifyShortCheck(w, tr.Session, h, checkValue, own)
+	})
 	if tr.InOneStep && hsm.CodeOf(err) == hsm.BadWrapped { // the length is right, so the first part is the likely cause
 		return hsm.Key{}, &hsm.Error{Code: hsm.BadCiphertext}
 	}
 	if err != nil {
 		return hsm.Key{}, err
 	}
-
-	matches := func(value []byte) bool { return len(checkValue) >= 3 && bytes.HasPrefix(value, checkValue) }
-	if !matches(values.encrypted) && !matches(values.cmac) && !matches(values.own) {
-		return hsm.Key{}, &hsm.Error{Code: hsm.NotProved, Detail: "its check value is not the promised one"}
-	}
-	return hsm.Key{Class: hsm.SecretKey, Type: hsm.AES, Bits: 8 * (len(blob) - 8), Check: values.own}, nil
+	return hsm.Key{Class: hsm.SecretKey, Type: hsm.AES, Bits: 8 * (len(blob) - 8), Check: own}, nil
 }
 
-// checkValues are the results by whose first bytes systems identify an AES key. The first two are nil if the module lacks their mechanism.
-type checkValues struct {
-	encrypted []byte // a block of zeros, as in CKA_CHECK_VALUE
-	cmac      []byte // of a block of zeros, as in ANSI X9.24
-	own       []byte // see hsm.CheckText
-}
-
-// checkValuesOf unwraps an AES key as a session object, and computes its check values.
-func checkValuesOf(w *tokens.Worker, tr *Transfer, blob []byte) (values checkValues, err error) {
+// withWrappedAES unwraps an AES key as a session object with the usages u, for the time of f.
+func withWrappedAES(w *tokens.Worker, tr *Transfer, blob []byte, u hsm.Usage, f func(pkcs11.ObjectHandle) error) error {
 	k := hsm.Incoming{Key: hsm.Key{Class: hsm.SecretKey, Type: hsm.AES}, Blob: blob}
-	zeros := make([]byte, aes.BlockSize)
-	s := tr.Session
 
-	err = w.WithWriteLock(func() error {
+	return w.WithWriteLock(func() error {
 		var h pkcs11.ObjectHandle
 		unwrap := func() (err error) {
-			h, err = unwrapToSession(w, tr, k, hsm.UseSign|hsm.UseEncrypt)
+			h, err = unwrapToSession(w, tr, k, u)
 			return err
 		}
 		if err := retryUnconfined(w, tr, unwrap(), unwrap); err != nil {
 			return err
 		}
-		defer w.Lib.DestroyObject(s, h)
+		defer w.Lib.DestroyObject(tr.Session, h)
 
-		if w.Lib.EncryptInit(s, p11.Mechanism(pkcs11.CKM_AES_CBC, zeros), h) == nil { // the same as ECB, which some HSMs forbid
-			values.encrypted, _ = w.Lib.Encrypt(s, zeros)
-		}
-		if w.Lib.SignInit(s, p11.Mechanism(pkcs11.CKM_AES_CMAC, nil), h) == nil {
-			values.cmac, _ = w.Lib.Sign(s, zeros)
-		}
-
-		var err error
-		values.own, err = w.MacWith(s, h, pkcs11.CKM_AES_CMAC)
-		return err
+		return f(h)
 	})
-	return values, err
+}
+
+func errOtherCheckValue() error {
+	return &hsm.Error{Code: hsm.NotProved, Detail: "its check value is not the promised one"}
+}
+
+// verifyShortCheck compares a check value with the beginning of each result by which systems identify an AES key: a block of zeros
+// encrypted as for CKA_CHECK_VALUE, its CMAC as in ANSI X9.24, and own (see hsm.CheckText).
+func verifyShortCheck(w *tokens.Worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle, checkValue, own []byte) error {
+	encrypted := encryptZeros(w, s, h)
+	var cmac []byte
+	if w.Lib.SignInit(s, p11.Mechanism(pkcs11.CKM_AES_CMAC, nil), h) == nil {
+		cmac, _ = w.Lib.Sign(s, make([]byte, aes.BlockSize))
+	}
+
+	matches := func(value []byte) bool { return len(checkValue) >= 3 && bytes.HasPrefix(value, checkValue) }
+	if !matches(encrypted) && !matches(cmac) && !matches(own) {
+		return errOtherCheckValue()
+	}
+	return nil
+}
+
+// encryptZeros encrypts a block of zeros, or returns nil if the module cannot.
+func encryptZeros(w *tokens.Worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle) (encrypted []byte) {
+	zeros := make([]byte, aes.BlockSize)
+	if w.Lib.EncryptInit(s, p11.Mechanism(pkcs11.CKM_AES_CBC, zeros), h) == nil { // the same as ECB, which some HSMs forbid
+		encrypted, _ = w.Lib.Encrypt(s, zeros)
+	}
+	return encrypted
+}
+
+// verifyGCMCheck verifies a check value of hsm.GCMCheckSize. It decrypts, because some HSMs encrypt only with nonces of their own.
+func verifyGCMCheck(w *tokens.Worker, s pkcs11.SessionHandle, h pkcs11.ObjectHandle, checkValue []byte) error {
+	const nonceSize, tagSize = 12, 16
+	op := hsm.SecretOp{Mechanism: hsm.AESGCM, Decrypt: true, IV: checkValue[:nonceSize], Tag: tagSize, Data: checkValue[nonceSize:]}
+	plain, begun, err := w.Direct.Secret(s, h, op)
+	defer clear(plain)
+
+	switch {
+	case p11.IsTransient(err):
+		return err
+	case !begun:
+		return &hsm.Error{Code: hsm.Unsupported, Detail: "this check value needs AES-GCM, which it refuses with " + p11.NoteOf(err)}
+	case !bytes.Equal(plain, make([]byte, aes.BlockSize)): // modules use many different errors for a wrong tag
+		return errOtherCheckValue()
+	}
+	return nil
 }

@@ -20,8 +20,15 @@ import (
 	"github.com/keyferry/keyferry/pki/pubkey"
 )
 
-// maxWrappedAES is the length of an AES-256 key under RFC 5649. Each private key is longer.
-const maxWrappedAES = 40
+// The lengths of an AES-256 key in the second part of a file.
+const (
+	maxWrappedAES  = 40 // under RFC 5649. Each private key is longer
+	maxPaddedAES   = 48 // padded as in PKCS #7, and then under RFC 3394
+	maxWrappedText = 80 // as hexadecimal text with a line end. Few private keys are as short
+)
+
+// rawByRFC5649 says how an AES key must be wrapped.
+const rawByRFC5649 = "Wrap the raw bytes of the AES key by RFC 5649 (CKM_AES_KEY_WRAP_KWP)"
 
 // A wrappedImport is a key from another system on its way into a token.
 type wrappedImport struct {
@@ -243,7 +250,7 @@ func (w *wrappedImport) explain(err error) error {
 	switch code := hsm.CodeOf(err); {
 	case code == hsm.NotProved && isAES:
 		return fieldError{"check_value", acts.Refuse("the AES key in the file has another check value, and was not imported. " +
-			"Check that both belong to the same key")}
+			"Check that both belong to the same key, and that its raw bytes were wrapped, not hexadecimal or base64 text")}
 	case code == hsm.NotProved:
 		return fieldError{"public", acts.Refuse("the private key in the file does not belong to this public key or certificate, and was not imported. " +
 			"Check that both files are for the same key")}
@@ -254,16 +261,29 @@ func (w *wrappedImport) explain(err error) error {
 	case rest < 24 || rest%8 != 0:
 		return fieldError{"wrapped", acts.Refuse("the file is incomplete, or has extra bytes: the AES key under RSA-OAEP must be followed by the key under RFC 5649")}
 	case isAES && rest > maxWrappedAES:
-		return fieldError{"check_value", acts.Refuse("the file is too long for an AES key. " +
-			"For a private key, give its public key or certificate instead of a check value")}
+		return tooLongForAES(rest)
 	case !isAES && rest <= maxWrappedAES:
 		return fieldError{"public", acts.Refuse("the file is too short for a private key. For an AES key, give its check value instead of a public key")}
 	case w.inOneStep:
 		return fieldError{"wrapped", acts.Refuse("the HSM cannot open the file, and does not say which part is wrong. "+
 			"It was probably wrapped for another import key, or not with SHA-256. It may also be damaged, or have no %s key", w.key.Kind())}
 	case isAES:
-		return fieldError{"wrapped", acts.Refuse("the second part of the file does not open. It is damaged, or is not wrapped with padding (RFC 5649)")}
+		return fieldError{"wrapped", acts.Refuse("the second part of the file does not open. It is damaged, or is wrapped by RFC 3394. " + rawByRFC5649)}
 	}
 	return fieldError{"wrapped", acts.Refuse("the HSM finds no %s key in the second part of the file. "+
 		"The key is probably of another type, or is not PKCS #8 in DER, wrapped with padding (RFC 5649). The file may also be damaged", w.key.Kind())}
+}
+
+// tooLongForAES names the likely cause if the second part of a file has more bytes than a wrapped AES key.
+func tooLongForAES(size int) error {
+	switch {
+	case size <= maxPaddedAES:
+		return fieldError{"wrapped", acts.Refuse("the second part of the file has 8 bytes too many. The key was padded and then wrapped by RFC 3394, " +
+			"as some HSMs do for CKM_AES_KEY_WRAP_PAD, or it was wrapped as text with a line end. " + rawByRFC5649)}
+	case size <= maxWrappedText:
+		return fieldError{"wrapped", acts.Refuse("the key in the file is too long, probably because it was wrapped as hexadecimal or base64 text. " +
+			rawByRFC5649 + ". For a private key, give its public key instead of a check value")}
+	}
+	return fieldError{"check_value", acts.Refuse("the file is too long for an AES key. " +
+		"For a private key, give its public key or certificate instead of a check value")}
 }

@@ -3,6 +3,7 @@ package issuing
 import (
 	"crypto"
 	"encoding/base64"
+	"encoding/hex"
 	"slices"
 	"strings"
 	"testing"
@@ -55,12 +56,19 @@ func TestUploadWrapped(t *testing.T) {
 	_, otherValue := wraptest.NewAES(t, 32)
 	ec := wrap(private)
 	aes := wrap(secret)
+	transit, _ := wraptest.NewAES(t, 16)
+	ciphertext := wraptest.TransitCiphertext(t, transit, make([]byte, 16))
+	ofOtherText := wraptest.TransitCiphertext(t, transit, []byte("sixteen letters!"))
 
 	audited := len(i.h.State().Audit)
 	for says, w := range map[string]keywrap.WrappedKey{
 		"or with another hash":       {Wrapped: wraptest.Wrap(t, []byte(importKey.PublicKey), private, crypto.SHA224), Public: public},
 		"does not belong to this":    {Wrapped: ec, Public: otherPublic},
 		"has another check value":    {Wrapped: aes, CheckValue: otherValue},
+		"belong to the same key":     {Wrapped: aes, CheckValue: ciphertext},
+		"another check value":        {Wrapped: wrap(transit), CheckValue: ofOtherText},
+		"then wrapped by RFC 3394":   {Wrapped: slices.Concat(aes, make([]byte, 8)), CheckValue: checkValue},
+		"wrapped as hexadecimal":     {Wrapped: wrap([]byte(hex.EncodeToString(secret) + "\r\n")), CheckValue: checkValue},
 		"is incomplete":              {Wrapped: ec[:len(ec)-3], Public: public},
 		"too long for an AES key":    {Wrapped: ec, CheckValue: checkValue},
 		"too short for a private":    {Wrapped: aes, Public: public},
@@ -84,7 +92,11 @@ func TestUploadWrapped(t *testing.T) {
 		t.Errorf("a file is opened for somebody without the role: %v", err)
 	}
 
-	for label, w := range map[string]keywrap.WrappedKey{"ec": {Wrapped: ec, Public: public}, "aes": {Wrapped: aes, CheckValue: checkValue, Hash: "sha1"}} {
+	for label, w := range map[string]keywrap.WrappedKey{
+		"ec":      {Wrapped: ec, Public: public},
+		"aes":     {Wrapped: aes, CheckValue: checkValue, Hash: "sha1"},
+		"transit": {Wrapped: wrap(transit), CheckValue: ciphertext},
+	} {
 		made, err := i.UploadWrapped(t.Context(), nodetest.Console, "CA", NewKey{Label: label}, w)
 		if err != nil {
 			t.Fatalf("%s: %v", label, err)

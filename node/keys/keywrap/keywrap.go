@@ -4,13 +4,19 @@ package keywrap
 
 import (
 	"crypto"
+	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/keyferry/keyferry/hsm"
 )
 
-var errCheckValue = errors.New("a check value has 6 to 32 hexadecimal digits, such as 3f9a0c")
+var (
+	errCheckValue = errors.New(`a check value has 6 to 32 hexadecimal digits, such as 3f9a0c, or is a ciphertext that begins with "vault:"`)
+	errTransit    = errors.New("the ciphertext is incomplete, or is not that of 16 zero bytes: let the transit engine encrypt plaintext=AAAAAAAAAAAAAAAAAAAAAA==")
+)
 
 // MaxFile is the largest file that is read, in bytes.
 const MaxFile = 64 << 10
@@ -38,13 +44,27 @@ func HashName(h crypto.Hash) string {
 	return strings.ToLower(strings.ReplaceAll(h.String(), "-", ""))
 }
 
-// ParseCheckValue decodes the check value of an AES key, as HSMs print it.
+// ParseCheckValue decodes the check value of an AES key, as HSMs print it, or as the transit engines of Vault and OpenBao encrypt it.
 func ParseCheckValue(text string) ([]byte, error) {
+	if ciphertext, found := strings.CutPrefix(strings.Trim(compact(text), `"`), "vault:"); found {
+		return parseTransit(ciphertext)
+	}
+
 	digits := strings.TrimPrefix(strings.ToLower(compact(text)), "0x")
 	value, err := hex.DecodeString(strings.ReplaceAll(digits, ":", ""))
 	if err != nil || len(value) < 3 || len(value) > 16 {
 		// The text is not quoted, because it may be the key itself.
 		return nil, errCheckValue
+	}
+	return value, nil
+}
+
+// parseTransit decodes the version of a key and its ciphertext, such as "v1:8SDd…".
+func parseTransit(text string) ([]byte, error) {
+	_, encoded, _ := strings.Cut(text, ":")
+	value, err := base64.StdEncoding.DecodeString(encoded)
+	if err != nil || len(value) != hsm.GCMCheckSize {
+		return nil, errTransit
 	}
 	return value, nil
 }

@@ -167,7 +167,13 @@ func TestParseValues(t *testing.T) {
 			t.Errorf("%q: %x, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"3f9a", "3f9a0", "check!", strings.Repeat("ab", 32)} {
+	transit := "vault:v12:" + strings.Repeat("A", 59) + "="
+	for _, text := range []string{transit, `"` + transit + "\"\r\n"} {
+		if got, err := ParseCheckValue(text); err != nil || !slices.Equal(got, make([]byte, 44)) {
+			t.Errorf("%q: %x, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"3f9a", "3f9a0", "check!", "vault:", "vault:v1:AAAA", transit[:40], strings.Repeat("ab", 44), strings.Repeat("ab", 32)} {
 		if _, err := ParseCheckValue(text); err == nil {
 			t.Errorf("%q is taken as a check value", text)
 		}

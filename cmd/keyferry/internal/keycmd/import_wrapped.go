@@ -29,7 +29,7 @@ type wrappedFlags struct {
 
 func (w *wrappedFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&w.publicKey, "public-key", "", "for a wrapped private key: `file` with its public key or certificate")
-	c.Flags().StringVar(&w.checkValue, "check-value", "", "for a wrapped AES key: its check value in hexadecimal `digits`")
+	c.Flags().StringVar(&w.checkValue, "check-value", "", "for a wrapped AES key: its check `value` in hexadecimal, or Vault's ciphertext of 16 zero bytes")
 	c.Flags().StringVar(&w.hash, "hash", "", "`hash` of a wrapped key: "+keywrap.HashNames+"; by default any that the HSM has")
 }
 
