@@ -82,6 +82,10 @@ func fatalCallOf(err error) FatalCall {
 	return FatalCall{}
 }
 
+// deriveIsFatal reports whether children have repeatedly ended in C_DeriveKey. A listing calls that for each key that may only
+// derive, such as a node's transport key, so the token could never be listed.
+func (m *Module) deriveIsFatal() bool { return m.endsInDerive.Load() > 1 }
+
 // FatalSteps are the calls that have ended children in one test or probe. The next child does not run their steps again.
 type FatalSteps []FatalCall
 

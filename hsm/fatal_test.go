@@ -86,6 +86,27 @@ func TestFatalStepBehindP11Kit(t *testing.T) {
 	createAndSign(t, tok)
 }
 
+// A key that may only derive proves its identity in each listing, by key agreement if the module survives that.
+func TestListingAvoidsFatalDerive(t *testing.T) {
+	t.Parallel()
+	m, tok, faulty := newFaultyToken(t)
+	key, err := tok.Generate(t.Context(), hsm.KeySpec{Type: "EC", Curve: "P-521", ID: []byte("transport"), Label: "transport", Usage: hsm.UseDerive})
+	if err != nil {
+		t.Fatal(err)
+	}
+	faulty.Set(t, hsmtest.Fault{Call: "C_DeriveKey", Do: hsmtest.Crash})
+	if err := m.Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := tok.Objects(t.Context(), 0, true); err == nil || !strings.Contains(err.Error(), "crashed in C_DeriveKey") {
+		t.Errorf("the first listing: %v", err)
+	}
+	if listed := keyLabeled(t, tok, "transport"); listed.Unverified.Code != 0 || !slices.Equal(listed.Public, key.Public) {
+		t.Errorf("the second listing has %+v", listed)
+	}
+}
+
 func TestOneCrashFailsNoStep(t *testing.T) {
 	t.Parallel()
 	testenv.Extended(t)

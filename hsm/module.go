@@ -77,6 +77,8 @@ type Module struct {
 	budget budget
 	calls  atomic.Uint64 // see Calls
 
+	endsInDerive atomic.Int32 // see deriveIsFatal
+
 	fresh  freshInfo
 	cache  cacheState
 	lacks  missingFunctions
@@ -180,6 +182,9 @@ func (m *Module) supervise(ctx context.Context) {
 		}
 		m.update(func() { m.up = nil })
 		why := p.end()
+		if p.fatalCall().Function == "C_DeriveKey" {
+			m.endsInDerive.Add(1)
+		}
 		if ctx.Err() == nil && !p.asked.Load() {
 			m.cfg.Log.Error("HSM worker ended", "why", why)
 			m.cfg.Changed(Event{Err: &Error{Code: Down, Detail: why}})
@@ -211,7 +216,7 @@ func (m *Module) begin(ctx context.Context) (*process, []Event, error) {
 	}
 	l := &lease{m: m, p: p, free: true}
 	args := OpenArgs{Path: m.cfg.Path, InitArgs: m.cfg.InitArgs, Epoch: epoch, Files: m.cfg.Folder(), Journal: m.cfg.Lock, Room: m.cfg.rewrittenFolder(),
-		Fatal: p.fatalFile}
+		Fatal: p.fatalFile, DeriveIsFatal: m.deriveIsFatal()}
 	info, err := call[Info](ctx, l, OpOpen, args, openDeadline)
 	if err != nil {
 		why := p.end()

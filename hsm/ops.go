@@ -84,6 +84,8 @@ type (
 		Journal  string // the beginning of the paths of the journal's files; none are written if it is empty
 		Room     string // calls that write to a token are refused unless there is space in this folder
 		Fatal    string // the file to which the child writes a FatalCall
+
+		DeriveIsFatal bool // keys must not prove their identity by key agreement
 	}
 	TestArgs struct {
 		Serial string

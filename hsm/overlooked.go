@@ -73,7 +73,7 @@ func (m *Module) apart(ctx context.Context) (l *lease, end func(), err error) {
 		return nil, nil, err
 	}
 	l = &lease{m: m, p: p, free: true}
-	args := OpenArgs{Path: cfg.Path, InitArgs: cfg.InitArgs, Room: cfg.rewrittenFolder(), Fatal: p.fatalFile}
+	args := OpenArgs{Path: cfg.Path, InitArgs: cfg.InitArgs, Room: cfg.rewrittenFolder(), Fatal: p.fatalFile, DeriveIsFatal: m.deriveIsFatal()}
 	if _, err := call[Info](ctx, l, OpOpen, args, openDeadline); err != nil {
 		p.end()
 		return nil, nil, err

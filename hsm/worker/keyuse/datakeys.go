@@ -150,6 +150,10 @@ func TestDataKeys(w *tokens.Worker, a hsm.TokenArgs) (passed []hsm.Mechanism, er
 
 // testECDH checks that the token returns the right ECDH secret for a new key.
 func testECDH(w *tokens.Worker, s pkcs11.SessionHandle) error {
+	if w.DeriveIsFatal {
+		return hsm.Unsupported
+	}
+
 	const curve = "P-256"
 	public, private, err := w.GenerateIn(s, hsm.KeySpec{Type: pubkey.EC, Curve: curve, Usage: hsm.UseDerive}, false)
 	if err != nil {

@@ -58,7 +58,7 @@ func (w *Worker) proveBySignature(s pkcs11.SessionHandle, h pkcs11.ObjectHandle,
 
 func (w *Worker) proveByAgreement(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, o p11.Object, _ []byte) (p p11.Proof, err error) {
 	with := ECDHPartner(o.Kind)
-	if with == nil || !o.Bool(pkcs11.CKA_DERIVE) || !allows(o, pkcs11.CKM_ECDH1_DERIVE) {
+	if with == nil || w.DeriveIsFatal || !o.Bool(pkcs11.CKA_DERIVE) || !allows(o, pkcs11.CKM_ECDH1_DERIVE) {
 		return p, errNotAllowed
 	}
 	err = w.WithWriteLock(func() error {

@@ -24,6 +24,7 @@ func (w *Worker) OpenModule(a hsm.OpenArgs) (hsm.Info, error) {
 	}
 	w.Epoch, w.Direct, w.files = a.Epoch, lib.Direct, a.Files
 	w.Lib = lib
+	w.DeriveIsFatal = a.DeriveIsFatal
 	w.AttributeFiles = openAttributeFiles(a.Journal)
 	w.Lib.IdentityOf, w.Lib.NoteWrite = w.identityOf, w.noteWrite
 	names, err := w.names()

@@ -19,6 +19,8 @@ type Worker struct {
 	files   string // see hsm.OpenArgs
 	origin  origin
 
+	DeriveIsFatal bool // see hsm.OpenArgs
+
 	Progress       func() // see hsm.ReportProgress; may be nil
 	kwpBySlot      *kwpCache
 	AttributeFiles *AttributeFiles
@@ -208,5 +210,5 @@ func (w *Worker) Ref(h pkcs11.ObjectHandle) hsm.Ref { return hsm.Ref{Epoch: w.Ep
 // AlreadyLocked is the worker for a caller that holds the lock: it takes none.
 func (w *Worker) AlreadyLocked() *Worker {
 	return &Worker{shared: new(shared), origin: w.origin, Epoch: w.Epoch, Lib: w.Lib, Direct: w.Direct, Profile: w.Profile,
-		kwpBySlot: w.kwpBySlot, AttributeFiles: w.AttributeFiles}
+		DeriveIsFatal: w.DeriveIsFatal, kwpBySlot: w.kwpBySlot, AttributeFiles: w.AttributeFiles}
 }
