@@ -133,7 +133,7 @@ func TestCoverageFiles(t *testing.T) {
 	for query, want := range map[string]int{"": 2, "?text=two": 1, "?show=present&node=node1": 2, "?show=gaps": 0, "?show=alone": 0, "?slot=nowhere": 0,
 		"?node=" + url.QueryEscape(pagetest.Evil): 0} {
 		rows, err := csv.NewReader(strings.NewReader(b.get("/coverage.csv" + query).body)).ReadAll()
-		if err != nil || len(rows) != want+1 || rows[0][0] != "slot" || len(rows[0]) != 10 {
+		if err != nil || len(rows) != want+1 || rows[0][0] != "\ufeffslot" || len(rows[0]) != 10 {
 			t.Errorf("%s: CSV %q, %v", query, rows, err)
 		}
 		if want == 2 && rows[1][1] != "'=one" {

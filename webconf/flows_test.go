@@ -225,7 +225,7 @@ func TestExchangeByPages(t *testing.T) {
 	})
 	one.get(paths.KeysByNode).wants(t, http.StatusOK, "All 2 keys are on every node.", "Any one node can fail without losing a key.")
 	csv := one.get("/coverage.csv?slot=CA")
-	if !strings.HasPrefix(csv.body, "slot,label,id,type,fingerprint,first_seen,certificates,alone_on,node1,node2,node1_since,node2_since\nCA,root-ca,") ||
+	if !strings.HasPrefix(csv.body, "\ufeffslot,label,id,type,fingerprint,first_seen,certificates,alone_on,node1,node2,node1_since,node2_since\nCA,root-ca,") ||
 		!strings.Contains(csv.body, ",present,present,,\n") {
 		t.Errorf("CSV: %s", csv.body)
 	}

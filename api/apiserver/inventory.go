@@ -8,13 +8,21 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/csvfile"
 	"github.com/keyferry/keyferry/node/status/inventory"
 )
 
 func inventoryRoutes() []route {
 	return []route{
 		handleFile(api.DownloadInventoryCSV, func(c *call, _ api.None) error {
-			return sendInventory(c, "csv", api.DownloadInventoryCSV.Produces+"; charset=utf-8", inventory.Inventory.WriteCSV)
+			return sendInventory(c, "csv", api.DownloadInventoryCSV.Produces+"; charset=utf-8", func(inv inventory.Inventory, w io.Writer) error {
+				if c.fromPage {
+					if err := csvfile.WriteMark(w); err != nil {
+						return err
+					}
+				}
+				return inv.WriteCSV(w)
+			})
 		}),
 		handleFile(api.DownloadInventoryCycloneDX, func(c *call, _ api.None) error {
 			return sendInventory(c, "cdx.json", api.DownloadInventoryCycloneDX.Produces, inventory.Inventory.WriteCycloneDX)

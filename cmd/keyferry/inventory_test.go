@@ -139,5 +139,9 @@ func TestInventoryAgreesWithOtherTools(t *testing.T) {
 	if content, err := os.ReadFile(path("inventory.json")); !strings.Contains(string(content), `"specVersion": "1.6"`) {
 		t.Errorf("a file that ends in .json has %.100q: %v", content, err)
 	}
+	n.must("", "inventory", "--file", path("inventory.csv"))
+	if content, err := os.ReadFile(path("inventory.csv")); !strings.HasPrefix(string(content), "\ufeffkind,") {
+		t.Errorf("a CSV file begins with %.20q, and not with a byte order mark: %v", content, err)
+	}
 	n.refuses("csv or cyclonedx", "", "inventory", "--format", "xml")
 }

@@ -1,12 +1,11 @@
 package inventory
 
 import (
-	"encoding/csv"
 	"io"
 	"slices"
 	"strings"
 
-	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/internal/csvfile"
 )
 
 // The columns, in groups that a kind of row has or leaves empty. Scripts rely on their names: see docs/reference/inventory.md.
@@ -25,26 +24,25 @@ type row struct {
 
 // WriteCSV writes a row for each key on each token, then one for each certificate, and one for each token.
 func (inv Inventory) WriteCSV(to io.Writer) error {
-	w := csv.NewWriter(to)
-	w.Write(slices.Concat(nameColumns, keyColumns, certificateColumns, tokenColumns, []string{"note"})) // Error returns what fails here
+	var rows []row
 	for _, k := range inv.Keys {
-		for _, r := range keyRows(k) {
-			w.Write(r.cells())
-		}
+		rows = append(rows, keyRows(k)...)
 	}
-
 	for _, c := range inv.Certificates {
-		w.Write(row{name: []string{"certificate", c.Slot, c.Label, c.Key}, certificate: c.cells(), notes: []string{c.Note}}.cells())
+		rows = append(rows, row{name: []string{"certificate", c.Slot, c.Label, c.Key}, certificate: c.cells(), notes: []string{c.Note}})
 	}
 	for _, t := range inv.Tokens {
-		w.Write(row{name: []string{"hsm", t.Slot}, token: t.cells(), notes: []string{t.note()}}.cells())
+		rows = append(rows, row{name: []string{"hsm", t.Slot}, token: t.cells(), notes: []string{t.note()}})
 	}
 	for _, gap := range inv.Gaps {
-		w.Write(row{name: []string{"note"}, notes: []string{gap}}.cells())
+		rows = append(rows, row{name: []string{"note"}, notes: []string{gap}})
 	}
 
-	w.Flush()
-	return w.Error()
+	table := [][]string{slices.Concat(nameColumns, keyColumns, certificateColumns, tokenColumns, []string{"note"})}
+	for _, r := range rows {
+		table = append(table, r.cells())
+	}
+	return csvfile.Write(to, table)
 }
 
 // keyRows returns a row for each copy of a key, or one row if no token has it. Each has the last certificate to expire that its token has.
@@ -86,15 +84,11 @@ func (t *Token) cells() []string {
 	return []string{t.Node, t.Manufacturer, t.Model, t.Label, t.Serial, t.Firmware, yesNo(t.Unchecked == "")}
 }
 
-// cells returns the cells of all columns. Other programs choose labels and subjects, so none may be a formula.
+// cells returns the cells of all columns.
 func (r row) cells() []string {
 	padded := func(cells, columns []string) []string {
 		return append(cells, make([]string, len(columns)-len(cells))...)
 	}
-	cells := slices.Concat(padded(r.name, nameColumns), padded(r.key, keyColumns), padded(r.certificate, certificateColumns),
+	return slices.Concat(padded(r.name, nameColumns), padded(r.key, keyColumns), padded(r.certificate, certificateColumns),
 		padded(r.token, tokenColumns), []string{strings.TrimSpace(strings.Join(r.notes, " "))})
-	for i, cell := range cells {
-		cells[i] = text.Cell(cell)
-	}
-	return cells
 }

@@ -1,17 +1,12 @@
 package auditpages
 
 import (
-	"encoding/csv"
 	"fmt"
-	"io"
-	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/api/auditlog"
-	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -26,24 +21,14 @@ func auditCSV(c *base.Call) error {
 
 	s := c.Glance()
 	rows, _ := AuditRowsOf(s.State, f, 0, len(s.State.Audit))
-	c.Response().Header().Set("Content-Type", "text/csv; charset=utf-8")
-	httpserve.Attach(c, fmt.Sprintf("audit-%s-%s.csv", s.Node, s.Now.UTC().Format("20060102-150405")))
-	c.Response().WriteHeader(http.StatusOK)
-	return writeCSV(c.Response(), rows)
+	return c.SendCSV(fmt.Sprintf("audit-%s-%s.csv", s.Node, s.Now.UTC().Format("20060102-150405")), auditTable(rows))
 }
 
-func writeCSV(out io.Writer, rows []AuditRow) error {
-	w := csv.NewWriter(out)
-	w.Write([]string{"seq", "time", "node", "by", "actor", "api_token", "action", "object", "result", "alert", "detail"})
+func auditTable(rows []AuditRow) [][]string {
+	table := [][]string{{"seq", "time", "node", "by", "actor", "api_token", "action", "object", "result", "alert", "detail"}}
 	for _, r := range rows {
-		record := []string{strconv.FormatUint(r.Seq, 10), r.Time.UTC().Format(time.RFC3339), r.Node, string(auditlog.GroupOf(r.Entry)),
-			r.Actor.String(), r.Actor.Token, r.Act, r.Object, r.Result, r.Alert, strings.Trim(r.Intent+"\n"+r.Detail, "\n")}
-		for i, cell := range record {
-			record[i] = text.Cell(cell)
-		}
-		w.Write(record)
+		table = append(table, []string{strconv.FormatUint(r.Seq, 10), r.Time.UTC().Format(time.RFC3339), r.Node, string(auditlog.GroupOf(r.Entry)),
+			r.Actor.String(), r.Actor.Token, r.Act, r.Object, r.Result, r.Alert, strings.Trim(r.Intent+"\n"+r.Detail, "\n")})
 	}
-
-	w.Flush()
-	return w.Error() // also that of an earlier Write
+	return table
 }

@@ -1,7 +1,6 @@
 package keypages
 
 import (
-	"encoding/csv"
 	"fmt"
 	"net/http"
 	"slices"
@@ -9,18 +8,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/keylist"
 )
 
-// attachCoverage names the file that an answer is kept in.
-func attachCoverage(c *base.Call, kind, ending string, s *situation.Situation) {
-	h := c.Response().Header()
-	h.Set("Content-Type", kind)
-	h.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="coverage-%s-%s.%s"`, s.Node, s.Now.UTC().Format("20060102-150405"), ending))
+func coverageFileName(s *situation.Situation, ending string) string {
+	return fmt.Sprintf("coverage-%s-%s.%s", s.Node, s.Now.UTC().Format("20060102-150405"), ending)
 }
 
 // coverageJSON is what the page shows, with the reasons, for programs.
@@ -30,7 +26,7 @@ func coverageJSON(c *base.Call) error {
 		return err
 	}
 	s := c.Await()
-	attachCoverage(c, "application/json", "json", s)
+	httpserve.Attach(c, coverageFileName(s, "json"))
 	return c.JSON(http.StatusOK, keylist.Select(s, f).Coverage())
 }
 
@@ -41,19 +37,18 @@ func coverageCSV(c *base.Call) error {
 		return err
 	}
 	s := c.Await()
-	attachCoverage(c, "text/csv; charset=utf-8", "csv", s)
-	c.Response().WriteHeader(http.StatusOK)
-	return writeCoverage(csv.NewWriter(c.Response()), s.Names(), keylist.Select(s, f).Coverage())
+	return c.SendCSV(coverageFileName(s, "csv"), coverageTable(s.Names(), keylist.Select(s, f).Coverage()))
 }
 
-func writeCoverage(w *csv.Writer, names []string, list []coverage.KeyCoverage) error {
+func coverageTable(names []string, list []coverage.KeyCoverage) [][]string {
 	head := append([]string{"slot", "label", "id", "type", "fingerprint", "first_seen", "certificates", "alone_on"}, names...)
 	for _, n := range names {
 		head = append(head, n+"_since")
 	}
-	w.Write(head)
+
+	table := [][]string{head}
 	for _, k := range list {
-		row := []string{text.Cell(k.Slot), text.Cell(k.Key.Label), k.Key.ID, k.Key.Type, k.Key.Fingerprint,
+		row := []string{k.Slot, k.Key.Label, k.Key.ID, k.Key.Type, k.Key.Fingerprint,
 			k.Since.UTC().Format(time.RFC3339), strconv.Itoa(k.Certs), aloneOn(k)}
 		for _, n := range names {
 			row = append(row, string(k.Nodes[n]))
@@ -65,10 +60,9 @@ func writeCoverage(w *csv.Writer, names []string, list []coverage.KeyCoverage) e
 			}
 			row = append(row, since)
 		}
-		w.Write(row)
+		table = append(table, row)
 	}
-	w.Flush()
-	return w.Error()
+	return table
 }
 
 // aloneOn is the one node that holds a key, or the nodes that see the one token where it is.

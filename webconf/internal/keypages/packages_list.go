@@ -2,17 +2,13 @@ package keypages
 
 import (
 	"cmp"
-	"encoding/csv"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/keyferry/keyferry/api/httpserve"
-	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -66,14 +62,12 @@ func packagesCSV(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	c.Response().Header().Set("Content-Type", "text/csv; charset=utf-8")
-	httpserve.Attach(c, fmt.Sprintf("packages-%s-%s.csv", c.Member.Name(), c.Glance().Now.UTC().Format("20060102-150405")))
-	c.Response().WriteHeader(http.StatusOK)
-	return writePackages(csv.NewWriter(c.Response()), rows)
+	return c.SendCSV(fmt.Sprintf("packages-%s-%s.csv", c.Member.Name(), c.Glance().Now.UTC().Format("20060102-150405")), packagesTable(rows))
 }
 
-func writePackages(w *csv.Writer, rows []coverage.PackageView) error {
-	w.Write([]string{"package", "slot", "from", "for", "keys", "size", "sha256", "created", "expires", "by_itself", "state", "detail", "imported_on", "file_here"})
+func packagesTable(rows []coverage.PackageView) [][]string {
+	table := [][]string{{"package", "slot", "from", "for", "keys", "size", "sha256", "created", "expires", "by_itself", "state", "detail",
+		"imported_on", "file_here"}}
 	for _, v := range rows {
 		var imported []string
 		for _, o := range v.On {
@@ -81,12 +75,11 @@ func writePackages(w *csv.Writer, rows []coverage.PackageView) error {
 				imported = append(imported, o.Node)
 			}
 		}
-		w.Write([]string{v.ID, text.Cell(v.Slot), v.Source, strings.Join(v.Receivers, " "), strconv.Itoa(v.Keys), strconv.FormatInt(v.Size, 10), v.SHA256,
+		table = append(table, []string{v.ID, v.Slot, v.Source, strings.Join(v.Receivers, " "), strconv.Itoa(v.Keys), strconv.FormatInt(v.Size, 10), v.SHA256,
 			v.Created.UTC().Format(time.RFC3339), v.Expires.UTC().Format(time.RFC3339), strconv.FormatBool(v.Auto),
-			string(v.State), text.Cell(v.Detail), strings.Join(imported, " "), strconv.FormatBool(v.Here)})
+			string(v.State), v.Detail, strings.Join(imported, " "), strconv.FormatBool(v.Here)})
 	}
-	w.Flush()
-	return w.Error()
+	return table
 }
 
 // listPackages returns the packages that the user sees.

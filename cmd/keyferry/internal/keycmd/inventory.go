@@ -2,10 +2,12 @@ package keycmd
 
 import (
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/csvfile"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/spf13/cobra"
 )
@@ -34,7 +36,15 @@ Without --format, it writes CSV, or CycloneDX if you ask for JSON or name a file
 				return base.UsageError("--format must be csv or cyclonedx, not %q", format)
 			}
 
-			if err := base.SaveFile(c.Context(), a, op, api.None{}, file); err != nil || files.IsStdout(file) {
+			write := func(w io.Writer) error {
+				if op == api.DownloadInventoryCSV && !files.IsStdout(file) {
+					if err := csvfile.WriteMark(w); err != nil {
+						return err
+					}
+				}
+				return base.CopyFile(c.Context(), a.Client(), op, api.None{}, w)
+			}
+			if err := a.WriteWhole(file, write, nil); err != nil || files.IsStdout(file) {
 				return err
 			}
 			a.Result = base.SavedFile{File: file}
