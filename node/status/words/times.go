@@ -15,8 +15,15 @@ import (
 
 // Relative returns the distance from now to t: "6 min ago", "in 3 days".
 func Relative(t, now time.Time) string {
+	const secondsPerYear = 365.2425 * 24 * 60 * 60
+	years := int(math.Round(float64(now.Unix()-t.Unix()) / secondsPerYear)) // a Duration ends at 292 years
+
 	d := now.Sub(t)
 	switch {
+	case years <= -100:
+		return "in " + Plural(-years, "year")
+	case years >= 100:
+		return Plural(years, "year") + " ago"
 	case d.Abs() < 5*time.Second:
 		return "just now"
 	case d < 0:

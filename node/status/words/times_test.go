@@ -22,6 +22,12 @@ func TestTimes(t *testing.T) {
 		}
 	}
 
+	for years, want := range map[int]string{99: "in 99 years", 293: "in 293 years", 7973: "in 7973 years", -400: "400 years ago"} {
+		if got := Relative(now.AddDate(years, 0, 0), now); got != want {
+			t.Errorf("%d years: %q, want %q", years, got, want)
+		}
+	}
+
 	if tag := string(timeTag(now.Add(-time.Hour), now)); tag != `<time datetime="2026-03-01T11:00:00Z" title="2026-03-01 11:00:00 UTC">60 min ago</time>` {
 		t.Error(tag)
 	}
