@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/textproto"
+	"slices"
 	"strings"
 )
 
@@ -31,15 +32,23 @@ func startNginx(m *Machine) {
 	m.Must("mkdir -p /var/log/nginx /var/lib/nginx; nginx")
 }
 
-// startRsyslog starts a server that accepts syslog over TLS, and writes it to /var/log/syslog.
-func startRsyslog(m *Machine) {
+// startRsyslog starts rsyslog with Debian's own configuration, and the lines that the manual adds to it.
+func startRsyslog(w *World, m *Machine) {
+	reference, err := ReadPage(guidesDir + "/../reference/audit-log.md")
+	w.check(err)
+	i := slices.IndexFunc(reference.Others, func(b Block) bool { return strings.Contains(b.Text, "imtcp") })
+	if i < 0 {
+		w.Fatalf("%s has no settings for rsyslog", reference.Path)
+	}
+
 	serverCertificate(m, "/etc/rsyslog", m.Name+domain)
-	m.Write("/etc/rsyslog.conf", `global(maxMessageSize="16k" DefaultNetstreamDriverCAFile="`+companyRoot+`"
-		DefaultNetstreamDriverCertFile="/etc/rsyslog.crt" DefaultNetstreamDriverKeyFile="/etc/rsyslog.key")
-		module(load="imtcp" StreamDriver.Name="gtls" StreamDriver.Mode="1" StreamDriver.AuthMode="anon")
-		input(type="imtcp" port="6514")
-		*.* /var/log/syslog`)
-	m.Must("rsyslogd")
+	m.Write("/etc/rsyslog.d/keyferry.conf", reference.Others[i].Text)
+	m.Must(`cp ` + companyRoot + ` /etc/rsyslog-ca.pem
+		mv /etc/rsyslog.crt /etc/rsyslog-cert.pem
+		mv /etc/rsyslog.key /etc/rsyslog-key.pem
+		echo adm:x:0: >>/etc/group
+		mkdir -p /var/spool/rsyslog
+		rsyslogd`)
 }
 
 // serveMail runs a mail server with STARTTLS on port 587, which accepts every login and every message.

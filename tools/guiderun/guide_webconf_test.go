@@ -111,14 +111,15 @@ func init() {
 		{Block: "audit export"},
 		{Block: "audit verify", On: "desk", Before: func(w *World) { carry(w, "desk", "audit.jsonl /var/lib/keyferry/owner.pem") }},
 		{Block: "systemctl restart", Before: func(w *World) {
-			startRsyslog(w.On("log"))
+			startRsyslog(w, w.On("log"))
 			w.On("node1").Must("cp " + companyRoot + " /etc/keyferry/syslog-ca.pem")
 			addSection(w, "[syslog]")
 		}},
-		{Block: "/var/log/syslog", On: "log", Until: "admin", Before: func(w *World) {
+		{Block: "grep admin", On: "log", Until: "admin", Before: func(w *World) {
 			awaitNodes(w, "node1")
 			logIn(w, "admin")
 		}},
+		{Block: "comm -23", On: "log", Before: func(w *World) { carry(w, "log", "audit.jsonl") }},
 		{Block: "backup drill", Before: setUpBackups},
 		{Block: "evidence.jsonl"},
 		{Block: "sync verify", On: "desk", Before: func(w *World) { carry(w, "desk", "evidence.jsonl drill.jws") }},
