@@ -105,6 +105,8 @@ func (c *RecordIssued) Validate() error {
 		model.CheckSerial(r.Serial),
 		model.CheckText("subject", r.Subject, model.MaxText),
 		model.CheckText("fingerprint of the certified key", r.Certified, model.MaxText),
+		model.CheckText("type of the certified key", r.KeyType, model.MaxText),
+		model.CheckText("signature algorithm", r.SignatureAlgorithm, model.MaxText),
 	)
 }
 

@@ -28,7 +28,7 @@ func withList(s *state.State, of model.CRLRef, paused bool) {
 
 func crlsAll(s *state.State) {
 	s.Issued = []model.IssuedCertificate{{Slot: "payments", Key: "key-1", Issuer: "name", Serial: "1f", Subject: "CN=a", Until: epoch, CA: true,
-		Time: epoch, NoCRL: true, Certified: "key-2"}}
+		Time: epoch, NoCRL: true, Certified: "key-2", KeyType: "EC P-256", SignatureAlgorithm: "Ed25519"}}
 	s.CRLs = map[string]model.CRL{"key-1": {Slot: "payments", Key: "key-1", Settings: model.CRLSettings{On: true, Days: 30, Public: true, Automatic: true},
 		Issuer: "name", PublicKey: []byte{1},
 		Revocations: []model.Revocation{{Issuer: "name", Serial: "1f", Reason: 1, Time: epoch, InvalidSince: epoch, Subject: "CN=a", By: "account/anna",

@@ -23,6 +23,7 @@ func TestStateRoundTrip(t *testing.T) {
 	s := play(t, new(state.State), append(history(), succession()...)...)
 	versioned := testHeld("key-1")
 	versioned.Astray, versioned.Summaries = versioned.Certs, model.ListOf(model.CertificateSummary{SHA256: strings.Repeat("ce", 32), Until: epoch})
+	versioned.SignatureAlgorithms = model.ListOf("Ed25519")
 	versioned.Extra, versioned.Entry = 1, reconcile.Entry{Label: reconcile.Name{Digest: "ab", Version: reconcile.Pending}}.Encode()
 	s = play(t, s, step{"node1", daemon1, &commands.ReportKeys{Slot: "payments", Put: []model.Held{versioned}}})
 	s.Backup.After = &model.Restored{Time: epoch, By: "console/root", Backup: "backup-1", From: "node1", Made: epoch, Closed: []string{"anna"}} // by no command

@@ -194,7 +194,9 @@ type IssuedCertificate struct {
 
 	NoCRL bool `json:"no_crl,omitempty"` // it is known to have no CRL address
 
-	Certified string `json:"certified,omitempty" since:"8"` // fingerprint of the key in it
+	Certified          string `json:"certified,omitempty" since:"8"`           // fingerprint of the key in it
+	KeyType            string `json:"key_type,omitempty" since:"8"`            // of that key, as in Held.Type
+	SignatureAlgorithm string `json:"signature_algorithm,omitempty" since:"8"` // such as "ECDSA with SHA-384"
 }
 
 // ValidCA reports whether c is the certificate of a CA, and has not expired.

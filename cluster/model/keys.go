@@ -3,6 +3,7 @@ package model
 import (
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/reconcile"
@@ -128,6 +129,9 @@ type Held struct {
 	Summaries   List[CertificateSummary] `json:"certificate_summaries,omitzero"` // of the certificates with its ID; empty if not reported yet
 	FromClients Certs                    `json:"certs_from_clients,omitempty"`   // certificates that PKCS#11 clients have stored after its first one
 
+	// SignatureAlgorithms has that of each of the Summaries, such as "RSA with SHA-1". Released programs refuse a new field in a summary.
+	SignatureAlgorithms List[string] `json:"signature_algorithms,omitzero" since:"8"`
+
 	Protected      bool      `json:"protected,omitempty"`      // it is a sensitive private key that only trusted keys may wrap
 	Born           bool      `json:"born_protected,omitempty"` // Keyferry has created it like that
 	ProtectedSince time.Time `json:"protected_since,omitzero"`
@@ -159,6 +163,7 @@ func (h *Held) Validate() error {
 		h.Entry.Validate(),
 		h.Astray.Validate(),
 		checkSummaries(h.Summaries.Items()),
+		CheckText("signature algorithms", strings.Join(h.SignatureAlgorithms.Items(), " "), MaxText),
 		h.FromClients.Validate(),
 		CheckRange("number of further objects", h.Extra, 0, math.MaxInt32),
 	); err != nil {

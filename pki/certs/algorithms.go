@@ -8,6 +8,9 @@ import (
 	_ "crypto/sha256"
 	_ "crypto/sha3"
 	_ "crypto/sha512"
+	"maps"
+	"slices"
+	"strings"
 
 	"golang.org/x/crypto/cryptobyte"
 	"golang.org/x/crypto/cryptobyte/asn1"
@@ -180,4 +183,21 @@ func AlgorithmName(algorithm []byte) string {
 	}
 	id, _ := splitAlgorithm(algorithm)
 	return cmp.Or(uncheckedNames[id], string(id), "a malformed algorithm")
+}
+
+// AlgorithmOID returns the usual object identifier for a result of AlgorithmName or KeyType, or "" if it knows none.
+func AlgorithmOID(name string) OID {
+	for _, id := range slices.Sorted(maps.Keys(schemes)) { // the usual one of RSA with SHA-1 comes first
+		if schemes[id].String() == name {
+			return id
+		}
+	}
+	for id, known := range uncheckedNames {
+		if known == name {
+			return id
+		}
+	}
+
+	family, _, _ := strings.Cut(name, " ")
+	return map[string]OID{familyPSS: keyPSS, familyRSA: keyRSA, pubkey.EC: keyEC, familyDSA: keyDSA}[family]
 }

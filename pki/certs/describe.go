@@ -139,17 +139,24 @@ func (c *Certificate) authorityValues(a Authority) (values []string) {
 
 // DescribeKey returns the type of a public key and the SHA-256 of its SubjectPublicKeyInfo.
 func DescribeKey(publicKey []byte) []string {
-	algorithm, _ := first(publicKey)
-	kind := "type " + string(firstOID(algorithm))
-	switch k, err := pubkey.OfInfo(publicKey); {
+	return []string{KeyType(publicKey), fmt.Sprintf("SHA-256 %x", sha256.Sum256(publicKey))}
+}
+
+// keyFamilies names the keys whose size or curve package pubkey may not be able to tell.
+var keyFamilies = map[OID]string{keyRSA: pubkey.RSA, keyPSS: pubkey.RSA, keyEC: pubkey.EC, keyDSA: familyDSA}
+
+// KeyType returns the type of the key in a SubjectPublicKeyInfo, such as "EC P-384" or "RSA 2048".
+func KeyType(publicKey []byte) string {
+	k, err := pubkey.OfInfo(publicKey)
+	switch {
 	case err != nil:
-		kind = cmp.Or(uncheckedNames[firstOID(algorithm)], kind)
+		algorithm, _ := first(publicKey)
+		id := firstOID(algorithm)
+		return cmp.Or(keyFamilies[id], uncheckedNames[id], "type "+string(id))
 	case k.Type == pubkey.RSA:
-		kind = fmt.Sprintf("RSA %d", k.Bits)
-	default:
-		kind = strings.TrimSpace(k.Type + " " + k.Curve)
+		return fmt.Sprintf("RSA %d", k.Bits)
 	}
-	return []string{kind, fmt.Sprintf("SHA-256 %x", sha256.Sum256(publicKey))}
+	return strings.TrimSpace(k.Type + " " + k.Curve)
 }
 
 // formatDER shows DER of unknown meaning: its texts, identifiers and numbers, and the rest in hexadecimal. Long values are

@@ -23,9 +23,10 @@ type Brief struct {
 	CAName  string // of a CA: digest of its subject
 	KeyID   string // of a CA: digest of its key identifier; empty if that is not known
 
-	// A summary lacks these two, so they are set only if this node has read the certificate itself.
+	// A summary lacks these, so they are set only if this node has read the certificate itself.
 	IssuerName string
 	Hosts      model.List[string]
+	Algorithms Algorithms
 
 	Authority string // digest of the key identifier of its issuer; empty if that is not known
 
@@ -33,6 +34,12 @@ type Brief struct {
 
 	points string             // the value of its extension with CRL addresses, if this node has read the certificate
 	whole  *certs.Certificate // see ProvableBriefOf
+}
+
+// Algorithms are those of a certificate. One that is not known is empty.
+type Algorithms struct {
+	Key       string // such as "EC P-384"
+	Signature string // such as "ECDSA with SHA-384"
 }
 
 // briefOf returns nil if der cannot be parsed.

@@ -11,6 +11,7 @@ import (
 func completed(c *certs.Certificate, summary model.CertificateSummary) *Brief {
 	b := BriefOf(fingerprintIn(c), summary)
 	b.IssuerName = c.Issuer.String()
+	b.Algorithms = Algorithms{Key: certs.KeyType(c.PublicKey), Signature: certs.AlgorithmName(c.Algorithm)}
 	b.Hosts = model.ListOf(certs.Hosts.Get(c.Extensions)...)
 	if b.CA {
 		b.KeyID = certs.ShortDigest(c.Extensions.KeyID())

@@ -231,7 +231,7 @@ func certificatesOf(s *state.State, l model.CRL) []Issued {
 func issuedRecord(slot, fingerprint string, c *certs.Certificate, signed time.Time) model.IssuedCertificate {
 	return model.IssuedCertificate{Slot: slot, Key: fingerprint, Issuer: c.Issuer.Digest(), Serial: c.Serial.Text(16),
 		Subject: acts.Line(c.Subject.String()), Until: c.NotAfter, CA: c.IsCA(), Time: signed, NoCRL: !c.Extensions.Has(certs.CRLDistribution),
-		Certified: fingerprintIn(c)}
+		Certified: fingerprintIn(c), KeyType: acts.Line(certs.KeyType(c.PublicKey)), SignatureAlgorithm: acts.Line(certs.AlgorithmName(c.Algorithm))}
 }
 
 func fromRecord(r model.IssuedCertificate) Issued {

@@ -15,12 +15,15 @@ import (
 )
 
 // summaries describes the certificates that have the ID of a key. Its own come first, the one that expires last before the others. A
-// placeholder is left out once the key has a real certificate.
-func summaries(key hsm.Key, beside []hsm.Certificate) model.List[model.CertificateSummary] {
+// placeholder is left out once the key has a real certificate. The second list has their signature algorithms.
+func summaries(key hsm.Key, beside []hsm.Certificate) (model.List[model.CertificateSummary], model.List[string]) {
 	var list []model.CertificateSummary
+	algorithms := map[string]string{} // by SHA-256
 	for _, c := range beside {
 		if bytes.Equal(c.ID, key.ID) {
-			list = append(list, summary(key, c.DER))
+			s, algorithm := summary(key, c.DER)
+			list = append(list, s)
+			algorithms[s.SHA256] = algorithm
 		}
 	}
 
@@ -42,13 +45,19 @@ func summaries(key hsm.Key, beside []hsm.Certificate) model.List[model.Certifica
 		return cmp.Or(rank(a)-rank(b), b.Until.Compare(a.Until), cmp.Compare(a.SHA256, b.SHA256))
 	})
 	list = slices.Compact(list)
-	return model.ListOf(list[:min(len(list), model.MaxSummaries)]...)
+	list = list[:min(len(list), model.MaxSummaries)]
+
+	var names []string
+	for _, c := range list {
+		names = append(names, algorithms[c.SHA256])
+	}
+	return model.ListOf(list...), model.ListOf(names...)
 }
 
-func summary(key hsm.Key, der []byte) model.CertificateSummary {
+func summary(key hsm.Key, der []byte) (_ model.CertificateSummary, signatureAlgorithm string) {
 	c, err := certs.Parse(der)
 	if err != nil || !encodable(c.NotBefore) || !encodable(c.NotAfter) {
-		return model.CertificateSummary{SHA256: Digest(der), Unreadable: true}
+		return model.CertificateSummary{SHA256: Digest(der), Unreadable: true}, ""
 	}
 
 	use, _ := pubkey.UseOfCertificate(der)
@@ -66,7 +75,7 @@ func summary(key hsm.Key, der []byte) model.CertificateSummary {
 	if c.IsCA() {
 		s.KeyID = certs.ShortDigest(c.Extensions.KeyID())
 	}
-	return s
+	return s, text.Clip(certs.AlgorithmName(c.Algorithm), model.MaxKeyType, "…")
 }
 
 // encodable reports whether JSON can hold a time. A time zone in a certificate can move it beyond the year 9999.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 )
 
@@ -32,5 +33,8 @@ func TestSummaries(t *testing.T) {
 	if len(list) != 4 || list[0].Until.Year() != 2040 || list[0].Subject != "CN=Root" || list[0].Serial != "beef" || list[0].Foreign ||
 		list[1].Until.Year() != 2030 || !list[2].Unreadable || !list[3].Foreign {
 		t.Errorf("%+v", list)
+	}
+	if got := h.SignatureAlgorithms; got != model.ListOf("Ed25519", "Ed25519", "", "Ed25519") {
+		t.Errorf("the signature algorithms are %q", got.Items())
 	}
 }

@@ -18,17 +18,22 @@ type Certificate struct {
 	Key, Label string // fingerprint and label of the listed key that it certifies, if there is one
 	SHA256     string // empty if the cluster has only recorded its main fields
 	Subject    string
-	Issuer     string // empty if this node does not know its name
-	Serial     string // hexadecimal
+	Issuer     string    // empty if this node does not know its name
+	Serial     string    // hexadecimal
+	NotBefore  time.Time // zero if the cluster has only recorded its main fields
 	NotAfter   time.Time
 	State      string // a register.State
 	SignedBy   string // fingerprint of the cluster's key that has signed it
 	Note       string
+
+	Certifies  string // fingerprint of the key in it, wherever that is kept; empty if it is not known
+	Algorithms issuing.Algorithms
 }
 
 // certificateOf converts an entry of the register.
 func certificateOf(r *register.Certificate) Certificate {
-	c := Certificate{Slot: r.Slot, Label: r.Label, SHA256: r.SHA256, Subject: r.Subject, Serial: r.Serial, NotAfter: r.Until, State: string(r.State)}
+	c := Certificate{Slot: r.Slot, Label: r.Label, SHA256: r.SHA256, Subject: r.Subject, Serial: r.Serial, NotBefore: r.From, NotAfter: r.Until,
+		State: string(r.State), Certifies: r.Certifies(), Algorithms: r.Algorithms()}
 	if r.Issuer != nil {
 		c.Issuer = r.Issuer.Subject
 		c.SignedBy = r.Issuer.Key
@@ -57,7 +62,8 @@ func lastCertificates(k *Key, last model.Held) (list []Certificate) {
 	for _, c := range last.Summaries.Items() {
 		if !c.Foreign && !c.Unreadable && !c.Placeholder {
 			list = append(list, Certificate{Slot: k.Slot, Key: k.Fingerprint, Label: k.Label, SHA256: c.SHA256, Subject: c.Subject, Serial: c.Serial,
-				NotAfter: c.Until, State: string(register.Removed)})
+				NotBefore: c.From, NotAfter: c.Until, State: string(register.Removed),
+				Algorithms: issuing.Algorithms{Key: k.Algorithm, Signature: k.signatures[c.SHA256]}})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Certificate) int { return b.NotAfter.Compare(a.NotAfter) })
@@ -81,6 +87,8 @@ func listCertificates(s *situation.Situation, keys []Key) (list []Certificate, g
 		c := certificateOf(entry)
 		if k := byRef[register.KeyRef{Slot: entry.Slot, Key: entry.Key}]; k != nil {
 			c.Key = k.Fingerprint
+			c.Algorithms.Key = cmp.Or(c.Algorithms.Key, k.Algorithm)
+			c.Algorithms.Signature = cmp.Or(c.Algorithms.Signature, k.signatures[c.SHA256])
 			if entry.Kind == register.OfKey {
 				k.Certificates = append(k.Certificates, c)
 			}

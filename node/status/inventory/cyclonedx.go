@@ -3,10 +3,8 @@ package inventory
 import (
 	"cmp"
 	"io"
-	"maps"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"uuid"
 
@@ -17,36 +15,90 @@ import (
 // WriteCycloneDX writes the inventory as a cryptographic bill of materials in CycloneDX 1.6. Tokens are devices, on which their keys depend.
 // What the standard has no field for is in properties, which have the names of the columns of the CSV.
 func (inv Inventory) WriteCycloneDX(w io.Writer) error {
-	components := []cdx.Component{}
-	dependencies := []cdx.Dependency{}
-	algorithms := map[string]bool{}
+	b := bill{components: []cdx.Component{}, dependencies: []cdx.Dependency{}, added: map[string]bool{}, algorithms: map[algorithm]rating{}}
 	for _, k := range inv.Keys {
-		needs := []string{}
-		if k.Algorithm != "" {
-			needs = append(needs, algorithmRef(k.Algorithm))
-			algorithms[k.Algorithm] = true
-		}
-		for _, c := range k.Copies {
-			needs = append(needs, c.Token.ref())
-		}
-		components = append(components, k.component())
-		dependencies = append(dependencies, cdx.Dependency{Ref: keyRef(k.Slot, k.Fingerprint), Dependencies: &needs})
+		b.addKey(k)
 	}
-
 	for _, c := range inv.Certificates {
-		components = append(components, c.component())
+		b.addCertificate(c)
 	}
 	for _, t := range inv.Tokens {
-		components = append(components, t.component())
-	}
-	for _, name := range slices.Sorted(maps.Keys(algorithms)) {
-		components = append(components, algorithmComponent(name))
+		b.add(t.component())
 	}
 
 	// The library defaults to a later version. No field that is set here is newer than 1.6, which a test checks with the schema.
 	bom := cdx.BOM{JSONSchema: "http://cyclonedx.org/schema/bom-1.6.schema.json", BOMFormat: cdx.BOMFormat, SpecVersion: cdx.SpecVersion1_6,
-		SerialNumber: "urn:uuid:" + uuid.New().String(), Version: 1, Metadata: inv.metadata(), Components: &components, Dependencies: &dependencies}
+		SerialNumber: "urn:uuid:" + uuid.New().String(), Version: 1, Metadata: inv.metadata(), Components: &b.components, Dependencies: &b.dependencies}
 	return cdx.NewBOMEncoder(w, cdx.BOMFileFormatJSON).SetPretty(true).SetEscapeHTML(false).Encode(&bom)
+}
+
+// A bill collects the components of a file.
+type bill struct {
+	components   []cdx.Component
+	dependencies []cdx.Dependency
+	added        map[string]bool // by bom-ref
+	algorithms   map[algorithm]rating
+}
+
+// A rating is what keys and certificates take from their algorithm.
+type rating struct {
+	ref    cdx.BOMReference // empty if the algorithm is not known
+	safety safety
+	bits   *int
+}
+
+// add adds a component unless it is there. One that needs nothing gets an empty list, because CycloneDX reads a missing one as unknown.
+func (b *bill) add(c cdx.Component, needs ...cdx.BOMReference) cdx.BOMReference {
+	if b.added[c.BOMRef] {
+		return cdx.BOMReference(c.BOMRef)
+	}
+
+	refs := []string{}
+	for _, ref := range needs {
+		if ref != "" {
+			refs = append(refs, string(ref))
+		}
+	}
+
+	b.added[c.BOMRef] = true
+	b.components = append(b.components, c)
+	b.dependencies = append(b.dependencies, cdx.Dependency{Ref: c.BOMRef, Dependencies: &refs})
+	return cdx.BOMReference(c.BOMRef)
+}
+
+func (b *bill) addAlgorithm(a algorithm) rating {
+	if a.name == "" {
+		return rating{safety: quantumUnknown}
+	}
+	if _, known := b.algorithms[a]; !known {
+		b.algorithms[a] = rating{ref: b.add(a.component()), safety: a.safety(), bits: a.bits()}
+	}
+	return b.algorithms[a]
+}
+
+func (b *bill) addKey(k Key) {
+	kind := b.addAlgorithm(algorithm{name: k.Algorithm, cannotSign: k.CannotSign})
+	needs := []cdx.BOMReference{kind.ref}
+	for _, c := range k.Copies {
+		needs = append(needs, cdx.BOMReference(c.Token.ref()))
+	}
+	b.add(k.component(kind), needs...)
+}
+
+func (b *bill) addCertificate(c Certificate) {
+	signature := b.addAlgorithm(algorithm{name: c.Algorithms.Signature})
+
+	var key cdx.BOMReference
+	switch {
+	case c.Key != "":
+		key = cdx.BOMReference(keyRef(c.Slot, c.Key))
+	case c.Certifies != "" && c.Algorithms.Key != "":
+		kind := b.addAlgorithm(algorithm{name: c.Algorithms.Key})
+		key = b.add(publicKeyComponent(c.Certifies, kind), kind.ref)
+	}
+
+	weakest := min(signature.safety, algorithm{name: c.Algorithms.Key}.safety())
+	b.add(c.component(signature.ref, key, weakest), signature.ref, key)
 }
 
 func (inv Inventory) metadata() *cdx.Metadata {
@@ -91,8 +143,6 @@ func reference(parts ...string) string {
 
 func keyRef(slot, fingerprint string) string { return reference("key", slot, fingerprint) }
 
-func algorithmRef(name string) string { return reference("algorithm", name) }
-
 func (t *Token) ref() string { return reference("hsm", t.Slot, t.Node) }
 
 // keyStates has the states of NIST SP 800-57 that follow from ours. Nobody knows what has become of a key in another state.
@@ -100,16 +150,11 @@ var keyStates = map[KeyState]cdx.CryptoKeyState{
 	Present: cdx.CryptoKeyStateActive, Destroying: cdx.CryptoKeyStateDeactivated, Destroyed: cdx.CryptoKeyStateDestroyed,
 }
 
-func (k Key) component() cdx.Component {
-	material := &cdx.RelatedCryptoMaterialProperties{Type: cdx.RelatedCryptoMaterialTypePrivateKey, ID: k.Fingerprint, State: keyStates[k.State]}
-	if k.Algorithm != "" { // that of a key which is not restored is not known
-		material.AlgorithmRef = cdx.BOMReference(algorithmRef(k.Algorithm))
-	}
+func (k Key) component(kind rating) cdx.Component {
+	material := &cdx.RelatedCryptoMaterialProperties{Type: cdx.RelatedCryptoMaterialTypePrivateKey, ID: k.Fingerprint, State: keyStates[k.State],
+		AlgorithmRef: kind.ref, Size: kind.bits, SecuredBy: k.securedBy()}
 	if k.Class == model.SecretKey {
 		material.Type = cdx.RelatedCryptoMaterialTypeSecretKey
-	}
-	if bits, err := strconv.Atoi(k.Algorithm[strings.LastIndex(k.Algorithm, " ")+1:]); err == nil {
-		material.Size = &bits
 	}
 
 	var p properties
@@ -117,6 +162,7 @@ func (k Key) component() cdx.Component {
 	p.add("id", k.ID)
 	p.add("state", string(k.State))
 	p.add("purpose", k.Purpose)
+	p.add("quantum_safe", kind.safety.String())
 	p.add("first_seen", timestamp(k.FirstSeen))
 	p.add("ended", timestamp(k.Ended))
 	if len(k.Copies) > 0 {
@@ -133,25 +179,55 @@ func (k Key) component() cdx.Component {
 		Properties:       p.list()}
 }
 
-func (c Certificate) component() cdx.Component {
-	fields := &cdx.CertificateProperties{SubjectName: c.Subject, IssuerName: c.Issuer, NotValidAfter: timestamp(c.NotAfter), CertificateFormat: "X.509"}
-	ref := reference("certificate", c.Slot, c.SignedBy, c.Serial, timestamp(c.NotAfter))
+// securedBy describes the weakest token that has the key. Any module can call itself hardware, so only a security level makes an HSM.
+func (k Key) securedBy() *cdx.SecuredBy {
+	hasLevel := func(level int) bool {
+		return slices.ContainsFunc(k.Copies, func(c Copy) bool { return c.Token.Level == level })
+	}
+
+	switch {
+	case hasLevel(model.LevelSoftware):
+		return &cdx.SecuredBy{Mechanism: "Software"}
+	case hasLevel(0), len(k.Copies) == 0:
+		return nil
+	}
+	return &cdx.SecuredBy{Mechanism: "HSM"}
+}
+
+// publicKeyComponent describes the key in a certificate whose private key is elsewhere.
+func publicKeyComponent(fingerprint string, kind rating) cdx.Component {
+	material := &cdx.RelatedCryptoMaterialProperties{Type: cdx.RelatedCryptoMaterialTypePublicKey, ID: fingerprint, AlgorithmRef: kind.ref, Size: kind.bits}
+
+	var p properties
+	p.add("quantum_safe", kind.safety.String())
+
+	return cdx.Component{BOMRef: reference("public-key", fingerprint), Type: cdx.ComponentTypeCryptographicAsset, Name: fingerprint, Properties: p.list(),
+		CryptoProperties: &cdx.CryptoProperties{AssetType: cdx.CryptoAssetTypeRelatedCryptoMaterial, RelatedCryptoMaterialProperties: material}}
+}
+
+func (c Certificate) ref() string {
 	switch {
 	case c.Key != "":
-		fields.SubjectPublicKeyRef = cdx.BOMReference(keyRef(c.Slot, c.Key))
-		ref = reference("certificate", c.Slot, c.Key, cmp.Or(c.SHA256, c.State))
+		return reference("certificate", c.Slot, c.Key, cmp.Or(c.SHA256, c.State))
 	case c.SHA256 != "" && c.SignedBy == "": // a CA forgets the digests of older certificates, and the reference must not change then
-		ref = reference("certificate", c.Slot, c.SHA256)
+		return reference("certificate", c.Slot, c.SHA256)
 	}
+	return reference("certificate", c.Slot, c.SignedBy, c.Serial, timestamp(c.NotAfter))
+}
+
+func (c Certificate) component(signature, key cdx.BOMReference, weakest safety) cdx.Component {
+	fields := &cdx.CertificateProperties{SubjectName: c.Subject, IssuerName: c.Issuer, NotValidBefore: timestamp(c.NotBefore),
+		NotValidAfter: timestamp(c.NotAfter), SignatureAlgorithmRef: signature, SubjectPublicKeyRef: key, CertificateFormat: "X.509"}
 
 	var p properties
 	p.add("slot", c.Slot)
 	p.add("certificate_state", c.State)
 	p.add("certificate_serial", c.Serial)
 	p.add("signed_by", c.SignedBy)
+	p.add("quantum_safe", weakest.String())
 	p.add("note", c.Note)
 
-	component := cdx.Component{BOMRef: ref, Type: cdx.ComponentTypeCryptographicAsset, Name: c.name(), Properties: p.list(),
+	component := cdx.Component{BOMRef: c.ref(), Type: cdx.ComponentTypeCryptographicAsset, Name: c.name(), Properties: p.list(),
 		CryptoProperties: &cdx.CryptoProperties{AssetType: cdx.CryptoAssetTypeCertificate, CertificateProperties: fields}}
 	if c.SHA256 != "" {
 		component.Hashes = &[]cdx.Hash{{Algorithm: cdx.HashAlgoSHA256, Value: c.SHA256}}
@@ -174,19 +250,4 @@ func (t *Token) component() cdx.Component {
 		component.Manufacturer = &cdx.OrganizationalEntity{Name: t.Manufacturer}
 	}
 	return component
-}
-
-// algorithmComponent describes a type of keys, such as "EC P-384". It names no primitive, because one key can serve several.
-func algorithmComponent(name string) cdx.Component {
-	var fields cdx.CryptoAlgorithmProperties
-	family, _, _ := strings.Cut(name, " ")
-	switch last := name[strings.LastIndex(name, " ")+1:]; {
-	case last == name:
-	case family == "EC":
-		fields.Curve = last
-	default:
-		fields.ParameterSetIdentifier = last
-	}
-	return cdx.Component{BOMRef: algorithmRef(name), Type: cdx.ComponentTypeCryptographicAsset, Name: name,
-		CryptoProperties: &cdx.CryptoProperties{AssetType: cdx.CryptoAssetTypeAlgorithm, AlgorithmProperties: &fields}}
 }

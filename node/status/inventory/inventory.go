@@ -30,6 +30,7 @@ type Inventory struct {
 type Token struct {
 	Slot, Node    string
 	Label, Serial string
+	Level         int // its security level; 0 if it has none
 
 	Manufacturer, Model, Firmware string // as its node has last seen them; empty if it never has
 
@@ -66,6 +67,7 @@ func listTokens(s *situation.Situation, devices hsms.Overview) (list []*Token) {
 			t.Slot = slot
 			t.Node = node
 			t.Serial = seats[node].Serial
+			t.Level = seats[node].Level
 			t.Unchecked = whyUnchecked(s, slot, node)
 			list = append(list, &t)
 		}

@@ -49,6 +49,7 @@ func withCertificates(s *state.State) *state.State {
 				h.Use = model.UseCA
 			}
 			h.Summaries = model.ListOf(c)
+			h.SignatureAlgorithms = model.ListOf("RSA with SHA-1")
 			inv = inv.WithKey(fp, h)
 		}
 		s.Keys[slot][node] = inv
@@ -56,7 +57,8 @@ func withCertificates(s *state.State) *state.State {
 
 	for i := range 4 * s.Keys[slot]["node1"].List().Len() {
 		s.Issued = append(s.Issued, model.IssuedCertificate{Slot: slot, Key: ca, Issuer: "root", Serial: fmt.Sprintf("%x", i+1),
-			Subject: fmt.Sprint("CN=server-", i), Until: now.Add(time.Duration(2*i-1) * time.Hour)})
+			Subject: fmt.Sprint("CN=server-", i), Until: now.Add(time.Duration(2*i-1) * time.Hour),
+			Certified: fmt.Sprintf("%064x", i/2), KeyType: "ML-DSA-65", SignatureAlgorithm: []string{"ML-DSA-87", "ECDSA with SHA-256"}[i%2]})
 	}
 	return s
 }
@@ -254,6 +256,9 @@ func TestCycloneDX(t *testing.T) {
 		if p := c.CryptoProperties; p != nil && p.CertificateProperties != nil && p.CertificateProperties.SubjectPublicKeyRef != "" {
 			references = append(references, string(p.CertificateProperties.SubjectPublicKeyRef))
 		}
+	}
+	if len(*bom.Dependencies) != len(components) {
+		t.Errorf("%d of %d components have a list of dependencies", len(*bom.Dependencies), len(components))
 	}
 	for _, d := range *bom.Dependencies {
 		references = append(append(references, d.Ref), *d.Dependencies...)

@@ -10,7 +10,9 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/clients/signing"
+	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -36,6 +38,7 @@ type Key struct {
 	Slot, Fingerprint string
 	Label, ID         string
 	Class, Algorithm  string
+	CannotSign        bool // no copy has that usage
 	Purpose           string
 	State             KeyState
 	FirstSeen         time.Time
@@ -46,6 +49,8 @@ type Key struct {
 	Certificates []Certificate // the one that expires last comes first
 	Backup       catalog.Fallback
 	Programs     []string // such as "client ci" or "application ejbca"
+
+	signatures map[string]string // the signature algorithms that nodes have reported for its certificates, by SHA-256
 }
 
 // A Copy is a key on one token.
@@ -120,9 +125,11 @@ func awaitedKeys(s *state.State, slot string, known map[string]model.Held) map[s
 func keysOfSlot(s *situation.Situation, slot string, tokens []*Token) []Key {
 	records := s.State.AbsentKeys(slot)
 	copies := map[string][]Copy{}
+	reports := map[string][]coverage.KeyCopy{}
 	for _, t := range tokens {
 		for fp, h := range s.State.Keys[slot][t.Node].List().All() {
 			copies[fp] = append(copies[fp], Copy{Token: t, Label: h.Label, ID: h.ID, Extractable: h.Extractable, certificates: certificatesOf(h)})
+			reports[fp] = append(reports[fp], coverage.KeyCopy{Held: h})
 			if len(copies[fp]) > 1 {
 				h = merged(records[fp], h)
 			}
@@ -147,6 +154,12 @@ func keysOfSlot(s *situation.Situation, slot string, tokens []*Token) []Key {
 			k.Purpose = cmp.Or(h.Use, k.Purpose) // only its last record still has it
 		}
 
+		if len(k.Copies) == 0 {
+			reports[fp] = []coverage.KeyCopy{{Held: h}}
+		}
+		k.CannotSign = cannotSign(reports[fp])
+		k.signatures = signatureAlgorithms(reports[fp])
+
 		k.setState(s.State)
 		if _, waits := awaited[fp]; waits {
 			k.State = NotRestored
@@ -167,6 +180,25 @@ func keysOfSlot(s *situation.Situation, slot string, tokens []*Token) []Key {
 		list[i] = k
 	}
 	return list
+}
+
+func cannotSign(reports []coverage.KeyCopy) bool {
+	usage, known := coverage.KeyDetails{Copies: reports}.Usage()
+	return known && usage != 0 && usage&hsm.UseSign == 0
+}
+
+// signatureAlgorithms returns those of a key's certificates, by SHA-256. A report from before protocol 8 has none.
+func signatureAlgorithms(reports []coverage.KeyCopy) map[string]string {
+	algorithms := map[string]string{}
+	for _, r := range reports {
+		names := r.SignatureAlgorithms.Items()
+		for i, c := range r.Summaries.Items() {
+			if i < len(names) {
+				algorithms[c.SHA256] = names[i]
+			}
+		}
+	}
+	return algorithms
 }
 
 // certificatesOf returns the digests in the record of a copy. Either of its two lists can be cut.

@@ -129,6 +129,14 @@ func (c *Certificate) Certifies() string {
 	return c.brief.Key
 }
 
+// Algorithms returns what this node has read in the certificate, or what the cluster has recorded when it signed it.
+func (c *Certificate) Algorithms() issuing.Algorithms {
+	if c.brief == nil {
+		return issuing.Algorithms{}
+	}
+	return c.brief.Algorithms
+}
+
 // Endless reports whether the certificate says that it does not expire (RFC 5280, section 4.1.2.5).
 func (c *Certificate) Endless() bool { return c.Until.Year() >= 9999 }
 

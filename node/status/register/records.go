@@ -119,6 +119,7 @@ func (r *Register) addSigned() {
 func briefOfIssued(record model.IssuedCertificate) *issuing.Brief {
 	b := issuing.BriefOf(record.Certified, model.CertificateSummary{Subject: record.Subject, Name: commonName(record.Subject), Serial: record.Serial,
 		Issuer: record.Issuer, From: record.Time, Until: record.Until, CA: record.CA})
+	b.Algorithms = issuing.Algorithms{Key: record.KeyType, Signature: record.SignatureAlgorithm}
 	b.From = time.Time{} // the time of signing is close enough to say when renewal is due, but is not in the certificate
 	return b
 }
