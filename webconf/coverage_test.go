@@ -114,7 +114,7 @@ func TestCoverageSizes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(html) > 325_000 {
+		if len(html) > 320_000 {
 			t.Errorf("%s: a page of %d bytes", name, len(html))
 		}
 	}
