@@ -82,7 +82,9 @@ func (f *recipientFlags) request(c *cobra.Command, name string) (q api.PutRecipi
 		q.Kind = f.kind
 	}
 	if c.Flags().Changed("severity") {
-		q.Severity = severityValue(f.severity)
+		if q.Severity, err = severityValue(f.severity); err != nil {
+			return q, err
+		}
 	}
 
 	q.Issuers, q.Version, err = f.Read(c)
