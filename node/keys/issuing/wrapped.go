@@ -1,7 +1,6 @@
 package issuing
 
 import (
-	"bytes"
 	"context"
 	"crypto"
 	"crypto/rand"
@@ -139,7 +138,7 @@ func (i *Issuing) readWrapped(slot string, n *NewKey, wrapped keywrap.WrappedKey
 		return w, fieldError{"public", invalid("%v", err)}
 	}
 	for _, c := range public.Certificates {
-		if n.Kind == "" && bytes.Equal(c.PublicKey, public.DER) {
+		if n.Kind == "" && public.Certifies(c) {
 			n.Kind = KindFor(c, "")
 		}
 	}
