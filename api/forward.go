@@ -16,7 +16,7 @@ func forwardable() []*Operation {
 		InspectToken.Operation, CreateSlot.Operation, RemoveSlot.Operation, DeactivateSlot.Operation, TestSlot.Operation,
 		ChangeCode.Operation, SetMode.Operation, RotateCode.Operation, TryCode.Operation, PrepareCustody.Operation, LeaveCustody.Operation,
 		CreateBackup.Operation, TestDestinations.Operation, RestartApplication.Operation,
-		GetTransportKey.Operation, ImportKey.Operation,
+		GetTransportKey.Operation, ImportKey.Operation, SetProtection.Operation, RenewIdentity.Operation, Reload.Operation,
 	}
 }
 

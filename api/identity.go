@@ -46,6 +46,7 @@ type IdentityCSR struct {
 }
 
 // RenewIdentity renews the identity certificate of this node. Packages, receipts and trust stay valid.
+// In a job or through another node, it cannot replace the key.
 var RenewIdentity = declare[node.Identities](Spec{
 	Name: "RenewIdentity", Summary: "Renew the identity of this node",
 	Method: post, Path: "/identity/renew", May: model.MayManageNodes, Reach: Network,

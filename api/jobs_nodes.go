@@ -22,8 +22,8 @@ import (
 // code uses up an attempt on only one token. If this node stops, the job does not continue, and an alert says what is left.
 //
 // The operation is one of CreateSlot, RemoveSlot, DeactivateSlot, TestSlot, ChangeCode, SetMode, RotateCode, TryCode,
-// PrepareCustody, LeaveCustody, CreateBackup, TestDestinations, RestartApplication and SetLevel. This node runs each call of
-// SetLevel itself, so its request must name the node of the call, which may be offline.
+// PrepareCustody, LeaveCustody, CreateBackup, TestDestinations, RestartApplication, SetLevel, SetProtection, RenewIdentity and
+// Reload. This node runs each call of SetLevel itself, so its request must name the node of the call, which may be offline.
 var StartJob = declare[StartedJob](Spec{
 	Name: "StartJob", Summary: "Call an operation on several nodes",
 	Method: post, Path: "/jobs", May: model.MayView, Reach: Network, MaxBody: 1 << 20,
@@ -64,6 +64,9 @@ func actions() []Action {
 		{Operation: TestDestinations.Operation, Act: "backup.test"},
 		{Operation: RestartApplication.Operation, Act: "app.restart"},
 		{Operation: SetLevel.Operation, Act: model.ActSeatLevel},
+		{Operation: SetProtection.Operation, Act: "node.protect"},
+		{Operation: RenewIdentity.Operation, Act: "identity.renew"},
+		{Operation: Reload.Operation, Act: "node.configure"},
 	}
 }
 

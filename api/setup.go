@@ -37,7 +37,8 @@ type AdminLogin struct {
 	AdminCode  []byte `json:"admin_code,omitzero"`  // Its authentication code.
 }
 
-// JoinCluster makes this new node a member of a cluster, with an invitation from InviteNode.
+// JoinCluster makes this new node a member of a cluster, with an invitation from InviteNode. If the other nodes protect their
+// stored codes with a TPM, this one does too.
 var JoinCluster = declare[Membership](Spec{
 	Name: "JoinCluster", Summary: "Join a cluster",
 	Method: post, Path: "/cluster/join", May: model.MayManageNodes, Always: true,
@@ -63,6 +64,8 @@ type Membership struct {
 	Node        string `json:"node"`        // The name of this node.
 	WebConf     string `json:"webconf"`     // The URL of its WebConf.
 	Fingerprint string `json:"fingerprint"` // The SHA-256 fingerprint of its own TLS certificate.
+
+	Protection node.Followed `json:"protection,omitzero"` // Whether the node protects its stored codes as the other nodes do.
 }
 
 // CreateFirstCode creates a setup code for setting up this node in a browser. On a new node, the

@@ -117,7 +117,8 @@ var Reload = declare[node.Reloaded](Spec{
 }, None{})
 
 // SetProtection chooses what protects the key that encrypts the codes that this node stores. It creates
-// a new key, and replaces the generated codes of the node's slots.
+// a new key, and replaces the generated codes of the node's slots. In a job or through another node, it can only
+// replace file by tpm.
 var SetProtection = declare[SetProtectionResponse](Spec{
 	Name: "SetProtection", Summary: "Choose what protects the stored authentication codes",
 	Method: post, Path: "/protection", May: model.MayManageCodes,

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -59,6 +60,8 @@ type Entry struct {
 	Stage     model.NodeStatus // empty before the first attempt
 	Account   string           // the first administrator, of a new cluster
 	Err       error            // why it ended
+
+	Unprotected string // see Followed.WhyNot
 }
 
 const (
@@ -193,55 +196,57 @@ func (e *Entrance) Look(ctx context.Context, address string) (string, error) {
 	return f, err
 }
 
+// A Founding is what a person has chosen for a new cluster.
+type Founding struct {
+	Name              string
+	Account, Password string     // of the first administrator
+	Offline           bool       // the cluster is an offline machine
+	TPM               bool       // protects the node key
+	Under             *Certified // by an owner whose key is elsewhere; nil for an owner key on this node
+}
+
 // Found begins to make a new cluster with its first administrator. See Now for how it goes on.
-func (e *Entrance) Found(name, account, password string) error {
-	return e.found(name, account, password, false, nil)
-}
-
-// FoundUnder is Found under an owner whose key is elsewhere.
-func (e *Entrance) FoundUnder(name, account, password string, c Certified) error {
-	return e.found(name, account, password, false, &c)
-}
-
-// FoundOffline is Found for an offline machine, or FoundUnder if c is not nil.
-func (e *Entrance) FoundOffline(name, account, password string, c *Certified) error {
-	return e.found(name, account, password, true, c)
-}
-
-func (e *Entrance) found(name, account, password string, offline bool, c *Certified) error {
-	for _, err := range []error{model.CheckClusterName(name), model.CheckAccountName(account), people.CheckPassword(password)} {
-		if err != nil {
-			return acts.Refusing(err)
-		}
+func (e *Entrance) Found(f Founding) error {
+	if err := cmp.Or(model.CheckClusterName(f.Name), model.CheckAccountName(f.Account), people.CheckPassword(f.Password)); err != nil {
+		return acts.Refusing(err)
 	}
+	return e.begin(Entry{Founding: true, Account: f.Account}, func(ctx context.Context) error { return e.found(ctx, f) })
+}
 
-	found := e.n.Found
-	if c != nil {
-		found = func(ctx context.Context, caller callers.Caller, name string) (Founded, error) {
-			return e.n.FoundUnder(ctx, caller, name, *c)
-		}
-	}
-
+func (e *Entrance) found(ctx context.Context, f Founding) (err error) {
 	caller := callers.Unreviewed(acts.FirstStart())
-	return e.begin(Entry{Founding: true, Account: account}, func(ctx context.Context) error {
-		f, err := found(ctx, caller, name)
-		if err != nil {
+	var founded Founded
+	if f.Under != nil {
+		founded, err = e.n.FoundUnder(ctx, caller, f.Name, *f.Under)
+	} else {
+		founded, err = e.n.Found(ctx, caller, f.Name)
+	}
+	if err != nil {
+		return err
+	}
+
+	m, err := e.n.Member()
+	if err != nil {
+		return err
+	}
+
+	e.reach(model.Connecting)
+	if err := m.Accounts.CreateFirst(ctx, founded.Code, f.Account, f.Password); err != nil {
+		return fmt.Errorf("the cluster was created, but its first administrator was not (%w): "+
+			`run "keyferry setup-code" on the node for another setup code`, err)
+	}
+
+	if f.Offline {
+		if err := m.Settings.DeclareOffline(ctx, caller); err != nil {
 			return err
 		}
-		m, err := e.n.Member()
-		if err != nil {
-			return err
+	}
+	if f.TPM {
+		if err := m.UseTPM(ctx, caller); err != nil {
+			return acts.Refuse("the cluster was created, but the TPM does not protect the stored codes: %w", err)
 		}
-		e.reach(model.Connecting)
-		if err := m.Accounts.CreateFirst(ctx, f.Code, account, password); err != nil {
-			return fmt.Errorf("the cluster was created, but its first administrator was not (%w): "+
-				`run "keyferry setup-code" on the node for another setup code`, err)
-		}
-		if offline {
-			return m.Settings.DeclareOffline(ctx, caller)
-		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // Join begins to join the cluster of the node at an address. The fingerprint was compared by a person. Where the
@@ -261,7 +266,15 @@ func (e *Entrance) JoinInvited(i Invitation, c *Certified) error {
 			return err
 		}
 		e.reach(model.Connecting)
-		return m.connected(ctx)
+		if err := m.connected(ctx); err != nil {
+			return err
+		}
+
+		followed := m.FollowProtection(ctx, callers.Unreviewed(acts.FirstStart()))
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.now.Unprotected = followed.WhyNot
+		return nil
 	})
 }
 

@@ -68,7 +68,7 @@ func TestStartCertificate(t *testing.T) {
 		t.Error("a member makes a certificate for the start")
 	}
 	for what, err := range map[string]error{"code": n.Entrance().CheckCode("0000-0000-0000-0000-0000"),
-		"found": n.Entrance().Found("x", "alice", entrancePassword),
+		"found": n.Entrance().Found(Founding{Name: "x", Account: "alice", Password: entrancePassword}),
 		"join":  n.Entrance().Join("127.0.0.1:1", strings.Repeat("AA", 32), "0000-0000-0000-0000-0000", nil)} {
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), "already belongs to a cluster") {
 			t.Errorf("%s on a member: %v", what, err)
@@ -134,11 +134,11 @@ func TestEntrance(t *testing.T) {
 	t.Parallel()
 	one := open(t, testConfig(t, t.TempDir(), "node1"))
 	for want, err := range map[string]error{
-		"cluster name is missing":     one.Entrance().Found("", "alice", entrancePassword),
-		"begins or ends with a space": one.Entrance().Found("x ", "alice", entrancePassword),
-		"at most 64":                  one.Entrance().Found(strings.Repeat("x", 65), "alice", entrancePassword),
-		"account name":                one.Entrance().Found("test", "A B", entrancePassword),
-		"password":                    one.Entrance().Found("test", "alice", "short"),
+		"cluster name is missing":     one.Entrance().Found(Founding{Name: "", Account: "alice", Password: entrancePassword}),
+		"begins or ends with a space": one.Entrance().Found(Founding{Name: "x ", Account: "alice", Password: entrancePassword}),
+		"at most 64":                  one.Entrance().Found(Founding{Name: strings.Repeat("x", 65), Account: "alice", Password: entrancePassword}),
+		"account name":                one.Entrance().Found(Founding{Name: "test", Account: "A B", Password: entrancePassword}),
+		"password":                    one.Entrance().Found(Founding{Name: "test", Account: "alice", Password: "short"}),
 	} {
 		if !acts.IsRefusal(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
@@ -148,7 +148,7 @@ func TestEntrance(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := one.Entrance().Found("test", "alice", entrancePassword); err != nil {
+	if err := one.Entrance().Found(Founding{Name: "test", Account: "alice", Password: entrancePassword}); err != nil {
 		t.Fatal(err)
 	}
 	if now := entered(t, one.Entrance()); now.Err == nil || !strings.Contains(now.Err.Error(), "[peer] listen") {
@@ -165,10 +165,10 @@ func TestEntrance(t *testing.T) {
 		}
 		return err == nil
 	})
-	if err := one.Entrance().Found("test", "alice", entrancePassword); err != nil {
+	if err := one.Entrance().Found(Founding{Name: "test", Account: "alice", Password: entrancePassword}); err != nil {
 		t.Fatal(err)
 	}
-	if err := one.Entrance().Found("again", "mallory", entrancePassword); !acts.IsRefusal(err) {
+	if err := one.Entrance().Found(Founding{Name: "again", Account: "mallory", Password: entrancePassword}); !acts.IsRefusal(err) {
 		t.Errorf("at the same time: %v", err)
 	}
 	if now := entered(t, one.Entrance()); now.Err != nil || now.Stage != model.Connected || !now.Founding {
@@ -261,7 +261,7 @@ func TestEntranceCloses(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t, t.TempDir(), "node1")
 	n := open(t, cfg)
-	if err := n.Entrance().Found("test", "alice", entrancePassword); err != nil {
+	if err := n.Entrance().Found(Founding{Name: "test", Account: "alice", Password: entrancePassword}); err != nil {
 		t.Fatal(err)
 	}
 	n.Close()
@@ -269,7 +269,7 @@ func TestEntranceCloses(t *testing.T) {
 	if _, err := n.Member(); err == nil {
 		return // it was quick enough
 	}
-	if err := n.Entrance().Found("test", "alice", entrancePassword); err != nil {
+	if err := n.Entrance().Found(Founding{Name: "test", Account: "alice", Password: entrancePassword}); err != nil {
 		t.Fatal(err)
 	}
 	if now := entered(t, n.Entrance()); now.Err != nil {

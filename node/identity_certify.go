@@ -36,7 +36,8 @@ func (rn *renewal) requestCertificate(ctx context.Context, q certifyRequest) ([]
 
 	holder := rn.m.Peers.ownerHolder()
 	if holder == "" {
-		remedy := ownerRemedy(rn.m.State(), rn.m.OwnerKeyNode(), "the new node must bring its certificate (\"keyferry join --identity\")")
+		remedy := ownerRemedy(rn.m.State(), rn.m.OwnerKeyNode(), `the new node must bring its certificate: run "keyferry identity gen-csr --file FILE" `+
+			`on it, have the request signed, and give the answer to "keyferry join --identity"`)
 		return nil, errs.Mark(errs.ErrUnavailable, "no node with the owner key answers, so no new node can be certified: %s. "+
 			"A new owner needs a new invitation", remedy)
 	}

@@ -3,14 +3,36 @@ package node
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strings"
 
 	"github.com/keyferry/keyferry/cluster"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
 const invitationPrefix = "kfn_"
+
+// maxInvited limits the nodes that are invited in one action.
+const maxInvited = 32
+
+// CheckInvited checks the names of nodes that are invited together, so that a slip in one of them leaves no invitations.
+func CheckInvited(names []string) error {
+	if len(names) > maxInvited {
+		return acts.Refuse("invite at most %d nodes at once", maxInvited)
+	}
+
+	for i, name := range names {
+		if err := model.CheckNodeName(name); err != nil {
+			return acts.Refusing(err)
+		}
+		if slices.Contains(names[:i], name) {
+			return acts.Refuse("%s is named twice", name)
+		}
+	}
+	return nil
+}
 
 // Text returns the fingerprint, code and address as one value to paste. It is as secret as the code.
 func (i Invitation) Text() string {

@@ -28,6 +28,9 @@ func (m *Member) Protect(ctx context.Context, caller callers.Caller, by string, 
 			return err
 		}
 	case model.ByTPM:
+		if now.NoTPM != "" {
+			return acts.Refuse("%s", now.NoTPM)
+		}
 	case model.ByFile:
 		if now.Protector == by {
 			return acts.Refuse("the node key of %s is already protected this way: %s", m.Name(), now.Where)
@@ -54,6 +57,17 @@ func (m *Member) Protect(ctx context.Context, caller callers.Caller, by string, 
 		return acts.Refuse("the new protection is in effect, but the earlier node key still opens stored secrets; the node tries again each minute: %w", err)
 	}
 	return nil
+}
+
+// UseTPM is Protect for a caller who has chosen the TPM for several nodes, or on another node. It only replaces a plain file.
+func (m *Member) UseTPM(ctx context.Context, caller callers.Caller) error {
+	switch m.node.sealer.Protector() {
+	case model.ByTPM:
+		return nil
+	case model.ByFile:
+		return m.Protect(ctx, caller, model.ByTPM, nil)
+	}
+	return acts.Refuse("a passphrase protects the node key of %s, which can be changed only on that node itself, and for it alone", m.Name())
 }
 
 // NodeKeyUnchanged reports whether an earlier version has protected the node key without replacing it.

@@ -3,9 +3,7 @@ package node
 import (
 	"bytes"
 	"errors"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,7 +11,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/keyferry/keyferry/node/nodetest"
@@ -21,39 +18,10 @@ import (
 
 const testPassphrase = "a passphrase of some length"
 
-// startTPM runs a software TPM 2.0 with a seed of its own, and returns its socket.
-func startTPM(t testing.TB) string {
-	t.Helper()
-	tool := hsmtest.Tool(t, "swtpm")
-	dir, err := os.MkdirTemp("", "tpm") // a socket's path must be short
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	socket := filepath.Join(dir, "tpm.sock")
-	cmd := exec.Command(tool, "socket", "--tpm2", "--tpmstate", "dir="+dir, "--server", "type=unixio,path="+socket, "--flags", "not-need-init,startup-clear")
-	var out bytes.Buffer
-	cmd.Stdout = &out
-	cmd.Stderr = &out
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-
-	nodetest.Eventually(t, "the TPM listens", func() bool {
-		c, err := net.Dial("unix", socket)
-		if err == nil {
-			c.Close()
-		}
-		return err == nil
-	})
-	return socket
-}
-
 // TestProtect switches a node with a generated slot from one protection to the next, and restarts it each time.
 func TestProtect(t *testing.T) {
 	t.Parallel()
-	tpm := startTPM(t)
+	tpm := nodetest.StartTPM(t)
 	cfg := testConfig(t, t.TempDir(), "node1")
 	cfg.Seal.TPM = tpm
 	n := open(t, cfg)
@@ -145,7 +113,7 @@ func TestProtect(t *testing.T) {
 	works()
 	n.Close()
 	other := cfg
-	other.Seal.TPM = startTPM(t)
+	other.Seal.TPM = nodetest.StartTPM(t)
 	n = open(t, other)
 	if s := n.Sealing(); !strings.Contains(s.Sealed, "did not seal") {
 		t.Errorf("with another TPM it says %+v", s)

@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/base/acts"
+	"github.com/keyferry/keyferry/node/nodetest"
 	"github.com/keyferry/keyferry/node/status/paths"
 )
 
@@ -36,6 +37,8 @@ func TestFormsForSeveralNodesInABrowser(t *testing.T) {
 			d.codeForms()
 			d.keyForms()
 			d.custodyForms()
+			d.send("/protection", "/protection/tpm")
+			d.send("/identity/renew", "/identity/renew")
 
 			for _, r := range consoleRoutes() {
 				if r.Selects() && !slices.Contains(d.sent, r.Key()) {
@@ -59,7 +62,10 @@ type disturbance struct {
 func newDisturbance(t *testing.T, twice bool) *disturbance {
 	c := newChromium(t)
 	nas := t.TempDir()
-	nodes := newCluster(t, 3, func(c *node.Config) { c.Backups = []backups.DestinationConfig{{Name: "nas", Directory: nas}} })
+	nodes := newCluster(t, 3, func(c *node.Config) {
+		c.Backups = []backups.DestinationConfig{{Name: "nas", Directory: nas}}
+		c.Seal.TPM = nodetest.StartTPM(t)
+	})
 	one := nodes[0]
 	one.administrator(t)
 	one.firstBackup(t)

@@ -112,7 +112,9 @@ func TestStartByPages(t *testing.T) {
 		t.Error("a stranger is told who the first administrator is")
 	}
 	stranger.get("/leave").wants(t, http.StatusOK, "WebConf opens")
-	b.get("/leave").wants(t, http.StatusOK, "WebConf opens")
+	if r := b.get("/leave"); !strings.Contains(r.body, "url=/backups/code") {
+		t.Errorf("the founder is not led to the recovery code:\n%s", r.body)
+	}
 	eventually(t, "the browser has a new connection", func() bool { return b.get("/").location() == "/login" })
 	a.loggedIn(t).get("/cluster").wants(t, http.StatusOK, "node1")
 	for _, secret := range []string{testPassword} {
@@ -246,7 +248,8 @@ func startPages(text string) (list []base.Page) {
 	v.Requested = strings.Repeat("0a", 32)
 	list = append(list, base.Page{Name: "start", Title: "Start", Form: base.NewForm("start", nil), Data: v})
 	for _, f := range []*base.Form{base.NewForm("found", nil), failed("found", text)} {
-		list = append(list, base.Page{Name: "found", Title: "Found", Crumbs: base.StartCrumbs(), Form: f, Data: daemonpages.FoundView{Node: "node1"}})
+		list = append(list, base.Page{Name: "found", Title: "Found", Crumbs: base.StartCrumbs(), Form: f, Data: daemonpages.FoundView{Node: "node1"}},
+			base.Page{Name: "found", Title: "Found", Form: f, Data: daemonpages.FoundView{Node: "node1", NoTPM: text}})
 	}
 	list = append(list, base.Page{Name: "join", Title: "Join", Form: failed("look", text), Data: daemonpages.JoinView{Node: "node1"}},
 		base.Page{Name: "join", Title: "Join", Form: failed("join", text),

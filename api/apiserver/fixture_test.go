@@ -184,6 +184,7 @@ func TestServer(t *testing.T) {
 	f := newFixture(t)
 	t.Run("Permissions", f.testPermissions)
 	t.Run("Authentication", f.testAuthentication)
+	t.Run("ReachOfJobs", f.testReachOfJobs)
 	t.Run("Index", f.testIndex)
 	t.Run("Paging", f.testPaging)
 	t.Run("Decoding", f.testDecoding)

@@ -124,6 +124,9 @@ func admitForwarded(c *call, op *api.Operation) error {
 	}
 
 	c.actor = *in.Caller
+	if err := c.checkReach(op); err != nil {
+		return err
+	}
 	if err := c.m.State().CheckAPIToken(c.actor, time.Now()); err != nil {
 		return err
 	}
@@ -133,6 +136,17 @@ func admitForwarded(c *call, op *api.Operation) error {
 		return err
 	}
 	return c.m.Forward.Record(c.http.Request())
+}
+
+// isPassedOn reports whether a call comes from another node, or is a turn in a job.
+func (c *call) isPassedOn() bool { return forward.Received(c.http.Request()) != nil }
+
+// checkReach keeps an API token from reaching an operation of the socket by way of a job.
+func (c *call) checkReach(op *api.Operation) error {
+	if c.actor.Token != "" && op.Reach == api.SocketOnly {
+		return errSocketOnly
+	}
+	return nil
 }
 
 // A collector keeps a response in memory.

@@ -69,6 +69,8 @@ func renewIdentity(c *call, q api.RenewIdentityRequest) (node.Identities, error)
 	cert, _, err := chainEnds(q.Identity)
 	switch {
 	case err != nil:
+	case q.NewKey && c.isPassedOn():
+		err = httperr.Invalid("an identity key cannot be replaced for several nodes, or through another node")
 	case q.NewKey:
 		err = c.m.ReplaceIdentityKey(c.ctx, c.caller(), cert)
 	default:

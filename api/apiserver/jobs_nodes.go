@@ -102,6 +102,10 @@ func authorizeAction(c *call, action api.Action) error {
 	_, slotShown := s.Slots[name]
 	_, appShown := s.Apps[name]
 
+	if err := c.checkReach(action.Operation); err != nil {
+		return err
+	}
+
 	switch {
 	case acts.Line(name) != name || len(name) > model.MaxText:
 		return httperr.Invalid("the name of the slot or application is not valid")

@@ -63,8 +63,12 @@ func joinCluster(c *call, q api.JoinClusterRequest) (api.Membership, error) {
 	if err != nil {
 		return api.Membership{}, httperr.Expose(err)
 	}
-	fingerprint, err := m.Fingerprint()
-	return api.Membership{Cluster: m.Identity.ClusterName(), Node: m.Name(), WebConf: c.cfg.Node.WebURL(), Fingerprint: fingerprint}, err
+
+	c.extendDeadline(httpserve.TransferTimeout) // a TPM can be slow
+	joined := api.Membership{Cluster: m.Identity.ClusterName(), Node: m.Name(), WebConf: c.cfg.Node.WebURL()}
+	joined.Protection = m.FollowProtection(c.ctx, c.caller())
+	joined.Fingerprint, err = m.Fingerprint()
+	return joined, err
 }
 
 // prepareIdentity opens the token that a request names, and returns its certificates or nil if it has none.

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -117,7 +118,17 @@ func reload(c *call, _ api.None) (node.Reloaded, error) {
 
 func setProtection(c *call, q api.SetProtectionRequest) (api.SetProtectionResponse, error) {
 	c.extendDeadline(httpserve.TransferTimeout) // each slot gets a new code
-	err := c.m.Protect(c.ctx, c.caller(), q.By, q.Passphrase)
+
+	var err error
+	switch {
+	case !c.isPassedOn():
+		err = c.m.Protect(c.ctx, c.caller(), q.By, q.Passphrase)
+	case q.By == model.ByTPM:
+		err = c.m.UseTPM(c.ctx, c.caller())
+	default:
+		clear(q.Passphrase)
+		err = acts.Refuse("only the TPM can be chosen for several nodes, or through another node: choose any other protection on the node itself")
+	}
 	return api.SetProtectionResponse{Sealing: c.cfg.Node.Sealing(), OldCodes: c.m.OldCodes()}, err
 }
 

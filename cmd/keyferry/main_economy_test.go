@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/members/nodekey"
 )
 
 // economyVariable names a directory that the daemons of one test run share. Without it, they run with production settings.
@@ -34,7 +35,12 @@ var softHSMs = []string{"libsofthsm2.so", "pkcs11-spy.so"}
 
 // economize saves a daemon two jobs that would take a quarter of these tests' processor time, as the tests of node and webconf do:
 // expensive password hashes, and a self-test of SoftHSM that another daemon has done.
+// It also keeps the daemon from the real TPM.
 func economize(c *node.Config) {
+	if c.Seal.TPM == nodekey.MachineTPM {
+		c.Seal.TPM = ""
+	}
+
 	dir := os.Getenv(economyVariable)
 	if dir == "" {
 		return

@@ -47,7 +47,7 @@ type File struct {
 	WebConf WebConf `toml:"webconf" comment:"WebConf and its API, for browsers and programs"`
 	Seal    struct {
 		PassphraseFile string `toml:"passphrase_file,omitempty" comment:"file with the passphrase of the node key, such as a systemd credential; without it, somebody has to run keyferry unseal after each start"`
-		TPM            string `toml:"tpm,omitempty" comment:"TPM 2.0 that can protect the node key, usually /dev/tpmrm0"`
+		TPM            string `toml:"tpm,omitempty" comment:"TPM 2.0 that can protect the node key; default: /dev/tpmrm0"`
 	} `toml:"seal,omitempty" comment:"protection of the node key"`
 	Audit       *Audit       `toml:"audit,omitempty" reload:"true" comment:"limits for the files in which this node keeps the audit log; without them, it keeps all entries"`
 	Syslog      *Syslog      `toml:"syslog,omitempty" comment:"syslog server for entries of the audit log"`
@@ -118,6 +118,8 @@ func (c *File) complete(m machine) error {
 	if err := c.fillDefaults(m); err != nil {
 		return err
 	}
+
+	c.WebConf.PasskeyDomain = cmp.Or(c.WebConf.PasskeyDomain, parentDomain(c.WebConf.URL))
 	return c.check()
 }
 
@@ -215,7 +217,7 @@ func (c *File) Node(version string) node.Config {
 		Name: c.Name, Dir: c.DataDir, Version: version, PeerListen: c.Peer.Listen, PeerAddress: c.Peer.Address,
 		WebURL: strings.TrimRight(c.WebConf.URL, "/"), PasskeyDomain: c.WebConf.PasskeyDomain, AdminModule: c.AdminModule,
 		RestartDir: c.RestartDir, Units: c.Units, CodesDir: c.CodesDir, Allowed: c.Allowed,
-		Seal: nodekey.SealConfig{PassphraseFile: c.Seal.PassphraseFile, TPM: c.Seal.TPM},
+		Seal: nodekey.SealConfig{PassphraseFile: c.Seal.PassphraseFile, TPM: cmp.Or(c.Seal.TPM, nodekey.MachineTPM)},
 	}
 	n.RefuseForwarded = c.WebConf.RefuseForwarded
 	n.ClientAddress = c.WebConf.ClientAddress

@@ -118,3 +118,19 @@ func fileWith(t *testing.T, text string) string {
 	}
 	return path
 }
+
+func TestDefaultPasskeyDomain(t *testing.T) {
+	for url, want := range map[string]string{
+		"https://node1.pki.example:8443": "pki.example",
+		"https://a.hsm.example.co.uk":    "hsm.example.co.uk",
+		"https://example.co.uk":          "",
+		"https://node1.lan":              "",
+		"https://node1":                  "",
+		"https://10.0.0.1":               "",
+		"https://[::1]":                  "",
+	} {
+		if got := parentDomain(url); got != want {
+			t.Errorf("%s: %q, want %q", url, got, want)
+		}
+	}
+}

@@ -65,6 +65,36 @@ func (d *Draft) SetHost(host string) error {
 	return nil
 }
 
+// SetPasskeyDomain sets the domain for passkeys.
+func (d *Draft) SetPasskeyDomain(domain string) {
+	d.set("webconf", "passkey_domain", &d.File.WebConf.PasskeyDomain, strings.ToLower(domain))
+}
+
+// SetRefuseForwarded sets whether the node refuses requests through other nodes.
+func (d *Draft) SetRefuseForwarded(refuse bool) {
+	if d.File.WebConf.RefuseForwarded != refuse {
+		d.File.WebConf.RefuseForwarded = refuse
+		d.write("webconf", "refuse_forwarded", strconv.FormatBool(refuse))
+	}
+}
+
+// Allow adds an address to allowed_addresses. It comes first, so that the rest of the list keeps its lines and comments.
+func (d *Draft) Allow(address string) {
+	const key = "allowed_addresses"
+	if slices.Contains(d.File.Allowed, address) {
+		return
+	}
+
+	entries := d.entries()
+	if i := slices.IndexFunc(entries, func(e entry) bool { return e.key == key }); i >= 0 && len(d.File.Allowed) > 0 {
+		first := entries[i].value + len("[")
+		d.splice(first, first, quote(address)+", ")
+	} else {
+		d.write("", key, "["+quote(address)+"]")
+	}
+	d.File.Allowed = slices.Insert(d.File.Allowed, 0, address)
+}
+
 // AddModule appends a module.
 func (d *Draft) AddModule(m Module) {
 	section := fmt.Sprintf("[[module]]\nname = %s\npath = %s\n", quote(m.Name), quote(m.Path))
@@ -132,18 +162,23 @@ func (d *Draft) Changed() bool { return d.text != d.original }
 // Text returns the new content of the file.
 func (d *Draft) Text() []byte { return []byte(d.text) }
 
-// set gives a key a value, in the text and in field. A new key goes below its commented example, if there is one.
+// set gives a key a value, in the text and in field.
 func (d *Draft) set(table, key string, field *string, value string) {
 	if *field == value {
 		return
 	}
 
 	*field = value
-	line := key + " = " + quote(value)
+	d.write(table, key, quote(value))
+}
+
+// write gives a key a value in TOML. A new key goes below its commented example, if there is one.
+func (d *Draft) write(table, key, value string) {
+	line := key + " = " + value
 	full := strings.TrimPrefix(table+"."+key, ".")
 	entries := d.entries()
 	if i := slices.IndexFunc(entries, func(e entry) bool { return e.key == full && !e.header }); i >= 0 {
-		d.splice(entries[i].value, entries[i].end, quote(value))
+		d.splice(entries[i].value, entries[i].end, value)
 		return
 	}
 	if table == "" {
@@ -240,7 +275,7 @@ func (d *Draft) entries() (list []entry) {
 			e.end = int(last.Offset + last.Length)
 		} else {
 			e.key = table + e.key
-			e.value = int(n.Value().Raw.Offset)
+			e.value = len(d.text) - len(strings.TrimLeft(d.text[last.Offset+last.Length:], " \t=")) // the parser locates no array
 			e.end = int(n.Raw.Offset + n.Raw.Length)
 		}
 

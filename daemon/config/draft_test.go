@@ -83,3 +83,24 @@ func TestDraftOfThePackagedFile(t *testing.T) {
 		t.Errorf("got:\n%s", got)
 	}
 }
+
+func TestDraftOfConsents(t *testing.T) {
+	for _, c := range []struct{ text, want string }{
+		{"", `allowed_addresses = ["/a", "b:1"]` + "\n"},
+		{"allowed_addresses = [ ]\n", `allowed_addresses = ["/a", "b:1"]` + "\n"},
+		{"'allowed_addresses'\t=[\n  'b:1', # mail\n]\n", "=[\"/a\", \n  'b:1', # mail\n]\n"},
+		{"[webconf]\nrefuse_forwarded = false # ours\n", "refuse_forwarded = true # ours\n"},
+		{"", "refuse_forwarded = true\n"},
+	} {
+		got := drafted(t, c.text, func(d *Draft) error {
+			d.Allow("b:1")
+			d.Allow("/a")
+			d.SetRefuseForwarded(true)
+			d.AddModule(Module{Name: "m", Path: "/m.so"})
+			return nil
+		})
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%q became:\n%s\nwithout %q", c.text, got, c.want)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/api/proxies"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/members/webcert"
+	"golang.org/x/net/publicsuffix"
 )
 
 // WebConf configures the console's server.
@@ -21,7 +22,7 @@ type WebConf struct {
 
 	ClientAddress string `toml:"client_address,omitempty" comment:"host:port at which PKCS#11 clients reach listen, if url leads to a proxy that ends TLS; default: host and port of url"`
 
-	PasskeyDomain string `toml:"passkey_domain,omitempty" comment:"common domain of all WebConf URLs in the cluster, for passkeys"`
+	PasskeyDomain string `toml:"passkey_domain,omitempty" comment:"common domain of all WebConf URLs in the cluster, for passkeys; default: the host of url without its first label"`
 
 	RefuseForwarded bool `toml:"refuse_forwarded,omitempty" reload:"true" comment:"refuse pages and forms for people who are logged in on another node; default: false"`
 
@@ -40,6 +41,20 @@ func (c *WebConf) Proxies() (proxies.Trusted, error) {
 		return nil, fmt.Errorf("webconf.trusted_proxies: %w", err)
 	}
 	return t, nil
+}
+
+// parentDomain returns the domain that the host of a URL shares with its neighbours, or "" if browsers allow no passkeys for that.
+func parentDomain(webURL string) string {
+	host, _ := splitURL(webURL)
+	if net.ParseIP(host) != nil {
+		return ""
+	}
+
+	_, parent, _ := strings.Cut(host, ".")
+	if _, err := publicsuffix.EffectiveTLDPlusOne(parent); err != nil { // such as "com" or "co.uk"
+		return ""
+	}
+	return parent
 }
 
 func (c *WebConf) check() error {

@@ -1,4 +1,4 @@
-// Package configure completes the configuration file of a node with its module, name and addresses.
+// Package configure completes the configuration file of a node with its module, name and addresses, and with what root allows it.
 package configure
 
 import (
@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/daemon/systemd"
@@ -25,6 +27,18 @@ type Choice struct {
 	Add    bool   // keep the modules that the file has
 	Name   string
 	Host   string
+
+	Allow           []string // for allowed_addresses
+	PasskeyDomain   string
+	RefuseForwarded *bool
+}
+
+// NeedsRestart reports whether a choice has a setting that a running daemon does not reload.
+func (c Choice) NeedsRestart() bool { return c.Module+c.Name+c.Host+c.PasskeyDomain != "" }
+
+// IsEmpty reports whether a choice has no setting.
+func (c Choice) IsEmpty() bool {
+	return !c.NeedsRestart() && !c.Add && len(c.Allow) == 0 && c.RefuseForwarded == nil
 }
 
 // A Result is the configuration after a choice.
@@ -36,6 +50,7 @@ type Result struct {
 	PeerAddress string   `json:"peer_address"`
 	WebConf     string   `json:"webconf"`
 	Modules     []Offer  `json:"modules"`
+	Allowed     []string `json:"allowed_addresses,omitempty"`
 	Notes       []string `json:"notes"`
 	Next        []string `json:"next"` // commands
 }
@@ -66,6 +81,7 @@ func Apply(ctx context.Context, path string, choice Choice) (Result, error) {
 		return Result{}, err
 	}
 
+	c.chooseAccess(choice)
 	file, err := c.Finish()
 	if err != nil {
 		return Result{}, err
@@ -79,7 +95,7 @@ func Apply(ctx context.Context, path string, choice Choice) (Result, error) {
 		return Result{}, err
 	}
 	return Result{File: path, Changed: c.Changed(), Name: file.Name, PeerAddress: file.Peer.Address, WebConf: file.WebConf.URL,
-		Modules: offers(file, nil), Notes: c.notes, Member: c.used, Next: c.next(account)}, nil
+		Modules: offers(file, nil), Allowed: file.Allowed, Notes: c.notes, Member: c.used, Next: c.next(account)}, nil
 }
 
 func (c *change) readMembership() error {
@@ -176,6 +192,25 @@ func (c *change) chooseHost(host string) error {
 		c.note("If the host is new, the node needs a new identity certificate for it. After the restart, \"keyferry status\" says how to get one.")
 	}
 	return nil
+}
+
+// chooseAccess writes whom the node reaches, and who reaches it. Finish checks the values.
+func (c *change) chooseAccess(choice Choice) {
+	for _, address := range slices.Backward(choice.Allow) {
+		c.Allow(strings.TrimSpace(address))
+	}
+	if choice.RefuseForwarded != nil {
+		c.SetRefuseForwarded(*choice.RefuseForwarded)
+	}
+	if choice.PasskeyDomain == "" {
+		return
+	}
+
+	before := c.File.WebConf.PasskeyDomain
+	c.SetPasskeyDomain(choice.PasskeyDomain)
+	if c.used && c.File.WebConf.PasskeyDomain != before {
+		c.note("After the restart, passkeys that were added for another domain no longer work on this node.")
+	}
 }
 
 // save writes the configuration last, so that it never names files that are missing.

@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
+	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/keyferry/keyferry/node/members/webcert"
 )
 
@@ -59,7 +60,22 @@ func (c *checker) seal() {
 	if path := c.cfg.Seal.PassphraseFile; path != "" && c.files("seal.passphrase_file", []string{path}, nil, func() error { return notEmpty(path) }) {
 		c.ok("seal.passphrase_file", "%s can be read", path)
 	}
-	if path := c.cfg.Seal.TPM; path != "" && c.passes("seal.tpm", c.usable(path, change)) {
+	c.tpm()
+}
+
+// tpm fails only for a TPM that the configuration names or the node key needs. The machine's own is otherwise just an offer.
+func (c *checker) tpm() {
+	path := cmp.Or(c.cfg.Seal.TPM, nodekey.MachineTPM)
+	needed := c.cfg.Seal.TPM != "" || nodekey.NeedsTPM(c.cfg.DataDir)
+	if _, err := os.Stat(path); err != nil && !needed {
+		return
+	}
+
+	err := c.usable(path, change)
+	if r, ok := errors.AsType[*remedyError](err); ok && !needed {
+		r.result = Warning
+	}
+	if c.passes("seal.tpm", err) {
 		c.ok("seal.tpm", "%s can be read and written", path)
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 // Allowed lists what root lets a node reach for the destinations and recipients that people add. An entry is a host with or without
@@ -85,6 +87,6 @@ func (a Allowed) refusal(node, address string) error {
 	if allowed {
 		return nil
 	}
-	return fmt.Errorf(`node %s may not use this address: as root, add %q to allowed_addresses in the configuration file of each node, `+
-		`and run "keyferry reload"`, node, entry)
+	return fmt.Errorf(`node %s may not use this address: as root, add %q to allowed_addresses on each node, with "keyferry configure --allow %s"`,
+		node, entry, text.ShellWord(entry))
 }

@@ -6,11 +6,8 @@ var newestBackup = []string{`pki-(node\d)-\d`, `\.tar on (node\d)`, `destination
 func init() {
 	scenarios["backups"] = Scenario{Start: smallPKI, Varies: newestBackup, Steps: []Step{
 		{Block: "backup code"},
-		{Block: "keyferry reload", Also: []string{"node2", "node3"}, Before: func(w *World) {
+		{Block: "configure --allow", Also: []string{"node2", "node3"}, Before: func(w *World) {
 			w.Means("ssh-ed25519 AAAA…", serveSFTP(w, w.On("nas")))
-			for _, name := range threeNodes {
-				addSettings(w, name, "allowed_addresses")
-			}
 		}},
 		{Block: "create vault", After: func(w *World) {
 			w.On("nas").Write("/home/backup/.ssh/authorized_keys", w.Seen(`ssh-ed25519 AAAA\S+`))

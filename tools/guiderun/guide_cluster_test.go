@@ -5,15 +5,19 @@ func init() {
 
 	scenarios["set-up-a-cluster"] = Scenario{Steps: []Step{
 		{Block: "apt install", Skip: noPackage},
-		{Block: "keyferry configure", Also: others},
-		{Block: "serve --check", Also: others},
+		{Block: "keyferry configure", Also: others, Answers: []Answer{{Prompt: "Addresses to allow", Text: "nas.pki.example, mail.example.com:587"}}},
+		{Block: "serve --check", Also: others, After: func(w *World) {
+			for _, name := range threeNodes {
+				startTPM(w, w.On(name))
+				appendSettings(w.On(name), "[seal]\ntpm = \"/run/tpm.sock\"\n")
+			}
+		}},
 		{Block: "systemctl enable", Also: others},
 		{Block: "keyferry init"},
 		{Block: "people create admin"},
 		{Block: "change-password", Answers: []Answer{{Prompt: "Current password", Seen: temporaryPassword}}},
 		{Block: "nodes invite node2"},
-		{Block: "keyferry join", After: func(w *World) {
-			w.On("node1").Must("keyferry nodes invite node3")
+		{Block: "keyferry join", Answers: []Answer{{Prompt: "Invitation", Seen: invitation, Back: 1}}, After: func(w *World) {
 			w.On("node3").Type("keyferry join")
 			awaitNodes(w, threeNodes...)
 		}},

@@ -79,10 +79,9 @@ func init() {
 		}},
 		{Block: "backup test"},
 		{Block: "serve --check"},
-		{Block: "keyferry reload", Before: func(w *World) {
+		{Block: "configure --allow", Before: func(w *World) {
 			w.On("node1").Must("systemctl restart keyferry")
 			awaitNodes(w, "node1")
-			addSettings(w, "node1", "allowed_addresses")
 		}},
 		{Block: "session_idle"},
 		{Block: "keyferry hsm"},

@@ -46,7 +46,7 @@ func restartNode1(w *World) {
 
 func init() {
 	scenarios["console"] = Scenario{Start: loneNode, Steps: []Step{
-		{Block: "keyferry reload", Before: func(w *World) { addToWebConf(w, w.Block("refuse_forwarded")) }},
+		{Block: "configure --refuse-forwarded"},
 	}}
 
 	const noACME = "the machines reach no ACME server"
@@ -74,11 +74,10 @@ func init() {
 	}}
 
 	scenarios["notifications"] = Scenario{Start: loneNode, Steps: []Step{
-		{Block: "keyferry reload", Before: func(w *World) {
+		{Block: "configure --allow", Before: func(w *World) {
 			serveMail(w, w.On("mail"), "mail.example.com")
 			w.On("node1").Must("cp "+companyRoot+" /etc/ssl/certs/company.pem; cat >>/etc/hosts", address("mail")+" mail.example.com")
 			restartNode1(w)
-			addSettings(w, "node1", "allowed_addresses")
 		}},
 		{Block: "recipients create"},
 		{Block: "test pki-team"},

@@ -19,6 +19,7 @@ var (
 	commonAnswers = []Answer{
 		{Prompt: `\[[yY]/[nN]`, Text: "y"},
 		{Prompt: "Module for this node", Text: "softhsm"},
+		{Prompt: "Addresses to allow"},
 		{Prompt: "Invitation", Seen: invitation},
 		{Prompt: "Previous recovery code", Seen: recoveryCode, Back: 1},
 		{Prompt: "[Rr]ecovery code", Seen: recoveryCode},

@@ -128,7 +128,7 @@ func standIns(t *testing.T) string {
 	bin := t.TempDir()
 	// A shell writes it, so that our own forks cause no ETXTBSY.
 	run(t, bin, "sh", "-c", `printf %s "$0" >systemctl; chmod +x systemctl; for name; do ln -s systemctl "$name"; done`,
-		standIn, "deb-systemd-invoke", "deb-systemd-helper", "runuser", "install", "getent", "stat")
+		standIn, "deb-systemd-invoke", "deb-systemd-helper", "runuser", "install", "getent", "stat", "usermod")
 	return bin
 }
 

@@ -49,7 +49,7 @@ func CheckPasskeyDomain(domain, consoleURL string) error {
 func NewPasskeys(h *acts.Host, accounts *Accounts, domain, console string) *Passkeys {
 	p := &Passkeys{h: h, accounts: accounts}
 	if domain == "" {
-		p.unavailable = acts.Refuse("passkeys are not set up: set passkey_domain in the configuration of this node")
+		p.unavailable = acts.Refuse(`passkeys need a domain, which the address of this node lacks: set one with "keyferry configure --passkey-domain DOMAIN"`)
 		if u, err := url.Parse(console); err == nil && net.ParseIP(u.Hostname()) != nil {
 			p.unavailable = acts.Refuse("passkeys need a name: open WebConf by its host name, not by an IP address")
 		}

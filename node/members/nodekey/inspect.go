@@ -57,3 +57,14 @@ func inspectSealed(path string) error {
 	}
 	return ErrProtected
 }
+
+// NeedsTPM reports whether the node key in dir opens only with a TPM.
+func NeedsTPM(dir string) bool {
+	path, err := Inspect(dir, "", nil)
+	if !errors.Is(err, ErrProtected) {
+		return false
+	}
+
+	kept, err := readSealed(path)
+	return err == nil && kept.Protector == model.ByTPM
+}

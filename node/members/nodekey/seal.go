@@ -26,6 +26,7 @@ type Sealing struct {
 	Where     string `json:"where"`            // the same as text
 	Risk      string `json:"risk"`             // what that means when the machine is stolen, or restarts
 	Sealed    string `json:"sealed,omitempty"` // why the node is sealed; empty if it is not
+	NoTPM     string `json:"no_tpm,omitempty"` // why no TPM can protect the node key; empty if one can
 }
 
 func (s Sealing) String() string { return s.Where }
@@ -259,6 +260,9 @@ func (k *Key) Where() Sealing {
 			"A passphrase or a TPM can protect it better."
 	}
 
+	if err := CheckTPM(k.cfg.TPM); err != nil {
+		s.NoTPM = err.Error()
+	}
 	if k.sealedReason != nil {
 		s.Sealed = k.sealedReason.Error()
 	}

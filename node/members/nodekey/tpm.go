@@ -3,6 +3,7 @@ package nodekey
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/google/go-tpm/tpm2/transport"
 	"github.com/google/go-tpm/tpm2/transport/linuxtpm"
 	"github.com/google/go-tpm/tpm2/transport/linuxudstpm"
+	"golang.org/x/sys/unix"
 )
 
 // A tpmBlob is a sealed data object of a TPM 2.0 (TPM 2.0 Library, part 1, section "Sealed Data"). Its parent is the storage key
@@ -18,6 +20,13 @@ type tpmBlob struct {
 	Public  []byte `json:"public"`  // TPM2B_PUBLIC
 	Private []byte `json:"private"` // TPM2B_PRIVATE
 }
+
+// MachineTPM is the kernel's resource manager for the first TPM 2.0.
+const MachineTPM = "/dev/tpmrm0"
+
+// LostTPM is what people must know before they choose the TPM.
+const LostTPM = "If the TPM is cleared or replaced, the stored codes are lost, and the node must be set up again. " +
+	"Its keys then come from the other nodes or from a backup."
 
 // tpmTimeout bounds one exchange with a TPM: slow chips need seconds to create the storage key.
 const tpmTimeout = time.Minute
@@ -114,14 +123,38 @@ func onTPM[T any](path string, f func(transport.TPM, tpm2.AuthHandle, sessionMak
 	return f(t, tpm2.AuthHandle{Handle: srk.ObjectHandle, Name: srk.Name, Auth: tpm2.PasswordAuth(nil)}, session)
 }
 
-func openTPM(path string) (transport.TPMCloser, error) {
-	if path == "" {
-		return nil, errors.New("the configuration has no TPM: set tpm in the section [seal], usually to /dev/tpmrm0")
-	}
+// CheckTPM returns why this process cannot use the TPM at path, or nil. It does not open the TPM.
+func CheckTPM(path string) error {
+	_, err := statTPM(path)
+	return err
+}
+
+func statTPM(path string) (fs.FileInfo, error) {
 	info, err := os.Stat(path)
-	if err != nil {
+	switch {
+	case path == "":
+		return nil, errors.New("this node has no TPM")
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, fmt.Errorf("this machine has no TPM 2.0 at %s", path)
+	case err != nil:
 		return nil, fmt.Errorf("TPM: %w", err)
+	case info.Mode()&(fs.ModeDevice|fs.ModeSocket) == 0:
+		return nil, fmt.Errorf("this machine has no TPM 2.0 at %s, which is neither a device nor a socket", path)
 	}
+
+	if err := unix.Access(path, unix.R_OK|unix.W_OK); err != nil {
+		return nil, fmt.Errorf("the daemon may not use the TPM at %s (%w): add its user to the group of that device, "+
+			`usually with "usermod -aG tss keyferry", and restart it`, path, err)
+	}
+	return info, nil
+}
+
+func openTPM(path string) (transport.TPMCloser, error) {
+	info, err := statTPM(path)
+	if err != nil {
+		return nil, err
+	}
+
 	open := linuxtpm.Open
 	if info.Mode()&os.ModeSocket != 0 {
 		open = linuxudstpm.Open

@@ -62,7 +62,7 @@ func (r Route) Limit(bytes int64) Route {
 
 // Forwardable opens a route to users who are logged in on another node. It is for pages that show what only this node knows, and their
 // forms. Root on that node can use the route as any user. So never declare it for one that logs in, changes an account, approves, shows a
-// secret, or changes the recovery code, the owner, who controls the cluster, or what opens the node key.
+// secret, or changes the recovery code, the owner or who controls the cluster, or can weaken the protection of the node key.
 func (r Route) Forwardable() Route {
 	r.forwarded = true
 	return r

@@ -11,9 +11,13 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/members/nodekey"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
+
+// recoveryCodePath is the page to which the first login in a new cluster leads.
+const recoveryCodePath = "/backups/code"
 
 // SetupRoutes returns the routes with which a new node creates or joins a cluster, and those of the guides.
 func SetupRoutes() []base.Route {
@@ -28,6 +32,7 @@ func SetupRoutes() []base.Route {
 		base.Post("/join/invitation", base.Started, joinInvited),
 		base.Post("/join", base.Started, join),
 		base.Get("/leave", base.Public, leaveStart),
+		base.Get(recoveryCodePath, base.Public, startPage), // for a browser that still has a connection from before
 	})
 }
 
@@ -120,6 +125,9 @@ func showDone(c *base.Call, now node.Entry) error {
 	v := DoneView{Node: c.Console.Node.Name(), Cluster: c.Member.Identity.ClusterName(), Running: now.Running}
 	if c.Started { // what only the one who began it is told
 		v.Founding, v.Account = now.Founding, now.Account
+		if now.Unprotected != "" {
+			v.Warning = "The stored codes of this node are not protected: " + now.Unprotected + "."
+		}
 		if now.Err != nil {
 			v.Warning = words.Sentence(httperr.Expose(now.Err).Error())
 		}
@@ -157,15 +165,23 @@ func enterStart(c *base.Call) error {
 }
 
 // A FoundView is the data of the form that creates a cluster.
-type FoundView struct{ Node string }
+type FoundView struct {
+	Node    string
+	NoTPM   string // why no TPM can be chosen
+	LostTPM string
+}
 
-func foundPage(c *base.Call) error { return showFound(c, base.NewForm("found", nil)) }
+// foundPage proposes the TPM: slots need the recovery code, so their codes will be in backups.
+func foundPage(c *base.Call) error {
+	return showFound(c, base.NewForm("found", map[string]string{"tpm": "yes"}))
+}
 
 func showFound(c *base.Call, f *base.Form) error {
 	if c.Member != nil {
 		return c.SeeOther("/")
 	}
-	return c.Show(base.Page{Name: "found", Title: "Create a cluster", Crumbs: base.StartCrumbs(), Form: f, Data: FoundView{c.Console.Node.Name()}})
+	v := FoundView{Node: c.Console.Node.Name(), NoTPM: c.Console.Node.Sealing().NoTPM, LostTPM: nodekey.LostTPM}
+	return c.Show(base.Page{Name: "found", Title: "Create a cluster", Crumbs: base.StartCrumbs(), Form: f, Data: v})
 }
 
 // found begins to make a cluster with its first administrator. The code was entered before, so there is no
@@ -188,16 +204,10 @@ func found(c *base.Call) error {
 	if !f.OK() {
 		return showFound(c, f)
 	}
-	var err error
-	switch {
-	case f.Text("offline") != "":
-		err = c.Console.Node.Entrance().FoundOffline(name, account, f.Secret("password"), under)
-	case under != nil:
-		err = c.Console.Node.Entrance().FoundUnder(name, account, f.Secret("password"), *under)
-	default:
-		err = c.Console.Node.Entrance().Found(name, account, f.Secret("password"))
-	}
-	if err != nil {
+
+	founding := node.Founding{Name: name, Account: account, Password: f.Secret("password"),
+		Offline: f.Text("offline") != "", TPM: f.Text("tpm") != "", Under: under}
+	if err := c.Console.Node.Entrance().Found(founding); err != nil {
 		return err
 	}
 	return c.SeeOther("/")
@@ -347,5 +357,10 @@ func leaveStart(c *base.Call) error {
 
 func showLeaving(c *base.Call) error {
 	c.Response().Header().Set("Connection", "close")
-	return c.Show(base.Page{Name: "leaving", Title: "One moment"})
+
+	next := "/"
+	if c.Started && c.Console.Node.Entrance().Now().Founding {
+		next = recoveryCodePath
+	}
+	return c.Show(base.Page{Name: "leaving", Title: "One moment", Data: next})
 }

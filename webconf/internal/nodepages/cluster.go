@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/api"
@@ -184,7 +185,8 @@ func showInvite(c *base.Call, f *base.Form) error {
 	return c.Show(base.Dialog{Title: "Add node", Nav: "/cluster", Guide: "set-up-a-cluster#3-add-the-other-nodes", Action: "/cluster/invitations",
 		Button: "Create invitation", Once: true,
 		Text: []string{"An invitation lets one node join, once. Its clock must be in sync with the other nodes."},
-		Fields: []base.Input{{Name: "node", Label: "Name of the new node", Hint: "As in its configuration; if empty, any name is accepted.", Optional: true},
+		Fields: []base.Input{{Name: "node", Label: "Name of the new node", Optional: true,
+			Hint: "As in its configuration; several names get an invitation each. If empty, any name is accepted."},
 			{Name: "hours", Label: "Valid for (hours)", Type: "number", Min: 1, Max: api.MaxInvitationHours}}}.Page(f))
 }
 
@@ -196,7 +198,13 @@ func inviteNode(c *base.Call) error {
 		f.Fail("hours", "Enter how many hours the invitation is valid: a number from 1 to %d.", api.MaxInvitationHours)
 		return showInvite(c, f)
 	}
-	made, err := c.Member.Invite(c.Request().Context(), c.Caller(), f.Text("node"), time.Duration(hours)*time.Hour)
+
+	life := time.Duration(hours) * time.Hour
+	if names := strings.Fields(strings.ReplaceAll(f.Text("node"), ",", " ")); len(names) > 1 {
+		return inviteSeveral(c, f, names, life)
+	}
+
+	made, err := c.Member.Invite(c.Request().Context(), c.Caller(), f.Text("node"), life)
 	if err := showInvited(c, made, err); err != nil {
 		return c.ShowAgain(f, "node", err, showInvite)
 	}
@@ -218,12 +226,24 @@ func InvitationPage(made node.Invitation, err error) base.Page {
 	if made.Expires.IsZero() {
 		valid += " once it is approved"
 	}
-	v := base.SecretView{Text: "Open WebConf on the new node. Enter the setup code that “keyferry setup-code” prints there, and paste this invitation. " +
+	v := invitationView(made)
+	v.Facts = []base.SecretFact{{Name: "Invitation", Value: made.Text(), Class: "block"}, {Name: "Valid for", Value: valid}}
+	v.Parts = []base.SecretFact{{Name: "Address", Value: made.Address, Class: "copy"}, {Name: "Fingerprint", Value: made.Fingerprint, Class: "block"},
+		{Name: "Invitation code", Value: made.Code, Class: "code"},
+		{Name: "Command", Value: made.Command(), Class: "block"}}
+	if made.Node != "" {
+		title += " for " + made.Node
+	} else {
+		v.Another = &base.Dialog{Action: "/cluster/invitations", Hidden: []base.Given{{Name: "hours", Value: strconv.Itoa(int(life.Hours()))}},
+			Button: "Invite another node"}
+	}
+	return v.Page(title, "/cluster", err)
+}
+
+// invitationView returns what all invitations of this moment have in common.
+func invitationView(made node.Invitation) base.SecretView {
+	v := base.SecretView{Text: "Open WebConf on the new node. Enter the setup code that “keyferry setup-code” prints there, and paste its invitation. " +
 		"Anyone who has it can add a node, so treat it like a password.",
-		Facts: []base.SecretFact{{Name: "Invitation", Value: made.Text(), Class: "block"}, {Name: "Valid for", Value: valid}},
-		Parts: []base.SecretFact{{Name: "Address", Value: made.Address, Class: "copy"}, {Name: "Fingerprint", Value: made.Fingerprint, Class: "block"},
-			{Name: "Invitation code", Value: made.Code, Class: "code"},
-			{Name: "Command", Value: made.Command(), Class: "block"}},
 		Commands: []base.Given{{Name: "Without a browser, run this on the new node:",
 			Value: node.Invitation{Certified: made.Certified, Rehearsal: made.Rehearsal}.Command()}},
 		Links: []base.Crumb{{Text: "Back to overview", Path: "/"}}}
@@ -236,13 +256,39 @@ func InvitationPage(made node.Invitation, err error) base.Page {
 		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. "+
 			"If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry identity gen-csr” there.")
 	}
-	if made.Node != "" {
-		title += " for " + made.Node
-	} else {
-		v.Another = &base.Dialog{Action: "/cluster/invitations", Hidden: []base.Given{{Name: "hours", Value: strconv.Itoa(int(life.Hours()))}},
-			Button: "Invite another node"}
+	return v
+}
+
+// inviteSeveral shows an invitation for each name. A failure for one must not hide the others, which nobody can see later.
+func inviteSeveral(c *base.Call, f *base.Form, names []string, life time.Duration) error {
+	if err := node.CheckInvited(names); err != nil {
+		return c.ShowAgain(f, "node", err, showInvite)
 	}
-	return v.Page(title, "/cluster", err)
+
+	var made []node.Invitation
+	var notes []string
+	var failure error
+	for _, name := range names {
+		i, err := c.Member.Invite(c.Request().Context(), c.Caller(), name, life)
+		if err != nil {
+			failure = err
+			notes = append(notes, name+": "+words.Sentence(httperr.Expose(err).Error()))
+		}
+		if i.Code != "" {
+			made = append(made, i)
+		}
+	}
+	if len(made) == 0 {
+		return c.ShowAgain(f, "node", failure, showInvite)
+	}
+
+	v := invitationView(made[0])
+	v.Notes = append(notes, v.Notes...)
+	for _, i := range made {
+		v.Facts = append(v.Facts, base.SecretFact{Name: "Invitation for " + i.Node, Value: i.Text(), Class: "block"})
+	}
+	v.Facts = append(v.Facts, base.SecretFact{Name: "Valid for", Value: words.Span(life)})
+	return c.Show(v.Page("Invitations", "/cluster", nil))
 }
 
 func withdrawInvitation(c *base.Call) error {

@@ -189,14 +189,15 @@ func removeTrust(c *base.Call) error {
 
 // A RenewView has the two ways to certify this node again.
 type RenewView struct {
-	Holders []string // nodes with the owner key
-	Key     string   // SHA-256 of the identity key
+	OnNodes base.NodeChoice // for the owner key on a node
+	Holders []string        // nodes with the owner key
+	Key     string          // SHA-256 of the identity key
 }
 
 func renewPage(c *base.Call) error { return showRenew(c, base.NewForm("renew", nil)) }
 
 func showRenew(c *base.Call, f *base.Form) error {
-	var v RenewView
+	v := RenewView{OnNodes: c.ChooseNodes("renew", func(node string) base.NodeOffer { return base.NodeOffer{Selected: node == c.Member.Name()} })}
 	for _, n := range c.Member.Identities().Nodes {
 		if n.HoldsOwner {
 			v.Holders = append(v.Holders, n.Node)

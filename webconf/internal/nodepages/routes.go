@@ -55,6 +55,7 @@ func identityRoutes() []base.Route {
 	return []base.Route{
 		base.Get("/protection", model.MayView, protectionPage).Forwardable(),
 		base.Post("/protection", model.MayManageCodes, protect),
+		base.Post("/protection/tpm", model.MayManageCodes, protectByTPM).Selectable("Use the TPM").Performs("node.protect"),
 
 		base.Get("/cluster/nodes/:node/identity.jwk", model.MayView, identityKey),
 		base.Get("/identity/keys", model.MayManageNodes, keysPage).Forwardable(),
@@ -67,7 +68,7 @@ func identityRoutes() []base.Route {
 		base.Get("/identity/nodes/:node/chain.pem", model.MayView, base.FileOf(api.DownloadNodeChain)),
 		base.Get("/identity/request.csr", model.MayManageNodes, requestFile).Forwardable(),
 		base.Get("/identity/renew", model.MayManageNodes, renewPage).Forwardable(),
-		base.Post("/identity/renew", model.MayManageNodes, renewIdentity).Forwardable(),
+		base.Post("/identity/renew", model.MayManageNodes, renewIdentity).Selectable("Renew certificate", "by").Performs("identity.renew"),
 		base.Get("/identity/trust", model.MayManageTrust, addTrustPage),
 		base.Post("/identity/trust", model.MayManageTrust, makeTrust),
 		base.Get("/identity/trust/:trusting/:trusted", model.MayView, trustPage),

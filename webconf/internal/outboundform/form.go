@@ -38,7 +38,7 @@ func Dialog(c *base.Call, f *base.Form, noun, collection, newPath string) base.D
 	if allowed := c.Member.Outbound.Allowed(); len(allowed) > 0 {
 		d.Text = []string{fmt.Sprintf("Allowed addresses on %s: %s.", c.Member.Name(), strings.Join(allowed, ", "))}
 	} else {
-		d.Warning = "No address is allowed yet. Root must first add it to allowed_addresses in the configuration file of each node."
+		d.Warning = "No address is allowed yet. Root must first add it to allowed_addresses on each node, with “keyferry configure --allow ADDRESS”."
 	}
 
 	if name := c.Param("name"); name != "" {

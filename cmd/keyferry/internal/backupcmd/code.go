@@ -56,21 +56,22 @@ it.`,
 }
 
 // OfferRecoveryCode leads from a new cluster to its recovery code: a person is asked, and a script gets a note.
-func OfferRecoveryCode(ctx context.Context, a *base.App) error {
+// It reports whether the code was created.
+func OfferRecoveryCode(ctx context.Context, a *base.App) (created bool, err error) {
 	const later = `Next, create the recovery code with "keyferry backup code". Backups and slots need it.`
 	if !a.IsWatched() {
 		a.Note(later)
-		return nil
+		return false, nil
 	}
 
 	if now, _ := a.Offer("Backups and slots need a recovery code, which you write on paper. Create it now?"); !now {
 		a.Note(later)
-		return nil
+		return false, nil
 	}
 	if err := createCode(ctx, a, false); err != nil {
-		return fmt.Errorf("the cluster was created, but \"keyferry backup code\" has failed: %w", err)
+		return false, fmt.Errorf("the cluster was created, but \"keyferry backup code\" has failed: %w", err)
 	}
-	return nil
+	return true, nil
 }
 
 // enterCode gives the node the current recovery code.

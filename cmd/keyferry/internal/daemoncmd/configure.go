@@ -1,6 +1,7 @@
 package daemoncmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,9 +10,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/daemon"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/daemon/configure"
+	"github.com/keyferry/keyferry/node/outbound"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/spf13/cobra"
 )
 
@@ -19,21 +24,30 @@ import (
 func ConfigureCommand(a *base.App) *cobra.Command {
 	var path string
 	var choice configure.Choice
+	var refuseForwarded bool
 	c := &cobra.Command{
 		Use:   "configure",
-		Short: "List the installed PKCS#11 modules, and choose one for this node",
+		Short: "Choose the PKCS#11 module of this node, and what the node may reach",
 		Long: `List the installed PKCS#11 modules, and write the chosen one into the configuration file. On a
-terminal, the command asks for the module if the file has none yet.
+terminal, the command asks for the module if the file has none yet, and then for the addresses
+of --allow.
 
 The command also saves the node's name and addresses, which come from the host name unless you give
 --name or --host. Comments and other settings stay as they are. SoftHSM gets a token directory that
 belongs to the user of the daemon. Once the node has created or joined a cluster, the command
-refuses to replace its module or its name. You can still add a module, with --add.`,
+refuses to replace its module or its name. You can still add a module, with --add.
+
+--allow and --refuse-forwarded need root's consent on each node, so they have no --node. A running
+daemon applies them at once.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			path, err := filepath.Abs(path)
 			if err != nil {
 				return err
+			}
+
+			if c.Flags().Changed("refuse-forwarded") {
+				choice.RefuseForwarded = &refuseForwarded
 			}
 			if err = applyChoice(a, c, path, choice); errors.Is(err, fs.ErrPermission) && os.Getuid() != 0 {
 				return fmt.Errorf("%w. Run this command as root", err)
@@ -47,6 +61,10 @@ refuses to replace its module or its name. You can still add a module, with --ad
 	c.Flags().BoolVar(&choice.Add, "add", false, "add the module to those in the file, instead of replacing one")
 	c.Flags().StringVar(&choice.Name, "name", "", "`name` of this node in the cluster (default: from the host name)")
 	c.Flags().StringVar(&choice.Host, "host", "", "DNS name or IP `address` under which other nodes and browsers reach this node (default: the host name)")
+	c.Flags().StringSliceVar(&choice.Allow, "allow", nil,
+		"add `addresses` that backups and notifications may go to: hosts, host:port, networks or directories, separated by commas")
+	c.Flags().BoolVar(&refuseForwarded, "refuse-forwarded", false, "refuse pages and commands that come through another node; =false accepts them again")
+	c.Flags().StringVar(&choice.PasskeyDomain, "passkey-domain", "", "common `domain` of all nodes, for passkeys (default: the host without its first label)")
 	return c
 }
 
@@ -65,7 +83,10 @@ func applyChoice(a *base.App, c *cobra.Command, path string, choice configure.Ch
 			if choice.Module, err = askModule(a, offers); err != nil {
 				return err
 			}
-		case choice == configure.Choice{}:
+			if a.IsWatched() && !choice.Add && len(choice.Allow)+len(draft.File.Allowed) == 0 {
+				choice.Allow = askAllowed(a)
+			}
+		case choice.IsEmpty():
 			if err := listModules(a, offers); err != nil || !open || a.Format == base.FormatJSON {
 				return err
 			}
@@ -77,35 +98,88 @@ func applyChoice(a *base.App, c *cobra.Command, path string, choice configure.Ch
 	}
 
 	r, err := configure.Apply(c.Context(), path, choice)
-	return a.Show(r, err, func(row func(...any)) {
-		row("Node", r.Name)
-		row("Address for other nodes", r.PeerAddress)
-		row("WebConf", r.WebConf)
-		for _, m := range r.Modules {
-			row("Module "+m.Name, m.Path)
-		}
+	if err != nil {
+		return err
+	}
+	if choice.NeedsRestart() {
+		return a.Print(r, func(row func(...any)) { resultTable(r, row) })
+	}
+	return reloadChoice(a, c, r)
+}
 
-		row("")
-		if r.Changed {
-			row("Saved in " + r.File + ".")
-		} else {
-			row(r.File + " already has these settings.")
-		}
+// reloadChoice has a daemon that runs apply what was saved.
+func reloadChoice(a *base.App, c *cobra.Command, r configure.Result) error {
+	client, err := daemonOf(a, c, r.File)
+	if err != nil {
+		return err
+	}
 
-		for _, note := range r.Notes {
-			row(note)
-		}
+	reloaded, err := api.Reload.Call(c.Context(), client, api.None{})
+	if err != nil && api.CodeOf(err) == "" { // no daemon has answered, so the next steps start one
+		return a.Print(r, func(row func(...any)) { resultTable(r, row) })
+	}
+	if err != nil {
+		return fmt.Errorf("%s has the settings, but the daemon has not applied them: %w", r.File, err)
+	}
 
-		row("")
-		row("Next:")
-		for _, command := range r.Next {
-			row("  " + command)
-		}
-
-		if !r.Member {
-			row(`Then run "keyferry init" on the first node and "keyferry join" on all others, or "keyferry setup-code" to use a browser.`)
-		}
+	r.Next = []string{}
+	err = a.Print(r, func(row func(...any)) {
+		row(savedLine(r))
+		row(daemon.ReloadSummary(reloaded))
 	})
+	return cmp.Or(err, unusableFiles(reloaded))
+}
+
+func savedLine(r configure.Result) string {
+	if r.Changed {
+		return "Saved in " + r.File + "."
+	}
+	return r.File + " already has these settings."
+}
+
+func resultTable(r configure.Result, row func(...any)) {
+	row("Node", r.Name)
+	row("Address for other nodes", r.PeerAddress)
+	row("WebConf", r.WebConf)
+	for _, m := range r.Modules {
+		row("Module "+m.Name, m.Path)
+	}
+	if len(r.Allowed) > 0 {
+		row("May reach", strings.Join(r.Allowed, ", "))
+	}
+
+	row("")
+	row(savedLine(r))
+	for _, note := range r.Notes {
+		row(note)
+	}
+
+	row("")
+	row("Next:")
+	for _, command := range r.Next {
+		row("  " + command)
+	}
+
+	if !r.Member {
+		row(`Then run "keyferry init" on the first node and "keyferry join" on all others, or "keyferry setup-code" to use a browser.`)
+	}
+}
+
+// askAllowed asks now, because root would otherwise have to come back to each node for the first backup destination.
+func askAllowed(a *base.App) []string {
+	fmt.Fprintln(a.Err, "Backups and notifications go only where root allows, such as /mnt/nas/keyferry, mail.example.com:587.")
+	for {
+		line, err := a.Ask("Addresses to allow (with commas; empty for none yet): ")
+		if err != nil {
+			return nil
+		}
+
+		addresses := base.SplitList(line)
+		if err = outbound.Allowed(addresses).Check(); err == nil {
+			return addresses
+		}
+		fmt.Fprintln(a.Err, words.Sentence(err.Error()))
+	}
 }
 
 func listModules(a *base.App, offers []configure.Offer) error {

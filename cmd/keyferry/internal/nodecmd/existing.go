@@ -89,8 +89,8 @@ func invitingAddress(a *base.App) (string, error) {
 
 // existingMember returns the member that makes an invitation needless.
 func existingMember(ctx context.Context, a *base.App, args []string) (*base.Existing, error) {
-	if len(args) == 0 {
-		return nil, base.UsageError("--%s needs the name of the node", base.IfNotExistsFlag)
+	if len(args) != 1 {
+		return nil, base.UsageError("--%s needs the name of the node, and of only one", base.IfNotExistsFlag)
 	}
 
 	s, err := a.MemberStatus(ctx)

@@ -34,6 +34,9 @@ If the owner key is not on a node, run "keyferry identity gen-csr" on this node 
 	}
 	c.Flags().StringVar(&file, "identity", "", "`file` with the new certificate, if the owner key is not on a node")
 	c.Flags().BoolVar(&newKey, "new-key", false, "also replace the identity key")
+	a.OnNodes(c)
+	c.MarkFlagsMutuallyExclusive("node", "identity")
+	c.MarkFlagsMutuallyExclusive("node", "new-key")
 	return c
 }
 

@@ -27,9 +27,8 @@ func InitCommand(a *base.App) *cobra.Command {
 		Use:   "init",
 		Short: "Create a new cluster on this node",
 		Long: `Create a new cluster, with this node as its first. The node's HSM gets the owner key of the cluster
-and the identity key of the node. If you keep the owner key elsewhere, give the certificates that it
-issued with --owner and --identity (see "keyferry identity gen-csr"); each node that joins then
-needs its own certificate from that owner.
+and the identity key of the node. For an owner key that is offline from the start, give the file
+that "keyferry identity sign" has written with --identity.
 
 These keys are in a new token, "keyferry-admin". If only the HSM's own tools can create tokens,
 create one there and name it with --admin-token. The command then asks for that token's
@@ -38,14 +37,28 @@ authentication code.
 --offline declares the cluster an offline machine for a root CA: see "keyferry cluster settings".
 
 The command prints a setup code for creating the first administrator in WebConf, and the fingerprint
-that the browser should show. After an interruption, run the command again. At a terminal, it then
-offers to create the recovery code, as "keyferry backup code" does.`,
+that the browser should show. After an interruption, run the command again.
+
+At a terminal, it first asks where the owner key is to be. Afterwards it offers to create the
+recovery code ("keyferry backup code"), and to let the machine's TPM protect the stored
+authentication codes ("keyferry protect tpm"). Without a terminal, it asks nothing.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, args []string) error {
+			if !offline && !c.Flags().Changed("identity") {
+				if err := askOwnerPlace(c.Context(), a, name); err != nil {
+					return err
+				}
+			}
+
 			if err := create(c, args); err != nil {
 				return err
 			}
-			return backupcmd.OfferRecoveryCode(c.Context(), a)
+
+			hasCode, err := backupcmd.OfferRecoveryCode(c.Context(), a)
+			if err != nil {
+				return err
+			}
+			return offerTPM(c.Context(), a, hasCode)
 		},
 	}
 	c.Flags().StringVar(&name, "name", "keyferry", "`name` of the cluster")

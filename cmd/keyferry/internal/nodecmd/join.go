@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node"
 	"github.com/spf13/cobra"
@@ -16,6 +17,15 @@ func JoinCommand(a *base.App) *cobra.Command {
 	var address, fingerprint string
 	var rehearsal bool
 	var under certifiedFlags
+	join := base.Call(a, api.JoinCluster, func(*cobra.Command, []string) (q api.JoinClusterRequest, err error) {
+		id, err := under.read(a)
+		if err != nil {
+			return q, err
+		}
+		i, err := askInvitation(a, address, fingerprint)
+		return api.JoinClusterRequest{Address: i.Address, Fingerprint: i.Fingerprint, Code: i.Code, Rehearsal: rehearsal, NewIdentity: id}, err
+	}, membershipTable)
+
 	c := &cobra.Command{
 		Use:   "join",
 		Short: "Join a cluster with this new node",
@@ -23,8 +33,11 @@ func JoinCommand(a *base.App) *cobra.Command {
 prints the invitation that this command asks for. With --address and --fingerprint, this command
 asks only for the invitation code, which is short enough to type.
 
-If the owner key of the cluster is not on one of its nodes, give the certificates that it issued
-with --owner and --identity (see "keyferry identity gen-csr").
+If the owner key of the cluster is offline, give the file that "keyferry identity sign" has
+written for this node with --identity.
+
+The node protects its stored codes as the other nodes do: with its TPM, or at a terminal with a
+passphrase that you choose. If it cannot, it joins nevertheless, and the command says why.
 
 A node gets keys only in slots in which it has a token. So after joining, run "keyferry slots create
 --all".`,
@@ -34,18 +47,14 @@ A node gets keys only in slots in which it has a token. So after joining, run "k
 			}
 			return nil
 		},
-		RunE: base.Call(a, api.JoinCluster, func(*cobra.Command, []string) (q api.JoinClusterRequest, err error) {
-			id, err := under.read(a)
-			if err != nil {
-				return q, err
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := join(c, args); err != nil {
+				return err
 			}
-			i, err := askInvitation(a, address, fingerprint)
-			return api.JoinClusterRequest{Address: i.Address, Fingerprint: i.Fingerprint, Code: i.Code, Rehearsal: rehearsal, NewIdentity: id}, err
-		}, func(m api.Membership, row func(...any)) {
-			row("Cluster", m.Cluster)
-			row("Node", m.Node)
-			row("WebConf", m.WebConf)
-		}),
+
+			joined, _ := a.Result.(api.Membership)
+			return offerPassphrase(c.Context(), a, joined.Protection)
+		},
 		PostRun: func(c *cobra.Command, _ []string) { NoteLackingSlots(c.Context(), a) },
 	}
 	c.Flags().StringVar(&address, "address", "", "`host:port` from the invitation")
@@ -56,6 +65,15 @@ A node gets keys only in slots in which it has a token. So after joining, run "k
 	return a.IfNotExists(c, func(c *cobra.Command, _ []string) (*base.Existing, error) {
 		return existingJoin(c.Context(), a, address, under.owner, rehearsal)
 	})
+}
+
+func membershipTable(m api.Membership, row func(...any)) {
+	row("Cluster", m.Cluster)
+	row("Node", m.Node)
+	row("WebConf", m.WebConf)
+	if m.Protection.Chosen == model.ByTPM && m.Protection.WhyNot == "" {
+		row("Stored codes", "protected, as on the other nodes")
+	}
 }
 
 // askInvitation asks for a whole invitation or, if flags have given the rest, for its code.
