@@ -25,6 +25,7 @@ type Cryptoki struct {
 	null   []string // the functions that the module's list lacks
 	Folder string   // must have room before each call that writes to a token
 
+	camlCrush bool
 	throttles throttles
 	absences  absences
 	files     *certificateFiles
@@ -62,7 +63,7 @@ func loadCryptoki(ctx *pkcs11.Ctx, a hsm.OpenArgs) (*Cryptoki, error) {
 	if LoadedLibrary(Pkcs11ProxyLibrary) != nil {
 		context.list = (*C.list_t)(withoutPointers(unsafe.Pointer(context.list)))
 	}
-	return &Cryptoki{list: context.list, null: null}, nil
+	return &Cryptoki{list: context.list, null: null, camlCrush: isCamlCrush(context.handle)}, nil
 }
 
 // Configure adapts the calls to the profile of the module. It is called once, before any token is open.

@@ -36,6 +36,12 @@ func BufferSize(attribute uint) int {
 
 // getAttributes calls C_GetAttributeValue.
 func (c *Cryptoki) getAttributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, arr []C.attr_t) error {
+	if c.camlCrush { // its server dies if it is asked for a value of an object that is gone
+		if err := c.checkHandle(s, o); err != nil {
+			return err
+		}
+	}
+
 	asked := slices.Clone(arr)
 	return c.throttles.call(&c.throttles.read, func() error {
 		copy(arr, asked) // a call that has failed may have changed the lengths
@@ -43,10 +49,10 @@ func (c *Cryptoki) getAttributes(s pkcs11.SessionHandle, o pkcs11.ObjectHandle, 
 	})
 }
 
-// isInvalid reports whether the module knows no object with a handle. It asks only for a size, because the server of Caml Crush
-// dies if it is asked for a value of such an object.
-func (c *Cryptoki) isInvalid(s pkcs11.SessionHandle, o pkcs11.ObjectHandle) bool {
-	return !InFile(o) && Returned(c.getAttributes(s, o, []C.attr_t{{_type: pkcs11.CKA_CLASS}}), pkcs11.CKR_OBJECT_HANDLE_INVALID)
+// checkHandle returns an error if the module knows no object with a handle. It asks only for a size.
+func (c *Cryptoki) checkHandle(s pkcs11.SessionHandle, o pkcs11.ObjectHandle) error {
+	class := C.attr_t{_type: pkcs11.CKA_CLASS}
+	return rv(C.get_attributes(c.list, C.ulong_t(s), C.ulong_t(o), &class, 1))
 }
 
 // MostAttribute bounds one attribute value.

@@ -24,3 +24,10 @@ func LoadedLibrary(name string) unsafe.Pointer {
 	defer C.free(unsafe.Pointer(text))
 	return C.dlopen(text, C.RTLD_LAZY|C.RTLD_NOLOAD)
 }
+
+// isCamlCrush reports whether a library is a client of Caml Crush, by a function that only those export.
+func isCamlCrush(library unsafe.Pointer) bool {
+	name := C.CString("myC_GetAttributeValue_C")
+	defer C.free(unsafe.Pointer(name))
+	return C.dlsym(library, name) != nil
+}

@@ -151,9 +151,6 @@ func (l *Library) DestroyAndCheck(s pkcs11.SessionHandle, o CreatedObject) error
 	if err := l.destroyObject(s, o); err != nil || o.Names == nil {
 		return InCall("C_DestroyObject", err)
 	}
-	if l.Direct.isInvalid(s, o.Handle) {
-		return nil
-	}
 	if there, _ := l.Exists(s, o); there { // any error counts as gone: modules use many different ones for that
 		return &hsm.Error{Code: hsm.Device, Detail: "the module reports an object as destroyed, and still has it"}
 	}
