@@ -21,6 +21,13 @@ var DownloadOwnerCertificate = declare[File](Spec{
 	Method: get, Path: "/identity/owner.pem", May: model.MayView, Reach: Network, Produces: PEMChain,
 }, None{})
 
+// GetBrowserAuthority returns the certificate that browsers import to accept the nodes. It is valid only
+// for the hosts of the nodes, so it changes with them, and with the owner.
+var GetBrowserAuthority = declare[node.BrowserAuthority](Spec{
+	Name: "GetBrowserAuthority", Summary: "Get the authority for browsers",
+	Method: get, Path: "/identity/authority", May: model.MayView, Reach: Network,
+}, None{})
+
 // DownloadNodeChain returns the identity certificate of a node, followed by that of its owner.
 var DownloadNodeChain = declare[File](Spec{
 	Name: "DownloadNodeChain", Summary: "Download the certificates of a node",

@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// An identity key certifies its node's TLS certificate, and browsers that trust the owner accept that. So an identity
+// An identity key certifies its node's TLS certificate, and programs that trust the owner accept that. So an identity
 // certificate is limited to the hosts that its request names (name constraints, RFC 5280, section 4.2.1.10).
 
 const (

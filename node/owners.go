@@ -140,7 +140,7 @@ func (id *Identity) useOwner(rec identityRecord) error {
 	return id.useLeaf(rec.Leaf)
 }
 
-// writeOwners writes owner.pem, for browsers and programs that are to trust this cluster's consoles. While the owner
+// writeOwners writes owner.pem, for programs that are to trust this cluster's consoles. While the owner
 // is replaced it has both certificates. The caller holds id.mu, or is alone.
 func (id *Identity) writeOwners() error {
 	b := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: id.rec.Owner})

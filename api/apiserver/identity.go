@@ -17,6 +17,7 @@ func identityRoutes() []route {
 	return []route{
 		handle(api.GetIdentities, getIdentities),
 		handleFile(api.DownloadOwnerCertificate, downloadOwnerCertificate),
+		handle(api.GetBrowserAuthority, getBrowserAuthority),
 		handleFile(api.DownloadNodeChain, downloadNodeChain),
 		handle(api.CreateIdentityRequest, createIdentityRequest),
 		handle(api.RenewIdentity, renewIdentity),
@@ -33,6 +34,10 @@ func getIdentities(c *call, _ api.None) (node.Identities, error) { return c.m.Id
 func downloadOwnerCertificate(c *call, _ api.None) error {
 	httpserve.Attach(c.http, "owner.pem")
 	return c.http.Blob(http.StatusOK, api.PEMChain, c.m.OwnerPEM())
+}
+
+func getBrowserAuthority(c *call, _ api.None) (node.BrowserAuthority, error) {
+	return c.m.BrowserAuthority()
 }
 
 func downloadNodeChain(c *call, q api.NodeRef) error {

@@ -15,12 +15,13 @@ import (
 	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/tools/browsertest"
 )
 
-// A tab is a person with a browser that trusts the cluster's owner certificate and nothing else.
+// A tab is a person with a browser that trusts one certificate and nothing else.
 type tab struct {
 	t      testing.TB
 	ctx    context.Context
@@ -28,7 +29,7 @@ type tab struct {
 	clicks int
 }
 
-func openBrowser(t testing.TB, caFile string) *tab {
+func openBrowser(t testing.TB, caFile string, more ...chromedp.ExecAllocatorOption) *tab {
 	t.Helper()
 	home := t.TempDir()
 	store := filepath.Join(home, ".pki", "nssdb")
@@ -42,7 +43,7 @@ func openBrowser(t testing.TB, caFile string) *tab {
 		}
 	}
 	options := browsertest.Options(hsmtest.Tool(t, browsertest.Program), filepath.Join(home, "profile"), chromedp.Env("HOME="+home), chromedp.WindowSize(1280, 900))
-	alloc, stop := chromedp.NewExecAllocator(context.Background(), options...)
+	alloc, stop := chromedp.NewExecAllocator(context.Background(), append(options, more...)...)
 	t.Cleanup(stop)
 	ctx, cancel := chromedp.NewContext(alloc)
 	t.Cleanup(cancel)
@@ -58,6 +59,9 @@ func openBrowser(t testing.TB, caFile string) *tab {
 	}))
 	return b
 }
+
+// authorityFile is the certificate that the demo tells people to import.
+func (d *testDemo) authorityFile() string { return filepath.Join(d.dir, node.AuthorityFile) }
 
 func (b *tab) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
@@ -172,7 +176,7 @@ func (b *tab) downloaded() string {
 // browserStory is the main job as an administrator does it: the key that another program has made on
 // node1 is carried to the other nodes, and from there the other programs can use it.
 func browserStory(t *testing.T, d *testDemo) {
-	b := openBrowser(t, d.CAFile)
+	b := openBrowser(t, d.authorityFile())
 	b.visit(d.Nodes[0].WebConf) // a wrong password first
 	b.fill("name", d.Admin.User)
 	b.fill("password", "not the password")

@@ -10,7 +10,7 @@ import (
 // checkNavigation requires that the menu, the tabs and the header of "make demo" lead to at most 20 pages. A new page must replace one,
 // or be shown only once it is used.
 func checkNavigation(t *testing.T, d *testDemo) {
-	b := openBrowser(t, d.CAFile)
+	b := openBrowser(t, d.authorityFile())
 	b.login(d.Nodes[0].WebConf, d.Admin)
 
 	const links = `[...document.querySelectorAll(".side a, .tabs a, .counters a, #personal a")].map((a) => a.getAttribute("href"))`

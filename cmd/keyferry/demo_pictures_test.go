@@ -28,7 +28,7 @@ func TestPictures(t *testing.T) {
 	d := startDemo(t, t.TempDir(), hsmtest.Ports(t, demo.PortCount), "--story")
 	requireHealthy(t, d)
 	issuing, _ := d.coverage(t, 0, demo.IssuingLabel)
-	b := openBrowser(t, d.CAFile)
+	b := openBrowser(t, d.authorityFile())
 	site := d.Nodes[0].WebConf
 	b.login(site, d.Admin)
 

@@ -31,7 +31,7 @@ func powerCut(all, t *testing.T, d *testDemo) {
 		}
 	}()
 	people := custodians(t, d)
-	a, b, c := openBrowser(t, d.CAFile), openBrowser(t, d.CAFile), openBrowser(t, d.CAFile)
+	a, b, c := openBrowser(t, d.authorityFile()), openBrowser(t, d.authorityFile()), openBrowser(t, d.authorityFile())
 	a.becomeCustodian(d.Nodes[0].WebConf, people["anna"])
 	enroll(t, d.Nodes[1].WebConf, people["bert"], "passphrase of bert")
 	enroll(t, d.Nodes[2].WebConf, people["cleo"], "passphrase of cleo")

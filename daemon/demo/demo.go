@@ -75,6 +75,7 @@ func Run(ctx context.Context, opts Options) error {
 		c.createRootCA,
 		c.startClient,
 		c.createExamples,
+		c.writeAuthority,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

@@ -7,7 +7,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/node"
 )
 
 // printWelcome tells the user how to reach the demo and what to try.
@@ -22,7 +25,7 @@ Three nodes with SoftHSM2 are running. One login manages all of them:
 
 The browser does not know the certificate. Import %s
 as an authority, or compare the fingerprint in the browser with the one that "keyferry status" prints.
-`, n[0].Config.WebConf.URL, n[1].Config.WebConf.URL, n[2].Config.WebConf.URL, AdminUser, c.saved.Password, c.caFile())
+`, n[0].Config.WebConf.URL, n[1].Config.WebConf.URL, n[2].Config.WebConf.URL, AdminUser, c.saved.Password, c.authorityFile())
 	if c.opts.Container {
 		c.printContainer()
 	}
@@ -54,6 +57,17 @@ Press Ctrl-C to stop the demo. %s
 `, c.shellScript(), c.afterStop())
 }
 
+func (c *Cluster) authorityFile() string { return filepath.Join(c.opts.Dir, node.AuthorityFile) }
+
+// writeAuthority saves the certificate that a browser needs for the nodes.
+func (c *Cluster) writeAuthority(ctx context.Context) error {
+	authority, err := api.GetBrowserAuthority.Call(ctx, c.Nodes[0].api.api, api.None{})
+	if err != nil {
+		return fmt.Errorf("getting the authority for browsers: %w", err)
+	}
+	return files.SaveBytes(files.Output{Path: c.authorityFile(), Mode: 0o644}, []byte(authority.Certificate))
+}
+
 // afterStop says how to continue a demo that was stopped.
 func (c *Cluster) afterStop() string {
 	if c.opts.Container {
@@ -75,7 +89,7 @@ The demo's files and commands are in the container. Copy the certificate, or ope
 
     docker cp %[3]s:%[4]s .
     docker exec -it %[3]s sh
-`, c.opts.PortBase, c.opts.PortBase+NodeCount-1, id, c.caFile())
+`, c.opts.PortBase, c.opts.PortBase+NodeCount-1, id, c.authorityFile())
 }
 
 // printRootCA describes a demo that has at most the key RootLabel.

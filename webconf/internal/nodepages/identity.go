@@ -31,6 +31,9 @@ type identityView struct {
 
 	Console webcert.Status // of this node
 	Serves  bool           // the console's certificate from files is in use
+
+	Authority   node.BrowserAuthority
+	NoAuthority error // why there is none
 }
 
 // Pairs is how many trusts there can be.
@@ -72,6 +75,7 @@ var identityColumns = []listing.Column[node.NodeIdentity]{
 
 func identityPage(c *base.Call, r listing.Request) error {
 	v := NewIdentityView(c.Member.Name(), c.Member.Identities(), r)
+	v.Authority, v.NoAuthority = c.Member.BrowserAuthority()
 	v.Console = c.Glance().Console
 	v.Serves = v.Console.Serves(c.Glance().Now)
 	return c.Show(base.Page{Name: "identity", Title: "Trust", Nav: "/identity", Live: true, Data: v})

@@ -65,6 +65,7 @@ func identityRoutes() []base.Route {
 
 		base.Get("/identity", model.MayView, base.WithList("/identity", identityPage)).Forwardable(),
 		base.Get("/identity/owner.pem", model.MayView, base.FileOf(api.DownloadOwnerCertificate)),
+		base.Get("/identity/webconf-authority.crt", model.MayView, authorityFile),
 		base.Get("/identity/nodes/:node/chain.pem", model.MayView, base.FileOf(api.DownloadNodeChain)),
 		base.Get("/identity/request.csr", model.MayManageNodes, requestFile).Forwardable(),
 		base.Get("/identity/renew", model.MayManageNodes, renewPage).Forwardable(),

@@ -63,6 +63,7 @@ func IdentityCommand(a *base.App) *cobra.Command {
 		identRenew(a, f),
 		identReplaceOwner(a, f),
 		identTrust(a),
+		identAuthority(a),
 		identRemove(a, f),
 	)
 	return c

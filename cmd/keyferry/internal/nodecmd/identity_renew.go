@@ -58,7 +58,7 @@ func newOwnerRows(ids node.Identities, offline bool, row func(...any)) {
 	} else {
 		row("Next", `the nodes get their certificates automatically; "keyferry identity list" names those that have none yet`)
 	}
-	row("", "import owner.pem again in browsers and programs")
+	row("", "give programs the new owner.pem, and browsers the new authority")
 	row("", `if the cluster has a recovery code, automatic backups wait until you enter it: "keyferry backup code --again"`)
 }
 
@@ -76,7 +76,7 @@ gen-csr" on each node, have the request signed, and run "keyferry identity renew
 Both owners are valid until the last node is certified. Until then no node can join, and no identity
 key can be replaced. You cannot cancel, but you can run the command again for another owner. The
 replacement waits for every node, so remove those that will never be back. The old owner key is
-destroyed if it is on a node. Import the new owner.pem in browsers and programs.
+destroyed if it is on a node. Give programs the new owner.pem, and browsers the new authority.
 
 If the cluster has a recovery code, enter it with "keyferry backup code --again" once the last node
 is certified. Automatic backups wait for that, because the code must vouch for the new owner.`,
