@@ -6,6 +6,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/node/status/minutes"
 	"github.com/keyferry/keyferry/pki/signatures"
 )
 
@@ -71,6 +72,31 @@ var GetAuditStatus = declare[audit.AuditStatus](Spec{
 	Name: "GetAuditStatus", Summary: "Get the status of the audit log",
 	Method: get, Path: "/audit/status", May: model.MayView, Reach: Network,
 }, None{})
+
+// GetMinutes returns the minutes of a ceremony: what people have done with a slot or an offline machine,
+// without a pause of more than eight hours. They are made from the audit log.
+var GetMinutes = declare[minutes.Minutes](Spec{
+	Name: "GetMinutes", Summary: "Get the minutes of a ceremony",
+	Method: get, Path: "/audit/minutes", May: model.MayView, Reach: Network,
+}, MinutesRequest{Slot: "demo-ca"})
+
+// MinutesRequest is the request of GetMinutes.
+type MinutesRequest struct {
+	Slot  string `query:"slot" json:"-"`  // The slot of the ceremony. On an offline machine, the default is the whole machine.
+	Entry uint64 `query:"entry" json:"-"` // The last ceremony that began at or before this audit entry. The default is the latest.
+}
+
+// RecordAttendance records who is present at a ceremony, on the caller's word.
+var RecordAttendance = declare[None](Spec{
+	Name: "RecordAttendance", Summary: "Record who is present at a ceremony",
+	Method: post, Path: "/audit/attendance", May: model.MayActivate, Reach: Network,
+}, Attendance{Slot: "demo-ca", Names: []string{"Anna Adler", "Bert Berg, witness"}})
+
+// Attendance is the request of RecordAttendance.
+type Attendance struct {
+	Slot  string   `json:"slot,omitempty"` // The slot of the ceremony. On an offline machine, the default is the whole machine.
+	Names []string `json:"names"`          // One for each person, without semicolons; at most 480 bytes in all.
+}
 
 // ExportAudit returns the audit log as JSON lines, with the signatures of the nodes. The export is
 // recorded in the log. It includes the entries in the node's files, and is refused if some of those

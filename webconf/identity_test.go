@@ -172,6 +172,10 @@ func identityFiles(t *testing.T, b *browser) {
 		!strings.Contains(chain.header.Get("Content-Disposition"), "node2-chain.pem") {
 		t.Errorf("chain.pem: %d %v %s", chain.status, chain.header, chain.body)
 	}
+	authority := b.get("/identity/webconf-authority.crt")
+	if strings.Count(authority.body, "BEGIN CERTIFICATE") != 1 || authority.body == owner.body {
+		t.Errorf("webconf-authority.crt: %d %s", authority.status, authority.body)
+	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{"owner.pem": owner.body, "chain.pem": chain.body} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {

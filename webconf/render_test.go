@@ -66,7 +66,7 @@ func everyPage(only ...string) []drawnPage {
 		for _, p := range slices.Concat(domainPages(v, text), guidePages(), oneLoginPages(v, text), plainPages(v, text), meansPages(v, text), tokenPages(v, text),
 			slotPages(v, text), packagePages(v, text), jobPages(v, text), identityPages(v, text), keysPages(v, text), settingsPages(v, text), slotSyncPages(v, text),
 			waitingPages(v, text), backupPages(v, text), destinationPages(text), notificationPages(v.Now, text), issuingPages(v, text), escrowPages(v, text),
-			exportPages(text), signingPages(v, text), modulePages(v, text)) {
+			exportPages(text), minutesPages(v.Now, text), signingPages(v, text), modulePages(v, text)) {
 			p.Permits = func(model.Permission, string) bool { return state != "silent" }
 			p.Account, p.Node, p.Cluster, p.Notes = "alice", v.Node, v.State.Cluster.Name, []string{text}
 			p.AddClusterData(v, p, p.Nav)

@@ -9,8 +9,10 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/auditlog"
 	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/audit"
+	"github.com/keyferry/keyferry/node/status/minutes"
 )
 
 func auditRoutes() []route {
@@ -18,6 +20,8 @@ func auditRoutes() []route {
 		handle(api.ListAuditEntries, listAuditEntries),
 		handle(api.FindSignature, findSignature),
 		handle(api.GetAuditStatus, getAuditStatus),
+		handle(api.GetMinutes, getMinutes),
+		handle(api.RecordAttendance, recordAttendance),
 		handleFile(api.ExportAudit, exportAudit),
 		handle(api.ImportAuditFile, importAuditFile),
 		handle(api.AcceptAuditGap, acceptAuditGap),
@@ -93,6 +97,17 @@ func exportAudit(c *call, q api.ExportAuditRequest) error {
 
 func importAuditFile(c *call, q api.AuditFile) (audit.File, error) {
 	return c.m.Archive.Import(c.ctx, c.caller(), q.File)
+}
+
+func getMinutes(c *call, q api.MinutesRequest) (minutes.Minutes, error) {
+	return minutes.Of(c.m.State(), q.Slot, q.Entry)
+}
+
+func recordAttendance(c *call, q api.Attendance) (api.None, error) {
+	if err := httpserve.CheckSlots(c.http, q.Slot); err != nil {
+		return api.None{}, err
+	}
+	return api.None{}, c.m.Trail.RecordAttendance(c.ctx, c.caller(), q.Slot, q.Names)
 }
 
 func acceptAuditGap(c *call, q api.AcceptAuditGapRequest) (api.None, error) {

@@ -306,6 +306,7 @@ var free = map[string]string{
 	"sync.import":        "it takes what others have sent",
 	"session.end":        "whoever has the password comes back",
 	"audit.export":       "it looks",
+	"ceremony.attend":    "it records names",
 	"app.restart":        "it has its codes",
 	"app.deliver":        "a node does it, as the application says that was approved",
 	"audit.import":       "it adds what nodes have signed", "audit.accept-gap": "it ends a warning", "audit.prune": "a node does it, as root has configured",

@@ -90,7 +90,7 @@ func TestScopesHaveWhatCommandsName(t *testing.T) {
 // plainActs have no effects beyond those that rules.Of derives from their fields.
 var plainActs = strings.Fields(`app.deliver app.restart audit.accept-gap audit.export audit.import audit.prune
 	backup.ask-cards backup.create backup.drill backup.open backup.read-card backup.test card.answer card.pin certs.obey certs.take cluster.rejoin
-	cluster.leave custody.ask-card custody.request data.take domain.create domain.join domain.relock domain.remove-spare domain.replace domain.spare
+	ceremony.attend cluster.leave custody.ask-card custody.request data.take domain.create domain.join domain.relock domain.remove-spare domain.replace domain.spare
 	escrow.create escrow.recover escrow.take key.change-here key.end-import key.prepare-import
 	identity.code identity.rekey identity.renew identity.request identity.revive key.destroy-here key.freeze-here key.protect key.seal key.try-management
 	module.change module.register module.reload module.remove node.configure node.locate node.protect node.unseal notification.test owner.make

@@ -55,6 +55,7 @@ var otherActs = []struct {
 	{model.MayManageNodes, "cluster.rejoin"}, // it needs two histories, and the search has one
 	{model.MayManageNodes, "cluster.leave"},  // only a cluster without keys ends that way
 	{model.MayExportAudit, "audit.export"},
+	{model.MayActivate, "ceremony.attend"},
 	{model.MayKeepAccount, "session.end card.answer card.pin custody.ask-card"},
 }
 

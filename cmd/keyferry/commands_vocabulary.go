@@ -86,6 +86,8 @@ var meanings = []phrase{
 	{"-", "keygen genkey", "keys create"},
 	{"-", "gencrl", "keys crl sign"},
 	{"-", "drill", "backup drill"},
+	{"-", "minutes", "audit list --minutes"},
+	{"audit", "minutes", "audit list --minutes"},
 	{"-", "invite", "nodes invite"},
 	{"alerts", "show", "alerts"},
 	{"approvals", "waiting", "approvals list"},

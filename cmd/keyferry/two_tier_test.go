@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -51,6 +53,7 @@ func TestTwoTierPKI(t *testing.T) {
 
 	w.switchRootOn()
 	w.checkRoot("next-year.tar")
+	w.checkMinutes("next-year.tar")
 	w.node1.awaitNoAlerts()
 	for n, slot := range map[*loneNode]string{w.root: "RootCA", w.node1: "IssuingCA"} {
 		if out := n.must("", "domains", "show", slot); !strings.Contains(out, "has the check value") {
@@ -160,6 +163,19 @@ func (w *workedDesign) checkRoot(file string) {
 	sheet := readString(w.t, filepath.Join(w.stick, "root-sheet.txt"))
 	if !strings.Contains(sheet, "Needed today: "+file) || strings.Contains(sheet, "WOULD NOT COME BACK") {
 		w.t.Errorf("the sheet should name %s, and no loss:\n%s", file, sheet)
+	}
+}
+
+// checkMinutes requires that the minutes on the stick are those of the last ceremony alone, and agree with its backup and the audit log.
+func (w *workedDesign) checkMinutes(file string) {
+	w.t.Helper()
+	printed := readString(w.t, filepath.Join(w.stick, "root-minutes.txt"))
+	digest := sha256.Sum256([]byte(readString(w.t, filepath.Join(w.stick, file))))
+	head := answerOf[[]api.AuditEntry](w.root, "audit", "--action", "slot.deactivate")[0]
+	for want, times := range map[string]int{"Bert Berg, witness": 3, "CRL signed": 1, "Key created": 0, hex.EncodeToString(digest[:]): 2, head.Hash: 1} {
+		if strings.Count(printed, want) != times {
+			w.t.Errorf("the minutes should have %q %d times:\n%s", want, times, printed)
+		}
 	}
 }
 

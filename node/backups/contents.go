@@ -5,6 +5,7 @@ package backups
 import (
 	"compress/gzip"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -60,6 +61,7 @@ type newBackup struct {
 	backup.Manifest
 	record catalog.Record
 	file   *os.File
+	sha256 []byte // of the file
 }
 
 // create creates and verifies a backup, and passes it to use, as one audited act. The caller closes the file.
@@ -70,6 +72,7 @@ func (b *Backups) create(ctx context.Context, caller callers.Caller, detail stri
 	}
 
 	act := acts.Act{Caller: caller, Permission: model.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
+	act.OutcomeOf = func() string { return fmt.Sprintf("backup %s, file with SHA-256 %x", m.ID, m.sha256) }
 	err = b.h.Acts.DoLocally(ctx, act, func() error {
 		b.making.Lock() // not held while storing, because a destination may hang
 		m, err = b.file(ctx)
@@ -125,6 +128,11 @@ func (b *Backups) file(ctx context.Context) (m newBackup, err error) {
 	}
 	if err == nil {
 		_, err = backup.Read(f, m.record.Size)
+	}
+	if err == nil {
+		digest := sha256.New()
+		_, err = io.Copy(digest, io.NewSectionReader(f, 0, m.record.Size))
+		m.sha256 = digest.Sum(nil)
 	}
 	if err != nil {
 		f.Close()
@@ -196,7 +204,7 @@ func (b *Backups) write(ctx context.Context, staged, to *os.File) (newBackup, er
 	if m, err = w.Finish(to, m, pik); err != nil {
 		return none, err
 	}
-	return newBackup{m, catalog.NewRecord(m, s, keys.written), to}, nil
+	return newBackup{Manifest: m, record: catalog.NewRecord(m, s, keys.written), file: to}, nil
 }
 
 // writeSecrets writes the part "node". The codes are in memory only during the call.

@@ -31,7 +31,7 @@ func nodeActions() []action {
 			when: func(w *world.World, t world.Target) bool {
 				return dispensable(w, t) && len(w.Members) == 3 && t.M != w.Owner && w.Owner != nil
 			}},
-		{name: "go-offline", weight: 3, takes: aNode | aNumber, hows: []string{"briefly", "restore"}, ops: "ChangeSettings",
+		{name: "go-offline", weight: 3, takes: aNode | aNumber, hows: []string{"briefly", "restore"}, ops: "ChangeSettings RecordAttendance",
 			when: mayGoOffline, run: goOffline},
 		{name: "force-recovery", weight: 2, takes: anyNode, ops: "ForceRecovery", run: forceRecovery,
 			when: func(w *world.World, t world.Target) bool { return forcible(w, t) && (t.M.Running() || !lags(w, t.M)) }},

@@ -54,6 +54,9 @@ func goOffline(w *world.World, t world.Target) error {
 }
 
 func useOffline(w *world.World, t world.Target, earlier invitation) error {
+	if _, err := w.Change(t.M, "", "", "audit", "--present", "Anna Adler"); err != nil {
+		return err
+	}
 	if err := tryToAddClients(w, t.M); err != nil {
 		return err
 	}

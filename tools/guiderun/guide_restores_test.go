@@ -71,9 +71,11 @@ func init() {
 			awaitNodes(w, "node1")
 		}},
 		{Block: "hwclock", Skip: "all machines share one clock"},
+		{Block: "--present"},
 		{Block: "slots activate"},
 		{Block: "crl sign"},
 		{Block: "backup create"},
 		{Block: "slots deactivate"},
+		{Block: "--minutes"},
 	}}
 }

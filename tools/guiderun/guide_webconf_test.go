@@ -51,7 +51,7 @@ func init() {
 
 	const noACME = "the machines reach no ACME server"
 	scenarios["console-certificate"] = Scenario{Start: loneNode, Steps: []Step{
-		{Block: "identity authority"},
+		{Block: "--authority"},
 		{Block: "openssl req", After: func(w *World) {
 			issueCertificate(w.On("node1"), "/etc/keyferry/console.csr", "/etc/keyferry/console.crt")
 		}},

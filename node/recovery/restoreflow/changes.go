@@ -13,7 +13,7 @@ import (
 
 // routineActs leave nothing in the state that a restore would bring back. A name that ends with a dot stands for all acts below it.
 var routineActs = []string{
-	"session.", "lease.", "approval.", "invite.", "share.", "package.",
+	"session.", "lease.", "approval.", "invite.", "share.", "package.", "ceremony.",
 	"audit.export", "backup.create", "backup.test", "backup.drill", "backup.drilled", "backup.open", "backup.ask-cards",
 	"backup.read-card", "card.answer", "custody.ask-card", "module.reload", "node.configure", "node.unseal", "notification.test",
 	"account.key", "factor.used", "slot.activate", "slot.test", model.NoteRestoreFile, model.NoteRestoreCode, model.NoteRestoreStop,

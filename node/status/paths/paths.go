@@ -117,6 +117,12 @@ const Escrow = "/escrow"
 
 const Drills = "/backups/drills"
 
+// Minutes is the page with the minutes of a ceremony, and Attendance the form for who is present.
+const (
+	Minutes    = "/audit/minutes"
+	Attendance = "/audit/attendance"
+)
+
 // Backups is the page of backups, and BackupsPending the same for what the next automatic backup will contain.
 const (
 	Backups        = "/backups"

@@ -22,7 +22,7 @@ type Ceremony struct {
 
 // A CeremonyStep is one step of a ceremony.
 type CeremonyStep struct {
-	Name  string         `json:"name"` // "clock", "activate", "due", "backup" or "close"
+	Name  string         `json:"name"` // "clock", "present", "activate", "due", "backup", "close" or "minutes"
 	Title string         `json:"title"`
 	State string         `json:"state"` // "open", "done", or "manual" if only a person can know
 	Lines []CeremonyLine `json:"lines"`
@@ -61,9 +61,9 @@ func (v *Situation) Ceremony() *Ceremony {
 	due := v.dueStep(expiries)
 	backup := v.backupStep()
 	closing := v.closeStep()
-	activate := v.activateStep(due.State == StepOpen || backup.State == StepOpen)
+	needed := due.State == StepOpen || backup.State == StepOpen
 
-	c := &Ceremony{Steps: []CeremonyStep{clock, activate, due, backup, closing}}
+	c := &Ceremony{Steps: []CeremonyStep{clock, v.presentStep(needed), v.activateStep(needed), due, backup, closing, minutesStep()}}
 	if i := slices.IndexFunc(expiries, func(e expiring) bool { return e.ends.After(v.Now) }); i >= 0 {
 		c.Next = expiries[i].ends
 	}

@@ -87,6 +87,18 @@ func TestCeremonyEnds(t *testing.T) {
 	}
 }
 
+func TestCeremonyAsksWhoIsPresent(t *testing.T) {
+	v := switchedOn(1)
+	checkStep(t, v, "present", StepManual, "--present NAME")
+
+	v.State.Settings.Version++
+	checkStep(t, v, "present", StepOpen, "--present NAME")
+
+	v.State.Audit = append(v.State.Audit,
+		model.Entry{Time: v.Now, Act: "ceremony.attend", Result: model.Done, Detail: "Anna; Bert", Actor: model.Actor{Kind: model.ByConsole}})
+	checkStep(t, v, "present", StepDone, "Anna; Bert")
+}
+
 func TestCeremonyRelocksBeforeItBacksUp(t *testing.T) {
 	v := switchedOn(1)
 	slot := v.State.Slots[rootSlot]

@@ -172,6 +172,7 @@ var actWords = map[string]string{
 	"audit.import":         "Audit file imported",
 	"audit.prune":          "Old audit files removed",
 	"audit.accept-gap":     "Gap in the audit files accepted",
+	"ceremony.attend":      "People recorded as present",
 	"audit.export":         "Audit log exported",
 	"audit.differs":        "Audit log differs from the signed one",
 	"cluster.leave":        "Only node leaves the cluster",

@@ -4,6 +4,7 @@ import (
 	"html/template"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/pki/signatures"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -17,6 +18,9 @@ func Routes() []base.Route {
 		base.Post("/audit/export", model.MayExportAudit, exportAudit),
 		base.Get(signaturePath, model.MayView, signaturePage),
 		base.Post(signaturePath, model.MayView, findSignature).Limit(signatures.MaxFile),
+		base.Get(paths.Minutes, model.MayView, minutesPage),
+		base.Get(paths.Attendance, model.MayActivate, attendancePage),
+		base.Post(paths.Attendance, model.MayActivate, recordAttendance),
 
 		base.Get("/audit/:seq", model.MayView, auditEntryPage),
 	}

@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -23,9 +24,6 @@ edition has changed. More in docs/guides/backups.md.`,
 	}
 }
 
-// paperWidth is the number of columns that printers do not cut off.
-const paperWidth = 78
-
 func sheetLines(s sheet.Sheet, row func(...any)) {
 	row("Recovery sheet for the Keyferry cluster " + s.Cluster)
 	row(fmt.Sprintf("Edition %s, as of %s", s.Edition, s.Created.Format(time.DateOnly)))
@@ -34,20 +32,9 @@ func sheetLines(s sheet.Sheet, row func(...any)) {
 		row("")
 		row(strings.ToUpper(section.Title))
 		for _, r := range section.Rows {
-			const indent = "   "
-			line := r.Name + ":"
-			for _, paragraph := range []string{r.Text, r.Detail} {
-				for word := range strings.FieldsSeq(paragraph) {
-					if len(line)+len(word) >= paperWidth && line != indent {
-						row(line)
-						line = indent
-					}
-					line += " " + word
-				}
-				if paragraph != "" {
-					row(line)
-					line = indent
-				}
+			base.Wrap(row, "", r.Name+": "+cmp.Or(r.Text, r.Detail))
+			if r.Text != "" && r.Detail != "" {
+				base.Wrap(row, "    ", r.Detail)
 			}
 		}
 	}

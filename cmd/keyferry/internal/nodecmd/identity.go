@@ -55,7 +55,7 @@ func IdentityCommand(a *base.App) *cobra.Command {
 		identGenCSR(a, f),
 		identImportCSR(a, f),
 		identSign(a, f),
-		identExport(a, f),
+		withAuthority(a, identExport(a, f)),
 		identStorePOC(a, f),
 		identStorePIC(a, f),
 		identGenSelfSigned(a, f),
@@ -63,7 +63,6 @@ func IdentityCommand(a *base.App) *cobra.Command {
 		identRenew(a, f),
 		identReplaceOwner(a, f),
 		identTrust(a),
-		identAuthority(a),
 		identRemove(a, f),
 	)
 	return c

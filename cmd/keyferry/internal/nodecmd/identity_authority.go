@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"context"
 	"io"
 	"strings"
 
@@ -9,38 +10,47 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func identAuthority(a *base.App) *cobra.Command {
+// withAuthority gives "identity export" the flag --authority, which takes the place of its devices and of --to.
+func withAuthority(a *base.App, c *cobra.Command) *cobra.Command {
 	var file string
-	c := &cobra.Command{
-		Use:   "authority",
-		Short: "Show or save the certificate that browsers import to accept the nodes",
-		Long: `Show or save the authority for browsers. Unlike the owner certificate, it is valid only for the
-hosts of the nodes. All nodes give the same file. Browsers need the new one when a node is added,
-gets another host name, or the owner has been replaced.`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			authority, err := api.GetBrowserAuthority.Call(c.Context(), a.Client(), api.None{})
-			if err != nil {
-				return err
-			}
+	c.Flags().StringVar(&file, "authority", "", "instead, write the certificate that browsers import to accept the nodes to this `file`")
+	c.MarkFlagsOneRequired("to", "authority")
+	c.MarkFlagsMutuallyExclusive("to", "authority")
 
-			if file != "" {
-				write := func(w io.Writer) error {
-					_, err := io.WriteString(w, authority.Certificate)
-					return err
-				}
-				if err := a.WriteWhole(file, write, nil); err != nil {
-					return err
-				}
-			}
-
-			return a.Print(authority, func(row func(...any)) {
-				row("Valid for", strings.Join(authority.Hosts, ", "))
-				row("SHA-256", authority.Fingerprint)
-			})
-		},
+	checkDevices := c.Args
+	c.Args = func(c *cobra.Command, args []string) error {
+		if file != "" {
+			return cobra.NoArgs(c, args)
+		}
+		return checkDevices(c, args)
 	}
 
-	c.Flags().StringVar(&file, "file", "", base.FileUsage)
+	exportDevices := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if file != "" {
+			return saveAuthority(c.Context(), a, file)
+		}
+		return exportDevices(c, args)
+	}
 	return c
+}
+
+func saveAuthority(ctx context.Context, a *base.App, file string) error {
+	authority, err := api.GetBrowserAuthority.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		return err
+	}
+
+	write := func(w io.Writer) error {
+		_, err := io.WriteString(w, authority.Certificate)
+		return err
+	}
+	if err := a.WriteWhole(file, write, nil); err != nil {
+		return err
+	}
+
+	return a.Print(authority, func(row func(...any)) {
+		row("Valid for", strings.Join(authority.Hosts, ", "))
+		row("SHA-256", authority.Fingerprint)
+	})
 }

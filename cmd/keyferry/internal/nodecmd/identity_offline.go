@@ -221,7 +221,7 @@ func identExport(a *base.App, f *identFlags) *cobra.Command {
 	var to string
 	c := &cobra.Command{
 		Use:   "export DEVICES --to DIR",
-		Short: "Write signed certificates and the owner certificate to a directory, such as a USB stick",
+		Short: "Write signed certificates and the owner's to a directory, or the authority for browsers to a file",
 		Args:  cobra.ExactArgs(1),
 		RunE: ident(a, f, needStore|noDevices, func(ctx context.Context, t *identTool, args []string) error {
 			poc, err := t.store.Owner()
@@ -259,6 +259,5 @@ func identExport(a *base.App, f *identFlags) *cobra.Command {
 		}),
 	}
 	c.Flags().StringVar(&to, "to", "", "`directory` to write to")
-	c.MarkFlagRequired("to")
 	return c
 }
