@@ -106,7 +106,7 @@ func (m Minutes) gaps(s *state.State) []string {
 		notes = append(notes, "Isolated slots that you do not see are left out.")
 	}
 	if n := m.entriesOfClients(s.Audit); n > 0 {
-		notes = append(notes, "What clients did meanwhile is not listed: the audit log has "+text.Plural(n, "entry")+" on that.")
+		notes = append(notes, "What clients did during this time is not listed: the audit log has "+text.Plural(n, "entry")+" on that.")
 	}
 	return notes
 }

@@ -2,6 +2,7 @@ package nodecmd
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strings"
 
@@ -14,13 +15,15 @@ import (
 func withAuthority(a *base.App, c *cobra.Command) *cobra.Command {
 	var file string
 	c.Flags().StringVar(&file, "authority", "", "instead, write the certificate that browsers import to accept the nodes to this `file`")
-	c.MarkFlagsOneRequired("to", "authority")
 	c.MarkFlagsMutuallyExclusive("to", "authority")
 
 	checkDevices := c.Args
 	c.Args = func(c *cobra.Command, args []string) error {
 		if file != "" {
 			return cobra.NoArgs(c, args)
+		}
+		if !c.Flags().Changed("to") {
+			return errors.New("name the directory to write to with --to, or the file for browsers with --authority")
 		}
 		return checkDevices(c, args)
 	}
