@@ -2,6 +2,7 @@ package api
 
 import (
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 )
@@ -34,8 +35,8 @@ var DownloadNodeChain = declare[File](Spec{
 	Method: get, Path: "/identity/nodes/:node/chain.pem", May: model.MayView, Reach: Network, Produces: PEMChain,
 }, exampleNode)
 
-// CreateIdentityRequest returns a certificate request for this node, for an owner whose key is not on
-// a node. A new node uses the certificate with InitCluster or JoinCluster, a member with RenewIdentity.
+// CreateIdentityRequest returns a certificate request for this node, or for all, for an owner whose key is not on
+// a node. A new node uses the answer with InitCluster or JoinCluster, a member with InstallCertificates.
 var CreateIdentityRequest = declare[IdentityCSR](Spec{
 	Name: "CreateIdentityRequest", Summary: "Create a certificate request for this node",
 	Method: post, Path: "/identity/request", May: model.MayManageNodes, Always: true,
@@ -44,12 +45,14 @@ var CreateIdentityRequest = declare[IdentityCSR](Spec{
 // IdentityCSROptions is the request of CreateIdentityRequest. Only a new node accepts admin_token.
 type IdentityCSROptions struct {
 	NewKey bool `json:"new_key,omitzero"` // On a member: request a certificate for a new identity key.
+	// On a member: add the owner's certificate, and the request of each other node. A node that sends none has its certificate instead.
+	AllNodes bool `json:"all_nodes,omitzero"`
 	AdminLogin
 }
 
 // IdentityCSR is the response of CreateIdentityRequest.
 type IdentityCSR struct {
-	Request string `json:"request"` // The PKCS #10 request, in PEM.
+	Request string `json:"request"` // The PKCS #10 request and what all_nodes adds, in PEM.
 }
 
 // RenewIdentity renews the identity certificate of this node. Packages, receipts and trust stay valid.
@@ -89,6 +92,57 @@ type ReplaceOwnerRequest struct {
 	// The certificate of the new owner in PEM, if its key is not on a node. By default this node
 	// creates the key, and all nodes are certified automatically.
 	Owner string `json:"owner,omitzero"`
+}
+
+// maxCarried fits a file for or from an offline owner key, as JSON.
+const maxCarried = 2 * identity.MaxCarried
+
+// InstallCertificates gives all nodes their certificates from the answer of an offline owner key. If that is a new owner, it replaces
+// the current one. A node that fails stops no other, so check the result of each. The call can be repeated.
+var InstallCertificates = declare[node.Installation](Spec{
+	Name: "InstallCertificates", Summary: "Install the answer of an offline owner key",
+	Method: post, Path: "/identity/certificates", May: model.MayManageNodes, MaxBody: maxCarried,
+}, InstallCertificatesRequest{Certificates: "-----BEGIN CERTIFICATE-----\n..."})
+
+// InstallCertificatesRequest is the request of InstallCertificates.
+type InstallCertificatesRequest struct {
+	Certificates string `json:"certificates"`           // The certificates of the nodes and of their owner, in PEM.
+	ReplaceOwner bool   `json:"replace_owner,omitzero"` // Confirms that a new owner replaces the current one, which cannot be cancelled.
+}
+
+// PreviewIdentityRequests returns what SignIdentityRequests would certify, and with which owner key.
+var PreviewIdentityRequests = declare[identity.Proposal](Spec{
+	Name: "PreviewIdentityRequests", Summary: "Preview the requests of another cluster",
+	Method: post, Path: "/identity/signing/preview", May: model.MayManageNodes, MaxBody: maxCarried,
+}, exampleSigningOrder)
+
+// SigningOrder names requests, and the owner key for them.
+type SigningOrder struct {
+	Requests []string `json:"requests"`           // The files from CreateIdentityRequest.
+	Cluster  string   `json:"cluster,omitzero"`   // The name of the cluster that new nodes create or join.
+	NewOwner bool     `json:"new_owner,omitzero"` // Create another owner key, even if the HSM has one for the cluster.
+	Token    string   `json:"token,omitzero"`     // The label of the owner's token; by default "keyferry-owner".
+}
+
+var exampleSigningOrder = SigningOrder{Requests: []string{"-----BEGIN CERTIFICATE REQUEST-----\n..."}}
+
+// SignIdentityRequests certifies the nodes of another cluster on an offline machine. The first time, it creates an owner key for that
+// cluster, in a token of its own.
+var SignIdentityRequests = declare[SignedRequests](Spec{
+	Name: "SignIdentityRequests", Summary: "Sign the requests of another cluster",
+	Method: post, Path: "/identity/signing", May: model.MayManageNodes, MaxBody: maxCarried,
+}, SignIdentityRequestsRequest{SigningOrder: exampleSigningOrder, Code: exampleCode})
+
+// SignIdentityRequestsRequest is the request of SignIdentityRequests.
+type SignIdentityRequestsRequest struct {
+	SigningOrder
+	Code []byte `json:"code"` // The authentication code of the owner's token, or the one that a new token gets.
+}
+
+// SignedRequests is the response of SignIdentityRequests.
+type SignedRequests struct {
+	identity.Proposal
+	Certificates string `json:"certificates"` // The answer, in PEM.
 }
 
 // GetTrust returns what depends on the trust of one node in another, and would stop without it.

@@ -23,9 +23,9 @@ type InitClusterRequest struct {
 // NewIdentity says how a new node gets its identity. By default it creates a token for its keys,
 // and an owner key on a node certifies them.
 type NewIdentity struct {
-	// The owner's certificate in PEM, if the owner key is not on a node. It requires identity.
+	// The owner's certificate in PEM, if identity does not include it.
 	Owner string `json:"owner,omitzero"`
-	// The certificate in PEM that this owner has issued for the request from CreateIdentityRequest.
+	// If the owner key is not on a node: its answer in PEM to the request from CreateIdentityRequest.
 	Identity string `json:"identity,omitzero"`
 	AdminLogin
 }

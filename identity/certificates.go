@@ -40,9 +40,14 @@ func SerialNumber() *big.Int {
 // OwnerCertificate is the POC: self-signed, the root of all identities of an owner. The name is the owner's,
 // for people; in a cluster it is that of the cluster.
 func OwnerCertificate(name string, owner crypto.Signer, now time.Time) ([]byte, error) {
+	return ownerCertificate(name, "", owner, now)
+}
+
+// ownerCertificate is OwnerCertificate with an origin, which may be empty; see originOf.
+func ownerCertificate(name, origin string, owner crypto.Signer, now time.Time) ([]byte, error) {
 	t := &x509.Certificate{
 		SerialNumber:          SerialNumber(),
-		Subject:               pkix.Name{CommonName: "Keyferry owner", Organization: []string{name}},
+		Subject:               pkix.Name{CommonName: "Keyferry owner", Organization: []string{name}, SerialNumber: origin},
 		NotBefore:             now.Add(-clockSlack),
 		NotAfter:              now.Add(OwnerLife),
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
@@ -70,16 +75,19 @@ func NodeRequest(name, serial string, identity crypto.Signer, hosts []string) ([
 // Certificate is a PIC: it names a device and its admin token, and may certify that device's leaves, for the hosts that
 // the request names.
 func Certificate(r *x509.CertificateRequest, poc *x509.Certificate, owner crypto.Signer, now time.Time) ([]byte, error) {
-	hosts, err := RequestedHosts(r)
+	a, err := applicantOf(r)
 	if err != nil {
 		return nil, err
 	}
+	return certificateFor(a, poc, owner, now)
+}
 
-	t := identityTemplate(r.Subject.CommonName, r.Subject.SerialNumber, now)
-	constrainHosts(t, hosts)
+func certificateFor(a Applicant, poc *x509.Certificate, owner crypto.Signer, now time.Time) ([]byte, error) {
+	t := identityTemplate(a.Name, a.Serial, now)
+	constrainHosts(t, a.Hosts)
 	t.Subject.Organization = poc.Subject.Organization
 	t.NotAfter = earlier(t.NotAfter, poc.NotAfter)
-	return x509.CreateCertificate(rand.Reader, t, poc, r.PublicKey, owner)
+	return x509.CreateCertificate(rand.Reader, t, poc, a.key, owner)
 }
 
 // SelfSigned is a PIC that no owner vouches for. Others must compare its fingerprint.

@@ -20,6 +20,10 @@ func (d *Device) Owner(ctx context.Context) (*x509.Certificate, error) {
 // interrupted run has left is finished. The new certificate is POC-Pending until Certify was used for the device
 // itself.
 func (d *Device) MakeOwner(ctx context.Context, name string, now time.Time) (*x509.Certificate, error) {
+	return d.makeOwner(ctx, name, "", now)
+}
+
+func (d *Device) makeOwner(ctx context.Context, name, origin string, now time.Time) (*x509.Certificate, error) {
 	if err := CheckName("the name of the owner", name); err != nil {
 		return nil, err
 	}
@@ -35,7 +39,7 @@ func (d *Device) MakeOwner(ctx context.Context, name string, now time.Time) (*x5
 	if err != nil {
 		return nil, err
 	}
-	der, err := OwnerCertificate(name, pok, now)
+	der, err := ownerCertificate(name, origin, pok, now)
 	if err != nil {
 		return nil, fmt.Errorf("owner certificate: %w", err)
 	}
@@ -70,53 +74,65 @@ func (d *Device) CheckCA(ctx context.Context, itself bool, now time.Time) error 
 
 // Certify makes an identity certificate with the owner key of the open device.
 func (d *Device) Certify(ctx context.Context, r *x509.CertificateRequest, now time.Time) (*x509.Certificate, error) {
-	if err := d.CheckCA(ctx, r.Subject.SerialNumber == d.Serial, now); err != nil {
+	a, err := applicantOf(r)
+	if err != nil {
+		return nil, err
+	}
+	return d.certify(ctx, a, now)
+}
+
+func (d *Device) certify(ctx context.Context, a Applicant, now time.Time) (*x509.Certificate, error) {
+	if err := d.CheckCA(ctx, a.Serial == d.Serial, now); err != nil {
 		return nil, err
 	}
 	h, err := d.read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.claims(h, r); err != nil {
+	if err := d.claims(h, a); err != nil {
 		return nil, err
 	}
 	pok, err := d.held(ctx, h.pok)
 	if err != nil {
 		return nil, err
 	}
-	der, err := Certificate(r, h.poc, pok, now)
+	der, err := certificateFor(a, h.poc, pok, now)
 	if err != nil {
-		return nil, fmt.Errorf("identity certificate for %s: %w", r.Subject.SerialNumber, err)
+		return nil, fmt.Errorf("identity certificate for %s: %w", a.Serial, err)
 	}
 	pic, err := x509.ParseCertificate(der)
 	if err != nil {
 		return nil, err
 	}
-	return pic, CheckFor(pic, h.poc, r.Subject.SerialNumber, r.PublicKey, now)
+	return pic, CheckFor(pic, h.poc, a.Serial, a.key, now)
 }
 
 // Claims refuses a request in the name of a device that is here and did not make it: two devices would have one
 // serial number.
 func Claims(ctx context.Context, here []*Device, r *x509.CertificateRequest) error {
+	a, err := applicantOf(r)
+	if err != nil {
+		return err
+	}
 	for _, d := range here {
-		if d.Serial != r.Subject.SerialNumber {
+		if d.Serial != a.Serial {
 			continue
 		}
 		h, err := d.read(ctx)
 		if err != nil {
 			return err
 		}
-		if err := d.claims(h, r); err != nil {
+		if err := d.claims(h, a); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (d *Device) claims(h holdings, r *x509.CertificateRequest) error {
-	mine := func(e *entry) bool { return e != nil && SameKey(e.key, r.PublicKey) }
-	if r.Subject.SerialNumber == d.Serial && !mine(h.pending) && !mine(h.pik) {
-		return fmt.Errorf("two devices claim the serial number %s: this one, and the one that created the request (%q). A module that gives two devices the same number cannot be used for identities", d.Serial, r.Subject.CommonName)
+func (d *Device) claims(h holdings, a Applicant) error {
+	mine := func(e *entry) bool { return e != nil && SameKey(e.key, a.key) }
+	if a.Serial == d.Serial && !mine(h.pending) && !mine(h.pik) {
+		return fmt.Errorf("two devices claim the serial number %s: this one, and the one that created the request (%q). A module that gives two devices the same number cannot be used for identities", d.Serial, a.Name)
 	}
 	return nil
 }

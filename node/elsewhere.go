@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"github.com/keyferry/keyferry/node/members/keyless"
@@ -24,6 +25,20 @@ import (
 type Certified struct {
 	Owner    *x509.Certificate // POC
 	Identity *x509.Certificate // PIC
+}
+
+// ReadCertified finds this node's certificate in the answer of an offline owner key, which can be spread over several files.
+func (n *Node) ReadCertified(files ...[]byte) (Certified, error) {
+	a, err := identity.DecodeAnswer(files...)
+	if err != nil {
+		return Certified{}, err
+	}
+
+	pic := a.For(n.cfg.Name)
+	if pic == nil {
+		return Certified{}, fmt.Errorf("the file has no certificate for %s, only for %s: have the request of this node signed", n.cfg.Name, text.And(a.Names()))
+	}
+	return Certified{Owner: a.Owner, Identity: pic}, nil
 }
 
 // Request makes the identity key of a new node and asks for a certificate for it. It can be repeated; the key stays.
@@ -108,6 +123,10 @@ func (n *Node) FoundUnder(ctx context.Context, caller callers.Caller, name strin
 	}
 	if err := n.under(ctx, admin, &rec, c); err != nil {
 		return Founded{}, acts.Refusing(err)
+	}
+	if !identity.MayFound(c.Owner, c.Identity) {
+		return Founded{}, acts.Refuse("this owner was created for the cluster of another node, and each cluster needs its own. " +
+			"Join that cluster, or sign the request again with --cluster NAME --new-owner")
 	}
 	if !rec.Elsewhere {
 		rec.Cluster, rec.ClusterName, rec.Elsewhere = model.NewID(), name, true

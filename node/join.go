@@ -264,7 +264,7 @@ func (i Invitation) Command() string {
 		c += " --address " + i.Address + " --fingerprint " + i.Fingerprint
 	}
 	if i.Certified {
-		c += " --owner owner.crt --identity SERIAL.crt"
+		c += " --identity answer.pem"
 	}
 	return c
 }

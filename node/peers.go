@@ -88,6 +88,8 @@ func (p *Peers) handler() http.Handler {
 	mux.HandleFunc("POST "+renewPath, serveCertify(func(r *http.Request, q certifyRequest) ([]byte, error) {
 		return p.m.renewal.recertify(r.Context(), link.PeerOf(r), q.Request)
 	}))
+	mux.HandleFunc("GET "+requestPath, func(w http.ResponseWriter, r *http.Request) { p.m.renewal.serveRequest(w, r) })
+	mux.HandleFunc("POST "+installPath, func(w http.ResponseWriter, r *http.Request) { p.m.renewal.serveInstall(w, r) })
 	mux.HandleFunc("POST "+people.SessionsPath, func(w http.ResponseWriter, r *http.Request) { p.m.Accounts.ServeSessions(w, r) })
 	mux.HandleFunc("GET "+keysync.ReceiptPath+"{id}", func(w http.ResponseWriter, r *http.Request) { p.m.Sync.ServeReceipt(w, r) })
 	mux.HandleFunc("GET "+audit.ArchivePath+"{name}", func(w http.ResponseWriter, r *http.Request) { p.m.Archive.Serve(w, r) })

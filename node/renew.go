@@ -62,26 +62,32 @@ func (m *Member) RenewIdentity(ctx context.Context, caller callers.Caller, pic *
 	}
 	return m.renewal.do(ctx, acts.Act{Caller: caller, Permission: model.MayManageNodes, Name: renewAct, Object: "node/" + m.Name(),
 		Detail: certifiedHow(pic)}, func() error {
-		pik, err := m.Identity.Signer()
-		if err != nil {
-			return err
-		}
 		m.renewal.allowRevival()
-		if pic, err = m.renewal.toRecord(ctx, pik, pic); err != nil {
-			return err
-		}
-		if next := m.Identity.nextOwner(); next != nil && identity.MadeBy(pic, next) == nil {
-			return m.renewal.certifiedUnder(ctx, next, pic)
-		}
-		if _, err := m.Cluster.Apply(ctx, &commands.ReplaceIdentity{Identity: pic.Raw, Key: model.KeyHash(pic)}, caller); err != nil {
-			return err
-		}
-		if err := m.Identity.adopt(ctx, pic); err != nil {
-			return err
-		}
-		m.keepLeaf()
-		return nil
+		return m.renewal.register(ctx, caller, pic)
 	})
+}
+
+// register has the cluster record pic, or a new certificate if that is nil, and uses it. The caller holds renewing.
+func (rn *renewal) register(ctx context.Context, caller callers.Caller, pic *x509.Certificate) error {
+	m := rn.m
+	pik, err := m.Identity.Signer()
+	if err != nil {
+		return err
+	}
+	if pic, err = rn.toRecord(ctx, pik, pic); err != nil {
+		return err
+	}
+	if next := m.Identity.nextOwner(); next != nil && identity.MadeBy(pic, next) == nil {
+		return rn.certifiedUnder(ctx, next, pic)
+	}
+	if _, err := m.Cluster.Apply(ctx, &commands.ReplaceIdentity{Identity: pic.Raw, Key: model.KeyHash(pic)}, caller); err != nil {
+		return err
+	}
+	if err := m.Identity.adopt(ctx, pic); err != nil {
+		return err
+	}
+	m.keepLeaf()
+	return nil
 }
 
 // toRecord returns the certificate that a renewal registers: the one that is already in use, the one that was brought, or a new one.
@@ -161,7 +167,7 @@ func (rn *renewal) recertified(ctx context.Context, key crypto.Signer) (*x509.Ce
 	}
 	holder := rn.m.Peers.ownerHolder()
 	if holder == "" {
-		remedy := ownerRemedy(rn.m.State(), rn.m.OwnerKeyNode(), "have it sign this node's request, and bring the certificate")
+		remedy := ownerRemedy(rn.m.State(), rn.m.OwnerKeyNode(), "carry the file from \"keyferry identity gen-csr --file\" to it")
 		return nil, acts.Refuse("no node with the owner key answers: %s", remedy)
 	}
 	var a certifyAnswer

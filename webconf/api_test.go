@@ -64,7 +64,7 @@ func TestAPIBeforeMembership(t *testing.T) {
 		http.StatusBadRequest, "invalid")
 	for path, more := range map[string]string{"/cluster/init": `"name":"x"`, "/cluster/join": `"code":"x"`} {
 		if m := s.refused(s.send(post, path, "application/json", strings.NewReader(`{"owner":"no","identity":"no",`+more+`}`)), http.StatusBadRequest,
-			"invalid"); !strings.Contains(m, "the owner's certificate") {
+			"invalid"); !strings.Contains(m, "the owner's answer") {
 			t.Errorf("%s with no certificates: %s", path, m)
 		}
 	}

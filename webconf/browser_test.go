@@ -370,9 +370,7 @@ func pagesToUse(nodes []*appliance, waiting, imported string) []seen {
 			return evaluate[bool](c, `document.querySelector(".matrix").innerText.includes("made-while-looking")`)
 		})
 	}})
-	list = append(list, seen{"identity-renew", nodes[0].site.URL + "/identity/renew", func(c *chromium) {
-		c.do(chromedp.Evaluate[chromedp.Void](`document.querySelector("main details").open = true`), chromedp.WaitVisible(chromedp.ID("renew-certificate")))
-	}})
+	list = append(list, at(nodes[0], "identity-renew", "/identity/renew"), at(nodes[0], "identity-offline", "/identity/offline"))
 	list = append(list, at(nodes[0], "slot-rotation", "/slots/IssuingCA-G2/rotate"), at(nodes[0], "slot-token", "/slots/IssuingCA-G2/token"))
 	return append(list, seen{"code-wrong", nodes[0].site.URL + "/slots/ManagementCA/code", func(c *chromium) {
 		c.do(chromedp.SendKeys(chromedp.ID("code-old"), "not the code"), chromedp.SendKeys(chromedp.ID("code-new"), "another code"),

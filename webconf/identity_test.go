@@ -1,7 +1,6 @@
 package webconf
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"os"
@@ -15,7 +14,6 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
-	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/members/webcert"
@@ -111,6 +109,7 @@ func TestIdentityPages(t *testing.T) {
 	renewByForm(t, a, alice, carl)
 	keysByForm(t, a, alice, carl)
 	identityAPI(t, a)
+	offlineOwnerByForm(t, a, alice, carl)
 	if err := a.Approvals.SetPolicy(t.Context(), root, "trust.set", 1, model.SecurityOfficer, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -124,33 +123,16 @@ func TestIdentityPages(t *testing.T) {
 	}
 }
 
-// renewByForm certifies the node anew, and tries it with what is no certificate of its own.
+// renewByForm certifies the node anew. A private key that is pasted by mistake is not shown again.
 func renewByForm(t *testing.T, a *appliance, alice, carl *browser) {
 	t.Helper()
 	before := a.State().Nodes["node1"].Identity
-	carl.post("/identity/renew", "by", "cluster").wants(t, http.StatusForbidden)
-	carl.get("/identity/request.csr").wants(t, http.StatusForbidden)
-	if r := alice.get("/identity/request.csr"); r.status != http.StatusOK || !strings.Contains(r.body, "BEGIN CERTIFICATE REQUEST") {
-		t.Errorf("the request: %d %s", r.status, r.body)
-	} else if csr, err := identity.DecodeRequest([]byte(r.body)); err != nil {
-		t.Error(err)
-	} else { // what people compare is beside it
-		alice.get("/identity/renew").wants(t, http.StatusOK, fmt.Sprintf("%x", sha256.Sum256(csr.RawSubjectPublicKeyInfo)))
+	carl.post("/identity/renew").wants(t, http.StatusForbidden)
+	r := alice.post("/identity/keys/node", "by", "elsewhere", "certificate", "-----BEGIN PRIVATE KEY-----\nMIG2SECRETxx\n-----END PRIVATE KEY-----\n")
+	if r.wants(t, http.StatusUnprocessableEntity, "This is a private key, but a certificate is needed"); strings.Contains(r.body, "SECRET") {
+		t.Error("the page shows the key that was pasted")
 	}
-	alice.post("/identity/renew", "by", "elsewhere").wants(t, http.StatusUnprocessableEntity, "Paste the certificate from the owner")
-	alice.post("/identity/renew", "by", "elsewhere", "certificate", "no certificate").wants(t, http.StatusUnprocessableEntity, "There is a problem")
-	for _, path := range []string{"/identity/renew", "/identity/keys/node", "/identity/keys/owner"} { // a private key by mistake is not shown again
-		r := alice.post(path, "by", "elsewhere", "certificate", "-----BEGIN PRIVATE KEY-----\nMIG2SECRETxx\n-----END PRIVATE KEY-----\n")
-		if r.wants(t, http.StatusUnprocessableEntity, "This is a private key, but a certificate is needed"); strings.Contains(r.body, "SECRET") {
-			t.Errorf("%s shows the key that was pasted", path)
-		}
-	}
-	alice.post("/identity/renew", "by", "elsewhere", "certificate", alice.get("/identity/nodes/node2/chain.pem").body).wants(t,
-		http.StatusUnprocessableEntity, "is for device")
-	if string(a.State().Nodes["node1"].Identity) != string(before) {
-		t.Fatal("something was replaced")
-	}
-	alice.follow(alice.post("/identity/renew", "by", "cluster")).wants(t, http.StatusOK, "The identity certificate of node1 has been renewed", "Valid")
+	alice.follow(alice.post("/identity/renew")).wants(t, http.StatusOK, "The identity certificate of node1 has been renewed", "Valid")
 	s := newSocket(t, a.web)
 	s.refused(s.send(post, "/identity/renew", "application/json", strings.NewReader(`{"identity":"x"}`)), http.StatusBadRequest, "invalid")
 	var request map[string]string

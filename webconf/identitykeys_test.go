@@ -48,6 +48,8 @@ func keysPages(v *situation.Situation, text string) (list []base.Page) {
 	}
 	ids.Awaited = v.Names()
 	show(base.NewForm("node", nil))
+	offline := nodepages.OfflineView{Fingerprint: made.Requested, Holder: v.Node, Awaited: ids.Awaited}
+	list = append(list, base.Page{Name: "owner-offline", Title: "Offline owner key", Nav: "/identity", Form: failed("answer", text), Data: offline})
 	list = append(list, base.Page{Name: "identity", Title: "Trust", Nav: "/identity", Data: nodepages.NewIdentityView(v.Node, ids, listing.Request{})})
 	return list
 }
@@ -72,10 +74,7 @@ func keysByForm(t *testing.T, a *appliance, alice, carl *browser) {
 		{"/identity/keys/node", "Paste the certificate", []string{"by", "elsewhere", "name", "node1"}},
 		{"/identity/keys/node", "There is a problem", []string{"by", "elsewhere", "name", "node1", "certificate", strings.Repeat("x", 5000)}},
 		{"/identity/keys/node", "is for device", []string{"by", "elsewhere", "name", "node1", "certificate", chain}},
-		{"/identity/keys/owner", "type the name of the cluster", []string{"by", "here", "name", name + "x"}},
-		{"/identity/keys/owner", "Paste the certificate", []string{"by", "elsewhere", "name", name}},
-		{"/identity/keys/owner", "already has this owner", []string{"by", "elsewhere", "name", name, "certificate", chain}},
-		{"/identity/keys/owner", "already has this owner", []string{"by", "elsewhere", "name", name, "certificate", alice.get("/identity/owner.pem").body}},
+		{"/identity/keys/owner", "type the name of the cluster", []string{"name", name + "x"}},
 	} {
 		alice.post(c.path, c.fields...).wants(t, http.StatusUnprocessableEntity, c.want)
 	}
@@ -106,7 +105,7 @@ func keysByForm(t *testing.T, a *appliance, alice, carl *browser) {
 	if s := a.State(); s.Nodes["node1"].Key == before.Nodes["node1"].Key || s.Nodes["node1"].Changing {
 		t.Error("the key is the old one, or is still admitted")
 	}
-	alice.follow(alice.post("/identity/keys/owner", "by", "here", "name", name)).wants(t, http.StatusOK, "The owner is being replaced")
+	alice.follow(alice.post("/identity/keys/owner", "name", name)).wants(t, http.StatusOK, "The owner is being replaced")
 	eventually(t, "the owner is replaced", func() bool {
 		s := a.State()
 		return string(s.Cluster.Owner) != string(before.Cluster.Owner) && a.Identities().Next == nil // the node's record follows the state

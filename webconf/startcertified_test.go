@@ -77,18 +77,15 @@ func TestStartUnderOfflineOwner(t *testing.T) {
 	}
 	fields := []string{"cluster", "ca-prod", "name", testAccount, "password", testPassword, "again", testPassword}
 	for want, files := range map[string]map[string][]byte{
-		"not the certificate of this node": {"owner": inPEM(owner)},
-		"not the owner":                    {"owner": []byte("no"), "identity": inPEM(pic)},
-		"the file is empty":                {"owner": {}, "identity": {}},
+		"only the owner":         {"identity": inPEM(owner)},
+		"certificate is missing": {"identity": inPEM(pic)},
+		"not the answer":         {"identity": []byte(r.body)},
+		"The file is empty":      {"identity": {}},
 	} {
 		b.uploadFiles("/found", files, fields...).wants(t, http.StatusUnprocessableEntity, want)
 	}
-	if r := b.uploadFiles("/found", map[string][]byte{"owner": inPEM(pic), "identity": inPEM(pic)}, fields...); r.status != http.StatusSeeOther {
-		t.Fatalf("%d %s", r.status, r.text())
-	}
-	b.arrives().wants(t, http.StatusOK, "The cluster was not created", "This is not an owner certificate")
-	marked := append([]byte("\xef\xbb\xbf"), bytes.ReplaceAll(inPEM(pic), []byte("\n"), []byte("\r\n"))...) // as Windows saves it
-	if r := b.uploadFiles("/found", map[string][]byte{"owner": owner, "identity": marked}, fields...); r.status != http.StatusSeeOther {
+	marked := append([]byte("\xef\xbb\xbf"), bytes.ReplaceAll(append(inPEM(pic), inPEM(owner)...), []byte("\n"), []byte("\r\n"))...) // as Windows saves it
+	if r := b.uploadFiles("/found", map[string][]byte{"identity": marked}, fields...); r.status != http.StatusSeeOther {
 		t.Fatalf("%d %s", r.status, r.text())
 	}
 	eventually(t, "the node is in a cluster", func() bool { _, err := n.Member(); return err == nil })

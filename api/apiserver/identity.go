@@ -23,6 +23,9 @@ func identityRoutes() []route {
 		handle(api.RenewIdentity, renewIdentity),
 		handle(api.EnterAdminCode, enterAdminCode),
 		handle(api.ReplaceOwner, replaceOwner),
+		handle(api.InstallCertificates, installCertificates),
+		handle(api.PreviewIdentityRequests, previewIdentityRequests),
+		handle(api.SignIdentityRequests, signIdentityRequests),
 		handle(api.GetTrust, getTrust),
 		handle(api.AddTrust, addTrust),
 		handle(api.RemoveTrust, removeTrust),
@@ -59,6 +62,11 @@ func createIdentityRequest(c *call, q api.IdentityCSROptions) (api.IdentityCSR, 
 		}
 	case q.AdminToken != "":
 		err = httperr.Invalid("this node already has an identity, on another token")
+	case q.NewKey && q.AllNodes:
+		err = httperr.Invalid("a new identity key is for one node: leave out all_nodes")
+	case q.AllNodes:
+		all, err := c.m.IdentityRequests(c.ctx)
+		return api.IdentityCSR{Request: string(all.Encode())}, httperr.Expose(err)
 	case q.NewKey:
 		r, err = c.m.NewKeyRequest(c.ctx, c.caller())
 	default:

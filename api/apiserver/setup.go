@@ -8,7 +8,6 @@ import (
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
-	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node"
 )
 
@@ -76,15 +75,16 @@ func prepareIdentity(c *call, q api.NewIdentity) (*node.Certified, error) {
 	if q.Owner == "" && q.Identity == "" {
 		return nil, takeAdminToken(c, q.AdminLogin)
 	}
-	owner, err := identity.DecodeChain([]byte(q.Owner))
-	if err != nil {
-		return nil, httperr.Invalid("the owner's certificate: %v", err)
+
+	files := [][]byte{[]byte(q.Identity)}
+	if q.Owner != "" {
+		files = append(files, []byte(q.Owner))
 	}
-	own, err := identity.DecodeChain([]byte(q.Identity))
+	certified, err := c.cfg.Node.ReadCertified(files...)
 	if err != nil {
-		return nil, httperr.Invalid("the node's certificate: %v", err)
+		return nil, httperr.Invalid("the owner's answer: %v", err)
 	}
-	return &node.Certified{Owner: owner[len(owner)-1], Identity: own[0]}, takeAdminToken(c, q.AdminLogin)
+	return &certified, takeAdminToken(c, q.AdminLogin)
 }
 
 func takeAdminToken(c *call, q api.AdminLogin) error {

@@ -328,6 +328,7 @@ var free = map[string]string{
 	"identity.request":         "nothing is replaced yet",
 	"identity.rekey":           "node.identity follows",
 	"identity.renew":           "the key stays",
+	"identity.sign":            "it takes the code of a token that is in no slot",
 	"identity.code":            "it takes the present code",
 	"owner.make":               "owner.replace follows",
 }

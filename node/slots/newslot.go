@@ -229,6 +229,9 @@ func (s *Slots) moduleFor(ctx context.Context, n NewSlot) (*hsm.Module, error) {
 	if n.Label == identity.AdminLabel {
 		return nil, acts.Refuse("%q is the name of the admin token", identity.AdminLabel)
 	}
+	if n.Label == identity.OwnerLabel {
+		return nil, acts.Refuse("%q is the name of the tokens for offline owner keys", identity.OwnerLabel)
+	}
 	if err := checkMode(s.h.State().Slots[n.Label], n); err != nil {
 		return nil, err
 	}

@@ -25,6 +25,8 @@ func nodeActions() []action {
 		{name: "restart-all", weight: 2, hows: stops, run: func(w *world.World, t world.Target) error { return restart(w, t.How, w.Running()...) }},
 		{name: "add-node", weight: 6, takes: anyNode, ops: "InitCluster InviteNode JoinCluster ReplaceOwner", run: addNode,
 			when: func(w *world.World, t world.Target) bool { return t.M == nil && w.AllRunning() }},
+		{name: "offline-owner", weight: 1, takes: aNode, ops: "InstallCertificates", run: carryToOwner,
+			when: func(w *world.World, _ world.Target) bool { return w.AllRunning() && !w.HasPolicies() }},
 		{name: "remove-node", weight: 2, takes: anyNode, ops: "RemoveNode", when: dispensable, run: removeNode},
 		{name: "declare-stolen", weight: 2, takes: anyNode, ops: "SettleTheft", when: dispensable, run: declareStolen},
 		{name: "replace-node", weight: 2, takes: anyNode, ops: "ReplaceNode", run: replaceNode,

@@ -16,14 +16,14 @@ import (
 var unexplored = map[string]string{
 	"It changes nothing": "PreviewCertificate PreviewCSR PreviewRevocation PreviewCRLImport InspectPackage VerifyReceipt ExportAudit TestDestinations TestNotifications " +
 		"FindSignature " +
-		"InspectToken Sign Decrypt CreateIdentityRequest PreviewBackupKeys CompareBackup",
+		"InspectToken Sign Decrypt CreateIdentityRequest PreviewIdentityRequests PreviewBackupKeys CompareBackup",
 	"It changes who is named for a card, and not what the card opens":    "SetCardHolder HandOverCard CreateHandOverRequest",
 	"It cancels a code that no token has taken":                          "WithdrawCustody",
 	"It stores a certificate, and changes no key":                        "WriteCertificate",
 	"It concerns logins to the console, which the explorer does not try": "AddLoginCertificate RemoveFactor EndSessions UnlockPerson CreateFirstCode",
 
 	"The record has no spare cards":    "CreateCardCopyRequest CopyCard",
-	"The record has no other clusters": "AddTrust RemoveTrust",
+	"The record has no other clusters": "AddTrust RemoveTrust SignIdentityRequests",
 
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
 		"ChangeModule SetProtection Unseal RenewIdentity EnterAdminCode TryCode TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",

@@ -37,6 +37,7 @@ var newCallers = map[string]int{
 	"node/access/people/signing.go":   1, // a login
 	"node/again.go":                   1,
 	"node/entrance.go":                2,
+	"node/owners_install.go":          1,
 	"node/clients/objects/change.go":  2,
 	"node/clients/objects/destroy.go": 1,
 	"node/slots/custody/serving.go":   2,

@@ -34,7 +34,7 @@ func (k signedKey) digest(cluster, node string) []byte {
 
 // ServeKey answers GET on Path.
 func (p *Peer) ServeKey(w http.ResponseWriter, r *http.Request) {
-	if err := p.admit(p.deps.PeerOf(r)); err != nil {
+	if err := p.Admit(p.deps.PeerOf(r)); err != nil {
 		refuse(w, err)
 		return
 	}

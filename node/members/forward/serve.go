@@ -86,8 +86,8 @@ func refuse(w http.ResponseWriter, reason error) {
 	_, _ = io.WriteString(w, reason.Error())
 }
 
-// admit refuses a node that may not forward requests to this one.
-func (p *Peer) admit(from string) error {
+// Admit refuses a node that may not forward requests to this one.
+func (p *Peer) Admit(from string) error {
 	if p.deps.Refuses() {
 		return fmt.Errorf("node %s is configured to refuse requests through other nodes", p.h.Name())
 	}
@@ -109,7 +109,7 @@ func (p *Peer) receive(r *http.Request) (*http.Request, error) {
 	}
 
 	p.catchUp(r.Context(), h.Index)
-	if err := p.admit(h.From); err != nil {
+	if err := p.Admit(h.From); err != nil {
 		return nil, err
 	}
 

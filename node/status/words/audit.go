@@ -45,6 +45,7 @@ var actWords = map[string]string{
 	"node.connect":         "Node connected",
 	"identity.renew":       "Identity certificate of a node renewed",
 	"identity.request":     "Certificate requested for a new identity key",
+	"identity.sign":        "Nodes of another cluster certified",
 	"identity.code":        "Authentication code of the admin token entered",
 	"identity.rekey":       "New identity key for a node",
 	"node.stolen":          "Node declared stolen",

@@ -2,8 +2,8 @@ package daemonpages
 
 import (
 	"github.com/keyferry/keyferry/api/httperr"
-	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
@@ -25,23 +25,17 @@ func startRequest(c *base.Call) error {
 	return c.SeeOther("/#request")
 }
 
-// readCertified reads a form in which a node may bring the certificates of an owner elsewhere: both files or none.
+// readCertified reads a form in which a node may bring the answer of an offline owner key.
 func readCertified(c *base.Call, name string, secret ...string) (*base.Form, *node.Certified) {
 	f := c.ReadForm(name, secret...)
-	owner, pic := c.Files["owner"], c.Files["identity"]
-	if owner == nil && pic == nil {
+	answer := c.Files["identity"]
+	if answer == nil {
 		return f, nil
 	}
-	var under node.Certified
-	if chain, err := identity.DecodeChain(owner); err != nil {
-		f.Fail("owner", "This is not the owner's certificate: %v.", err)
-	} else {
-		under.Owner = chain[len(chain)-1]
-	}
-	if chain, err := identity.DecodeChain(pic); err != nil {
-		f.Fail("identity", "This is not the certificate of this node: %v.", err)
-	} else {
-		under.Identity = chain[0]
+
+	under, err := c.Console.Node.ReadCertified(answer)
+	if err != nil {
+		f.Fail("identity", "%s", words.Sentence(err.Error()))
 	}
 	return f, &under
 }

@@ -254,7 +254,7 @@ func invitationView(made node.Invitation) base.SecretView {
 		v.Links = append([]base.Crumb{{Text: "Replace owner", Path: situation.ReplaceOwnerPath}}, v.Links...)
 	case made.Certified:
 		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. "+
-			"If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry identity gen-csr” there.")
+			"If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry identity gen-csr --file FILE” there.")
 	}
 	return v
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/node"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/members/webcert"
@@ -191,11 +190,10 @@ func removeTrust(c *base.Call) error {
 	return c.Done("/identity", fmt.Sprintf("%s no longer accepts packages from %s. It keeps the keys that it has.", s.Trusting, s.Trusted))
 }
 
-// A RenewView has the two ways to certify this node again.
+// A RenewView is the data of the page that certifies this node again.
 type RenewView struct {
 	OnNodes base.NodeChoice // for the owner key on a node
 	Holders []string        // nodes with the owner key
-	Key     string          // SHA-256 of the identity key
 }
 
 func renewPage(c *base.Call) error { return showRenew(c, base.NewForm("renew", nil)) }
@@ -206,33 +204,18 @@ func showRenew(c *base.Call, f *base.Form) error {
 		if n.HoldsOwner {
 			v.Holders = append(v.Holders, n.Node)
 		}
-		if n.Node == c.Member.Name() {
-			v.Key = n.Key
-		}
 	}
 	return c.Show(base.Page{Name: "renew", Title: "Renew certificate of " + c.Member.Name(), Nav: "/identity", Form: f, Data: v})
 }
 
-// renewIdentity has this node certified anew, with what was pasted or by the owner key in the cluster.
+// renewIdentity has this node certified anew by the owner key in the cluster.
 func renewIdentity(c *base.Call) error {
 	f := c.ReadForm("renew")
-	pic := pastedCertificates(f, "paste the certificate from the owner").first()
-	if !f.OK() {
-		return showRenew(c, f)
-	}
-	if err := c.Member.RenewIdentity(c.Request().Context(), c.Caller(), pic); err != nil {
-		return c.ShowAgain(f, "certificate", err, showRenew)
+	if err := c.Member.RenewIdentity(c.Request().Context(), c.Caller(), nil); err != nil {
+		return c.ShowAgain(f, "", err, showRenew)
 	}
 	return c.Done("/identity", fmt.Sprintf("The identity certificate of %s has been renewed. The key is the same, so nothing else has to change.",
 		c.Member.Name()))
-}
-
-func requestFile(c *base.Call) error {
-	r, err := c.Member.IdentityRequest()
-	if err != nil {
-		return httperr.Expose(err)
-	}
-	return c.SendCSR(r.Subject.SerialNumber, r)
 }
 
 // trustMark is whether one node takes packages from another.

@@ -26,7 +26,7 @@ type KeysView struct {
 	Changing      []string // nodes that change over to a new identity key
 	Here          node.NodeIdentity
 	Requested     string // SHA-256 of the next identity key of this node, just made
-	Waits         bool   // this node is one of Awaited, and nobody certifies it by itself
+	Waits         bool   // no node certifies those of Awaited
 	Again         bool   // the change of the owner can begin again here
 }
 
@@ -73,7 +73,7 @@ func NewKeysView(here string, ids node.Identities) KeysView {
 			v.Done = append(v.Done, n.Node)
 		}
 	}
-	v.Waits = v.Next != nil && awaited[here] && len(v.Holders) == 0
+	v.Waits = v.Next != nil && len(v.Holders) == 0
 	return v
 }
 
@@ -91,20 +91,17 @@ func requestNewKey(c *base.Call) error {
 	return showRequested(c, f, base.RequestFingerprint(r))
 }
 
-// brought are the certificates that a form brings: none where they are to be made in the cluster.
+// brought are the certificates that a form brings: none where they are to be made in the cluster. What cannot be read does
+// not stand on the page again: it may be a private key.
 func brought(f *base.Form) certificates {
 	if f.Text("by") != "elsewhere" {
 		f.Values.Del("certificate")
 		return nil
 	}
-	return pastedCertificates(f, "paste the certificate")
-}
 
-// pastedCertificates reads the certificates in a form. What cannot be read does not stand on the page again: it may be a private key.
-func pastedCertificates(f *base.Form, missing string) certificates {
 	all, err := broughtCertificates(f.Text("certificate"))
-	if err == nil && all == nil && f.Text("by") == "elsewhere" {
-		err = errors.New(missing)
+	if err == nil && all == nil {
+		err = errors.New("paste the certificate")
 	}
 	if err != nil {
 		f.Fail("certificate", "%s", words.Sentence(err.Error()))
@@ -136,13 +133,12 @@ func replaceIdentityKey(c *base.Call) error {
 // replaceOwner wants the name of the cluster typed: all nodes are certified anew.
 func replaceOwner(c *base.Call) error {
 	f := c.ReadForm("owner")
-	poc := brought(f).last()
 	if name := c.Member.Identity.ClusterName(); f.Text("name") != name {
 		f.Fail("name", "To replace the owner, type the name of the cluster: %s.", name)
 	}
 	if f.OK() {
-		if err := c.Member.ReplaceOwner(c.Request().Context(), c.Caller(), poc); err != nil {
-			if err := f.Blame("certificate", err); err != nil {
+		if err := c.Member.ReplaceOwner(c.Request().Context(), c.Caller(), nil); err != nil {
+			if err := f.Blame("", err); err != nil {
 				return err
 			}
 		}
@@ -161,13 +157,6 @@ func (c certificates) first() *x509.Certificate {
 		return nil
 	}
 	return c[0]
-}
-
-func (c certificates) last() *x509.Certificate {
-	if len(c) == 0 {
-		return nil
-	}
-	return c[len(c)-1]
 }
 
 // broughtCertificates are those in a text; none where there is no text.

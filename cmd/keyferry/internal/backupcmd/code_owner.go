@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api"
+	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/internal/text"
 )
 
@@ -50,4 +51,30 @@ func ownerFinding(ctx context.Context, cl *api.Client) string {
 		return "the owner of the cluster was replaced just after you entered the code. Automatic backups stop until you run " + command
 	}
 	return ""
+}
+
+// OfferToConfirmOwner leads from a new owner to the recovery code, if that has yet to confirm it: a person is asked, and a script gets a note.
+func OfferToConfirmOwner(ctx context.Context, a *base.App) error {
+	const later = `Automatic backups wait until you enter the recovery code with "keyferry backup code --again".`
+	awaitOwner(ctx, a.Client())
+	v, err := api.GetBackupStatus.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		return fmt.Errorf("the certificates are installed, but the state of the recovery code is not known: %w", err)
+	}
+	if v.Code == nil || v.Code.Confirmed {
+		return nil
+	}
+
+	if !a.IsWatched() {
+		a.Note(later)
+		return nil
+	}
+	if now, _ := a.Offer("Automatic backups wait until the recovery code confirms the new owner. Enter it now?"); !now {
+		a.Note(later)
+		return nil
+	}
+	if err := enterCode(ctx, a); err != nil {
+		return fmt.Errorf("the owner was replaced, but \"keyferry backup code --again\" has failed: %w", err)
+	}
+	return nil
 }

@@ -1,6 +1,8 @@
 package nodecmd
 
 import (
+	"cmp"
+
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/identity"
@@ -11,10 +13,9 @@ import (
 type certifiedFlags struct{ owner, identity, adminToken string }
 
 func (f *certifiedFlags) add(c *cobra.Command) {
-	c.Flags().StringVar(&f.owner, "owner", "", "`file` with the owner certificate, if the owner key is not on a node")
-	c.Flags().StringVar(&f.identity, "identity", "", "`file` with the certificate that this owner issued for the node")
+	c.Flags().StringVar(&f.owner, "owner", "", "`file` with the owner certificate, if that of --identity lacks it")
+	c.Flags().StringVar(&f.identity, "identity", "", "`file` with the answer of an offline owner key")
 	f.addToken(c)
-	c.MarkFlagsRequiredTogether("owner", "identity")
 }
 
 func (f *certifiedFlags) addToken(c *cobra.Command) {
@@ -23,15 +24,34 @@ func (f *certifiedFlags) addToken(c *cobra.Command) {
 
 // read reads the certificates, if any are named, and asks for the code of the token.
 func (f *certifiedFlags) read(a *base.App) (id api.NewIdentity, err error) {
-	if id.Owner, err = chainText(f.owner); err != nil {
-		return id, err
-	}
-	if id.Identity, err = chainText(f.identity); err != nil {
-		return id, err
+	if f.owner+f.identity != "" {
+		if id.Identity, err = f.answer(); err != nil {
+			return id, err
+		}
 	}
 	id.AdminLogin, err = f.login(a)
 	return id, err
 }
+
+// answer returns the certificates of both flags in PEM.
+func (f *certifiedFlags) answer() (string, error) {
+	if f.identity == "" {
+		return "", base.UsageError("--owner needs --identity")
+	}
+
+	names := []string{f.identity}
+	if f.owner != "" {
+		names = append(names, f.owner)
+	}
+	answer, err := readAnswer(names...)
+	if err != nil {
+		return "", err
+	}
+	return string(answer.Encode()), nil
+}
+
+// ownerFile names the file that has the owner's certificate, if there is one.
+func (f *certifiedFlags) ownerFile() string { return cmp.Or(f.owner, f.identity) }
 
 // login asks for the code of the token, if one is named.
 func (f *certifiedFlags) login(a *base.App) (api.AdminLogin, error) {

@@ -15,7 +15,7 @@ import (
 	"github.com/keyferry/keyferry/identity"
 )
 
-// existingMembership returns nil for a node that has not finished creating or joining a cluster. ownerFile is the value of --owner.
+// existingMembership returns nil for a node that has not finished creating or joining a cluster. ownerFile has the expected owner.
 func existingMembership(ctx context.Context, a *base.App, ownerFile string) (*base.Existing, api.Status, error) {
 	s, err := api.GetStatus.Call(ctx, a.Client(), api.None{})
 	if err != nil || !s.Member || s.Cluster.ID == "" {

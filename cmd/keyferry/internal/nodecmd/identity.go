@@ -13,12 +13,16 @@ import (
 )
 
 const identLong = `Manage the owner key and the identity keys of HSMs. The owner key certifies the identity key of each
-HSM. A device is an HSM with its admin token. The certificate store is the directory that you name
-with --store.
+HSM. To keep the owner key offline, carry one file there and one back:
 
-Without --module, the devices are the nodes of the cluster. With --module, they are the admin
-tokens of a PKCS#11 module, certificates are stored in the directory --store, and neither a
-daemon nor a cluster is needed. So you can keep the owner key on a machine without a network:
+  on any node:      gen-csr --file requests.pem
+  offline machine:  sign --requests requests.pem --file answer.pem
+  on any node:      store-identity answer.pem
+
+The commands also work on single devices. A device is an HSM with its admin token. Without --module,
+the devices are the nodes of the cluster. With --module, they are the admin tokens of a PKCS#11
+module, and neither a daemon nor a cluster is needed. The certificate store is the directory that
+you name with --store.
 
   device:  gen-csr, then carry SERIAL.csr to the owner
   owner:   import-csr, sign, export, then carry owner.crt and SERIAL.crt back

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,55 +17,73 @@ import (
 )
 
 func identGenCSR(a *base.App, f *identFlags) *cobra.Command {
-	var name string
+	var name, file string
 	var newKey bool
 	var under certifiedFlags
-	c := &cobra.Command{
-		Use:   "gen-csr [DEVICES]",
-		Short: "Create identity keys, and requests for the owner to sign",
-		Long: `Create an identity key on each device, and a certificate request for it in the certificate store
-(SERIAL.csr, PKCS #10). The key is pending until you store its certificate with "store-identity".
-Until then the device keeps its current identity. If you run the command again, it uses the same
-key. Before signing, the person who has the owner key must compare the key's SHA-256 with the one
-that this command prints.
-
-Without --module, the request is for the node of this daemon. If the node does not belong to a
-cluster yet, use the certificate with "keyferry init" or "keyferry join", otherwise with
-"keyferry identity renew". --new-key requests a certificate for a new identity key. If the HSM
-cannot create a token for the node's keys, name an existing one with --admin-token.`,
-		Args: cobra.MaximumNArgs(1),
-		RunE: ident(a, f, needStore, func(ctx context.Context, t *identTool, args []string) error {
-			switch {
-			case t.module == nil && len(args) == 0:
-				login, err := under.login(a)
-				if err != nil {
-					return err
-				}
-				return t.requestOfNode(ctx, api.IdentityCSROptions{NewKey: newKey, AdminLogin: login})
-			case t.module == nil:
-				return errNoModule
-			case under.adminToken != "":
-				return errors.New("--admin-token is for the node of the daemon: name the devices instead")
-			case len(args) == 0:
-				return errors.New("name the devices as \"keyferry identity list\" shows them, or use \"all\"")
-			}
-			devices, err := t.chooseNamed(args[0], name)
+	toStore := ident(a, f, 0, func(ctx context.Context, t *identTool, args []string) error {
+		if t.store == nil {
+			return base.UsageError("name a file for the requests with --file, or a directory for certificates with --store")
+		}
+		switch {
+		case t.module == nil && len(args) == 0:
+			login, err := under.login(a)
 			if err != nil {
 				return err
 			}
-			return eachDevice(a, devices, func(d *identity.Device) (outcome, error) {
-				if err := t.login(ctx, d); err != nil {
-					return outcome{}, err
-				}
-				r, err := d.Ask(ctx, name)
-				if err != nil {
-					return outcome{}, err
-				}
-				o := outcome{Done: "requested as " + r.Subject.CommonName, File: t.store.RequestPath(d.Serial), SHA256: keyPrint(r)}
-				return o, t.store.PutRequest(r)
-			})
-		}),
+			return t.requestOfNode(ctx, api.IdentityCSROptions{NewKey: newKey, AdminLogin: login})
+		case t.module == nil:
+			return errNoModule
+		case under.adminToken != "":
+			return errors.New("--admin-token is for the node of the daemon: name the devices instead")
+		case len(args) == 0:
+			return errors.New("name the devices as \"keyferry identity list\" shows them, or use \"all\"")
+		}
+		devices, err := t.chooseNamed(args[0], name)
+		if err != nil {
+			return err
+		}
+		return eachDevice(a, devices, func(d *identity.Device) (outcome, error) {
+			if err := t.login(ctx, d); err != nil {
+				return outcome{}, err
+			}
+			r, err := d.Ask(ctx, name)
+			if err != nil {
+				return outcome{}, err
+			}
+			o := outcome{Done: "requested as " + r.Subject.CommonName, File: t.store.RequestPath(d.Serial), SHA256: keyPrint(r)}
+			return o, t.store.PutRequest(r)
+		})
+	})
+
+	c := &cobra.Command{
+		Use:   "gen-csr [DEVICES]",
+		Short: "Create the requests for an offline owner key to sign",
+		Long: `With --file, write the requests of all nodes of the cluster to one file, for "keyferry identity sign".
+A node that does not answer is in it with its current certificate. On a node without a cluster,
+create its identity key, and write only its request. If the HSM cannot create a token for that key,
+name an existing one with --admin-token. --new-key requests a certificate for a new identity key of
+this node. Whoever signs must compare the SHA-256 that this command prints.
+
+Without --file, write one request for each device, or for this node, to the certificate store
+(SERIAL.csr, PKCS #10). A device gets a new identity key, which is pending until you store its
+certificate with "store-identity". If you run the command again, it uses the same key.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if file == "" {
+				return toStore(c, args)
+			}
+			if len(args) > 0 || name != "" {
+				return base.UsageError("--file is for the nodes of the daemon: leave out the devices and --name")
+			}
+
+			login, err := under.login(a)
+			if err != nil {
+				return err
+			}
+			return saveRequests(c.Context(), a, api.IdentityCSROptions{NewKey: newKey, AdminLogin: login}, file)
+		},
 	}
+	c.Flags().StringVar(&file, "file", "", "`file` to write the requests of all nodes to")
 	nameFlag(c, &name)
 	c.Flags().BoolVar(&newKey, "new-key", false, "for a node of a cluster: create a new identity key")
 	under.addToken(c)
@@ -152,27 +171,53 @@ func (t *identTool) checkClaims(ctx context.Context, r *x509.CertificateRequest)
 		what, serial, r.Subject.CommonName, keyPrint(r)))
 }
 
+const signLong = `On the offline machine, sign the files from "keyferry identity gen-csr --file", and write one answer.
+The command shows what it would certify. Compare its SHA-256 with the one that the node has shown.
+
+Name the HSM's library with --module. On an offline machine that runs a daemon, leave that out.
+
+Each cluster gets its own owner key, in a token "keyferry-owner" that is created the first time. If
+only the HSM's own tools can create tokens, name one with --token. A cluster's file says which owner
+it has. That of a new node does not: it gets the only owner in the HSM, or that of --cluster. A new
+name there creates an owner for a new cluster, whose first node is that of the first file.
+
+With the arguments CA and DEVICES, sign requests in the certificate store with the owner key on
+device CA instead. Name devices as sn:SERIAL, several separated by commas, or "all".`
+
 func identSign(a *base.App, f *identFlags) *cobra.Command {
-	return &cobra.Command{
-		Use:   "sign CA DEVICES",
-		Short: "Sign imported requests with the owner key of a device",
-		Long: `Sign requests in the certificate store with the owner key on device CA. Name devices as
-sn:SERIAL, several separated by commas, or "all".`,
-		Args: cobra.ExactArgs(2),
-		RunE: identCA(a, f, func(ctx context.Context, t *identTool, ca *identity.Device, rest []string) error {
-			serials, err := t.chooseKept(rest[0], "request", func(k identity.Kept) bool { return k.Requested })
-			if err != nil {
-				return err
+	var carried signFlags
+	c := &cobra.Command{
+		Use:   "sign [CA] [DEVICES]",
+		Short: "Sign requests with an offline owner key, which is created the first time",
+		Long:  signLong,
+		Args:  cobra.MaximumNArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			switch {
+			case len(carried.requests) > 0 && len(args) == 0:
+				return carried.run(c, a, f)
+			case len(args) == 2 && !slices.ContainsFunc([]string{"requests", "cluster", "new-owner"}, c.Flags().Changed):
+				return identCA(a, f, signStored)(c, args)
 			}
-			if _, err := t.prepareCA(ctx, ca, len(serials) == 1 && serials[0] == ca.Serial); err != nil {
-				return err
-			}
-			if err := t.login(ctx, ca); err != nil {
-				return err
-			}
-			return eachSerial(a, serials, func(serial string) (outcome, error) { return t.sign(ctx, ca, serial) })
-		}),
+			return base.UsageError("give either --requests FILE --file ANSWER, or only the arguments CA and DEVICES")
+		},
 	}
+	carried.add(c)
+	return c
+}
+
+// signStored signs requests in the certificate store.
+func signStored(ctx context.Context, t *identTool, ca *identity.Device, rest []string) error {
+	serials, err := t.chooseKept(rest[0], "request", func(k identity.Kept) bool { return k.Requested })
+	if err != nil {
+		return err
+	}
+	if _, err := t.prepareCA(ctx, ca, len(serials) == 1 && serials[0] == ca.Serial); err != nil {
+		return err
+	}
+	if err := t.login(ctx, ca); err != nil {
+		return err
+	}
+	return eachSerial(t.App, serials, func(serial string) (outcome, error) { return t.sign(ctx, ca, serial) })
 }
 
 func (t *identTool) sign(ctx context.Context, ca *identity.Device, serial string) (outcome, error) {

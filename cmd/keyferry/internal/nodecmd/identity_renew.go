@@ -19,8 +19,9 @@ func identRenew(a *base.App, f *identFlags) *cobra.Command {
 stay valid. --new-key also replaces the key: the old key is then destroyed, but what it has signed
 stays valid.
 
-If the owner key is not on a node, run "keyferry identity gen-csr" on this node first (with
---new-key for a new key), have the request signed, and give the certificate with --identity.`,
+If the owner key is offline, "keyferry identity store-identity" renews all nodes together. For a new
+key, have the file from "keyferry identity gen-csr --new-key" signed, and give the answer with
+--identity.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.RenewIdentity, func(*cobra.Command, []string) (q api.RenewIdentityRequest, err error) {
 			if q.NewKey = newKey; newKey {
@@ -54,7 +55,7 @@ func newOwnerRows(ids node.Identities, offline bool, row func(...any)) {
 	row("SHA-256", owner.Fingerprint)
 
 	if offline {
-		row("Next", `on each node, run "keyferry identity gen-csr", have the request signed, and run "keyferry identity renew --identity FILE"`)
+		row("Next", `create the requests with "keyferry identity gen-csr --file FILE", and have the new owner sign them`)
 	} else {
 		row("Next", `the nodes get their certificates automatically; "keyferry identity list" names those that have none yet`)
 	}
@@ -70,8 +71,8 @@ func identReplaceOwner(a *base.App, f *identFlags) *cobra.Command {
 		Long: `Replace the owner key of the running cluster by a new one on this node, or with --owner by one
 that is not on a node.
 
-A new owner key on a node certifies all nodes automatically. Otherwise run "keyferry identity
-gen-csr" on each node, have the request signed, and run "keyferry identity renew --identity FILE".
+A new owner key on a node certifies all nodes automatically. To take the owner key offline, you do
+not need this command: see "keyferry identity gen-csr".
 
 Both owners are valid until the last node is certified. Until then no node can join, and no identity
 key can be replaced. You cannot cancel, but you can run the command again for another owner. The

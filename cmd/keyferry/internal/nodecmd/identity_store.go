@@ -73,41 +73,57 @@ func (t *identTool) believe(ctx context.Context, poc *x509.Certificate, devices 
 
 func identStorePIC(a *base.App, f *identFlags) *cobra.Command {
 	return &cobra.Command{
-		Use:   "store-identity FILE DEVICE",
-		Short: "Store the identity certificate of a device",
-		Long: `Store the certificate for a waiting identity key on its device and in the certificate store. It
-must be valid now, and signed for this device and key by the owner whose certificate the device
-has.`,
-		Args: cobra.ExactArgs(2),
-		RunE: ident(a, f, needModule|needStore, func(ctx context.Context, t *identTool, args []string) error {
-			pic, err := identity.ReadCertificate(args[0])
-			if err != nil {
-				return err
+		Use:   "store-identity FILE [DEVICE]",
+		Short: "Install the answer of an offline owner key on all nodes",
+		Long: `Give all nodes their certificates from the answer of "keyferry identity sign". If the file is from a
+new owner, the command asks, and then replaces the owner as "keyferry identity replace-owner" does.
+At a terminal, it goes on to the recovery code, which must confirm the new owner.
+
+Run it again after an interruption or an approval, or when a node is back. A node that refuses
+requests through other nodes takes a renewal only from this command on that node itself.
+
+With --module and DEVICE, store the certificate for the waiting identity key of that device instead,
+also in the certificate store. It must be valid now, and from the owner that the device has.`,
+		Args: cobra.RangeArgs(1, 2),
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 2 {
+				return ident(a, f, needModule|needStore, storeOnDevice)(c, args)
 			}
-			d, err := t.chooseOne(args[1])
-			if err != nil {
-				return err
+			if c.Flags().Changed("module") {
+				return base.UsageError("with --module, name the device")
 			}
-			if err := d.Accepts(ctx, pic, time.Now()); err != nil { // before a code is asked for
-				return fmt.Errorf("%s: %w", args[0], err)
-			}
-			if have, err := d.Identity(ctx); err != nil || have == nil || !have.Equal(pic) {
-				if err := t.replaceIdentity(ctx, d); err != nil {
-					return err
-				}
-			}
-			return eachDevice(a, []*identity.Device{d}, func(d *identity.Device) (outcome, error) {
-				if err := t.login(ctx, d); err != nil {
-					return outcome{}, err
-				}
-				if err := d.StoreIdentity(ctx, pic, time.Now()); err != nil {
-					return outcome{}, err
-				}
-				o := outcome{Done: "is " + pic.Subject.CommonName + " until " + until(identity.Show(pic, "")), File: t.store.CertificatePath(d.Serial), SHA256: identity.Fingerprint(pic)}
-				return o, t.store.PutCertificate(d.Serial, pic)
-			})
-		}),
+			return installAnswer(c.Context(), a, args[0], f.yes)
+		},
 	}
+}
+
+func storeOnDevice(ctx context.Context, t *identTool, args []string) error {
+	pic, err := identity.ReadCertificate(args[0])
+	if err != nil {
+		return err
+	}
+	d, err := t.chooseOne(args[1])
+	if err != nil {
+		return err
+	}
+	if err := d.Accepts(ctx, pic, time.Now()); err != nil { // before a code is asked for
+		return fmt.Errorf("%s: %w", args[0], err)
+	}
+	if have, err := d.Identity(ctx); err != nil || have == nil || !have.Equal(pic) {
+		if err := t.replaceIdentity(ctx, d); err != nil {
+			return err
+		}
+	}
+	return eachDevice(t.App, []*identity.Device{d}, func(d *identity.Device) (outcome, error) {
+		if err := t.login(ctx, d); err != nil {
+			return outcome{}, err
+		}
+		if err := d.StoreIdentity(ctx, pic, time.Now()); err != nil {
+			return outcome{}, err
+		}
+		o := outcome{Done: "is " + pic.Subject.CommonName + " until " + until(identity.Show(pic, "")), File: t.store.CertificatePath(d.Serial), SHA256: identity.Fingerprint(pic)}
+		return o, t.store.PutCertificate(d.Serial, pic)
+	})
 }
 
 func identFetchCerts(a *base.App, f *identFlags) *cobra.Command {

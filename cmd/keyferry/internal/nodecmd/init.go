@@ -65,6 +65,6 @@ authentication codes ("keyferry protect tpm"). Without a terminal, it asks nothi
 	c.Flags().BoolVar(&offline, "offline", false, "declare the cluster an offline machine, which is switched off between ceremonies")
 	under.add(c)
 	return a.IfNotExists(c, func(c *cobra.Command, _ []string) (*base.Existing, error) {
-		return existingCluster(c.Context(), a, name, under.owner, offline)
+		return existingCluster(c.Context(), a, name, under.ownerFile(), offline)
 	})
 }

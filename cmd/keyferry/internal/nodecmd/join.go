@@ -63,7 +63,7 @@ A node gets keys only in slots in which it has a token. So after joining, run "k
 	c.MarkFlagsRequiredTogether("address", "fingerprint")
 	under.add(c)
 	return a.IfNotExists(c, func(c *cobra.Command, _ []string) (*base.Existing, error) {
-		return existingJoin(c.Context(), a, address, under.owner, rehearsal)
+		return existingJoin(c.Context(), a, address, under.ownerFile(), rehearsal)
 	})
 }
 
