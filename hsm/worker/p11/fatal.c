@@ -17,6 +17,7 @@ static _Thread_local struct {
 
 static int report_file = -1;
 static pid_t worker;
+static struct sigaction of_go[NSIG];
 
 void fatal_enter(int function) { current.function = function; }
 
@@ -39,20 +40,28 @@ void fatal_lost(void) {
 	_exit(1);
 }
 
-// crashed lets the signal end the process as it would without a handler.
-static void crashed(int number) {
+// crashed lets the signal end the process as it would without a handler. A fault outside the module is our own, so Go says where.
+static void crashed(int number, siginfo_t *info, void *context) {
+	if (current.function == NO_FUNCTION && (of_go[number].sa_flags & SA_SIGINFO)) {
+		of_go[number].sa_sigaction(number, info, context);
+		return;
+	}
+
 	report();
 	raise(number);
 }
 
 int fatal_watch(int fd) {
+	int watching = report_file >= 0;
 	report_file = fd;
 	worker = getpid();
+	if (watching) return 0;
 
 	const int signals[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP };
-	struct sigaction action = { .sa_handler = crashed, .sa_flags = SA_ONSTACK | SA_RESETHAND };
+	struct sigaction action = { .sa_sigaction = crashed, .sa_flags = SA_SIGINFO | SA_ONSTACK | SA_RESETHAND };
+	sigfillset(&action.sa_mask); // as Go's handler expects
 	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++) {
-		if (sigaction(signals[i], &action, NULL) != 0) return -1;
+		if (sigaction(signals[i], &action, &of_go[signals[i]]) != 0) return -1;
 	}
 	return atexit(report) == 0 ? 0 : -1;
 }
