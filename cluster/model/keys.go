@@ -129,8 +129,9 @@ type Held struct {
 	Summaries   List[CertificateSummary] `json:"certificate_summaries,omitzero"` // of the certificates with its ID; empty if not reported yet
 	FromClients Certs                    `json:"certs_from_clients,omitempty"`   // certificates that PKCS#11 clients have stored after its first one
 
-	// SignatureAlgorithms has that of each of the Summaries, such as "RSA with SHA-1". Released programs refuse a new field in a summary.
-	SignatureAlgorithms List[string] `json:"signature_algorithms,omitzero" since:"8"`
+	// These are no part of a summary, because released programs refuse a new field there.
+
+	SignatureAlgorithms List[string] `json:"signature_algorithms,omitzero" since:"8"` // one for each summary, such as "RSA with SHA-1"
 
 	Protected      bool      `json:"protected,omitempty"`      // it is a sensitive private key that only trusted keys may wrap
 	Born           bool      `json:"born_protected,omitempty"` // Keyferry has created it like that

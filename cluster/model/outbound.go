@@ -28,7 +28,7 @@ type Destination struct {
 	Secret    string `json:"secret_id,omitempty"`  // identifies its secrets, which only the nodes have; empty if it needs none
 	Saved     Saved  `json:"saved,omitzero"`
 
-	KeyAfter string `json:"key_after,omitempty" since:"8"` // the last of Info.Retired when the SSH key was created
+	KeyAfter string `json:"key_after,omitempty" since:"8"` // the last retired identity key of the cluster when the SSH key was created
 }
 
 // A Recipient gets notifications, from any node.
