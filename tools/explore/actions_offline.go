@@ -54,7 +54,7 @@ func goOffline(w *world.World, t world.Target) error {
 }
 
 func useOffline(w *world.World, t world.Target, earlier invitation) error {
-	if _, err := w.Change(t.M, "", "", "audit", "--present", "Anna Adler"); err != nil {
+	if _, err := w.Change(t.M, "", "", "audit", "minutes", "--present", "Anna Adler"); err != nil {
 		return err
 	}
 	if err := tryToAddClients(w, t.M); err != nil {

@@ -76,6 +76,6 @@ func init() {
 		{Block: "crl sign"},
 		{Block: "backup create"},
 		{Block: "slots deactivate"},
-		{Block: "--minutes"},
+		{Block: "audit minutes"},
 	}}
 }

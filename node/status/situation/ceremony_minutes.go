@@ -10,7 +10,7 @@ import (
 // presentStep asks for names while there is something to do. Missing names alone do not keep the machine on.
 func (v *Situation) presentStep(needed bool) CeremonyStep {
 	s := CeremonyStep{Name: "present", Title: "Who is present", State: StepManual}
-	line := CeremonyLine{Text: "Record the names for the minutes.", Command: "keyferry audit --present NAME --present NAME",
+	line := CeremonyLine{Text: "Record the names for the minutes.", Command: "keyferry audit minutes --present NAME --present NAME",
 		Path: paths.Attendance, Action: "Record names"}
 
 	switch names := ceremonies.Present(v.State.Audit, v.Now); {
@@ -29,5 +29,5 @@ func (v *Situation) presentStep(needed bool) CeremonyStep {
 // minutesStep is never done, because the machine cannot know what people have signed.
 func minutesStep() CeremonyStep {
 	return CeremonyStep{Name: "minutes", Title: "Minutes", State: StepManual, Lines: []CeremonyLine{
-		{Text: "Print them, and let everybody sign.", Command: "keyferry audit --minutes", Path: paths.Minutes, Action: "Show minutes"}}}
+		{Text: "Print them, and let everybody sign.", Command: "keyferry audit minutes", Path: paths.Minutes, Action: "Show minutes"}}}
 }

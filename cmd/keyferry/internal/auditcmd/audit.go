@@ -21,10 +21,9 @@ func AuditCommand(a *base.App) *cobra.Command {
 	var alerts bool
 	var signature string
 	var filter api.AuditFilter
-	var ceremony ceremonyFlags
 	c := &cobra.Command{
 		Use:   "audit",
-		Short: "List the audit log, newest entries last; export and verify it, print the minutes of a ceremony",
+		Short: "List the audit log, newest entries last; export and verify it",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if alerts {
@@ -34,10 +33,6 @@ func AuditCommand(a *base.App) *cobra.Command {
 			switch bySignature := c.Flags().Changed("signature"); {
 			case limit < 1:
 				return base.UsageError("--limit must be a number of at least 1")
-			case ceremony.given() && (bySignature || filter != api.AuditFilter{}):
-				return base.UsageError("the flags for a ceremony cannot be combined with filters")
-			case ceremony.given():
-				return ceremony.run(c.Context(), a)
 			case bySignature && filter != (api.AuditFilter{}):
 				return base.UsageError("--signature cannot be combined with other filters")
 			case bySignature:
@@ -69,9 +64,8 @@ func AuditCommand(a *base.App) *cobra.Command {
 	base.SetChoices(c, "action", commands.TrailActs()...)
 	c.Flags().BoolVar(&alerts, "alerts", false, "only security alerts")
 	c.Flags().IntVar(&limit, "limit", 100, "maximum number of `entries`; with a filter, the default is all")
-	ceremony.addTo(c)
 	base.AddCheckFlag(c, "a signature in the file of --signature has no record")
-	c.AddCommand(auditStatus(a), auditExport(a), auditVerify(a), auditImport(a), auditDecrypt(a), auditAcceptGap(a))
+	c.AddCommand(auditStatus(a), auditMinutes(a), auditExport(a), auditVerify(a), auditImport(a), auditDecrypt(a), auditAcceptGap(a))
 	return c
 }
 

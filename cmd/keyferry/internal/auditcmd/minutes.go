@@ -13,36 +13,35 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// ceremonyFlags turn "keyferry audit" from the list of entries to a ceremony.
-type ceremonyFlags struct {
-	api.MinutesRequest
-	minutes bool
-	present []string
-}
+func auditMinutes(a *base.App) *cobra.Command {
+	var q api.MinutesRequest
+	var present []string
+	c := &cobra.Command{
+		Use:   "minutes",
+		Short: "Show the minutes of a ceremony to print and sign, or record who is present",
+		Long: `Show what was done in the latest ceremony, and by whom, with the fingerprints, the backups, the head
+of the audit chain and lines for signatures. At the start of a ceremony, record its people with
+--present.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if len(present) == 0 {
+				return showMinutes(c.Context(), a, q)
+			}
 
-func (f *ceremonyFlags) addTo(c *cobra.Command) {
-	c.Flags().BoolVar(&f.minutes, "minutes", false, "show the minutes of the latest ceremony instead, to print and sign")
-	c.Flags().Uint64Var(&f.Entry, "entry", 0, "with --minutes: show the earlier ceremony with the entry of this `number`")
-	c.Flags().StringArrayVar(&f.present, "present", nil, "record that the person with this `name` is present at the ceremony; repeat it for each")
-	c.Flags().StringVar(&f.Slot, "slot", "", "the `slot` of the ceremony; on an offline machine, the default is the whole machine")
-}
-
-func (f *ceremonyFlags) given() bool {
-	return f.minutes || len(f.present) > 0 || f.MinutesRequest != api.MinutesRequest{}
-}
-
-func (f *ceremonyFlags) run(ctx context.Context, a *base.App) error {
-	switch recording := len(f.present) > 0; {
-	case recording && (f.minutes || f.Entry != 0):
-		return base.UsageError("--present cannot be combined with --minutes or --entry")
-	case recording:
-		done, err := api.RecordAttendance.Call(ctx, a.Client(), api.Attendance{Slot: f.Slot, Names: f.present})
-		return a.Show(done, err, func(row func(...any)) { row("The audit log now names them as present.") })
-	case !f.minutes:
-		return base.UsageError("--slot and --entry need --minutes; to search the entries for a slot, use --text")
+			done, err := api.RecordAttendance.Call(c.Context(), a.Client(), api.Attendance{Slot: q.Slot, Names: present})
+			return a.Show(done, err, func(row func(...any)) { row("The audit log now names them as present.") })
+		},
 	}
 
-	m, err := api.GetMinutes.Call(ctx, a.Client(), f.MinutesRequest)
+	c.Flags().StringVar(&q.Slot, "slot", "", "the `slot` of the ceremony; on an offline machine, the default is the whole machine")
+	c.Flags().Uint64Var(&q.Entry, "entry", 0, "show the earlier ceremony with the entry of this `number`")
+	c.Flags().StringArrayVar(&present, "present", nil, "only record that the person with this `name` is present; repeat it for each")
+	c.MarkFlagsMutuallyExclusive("present", "entry")
+	return c
+}
+
+func showMinutes(ctx context.Context, a *base.App, q api.MinutesRequest) error {
+	m, err := api.GetMinutes.Call(ctx, a.Client(), q)
 	if err := a.Show(m, err, func(row func(...any)) { minutesLines(m, row) }); err != nil {
 		return err
 	}
