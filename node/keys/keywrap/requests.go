@@ -28,7 +28,7 @@ type WrappedKey struct {
 	Wrapped []byte `json:"wrapped"`
 	// For a private key: a file with its public key or certificate, in PEM or DER.
 	Public []byte `json:"public,omitempty"`
-	// For an AES key: its check value, as 6 to 32 hexadecimal digits. From Vault or OpenBao: the ciphertext of 16 zero bytes, "vault:v1:…".
+	// For an AES key: its check value, as 6 to 32 hexadecimal digits. From Vault or OpenBao: the ciphertext of 16 null bytes, "vault:v1:…".
 	CheckValue string `json:"check_value,omitempty"`
 	// The hash of RSA-OAEP: "sha1", "sha256", "sha384" or "sha512". By default, each one that the HSM has is tried.
 	Hash string `json:"hash,omitempty"`
