@@ -10,7 +10,7 @@ func TestClientThatCannotUseANamedKeyIsAFinding(t *testing.T) {
 	b := newCRLBench(t)
 	b.run("keys create CA root --purpose ca")
 
-	if out := b.n.finds("would not give the result", "", b.args("clients create build --slot CA --key root --dry-run")...); !strings.Contains(out, "Cannot use root") {
+	if out := b.n.finds("has found a fault", "", b.args("clients create build --slot CA --key root --dry-run")...); !strings.Contains(out, "Cannot use root") {
 		t.Errorf("the dry run lacks the cause:\n%s", out)
 	}
 
@@ -23,7 +23,7 @@ func TestClientThatCannotUseANamedKeyIsAFinding(t *testing.T) {
 
 	b.run("clients change build --purpose ca")
 	b.run("clients create build --slot CA --key root --purpose ca --if-not-exists")
-	b.n.finds("would not give the result", "", b.args("clients change build --rights decrypt --dry-run")...)
+	b.n.finds("has found a fault", "", b.args("clients change build --rights decrypt --dry-run")...)
 	if out := b.n.finds("cannot use root", "", b.args("clients change build --rights decrypt")...); !strings.Contains(out, "needs the right to sign") {
 		t.Errorf("the fitting right is not named:\n%s", out)
 	}

@@ -44,6 +44,10 @@ func (c *comparison) describeAction() {
 		c.describeSet(cmd)
 	case *commands.OpenExport:
 		c.describeOpenExport(cmd)
+	case *commands.SetDestination:
+		c.describeNewSSHKey(cmd.Destination)
+	case *commands.RemoveNode:
+		c.listExposedSSHKeys()
 	case *commands.BeginAct:
 		if cmd.Act == model.ActExport {
 			c.describeExport(cmd)

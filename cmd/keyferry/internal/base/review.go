@@ -70,7 +70,7 @@ func (a *App) AddReview(c *cobra.Command) {
 		}
 
 		if r.Finding {
-			return a.Found(c, "the command would not give the result that it is for, as its consequences say")
+			return a.Found(c, "the dry run has found a fault, which is among the consequences")
 		}
 		return nil
 	}
