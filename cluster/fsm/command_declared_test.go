@@ -19,7 +19,7 @@ var notInRehearsal = strings.Fields(`
 	audit.export audit.prune
 	backup.card backup.card-gone backup.cards backup.carry backup.carry-end backup.create backup.drill backup.drilled backup.plan
 	backup.proved backup.test backup.tested destination.remove destination.set restore.finish
-	card.pin custodian.card-gone
+	card.pin ceremony.attend custodian.card-gone
 	certificate.change certificate.issue certificate.record certificate.request certificate.revoke
 	cluster.create cluster.force cluster.rejoin seat.carry stolen.settle
 	crl.confirm crl.import crl.merge crl.report crl.reserve crl.set crl.sign crl.stage crl.store crl.unwatch crl.watch
@@ -27,7 +27,7 @@ var notInRehearsal = strings.Fields(`
 	domain.create domain.remove-spare domain.replace domain.spare
 	escrow.activate escrow.create escrow.default escrow.drop escrow.master escrow.master-gone escrow.put escrow.recover escrow.take
 	export.close export.open key.export
-	identity.rekey identity.renew identity.request identity.revive node.identity owner.make owner.replace
+	identity.rekey identity.renew identity.request identity.revive identity.sign node.identity owner.make owner.replace
 	key.accept key.create key.describe key.freeze key.import key.order-change key.order-freeze key.prepare-import key.purpose
 	key.remove-here key.restrict key.try-management import-key.record
 	lease.extend lease.release lease.take lease.take-over settings.set

@@ -92,7 +92,7 @@ var plainActs = strings.Fields(`app.deliver app.restart audit.accept-gap audit.e
 	backup.ask-cards backup.create backup.drill backup.open backup.read-card backup.test card.answer card.pin certs.obey certs.take cluster.rejoin
 	ceremony.attend cluster.leave custody.ask-card custody.request data.take domain.create domain.join domain.relock domain.remove-spare domain.replace domain.spare
 	escrow.create escrow.recover escrow.take key.change-here key.end-import key.prepare-import
-	identity.code identity.rekey identity.renew identity.request identity.revive key.destroy-here key.freeze-here key.protect key.seal key.try-management
+	identity.code identity.rekey identity.renew identity.request identity.revive identity.sign key.destroy-here key.freeze-here key.protect key.seal key.try-management
 	module.change module.register module.reload module.remove node.configure node.locate node.protect node.unseal notification.test owner.make
 	seat.remove session.end slot.activate slot.change-code slot.create slot.deactivate slot.prepare slot.rotate slot.share slot.test slot.try-code`)
 

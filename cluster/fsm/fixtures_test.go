@@ -256,7 +256,7 @@ func backupHistory() []step {
 		{"node1", anna, &commands.SetBackupPlan{Every: 12, At: 3}},
 		{"node1", anna, &commands.SetDestination{Destination: model.Destination{Name: "s3", Address: "https://s3.example.com/b", Region: "eu",
 			Issuers: "PEM", HostKey: "host",
-			PublicKey: "public", Secret: testInvite(1)}}},
+			PublicKey: "public", KeyAfter: "retired", Secret: testInvite(1)}}},
 		{"node1", anna, &commands.SetRecipient{Recipient: testRecipient("pki")}},
 		{"node1", daemon1,
 			&commands.ReportBackups{Runs: []model.BackupRun{{Target: "nas", Time: epoch, Error: "the disk is full", Good: epoch, File: "keyferry.tar",

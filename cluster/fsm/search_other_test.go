@@ -51,7 +51,7 @@ var otherActs = []struct {
 	{model.MayMakeBackups, "backup.create backup.test audit.prune"}, // settle creates backups
 	{model.MayDrill, "backup.drill backup.ask-cards backup.read-card"},
 	{model.MayManageNodes, "identity.request identity.rekey identity.renew identity.code owner.make node.configure notification.test"},
-	{model.MayManageNodes, "identity.revive node.locate audit.import audit.accept-gap"},
+	{model.MayManageNodes, "identity.revive identity.sign node.locate audit.import audit.accept-gap"},
 	{model.MayManageNodes, "cluster.rejoin"}, // it needs two histories, and the search has one
 	{model.MayManageNodes, "cluster.leave"},  // only a cluster without keys ends that way
 	{model.MayExportAudit, "audit.export"},

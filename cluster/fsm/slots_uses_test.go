@@ -31,7 +31,7 @@ const slotRules = `
 	opens     ceremony.attend custody.ask-card slot.activate slot.deactivate slot.share slot.prepare slot.rotate slot.try-code
 	follows   key.destroy-here key.seal key.protect key.freeze key.freeze-here key.describe key.restrict key.change-here data.take certs.take certs.obey seat.put
 	elsewhere card.answer card.pin approval.request act.begin backup.create backup.test backup.drill identity.rekey identity.request identity.renew identity.code module.change module.register module.remove owner.make node.configure node.protect notification.test node.unseal app.deliver app.restart audit.export session.end
-	elsewhere audit.import audit.accept-gap audit.prune node.locate cluster.rejoin cluster.leave identity.revive
+	elsewhere audit.import audit.accept-gap audit.prune node.locate cluster.rejoin cluster.leave identity.revive identity.sign
 `
 
 // What comes back from escrow takes uses as from a backup ("recovers"; escrow_test.go tries that). Those who decide about codes can also

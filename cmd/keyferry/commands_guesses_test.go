@@ -88,7 +88,7 @@ func TestGuessesDoNoMoreThanWasMeant(t *testing.T) {
 		}
 	}
 
-	reading := "list show status settings certificate alerts"
+	reading := "list show status settings certificate alerts readiness"
 	for _, noun := range slices.Compact(slices.Sorted(slices.Values(words))) {
 		for _, kind := range verbs {
 			for verb := range strings.FieldsSeq(kind.ours + " " + kind.others) {

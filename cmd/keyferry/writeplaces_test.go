@@ -233,6 +233,8 @@ var writing = map[string]string{
 	"cmd/keyferry/internal/peoplecmd createToken":  "as above",
 	"cmd/keyferry/internal/daemoncmd writeBundle":  "as above",
 	"cmd/keyferry/internal/keycmd createImportKey": "as above",
+	"cmd/keyferry/internal/nodecmd saveRequests":   "as above",
+	"cmd/keyferry/internal/nodecmd run":            "as above",
 
 	"daemon/demo addUsersOfKeys":     "the demo",
 	"daemon/demo startBackupServer":  "the demo",
@@ -244,6 +246,7 @@ var writing = map[string]string{
 	"daemon/demo Start":              "the demo",
 	"daemon/demo startAgents":        "the demo",
 	"daemon/demo run":                "the demo",
+	"daemon/demo writeAuthority":     "the demo",
 	"daemon/demo writeJSON":          "the demo",
 	"daemon/demo writeShellScript":   "the demo",
 }

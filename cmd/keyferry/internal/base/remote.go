@@ -110,7 +110,7 @@ func findToken(content []byte, source string) (string, error) {
 	switch len(tokens) {
 	case 0:
 		if _, err := files.Text(content); err != nil {
-			return "", fmt.Errorf("%s: %w", source, err)
+			return "", fmt.Errorf("%s contains no API token that can be read: %w", source, err)
 		}
 		return "", fmt.Errorf("%s contains no API token: one starts with %s", source, authn.TokenPrefix)
 	case 1:
