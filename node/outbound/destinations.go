@@ -12,7 +12,6 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/backups"
-	"golang.org/x/crypto/ssh"
 )
 
 // DestinationSettings describe a destination for backups. One that exists keeps each setting that is left out, unless it becomes another kind.
@@ -125,27 +124,6 @@ func (m *Manager) checkFixed(d model.Destination) error {
 		return invalid("name", "%s is the built-in destination in the data directory: choose another name", d.Name)
 	}
 	return nil
-}
-
-// hostKey returns the best key in the output of ssh-keyscan, a known_hosts file or a .pub file.
-func hostKey(text string) (string, error) {
-	var best ssh.PublicKey
-	for rest := []byte(text); ; {
-		key, _, _, after, err := ssh.ParseAuthorizedKey(rest)
-		if err != nil {
-			break
-		}
-		rest = after
-		if best == nil || key.Type() == ssh.KeyAlgoED25519 {
-			best = key
-		}
-	}
-
-	if best == nil {
-		return "", invalid("host_key", `enter the public key of the server (--host-key), such as "ssh-ed25519 AAAA…", not its fingerprint. `+
-			`It is in /etc/ssh/ssh_host_ed25519_key.pub on the server`)
-	}
-	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(best))), nil
 }
 
 // RemoveDestination removes a destination from all nodes. The backups in it stay.

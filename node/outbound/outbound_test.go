@@ -52,7 +52,7 @@ func TestWrongSettings(t *testing.T) {
 		{"d", DestinationSettings{Address: "https://u:hunter2@a.example/b", AccessKeyID: "i", SecretAccessKey: "s"}, "address", "without a password"},
 		{"d", DestinationSettings{Address: "https://a.example/b", AccessKeyID: "i", SecretAccessKey: "hunter2\nrole_arn = x"}, "secret_access_key", "one line"},
 		{"d", DestinationSettings{Address: "https://a.example/b", AccessKeyID: "i", SecretAccessKey: "s", Issuers: new("text")}, "issuers", "cannot be read"},
-		{"d", DestinationSettings{Address: "sftp://u@a.example/d", HostKey: new("SHA256:abc")}, "host_key", "not its fingerprint"},
+		{"d", DestinationSettings{Address: "sftp://u@a.example/d", HostKey: new("SHA256:abc")}, "host_key", "only a fingerprint"},
 		{"d", DestinationSettings{Address: "sftp://u:hunter2@a.example/d", HostKey: new(testHostKey)}, "address", "without a password"},
 	} {
 		_, err := m.SetDestination(t.Context(), root, c.name, c.q)
