@@ -17,6 +17,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
 
@@ -164,11 +165,12 @@ func unpackError(err error) error {
 	return fmt.Errorf("it was changed (%w)", err)
 }
 
-// Unpacked returns the export in a file, which is compressed if it is from an archive.
+// Unpacked returns the export in a file as it was written. The file is compressed if it is from an archive. Otherwise, an editor may
+// have changed its encoding and its line ends.
 func Unpacked(file io.Reader) (io.Reader, error) {
 	r := bufio.NewReader(file)
 	if magic, _ := r.Peek(2); string(magic) != "\x1f\x8b" {
-		return r, nil
+		return files.TextReader(r), nil
 	}
 	return gzip.NewReader(r)
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/syncpkg"
 )
 
@@ -149,6 +150,9 @@ func (v *verifier) processLine(text []byte) bool {
 	l, err := decodeLine(text)
 	switch {
 	case v.line == 1:
+		if bytes.ContainsRune(text, 0) { // as in UTF-16 without its mark
+			err = files.ErrNotText
+		}
 		if err == nil && l.Header == nil {
 			err = errors.New("its first line is no header")
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
+	"github.com/keyferry/keyferry/internal/files"
 	"github.com/keyferry/keyferry/node/keys/keysync"
 )
 
@@ -48,7 +49,7 @@ func auditSigners(path string) (list []*x509.Certificate, err error) {
 			Signers []struct{ Identity []byte }
 		}
 	}
-	if json.NewDecoder(io.LimitReader(f, maxHeader)).Decode(&first) != nil {
+	if json.NewDecoder(files.TextReader(io.LimitReader(f, maxHeader))).Decode(&first) != nil {
 		return nil, nil
 	}
 
