@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"regexp"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -37,6 +38,9 @@ var (
 	escapes = strings.NewReplacer("\r", "\n", `\r`, "\n", `\n`, "\n", `\/`, "/", "=3D", "=", "\u00a0", " ", "\u200b", "")
 	quotes  = strings.NewReplacer(">", " ", "|", " ")
 
+	// JSON may escape any character by its number, as .NET does with "+" and Gson with "=".
+	numbered = regexp.MustCompile(`\\u00(0[AaDd]|[2-7Aa][[:xdigit:]])`)
+
 	// The two headers of an encrypted key are also found in joined lines. Any other header ends with its line.
 	header = regexp.MustCompile(`Proc-Type:\s*4,\s*ENCRYPTED|DEK-Info:\s*([\w-]+),?[ \t]*([0-9A-Fa-f]*)|[\w-]+:.*`)
 )
@@ -56,7 +60,7 @@ func Decode(file []byte) ([]Block, error) {
 
 	decoded := files.Decode(file)
 	defer clear(decoded)
-	text := escapes.Replace(string(decoded))
+	text := escapes.Replace(numbered.ReplaceAllStringFunc(string(decoded), unescape))
 	switch {
 	case strings.Contains(text, wideBegin):
 		return nil, files.ErrNotText
@@ -64,6 +68,11 @@ func Decode(file []byte) ([]Block, error) {
 		return nil, nil
 	}
 	return decodeBlocks(text)
+}
+
+func unescape(escape string) string {
+	character, _ := strconv.Unquote(`"` + escape + `"`) // the pattern matches only valid escapes
+	return character
 }
 
 func decodeBlocks(text string) (blocks []Block, err error) {

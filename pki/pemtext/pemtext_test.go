@@ -30,6 +30,7 @@ func TestSavedAndPasted(t *testing.T) {
 		"quoted twice":           "Anna wrote:\n> > " + lineEnds("\n> > "),
 		"quoted and joined":      lineEnds(" > "),
 		"JSON":                   `{"pem": "` + strings.ReplaceAll(lineEnds(`\r\n`), "/", `\/`) + `"}`,
+		"JSON with numbers":      strings.NewReplacer("+", `\u002B`, "/", `\u002f`, "=", `\u003d`, "\n", `\u000A`).Replace(clean),
 		"source of a mail":       strings.ReplaceAll(clean, "=", "=3D"),
 		"no padding":             strings.ReplaceAll(clean, "=", ""),
 		"no-break spaces":        strings.ReplaceAll(clean, " ", "\u00a0"),

@@ -1,6 +1,7 @@
 package keywrap
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/rsa"
 	"crypto/x509"
@@ -24,14 +25,24 @@ type jwk struct {
 	Private  string `json:"d"`
 }
 
-// keyInJSON returns the public key in a JWK for RSA, or in the JSON with which AWS KMS, Google Cloud KMS, Azure Key Vault and OpenBao
-// hand out a key.
+// keyInJSON returns the part of a JSON file that has the public key. Known members come first, because the PEM in other members may
+// belong to an attestation.
 func keyInJSON(content []byte) ([]byte, error) {
 	text, err := files.Text(content)
 	if err != nil {
 		return nil, err
 	}
 
+	key, err := keyInKnownMember(text)
+	if errors.Is(err, errNoKeyInJSON) && bytes.Contains(text, []byte("-----BEGIN")) {
+		return text, nil
+	}
+	return key, err
+}
+
+// keyInKnownMember returns the public key in a JWK for RSA, or in the JSON with which AWS KMS, Google Cloud KMS, Azure Key Vault and
+// OpenBao hand out a key.
+func keyInKnownMember(text []byte) ([]byte, error) {
 	var file struct {
 		jwk
 		Azure   jwk             `json:"key"`
@@ -54,9 +65,9 @@ func keyInJSON(content []byte) ([]byte, error) {
 		return file.Set[0].der()
 	case file.OpenBao.PEM != "":
 		return []byte(file.OpenBao.PEM), nil
-	case json.Unmarshal(file.Cloud, &aws) == nil:
+	case json.Unmarshal(file.Cloud, &aws) == nil && aws != "":
 		return []byte(aws), nil
-	case json.Unmarshal(file.Cloud, &google) == nil:
+	case json.Unmarshal(file.Cloud, &google) == nil && google.PEM != "":
 		return []byte(google.PEM), nil
 	}
 	return cmp.Or(file.Azure, file.jwk).der()

@@ -38,6 +38,11 @@ func TestRecipientInJSON(t *testing.T) {
 		"Google":  fmt.Sprintf(`{"state": "ACTIVE", "publicKey": {"pem": %q}}`, inPEM),
 		"Azure":   fmt.Sprintf(`{"key": {"kty": "RSA-HSM", "d": null, "n": %q, "e": "AQAB"}}`, base64.StdEncoding.EncodeToString(key.N.Bytes())),
 		"OpenBao": fmt.Sprintf(`{"data": {"public_key": %q}}`, inPEM),
+
+		"any member":     fmt.Sprintf(`{"public_key": %q, "comment": "for the backups of the payment system"}`, inPEM),
+		"a JWK's member": fmt.Sprintf(`{"key": %q}`, inPEM),
+		"nested":         fmt.Sprintf(`{"publicKey": {"value": %q}}`, inPEM),
+		".NET":           strings.ReplaceAll(fmt.Sprintf(`{"pem": %q}`, inPEM), "+", `\u002B`),
 	} {
 		if r, err := ParseRecipient([]byte(file)); err != nil || r.Fingerprint != model.RecipientFingerprint(der) {
 			t.Errorf("%s: fingerprint %q, %v", name, r.Fingerprint, err)
@@ -47,6 +52,8 @@ func TestRecipientInJSON(t *testing.T) {
 	short := append([]byte{0x80}, key.N.Bytes()[129:]...)
 	for _, c := range []struct{ file, says string }{
 		{"{" + good + `, "d": "AQ"}`, "private key"},
+		{fmt.Sprintf(`{"pem": %q}`, strings.ReplaceAll(inPEM, "PUBLIC", "PRIVATE")), "private key"},
+		{fmt.Sprintf(`{"a": %q, "b": %[1]q}`, inPEM), "more than one key"},
 		{`{"keys": [{` + good + `}, {` + good + `}]}`, "several keys"},
 		{"{" + members(short, "AQAB") + "}", "1024 bits"},
 		{"{" + members(key.N.Bytes(), "Aw") + "}", "weak"},
