@@ -31,7 +31,7 @@ func readOneCRL(file []byte, now time.Time) (*certs.CRL, error) {
 		return nil, invalid("the CRL has more than %d MiB", issuing.MaxCRLFile>>20)
 	}
 
-	objects, _ := identity.Objects(file) // its error may quote a server's answer
+	objects, unreadable := identity.Objects(file)
 	var lists []*certs.CRL
 	for _, o := range objects {
 		if list, err := certs.ParseCRL(o.Bytes); err == nil {
@@ -39,6 +39,9 @@ func readOneCRL(file []byte, now time.Time) (*certs.CRL, error) {
 		} else if strings.HasSuffix(o.Type, "CRL") {
 			return nil, invalid("the CRL is damaged: copy it again")
 		}
+	}
+	if len(lists) == 0 && unreadable != nil && !errors.Is(unreadable, identity.ErrPKCS7) { // that error may quote a server's answer
+		return nil, invalid("%v", unreadable)
 	}
 	if len(lists) == 0 {
 		return nil, invalid("this is no CRL in PEM or DER: use the file that the CA has published, often named .crl")
