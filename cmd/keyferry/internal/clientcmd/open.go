@@ -23,8 +23,11 @@ For a client that is open, --for sets the time that is left. Shortening that tim
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			length, err := text.ParsePeriod(period)
-			if c.Flags().Changed("for") && (err != nil || length < time.Second) {
-				return base.UsageError("--for must be a time of at least one second, such as 30m, 8h or 7d")
+			switch given := c.Flags().Changed("for"); {
+			case given && err != nil:
+				return base.UsageError("--for: %w", err)
+			case given && length < time.Second:
+				return base.UsageError("--for must be at least one second")
 			}
 
 			q.Name = args[0]

@@ -134,7 +134,7 @@ func readDataRules(c *cobra.Command, deletions string, q *api.SetSyncPolicyReque
 	if c.Flags().Changed("deletions") {
 		seconds, err := keysync.ReadDelay(deletions)
 		if err != nil {
-			return fmt.Errorf("--deletions: %w", err)
+			return base.UsageError("--deletions: %w", err)
 		}
 		q.DeletionsAfter = &seconds
 	}
