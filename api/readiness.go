@@ -13,7 +13,8 @@ var GetReadiness = declare[readiness.Report](Spec{
 }, None{})
 
 // AcceptRisk records that an open item stays as it is. That covers only what is true now, so the
-// item reopens if it applies to a further node, token or person.
+// item reopens if it applies to a further node, token or person. It needs the approvals of the
+// policy on changing policies.
 var AcceptRisk = declare[None](Spec{
 	Name: "AcceptRisk", Summary: "Accept the risk of an open item",
 	Method: put, Path: "/readiness/:item/acceptance", May: model.MayManagePolicies, Reach: Network,

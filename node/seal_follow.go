@@ -44,6 +44,10 @@ func (m *Member) follow(ctx context.Context, caller callers.Caller, by string) e
 		return errors.New(`other nodes use a passphrase, which a person must choose: run "keyferry protect passphrase" on this node`)
 	}
 
+	if noTPM := m.node.sealer.Where().NoTPM; noTPM != "" {
+		return fmt.Errorf(`other nodes use their TPM, but %s. To protect the codes, run "keyferry protect passphrase" on this node`, noTPM)
+	}
+
 	waiting, cancel := context.WithTimeout(ctx, followMost)
 	defer cancel()
 	if err := m.connected(waiting); err != nil {

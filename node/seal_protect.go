@@ -29,7 +29,7 @@ func (m *Member) Protect(ctx context.Context, caller callers.Caller, by string, 
 		}
 	case model.ByTPM:
 		if now.NoTPM != "" {
-			return acts.Refuse("%s", now.NoTPM)
+			return acts.Refuse(`%s. Without a TPM, run "keyferry protect passphrase" on %s`, now.NoTPM, m.Name())
 		}
 	case model.ByFile:
 		if now.Protector == by {

@@ -82,7 +82,7 @@ func TestStepsOfTheSetup(t *testing.T) {
 		"an added destination on a node": {func(v sit) {
 			runs(func(r *model.BackupRun) { r.Local = true })(v)
 			v.State.Destinations = map[string]model.Destination{"nas": {}}
-		}, "backup open /backups/destinations"},
+		}, "backup open /backups/new-destination"},
 		"a recipient that no node can use": {func(v sit) {
 			v.State.Notices.Recipients = nil
 			v.State.Recipients = map[string]model.Recipient{"ops": {}}
@@ -179,6 +179,8 @@ func acceptsRisk(t *testing.T, officer, auditor *browser) {
 	officer.get(paths.Readiness+"/unknown/accept").wants(t, http.StatusNotFound)
 	auditor.post(item+"/accept", "reason", "a lab").wants(t, http.StatusForbidden)
 
+	auditor.get(paths.Readiness).wants(t, http.StatusOK, "“Add node” needs the role security-officer.")
+
 	officer.follow(officer.post(item+"/accept", "reason", "a lab")).wants(t, http.StatusOK, "Accepted by "+testAccount, "a lab")
 	if text := auditor.get(paths.Readiness).text(); !strings.Contains(text, "a lab") || strings.Contains(text, "Withdraw") {
 		t.Errorf("an auditor sees: %s", text)
@@ -236,5 +238,19 @@ func TestVerdictWithOpenItems(t *testing.T) {
 	v.CAs = []issuing.CA{{Slot: "Slot01", Ends: v.Now.AddDate(9, 0, 0)}}
 	if o := overview.Of(v, v.Alerts()); o.Verdict.Tone != "mute" || !o.Readiness.Urgent() {
 		t.Errorf("with a CA: %+v", o.Verdict)
+	}
+}
+
+func TestLocalDestinationIsNamed(t *testing.T) {
+	v := pagetest.SafeSituation()
+	for _, runs := range v.State.Backup.Runs {
+		runs[0].Target = "nas"
+		runs[0].Local = true
+	}
+	v.State.Destinations = map[string]model.Destination{"nas": {}}
+
+	item, _ := readiness.ReportOf(v).Find("backup")
+	if !strings.Contains(item.Detail, "Backups in nas do not count") || !strings.Contains(item.Command, "destinations create") {
+		t.Errorf("the advice is %+v", item.Advice)
 	}
 }

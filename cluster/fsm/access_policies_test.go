@@ -233,6 +233,7 @@ func ways() map[string]way {
 		"an API token":      {"node1", anna, testAPIToken("anna", "ci"), []string{model.ActAccountPut, model.ActFactorCertified}},
 		"a policy removed":  {"node1", anna, &commands.RemovePolicy{Act: "app.put"}, []string{model.ActPolicySet, "app.put"}},
 		"a set of policies": {"node1", anna, commands.AdoptSet(twoPerson, ""), []string{model.ActPolicySet}},
+		"a risk accepted":   {"node1", anna, acceptsRisk("a"), []string{model.ActPolicySet}},
 		"a set left": {"node1", anna, &commands.LeavePolicySet{PolicySetChange: model.PolicySetChange{Set: model.TwoPerson, Acts: []string{"app.put"}}},
 			[]string{model.ActPolicySet, "app.put"}},
 	}
@@ -250,7 +251,6 @@ var free = map[string]string{
 	"keys.keep":        "nothing is deleted, and what comes back answers to keys.restore",
 	"key.accept":       "it ends a warning",
 	"key.report-again": "it brings a warning back",
-	"risk.accept":      "it ends a warning",
 	"risk.withdraw":    "it brings a warning back",
 	"package.record":   "the package was made, which is an act; none is recorded for a token that waits",
 	"package.receipt":  "what has arrived stays",

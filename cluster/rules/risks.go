@@ -1,10 +1,15 @@
 package rules
 
-import "github.com/keyferry/keyferry/cluster/commands"
+import (
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/model"
+)
 
-// An acceptance changes what is reported, and nothing that anybody can do.
+// acceptRiskRules treats an acceptance as a change of policies. Otherwise one person could declare a cluster ready that requires two.
+func acceptRiskRules(c *commands.AcceptRisk) Rules {
+	return scriptable(ofRisk(c.Risk), effects{Is: []string{model.ActPolicySet}})
+}
 
-func acceptRiskRules(c *commands.AcceptRisk) Rules     { return scriptable(ofRisk(c.Risk), noEffects) }
 func withdrawRiskRules(c *commands.WithdrawRisk) Rules { return scriptable(ofRisk(c.Risk), noEffects) }
 func lapseRiskRules(c *commands.LapseRisk) Rules       { return report(ofRisk(c.Risk)) }
 

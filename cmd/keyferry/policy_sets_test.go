@@ -49,10 +49,16 @@ func TestPolicySetCommands(t *testing.T) {
 	n.must("", "policies", "set", "key.destroy", "--needs", "2")
 	says(true, "policies set two-person --slot payments", "two-person is in force in slot payments")
 	says(true, "policies", "Remove node")
+	says(true, "readiness --accept owner-key --reason pilot", "is accepted")
 	says(true, "policies set two-person --dry-run", "Policies that stay as they are", "Nothing was changed.")
 	says(true, "policies set two-person", "The set two-person is in force:")
 	says(true, "policies set two-person --if-not-exists", "The set two-person is in force:")
 	says(true, "policies", "More or other approvals", "Destroy key on every node  key.destroy  2")
 	says(false, "policies remove two-person", "approval of 2 people")
 	says(true, "approvals", "Switch off a set of policies", "set of policies two-person")
+
+	says(false, "readiness --accept nodes --reason laboratory", "needs the approval of")
+	says(true, "approvals", "Accept risk", "nodes")
+	says(true, "readiness", "nodes is open")
+	says(true, "readiness --withdraw owner-key", "no longer accepted")
 }

@@ -9,6 +9,8 @@ func TestReadiness(t *testing.T) {
 	t.Parallel()
 	b := newCRLBench(t)
 	b.run("readiness", "stored-codes is open", "It is on node1.", "There are software tokens in slot CA")
+	b.run("readiness", "keyferry protect passphrase", "--allow")
+	b.refuses("protect tpm", "keyferry protect passphrase")
 	b.run("status", "Not ready for production")
 	b.n.finds("not ready for production", "", b.args("readiness --check")...)
 

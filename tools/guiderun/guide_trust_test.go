@@ -25,8 +25,8 @@ func init() {
 			awaitNodes(w, "node1")
 		}},
 		{Block: "protect passphrase"},
-		{Block: "policies set", Skip: "passkeys need a browser; TestPoliciesOfTheTrustGuide checks the actions"},
 		{Block: "--accept"},
+		{Block: "policies set", Skip: "passkeys need a browser; TestPoliciesOfTheTrustGuide checks the actions"},
 	}}
 
 	scenarios["identity"] = Scenario{Start: backedUpPKI, Steps: []Step{

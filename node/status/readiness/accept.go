@@ -2,6 +2,7 @@ package readiness
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,12 +31,20 @@ func Accept(ctx context.Context, m *node.Member, caller callers.Caller, v *situa
 		return err
 	}
 
+	var waits error
 	for _, cmd := range list {
-		if _, err := m.Cluster.Apply(ctx, cmd, caller); err != nil {
+		switch _, err := m.Cluster.Apply(ctx, cmd, caller); {
+		case errors.Is(err, model.NeedsApproval): // the other slots need their requests too
+			waits = err
+		case err != nil:
 			return err
 		}
 	}
-	return nil
+
+	if waits != nil && len(list) > 1 {
+		return fmt.Errorf("each slot has its own request: %w", waits)
+	}
+	return waits
 }
 
 // acceptCommands returns one command for each slot, so that those who do not see a slot do not see its acceptance.

@@ -30,8 +30,8 @@ func (s *survey) backupCards() finding {
 	case s.figures.Backups.Code == nil:
 		return lacks(none, needsCode)
 	}
-	return lacks(none, Advice{Detail: "The recovery code alone opens the keys in backups.",
-		Action: "Add smart cards", Path: paths.Backups + "/cards", Command: "keyferry backup cards add"})
+	return lacks(none, Advice{Detail: `The recovery code alone opens the keys in backups. Add the cards, then choose them with "keyferry backup cards use".`,
+		Action: "Add smart cards", Path: paths.Backups + "/cards", Command: "keyferry backup cards add HOLDER"})
 }
 
 func (s *survey) backup() finding {
@@ -44,8 +44,8 @@ func (s *survey) backup() finding {
 	switch {
 	case b.Code == nil:
 		return lacks(none, needsCode)
-	case !b.Coverage.Remote && len(s.State.Destinations) == 0:
-		return lacks(none, Advice{Detail: "There is no destination off the nodes.",
+	case !b.Coverage.Remote && (len(s.State.Destinations) == 0 || len(b.LocalDestinations()) > 0):
+		return lacks(none, Advice{Detail: s.whyNoDestination() + s.allowFirst(),
 			Action: "Add destination", Path: "/backups/new-destination", Command: "keyferry backup destinations create NAME ADDRESS"})
 	case !slices.ContainsFunc(b.Rows, isStored):
 		return lacks(none, Advice{Detail: "No destination off the nodes has one yet.",
@@ -57,6 +57,21 @@ func (s *survey) backup() finding {
 	}
 
 	return closed("Stored in " + b.Rows[working].Target + ".")
+}
+
+// whyNoDestination also names what people may take for a destination on another machine.
+func (s *survey) whyNoDestination() string {
+	b := s.figures.Backups
+	detail := "There is no destination off the nodes."
+	if local := b.LocalDestinations(); len(local) > 0 {
+		detail = "Backups in " + listed(local) + " do not count: they are on a node's own file system, or not known to be elsewhere. " +
+			"Add an NFS or SMB share, an S3 store or an SFTP server. If a destination only looks local, set other_machine in a [[backup]] section for it."
+	}
+
+	if len(b.Coverage.Carried) > 0 {
+		detail += " A carried backup does not close this item, because it gets no later changes. If you rely on carried backups, accept the risk."
+	}
+	return detail
 }
 
 func (s *survey) drill() finding {
@@ -82,7 +97,8 @@ func (s *survey) drill() finding {
 	case !tested || s.Now.Sub(passed.Time).Abs() >= catalog.DrillInterval:
 		return run("the last drill is outdated", "No recent drill has verified these keys.")
 	case b.DrilledKeysOnly():
-		return run("the last drill restores only keys", "The accounts in the tested backup could not restore the cluster.")
+		return run("the last drill restores only keys", "The accounts in the tested backup could not restore the cluster. "+
+			"First have the security officers and other approvers choose their passwords. Then test a newer backup.")
 	}
 
 	return closed("Passed " + words.Relative(passed.Time, s.Now) + ".")

@@ -8,7 +8,8 @@ type kind struct {
 	online    bool // it does not apply to an offline machine
 }
 
-// kinds has the items in the best order. Policies come last, because the other steps need approval from then on.
+// kinds has the items in the best order. A drill also tests the accounts of the officers, so it follows them.
+// Policies come last, because the other steps need approval from then on.
 var kinds = []kind{
 	{id: "nodes", title: "Three nodes", examine: (*survey).nodes, online: true,
 		risk: "If one node fails, nothing can be changed any more."},
@@ -32,14 +33,14 @@ var kinds = []kind{
 		risk: "Nothing shows yet that these HSMs can copy and back up keys."},
 	{id: "backup", title: "A backup on another machine", examine: (*survey).backup, online: true,
 		risk: "Backups on the nodes are lost together with the nodes."},
-	{id: "drill", title: "A drill", examine: (*survey).drill, online: true,
-		risk: "You may learn only after a loss that the backups do not restore the keys."},
 	{id: "recipient", title: "A recipient for alerts", examine: (*survey).recipient, online: true,
 		risk: "Problems, and signs of an attack, are reported to nobody."},
 	{id: "officers", title: "A second security officer", examine: (*survey).secondOfficer,
 		risk: "One security officer alone can be locked out, and has nobody to approve."},
 	{id: "second-factor", title: "A second factor", examine: (*survey).secondFactor,
 		risk: "Anyone who learns the password of a security officer can log in as that officer."},
+	{id: "drill", title: "A drill", examine: (*survey).drill, online: true,
+		risk: "You may learn only after a loss that the backups do not restore the keys."},
 	{id: "two-person", title: "The two-person rule", examine: (*survey).twoPersonRule,
 		risk: "One security officer, or root on one node, can give away or destroy any key."},
 	{id: "passkeys", title: "Approvals with passkeys", examine: (*survey).passkeys, online: true,

@@ -1,6 +1,7 @@
 package readiness
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -65,13 +66,33 @@ func (s *survey) storedCodes() finding {
 		}
 	}
 
-	return among(facts, "A TPM or a passphrase protects them on each node.", func(open []fact) Advice {
-		detail := "On " + namesOf(open) + ", they open with a file. Choose a TPM or a passphrase."
-		if slices.ContainsFunc(open, func(f fact) bool { return s.State.Nodes[f.name].Protector == model.ByCredential }) {
-			detail += " Keyferry cannot tell what protects a passphrase_file: accept this item if it is safe."
-		}
-		return Advice{Detail: detail, Action: "Protect codes", Path: "/protection", Command: "keyferry protect tpm --node all"}
-	})
+	return among(facts, "A TPM or a passphrase protects them on each node.", s.explainProtection)
+}
+
+func (s *survey) explainProtection(open []fact) Advice {
+	const setPassphrase = "keyferry protect passphrase"
+	a := Advice{Detail: "On " + namesOf(open) + ", they open with a file.", Action: "Protect codes", Path: "/protection"}
+	switch {
+	case !s.someNodeUses(model.ByFile): // the commands would change nothing
+	case s.NoTPM:
+		a.Detail += " Choose a passphrase there, because " + s.Node + " cannot use a TPM."
+		a.Command = setPassphrase
+	case s.someNodeUses(model.ByPassphrase):
+		a.Detail += " Choose a passphrase there, as on other nodes."
+		a.Command = setPassphrase
+	default:
+		a.Detail += " Choose a TPM or a passphrase."
+		a.Command = "keyferry protect tpm --node all"
+	}
+
+	if s.someNodeUses(model.ByCredential) {
+		a.Detail += " Keyferry cannot tell what protects a passphrase_file: accept this item if it is safe."
+	}
+	return a
+}
+
+func (s *survey) someNodeUses(protector string) bool {
+	return slices.ContainsFunc(s.Names(), func(name string) bool { return cmp.Or(s.State.Nodes[name].Protector, model.ByFile) == protector })
 }
 
 func (s *survey) storesCodesOfSlots() bool {

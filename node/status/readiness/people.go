@@ -59,7 +59,8 @@ func (s *survey) secondFactor() finding {
 	}
 
 	return among(facts, "Every security officer has one.", func(open []fact) Advice {
-		return Advice{Detail: "A password alone is enough for " + namesOf(open) + ". Each sets up a second factor under “Your account”.",
+		return Advice{Detail: "A password alone is enough for " + namesOf(open) + ". Each sets up authenticator codes under “Your account”. " +
+			"A passkey does not close this item, unless the cluster requires passkeys at login.",
 			Action: "Set up authenticator codes", Path: "/account/totp"}
 	})
 }
@@ -80,10 +81,15 @@ func (s *survey) twoPersonRule() finding {
 	}
 
 	return among(facts, "It is in force.", func(open []fact) Advice {
-		if ready, _ := state.SetApprovers(s.State, ""); len(ready) < 2 {
-			return Advice{Detail: "It needs a second security officer first.", Action: "Show policies", Path: "/policies", Command: setRule}
+		both := " With passkeys (--signed), the rule closes this item and the next in one step."
+		if s.IsOfflineMachine() {
+			both = ""
 		}
-		return Advice{Detail: fmt.Sprintf("There is no policy on %d of its %d actions.", len(open), len(model.KeyActs)),
+
+		if ready, _ := state.SetApprovers(s.State, ""); len(ready) < 2 {
+			return Advice{Detail: "It needs a second security officer first." + both, Action: "Show policies", Path: "/policies", Command: setRule}
+		}
+		return Advice{Detail: fmt.Sprintf("There is no policy on %d of its %d actions.", len(open), len(model.KeyActs)) + both,
 			Action: "Require two people", Path: adoptRule, Posts: true, Command: setRule}
 	})
 }

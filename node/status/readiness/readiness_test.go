@@ -162,6 +162,26 @@ func TestWeaknesses(t *testing.T) {
 	}
 }
 
+func TestAdvice(t *testing.T) {
+	plain := func(v sit) { protect(v, "node2", model.ByFile) }
+	for name, c := range map[string]struct {
+		change     func(sit)
+		item, want string
+	}{
+		"a TPM":                {plain, "stored-codes", "protect tpm --node all"},
+		"no TPM":               {func(v sit) { plain(v); v.NoTPM = true }, "stored-codes", "protect passphrase"},
+		"others' passphrases":  {func(v sit) { plain(v); protect(v, "node1", model.ByPassphrase) }, "stored-codes", "protect passphrase"},
+		"no allowed address":   {func(v sit) { v.AllowsNoAddress = true }, "recipient", "configure --allow"},
+		"a node without slots": {outsider, "slot", "slots create --all"},
+	} {
+		v := hardened()
+		c.change(v)
+		if item, _ := ReportOf(v).Find(c.item); !strings.Contains(item.Detail+item.Command, c.want) {
+			t.Errorf("%s: %+v, want %q", name, item.Advice, c.want)
+		}
+	}
+}
+
 func TestAcceptanceCoversOnlyWhatWasTrue(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(sit)

@@ -29,8 +29,9 @@ func (s *survey) recipient() finding {
 	works := slices.IndexFunc(names, func(name string) bool { return reached[name] && !failing[name] })
 	switch {
 	case len(names) == 0:
-		return lacks(none, Advice{Detail: "There is none yet.",
-			Action: "Add recipient", Path: paths.Notifications + "/new", Command: "keyferry notifications recipients create NAME"})
+		return lacks(none, Advice{Detail: "There is none yet." + s.allowFirst(),
+			Action: "Add recipient", Path: paths.Notifications + "/new",
+			Command: "keyferry notifications recipients create NAME --to ADDRESS --from ADDRESS --smtp HOST:PORT"})
 	case works >= 0:
 		return closed("A message has reached " + names[works] + ".")
 	case slices.ContainsFunc(names, func(name string) bool { return reached[name] }):
@@ -38,6 +39,14 @@ func (s *survey) recipient() finding {
 	}
 
 	return lacks(none, Advice{Detail: "No message has reached one yet.", Action: "Send a test", Path: paths.Notifications, Command: "keyferry notifications test"})
+}
+
+// allowFirst returns a further sentence for the advice to add a destination or recipient, if this node would refuse any.
+func (s *survey) allowFirst() string {
+	if !s.AllowsNoAddress {
+		return ""
+	}
+	return ` First, root has to allow its server or directory on each node, with "keyferry configure --allow ADDRESS".`
 }
 
 // lastDelivery returns when a recipient last accepted a message from any node.

@@ -25,8 +25,8 @@ func (s *survey) slot() finding {
 
 	return among(bare, "The cluster has "+text.Plural(len(s.figures.Slots), "slot")+".", func(open []fact) Advice {
 		first := open[0].name
-		return Advice{Detail: "There is none on " + namesOf(open) + ".", Action: "Add slots to " + first, Path: s.PageOn(first, paths.AddSlots),
-			Command: "keyferry slots create SLOT --node " + first}
+		return Advice{Detail: "There is none on " + namesOf(open) + ". Add the slots there.", Action: "Add slots to " + first, Path: s.PageOn(first, paths.AddSlots),
+			Command: "keyferry slots create --all"}
 	})
 }
 
@@ -77,7 +77,7 @@ func (s *survey) hardware() finding {
 	}
 	return among(facts, "No token is known to be software.", func(open []fact) Advice {
 		return Advice{Detail: fmt.Sprintf("There are software tokens in %s, on %s.", slotsNamed(slotsOf(open)), namesOf(open)),
-			Action: "Move keys to an HSM", Path: "/guides/move-to-another-hsm", Command: "keyferry hsm modules add"}
+			Action: "Move keys to an HSM", Path: "/guides/move-to-another-hsm", Command: "keyferry hsm modules add LIBRARY NICKNAME"}
 	})
 }
 

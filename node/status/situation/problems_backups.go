@@ -136,7 +136,7 @@ func (b Backups) allLocal() Problem {
 	if len(b.Coverage.Keys) > 0 {
 		p.Severity = Warn
 	}
-	if names := b.localDestinations(); len(names) > 0 {
+	if names := b.LocalDestinations(); len(names) > 0 {
 		p = p.addRemedy("%s %s on the machine of a node, and so %s not count.", inflect(len(names), "The destination ", "The destinations ")+some(names),
 			words.Are(len(names)), inflect(len(names), "does", "do"))
 	}
@@ -146,8 +146,8 @@ func (b Backups) allLocal() Problem {
 	return p
 }
 
-// localDestinations names the destinations on the machines of nodes that people have added, and may take for remote ones.
-func (b Backups) localDestinations() (names []string) {
+// LocalDestinations names the destinations on the machines of nodes that people have added, and may take for remote ones.
+func (b Backups) LocalDestinations() (names []string) {
 	for _, r := range b.Rows {
 		if r.Local && r.Target != backups.BuiltIn && !slices.Contains(names, r.Target) {
 			names = append(names, r.Target)

@@ -71,6 +71,9 @@ type Situation struct {
 	NodeKeyUnchanged bool     // the node key is protected, but is still the one that was in a plain file
 	OldCodes         []string // the slots whose generated codes an earlier node key opens
 
+	NoTPM           bool // this node cannot use a TPM
+	AllowsNoAddress bool // of a destination or recipient that people add
+
 	AppWaits map[string]string    // application -> what it waits for on this node
 	AppAgain map[string]time.Time // when a restart that failed is tried again on this node
 
@@ -120,6 +123,7 @@ func (s *Source) gather(m *node.Member) *Situation {
 		Slots: m.Slots.Here(), Limits: m.Modules.KeyLimits(), Needs: m.Custody.Needs(), Modules: m.Node().ModuleHealth(),
 		Seen: map[string]acts.Seen{}, AdminOpen: m.Identity.Open(), Swappable: m.Node().Swappable(),
 		NodeKeyUnchanged: m.Node().NodeKeyUnchanged(), OldCodes: m.OldCodes(),
+		NoTPM: m.Node().Sealing().NoTPM != "", AllowsNoAddress: len(m.Outbound.Allowed()) == 0,
 		Removed: m.Removed(), Left: m.Left(), Apart: m.Apart(), AdminRefused: m.Identity.Refused(), AdminTrouble: m.Identity.Trouble(),
 		Failing: failingRecipients(m), Audit: m.Trail.Status(), ClockLimit: m.Settings.ClockLimit(),
 		AppWaits: map[string]string{}, AppAgain: map[string]time.Time{}, AppHolds: map[string]map[string]apps.Hold{},

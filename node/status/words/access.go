@@ -31,6 +31,7 @@ var policyWords = map[string]string{
 	"crl.watch":            "Watch the CRL of an issuer",
 	"crl.unwatch":          "Stop watching a CRL",
 	"crl.confirm":          "Confirm that no later CRL exists",
+	"risk.accept":          "Accept risk",
 	"policy.remove":        "Remove policy",
 	"policy.adopt-set":     "Switch on a set of policies",
 	"policy.leave-set":     "Switch off a set of policies",

@@ -29,16 +29,21 @@ func visibleAlerts(c *base.Call) []situation.Alert {
 
 // mayOpen reports whether the user may open a page, also one of another node.
 func mayOpen(c *base.Call, address string) bool {
+	return c.May(permissionOf(c, http.MethodGet, address), model.AnySlot)
+}
+
+// permissionOf returns what a request to an address needs, also on another node.
+func permissionOf(c *base.Call, method, address string) model.Permission {
 	link, err := url.Parse(address)
 	if err != nil {
-		return false
+		return ""
 	}
 	path := link.EscapedPath()
 	if rest, relayed := strings.CutPrefix(path, "/on/"); relayed {
 		_, rest, _ = strings.Cut(rest, "/")
 		path = "/" + rest
 	}
-	return c.May(c.Console.RouteOf(http.MethodGet, path).Permission, model.AnySlot)
+	return c.Console.RouteOf(method, path).Permission
 }
 
 type alertsView struct {

@@ -39,7 +39,7 @@ func overviewPage(c *base.Call) error {
 	o := NewOverviewView(v, visibleAlerts(c))
 	o.Timeline = c.Console.Timelines.For(v, c.Actor)
 	o.Usage = clientpages.AllUsage(c)
-	hideItemLinks(o.Readiness, func(path string) bool { return mayOpen(c, path) })
+	hideItemLinks(c, o.Readiness)
 	o.hideCeremonyLinks(func(path string) bool { return mayOpen(c, path) })
 	return c.Show(base.Page{Name: "overview", Title: "Overview", Nav: "/", Live: true, Data: o})
 }

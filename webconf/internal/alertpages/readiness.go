@@ -1,7 +1,11 @@
 package alertpages
 
 import (
+	"net/http"
+	"strings"
+
 	"github.com/keyferry/keyferry/api/httperr"
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/readiness"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -16,15 +20,26 @@ func readinessPage(c *base.Call) error { return showReadiness(c, nil) }
 
 func showReadiness(c *base.Call, f *base.Form) error {
 	r := readiness.ReportOf(c.LoadSituation())
-	hideItemLinks(r, func(path string) bool { return mayOpen(c, path) })
+	hideItemLinks(c, r)
 	return c.Show(ReadinessPageOf(r, f))
 }
 
-// hideItemLinks removes the links to pages that the user may not open.
-func hideItemLinks(r readiness.Report, mayOpen func(path string) bool) {
+// hideItemLinks removes the buttons that the user may not use. An open item then names the roles that may.
+func hideItemLinks(c *base.Call, r readiness.Report) {
 	for i, item := range r.Items {
-		if item.Path != "" && !mayOpen(item.Path) {
-			r.Items[i].Path = ""
+		method := http.MethodGet
+		if item.Posts {
+			method = http.MethodPost
+		}
+
+		needed := permissionOf(c, method, item.Path)
+		if item.Path == "" || c.May(needed, model.AnySlot) {
+			continue
+		}
+
+		r.Items[i].Path = ""
+		if roles := model.Permissions[needed].Roles; item.State == readiness.Open && len(roles) > 0 {
+			r.Items[i].Detail += " “" + item.Action + "” needs the role " + strings.Join(roles, " or ") + "."
 		}
 	}
 }

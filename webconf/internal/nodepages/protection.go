@@ -58,7 +58,7 @@ func showProtection(c *base.Call, f *base.Form) error {
 		case node == v.Node && v.Sealing.NoTPM != "":
 			return base.NodeOffer{Cannot: "cannot use a TPM"}
 		case protector == model.ByFile:
-			return base.NodeOffer{Selected: true}
+			return base.NodeOffer{Selected: v.Sealing.NoTPM == ""} // the machines of a cluster are usually alike
 		case node == v.Node:
 			return base.NodeOffer{Note: "in place of its passphrase"}
 		}

@@ -58,7 +58,12 @@ authentication codes ("keyferry protect tpm"). Without a terminal, it asks nothi
 			if err != nil {
 				return err
 			}
-			return offerTPM(c.Context(), a, hasCode)
+			if err := offerTPM(c.Context(), a, hasCode); err != nil {
+				return err
+			}
+
+			a.Note(`For the next steps, run "keyferry readiness".`)
+			return nil
 		},
 	}
 	c.Flags().StringVar(&name, "name", "keyferry", "`name` of the cluster")
