@@ -100,7 +100,7 @@ func (i *Issuing) Certify(ctx context.Context, caller callers.Caller, slot, fing
 			}
 		}
 		if err := h.store(ctx, chain); err != nil {
-			return fmt.Errorf("%w; it was signed with %s", err, act.Outcome)
+			return fmt.Errorf("%w; it was signed with %s", err, d.outcome())
 		}
 		return nil
 	})

@@ -22,6 +22,8 @@ type draft struct {
 	cert *certs.Certificate
 	old  *certs.Certificate // the certificate that it renews, or nil
 
+	signed *certs.Certificate // the result of sign
+
 	signingKey tokenKey // the key that signs
 	self       bool     // the certificate is self-signed
 	signer     crypto.Signer
@@ -262,10 +264,12 @@ func (d *draft) nameAuthority() {
 // sign returns the certificate with the chain of its issuer.
 func (d *draft) sign() ([]*certs.Certificate, error) {
 	c, err := d.cert.Sign(d.signer, d.issuer().PublicKey)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, fmt.Errorf("the certificate was not signed: %w", err)
-	case d.self:
+	}
+
+	d.signed = c
+	if d.self {
 		return []*certs.Certificate{c}, nil
 	}
 	return append([]*certs.Certificate{c}, d.signingKey.chain...), nil

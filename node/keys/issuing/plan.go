@@ -163,9 +163,14 @@ func (d *draft) act(caller callers.Caller, planned string) (acts.Act, error) {
 	}
 
 	act.Detail = detail(about, append(parts, Part{Name: "Digest", Values: []string{p.Digest}}))
-	act.Outcome = fmt.Sprintf("serial number %x, valid from %s until %s",
-		d.cert.Serial, d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))
+	act.OutcomeOf = d.outcome
 	return act, nil
+}
+
+// outcome describes the certificate once it is signed. The register and the minutes read this text from the audit log.
+func (d *draft) outcome() string {
+	return fmt.Sprintf("serial number %x, SHA-256 %s, valid from %s until %s",
+		d.cert.Serial, d.signed.SHA256(), d.cert.NotBefore.Format(time.RFC3339), d.cert.NotAfter.Format(time.RFC3339))
 }
 
 // preview returns the plan of a draft, unless the slots would refuse to sign it.

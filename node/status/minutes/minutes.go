@@ -50,6 +50,10 @@ func Of(s *state.State, slot string, entry uint64) (Minutes, error) {
 		return Minutes{}, err
 	}
 
+	if log := s.Whole().Audit; len(log) > 0 && entry > log[len(log)-1].Seq {
+		return Minutes{}, acts.Refusing(model.Errorf(model.NotFound, "the audit log has no entry %d: its newest is %d", entry, log[len(log)-1].Seq))
+	}
+
 	all := ceremoniesIn(s.Audit, slot)
 	i := len(all) - 1
 	for entry != 0 && i >= 0 && all[i].firstEntry().Seq > entry {
@@ -153,7 +157,7 @@ func (a *action) details() []string {
 
 	lines = append(lines, detailLines(a.first)...)
 	if a.last != a.first {
-		lines = append(lines, detailLines(a.last)...)
+		lines = a.withResult(lines)
 	}
 
 	written := strings.Join(lines, "\n")
@@ -182,7 +186,33 @@ func detailLines(e *model.Entry) (lines []string) {
 		lines = append(lines, about)
 	}
 	for _, p := range parts {
-		lines = append(lines, p.Name+": "+p.String())
+		if p.Name != "Digest" { // it ties an approval to a plan, and a witness would take it for the fingerprint
+			lines = append(lines, p.Name+": "+p.String())
+		}
+	}
+	return lines
+}
+
+// signedThings names what an act signs.
+var signedThings = map[string]string{"certificate.issue": "certificate", model.ActSignCRL: "CRL"}
+
+// withResult adds the second entry of an act to the lines of its first. What witnesses compare gets a line of its own.
+func (a *action) withResult(lines []string) []string {
+	thing := signedThings[a.last.Act]
+	if thing == "" || a.last.Result != model.Done {
+		return append(lines, detailLines(a.last)...)
+	}
+
+	const serialLine = "Serial number: "
+	for fact := range strings.SplitSeq(a.last.Detail, ", ") {
+		if serial, ok := strings.CutPrefix(fact, "serial number "); ok {
+			lines = slices.DeleteFunc(lines, func(planned string) bool { return strings.HasPrefix(planned, serialLine) })
+			fact = serialLine + serial
+		}
+		if hash, ok := strings.CutPrefix(fact, "SHA-256 "); ok {
+			fact = "SHA-256 fingerprint of the " + thing + ": " + hash
+		}
+		lines = append(lines, fact)
 	}
 	return lines
 }

@@ -120,6 +120,9 @@ func TestWhereCeremoniesEnd(t *testing.T) {
 			t.Errorf("entry %d: %s, want %s", entry, got, want)
 		}
 	}
+	if _, err := Of(m.State, "", 13); err == nil || !strings.Contains(err.Error(), "has no entry 13") {
+		t.Errorf("an entry that does not exist: %v", err)
+	}
 }
 
 func TestLatecomerWhileASlotIsActive(t *testing.T) {
