@@ -53,3 +53,23 @@ func TestApproversLearnOfASetThatNoLongerHolds(t *testing.T) {
 		t.Errorf("without another policy: %q", notes)
 	}
 }
+
+func TestApproversLearnWhatASetChanges(t *testing.T) {
+	const added = "These actions get a policy that needs one approval: "
+	const signed = "Approvals of these actions must then be signed with a passkey: "
+	build := model.PlainAct("sync.build") + "."
+	s := &state.State{Policies: map[string]model.Policy{"node.remove": {Needs: 1, Signed: true}}}
+	set := &commands.AdoptPolicySet{PolicySetChange: model.PolicySetChange{Acts: []string{"node.remove", "sync.build"}}}
+	check := func(want string) {
+		t.Helper()
+		if got := strings.Join(adoptedSetNotes(s, set), " "); got != want {
+			t.Errorf("the notes are %q, want %q", got, want)
+		}
+	}
+
+	check(added + build)
+	set.Signed = true
+	check(added + build + " " + signed + build)
+	s.Policies["sync.build"] = model.Policy{Needs: 1}
+	check(signed + build)
+}

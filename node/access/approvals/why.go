@@ -60,11 +60,7 @@ func consequences(s *state.State, a model.Approval) (notes []string) {
 	case *commands.SetRecipient:
 		notes = recipientNotes(s.Recipients[c.Recipient.Name], c.Recipient)
 	case *commands.AdoptPolicySet:
-		added := slices.DeleteFunc(slices.Clone(c.Acts), func(act string) bool { return hasPolicy(s, c.Slot, act) })
-		notes = append(notes, "These actions get a policy that needs one approval: "+explain.Acts(added)+".")
-		if c.Slot != "" && !state.GuardsNodes(s) {
-			notes = append(notes, "The cluster also gets a policy on removing nodes, because a node leaves with its token of the slot.")
-		}
+		notes = adoptedSetNotes(s, c)
 	case *commands.LeavePolicySet:
 		notes = append(notes, "These actions lose their policy: "+explain.Acts(c.Acts)+".")
 	case *commands.ResetPassword:
@@ -105,11 +101,6 @@ func lastApproverNote(s *state.State, name string) string {
 		"and an account with a temporary password cannot approve. "+
 		"If %[1]s can still log in, for example with a passkey, add another approver, let %[1]s approve that, and then ask again. "+
 		`Otherwise see "If an approver cannot log in" in docs/reference/roles-and-policies.md.`, name)
-}
-
-func hasPolicy(s *state.State, label, act string) bool {
-	_, set := s.Policy(label, act)
-	return set
 }
 
 // privilegeNotes returns notes on powers that a request grants and that the list of key users does not show.
