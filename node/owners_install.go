@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/members/forward"
 	"github.com/keyferry/keyferry/node/members/offlineowner"
@@ -37,11 +38,28 @@ type Installation struct {
 // An InstallResult says what has become of one node's certificate.
 type InstallResult struct {
 	Node    string `json:"node"`
-	Result  string `json:"result"`            // "installed", "unchanged" or "not installed"
+	Result  string `json:"result"`            // "installed", "unchanged", "waiting" or "not installed"
 	Problem string `json:"problem,omitempty"` // why it is not installed
+	Request string `json:"request,omitempty"` // the request for approval that it is waiting for
 }
 
-// Left returns the nodes that still lack their certificate.
+// NextStep says which nodes wait for approval and what happens then, or returns "" if none does.
+func (in Installation) NextStep() string {
+	var names []string
+	for _, n := range in.Nodes {
+		if n.Request != "" {
+			names = append(names, n.Node)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+
+	return "the renewal of " + text.And(names) + ` waits for approval in WebConf, under "Approvals". ` +
+		"A node uses its new certificate as soon as its request is approved, so you do not need the file again for that"
+}
+
+// Left returns the nodes on which the installation has failed.
 func (in Installation) Left() (left []InstallResult) {
 	for _, n := range in.Nodes {
 		if n.Problem != "" {
@@ -68,7 +86,12 @@ func (m *Member) InstallCertificates(ctx context.Context, caller callers.Caller,
 		if err := u.Refusal(); err != nil {
 			return Installation{}, err
 		}
-		if err := m.ReplaceOwner(ctx, caller, a.Owner); err != nil {
+		err := m.ReplaceOwner(ctx, caller, a.Owner)
+		if waits := awaitedApproval(err); waits != nil {
+			waits.Message += ". After the approval, install the same file again, so that the nodes get their certificates"
+			return Installation{}, waits
+		}
+		if err != nil {
 			return Installation{}, err
 		}
 	}
@@ -85,9 +108,12 @@ func (m *Member) InstallCertificates(ctx context.Context, caller callers.Caller,
 			err = errors.New("the file has no certificate for it")
 		}
 
-		if err != nil {
+		switch waits := awaitedApproval(err); {
+		case waits != nil:
+			in.Nodes = append(in.Nodes, InstallResult{Node: name, Result: "waiting", Request: acts.Line(waits.Approval)})
+		case err != nil:
 			in.Nodes = append(in.Nodes, InstallResult{Node: name, Result: "not installed", Problem: acts.Line(err.Error())})
-		} else {
+		default:
 			in.Nodes = append(in.Nodes, InstallResult{Node: name, Result: result})
 		}
 	}
@@ -96,13 +122,23 @@ func (m *Member) InstallCertificates(ctx context.Context, caller callers.Caller,
 	return in, nil
 }
 
+// awaitedApproval returns a copy of the error that names a request for approval, or nil if err is another one.
+func awaitedApproval(err error) *model.Error {
+	e, ok := errors.AsType[*model.Error](err)
+	if !ok || e.Code != model.NeedsApproval || e.Approval == "" {
+		return nil
+	}
+	return new(*e)
+}
+
 // An installRequest carries a certificate to the node that it is for.
 type installRequest struct {
 	Identity []byte `json:"identity"`
 }
 
 type installAnswer struct {
-	Error string `json:"error,omitempty"`
+	Error string       `json:"error,omitempty"`
+	Waits *model.Error `json:"waits,omitempty"` // the same error, if it names a request for approval
 }
 
 // installOn gives a member its certificate. For another node, the act is recorded here, and that node finds it in its state.
@@ -124,6 +160,9 @@ func (rn *renewal) installOn(ctx context.Context, caller callers.Caller, name st
 		if err := m.Peers.Post(ctx, name, installPath, installRequest{Identity: pic.Raw}, &a); err != nil {
 			return err
 		}
+		if a.Waits != nil {
+			return a.Waits
+		}
 		if a.Error != "" {
 			return acts.Refuse("%s", acts.Line(a.Error))
 		}
@@ -137,7 +176,7 @@ func (rn *renewal) serveInstall(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err := rn.accept(r.Context(), link.PeerOf(r), q.Identity); err != nil {
-		acts.Respond(w, http.StatusForbidden, installAnswer{Error: err.Error()})
+		acts.Respond(w, http.StatusForbidden, installAnswer{Error: err.Error(), Waits: awaitedApproval(err)})
 		return
 	}
 	acts.Respond(w, http.StatusOK, installAnswer{})

@@ -84,13 +84,20 @@ func newOwnerDialog(cluster string, answer identity.Answer) base.Dialog {
 		Fields:  []base.Input{base.ConfirmNameInput(cluster)}}
 }
 
-// afterInstallation leads to what is left: the nodes that have failed, or the recovery code.
+// afterInstallation leads to what is left: the nodes that have failed, the approvals, or the recovery code.
 func afterInstallation(c *base.Call, in node.Installation) error {
 	if left := in.Left(); len(left) > 0 {
 		for _, n := range left {
 			c.Warn(words.Sentence(fmt.Sprintf("The certificate is not installed on %s: %s", n.Node, n.Problem)))
 		}
-		return c.Done(offlinePath, "When the cause is gone, upload the same file again.")
+		note := "When the cause is gone, upload the same file again."
+		if next := in.NextStep(); next != "" {
+			note += " " + words.Sentence(next)
+		}
+		return c.Done(offlinePath, note)
+	}
+	if next := in.NextStep(); next != "" {
+		return c.Done("/approvals", words.Sentence(next))
 	}
 	if !in.Replaces {
 		return c.Done("/identity", "The certificates are installed.")
