@@ -32,7 +32,7 @@ var shownRecoveryCode = regexp.MustCompile(`(\w{4}(?:-\w{4}){7})\r\nWrite this r
 // converse runs a command at a terminal, and gives the answers to its questions in order. It types a recovery code back by itself.
 func (n *loneNode) converse(answers []string, args ...string) (string, error) {
 	terminal, person := terminaltest.Open(n.t)
-	question := regexp.MustCompile(`(\[Y/n\]|Invitation:|node key:|Repeat it:|(?P<code>[Rr]ecovery code[^\n:.]*:)) $`)
+	question := regexp.MustCompile(`(\[Y/n\]|Invitation:|node key[^\n:]*:|Repeat it:|(?P<code>[Rr]ecovery code[^\n:.]*:)) $`)
 
 	screen := make(chan string)
 	go func() {

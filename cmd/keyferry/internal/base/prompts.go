@@ -89,12 +89,26 @@ func (a *App) Ask(prompt string) (string, error) {
 var ErrEntriesDiffer = errors.New("the two entries differ")
 
 // NewSecret asks for a secret that is being chosen: twice on a terminal, where a slip would not be seen.
-func (a *App) NewSecret(prompt string) ([]byte, error) { return a.once(prompt, a.readNewSecret) }
+func (a *App) NewSecret(prompt string) ([]byte, error) {
+	return a.NewCheckedSecret(prompt, func([]byte) error { return nil })
+}
 
-func (a *App) readNewSecret(prompt string) ([]byte, error) {
+// NewCheckedSecret is NewSecret that refuses an unfit secret before it is repeated.
+func (a *App) NewCheckedSecret(prompt string, check func([]byte) error) ([]byte, error) {
+	return a.once(prompt, func(prompt string) ([]byte, error) { return a.readNewSecret(prompt, check) })
+}
+
+func (a *App) readNewSecret(prompt string, check func([]byte) error) ([]byte, error) {
 	secret, err := a.ReadSecret(prompt)
-	if err != nil || !a.IsTerminal() {
-		return secret, err
+	if err != nil {
+		return nil, err
+	}
+	if err := check(secret); err != nil {
+		clear(secret)
+		return nil, err
+	}
+	if !a.IsTerminal() {
+		return secret, nil
 	}
 
 	again, err := a.ReadSecret("Repeat it")

@@ -4,6 +4,7 @@ package nodecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -15,6 +16,9 @@ import (
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node"
 )
+
+// exportAuthority is the command that saves the authority for browsers.
+const exportAuthority = `"keyferry identity export --authority FILE"`
 
 // savedRequests is the JSON of "gen-csr --file".
 type savedRequests struct {
@@ -50,7 +54,7 @@ func saveRequests(ctx context.Context, a *base.App, options api.IdentityCSROptio
 		if len(saved.Absent) > 0 {
 			row("No answer from", text.And(saved.Absent)+", whose current keys and hosts will be certified")
 		}
-		row("SHA-256", saved.Fingerprint)
+		row("Fingerprint", saved.Fingerprint+" of the requests")
 		row("Next", `on the offline machine, run "keyferry identity sign --requests FILE --file ANSWER"`)
 	})
 }
@@ -113,20 +117,26 @@ func installAnswer(ctx context.Context, a *base.App, file string, yes bool) erro
 		names := base.Each(left, func(n node.InstallResult) string { return n.Node })
 		return fmt.Errorf("the certificates are not installed on %s. When the cause is gone, run this command again, here or there", text.And(names))
 	}
+	if next := in.NextStep(); next != "" {
+		return errors.New(next)
+	}
 	return backupcmd.OfferToConfirmOwner(ctx, a)
 }
 
 func installationRows(in node.Installation, row func(...any)) {
 	row("Owner", in.Owner.Fingerprint)
 	for _, n := range in.Nodes {
-		if n.Problem != "" {
+		switch {
+		case n.Request != "":
+			row(n.Node, "waiting for the approval of request "+n.Request)
+		case n.Problem != "":
 			row(n.Node, n.Result+": "+n.Problem)
-		} else {
+		default:
 			row(n.Node, n.Result)
 		}
 	}
 
 	if in.Replaces && len(in.Left()) == 0 {
-		row("Next", "give programs the new owner.pem, and browsers the new authority")
+		row("Next", "give programs the new owner.pem, and browsers the new authority: "+exportAuthority)
 	}
 }

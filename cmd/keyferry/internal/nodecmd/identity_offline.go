@@ -62,7 +62,7 @@ func identGenCSR(a *base.App, f *identFlags) *cobra.Command {
 A node that does not answer is in it with its current certificate. On a node without a cluster,
 create its identity key, and write only its request. If the HSM cannot create a token for that key,
 name an existing one with --admin-token. --new-key requests a certificate for a new identity key of
-this node. Before you sign, compare the SHA-256 that this command prints.
+this node. Before you sign, compare the fingerprint that this command prints.
 
 Without --file, write one request for each device, or for this node, to the certificate store
 (SERIAL.csr, PKCS #10). A device gets a new identity key, which is pending until you store its
@@ -172,7 +172,7 @@ func (t *identTool) checkClaims(ctx context.Context, r *x509.CertificateRequest)
 }
 
 const signLong = `On the offline machine, sign the files from "keyferry identity gen-csr --file", and write one answer.
-The command shows what it would certify. Compare its SHA-256 with the one that the node has shown.
+The command shows what it would certify. Compare its fingerprint with the one that the node has shown.
 
 Name the HSM's library with --module. On an offline machine that runs a daemon, leave that out.
 

@@ -59,7 +59,7 @@ func newOwnerRows(ids node.Identities, offline bool, row func(...any)) {
 	} else {
 		row("Next", `the nodes get their certificates automatically; "keyferry identity list" names those that have none yet`)
 	}
-	row("", "give programs the new owner.pem, and browsers the new authority")
+	row("", "give programs the new owner.pem, and browsers the new authority: "+exportAuthority)
 	row("", `if the cluster has a recovery code, automatic backups wait until you enter it: "keyferry backup code --again"`)
 }
 

@@ -134,11 +134,11 @@ func daemonSigner(ctx context.Context, a *base.App, order identity.Order) (signe
 
 func (s *signFlags) confirmAndSign(a *base.App, by signer, yes bool) (api.SignedRequests, error) {
 	if a.Format == base.FormatJSON {
-		a.Note("SHA-256 of the requests: " + strings.Join(by.proposal.Fingerprints, ", "))
+		a.Note("Fingerprint of the requests: " + strings.Join(by.proposal.Fingerprints, ", "))
 	} else if err := a.PrintTable(func(row func(...any)) { proposalRows(by.proposal, s.requests, row) }); err != nil {
 		return api.SignedRequests{}, err
 	}
-	if err := a.Confirm(yes, "Anyone can create requests. Has the node shown the same SHA-256?"); err != nil {
+	if err := a.Confirm(yes, "Anyone can create requests. Has the node shown the same fingerprint?"); err != nil {
 		return api.SignedRequests{}, err
 	}
 
@@ -175,7 +175,7 @@ func proposalRows(p identity.Proposal, names []string, row func(...any)) {
 		row("Node", n.Name+", for "+hosts)
 	}
 	for i, fingerprint := range p.Fingerprints {
-		row("SHA-256", fingerprint+" of "+names[i])
+		row("Fingerprint", fingerprint+" of the requests in "+names[i])
 	}
 }
 

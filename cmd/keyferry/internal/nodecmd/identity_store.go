@@ -79,8 +79,8 @@ func identStorePIC(a *base.App, f *identFlags) *cobra.Command {
 new owner, the command asks, and then replaces the owner as "keyferry identity replace-owner" does.
 At a terminal, it goes on to the recovery code, which must confirm the new owner.
 
-Run it again after an interruption or an approval, or when a node is back. A node that refuses
-requests through other nodes takes a renewal only from this command on that node itself.
+Run it again after an interruption, when a node is back, or when the new owner has been approved. A
+node that refuses requests through other nodes takes a renewal only from this command on that node.
 
 With --module and DEVICE, store the certificate for the waiting identity key of that device instead,
 also in the certificate store. It must be valid now, and from the owner that the device has.`,

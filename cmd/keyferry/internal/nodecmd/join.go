@@ -74,6 +74,7 @@ func membershipTable(m api.Membership, row func(...any)) {
 	if m.Protection.Chosen == model.ByTPM && m.Protection.WhyNot == "" {
 		row("Stored codes", "protected, as on the other nodes")
 	}
+	row("Browsers", "need the authority again to accept this node: "+exportAuthority)
 }
 
 // askInvitation asks for a whole invitation or, if flags have given the rest, for its code.

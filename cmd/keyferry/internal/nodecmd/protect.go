@@ -2,6 +2,7 @@ package nodecmd
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -65,7 +66,8 @@ To change the passphrase, run "keyferry protect passphrase" again.`,
 func setProtection(ctx context.Context, a *base.App, by string) (v api.SetProtectionResponse, err error) {
 	q := api.SetProtectionRequest{By: by}
 	if by == model.ByPassphrase {
-		if q.Passphrase, err = a.NewSecret("New passphrase of the node key"); err != nil {
+		prompt := fmt.Sprintf("New passphrase of the node key (at least %d characters)", nodekey.MinPassphrase)
+		if q.Passphrase, err = a.NewCheckedSecret(prompt, nodekey.CheckPassphrase); err != nil {
 			return v, err
 		}
 	}
