@@ -188,7 +188,7 @@ func TestRefusedForms(t *testing.T) {
 	one, other := conflictOf(t, a, "conflict")
 	pages := []string{"/new-slot?for=servers", alertpages.NewRecipientPath + "?kind=mail", // the crawl opens only one page of each kind
 		paths.CRL("mine", ca), paths.CRL("mine", ca) + "/revoke", paths.Certificate("mine", ca) + "?do=certify",
-		paths.Conflict("mine", one, other), "/sync?slot=mine", "/keys?view=nodes&slot=mine"}
+		paths.Conflict("mine", one, other), "/sync?slot=mine", "/keys?view=nodes&slot=mine", paths.Readiness + "/hardware/accept"}
 	offers, links := b.crawl(t, testAccount, a.web)
 	checkThroughNode(t, a, b, nodes[2].loggedIn(t), links)
 	for _, o := range offers {
