@@ -98,10 +98,10 @@ func TestAPI(t *testing.T) {
 	for _, hours := range []string{"0", "25", "-1"} {
 		one.refused(one.send(post, "/cluster/invitations", "application/json", strings.NewReader(`{"hours":`+hours+`}`)), http.StatusBadRequest, "invalid")
 	}
-	var joined map[string]string
+	var joined api.Membership
 	two.ask(post, "/cluster/join", map[string]string{"address": invitation.Address, "fingerprint": invitation.Fingerprint,
 		"code": invitation.Code}, http.StatusOK, &joined)
-	if joined["cluster"] != "ca-prod" || joined["node"] != "node2" || joined["webconf"] != second.site.URL || joined["fingerprint"] == "" {
+	if joined.Cluster != "ca-prod" || joined.Node != "node2" || joined.WebConf != second.site.URL || joined.Fingerprint == "" {
 		t.Errorf("joined: %v", joined)
 	}
 	first.Member, _ = first.web.console.Node.Member()
