@@ -60,7 +60,7 @@ func TestFatalStepsFail(t *testing.T) {
 
 	tested := selfTest(t, tok)
 	for _, name := range []string{hsm.AgreeInside, hsm.HoldIdentity} {
-		if a := abilityNamed(t, tested, name); a.OK || a.Only != "" || !strings.Contains(a.Note, "lost its connection in C_DeriveKey") {
+		if a := abilityNamed(t, tested, name); a.OK || !a.Crashed || a.Only != "" || !strings.Contains(a.Note, "lost its connection in C_DeriveKey") {
 			t.Errorf("%+v", a)
 		}
 	}

@@ -317,6 +317,8 @@ type Ability struct {
 
 	ReceiveNote string `json:",omitempty"` // why keys cannot come, if Note says why they cannot leave, and the causes differ
 	BackupNote  string `json:",omitempty"` // why the token cannot wrap such a key and open it again, as a backup does
+
+	Crashed bool `json:",omitempty"` // it has failed in a test that has crashed the module
 }
 
 // HoldIdentity is the name of the test for what a node's own keys need.

@@ -27,7 +27,16 @@ var (
 
 // selfTest runs the self-test of the token.
 func (t *Token) selfTest(ctx context.Context) (SelfTestReply, error) {
-	return runTest[SelfTestReply](ctx, t, fullTest, func(fatal FatalSteps) any { return TestArgs{t.Serial, fatal} })
+	crashed := false
+	r, err := runTest[SelfTestReply](ctx, t, fullTest, func(fatal FatalSteps) any {
+		crashed = len(fatal) > 0
+		return TestArgs{t.Serial, fatal}
+	})
+
+	for i, a := range r.Abilities {
+		r.Abilities[i].Crashed = crashed && !a.OK
+	}
+	return r, err
 }
 
 // runTest runs a test of a token. The test can take minutes, and an activation that needs a restart of the module must not fail

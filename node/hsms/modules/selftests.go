@@ -48,6 +48,11 @@ func (t testResult) limited() bool {
 	return hsm.Travels(t.Abilities, hsm.OnlySend) != "" || hsm.Travels(t.Abilities, hsm.OnlyReceive) != ""
 }
 
+// crashed reports whether the test has crashed the module. That interrupts all its tokens, so only a person repeats such a test.
+func (t testResult) crashed() bool {
+	return slices.ContainsFunc(t.Abilities, func(a hsm.Ability) bool { return a.Crashed })
+}
+
 // retestInterval is the validity of a result that an administrator's policy may change.
 const retestInterval = 24 * time.Hour
 
@@ -107,6 +112,9 @@ func tokenResultKey(module, serial string) string { return module + "/" + serial
 // due reports whether a token needs another test. opened is when its module was started or its slot was opened, whichever is later. It is zero
 // for a module whose abilities no policy can change.
 func (t testResult) due(opened time.Time) bool {
+	if t.crashed() {
+		return false
+	}
 	if opened.IsZero() { // such a module can copy keys by ECDH, so a failure had another cause, such as a full disk
 		return time.Since(t.Time) > time.Minute &&
 			(t.limited() || !slices.ContainsFunc(t.Abilities, func(a hsm.Ability) bool { return a.Name == hsm.AgreeInside && a.OK }))
@@ -117,7 +125,8 @@ func (t testResult) due(opened time.Time) bool {
 // mayHaveNewSettings reports whether a module without policies has failed the test for key domains before the daemon started. The
 // remedy is a line in its configuration and a restart, so the test is then repeated.
 func (m *Modules) mayHaveNewSettings(t testResult) bool {
-	return t.Time.Before(m.started) && slices.ContainsFunc(t.Abilities, func(a hsm.Ability) bool { return a.Name == hsm.KeepDomain && !a.OK })
+	failed := slices.ContainsFunc(t.Abilities, func(a hsm.Ability) bool { return a.Name == hsm.KeepDomain && !a.OK })
+	return failed && t.Time.Before(m.started) && !t.crashed()
 }
 
 // testToken tests a token unless that was done, and stores the result under each name.
