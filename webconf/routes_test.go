@@ -104,7 +104,7 @@ func loggedInPages(t *testing.T, a *appliance) {
 			r.Path == "/removed" || r.Path == "/policies/remove" || r.Path == "/coverage/events" || r.Path == "/hsm/new-module" || r.Path == "/backups/checklist" { // which a member leads away from, which needs a policy, which does not end, which needs a library, and which needs a restore
 			continue
 		}
-		if r.Path == paths.Minutes { // it needs a slot, except on an offline machine
+		if r.Path == paths.Minutes || r.Path == paths.Attendance { // they need a slot, except on an offline machine
 			continue
 		}
 		got := b.get(r.Path)

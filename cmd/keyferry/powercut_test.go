@@ -31,6 +31,7 @@ func powerCut(all, t *testing.T, d *testDemo) {
 		}
 	}()
 	people := custodians(t, d)
+	d.must(t, 0, "", "identity", "export", "--authority", d.authorityFile()) // the owner was replaced since the demo began
 	a, b, c := openBrowser(t, d.authorityFile()), openBrowser(t, d.authorityFile()), openBrowser(t, d.authorityFile())
 	a.becomeCustodian(d.Nodes[0].WebConf, people["anna"])
 	enroll(t, d.Nodes[1].WebConf, people["bert"], "passphrase of bert")
