@@ -21,7 +21,7 @@ func TestPolicySetPages(t *testing.T) {
 	alice.get("/policies?slot=none").wants(t, http.StatusNotFound)
 
 	bob := a.colleague(t, "bob", model.RoleGrant{Role: model.SecurityOfficer})
-	alice.get("/").has(t, `action="`+adopt+`"`)
+	alice.get("/readiness").has(t, `action="`+adopt+`"`)
 	alice.send(adopt).wants(t, http.StatusConflict, "Review: Switch on a set of policies", "alice and bob", "No spare approver", "Admit node to a slot")
 	if n := len(a.State().Policies); n > 0 {
 		t.Fatalf("%d policies were set before the review was confirmed", n)
