@@ -4,7 +4,8 @@ package docs
 
 import "embed"
 
-// Files holds the pages of the manual, their pictures, and the examples that they link to.
+// Files holds the pages of the manual, their pictures, and the examples that they link to. The texts for contributors,
+// design.md and writes.md, are left out, so they are not in the console, its search or the website.
 //
 //go:embed concepts guides reference images api index.md tutorial.md settings.md limits.md prometheus-alerts.yaml grafana-dashboard.json
 var Files embed.FS
