@@ -26,7 +26,7 @@ var unexplored = map[string]string{
 	"The record has no other clusters": "AddTrust RemoveTrust SignIdentityRequests",
 
 	"It configures a node or an application, and changes no key": "PutApplication RemoveApplication RestartApplication RegisterModule RemoveModule " +
-		"ChangeModule SetProtection Unseal RenewIdentity EnterAdminCode TryCode TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
+		"ChangeModule Unseal EnterAdminCode TryCode TakeSettingsLease ExtendSettingsLease ReleaseSettingsLease",
 	"It is for more than 100,000 audit entries":                "ImportAuditFile AcceptAuditGap",
 	"It is for thousands of destroyed keys":                    "ForgetDestroyedKeys",
 	"It has an effect only after hours":                        "SetBackupPlan SetRotation",

@@ -1,6 +1,7 @@
 ## Long runs
 
 explore: deps-demo $(if $(PROGRAM),,build) ## random histories on real daemons for TIME (10m), AT_ONCE (3) at a time, from SEED; DEFAULTS=1 uses only defaults; PROGRAM is another keyferry; HISTORY replays a file or a directory; KEEP=1 keeps logs
+	@.ci/install swtpm
 	KEYFERRY_PROGRAM=$(abspath $(or $(PROGRAM),$(BIN))) KEYFERRY_TIME=$(or $(TIME),10m) KEYFERRY_SEED=$(SEED) KEYFERRY_DEFAULTS=$(DEFAULTS) \
 		KEYFERRY_PARALLEL=$(AT_ONCE) KEYFERRY_HISTORY=$(abspath $(HISTORY)) KEYFERRY_KEEP=$(KEEP) $(GO) test $(call named,TestExplore) -count=1 -v -timeout 0
 

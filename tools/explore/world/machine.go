@@ -31,6 +31,7 @@ type Machine struct {
 	*Process
 
 	Agent *Process // for the client on the nodes; it keeps running while the daemon does not
+	tpm   *Process // nil if the machine has none
 
 	Seats    map[string]*Seat // by slot
 	Removed  map[string]*Seat // tokens that have left their slot
@@ -150,6 +151,9 @@ func (w *World) Configure(m *Machine) error {
 	if !w.WithoutNAS {
 		text = fmt.Appendf(text, destination, w.NAS)
 	}
+	if m.tpm != nil {
+		text = fmt.Appendf(text, sealTable, m.Path(tpmSocket))
+	}
 	return os.WriteFile(m.Path("keyferry.toml"), text, 0o600)
 }
 
@@ -179,6 +183,9 @@ func (w *World) Start(m *Machine) error {
 		return err
 	}
 
+	if err := w.fitTPM(m); err != nil {
+		return err
+	}
 	if _, err := os.Stat(m.Path("codes")); err != nil { // the machine has booted
 		m.Agent.Kill()
 	}

@@ -121,7 +121,8 @@ func (w *World) review(m *Machine, input string, args []string) error {
 	}
 
 	out, err := w.Run(m, input+"\n", append(slices.Clone(args), "--dry-run", "-o", "json")...)
-	err = IgnoreFinding(err)                                        // such a dry run has printed its review too
+	err = IgnoreFinding(err) // such a dry run has printed its review too
+
 	if Refused(err) && strings.Contains(err.Error(), "--dry-run") { // it has none
 		return nil
 	}

@@ -32,14 +32,16 @@ const (
 type Program struct {
 	path  string
 	Clock bool // a copy of it can have a wrong clock
+	Jobs  bool // it can renew, reload and protect all nodes with one command
 }
 
 // LoadProgram checks that the program at path runs.
 func LoadProgram(path string) (Program, error) {
-	if err := exec.Command(path, "--help").Run(); err != nil {
+	help, err := exec.Command(path, "help", "reload").Output()
+	if err != nil {
 		return Program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
-	return Program{path: path, Clock: hasClockConstant(path)}, nil
+	return Program{path: path, Clock: hasClockConstant(path), Jobs: strings.Contains(string(help), "--node")}, nil
 }
 
 // beside returns the path of another file of the same build, such as keyferry-client.
@@ -83,6 +85,9 @@ type World struct {
 
 	Reviews    ReviewLog
 	WithoutNAS bool // the configuration of the nodes lacks the destination
+
+	TPMs bool       // machines have a TPM from their next start
+	tpms []*Process // also those of machines that have left
 
 	Credentials []*Credential     // all that were ever issued
 	Lists       map[int][]Grant   // by key number, the list "Who can use" after the last step; set to nil when a step may add to it without approval
@@ -133,6 +138,10 @@ func (w *World) Close(keep bool) {
 		m.Kill()
 		m.Agent.Kill()
 	}
+	for _, tpm := range w.tpms {
+		tpm.Kill()
+	}
+
 	if !keep {
 		os.RemoveAll(w.Dir)
 		os.RemoveAll(w.NAS)
