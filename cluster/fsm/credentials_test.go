@@ -14,7 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 )
 
-var update = flag.Bool("update", false, "write the tables in the guide on credentials")
+var update = flag.Bool("update", false, "write the table in the guide on credentials")
 
 // withAllCredentials has three nodes, and one credential of each kind that carl has created on node3.
 func withAllCredentials(t *testing.T) *state.State {
@@ -159,17 +159,24 @@ func TestExposedTokenStaysEnded(t *testing.T) {
 
 //make:docs
 func TestGuideHasAllCredentials(t *testing.T) {
-	const file, begin, end = "../../docs/reference/credentials.md", "\n## A node is stolen\n", "\n## Wrong secrets\n"
-	titles := map[model.Event]string{model.NodeStolen: "A node is stolen", model.ForcedRecovery: "One node continues alone",
-		model.ClusterRestored: "The cluster is restored",
-		model.NodeRemoved:     "A node is removed", model.AccountDisabled: "An account is disabled or removed"}
+	const file, begin, end = "../../docs/reference/credentials.md", "\n## What each event does\n", "\n## What to do afterwards\n"
+	titles := map[model.Event]string{model.NodeStolen: "a node is stolen", model.ForcedRecovery: "one node continues alone",
+		model.ClusterRestored: "the cluster is restored",
+		model.NodeRemoved:     "a node is removed", model.AccountDisabled: "an account is disabled or removed"}
 
-	var tables strings.Builder
+	var table strings.Builder
+	table.WriteString("| credentials |")
 	for _, e := range model.Events() {
-		fmt.Fprintf(&tables, "\n## %s\n| credentials | result | which, and why |\n|---|---|---|\n", titles[e])
-		for _, c := range model.Credentials() {
-			fmt.Fprintf(&tables, "| %s | %s | %s |\n", c, RuleFor(c, e).Fate, RuleFor(c, e).Why)
+		fmt.Fprintf(&table, " %s |", titles[e])
+	}
+	fmt.Fprintf(&table, "\n|---|%s\n", strings.Repeat("---|", len(model.Events())))
+
+	for _, c := range model.Credentials() {
+		fmt.Fprintf(&table, "| %s |", c)
+		for _, e := range model.Events() {
+			fmt.Fprintf(&table, " %s |", RuleFor(c, e).Fate)
 		}
+		table.WriteString("\n")
 	}
 
 	guide, err := os.ReadFile(file)
@@ -179,7 +186,7 @@ func TestGuideHasAllCredentials(t *testing.T) {
 
 	head, _, _ := strings.Cut(string(guide), begin)
 	_, tail, _ := strings.Cut(string(guide), end)
-	want := []byte(head + tables.String() + end + tail)
+	want := []byte(head + begin + table.String() + end + tail)
 	if *update {
 		if err := os.WriteFile(file, want, 0o644); err != nil {
 			t.Fatal(err)

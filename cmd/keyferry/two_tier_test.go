@@ -41,13 +41,14 @@ func TestTwoTierPKI(t *testing.T) {
 	hsmtest.Tool(t, "openssl")
 	w := newWorkedDesign(t)
 	steps := printedSteps(t, "../../docs/guides/two-tier-pki.md")
+	i := slices.IndexFunc(steps, func(s printedStep) bool { return strings.Contains(s.commands, "root-sheet.txt") })
+	steps = slices.Insert(steps, i, carryBackupAway(t))
 	for _, s := range steps {
 		w.follow(s, "root-backup.tar")
 	}
 
-	i := slices.IndexFunc(steps, func(s printedStep) bool { return strings.Contains(s.commands, "--kept-at") })
-	stepFive := steps[i : i+2]
-	for _, s := range stepFive { // as "Each year" ends
+	stepFive := steps[i : i+3]
+	for _, s := range stepFive { // as "Hold a ceremony" ends
 		w.follow(s, "next-year.tar")
 	}
 
@@ -66,6 +67,21 @@ func TestTwoTierPKI(t *testing.T) {
 		w.follow(s, "restored.tar")
 	}
 	w.checkRoot("restored.tar")
+}
+
+// carryBackupAway returns the commands of the guide on backups, with which step 5 begins.
+func carryBackupAway(t *testing.T) printedStep {
+	t.Helper()
+	page, err := guiderun.ReadPage("../../docs/guides/backups.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	i := slices.IndexFunc(page.Listings, func(l guiderun.Listing) bool { return strings.Contains(l.Text, "drill /media/stick") })
+	if i < 0 {
+		t.Fatal("the guide on backups does not drill a carried backup")
+	}
+	return printedStep{"# on the root\n" + page.Listings[i].Text, "Passed: 1 verified, 0 failed, 0 missing\n"}
 }
 
 func newWorkedDesign(t *testing.T) *workedDesign {

@@ -31,7 +31,8 @@ func init() {
 		{Block: "setup-code", On: "node4"},
 	}}
 
-	scenarios["lost-quorum"] = Scenario{Start: backedUpPKI, Steps: []Step{
+	majority := []string{"The majority is lost for good", "The checklist after lost changes"}
+	scenarios["recover-a-cluster/majority"] = Scenario{Sections: majority, Start: backedUpPKI, Steps: []Step{
 		{Block: "cluster recover", Until: "never be back", Before: func(w *World) {
 			w.On("node1").Type(`keyferry clients create ejbca --slot IssuingCA --all-keys --pkcs11 --purpose ca
 				keyferry keys crl enable IssuingCA issuing-2026
@@ -42,22 +43,20 @@ func init() {
 			w.On("node3").PowerOff()
 		}},
 		{Block: "recover --force"},
-		{Block: "backup checklist", Until: "people"},
 		{Block: "clients open"},
-		{Block: "dismiss people"},
-		{Block: "code --again"},
-		{Block: "crl import"},
-		{Block: "replace-owner", Skip: "node1 has the owner key"},
-		{Block: "keyferry configure", Before: func(w *World) { w.Replace("node3") }},
-		{Block: "nodes invite node3"},
-		{Block: "keyferry join"},
-		{Block: "slots create"},
 		{Block: "cluster leave", Before: func(w *World) {
+			w.Replace("node3")
+			join(w, "node3")
+			w.On("node3").Type("keyferry slots create --all")
 			w.On("node2").PowerOn()
 			w.On("node2").Await("keyferry alerts || true", "(?i)left behind|removed|without this")
 		}},
 		{Block: "nodes invite node2"},
 		{Block: "keyferry join", After: func(w *World) { awaitNodes(w, threeNodes...) }},
-		{Block: "keyferry nodes", Until: "node2"},
+
+		{Block: "backup checklist", Until: "people"},
+		{Block: "dismiss people"},
+		{Block: "code --again"},
+		{Block: "crl import"},
 	}}
 }

@@ -65,6 +65,7 @@ func forgetACode(w *World) {
 	rollBack(node3, dataDir)
 	startDaemons(w, "node3")
 	awaitNodes(w, threeNodes...)
+	node3.Await("keyferry slots", "refuses the stored code")
 }
 
 // splitTheData lets node1 and node2 forget the account carla, and make a change that node3 does not know.
@@ -99,7 +100,8 @@ func rollAllBack(w *World) {
 func init() {
 	varies := append([]string{`of (\d+) pages`, `^node\d +(\d+) `}, newestBackup...)
 
-	scenarios["machines"] = Scenario{Start: backedUpPKI, Varies: varies, Steps: []Step{
+	oneMachine := []string{"A file is damaged", "A node has a new address", "One machine returned to a snapshot"}
+	scenarios["recover-a-node/machine"] = Scenario{Sections: oneMachine, Start: backedUpPKI, Varies: varies, Steps: []Step{
 		{Block: "repair --dry-run", Before: func(w *World) {
 			w.On("node3").Must("systemctl stop keyferry; truncate --size 4096 " + dataDir + "/cluster/log.db")
 		}},
@@ -111,16 +113,21 @@ func init() {
 		{Block: "keyferry nodes", Until: "north"},
 		{Block: "nodes locate", Before: moveAllNodes, After: func(w *World) { awaitNodes(w, threeNodes...) }},
 
-		{Block: "keyferry slots", Before: forgetACode, Until: "(?i)code"},
-		{Block: "backup list"},
+		{Block: "backup list", Before: forgetACode},
 		{Block: "restore-code", After: func(w *World) { w.On("node3").Must("keyferry wait IssuingCA issuing-2026 --nodes 3") }},
+	}}
 
+	snapshots := []string{"Most machines returned to a snapshot", "All machines returned to a snapshot"}
+	scenarios["recover-a-cluster/snapshots"] = Scenario{Sections: snapshots, Start: backedUpPKI, Varies: varies, Steps: []Step{
 		{Block: "cluster compare", Before: splitTheData, Fails: true, Until: "carla"},
 		{Block: "cluster rejoin", Also: []string{"node2"}},
 		{Block: "systemctl restart", Also: []string{"node2"}, After: func(w *World) { awaitNodes(w, threeNodes...) }},
 		{Block: "cluster compare", Until: "node3", After: func(w *World) { w.On("node1").Await("keyferry people", "carla") }},
 
-		{Block: "backup checklist", Before: rollAllBack, Until: "changes +open"},
-		{Block: "dismiss changes"},
+		{Block: "backup checklist", Before: rollAllBack, Until: "changes +open", After: func(w *World) {
+			w.On("node1").Type(`keyferry backup checklist dismiss changes --reason repeated
+				keyferry backup checklist dismiss people --reason checked
+				keyferry backup code --again`)
+		}},
 	}}
 }

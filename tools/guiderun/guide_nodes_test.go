@@ -36,8 +36,9 @@ func addSharedSlot(w *World) {
 }
 
 func init() {
-	scenarios["after-a-power-cut"] = Scenario{Start: backedUpPKI, Answers: passphrases, Steps: []Step{
-		{Block: "keyferry status", Before: func(w *World) {
+	restart := []string{"Slots are closed after a restart or power cut"}
+	scenarios["recover-a-node/restart"] = Scenario{Sections: restart, Start: backedUpPKI, Answers: passphrases, Steps: []Step{
+		{Block: "keyferry unseal", Before: func(w *World) {
 			addSharedSlot(w)
 			w.On("node2").Type("keyferry protect passphrase")
 			for _, name := range threeNodes {
@@ -46,20 +47,19 @@ func init() {
 			for _, name := range threeNodes {
 				w.On(name).PowerOn()
 			}
-		}},
-		{Block: "keyferry unseal", After: func(w *World) {
+			w.On("node2").Await("keyferry status || true", "Sealed")
+		}, After: func(w *World) {
 			awaitNodes(w, threeNodes...)
 			w.On("node1").Must("keyferry wait IssuingCA issuing-2026 --nodes 3")
 		}},
 		{Block: "keyferry slots", Until: "closed"},
 		{Block: "slots activate"},
-		{Block: "--as anna"},
-		{Block: "--as bert", After: func(w *World) {
+		{Block: "--as anna", After: func(w *World) {
+			w.On("node1").Type("keyferry slots contribute --as bert")
 			for _, name := range threeNodes {
 				w.On(name).Await(`keyferry slots -o json | jq 'all(.here[]; .state == "active")'`, "true")
 			}
 		}},
-		{Block: "keyferry slots", Until: "active"},
 		{Block: "check-code"},
 		{Block: "forecast"},
 	}}
@@ -89,21 +89,20 @@ func init() {
 		{Block: "slots remove IssuingCA", After: func(w *World) { w.On("node1").Must("keyferry wait IssuingCA issuing-2026 --nodes 4") }},
 
 		{Block: "node4"},
-		{Block: "nodes remove node4"},
-		{Block: "replace-owner", Before: func(w *World) {
+		{Block: "nodes remove node4", After: func(w *World) { // "If it had the owner key"
 			awaitNodes(w, threeNodes...)
 			w.On("node3").Type("keyferry nodes remove node1")
 			awaitNodes(w, "node2", "node3")
+			w.On("node3").Type("keyferry identity replace-owner; keyferry backup code --again")
 		}},
 	}}
 
-	scenarios["stolen-node"] = Scenario{Start: backedUpPKI, Steps: []Step{
+	scenarios["recover-a-node/theft"] = Scenario{Sections: []string{"A node is stolen"}, Start: backedUpPKI, Steps: []Step{
 		{Block: "--stolen", Before: func(w *World) {
 			w.On("node1").Type("keyferry keys crl enable RootCA root-2026; keyferry clients create ocsp --slot IssuingCA --all-keys")
 			w.On("node3").PowerOff()
 			awaitOffline(w, "node3")
 		}},
-		{Block: "replace-owner", Skip: "node1 has the owner key; change-nodes runs these commands"},
 		{Block: "nodes stolen"},
 		{Block: "keys create"},
 		{Block: "crl revoke"},

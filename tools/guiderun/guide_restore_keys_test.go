@@ -22,19 +22,19 @@ func deleteRootCertificate(w *World) {
 }
 
 func init() {
-	scenarios["restore-keys"] = Scenario{Start: backedUpPKI, Varies: newestBackup, Steps: []Step{
-		{Block: "keys list IssuingCA", Until: "removed", Before: func(w *World) {
+	keys := []string{"Restore one key", "Restore several keys", "Restore a deleted certificate"}
+	scenarios["restore-from-a-backup/keys"] = Scenario{Sections: keys, Start: backedUpPKI, Varies: newestBackup, Steps: []Step{
+		{Block: "keys restore", After: awaitKeys, Before: func(w *World) {
 			w.On("node2").Type("keyferry keys remove IssuingCA issuing-2026 --confirm issuing-2026")
+			w.On("node1").Await("keyferry keys list IssuingCA", "removed")
 		}},
-		{Block: "keys restore", After: awaitKeys},
-		{Block: "--show destroyed", Until: "issuing-2026", Before: func(w *World) {
+		{Block: "--destroyed", After: awaitKeys, Before: func(w *World) {
 			w.On("node1").Type(`keyferry keys destroy IssuingCA issuing-2026 --confirm issuing-2026 --reason "no longer used"`)
+			w.On("node1").Await("keyferry keys list --show destroyed", "issuing-2026")
 		}},
-		{Block: "--destroyed", After: awaitKeys},
 
 		{Block: "slots remove", Before: deleteTokens},
 		{Block: "backup list"},
-		{Block: "--dry-run"},
 		{Block: "backup restore", After: func(w *World) { w.On("node1").Must("keyferry wait IssuingCA issuing-2026 ocsp-2026 --nodes 3") }},
 		{Block: "keys list IssuingCA", Until: "ocsp-2026"},
 

@@ -29,7 +29,7 @@ func addDestination(w *World) {
 func init() {
 	plan := append([]string{`created by (node\d)`, `of (\d+) files`}, newestBackup...)
 
-	scenarios["restore-a-cluster"] = Scenario{Start: backedUpPKI, Varies: plan, Steps: []Step{
+	scenarios["restore-from-a-backup/cluster"] = Scenario{Sections: []string{"Restore a lost cluster"}, Start: backedUpPKI, Varies: plan, Steps: []Step{
 		{Block: "keyferry configure", Before: loseTheCluster, Also: []string{"node2", "node3"}},
 		{Block: "--dry-run"},
 		{Block: "cluster restore"},
@@ -49,33 +49,12 @@ func init() {
 		{Block: "backup checklist", Until: "is finished"},
 	}}
 
-	scenarios["rehearse-a-restore"] = Scenario{Start: backedUpPKI, Varies: plan, Steps: []Step{
+	scenarios["restore-from-a-backup/rehearsal"] = Scenario{Sections: []string{"Rehearse a restore"}, Start: backedUpPKI, Varies: plan, Steps: []Step{
 		{Block: "keyferry configure", Before: copyBackups},
 		{Block: "--rehearsal", Answers: []Answer{{Prompt: "Include them", Text: "n"}}},
 		{Block: "cluster rehearsal", After: func(w *World) {
 			w.On("node4").Must(w.Seen(`(?s)as root:\n(.+?rm -rf \S+)`))
 			w.On("node4").Must(`test ! -e ` + dataDir + ` && test -z "$(ls ` + tokensDir + `)"`)
 		}},
-	}}
-
-	scenarios["offline-machine"] = Scenario{Start: loneNode, Steps: []Step{
-		{Block: "--offline"},
-		{Block: "keyferry status", Until: "Activate", Before: func(w *World) {
-			w.On("node1").Type(`keyferry backup code
-				keyferry slots create RootCA --for root-ca
-				keyferry keys create RootCA root-2026 --type ec-p384
-				keyferry keys certify RootCA root-2026 --name "Example Root CA" --days 7300
-				keyferry keys crl enable RootCA root-2026
-				keyferry slots deactivate RootCA
-				systemctl restart keyferry`)
-			awaitNodes(w, "node1")
-		}},
-		{Block: "hwclock", Skip: "all machines share one clock"},
-		{Block: "--present"},
-		{Block: "slots activate"},
-		{Block: "crl sign"},
-		{Block: "backup create"},
-		{Block: "slots deactivate"},
-		{Block: "audit minutes"},
 	}}
 }

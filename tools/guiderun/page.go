@@ -14,8 +14,9 @@ type Block struct {
 	Text string // without the indentation that it has in a list
 	Line int    // of the opening fence, counted from 1
 
-	indent string
-	end    int // the line of the closing fence
+	section string // the last heading of the second level before it
+	indent  string
+	end     int // the line of the closing fence
 }
 
 // A Listing is a block of the kind "sh", and the block of the kind "text" with its output, if one follows before the next heading.
@@ -65,10 +66,15 @@ var fence = regexp.MustCompile("^( *)```(\\w*)\n?$")
 func parsePage(path, text string) (*Page, error) {
 	p := &Page{Path: path, lines: slices.Collect(strings.Lines(text))}
 	awaitsOutput := false
+	section := ""
 	for i := 0; i < len(p.lines); i++ {
 		if strings.HasPrefix(p.lines[i], "#") {
 			awaitsOutput = false
 		}
+		if heading, ok := strings.CutPrefix(p.lines[i], "## "); ok {
+			section = strings.TrimSpace(heading)
+		}
+
 		opening := fence.FindStringSubmatch(p.lines[i])
 		if opening == nil {
 			continue
@@ -78,7 +84,7 @@ func parsePage(path, text string) (*Page, error) {
 		if length < 0 {
 			return nil, fmt.Errorf("%s:%d: this block has no end", path, i+1)
 		}
-		b := Block{Kind: opening[2], Line: i + 1, indent: opening[1], end: i + length + 2}
+		b := Block{Kind: opening[2], Line: i + 1, section: section, indent: opening[1], end: i + length + 2}
 		for _, line := range p.lines[b.Line : b.end-1] {
 			b.Text += strings.TrimPrefix(line, b.indent)
 		}
@@ -95,6 +101,19 @@ func parsePage(path, text string) (*Page, error) {
 		awaitsOutput = b.Kind == "sh"
 	}
 	return p, nil
+}
+
+// only returns the page with just the blocks of some sections, or with all if none is named.
+func (p *Page) only(sections []string) *Page {
+	if len(sections) == 0 {
+		return p
+	}
+
+	elsewhere := func(b Block) bool { return !slices.Contains(sections, b.section) }
+	part := *p
+	part.Listings = slices.DeleteFunc(slices.Clone(p.Listings), func(l Listing) bool { return elsewhere(l.Block) })
+	part.Others = slices.DeleteFunc(slices.Clone(p.Others), elsewhere)
+	return &part
 }
 
 // with returns the text of the page with other contents of some blocks.

@@ -14,6 +14,8 @@ import (
 
 // A Scenario says how to follow a page. Patterns are regular expressions.
 type Scenario struct {
+	Sections []string // the headings of the second level that it follows; nil for the whole page
+
 	Start   *Start   // nil for new machines
 	Steps   []Step   // one for each block of commands, in the order of the page
 	Answers []Answer // for all steps
@@ -36,8 +38,10 @@ type Step struct {
 
 var hiddenCommand = regexp.MustCompile(`(?m)^(\w*\$ |(sudo )?keyferry(-client)? )`)
 
-// Fits checks that the scenario covers all commands and all output of the page. It runs nothing.
+// Fits checks that the scenario covers all commands and all output of its sections. It runs nothing.
 func (s Scenario) Fits(p *Page) error {
+	p = p.only(s.Sections)
+
 	var faults []error
 	fault := func(b Block, format string, args ...any) {
 		faults = append(faults, fmt.Errorf("%s:%d: %s", p.Path, b.Line, fmt.Sprintf(format, args...)))
@@ -78,6 +82,7 @@ func (s Scenario) Follow(t *testing.T, p *Page, common []Answer, update bool) {
 		t.Fatal(err)
 	}
 
+	p = p.only(s.Sections)
 	w := newWorld(t, common)
 	w.page = p
 	s.Start.enter(w)
