@@ -123,13 +123,14 @@ func TestIdentityPages(t *testing.T) {
 	}
 }
 
-// renewByForm certifies the node anew. A private key that is pasted by mistake is not shown again.
+// renewByForm renews the node's certificate. A private key that is pasted by mistake is not shown again.
 func renewByForm(t *testing.T, a *appliance, alice, carl *browser) {
 	t.Helper()
 	before := a.State().Nodes["node1"].Identity
 	carl.post("/identity/renew").wants(t, http.StatusForbidden)
 	r := alice.post("/identity/keys/node", "by", "elsewhere", "certificate", "-----BEGIN PRIVATE KEY-----\nMIG2SECRETxx\n-----END PRIVATE KEY-----\n")
-	if r.wants(t, http.StatusUnprocessableEntity, "This is a private key, but a certificate is needed"); strings.Contains(r.body, "SECRET") {
+	r.wants(t, http.StatusUnprocessableEntity, "This is a private key, but a certificate is needed")
+	if strings.Contains(r.body, "SECRET") {
 		t.Error("the page shows the key that was pasted")
 	}
 	alice.follow(alice.post("/identity/renew")).wants(t, http.StatusOK, "The identity certificate of node1 has been renewed", "Valid")

@@ -29,7 +29,7 @@ func emptyNodeWithTPM(t *testing.T, name string) *loneNode {
 
 var shownRecoveryCode = regexp.MustCompile(`(\w{4}(?:-\w{4}){7})\r\nWrite this recovery code`)
 
-// converse runs a command at a terminal, and gives the answers to its questions in order. It types a recovery code back by itself.
+// converse runs a command at a terminal, and gives the answers to its questions in order. It also types a recovery code back.
 func (n *loneNode) converse(answers []string, args ...string) (string, error) {
 	terminal, person := terminaltest.Open(n.t)
 	question := regexp.MustCompile(`(\[Y/n\]|Invitation:|node key[^\n:]*:|Repeat it:|(?P<code>[Rr]ecovery code[^\n:.]*:)) $`)

@@ -208,7 +208,7 @@ func showRenew(c *base.Call, f *base.Form) error {
 	return c.Show(base.Page{Name: "renew", Title: "Renew certificate of " + c.Member.Name(), Nav: "/identity", Form: f, Data: v})
 }
 
-// renewIdentity has this node certified anew by the owner key in the cluster.
+// renewIdentity gets this node a new certificate from the owner key in the cluster.
 func renewIdentity(c *base.Call) error {
 	f := c.ReadForm("renew")
 	if err := c.Member.RenewIdentity(c.Request().Context(), c.Caller(), nil); err != nil {

@@ -1,4 +1,4 @@
-// This file answers files with requests on the offline machine: with --module by itself, and otherwise through the daemon.
+// This file answers files with requests on the offline machine: with --module directly, and otherwise through the daemon.
 
 package nodecmd
 
