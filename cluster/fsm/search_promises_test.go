@@ -184,8 +184,8 @@ func (w *world) signs(c model.Client) bool {
 			continue
 		}
 		use := w.s.KeyKind(c.Slot, prints[root])
-		if (len(c.Keys) == 0 || slices.Contains(c.Keys, o.label) || slices.Contains(c.Keys, o.id)) &&
-			slices.Contains(c.Uses, use) && w.s.Slots[c.Slot].Refuses(model.Actor{}, model.UsesOfKey(use)...) == nil {
+		granted := len(c.Keys) == 0 || slices.ContainsFunc(c.Keys, func(name string) bool { return name == o.label || name == o.id || name == prints[root] })
+		if granted && slices.Contains(c.Uses, use) && w.s.Slots[c.Slot].Refuses(model.Actor{}, model.UsesOfKey(use)...) == nil {
 			return true
 		}
 	}
