@@ -4,18 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"runtime"
-	"syscall"
 
+	"github.com/keyferry/keyferry/internal/supervise"
 	"github.com/keyferry/keyferry/pkcs11/agent"
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 )
 
 func runCommand() *cobra.Command {
@@ -62,12 +59,7 @@ cannot be started.`,
 
 // runWithAgent returns the exit status of a command, after its agent has stopped.
 func runWithAgent(ctx context.Context, config agent.Config, args []string) (status int, err error) {
-	signals := make(chan os.Signal, 16)
-	for _, s := range []os.Signal{unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH} {
-		if !signal.Ignored(s) { // the command inherits that, as under nohup
-			signal.Notify(signals, s)
-		}
-	}
+	signals := supervise.Signals()
 	defer signal.Stop(signals)
 
 	dir, err := socketDir(config.Allowed)
@@ -99,7 +91,7 @@ func runWithAgent(ctx context.Context, config agent.Config, args []string) (stat
 	cmd.Stdout = os.Stdout
 	cmd.Stderr = os.Stderr
 	cmd.Env = append(os.Environ(), "KEYFERRY_CLIENT_SOCKET="+config.Socket, "KEYFERRY_CLIENT_MODULE="+modulePath())
-	status, err = supervise(cmd, signals)
+	status, err = supervise.Run(cmd, signals)
 	stop()
 	return status, errors.Join(err, <-stopped)
 }
@@ -123,56 +115,4 @@ func socketDir(allowed agent.Allowed) (string, error) {
 		os.Remove(dir)
 	}
 	return whole, err
-}
-
-// supervise runs a command, and returns its exit status as a shell would.
-func supervise(cmd *exec.Cmd, signals <-chan os.Signal) (int, error) {
-	for len(signals) > 0 { // those that came while the agent started
-		if s := (<-signals).(syscall.Signal); s != unix.SIGWINCH {
-			return 128 + int(s), nil
-		}
-	}
-
-	runtime.LockOSThread() // Pdeathsig follows the thread
-	defer runtime.UnlockOSThread()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: unix.SIGTERM}
-	if err := cmd.Start(); errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
-		return 127, fmt.Errorf("the command %q is not found: check its name and PATH", cmd.Args[0])
-	} else if err != nil {
-		return 126, fmt.Errorf("the command cannot be started: %w", err)
-	}
-
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
-	for {
-		select {
-		case s := <-signals:
-			if !fromTerminal(s) {
-				cmd.Process.Signal(s) // it may have ended
-			}
-		case err := <-ended:
-			if cmd.ProcessState == nil {
-				return 1, err
-			}
-			if status := cmd.ProcessState.Sys().(syscall.WaitStatus); status.Signaled() {
-				return 128 + int(status.Signal()), nil
-			}
-			return cmd.ProcessState.ExitCode(), nil
-		}
-	}
-}
-
-// fromTerminal reports whether a terminal has probably sent a signal. Then the command has it too, and many programs take a second
-// Ctrl-C for an order to quit at once.
-func fromTerminal(s os.Signal) bool {
-	if s != unix.SIGINT && s != unix.SIGQUIT {
-		return false
-	}
-	tty, err := os.Open("/dev/tty")
-	if err != nil {
-		return false
-	}
-	defer tty.Close()
-	foreground, err := unix.IoctlGetUint32(int(tty.Fd()), unix.TIOCGPGRP)
-	return err == nil && int(foreground) == unix.Getpgrp()
 }
