@@ -18,13 +18,13 @@ var ListApprovals = declare[[]approvals.View](Spec{
 // original call on the same node, with the same API token.
 var GetApproval = declare[approvals.View](Spec{
 	Name: "GetApproval", Summary: "Get a request for approval",
-	Method: get, Path: "/approvals/:id", May: model.MayView, Reach: Network,
+	Method: get, Path: "/approvals/:id", May: model.MayView, Reach: Network, ForJobs: true,
 }, exampleApproval)
 
 // WithdrawApproval ends a request for approval that the caller has made.
 var WithdrawApproval = declare[approvals.View](Spec{
 	Name: "WithdrawApproval", Summary: "Withdraw a request for approval",
-	Method: post, Path: "/approvals/:id/withdraw", May: model.MayWithdraw, Reach: Network,
+	Method: post, Path: "/approvals/:id/withdraw", May: model.MayWithdraw, Reach: Network, ForJobs: true,
 }, exampleApproval)
 
 // ApprovalRef names a request for approval.

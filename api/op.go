@@ -52,6 +52,9 @@ type Spec struct {
 	May   model.Permission
 	Reach Reach
 
+	// ForJobs operations are also served to an API token for one client. If the path has a name, it must be that client's.
+	ForJobs bool
+
 	// Always operations need no permission on the socket, and are served there even while the
 	// node is new, sealed or removed from its cluster.
 	Always bool

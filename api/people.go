@@ -23,10 +23,11 @@ var ListPeople = declare[[]people.Person](Spec{
 	Method: get, Path: "/people", May: model.MayView, Reach: Network,
 }, Page{})
 
-// AddPerson creates an account with a temporary password.
+// AddPerson creates an account with a temporary password. With an API token, this always needs approval, and the response has no
+// password: the owner of the token sets one in WebConf.
 var AddPerson = declare[TemporaryPassword](Spec{
 	Name: "AddPerson", Summary: "Create an account",
-	Method: post, Path: "/people", May: model.MayManageAccounts,
+	Method: post, Path: "/people", May: model.MayManageAccounts, Reach: Network,
 	Risky: []string{"people create"},
 }, AddPersonRequest{Name: "anna", Roles: []model.RoleGrant{{Role: model.CryptoUser, Slots: []string{"payments"}}}})
 

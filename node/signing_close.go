@@ -20,8 +20,8 @@ const (
 )
 
 // CloseClient closes a client, and returns the nodes that have not confirmed it, by name. The others return no further result to it.
-func (m *Member) CloseClient(ctx context.Context, caller callers.Caller, name, reason string) (unconfirmed []string, err error) {
-	index, err := m.Signing.Close(ctx, caller, name, reason)
+func (m *Member) CloseClient(ctx context.Context, caller callers.Caller, name, reason string, period uint64) (unconfirmed []string, err error) {
+	index, err := m.Signing.Close(ctx, caller, name, reason, period)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,8 @@ func TestTokenForOneSlot(t *testing.T) {
 	denied(s.asks(post, "/slots", slots.NewSlot{Label: "other", Mode: model.Generated}))
 	a.slot(t, "other", model.Manual)
 
-	s.refused(s.asks(post, "/signing-clients", signing.NewClient{Name: "own", Slot: "own", AllKeys: true}), http.StatusForbidden, "socket_only")
+	s.refused(s.asks(post, "/signing-clients", signing.NewClient{Name: "own", Slot: "own", AllKeys: true}), http.StatusConflict, "needs_approval")
+	denied(s.asks(post, "/signing-clients", signing.NewClient{Name: "other", Slot: "other", AllKeys: true}))
 	for _, label := range []string{"own", "other"} {
 		if _, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: label, Slot: label, AllKeys: true}); err != nil {
 			t.Fatal(err)

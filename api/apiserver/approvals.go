@@ -31,7 +31,11 @@ func listApprovals(c *call, p api.Page) ([]approvals.View, error) {
 }
 
 func getApproval(c *call, q api.ApprovalRef) (approvals.View, error) {
-	return c.m.Approvals.Get(c.actor, q.ID)
+	v, err := c.m.Approvals.Get(c.actor, q.ID)
+	if err == nil && !v.Mine {
+		err = c.authorize(model.MayView, model.AnySlot) // an API token for one client sees only its own requests
+	}
+	return v, err
 }
 
 func withdrawApproval(c *call, q api.ApprovalRef) (approvals.View, error) {

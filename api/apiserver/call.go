@@ -51,7 +51,25 @@ func (c *call) authorize(p model.Permission, slot string) error {
 }
 
 func (c *call) authorizeOperation(op *api.Operation) error {
-	return c.authorize(op.May, cmp.Or(c.http.Param("slot"), model.AnySlot))
+	if !c.servesJob(op) {
+		return c.authorize(op.May, cmp.Or(c.http.Param("slot"), model.AnySlot))
+	}
+
+	if err := c.m.StillMember(); err != nil {
+		return err
+	}
+	s := c.m.Cluster.State()
+	return state.AuthorizeRoles(s, c.actor, c.m.Name(), op.May, s.Clients[s.TokenClient(c.actor)].Slot)
+}
+
+// servesJob reports whether the caller has an API token for one client, and the call is among those for such a token.
+func (c *call) servesJob(op *api.Operation) bool {
+	if c.m == nil || !op.ForJobs {
+		return false
+	}
+
+	client := c.m.State().TokenClient(c.actor)
+	return client != "" && cmp.Or(c.http.Param("name"), client) == client
 }
 
 // situation returns the current state of the node and the cluster, with their problems.

@@ -45,6 +45,10 @@ func listPeople(c *call, p api.Page) ([]people.Person, error) {
 
 func addPerson(c *call, q api.AddPersonRequest) (api.TemporaryPassword, error) {
 	password, err := c.m.Accounts.Add(c.ctx, c.caller(), people.NewPerson(q))
+	if password == "" {
+		return api.TemporaryPassword{}, err
+	}
+
 	added := people.Person{Name: q.Name, FullName: strings.TrimSpace(q.FullName), Roles: orEmpty(q.Roles), Factors: []string{},
 		Created: time.Now().UTC(), By: c.actor.String()}
 	return temporaryPassword(c, added, password, err)

@@ -14,9 +14,11 @@ import (
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/authn"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest/await"
+	"github.com/keyferry/keyferry/node/clients/signing"
 )
 
 var update = flag.Bool("update", false, "write testdata/permissions.txt; review the difference")
@@ -68,6 +70,7 @@ func columns() []column {
 const tableHead = `# Who reaches the handler of each operation. The cluster decides again where a change is applied.
 # y: reached. -: denied. s: only on the socket. 401: not authenticated. 404: not served there.
 # The roles are those of an API token, by their initials. "here" is for the slot in the path, "other" for another.
+# "client" is an API token for the client in the path.
 # "invalid" is a request with no token, or with a wrong, expired or revoked one.
 `
 
@@ -100,6 +103,9 @@ func (f *fixture) testPermissions(t *testing.T) {
 		groups = append(groups, group)
 		head = head + "\t" + c.name
 	}
+
+	groups = append(groups, []caller{with(f.tokenForClient(t))})
+	head += "\tclient"
 
 	await.Until(t, time.Minute, "the token expires", func() bool {
 		return strings.Contains(errorOf(expired.send(t, http.MethodGet, "/jobs", nil)).Message, "has expired")
@@ -167,4 +173,17 @@ func (f *fixture) tokenWithoutRoles(t *testing.T) (id, secret string) {
 	_, err := f.Cluster.Apply(t.Context(), &commands.PutAccount{Name: account}, console)
 	must(t, err)
 	return id, secret
+}
+
+// tokenForClient returns a token for the client that the examples of the operations name.
+func (f *fixture) tokenForClient(t *testing.T) (id, secret string) {
+	t.Helper()
+	const name = "build-server"
+	_, err := f.Signing.Add(t.Context(), console, signing.NewClient{Name: name, Slot: "payments", AllKeys: true})
+	must(t, err)
+
+	admin := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: "admin"})
+	token, secret, err := authn.CreateToken(t.Context(), f.Cluster, admin, authn.TokenRequest{Name: "job", Client: name}, time.Now())
+	must(t, err)
+	return token.ID, secret
 }

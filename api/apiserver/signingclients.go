@@ -77,7 +77,7 @@ func changeSigningClient(c *call, q api.ChangeSigningClientRequest) (r api.Chang
 }
 
 func closeSigningClient(c *call, q api.CloseSigningClientRequest) (r api.CloseSigningClientResponse, err error) {
-	unconfirmed, err := c.m.CloseClient(c.ctx, c.caller(), q.Name, q.Reason)
+	unconfirmed, err := c.m.CloseClient(c.ctx, c.caller(), q.Name, q.Reason, q.Period)
 	if err != nil {
 		return r, err
 	}

@@ -90,9 +90,10 @@ type Replica interface {
 type Token struct {
 	ID      string            `json:"id"` // its name with a random suffix; it is not secret
 	Name    string            `json:"name"`
-	Account string            `json:"account"`         // the account for which it acts
-	Roles   []model.RoleGrant `json:"roles"`           // the roles that it is limited to; if empty, it has those of the account
-	Current []model.RoleGrant `json:"effective_roles"` // the roles that both the token and the account have now
+	Account string            `json:"account"`          // the account for which it acts
+	Roles   []model.RoleGrant `json:"roles"`            // the roles that it is limited to; if empty, it has those of the account
+	Current []model.RoleGrant `json:"effective_roles"`  // the roles that both the token and the account have now
+	Client  string            `json:"client,omitempty"` // if set, it can only request periods for this client, and close it
 	Created time.Time         `json:"created"`
 	Expires time.Time         `json:"expires"`
 	Expired bool              `json:"expired"`
@@ -101,7 +102,7 @@ type Token struct {
 
 func describeToken(a model.Account, t model.APIToken, now time.Time) Token {
 	return Token{
-		ID: t.ID, Name: t.Name(), Account: a.Name,
+		ID: t.ID, Name: t.Name(), Account: a.Name, Client: t.Client,
 		Roles: append([]model.RoleGrant{}, t.Roles...), Current: append([]model.RoleGrant{}, a.RolesWith(t)...),
 		Created: t.Created, Expires: t.Expires, Expired: t.Expired(now),
 	}
@@ -110,8 +111,10 @@ func describeToken(a model.Account, t model.APIToken, now time.Time) Token {
 // A TokenRequest says which token to create.
 type TokenRequest struct {
 	Name  string            `json:"name"`            // 1 to 63 lowercase letters, digits and hyphens; required
-	Roles []model.RoleGrant `json:"roles,omitempty"` // the roles of the account that it gets; required
+	Roles []model.RoleGrant `json:"roles,omitempty"` // the roles of the account that it gets; required without a client
 	Days  int               `json:"days,omitempty"`  // how long it is valid: up to MaxTokenDays days, DefaultTokenDays by default
+
+	Client string `json:"client,omitempty"` // instead of roles: the only client for which it can request periods, and which it can close
 }
 
 // CreateToken creates a token for the actor's account and returns its secret, which is stored nowhere. The caller must have verified
@@ -137,14 +140,15 @@ func CreateToken(ctx context.Context, r Replica, caller callers.Caller, req Toke
 		return Token{}, "", err
 	}
 
-	if len(req.Roles) == 0 { // the cluster takes that for all roles, also later ones
-		return Token{}, "", model.About("roles", &model.Error{Code: model.Invalid, Message: "name at least one role for the API token"})
+	roles, err := tokenRoles(r.State(), caller.Actor, req)
+	if err != nil {
+		return Token{}, "", err
 	}
 
 	secret = TokenPrefix + rand.Text()
 	now = now.UTC().Truncate(time.Second)
-	t := model.APIToken{ID: id, Hash: hashSecret(secret), Roles: req.Roles, Created: now, Expires: now.AddDate(0, 0, days)}
-	_, err = r.Apply(ctx, &commands.CreateAPIToken{Account: caller.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires}, caller)
+	t := model.APIToken{ID: id, Hash: hashSecret(secret), Roles: roles, Created: now, Expires: now.AddDate(0, 0, days), Client: req.Client}
+	_, err = r.Apply(ctx, &commands.CreateAPIToken{Account: caller.Name, ID: t.ID, Hash: t.Hash, Roles: t.Roles, Expires: t.Expires, Client: t.Client}, caller)
 	if errors.Is(err, model.Behind) { // the token exists, and this is the only chance to show its secret
 		err = nil
 	}
@@ -157,6 +161,22 @@ func CreateToken(ctx context.Context, r Replica, caller callers.Caller, req Toke
 		t = stored
 	}
 	return describeToken(account, t, now), secret, err
+}
+
+// tokenRoles returns the roles of a new token.
+func tokenRoles(s *state.State, owner model.Actor, req TokenRequest) ([]model.RoleGrant, error) {
+	client, there := s.Clients[req.Client]
+	switch {
+	case req.Client == "" && len(req.Roles) == 0: // the cluster takes that for all roles, also later ones
+		return nil, model.About("roles", &model.Error{Code: model.Invalid, Message: "name at least one role for the API token, or its client"})
+	case req.Client == "":
+		return req.Roles, nil
+	case len(req.Roles) > 0:
+		return nil, model.About("client", &model.Error{Code: model.Invalid, Message: "an API token has either roles or one client"})
+	case !there || !s.Sees(owner, client.Slot):
+		return nil, model.About("client", &model.Error{Code: model.NotFound, Message: fmt.Sprintf("there is no client %q", acts.Clipped(Redact(req.Client)))})
+	}
+	return commands.ClientRoles(client.Slot), nil
 }
 
 // withTokenField adds to a refusal which field of a TokenRequest it is about.

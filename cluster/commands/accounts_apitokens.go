@@ -18,6 +18,13 @@ type CreateAPIToken struct {
 	Hash    string            `json:"hash"`
 	Roles   []model.RoleGrant `json:"roles,omitempty"`
 	Expires time.Time         `json:"expires"`
+
+	Client string `json:"client,omitempty" since:"8"` // see model.APIToken; Roles is then ClientRoles of its slot
+}
+
+// ClientRoles returns the roles of a token for one client of a slot.
+func ClientRoles(slot string) []model.RoleGrant {
+	return []model.RoleGrant{{Role: model.CryptoOfficer, Slots: []string{slot}}}
 }
 
 func (c *CreateAPIToken) Kind() string { return ActAPITokenCreate }
@@ -26,6 +33,9 @@ func (c *CreateAPIToken) Describe() (string, string) {
 	roles := "all roles of the account"
 	if len(c.Roles) > 0 {
 		roles = DescribeRoles(c.Roles)
+	}
+	if c.Client != "" {
+		roles = "the rights to request a period for the client " + c.Client + ", and to close it"
 	}
 	return "account/" + c.Account, model.ClipTo("API token "+c.ID+", until "+c.Expires.UTC().Format(time.RFC3339)+", with "+roles, model.MaxText)
 }
@@ -44,6 +54,7 @@ func (c *CreateAPIToken) Validate() error {
 		model.CheckAccountName(c.Account),
 		model.CheckAPITokenID(c.ID),
 		model.About("roles", checkRoles(c.Roles)),
+		model.About("client", model.Optional(c.Client, model.CheckName("name of the client", c.Client))),
 		model.CheckTime("the expiry", c.Expires),
 	)
 }

@@ -12,6 +12,9 @@ type CloseClient struct {
 	Name   string `json:"name"`
 	Slot   string `json:"slot"` // of the client: a role for it is enough
 	Reason string `json:"reason,omitempty"`
+
+	// Period ends only the period with this model.ClientSwitch.Index, and leaves the requests of other jobs alone.
+	Period uint64 `json:"period,omitempty" since:"8"`
 }
 
 func (c *CloseClient) Kind() string { return model.ActSigningClose }

@@ -57,18 +57,23 @@ const ActSigningCode = "signing.code"
 // IssueClientCode gives a PKCS#11 client a new enrollment code. It needs the same approvals as adding the client. The client's
 // current machine works until the code is used; that of a client in doubt never works again. That ends the doubt, and opens
 // the client if only the event has closed it. A client on the nodes gets a new PIN instead, which ends the old one at once.
+// An HTTPS client gets a client secret in this way only while its first one is model.Client.Unseen.
 type IssueClientCode struct {
 	Name     string `json:"name"`
 	Slot     string `json:"slot"`     // of the client: a role for it is enough
 	Code     string `json:"code"`     // its hash
 	Replaces uint64 `json:"replaces"` // the version that its author saw
 
-	PIN bool `json:"pin,omitempty" since:"8"` // the code is the PIN of a client on the nodes
+	PIN    bool `json:"pin,omitempty" since:"8"`    // the code is the PIN of a client on the nodes
+	Secret bool `json:"secret,omitempty" since:"8"` // the code is the client secret of an HTTPS client
 }
 
 func (c *IssueClientCode) Kind() string { return ActSigningCode }
 
 func (c *IssueClientCode) Describe() (string, string) {
+	if c.Secret {
+		return "signing-client/" + c.Name, "its first client secret, for keys of slot " + c.Slot
+	}
 	if c.PIN {
 		return "signing-client/" + c.Name, "programs on the nodes get a new PIN for keys of slot " + c.Slot
 	}

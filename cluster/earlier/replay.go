@@ -113,5 +113,6 @@ const (
 	ApprovedCommandsUntracked Rule = 8 // a command that its last approval carries out withdraws no orders, and confirms no lost certificates
 	DenialsUnlimited          Rule = 8 // each denied command gets an audit entry, however many there are
 	HandoutsOutliveRights     Rule = 8 // what a person has handed out ends only with their account, and a request outlives its object and its policy
+	TokensRequestNothing      Rule = 8 // an API token cannot ask for an account, a client or a period
 	VotesOutliveResets        Rule = 8 // the approvals of an account count again after a reset of its password
 )

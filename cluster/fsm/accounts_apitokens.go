@@ -28,7 +28,8 @@ func applyCreateAPIToken(c *commands.CreateAPIToken, s *state.State, m model.Met
 	}
 
 	a := s.Accounts[c.Account]
-	a.APITokens = append(slices.Clip(a.APITokens), model.APIToken{ID: c.ID, Hash: c.Hash, Roles: c.Roles, Created: m.Time, Expires: c.Expires.UTC()})
+	token := model.APIToken{ID: c.ID, Hash: c.Hash, Roles: c.Roles, Created: m.Time, Expires: c.Expires.UTC(), Client: c.Client}
+	a.APITokens = append(slices.Clip(a.APITokens), token)
 	s.Accounts = cow.With(s.Accounts, a.Name, a)
 	return nil
 }
@@ -84,6 +85,19 @@ func endAPITokens(s *state.State, m model.Meta, why string, accounts ...string) 
 	}
 	withdrawRequests(s, m, why, func(a model.Approval) bool {
 		return a.Kind == commands.ActAPITokenCreate && slices.Contains(accounts, a.Asker.Name)
+	})
+}
+
+// endClientAPITokens revokes the tokens for a client that is gone, including those that wait for approval. Another client may get its name.
+func endClientAPITokens(s *state.State, client string, m model.Meta) {
+	const why = "its client was removed"
+	for _, name := range cow.SortedKeys(s.Accounts) {
+		revokeAPITokens(s, name, m, why, func(t model.APIToken) bool { return t.Client == client })
+	}
+
+	withdrawRequests(s, m, why, func(a model.Approval) bool {
+		create, is := commands.Requested(a).(*commands.CreateAPIToken)
+		return is && create.Client == client
 	})
 }
 

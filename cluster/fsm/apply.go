@@ -267,7 +267,7 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.RevokeCertificate:
 		return applyRevokeCertificate(c, s, m)
 	case *commands.RevokeClient:
-		return applyRevokeClient(c, s)
+		return applyRevokeClient(c, s, m)
 	case *commands.SetBackupPlan:
 		return applySetBackupPlan(c, s)
 	case *commands.SetCRL:

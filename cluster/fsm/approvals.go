@@ -202,6 +202,10 @@ func roomForApproval(s *state.State, m model.Meta) error {
 // policiesOn are the policies that a command has to satisfy, all of them. One that widens access, has the effect of another, or
 // makes one person two answers to those policies too.
 func policiesOn(s *state.State, cmd commands.Command, m model.Meta) []model.Policy {
+	if rules.CollectsSecret(s, cmd, m.Actor) {
+		return nil
+	}
+
 	acts, r := ownActs(cmd), rules.Of(cmd)
 	var officers []model.Policy
 	if s.Replays(earlier.AccessByList) {
@@ -231,7 +235,8 @@ func policiesOn(s *state.State, cmd commands.Command, m model.Meta) []model.Poli
 			policies = append(policies, p)
 		}
 	}
-	return rules.WithSecondOfficer(policies, s, r, m.Actor)
+	policies = rules.WithSecondOfficer(policies, s, r, m.Actor)
+	return rules.WithPerson(policies, cmd, r, m.Actor)
 }
 
 // ownActs returns the acts whose policies apply to a command in every State.

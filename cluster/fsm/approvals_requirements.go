@@ -16,7 +16,8 @@ import (
 func Requirements(s *state.State, a model.Approval) (list []model.Requirement) {
 	for _, p := range policiesOfRequest(s, a) {
 		needs := a.Needs(p)
-		list = append(list, model.Requirement{Act: p.Act, Officer: p.Slot == "" && p != s.Policies[p.Act], Role: p.Role, Slot: p.Slot,
+		officer := p.Slot == "" && p != s.Policies[p.Act] && p.Act != model.ActTokenRequest
+		list = append(list, model.Requirement{Act: p.Act, Officer: officer, Role: p.Role, Slot: p.Slot,
 			Signed: p.Signed, Has: needs - s.MissingVotes(a, []model.Policy{p}), Needs: needs})
 	}
 	return list

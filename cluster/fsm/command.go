@@ -104,7 +104,11 @@ func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
 	if err := s.CheckAPIToken(m.Actor, m.Time); err != nil && p != model.MayEndAct {
 		return err
 	}
-	if err := state.Authorize(s, m.Actor, m.Node, p, r.Slot); err != nil {
+	permitted := state.Authorize
+	if client := s.TokenClient(m.Actor); client != "" && rules.ServesJob(cmd, client) {
+		permitted = state.AuthorizeRoles
+	}
+	if err := permitted(s, m.Actor, m.Node, p, r.Slot); err != nil {
 		return err
 	}
 	if err := rules.CheckRehearsal(s, cmd); err != nil && s.Protocol() >= rules.ProtocolRehearsal {
@@ -114,7 +118,7 @@ func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
 		return err
 	}
 	_, later := cmd.(*commands.ConfirmLoss) // protocol 5 records its other refusals first, so rules.CheckConditions checks this
-	if err := m.Actor.InPerson(); err != nil && !r.Scriptable && !later {
+	if err := m.Actor.InPerson(); err != nil && !rules.TokenMaySend(s, r) && !later {
 		return err
 	}
 	if m.Actor.Kind == model.ByNode && r.NodeRefusal != nil {

@@ -58,7 +58,8 @@ func (t *turn) do(node int, cmd commands.Command) bool {
 	if t.send(node, t.who, cmd) {
 		return true
 	}
-	if t.refusal.Code != model.NeedsApproval || len(t.logins) < 2 {
+	mayApprove := len(t.logins) > 1 || t.who.Token != "" // the owner of a token is another actor
+	if t.refusal.Code != model.NeedsApproval || !mayApprove {
 		return false
 	}
 

@@ -55,6 +55,7 @@ func applyAddClient(c *commands.AddClient, s *state.State, m model.Meta) error {
 	p.SlotID = 0
 	p.TokenLabel = ""
 	p.Agents = nil
+	p.Unseen = m.Actor.Token != "" && p.Certificate == "" && !p.OnNodes // the nodes write a PIN into its file
 	p = p.AsOpen(model.ClientSwitch{}, time.Time{})
 	if c.Closed {
 		p = p.AsClosed(s.SwitchBy(m, ""))
@@ -67,7 +68,7 @@ func applyAddClient(c *commands.AddClient, s *state.State, m model.Meta) error {
 			return err
 		}
 		p.TokenLabel = s.FreeTokenLabel(p)
-	case p.PKCS11:
+	case p.PKCS11 && !p.Unseen:
 		p.Code.Until = m.Time.Add(model.CodeLife)
 	}
 
@@ -91,18 +92,19 @@ func applyReopenClient(c *commands.ReopenClient, s *state.State) error {
 	return nil
 }
 
-func applyRevokeClient(c *commands.RevokeClient, s *state.State) error {
+func applyRevokeClient(c *commands.RevokeClient, s *state.State, m model.Meta) error {
 	if p, ok := s.Clients[c.Name]; !ok || p.Slot != c.Slot {
 		return model.Refuse("no-signing-client", c.Name)
 	}
-	forgetClients(s, func(p model.Client) bool { return p.Name == c.Name })
+	forgetClients(s, m, func(p model.Client) bool { return p.Name == c.Name })
 	return nil
 }
 
-func forgetClients(s *state.State, which func(model.Client) bool) {
+func forgetClients(s *state.State, m model.Meta, which func(model.Client) bool) {
 	for _, name := range cow.SortedKeys(s.Clients) {
 		if which(s.Clients[name]) {
 			s.Clients = cow.Without(s.Clients, name)
+			endClientAPITokens(s, name, m)
 		}
 	}
 	if len(s.Clients) == 0 {

@@ -10,13 +10,21 @@ import (
 	"github.com/keyferry/keyferry/internal/cow"
 )
 
-// applyCloseClient also withdraws the requests to open the client, so that no vote from before counts.
+// applyCloseClient also withdraws the requests to open the client, so that no vote from before counts. A job that ends its own
+// period does not.
 func applyCloseClient(c *commands.CloseClient, s *state.State, m model.Meta) error {
 	p, ok := s.Clients[c.Name]
 	if !ok || p.Slot != c.Slot {
 		return model.Refuse("no-signing-client", c.Name)
 	}
+	if c.Period != 0 && (!p.InPeriod() || p.Switched.Index != c.Period) {
+		return model.Refuse("period-over", c.Name)
+	}
+
 	s.Clients = cow.With(s.Clients, c.Name, p.AsClosed(s.SwitchBy(m, c.Reason)))
+	if c.Period != 0 {
+		return nil
+	}
 
 	withdrawRequests(s, m, "the client was closed by "+m.Actor.String(), func(a model.Approval) bool { return a.OpensClient(c.Name) })
 	return nil

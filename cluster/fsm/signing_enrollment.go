@@ -65,6 +65,14 @@ func applyRenewClient(c *commands.RenewClient, s *state.State, m model.Meta) err
 
 func applyIssueClientCode(c *commands.IssueClientCode, s *state.State, m model.Meta) error {
 	p := s.Clients[c.Name]
+	if c.Secret {
+		p.Token = c.Code
+		p.Unseen = false
+		p.Version = s.Index
+		s.Clients = cow.With(s.Clients, p.Name, p)
+		return nil
+	}
+
 	if p.InDoubt() {
 		p.Machine = model.Machine{}
 		p.Contacts = nil
@@ -77,6 +85,7 @@ func applyIssueClientCode(c *commands.IssueClientCode, s *state.State, m model.M
 		}
 	}
 
+	p.Unseen = false
 	p.Code = model.EnrollmentCode{Hash: c.Code, Until: m.Time.Add(model.CodeLife)}
 	if p.OnNodes {
 		p.Code.Until = time.Time{}

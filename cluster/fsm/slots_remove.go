@@ -73,7 +73,7 @@ func removeSeat(s *state.State, label, node string, protocol int, m model.Meta) 
 			releaseLabel(s, label, m)
 		}
 		pruneAcceptances(s, label)
-		forgetClients(s, func(c model.Client) bool { return c.Slot == label }) // another slot may get its name
+		forgetClients(s, m, func(c model.Client) bool { return c.Slot == label }) // another slot may get its name
 		return
 	}
 	if len(slot.Custody) > 0 {

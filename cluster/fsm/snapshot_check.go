@@ -125,7 +125,7 @@ func gainsAPIToken(old, now model.Account) bool {
 		wider := func(role string) bool {
 			return rules.WidensRole(model.Account{Roles: now.RolesWith(was)}, now.RolesWith(t), role)
 		}
-		return was.Hash != t.Hash || !was.Expires.Equal(t.Expires) || slices.ContainsFunc(model.Roles(), wider)
+		return was.Hash != t.Hash || was.Client != t.Client || !was.Expires.Equal(t.Expires) || slices.ContainsFunc(model.Roles(), wider)
 	})
 }
 

@@ -48,6 +48,7 @@ func TestStateRoundTrip(t *testing.T) {
 	recheckAll(s)
 	drilledFilesAll(s)
 	exportsAll(s)
+	requestsAll(s)
 	s.ImportKeys = map[string]model.ImportKey{model.ImportKeyName("payments", testInvite(1)): {
 		ListedImportKey: model.ListedImportKey{ID: testInvite(1), Fingerprint: testInvite(2), Expires: epoch},
 		Slot:            "payments", Tokens: []model.ImportToken{{Node: "node1", Serial: "100"}},

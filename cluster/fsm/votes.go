@@ -35,13 +35,15 @@ func MayDecide(s *state.State, a model.Approval, actor model.Actor) error {
 	if err := actor.InPerson(); err != nil {
 		return err
 	}
-	if a.Asker.Owner() == actor {
+
+	policies := policiesOfRequest(s, a)
+	ownerDecides := len(policies) == 1 && policies[0].Act == model.ActTokenRequest
+	if a.Asker.Owner() == actor && !ownerDecides {
 		return model.Refuse("own-request", actor).Alerting(model.AlertSelfApproval)
 	}
 	if account.KnownTo(a.Asker) {
 		return model.Refuse("password-known", a.Asker, actor)
 	}
-	policies := policiesOfRequest(s, a)
 	if len(policies) == 0 {
 		return model.Refuse("approval-needless", a.Asker)
 	}

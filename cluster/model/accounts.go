@@ -66,7 +66,8 @@ func (a Account) IsOfficer() bool { return !a.Disabled && a.Has(SecurityOfficer)
 type Given struct {
 	By       string    `json:"by"`
 	Time     time.Time `json:"time"`
-	Replaced time.Time `json:"replaced,omitzero"` // when a user who logged in with it chose another; zero: not yet
+	Replaced time.Time `json:"replaced,omitzero"`          // when a user who logged in with it chose another; zero: not yet
+	Unseen   bool      `json:"unseen,omitempty" since:"8"` // an API token of By has created the account, so nobody knows the password
 }
 
 // InUse reports whether the account still has the password that another person has chosen.

@@ -14,6 +14,8 @@ type APIToken struct {
 	Roles   []RoleGrant `json:"roles,omitempty"` // the roles that it is limited to; if empty, all roles of the account
 	Created time.Time   `json:"created"`
 	Expires time.Time   `json:"expires"`
+
+	Client string `json:"client,omitempty" since:"8"` // if set, it can only request periods for this client, and close it
 }
 
 // Name returns the name that the owner gave the token.

@@ -9,6 +9,9 @@ const (
 	// ActKindBeginAct is the Kind of a request for an act on an HSM.
 	ActKindBeginAct = "act.begin"
 
+	// ActTokenRequest is the Act of the policy that stands in for none, when an API token asks for what only people may do.
+	ActTokenRequest = "api-token.request"
+
 	// RequestedEarlier is the Reason with which a RequestApproval with Once is refused.
 	RequestedEarlier = "requested-earlier"
 )
@@ -102,7 +105,7 @@ func (a Approval) Needs(p Policy) int {
 
 // A Requirement is one reason why a request needs approval, and how far it is met.
 type Requirement struct {
-	Act     string `json:"act"`               // the kind of action that the policy is about
+	Act     string `json:"act"`               // the kind of action that the policy is about; "api-token.request" if there is none, and an API token has asked
 	Officer bool   `json:"officer,omitempty"` // no policy asks for it: only security officers may widen access in this way
 	Role    string `json:"role"`              // the role that approvers must have
 	Signed  bool   `json:"signed,omitempty"`  // whether approvals must be signed with passkeys

@@ -47,6 +47,8 @@ type KeyUse struct {
 	Result string `json:"result,omitempty"` // the SHA-256 of the result
 
 	BadCiphertext bool `json:"bad_ciphertext,omitempty"` // the client has only learned that its input does not decrypt
+
+	Reason string `json:"reason,omitempty" since:"8"` // for which the client's period was opened
 }
 
 func (u *KeyUse) Validate() error {
@@ -58,6 +60,7 @@ func (u *KeyUse) Validate() error {
 		CheckText("key label", u.Label, MaxKeyLabel),
 		CheckLine("mechanism", u.Mechanism, MaxKeyType),
 		CheckOneOf("operation", u.Operation, Signatures, Decryptions, Encryptions, MACs, Agreements, Wrappings, Unwrappings),
+		CheckText("reason", u.Reason, MaxReason),
 		Optional(u.Digest, CheckToken("digest", u.Digest)),
 		Optional(u.Input, CheckHash("hash of the input", u.Input)),
 		Optional(u.Result, CheckHash("hash of the result", u.Result)),
@@ -78,6 +81,9 @@ func (u *KeyUse) Detail() string {
 	}
 	if u.BadCiphertext {
 		text += "; it does not decrypt"
+	}
+	if u.Reason != "" {
+		text += "; reason: " + u.Reason
 	}
 	return text
 }

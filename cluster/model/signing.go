@@ -42,6 +42,8 @@ type Client struct {
 
 	Rights []string `json:"rights,omitempty"` // what it may do: see ClientRights; if empty, it may only sign
 
+	Unseen bool `json:"secret_unseen,omitempty" since:"8"` // an API token has created it, and nobody has its client secret or enrollment code yet
+
 	PKCS11  bool           `json:"pkcs11,omitempty"` // it uses the PKCS#11 module, and has neither Token nor Certificate
 	Code    EnrollmentCode `json:"code,omitzero"`    // the last code of a PKCS#11 client
 	Machine Machine        `json:"machine,omitzero"` // of a PKCS#11 client that has enrolled

@@ -12,7 +12,7 @@ import (
 
 func putAccountRules(c *commands.PutAccount) Rules {
 	if c.New {
-		return personal(ofRoles(c.Roles), effects{Account: c, Renews: c.Name})
+		return requestable(ofRoles(c.Roles), effects{Account: c, Renews: c.Name})
 	}
 	return scriptable(ofRoles(c.Roles), effects{Account: c})
 }

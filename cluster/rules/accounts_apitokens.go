@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -30,6 +31,13 @@ func createAPITokenAllowed(c *commands.CreateAPIToken, s *state.State, m model.M
 		// RolesWith.
 		if !a.Has(r.Role) || (len(r.Slots) > 0 && WidensRole(a, c.Roles, r.Role)) {
 			return model.Refuse("api-token-role", a.Name, model.ClipTo(r.String(), model.MaxLabel*4))
+		}
+	}
+
+	if c.Client != "" {
+		client, there := s.Clients[c.Client]
+		if !there || !slices.EqualFunc(c.Roles, commands.ClientRoles(client.Slot), state.SameGrant) {
+			return model.Refuse("no-signing-client", c.Client)
 		}
 	}
 

@@ -17,18 +17,22 @@ import (
 // Policies are set on the names of acts, such as "key.destroy". A command "amounts to" an act if it can have the same result, and then
 // needs the approvals of that act's policy too.
 //
-// Create rules with personal, scriptable or report, which make each command state its scope and, unless it is a report, its effects.
+// Create rules with personal, requestable, scriptable or report, which make each command state its scope and, unless it is a report, its effects.
 type Rules struct {
 	scope
 	effects
 	may         model.Permission // set if the permission depends on the command's fields; otherwise commands.Kinds has it
 	Scriptable  bool             // an API token may send it
+	Requestable bool             // an API token may ask people to approve it
 	NodeRefusal error            // the refusal for a node that has the permission, where a person must decide
 }
 
 // personal declares a command that no API token may send. Use it for every command that creates or changes a credential, or gives
 // equivalent access: the thief of a token would keep that access after the token is revoked.
 func personal(s scope, e effects) Rules { return Rules{scope: s, effects: e} }
+
+// requestable declares a personal command for which an API token may ask: see accounts_requests.go.
+func requestable(s scope, e effects) Rules { return Rules{scope: s, effects: e, Requestable: true} }
 
 // scriptable declares a command that a person or their API token may send.
 func scriptable(s scope, e effects) Rules { return Rules{scope: s, effects: e, Scriptable: true} }

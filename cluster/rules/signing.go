@@ -12,7 +12,7 @@ import (
 
 func addClientRules(c *commands.AddClient) Rules {
 	p := &c.Client
-	return personal(ofClient(*p), effects{Secret: p.Credential() != model.SigningCerts, alsoNow: sealingActs(p.Name, p.Slot, p.Rights)})
+	return requestable(ofClient(*p), effects{Secret: p.Credential() != model.SigningCerts, alsoNow: sealingActs(p.Name, p.Slot, p.Rights)})
 }
 
 // sealingActs returns a function for effects.alsoNow. Giving a client RightSeal needs the approvals for ActSlotSync, because sealing is a
@@ -56,7 +56,7 @@ func orderAttributesRules(c *commands.OrderAttributes) Rules {
 
 func changeClientRules(c *commands.ChangeClient) Rules {
 	e := effects{Access: forCommand(c, changeClientAddedAccess), alsoNow: sealingActs(c.Name, c.Slot, c.Rights)}
-	return personal(ofClient(c.AppliedTo(model.Client{})), e)
+	return requestable(ofClient(c.AppliedTo(model.Client{})), e)
 }
 
 func changeClientAllowed(c *commands.ChangeClient, s *state.State, m model.Meta) error {
@@ -99,13 +99,15 @@ func changeClientAddedAccess(c *commands.ChangeClient, s *state.State) []access.
 func closeClientRules(c *commands.CloseClient) Rules {
 	return scriptable(ofSlot(c.Slot), noEffects)
 }
-func openClientRules(c *commands.OpenClient) Rules { return personal(ofSlot(c.Slot), noEffects) }
+func openClientRules(c *commands.OpenClient) Rules { return requestable(ofSlot(c.Slot), noEffects) }
 
 func openClientAllowed(c *commands.OpenClient, s *state.State, m model.Meta) error {
 	p, ok := s.Clients[c.Name]
 	switch {
 	case !ok || p.Slot != c.Slot:
 		return model.Refuse("no-signing-client", c.Name)
+	case m.Actor.Token != "" && !p.At(m.Time).Closed: // the uses of a running job would be recorded under another job's reason
+		return model.Refuse("api-token-open", c.Name)
 	case !p.Closed && !p.InPeriod() && c.Seconds == 0:
 		return model.Refuse("signing-active", c.Name)
 	case p.Ended():
@@ -129,7 +131,7 @@ func issueClientCodeAllowed(c *commands.IssueClientCode, s *state.State, m model
 	switch {
 	case !ok || p.Slot != c.Slot || p.OnNodes != c.PIN:
 		return model.Refuse("no-signing-client", c.Name)
-	case !p.PKCS11:
+	case c.Secret == p.PKCS11, c.Secret && (!p.Unseen || p.InDoubt()):
 		return model.Refuse("client-no-code", c.Name)
 	case !m.Time.Before(p.Until):
 		return p.Expired()

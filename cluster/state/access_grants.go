@@ -97,7 +97,9 @@ func (g AccessInputs) accountGrants(slot model.Slot) (grants []access.Grant) {
 
 		add(a.Roles, access.Officer, access.Role, access.Grant{Name: name})
 		for _, t := range a.APITokens {
-			add(a.RolesWith(t), access.APIOfficer, access.APIRole, access.Grant{Name: t.ID, Members: []string{name}, Until: t.Expires})
+			if t.Client == "" { // a token for one client reaches no key
+				add(a.RolesWith(t), access.APIOfficer, access.APIRole, access.Grant{Name: t.ID, Members: []string{name}, Until: t.Expires})
+			}
 		}
 	}
 

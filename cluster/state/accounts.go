@@ -37,5 +37,5 @@ func (s *State) GivenPassword(m model.Meta) model.Given {
 	if s.Replays(earlier.CredentialsLackAuthor) {
 		return model.Given{}
 	}
-	return model.Given{By: m.Actor.String(), Time: m.Time}
+	return model.Given{By: m.Actor.String(), Time: m.Time, Unseen: m.Actor.Token != ""}
 }

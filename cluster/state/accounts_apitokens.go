@@ -24,6 +24,12 @@ func (s *State) CheckAPIToken(a model.Actor, now time.Time) error {
 	return nil
 }
 
+// TokenClient returns the only client for which an actor's API token is good, or "" for any other actor.
+func (s *State) TokenClient(a model.Actor) string {
+	t, _ := s.Accounts[a.Name].APIToken(a.Token)
+	return t.Client
+}
+
 // authorizeAPIToken applies the limits of an actor's token to the permission p, which its account has. g says who has that permission.
 func (s *State) authorizeAPIToken(a model.Actor, p model.Permission, g model.PermissionHolders, slot string) error {
 	if g.InPerson {
@@ -47,7 +53,8 @@ func (s *State) PendingAPITokens(account string, now time.Time) (list []model.Pe
 			continue
 		}
 		if c, ok := commands.Requested(a).(*commands.CreateAPIToken); ok && c.Account == account {
-			list = append(list, model.PendingAPIToken{APIToken: model.APIToken{ID: c.ID, Roles: c.Roles, Created: a.Created, Expires: c.Expires}, Approval: id})
+			list = append(list, model.PendingAPIToken{APIToken: model.APIToken{ID: c.ID, Roles: c.Roles, Created: a.Created, Expires: c.Expires, Client: c.Client},
+				Approval: id})
 		}
 	}
 	return list

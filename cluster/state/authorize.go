@@ -15,6 +15,14 @@ import (
 // An actor with an API token needs the permission twice: for the account, and within the limits of the token. Authorize has no
 // clock, so it compares the expiry with the last audit entry. Callers that know the time also call CheckAPIToken.
 func Authorize(s *State, a model.Actor, node string, p model.Permission, slot string) error {
+	if client := s.TokenClient(a); client != "" && !model.Permissions[p].Everyone {
+		return model.Refuse("api-token-client", a.Token, client)
+	}
+	return AuthorizeRoles(s, a, node, p, slot)
+}
+
+// AuthorizeRoles is Authorize for the few things that an API token for one client may do. The caller must have checked the client.
+func AuthorizeRoles(s *State, a model.Actor, node string, p model.Permission, slot string) error {
 	g, known := model.Permissions[p]
 	if !known {
 		return model.Refuse("no-permission", model.Clip(string(p)))

@@ -67,6 +67,9 @@ func (s *State) OfficersOf(label string) []string {
 
 // EligibleUnder reports whether somebody may decide about an approval under a policy.
 func (s *State) EligibleUnder(account model.Account, a model.Approval, p model.Policy) bool {
+	if p.Act == model.ActTokenRequest { // anybody who could do it alone, even the token's owner
+		return s.AccountMay(account.Name, commands.Kinds[a.Kind].May, a.Slot)
+	}
 	if p.Slot == "" {
 		return s.Eligible(account, a, p.Role)
 	}

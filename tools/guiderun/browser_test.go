@@ -22,3 +22,12 @@ func approve(w *World, accounts ...string) {
 		w.On("node1").Must(fmt.Sprintf(`webconf %[1]s/approve -d hash="$(webconf %[1]s | grep -oPm1 'name="hash" value="\K[^"]+')"`, page))
 	}
 }
+
+// approveLater lets a person approve the next request, while the command that has made it waits.
+func approveLater(w *World, account string) {
+	logIn(w, account)
+	w.On("node1").Must(`( (
+		until id=$(keyferry approvals -o json | jq -er 'map(select(.state == "waiting"))[0].id'); do sleep 0.2; done
+		webconf "/approvals/$id/approve" -d hash="$(webconf "/approvals/$id" | grep -oPm1 'name="hash" value="\K[^"]+')"
+	) >/dev/null 2>&1 & )`)
+}

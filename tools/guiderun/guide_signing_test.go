@@ -29,7 +29,8 @@ func init() {
 		{Block: "/health/ready", On: "app", Before: balanceRequests},
 	}}
 
-	scenarios["code-signing"] = Scenario{Start: loneNode, Answers: clientAnswers, Varies: auditNumbers, Steps: []Step{
+	varies := append([]string{`\brelease\.(\w{8})\b`}, auditNumbers...)
+	scenarios["code-signing"] = Scenario{Start: loneNode, Answers: clientAnswers, Varies: varies, Steps: []Step{
 		{Block: "clients create", Before: onNode1(`keyferry slots create code --no-backup
 			keyferry keys create code release --purpose other
 			keyferry keys certify code release --purpose code-signing --name Example`)},
@@ -37,15 +38,15 @@ func init() {
 		{Block: "policies set", Before: func(w *World) {
 			createAccount(w, "sara", "security-officer")
 			createAccount(w, "sam", "security-officer")
+			createAccount(w, "carl", "crypto-officer")
 		}},
 		{Block: "osslsigncode sign", On: "app", Fails: true, Before: func(w *World) {
 			w.Means(".exe", ".ps1") // osslsigncode signs a script in the same way, and that needs no compiler for Windows
 			w.On("app").Must("echo Write-Output hello >setup.ps1; printf %s " + quote(w.Seen(clientPIN)) + " >/etc/keyferry-pin")
 		}},
 		{Block: "keyferry-client status", On: "app"},
-		{Block: "clients open", Fails: true, After: func(w *World) { approve(w, "sara", "sam") }},
-		{Block: "clients show", Until: `open until [^;\n]+\n`}, // the node reports the first contact within seconds
-		{Block: "osslsigncode sign", On: "app", After: func(w *World) {
+		{Block: "api-tokens create", After: func(w *World) { carry(w, "app", "release.token /var/lib/keyferry/owner.pem") }},
+		{Block: "clients run", On: "app", Before: func(w *World) { approveLater(w, "sara") }, After: func(w *World) {
 			w.On("app").Must("cp signed.ps1 /mnt")
 			w.On("node1").Must("mv /mnt/signed.ps1 .")
 			w.Means("--since 2027-01-01", "--since 2020-01-01")

@@ -115,7 +115,7 @@ func (a *Approvals) Get(actor model.Actor, id string) (View, error) {
 		v.Detail = cmp.Or(act.Whole, v.Detail)
 	}
 
-	v.Notes = append(approverNotes(s, approval), privilegeNotes(approval)...)
+	v.Notes = slices.Concat(approverNotes(s, approval), privilegeNotes(approval), tokenNotes(approval))
 	if v.State == model.ApprovalWaiting {
 		v.Notes = append(v.Notes, brokenSetNotes(s, approval, hidden, time.Now())...)
 		v.Notes = append(v.Notes, consequences(s, approval)...)

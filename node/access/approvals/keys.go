@@ -117,7 +117,9 @@ func approverNotes(s *state.State, a model.Approval) []string {
 // loginNotes returns warnings about ways in which others may log in to an account.
 func loginNotes(a model.Account) []string {
 	var notes []string
-	if g := a.Given; g.By != "" {
+	if g := a.Given; g.Unseen {
+		notes = append(notes, fmt.Sprintf("%s can choose the first password of %s without another approval.", g.By, a.Name))
+	} else if g.By != "" {
 		state := "and it has not been changed since"
 		if !g.Replaced.IsZero() {
 			state = "and someone who logged in with it has chosen another one " + onDay(g.Replaced)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
@@ -109,6 +110,9 @@ func privilegeNotes(a model.Approval) []string {
 	if begin, _ := commands.Requested(a).(*commands.BeginAct); begin != nil && begin.Revokes.Entry.Serial != "" {
 		act = "certificate.revoke"
 	}
+	if token, _ := commands.Requested(a).(*commands.CreateAPIToken); token != nil && token.Client != "" {
+		return []string{"Anyone who has the secret of this token can request periods for this client, and close it. A person must approve each period."}
+	}
 
 	switch act {
 	case "slot.forget":
@@ -141,4 +145,22 @@ func privilegeNotes(a model.Approval) []string {
 	}
 
 	return nil
+}
+
+// tokenNotes tell an approver that a program has asked, and who gets the secret that results.
+func tokenNotes(a model.Approval) []string {
+	if a.Asker.Token == "" || !rules.OfRequest(a).Requestable {
+		return nil
+	}
+
+	notes := []string{"A program has asked for this with the API token " + a.Asker.Token + ". Approve it only if you expect it."}
+	switch c := commands.Requested(a).(type) {
+	case *commands.PutAccount:
+		notes = append(notes, "The program gets no password. After the approval, "+a.Asker.Name+" can set a temporary one on the page of the account.")
+	case *commands.AddClient:
+		if c.Client.Certificate == "" && !c.Client.OnNodes {
+			notes = append(notes, "The program gets no secret. After the approval, "+a.Asker.Name+" can collect it on the page of the client.")
+		}
+	}
+	return notes
 }

@@ -20,8 +20,9 @@ type Person struct {
 	Name       string            `json:"name"` // the name for logging in
 	FullName   string            `json:"full_name"`
 	Roles      []model.RoleGrant `json:"roles"`
-	Disabled   bool              `json:"disabled"`    // a disabled account cannot log in
-	MustChange bool              `json:"must_change"` // the password is temporary
+	Disabled   bool              `json:"disabled"`                  // a disabled account cannot log in
+	MustChange bool              `json:"must_change"`               // the password is temporary
+	Unseen     bool              `json:"password_unseen,omitempty"` // an API token has created it, and nobody has its password yet
 	Created    time.Time         `json:"created"`
 	By         string            `json:"by"`                  // who created it
 	Version    uint64            `json:"version"`             // increases when the full name, the roles or Disabled change
@@ -94,7 +95,7 @@ func (a *Accounts) Other(actor model.Actor, name string) (model.Account, error) 
 
 func personOf(a model.Account, seen time.Time) Person {
 	p := Person{Name: a.Name, FullName: a.FullName, Roles: a.Roles, Disabled: a.Disabled, MustChange: a.MustChange,
-		Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen}
+		Unseen: a.Given.Unseen, Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen}
 	if p.Roles == nil {
 		p.Roles = []model.RoleGrant{}
 	}
@@ -137,6 +138,9 @@ func (a *Accounts) Add(ctx context.Context, caller callers.Caller, p NewPerson) 
 	}
 	_, err = a.h.Cluster.Apply(ctx, &commands.PutAccount{Name: p.Name, FullName: strings.TrimSpace(p.FullName), Roles: p.Roles,
 		New: true, Hash: hash, Temporary: true}, caller)
+	if caller.Token != "" { // its owner sets another one
+		return "", err
+	}
 	return password, unlessBehind(err)
 }
 

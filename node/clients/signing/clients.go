@@ -71,6 +71,7 @@ type Added struct {
 }
 
 // Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
+// An API token gets no credential.
 func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (Added, error) {
 	if n.OnNodes {
 		n = withNodeDefaults(n, s.h.State().Slots[n.Slot])
@@ -116,11 +117,13 @@ func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (
 	case len(n.Certificate) > 0:
 		err = model.About("certificate", s.certify(&c, n.Certificate))
 	default:
-		added.Token = "kfs_" + rand.Text() // 130 random bits, so a plain hash keeps them secret
-		c.Token = tokenHash(added.Token)
+		added.Token, c.Token = newSecret()
 	}
 	if err != nil {
 		return Added{}, err
+	}
+	if caller.Token != "" {
+		added = Added{}
 	}
 
 	s.showUnusable(caller, c)
@@ -138,6 +141,12 @@ func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (
 		added.Client = s.current(added.Client, err)
 	}
 	return added, attributeError(err)
+}
+
+// newSecret creates a client secret. It has 130 random bits, so a plain hash keeps it secret.
+func newSecret() (secret, hash string) {
+	secret = "kfs_" + rand.Text()
+	return secret, tokenHash(secret)
 }
 
 // current returns a client as it is after a command, or c if that was not carried out.

@@ -23,14 +23,17 @@ func (s *Signing) Open(ctx context.Context, caller callers.Caller, name string, 
 }
 
 // Close stops a client from using keys, and returns the log index from which a node refuses it. If the cluster cannot do that now, the error
-// says how else to stop the client.
-func (s *Signing) Close(ctx context.Context, caller callers.Caller, name, reason string) (index uint64, err error) {
+// says how else to stop the client. For period, see commands.CloseClient.
+func (s *Signing) Close(ctx context.Context, caller callers.Caller, name, reason string, period uint64) (index uint64, err error) {
 	c, err := s.Client(name)
 	if err != nil {
 		return 0, err
 	}
 
-	index, err = s.h.Cluster.Apply(ctx, &commands.CloseClient{Name: name, Slot: c.Slot, Reason: reason}, caller)
+	closing := &commands.CloseClient{Name: name, Slot: c.Slot, Reason: reason, Period: period}
+	s.h.State().Spare(closing) // during an upgrade, closing too much is better than staying open
+	index, err = s.h.Cluster.Apply(ctx, closing, caller)
+
 	const stop = "stop Keyferry on each node that runs, or deactivate the client's slot there if that is in manual mode"
 	switch {
 	case errors.Is(err, model.NoLeader):

@@ -36,8 +36,8 @@ func (s *Signing) newCode() (text, hash string, err error) {
 	return code.Text(), tokenHash(string(code.Secret[:])), nil
 }
 
-// NewCode gives a PKCS#11 client a new enrollment code, or a client on the nodes a new PIN. If that needs approval, the error says so, and
-// the code works once approved.
+// NewCode gives a PKCS#11 client a new enrollment code, a client on the nodes a new PIN, or an HTTPS client that an API token has created
+// its first secret. If that needs approval, the error says so, and the code works once approved.
 func (s *Signing) NewCode(ctx context.Context, caller callers.Caller, name string) (Added, error) {
 	c, err := s.Client(name)
 	if err != nil {
@@ -45,10 +45,13 @@ func (s *Signing) NewCode(ctx context.Context, caller callers.Caller, name strin
 	}
 
 	var added Added
-	issue := &commands.IssueClientCode{Name: name, Slot: c.Slot, Replaces: c.Version, PIN: c.OnNodes}
-	if c.OnNodes {
+	issue := &commands.IssueClientCode{Name: name, Slot: c.Slot, Replaces: c.Version, PIN: c.OnNodes, Secret: c.Unseen && !c.PKCS11}
+	switch {
+	case issue.PIN:
 		added.PIN, issue.Code, err = s.OnNodes.NewPIN()
-	} else {
+	case issue.Secret:
+		added.Token, issue.Code = newSecret()
+	default:
 		added.EnrollmentCode, issue.Code, err = s.newCode()
 	}
 	if err != nil {

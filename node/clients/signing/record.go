@@ -39,6 +39,9 @@ type operation struct {
 func (o operation) record(c model.Client, key model.Held, now time.Time) *model.KeyUse {
 	u := &model.KeyUse{Time: stamp(now), Client: c.Name, Slot: c.Slot, Key: key.Fingerprint, Label: auditLabel(key.Label),
 		Operation: cmp.Or(o.tally.operation, model.Signatures), Mechanism: string(o.scheme)}
+	if c.InPeriod() {
+		u.Reason = c.Switched.Reason
+	}
 	if o.tally.decrypted {
 		u.Operation = model.Decryptions
 	}
@@ -201,6 +204,7 @@ func (s *Signing) mayRecord(c model.Client) error {
 
 // record stores a use durably, or returns the error that the client gets instead of the result.
 func (s *Signing) record(u *model.KeyUse) error {
+	s.h.State().Spare(u)
 	err := s.h.Store.UpdateUses(func(b *bbolt.Bucket) error {
 		a, err := getJSON[allowance](b, allowanceKey)
 		if err != nil {

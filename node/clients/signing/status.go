@@ -16,8 +16,9 @@ type ClientState string
 // The states of all clients.
 const (
 	ClientExpired ClientState = "expired"
-	ClientClosed  ClientState = "suspended" // closed: on purpose, or by a restore, a forced recovery or the theft of a node
-	ClientValid   ClientState = "valid"     // an HTTPS client or a client on the nodes that may send requests
+	ClientClosed  ClientState = "suspended"     // closed: on purpose, or by a restore, a forced recovery or the theft of a node
+	AwaitsSecret  ClientState = "awaits-secret" // an API token has created it, and no person has collected its secret or enrollment code
+	ClientValid   ClientState = "valid"         // an HTTPS client or a client on the nodes that may send requests
 )
 
 // The states of PKCS#11 clients.
@@ -70,6 +71,8 @@ func StatusOf(s *state.State, c model.Client, now time.Time) ClientStatus {
 	switch {
 	case !now.Before(c.Until):
 		v.State = ClientExpired
+	case c.Unseen && !c.InDoubt():
+		v.State = AwaitsSecret
 	case c.InDoubt() || (c.Closed && !mustEnroll):
 		v.State = ClientClosed
 	case !c.PKCS11 || c.OnNodes:

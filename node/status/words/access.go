@@ -86,6 +86,9 @@ func requiredApprovers(r model.Requirement) string {
 // Requirement says why a request needs approval, and by whom.
 func Requirement(r model.Requirement) string {
 	who := requiredApprovers(r)
+	if r.Act == model.ActTokenRequest {
+		return who + ", even without a policy: an API token cannot do this alone. Its owner can approve, too."
+	}
 	if !r.Officer {
 		return fmt.Sprintf("%s, under the policy on “%s”.", who, PolicyWord(r.Act))
 	}

@@ -126,6 +126,8 @@ var clientStateWords = map[signing.ClientState]string{
 func (v clientView) Mark() words.Mark {
 	warn := func(word string) words.Mark { return words.Mark{Tone: words.Warn, Icon: "warn", Word: word} }
 	switch {
+	case v.State == signing.AwaitsSecret:
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "No secret yet"}
 	case v.State == signing.AwaitsEnrollment:
 		return words.Mark{Tone: words.Mute, Icon: "wait", Word: "Waiting for enrollment"}
 	case v.State == signing.ClientClosed && v.Ended():

@@ -86,7 +86,7 @@ func resumeSigningClient(c *base.Call) error {
 
 func closeSigningClient(c *base.Call, client model.Client) error {
 	f := c.ReadForm("close")
-	unconfirmed, err := c.Member.CloseClient(c.Request().Context(), c.Caller(), client.Name, f.Text("reason"))
+	unconfirmed, err := c.Member.CloseClient(c.Request().Context(), c.Caller(), client.Name, f.Text("reason"), 0)
 	if err != nil {
 		return c.ShowAgain(f, "", err, showPrograms)
 	}

@@ -77,6 +77,12 @@ func showNewCode(c *base.Call, f *base.Form) error {
 		use = "The new PIN replaces the old one at once, also in the PIN file of each node."
 		guide = onNodesGuide + "#replace-the-pin"
 	}
+	if client.Unseen && !client.PKCS11 {
+		title = "Client secret for "
+		button = "Create secret"
+		use = "The program that has the secret gets the keys and rights of this client. The secret is shown once."
+		guide = httpsGuide
+	}
 
 	path := paths.SigningClient(client.Name)
 	return c.Show(base.Dialog{Title: title + client.Name, Nav: base.ProgramsPath,
@@ -94,6 +100,9 @@ func createClientCode(c *base.Call) error {
 	}
 	if made.OnNodes {
 		return showPIN(c, made, err)
+	}
+	if made.Token != "" {
+		return c.Show(ClientSecretPage(made, signURL(c), c.Member.Signing.Warnings(made.Client), err))
 	}
 	return c.Show(ClientCodePage(made, c.Member.Signing.AllWarnings(made.Client), err))
 }

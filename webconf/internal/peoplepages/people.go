@@ -51,6 +51,8 @@ func (r personRow) Mark() words.Mark {
 		return words.Mark{Tone: words.Mute, Icon: "none", Word: "Disabled"}
 	case len(r.LockedOn) > 0:
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Locked on " + words.And(r.LockedOn)}
+	case r.Unseen:
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "No password yet"}
 	case r.MustChange:
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Temporary password"}
 	case len(r.Roles) == 0:

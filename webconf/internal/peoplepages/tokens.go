@@ -28,7 +28,12 @@ type TokenRow struct {
 }
 
 // NewTokenRow returns an API token as lists show it.
-func NewTokenRow(t authn.Token) TokenRow { return TokenRow{t, words.RolesWords(t.Current)} }
+func NewTokenRow(t authn.Token) TokenRow {
+	if t.Client != "" && len(t.Current) > 0 {
+		return TokenRow{t, []string{"Only periods of the client " + t.Client}}
+	}
+	return TokenRow{t, words.RolesWords(t.Current)}
+}
 
 // tokensOf returns the API tokens of an account that the actor may see.
 func tokensOf(c *base.Call, account string) (rows []TokenRow) {
@@ -43,18 +48,25 @@ func tokensOf(c *base.Call, account string) (rows []TokenRow) {
 // tokenFormView holds the roles and the maximum validity that a new token can have.
 type tokenFormView struct {
 	Roles   []roleBox
+	Clients []base.Choice // those that the account can open, after the choice of none
 	MaxDays int
 }
 
 // NewTokenFormView returns the data of the form that creates an API token.
 func NewTokenFormView(s *state.State, account model.Account) tokenFormView {
-	v := tokenFormView{MaxDays: authn.MaxTokenDays}
+	v := tokenFormView{MaxDays: authn.MaxTokenDays, Clients: []base.Choice{{Words: "None"}}}
 	for _, r := range account.Roles {
 		box := newRoleBox(r.Role, slices.Sorted(maps.Keys(s.Slots)))
 		if len(r.Slots) > 0 {
 			box.Slots = r.Slots
 		}
 		v.Roles = append(v.Roles, box)
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(s.Clients)) {
+		if s.AccountMay(account.Name, model.MayManageKeys, s.Clients[name].Slot) {
+			v.Clients = append(v.Clients, base.Choice{Value: name, Words: name})
+		}
 	}
 	return v
 }
@@ -92,8 +104,15 @@ func CreatedTokenPage(t TokenRow, secret, url string, ownerCA bool, err error) b
 		v.Links = append([]base.Crumb{{Text: "Download owner.pem", Path: "/identity/owner.pem"}}, v.Links...)
 	}
 
-	v.Commands = []base.Given{{Name: try, Value: fmt.Sprintf("keyferry --url %s --token-file %s.token%s status", url, t.Name, ca)},
-		{Name: "With curl:", Value: fmt.Sprintf("sed 's/^/Authorization: Bearer /' %s.token |\n  curl -H @-%s %s/api/v1/status", t.Name, cacert, url)}}
+	command := "status"
+	path := "status"
+	if t.Client != "" {
+		command = "clients show " + t.Client
+		path = "signing-clients/" + t.Client
+	}
+
+	v.Commands = []base.Given{{Name: try, Value: fmt.Sprintf("keyferry --url %s --token-file %s.token%s %s", url, t.Name, ca, command)},
+		{Name: "With curl:", Value: fmt.Sprintf("sed 's/^/Authorization: Bearer /' %s.token |\n  curl -H @-%s %s/api/v1/%s", t.Name, cacert, url, path)}}
 	return v.Page("API token "+t.Name, "/account", err)
 }
 
@@ -104,8 +123,8 @@ func createToken(c *base.Call) error {
 		return toFreshLogin(c, NewTokenPath+"?"+tokenQuery(f).Encode())
 	}
 
-	req := authn.TokenRequest{Name: f.Text("name"), Roles: rolesOf(f)}
-	if len(req.Roles) == 0 {
+	req := authn.TokenRequest{Name: f.Text("name"), Roles: rolesOf(f), Client: f.Text("client")}
+	if len(req.Roles) == 0 && req.Client == "" {
 		f.Fail("roles", "Select at least one role.")
 	} else {
 		checkSlotsHaveRoles(f, nil)
@@ -128,7 +147,7 @@ func createToken(c *base.Call) error {
 
 // tokenQuery returns the query that fills in the form again. It has only the form's own fields, and no pasted secret.
 func tokenQuery(f *base.Form) url.Values {
-	query := url.Values{"days": f.Values["days"], "role": f.Values["role"]}
+	query := url.Values{"days": f.Values["days"], "role": f.Values["role"], "client": f.Values["client"]}
 	if name := f.Text("name"); !strings.Contains(name, authn.TokenPrefix) {
 		query.Set("name", name)
 	}

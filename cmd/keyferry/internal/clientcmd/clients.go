@@ -52,13 +52,14 @@ It runs on the nodes or on another machine, and needs no authentication code.`,
 		}),
 	}
 
-	c.AddCommand(signingShow(a), signingAdd(a), signingChange(a), signingCode(a), signingOpen(a), signingClose(a), signingRevoke(a))
+	c.AddCommand(signingShow(a), signingAdd(a), signingChange(a), signingCode(a), signingOpen(a), signingRun(a), signingClose(a), signingRevoke(a))
 	return c
 }
 
 // clientNotes are for the states that need attention.
 var clientNotes = map[signing.ClientState]string{
 	signing.ClientExpired:      "expired",
+	signing.AwaitsSecret:       "an API token has created it: its owner must collect the secret in WebConf",
 	signing.AwaitsEnrollment:   "waiting for enrollment",
 	signing.CodeExpired:        "its enrollment code has expired or ended: create a new one",
 	signing.CertificateExpired: "its certificate has expired: enroll it again",

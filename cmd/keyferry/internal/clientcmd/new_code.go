@@ -81,7 +81,8 @@ opened, if the backup has it as open without a time limit.
 For a client for replicas, give the code to "keyferry-client credential replace", which replaces the
 credential that the copies share.
 
-A client on the nodes gets a new PIN instead of a code. Its old PIN stops working at once.`,
+A client on the nodes gets a new PIN instead of a code. Its old PIN stops working at once.
+An HTTPS client that an API token has created gets its first client secret.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			credential, err := api.CreateEnrollmentCode.Call(c.Context(), a.Client(), signingClientRef(args))

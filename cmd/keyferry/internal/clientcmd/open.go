@@ -11,7 +11,6 @@ import (
 
 func signingOpen(a *base.App) *cobra.Command {
 	var q api.OpenSigningClientRequest
-	var period string
 	c := &cobra.Command{
 		Use:   "open CLIENT [--for TIME] [--reason TEXT]",
 		Short: "Let a closed client use its keys, for a period or until it is closed",
@@ -22,12 +21,9 @@ needed. Each node stops serving the client when the period ends, even if that no
 For a client that is open, --for sets the time that is left. Shortening that time needs no approval.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			length, err := text.ParsePeriod(period)
-			switch given := c.Flags().Changed("for"); {
-			case given && err != nil:
-				return base.UsageError("--for: %w", err)
-			case given && length < time.Second:
-				return base.UsageError("--for must be at least one second")
+			length, err := periodFlag(c, "for")
+			if err != nil {
+				return err
 			}
 
 			q.Name = args[0]
@@ -45,7 +41,24 @@ For a client that is open, --for sets the time that is left. Shortening that tim
 		},
 	}
 
-	c.Flags().StringVar(&period, "for", "", "how much `time` it is open, such as 30m, 8h or 7d, up to 30d (default: until it is closed)")
+	c.Flags().String("for", "", "how much `time` it is open, such as 30m, 8h or 7d, up to 30d (default: until it is closed)")
 	c.Flags().StringVar(&q.Reason, "reason", "", "`text` for the approvers and the audit log")
 	return c
+}
+
+// periodFlag returns the period that a flag has, or 0 if the flag is not given.
+func periodFlag(c *cobra.Command, name string) (time.Duration, error) {
+	flag := c.Flag(name)
+	if !flag.Changed {
+		return 0, nil
+	}
+
+	length, err := text.ParsePeriod(flag.Value.String())
+	if err != nil {
+		return 0, base.UsageError("--%s: %w", name, err)
+	}
+	if length < time.Second {
+		return 0, base.UsageError("--%s must be at least one second", name)
+	}
+	return length, nil
 }

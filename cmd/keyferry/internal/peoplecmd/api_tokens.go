@@ -21,7 +21,7 @@ func APITokensCommand(a *base.App) *cobra.Command {
 		return a.Show(tokens, err, func(row func(...any)) {
 			row("ID", "ACCOUNT", "ROLES", "CREATED", "VALID UNTIL", base.IfEmpty("No API tokens were found."))
 			for _, t := range tokens {
-				row(t.ID, t.Account, rolesText(t.Current), base.Ago(t.Created), tokenExpiry(t))
+				row(t.ID, t.Account, tokenRights(t), base.Ago(t.Created), tokenExpiry(t))
 			}
 		})
 	}
@@ -41,6 +41,14 @@ roles of that account. For the tokens of an HSM, see "keyferry slots".`,
 	return c
 }
 
+// tokenRights returns the roles that a token has now, or its only client.
+func tokenRights(t authn.Token) string {
+	if t.Client != "" && len(t.Current) > 0 {
+		return "client=" + t.Client
+	}
+	return rolesText(t.Current)
+}
+
 func tokenExpiry(t authn.Token) string {
 	text := t.Expires.UTC().Format("2006-01-02 15:04 UTC")
 	switch {
@@ -57,10 +65,13 @@ func tokenCreate(a *base.App) *cobra.Command {
 	var roles []string
 	var file string
 	c := &cobra.Command{
-		Use:   "create NAME --account ACCOUNT --role ROLE [--file FILE]",
+		Use:   "create NAME --account ACCOUNT {--role ROLE | --client CLIENT} [--file FILE]",
 		Short: "Log in to an account and create an API token; prints its secret once",
 		Long: `Create an API token. This works only on a node. It asks for the account's password and, if the
 account has an authenticator app, an authenticator code. To log in with a passkey or certificate, use WebConf.
+
+With --client, the API token can only request a period for that client, and close it. That is
+all that "keyferry clients run" needs.
 
 The secret is printed once, alone on standard output, or written to --file. If a policy requires
 approval, you still get the secret, but the exit status is 1. Keep the secret: it works once the
@@ -86,12 +97,14 @@ request is approved.`,
 	f := c.Flags()
 	f.StringVar(&q.Account, "account", "", "`name` of the account that the API token acts for")
 	f.StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
+	f.StringVar(&q.Client, "client", "", "`name` of the only client that it can request periods for, instead of roles")
 	f.IntVar(&q.Days, "days", authn.DefaultTokenDays, "how many `days` it is valid")
 	f.StringVar(&file, "file", "", "write the secret to this `file`, which must not exist")
 	c.MarkFlagRequired("account")
-	c.MarkFlagRequired("role")
+	c.MarkFlagsOneRequired("role", "client")
+	c.MarkFlagsMutuallyExclusive("role", "client")
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
-		return existingToken(a, c, args[0], q.Account, roles)
+		return existingToken(a, c, args[0], q.Account, q.Client, roles)
 	})
 }
 
@@ -152,7 +165,7 @@ func showNewToken(a *base.App, made api.CreateTokenResponse) error {
 	}
 
 	_, err = fmt.Fprintf(a.Err, "Created the API token %s with the roles %s, valid until %s.\n",
-		made.ID, base.Printable(rolesText(made.Current)), tokenExpiry(made.Token))
+		made.ID, base.Printable(tokenRights(made.Token)), tokenExpiry(made.Token))
 	return err
 }
 
@@ -180,7 +193,7 @@ func tokenShow(a *base.App) *cobra.Command {
 	show := showOne(a, api.ListTokens, "API token", func(t authn.Token) string { return t.ID }, func(t authn.Token, row func(...any)) {
 		row("API token", t.ID)
 		row("Account", t.Account)
-		row("Roles", rolesText(t.Current))
+		row("Roles", tokenRights(t))
 		row("Created", base.Ago(t.Created))
 		row("Valid until", tokenExpiry(t))
 	})
@@ -261,7 +274,7 @@ func showCaller(ctx context.Context, a *base.App) error {
 		if t := caller.Token; t != nil {
 			row("Account", caller.Name)
 			row("API token", t.ID)
-			row("Roles", rolesText(t.Current))
+			row("Roles", tokenRights(*t))
 			row("Valid until", tokenExpiry(*t))
 		} else {
 			row("User", caller.Name+", on the node's command line")

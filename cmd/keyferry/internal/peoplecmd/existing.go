@@ -50,7 +50,7 @@ func compareRoles(e *base.Existing, has []model.RoleGrant, flags []string) error
 	return err
 }
 
-func existingToken(a *base.App, c *cobra.Command, name, account string, roles []string) (*base.Existing, error) {
+func existingToken(a *base.App, c *cobra.Command, name, account, client string, roles []string) (*base.Existing, error) {
 	list, err := api.ListTokens.Call(c.Context(), a.Client(), api.Page{})
 	i := slices.IndexFunc(list, func(t authn.Token) bool { return t.Name == name && t.Account == account })
 	if i < 0 {
@@ -66,6 +66,11 @@ func existingToken(a *base.App, c *cobra.Command, name, account string, roles []
 	}
 	if t.Pending {
 		e.Differs("it waits for approval")
+	}
+
+	base.Compare(e, "--client", t.Client, client)
+	if client != "" {
+		return e, nil
 	}
 	return e, compareRoles(e, t.Roles, roles)
 }

@@ -78,6 +78,8 @@ func personState(p people.Person) string {
 		return "disabled"
 	case len(p.LockedOn) > 0:
 		return "locked on " + strings.Join(p.LockedOn, ",")
+	case p.Unseen:
+		return "no password yet"
 	case p.MustChange:
 		return "temporary password"
 	}
