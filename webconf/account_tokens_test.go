@@ -21,6 +21,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/hsm/hsmtest"
+	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/base"
@@ -104,6 +105,26 @@ func TestTokenPages(t *testing.T) {
 		return b.post("/account/tokens", append([]string{"name", name, "days", "30", "role", model.CryptoOfficer}, more...)...)
 	}
 	authenticate := func(secret string) (model.Actor, error) { return authn.Authenticate(a.State(), secret, time.Now()) }
+
+	t.Run("for one client", func(t *testing.T) {
+		lacks(t, carl.get(peoplepages.NewTokenPath), "only for one client")
+		if _, err := a.Signing.Add(t.Context(), root, signing.NewClient{Name: "build", Slot: "payments", AllKeys: true}); err != nil {
+			t.Fatal(err)
+		}
+
+		carl.get(peoplepages.NewTokenPath).wants(t, http.StatusOK, "only for one client", "build")
+		create(carl, "ci", "client", "build").wants(t, http.StatusUnprocessableEntity, "either roles or one client")
+		made := carl.post("/account/tokens", "name", "ci", "days", "30", "client", "build")
+		made.wants(t, http.StatusOK, "Only periods of the client build")
+		if out := runExample(t, made, tokenSecret.FindString(made.body), carl.get("/identity/owner.pem").body); !strings.Contains(out, `"payments"`) {
+			t.Errorf("the example with curl prints %s", out)
+		}
+
+		if err := a.Signing.Revoke(t.Context(), root, "build"); err != nil {
+			t.Fatal(err)
+		}
+		carl.get("/account").wants(t, http.StatusOK, "No API tokens")
+	})
 
 	t.Run("create and revoke", func(t *testing.T) {
 		carl.get(peoplepages.NewTokenPath).wants(t, http.StatusOK, "Crypto Officer", "payments")
