@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"os"
 	"regexp"
 	"slices"
@@ -11,19 +12,25 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/assets"
+	"github.com/keyferry/keyferry/node/status/query"
 	"github.com/keyferry/keyferry/webconf/guides"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/daemonpages"
 	"github.com/keyferry/keyferry/webconf/internal/slotpages"
 )
 
-// guidePages are the index and one guide. TestGuidesInTheFrame draws all of them once.
+// guidePages are the index, searches and one guide. TestGuidesInTheFrame draws all guides once.
 func guidePages() []base.Page {
 	g, err := guides.Read("backups")
 	if err != nil {
 		panic(err)
 	}
-	return []base.Page{daemonpages.IndexOfGuides(), daemonpages.PageOfGuide(g)}
+
+	pages := []base.Page{daemonpages.IndexOfGuides(), daemonpages.PageOfGuide(g)}
+	for _, text := range []string{"restore xyzzy", "xyzzy", strings.Repeat("x", 2000)} {
+		pages = append(pages, daemonpages.SearchOfGuides(query.Parse(text)))
+	}
+	return pages
 }
 
 // TestGuidesInTheFrame finds, among other things, a heading whose anchor is an ID of the layout.
@@ -147,6 +154,24 @@ func readGuides(t *testing.T, a *appliance) {
 
 	for _, path := range []string{"/guides/nothing", "/guides/images", "/guides/..%2fREADME"} {
 		b.get(path).wants(t, http.StatusNotFound)
+	}
+
+	searchGuides(t, b)
+}
+
+func searchGuides(t *testing.T, b *browser) {
+	search := func(text string) string { return "/guides?q=" + url.QueryEscape(text) }
+	page := b.get(search(`How do I back up a cluster? "><xyzzy>`))
+	page.wants(t, http.StatusOK, "Not in the guides: xyzzy")
+	page.has(t, `href="/guides/backups`, "<b>cluster</b>")
+	if strings.Contains(page.body, "<xyzzy>") {
+		t.Errorf("the query becomes markup: %s", page.body)
+	}
+
+	b.get(search("xyzzy")).wants(t, http.StatusOK, "Nothing found")
+	b.get(search(strings.Repeat("x", 1001))).wants(t, http.StatusBadRequest, "1001 characters")
+	if to := b.get(search("pkcs11:object=a?pin-value=secret")).location(); to != search("pkcs11:object=a") {
+		t.Errorf("a URI with a PIN leads to %q", to)
 	}
 }
 

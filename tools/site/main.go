@@ -7,7 +7,6 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
-	"html"
 	"html/template"
 	"io"
 	"io/fs"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/keyferry/keyferry/assets"
 	"github.com/keyferry/keyferry/webconf/guides"
+	"github.com/keyferry/keyferry/webconf/guides/fulltext"
 )
 
 var (
@@ -27,9 +27,6 @@ var (
 	searchScript []byte
 
 	address = regexp.MustCompile(`((?:href|src)=")` + guides.Root + `/([^"#]+)`)
-	heading = regexp.MustCompile(`<h\d id="`)
-	tag     = regexp.MustCompile(`<[^>]*>`)
-	cells   = strings.NewReplacer("</td>", " ", "</th>", " ")
 )
 
 func main() {
@@ -52,18 +49,9 @@ type page struct {
 	Top      string // the relative address of the site
 }
 
-// A section is what the search can find.
-type section struct {
-	Page    string `json:"page"`
-	Heading string `json:"heading"`
-	Address string `json:"address"`
-	Text    string `json:"text"`
-}
-
 type site struct {
-	dir      string
-	written  map[string]bool // by name
-	sections []section
+	dir     string
+	written map[string]bool // by name
 }
 
 // build writes the table of contents, and all that it leads to.
@@ -86,13 +74,19 @@ func build(dir string) error {
 		}
 	}
 
-	list, err := json.Marshal(s.sections)
+	if err := s.write("search.js", searchScript); err != nil {
+		return err
+	}
+	return s.writeIndex(guides.SearchIndex())
+}
+
+// writeIndex writes the index of the search as a script, because a page from a disk may not fetch files.
+func (s *site) writeIndex(index *fulltext.Index) error {
+	data, err := json.Marshal(index)
 	if err != nil {
 		return err
 	}
-
-	// A script, because a page from a disk may not fetch files.
-	return s.write("search.js", fmt.Appendf(nil, "const sections = %s;\n%s", list, searchScript))
+	return s.write("search-index.js", fmt.Appendf(nil, "const index = %s;\n", data))
 }
 
 // draw writes a page with relative links, and then their targets.
@@ -150,25 +144,7 @@ func (s *site) add(name string) error {
 	if err != nil {
 		return err
 	}
-	if name != "api/types" { // its tables contain nearly every word, and would bury the other results
-		s.index(name, g)
-	}
 	return s.draw(name, page{Title: g.Title, Template: "guide.html", Data: g})
-}
-
-// index adds the sections of a page to the search.
-func (s *site) index(name string, g guides.Guide) {
-	for i, body := range heading.Split(string(g.Body), -1) {
-		found := section{Page: g.Title, Address: name + ".html"}
-		if i > 0 {
-			_, body, _ = strings.Cut(body, "</h")
-			_, body, _ = strings.Cut(body, ">")
-			found.Heading = g.Headings[i-1].Text
-			found.Address = found.Address + "#" + g.Headings[i-1].Anchor
-		}
-		found.Text = strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(cells.Replace(body), ""))), " ")
-		s.sections = append(s.sections, found)
-	}
 }
 
 func (s *site) write(name string, content []byte) error {

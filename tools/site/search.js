@@ -1,37 +1,100 @@
-// Lists the sections that contain all words of the query. Words in titles count most, and then how often they occur.
-const query = new URLSearchParams(location.search).get("q") ?? "";
-const words = query.toLowerCase().split(/\s+/).filter(Boolean);
-const shown = 50;
+// Searches the index that Go has built, with its stems, scores and settings. The functions follow those of the same
+// names in webconf/guides/fulltext, which explains them. TestSite requires the same results from both.
+const noTerm = -1;
+const token = /([\p{L}\p{N}_#-]+)/gu;
+const termOfWord = new Map(Object.entries(index.Words));
 
-function score(section) {
-  const [page, heading, text] = [section.page, section.heading, section.text].map(s => s.toLowerCase());
-  let sum = 0;
-  for (const word of words) {
-    const points = 6 * page.includes(word) + 5 * heading.includes(word) + Math.min(text.split(word).length - 1, 3);
-    if (points === 0) return 0;
-    sum += points;
+const tokens = text => text.match(token) ?? [];
+const passages = section => section.Text.split("\n");
+
+function words(text) {
+  return tokens(text.toLowerCase()).flatMap(whole => {
+    const parts = whole.split(/[-_#]/).filter(Boolean);
+    if (parts.length > 0 && /^--|_/.test(whole)) return [...parts, whole];
+    return parts.length > 1 ? [...parts, parts.join("")] : parts;
+  });
+}
+
+function term(word) {
+  if (termOfWord.has(word)) return termOfWord.get(word);
+  const stems = index.Endings.filter(ending => word.endsWith(ending)).map(ending => word.slice(0, -ending.length));
+  return termOfWord.get(stems.find(stem => stem.length >= index.MinStem && termOfWord.has(stem)));
+}
+
+const terms = text => words(text).map(word => term(word) ?? noTerm).filter(t => t !== noTerm);
+const unknown = text => [...new Set(tokens(text))].filter(t => words(t).length > 0 && term(words(t).at(-1)) === undefined);
+
+function sort(matches) {
+  const weighted = match => match.score * match.section.Weight;
+  return matches.sort((a, b) => weighted(b) - weighted(a) || a.number - b.number);
+}
+
+function candidates(query) {
+  const matches = index.Sections.map((section, number) => ({ section, number, score: 0 }));
+  for (const t of new Set(query)) {
+    const { Sections, Scores } = index.Terms[t];
+    Sections.forEach((number, i) => matches[number].score += Scores[i]);
   }
-  // Generated pages repeat each term, and people mostly look for the explanation.
-  return /^(api\/|commands\.html)/.test(section.address) ? sum / 3 : sum + 5 * (section.heading === "" && words.every(w => page.includes(w)));
+  return sort(matches.filter(match => match.score > 0)).slice(0, index.Candidates);
 }
 
-function excerpt(text) {
-  const at = Math.max(0, ...words.map(word => text.toLowerCase().indexOf(word)));
-  const from = at < 80 ? 0 : text.indexOf(" ", at - 80) + 1;
-  return (from > 0 ? "… " : "") + text.slice(from, from + 220) + (from + 220 < text.length ? " …" : "");
+function closeness(text, query) {
+  const counts = new Map();
+  terms(text).forEach((t, i, all) => {
+    const at = query.indexOf(t);
+    if (at > 0 && query[at - 1] === all[i - 1]) counts.set(t, 2);
+    else if (at >= 0 && !counts.has(t)) counts.set(t, 1);
+  });
+  return [...counts].reduce((sum, [t, n]) => sum + n * index.Terms[t].Rarity, 0);
 }
 
-const hits = words.length ? sections.map(s => ({ ...s, score: score(s) })).filter(s => s.score > 0).sort((a, b) => b.score - a.score) : [];
-for (const hit of hits.slice(0, shown)) {
-  const [item, link, text] = ["li", "a", "span"].map(name => document.createElement(name));
-  link.href = hit.address;
-  link.textContent = hit.heading ? `${hit.page}: ${hit.heading}` : hit.page;
-  text.textContent = excerpt(hit.text);
-  item.append(link, document.createElement("br"), text);
-  document.getElementById("hits").append(item);
+function read(match, query) {
+  const all = passages(match.section).map(passage => closeness(passage, query));
+  const best = Math.max(...all);
+  const subject = match.section.Heading || match.section.Page;
+  const named = terms(subject).every((t, i) => t === query[i]) ? terms(subject).length : 0;
+  const score = (match.score + best + closeness(subject, query)) * Math.max(named, 1);
+  return { ...match, score, passage: all.indexOf(best) };
 }
-document.getElementById("site-search").value = query;
-document.getElementById("found").textContent =
-  !words.length ? "Enter the words to search for." :
-  !hits.length ? `No section contains “${query}”. Try fewer words.` :
-  `Sections with “${query}”: ${hits.length}.` + (hits.length > shown ? ` These are the first ${shown}.` : "");
+
+function search(query) {
+  const matches = sort(candidates(query).map(match => read(match, query)));
+  const ofPage = Map.groupBy(matches, match => match.section.Page);
+  return matches.filter(match => ofPage.get(match.section.Page).indexOf(match) < index.HitsOfPage).slice(0, index.MaxHits);
+}
+
+function element(name, ...children) {
+  const e = document.createElement(name);
+  e.append(...children);
+  return e;
+}
+
+function excerpt({ section, passage }, query) {
+  const text = passages(section).slice(passage, passage + 2).join(" ");
+  return text.split(token).map(piece => terms(piece).some(t => query.includes(t)) ? element("b", piece) : piece);
+}
+
+function item(match, query) {
+  const { Page, Heading, Path } = match.section;
+  const link = element("a", Heading ? `${Page}: ${Heading}` : Page);
+  link.href = Path.replace(/^\/guides\/([^#]*)/, "$1.html");
+  return element("li", link, element("br"), ...excerpt(match, query));
+}
+
+// show lists the hits, and returns what the reader should know about them.
+function show(text) {
+  const length = [...text].length;
+  if (length === 0) return "Enter a question, a command or an error message.";
+  if (length > index.MaxQuery) return `The search text has ${length} characters, and at most ${index.MaxQuery} are allowed.`;
+
+  const query = terms(text);
+  const matches = search(query);
+  document.getElementById("site-search").value = text;
+  document.getElementById("hits").append(...matches.map(match => item(match, query)));
+  if (matches.length === 0) return "Nothing found. Try other words.";
+
+  const lacking = unknown(text);
+  return lacking.length > 0 ? `Not in the guides: ${lacking.join(", ")}` : "";
+}
+
+document.getElementById("found").textContent = show((new URLSearchParams(location.search).get("q") ?? "").trim());

@@ -1,6 +1,7 @@
-// Package guides renders the embedded manual as HTML for the console, and searches its headings.
+// Package guides renders the embedded manual as HTML for the console, and searches its text.
 //
 // Anyone may read the manual, so each page is rendered only once, when it is first requested. Until then it takes no memory.
+// Likewise, the first search builds the index.
 package guides
 
 import (
@@ -49,10 +50,10 @@ type File struct {
 
 var fileTypes = map[string]string{".png": "image/png", ".svg": "image/svg+xml", ".yaml": "text/plain; charset=utf-8", ".json": "application/json"}
 
-// A page is a Markdown file whose outline and guide are computed on first use.
+// A page is a Markdown file that is rendered on first use.
 type page struct {
-	outline func() Guide // without a body
-	guide   func() (Guide, error)
+	file  string
+	guide func() (Guide, error)
 }
 
 // A manual is a directory like docs.
@@ -69,8 +70,8 @@ func newManual(files fs.FS) *manual {
 		found, _ := fs.Glob(files, pattern) // the patterns are well-formed
 		for _, file := range found {
 			m.pages[nameOf(file)] = page{
-				outline: sync.OnceValue(func() Guide { return m.parse(file).outline() }),
-				guide:   sync.OnceValues(func() (Guide, error) { return m.parse(file).render() }),
+				file:  file,
+				guide: sync.OnceValues(func() (Guide, error) { return m.parse(file).render() }),
 			}
 		}
 	}

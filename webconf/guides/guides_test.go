@@ -3,7 +3,6 @@ package guides
 import (
 	"errors"
 	"io/fs"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -107,26 +106,6 @@ func TestIndex(t *testing.T) {
 			if listed[nameOf(file)] != part {
 				t.Errorf("add docs/%s to %q in docs/index.md, with a name that no other page has", file, part)
 			}
-		}
-	}
-}
-
-func TestSearch(t *testing.T) {
-	if got, want := Search("  EJBCA use "), []Hit{{"Use EJBCA with a cluster", "/guides/ejbca"}}; !reflect.DeepEqual(got, want) {
-		t.Errorf("a title: got %v, want %v", got, want)
-	}
-
-	section := outline("backups").Headings[0]
-	if got := Search(section.Text + " cluster"); !slices.Contains(got, Hit{"Back up a cluster: " + section.Text, "/guides/backups#" + section.Anchor}) {
-		t.Errorf("a heading with a word of its title: %v", got)
-	}
-	if got := Search("restore"); strings.Contains(got[0].Path, "#") || !strings.Contains(got[len(got)-1].Path, "#") {
-		t.Errorf("guides do not come before sections: %v", got)
-	}
-
-	for _, text := range []string{"", " ", "xyzzy", "restore xyzzy"} {
-		if got := Search(text); got != nil {
-			t.Errorf("%q finds %v", text, got)
 		}
 	}
 }

@@ -1,15 +1,14 @@
 package guides
 
 import (
-	"slices"
 	"strings"
 	"sync"
 
 	"github.com/yuin/goldmark/ast"
 )
 
-// A Hit is a guide or a section of one.
-type Hit struct {
+// An Entry is a page in the index.
+type Entry struct {
 	Title string
 	Path  string // in the console
 }
@@ -23,7 +22,7 @@ type Part struct {
 // A Topic is a group of pages in a part. It has no title if it is the only one.
 type Topic struct {
 	Title  string
-	Guides []Hit
+	Guides []Entry
 }
 
 // Index returns the table of contents, docs/index.md. The caller must not change it.
@@ -48,7 +47,7 @@ var index = sync.OnceValue(func() []Part {
 			part := &parts[len(parts)-1]
 			for _, link := range all[*ast.Link](n) {
 				path, _ := d.address(string(link.Destination)) // a test follows each
-				t.Guides = append(t.Guides, Hit{d.plain(link), path})
+				t.Guides = append(t.Guides, Entry{d.plain(link), path})
 			}
 			part.Topics = append(part.Topics, t)
 		}
@@ -58,8 +57,8 @@ var index = sync.OnceValue(func() []Part {
 })
 
 // Listed returns the pages of the index in its order.
-func Listed() []Hit {
-	var list []Hit
+func Listed() []Entry {
+	var list []Entry
 	for _, part := range Index() {
 		for _, t := range part.Topics {
 			list = append(list, t.Guides...)
@@ -69,35 +68,4 @@ func Listed() []Hit {
 }
 
 // Name returns the name of the page for Read.
-func (h Hit) Name() string { return strings.TrimPrefix(h.Path, Root+"/") }
-
-func outline(name string) Guide { return embedded().pages[name].outline() }
-
-// Search returns the guides of the index whose title contains all words of text, in any case. They are followed by the
-// sections of the other guides that contain the words in their heading and their guide's title together.
-func Search(text string) []Hit {
-	words := strings.Fields(strings.ToLower(text))
-	if len(words) == 0 {
-		return nil
-	}
-
-	matches := func(title string) bool {
-		title = strings.ToLower(title)
-		return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(title, word) })
-	}
-
-	var whole, sections []Hit
-	for _, g := range Listed() {
-		if matches(g.Title) {
-			whole = append(whole, g)
-			continue
-		}
-		for _, h := range outline(g.Name()).Headings {
-			if title := g.Title + ": " + h.Text; matches(title) {
-				sections = append(sections, Hit{title, g.Path + "#" + h.Anchor})
-			}
-		}
-	}
-
-	return append(whole, sections...)
-}
+func (e Entry) Name() string { return strings.TrimPrefix(e.Path, Root+"/") }

@@ -46,7 +46,14 @@ func all[N ast.Node](root ast.Node) []N {
 func (d document) plain(n ast.Node) string {
 	var s strings.Builder
 	for _, t := range all[*ast.Text](n) {
-		s.Write(t.Value(d.source))
+		if t.IsRaw() {
+			s.Write(t.Value(d.source))
+		} else {
+			s.Write(util.UnescapePunctuations(t.Value(d.source)))
+		}
+		if t.SoftLineBreak() || t.HardLineBreak() {
+			s.WriteByte(' ')
+		}
 	}
 	return s.String()
 }

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"io/fs"
 	"net/http"
+	"strings"
 
+	"github.com/keyferry/keyferry/node/status/query"
 	"github.com/keyferry/keyferry/webconf/guides"
+	"github.com/keyferry/keyferry/webconf/guides/fulltext"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/labstack/echo/v4"
 )
@@ -18,7 +21,26 @@ func guideRoutes() []base.Route {
 	}
 }
 
-func guidesPage(c *base.Call) error { return c.Show(IndexOfGuides()) }
+func guidesPage(c *base.Call) error {
+	if strings.TrimSpace(c.QueryParam("q")) == "" {
+		return c.Show(IndexOfGuides())
+	}
+	return showSearch(c, guides.Root, SearchOfGuides)
+}
+
+// SearchOfGuides returns the page with the sections that a query finds.
+func SearchOfGuides(q query.Query) base.Page {
+	var found fulltext.Result
+	f := base.NewForm("search", map[string]string{"q": q.Text})
+	if err := fulltext.CheckQuery(q.Text); err != nil {
+		refuseSearch(f, err)
+	} else {
+		found = guides.SearchIndex().Search(q.Text)
+	}
+	return base.Page{Name: "guidesearch", Title: "Search the guides", Nav: guides.Root, Crumbs: guideCrumbs(), Form: f, Data: found}
+}
+
+func guideCrumbs() []base.Crumb { return []base.Crumb{{Text: "Guides", Path: guides.Root}} }
 
 // IndexOfGuides returns the page that lists the guides.
 func IndexOfGuides() base.Page {
@@ -49,5 +71,5 @@ func guidePage(c *base.Call) error {
 
 // PageOfGuide returns a guide as a page.
 func PageOfGuide(g guides.Guide) base.Page {
-	return base.Page{Name: "guide", Title: g.Title, Nav: guides.Root, Crumbs: []base.Crumb{{Text: "Guides", Path: guides.Root}}, Data: g}
+	return base.Page{Name: "guide", Title: g.Title, Nav: guides.Root, Crumbs: guideCrumbs(), Data: g}
 }

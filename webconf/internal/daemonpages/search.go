@@ -114,12 +114,24 @@ type searchView struct {
 }
 
 func searchPage(c *base.Call) error {
+	return showSearch(c, "/search", func(q query.Query) base.Page { return NewSearchPage(c.LoadSituation(), q, c.May) })
+}
+
+// showSearch shows the results for the parameter q of the page at path.
+func showSearch(c *base.Call, path string, results func(query.Query) base.Page) error {
 	text := strings.TrimSpace(c.QueryParam("q"))
 	q := query.Parse(text)
 	if q.Text != text { // a URI may have contained a PIN, which must not stay in the address
-		return c.SeeOther("/search?q=" + url.QueryEscape(q.Text))
+		return c.SeeOther(path + "?q=" + url.QueryEscape(q.Text))
 	}
-	return c.Show(NewSearchPage(c.LoadSituation(), q, c.May))
+	return c.Show(results(q))
+}
+
+// refuseSearch empties the form, and says why.
+func refuseSearch(f *base.Form, err error) {
+	f.Values = nil
+	f.Status = http.StatusBadRequest
+	f.Fail("q", "%s", words.Stopped(words.Sentence(err.Error())))
 }
 
 // NewSearchPage returns the results of a search, without the tasks that the user may not do.
@@ -140,9 +152,7 @@ func NewSearchPage(s *situation.Situation, q query.Query, may func(model.Permiss
 	f := base.NewForm("search", map[string]string{"q": q.Text})
 	groups, err := search.Find(s, q, append(pages, objectTasks(s, may)...))
 	if err != nil {
-		f.Values = nil
-		f.Status = http.StatusBadRequest
-		f.Fail("q", "%s", words.Stopped(words.Sentence(err.Error())))
+		refuseSearch(f, err)
 	}
 	return base.Page{Name: "search", Title: "Search", Form: f, Data: searchView{f.Value("q"), groups}}
 }

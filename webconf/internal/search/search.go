@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/api/auditlog"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -20,13 +19,11 @@ import (
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/guides"
+	"github.com/keyferry/keyferry/webconf/guides/fulltext"
 	"github.com/keyferry/keyferry/webconf/internal/keylist"
 )
 
 const (
-	// MaxText is enough for a PKCS#11 URI as p11tool prints it.
-	MaxText = 1000
-
 	// maxHits limits the hits of each kind.
 	maxHits  = 5
 	maxPages = 20
@@ -35,7 +32,8 @@ const (
 // A Hit is one search result.
 type Hit struct {
 	Title, Note, Path string
-	Time              time.Time // of an audit entry
+	Time              time.Time       // of an audit entry
+	Excerpt           []fulltext.Span // of a guide
 }
 
 // A Group holds the first hits of one kind.
@@ -54,8 +52,8 @@ type Page struct {
 
 // Find returns the groups that have hits. They show what any user with model.MayView can see, and the given pages.
 func Find(s *situation.Situation, q query.Query, pages []Page) ([]Group, error) {
-	if n := utf8.RuneCountInString(q.Text); n > MaxText {
-		return nil, fmt.Errorf("the search text has %d characters, and at most %d are allowed", n, MaxText)
+	if err := fulltext.CheckQuery(q.Text); err != nil {
+		return nil, err
 	}
 	if q.Text == "" {
 		return nil, nil
@@ -77,8 +75,8 @@ func Find(s *situation.Situation, q query.Query, pages []Page) ([]Group, error) 
 		group("Clients", "/signing-clients", named(q, state.Clients, func(name string, _ model.Client) Hit {
 			return Hit{Title: name, Path: paths.SigningClient(name)}
 		})),
-		group("Guides", guides.Root, guideHits(q)),
 		group("Audit log", "/audit?text="+text, auditHits(state, q)),
+		group("Guides", guides.Root+"?q="+text, guideHits(q)), // last, because one word in common is enough
 	}
 
 	return slices.DeleteFunc(groups, func(g Group) bool { return len(g.Hits) == 0 }), nil
@@ -170,8 +168,8 @@ func certificateHits(s *situation.Situation, q query.Query) (hits []Hit) {
 }
 
 func guideHits(q query.Query) (hits []Hit) {
-	for _, h := range guides.Search(q.Text) {
-		hits = append(hits, Hit{Title: h.Title, Path: h.Path})
+	for _, h := range guides.SearchIndex().Search(q.Text).Hits {
+		hits = append(hits, Hit{Title: h.Title, Path: h.Path, Excerpt: h.Excerpt})
 	}
 	return hits
 }
@@ -183,7 +181,7 @@ func auditHits(s *state.State, q query.Query) (hits []Hit) {
 		if e.Result != model.Done {
 			note += ": " + e.Result
 		}
-		hits = append(hits, Hit{words.ActWord(e.Act), note, paths.AuditEntry(e.Seq), e.Time})
+		hits = append(hits, Hit{Title: words.ActWord(e.Act), Note: note, Path: paths.AuditEntry(e.Seq), Time: e.Time})
 	}
 	return hits
 }
