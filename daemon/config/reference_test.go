@@ -89,7 +89,7 @@ The daemon reads ~/etc/keyferry/keyferry.toml~, or the file named with ~--config
 Settings that all nodes share are [in the cluster](guides/configure.md#change-the-settings-of-the-cluster), not in this file.
 
 ## Files that settings name
-Text can be in UTF-8, or in UTF-16 with a byte order mark, and can have any line ends. In the files that these settings name, spaces and empty lines around a password, passphrase or token are ignored. In a password or passphrase that you type or pipe into a command, [spaces count](reference/secrets-and-files.md). Certificates can be in PEM, DER or PKCS #7, in any order, and keys in PEM or DER, without a passphrase. PEM can be indented or quoted, with other text around it.
+Text can be in UTF-8, or in UTF-16 with a byte order mark, and can have any line ends. In the files that these settings name, spaces and empty lines around a password, passphrase or token are ignored. In a password or passphrase that you type or pipe into a command, [spaces count](reference/command-line.md#give-a-secret). Certificates can be in PEM, DER or PKCS #7, in any order, and keys in PEM or DER, without a passphrase. PEM can be indented or quoted, with other text around it.
 
 ## Defaults from the host name
 | host name | ~name~ | host in ~peer.address~ and ~webconf.url~ |

@@ -194,7 +194,7 @@ type OutgoingMessage struct {
 	Labeled Wording `json:"labeled,omitzero"`
 }
 
-// Timing holds the delays of a Reporter. docs/reference/notification-delivery.md explains the defaults.
+// Timing holds the delays of a Reporter. docs/reference/notification-formats.md explains the defaults.
 type Timing struct {
 	Every    time.Duration // between two checks
 	Bad      time.Duration // how long a problem of that severity must last to be reported

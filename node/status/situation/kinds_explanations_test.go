@@ -7,8 +7,8 @@ var explanations = map[*Kind]string{
 		"Ask the account's owner whether they entered these passwords. If not, somebody may be guessing the password. " +
 		"To end the lock earlier, a security officer can [unlock the account](../guides/people-and-approvals.md#when-somebody-is-locked-out).",
 	accountsDisabled: "A restore disables all accounts except those of the people who restore, because the backup may have accounts that were removed " +
-		"later. [Enable the accounts that are still needed](../guides/restore-a-cluster.md#accounts-and-clients), and remove the others.",
-	addressChanged: "*node* has [moved to another address](../guides/machines.md#change-the-address-of-a-node), and reaches no majority of the cluster, " +
+		"later. [Enable the accounts that are still needed](../guides/restore-from-a-backup.md#4-finish-the-checklist), and remove the others.",
+	addressChanged: "*node* has [moved to another address](../guides/recover-a-node.md#a-node-has-a-new-address), and reaches no majority of the cluster, " +
 		"which is needed to record that address. " +
 		"Each node that *node* can reach starts to use the new address about ten seconds after the old one has stopped answering. " +
 		"That does not happen while another machine answers at the old address. If other nodes have moved too, *node* does not know where they are. " +
@@ -75,7 +75,7 @@ var explanations = map[*Kind]string{
 	catchingUp: "That happens, for example, after you have repaired the node's damaged files. Until the data has arrived, *node* activates no slots. " +
 		"The data arrives automatically once the other nodes have elected a leader, and that leader can reach *node*. " +
 		"If the alert names nodes that do not answer, start them. If *node* has been removed from the cluster, or no other node has the cluster's data, " +
-		"let *node* [start over](../guides/machines.md#start-over) as a new node.",
+		"let *node* [start over](../guides/recover-a-node.md#start-over) as a new node.",
 	certificateExpires: "Programs reject the certificate once it has expired. " +
 		"[Renew the certificate](../guides/renew-a-certificate.md) on its page in WebConf. The new certificate is for the same key.",
 	expiryUnknown: "A node can read a slot's certificates only while the slot is active, and no node has reported these certificates yet. " +
@@ -138,7 +138,7 @@ var explanations = map[*Kind]string{
 	clockDiffers: "While the clocks of nodes differ by more than [the limit](troubleshooting.md#clocks), which is 30 seconds by default, no new node can " +
 		"join the cluster. If the clocks of two nodes differ by five minutes or more, those nodes send each other no keys. " +
 		"Correct the clock that is wrong, and use the same time source (NTP) on all nodes. On an offline machine, the alert is urgent, because " +
-		"certificates and CRLs would get wrong dates: [set the clock](../guides/offline-machine.md#check-the-clock), and restart the daemon.",
+		"certificates and CRLs would get wrong dates: [set the clock](../guides/two-tier-pki.md#check-the-clock), and restart the daemon.",
 	clockWrong: "Nodes check each other's certificates when they connect, and by the wrong clock these are expired or not yet valid. " +
 		"[Correct the clock that is wrong](troubleshooting.md#clocks), and use the same time source (NTP) on all nodes. " +
 		"The nodes then connect again within a minute.",
@@ -160,11 +160,11 @@ var explanations = map[*Kind]string{
 		"Append the issuer's certificate to the file. If certbot provides the certificate, give WebConf certbot's file `fullchain.pem`, which has both. " +
 		"See [Get the certificate](../guides/console-certificate.md#1-get-the-certificate).",
 	consoleUnnamed: "The certificate that you have given WebConf in a file lacks the host name from the setting `webconf.url`. " +
-		"So browsers that use this host name [get the node's own certificate instead](webconf.md#who-gets-which-certificate), which they may not trust. " +
+		"So browsers that use this host name [get the node's own certificate instead](../guides/console-certificate.md#who-gets-which-certificate), which they may not trust. " +
 		"Get a certificate that includes the host name, or change `webconf.url`.",
 	consoleRefused: "The alert says what is wrong with the certificate or its key. " +
 		"WebConf keeps the previous certificate until that expires or the daemon restarts, and then shows the node's own, which browsers may reject. " +
-		"Replace the files with [ones that the node can use](webconf.md#certificate-files). The node then loads them automatically, without a restart.",
+		"Replace the files with [ones that the node can use](../guides/console-certificate.md#certificate-files). The node then loads them automatically, without a restart.",
 	crlExpires: "Programs that check revocations reject all certificates of a CA if they have no valid CRL of that CA. " +
 		"The alert says [why a new CRL is due](revocation.md#alerts). " +
 		"If it says that the key had its CRL in another slot, first [switch CRLs on](../guides/revocation-lists.md#switch-crls-on) in this slot. " +
@@ -186,7 +186,7 @@ var explanations = map[*Kind]string{
 		"again. If that is not possible, copy the keys while the slot is still active, to a node on which the slot is not in shared mode.",
 	dataDiffers: "All nodes should have the same accounts, policies and other data of the cluster, but there are now two versions of " +
 		"that data. The probable cause is that some machines were returned to a snapshot. " +
-		"[Compare the two versions, and decide which to keep](../guides/machines.md#most-machines-returned-to-a-snapshot). " +
+		"[Compare the two versions, and decide which to keep](../guides/recover-a-cluster.md#most-machines-returned-to-a-snapshot). " +
 		"The nodes with the other version then *rejoin*: they replace their data with the version that you keep. " +
 		"Changes that only those nodes knew are lost, including revocations.",
 	deletionDue: "A program has deleted these keys, and their slot is set to [repeat deletions on the other " +
@@ -221,14 +221,14 @@ var explanations = map[*Kind]string{
 		"see [After a failed drill](backup-details.md#after-a-failed-drill). " +
 		"If keys were only missing from the tested backup, run another drill, with the backup that `keyferry backup coverage` names for these keys.",
 	escrowFailed: "Keyferry tests whether each copy in [escrow](../guides/escrow.md) can be recovered, and these copies have " +
-		"[failed that test](escrow-details.md#states-of-a-copy). Do not rely on these copies. " +
+		"[failed that test](../guides/escrow.md#states-of-a-copy). Do not rely on these copies. " +
 		"Add each of the keys to escrow again, on a node that still has the key.",
 	masterLost: "The copies of keys in [escrow](../guides/escrow.md) are wrapped for a master escrow key, and cannot be recovered without that key. " +
-		"[Restore the master escrow key](../guides/restore-keys.md#if-no-node-has-it) to slot *subject* from a backup.",
-	escrowUnverified: "Keyferry has not yet been able to [test](escrow-details.md#states-of-a-copy) whether these copies in " +
+		"[Restore the master escrow key](../guides/restore-from-a-backup.md#if-no-node-has-it) to slot *subject* from a backup.",
+	escrowUnverified: "Keyferry has not yet been able to [test](../guides/escrow.md#states-of-a-copy) whether these copies in " +
 		"[escrow](../guides/escrow.md) can be recovered. The alert says what the test is waiting for. " +
 		"For example, you may have to activate the slot that has the master escrow key.",
-	foreignBackup: "[A second cluster](node-recovery.md#if-there-are-two-clusters) is using this backup destination: either one that was restored from " +
+	foreignBackup: "[A second cluster](../guides/recover-a-cluster.md#there-are-two-clusters) is using this backup destination: either one that was restored from " +
 		"this cluster's backup, or an old node from before a restore. " +
 		"That second cluster has this cluster's keys, but does not learn of this cluster's revocations. " +
 		"Also, you could later restore one of its backups by mistake. Find the machine that has stored the backup, and switch it off. " +
@@ -313,8 +313,8 @@ var explanations = map[*Kind]string{
 		"Do that only for a key that you no longer need, because Keyferry then keeps the key's last backup for only 14 more days.",
 	leftBehind: "Somebody has made another node continue alone, in a forced recovery, which has removed *node* from the cluster. " +
 		"*node* no longer activates slots, but the keys in its HSM are unchanged. " +
-		"Keep the node's data directory, and [let the node join again](../guides/lost-quorum.md#5-when-an-old-node-comes-back).",
-	listFull: "The cluster can store only a [limited number](exact-limits.md#hard-limits) of each kind of record, and refuses new records of a kind that " +
+		"Keep the node's data directory, and [let the node join again](../guides/recover-a-cluster.md#when-an-old-node-comes-back).",
+	listFull: "The cluster can store only a [limited number](../limits.md#hard-limits) of each kind of record, and refuses new records of a kind that " +
 		"has reached its limit. The alert appears when 80% of a limit is used. " +
 		"It names the kind of record, and says [how to make room](troubleshooting.md#a-list-is-almost-full).",
 	listingIncomplete: "When Keyferry searches the token, the HSM's module returns only some of the objects. " +
@@ -332,38 +332,38 @@ var explanations = map[*Kind]string{
 	noMajority: "On this node, you can still view everything, activate slots and import package files, and programs can still use " +
 		"their keys. Changes to the cluster, such as new packages, codes and accounts, have to wait until the majority is back. " +
 		"Start the other nodes, or repair the network between the nodes. If another alert names a cause, such as a wrong clock, correct that cause. " +
-		"[Continue with one node alone](../guides/lost-quorum.md) only if the other nodes are lost for good, because you can lose keys that way.",
+		"[Continue with one node alone](../guides/recover-a-cluster.md#the-majority-is-lost-for-good) only if the other nodes are lost for good, because you can lose keys that way.",
 	certificateInvalid: "Nodes check each other's TLS and identity certificates when they connect. " +
 		"First check the nodes' clocks, because a wrong clock makes a valid certificate look expired. " +
 		"If a node's TLS certificate has expired, the node renews it automatically, provided that its admin token is active. " +
 		"If a node's identity certificate has expired, you have to [renew it](../guides/identity.md#if-it-has-expired).",
 	nodeCloned: "The node's machine was probably cloned, as a virtual machine can be. " +
 		"The cluster keeps working with the machine that was connected first, and treats the other as the clone. " +
-		"[Switch off the clone](../guides/machines.md#a-machine-was-cloned), because it has the keys and authentication codes of *node*. " +
-		"If you do not know who created the clone, [declare *node* stolen](../guides/stolen-node.md).",
+		"[Switch off the clone](../guides/recover-a-node.md#a-machine-was-cloned), because it has the keys and authentication codes of *node*. " +
+		"If you do not know who created the clone, [declare *node* stolen](../guides/recover-a-node.md#a-node-is-stolen).",
 	nodeDisplaced: "A restored cluster has the ID of the original, so one of the two clusters was probably restored from a backup of the " +
 		"other. Both clusters have the same keys, and neither sees the revocations and other changes of the other. " +
-		"[Decide which cluster to keep](node-recovery.md#if-there-are-two-clusters). " +
+		"[Decide which cluster to keep](../guides/recover-a-cluster.md#there-are-two-clusters). " +
 		"On each node of the cluster that you give up, stop the daemon, and run `keyferry repair --two-clusters`. " +
 		"Then let those nodes join the cluster that you keep.",
 	nodeOffline: "Until the node is back, the other nodes cannot tell which keys it has now, or which of its slots are active. " +
 		"Check that the node's daemon is running, and that the nodes can reach each other over the network. " +
-		"If the node has a passphrase, somebody has to [unseal it](../guides/after-a-power-cut.md#1-unseal-the-nodes-that-need-it) after each start. " +
+		"If the node has a passphrase, somebody has to [unseal it](../guides/recover-a-node.md#unseal-the-nodes-that-need-it) after each start. " +
 		"If it is lost for good, [replace it](../guides/change-nodes.md#replace-a-broken-node).",
 	nodeRemoved: "The removed node no longer activates slots, but the keys in its HSM are unchanged. " +
-		"If you may want the node to [join the cluster again](membership.md#removed-and-replaced-nodes), keep its data directory.",
+		"If you may want the node to [join the cluster again](../guides/change-nodes.md#use-a-removed-node-again), keep its data directory.",
 	nodeSealed: "The node's daemon is running, but the node key, which encrypts the stored authentication codes, is still locked. " +
 		"Until that key is unlocked, the node's slots are closed, and the node takes no part in the cluster. " +
-		"[Unseal the node](../guides/after-a-power-cut.md#1-unseal-the-nodes-that-need-it) with `keyferry unseal`, which asks for the passphrase unless " +
+		"[Unseal the node](../guides/recover-a-node.md#unseal-the-nodes-that-need-it) with `keyferry unseal`, which asks for the passphrase unless " +
 		"a TPM protects the key.",
 	nodeStolen: "The thief may be able to use the keys that were in this node's HSM. " +
-		"[Replace these keys](../guides/stolen-node.md#3-replace-the-keys), and revoke their certificates. " +
+		"[Replace these keys](../guides/recover-a-node.md#3-replace-the-keys), and revoke their certificates. " +
 		"Then mark each key as resolved on the page \"Stolen nodes\" in WebConf. The alert ends when all keys are marked.",
 	nodeTooOld: "The node is not lost, so do not force another node to continue without it. " +
 		"[Stop all nodes, upgrade them together](../guides/upgrade.md#from-a-version-before-120), and start them again.",
 	nodeUnreachable: "Connections from *node* to the other nodes work, but not those in the other direction. " +
 		"Check that no firewall blocks the port on which *node* listens for other nodes. Also check the settings `peer.listen` and `peer.address` in the " +
-		"configuration file of *node*, and [change its address](../guides/machines.md#change-the-address-of-a-node) if that is wrong.",
+		"configuration file of *node*, and [change its address](../guides/recover-a-node.md#a-node-has-a-new-address) if that is wrong.",
 	objectsLacking: "These PKCS#11 objects lack essential attributes, such as the modulus of an RSA key. " +
 		"Probably a program is still creating a key, or was interrupted while it did. Keyferry does not copy incomplete objects to other nodes. " +
 		"If the alert stays, use the HSM's tools to find out which program has created the objects. " +
@@ -371,7 +371,7 @@ var explanations = map[*Kind]string{
 	objectsUnsupported: "Keyferry cannot tell what these objects are, so it neither copies them nor backs them up. " +
 		"Find out with the HSM's own tools what the objects are. " +
 		"If some of them are keys, back those up with the HSM's tools, and keep them on a token that belongs to no slot of Keyferry.",
-	oldNodeRuns: "So there are now [two clusters](node-recovery.md#if-there-are-two-clusters): the restored one, and the old nodes that were thought to " +
+	oldNodeRuns: "So there are now [two clusters](../guides/recover-a-cluster.md#there-are-two-clusters): the restored one, and the old nodes that were thought to " +
 		"be lost. Both clusters have the same keys, and neither sees the revocations and other changes of the other. " +
 		"First check whether the old nodes have keys or changes that you need. " +
 		"Then stop the daemon on each old node, and run `keyferry repair --two-clusters` there. Afterwards, let the old nodes join the restored cluster.",
@@ -383,16 +383,16 @@ var explanations = map[*Kind]string{
 	ownerExpires: "The owner key certifies the identities of all nodes. " +
 		"So when its certificate expires, all identity certificates become invalid, and the nodes reject each other's connections and packages. " +
 		"Before that day, [replace the owner key and its certificate](../guides/identity.md#replace-the-owner).",
-	recipientFails: "Keyferry keeps the undelivered messages, and [tries again](notification-delivery.md#when-a-delivery-fails) to send them to this " +
+	recipientFails: "Keyferry keeps the undelivered messages, and [tries again](notification-formats.md#when-a-delivery-fails) to send them to this " +
 		"recipient. The Notifications page of WebConf shows why the attempts fail.",
-	recipientUnusable: "Either *node* is not [allowed to connect](configuration.md#allowed-addresses) to this recipient's address, or the node " +
-		"[lacks a secret](configuration.md#secrets-of-destinations-and-recipients) that it needs for this recipient, such as a password. " +
+	recipientUnusable: "Either *node* is not [allowed to connect](../guides/configure.md#allow-the-servers-for-backups-and-notifications) to this recipient's address, or the node " +
+		"[lacks a secret](../guides/configure.md#secrets-of-destinations-and-recipients) that it needs for this recipient, such as a password. " +
 		"The Notifications page of WebConf shows the cause.",
 	codeOutdated: "After you [replace the owner key](../guides/identity.md#replace-the-owner), the recovery code has to confirm the new one. " +
 		"Until a security officer has entered the recovery code with `keyferry backup code --again`, the nodes create no backup that can be restored.",
 	recoveryUnchecked: "In a forced recovery, a rollback to a snapshot or a rejoin, the cluster can lose changes, such as the removal of an " +
-		"account. Run `keyferry backup checklist`, and deal with each open item of [that checklist](node-recovery.md#the-checklist).",
-	reloadFailed: "The node [keeps running with its earlier settings](configuration.md#reloads). To see the error, run `keyferry reload` on the node. " +
+		"account. Run `keyferry backup checklist`, and deal with each open item of [that checklist](../guides/recover-a-cluster.md#the-checklist-after-lost-changes).",
+	reloadFailed: "The node [keeps running with its earlier settings](../guides/configure.md#change-the-configuration-of-a-running-node). To see the error, run `keyferry reload` on the node. " +
 		"Correct the error, and run that command again. Until you have corrected the error, the daemon may also fail to start after a restart.",
 	reportOverdue: "For example, the node cannot list the keys of a slot, or cannot tell the other nodes that a slot was closed. " +
 		"WebConf therefore shows old data for this node. " +
@@ -402,20 +402,20 @@ var explanations = map[*Kind]string{
 	restartFailed: "Keyferry [restarts an application](applications-on-nodes.md#when-it-is-restarted) when its keys or authentication codes change, or " +
 		"its slots are active again, and such a restart has failed. The alert shows the error, and says whether Keyferry will try again. " +
 		"Correct the cause, and then restart the application from its page in WebConf.",
-	restartNeeded: "You have changed settings in the node's configuration file that [take effect only when the daemon starts](configuration.md#reloads). " +
+	restartNeeded: "You have changed settings in the node's configuration file that [take effect only when the daemon starts](../guides/configure.md#change-the-configuration-of-a-running-node). " +
 		"Before you restart the daemon, test the new settings with `keyferry serve --check`. " +
 		"Also run `keyferry forecast`, which shows the slots that would stay closed after the restart.",
 	restartPostponed: "Keyferry should restart the application because its keys, certificates or authentication codes have changed. " +
 		"Until that restart, the application may not see the change. " +
 		"The alert says [what the restart is waiting for](applications-on-nodes.md#one-node-after-the-other). " +
 		"To restart the application without waiting, use its page in WebConf, or run `keyferry applications restart` on the node.",
-	restoreBlocked: "For example, a policy requires more [approvers for a restore](restores.md#who-has-to-take-part) than the cluster has, or too many " +
+	restoreBlocked: "For example, a policy requires more [approvers for a restore](../guides/restore-from-a-backup.md#who-has-to-take-part) than the cluster has, or too many " +
 		"of the smart cards for backups are lost. If people are missing, create accounts for them, and have them replace their temporary passwords. " +
 		"Or change the policy so that it requires fewer people. " +
 		"If cards are missing, choose the smart cards for backups again, with `keyferry backup cards use`. " +
 		"After such a change, the nodes create a new backup automatically.",
 	restoreUnfinished: "The cluster was restored from a backup, and some steps remain, such as restoring the keys. " +
-		"Run `keyferry backup checklist`, and [deal with each open item](../guides/restore-a-cluster.md#4-finish-the-checklist). " +
+		"Run `keyferry backup checklist`, and [deal with each open item](../guides/restore-from-a-backup.md#4-finish-the-checklist). " +
 		"Until all items are done, keep all backups from before the restore.",
 	revocationWaits: "Somebody has asked to revoke a certificate and sign a new CRL in one step, and such a request " +
 		"[does not run automatically after its approval](revocation.md#approvals). So programs still accept the certificate. " +
@@ -425,10 +425,10 @@ var explanations = map[*Kind]string{
 		"The other cause is that the CA had another name when it issued the certificate. In that case, " +
 		"[put the CA's earlier certificate back](../guides/renew-a-certificate.md#put-an-earlier-certificate-back), and sign a new CRL, which then has " +
 		"the earlier name.",
-	rolledBack: "Probably all machines were [returned to a snapshot](node-recovery.md#how-a-rollback-is-found), so the cluster has forgotten the changes " +
+	rolledBack: "Probably all machines were [returned to a snapshot](../guides/recover-a-cluster.md#all-machines-returned-to-a-snapshot), so the cluster has forgotten the changes " +
 		"that were made after the snapshot. Clients that you had closed or revoked, and accounts that you had removed, may work again. Keyferry signs no " +
 		"CRL for a CA key until you have [imported or confirmed the last CRL that was published](revocation.md#after-a-restore-or-a-forced-recovery). " +
-		"Keep the backup that the alert names, and deal with each open item of [the checklist](node-recovery.md#the-checklist), which `keyferry backup " +
+		"Keep the backup that the alert names, and deal with each open item of [the checklist](../guides/recover-a-cluster.md#the-checklist-after-lost-changes), which `keyferry backup " +
 		"checklist` shows.",
 	securityAlerts: "A security alert is an entry in the audit log. " +
 		"It records that somebody tried to do something without permission, that a security check failed, or that an HSM has reported a danger. " +
@@ -458,7 +458,7 @@ var explanations = map[*Kind]string{
 		"Delete keys that are no longer needed, or create new keys in another slot.",
 	snapshotFails: "From time to time, each node saves the data that all nodes share as a *snapshot*, and then deletes its record of the earlier " +
 		"changes. Until that works again, the node keeps all changes, so it needs more and more disk space. The alert names the cause. " +
-		"If the data is [too large for a snapshot](exact-limits.md#hard-limits), remove slots or nodes that are no longer used. " +
+		"If the data is [too large for a snapshot](../limits.md#hard-limits), remove slots or nodes that are no longer used. " +
 		"Otherwise, check the disk that holds the node's data directory (`data_dir`). The alert ends when a later attempt succeeds.",
 	stateNotBackedUp: "If you restored the cluster now, these changes would be lost. " +
 		"The nodes [create a backup automatically](backup-details.md#when-backups-are-created) after such a change. " +
@@ -484,7 +484,7 @@ var explanations = map[*Kind]string{
 		"If the slot is in shared mode, its custodians admit the token instead, by giving their shares in WebConf under \"Slots\".",
 	twoClusters: "Somebody has made that other node continue alone, in a forced recovery, but *node* is still running with a majority " +
 		"of the original cluster. Neither cluster sees the changes that are made in the other. " +
-		"[Decide which cluster to keep](node-recovery.md#if-there-are-two-clusters), and let the nodes of the other cluster join it.",
+		"[Decide which cluster to keep](../guides/recover-a-cluster.md#there-are-two-clusters), and let the nodes of the other cluster join it.",
 	upgrading: "The cluster keeps working as it did with the older version. " +
 		"The functions of the new version become available once you have [upgraded every node](../guides/upgrade.md#on-each-node). " +
 		"Until then, you can still [return an upgraded node to the older version](../guides/upgrade.md#go-back). " +

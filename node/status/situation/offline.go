@@ -12,7 +12,7 @@ import (
 // This file says what is normal for a root CA: a closed slot, and on an offline machine also schedules that were missed.
 
 // clockGuide explains how to set the clock of an offline machine.
-const clockGuide = "/guides/offline-machine#check-the-clock"
+const clockGuide = "/guides/two-tier-pki#check-the-clock"
 
 // IsOfflineMachine reports whether the cluster is declared to be switched off between ceremonies.
 func (v *Situation) IsOfflineMachine() bool { return v.State.Settings.Offline }

@@ -12,7 +12,7 @@ import (
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
 
-const minutesGuide = "offline-machine#print-the-minutes"
+const minutesGuide = "two-tier-pki#print-the-minutes"
 
 func minutesPage(c *base.Call) error {
 	entry, err := strconv.ParseUint(cmp.Or(c.QueryParam("entry"), "0"), 10, 63)

@@ -15,5 +15,5 @@ func rehearsalPage(c *base.Call) error {
 
 // RehearsalPageOf returns the page with the result of a rehearsal.
 func RehearsalPageOf(result rehearse.Result) base.Page {
-	return base.Page{Name: "rehearsal", Title: "Result of the rehearsal", Nav: "/backups", Guide: "rehearse-a-restore", Live: true, Data: result}
+	return base.Page{Name: "rehearsal", Title: "Result of the rehearsal", Nav: "/backups", Guide: "restore-from-a-backup#rehearse-a-restore", Live: true, Data: result}
 }

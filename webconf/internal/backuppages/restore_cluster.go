@@ -56,7 +56,7 @@ func RestorePageOf(v RestoreView, f *base.Form) base.Page {
 	p := base.Page{Name: "restore", Title: "Restore a lost cluster", Crumbs: base.StartCrumbs(), Form: f, Data: v}
 	if v.Rehearsal {
 		p.Title = "Rehearse a restore"
-		p.Guide = "rehearse-a-restore"
+		p.Guide = "restore-from-a-backup#rehearse-a-restore"
 	}
 	return p
 }

@@ -169,7 +169,7 @@ func stepLink(s restoreflow.Step) base.Crumb {
 
 // FlowPageOf returns the page on which a node of a restored cluster gets its slots and keys.
 func FlowPageOf(v flowView, f *base.Form) base.Page {
-	p := base.Page{Name: "restoreflow", Title: "Restore slots and keys", Nav: "/backups", Guide: "restore-a-cluster", Form: f, Data: v}
+	p := base.Page{Name: "restoreflow", Title: "Restore slots and keys", Nav: "/backups", Guide: "restore-from-a-backup#restore-a-lost-cluster", Form: f, Data: v}
 	// Reload the whole page instead of updating it live, because the next page may have fields for codes, and those pages have no script.
 	if v.Working() && !p.Failed() {
 		p.Refresh = base.PollSeconds

@@ -108,7 +108,7 @@ func (v ReviewView) Page() Page {
 	if action := PolicyWord(v.Action); action != words.ActWord(v.Action) {
 		title = "Review: " + action
 	}
-	return Page{Name: "review", Title: title, Guide: "reviews", Data: v}
+	return Page{Name: "review", Title: title, Guide: "command-line#reviews-of-consequences", Data: v}
 }
 
 // askReview answers a form for which needsReview is true.

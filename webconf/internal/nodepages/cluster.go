@@ -301,7 +301,7 @@ func withdrawInvitation(c *base.Call) error {
 
 func votePage(c *base.Call, n model.Node) error {
 	d := base.Dialog{Title: "Remove vote from " + n.Name, Nav: "/cluster", Crumbs: []base.Crumb{{Text: n.Name, Path: paths.Node(n.Name)}},
-		Back: paths.Node(n.Name), Guide: "membership#votes-and-clusters-of-two-nodes",
+		Back: paths.Node(n.Name), Guide: "change-nodes#votes-and-clusters-of-two-nodes",
 		Action: "/cluster/vote", Button: "Remove vote", Hidden: []base.Given{{Name: "node", Value: n.Name}, {Name: "vote", Value: "no"}},
 		Text: []string{"Changes no longer wait for this node. It keeps its keys, and people can still use it. Do this for one of two nodes before you switch it off, so that the other can continue alone."}}
 	if n.NoVote {

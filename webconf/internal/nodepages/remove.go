@@ -41,7 +41,7 @@ var (
 			return c.Done("/cluster", fmt.Sprintf("Node %s has been removed. Its HSM and its keys were not changed.", node))
 		}}
 	StolenRemoval = &nodeRemoval{name: "stolen", title: "Declare %s stolen",
-		guide: guideStolen, help: "stolen-node",
+		guide: guideStolen, help: "recover-a-node#a-node-is-stolen",
 		act: func(c *base.Call, node string) error {
 			if err := c.Member.DeclareStolen(c.Request().Context(), c.Caller(), node); err != nil {
 				return err

@@ -22,7 +22,7 @@ to repeat lost changes, to enter the recovery code, and to check the smart cards
 
 Until each item is done or dismissed, "keyferry status" reports a problem, and nodes put off
 automatic steps that cannot be undone, such as deleting old backups. More in
-docs/reference/restores.md.`,
+docs/guides/restore-from-a-backup.md.`,
 		Args: cobra.NoArgs,
 		RunE: base.Call(a, api.GetChecklist, nil, checklistTable),
 	}

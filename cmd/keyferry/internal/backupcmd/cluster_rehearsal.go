@@ -22,7 +22,7 @@ func ClusterRehearsalCommand(a *base.App) *cobra.Command {
 		Long: `Show for each key of the real cluster whether this rehearsal has restored it, or why not, and the
 commands that erase the rehearsal from this node. The exit status is 3 if a key is not restored.
 
-"keyferry cluster restore --rehearsal" begins a rehearsal. More in docs/guides/rehearse-a-restore.md.`,
+"keyferry cluster restore --rehearsal" begins a rehearsal. More in docs/guides/restore-from-a-backup.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			result, err := api.GetRehearsal.Call(c.Context(), a.Client(), api.None{})

@@ -60,7 +60,7 @@ joined and is not finished. To give a node other authentication codes, leave it 
 run the command on that node.
 
 Without a terminal, the first line of standard input is the recovery code, or empty if none is
-needed. One password for each --as follows. More in docs/guides/restore-a-cluster.md.`,
+needed. One password for each --as follows. More in docs/guides/restore-from-a-backup.md.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error { return r.runOrRehearse(c.Context(), args) },
 	}
@@ -75,7 +75,7 @@ needed. One password for each --as follows. More in docs/guides/restore-a-cluste
 	c.Flags().StringVar(&r.history, "history", "",
 		"if the backups come from different histories of the cluster: `ID` of the one to restore, or the name of its last backup")
 	c.Flags().BoolVar(&r.answers.OtherKeys, "other-keys", false, "also restore the keys that are only in a history which you have not chosen")
-	c.Flags().BoolVar(&r.rehearsal, "rehearsal", false, "only rehearse, beside the real cluster: see docs/guides/rehearse-a-restore.md")
+	c.Flags().BoolVar(&r.rehearsal, "rehearsal", false, "only rehearse, beside the real cluster: see docs/guides/restore-from-a-backup.md")
 	c.Flags().BoolVar(&r.reader, "reader", false, "read the smart cards that protect the keys in readers of this machine")
 	r.cards.AddModuleFlag(c)
 	c.MarkFlagsMutuallyExclusive("stop", "dry-run")

@@ -27,7 +27,7 @@ clusters. The recovery also closes all clients, and ends all API tokens.
 To confirm --force, you type a sentence that names the nodes, on the terminal or as a line of
 standard input. If a policy requires approvals to remove a node, as many people first have to log in
 to WebConf on this node and agree on the page "Recover from a lost majority". More in
-docs/guides/lost-quorum.md.`,
+docs/guides/recover-a-cluster.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			left, err := api.GetRemains.Call(c.Context(), a.Client(), api.None{})

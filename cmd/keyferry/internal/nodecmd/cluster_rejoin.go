@@ -22,7 +22,7 @@ and takes the data of the others when its daemon restarts.
 The node's tokens stay as they are, and their keys are then copied as usual. The other changes that
 it gives up, such as the removal of an account, are lost until you repeat them. If you give up the
 data of several nodes, run this on all of them before you restart any. More in
-docs/guides/machines.md.`,
+docs/guides/recover-a-cluster.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			found, err := api.CompareNodes.Call(c.Context(), a.Client(), api.None{})

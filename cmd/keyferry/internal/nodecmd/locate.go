@@ -14,7 +14,7 @@ func nodeLocate(a *base.App) *cobra.Command {
 This needs no majority. After all nodes have moved, run it on one of them for each of the others.
 They then find each other, and the cluster records all addresses.
 
-A single node that moves is found automatically. More in docs/guides/machines.md.`,
+A single node that moves is found automatically. More in docs/guides/recover-a-node.md.`,
 		Args: cobra.ExactArgs(2),
 		RunE: base.Call(a, api.LocateNode, func(_ *cobra.Command, args []string) (api.LocateNodeRequest, error) {
 			return api.LocateNodeRequest{NodeRef: api.NodeRef{Node: args[0]}, Address: args[1]}, nil
