@@ -5,7 +5,7 @@ const token = /([\p{L}\p{N}_#-]+)/gu;
 const termOfWord = new Map(Object.entries(index.Words));
 
 const tokens = text => text.match(token) ?? [];
-const passages = section => section.Text.split("\n");
+const passages = section => section.Passages ?? [];
 
 function words(text) {
   return tokens(text.toLowerCase()).flatMap(whole => {
@@ -50,11 +50,11 @@ function closeness(text, query) {
 
 function read(match, query) {
   const all = passages(match.section).map(passage => closeness(passage, query));
-  const best = Math.max(...all);
+  const best = Math.max(0, ...all);
   const subject = match.section.Heading || match.section.Page;
   const named = terms(subject).every((t, i) => t === query[i]) ? terms(subject).length : 0;
   const score = (match.score + best + closeness(subject, query)) * Math.max(named, 1);
-  return { ...match, score, passage: all.indexOf(best) };
+  return { ...match, score, passage: Math.max(0, all.indexOf(best)) };
 }
 
 function search(query) {

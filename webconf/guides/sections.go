@@ -25,7 +25,6 @@ func (d document) sections() []fulltext.Section {
 	path := Root + "/" + nameOf(d.file)
 	generated := false
 	list := []fulltext.Section{{Page: g.Title, Path: path, Weight: d.weight(generated)}}
-	texts := [][]string{nil}
 
 	for n := d.root.FirstChild(); n != nil; n = n.NextSibling() {
 		switch n := n.(type) {
@@ -34,15 +33,12 @@ func (d document) sections() []fulltext.Section {
 		case *ast.Heading:
 			anchor, _ := n.AttributeString("id")
 			list = append(list, fulltext.Section{Page: g.Title, Heading: d.plain(n), Path: path + "#" + anchor.(string), Weight: d.weight(generated)})
-			texts = append(texts, nil)
 		default:
-			texts[len(texts)-1] = append(texts[len(texts)-1], d.passages(n)...)
+			last := &list[len(list)-1]
+			last.Passages = append(last.Passages, d.passages(n)...)
 		}
 	}
 
-	for i, passages := range texts {
-		list[i].Text = strings.Join(passages, "\n")
-	}
 	return list
 }
 
@@ -94,7 +90,7 @@ func sentences(text string) []string {
 	for i, word := range words {
 		last := i == len(words)-1
 		switch {
-		case strings.HasSuffix(word, "."), last && strings.ContainsAny(word[len(word)-1:], ":?"):
+		case strings.HasSuffix(word, "."), last && strings.TrimRight(word, ":?…") != word:
 			list = append(list, strings.Join(words[begin:i+1], " "))
 			begin = i + 1
 		case last, i+1-begin == maxPassage:

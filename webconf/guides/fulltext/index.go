@@ -14,11 +14,11 @@ import (
 
 // A Section is what a search can find.
 type Section struct {
-	Page    string // the title
-	Heading string // empty at the beginning of a page
-	Path    string
-	Text    string // one passage a line: a sentence, a row of a table or a line of code
-	Weight  int    // the percentage of its score that counts
+	Page     string // the title
+	Heading  string // empty at the beginning of a page
+	Path     string
+	Passages []string // its sentences, rows of tables and lines of code
+	Weight   int      // the percentage of its score that counts
 }
 
 // An Index does not change after New. A term is the number that all forms and synonyms of a word share.
@@ -68,7 +68,7 @@ func New(sections []Section, synonyms [][]string) *Index {
 	bodies := make([][]int32, len(sections))
 	total := 0
 	for i, s := range sections {
-		bodies[i] = b.add(s.Text)
+		bodies[i] = b.add(strings.Join(s.Passages, " "))
 		total += len(bodies[i])
 	}
 
@@ -195,5 +195,3 @@ func (s Section) Title() string {
 	}
 	return s.Page + ": " + s.Heading
 }
-
-func (s Section) passages() []string { return strings.Split(s.Text, "\n") }

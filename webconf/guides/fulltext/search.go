@@ -96,7 +96,7 @@ func (x *Index) sort(matches []match) {
 func (x *Index) read(m *match, terms []int32) {
 	s := x.Sections[m.section]
 	best := 0
-	for i, passage := range s.passages() {
+	for i, passage := range s.Passages {
 		if c := x.closeness(passage, terms); c > best {
 			best = c
 			m.passage = i
@@ -135,7 +135,7 @@ func (x *Index) closeness(text string, query []int32) int {
 
 // excerpt returns the best passage and the next one.
 func (x *Index) excerpt(m match, query []int32) []Span {
-	passages := x.Sections[m.section].passages()[m.passage:]
+	passages := x.Sections[m.section].Passages[m.passage:]
 	rest := strings.Join(passages[:min(len(passages), 2)], " ")
 	inQuery := func(t int32) bool { return slices.Contains(query, t) }
 

@@ -40,7 +40,7 @@ func words(text string) []string {
 // fillers say nothing about the subject of a question. The last line has what remains of words such as "doesn't".
 var fillers = strings.Fields(`
 	a about am an and any are as at be been being but by can could did do does for from had has have how i if in into is it its
-	many me much must my now of on or our please shall should so than that the their them then there these they this those to us was we were
+	many me much must my now of on or our please should so than that the their them then there these they this those to us was we were
 	what when where which who why will with would you your
 	aren couldn didn doesn don isn ll re s t ve wasn won`)
 
