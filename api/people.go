@@ -36,7 +36,7 @@ type AddPersonRequest struct {
 	Name     string `json:"name"`               // The name of the account, for logging in.
 	FullName string `json:"full_name,omitzero"` // The name of the person.
 	// Any of security-officer, crypto-officer, crypto-user, auditor and backup-operator. The roles
-	// crypto-officer and crypto-user can be limited to slots.
+	// crypto-officer and crypto-user can be limited to slots. A role of a company account can require a group.
 	Roles []model.RoleGrant `json:"roles,omitzero"`
 }
 
@@ -64,7 +64,7 @@ type ChangePersonRequest struct {
 }
 
 // ResetPassword gives an account a temporary password. Its current password, authenticator app,
-// sessions and API tokens end.
+// sessions and API tokens end. A company account becomes a local one.
 var ResetPassword = declare[TemporaryPassword](Spec{
 	Name: "ResetPassword", Summary: "Set a temporary password",
 	Method: post, Path: "/people/:name/password", May: model.MayManageAccounts,

@@ -23,6 +23,7 @@ import (
 	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/access/provider"
 	"github.com/keyferry/keyferry/node/audit"
 	"github.com/keyferry/keyferry/node/audit/hsmevents"
 	"github.com/keyferry/keyferry/node/backups"
@@ -255,6 +256,7 @@ func (m *Member) createPeopleParts() {
 	n := m.node
 	id := m.Identity
 	m.Accounts = people.New(m.host, people.Deps{Sessions: n.keeper, Others: m.Peers, WeakHashes: n.cfg.WeakHashes,
+		Provider:  func() (*provider.Client, error) { return m.Outbound.ProviderClient() },
 		CheckCode: func(typed string) error { return n.codes.check(store.Single, typed) },
 		NewCode:   func() (string, error) { return n.codes.create(store.Single) }})
 	m.Passkeys = people.NewPasskeys(m.host, m.Accounts, n.cfg.PasskeyDomain, n.cfg.WebURL)

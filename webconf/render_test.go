@@ -263,7 +263,7 @@ func outsidePages(text string) []base.Page {
 		{Name: "leave", Title: "Leave", Form: failed("leave", text), Data: nodepages.LeaveView{Node: "node1", Cluster: text}},
 		{Name: "leave", Title: "Leave", Form: base.NewForm("leave", nil), Data: nodepages.LeaveView{Node: "node1", Cluster: text, Obstacle: text}},
 		{Name: "leave", Title: "Left", Data: nodepages.LeaveView{Node: "node1", Cluster: text, Done: true}},
-		{Name: "onward", Title: "One moment", Data: "/login?next=" + text},
+		base.OnwardPage("You are being taken to your company’s login.", "/login?next="+text),
 	}
 	for _, status := range []int{403, 404, 409, 429, 500, 503} {
 		list = append(list, base.Page{Name: "error", Title: "Error", Data: base.ErrorView{Status: status, Message: text}})

@@ -70,6 +70,7 @@ func allRoutes() []route {
 		applicationRoutes(), approvalRoutes(), auditRoutes(), backupRoutes(), cardRoutes(), certificateRoutes(), crlRoutes(),
 		clusterRoutes(), codeRoutes(), coverageRoutes(), custodyRoutes(), domainRoutes(), drillRoutes(), escrowRoutes(), exportRoutes(),
 		hsmRoutes(), identityRoutes(), inventoryRoutes(), isolationRoutes(), jobRoutes(), keyRoutes(), notificationRoutes(), openAPIRoutes(), outboundRoutes(),
+		providerRoutes(),
 		keyImportRoutes(),
 		packageRoutes(), peopleRoutes(), restoreRoutes(), restoreFlowRoutes(), settingsRoutes(), setupRoutes(), signingClientRoutes(),
 		readinessRoutes(), signRoutes(), slotRoutes(), statusRoutes(), tokenRoutes(), waitingRoutes(),

@@ -15,6 +15,8 @@ type Pending struct {
 	Ceremonies *PendingTable[*people.Ceremony]  // wait for an authenticator
 	Enrolments *PendingTable[*people.Enrolment] // wait for a first one-time password
 
+	Company *PendingTable[*people.CompanyLogin] // wait for the identity provider
+
 	sessionCookie func() string
 }
 
@@ -24,6 +26,7 @@ func NewPending(sessionCookie func() string) *Pending {
 		Logins:        newPendingTable[*people.Login](maxSessions),
 		Ceremonies:    newPendingTable[*people.Ceremony](maxCeremonies),
 		Enrolments:    newPendingTable[*people.Enrolment](maxSessions),
+		Company:       newPendingTable[*people.CompanyLogin](maxSessions),
 		sessionCookie: sessionCookie,
 	}
 }

@@ -28,22 +28,45 @@ type Login struct {
 	Hash  string
 	Epoch uint64
 
+	ProviderOnly bool      // see model.Actor
+	Until        time.Time // of a company login: when the provider must be asked again, whatever renews the cookie
+
 	Key *people.SigningKey // signs approvals; nil until the person has entered their password
 }
 
 // NewLogin returns the session data for a completed login by the client at address.
 func NewLogin(l *people.Login, address, userAgent string) Login {
-	return Login{Account: l.Account, Time: time.Now(), Method: l.Method, Address: address, Browser: BrowserName(userAgent),
-		ByPassword: l.ByPassword, Hash: l.Hash, Epoch: l.Epoch, Key: l.Key}
+	login := Login{Account: l.Account, Time: time.Now(), Method: l.Method, Address: address, Browser: BrowserName(userAgent),
+		ByPassword: l.ByPassword, Hash: l.Hash, Epoch: l.Epoch, Key: l.Key, ProviderOnly: l.ProviderOnly}
+	if l.ProviderOnly {
+		login.Until = login.Time.Add(SessionLifetime)
+	}
+	return login
+}
+
+// Confirmed returns a company login after its person has shown a passkey.
+func (l Login) Confirmed() Login {
+	l.ProviderOnly = false
+	l.Method = people.MethodCompanyConfirmed
+	l.Time = time.Now()
+	return l
+}
+
+// Actor returns who acts in the session.
+func (l Login) Actor() model.Actor {
+	return model.Actor{Kind: model.ByAccount, Name: l.Account, ProviderOnly: l.ProviderOnly}
 }
 
 // ValidFor reports whether the account is enabled and has not ended its sessions since the login.
 func (l Login) ValidFor(a model.Account) bool {
+	if !l.Until.IsZero() && !time.Now().Before(l.Until) {
+		return false
+	}
 	return a.Name != "" && !a.Disabled && a.Hash == l.Hash && a.SessionEpoch == l.Epoch
 }
 
-// Fresh reports whether the login was at most FreshLogin ago.
-func (l Login) Fresh() bool { return time.Since(l.Time) <= FreshLogin }
+// Fresh reports whether the login was at most FreshLogin ago. A company login counts from its passkey.
+func (l Login) Fresh() bool { return !l.ProviderOnly && time.Since(l.Time) <= FreshLogin }
 
 // Renewed returns l made valid for a again, after a change that ended all sessions of the account. It is no fresher than l.
 func (l Login) Renewed(a model.Account) Login {

@@ -60,7 +60,7 @@ func Authenticate(s *state.State, secret string, now time.Time) (model.Actor, er
 		for _, t := range account.APITokens {
 			if subtle.ConstantTimeCompare(hash, []byte(t.Hash)) == 1 && !account.Disabled {
 				actor = model.Actor{Kind: model.ByAccount, Name: name, Token: t.ID}
-				token = t
+				token = account.Bounded(t)
 			}
 		}
 	}
@@ -101,9 +101,10 @@ type Token struct {
 }
 
 func describeToken(a model.Account, t model.APIToken, now time.Time) Token {
+	t = a.Bounded(t)
 	return Token{
 		ID: t.ID, Name: t.Name(), Account: a.Name, Client: t.Client,
-		Roles: append([]model.RoleGrant{}, t.Roles...), Current: append([]model.RoleGrant{}, a.RolesWith(t)...),
+		Roles: append([]model.RoleGrant{}, t.Roles...), Current: append([]model.RoleGrant{}, a.InEffect().RolesWith(t)...),
 		Created: t.Created, Expires: t.Expires, Expired: t.Expired(now),
 	}
 }

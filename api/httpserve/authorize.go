@@ -49,8 +49,11 @@ func lacksRole(refusal error, s *state.State, actor model.Actor, slot string) bo
 	if actor != (model.Actor{Kind: model.ByAccount, Name: actor.Name}) || !known || account.Disabled || account.MustChange {
 		return false
 	}
+	e, coded := errors.AsType[*model.Error](refusal)
+	if coded && e.Reason == "group-lacking" { // the account has the role
+		return false
+	}
 	// A role would not help either if the refusal is that the slot is reserved for other accounts.
 	reserved, forOthers := errors.AsType[*model.Error](s.Slots[slot].Refuses(actor))
-	e, coded := errors.AsType[*model.Error](refusal)
 	return !forOthers || !coded || e.Reason != reserved.Reason
 }

@@ -21,6 +21,8 @@ type PutAccount struct {
 	Hash      string            `json:"hash,omitempty"`      // New: of the first password
 	Temporary bool              `json:"temporary,omitempty"` // New: the first password has to be changed at the first log in
 	Replaces  *uint64           `json:"replaces,omitempty"`  // the version that its author saw
+
+	Link *Link `json:"link,omitempty" since:"8"` // New: in place of a password
 }
 
 func (c *PutAccount) Kind() string { return "account.put" }
@@ -29,6 +31,9 @@ func (c *PutAccount) Describe() (string, string) {
 	what := "changed, "
 	if c.New {
 		what = "new, "
+	}
+	if c.Link != nil {
+		what += "with a link for the company login, "
 	}
 	if c.Disabled {
 		what += "disabled, "
@@ -40,11 +45,11 @@ func (c *PutAccount) Validate() error {
 	if c.New && c.Replaces != nil {
 		return model.Errorf(model.Invalid, "the account %q is to be a new one, so it replaces none", model.Clip(c.Name))
 	}
-	if !c.New && (c.Hash != "" || c.Temporary) {
+	if !c.New && (c.Hash != "" || c.Temporary || c.Link != nil) {
 		return model.Errorf(model.Invalid, "the password of account %q cannot be changed together with its roles", model.Clip(c.Name))
 	}
 	if c.New {
-		if err := checkPasswordHash(c.Name, c.Hash); err != nil {
+		if err := checkWayIn(c.Name, c.Hash, c.Link); err != nil {
 			return err
 		}
 	}
@@ -80,19 +85,26 @@ func (c *SetPassword) Validate() error {
 // The signing key and the secret of the one-time passwords are lost: they need the old password. Locks are
 // lifted: they were of guesses at the old one. Passkeys and certificates stay, and none can be added or
 // removed by whoever logs in with the temporary password.
+//
+// With a link in place of the password, it makes the account a company account, which has no certificates. Without one, it makes a company
+// account local. Either way an earlier binding ends.
 type ResetPassword struct {
 	Name string `json:"name"`
 	Hash string `json:"hash"`
+	Link *Link  `json:"link,omitempty" since:"8"`
 }
 
 func (c *ResetPassword) Kind() string { return "account.reset" }
 
 func (c *ResetPassword) Describe() (string, string) {
+	if c.Link != nil {
+		return "account/" + c.Name, "link for the company login; password, one-time passwords and certificates removed"
+	}
 	return "account/" + c.Name, "temporary password; one-time passwords removed, locks lifted"
 }
 
 func (c *ResetPassword) Validate() error {
-	return model.Check(model.CheckAccountName(c.Name), checkPasswordHash(c.Name, c.Hash))
+	return model.Check(model.CheckAccountName(c.Name), checkWayIn(c.Name, c.Hash, c.Link))
 }
 
 // RemoveAccount forgets an account: never the one in use, and never the last security officer's.
@@ -159,6 +171,9 @@ func checkRoles(roles []model.RoleGrant) error {
 		}
 		if len(r.Slots) > 0 && !model.IsSlotRole(r.Role) {
 			return model.Errorf(model.Invalid, "the role %q is for the whole cluster: give it without slots", r.Role)
+		}
+		if err := model.Optional(r.Group, checkGroup(r.Group)); err != nil {
+			return err
 		}
 		if len(r.Slots) > model.MaxSlots {
 			return model.Errorf(model.Invalid, "the role %q names %d slots; at most %d are allowed", r.Role, len(r.Slots), model.MaxSlots)

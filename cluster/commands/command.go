@@ -194,6 +194,11 @@ var Kinds = map[string]Kind{
 	"account.reset":    {func() Command { return new(ResetPassword) }, model.MayManageAccounts, false},
 	"account.remove":   {func() Command { return new(RemoveAccount) }, model.MayManageAccounts, false},
 
+	ActProviderSet:    {func() Command { return new(SetProvider) }, model.MayManageAccounts, false},
+	ActProviderRemove: {func() Command { return new(RemoveProvider) }, model.MayManageAccounts, false},
+	ActAccountBind:    {func() Command { return new(BindAccount) }, model.MayKeepAccount, false},
+	ActAccountGroups:  {func() Command { return new(ReportGroups) }, model.MayReport, true},
+
 	ActAPITokenCreate: {func() Command { return new(CreateAPIToken) }, model.MayKeepAccount, false},
 	ActAPITokenRevoke: {func() Command { return new(RevokeAPIToken) }, model.MayRevokeTokens, false},
 
@@ -220,6 +225,11 @@ var KindsSince = map[string]int{
 
 	"import-key.record": 8,
 	"import-key.report": 8,
+
+	ActProviderSet:    8,
+	ActProviderRemove: 8,
+	ActAccountBind:    8,
+	ActAccountGroups:  8,
 
 	"risk.accept":   8,
 	"risk.lapse":    8,

@@ -25,7 +25,7 @@ const (
 	CredentialsLackAuthor   Rule = 3 // a password or a login certificate does not record who has set it
 	LeadersReencodeCommands Rule = 3 // a leader may encode a forwarded command to other bytes than its sender
 	NoFurtherActs           Rule = 3 // a command meets no policy for removing tokens, or for adding one to a slot
-	RefusalsAsSentences     Rule = 3 // a refusal is recorded as its sentence, and not as a code; see model.LegacySentences
+	RefusalsAsSentences     Rule = 3 // a refusal is recorded as its sentence, and not as a code; see Sentences
 	RequestsOmitActs        Rule = 3 // a request for approval does not store the act that it is for
 	SendRacesLogged         Rule = 3 // a package that is refused because another node was faster gets an audit entry
 	VotesOutliveNodes       Rule = 3 // votes and requests still count after their node is removed

@@ -35,6 +35,9 @@ func applyPutAccount(c *commands.PutAccount, s *state.State, m model.Meta) error
 	} else if rules.JoinsApprovers(s, c, m.Actor) {
 		a = withoutForeignCertificates(s, a, m)
 	}
+	if c.Link != nil {
+		a = withLink(a, c.Link, m)
+	}
 	a.FullName, a.Roles, a.Disabled, a.Version = c.FullName, c.Roles, c.Disabled, s.Index
 	a.Needed = a.Disabled && (old.Needed || s.SlotNeeds(c.Name))
 	if state.IsOwnAccount(m, c.Name) && (a.Disabled || !slices.EqualFunc(a.Roles, old.Roles, state.SameGrant)) {
@@ -48,7 +51,7 @@ func applyPutAccount(c *commands.PutAccount, s *state.State, m model.Meta) error
 	if a.Disabled {
 		handleIncident(s, s.AccountIncident(c.Name, "the account was disabled", m))
 	}
-	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name))
+	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name), rules.KeepsLocalOfficer(&before, s, c.Name))
 }
 
 func applySetPassword(c *commands.SetPassword, s *state.State, m model.Meta) error {
@@ -89,11 +92,16 @@ func applyResetPassword(c *commands.ResetPassword, s *state.State, m model.Meta)
 	}
 	a.Hash, a.MustChange, a.TOTP, a.Locks, a.Given = c.Hash, true, model.TOTP{}, nil, s.GivenPassword(m)
 	a.SigningKey = nil
+	if c.Link != nil {
+		a = withLink(a, c.Link, m)
+	} else if a.IsCompany() {
+		a = withoutBinding(a, s.Index)
+	}
 	before := *s
 	s.Accounts = cow.With(s.Accounts, c.Name, a)
 	endAPITokens(s, m, "the password of the account was reset", c.Name)
 	dropVotes(s, c.Name)
-	return s.KeepsApprovers(&before, c.Name)
+	return model.Check(s.KeepsApprovers(&before, c.Name), rules.KeepsLocalOfficer(&before, s, c.Name))
 }
 
 func applyRemoveAccount(c *commands.RemoveAccount, s *state.State, m model.Meta) error {
@@ -111,7 +119,7 @@ func applyRemoveAccount(c *commands.RemoveAccount, s *state.State, m model.Meta)
 	handleIncident(s, s.AccountIncident(c.Name, "the account was removed", m))
 	s.Accounts, s.Custodians = cow.Without(s.Accounts, c.Name), cow.Without(s.Custodians, c.Name)
 	deselectAccount(s, c.Name)
-	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name))
+	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name), rules.KeepsLocalOfficer(&before, s, c.Name))
 }
 
 // deselectAccount removes a deleted account from all slots, because a later account with that name is another person.

@@ -46,6 +46,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyApprove(c, s, m)
 	case *commands.BeginAct:
 		return applyBeginAct(c, s, m)
+	case *commands.BindAccount:
+		return applyBindAccount(c, s, m)
 	case *commands.BringReceipt:
 		return applyBringReceipt(c, s, m)
 	case *commands.CarryBackup:
@@ -190,6 +192,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyRemoveNode(c, s, m)
 	case *commands.RemovePolicy:
 		return applyRemovePolicy(c, s)
+	case *commands.RemoveProvider:
+		return applyRemoveProvider(s, m)
 	case *commands.RemoveRecipient:
 		return applyRemoveRecipient(c, s)
 	case *commands.RemoveSeat:
@@ -222,6 +226,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applyReportEscrowed(c, s, m)
 	case *commands.ReportFactor:
 		return applyReportFactor(c, s)
+	case *commands.ReportGroups:
+		return applyReportGroups(c, s, m)
 	case *commands.ReportImportKeys:
 		return applyReportImportKeys(c, s, m)
 	case *commands.ReportKeyAgain:
@@ -292,6 +298,8 @@ func apply(cmd commands.Command, s *state.State, m model.Meta) error {
 		return applySetPassword(c, s, m)
 	case *commands.SetPolicy:
 		return applySetPolicy(c, s, m)
+	case *commands.SetProvider:
+		return applySetProvider(c, s, m)
 	case *commands.SetPurpose:
 		return applySetPurpose(c, s, m)
 	case *commands.SetRecipient:

@@ -40,6 +40,9 @@ func applyAddPasskey(c *commands.AddPasskey, s *state.State, m model.Meta) error
 	key := c.Passkey
 	key.Created = m.Time
 	a.Passkeys = append(slices.Clip(a.Passkeys), key)
+	if a.IsCompany() { // the key of the session that has bound it signs once
+		a.SigningKey = nil
+	}
 	s.Accounts = cow.With(s.Accounts, c.Name, a)
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/earlier"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 )
@@ -110,7 +111,7 @@ func TestRefusalsAreWorded(t *testing.T) {
 
 			used[code] = true
 			values := slices.Repeat([]string{"x"}, len(call.Args)-1)
-			for _, text := range []string{model.Refusals[code].Text, model.LegacySentences[code]} {
+			for _, text := range []string{model.Refusals[code].Text, earlier.Sentences[code]} {
 				if said := model.FillSentence(text, values); strings.Contains(said, "%!") || strings.Contains(said, "{") {
 					t.Errorf("%s: %s is said as %q", name, code, said)
 				}
@@ -125,7 +126,7 @@ func TestRefusalsAreWorded(t *testing.T) {
 		}
 	}
 
-	for _, table := range [][]string{slices.Collect(maps.Keys(model.Refusals)), slices.Collect(maps.Keys(model.LegacySentences))} {
+	for _, table := range [][]string{slices.Collect(maps.Keys(model.Refusals)), slices.Collect(maps.Keys(earlier.Sentences))} {
 		for _, code := range table {
 			if !used[code] {
 				t.Errorf("%s is in a table, and nothing is refused with it", code)

@@ -47,7 +47,7 @@ func Restorers(s *state.State, open []string) model.Restorers {
 
 // RestoreObstacles returns why the people with accounts in s could not restore its accounts, slots and keys, even if all took part.
 func RestoreObstacles(s *state.State) (list []string) {
-	if len(s.Holders(model.SecurityOfficer)) == 0 {
+	if !slices.ContainsFunc(s.Holders(model.SecurityOfficer), s.CanHelpRestore) {
 		return []string{"a restore needs the password of a security officer, and none has chosen one"}
 	}
 	for _, b := range blockedSteps(s, slices.DeleteFunc(cow.SortedKeys(s.Accounts), func(name string) bool { return !s.CanHelpRestore(name) })) {
@@ -65,6 +65,8 @@ func CheckRestorers(s *state.State, open []string) error {
 		switch a, there := s.Accounts[name]; {
 		case !there:
 			return model.Errorf(model.NotFound, "there is no account %q in the backup", name)
+		case a.IsCompany():
+			return model.Errorf(model.Denied, "the account %q uses the company login, and a restore takes passwords", name)
 		case a.Disabled:
 			return model.Errorf(model.Denied, "the account %q was disabled when the backup was created", name)
 		}
@@ -105,6 +107,7 @@ func blockedSteps(s *state.State, open []string) (stuck []model.BlockedStep) {
 	}
 
 	closed := disableAccounts(&trial, open)
+	closed = slices.DeleteFunc(closed, func(name string) bool { return s.Accounts[name].IsCompany() }) // a restore must not need the provider
 	enable := func(name string) {
 		a := s.Accounts[name]
 		// The account's owner can choose a password that nobody else knows.

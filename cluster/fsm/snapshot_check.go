@@ -114,7 +114,7 @@ func accountAuthority(a model.Account) any {
 	for _, c := range a.Certificates {
 		ways[c.Fingerprint] = true
 	}
-	return []any{a.Created, a.Hash, string(a.SigningKey), a.Disabled, fmt.Sprint(a.Roles), ways}
+	return []any{a.Created, a.Hash, string(a.SigningKey), a.Disabled, fmt.Sprint(a.Roles), ways, a.Binding.Issuer, a.Binding.Subject, string(a.Binding.LinkKey)}
 }
 
 // gainsAPIToken reports whether an account has an API token that is new or wider than before. Removed tokens are not compared, because

@@ -38,7 +38,7 @@ func MayDecide(s *state.State, a model.Approval, actor model.Actor) error {
 
 	policies := policiesOfRequest(s, a)
 	ownerDecides := len(policies) == 1 && policies[0].Act == model.ActTokenRequest
-	if a.Asker.Owner() == actor && !ownerDecides {
+	if a.Asker.Owner() == actor.Owner() && !ownerDecides {
 		return model.Refuse("own-request", actor).Alerting(model.AlertSelfApproval)
 	}
 	if account.KnownTo(a.Asker) {

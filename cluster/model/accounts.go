@@ -22,6 +22,8 @@ type Account struct {
 
 	SigningKey []byte `json:"signing_key,omitempty" since:"8"` // Ed25519, derived from the password; none until somebody logs in with that
 
+	Binding Binding `json:"binding,omitzero" since:"8"` // of a company account
+
 	Factors
 	SessionEpoch uint64 `json:"session_epoch,omitempty"` // how often all sessions were ended: one from before is over
 	Locks        []Lock `json:"locks,omitempty"`         // by node
@@ -35,13 +37,19 @@ type Account struct {
 type RoleGrant struct {
 	Role  string   `json:"role"`            // SecurityOfficer, CryptoOfficer, CryptoUser, Auditor or BackupOperator
 	Slots []string `json:"slots,omitempty"` // labels of the slots that it is limited to, or empty for all; only for CryptoOfficer and CryptoUser
+
+	Group string `json:"group,omitempty" since:"8"` // for a company account: the provider's group without which the role has no effect
 }
 
 func (r RoleGrant) String() string {
-	if len(r.Slots) == 0 {
-		return r.Role
+	text := r.Role
+	if len(r.Slots) > 0 {
+		text += " of " + strings.Join(r.Slots, ", ")
 	}
-	return r.Role + " of " + strings.Join(r.Slots, ", ")
+	if r.Group != "" {
+		text += " while in group " + r.Group
+	}
+	return text
 }
 
 // Reaches reports whether the role applies to a slot.

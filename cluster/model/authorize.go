@@ -66,6 +66,7 @@ type PermissionHolders struct {
 	Everyone bool     // every account, whatever its roles
 	operator bool     // also backup operators, whom refusals do not name
 	InPerson bool     // never with an API token
+	Provider bool     // also with nothing but the login of the identity provider, which its administrator can forge
 	Console  bool     // people at a node's console
 	Node     bool     // a node's daemon by itself
 }
@@ -85,14 +86,14 @@ var Permissions = map[Permission]PermissionHolders{
 	MayManageAccounts: {Roles: []string{SecurityOfficer}, Console: true},
 	MayManageCodes:    {Roles: []string{SecurityOfficer}, Console: true},
 	MayManageSlots:    {Roles: []string{CryptoOfficer}, Slots: true, Console: true},
-	MayActivate:       {Roles: users, Slots: true, Console: true},
+	MayActivate:       {Roles: users, Slots: true, Provider: true, Console: true},
 	MayTendCodes:      {Roles: OfficerRoles, Slots: true, Console: true, Node: true},
 	MayManageKeys:     {Roles: []string{CryptoOfficer}, Slots: true, Console: true},
 	MaySynchronize:    {Roles: []string{CryptoOfficer}, Slots: true, Console: true, Node: true},
 	MayManageApps:     {Roles: []string{CryptoOfficer}, Console: true},
-	MayRestartApps:    {Roles: users, Console: true, Node: true},
-	MayView:           {Roles: Approvers(), Some: true, operator: true, Console: true},
-	MayExportAudit:    {Roles: []string{SecurityOfficer, Auditor}, Console: true},
+	MayRestartApps:    {Roles: users, Provider: true, Console: true, Node: true},
+	MayView:           {Roles: Approvers(), Some: true, operator: true, Provider: true, Console: true},
+	MayExportAudit:    {Roles: []string{SecurityOfficer, Auditor}, Provider: true, Console: true},
 	MayKeepAccount:    {Everyone: true, InPerson: true, Console: true}, // for its own account; for others', see State.FindManagedAccount
 	MayTellSeat:       {Roles: OfficerRoles, Slots: true, Console: true, Node: true},
 	MayAdmit:          {Node: true},

@@ -9,6 +9,9 @@ type Actor struct {
 	Name string `json:"name"` // account name, user name on the node, client name, or node name
 
 	Token string `json:"token,omitempty"` // ID of the API token with which a program acts for the account
+
+	// ProviderOnly is set if only the identity provider vouches for the person, who has not confirmed the login with a passkey.
+	ProviderOnly bool `json:"provider_only,omitempty" since:"8"`
 }
 
 // Kinds of actors.
@@ -30,7 +33,7 @@ func (a Actor) Via() string {
 	return " with API token " + a.Token
 }
 
-// Owner returns the actor without its API token: the person who answers for it.
+// Owner returns the actor without its API token and the way of its login: the person who answers for it.
 func (a Actor) Owner() Actor { return Actor{Kind: a.Kind, Name: a.Name} }
 
 // SpeaksFor reports whether a is the other actor, or the person whose API token that is.

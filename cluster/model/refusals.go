@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/keyferry/keyferry/cluster/earlier"
 )
 
 // The refusal of a command is written to the audit log, and so must be the same on all nodes. This file builds refusals from codes and
@@ -112,7 +114,7 @@ func (e *Error) LegacySentence() string {
 
 // formatLegacy returns the sentence for a refusal in the wording of protocol 2.
 func formatLegacy(reason string, values []any) string {
-	text, other := LegacySentences[reason]
+	text, other := earlier.Sentences[reason]
 	if !other {
 		text = Refusals[reason].Text
 	}

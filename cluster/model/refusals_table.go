@@ -5,7 +5,7 @@ package model
 // because pages capitalize it.
 //
 // Sentences can be improved at any time. Logs of protocol 2 hash them, so if the code is that old, first copy its sentence to
-// refusals_legacy.go, unless that has it. Codes, and the number and order of their values, are fixed: see refusals.go.
+// earlier.Sentences, unless that has it. Codes, and the number and order of their values, are fixed: see refusals.go.
 var Refusals = map[string]refusal{
 	// Permissions.
 	"no-permission":      {Denied, "there is no permission %q"},
@@ -21,6 +21,19 @@ var Refusals = map[string]refusal{
 	"no-role":            {Denied, "%[1]q does not have the role for this: %[3]s"},
 	"temporary-password": {Denied, "the account %q has a temporary password: log in and choose another one first"},
 	"not-own":            {Denied, "only %q can do this, after logging in"},
+
+	// The company login.
+	"passkey-unconfirmed": {Denied, "this needs more than the company login: confirm the login of %q with a passkey first"},
+	"group-lacking":       {Denied, "the role of %q for this needs the group %q, which the account's last company login did not have"},
+	"group-local":         {Conflict, "a role of %q cannot require a group, because the account does not use the company login"},
+	"no-provider":         {NotFound, "no identity provider is set up"},
+	"provider-changed":    {Conflict, "the identity provider is not %q any more"},
+	"link-void":           {Conflict, "the link for the account %q was used or replaced, or has expired: ask a security officer for a new one"},
+	"subject-bound":       {Conflict, "this company login is already bound to the account %q"},
+	"not-bound":           {Conflict, "the account %q is not bound to this company login"},
+	"company-account":     {Conflict, "the account %q uses the company login, so it has no password, authenticator codes or certificates"},
+	"last-local-officer": {Conflict,
+		"the account %q is that of the last security officer with a password of their own: one must remain, in case the identity provider fails"},
 
 	// Isolated slots, and the policies of slots.
 	"isolated":        {Denied, "this belongs to an isolated slot, for which %q has no role"},

@@ -88,6 +88,9 @@ func addCertificateAllowed(c *commands.AddCertificate, s *state.State, m model.M
 	if _, err := s.FindManagedAccount(c.Name, m); err != nil {
 		return err
 	}
+	if err := checkLocal(s, c.Name); err != nil {
+		return err
+	}
 	if !state.IsOwnAccount(m, c.Name) { // the policies on a reset apply instead
 		return nil
 	}

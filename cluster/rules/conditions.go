@@ -20,6 +20,8 @@ func CheckConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 		return admitSeatAllowed(c, s)
 	case *commands.AdoptPolicySet:
 		return adoptPolicySetAllowed(c, s)
+	case *commands.BindAccount:
+		return bindAccountAllowed(c, s, m)
 	case *commands.ChangeClient:
 		return changeClientAllowed(c, s, m)
 	case *commands.ConfirmCRL:
@@ -40,6 +42,8 @@ func CheckConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 		return openExportAllowed(c, s, m)
 	case *commands.OpenClient:
 		return openClientAllowed(c, s, m)
+	case *commands.PutAccount:
+		return putAccountAllowed(c, s)
 	case *commands.PutApp:
 		return putAppAllowed(c, s, m)
 	case *commands.PutSplit:
@@ -48,6 +52,8 @@ func CheckConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 		return s.CheckLease(c.ID, m)
 	case *commands.ReopenClient:
 		return reopenClientAllowed(c, s, m)
+	case *commands.ResetPassword:
+		return linkAllowed(c.Link, s)
 	case *commands.RevokeCertificate:
 		return revokeCertificateAllowed(c, s)
 	case *commands.SetCRL:
@@ -58,6 +64,8 @@ func CheckConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 		return setPurposeAllowed(c, s, m)
 	case *commands.SetSettings:
 		return s.CheckLease(c.Lease, m) // before the version is compared: who has lost the lease is told who has it
+	case *commands.SetTOTP:
+		return checkLocal(s, c.Name)
 	}
 	return nil
 }

@@ -50,6 +50,8 @@ func Of(cmd commands.Command) Rules {
 		return approveRules()
 	case *commands.BeginAct:
 		return beginActRules(c)
+	case *commands.BindAccount:
+		return bindAccountRules()
 	case *commands.BringReceipt:
 		return bringReceiptRules(c)
 	case *commands.CarryBackup:
@@ -194,6 +196,8 @@ func Of(cmd commands.Command) Rules {
 		return removeNodeRules(c)
 	case *commands.RemovePolicy:
 		return removePolicyRules(c)
+	case *commands.RemoveProvider:
+		return providerRules()
 	case *commands.RemoveRecipient:
 		return removeRecipientRules()
 	case *commands.RemoveSeat:
@@ -226,6 +230,8 @@ func Of(cmd commands.Command) Rules {
 		return reportEscrowedRules()
 	case *commands.ReportFactor:
 		return reportFactorRules()
+	case *commands.ReportGroups:
+		return reportGroupsRules()
 	case *commands.ReportImportKeys:
 		return reportImportKeysRules(c)
 	case *commands.ReportKeyAgain:
@@ -296,6 +302,8 @@ func Of(cmd commands.Command) Rules {
 		return setPasswordRules()
 	case *commands.SetPolicy:
 		return setPolicyRules(c)
+	case *commands.SetProvider:
+		return providerRules()
 	case *commands.SetPurpose:
 		return setPurposeRules(c)
 	case *commands.SetRecipient:

@@ -14,7 +14,7 @@ import (
 func MakesApprover(s *state.State, r Rules, actor model.Actor, role string) bool {
 	if c := r.Account; c != nil {
 		old := s.Accounts[c.Name]
-		return (model.Account{Roles: c.Roles}).Has(role) && (c.New || (old.Disabled && !c.Disabled) || WidensRole(old, c.Roles, role))
+		return (model.Account{Roles: c.Roles}).Has(role) && (c.New || (old.Disabled && !c.Disabled) || gainsRole(old, c.Roles, role))
 	}
 	return r.opens != nil && s.Accounts[r.opens(actor)].Has(role)
 }
@@ -23,7 +23,8 @@ func MakesApprover(s *state.State, r Rules, actor model.Actor, role string) bool
 func makesOfficer(s *state.State, r Rules, actor model.Actor, label string) bool {
 	if c := r.Account; c != nil {
 		old := s.Accounts[c.Name]
-		return state.IsOfficerOf(c.Roles, label) && ((old.Disabled && !c.Disabled) || !state.IsOfficerOf(old.Roles, label))
+		returns := (old.Disabled && !c.Disabled) || liftsGroup(old, c.Roles, model.CryptoOfficer)
+		return state.IsOfficerOf(c.Roles, label) && (returns || !state.IsOfficerOf(old.Roles, label))
 	}
 	return r.opens != nil && state.IsOfficerOf(s.Accounts[r.opens(actor)].Roles, label)
 }

@@ -34,6 +34,8 @@ func versions(cmd commands.Command, s *state.State) (saw *uint64, now uint64) {
 	case *commands.SetPolicy:
 		p, _ := s.Policy(c.Slot, c.Act)
 		return c.Replaces, p.Version
+	case *commands.SetProvider:
+		return c.Replaces, s.Provider.Saved.Version
 	case *commands.SetRecipient:
 		return c.Replaces, s.Recipients[c.Recipient.Name].Saved.Version
 	case *commands.SetSync:
@@ -50,6 +52,9 @@ func CheckUnchanged(s *state.State, cmd commands.Command) error {
 	}
 	object, _ := cmd.Describe()
 	noun, name, _ := strings.Cut(object, "/")
+	if set, ok := cmd.(*commands.SetProvider); ok {
+		name = set.Provider.Issuer
+	}
 	if noun == "app" {
 		noun = "application"
 	}

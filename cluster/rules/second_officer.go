@@ -34,7 +34,7 @@ func actForTwo(s *state.State, r Rules, actor model.Actor) string {
 // appointsOfficer reports whether a command makes an account a security officer, or lets its actor log in as another one.
 func appointsOfficer(s *state.State, r Rules, actor model.Actor) bool {
 	if c := r.Account; c != nil {
-		return WidensRole(s.Accounts[c.Name], c.Roles, model.SecurityOfficer)
+		return gainsRole(s.Accounts[c.Name], c.Roles, model.SecurityOfficer)
 	}
 	if r.opens == nil {
 		return false

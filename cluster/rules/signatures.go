@@ -22,6 +22,7 @@ import (
 //	the next one            a signature by the current one, which comes with the new password
 //	a passkey               a signature by the signing key, which one's own login certificate needs too
 //	a reset, a new account  the approvals of the policies under which the account approves: see MakesApprover
+//	a company account       the key of its link, and then a passkey: see checkCompanySigned
 
 // NeedsSignatures reports whether a commands.Signable must be signed. Until all members can check that, accounts have no signing keys.
 func NeedsSignatures(s *state.State) bool { return s.Protocol() >= 8 }
@@ -68,13 +69,20 @@ func CheckSigned(s *state.State, cmd commands.Signable, m model.Meta) error {
 		return nil
 	}
 
+	account := s.Accounts[m.Actor.Name]
+	if account.IsCompany() {
+		return checkCompanySigned(s, cmd, m)
+	}
+	return checkSignedBy(account.SigningKey, s, cmd, m)
+}
+
+func checkSignedBy(key []byte, s *state.State, cmd commands.Signable, m model.Meta) error {
 	name := m.Actor.Name
 	signature := cmd.Signed()
 	if signature == nil {
 		return model.Refuse("not-signed", name).Alerting(model.AlertMisuse)
 	}
 
-	key := s.Accounts[name].SigningKey
 	theirs := len(key) == ed25519.PublicKeySize && bytes.Equal(key, signature.Key)
 	if !theirs || !ed25519.Verify(key, Challenge(s, cmd, name, m.Node), signature.Signature) {
 		return model.Refuse("not-their-key", name).Alerting(model.AlertMisuse)
@@ -88,6 +96,10 @@ func setFirstKeyRules() Rules { return personal(noScope, noEffects) }
 func setFirstKeyAllowed(c *commands.SetFirstKey, s *state.State, m model.Meta) error {
 	if !state.IsOwnAccount(m, c.Name) {
 		return model.Refuse("not-own", c.Name)
+	}
+
+	if err := checkLocal(s, c.Name); err != nil {
+		return err
 	}
 
 	a := s.Accounts[c.Name]

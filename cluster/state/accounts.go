@@ -7,8 +7,10 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 )
 
-// SameGrant reports whether two grants are the same role for the same slots.
-func SameGrant(a, b model.RoleGrant) bool { return a.Role == b.Role && slices.Equal(a.Slots, b.Slots) }
+// SameGrant reports whether two grants are the same role for the same slots and group.
+func SameGrant(a, b model.RoleGrant) bool {
+	return a.Role == b.Role && slices.Equal(a.Slots, b.Slots) && a.Group == b.Group
+}
 
 // IsOwnAccount tells whether the account called name is that of the actor.
 func IsOwnAccount(m model.Meta, name string) bool {

@@ -15,6 +15,7 @@ func (s *State) CheckAPIToken(a model.Actor, now time.Time) error {
 		return nil
 	}
 	t, ok := s.Accounts[a.Name].APIToken(a.Token)
+	t = s.Accounts[a.Name].Bounded(t)
 	switch {
 	case !ok || a.Kind != model.ByAccount:
 		return model.Refuse("api-token-revoked", a.Token)
@@ -35,7 +36,7 @@ func (s *State) authorizeAPIToken(a model.Actor, p model.Permission, g model.Per
 	if g.InPerson {
 		return a.InPerson()
 	}
-	account := s.Accounts[a.Name]
+	account := s.Accounts[a.Name].InEffect()
 	t, _ := account.APIToken(a.Token)
 	if g.Everyone || slices.ContainsFunc(account.RolesWith(t), func(r model.RoleGrant) bool {
 		return slices.Contains(g.Whose(), r.Role) && (g.Some || s.covers(r, g, slot))

@@ -57,6 +57,9 @@ func AuthorizeRoles(s *State, a model.Actor, node string, p model.Permission, sl
 	case model.ByClient:
 		return s.authorizeClient(a, p, slot)
 	case model.ByAccount:
+		if a.ProviderOnly && !g.Provider {
+			return model.Refuse("passkey-unconfirmed", a.Name)
+		}
 		if err := s.authorizeAccount(a.Name, p, g, slot); err != nil || a.Token == "" {
 			return err
 		}
@@ -80,14 +83,22 @@ func (s *State) authorizeAccount(name string, p model.Permission, g model.Permis
 		return err
 	}
 	elsewhere := false
+	lacking := ""
 	for _, has := range account.Roles {
 		if !slices.Contains(g.Whose(), has.Role) {
 			continue
 		}
-		if g.Some || s.covers(has, g, slot) {
+		switch {
+		case !g.Some && !s.covers(has, g, slot):
+			elsewhere = true
+		case account.Withholds(has):
+			lacking = has.Group
+		default:
 			return s.admits(name, p, slot)
 		}
-		elsewhere = true
+	}
+	if lacking != "" {
+		return model.Refuse("group-lacking", name, lacking)
 	}
 	if elsewhere && slot != "" && slot != model.AnySlot {
 		return model.Refuse("other-slots", name, p, slot)

@@ -12,9 +12,10 @@ func (s *State) SavedBy(m model.Meta) model.Saved {
 	return model.Saved{By: m.Actor.String(), Node: m.Node, Time: m.Time, Version: s.Index}
 }
 
-// OutboundSecrets returns the IDs of the secrets that destinations and recipients need, also those that wait for approval.
+// OutboundSecrets returns the IDs of the secrets that destinations, recipients and the identity provider need, also those that wait for approval.
 func (s *State) OutboundSecrets() []string {
-	var ids []string
+	ids := []string{s.Provider.Secret}
+	kinds := []string{model.ActDestinationSet, model.ActRecipientSet, commands.ActProviderSet}
 	for _, d := range s.Destinations {
 		ids = append(ids, d.Secret)
 	}
@@ -24,7 +25,7 @@ func (s *State) OutboundSecrets() []string {
 	}
 
 	for _, a := range s.Approvals {
-		if a.State != model.ApprovalWaiting || (a.Kind != model.ActDestinationSet && a.Kind != model.ActRecipientSet) {
+		if a.State != model.ApprovalWaiting || !slices.Contains(kinds, a.Kind) {
 			continue
 		}
 		switch cmd, _ := commands.DecodeCommand(a.Kind, a.Data); c := cmd.(type) {
@@ -32,6 +33,8 @@ func (s *State) OutboundSecrets() []string {
 			ids = append(ids, c.Destination.Secret)
 		case *commands.SetRecipient:
 			ids = append(ids, c.Recipient.Secret)
+		case *commands.SetProvider:
+			ids = append(ids, c.Provider.Secret)
 		}
 	}
 

@@ -15,7 +15,10 @@ func (s *State) Approvers(p model.Policy) []string {
 	if p.Slot != "" {
 		names = s.OfficersOf(p.Slot)
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return p.Signed && !s.Accounts[name].CanSignApprovals() })
+	return slices.DeleteFunc(names, func(name string) bool {
+		a := s.Accounts[name]
+		return (p.Signed || a.IsCompany()) && !a.CanSignApprovals()
+	})
 }
 
 // IsApproverRole reports whether some policy requires approval by the role.

@@ -27,7 +27,8 @@ func (s *State) IsDecidingRole(role string) bool {
 // CanHelpRestore reports whether an account can take part in a restore, and could be needed there.
 func (s *State) CanHelpRestore(name string) bool {
 	a := s.Accounts[name]
-	return !a.Disabled && !a.MustChange && slices.ContainsFunc(a.Roles, func(g model.RoleGrant) bool { return s.IsDecidingRole(g.Role) })
+	hasPassword := !a.MustChange && !a.IsCompany()
+	return !a.Disabled && hasPassword && slices.ContainsFunc(a.Roles, func(g model.RoleGrant) bool { return s.IsDecidingRole(g.Role) })
 }
 
 // A RestoreStep is an action that users take after a restore.

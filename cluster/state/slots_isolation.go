@@ -38,7 +38,7 @@ func (s *State) Sees(a model.Actor, label string) bool {
 	if a.Kind != model.ByAccount || !s.IsIsolated(label) {
 		return true
 	}
-	account := s.Accounts[a.Name]
+	account := s.Accounts[a.Name].InEffect()
 	t, known := account.APIToken(a.Token)
 	return seeIsolated(account.Roles, label) && (a.Token == "" || (known && seeIsolated(account.RolesWith(t), label)))
 }

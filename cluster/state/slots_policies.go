@@ -73,7 +73,7 @@ func (s *State) EligibleUnder(account model.Account, a model.Approval, p model.P
 	if p.Slot == "" {
 		return s.Eligible(account, a, p.Role)
 	}
-	return account.IndependentOf(a) && IsOfficerOf(account.Roles, p.Slot)
+	return account.IndependentOf(a) && IsOfficerOf(account.InEffect().Roles, p.Slot)
 }
 
 // GuardsItself reports whether enough approvers for a change of a policy would exist if the disabled officers that a slot needs

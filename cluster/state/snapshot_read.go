@@ -149,6 +149,8 @@ func (r *reader) readPeople(raw rawRecord) error {
 	switch raw.Type {
 	case "account":
 		return set(&s.Accounts, raw.Key, raw.Value)
+	case "provider":
+		return model.UnmarshalStrict(raw.Value, &s.Provider)
 	case "custodian":
 		return set(&s.Custodians, raw.Key, raw.Value)
 	case "app":

@@ -123,6 +123,9 @@ func (s *State) encode(w *recordWriter) {
 // encodePeople writes the accounts, the clients, and the policies with their requests.
 func (s *State) encodePeople(w *recordWriter) {
 	putAll(w, "account", s.Accounts)
+	if s.Provider != (model.Provider{}) {
+		w.put(record{Type: "provider", Value: s.Provider})
+	}
 	putAll(w, "custodian", s.Custodians)
 	putAll(w, "app", s.Apps)
 	putAll(w, "signing-client", s.Clients)

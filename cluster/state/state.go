@@ -28,6 +28,8 @@ type State struct {
 
 	Custodians map[string]model.Custodian `json:"custodians"` // who can hold shares of codes, by account
 
+	Provider model.Provider `json:"provider,omitzero" since:"8"` // of the company login
+
 	AuditBase   string                  `json:"audit_base"`  // hash before the oldest entry of Audit
 	Checkpoints []model.Checkpoint      `json:"checkpoints"` // as they came; the backing array is shared
 	Signers     map[string]model.Signer `json:"signers"`     // of the checkpoints, by CertificateHash

@@ -17,7 +17,7 @@ func (s *State) VoteCounts(v model.Vote, a model.Approval, p model.Policy) bool 
 
 // Eligible tells whether somebody may decide about an approval.
 func (s *State) Eligible(account model.Account, a model.Approval, role string) bool {
-	return account.IndependentOf(a) && slices.ContainsFunc(account.Roles, func(r model.RoleGrant) bool {
+	return account.IndependentOf(a) && slices.ContainsFunc(account.InEffect().Roles, func(r model.RoleGrant) bool {
 		lacks := func(label string) bool { return !slices.Contains(r.Slots, label) }
 		return r.Role == role && !s.excludes(r, a) &&
 			(len(r.Slots) == 0 || (!slices.ContainsFunc(append(a.From.Items(), a.Slot), lacks) && s.coversSigner(r, a)))

@@ -131,7 +131,11 @@ func (m *Manager) update(ctx context.Context, again bool) {
 	m.incomplete = false
 	fetched := false
 	for _, id := range next.Secrets { // also those of waiting requests, whose node may be gone when they are approved
-		fetched = m.fetch(ctx, s, id, next.origin(id)) || fetched
+		origin := next.origin(id)
+		if id == s.Provider.Secret {
+			origin = s.Provider.Saved.Node
+		}
+		fetched = m.fetch(ctx, s, id, origin) || fetched
 	}
 
 	if changed {

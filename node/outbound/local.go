@@ -1,4 +1,5 @@
-// Package outbound runs the destinations for backups and the recipients of notifications that people add for the whole cluster.
+// Package outbound runs the destinations for backups and the recipients of notifications that people add for the whole cluster,
+// and keeps the secret of its identity provider.
 package outbound
 
 import (

@@ -262,11 +262,11 @@ func (r *Recovery) Agree(actor model.Actor) error {
 	switch {
 	case v.Obstacle != "":
 		return acts.Refuse("%s", v.Obstacle)
-	case actor.Kind != model.ByAccount || actor.Token != "" || !ok:
+	case actor.Kind != model.ByAccount || actor.Token != "" || actor.ProviderOnly || !ok:
 		return acts.Refuse("only people who are logged in to this node can agree")
 	case v.Role == "":
 		return acts.Refuse("no policy requires the consent of others")
-	case !slices.ContainsFunc(account.Roles, func(g model.RoleGrant) bool { return g.Role == v.Role && len(g.Slots) == 0 }):
+	case !slices.ContainsFunc(account.InEffect().Roles, func(g model.RoleGrant) bool { return g.Role == v.Role && len(g.Slots) == 0 }):
 		return acts.Refuse("only people with the role %s can agree, and %s does not have it", v.Role, actor.Name)
 	}
 

@@ -95,7 +95,7 @@ var exceptions = []exception{
 	{"node/members/forward/key.go", "keyferry sealing key v1", "is signed"},
 	{"node/coverage/catalog/basis.go", "seat %q", "is hashed"},
 
-	{"cluster/model/refusals_legacy.go", "", hashed},
+	{"cluster/earlier/sentences.go", "", hashed},
 	{"cluster/commands/audit.go", "audit trail", hashed},
 	{"node/base/acts/acts.go", "without a quorum", "is in audit entries, which people search for"},
 	{"cluster/state/signing.go", "seals its keys", hashed},

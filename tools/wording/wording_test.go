@@ -118,7 +118,7 @@ func tooLong(message string) string {
 func TestMessagesAreShort(t *testing.T) {
 	t.Parallel()
 	for _, x := range readAll(t) {
-		if path.Ext(x.file) != ".go" || strings.Contains(x.words, "\n") || x.file == "cluster/model/refusals_legacy.go" {
+		if path.Ext(x.file) != ".go" || strings.Contains(x.words, "\n") || x.file == "cluster/earlier/sentences.go" {
 			continue
 		}
 		if why := tooLong(x.words); why != "" {

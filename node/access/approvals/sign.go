@@ -2,11 +2,7 @@ package approvals
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"time"
-
-	"github.com/go-webauthn/webauthn/protocol"
 
 	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -32,7 +28,7 @@ func (a *Approvals) Signing(actor model.Actor, key *people.SigningKey, id string
 		return Signing{}, nil
 	}
 
-	if fsm.NeedsPasskey(s, approval) {
+	if fsm.NeedsPasskey(s, approval) || s.Accounts[actor.Name].IsCompany() {
 		options, err := a.passkeyOptions(s, approval, actor)
 		return Signing{Passkey: options}, err
 	}
@@ -47,30 +43,7 @@ func (a *Approvals) Signing(actor model.Actor, key *people.SigningKey, id string
 // passkeyOptions returns the options for the browser. The challenge is derived from the request, so a passkey signs exactly what was
 // requested, and every node can verify that.
 func (a *Approvals) passkeyOptions(s *state.State, approval model.Approval, actor model.Actor) (string, error) {
-	if err := a.passkeys.Offered(); err != nil {
-		return "", err
-	}
-
-	options := protocol.PublicKeyCredentialRequestOptions{
-		Challenge: rules.VoteChallenge(s, approval, actor.Name, a.h.Name()), RelyingPartyID: a.passkeys.Domain(),
-		Timeout: int(people.LoginTime.Milliseconds()), UserVerification: protocol.VerificationRequired,
-	}
-
-	for _, p := range s.Accounts[actor.Name].Passkeys {
-		if p.Signs() {
-			options.AllowedCredentials = append(options.AllowedCredentials, protocol.CredentialDescriptor{Type: protocol.PublicKeyCredentialType, CredentialID: p.ID})
-		}
-	}
-
-	if len(options.AllowedCredentials) == 0 {
-		return "", acts.Refuse("approvals must be signed with a passkey, and your account has none that can: add one under \"Your account\"")
-	}
-
-	b, err := json.Marshal(options)
-	if err != nil {
-		return "", fmt.Errorf("passkey: %w", err)
-	}
-	return string(b), nil
+	return a.passkeys.SigningOptions(actor.Name, rules.VoteChallenge(s, approval, actor.Name, a.h.Name()))
 }
 
 // Approve approves exactly the act with the hash that the person saw, and signs that with the key of their account.
@@ -82,11 +55,9 @@ func (a *Approvals) Approve(ctx context.Context, caller callers.Caller, key *peo
 
 // ApproveWithPasskey is Approve with the authenticator's response to Signing.Passkey.
 func (a *Approvals) ApproveWithPasskey(ctx context.Context, caller callers.Caller, id, hash string, answer []byte) error {
-	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
+	signature, err := people.ReadSignature(answer)
 	if err != nil {
-		return acts.Refuse("the browser sent an invalid answer: try again")
+		return err
 	}
-	raw := parsed.Raw.AssertionResponse
-	signature := &model.Signature{Passkey: parsed.RawID, Client: raw.ClientDataJSON, Authenticator: raw.AuthenticatorData, Signature: raw.Signature}
 	return a.h.Apply(ctx, &commands.Approve{ID: id, Hash: hash, Signature: signature}, caller)
 }

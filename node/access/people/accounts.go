@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"github.com/keyferry/keyferry/cluster/callers"
@@ -17,6 +18,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/rules"
 	"github.com/keyferry/keyferry/internal/guess"
 	"github.com/keyferry/keyferry/internal/weak"
+	"github.com/keyferry/keyferry/node/access/provider"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/base/store"
 	"golang.org/x/crypto/argon2"
@@ -33,6 +35,8 @@ type Accounts struct {
 	guesses  *guess.Limit[guessed] // at passwords of accounts, and at passphrases
 	visible  visibleWaits
 	reported sync.Map // by account: the guess.Record of the last lock that the cluster has recorded
+
+	outage atomic.Pointer[outage]
 
 	mu   sync.Mutex
 	used map[string]uint64 // by account: the time step of the last one-time password accepted here
@@ -65,7 +69,8 @@ type Deps struct {
 	Others     Others
 	CheckCode  func(typed string) error // compares with the one-time code of the first start
 	NewCode    func() (string, error)   // creates such a code
-	WeakHashes bool                     // for tests, which log in often
+	Provider   func() (*provider.Client, error)
+	WeakHashes bool // for tests, which log in often
 }
 
 // Others are the other nodes.

@@ -98,7 +98,7 @@ func (a *Accounts) CertificateAccount(cert *x509.Certificate) string {
 func (a *Accounts) LoginByCertificate(ctx context.Context, cert *x509.Certificate, from string) (*Login, error) {
 	s := a.h.State()
 	account, ok := s.Accounts[s.CertificateOwner(model.CertificateHash(cert.Raw))]
-	if !ok || account.Disabled {
+	if !ok || account.Disabled || account.IsCompany() {
 		return nil, acts.Refuse("this certificate is not registered for an account that can log in")
 	}
 	if err := checkUsableForLogin(cert, time.Now()); err != nil {

@@ -20,7 +20,10 @@ type Login struct {
 	ByPassword bool   // and not by a passkey or certificate
 	Epoch      uint64 // how often all sessions were ended
 
-	Key *SigningKey // nil unless ByPassword
+	ProviderOnly  bool // see model.Actor
+	TooManyGroups bool // see provider.Identity
+
+	Key *SigningKey // nil unless ByPassword, or the login has bound a company account
 
 	from   string // the client's address
 	trying sync.Mutex
@@ -37,7 +40,7 @@ func (l *Login) NeedsCode() bool {
 
 // Actor returns the actor of a completed login.
 func (l *Login) Actor() model.Actor {
-	return model.Actor{Kind: model.ByAccount, Name: l.Account}
+	return model.Actor{Kind: model.ByAccount, Name: l.Account, ProviderOnly: l.ProviderOnly}
 }
 
 func newLogin(account model.Account, method, from string) *Login {
@@ -129,7 +132,7 @@ func (a *Accounts) admit(ctx context.Context, account model.Account, password, f
 	return l, nil
 }
 
-// checkPassword checks a password, and counts a wrong one. A disabled account is treated as unknown.
+// checkPassword checks a password, and counts a wrong one. A disabled account is treated as unknown, and so is a company account.
 func (a *Accounts) checkPassword(ctx context.Context, name, password, from string) (model.Account, error) {
 	none := model.Account{}
 	if len(name) > 64 || len(password) > maxPassword {
@@ -141,7 +144,7 @@ func (a *Accounts) checkPassword(ctx context.Context, name, password, from strin
 	}
 	defer leave()
 	account, known := a.h.State().Accounts[name]
-	known = known && !account.Disabled && !locked
+	known = known && !account.Disabled && !account.IsCompany() && !locked
 	encoded := account.Hash
 	if !known { // takes as long as a wrong password
 		encoded = a.cost.dummyHash()
@@ -210,6 +213,9 @@ func (a *Accounts) Confirm(ctx context.Context, actor model.Actor, password stri
 func (a *Accounts) confirm(ctx context.Context, actor model.Actor, password string) (model.Account, error) {
 	if err := actor.InPerson(); err != nil {
 		return model.Account{}, err
+	}
+	if a.h.State().Accounts[actor.Name].IsCompany() {
+		return model.Account{}, model.Refuse("company-account", actor.Name)
 	}
 	account, err := a.checkPassword(ctx, actor.Name, password, "a session")
 	if errors.Is(err, ErrLogin) {

@@ -90,6 +90,8 @@ type Ceremony struct {
 	name    string // registration: the name of the passkey
 
 	key *SigningKey // registration: signs for the passkey
+
+	unsigned *commands.AddPasskey // registration: see ErrUnsigned
 }
 
 // webauthnUser adapts an account to webauthn.User.
@@ -139,19 +141,33 @@ var errPasskey = acts.Refuse("this passkey does not belong to an account here. I
 
 // FinishLogin verifies the authenticator's answer to a challenge.
 func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, from string) (*Login, error) {
+	account, err := p.verify(ctx, c, answer, from)
+	if err != nil {
+		return nil, err
+	}
+	if account.IsCompany() { // or somebody who has left the company could still log in
+		return nil, acts.Refuse("the account %q uses the company login: log in with that first", account.Name)
+	}
+
+	l := newLogin(account, "passkey", from)
+	return l, p.accounts.recordLogin(ctx, l)
+}
+
+// verify returns the account whose passkey has answered a challenge.
+func (p *Passkeys) verify(ctx context.Context, c *Ceremony, answer []byte, from string) (none model.Account, err error) {
 	if p.unavailable != nil {
-		return nil, p.unavailable
+		return none, p.unavailable
 	}
 	if c == nil || c.account != "" {
-		return nil, ErrTooLate
+		return none, ErrTooLate
 	}
 	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {
-		return nil, acts.Refuse("the browser sent an invalid answer: try again")
+		return none, acts.Refuse("the browser sent an invalid answer: try again")
 	}
 	account := p.h.State().Accounts[p.h.State().PasskeyOwner(parsed.RawID)]
 	if account.Name == "" || account.Disabled {
-		return nil, errPasskey
+		return none, errPasskey
 	}
 	find := func(rawID, handle []byte) (webauthn.User, error) { return p.person(account.Name), nil }
 	_, credential, err := p.web.ValidatePasskeyLogin(find, c.session, parsed)
@@ -162,12 +178,11 @@ func (p *Passkeys) FinishLogin(ctx context.Context, c *Ceremony, answer []byte, 
 		p.h.Log.Warn("a passkey was refused", "account", account.Name, "error", detailOf(err))
 		p.h.Acts.Note(ctx, p.h.Self().Actor, model.NoteLoginRefused, "account/"+account.Name, model.Refused, "passkey from "+from+": "+err.Error())
 		if errors.Is(err, model.Denied) {
-			return nil, acts.Refusing(err)
+			return none, acts.Refusing(err)
 		}
-		return nil, errPasskey
+		return none, errPasskey
 	}
-	l := newLogin(account, "passkey", from)
-	return l, p.accounts.recordLogin(ctx, l)
+	return account, nil
 }
 
 // useCount replicates the signature counter, and refuses one that has decreased.
@@ -200,16 +215,27 @@ func detailOf(err error) string {
 
 // BeginRegister creates a challenge for a new passkey of the actor. It requires the password, because a passkey outlives the session.
 func (p *Passkeys) BeginRegister(ctx context.Context, actor model.Actor, password, name string) (*Ceremony, error) {
-	if p.unavailable != nil {
-		return nil, p.unavailable
-	}
-	if err := model.CheckFactorName(name); err != nil {
-		return nil, acts.Refusing(err)
+	if err := p.checkNew(name); err != nil {
+		return nil, err
 	}
 	key, err := p.accounts.OpenKey(ctx, actor, password)
 	if err != nil {
 		return nil, err
 	}
+	return p.beginRegister(actor, key, name)
+}
+
+func (p *Passkeys) checkNew(name string) error {
+	if p.unavailable != nil {
+		return p.unavailable
+	}
+	if err := model.CheckFactorName(name); err != nil {
+		return acts.Refusing(err)
+	}
+	return nil
+}
+
+func (p *Passkeys) beginRegister(actor model.Actor, key *SigningKey, name string) (*Ceremony, error) {
 	who := p.person(actor.Name)
 	options, session, err := p.web.BeginRegistration(who, webauthn.WithExclusions(webauthn.Credentials(who.WebAuthnCredentials()).CredentialDescriptors()))
 	if err != nil {
@@ -227,6 +253,9 @@ func (p *Passkeys) FinishRegister(ctx context.Context, caller callers.Caller, c 
 	if c == nil || c.account != caller.Name || time.Now().After(c.session.Expires) {
 		return acts.Refuse("adding the passkey took too long, or was started in another window: start again")
 	}
+	if c.unsigned != nil {
+		return p.addSigned(ctx, caller, c, answer)
+	}
 	parsed, err := protocol.ParseCredentialCreationResponseBytes(answer)
 	if err != nil {
 		return acts.Refuse("the browser sent an invalid answer: try again")
@@ -237,5 +266,9 @@ func (p *Passkeys) FinishRegister(ctx context.Context, caller callers.Caller, c 
 		return acts.Refuse("the passkey was refused: it is not for this address, or your device did not ask for your fingerprint or PIN")
 	}
 	key := model.Passkey{ID: made.ID, Key: made.PublicKey, Count: made.Authenticator.SignCount, Synced: made.Flags.BackupEligible, Name: c.name}
-	return p.accounts.ApplySigned(ctx, &commands.AddPasskey{Name: caller.Name, Passkey: key}, caller, c.key)
+	cmd := &commands.AddPasskey{Name: caller.Name, Passkey: key}
+	if c.key == nil {
+		return p.askForSignature(c, cmd)
+	}
+	return p.accounts.ApplySigned(ctx, cmd, caller, c.key)
 }

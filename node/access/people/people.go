@@ -30,6 +30,8 @@ type Person struct {
 	// Factors lists the login methods besides the password: model.FactorTOTP, model.FactorPasskey or model.FactorCertificate.
 	Factors  []string `json:"factors"`
 	LockedOn []string `json:"locked_on,omitempty"` // nodes that currently refuse its password, after too many wrong ones
+
+	Company *CompanyAccount `json:"company_login,omitempty"` // set if it logs in through the identity provider, and has no password
 }
 
 // A PersonChange holds a security officer's changes to an account.
@@ -56,7 +58,7 @@ func (a *Accounts) People() []Person {
 	seen := lastLogins(s)
 	var list []Person
 	for _, name := range slices.Sorted(maps.Keys(s.Accounts)) {
-		list = append(list, personOf(s.Accounts[name], seen[name]))
+		list = append(list, personOf(s, s.Accounts[name], seen[name]))
 	}
 	return list
 }
@@ -68,7 +70,7 @@ func (a *Accounts) Person(name string) (Person, error) {
 	if !ok {
 		return Person{}, noAccount(name)
 	}
-	return personOf(account, lastLogins(s)[name]), nil
+	return personOf(s, account, lastLogins(s)[name]), nil
 }
 
 // Account returns an account with its credentials.
@@ -93,9 +95,9 @@ func (a *Accounts) Other(actor model.Actor, name string) (model.Account, error) 
 	return account, err
 }
 
-func personOf(a model.Account, seen time.Time) Person {
-	p := Person{Name: a.Name, FullName: a.FullName, Roles: a.Roles, Disabled: a.Disabled, MustChange: a.MustChange,
-		Unseen: a.Given.Unseen, Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen}
+func personOf(s *state.State, a model.Account, seen time.Time) Person {
+	p := Person{Name: a.Name, FullName: a.FullName, Roles: a.Roles, Disabled: a.Disabled, MustChange: a.MustChange && !a.IsCompany(),
+		Unseen: a.Given.Unseen, Created: a.Created, By: a.By, Version: a.Version, LastLogin: seen, Company: companyAccountOf(a, s.Provider)}
 	if p.Roles == nil {
 		p.Roles = []model.RoleGrant{}
 	}

@@ -98,6 +98,10 @@ func (a *Accounts) register(ctx context.Context, key *SigningKey) error {
 		return acts.Refuse("the password of your account has changed: log in again")
 	}
 
+	if account.IsCompany() && !a.CanBind(key) {
+		return acts.Refuse("the link for your account has already added a passkey: start again")
+	}
+
 	if len(account.SigningKey) == 0 {
 		owner := callers.Unreviewed(model.Actor{Kind: model.ByAccount, Name: key.account})
 		err := a.h.Apply(ctx, &commands.SetFirstKey{Name: key.account, Key: key.public(), Proof: key.proof}, owner)

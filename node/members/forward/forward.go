@@ -89,6 +89,8 @@ type Login struct {
 	Hash    string `json:"hash"`   // as in authn.Login
 	Epoch   uint64 `json:"epoch"`  // likewise
 	Origin  string `json:"origin"` // address and browser, for the audit log
+
+	ProviderOnly bool `json:"provider_only,omitempty"` // see model.Actor
 }
 
 // A head is the first frame of a forwarded request. The encryption of the body covers the whole head, so a changed head makes the body

@@ -156,6 +156,9 @@ func RolesWords(roles []model.RoleGrant) []string {
 		if len(r.Slots) > 0 {
 			words[i] += " for " + And(r.Slots)
 		}
+		if r.Group != "" {
+			words[i] += ", while in group " + r.Group
+		}
 	}
 	return words
 }

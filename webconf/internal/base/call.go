@@ -71,7 +71,7 @@ func (c *Call) Authorize(p model.Permission, slot string) error {
 	if c.LacksPasskey() && (p != model.MayKeepAccount || !c.addsFirstKey()) {
 		return errNeedsPasskey
 	}
-	return httpserve.Authorize(c.Member, c.Actor, p, slot)
+	return httpserve.Authorize(c.Member, c.Actor.Owner(), p, slot) // see CheckConfirmed
 }
 
 // afterRemoval tells whether a route is none that a node still has when it was removed from its cluster.

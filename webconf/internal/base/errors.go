@@ -20,6 +20,9 @@ var (
 	errNeedsPasskey = errors.New("this cluster requires a login with a passkey or certificate")
 )
 
+// ErrUnconfirmed leads a company login to the page that asks for its passkey.
+var ErrUnconfirmed = httperr.New(http.StatusForbidden, api.Denied, "this needs more than the company login: confirm it with your passkey first")
+
 // ErrTooFast refuses an address that has made too many attempts.
 var ErrTooFast = httperr.TooManyAttempts(authn.TryInterval)
 
@@ -46,6 +49,8 @@ func ErrorPage(c *Call, err error) {
 		err = c.toOwnAccount("you have to change your temporary password first")
 	case errors.Is(err, errNeedsPasskey):
 		err = c.toOwnAccount("it needs a login with a passkey or certificate")
+	case errors.Is(err, ErrUnconfirmed):
+		err = c.ToConfirmation()
 	case c.Member != nil && c.Member.StillMember() != nil && c.Request().Method == http.MethodGet && c.Request().URL.Path != "/removed":
 		err = c.SeeOther("/removed")
 	default:

@@ -20,7 +20,7 @@ func (c *Call) Forward(node string, q forward.Request, body io.Reader) (forward.
 		return forward.Answer{}, nil, forward.ErrOffline
 	}
 	q.Review = c.Review
-	q.Login = forward.Login{Account: login.Account, Hash: login.Hash, Epoch: login.Epoch, Origin: c.Origin()}
+	q.Login = forward.Login{Account: login.Account, Hash: login.Hash, Epoch: login.Epoch, Origin: c.Origin(), ProviderOnly: login.ProviderOnly}
 	return c.Member.Forward.Send(req.Context(), node, q, body)
 }
 

@@ -59,7 +59,7 @@ func (c *Call) checkForwardedLogin() error {
 		return httperr.New(http.StatusForbidden, api.Denied, "node %s does not accept your login: the account has changed, or its sessions were ended",
 			c.Member.Name())
 	}
-	c.Actor = model.Actor{Kind: model.ByAccount, Name: l.Account}
+	c.Actor = model.Actor{Kind: model.ByAccount, Name: l.Account, ProviderOnly: l.ProviderOnly}
 	return nil
 }
 

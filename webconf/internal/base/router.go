@@ -67,6 +67,9 @@ func (s *Console) guard(r Route) echo.HandlerFunc {
 		if err != nil {
 			return err
 		}
+		if err := c.CheckConfirmed(r.Permission); err != nil {
+			return err
+		}
 		if c.beginReview(); r.ReadsForm() {
 			return r.answerForm(c)
 		}

@@ -5,7 +5,6 @@ import (
 	"net/url"
 
 	"github.com/keyferry/keyferry/api/authn"
-	"github.com/keyferry/keyferry/cluster/model"
 )
 
 // FromBrowser finds the session of a request to the console.
@@ -25,7 +24,7 @@ func (c *Call) FromBrowser() error {
 	if !session.Data.ValidFor(c.Member.State().Accounts[name]) {
 		return c.EndSession()
 	}
-	c.Actor = model.Actor{Kind: model.ByAccount, Name: name}
+	c.Actor = session.Data.Actor()
 	return nil
 }
 
@@ -111,7 +110,16 @@ func (c *Call) toLogin() error {
 		c.DropForm()
 	}
 	if r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
-		return c.ShowWithStatus(http.StatusOK, Page{Name: "onward", Title: "One moment", Data: where})
+		return c.ShowWithStatus(http.StatusOK, OnwardPage("You opened this page from another site, so WebConf first checks whether you are logged in here.", where))
 	}
 	return c.SeeOther(where)
+}
+
+// An OnwardView is the data of a page that continues automatically.
+type OnwardView struct{ Text, Address string }
+
+// OnwardPage returns a page that leads to an address. Unlike a redirection, that begins a new navigation from this site: the browser
+// sends strict cookies with it, and the policy for forms does not stop it.
+func OnwardPage(text, address string) Page {
+	return Page{Name: "onward", Title: "One moment", Data: OnwardView{text, address}}
 }

@@ -39,6 +39,10 @@ func relay(c *base.Call) error {
 		return c.Redirect(http.StatusTemporaryRedirect, base.LocalPath(there.RequestURI()))
 	}
 
+	if err := c.CheckConfirmed(r.Permission); err != nil && r.Forwards() { // the other node would only refuse
+		return err
+	}
+
 	c.OnNode = node
 	if !r.Forwards() {
 		return showRelayError(c, there, acts.Refuse("this form cannot be sent through another node"))

@@ -16,6 +16,7 @@ type AccountView struct {
 	Roles        []string
 	Idle         string
 	Life         string
+	Unconfirmed  bool // see model.Actor.ProviderOnly
 	LacksPasskey bool // see base.Call.LacksPasskey
 	MeansView
 	CustodianView
@@ -26,8 +27,8 @@ func accountPage(c *base.Call) error {
 	if account.MustChange {
 		return showAccount(c, base.NewForm("password", nil))
 	}
-	v := AccountView{account, words.RolesWords(account.Roles), words.Span(c.Member.Settings.SessionIdle()), words.Span(authn.SessionLifetime), c.LacksPasskey(),
-		meansOf(c, account, "/account"), NewCustodianView(c.Member.State(), c.Actor.Name)}
+	v := AccountView{account, words.RolesWords(account.Roles), words.Span(c.Member.Settings.SessionIdle()), words.Span(authn.SessionLifetime),
+		c.Actor.ProviderOnly, c.LacksPasskey(), meansOf(c, account, "/account"), NewCustodianView(c.Member.State(), c.Actor.Name)}
 	return c.Show(base.Page{Name: "account", Title: "Your account", Nav: "/account", Data: v})
 }
 
@@ -53,7 +54,13 @@ func showAccount(c *base.Call, f *base.Form) error {
 		d.Text = []string{"You then log in with your password and six digits from your phone."}
 	case "passkeys":
 		d.Title, d.Button, d.Text = "Add a passkey", "Continue", []string{"A passkey in your phone, computer or security key cannot be guessed or entered on a fake page."}
-		d.Fields = []base.Input{{Name: "name", Label: "Name", Hint: "To recognize it later, for example: blue security key."}, ownPassword}
+		d.Fields = []base.Input{{Name: "name", Label: "Name", Hint: "To recognize it later, for example: blue security key."}}
+		if !c.IsCompany() { // otherwise the link or another passkey signs for it
+			d.Fields = append(d.Fields, ownPassword)
+		}
+		if c.Binds() {
+			d.Warning = "Add your passkey now. Without one you can only view, activate slots and restart applications, and after this session you would need a new link."
+		}
 	case "certificates":
 		d = CertificateDialog("/account", "/account")
 	case "custodian":
@@ -61,7 +68,7 @@ func showAccount(c *base.Call, f *base.Form) error {
 	case "cards":
 		d = ownCardDialog(c.Member.State().Custodians[c.Actor.Name])
 	}
-	return c.Show(d.Page(f))
+	return showConfirming(c, d, f)
 }
 
 // passwordChange returns the fields in which people change their own password.
@@ -109,6 +116,3 @@ func changePassword(c *base.Call) error {
 	}
 	return c.Done("/account", "Your password has been changed. All other sessions of your account have ended.")
 }
-
-// ownPassword is the field in which users prove that the session is theirs.
-var ownPassword = base.Input{Name: "password", Label: "Your password", Type: "password", Autocomplete: "current-password", Own: true}

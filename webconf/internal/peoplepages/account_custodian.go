@@ -35,7 +35,7 @@ func PassphraseDialog(account string, has, forgotten bool) base.Dialog {
 // registerOwnCard asks for the password, so that a card cannot be added in an unattended session.
 func registerOwnCard(c *base.Call) error {
 	f := c.ReadForm("cards", "password", "passphrase")
-	if err := c.Member.Accounts.Confirm(c.Request().Context(), c.Actor, f.Secret("password")); err != nil {
+	if err := confirmPerson(c, f); err != nil {
 		return c.ShowAgain(f, "password", err, showAccount)
 	}
 	a, err := c.Member.Custody.Cards.Register(c.Request().Context(), c.Caller(), f.Code("passphrase"))
@@ -91,7 +91,7 @@ func setPassphrase(c *base.Call) error {
 			return base.ErrTooFast
 		}
 		// Whoever finds an open session must not be able to give up somebody's shares.
-		if err := c.Member.Accounts.Confirm(ctx, c.Actor, f.Secret("password")); err != nil {
+		if err := confirmPerson(c, f); err != nil {
 			return c.ShowAgain(f, "password", err, showAccount)
 		}
 		err = c.Member.Custody.SetUp(ctx, c.Caller(), f.Code("new"), true)

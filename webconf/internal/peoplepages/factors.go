@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/api/authn"
+	"github.com/keyferry/keyferry/cluster/callers"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -22,8 +23,9 @@ type MeansView struct {
 	TOTP           model.TOTP
 	Passkeys       []factorRow
 	Certificates   []factorRow
-	PasskeyProblem string // why there can be none here
-	NeedsKey       bool   // the cluster requires a passkey or certificate
+	PasskeyProblem string        // why there can be none here
+	NeedsKey       bool          // the cluster requires a passkey or certificate
+	Binding        model.Binding // of a company account
 	Locks          []lockRow
 	Sessions       []SessionRow
 	Tokens         []TokenRow
@@ -62,7 +64,7 @@ type SessionRow struct {
 
 // NewMeansView returns the ways in which an account logs in.
 func NewMeansView(account model.Account, now time.Time) MeansView {
-	v := MeansView{Name: account.Name, TOTP: account.TOTP}
+	v := MeansView{Name: account.Name, TOTP: account.TOTP, Binding: account.Binding}
 	for _, p := range account.Passkeys {
 		row := factorRow{Name: p.Name, Detail: "on one device", Created: p.Created, Remove: factorPath(model.FactorPasskey, hex.EncodeToString(p.ID))}
 		if p.Synced {
@@ -144,6 +146,8 @@ func showRemove(c *base.Call, d doomed, f *base.Form) error {
 		Button: "Remove login method", Danger: true,
 		Text: []string{"It can no longer be used to log in on any node. The password still works."}, Fields: []base.Input{ownPassword}}
 	switch required := c.Member.State().Settings.RequirePasskey; {
+	case d.account.IsCompany():
+		ask.Text = []string{"It can no longer confirm a login or sign an approval. If no passkey is left, adding one needs a new link from a security officer."}
 	case required && d.factor != model.FactorTOTP:
 		ask.Text = []string{"It can no longer be used to log in on any node. If no passkey or certificate is left, the password can be used to add one."}
 	case required:
@@ -154,7 +158,7 @@ func showRemove(c *base.Call, d doomed, f *base.Form) error {
 	if name := d.account.Name; name != c.Actor.Name {
 		ask.Nav, ask.Crumbs, ask.Fields = "/people", []base.Crumb{{Text: name, Path: d.path}}, []base.Input{base.ConfirmNameInput(name)}
 	}
-	return c.Show(ask.Page(f))
+	return showConfirming(c, ask, f)
 }
 
 func ownDoomed(c *base.Call) (doomed, error) {
@@ -175,7 +179,7 @@ func removeOwnFactor(c *base.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.Member.Accounts.Confirm(c.Request().Context(), c.Actor, f.Secret("password")); err != nil {
+	if err := confirmPerson(c, f); err != nil {
 		return c.ShowAgain(f, "password", err, func(c *base.Call, f *base.Form) error { return showRemove(c, d, f) })
 	}
 	if err := c.Member.Accounts.RemoveFactor(c.Request().Context(), c.Caller(), c.Actor.Name, d.factor, d.id); err != nil {
@@ -187,10 +191,14 @@ func removeOwnFactor(c *base.Call) error {
 	return c.Done("/account", "Removed the "+d.what+" of your account.")
 }
 
+// asOwner returns the caller for what a company login may do without a passkey although it is about the account: ending its sessions,
+// which gives nothing, and adding a passkey, for which the cluster checks a signature.
+func asOwner(c *base.Call) callers.Caller { return c.Caller().As(c.Actor.Owner()) }
+
 // endOwnSession ends one session of the account in use, on any node.
 func endOwnSession(c *base.Call) error {
 	f := c.ReadForm("session")
-	if err := c.Member.Accounts.EndSession(c.Request().Context(), c.Caller(), c.Actor.Name, f.Text("node"), f.Text("id")); err != nil {
+	if err := c.Member.Accounts.EndSession(c.Request().Context(), asOwner(c), c.Actor.Name, f.Text("node"), f.Text("id")); err != nil {
 		return err
 	}
 	return c.Done("/account#sessions", "The session has ended.")
@@ -199,7 +207,7 @@ func endOwnSession(c *base.Call) error {
 // endOtherSessions ends all sessions of the account in use but this one, which goes on under a new token.
 func endOtherSessions(c *base.Call) error {
 	c.ReadForm("sessions")
-	if err := c.Member.Accounts.EndAllSessions(c.Request().Context(), c.Caller(), c.Actor.Name); err != nil {
+	if err := c.Member.Accounts.EndAllSessions(c.Request().Context(), asOwner(c), c.Actor.Name); err != nil {
 		return err
 	}
 	if err := renewSession(c); err != nil {

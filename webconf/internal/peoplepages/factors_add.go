@@ -1,6 +1,7 @@
 package peoplepages
 
 import (
+	"errors"
 	"fmt"
 	"html/template"
 	"strings"
@@ -85,22 +86,46 @@ func beginPasskey(c *base.Call) error {
 		f.Fail("name", "%s", words.Sentence(err.Error()))
 		return showAccount(c, f)
 	}
-	ceremony, err := c.Member.Passkeys.BeginRegister(c.Request().Context(), c.Actor, f.Secret("password"), f.Text("name"))
+	ceremony, field, err := beginRegister(c, f)
 	if err != nil {
-		return c.ShowAgain(f, "password", err, showAccount)
+		return c.ShowAgain(f, field, err, showAccount)
 	}
 	c.Console.Pending.Ceremonies.Put(c.Session.ID(), ceremony)
 	return c.Show(base.Page{Name: "passkey", Title: "Add a passkey", Nav: "/account", Script: PasskeyScript, Data: PasskeyView{
 		Act: "create", Options: ceremony.Options, Action: "/account/passkeys/finish", Name: f.Text("name"), Button: "Create passkey", Other: "/account"}})
 }
 
+// beginRegister also returns the field that an error is about.
+func beginRegister(c *base.Call, f *base.Form) (ceremony *people.Ceremony, field string, err error) {
+	if c.IsCompany() {
+		ceremony, err = c.Member.Passkeys.BeginCompanyRegister(c.Actor, c.Session.Data.Key, f.Text("name"))
+		return ceremony, "", err
+	}
+	ceremony, err = c.Member.Passkeys.BeginRegister(c.Request().Context(), c.Actor, f.Secret("password"), f.Text("name"))
+	return ceremony, "password", err
+}
+
 func finishPasskey(c *base.Call) error {
 	f := c.ReadForm("passkeys", "answer")
 	ceremony, _ := c.Console.Pending.Ceremonies.Take(c.Session.ID())
-	if err := c.Member.Passkeys.FinishRegister(c.Request().Context(), c.Caller(), ceremony, []byte(f.Secret("answer"))); err != nil {
+	err := c.Member.Passkeys.FinishRegister(c.Request().Context(), asOwner(c), ceremony, []byte(f.Secret("answer")))
+	if errors.Is(err, people.ErrUnsigned) {
+		c.Console.Pending.Ceremonies.Put(c.Session.ID(), ceremony)
+		return c.Show(base.Page{Name: "passkey", Title: "Sign for the new passkey", Nav: "/account", Script: PasskeyScript, Data: PasskeyView{
+			Act: "get", Options: ceremony.Options, Action: "/account/passkeys/finish", Button: "Use earlier passkey", Other: "/account", OtherText: "Cancel",
+			Text: "To finish, use a passkey that your account already has."}})
+	}
+	if err != nil {
 		return c.ShowAgain(f, "", err, showAccount)
 	}
-	return c.Done("/account", "The passkey has been added. You can log in with it without your password.")
+	if !c.IsCompany() {
+		return c.Done("/account", "The passkey has been added. You can log in with it without your password.")
+	}
+
+	if err := c.Session.Replace(c.Response(), c.Request(), c.Session.Data.Confirmed()); err != nil {
+		return err
+	}
+	return c.Done("/account", "The passkey has been added. It confirms your company login, and signs your approvals.")
 }
 
 // addCertificate registers a certificate for the account in use, or by whoever manages accounts for
@@ -123,7 +148,12 @@ func addCertificate(c *base.Call, account, next, note string, again func(*base.C
 	if !f.OK() {
 		return again(c, f)
 	}
-	key, err := c.Member.Accounts.OpenKey(c.Request().Context(), c.Actor, f.Secret("password"))
+	var key *people.SigningKey
+	if c.IsCompany() { // only for the accounts of others, which needs no key
+		err = confirmPerson(c, f)
+	} else {
+		key, err = c.Member.Accounts.OpenKey(c.Request().Context(), c.Actor, f.Secret("password"))
+	}
 	if err != nil {
 		return c.ShowAgain(f, "password", err, again)
 	}

@@ -18,6 +18,9 @@ import (
 // toFreshLogin leads somebody who is logged in through logging in again, and then to next. The session goes on
 // until the new login replaces it.
 func toFreshLogin(c *base.Call, next string) error {
+	if c.IsCompany() {
+		return c.SeeOther(base.ConfirmPath + "?next=" + url.QueryEscape(next))
+	}
 	return c.SeeOther("/login?again=1&next=" + url.QueryEscape(next))
 }
 
@@ -32,6 +35,8 @@ type LoginView struct {
 	Life        string
 	Passkeys    bool
 	NeedsKey    bool             // the cluster requires a passkey or certificate
+	Company     bool             // the cluster has an identity provider
+	Outage      string           // why that has just failed
 	Certificate *CertificateView // what this connection has shown, if it can log in
 }
 
@@ -56,14 +61,20 @@ func loginPage(c *base.Call) error {
 }
 
 func showLogin(c *base.Call, f *base.Form, ended bool) error {
-	title, again := "Log in", c.Actor.Kind != ""
+	title, again := "Log in", c.Actor.Kind != "" && !c.IsCompany()
 	if again {
 		title = "Log in again"
+	}
+
+	outage := ""
+	if err := c.Member.Accounts.ProviderOutage(); err != nil && f.OK() {
+		outage = words.Sentence(err.Error())
 	}
 	return c.Show(base.Page{Name: "login", Title: title, Form: f, Data: LoginView{Next: base.LocalPath(f.Value("next")), Again: again, Ended: ended,
 		Notice: c.Member.Settings.Notice(), Idle: words.Span(c.Member.Settings.SessionIdle()),
 		Life: words.Span(authn.SessionLifetime), Passkeys: c.Member.Passkeys.Offered() == nil, Certificate: shownCertificate(c),
-		NeedsKey: c.Member.State().Settings.RequirePasskey, Dropped: c.DroppedForm() != ""}})
+		NeedsKey: c.Member.State().Settings.RequirePasskey, Dropped: c.DroppedForm() != "",
+		Company: c.Member.State().Provider.Issuer != "", Outage: outage}})
 }
 
 func login(c *base.Call) error {

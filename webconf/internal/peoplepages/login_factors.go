@@ -69,6 +69,8 @@ type PasskeyView struct {
 	Button  string
 	Other   string // another way
 	Account string
+
+	Text, OtherText string // in place of those for a login
 }
 
 // passkeyLoginPage has a challenge in it that is good for one answer from this browser. It is a page of

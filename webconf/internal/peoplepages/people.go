@@ -21,16 +21,20 @@ type personRow struct {
 	people.Person
 	RoleWords []string
 	Me        bool // the account that is logged in
+	Linkable  bool // the cluster has an identity provider
 }
 
 // NewPersonRow returns an account as the list shows it to the user me.
 func NewPersonRow(p people.Person, me string) personRow {
-	return personRow{p, words.RolesWords(p.Roles), p.Name == me}
+	return personRow{Person: p, RoleWords: words.RolesWords(p.Roles), Me: p.Name == me}
 }
 
 // Ways says how the person logs in.
 func (r personRow) Ways() string {
 	ways := []string{"password"}
+	if r.Company != nil {
+		ways[0] = people.MethodCompany
+	}
 	for _, f := range r.Factors {
 		switch f {
 		case model.FactorTOTP:
@@ -49,6 +53,8 @@ func (r personRow) Mark() words.Mark {
 	switch {
 	case r.Disabled:
 		return words.Mark{Tone: words.Mute, Icon: "none", Word: "Disabled"}
+	case r.Company.Obstacle() != "":
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: strings.TrimSuffix(words.Sentence(r.Company.Obstacle()), ".")}
 	case len(r.LockedOn) > 0:
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Locked on " + words.And(r.LockedOn)}
 	case r.Unseen:
@@ -91,8 +97,9 @@ func PeoplePageOf(r listing.Request, people []people.Person, me string, rolesOpe
 
 // A personFormView is the form that adds or changes an account.
 type personFormView struct {
-	Person *personRow // nil: a new one
-	Roles  []roleBox
+	Person  *personRow // nil: a new one
+	Roles   []roleBox
+	Company bool // the account uses the company login or, if it is new, can
 }
 
 // A roleBox is one role to tick, with the slots that it can be for.
@@ -127,8 +134,10 @@ func PersonFormOf(s *situation.Situation, p *people.Person, me string, f *base.F
 		v.Roles = append(v.Roles, newRoleBox(role, s.State.Labels()))
 	}
 	if p == nil {
+		v.Company = s.State.Provider.Issuer != ""
 		return base.Page{Name: "personform", Title: "Add person", Nav: "/people", Form: f, Data: v}
 	}
+	v.Company = p.Company != nil
 	v.Person = new(NewPersonRow(*p, me))
 	return base.Page{Name: "personform", Title: "Edit " + p.Name, Nav: "/people", Crumbs: []base.Crumb{{Text: p.Name, Path: paths.Person(p.Name)}},
 		Form: f, Data: v}
@@ -140,6 +149,9 @@ func PersonForm(p people.Person) *base.Form {
 	for _, r := range p.Roles {
 		f.Values.Add("role", r.Role)
 		f.Values["slots-"+r.Role] = r.Slots
+		if r.Group != "" {
+			f.Values.Set("group-"+r.Role, r.Group)
+		}
 	}
 	return f
 }
@@ -148,7 +160,7 @@ func PersonForm(p people.Person) *base.Form {
 func rolesOf(f *base.Form) []model.RoleGrant {
 	roles := []model.RoleGrant{}
 	for _, role := range f.Values["role"] {
-		roles = append(roles, model.RoleGrant{Role: role, Slots: f.Values["slots-"+role]})
+		roles = append(roles, model.RoleGrant{Role: role, Slots: f.Values["slots-"+role], Group: f.Text("group-" + role)})
 	}
 	return roles
 }
@@ -171,7 +183,9 @@ func findPerson(c *base.Call) (people.Person, error) {
 }
 
 func personPage(c *base.Call, p people.Person) error {
-	return c.Show(base.Page{Name: "person", Title: "Account " + p.Name, Nav: "/people", Live: true, Data: NewPersonRow(p, c.Actor.Name)})
+	row := NewPersonRow(p, c.Actor.Name)
+	row.Linkable = c.Member.State().Provider.Issuer != ""
+	return c.Show(base.Page{Name: "person", Title: "Account " + p.Name, Nav: "/people", Live: true, Data: row})
 }
 
 func newPersonPage(c *base.Call) error {
@@ -208,9 +222,18 @@ func showPerson(c *base.Call, p people.Person, f *base.Form) error {
 		d.Text = []string{"The current password and authenticator codes stop working, and all sessions and API tokens of the account end now. " +
 			"The new password is shown to you once.",
 			"The person's invitations, enrollment codes, open exports and waiting requests end too. If there are any, a review names them first."}
+		if p.Company != nil {
+			d.Warning = "The account becomes a local one. It then stays usable when the person leaves the company, and its roles need no groups."
+		}
+	case "link":
+		d.Title = "Create a link for " + p.Name
+		d.Button = "Create link"
+		d.Once = true
+		d.Text = []string{"With the link, the person binds the account to their company login, and can add a passkey. It is shown to you once.",
+			"The password, certificates and earlier binding of the account stop working, and all its sessions and API tokens end now."}
 	case "enable":
 		d.Title, d.Button = "Enable "+p.Name, "Enable account"
-		d.Text = []string{"The person can log in again, with the same password and roles as before."}
+		d.Text = []string{"The person can log in again, in the same way and with the same roles as before."}
 	case "disable":
 		d.Title, d.Button, d.Danger = "Disable "+p.Name, "Disable account", true
 		d.Text = []string{"All sessions and API tokens of the account end on all nodes, and its approvals no longer count. The person cannot log in until the account is enabled again."}
@@ -236,6 +259,10 @@ func newPerson(c *base.Call) error {
 	}
 
 	n := people.NewPerson{Name: f.Text("name"), FullName: f.Text("full_name"), Roles: rolesOf(f)}
+	if f.Has("company_login", "yes") {
+		return newLinkedPerson(c, f, n)
+	}
+
 	password, err := c.Member.Accounts.Add(c.Request().Context(), c.Caller(), n)
 	if err != nil && httperr.Approval(err) == "" {
 		return c.ShowAgain(f, "name", err, showNewPerson)

@@ -66,7 +66,7 @@ func theirCertificatePage(c *base.Call, a model.Account) error {
 func showTheirCertificate(c *base.Call, a model.Account, f *base.Form) error {
 	d := CertificateDialog("/people", paths.Login(a.Name))
 	d.Title, d.Crumbs = d.Title+" for "+a.Name, []base.Crumb{{Text: a.Name, Path: paths.Person(a.Name)}}
-	return c.Show(d.Page(f))
+	return showConfirming(c, d, f)
 }
 
 func addTheirCertificate(c *base.Call, a model.Account) error {

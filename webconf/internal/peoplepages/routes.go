@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/access/people"
+	"github.com/keyferry/keyferry/node/access/provider"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 )
@@ -17,23 +19,23 @@ func Routes() []base.Route {
 func accountRoutes() []base.Route {
 	return []base.Route{
 		base.Get("/account", base.LoggedIn, accountPage),
-		base.Get("/account/password", base.LoggedIn, accountFormPage("password")),
-		base.Post("/account/password", base.LoggedIn, base.Throttled(changePassword)),
+		base.Get("/account/password", base.LoggedIn, localOnly(accountFormPage("password"))),
+		base.Post("/account/password", base.LoggedIn, localOnly(base.Throttled(changePassword))),
 		// These routes create credentials that outlast the session. They are closed to a temporary password, which two people know.
 		base.Get("/account/custodian", model.MayKeepAccount, accountFormPage("custodian")),
-		base.Get("/account/totp", model.MayKeepAccount, accountFormPage("totp")),
+		base.Get("/account/totp", model.MayKeepAccount, localOnly(accountFormPage("totp"))),
 		base.Get("/account/passkeys", model.MayKeepAccount, accountFormPage("passkeys")).AddsLoginKey(),
-		base.Get("/account/certificates", model.MayKeepAccount, accountFormPage("certificates")).AddsLoginKey(),
+		base.Get("/account/certificates", model.MayKeepAccount, localOnly(accountFormPage("certificates"))).AddsLoginKey(),
 		base.Get("/account/cards", model.MayView, accountFormPage("cards")),
 
 		base.Post("/account/custodian", model.MayKeepAccount, setPassphrase),
 		base.Post("/account/cards", model.MayView, base.Throttled(registerOwnCard)),
 
-		base.Post("/account/totp", model.MayKeepAccount, base.Throttled(beginTOTP)),
+		base.Post("/account/totp", model.MayKeepAccount, localOnly(base.Throttled(beginTOTP))),
 		base.Post("/account/totp/finish", model.MayKeepAccount, base.Throttled(finishTOTP)),
 		base.Post("/account/passkeys", model.MayKeepAccount, base.Throttled(beginPasskey)).AddsLoginKey(),
 		base.Post("/account/passkeys/finish", model.MayKeepAccount, finishPasskey).AddsLoginKey(),
-		base.Post("/account/certificates", model.MayKeepAccount, addOwnCertificate).AddsLoginKey(),
+		base.Post("/account/certificates", model.MayKeepAccount, localOnly(addOwnCertificate)).AddsLoginKey(),
 
 		base.Get("/account/remove/:factor/:id", model.MayKeepAccount, removeOwnPage),
 		base.Post("/account/remove/:factor/:id", model.MayKeepAccount, base.Throttled(removeOwnFactor)),
@@ -59,6 +61,13 @@ func loginRoutes() []base.Route {
 		base.Get("/login/passkey", base.Public, passkeyLoginPage),
 		base.Post("/login/passkey", base.Public, base.Throttled(passkeyLogin)),
 		base.Post("/login/certificate", base.Public, base.Throttled(certificateLogin)),
+
+		base.Get(people.LinkPath, base.Public, linkPage),
+		base.Post(companyPath, base.Public, base.Throttled(beginCompanyLogin)),
+		base.Get(provider.CallbackPath, base.Public, companyCallback),
+		base.Get(finishPath, base.Public, finishCompanyLogin),
+		base.Get(base.ConfirmPath, base.LoggedIn, confirmPage),
+		base.Post(base.ConfirmPath, base.LoggedIn, confirmLogin),
 	}
 }
 
@@ -76,6 +85,8 @@ func peopleRoutes() []base.Route {
 		base.Post("/people/:name/enable", model.MayManageAccounts, enablePerson),
 		base.Get("/people/:name/password", model.MayManageAccounts, personFormPage("password")),
 		base.Post("/people/:name/password", model.MayManageAccounts, base.WithObject(findPerson, resetPerson)),
+		base.Get("/people/:name/link", model.MayManageAccounts, personFormPage("link")),
+		base.Post("/people/:name/link", model.MayManageAccounts, base.WithObject(findPerson, linkPerson)),
 		base.Get("/people/:name/remove", model.MayManageAccounts, personFormPage("remove")),
 		base.Post("/people/:name/remove", model.MayManageAccounts, removePerson),
 		base.Post("/people/:name/login/tokens/revoke", model.MayManageAccounts, revokeOtherToken),
@@ -88,6 +99,11 @@ func peopleRoutes() []base.Route {
 		base.Post("/people/:name/login/remove/:factor/:id", model.MayManageAccounts, base.WithObject(theirDoomed, removeTheirFactor)),
 		base.Post("/people/:name/login/sessions/end", model.MayManageAccounts, base.WithObject(otherAccount, endTheirSession)),
 		base.Post("/people/:name/login/sessions/end-all", model.MayManageAccounts, base.WithObject(otherAccount, endTheirSessions)),
+
+		base.Get(providerPath, model.MayManageAccounts, providerPage),
+		base.Post(providerPath, model.MayManageAccounts, setProvider),
+		base.Get(providerPath+"/remove", model.MayManageAccounts, removeProviderPage),
+		base.Post(providerPath+"/remove", model.MayManageAccounts, removeProvider),
 	}
 }
 

@@ -21,8 +21,13 @@ type OutboundFlags struct {
 
 // AddFlags adds --issuer-file and --replace to a command.
 func (o *OutboundFlags) AddFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.issuersFile, "issuer-file", "", "`file` with the certificate of the server's CA, if the nodes do not trust that CA")
+	o.AddIssuerFlag(c)
 	c.Flags().BoolVar(&o.Replace, "replace", false, "if NAME exists, change the settings that you name, and keep the others")
+}
+
+// AddIssuerFlag adds only --issuer-file.
+func (o *OutboundFlags) AddIssuerFlag(c *cobra.Command) {
+	c.Flags().StringVar(&o.issuersFile, "issuer-file", "", "`file` with the certificate of the server's CA, if the nodes do not trust that CA")
 }
 
 // Read returns the issuers as PEM, or nil if they are not named. version is the one that the request must find: zero for a new entry, or nil

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func existingPerson(a *base.App, c *cobra.Command, name, fullName string, roles []string) (*base.Existing, error) {
+func existingPerson(a *base.App, c *cobra.Command, name, fullName string, roles, groups []string, company bool) (*base.Existing, error) {
 	list, err := api.ListPeople.Call(c.Context(), a.Client(), api.Page{})
 	i := slices.IndexFunc(list, func(p people.Person) bool { return p.Name == name })
 	if i < 0 {
@@ -25,6 +25,8 @@ func existingPerson(a *base.App, c *cobra.Command, name, fullName string, roles 
 	p := list[i]
 	e := &base.Existing{What: fmt.Sprintf("the account %q", name), Value: p}
 	base.Compare(e, "--full-name", p.FullName, fullName)
+	base.Compare(e, "--company-login", p.Company != nil, company)
+	base.CompareSets(e, "--group", groupFlags(p.Roles), groups)
 	if p.Disabled {
 		e.Differs("it is disabled")
 	}

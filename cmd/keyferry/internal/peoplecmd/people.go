@@ -37,7 +37,8 @@ crypto-officer and crypto-user can be limited to some slots: crypto-user=payment
 		personShow(a), personAdd(a), personRoles(a),
 		personSet(a, "disable", "Disable an account, and end its sessions and API tokens", true),
 		personSet(a, "enable", "Enable an account again", false),
-		personPassword(a), personChangePassword(a), personRemove(a), personSessions(a), personUnlock(a), personFactors(a), personCertificate(a))
+		personPassword(a), personChangePassword(a), personRemove(a), personSessions(a), personUnlock(a), personFactors(a), personCertificate(a),
+		personLink(a), providerCommand(a))
 	return c
 }
 
@@ -51,7 +52,7 @@ func peopleTable(list []people.Person, row func(...any)) {
 		if !p.LastLogin.IsZero() {
 			last = base.Ago(p.LastLogin)
 		}
-		row(p.Name, base.OrDash(p.FullName), rolesText(p.Roles), personState(p), strings.Join(append([]string{"password"}, p.Factors...), ","), last)
+		row(p.Name, base.OrDash(p.FullName), rolesText(p.Roles), personState(p), strings.Join(loginWays(p), ","), last)
 	}
 }
 
@@ -65,17 +66,29 @@ func personShow(a *base.App) *cobra.Command {
 			row("Name", base.OrDash(p.FullName))
 			row("Roles", rolesText(p.Roles))
 			row("State", personState(p))
-			row("Login with", strings.Join(append([]string{"password"}, p.Factors...), ", "))
+			row("Login with", strings.Join(loginWays(p), ", "))
+			if p.Company != nil && p.Company.Subject != "" {
+				row("Bound to", p.Company.Subject+" of "+p.Company.Issuer)
+			}
 			row("Last login", base.Ago(p.LastLogin))
 			row("Created", base.Ago(p.Created)+" by "+p.By)
 		}),
 	}
 }
 
+func loginWays(p people.Person) []string {
+	if p.Company != nil {
+		return append([]string{"company"}, p.Factors...)
+	}
+	return append([]string{"password"}, p.Factors...)
+}
+
 func personState(p people.Person) string {
 	switch {
 	case p.Disabled:
 		return "disabled"
+	case p.Company.Obstacle() != "":
+		return p.Company.Obstacle()
 	case len(p.LockedOn) > 0:
 		return "locked on " + strings.Join(p.LockedOn, ",")
 	case p.Unseen:
@@ -92,6 +105,9 @@ func rolesText(roles []model.RoleGrant) string {
 		texts[i] = r.Role
 		if len(r.Slots) > 0 {
 			texts[i] += "=" + strings.Join(r.Slots, ",")
+		}
+		if r.Group != "" {
+			texts[i] += " (in group " + r.Group + ")"
 		}
 	}
 	return base.OrDash(strings.Join(texts, " "))
@@ -132,7 +148,8 @@ func showPassword(a *base.App, p api.TemporaryPassword, err error) error {
 }
 
 func personAdd(a *base.App) *cobra.Command {
-	var roles []string
+	var roles, groups []string
+	var company bool
 	var n api.AddPersonRequest
 	c := &cobra.Command{
 		Use:     "create NAME --role ROLE",
@@ -141,8 +158,12 @@ func personAdd(a *base.App) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			n.Name = args[0]
-			if n.Roles, err = parseRoles(roles); err != nil {
+			if n.Roles, err = parseGroupedRoles(roles, groups); err != nil {
 				return err
+			}
+			if company {
+				link, err := api.AddLinkedPerson.Call(c.Context(), a.Client(), n)
+				return showLink(a, link, err)
 			}
 			password, err := api.AddPerson.Call(c.Context(), a.Client(), n)
 			return showPassword(a, password, err)
@@ -150,29 +171,32 @@ func personAdd(a *base.App) *cobra.Command {
 	}
 	c.Flags().StringVar(&n.FullName, "full-name", "", "the person's `name`")
 	c.Flags().StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
+	c.Flags().BoolVar(&company, "company-login", false, "print a one-time link for the company login, in place of a password")
+	c.Flags().StringArrayVar(&groups, "group", nil, groupUsage)
 	return a.IfNotExists(c, func(c *cobra.Command, args []string) (*base.Existing, error) {
-		return existingPerson(a, c, args[0], n.FullName, roles)
+		return existingPerson(a, c, args[0], n.FullName, roles, groups, company)
 	})
 }
 
 func personRoles(a *base.App) *cobra.Command {
-	var roles []string
+	var roles, groups []string
 	var none bool
 	c := &cobra.Command{
 		Use:   "roles ACCOUNT --role ROLE",
 		Short: "Set the roles of a person",
-		Long:  "Replace all roles of a person. Give --role for each role that they should have, also for those that they have now.",
+		Long:  "Replace all roles of a person. Give --role for each role that they should have, also for those that they have now.\nThe same holds for --group.",
 		Args:  cobra.ExactArgs(1),
 		RunE: a.Saying("The roles of {} are set.",
 			base.Call(a, api.ChangePerson, func(_ *cobra.Command, args []string) (q api.ChangePersonRequest, err error) {
 				if none == (len(roles) > 0) {
 					return q, base.UsageError("give --role for each role that the person should have, or --none")
 				}
-				list, err := parseRoles(roles)
+				list, err := parseGroupedRoles(roles, groups)
 				return api.ChangePersonRequest{PersonRef: personRef(args), Roles: &list}, err
 			}, nil)),
 	}
 	c.Flags().StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")
+	c.Flags().StringArrayVar(&groups, "group", nil, groupUsage)
 	c.Flags().BoolVar(&none, "none", false, "remove all roles")
 	return c
 }
@@ -190,7 +214,7 @@ func personPassword(a *base.App) *cobra.Command {
 		Short: "Set a temporary password, and print it",
 		Long: `Set a temporary password, and print it. The current password, all sessions and all API tokens of the
 account end, and the person has to set up their authenticator app again. The temporary password can
-only be used to choose a new password.`,
+only be used to choose a new password. A company account becomes a local one.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			password, err := api.ResetPassword.Call(c.Context(), a.Client(), personRef(args))

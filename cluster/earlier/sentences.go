@@ -1,7 +1,7 @@
-package model
+package earlier
 
-// LegacySentences has the sentences of protocol 2 that differ from the current ones. Audit logs hash them, so they must never change.
-var LegacySentences = map[string]string{
+// Sentences has the sentences of protocol 2 that differ from the current ones. Audit logs hash them, so they must never change.
+var Sentences = map[string]string{
 	"not-permitted":            "%s has no permission %s",
 	"account-disabled":         "the account %q is disabled",
 	"other-slots":              "account/%s has the permission %s for other slots, and not for slot %q",
