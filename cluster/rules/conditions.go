@@ -43,7 +43,7 @@ func CheckConditions(cmd commands.Command, s *state.State, m model.Meta) error {
 	case *commands.OpenClient:
 		return openClientAllowed(c, s, m)
 	case *commands.PutAccount:
-		return putAccountAllowed(c, s)
+		return putAccountAllowed(c, s, m)
 	case *commands.PutApp:
 		return putAppAllowed(c, s, m)
 	case *commands.PutSplit:

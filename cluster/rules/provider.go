@@ -38,7 +38,11 @@ func linkAllowed(link *commands.Link, s *state.State) error {
 }
 
 // putAccountAllowed refuses a group for a local account, which no login could meet.
-func putAccountAllowed(c *commands.PutAccount, s *state.State) error {
+func putAccountAllowed(c *commands.PutAccount, s *state.State, m model.Meta) error {
+	if err := m.Actor.InPerson(); err != nil && c.Link != nil { // a token may ask for an account, but must not know a way into it
+		return err
+	}
+
 	isCompany := c.Link != nil || s.Accounts[c.Name].IsCompany()
 	if !isCompany && slices.ContainsFunc(c.Roles, func(r model.RoleGrant) bool { return r.Group != "" }) {
 		return model.Refuse("group-local", c.Name)

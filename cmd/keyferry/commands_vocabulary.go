@@ -138,6 +138,8 @@ var meanings = []phrase{
 	{"notifications recipients", "test", "notifications test"},
 	{"password", "change", "people change-password"},
 	{"password", "reset", "people reset-password"},
+	{"people", "oidc sso", "people provider"},
+	{"people", "bind", "people link"},
 	{"people", "passwd", "people change-password"},
 	{"people", "role grant", "people roles"},
 	{"people", "activate", "people enable"},

@@ -33,6 +33,16 @@ func recipientNotes(old, r model.Recipient) []string {
 		unless(old.Issuers == r.Issuers, otherIssuers), unless(old.Secret == r.Secret, "Its password, token or URL was entered again, and may be another one."))
 }
 
+func providerNotes(old, p model.Provider) []string {
+	notes := []string{"Whoever administers " + p.Issuer + " can appear as each account that is bound to it, and then view, activate slots and restart applications."}
+	if old.Issuer == "" {
+		return notes
+	}
+	return slices.Concat(notes, changed("issuer", old.Issuer, p.Issuer), changed("client ID", old.ClientID, p.ClientID),
+		changed("claim with the groups", old.GroupsClaim, p.GroupsClaim), unless(old.CA == p.CA, otherIssuers),
+		unless(old.Secret == p.Secret, "The client secret is another one."))
+}
+
 const otherIssuers = "The CA certificates for its server change."
 
 func changed(setting, was, is string) []string {

@@ -60,6 +60,8 @@ func consequences(s *state.State, a model.Approval) (notes []string) {
 		notes = destinationNotes(s.Destinations[c.Destination.Name], c.Destination)
 	case *commands.SetRecipient:
 		notes = recipientNotes(s.Recipients[c.Recipient.Name], c.Recipient)
+	case *commands.SetProvider:
+		notes = providerNotes(s.Provider, c.Provider)
 	case *commands.AdoptPolicySet:
 		notes = adoptedSetNotes(s, c)
 	case *commands.LeavePolicySet:

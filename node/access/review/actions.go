@@ -48,6 +48,13 @@ func (c *comparison) describeAction() {
 		c.describeNewSSHKey(cmd.Destination)
 	case *commands.RemoveNode:
 		c.listExposedSSHKeys()
+		c.listExposedClientSecret()
+	case *commands.SetProvider:
+		c.describeProviderChange(cmd.Provider)
+	case *commands.RemoveProvider:
+		c.describeProviderChange(model.Provider{})
+	case *commands.ResetPassword:
+		c.describeReset(cmd)
 	case *commands.BeginAct:
 		if cmd.Act == model.ActExport {
 			c.describeExport(cmd)

@@ -118,12 +118,19 @@ func (d digest) addSlot(label string, slot model.Slot) {
 func (d digest) addPeople(s *state.State) {
 	for name, a := range sortedEntries(s.Accounts) {
 		d.line("account %q %d %q %t %x", name, a.Version, a.Hash, a.Disabled, a.TOTP.Sealed)
+		if b := a.Binding; a.IsCompany() {
+			d.line("binding %q %q %x", b.Issuer, b.Subject, b.LinkKey)
+		}
 		for _, p := range a.Passkeys {
 			d.line("passkey %q", p.ID)
 		}
 		for _, c := range a.Certificates {
 			d.line("certificate %q", c.Fingerprint)
 		}
+	}
+
+	if s.Provider.Issuer != "" {
+		d.line("provider %d", s.Provider.Saved.Version)
 	}
 
 	for name, c := range sortedEntries(s.Custodians) {

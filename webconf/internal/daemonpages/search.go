@@ -46,6 +46,7 @@ var tasks = []struct {
 	{"Code holders", paths.CodeHolders, "custody custodians quorum m-of-n shares", model.MayView},
 	{"Restart forecast", paths.RestartForecast, "reboot power cut", model.MayView},
 	{"Roles", paths.Roles, "permissions rights", model.MayView},
+	{"Company login", "/provider", "identity provider OIDC OpenID Connect SSO single sign-on", model.MayManageAccounts},
 	{"Change your password", "/account", "passkey one-time authenticator API token", base.LoggedIn},
 }
 

@@ -1,0 +1,56 @@
+package review
+
+import (
+	"slices"
+
+	"github.com/keyferry/keyferry/cluster/commands"
+	"github.com/keyferry/keyferry/cluster/fsm"
+	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/rules"
+	"github.com/keyferry/keyferry/internal/text"
+)
+
+// describeProviderChange names the company accounts that may lose their login. next is zero if the provider is removed.
+func (c *comparison) describeProviderChange(next model.Provider) {
+	old := c.Before.Provider
+	accounts := rules.CompanyAccounts(c.Before)
+	if len(accounts) == 0 {
+		return
+	}
+
+	subject := "Company accounts: " + text.And(accounts)
+	switch {
+	case next.Issuer != old.Issuer:
+		c.add(Final, subject, "Their sessions and API tokens end. They are bound to %s, so each needs a new link for another provider.", old.Issuer)
+	case next.ClientID != old.ClientID:
+		c.add(Final, subject, "Some providers, such as Entra ID, give people other subjects for each client. Each account then needs a new link.")
+	}
+}
+
+// describeReset is for an account that gets a link, or that stops being a company account.
+func (c *comparison) describeReset(cmd *commands.ResetPassword) {
+	subject := "Account " + cmd.Name
+	if cmd.Link == nil {
+		if c.Before.Accounts[cmd.Name].IsCompany() {
+			c.add(Access, subject, "It becomes a local account. The identity provider can then neither end its login nor withhold its roles.")
+		}
+		return
+	}
+
+	c.add(Final, subject, "Its password, certificates and earlier binding stop working. Nobody can log in to it until the link is used.")
+
+	known := fsm.RestoreObstacles(c.Before)
+	for _, obstacle := range fsm.RestoreObstacles(c.After) {
+		if !slices.Contains(known, obstacle) {
+			c.add(Keys, "A restore could not be finished", "Only local accounts take part in one, and %s.", obstacle)
+		}
+	}
+}
+
+// listExposedClientSecret is for the removal of a node.
+func (c *comparison) listExposedClientSecret() {
+	if c.Before.Provider.Issuer != "" {
+		c.add(Next, "Company login", "The node knows the client secret. At the provider, replace the secret and remove the node's redirect address. "+
+			"Then enter the new secret here.")
+	}
+}
