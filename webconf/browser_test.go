@@ -331,6 +331,7 @@ func pagesToSee(t *testing.T, first *appliance, made string) []seen {
 		at(first, "application", "/applications/signserver"), at(first, "application-codes", "/applications/ejbca"),
 		at(first, "newapplication", "/new-application"), at(first, "connect", base.ConnectPath), at(first, "approvals", "/approvals"),
 		at(first, "approval", "/approvals/"+firstApproval(first)), at(first, "policies", "/policies"), at(first, "people", "/people"),
+		at(first, "provider", "/provider"),
 		at(first, "person", "/people/otto"), at(first, "newperson", "/new-person"), at(first, "people-roles", paths.Roles), at(first, "cluster", "/cluster"),
 		at(first, "node", "/cluster/nodes/node2"), at(first, "settings", "/cluster/settings"), at(first, "replace", "/cluster/replace/node2"),
 		at(first, "identity", "/identity"), at(first, "identitykeys", "/identity/keys"), at(first, "trust", "/identity/trust/node3/node1"),

@@ -27,7 +27,7 @@ import (
 
 // TestForwardableRoutes: no route that must stay with the node of the login is forwardable.
 func TestForwardableRoutes(t *testing.T) {
-	never := regexp.MustCompile(`^/(on|results|login|logout|setup|account|people|new-person|approvals|policies|signing|cluster|activate|backups/(code|cards|accounts)|identity/(trust|offline|keys/owner))\b`)
+	never := regexp.MustCompile(`^/(on|results|login|logout|setup|account|people|new-person|provider|approvals|policies|signing|cluster|activate|backups/(code|cards|accounts)|identity/(trust|offline|keys/owner))\b`)
 	local := []model.Permission{base.Public, base.LoggedIn, model.MayApprove, model.MayManageAccounts}
 	for _, r := range consoleRoutes() {
 		if r.Forwards() && (never.MatchString(r.Path) || slices.Contains(local, r.Permission)) {

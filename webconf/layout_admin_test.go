@@ -12,6 +12,7 @@ import (
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/coverage"
+	"github.com/keyferry/keyferry/node/outbound"
 	"github.com/keyferry/keyferry/node/slots/apps"
 	"github.com/keyferry/keyferry/node/status/situation"
 	"github.com/keyferry/keyferry/webconf/internal/auditpages"
@@ -107,12 +108,18 @@ func peoplePages(v *situation.Situation, text string) []base.Page {
 			MustChange: true,
 		},
 		{Name: "berta", Roles: []model.RoleGrant{}, Created: v.Now, By: "account/alice"},
+		{Name: "paula", Roles: []model.RoleGrant{{Role: model.Auditor, Group: text}}, Created: v.Now, By: "account/alice",
+			Company: &people.CompanyAccount{Issuer: text, Subject: text}},
 		{Name: "dora", Disabled: true, Created: v.Now, By: "account/alice"},
 	}
 	list := []base.Page{
 		peoplepages.PeoplePageOf(listing.Request{}, people, "alice", true),
 		peoplepages.PersonFormOf(v, nil, "alice", failed("person", text)),
 		peoplepages.TemporaryPasswordPage(text, "secret", waitsFor(text)),
+		peoplepages.LinkPage(text, "https://node1.example/login/link?code=secret", nil),
+		peoplepages.ProviderPageOf(peoplepages.ProviderView{}, peoplepages.ProviderForm(model.Provider{})),
+		peoplepages.ProviderPageOf(peoplepages.ProviderView{Allowed: []string{text}, ProviderStatus: outbound.ProviderStatus{
+			Provider: model.Provider{Issuer: text}, RedirectAddresses: []string{text}, SecretExposed: true}}, failed("provider", text)),
 	}
 	for _, p := range people {
 		list = append(list, base.Page{Name: "person", Title: "Account", Nav: "/people", Data: peoplepages.NewPersonRow(p, "alice")},

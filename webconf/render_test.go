@@ -247,7 +247,7 @@ func outsidePages(text string) []base.Page {
 		{Name: "login", Title: "Log in", Form: base.NewForm("login", nil),
 			Data: peoplepages.LoginView{Next: "/", Ended: true, Notice: strings.Repeat("staffonly", 55), Idle: "15 min", Life: "8 h"}},
 		{Name: "login", Title: "Log in", Form: failed("login", text),
-			Data: peoplepages.LoginView{Notice: text, Next: text, Idle: "15 min", Life: "8 h", Passkeys: true,
+			Data: peoplepages.LoginView{Notice: text, Next: text, Idle: "15 min", Life: "8 h", Passkeys: true, Company: true, Outage: text,
 				Certificate: &peoplepages.CertificateView{Account: text, Subject: text}}},
 		{Name: "code", Title: "Code", Form: base.NewForm("code", nil), Data: peoplepages.CodeView{Next: "/"}},
 		{Name: "code", Title: "Code", Form: failed("code", text), Data: peoplepages.CodeView{Next: text}},

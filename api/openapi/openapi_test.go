@@ -111,7 +111,7 @@ func TestDocumentIsValid(t *testing.T) {
 // Descriptions come from Go comments, and their readers do not have the source.
 func TestDescriptionsHaveNoGoNames(t *testing.T) {
 	goName := regexp.MustCompile(`\b(nil|\w+\.go|[a-z]+\.[A-Z]\w+|[A-Z]\w+\.[A-Z]\w+|[A-Z]+[a-z]+[A-Z]\w*)\b`)
-	standardNames := []string{"WebAuthn", "SubjectPublicKeyInfo", "SerializePublicKey", "OpenAPI", "KiB", "YubiKey", "WebConf", "CycloneDX", "OpenBao"}
+	standardNames := []string{"WebAuthn", "SubjectPublicKeyInfo", "SerializePublicKey", "OpenAPI", "KiB", "YubiKey", "WebConf", "CycloneDX", "OpenBao", "OpenID"}
 	for _, line := range regexp.MustCompile(`"description": ".*`).FindAllString(api.OpenAPI, -1) {
 		for _, name := range goName.FindAllString(line, -1) {
 			if !isOperation(name) && !slices.Contains(standardNames, name) {

@@ -32,6 +32,7 @@ var notInRehearsal = strings.Fields(`
 	key.remove-here key.restrict key.try-management import-key.record
 	lease.extend lease.release lease.take lease.take-over settings.set
 	notification.test recipient.remove recipient.set
+	provider.remove provider.set account.bind account.groups
 	risk.accept risk.lapse risk.withdraw
 	signing.add signing.change signing.close signing.code signing.enroll signing.open signing.renew signing.resume signing.revoke
 	slot.forget slot.rotate slot.rotation`)
@@ -43,7 +44,8 @@ var accessOfReports = map[string]string{
 		signing.copies signing.agent certificate.keep certificate.record package.undelivered export.adopt cluster.returned import-key.report risk.lapse`,
 	"it is about backups, which need the recovery code": `backup.report backup.keys backup.drilled backup.tested backup.proved backup.rollback
 		restore.expect restore.finish`,
-	"access is decided when a token is admitted, whatever it holds": `seat.report keys.report data.report certificate.report key.unmet escrow.verify`,
+	"access is decided when a token is admitted, whatever it holds":              `seat.report keys.report data.report certificate.report key.unmet escrow.verify`,
+	"it withholds a role, or gives back one that a security officer has granted": `account.groups`,
 	"it takes something away": `seat.leave key.destroyed key.abandon key.follow signing.end-period account.lock factor.used node.retire`,
 	"it follows an act that was authorized": `domain.set key.order-freeze key.order-change certificate.order crl.reserve crl.stage crl.store crl.merge
 		import-key.record domain.officers`,

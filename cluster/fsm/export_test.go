@@ -68,3 +68,6 @@ var (
 )
 
 const SamplePassword = testHash
+
+// SigningPasskey returns a passkey that can sign approvals.
+func SigningPasskey(name string) model.Passkey { return newDevice(name).passkey() }

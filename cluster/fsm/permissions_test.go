@@ -70,9 +70,9 @@ func wantPermissions(t *testing.T, base *state.State, cmds map[string]commands.C
 }
 
 // inPerson are the commands of wantPermissions that no API token may send.
-var inPerson = strings.Fields(`keys.confirm-loss approval.approve approval.reject api-token.create account.put account.password account.reset
-	factor.totp factor.passkey factor.certificate factor.remove custodian.put custodian.card custodian.card-gone custodian.hand-over seat.carry signing.add signing.change signing.resume signing.open signing.code backup.code backup.cards backup.card backup.card-gone
-	invite.add owner.replace cluster.force slot.wrapping-key export.open`)
+var inPerson = strings.Fields(`keys.confirm-loss approval.approve approval.reject api-token.create account.password account.reset
+	factor.totp factor.passkey factor.certificate factor.remove custodian.put custodian.card custodian.card-gone custodian.hand-over seat.carry signing.resume signing.code backup.code backup.cards backup.card backup.card-gone
+	invite.add owner.replace cluster.force slot.wrapping-key export.open provider.set provider.remove`)
 
 // wantTokenPermissions tries every command with tokens of an account that has all roles. Each token may do what an account with only
 // its roles may, except for what people do in person.

@@ -29,7 +29,7 @@ func sends(cmd commands.Command) func(*turn) bool {
 }
 
 var generators = slices.Concat(slotMoves, keyMoves, peopleMoves, apiMoves, clientMoves, recordMoves, exportMoves, importKeyMoves, setMoves, signingMoves,
-	handoutMoves, otherMoves)
+	handoutMoves, companyMoves, otherMoves)
 
 // topics are groups of generators.
 type topics uint8

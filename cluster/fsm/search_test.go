@@ -28,6 +28,7 @@ import (
 //	search_engine_test.go     breadth-first search and random sequences
 //	search_routes_test.go     the known routes, which it must find when their fix is missing
 //	search_sets_test.go       the promise of the set of policies two-person
+//	search_provider_test.go   the administrator of the identity provider
 //	search_offline_test.go    a smaller search, for the promises of an offline machine
 //
 // A move is atomic: nothing happens between the beginning and the end of an act.

@@ -58,7 +58,7 @@ func (t *turn) do(node int, cmd commands.Command) bool {
 	if t.send(node, t.who, cmd) {
 		return true
 	}
-	mayApprove := len(t.logins) > 1 || t.who.Token != "" // the owner of a token is another actor
+	mayApprove := len(t.logins) > 1 || t.who.Token != "" || len(t.bound) > 0 // the owner of a token is another actor
 	if t.refusal.Code != model.NeedsApproval || !mayApprove {
 		return false
 	}
@@ -69,6 +69,9 @@ func (t *turn) do(node int, cmd commands.Command) bool {
 	if t.send(node, t.who, &commands.RequestApproval{ID: id, Command: cmd.Kind(), Data: data}) {
 		for _, name := range t.logins {
 			t.send(node, account(name), &commands.Approve{ID: id, Hash: t.s.Approvals[id].Hash})
+		}
+		for _, name := range t.bound {
+			t.send(node, t.actor(name+byProvider), &commands.Approve{ID: id, Hash: t.s.Approvals[id].Hash})
 		}
 		if a := t.s.Approvals[id]; a.State == model.ApprovalUsed || (a.Repeats() && t.send(node, t.who, cmd)) {
 			return true

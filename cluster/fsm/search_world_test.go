@@ -4,6 +4,7 @@ package fsm_test
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -22,6 +23,7 @@ type facts struct {
 	backups []backup // that the coalition can open
 
 	logins   []string         // accounts that the coalition can log in to
+	bound    []string         // company accounts, as which the coalition can appear because it administers the identity provider
 	api      []apiToken       // that the coalition has created
 	admitted []string         // accounts that may work with the root key; nil: all
 	stranger [len(nodes)]bool // the machine under this name did not have the root key at first
@@ -45,6 +47,9 @@ type apiToken struct {
 // actors are the names under which the coalition makes moves: its logins, and the IDs of its API tokens.
 func (w *world) actors() []string {
 	names := slices.Concat(w.logins, w.forgedNames())
+	for _, name := range w.bound {
+		names = append(names, name+byProvider)
+	}
 	for _, t := range w.api {
 		names = append(names, t.id)
 	}
@@ -62,6 +67,9 @@ func (w *world) apiToken(id string) (apiToken, bool) {
 func (w *world) actor(name string) model.Actor {
 	if t, ok := w.apiToken(name); ok {
 		return model.Actor{Kind: model.ByAccount, Name: t.account, Token: t.id}
+	}
+	if name, forged := strings.CutSuffix(name, byProvider); forged {
+		return model.Actor{Kind: model.ByAccount, Name: name, ProviderOnly: true}
 	}
 	return account(name)
 }

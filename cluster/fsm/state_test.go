@@ -45,6 +45,7 @@ func TestStateRoundTrip(t *testing.T) {
 	crlsAll(s)
 	watchedAll(s)
 	risksAll(s)
+	companyAll(s)
 	recheckAll(s)
 	drilledFilesAll(s)
 	exportsAll(s)

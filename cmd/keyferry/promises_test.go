@@ -68,6 +68,10 @@ var promises = map[string]string{
 	"export a protected key in any other way, even with all packages, " +
 		"all backups and the node's data": "node/TestDomainAgainstAThief node/TestDomainOutlivesItsNodes",
 
+	"get or use a key, approve, or obtain a passkey, link, API token or other secret": "cluster/fsm/TestSearchAsProvider " +
+		"cluster/fsm/TestProviderAloneOpensLittle cluster/fsm/TestLinks webconf/TestCompanyLogin",
+	"lock out the last security officer, or prevent a restore": "cluster/fsm/TestRestoreNeedsNoProvider",
+
 	"change their own rights":    "cluster/fsm/TestAccountRules",
 	"approve their own requests": search + " cluster/fsm/TestVotesThatDoNotCount cluster/fsm/TestPasswordsOfWhoAsks",
 	"change the audit log":       "cluster/fsm/TestChain cluster/fsm/TestAuthorization",

@@ -35,7 +35,7 @@ type File struct {
 	Socket     string   `toml:"socket" comment:"Unix socket for the command line; default: /run/keyferry/keyferry.sock"`
 	RestartDir string   `toml:"restart_dir,omitempty" reload:"true" comment:"directory with commands that restart applications, which only root may change; an empty string allows no commands; default: /etc/keyferry/restart.d"`
 	Units      []string `toml:"restart_units,omitempty" reload:"true" comment:"systemd units that Keyferry may restart, such as wildfly.service"`
-	Allowed    []string `toml:"allowed_addresses,omitempty" reload:"true" comment:"hosts, networks and directories that this node may use for added destinations, recipients and watched CRLs; default: none"`
+	Allowed    []string `toml:"allowed_addresses,omitempty" reload:"true" comment:"hosts, networks and directories that this node may use for added destinations, recipients, watched CRLs and the identity provider; default: none"`
 	CodesDir   string   `toml:"codes_dir,omitempty" comment:"directory for files with the codes and PINs of programs on this node, on a tmpfs or ramfs and for this node only; default: /run/keyferry/codes"`
 	ClockLimit string   `toml:"clock_limit,omitempty" comment:"how far clocks may differ before no certificates are issued, from 1s to 5m; default: 30s"`
 	LogLevel   string   `toml:"log_level,omitempty" reload:"true" comment:"debug, info, warn or error; default: info"`

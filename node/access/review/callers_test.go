@@ -34,6 +34,7 @@ var newCallers = map[string]int{
 	// Callers that have no review: a signal, the first start, a PKCS#11 client, and another node.
 	"daemon/listen.go":                1,
 	"node/access/people/accounts.go":  1,
+	"node/access/people/company.go":   1, // a login that binds
 	"node/access/people/signing.go":   1, // a login
 	"node/again.go":                   1,
 	"node/entrance.go":                2,

@@ -59,7 +59,8 @@ func showAccount(c *base.Call, f *base.Form) error {
 			d.Fields = append(d.Fields, ownPassword)
 		}
 		if c.Binds() {
-			d.Warning = "Add your passkey now. Without one you can only view, activate slots and restart applications, and after this session you would need a new link."
+			d.Warning = "Add your passkey now. Without one you can only view, activate slots and restart applications. " +
+				"After this session you would need a new link."
 		}
 	case "certificates":
 		d = CertificateDialog("/account", "/account")
