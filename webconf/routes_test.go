@@ -48,6 +48,7 @@ func fill(path string) string {
 // openRoutes are what anybody may ask for. Whoever adds one has to add it here too.
 var openRoutes = []string{"GET /static/:hash/:file", "POST /theme", "GET /setup", "POST /setup", "GET /login", "POST /login",
 	"GET /login/code", "POST /login/code", "GET /login/passkey", "POST /login/passkey", "POST /login/certificate", "GET /guides", "GET /guides/*",
+	"GET /login/link", "POST /login/company", "GET /login/company/callback", "GET /login/company/finish",
 	"GET /crl/:file", "HEAD /crl/:file"}
 
 // withoutSession asks every route without a session: nothing is done, and nothing is told.
@@ -105,6 +106,9 @@ func loggedInPages(t *testing.T, a *appliance) {
 			continue
 		}
 		if r.Path == paths.Minutes || r.Path == paths.Attendance { // they need a slot, except on an offline machine
+			continue
+		}
+		if r.Path == base.ConfirmPath { // it needs a company account
 			continue
 		}
 		got := b.get(r.Path)
