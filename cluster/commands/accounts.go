@@ -98,7 +98,7 @@ func (c *ResetPassword) Kind() string { return "account.reset" }
 
 func (c *ResetPassword) Describe() (string, string) {
 	if c.Link != nil {
-		return "account/" + c.Name, "link for the company login; password, one-time passwords and certificates removed"
+		return "account/" + c.Name, "link for the company login; password, authenticator codes and certificates removed"
 	}
 	return "account/" + c.Name, "temporary password; one-time passwords removed, locks lifted"
 }

@@ -34,7 +34,7 @@ func recipientNotes(old, r model.Recipient) []string {
 }
 
 func providerNotes(old, p model.Provider) []string {
-	notes := []string{"Whoever administers " + p.Issuer + " can appear as each account that is bound to it, and then view, activate slots and restart applications."}
+	notes := []string{"The administrator of " + p.Issuer + " can appear as each account that is bound to it, and then view, activate slots and restart applications."}
 	if old.Issuer == "" {
 		return notes
 	}

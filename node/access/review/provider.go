@@ -32,7 +32,7 @@ func (c *comparison) describeReset(cmd *commands.ResetPassword) {
 	subject := "Account " + cmd.Name
 	if cmd.Link == nil {
 		if c.Before.Accounts[cmd.Name].IsCompany() {
-			c.add(Access, subject, "It becomes a local account. The identity provider can then neither end its login nor withhold its roles.")
+			c.add(Final, subject, "It becomes a local account. The identity provider can then neither end its login nor withhold its roles.")
 		}
 		return
 	}

@@ -26,7 +26,7 @@ func linkPage(c *base.Call) error {
 
 	d := base.Dialog{Title: "Bind the account " + account.Name, Action: companyPath, Button: "Log in with your company account", Back: "/login",
 		Hidden: []base.Given{{Name: "link", Value: code}},
-		Text: []string{"The account " + account.Name + " will belong to whoever now logs in at " + account.Binding.Issuer + ".",
+		Text: []string{"The account " + account.Name + " will belong to the person who now logs in at " + account.Binding.Issuer + ".",
 			"Have the device for your passkey ready. You can add your first passkey only directly after this login."}}
 	return c.Show(d.Page(base.NewForm("link", nil)))
 }

@@ -54,7 +54,7 @@ func (r personRow) Mark() words.Mark {
 	case r.Disabled:
 		return words.Mark{Tone: words.Mute, Icon: "none", Word: "Disabled"}
 	case r.Company.Obstacle() != "":
-		return words.Mark{Tone: words.Warn, Icon: "wait", Word: strings.TrimSuffix(words.Sentence(r.Company.Obstacle()), ".")}
+		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Company login: " + r.Company.Obstacle()}
 	case len(r.LockedOn) > 0:
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Locked on " + words.And(r.LockedOn)}
 	case r.Unseen:
