@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -33,7 +34,7 @@ external_url = "https://%[1]s:%[2]d"
 api_prefix = "api"
 login_url = "login.html"
 log_mode = "console"
-log_level = "INFO"
+log_level = "WARNING"
 cookie_secure = 1
 session_key = "GLEWLWYD2_SESSION_ID"
 session_expiration = 3600
@@ -53,6 +54,8 @@ static_files_mime_types = (
   { extension = ".html"; mime_type = "text/html"; },
   { extension = ".css"; mime_type = "text/css"; },
   { extension = ".js"; mime_type = "application/javascript"; },
+  { extension = ".png"; mime_type = "image/png"; },
+  { extension = ".woff2"; mime_type = "font/woff2"; },
   { extension = ".json"; mime_type = "application/json"; }
 )
 `
@@ -128,17 +131,32 @@ func run(t testing.TB, cmd *exec.Cmd, logPath string) {
 	cmd.Stdout = log
 	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
+	started := make(chan error)
+	ended := make(chan error, 1)
+	go supervise(cmd, started, ended)
+	if err := <-started; err != nil {
 		t.Fatal(err)
 	}
 
 	t.Cleanup(func() {
 		cmd.Process.Kill()
-		cmd.Wait()
+		how := <-ended
 		if t.Failed() {
-			t.Logf("The log of Glewlwyd:\n%s", read(t, logPath))
+			t.Logf("Glewlwyd has ended (%v), with this log:\n%s", how, read(t, logPath))
 		}
 	})
+}
+
+// supervise keeps the thread that starts a command, because Pdeathsig follows that thread, and nodes in this process end some threads.
+func supervise(cmd *exec.Cmd, started, ended chan<- error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+
+	err := cmd.Start()
+	started <- err
+	if err == nil {
+		ended <- cmd.Wait()
+	}
 }
 
 func read(t testing.TB, path string) []byte {
