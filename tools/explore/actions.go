@@ -44,7 +44,7 @@ func init() {
 		programActions, clientActions, replicaActions, onNodesActions, recordActions, grantActions(), closingActions(), purposeActions(), slotActions,
 		peopleActions, teamActions, tokenActions, backupActions, carriedActions, outboundActions, nodeActions(), machineActions(), domainActions, crlActions,
 		custodianActions, cardActions, escrowActions, exportActions, watchActions(), riskActions, trialActions, sealingActions, scriptActions, placeholderActions,
-		existingCAActions, jobActions, returnActions(), restoreActions(), wholeActions())
+		existingCAActions, jobActions, companyActions, returnActions(), restoreActions(), wholeActions())
 }
 
 // actionsOf returns the actions of which a random history consists.

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"html"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
@@ -15,9 +16,15 @@ import (
 )
 
 // A Page is what the console shows.
-type Page struct{ path, Text string }
+type Page struct {
+	path, Text string
+	onward     string // where a browser goes next without being asked
+}
 
-var markup = regexp.MustCompile(`(?s)^.*<main[^>]*>|<[^>]*>`)
+var (
+	markup  = regexp.MustCompile(`(?s)^.*<main[^>]*>|<[^>]*>`)
+	refresh = regexp.MustCompile(`<meta http-equiv="refresh" content="0; url=([^"]*)"`)
+)
 
 // transport returns the connections to the console, which trust the current owner.
 func (m *Machine) transport() (*http.Transport, error) {
@@ -54,7 +61,11 @@ func (m *Machine) Browse(person, path string, form url.Values) (Page, error) {
 	defer r.Body.Close()
 
 	body, err := io.ReadAll(r.Body)
-	p := Page{r.Request.URL.Path, strings.Join(strings.Fields(markup.ReplaceAllString(string(body), " ")), " ")}
+	p := Page{path: r.Request.URL.Path, Text: strings.Join(strings.Fields(markup.ReplaceAllString(string(body), " ")), " ")}
+	if found := refresh.FindSubmatch(body); found != nil {
+		p.onward = html.UnescapeString(string(found[1]))
+	}
+
 	switch {
 	case err != nil || r.StatusCode == http.StatusOK:
 		return p, err

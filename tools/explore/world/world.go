@@ -33,15 +33,20 @@ type Program struct {
 	path  string
 	Clock bool // a copy of it can have a wrong clock
 	Jobs  bool // it can renew, reload and protect all nodes with one command
+
+	CompanyLogin bool // it can have an identity provider
 }
 
 // LoadProgram checks that the program at path runs.
 func LoadProgram(path string) (Program, error) {
-	help, err := exec.Command(path, "help", "reload").Output()
-	if err != nil {
+	reload, err := exec.Command(path, "help", "reload").Output()
+	people, other := exec.Command(path, "help", "people").Output()
+	if err := cmp.Or(err, other); err != nil {
 		return Program{}, fmt.Errorf("%s does not run: %w", path, err)
 	}
-	return Program{path: path, Clock: hasClockConstant(path), Jobs: strings.Contains(string(help), "--node")}, nil
+
+	return Program{path: path, Clock: hasClockConstant(path), Jobs: strings.Contains(string(reload), "--node"),
+		CompanyLogin: strings.Contains(string(people), "provider")}, nil
 }
 
 // beside returns the path of another file of the same build, such as keyferry-client.
