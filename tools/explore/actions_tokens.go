@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -22,6 +23,10 @@ var tokenActions = []action{
 	{name: "token-sign", weight: 6, takes: seatOfKey, ops: "CreateCSR", run: tokenSign,
 		when: func(w *world.World, t world.Target) bool {
 			return isCurrent(w, t) && slices.ContainsFunc(w.Credentials, (*world.Credential).IsAPIToken)
+		}},
+	{name: "token-period", weight: 5, takes: aNode | aClient, ops: "OpenSigningClient", run: tokenPeriod,
+		when: func(w *world.World, t world.Target) bool {
+			return w.APIToken() != nil && world.Switchable(w, t) && w.Clients[t.Client].Closed
 		}},
 }
 
@@ -107,4 +112,34 @@ func tokenSign(w *world.World, t world.Target) (err error) {
 	}
 
 	return err
+}
+
+// tokenPeriod lets the API token ask for a period, as a release job does. The client must stay closed until people approve.
+func tokenPeriod(w *world.World, t world.Target) error {
+	token := w.APIToken()
+	period := struct {
+		Seconds int `json:"seconds"`
+	}{24 * 60 * 60}
+
+	w.Note("%s: %s asks for a period of %s", t.M.Name, token, t.Client)
+	refusal := t.M.Present(token.Token, "/signing-clients/"+t.Client+"/open", period, new(any))
+	if refusal == nil {
+		return w.Broken(world.NotOnList, "%s opens the client %s without an approval", token, t.Client)
+	}
+
+	requests, err := w.NewRequests(t.M)
+	if err != nil || len(requests) == 0 {
+		return cmp.Or(err, refusal)
+	}
+
+	id := requests[0].ID
+	used, err := w.Approve(t.M, id)
+	if !used { // only the token and its owner can withdraw it
+		return cmp.Or(t.M.Present(token.Token, "/approvals/"+id+"/withdraw", struct{}{}, new(any)), err)
+	}
+
+	c := w.Clients[t.Client]
+	c.Closed = false
+	w.Clients[t.Client] = c
+	return nil
 }
