@@ -52,6 +52,7 @@ func TestTutorial(t *testing.T) {
 		case s.commands == "make demo\n" && d == nil:
 			d = startDemo(t, dir, base, "--story", "--cards", "--client-module", module)
 			requireHealthy(t, d)
+			t.Run("description", func(t *testing.T) { describeDemo(t, d) })
 			t.Run("navigation", func(t *testing.T) { checkNavigation(t, d) })
 		case s.commands == "make demo\n":
 			_, err := d.keyferry(0, "", "keys", "destroy", demo.GeneratedSlot, demo.SigningLabel, "--confirm", demo.SigningLabel)

@@ -24,8 +24,14 @@ var promises = map[string]string{
 	"test guesses for a slot that requires smart cards":       "cmd/keyferry/TestCardsOpenSlots cmd/keyferry/TestKilledWhileChangingToCards",
 	"find the private keys of slots in Keyferry's own files":  "cmd/keyferry/TestDemo",
 
-	"approve, or create a login, an API token, a client or an invitation": "cluster/fsm/TestAuthorization " +
+	"approve, or create an API token or an invitation": "cluster/fsm/TestAuthorization " +
 		"cluster/fsm/TestAPITokenRefusals api/apiserver/TestServer",
+	"create an account or a client, or change or open a client, unless a person approves": "cluster/fsm/TestWithoutAPolicyOnePersonDecidesForAToken " +
+		"cluster/fsm/TestSearchWithTokensUnderSet",
+	"get the secret of an account or client that it has requested": "cluster/fsm/TestOwnerCollectsTheSecretOfAClientOnce " +
+		"cmd/keyferry/TestPipelineAsksForWhatItMayNotDo",
+	"do anything with an API token for one client, except request a period for that client and close it": "api/apiserver/TestServer " +
+		"cluster/fsm/TestTokenForOneClientHasNoPermission",
 	"use the token after it has expired, or on a node that knows of its revocation": "cluster/fsm/TestAPITokenEnds " +
 		"api/apiserver/TestServer cmd/keyferry/TestRemote",
 

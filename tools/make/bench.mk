@@ -33,14 +33,11 @@ bench-beside: deps-demo ## commits, new keys and export on real daemons of this 
 	$(BUILD_OLD)
 	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(BENCH) -bench 'Beside$$' -timeout 20m
 
-bench-network: deps-demo bench-distant ## bench-distant, and nodes on simulated network HSMs with up to 15,000 objects, beside commit OLD; in 30 minutes
-	$(BUILD_OLD)
-	KEYFERRY_OLD='$(OLD_DIR)/keyferry' $(BENCH) -bench 'Network$$' -timeout 1h
+bench-network: deps-demo bench-distant ## bench-distant, and nodes on simulated network HSMs with up to 15,000 objects; in 30 minutes
+	$(BENCH) -bench 'Network$$' -timeout 1h
 
-DISTANT_OLD ?= 6278cd63
-bench-distant: deps-demo ## new keys on simulated network HSMs that are 25 ms away, beside commit DISTANT_OLD; in 4 minutes
-	GO=$(GO) .ci/build-commit '$(DISTANT_OLD)' '$(CURDIR)/bin/old/$(DISTANT_OLD)'
-	KEYFERRY_OLD='$(CURDIR)/bin/old/$(DISTANT_OLD)/keyferry' $(BENCH) -bench 'NetworkDistant$$' -timeout 20m
+bench-distant: deps-demo ## new keys on simulated network HSMs that are 25 ms away; in 4 minutes
+	$(BENCH) -bench 'NetworkDistant$$' -timeout 20m
 
 bench-setup: deps-demo ## a new slot, its self-test and the probe at 25 and 100 ms a call, beside commit OLD; in 50 minutes; ROWS=25ms selects some
 	$(BUILD_OLD)

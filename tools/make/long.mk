@@ -6,7 +6,7 @@ explore: deps-demo $(if $(PROGRAM),,build) ## random histories on real daemons f
 		KEYFERRY_PARALLEL=$(AT_ONCE) KEYFERRY_HISTORY=$(abspath $(HISTORY)) KEYFERRY_KEEP=$(KEEP) $(GO) test $(call named,TestExplore) -count=1 -v -timeout 0
 
 search: ## search for sequences of actions that give people a key, with EFFORT (default 20) times the effort of make test-all; in 20 minutes
-	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test $(call named,TestSearch(Deep|Wide|AsRoot)) -count=1 -v -timeout 50h
+	KEYFERRY_SOAK=1 KEYFERRY_SEARCH=$(or $(EFFORT),20) KEYFERRY_SEED=$(SEED) $(GO) test $(call named,TestSearch(Deep|Wide|AsRoot|AsProvider|UnderSet|WithTokensUnderSet)) -count=1 -v -timeout 50h
 
 search-fixes: ## switch off each fix for a known route to a key, and require the search to find that route; in 5 minutes
 	KEYFERRY_FIXES=1 $(GO) test $(call named,TestSearchWithout(Fixes|Signatures)) -count=1 -v -timeout 2h
