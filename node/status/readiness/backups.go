@@ -1,8 +1,10 @@
 package readiness
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -15,11 +17,20 @@ var needsCode = Advice{Detail: "It needs a recovery code first.", Action: "Show 
 
 // recoveryCode comes before the first slot, whose tokens could otherwise never have a key domain.
 func (s *survey) recoveryCode() finding {
-	if s.figures.Backups.Code != nil {
-		return closed("It opens the backups.")
+	switch b := s.figures.Backups; {
+	case b.Code == nil:
+		return lacks("there is no recovery code", Advice{Detail: "Backups and the slots of CAs need it. Have paper ready.",
+			Action: "Create recovery code", Path: paths.Backups + "/code", Posts: true, Command: "keyferry backup code"})
+	case !b.Code.Confirmed:
+		return lacks("the recovery code has not confirmed the owner", Advice{
+			Detail: "The cluster has a new owner. Until you enter the code again, new backups cannot be restored.",
+			Action: "Enter recovery code", Path: paths.Backups + "/code", Command: "keyferry backup code --again"})
+	case b.Coverage.Unproved:
+		return lacks("the recovery code or the smart cards may be earlier ones", Advice{
+			Detail: "The code or the smart cards may be earlier ones. Backups do not count until they are checked.",
+			Action: "Open checklist", Path: paths.Backups + "/checklist", Command: "keyferry backup checklist"})
 	}
-	return lacks("there is no recovery code", Advice{Detail: "Backups and the slots of CAs need it. Have paper ready.",
-		Action: "Create recovery code", Path: paths.Backups + "/code", Posts: true, Command: "keyferry backup code"})
+	return closed("It opens the backups.")
 }
 
 func (s *survey) backupCards() finding {
@@ -37,7 +48,7 @@ func (s *survey) backupCards() finding {
 func (s *survey) backup() finding {
 	const none = "no backup is on another machine"
 	b := s.figures.Backups
-	isStored := func(r situation.BackupRow) bool { return !r.Local && !r.Good.IsZero() }
+	cutOff := s.nodesWithoutBackup()
 	// The mark of a single destination is gray ("Stored") at best.
 	working := slices.IndexFunc(b.Rows, func(r situation.BackupRow) bool { return isStored(r) && r.Mark.Tone == words.Mute })
 
@@ -50,6 +61,8 @@ func (s *survey) backup() finding {
 	case !slices.ContainsFunc(b.Rows, isStored):
 		return lacks(none, Advice{Detail: "No destination off the nodes has one yet.",
 			Action: "Show destinations", Path: paths.Destinations, Command: "keyferry backup create"})
+	case len(cutOff) > 0:
+		return among(cutOff, "", s.explainNoBackup)
 	case working >= 0 && b.JustChanged && b.LackOnlyLatest(s.Now):
 		return closed("Stored in " + b.Rows[working].Target + ". A backup of the latest changes follows.")
 	case working < 0 || !b.Coverage.Elsewhere:
@@ -59,19 +72,48 @@ func (s *survey) backup() finding {
 	return closed("Stored in " + b.Rows[working].Target + ".")
 }
 
+func isStored(r situation.BackupRow) bool { return !r.Local && !r.Good.IsZero() }
+
 // whyNoDestination also names what people may take for a destination on another machine.
 func (s *survey) whyNoDestination() string {
 	b := s.figures.Backups
-	detail := "There is no destination off the nodes."
-	if local := b.LocalDestinations(); len(local) > 0 {
-		detail = "Backups in " + listed(local) + " do not count: they are on a node's own file system, or not known to be elsewhere. " +
-			"Add an NFS or SMB share, an S3 store or an SFTP server. If a destination only looks local, set other_machine in a [[backup]] section for it."
+	if why := b.WhyLocal(); why != "" {
+		return why + " Add a destination on another machine. If this one only looks local, or you carry backups away, accept this item with that reason."
+	}
+	return "There is no destination off the nodes. A carried backup gets no later changes: if you rely on those, accept this item with that reason."
+}
+
+// nodesWithoutBackup returns the nodes that fail at a destination of the cluster, and have never stored a backup on another machine.
+func (s *survey) nodesWithoutBackup() (facts []fact) {
+	for _, name := range s.Names() {
+		stored := slices.ContainsFunc(s.figures.Backups.Rows, func(r situation.BackupRow) bool { return r.Node == name && isStored(r) })
+		if _, failure := s.failingDestination(name); failure != "" && !stored {
+			facts = append(facts, s.nodeFact("", name, "has no backup on another machine"))
+		}
+	}
+	return facts
+}
+
+// failingDestination returns the first destination of the cluster at which a node fails, and why.
+func (s *survey) failingDestination(node string) (name, failure string) {
+	for _, r := range s.figures.Backups.Rows {
+		_, added := s.State.Destinations[r.Target]
+		if why := cmp.Or(r.Error, r.Unlisted); r.Node == node && added && why != "" {
+			return r.Target, why
+		}
+	}
+	return "", ""
+}
+
+func (s *survey) explainNoBackup(open []fact) Advice {
+	name, failure := s.failingDestination(open[0].name)
+	command := "keyferry backup test"
+	if allow := AllowCommand(s.State.Destinations[name].Address); strings.Contains(failure, allow) {
+		command = allow
 	}
 
-	if len(b.Coverage.Carried) > 0 {
-		detail += " A carried backup does not close this item, because it gets no later changes. If you rely on carried backups, accept the risk."
-	}
-	return detail
+	return Advice{Detail: "No backup of " + namesOf(open) + " has reached " + name + ". " + words.Sentence(failure),
+		Action: "Show destinations", Path: paths.Destinations, Command: s.runOn(command, open)}
 }
 
 func (s *survey) drill() finding {

@@ -30,7 +30,7 @@ var kinds = []kind{
 	{id: "backup-cards", title: "Smart cards for backups", examine: (*survey).backupCards,
 		risk: "One person with a backup and the recovery code can get its keys in plaintext."},
 	{id: "key", title: "A key", examine: (*survey).key,
-		risk: "Nothing shows yet that these HSMs can copy and back up keys."},
+		risk: "Until a key has been created and copied, nothing shows that the keys of a slot survive the loss of a node."},
 	{id: "backup", title: "A backup on another machine", examine: (*survey).backup, online: true,
 		risk: "Backups on the nodes are lost together with the nodes."},
 	{id: "recipient", title: "A recipient for alerts", examine: (*survey).recipient, online: true,

@@ -70,7 +70,7 @@ func (s *survey) storedCodes() finding {
 }
 
 func (s *survey) explainProtection(open []fact) Advice {
-	const setPassphrase = "keyferry protect passphrase"
+	setPassphrase := s.runOn("keyferry protect passphrase", open)
 	a := Advice{Detail: "On " + namesOf(open) + ", they open with a file.", Action: "Protect codes", Path: "/protection"}
 	switch {
 	case !s.someNodeUses(model.ByFile): // the commands would change nothing

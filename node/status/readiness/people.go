@@ -80,18 +80,30 @@ func (s *survey) twoPersonRule() finding {
 		}
 	}
 
-	return among(facts, "It is in force.", func(open []fact) Advice {
-		both := " With passkeys (--signed), the rule closes this item and the next in one step."
-		if s.IsOfflineMachine() {
-			both = ""
-		}
+	return among(facts, "It is in force.", s.explainRule)
+}
 
-		if ready, _ := state.SetApprovers(s.State, ""); len(ready) < 2 {
-			return Advice{Detail: "It needs a second security officer first." + both, Action: "Show policies", Path: "/policies", Command: setRule}
-		}
-		return Advice{Detail: fmt.Sprintf("There is no policy on %d of its %d actions.", len(open), len(model.KeyActs)) + both,
-			Action: "Require two people", Path: adoptRule, Posts: true, Command: setRule}
-	})
+// explainRule offers passkeys with the rule as soon as that is possible, because requiring them later needs an approval.
+func (s *survey) explainRule(open []fact) Advice {
+	tip := " If two security officers add passkeys first, one step closes this item and the next."
+	if s.IsOfflineMachine() {
+		tip = ""
+	}
+
+	missing := fmt.Sprintf("There is no policy on %d of its %d actions.", len(open), len(model.KeyActs))
+	switch ready, _ := state.SetApprovers(s.State, ""); {
+	case len(ready) < 2:
+		return Advice{Detail: "It needs a second security officer first." + tip, Action: "Show policies", Path: "/policies", Command: setRule}
+	case s.canRequirePasskeys() && !s.IsOfflineMachine():
+		return Advice{Detail: missing + " With passkeys, the rule closes this item and the next in one step.",
+			Action: "Require two people, with passkeys", Path: adoptRule + "&signed=yes", Posts: true, Command: setRule + " --signed"}
+	}
+	return Advice{Detail: missing + tip, Action: "Require two people", Path: adoptRule, Posts: true, Command: setRule}
+}
+
+func (s *survey) canRequirePasskeys() bool {
+	equipped := slices.DeleteFunc(s.officers(), func(a model.Account) bool { return len(a.Passkeys) == 0 })
+	return len(equipped) >= 2
 }
 
 // passkeys is about the policies of the two-person rule, including those that are still missing.
@@ -104,8 +116,7 @@ func (s *survey) passkeys() finding {
 	}
 
 	return among(facts, "The two-person rule requires them.", func([]fact) Advice {
-		equipped := slices.DeleteFunc(s.officers(), func(a model.Account) bool { return len(a.Passkeys) == 0 })
-		if len(equipped) < 2 {
+		if !s.canRequirePasskeys() {
 			return Advice{Detail: "Two security officers each need a passkey first.", Action: "Add passkey", Path: "/account"}
 		}
 		return Advice{Detail: "A password is enough to approve.", Action: "Require passkeys", Path: adoptRule + "&signed=yes", Posts: true,

@@ -109,10 +109,11 @@ func (r Report) Find(id string) (Item, bool) {
 }
 
 // Summary answers the question whether the cluster is ready, without a full stop.
+// It gives no total, because items come and go with slots and nodes.
 func (r Report) Summary() string {
 	switch accepted := len(r.In(Accepted)); {
 	case r.Open > 0:
-		return fmt.Sprintf("Not ready for production: %d of %d items %s open", r.Open, len(r.Items), words.Are(r.Open))
+		return fmt.Sprintf("Not ready for production: %s %s open", text.Plural(r.Open, "item"), words.Are(r.Open))
 	case r.Outdated:
 		return "No item was open, but this node may lack the latest changes"
 	case accepted > 0:

@@ -27,18 +27,45 @@ func (s *survey) recipient() finding {
 
 	const none = "no message has reached a recipient"
 	works := slices.IndexFunc(names, func(name string) bool { return reached[name] && !failing[name] })
+	hasWorked := slices.ContainsFunc(names, func(name string) bool { return reached[name] })
+	mute := s.muteNodes()
 	switch {
 	case len(names) == 0:
 		return lacks(none, Advice{Detail: "There is none yet." + s.allowFirst(),
 			Action: "Add recipient", Path: paths.Notifications + "/new",
 			Command: "keyferry notifications recipients create NAME --to ADDRESS --from ADDRESS --smtp HOST:PORT"})
+	case hasWorked && len(mute) > 0:
+		return among(mute, "", s.explainMute)
 	case works >= 0:
 		return closed("A message has reached " + names[works] + ".")
-	case slices.ContainsFunc(names, func(name string) bool { return reached[name] }):
+	case hasWorked:
 		return unconfirmed("Messages cannot be delivered now.", "Show notifications", paths.Notifications)
 	}
 
 	return lacks(none, Advice{Detail: "No message has reached one yet.", Action: "Send a test", Path: paths.Notifications, Command: "keyferry notifications test"})
+}
+
+// muteNodes returns the nodes that can use none of the cluster's recipients.
+func (s *survey) muteNodes() (facts []fact) {
+	recipients := slices.Collect(maps.Keys(s.State.Recipients))
+	for _, node := range s.Names() {
+		canUse := func(recipient string) bool { return !s.CannotSend(node, recipient) }
+		if len(recipients) > 0 && !slices.ContainsFunc(recipients, canUse) {
+			facts = append(facts, s.nodeFact("", node, "cannot send to a recipient"))
+		}
+	}
+	return facts
+}
+
+func (s *survey) explainMute(open []fact) Advice {
+	var addresses []string
+	for _, r := range s.State.Recipients {
+		addresses = append(addresses, r.Address)
+	}
+
+	allow := AllowCommand(addresses...)
+	return Advice{Detail: "No message can be sent from " + namesOf(open) + `. Unless root has allowed the address there, run "` + allow + `".`,
+		Action: "Show notifications", Path: paths.Notifications, Command: s.runOn(allow, open)}
 }
 
 // allowFirst returns a further sentence for the advice to add a destination or recipient, if this node would refuse any.

@@ -3,6 +3,7 @@ package situation
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -136,9 +137,8 @@ func (b Backups) allLocal() Problem {
 	if len(b.Coverage.Keys) > 0 {
 		p.Severity = Warn
 	}
-	if names := b.LocalDestinations(); len(names) > 0 {
-		p = p.addRemedy("%s %s on the machine of a node, and so %s not count.", inflect(len(names), "The destination ", "The destinations ")+some(names),
-			words.Are(len(names)), inflect(len(names), "does", "do"))
+	if why := b.WhyLocal(); why != "" {
+		p.Remedy = why + " " + p.Remedy
 	}
 	if list := b.Coverage.Carried; len(list) > 0 {
 		p = withCarryRemedy(p.withText("The carried backup no longer counts. %s", list[0].Why()))
@@ -154,6 +154,20 @@ func (b Backups) LocalDestinations() (names []string) {
 		}
 	}
 	return names
+}
+
+// WhyLocal says why the first of the LocalDestinations does not count, or returns "" if there is none.
+func (b Backups) WhyLocal() string {
+	i := slices.IndexFunc(b.Rows, func(r BackupRow) bool { return r.Local && r.Target != backups.BuiltIn })
+	if i < 0 {
+		return ""
+	}
+
+	r := b.Rows[i]
+	if strings.Contains(r.Address, "://") {
+		return fmt.Sprintf("The destination %s does not count, because its server is on the same machine as %s.", r.Target, r.Node)
+	}
+	return fmt.Sprintf("The destination %s does not count, because its directory on %s is not on NFS, SMB or CephFS.", r.Target, r.Node)
 }
 
 // keysAre returns a sentence about some keys that names the first ones.
@@ -210,10 +224,10 @@ func backupCauses(status catalog.Status) func(causeIndex, Problem) []problemKey 
 var (
 	backupsLocal = define(Kind{Code: "backups_local", severity: Info, Plain: true, link: showBackups, visible: backupsKnown,
 		Says: "No backup is stored on another machine.",
-		remedy: "Backups are lost with their node, so add a network directory, an S3 store or an SFTP server as a destination: " +
-			"in WebConf under Backups, Destinations, with keyferry backup destinations create, or in a [[backup]] section of the configuration. " +
-			"A directory counts if it is on NFS, SMB or CephFS; for other remote disks, set other_machine. " +
-			"Or carry a download away, and record its place with keyferry backup drill FILE --kept-at PLACE."})
+		remedy: "Backups are lost with their node, so add a network directory, an S3 store or an SFTP server on another machine: " +
+			"in WebConf under Backups, Destinations, or with keyferry backup destinations create. " +
+			"Or carry a download away, and record its place with keyferry backup drill FILE --kept-at PLACE. " +
+			"A carried backup gets no later changes, so the readiness then needs you to accept its item backup, with a reason."})
 	restoreBlocked = define(Kind{Code: "restore_not_possible", severity: Warn, link: showBackups, visible: backupsKnown,
 		Says: "There are too few people or smart cards to restore the cluster from its backups.",
 		remedy: "Add the people who are missing, and let them replace their temporary passwords. " +

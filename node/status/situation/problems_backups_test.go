@@ -142,8 +142,14 @@ func TestPendingBackup(t *testing.T) {
 
 // The alert names a destination that does not count, because its owner may take it for a remote one.
 func TestLocalDestinationIsNamed(t *testing.T) {
-	b := Backups{Rows: []BackupRow{{BackupRun: model.BackupRun{Target: "local", Local: true}}, {BackupRun: model.BackupRun{Target: "nas", Local: true}}}}
-	if remedy := b.allLocal().Remedy; !strings.Contains(remedy, "The destination nas is on the machine of a node, and so does not count.") {
-		t.Errorf("the remedy is %q", remedy)
+	for address, want := range map[string]string{
+		"sftp://u@127.0.0.1/backups": "The destination nas does not count, because its server is on the same machine as node1.",
+		"/srv/backups":               "The destination nas does not count, because its directory on node1 is not on NFS, SMB or CephFS.",
+	} {
+		b := Backups{Rows: []BackupRow{{Node: "node1", BackupRun: model.BackupRun{Target: "local", Local: true}},
+			{Node: "node1", BackupRun: model.BackupRun{Target: "nas", Local: true, Address: address}}}}
+		if remedy := b.allLocal().Remedy; !strings.HasPrefix(remedy, want) || !strings.Contains(remedy, "accept its item backup") {
+			t.Errorf("%s: the remedy is %q", address, remedy)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/words"
@@ -46,6 +47,18 @@ func (v *Situation) recipientProblems() (list []Problem) {
 	}
 
 	return list
+}
+
+// CannotSend reports whether a node may not use a recipient, or lacks its secrets. For another node, its last answer counts.
+func (v *Situation) CannotSend(node, recipient string) bool {
+	if node == v.Node {
+		return slices.ContainsFunc(v.NodeRecipients, func(o notify.NodeRecipient) bool { return o.Name == recipient && o.Unusable != "" })
+	}
+
+	findings := v.Seen[node].Health.Findings
+	return findings != nil && slices.ContainsFunc(findings.List, func(p acts.PeerProblem) bool {
+		return p.Kind == recipientUnusable.Code && p.Subject == recipient
+	})
 }
 
 // mailTried reports whether a refusal of these addresses would be known. After a restart it is not, until a mail was accepted.
