@@ -84,11 +84,17 @@ func (c *ceremony) minutes() Minutes {
 	m := Minutes{Began: first.Time.UTC(), Ended: head.Time.UTC(), First: first.Seq, Last: head.Seq, Hash: head.Hash,
 		Present: append([]string{}, c.names...), Actions: []Action{}, Backups: []Action{}}
 
+	onSeveralNodes := slices.ContainsFunc(c.actions, func(a *action) bool { return a.first.Node != first.Node })
 	for _, a := range c.actions {
+		worded := a.worded()
+		if onSeveralNodes && a.first.Node != "" {
+			worded.Details = append(worded.Details, "On node "+a.first.Node)
+		}
+
 		if isBackup(a.first) {
-			m.Backups = append(m.Backups, a.worded())
+			m.Backups = append(m.Backups, worded)
 		} else {
-			m.Actions = append(m.Actions, a.worded())
+			m.Actions = append(m.Actions, worded)
 		}
 	}
 	return m
@@ -126,8 +132,17 @@ func (m Minutes) entriesOfClients(log []model.Entry) (n int) {
 	return n
 }
 
-// Signers returns a name for each line that is to be signed. The last is empty, for somebody whom nobody has recorded.
-func (m Minutes) Signers() []string { return append(slices.Clone(m.Present), "") }
+// Signers returns a name for each line that is to be signed: those who were present, and those who have approved something.
+// The last is empty, for somebody whom nobody has recorded.
+func (m Minutes) Signers() []string {
+	names := slices.Clone(m.Present)
+	for _, a := range m.Actions {
+		if a.Title == words.ActWord("approval.approve") {
+			names = appendNew(names, a.By+", as approver")
+		}
+	}
+	return append(names, "")
+}
 
 func (a *action) worded() Action {
 	e := a.first

@@ -169,3 +169,19 @@ func TestMinutesOfAShortenedLog(t *testing.T) {
 		t.Errorf("the notes are %q", notes)
 	}
 }
+
+func TestMinutesNameNodesAndApprovers(t *testing.T) {
+	m := newMachine()
+	for _, node := range []string{"node1", "node2"} {
+		m.write(model.Entry{Node: "node1", Actor: anna, Act: "approval.approve", Object: "approval/1", Result: model.Done, Scope: model.NewScope([]string{"ca"})})
+		m.write(model.Entry{Node: node, Actor: root, Act: "slot.create", Object: "slot/ca", Result: model.Done})
+	}
+
+	got := m.minutes(t, "ca", 0)
+	if last := got.Actions[len(got.Actions)-1]; !slices.Contains(last.Details, "On node node2") {
+		t.Errorf("the last action is %+v", last)
+	}
+	if signers := got.Signers(); !slices.Equal(signers, []string{"anna, as approver", ""}) {
+		t.Errorf("the signers are %q", signers)
+	}
+}
