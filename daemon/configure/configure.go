@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,10 +37,11 @@ type Choice struct {
 // NeedsRestart reports whether a choice has a setting that a running daemon does not reload.
 func (c Choice) NeedsRestart() bool { return c.Module+c.Name+c.Host+c.PasskeyDomain != "" }
 
+// Reloads reports whether a choice has a setting that a running daemon applies at once.
+func (c Choice) Reloads() bool { return len(c.Allow) > 0 || c.RefuseForwarded != nil }
+
 // IsEmpty reports whether a choice has no setting.
-func (c Choice) IsEmpty() bool {
-	return !c.NeedsRestart() && !c.Add && len(c.Allow) == 0 && c.RefuseForwarded == nil
-}
+func (c Choice) IsEmpty() bool { return !c.NeedsRestart() && !c.Add && !c.Reloads() }
 
 // A Result is the configuration after a choice.
 type Result struct {
@@ -85,6 +87,10 @@ func Apply(ctx context.Context, path string, choice Choice) (Result, error) {
 	file, err := c.Finish()
 	if err != nil {
 		return Result{}, err
+	}
+
+	if file.WebConf.PasskeyDomain == "" && (c.first || choice.Host != "") {
+		c.noteNoPasskeys(file.WebConf.URL)
 	}
 
 	account, err := systemd.Find(ctx, path, file.DataDir)
@@ -211,6 +217,15 @@ func (c *change) chooseAccess(choice Choice) {
 	if c.used && c.File.WebConf.PasskeyDomain != before {
 		c.note("After the restart, passkeys that were added for another domain no longer work on this node.")
 	}
+}
+
+// noteNoPasskeys comes with the choice of the host, because each later remedy costs a restart.
+func (c *change) noteNoPasskeys(webConf string) {
+	if u, err := url.Parse(webConf); err == nil && u.Hostname() == "localhost" {
+		c.note(`For passkeys, run "keyferry configure --passkey-domain localhost" before the daemon starts.`)
+		return
+	}
+	c.note(`Passkeys need a host name in a domain. To use them, give --host such a name before the daemon starts.`)
 }
 
 // save writes the configuration last, so that it never names files that are missing.

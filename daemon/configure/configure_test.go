@@ -216,3 +216,13 @@ func TestOffers(t *testing.T) {
 		t.Errorf("%v, want %s", got, want)
 	}
 }
+
+func TestHostWithoutPasskeysIsNoted(t *testing.T) {
+	for host, want := range map[string]string{"localhost": "--passkey-domain localhost", "10.0.0.1": "need a host name", "node1.pki.example": ""} {
+		n := newNode(t)
+		notes := strings.Join(n.apply(Choice{Module: n.one, Name: "node1", Host: host}, "one").Notes, " ")
+		if !strings.Contains(notes, want) || (want == "") != (notes == "") {
+			t.Errorf("%s: the notes are %q, want %q", host, notes, want)
+		}
+	}
+}

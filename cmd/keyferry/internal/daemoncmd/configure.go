@@ -101,7 +101,7 @@ func applyChoice(a *base.App, c *cobra.Command, path string, choice configure.Ch
 	if err != nil {
 		return err
 	}
-	if choice.NeedsRestart() {
+	if choice.NeedsRestart() && !choice.Reloads() {
 		return a.Print(r, func(row func(...any)) { resultTable(r, row) })
 	}
 	return reloadChoice(a, c, r)
@@ -122,9 +122,14 @@ func reloadChoice(a *base.App, c *cobra.Command, r configure.Result) error {
 		return fmt.Errorf("%s has the settings, but the daemon has not applied them: %w", r.File, err)
 	}
 
-	r.Next = []string{}
+	if len(reloaded.Restart) == 0 {
+		r.Next = []string{}
+	}
 	err = a.Print(r, func(row func(...any)) {
 		row(savedLine(r))
+		for _, note := range r.Notes {
+			row(note)
+		}
 		row(daemon.ReloadSummary(reloaded))
 	})
 	return cmp.Or(err, unusableFiles(reloaded))
