@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/node"
+	"github.com/keyferry/keyferry/node/status/readiness"
 	"github.com/spf13/cobra"
 )
 
@@ -55,7 +56,10 @@ A node gets keys only in slots in which it has a token. So after joining, run "k
 			joined, _ := a.Result.(api.Membership)
 			return offerPassphrase(c.Context(), a, joined.Protection)
 		},
-		PostRun: func(c *cobra.Command, _ []string) { NoteLackingSlots(c.Context(), a) },
+		PostRun: func(c *cobra.Command, _ []string) {
+			NoteLackingSlots(c.Context(), a)
+			noteNothingAllowed(c.Context(), a)
+		},
 	}
 	c.Flags().StringVar(&address, "address", "", "`host:port` from the invitation")
 	c.Flags().StringVar(&fingerprint, "fingerprint", "", "`SHA-256` fingerprint from the invitation")
@@ -119,5 +123,30 @@ func NoteLackingSlots(ctx context.Context, a *base.App) {
 	case len(lacking) > 0:
 		a.Note(fmt.Sprintf(`This node lacks %s, and gets no keys there: %s. To create them all, run "keyferry slots create --all".`,
 			base.Count(len(lacking), "slot"), strings.Join(lacking, ", ")))
+	}
+}
+
+// noteNothingAllowed tells somebody whose node has joined that it reaches none of the cluster's destinations and recipients.
+func noteNothingAllowed(ctx context.Context, a *base.App) {
+	destinations, err := api.ListDestinations.Call(ctx, a.Client(), api.None{})
+	if err != nil || len(destinations.Allowed) > 0 {
+		return
+	}
+	recipients, err := api.ListRecipients.Call(ctx, a.Client(), api.None{})
+	if err != nil {
+		return
+	}
+
+	var addresses []string
+	for _, d := range destinations.Added {
+		addresses = append(addresses, d.Address)
+	}
+	for _, r := range recipients {
+		addresses = append(addresses, r.Address)
+	}
+
+	if len(addresses) > 0 {
+		a.Note(`This node may not reach the cluster's destinations for backups, or its recipients. To allow them, run "` +
+			readiness.AllowCommand(addresses...) + `" as root.`)
 	}
 }
