@@ -32,7 +32,7 @@ func offlineOwnerByForm(t *testing.T, a *appliance, alice, carl *browser) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	alice.get(page).wants(t, http.StatusOK, signing.Fingerprints[0])
+	alice.get(page).wants(t, http.StatusOK, signing.Fingerprints[0][:4]+" "+signing.Fingerprints[0][4:8])
 
 	answer, err := signing.Sign(t.Context(), []byte("code of the owner"), time.Now())
 	if err != nil {
@@ -120,5 +120,5 @@ func TestOfflineOwnerWithApprovals(t *testing.T) {
 		t.Errorf("there were %d requests for %d nodes", approved, len(nodes))
 	}
 	eventually(t, "the nodes use the renewed certificates", func() bool { return uses(a, renewal) && uses(nodes[1], renewal) })
-	upload(renewal).wants(t, http.StatusOK, "The certificates are installed")
+	upload(renewal).wants(t, http.StatusOK, "Nothing has changed")
 }

@@ -209,7 +209,7 @@ func addsSlots(t *testing.T, b, approver *browser, node2 *appliance) {
 	// A slot that needs approval does not hold up the others.
 	b.follow(b.post("/policies", "act", "slot.create", "slot", "CA", "needs", "1")).wants(t, http.StatusOK, "now needs approval")
 	b.post(path, "slots", ca, "slots", web, "code-"+ca, code, "again-"+ca, code).
-		wants(t, http.StatusUnprocessableEntity, "Created 1 slot on node2: Web.", "Slot CA waits for approval")
+		wants(t, http.StatusOK, "Created 1 slot on node2: Web.", "Slot CA waits for approval")
 	for id := range node2.State().Approvals {
 		eventually(t, "node1 has the request", func() bool { return approver.get(paths.Approval(id)).status == http.StatusOK })
 		approver.follow(approver.approves(paths.Approval(id))).wants(t, http.StatusOK, "Your approval has been recorded.")

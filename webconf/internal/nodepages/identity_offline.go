@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
@@ -98,6 +99,10 @@ func afterInstallation(c *base.Call, in node.Installation) error {
 	}
 	if next := in.NextStep(); next != "" {
 		return c.Done("/approvals", words.Sentence(next))
+	}
+	isNew := func(n node.InstallResult) bool { return n.Result == "installed" }
+	if !in.Replaces && !slices.ContainsFunc(in.Nodes, isNew) {
+		return c.Done("/identity", "Nothing has changed: the nodes in this file already have their certificates.")
 	}
 	if !in.Replaces {
 		return c.Done("/identity", "The certificates are installed.")

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/paths"
+	"github.com/keyferry/keyferry/node/status/readiness"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/listing"
 	"github.com/keyferry/keyferry/webconf/internal/overview"
@@ -103,7 +104,7 @@ func showApproval(c *base.Call, f *base.Form) error {
 	if err != nil {
 		return err
 	}
-	v := NewRequestView(c.Glance(), a, c.Console.Saved.Get(id))
+	v := NewRequestView(c.Glance(), readiness.ForApprovers(a), c.Console.Saved.Get(id))
 	p := base.Page{Name: "approval", Title: base.PolicyWord(a.Act), Nav: paths.Approvals, Live: !a.MayDecide, Form: f} // what somebody approves does not change under their eyes
 	if a.MayDecide && !a.Voted {
 		if v.Sign, err = c.Member.Approvals.Signing(c.Actor, sessionKey(c), id); err != nil {

@@ -175,7 +175,7 @@ func addSlots(c *base.Call) error {
 		return c.Show(AddSlotsPageOf(v, f))
 	}
 
-	var created []string
+	var created, waiting []string
 	for _, o := range chosen {
 		c.ExtendDeadline(base.UploadTime)
 		n := slots.NewSlot{Label: o.Slot, Module: o.Module, Mode: o.Mode, Code: f.Code("code-" + o.Field()), SameCode: true}
@@ -183,7 +183,7 @@ func addSlots(c *base.Call) error {
 		case err == nil:
 			created = append(created, o.Slot)
 		case httperr.Approval(err) != "":
-			f.Fail("", "Slot %s waits for approval under “Approvals”. Send this form again once it is approved.", o.Slot)
+			waiting = append(waiting, o.Slot)
 		case acts.ReasonOf(err) == acts.WrongCode:
 			f.Fail("code-"+o.Field(), "Slot %s: %s", o.Slot, words.Sentence(c.Explain(err).Message))
 		default:
@@ -198,7 +198,13 @@ func addSlots(c *base.Call) error {
 		}
 	}
 
-	if f.OK() {
+	for _, label := range waiting {
+		if err := c.Flash("Slot " + label + " waits for approval under “Approvals”. Send this form again once it is approved."); err != nil {
+			return err
+		}
+	}
+
+	if f.OK() && len(waiting) == 0 {
 		awaitKeys(c, created)
 		return c.SeeOther("/")
 	}
