@@ -132,7 +132,7 @@ func noteNothingAllowed(ctx context.Context, a *base.App) {
 	if err != nil || len(destinations.Allowed) > 0 {
 		return
 	}
-	recipients, err := api.ListRecipients.Call(ctx, a.Client(), api.None{})
+	recipients, err := api.ListRecipients.Call(ctx, a.Client(), api.Page{})
 	if err != nil {
 		return
 	}
