@@ -57,6 +57,7 @@ func TestMembersJoinANewDomainWithoutTheRecoveryCodeForALimitedTime(t *testing.T
 	late := w.nodes["node3"]
 	first.hold(Request{Step: Create, Officer: soPIN(), Confirm: true})
 	first.checkInDomain()
+	checkRefusal(t, first.try(Request{Step: Join}), "do this on node2 and node3")
 
 	second.hold(Request{Step: Join, Officer: soPIN()})
 	second.checkInDomain()

@@ -227,7 +227,12 @@ func (c ceremony) choose(ctx context.Context, s *state.State, token *hsm.Token, 
 		return step{do: ceremony.relock, opened: true, vouches: true}, nil
 	}
 
-	if err := token.ProveDomain(ctx); !errors.Is(err, hsm.NoDomainKey) { // it has the key: what is left is to verify it, and remove earlier ones
+	proof := token.ProveDomain(ctx)
+	if outside := c.meantInstead(q); proof == nil && len(outside) > 0 {
+		return step{}, acts.Refuse("the token of %s is already in the key domain of slot %q: a token joins on its own node, so do this on %s",
+			c.h.Name(), label, text.And(outside))
+	}
+	if !errors.Is(proof, hsm.NoDomainKey) { // it has the key: what is left is to verify it, and remove earlier ones
 		return step{do: func(c ceremony, ctx context.Context) error { return explain(c.finish(ctx, token, d.ID)) }}, nil
 	}
 	if !d.Opens(s.Backup) {
@@ -238,6 +243,15 @@ func (c ceremony) choose(ctx context.Context, s *state.State, token *hsm.Token, 
 	}
 	needsCode := len(q.Code) > 0 || !c.mayTake(d)
 	return step{do: ceremony.join, officer: true, opened: needsCode, vouches: needsCode}, nil
+}
+
+// meantInstead returns the nodes that have yet to join, if this one is recorded as having joined. A request with secrets has none:
+// it repeats a ceremony that was interrupted, and that may have left earlier keys to remove.
+func (c ceremony) meantInstead(q Request) []string {
+	if c.slot.OutsideDomain(c.h.Name()) || len(q.Officer)+len(q.Code) > 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.slot.Seats)), func(node string) bool { return !c.slot.OutsideDomain(node) })
 }
 
 // confirm adds a consequence of a step to its review. A request without one must have set Confirm.
