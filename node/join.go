@@ -223,6 +223,10 @@ func (m *Member) Invite(ctx context.Context, caller callers.Caller, node string,
 	if err := m.node.checkOwnAddress(ctx, m.node.real.Load()); err != nil {
 		return Invitation{}, err
 	}
+	if _, member := m.State().Nodes[node]; member { // under a policy, the state machine would say so only after the approval
+		return Invitation{}, model.Refuse("member-already", node)
+	}
+
 	code, hash := model.NewJoinCode()
 	cmd := &commands.AddInvite{Hash: hash, Node: node, Seconds: int(life / time.Second)}
 	_, applied := m.Cluster.Apply(ctx, cmd, caller)

@@ -7,6 +7,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
+	"github.com/keyferry/keyferry/node/status/readiness"
 )
 
 func approvalRoutes() []route {
@@ -35,7 +36,7 @@ func getApproval(c *call, q api.ApprovalRef) (approvals.View, error) {
 	if err == nil && !v.Mine {
 		err = c.authorize(model.MayView, model.AnySlot) // an API token for one client sees only its own requests
 	}
-	return v, err
+	return readiness.ForApprovers(v), err
 }
 
 func withdrawApproval(c *call, q api.ApprovalRef) (approvals.View, error) {
