@@ -333,6 +333,24 @@ func (p deployment) waiting() []approvals.View {
 	return slices.DeleteFunc(answerOf[[]approvals.View](p.loneNode, "approvals"), func(v approvals.View) bool { return v.State != model.ApprovalWaiting })
 }
 
+// loggedIn returns a session of an account that addOfficer has created. The test keeps it, because a node limits the rate of logins.
+func (p deployment) loggedIn(name string) *approver {
+	p.t.Helper()
+	person := &approver{t: p.t, webconf: "https://" + p.console()}
+	person.login(name, demoPerson{name: name}.own())
+	return person
+}
+
+// approveAll has some people approve each request that waits.
+func (p deployment) approveAll(people ...*approver) {
+	p.t.Helper()
+	for _, request := range p.waiting() {
+		for _, person := range people {
+			person.approve(request.ID)
+		}
+	}
+}
+
 // asksOnce applies a file repeatedly, which must make one request for each of the changes.
 func (p deployment) asksOnce(text string, changes ...string) {
 	p.t.Helper()
@@ -351,16 +369,17 @@ func (p deployment) testApprovals() {
 		addOfficer(p.loneNode, name, "--role", "crypto-officer")
 	}
 	ci := p.withToken("deployer", "security-officer", "crypto-officer")
+	ida := p.loggedIn("ida")
 
 	ci.leaves(ci.report("apply", "[policies.'key.destroy']\nneeds = 9\n"), `refused: create policy "key.destroy"`)
 
 	// An API token needs approval for these, although there is no policy.
 	asked := "[people.dora]\nroles = ['auditor']\n[clients.build]\nslot = 'web'\nkeys = ['tls']\nrights = ['sign']\n"
 	ci.asksOnce(asked, `needs_approval: create account "dora"`, `needs_approval: create client "build"`)
-	approveWaiting(p.loneNode, "ida")
+	p.approveAll(ida)
 	ci.converges(asked)
 	ci.asksOnce(asked+"per_minute = 6000\n", `needs_approval: change client "build"`)
-	approveWaiting(p.loneNode, "ida")
+	p.approveAll(ida)
 	ci.converges(asked + "per_minute = 6000\n")
 
 	// The policies come last, so the slot needs no approval.
@@ -372,25 +391,23 @@ func (p deployment) testApprovals() {
 
 	text += "[slots.second]\nfor = 'servers'\nkeys.b = {}\n"
 	ci.asksOnce(text, `needs_approval: create slot "second"`, `later: create key "b" in slot "second"`)
-	approveWaiting(p.loneNode, "ida")
+	p.approveAll(ida)
 	ci.asksOnce(text, `needs_approval: change slot "second"`, `needs_approval: change slot "second"`, `later: create key "b" in slot "second"`)
-	approveWaiting(p.loneNode, "ida")
+	p.approveAll(ida)
 	ci.converges(text)
 
 	promoted := "[people.bert]\nroles = ['crypto-user=first']\n"
 	ci.asksOnce(promoted, `needs_approval: change account "bert"`)
-	ida := &approver{t: p.t, webconf: "https://" + p.console()}
-	ida.login("ida", demoPerson{name: "ida"}.own())
 	ida.send("/approvals/"+p.waiting()[0].ID+"/reject", url.Values{"reason": {"He has left."}})
 	ci.asksOnce(promoted, `rejected: change account "bert"`)
 	ci.leaves(ci.report("apply", promoted, "--ask-again"), `needs_approval: change account "bert"`)
-	approveWaiting(p.loneNode, "ida")
+	p.approveAll(ida)
 	ci.converges(promoted)
 
 	// These requests have a new secret each time.
 	added := "[people.carl]\nroles = ['auditor']\n[clients.app]\nkind = 'pkcs11'\nslot = 'first'\nkeys = ['a']\n"
 	p.asksOnce(added, `needs_approval: create account "carl"`, `needs_approval: create client "app"`)
-	approveWaiting(p.loneNode, "ida", "olaf")
+	p.approveAll(ida, p.loggedIn("olaf"))
 	p.converges(added)
 
 	own := ci.report("diff", "[people.ida]\n[people.olaf]\n[people.anna]\n[people.bert]\n[people.team]\n[end]\n", "--prune")
