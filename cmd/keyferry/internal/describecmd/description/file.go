@@ -25,13 +25,18 @@ func Parse(file []byte) (Description, error) {
 		return Description{}, err
 	}
 
+	// The syntax is checked first, so that each later error is about a setting.
+	if err := toml.Unmarshal(text, new(map[string]any)); err != nil {
+		return Description{}, syntaxError(err)
+	}
+
 	var d Description
 	if err := toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(&d); err != nil {
-		return Description{}, withLine(err)
+		return Description{}, settingError(err)
 	}
 
 	if err := d.addEmptyTables(text); err != nil {
-		return Description{}, withLine(err)
+		return Description{}, settingError(err)
 	}
 
 	switch {
@@ -73,8 +78,19 @@ func ensureMap[T any](m *map[string]T, table *struct{}) {
 	}
 }
 
-// withLine returns an error of the decoder with its place in the file.
-func withLine(err error) error {
+// syntaxError adds the line to an error in a file that is not TOML.
+func syntaxError(err error) error {
+	malformed, ok := errors.AsType[*toml.DecodeError](err)
+	if !ok {
+		return err
+	}
+
+	line, _ := malformed.Position()
+	return fmt.Errorf("line %d: %w", line, err)
+}
+
+// settingError words an error in a valid TOML file, because the text of the decoder names Go types.
+func settingError(err error) error {
 	if unknown, ok := errors.AsType[*toml.StrictMissingError](err); ok {
 		var list []string
 		for _, e := range unknown.Errors {
@@ -84,17 +100,13 @@ func withLine(err error) error {
 		return errors.New(strings.Join(list, "; "))
 	}
 
-	malformed, ok := errors.AsType[*toml.DecodeError](err)
+	mistyped, ok := errors.AsType[*toml.DecodeError](err)
 	if !ok {
 		return err
 	}
 
-	line, _ := malformed.Position()
-	why := strings.TrimPrefix(malformed.Error(), "toml: ")
-	if strings.Contains(why, "description.") { // this text names Go types
-		why = "the value has the wrong type"
-	}
-	return fmt.Errorf("line %d: %s", line, why)
+	line, _ := mistyped.Position()
+	return fmt.Errorf("line %d: the value has the wrong type", line)
 }
 
 // Marshal returns the file of a description. Equal descriptions give the same bytes.
