@@ -174,8 +174,8 @@ func (s *Signing) certify(c *model.Client, file []byte) error {
 	return nil
 }
 
-// normalizeRights normalizes rights for the cluster. The right to sign alone becomes nil, as the state has always stored it.
-func normalizeRights(rights []string) []string {
+// WithImpliedRights returns rights together with those that they need.
+func WithImpliedRights(rights []string) []string {
 	rights = slices.Clone(rights)
 	if slices.Contains(rights, model.RightSingleCopies) {
 		rights = append(rights, model.RightCreate)
@@ -183,6 +183,12 @@ func normalizeRights(rights []string) []string {
 	if slices.Contains(rights, model.RightWrap) {
 		rights = append(rights, model.RightAES)
 	}
+	return rights
+}
+
+// normalizeRights normalizes rights for the cluster. The right to sign alone becomes nil, as the state has always stored it.
+func normalizeRights(rights []string) []string {
+	rights = WithImpliedRights(rights)
 	all := model.ClientRights()
 	slices.SortStableFunc(rights, func(a, b string) int { return slices.Index(all, a) - slices.Index(all, b) })
 	if rights = slices.Compact(rights); slices.Equal(rights, []string{model.RightSign}) {

@@ -21,7 +21,7 @@ func (s *site) open(t *testing.T, client string, seconds int) {
 
 func (s *site) close(t *testing.T, client string) {
 	t.Helper()
-	if _, err := s.Close(t.Context(), nodetest.Console, client, "it is compromised"); err != nil {
+	if _, err := s.Close(t.Context(), nodetest.Console, client, "it is compromised", 0); err != nil {
 		t.Fatal(err)
 	}
 }

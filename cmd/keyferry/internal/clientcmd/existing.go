@@ -45,7 +45,7 @@ func existingClient(a *base.App, c *cobra.Command, n signing.NewClient) (*base.E
 
 	// The defaults of a client on the nodes follow from its slot as it was then, so only what the command names is compared.
 	if len(n.Rights) > 0 || !n.OnNodes {
-		base.CompareSets(e, "--rights", has.Granted(), impliedRights(n.Rights))
+		base.CompareSets(e, "--rights", has.Granted(), model.Client{Rights: signing.WithImpliedRights(n.Rights)}.Granted())
 	}
 	if len(n.Uses) > 0 {
 		base.CompareSets(e, "--purpose", has.Uses, n.Uses)
@@ -95,22 +95,6 @@ func wholeFingerprints(names, known []string) []string {
 		}
 		return known[i]
 	})
-}
-
-// impliedRights returns the rights that a new client gets for the value of --rights.
-func impliedRights(rights []string) []string {
-	if len(rights) == 0 {
-		return []string{model.RightSign}
-	}
-
-	rights = slices.Clone(rights)
-	if slices.Contains(rights, model.RightSingleCopies) {
-		rights = append(rights, model.RightCreate)
-	}
-	if slices.Contains(rights, model.RightWrap) {
-		rights = append(rights, model.RightAES)
-	}
-	return rights
 }
 
 func existingApplication(ctx context.Context, a *base.App, wanted model.App) (*base.Existing, error) {

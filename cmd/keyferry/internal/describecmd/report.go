@@ -23,15 +23,16 @@ type Report struct {
 
 // A Change is a step with its state.
 type Change struct {
-	Action   string                   `json:"action"`
-	Object   string                   `json:"object"`
-	Settings []description.Difference `json:"settings,omitempty"`
-	State    string                   `json:"state"`
-	Reason   string                   `json:"reason,omitempty"`  // why it is in that state, for people
-	Request  string                   `json:"request,omitempty"` // the ID of its request for approval
-	Command  string                   `json:"command,omitempty"` // with which a person makes it
-	Then     string                   `json:"then,omitempty"`    // with which a person gets its secret, once it is made
-	Review   *review.Review           `json:"review,omitempty"`
+	Action    string                   `json:"action"`
+	Object    string                   `json:"object"`
+	Settings  []description.Difference `json:"settings,omitempty"`
+	State     string                   `json:"state"`
+	Reason    string                   `json:"reason,omitempty"`    // why it is in that state, for people
+	Request   string                   `json:"request,omitempty"`   // the ID of its request for approval
+	Command   string                   `json:"command,omitempty"`   // with which a person makes it
+	Then      string                   `json:"then,omitempty"`      // with which a person gets its secret, once it is made
+	Collector string                   `json:"collector,omitempty"` // who collects that secret in WebConf instead, after the request of an API token
+	Review    *review.Review           `json:"review,omitempty"`
 }
 
 // The states of a change.
@@ -71,6 +72,7 @@ func (r *run) outcome(s plan.Step) Change {
 		c.Request = waiting
 		c.Reason = "It waits for approval, as request " + waiting + "."
 		c.Then = s.Then
+		c.Collector = s.Collector
 	case tried && last.err == nil:
 		c.State = stateRefused
 		c.Reason = "The node has accepted this, but stores another value. Write that value into the file."
@@ -155,6 +157,9 @@ func (c Change) details() (lines []string) {
 	}
 	if c.Then != "" {
 		lines = append(lines, "Then a person runs: "+c.Then)
+	}
+	if c.Collector != "" {
+		lines = append(lines, "Then "+c.Collector+" collects its secret in WebConf.")
 	}
 	return lines
 }

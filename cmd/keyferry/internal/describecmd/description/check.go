@@ -22,6 +22,7 @@ const (
 func (d Description) check() error {
 	return errors.Join(
 		checkEach("slots", d.Slots, checkSlot),
+		checkEach("people", d.People, checkPerson),
 		checkEach("clients", d.Clients, checkClient),
 		checkEach("destinations", d.Destinations, checkDestination),
 		checkEach("policies", d.Policies, checkPolicy),
@@ -45,6 +46,27 @@ func checkSlot(_ string, s Slot) error {
 		checkOneOf("sync", s.SyncMode, model.Automatic, model.OnApproval, Files, model.ByDevice),
 		checkEach("policies", s.Policies, checkPolicy),
 	)
+}
+
+// checkPerson refuses a group that would have no effect, because a role would then be given without it.
+func checkPerson(_ string, p Person) error {
+	if p.Groups == nil || len(*p.Groups) == 0 {
+		return nil
+	}
+	if p.Roles == nil {
+		return errors.New("groups needs the setting roles")
+	}
+
+	var seen []string
+	for _, text := range *p.Groups {
+		role, group, _ := strings.Cut(text, "=")
+		hasRole := slices.ContainsFunc(*p.Roles, func(r string) bool { return r == role || strings.HasPrefix(r, role+"=") })
+		if !hasRole || group == "" || slices.Contains(seen, role) {
+			return fmt.Errorf("the group %q must be ROLE=GROUP, once for a role in roles", text)
+		}
+		seen = append(seen, role)
+	}
+	return nil
 }
 
 func checkClient(_ string, c Client) error {

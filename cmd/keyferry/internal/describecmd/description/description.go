@@ -113,6 +113,9 @@ type Person struct {
 	FullName *string   `toml:"full_name"`
 	Roles    *[]string `toml:"roles"` // each is ROLE or ROLE=SLOT
 	Disabled *bool     `toml:"disabled"`
+
+	CompanyLogin *bool     `toml:"company_login"`
+	Groups       *[]string `toml:"groups"` // each is ROLE=GROUP
 }
 
 // The kinds of clients.

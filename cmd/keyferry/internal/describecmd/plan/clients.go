@@ -98,10 +98,10 @@ func (p *planner) newClient(s Step, name string, want description.Client) Step {
 		PKCS11: kind != description.HTTPS, Replicas: kind == description.Replicas, OnNodes: kind == description.OnNodes,
 	})
 	s.Request = requestFor(&commands.AddClient{Client: model.Client{Name: name}})
-	if kind != description.OnNodes { // the nodes write its PIN to a file
-		s.Then = command{"clients", "new-code", name}.String()
+	if kind == description.OnNodes { // the nodes write its PIN to a file
+		return s
 	}
-	return s
+	return p.withSecret(s, command{"clients", "new-code", name})
 }
 
 func createClientCommand(name string, want description.Client) command {
@@ -137,21 +137,9 @@ func (p *planner) changedClient(s Step, name string, have, want description.Clie
 	}
 
 	s.needs = append(s.needs, keyTopics(slot, want.Keys)...)
-	want.Rights = ifGiven(want.Rights, withImpliedRights(value(want.Rights)))
+	want.Rights = ifGiven(want.Rights, signing.WithImpliedRights(value(want.Rights)))
 	s.Differences = description.Compare(have, want)
 	s.Call = calling(api.ChangeSigningClient, api.ChangeSigningClientRequest{SigningClientRef: api.SigningClientRef{Name: name}, ClientChange: change})
 	s.Request = requestFor(&commands.ChangeClient{Name: name})
 	return s
-}
-
-// withImpliedRights returns the rights that the node stores for those of a file.
-func withImpliedRights(rights []string) []string {
-	rights = slices.Clone(rights)
-	if slices.Contains(rights, model.RightSingleCopies) {
-		rights = append(rights, model.RightCreate)
-	}
-	if slices.Contains(rights, model.RightWrap) {
-		rights = append(rights, model.RightAES)
-	}
-	return rights
 }

@@ -1,7 +1,7 @@
 package plan
 
 import (
-	"reflect"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -13,7 +13,7 @@ import (
 )
 
 func describePerson(p people.Person) (string, description.Person) {
-	var roles []string
+	var roles, groups []string
 	for _, r := range p.Roles {
 		if len(r.Slots) == 0 {
 			roles = append(roles, r.Role)
@@ -21,50 +21,43 @@ func describePerson(p people.Person) (string, description.Person) {
 		for _, slot := range r.Slots {
 			roles = append(roles, r.Role+"="+slot)
 		}
+		if r.Group != "" {
+			groups = append(groups, r.Role+"="+r.Group)
+		}
 	}
-	return p.Name, description.Person{FullName: &p.FullName, Roles: sorted(roles), Disabled: &p.Disabled}
+
+	d := description.Person{FullName: &p.FullName, Roles: sorted(roles), Disabled: &p.Disabled}
+	if p.Company != nil {
+		d.CompanyLogin = new(true)
+		d.Groups = sorted(groups)
+	}
+	return p.Name, d
 }
 
-// grants returns the roles of a description as the API takes them. old are those that the account has.
-func grants(roles []string, old []model.RoleGrant) []model.RoleGrant {
+// grants returns the roles and groups of a description as the API takes them.
+func grants(roles, groups []string) []model.RoleGrant {
 	list := []model.RoleGrant{}
 	for _, text := range *sorted(roles) {
 		role, slot, limited := strings.Cut(text, "=")
-		grant := keptConditions(role, slot, old)
-		i := slices.IndexFunc(list, func(r model.RoleGrant) bool { return len(r.Slots) > 0 && reflect.DeepEqual(withoutSlots(r), grant) })
-		switch {
-		case !limited:
-			list = append(list, grant)
-		case i < 0:
-			grant.Slots = []string{slot}
-			list = append(list, grant)
-		default:
+		i := slices.IndexFunc(list, func(r model.RoleGrant) bool { return r.Role == role && len(r.Slots) > 0 })
+		if i < 0 {
+			i = len(list)
+			list = append(list, model.RoleGrant{Role: role, Group: groupOf(role, groups)})
+		}
+		if limited {
 			list[i].Slots = append(list[i].Slots, slot)
 		}
 	}
 	return list
 }
 
-// keptConditions returns a role without slots, and with the conditions that a file does not describe, such as a required group. The role
-// keeps those that it has for the slot. For a further slot, it gets those that it has for another.
-func keptConditions(role, slot string, old []model.RoleGrant) model.RoleGrant {
-	plain := model.RoleGrant{Role: role}
-	kept := plain
-	for _, r := range old {
-		switch {
-		case r.Role != role:
-		case slices.Contains(r.Slots, slot), slot == "" && len(r.Slots) == 0:
-			return withoutSlots(r)
-		case reflect.DeepEqual(kept, plain):
-			kept = withoutSlots(r)
+func groupOf(role string, groups []string) string {
+	for _, text := range groups {
+		if group, found := strings.CutPrefix(text, role+"="); found {
+			return group
 		}
 	}
-	return kept
-}
-
-func withoutSlots(r model.RoleGrant) model.RoleGrant {
-	r.Slots = nil
-	return r
+	return ""
 }
 
 func accountTopics(names []string) (topics []string) {
@@ -103,39 +96,68 @@ func (p *planner) planPerson(name string, want description.Person) {
 		want.FullName = new(strings.TrimSpace(*want.FullName))
 	}
 
-	old := find(p.cluster.People, func(person people.Person) bool { return person.Name == name })
-	roles := grants(value(want.Roles), old.Roles)
 	s := Step{Stage: stagePeople, Object: named("account", name), Request: requestFor(&commands.PutAccount{Name: name})}
-	for _, r := range roles {
+	for _, r := range grants(value(want.Roles), nil) {
 		for _, slot := range r.Slots {
 			s.needs = append(s.needs, slotExists(slot))
 		}
 	}
 
-	have, exists := p.have.People[name]
-	if !exists {
-		s.Action = Create
-		s.topic = accountTopics([]string{name})[0]
-		s.Differences = description.Given(want)
-		s.Call = calling(api.AddPerson, api.AddPersonRequest{Name: name, FullName: value(want.FullName), Roles: roles})
-		s.Then = command{"people", "reset-password", name}.String()
-		p.add(s)
+	if have, exists := p.have.People[name]; exists {
+		p.addChange(p.changedPerson(s, name, have, want))
 		return
 	}
+	p.add(p.newPerson(s, name, want))
+}
 
+func (p *planner) newPerson(s Step, name string, want description.Person) Step {
+	s.Action = Create
+	s.topic = accountTopics([]string{name})[0]
+	s.Differences = description.Given(want)
+	roles := grants(value(want.Roles), value(want.Groups))
+	if value(want.CompanyLogin) {
+		s.Obstacle = "A person must create it, because its link is shown only then."
+		s.Command = command{"people", "create", name, "--company-login"}.with("full-name", value(want.FullName)).
+			with("role", roleFlags(roles)...).with("group", value(want.Groups)...).String()
+		return s
+	}
+
+	s.Call = calling(api.AddPerson, api.AddPersonRequest{Name: name, FullName: value(want.FullName), Roles: roles})
+	return p.withSecret(s, command{"people", "reset-password", name})
+}
+
+// roleFlags returns the values of --role, which takes each role once.
+func roleFlags(roles []model.RoleGrant) (flags []string) {
+	for _, r := range roles {
+		flags = append(flags, strings.TrimSuffix(r.Role+"="+strings.Join(r.Slots, ","), "="))
+	}
+	return flags
+}
+
+func (p *planner) changedPerson(s Step, name string, have, want description.Person) Step {
 	if p.isCaller(name) {
 		s.Stage = stageOwnAccount
 	}
-	if value(want.Disabled) && !old.Disabled { // that must not wait for anything else
+	if value(want.Disabled) && !value(have.Disabled) { // that must not wait for anything else
 		want = description.Person{Disabled: want.Disabled}
 		s.needs = nil
 	}
-	if len(description.Compare(have, description.Person{Roles: want.Roles})) == 0 {
-		want.Roles = nil
+
+	if s.Differences = description.Compare(have, description.Person{CompanyLogin: want.CompanyLogin}); len(s.Differences) > 0 {
+		s.Obstacle = "A person must change the way of its login, because the link or password is shown only then."
+		s.Command = command{"people", "reset-password", name}.String()
+		if *want.CompanyLogin {
+			s.Command = command{"people", "link", name}.String()
+		}
+		return s
+	}
+
+	q := api.ChangePersonRequest{PersonRef: api.PersonRef{Name: name}, FullName: want.FullName, Disabled: want.Disabled}
+	if len(description.Compare(have, description.Person{Roles: want.Roles, Groups: want.Groups})) > 0 {
+		q.Roles = new(grants(value(cmp.Or(want.Roles, have.Roles)), value(cmp.Or(want.Groups, have.Groups))))
 	}
 
 	s.Differences = description.Compare(have, want)
-	s.Call = calling(api.ChangePerson, api.ChangePersonRequest{PersonRef: api.PersonRef{Name: name}, FullName: want.FullName,
-		Roles: ifGiven(want.Roles, roles), Disabled: want.Disabled})
-	p.addChange(s)
+	s.Call = calling(api.ChangePerson, q)
+	return s
 }

@@ -53,9 +53,10 @@ type Step struct {
 	Object      string // such as `client "build"`
 	Differences []description.Difference
 
-	Call    func(context.Context, *api.Client) error
-	Request Request // identifies the request for approval that Call may make
-	Then    string  // the command with which a person completes the step, if it has a secret
+	Call      func(context.Context, *api.Client) error
+	Request   Request // identifies the request for approval that Call may make
+	Then      string  // the command with which a person completes the step, if it has a secret
+	Collector string  // instead of Then: the account that collects the secret in WebConf
 
 	Obstacle string // why no call can make the step
 	Command  string // with which a person makes it, if that is possible
@@ -104,6 +105,17 @@ func New(c Cluster, want description.Description, prune bool) Plan {
 }
 
 func (p *planner) add(s Step) { p.Steps = append(p.Steps, s) }
+
+// withSecret says how a person gets the secret of a new object. The owner of an API token needs no further approval for that.
+func (p *planner) withSecret(s Step, then command) Step {
+	if p.hasToken() {
+		s.Collector = p.cluster.Caller.Name
+		return s
+	}
+
+	s.Then = then.String()
+	return s
+}
 
 // addChange adds a step that changes an object, if it has differences.
 func (p *planner) addChange(s Step) {
