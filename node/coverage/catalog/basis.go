@@ -118,8 +118,8 @@ func (d digest) addSlot(label string, slot model.Slot) {
 func (d digest) addPeople(s *state.State) {
 	for name, a := range sortedEntries(s.Accounts) {
 		d.line("account %q %d %q %t %x", name, a.Version, a.Hash, a.Disabled, a.TOTP.Sealed)
-		if b := a.Binding; a.IsCompany() {
-			d.line("binding %q %q %x", b.Issuer, b.Subject, b.LinkKey)
+		if a.IsCompany() {
+			d.line("binding %q %q %x", a.Binding.Issuer, a.Binding.Subject, a.Binding.LinkKey)
 		}
 		for _, p := range a.Passkeys {
 			d.line("passkey %q", p.ID)

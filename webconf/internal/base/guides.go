@@ -25,7 +25,7 @@ var GuideOfTemplate = map[string]string{
 	"renew":        "identity",
 	"restore":      "restore-from-a-backup#restore-a-lost-cluster",
 	"restorekeys":  "restore-from-a-backup",
-	"restorecode":  "recover-a-node#one-machine-returned-to-a-snapshot",
+	"restorecode":  "recover-a-node#take-an-authentication-code-from-a-backup",
 	"search":       "keys#find-a-key",
 	"wrappingkey":  "which-hsms#wrapping-keys",
 	"slotdomain":   "key-domains",

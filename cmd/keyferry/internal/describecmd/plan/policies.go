@@ -85,7 +85,8 @@ func policyStep(action, slot, name string) Step {
 
 // policyRequest returns the Request for a command about one policy or set, whose object can be the whole slot.
 func policyRequest(example commands.Command, slot, name string) Request {
-	switch r := requestFor(example); {
+	r := requestFor(example)
+	switch {
 	case slot == "":
 		return r
 	case description.IsPolicySet(name):
