@@ -48,6 +48,22 @@ func NewRemoteClient(r Remote) (*Client, error) {
 	}, nil
 }
 
+// At returns a client like c for another node of its cluster. c must be from NewRemoteClient.
+func (c *Client) At(webURL string) (*Client, error) {
+	origin, err := parseOrigin(webURL)
+	if err != nil {
+		return nil, err
+	}
+
+	other := *c
+	other.base = origin + Prefix
+	other.explain = func(err error) error { return explainRemote(origin, err) }
+	return &other, nil
+}
+
+// IsRemote reports whether c calls a node over HTTPS.
+func (c *Client) IsRemote() bool { return c.token != "" }
+
 // parseOrigin accepts a host, or the URL of WebConf or of its API. Its errors do not quote the
 // text, which may contain a password.
 func parseOrigin(text string) (string, error) {

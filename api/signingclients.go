@@ -27,6 +27,8 @@ type GetSigningClientResponse struct {
 
 	Setup    *onnodes.Setup     `json:"setup,omitempty"`    // What a program on this node needs, for a client on the nodes.
 	Failures []failover.Failure `json:"failures,omitempty"` // The latest failed requests of its programs on this node.
+
+	OtherNodes []string `json:"other_nodes,omitempty"` // The URLs of the other nodes, for a job that must outlast this one.
 }
 
 // AddSigningClient lets a program request signatures with keys of a slot. Without a certificate, the program

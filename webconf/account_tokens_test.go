@@ -128,7 +128,7 @@ func TestTokenPages(t *testing.T) {
 
 	t.Run("create and revoke", func(t *testing.T) {
 		carl.get(peoplepages.NewTokenPath).wants(t, http.StatusOK, "Crypto Officer", "payments")
-		carl.post("/account/tokens", "name", "ci", "days", "0").wants(t, http.StatusUnprocessableEntity, "Select at least one role.", "from 1 to 365")
+		carl.post("/account/tokens", "name", "ci", "days", "0").wants(t, http.StatusUnprocessableEntity, "Select at least one role, or one client.", "from 1 to 365")
 		create(carl, "ci", "role", model.SecurityOfficer).wants(t, http.StatusForbidden, "security-officer")
 		create(carl, "ci", "slots-"+model.CryptoUser, "payments").wants(t, http.StatusUnprocessableEntity, "Select the role too")
 		made := create(carl, "ci", "slots-"+model.CryptoOfficer, "payments")

@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"slices"
 	"time"
 
 	"github.com/keyferry/keyferry/api"
@@ -39,6 +40,13 @@ func getSigningClient(c *call, q api.SigningClientRef) (r api.GetSigningClientRe
 		r.Setup = new(c.m.OnNodes.Setup(client))
 		r.Failures = c.m.OnNodes.Failures(c.ctx, client)
 	}
+
+	for name, n := range c.m.State().Nodes {
+		if name != c.m.Name() && n.WebURL != "" {
+			r.OtherNodes = append(r.OtherNodes, n.WebURL)
+		}
+	}
+	slices.Sort(r.OtherNodes)
 	return r, nil
 }
 

@@ -146,6 +146,9 @@ func explainArguments(c *cobra.Command, args []string, err error) error {
 // exclusiveFlags matches the error of cobra for flags that exclude each other, which has no type.
 var exclusiveFlags = regexp.MustCompile(`^if any flags in the group .*; \[(.+)\] were all set$`)
 
+// missingFlags matches the error of cobra for flags of which one is needed.
+var missingFlags = regexp.MustCompile(`^at least one of the flags in the group \[(.+)\] is required$`)
+
 func checkFlags(a *base.App, c *cobra.Command) error {
 	var err error
 	c.Flags().VisitAll(func(f *pflag.Flag) {
@@ -161,6 +164,9 @@ func checkFlags(a *base.App, c *cobra.Command) error {
 	err = cmp.Or(err, c.ValidateFlagGroups())
 	if m := exclusiveFlags.FindStringSubmatch(fmt.Sprint(err)); m != nil {
 		return fmt.Errorf("--%s cannot be used together", strings.ReplaceAll(m[1], " ", " and --"))
+	}
+	if m := missingFlags.FindStringSubmatch(fmt.Sprint(err)); m != nil {
+		return fmt.Errorf("--%s is missing. %s", strings.ReplaceAll(m[1], " ", " or --"), base.UsageLine(c))
 	}
 	if err == nil && !base.IsFormat(a.Format) {
 		return fmt.Errorf("-o must be table or json, not %q", a.Format)

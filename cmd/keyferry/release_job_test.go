@@ -126,10 +126,10 @@ func (p *pipeline) testJobs(secret string) {
 		`-d '{"key": "release", "mechanism": "ecdsa", "hash": "sha256", "digest": "47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU="}'`,
 		p.ownerFile(), secret, p.anna.webconf)
 
-	// Two jobs wait at once. The end of the first leaves the request of the second alone.
+	// Two jobs with one reason wait at once. Each has its own request, which the end of the other leaves alone.
 	const reason = "commit 4f2a, setup.exe"
 	first, firstRequest := p.startJob(reason, sign)
-	second, secondRequest := p.startJob("it fails", "exit 7")
+	second, secondRequest := p.startJob(reason, "exit 7")
 	p.anna.approve(firstRequest)
 	p.ends(first, 0, `"signature"`)
 	p.anna.approve(secondRequest)
@@ -156,13 +156,30 @@ func (p *pipeline) testJobs(secret string) {
 		t.Error("a command has run without a period")
 	}
 
+	p.testTurns()
+}
+
+// testTurns has one job that runs, one that has asked before, and one that comes later.
+func (p *pipeline) testTurns() {
 	running, request := p.startJob("it is stopped late", "echo began; exec sleep 600")
+	early, earlyRequest := p.startJob("it has asked before", "true")
 	p.anna.approve(request)
 	p.wait("the command runs", func() bool { return strings.Contains(outputOf(running), "began") })
-	if out, _ := p.call("job", "clients", "run", "build", "--for", "1m", "--reason", "too early", "--", "true"); !strings.Contains(out, "another job") {
-		t.Errorf("a job during the period of another: %s", out)
+
+	late := startDaemon(p.t, p.with("job", "clients", "run", "build", "--for", "1m", "--reason", "it comes later", "--", "true")...)
+	for _, job := range []*daemonProcess{early, late} {
+		p.wait("the job waits for its turn", func() bool { return strings.Contains(outputOf(job), "open for another job") })
+	}
+	if page := p.anna.send("/approvals/"+earlyRequest, nil); !strings.Contains(page, "has to wait") || hashToApprove.MatchString(page) {
+		p.t.Errorf("a request during the period of another job:\n%s", page)
 	}
 
 	running.cmd.Process.Signal(syscall.SIGTERM)
 	p.ends(running, 143, "is closed on all nodes")
+
+	p.wait("the late job has asked", func() bool { return requestedAs.MatchString(outputOf(late)) })
+	p.anna.approve(earlyRequest)
+	p.ends(early, 0, "is closed on all nodes")
+	p.anna.approve(requestedAs.FindStringSubmatch(outputOf(late))[1])
+	p.ends(late, 0, "is closed on all nodes")
 }

@@ -29,7 +29,7 @@ func init() {
 		{Block: "/health/ready", On: "app", Before: balanceRequests},
 	}}
 
-	varies := append([]string{`\brelease\.(\w{8})\b`}, auditNumbers...)
+	varies := append([]string{`\brelease\.(\w{8})\b`, `\(job (\w{6})\)`}, auditNumbers...)
 	scenarios["code-signing"] = Scenario{Start: loneNode, Answers: clientAnswers, Varies: varies, Steps: []Step{
 		{Block: "clients create", Before: onNode1(`keyferry slots create code --no-backup
 			keyferry keys create code release --purpose other

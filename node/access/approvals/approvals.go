@@ -201,6 +201,11 @@ func viewApproval(s *state.State, a model.Approval, actor model.Actor, node stri
 		v.Stalled = v.stalled()
 		v.MayDecide = v.MayReject && !v.Outdated
 	}
+	if v.State == model.ApprovalWaiting && awaitsTurn(s, a, now) {
+		v.Outdated = false
+		v.MayDecide = false
+		v.Stalled = "The client is open for another job. This request can be approved when the client is closed again."
+	}
 	return v
 }
 

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/cluster/access"
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -71,4 +73,10 @@ func clientNotes(s *state.State, g access.Grant) (notes []string) {
 			"Giving the name to an existing key in Keyferry needs another approval.", strings.Join(followed, " or ")))
 	}
 	return notes
+}
+
+// awaitsTurn reports whether a job asks for a client that is open now.
+func awaitsTurn(s *state.State, a model.Approval, now time.Time) bool {
+	open, opens := commands.Requested(a).(*commands.OpenClient)
+	return opens && a.Asker.Token != "" && !s.Clients[open.Name].At(now).Closed
 }

@@ -90,6 +90,10 @@ func approverNotes(s *state.State, a model.Approval) []string {
 	var notes []string
 	switch c := commands.Requested(a).(type) {
 	case *commands.PutAccount:
+		if c.New && a.Asker.Token != "" {
+			return []string{fmt.Sprintf("%s will choose the first password of %s. "+
+				"Anyone who logs in with it first can approve as %[2]s: ask %[2]s in person whether they did.", a.Asker, c.Name)}
+		}
 		if c.New {
 			return []string{fmt.Sprintf("%s knows the first password of %s. "+
 				"Anyone who logs in with it first can approve as %s: ask %s in person whether they did.",

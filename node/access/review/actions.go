@@ -113,6 +113,7 @@ func (c *comparison) describeEnrollment(client model.Client) {
 		c.add(Next, subject, "It may have been closed in the changes that the cluster has lost. To keep it closed, close it before you create the code.")
 	case client.InDoubt():
 		c.add(Final, subject, "It stays closed. Its earlier credential never works again.")
+	case client.Unseen: // it has no secret that could stop working
 	case client.OnNodes:
 		c.add(Programs, subject, "Its PIN stops working at once on all nodes. Its programs cannot use keys until they log in with the new one.")
 	case client.Enrolled() && client.Replicas:

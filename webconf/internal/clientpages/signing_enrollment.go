@@ -77,6 +77,9 @@ func showNewCode(c *base.Call, f *base.Form) error {
 		use = "The new PIN replaces the old one at once, also in the PIN file of each node."
 		guide = onNodesGuide + "#replace-the-pin"
 	}
+	if client.Unseen {
+		title = "First enrollment code for "
+	}
 	if client.Unseen && !client.PKCS11 {
 		title = "Client secret for "
 		button = "Create secret"

@@ -222,6 +222,9 @@ func showPerson(c *base.Call, p people.Person, f *base.Form) error {
 		d.Text = []string{"The current password and authenticator codes stop working, and all sessions and API tokens of the account end now. " +
 			"The new password is shown to you once.",
 			"The person's invitations, enrollment codes, open exports and waiting requests end too. If there are any, a review names them first."}
+		if p.Unseen {
+			d.Text = []string{"This is the first password of the account. It is shown to you once."}
+		}
 		if p.Company != nil {
 			d.Warning = "The account becomes a local one. It then stays usable when the person leaves the company, and its roles need no groups."
 		}

@@ -125,7 +125,7 @@ func createToken(c *base.Call) error {
 
 	req := authn.TokenRequest{Name: f.Text("name"), Roles: rolesOf(f), Client: f.Text("client")}
 	if len(req.Roles) == 0 && req.Client == "" {
-		f.Fail("roles", "Select at least one role.")
+		f.Fail("roles", "Select at least one role, or one client.")
 	} else {
 		checkSlotsHaveRoles(f, nil)
 	}

@@ -24,6 +24,8 @@ type exitError struct {
 	error
 }
 
+func (e *exitError) Unwrap() error { return e.error }
+
 // WithStatus returns an error that ends the program with an exit status.
 func WithStatus(status int, err error) error { return &exitError{status, err} }
 
