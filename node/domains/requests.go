@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/backups/restore"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -98,8 +99,8 @@ func (c ceremony) authorize(ctx context.Context, s *state.State, label string, q
 	}
 
 	if chosen.officer || chosen.opened {
-		local.Show(c.caller, local.Consequence{Kind: local.Access, Subject: "Root on " + c.h.Name(),
-			Text: "Could take all keys of slot " + label + " during the ceremony, so make sure that you trust this machine"})
+		root := approvals.CeremonyAccess(c.h.Name(), label)
+		local.Show(c.caller, local.Consequence{Kind: local.Access, Subject: root.Who, Text: root.How})
 	}
 
 	act := actOf(q.Step)
