@@ -248,7 +248,7 @@ var Refusals = map[string]refusal{
 
 	// Nodes and membership.
 	"no-node":                {NotFound, "there is no node %q in this cluster"},
-	"code-unknown":           {Denied, "the invitation code is not known: check it, or create a new one"},
+	"code-unknown":           {Denied, "the invitation code is not known, or still waits for approval: check both, or create a new one"},
 	"code-used":              {Denied, "another node has already used this invitation code: create a new one"},
 	"code-expired":           {Expired, "the invitation code expired at %s: create a new one"},
 	"code-of-another":        {Denied, "the invitation code is for a node named %q, not %q: create one for this node"},
