@@ -3,6 +3,7 @@ package webconf
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -179,7 +180,11 @@ func acceptsRisk(t *testing.T, officer, auditor *browser) {
 	officer.get(paths.Readiness+"/unknown/accept").wants(t, http.StatusNotFound)
 	auditor.post(item+"/accept", "reason", "a lab").wants(t, http.StatusForbidden)
 
-	auditor.get(paths.Readiness).wants(t, http.StatusOK, "“Add node” needs the role security-officer.")
+	page := auditor.get(paths.Readiness)
+	page.wants(t, http.StatusOK, "“Add node” needs the role security-officer.")
+	if !regexp.MustCompile(`class="banner warn">.*<b>Not ready for production`).MatchString(page.body) {
+		t.Error("the verdict is not shown as a warning")
+	}
 
 	officer.follow(officer.post(item+"/accept", "reason", "a lab")).wants(t, http.StatusOK, "Accepted by "+testAccount, "a lab")
 	if text := auditor.get(paths.Readiness).text(); !strings.Contains(text, "a lab") || strings.Contains(text, "Withdraw") {
@@ -209,8 +214,11 @@ func addsSlots(t *testing.T, b, approver *browser, node2 *appliance) {
 	// A slot that needs approval does not hold up the others.
 	b.follow(b.post("/policies", "act", "slot.create", "slot", "CA", "needs", "1")).wants(t, http.StatusOK, "now needs approval")
 	b.post(path, "slots", ca, "slots", web, "code-"+ca, code, "again-"+ca, code).
-		wants(t, http.StatusOK, "Created 1 slot on node2: Web.", "Slot CA waits for approval")
+		wants(t, http.StatusOK, "Created 1 slot on node2: Web.", "Slot CA waits for approval", "Show request")
 	for id := range node2.State().Approvals {
+		if !strings.Contains(b.get(path).body, paths.Approval(id)+`"`) {
+			t.Error("the form has no link to its request")
+		}
 		eventually(t, "node1 has the request", func() bool { return approver.get(paths.Approval(id)).status == http.StatusOK })
 		approver.follow(approver.approves(paths.Approval(id))).wants(t, http.StatusOK, "Your approval has been recorded.")
 	}
@@ -250,7 +258,7 @@ func TestLocalDestinationIsNamed(t *testing.T) {
 	v.State.Destinations = map[string]model.Destination{"nas": {}}
 
 	item, _ := readiness.ReportOf(v).Find("backup")
-	if !strings.Contains(item.Detail, "Backups in nas do not count") || !strings.Contains(item.Command, "destinations create") {
+	if !strings.Contains(item.Detail, "The destination nas does not count") || !strings.Contains(item.Command, "destinations create") {
 		t.Errorf("the advice is %+v", item.Advice)
 	}
 }

@@ -67,14 +67,27 @@ func acceptCommands(v *situation.Situation, d Decision) (list []*commands.Accept
 		}
 
 		facts := inSlot(f.facts, slot)
+		found := f.explain(inSlot(open, slot)).Detail + s.renewal(k.id, facts)
 		list = append(list, &commands.AcceptRisk{Risk: commands.Risk{Item: k.id, Slot: slot}, Facts: idsOf(facts),
-			Finding: model.ClipTo(f.explain(facts).Detail, model.MaxReason), Reason: strings.TrimSpace(d.Reason)})
+			Finding: model.ClipTo(found, model.MaxReason), Reason: strings.TrimSpace(d.Reason)})
 	}
 
 	if len(list) == 0 {
 		return nil, refuse(model.Conflict, "the item %s is not open%s, so there is nothing to accept", k.id, forSlot(d.Slot))
 	}
 	return list, nil
+}
+
+// renewal returns a further sentence if some facts were accepted before. They come last, so that they do not hide what is new.
+func (s *survey) renewal(item string, facts []fact) string {
+	earlier := slices.DeleteFunc(slices.Clone(facts), func(f fact) bool { return !s.isAccepted(item, f) })
+	switch {
+	case len(earlier) == 0:
+		return ""
+	case slices.ContainsFunc(earlier, func(f fact) bool { return f.name == "" }):
+		return " This also renews the earlier acceptance."
+	}
+	return " This also renews the acceptance for " + namesOf(earlier) + "."
 }
 
 // Withdraw ends the acceptance of an item for one slot, or all its acceptances if the slot is empty.

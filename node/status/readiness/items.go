@@ -34,7 +34,7 @@ var kinds = []kind{
 	{id: "backup", title: "A backup on another machine", examine: (*survey).backup, online: true,
 		risk: "Backups on the nodes are lost together with the nodes."},
 	{id: "recipient", title: "A recipient for alerts", examine: (*survey).recipient, online: true,
-		risk: "Problems, and signs of an attack, are reported to nobody."},
+		risk: "A node that reaches no recipient cannot report problems, or signs of an attack."},
 	{id: "officers", title: "A second security officer", examine: (*survey).secondOfficer,
 		risk: "One security officer alone can be locked out, and has nobody to approve."},
 	{id: "second-factor", title: "A second factor", examine: (*survey).secondFactor,

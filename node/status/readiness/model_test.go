@@ -27,6 +27,9 @@ var withoutItem = map[string][]string{
 		"get the keys in backups with such", "learn the shared code", "use a smart card", "register its own cards", "[continue alone]",
 		"have a few keys deleted", "Requests are not signed", "It can use the codes", "It can have a passkey", "It can become the leader",
 	},
+	"the identity provider is trusted with it": {
+		"log in as each [company account]", "try authentication codes, and so", "keep those people out", "take an account, if they read",
+	},
 	"an alert reports it": {"read a code from unencrypted"},
 }
 

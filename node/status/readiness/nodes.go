@@ -71,7 +71,8 @@ func (s *survey) storedCodes() finding {
 
 func (s *survey) explainProtection(open []fact) Advice {
 	setPassphrase := s.runOn("keyferry protect passphrase", open)
-	a := Advice{Detail: "On " + namesOf(open) + ", they open with a file.", Action: "Protect codes", Path: "/protection"}
+	found := "On " + namesOf(open) + ", they open with a file."
+	a := Advice{Detail: found, Action: "Protect codes", Path: "/protection"}
 	switch {
 	case !s.someNodeUses(model.ByFile): // the commands would change nothing
 	case s.NoTPM:
@@ -88,7 +89,7 @@ func (s *survey) explainProtection(open []fact) Advice {
 	if s.someNodeUses(model.ByCredential) {
 		a.Detail += " Keyferry cannot tell what protects a passphrase_file: accept this item if it is safe."
 	}
-	return a
+	return s.orRequest(a, found, "node.protect", open)
 }
 
 func (s *survey) someNodeUses(protector string) bool {
@@ -157,10 +158,17 @@ func (s *survey) forwarding() finding {
 	if !applies {
 		return finding{}
 	}
-	return among(facts, "A policy covers certificates, or the nodes of each CA refuse such requests.", func(open []fact) Advice {
-		return Advice{Detail: "Without a token of its own, " + namesOf(open) + " can ask for certificates of " + slotsNamed(slotsOf(open)) + ".",
-			Action: "Add policy", Path: "/new-policy?act=" + model.ActCertificateIssue, Command: "keyferry policies set " + model.ActCertificateIssue + " --needs 1"}
-	})
+	return among(facts, "A policy covers certificates, or the nodes of each CA refuse such requests.", s.explainForwarding)
+}
+
+// explainForwarding takes a node without any slot for a new one, which is still to get them.
+func (s *survey) explainForwarding(open []fact) Advice {
+	found := "Without a token of its own, " + namesOf(open) + " can ask for certificates of " + slotsNamed(slotsOf(open)) + "."
+	if !slices.ContainsFunc(open, func(f fact) bool { return !slices.Contains(s.figures.Bare, f.name) }) {
+		return s.addSlots(found+" Adding the slots there closes this item. You need a policy only if a node stays without them.", open)
+	}
+	return Advice{Detail: found, Action: "Add policy", Path: "/new-policy?act=" + model.ActCertificateIssue,
+		Command: "keyferry policies set " + model.ActCertificateIssue + " --needs 1"}
 }
 
 // trustingOutsiders returns the nodes of a slot that trust a node without it.

@@ -94,6 +94,9 @@ func ReportOf(v *situation.Situation) Report {
 // Urgent reports whether an open item puts the key of a CA at risk.
 func (r Report) Urgent() bool { return r.CAKeys && r.Open > 0 }
 
+// Ready reports whether no item is open, according to the latest state.
+func (r Report) Ready() bool { return r.Open == 0 && !r.Outdated }
+
 // In returns the items in a state.
 func (r Report) In(state State) []Item {
 	return slices.DeleteFunc(slices.Clone(r.Items), func(item Item) bool { return item.State != state })

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/base/acts"
@@ -51,7 +53,10 @@ func TestKeyMustHaveBeenCopied(t *testing.T) {
 	v.Waiting = []keysync.Waiting{{Slot: "ca", Releases: []keysync.WaitingKey{{Key: v.Coverage[0].Key, Nodes: []string{"node2"}}}}}
 	wants(t, v, "key", Open, "Release keys", "sync release ca")
 
-	v.Coverage[0].Holders = []string{"node1", "node2"}
+	v.Coverage[0].Holders = []string{"node1", "node2"} // as when node3 has just been added
+	wants(t, v, "key", Open, "No key of slot ca has reached node3.", "Release keys")
+
+	changeSlot(v, func(s *model.Slot) { s.Sync.Nodes = []string{"node1", "node2"} })
 	wants(t, v, "key", Closed)
 
 	v.Coverage[0].Holders = []string{"node1"}
@@ -146,4 +151,63 @@ func TestApproversSeeTheRiskAndTheWholeReason(t *testing.T) {
 			t.Errorf("approvers do not see %q in:\n%s", want, shown)
 		}
 	}
+}
+
+func TestFirstKeyIsATestKey(t *testing.T) {
+	v := hardened()
+	wants(t, v, "key", Open, "Create one, or import it.")
+
+	clear(v.State.Policies)
+	wants(t, v, "key", Open, "Create a test key", "Destroy it before you switch on the two-person rule")
+}
+
+func TestAcceptanceNamesWhatIsNewFirst(t *testing.T) {
+	v := hardened()
+	changeSeats(v, func(s *model.Seat) { s.Software = true })
+	accept(t, v, Decision{Item: "hardware"})
+	addNode(v, "node4", model.ByTPM)
+	v.State.Slots["ca"].Seats["node4"] = model.Seat{Node: "node4", Software: true}
+
+	const want = "There are software tokens in slot ca, on node4. This also renews the acceptance for node1, node2 and node3."
+	list, err := acceptCommands(v, Decision{Item: "hardware"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := list[0]; got.Finding != want || len(got.Facts) != 4 {
+		t.Errorf("the request is %+v", got)
+	}
+}
+
+func TestAdviceLeadsToARequestThatWasMade(t *testing.T) {
+	v := hardened()
+	protect(v, "node2", model.ByFile)
+	act := &commands.BeginAct{Act: "node.protect", Object: "node/node2", Permission: model.MayManageCodes}
+	data, err := json.Marshal(act)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	v.State.Policies[act.Act] = model.Policy{Act: act.Act, Needs: 1, Role: model.SecurityOfficer}
+	officer := []model.RoleGrant{{Role: model.SecurityOfficer}}
+	v.State.Accounts = map[string]model.Account{"anna": {Name: "anna", Roles: officer}, "bert": {Name: "bert", Roles: officer}}
+	request := model.Approval{ID: "r1", Kind: act.Kind(), Act: act.Act, Object: act.Object, Data: data, Node: "node2",
+		Asker: model.Actor{Kind: model.ByAccount, Name: "anna"}, State: model.ApprovalWaiting, Expires: v.Now.Add(time.Hour)}
+	v.State.Approvals = map[string]model.Approval{"r1": request}
+	wants(t, v, "stored-codes", Open, "The request for node2 waits for approval.", "/approvals/r1")
+
+	request.Votes = []model.Vote{{Account: "bert", Node: "node1", Joined: v.Now, Time: v.Now}}
+	v.State.Approvals["r1"] = request
+	wants(t, v, "stored-codes", Open, "is approved, and anna still has to run it.", "/approvals/r1")
+
+	v.Now = request.Expires.Add(time.Second)
+	wants(t, v, "stored-codes", Open, "Choose a TPM")
+}
+
+func TestNewNodeNeedsSlotsRatherThanAPolicy(t *testing.T) {
+	v := hardened()
+	outsider(v)
+	wants(t, v, "forwarding", Open, "Add slots to node4")
+
+	v.State.Slots["web"] = model.Slot{Label: "web", Seats: map[string]model.Seat{"node4": {Node: "node4", State: model.Active}}}
+	wants(t, v, "forwarding", Open, "Add policy")
 }

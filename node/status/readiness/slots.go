@@ -8,10 +8,8 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups"
-	"github.com/keyferry/keyferry/node/keys/keysync"
 	"github.com/keyferry/keyferry/node/status/figures"
 	"github.com/keyferry/keyferry/node/status/paths"
-	"github.com/keyferry/keyferry/node/status/situation"
 )
 
 func (s *survey) slot() finding {
@@ -25,83 +23,15 @@ func (s *survey) slot() finding {
 	}
 
 	return among(bare, "The cluster has "+text.Plural(len(s.figures.Slots), "slot")+".", func(open []fact) Advice {
-		first := open[0].name
-		return Advice{Detail: "There is none on " + namesOf(open) + ". Add the slots there.", Action: "Add slots to " + first, Path: s.PageOn(first, paths.AddSlots),
-			Command: s.runOn("keyferry slots create --all", open)}
+		found := "There is none on " + namesOf(open) + "."
+		return s.orRequest(s.addSlots(found+" Add the slots there.", open), found, model.ActSlotCreate, open)
 	})
 }
 
-func (s *survey) key() finding {
-	if n := s.figures.Keys.All; n > 0 {
-		return among(s.slotsWithoutCopy(), "The cluster has "+text.Plural(n, "key")+".", s.explainNoCopy)
-	}
-
-	const none = "there is no key"
-	node, path := s.placeForKey()
-	if path == "" {
-		return lacks(none, Advice{Detail: "It needs an active slot first.", Action: "Show slots", Path: paths.Slots, Command: "keyferry slots list"})
-	}
-	return lacks(none, Advice{Detail: "Create one, or import it.", Action: "Create key", Path: path,
-		Command: s.runOnOneOf("keyferry keys create SLOT LABEL", []string{node})})
-}
-
-// slotsWithoutCopy returns the slots in which a key is meant for further nodes, and no key has reached a second one.
-// It goes by what the nodes last listed, so that closing a slot changes nothing.
-func (s *survey) slotsWithoutCopy() (facts []fact) {
-	copied := map[string]bool{}
-	awaited := map[string]bool{}
-	for i := range s.Coverage {
-		switch k := &s.Coverage[i]; {
-		case len(k.Holders) > 1:
-			copied[k.Slot] = true
-		case k.Accepted == nil && !awaited[k.Slot]:
-			awaited[k.Slot] = hasOtherTaker(s.State.Slots[k.Slot], k.Holders)
-		}
-	}
-
-	for _, label := range s.SlotLabels() {
-		if awaited[label] && !copied[label] {
-			facts = append(facts, fact{slot: label, id: "no key of the slot of " + instant(s.State.Slots[label].Created) + " has been copied"})
-		}
-	}
-	return facts
-}
-
-// hasOtherTaker reports whether a slot's keys are meant for a node that is not among the holders.
-func hasOtherTaker(slot model.Slot, holders []string) bool {
-	for node := range slot.Seats {
-		if slot.Sync.Takes(node) && !slices.Contains(holders, node) {
-			return true
-		}
-	}
-	return false
-}
-
-func (s *survey) explainNoCopy(open []fact) Advice {
-	first := open[0].slot
-	detail := "No key of " + slotsNamed(slotsOf(open)) + " has reached a second node."
-	if slices.ContainsFunc(s.Waiting, func(w keysync.Waiting) bool { return w.Slot == first && len(w.Releases) > 0 }) {
-		return Advice{Detail: detail + " A crypto officer has to release the keys of " + first + ".", Action: "Release keys", Path: paths.Approvals,
-			Command: "keyferry sync release " + text.ShellWord(first) + " --all"}
-	}
-	return Advice{Detail: detail + " The page of each key shows why, and what to do.", Action: "Show keys",
-		Path: situation.KeyFilter{Slot: first}.Path(paths.KeysByNode)}
-}
-
-// placeForKey returns a node with an active slot, this one if possible, and its page that creates a key. Both are empty if there is none.
-func (s *survey) placeForKey() (node, path string) {
-	for _, slot := range s.figures.Slots {
-		if slices.Contains(slot.Active, s.Node) {
-			return s.Node, "/new-key"
-		}
-	}
-
-	for _, label := range s.SlotLabels() {
-		if nodes := s.Tokens(label).Where(situation.Token.Active).Nodes(); len(nodes) > 0 {
-			return nodes[0], s.PageOn(nodes[0], paths.Slot(label)+"/new-key")
-		}
-	}
-	return "", ""
+// addSlots is the advice for nodes without a slot.
+func (s *survey) addSlots(detail string, open []fact) Advice {
+	first := open[0].name
+	return Advice{Detail: detail, Action: "Add slots to " + first, Path: s.PageOn(first, paths.AddSlots), Command: s.runOn("keyferry slots create --all", open)}
 }
 
 func (s *survey) hardware() finding {
@@ -161,6 +91,7 @@ func (s *survey) explainDomain(open []fact) Advice {
 		a.Action = "Join the key domain on " + first.name
 		a.Detail = "People or applications know the code of slot " + first.slot + ", which is outside its key domain on " + namesOf(outside) + "."
 		a.Command = s.runOn("keyferry domains join "+text.ShellWord(first.slot), outside)
+		return s.orRequest(a, a.Detail, "domain.join", outside)
 	}
 	return a
 }

@@ -2,6 +2,7 @@ package alertpages
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/keyferry/keyferry/api/httperr"
@@ -14,6 +15,24 @@ import (
 // ReadinessPageOf returns the page that lists all items.
 func ReadinessPageOf(r readiness.Report, f *base.Form) base.Page {
 	return base.Page{Name: "readiness", Title: "Readiness", Nav: paths.Readiness, Live: f == nil, Form: f, Data: r}
+}
+
+// A passage is some text, and the words of the command that follows it.
+type passage struct {
+	Text    string
+	Command []string
+}
+
+var quotedCommand = regexp.MustCompile(`"(keyferry [^"]+)"`)
+
+// passages divides the detail of an item at the commands that it quotes.
+func passages(detail string) (list []passage) {
+	from := 0
+	for _, at := range quotedCommand.FindAllStringSubmatchIndex(detail, -1) {
+		list = append(list, passage{Text: detail[from:at[0]], Command: strings.Fields(detail[at[2]:at[3]])})
+		from = at[1]
+	}
+	return append(list, passage{Text: detail[from:]})
 }
 
 func readinessPage(c *base.Call) error { return showReadiness(c, nil) }

@@ -36,5 +36,6 @@ func Functions() template.FuncMap {
 	return template.FuncMap{
 		"jobOutcome":  jobOutcome,
 		"openingMark": openingMark,
+		"passages":    passages,
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/slots"
@@ -27,6 +28,8 @@ type AddSlotsView struct {
 	Node     string
 	Offers   []SlotOffer
 	Separate []SlotOffer // these need a decision that the form does not ask for
+
+	Waiting []model.Approval // the requests to create a slot on this node
 }
 
 // A SlotOffer is a slot that this node lacks.
@@ -133,7 +136,7 @@ func (v *AddSlotsView) Add(o SlotOffer) {
 // slotOffers returns the slots that this node lacks and the user may create.
 func slotOffers(c *base.Call) AddSlotsView {
 	s := c.Glance()
-	v := AddSlotsView{Node: s.Node}
+	v := AddSlotsView{Node: s.Node, Waiting: approvals.WaitingOnNode(s.State, model.ActSlotCreate, s.Node, s.Now)}
 	for _, label := range overview.LackedSlots(s, s.Node) {
 		if c.May(model.MayManageSlots, label) {
 			v.Add(newSlotOffer(s, label, c.Member.Node().Modules(), c.Member.Slots.Return(c.Request().Context(), slots.NewSlot{Label: label})))
@@ -199,7 +202,7 @@ func addSlots(c *base.Call) error {
 	}
 
 	for _, label := range waiting {
-		if err := c.Flash("Slot " + label + " waits for approval under “Approvals”. Send this form again once it is approved."); err != nil {
+		if err := c.Flash("Slot " + label + " waits for approval. Send this form again once it is approved."); err != nil {
 			return err
 		}
 	}
