@@ -21,6 +21,7 @@ func minutesPages(now time.Time, text string) []base.Page {
 	full := bare
 	full.Slot = text
 	full.Present = []string{text, text}
+	full.Signers = full.Present
 	full.Backups = actions
 	full.Previous = 1
 	full.Next = 10
@@ -46,6 +47,9 @@ func TestMinutesOfAnIsolatedSlot(t *testing.T) {
 	ida.post("/audit/attendance", "slot", hiddenSlot, "names", "Ida; Ivo").wants(t, http.StatusUnprocessableEntity, "has a semicolon")
 	ida.post("/audit/attendance", "slot", "open", "names", "Ida").wants(t, http.StatusForbidden)
 	ida.follow(ida.post("/audit/attendance", "slot", hiddenSlot, "names", "Ida Zyx\r\nIvo, witness\r\n")).wants(t, http.StatusOK, "names are recorded")
+	if !strings.Contains(ida.get("/slots/"+hiddenSlot).body, `href="`+page+`"`) {
+		t.Error("a slot without custodians has no link to its minutes")
+	}
 	ida.get(page).wants(t, http.StatusOK, "Ida Zyx; Ivo, witness", "by ida", "Signatures")
 
 	otto.get(page).wants(t, http.StatusNotFound)

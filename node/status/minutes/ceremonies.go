@@ -16,11 +16,17 @@ import (
 // Pause is the time without an action of a person after which a ceremony is over.
 const Pause = 8 * time.Hour
 
+// backupDelay is the time after a person's action within which a node has begun to back up its result.
+const backupDelay = 6 * time.Minute
+
 // routineActs begin the names of what people cause without deciding anything.
 var routineActs = []string{"session.begin", "session.end", "session.forward", "lease.", "account.key", "factor.used"}
 
 // backupActs make a backup, prove it, or say where it is. They name no slot.
 var backupActs = []string{commands.ActBackupCreate, "backup.drill", commands.ActBackupCarry, "backup.carry-end"}
+
+// actSetDomain is a node's report of a key domain. No other entry has the check value of a new one.
+const actSetDomain = "domain.set"
 
 // An action is one entry, or the two entries of an act.
 type action struct{ first, last *model.Entry }
@@ -50,7 +56,7 @@ func ceremoniesIn(log []model.Entry, slot string) (list []*ceremony) {
 	return list
 }
 
-// actionsIn returns what people have done, and all security alerts, in the order in which it began.
+// actionsIn returns what people have done, what nodes report of its results, and all security alerts, in the order in which it began.
 func actionsIn(log []model.Entry, slot string) (list []*action) {
 	running := map[string]*action{} // by ActID
 	for i := range log {
@@ -74,7 +80,7 @@ func actionsIn(log []model.Entry, slot string) (list []*action) {
 }
 
 func isNoteworthy(e *model.Entry) bool {
-	if e.Alert != "" {
+	if e.Alert != "" || e.Act == actSetDomain || e.Act == commands.ActBackupCreate {
 		return true
 	}
 	return isByPerson(e) && !slices.ContainsFunc(routineActs, func(prefix string) bool { return strings.HasPrefix(e.Act, prefix) })
@@ -112,7 +118,26 @@ func (c *ceremony) endsBefore(a *action) bool {
 // isOverAt also holds for a time long before the ceremony, because the clock of an offline machine can be set back.
 func (c *ceremony) isOverAt(t time.Time) bool { return t.Sub(c.active).Abs() > Pause }
 
+func (a *action) isAutomaticBackup() bool {
+	return a.first.Act == commands.ActBackupCreate && a.first.Actor.Kind == model.ByNode && a.first.Alert == "" && a.last.Alert == ""
+}
+
+// addAutomaticBackup keeps the last backup with which each node has followed an action. The others are routine.
+func (c *ceremony) addAutomaticBackup(a *action) {
+	if !a.did(commands.ActBackupCreate) || a.first.Time.Sub(c.active) > backupDelay {
+		return
+	}
+
+	c.actions = slices.DeleteFunc(c.actions, func(earlier *action) bool { return earlier.isAutomaticBackup() && earlier.first.Actor == a.first.Actor })
+	c.actions = append(c.actions, a)
+}
+
 func (c *ceremony) add(a *action, slot string) {
+	if a.isAutomaticBackup() {
+		c.addAutomaticBackup(a)
+		return
+	}
+
 	c.actions = append(c.actions, a)
 	if a.holdsCeremony(slot) {
 		c.active = a.first.Time

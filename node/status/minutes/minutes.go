@@ -25,7 +25,8 @@ type Minutes struct {
 	Present []string  `json:"present"` // the names that people have recorded
 	Actions []Action  `json:"actions"` // in their order, without those in Backups
 	Backups []Action  `json:"backups"`
-	Notes   []string  `json:"notes"` // what the minutes lack
+	Notes   []string  `json:"notes"`   // what the minutes lack
+	Signers []string  `json:"signers"` // one for each person who was present, or has approved something
 
 	First    uint64 `json:"first"`              // the ceremony's first audit entry
 	Last     uint64 `json:"last"`               // its last one
@@ -67,6 +68,7 @@ func Of(s *state.State, slot string, entry uint64) (Minutes, error) {
 	m.Cluster = s.Cluster.Name
 	m.Slot = slot
 	m.Notes = m.gaps(s)
+	m.Signers = all[i].signers(s)
 	if i > 0 {
 		m.Previous = all[i-1].firstEntry().Seq
 	}
@@ -107,7 +109,7 @@ func (m Minutes) gaps(s *state.State) []string {
 		notes = append(notes, "Nobody was recorded as present.")
 	}
 	if len(m.Backups) == 0 {
-		notes = append(notes, "Nobody created, drilled or carried away a backup.")
+		notes = append(notes, "No backup was created, drilled or carried away.")
 	}
 	if oldest := s.Whole().Audit[0]; oldest.Seq > 1 && m.Began.Sub(oldest.Time) < Pause {
 		notes = append(notes, "The ceremony may have begun earlier: older entries are only in the export of the audit log.")
@@ -132,18 +134,6 @@ func (m Minutes) entriesOfClients(log []model.Entry) (n int) {
 	return n
 }
 
-// Signers returns a name for each line that is to be signed: those who were present, and those who have approved something.
-// The last is empty, for somebody whom nobody has recorded.
-func (m Minutes) Signers() []string {
-	names := slices.Clone(m.Present)
-	for _, a := range m.Actions {
-		if a.Title == words.ActWord("approval.approve") {
-			names = appendNew(names, a.By+", as approver")
-		}
-	}
-	return append(names, "")
-}
-
 func (a *action) worded() Action {
 	e := a.first
 	return Action{Entry: e.Seq, Time: e.Time.UTC(), By: words.ByWord(e.Actor.String()) + e.Actor.Via(), Title: a.title(), Details: a.details()}
@@ -156,7 +146,7 @@ func (a *action) title() string {
 	e := a.last
 	title := resultWords[e.Result] + words.ActWord(e.Act)
 	if words.ShownResult(e.Result, e.Reason) != e.Result {
-		title = "Waits for approval: " + words.ActWord(e.Act)
+		title = "Needs approval: " + words.PolicyWord(e.Act)
 	}
 	if cmp.Or(a.first.Alert, e.Alert) != "" {
 		title = "Security alert. " + title
@@ -189,6 +179,10 @@ func objectLine(e *model.Entry) string {
 	switch {
 	case !named, kind == "cluster", kind == "settings":
 		return ""
+	case kind == "node" && e.Actor.Kind == model.ByNode && e.Actor.Name == name: // "by" names it
+		return ""
+	case kind == "approval":
+		return "Request " + name
 	case strings.HasPrefix(e.Act, "backup.carry"): // these name the file by its digest
 		return "SHA-256: " + name
 	}
@@ -197,8 +191,11 @@ func objectLine(e *model.Entry) string {
 
 func detailLines(e *model.Entry) (lines []string) {
 	about, parts := issuing.PartsIn(e.Act, words.Detail(e.Act, e.Detail))
+	if e.Act == "approval.request" && e.Result == model.Done {
+		about = requestLine(about)
+	}
 	if about != "" {
-		lines = append(lines, about)
+		lines = append(lines, words.Plain(about))
 	}
 	for _, p := range parts {
 		if p.Name != "Digest" { // it ties an approval to a plan, and a witness would take it for the fingerprint
@@ -206,6 +203,15 @@ func detailLines(e *model.Entry) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// requestLine words the detail of a request, which begins with the name of its act.
+func requestLine(detail string) string {
+	act, rest, found := strings.Cut(detail, " ")
+	if !found {
+		return words.PolicyWord(act)
+	}
+	return "“" + words.PolicyWord(act) + "” for " + rest
 }
 
 // signedThings names what an act signs.

@@ -85,8 +85,8 @@ func TestMinutes(t *testing.T) {
 	got := m.minutes(t, "", 0)
 	checkTitles(t, got.Actions, "People recorded as present", "Failed: Slot activated", "Key created", "Security alert. Token gone",
 		"No result recorded: CRL signed", "People recorded as present")
-	checkTitles(t, got.Backups, "Place of a carried backup recorded")
-	if !slices.Equal(got.Present, []string{"Anna Adler", "Bert Berg", "Cleo"}) || got.First != 2 || got.Last != 13 || got.Hash != "hash13" {
+	checkTitles(t, got.Backups, "Place of a carried backup recorded", "Backup created")
+	if !slices.Equal(got.Present, []string{"Anna Adler", "Bert Berg", "Cleo"}) || got.First != 2 || got.Last != 15 || got.Hash != "hash15" {
 		t.Errorf("the minutes are %+v", got)
 	}
 
@@ -181,7 +181,34 @@ func TestMinutesNameNodesAndApprovers(t *testing.T) {
 	if last := got.Actions[len(got.Actions)-1]; !slices.Contains(last.Details, "On node node2") {
 		t.Errorf("the last action is %+v", last)
 	}
-	if signers := got.Signers(); !slices.Equal(signers, []string{"anna, as approver", ""}) {
-		t.Errorf("the signers are %q", signers)
+	if !slices.Equal(got.Signers, []string{"anna, as approver"}) {
+		t.Errorf("the signers are %q", got.Signers)
+	}
+
+	m.Accounts = map[string]model.Account{"anna": {Name: "anna", FullName: "Anna Adler"}}
+	m.do(root, audit.ActAttend, "slot/ca", "Anna Adlerova; Anna Adler, witness")
+	if got := m.minutes(t, "ca", 0).Signers; !slices.Equal(got, []string{"Anna Adlerova", "Anna Adler, witness, also as the approver anna"}) {
+		t.Errorf("with the approver present, the signers are %q", got)
+	}
+}
+
+func TestMinutesHaveTheResultsInPlainWords(t *testing.T) {
+	m := newMachine()
+	m.write(model.Entry{Actor: anna, Act: "slot.create", Object: "slot/ca", Result: model.Refused, Reason: "needs-approval"})
+	m.write(model.Entry{Actor: anna, Act: "approval.request", Object: "approval/r1", Result: model.Done,
+		Detail: "slot.create slot/ca: mode manual", Scope: model.NewScope([]string{"ca"})})
+	m.write(model.Entry{Actor: node1, Act: "domain.set", Object: "slot/ca", Result: model.Done, Detail: "check value 0123 4567"})
+	m.do(node1, "backup.create", "node/node1", "superseded")
+	m.do(node1, "backup.create", "node/node1", "file with SHA-256 cafe")
+	m.now = m.now.Add(time.Hour)
+	m.do(node1, "backup.create", "node/node1", "by the schedule")
+
+	got := m.minutes(t, "ca", 0)
+	checkTitles(t, got.Actions, "Needs approval: Create slot", "Approval requested", "Key domain of a slot recorded")
+	checkTitles(t, got.Backups, "Backup created")
+	for _, want := range []string{"“Create slot” for slot ca: mode manual", "check value 0123 4567", "SHA-256 cafe"} {
+		if !strings.Contains(fmt.Sprint(got), want) {
+			t.Errorf("the minutes lack %q: %+v", want, got)
+		}
 	}
 }

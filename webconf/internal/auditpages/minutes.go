@@ -58,9 +58,8 @@ func recordAttendance(c *base.Call) error {
 		return showAttendance(c, slot, f)
 	}
 
-	next := "/" // the steps of an offline machine's ceremony
-	if slot != "" {
-		next = paths.Slot(slot)
+	if slot == "" { // the overview has the steps of an offline machine's ceremony
+		return c.Done("/", "The names are recorded. Print the minutes when the ceremony is over.")
 	}
-	return c.Done(next, "The names are recorded. Print the minutes when the ceremony is over.")
+	return c.Done(paths.Slot(slot), "The names are recorded. When the ceremony is over, select “Print the minutes” on this page.")
 }

@@ -1,9 +1,9 @@
 package auditcmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,11 +77,11 @@ func minutesLines(m minutes.Minutes, row func(...any)) {
 	row("")
 	row("SIGNATURES")
 	row("We were present, and these minutes are correct.")
-	for _, name := range m.Signers() {
+	for _, name := range slices.Concat(m.Signers, []string{"Name and signature"}) {
 		row("")
 		row("")
 		row(strings.Repeat("_", 60))
-		write("%s", cmp.Or(name, "Name and signature"))
+		write("%s", name)
 	}
 }
 
