@@ -210,6 +210,10 @@ func (d *Domains) View(s *state.State, label string) (View, error) {
 		v.Needs[Replace] = Needs{Officer: !kept && !earlier, Code: true}
 	}
 
+	if v.Needs[Join].Code { // the offer is of no use to this token
+		v.Offer = ""
+	}
+
 	return v, nil
 }
 

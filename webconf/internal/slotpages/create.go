@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/node/backups"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
@@ -366,12 +367,7 @@ func newSlotNote(c *base.Call, n slots.NewSlot) string {
 		note += " " + resumed
 	}
 
-	slot := c.Member.State().Slots[n.Label]
-	onAll := len(c.Review.Nodes) == len(c.Member.State().Nodes)
-	// The slot was created on all nodes at once, so no node is left to join its new key domain. The next step is then the spare code.
-	if onAll && slot.Domain.ID != "" && !slot.OutsideDomain(c.Member.Name()) && !backups.HasAnySpare(slot.Domain) {
-		note += " It has a key domain, for which you should create a spare code under “Domain settings”."
-	} else if domain := slots.InDomain(c.Member.State(), n.Label, c.Member.Name(), time.Now()); domain != "" {
+	if domain := domainNote(c.Member.State(), n.Label, c.Member.Name(), c.Review.Nodes); domain != "" {
 		note += " " + domain
 	}
 
@@ -401,4 +397,17 @@ func newSlotField(n slots.NewSlot, err error) string {
 		return "label"
 	}
 	return ""
+}
+
+// domainNote says whether the new token of a node is in a key domain. Nodes that were selected together join at once, so none is left to join.
+func domainNote(s *state.State, label, node string, selected []string) string {
+	slot := s.Slots[label]
+	together := len(selected) > 1 || len(selected) == len(s.Nodes)
+	switch {
+	case !together || slot.Domain.ID == "" || slot.OutsideDomain(node):
+		return slots.InDomain(s, label, node, time.Now())
+	case !backups.HasAnySpare(slot.Domain):
+		return "It has a key domain, for which you should create a spare code under “Domain settings”."
+	}
+	return "Its key domain has the check value " + slot.Domain.Check() + "."
 }
