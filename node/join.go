@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/backups/rehearse"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -238,8 +239,22 @@ func (m *Member) Invite(ctx context.Context, caller callers.Caller, node string,
 		err = applied
 	}
 	return Invitation{Code: code, Fingerprint: f, Address: m.node.cfg.PeerAddress, Node: node, Expires: m.State().Invites[hash].Expires, Seconds: cmd.Seconds,
-		Certified: !m.Identity.HoldsOwner() && m.Peers.ownerHolder() == "", OwnerGone: OwnerKeyGone(m.State(), m.OwnerKeyNode()),
-		Rehearsal: m.node.IsRehearsal()}, err
+		Certified: !m.reachesOwnerKey(), OwnerGone: OwnerKeyGone(m.State(), m.OwnerKeyNode()), OwnerOffline: m.OwnerKeyIsOffline(),
+		Cluster: m.Identity.ClusterName(), Rehearsal: m.node.IsRehearsal()}, err
+}
+
+func (m *Member) reachesOwnerKey() bool {
+	return m.Identity.HoldsOwner() || m.Peers.ownerHolder() != ""
+}
+
+// OwnerKeyIsOffline reports whether no node has the owner key, or is known to have had it.
+func (m *Member) OwnerKeyIsOffline() bool {
+	return !m.reachesOwnerKey() && m.OwnerKeyNode() == "" && m.State().Cluster.Next == nil
+}
+
+// SignCommand is what the offline machine runs to certify a new node of a cluster.
+func SignCommand(cluster string) string {
+	return "keyferry identity sign --requests request.pem --file answer.pem --cluster " + text.ShellWord(cluster)
 }
 
 // Invitation is what the administrator of a new node needs.
@@ -256,6 +271,9 @@ type Invitation struct {
 	OwnerGone bool `json:"owner_gone,omitempty"`
 	// Rehearsal says that the cluster is a rehearsal. The text to paste leaves it out, so that a person has to ask for that.
 	Rehearsal bool `json:"rehearsal,omitempty"`
+
+	OwnerOffline bool   `json:"-"` // the reason for Certified is that the owner key is kept offline
+	Cluster      string `json:"-"` // its name, which the offline machine asks for
 }
 
 // Command is what the administrator of the new node runs. Without an address, it is the command that asks for Text.

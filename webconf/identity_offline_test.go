@@ -49,6 +49,20 @@ func offlineOwnerByForm(t *testing.T, a *appliance, alice, carl *browser) {
 
 	alice.follow(alice.post(page, "certificates", text, "name", a.Identity.ClusterName())).wants(t, http.StatusOK, "The owner has been replaced")
 	eventually(t, "the owner key is offline", func() bool { return a.Identity.Owner().Equal(answer.Owner) && !a.Identity.HoldsOwner() })
+	invitesWithAnOfflineOwner(t, a, alice)
+}
+
+// invitesWithAnOfflineOwner checks that each page on the way of a new node tells of its trip to the offline machine.
+func invitesWithAnOfflineOwner(t *testing.T, a *appliance, alice *browser) {
+	eventually(t, "the node knows that no node has the key", a.OwnerKeyIsOffline)
+	alice.get("/identity/offline").wants(t, http.StatusOK, "needs a further trip")
+	alice.get("/cluster/invitations").wants(t, http.StatusOK, "to the offline machine")
+
+	invited := alice.post("/cluster/invitations", "hours", "1")
+	invited.wants(t, http.StatusOK, "identity gen-csr", "identity sign --requests request.pem", "join --identity answer.pem")
+	if strings.Contains(invited.text(), "does not answer") {
+		t.Errorf("the invitation waits for a node with the owner key: %s", invited.text())
+	}
 }
 
 // TestOfflineOwnerWithApprovals replaces the owner and renews all certificates while policies require a second person.

@@ -51,7 +51,8 @@ func adminPages(v *situation.Situation, text string) []base.Page {
 		{Policy: model.Policy{Act: text, Needs: 1, Role: text}, Could: 1},
 	}
 	invitation := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: "node1:1", Expires: v.Now, Seconds: 3600}
-	waiting := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: text, Node: "node4", Seconds: 5400, Certified: true}
+	waiting := node.Invitation{Code: "AAAA-BBBB", Fingerprint: "AA:BB", Address: text, Node: "node4", Seconds: 5400,
+		Certified: true, OwnerOffline: true, Cluster: text}
 	return slices.Concat(applicationPages(v, text), peoplePages(v, text), []base.Page{
 		clusterPageOf(v),
 		nodepages.InvitationPage(invitation, nil), nodepages.InvitationPage(waiting, waitsFor(text)),

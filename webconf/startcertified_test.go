@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 // uploadFiles sends a form with files in it.
@@ -66,7 +67,7 @@ func TestStartUnderOfflineOwner(t *testing.T) {
 	r.wants(t, http.StatusOK, "BEGIN CERTIFICATE REQUEST")
 	csr, err := identity.DecodeRequest([]byte(r.body))
 	if err == nil {
-		page.wants(t, http.StatusOK, "Download request", fmt.Sprintf("%x", sha256.Sum256(csr.RawSubjectPublicKeyInfo)))
+		page.wants(t, http.StatusOK, "Download request", words.Grouped(fmt.Sprintf("%x", sha256.Sum256(csr.RawSubjectPublicKeyInfo))))
 	}
 	if err != nil || csr.Subject.CommonName != "node1" {
 		t.Fatalf("the request: %v, %v", csr, err)

@@ -17,12 +17,12 @@ import (
 
 const ownerCode = "velvet harbor quince\n"
 
-// saveRequests runs "gen-csr --file", and returns the file and its SHA-256.
+// saveRequests runs "gen-csr --file", and returns the file and its fingerprint, in groups as WebConf shows it.
 func (n *loneNode) saveRequests(flags ...string) (file, fingerprint string) {
 	n.t.Helper()
 	file = filepath.Join(n.t.TempDir(), "requests.pem")
 	out := n.must("", append([]string{"identity", "gen-csr", "--file", file}, flags...)...)
-	return file, regexp.MustCompile(`[0-9a-f]{64}`).FindString(out)
+	return file, regexp.MustCompile(`[0-9a-f]{4}( [0-9a-f]{4}){15}`).FindString(out)
 }
 
 // ownerIs waits until the node has an owner, and has recorded that no node has its key.
@@ -201,7 +201,7 @@ func TestOwnerOnOfflineMachine(t *testing.T) {
 	two.must("", "identity", "store-identity", file)
 	one.ownerIs(identity.Answer{Owner: pki.Owner, Nodes: answerIn(t, file).Nodes})
 
-	if out := root.must("", "audit", "list", "--action", "identity.sign"); !strings.Contains(out, fingerprint) {
+	if out := root.must("", "audit", "list", "--action", "identity.sign"); !strings.Contains(out, strings.ReplaceAll(fingerprint, " ", "")) {
 		t.Errorf("the audit log lacks the fingerprint:\n%s", out)
 	}
 }

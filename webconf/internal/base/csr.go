@@ -8,6 +8,7 @@ import (
 
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/identity"
+	"github.com/keyferry/keyferry/internal/text"
 )
 
 // SendCSR sends a certificate request as a file.
@@ -18,5 +19,5 @@ func (c *Call) SendCSR(name string, r *x509.CertificateRequest) error {
 
 // RequestFingerprint is the SHA-256 of the key in a request, as people compare it.
 func RequestFingerprint(r *x509.CertificateRequest) string {
-	return fmt.Sprintf("%x", sha256.Sum256(r.RawSubjectPublicKeyInfo))
+	return text.Grouped(fmt.Sprintf("%x", sha256.Sum256(r.RawSubjectPublicKeyInfo)))
 }

@@ -182,9 +182,15 @@ func invitePage(c *base.Call) error {
 }
 
 func showInvite(c *base.Call, f *base.Form) error {
+	about := []string{"An invitation lets one node join, once. Its clock must be in sync with the other nodes."}
+	if c.Member.OwnerKeyIsOffline() {
+		about = append(about, "The owner key is kept offline, so you must take the new node’s certificate request to the offline machine, and return "+
+			"with the answer. The next page has the steps. Make the invitation valid for long enough.")
+	}
+
 	return c.Show(base.Dialog{Title: "Add node", Nav: "/cluster", Guide: "set-up-a-cluster#3-add-the-other-nodes", Action: "/cluster/invitations",
 		Button: "Create invitation", Once: true,
-		Text: []string{"An invitation lets one node join, once. Its clock must be in sync with the other nodes."},
+		Text: about,
 		Fields: []base.Input{{Name: "node", Label: "Name of the new node", Optional: true,
 			Hint: "As in its configuration; several names get an invitation each. If empty, any name is accepted."},
 			{Name: "hours", Label: "Valid for (hours)", Type: "number", Min: 1, Max: api.MaxInvitationHours}}}.Page(f))
@@ -245,18 +251,33 @@ func invitationView(made node.Invitation) base.SecretView {
 	v := base.SecretView{Text: "Open WebConf on the new node. Enter the setup code that “keyferry setup-code” prints there, and paste its invitation. " +
 		"Anyone who has it can add a node, so treat it like a password.",
 		Commands: []base.Given{{Name: "Without a browser, run this on the new node:",
-			Value: node.Invitation{Certified: made.Certified, Rehearsal: made.Rehearsal}.Command()}},
+			Value: node.Invitation{Rehearsal: made.Rehearsal}.Command()}},
 		Links: []base.Crumb{{Text: "Back to overview", Path: "/"}}}
 	switch {
 	case made.OwnerGone:
 		v.Notes = append(v.Notes, "No node can join with this invitation, because the owner key was on a removed node. "+
 			"Replace the owner of the cluster, and then create a new invitation.")
 		v.Links = append([]base.Crumb{{Text: "Replace owner", Path: situation.ReplaceOwnerPath}}, v.Links...)
+	case made.OwnerOffline:
+		v.Text = "The owner key is kept offline, so the new node needs a certificate from the offline machine. " +
+			"Anyone who has both that and the invitation can add a node, so treat the invitation like a password."
+		v.Commands = offlineSteps(made)
 	case made.Certified:
-		v.Notes = append(v.Notes, "No node with the owner key is online. Start that node. "+
-			"If the key is kept offline, choose “The owner key is kept offline” on the new node, or run “keyferry identity gen-csr --file FILE” there.")
+		v.Notes = append(v.Notes, "The node with the owner key does not answer, or the owner is being replaced. No node can join until that is resolved.")
 	}
 	return v
+}
+
+// offlineSteps returns the trip to the offline machine that a new node needs.
+func offlineSteps(made node.Invitation) []base.Given {
+	return []base.Given{
+		{Name: "1. On the new node, create its request. Choose “The owner key is kept offline” in its WebConf, or run:",
+			Value: "keyferry identity gen-csr --file request.pem"},
+		{Name: "2. Sign the request on the offline machine. If that runs no daemon, add --module with the library of its HSM.",
+			Value: node.SignCommand(made.Cluster)},
+		{Name: "3. On the new node, give WebConf the invitation and the answer, or run:",
+			Value: node.Invitation{Certified: true, Rehearsal: made.Rehearsal}.Command()},
+	}
 }
 
 // inviteSeveral shows an invitation for each name. A failure for one must not hide the others, which nobody can see later.

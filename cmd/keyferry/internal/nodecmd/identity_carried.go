@@ -54,7 +54,7 @@ func saveRequests(ctx context.Context, a *base.App, options api.IdentityCSROptio
 		if len(saved.Absent) > 0 {
 			row("No answer from", text.And(saved.Absent)+", whose current keys and hosts will be certified")
 		}
-		row("Fingerprint", saved.Fingerprint+" of the requests")
+		row("Fingerprint", text.Grouped(saved.Fingerprint)+" of the requests")
 		row("Next", `on the offline machine, run "keyferry identity sign --requests FILE --file ANSWER"`)
 	})
 }

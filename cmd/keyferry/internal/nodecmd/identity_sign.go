@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/internal/files"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/base/tokens"
 	"github.com/spf13/cobra"
 )
@@ -134,7 +135,9 @@ func daemonSigner(ctx context.Context, a *base.App, order identity.Order) (signe
 
 func (s *signFlags) confirmAndSign(a *base.App, by signer, yes bool) (api.SignedRequests, error) {
 	if a.Format == base.FormatJSON {
-		a.Note("Fingerprint of the requests: " + strings.Join(by.proposal.Fingerprints, ", "))
+		for _, fingerprint := range by.proposal.Fingerprints {
+			a.Note("Fingerprint of the requests: " + text.Grouped(fingerprint))
+		}
 	} else if err := a.PrintTable(func(row func(...any)) { proposalRows(by.proposal, s.requests, row) }); err != nil {
 		return api.SignedRequests{}, err
 	}
@@ -175,7 +178,7 @@ func proposalRows(p identity.Proposal, names []string, row func(...any)) {
 		row("Node", n.Name+", for "+hosts)
 	}
 	for i, fingerprint := range p.Fingerprints {
-		row("Fingerprint", fingerprint+" of the requests in "+names[i])
+		row("Fingerprint", text.Grouped(fingerprint)+" of the requests in "+names[i])
 	}
 }
 

@@ -88,7 +88,8 @@ func invitationTable(i api.Invitation, row func(...any)) {
 	case i.OwnerGone:
 		row("First", "run \"keyferry identity replace-owner\" and invite the node again, because the owner key was on a removed node")
 	case i.Certified:
-		row("First", "run \"keyferry identity gen-csr --file FILE\" on it and have the owner sign the request, because no node with the owner key is online")
+		row("First", "run \"keyferry identity gen-csr --file FILE\" on it, because no node with the owner key is online")
+		row("Then", "on the offline machine, run \"keyferry identity sign --requests FILE --file answer.pem --cluster NAME\"")
 	}
 
 	until := "until " + i.Expires.UTC().Format(time.RFC3339)
