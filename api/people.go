@@ -61,6 +61,9 @@ type ChangePersonRequest struct {
 	FullName *string            `json:"full_name,omitzero"` // The name of the person.
 	Roles    *[]model.RoleGrant `json:"roles,omitzero"`     // All roles of the account. An empty list removes them.
 	Disabled *bool              `json:"disabled,omitzero"`  // Disabling an account ends its sessions and API tokens.
+
+	// The roles that are to require no group any more. Any other role that stays keeps its group, unless it names another one.
+	WithoutGroup []string `json:"without_group,omitzero"`
 }
 
 // ResetPassword gives an account a temporary password. Its current password, authenticator app,

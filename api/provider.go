@@ -31,7 +31,7 @@ var RemoveProvider = declare[None](Spec{
 }, None{})
 
 // LinkPerson returns a one-time link with which a person binds the account to their company login. Its
-// password, certificates, earlier binding, sessions and API tokens end at once.
+// password, passkeys, certificates, earlier binding, sessions and API tokens end at once.
 var LinkPerson = declare[PersonLink](Spec{
 	Name: "LinkPerson", Summary: "Create a link for the company login",
 	Method: post, Path: "/people/:name/link", May: model.MayManageAccounts,

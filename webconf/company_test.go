@@ -138,7 +138,7 @@ func TestCompanyLogin(t *testing.T) {
 
 	w := &companyWorld{one: nodes[0], two: nodes[1], provider: provider, alice: nodes[0].loggedIn(t),
 		passkey: &softPasskey{name: "first", origin: nodes[0].State().Nodes["node1"].WebURL}}
-	for _, step := range []func(*testing.T){w.setProvider, w.bind, w.withoutPasskey, w.withPasskey, w.withoutGroup, w.refusals, w.outage, w.disabled} {
+	for _, step := range []func(*testing.T){w.setProvider, w.bind, w.withoutPasskey, w.withPasskey, w.withoutGroup, w.refusals, w.lostPasskeys, w.outage, w.disabled} {
 		step(t)
 	}
 }
@@ -258,6 +258,22 @@ func (w *companyWorld) refusals(t *testing.T) {
 
 	_, r := w.logIn(t, oidctest.Person{Subject: paulaInGroup.Subject, Forge: oidctest.SignWithUnknownKey})
 	r.wants(t, http.StatusConflict, "not signed")
+}
+
+// lostPasskeys follows the links of the pages, which once led nowhere.
+func (w *companyWorld) lostPasskeys(t *testing.T) {
+	const removal = `href="([^"]*/remove/passkey/[^"]*)"`
+	paula, _ := w.logIn(t, paulaInGroup)
+	w.confirm(t, paula)
+	paula.get(attribute(t, paula.get("/account"), removal)).wants(t, http.StatusOK, "Remove passkey blue key")
+
+	dialog := w.alice.get(attribute(t, w.alice.get("/people/paula/login"), removal))
+	action := attribute(t, dialog, `action="([^"]*/remove/passkey/[^"]*)"`)
+	w.alice.follow(w.alice.post(action, "name", "paula")).wants(t, http.StatusOK, "Removed the passkey blue key")
+
+	code := attribute(t, w.alice.post("/people/paula/link"), `/login/link\?code=(\w+)`)
+	paula, r := w.logIn(t, paulaInGroup, "link", code)
+	paula.follow(r).wants(t, http.StatusOK, "Add your passkey now")
 }
 
 // outage waits for the real timeout, and uses that time to see that nothing else does.

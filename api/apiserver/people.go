@@ -72,8 +72,12 @@ func temporaryPassword(c *call, expected people.Person, password string, err err
 func changePerson(c *call, p people.Person, q api.ChangePersonRequest) (people.Person, error) {
 	change := people.PersonChange{FullName: p.FullName, Roles: p.Roles, Disabled: p.Disabled, Replaces: &p.Version}
 	setIfGiven(&change.FullName, q.FullName)
-	setIfGiven(&change.Roles, q.Roles)
 	setIfGiven(&change.Disabled, q.Disabled)
+
+	var err error
+	if change.Roles, err = p.ChangedRoles(q.Roles, q.WithoutGroup); err != nil {
+		return p, err
+	}
 	if err := c.m.Accounts.Change(c.ctx, c.caller(), p.Name, change); err != nil {
 		return p, err
 	}

@@ -86,8 +86,8 @@ func (c *SetPassword) Validate() error {
 // lifted: they were of guesses at the old one. Passkeys and certificates stay, and none can be added or
 // removed by whoever logs in with the temporary password.
 //
-// With a link in place of the password, it makes the account a company account, which has no certificates. Without one, it makes a company
-// account local. Either way an earlier binding ends.
+// With a link in place of the password, it makes the account a company account, and ends its passkeys and certificates. Without one, it
+// makes a company account local. Either way an earlier binding ends.
 type ResetPassword struct {
 	Name string `json:"name"`
 	Hash string `json:"hash"`
@@ -98,7 +98,7 @@ func (c *ResetPassword) Kind() string { return "account.reset" }
 
 func (c *ResetPassword) Describe() (string, string) {
 	if c.Link != nil {
-		return "account/" + c.Name, "link for the company login; password, authenticator codes and certificates removed"
+		return "account/" + c.Name, "link for the company login; password, authenticator codes, passkeys and certificates removed"
 	}
 	return "account/" + c.Name, "temporary password; one-time passwords removed, locks lifted"
 }

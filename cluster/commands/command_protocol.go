@@ -13,6 +13,9 @@ func Protocol(cmd Command) int {
 	if note, ok := cmd.(*RecordNote); ok && note.Act == model.NoteDenied { // an older node would record it without its alert
 		need = max(need, 8)
 	}
+	if dismissal, ok := cmd.(*DismissItem); ok && dismissal.Item == model.ItemProvider {
+		need = max(need, 8)
+	}
 	if request, ok := cmd.(*RequestApproval); ok {
 		if asked, err := request.Decode(); err == nil {
 			need = max(need, Protocol(asked))

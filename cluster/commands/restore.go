@@ -30,7 +30,7 @@ func (c *DismissItem) Validate() error {
 	if err := model.CheckOneOf("item of the checklist", c.Item,
 		model.ItemModules, model.ItemSlots, model.ItemKeys, model.ItemAccounts, model.ItemClients, model.ItemNodes, model.ItemOwner, model.ItemBackup,
 		model.ItemChanges, model.ItemCode, model.ItemCards, model.ItemPeople,
-		model.ItemProtection, model.ItemDestinations, model.ItemRecipients, model.ItemCRLs, model.ItemAccess, model.ItemClosed,
+		model.ItemProtection, model.ItemDestinations, model.ItemRecipients, model.ItemCRLs, model.ItemAccess, model.ItemClosed, model.ItemProvider,
 	); err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func applyPutAccount(c *commands.PutAccount, s *state.State, m model.Meta) error
 	if a.Disabled {
 		handleIncident(s, s.AccountIncident(c.Name, "the account was disabled", m))
 	}
-	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name), rules.KeepsLocalOfficer(&before, s, c.Name))
+	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name))
 }
 
 func applySetPassword(c *commands.SetPassword, s *state.State, m model.Meta) error {
@@ -95,13 +95,14 @@ func applyResetPassword(c *commands.ResetPassword, s *state.State, m model.Meta)
 	if c.Link != nil {
 		a = withLink(a, c.Link, m)
 	} else if a.IsCompany() {
-		a = withoutBinding(a, s.Index)
+		a = a.WithoutBinding()
+		a.Version = s.Index
 	}
 	before := *s
 	s.Accounts = cow.With(s.Accounts, c.Name, a)
 	endAPITokens(s, m, "the password of the account was reset", c.Name)
 	dropVotes(s, c.Name)
-	return model.Check(s.KeepsApprovers(&before, c.Name), rules.KeepsLocalOfficer(&before, s, c.Name))
+	return s.KeepsApprovers(&before, c.Name)
 }
 
 func applyRemoveAccount(c *commands.RemoveAccount, s *state.State, m model.Meta) error {
@@ -119,7 +120,7 @@ func applyRemoveAccount(c *commands.RemoveAccount, s *state.State, m model.Meta)
 	handleIncident(s, s.AccountIncident(c.Name, "the account was removed", m))
 	s.Accounts, s.Custodians = cow.Without(s.Accounts, c.Name), cow.Without(s.Custodians, c.Name)
 	deselectAccount(s, c.Name)
-	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name), rules.KeepsLocalOfficer(&before, s, c.Name))
+	return model.Check(s.KeepsApprovers(&before, c.Name), s.KeepsCustodians(&before, c.Name))
 }
 
 // deselectAccount removes a deleted account from all slots, because a later account with that name is another person.

@@ -132,7 +132,7 @@ func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
 	if err := checkConditions(cmd, s, m); err != nil {
 		return err
 	}
-	return model.Check(rules.CheckUses(s, cmd, m.Actor), rules.CheckUnchanged(s, cmd))
+	return model.Check(rules.CheckUses(s, cmd, m.Actor), rules.CheckUnchanged(s, cmd), keepsRestorable(cmd, s, m))
 }
 
 // applyUnlessLoss applies a command to s, which is a copy of before, and refuses it if it causes a loss that nobody has named.

@@ -42,19 +42,22 @@ func withLink(a model.Account, link *commands.Link, m model.Meta) model.Account 
 	a.Binding = model.Binding{Issuer: link.Issuer, LinkKey: link.Key, LinkUntil: m.Time.Add(model.LinkLife)}
 	a.MustChange = true
 	a.Certificates = nil
+	a.Passkeys = nil // one may be lost or stolen, and the link adds a new one
 	a.SessionEpoch++
 	return a
 }
 
-// withoutBinding returns a company account as a local one, whose roles cannot require groups.
-func withoutBinding(a model.Account, version uint64) model.Account {
-	a.Binding = model.Binding{}
-	a.Version = version
-	a.Roles = slices.Clone(a.Roles)
-	for i := range a.Roles {
-		a.Roles[i].Group = ""
+// keepsRestorable tries a command on a copy of s, so that nobody is asked to approve what rules.KeepsLocalAccounts refuses.
+func keepsRestorable(cmd commands.Command, s *state.State, m model.Meta) error {
+	if !rules.MayNeedLocalAccounts(s, cmd) {
+		return nil
 	}
-	return a
+
+	after := s.ScratchCopy()
+	if apply(cmd, after, m) != nil { // the command is refused for that reason when it is applied
+		return nil
+	}
+	return rules.KeepsLocalAccounts(s, after, cmd, blockedForAll)
 }
 
 func applyBindAccount(c *commands.BindAccount, s *state.State, m model.Meta) error {

@@ -136,7 +136,10 @@ func TestLinks(t *testing.T) {
 	wantOutcome(t, s, signed(second), "not-their-key")
 	wantOutcome(t, s, by("second"), "signer-unknown")
 	wantOutcome(t, s, by("paula"), "signer-unknown")
-	play(t, s, by("first"))
+	s = play(t, s, by("first"), step{"node1", anna, &commands.ResetPassword{Name: "peter", Link: testLink("peter")}})
+	if left := s.Accounts["peter"].Passkeys; len(left) > 0 {
+		t.Errorf("%d passkeys outlive a new link", len(left))
+	}
 
 	s = play(t, base, step{"node1", anna, testAPIToken("anna", "ci")})
 	byToken := asks("a", "node1", viaToken("anna", "ci"), &commands.PutAccount{Name: "peter", New: true, Link: testLink("peter")})
@@ -226,7 +229,7 @@ func TestRestoreNeedsNoProvider(t *testing.T) {
 		wantOutcome(t, s, step{"node1", console, cmd}, "last-local-officer")
 	}
 
-	s = play(t, s, step{"node1", anna, commands.AdoptSet(twoPerson, "")})
+	s = play(t, s, localOfficer("bob", console), step{"node1", anna, commands.AdoptSet(twoPerson, "")})
 	var backup bytes.Buffer
 	if err := s.WriteBackup(&backup); err != nil {
 		t.Fatal(err)
@@ -236,8 +239,8 @@ func TestRestoreNeedsNoProvider(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if err := CheckRestorers(s, []string{"anna"}); err != nil || len(RestoreObstacles(s)) > 0 {
-		t.Errorf("the local officer cannot restore: %v, %v", err, RestoreObstacles(s))
+	if err := CheckRestorers(s, []string{"anna", "bob"}); err != nil || len(RestoreObstacles(s)) > 0 {
+		t.Errorf("the local officers cannot restore: %v, %v", err, RestoreObstacles(s))
 	}
 	if err := CheckRestorers(s, []string{"peter"}); err == nil || !strings.Contains(err.Error(), "company login") {
 		t.Errorf("a company account restores: %v", err)

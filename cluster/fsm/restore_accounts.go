@@ -48,14 +48,20 @@ func Restorers(s *state.State, open []string) model.Restorers {
 // RestoreObstacles returns why the people with accounts in s could not restore its accounts, slots and keys, even if all took part.
 func RestoreObstacles(s *state.State) (list []string) {
 	if !slices.ContainsFunc(s.Holders(model.SecurityOfficer), s.CanHelpRestore) {
-		return []string{"a restore needs the password of a security officer, and none has chosen one"}
+		leftOut := rules.WhoIsLeftOut(s, model.Policy{Role: model.SecurityOfficer})
+		return []string{"a restore needs the password of a security officer, and none has chosen one" + leftOut}
 	}
-	for _, b := range blockedSteps(s, slices.DeleteFunc(cow.SortedKeys(s.Accounts), func(name string) bool { return !s.CanHelpRestore(name) })) {
+	for _, b := range blockedForAll(s) {
 		if !b.Later {
-			list = append(list, b.String())
+			list = append(list, b.String()+rules.WhoIsLeftOut(s, b.Policy))
 		}
 	}
 	return list
+}
+
+// blockedForAll is blockedSteps for a restore in which all take part who can.
+func blockedForAll(s *state.State) []model.BlockedStep {
+	return blockedSteps(s, slices.DeleteFunc(cow.SortedKeys(s.Accounts), func(name string) bool { return !s.CanHelpRestore(name) }))
 }
 
 // CheckRestorers refuses a restore by the accounts in open if one of them is unknown or disabled, if none is a security officer, or if
@@ -106,20 +112,30 @@ func blockedSteps(s *state.State, open []string) (stuck []model.BlockedStep) {
 		trial.Slots[label] = slot.Vacated(func(string) bool { return true })
 	}
 
-	closed := disableAccounts(&trial, open)
-	closed = slices.DeleteFunc(closed, func(name string) bool { return s.Accounts[name].IsCompany() }) // a restore must not need the provider
-	enable := func(name string) {
-		a := s.Accounts[name]
-		// The account's owner can choose a password that nobody else knows.
-		a.MustChange = false
-		a.Given = model.Given{}
-		trial.Accounts[name] = a
+	var local, company []string
+	for _, name := range disableAccounts(&trial, open) {
+		if !s.Accounts[name].IsCompany() {
+			local = append(local, name)
+		} else if s.HasDecidingRole(name) {
+			company = append(company, name)
+		}
 	}
 
 	for _, name := range open {
-		enable(name)
+		enableAccount(&trial, s.Accounts[name])
 	}
 
+	stuck = enableAccounts(&trial, s, local)
+	for _, step := range trial.RestoreSteps() {
+		if b, is := stepBlocked(&trial, step); is {
+			stuck = append(stuck, b)
+		}
+	}
+	return append(stuck, enableAccounts(&trial, s, company)...) // last, because the other steps must not need the provider
+}
+
+// enableAccounts enables in trial as many of some accounts of s as it can, and returns the steps for the others.
+func enableAccounts(trial, s *state.State, closed []string) (stuck []model.BlockedStep) {
 	// An enabled account may be able to approve enabling another one, so repeat until no more can be enabled.
 	for before := -1; len(closed) != before; {
 		before = len(closed)
@@ -127,21 +143,22 @@ func blockedSteps(s *state.State, open []string) (stuck []model.BlockedStep) {
 		closed = slices.DeleteFunc(closed, func(name string) bool {
 			a := s.Accounts[name]
 			put := &commands.PutAccount{Name: name, FullName: a.FullName, Roles: a.Roles}
-			if b, is := stepBlocked(&trial, state.RestoreStep{What: "enabling the account " + name, Cmd: put}); is {
+			if b, is := stepBlocked(trial, state.RestoreStep{What: "enabling the account " + name, Cmd: put}); is {
 				stuck = append(stuck, b)
 				return false
 			}
-			enable(name)
+			enableAccount(trial, a)
 			return true
 		})
 	}
-
-	for _, step := range trial.RestoreSteps() {
-		if b, is := stepBlocked(&trial, step); is {
-			stuck = append(stuck, b)
-		}
-	}
 	return stuck
+}
+
+// enableAccount assumes that the account's owner chooses a password that nobody else knows.
+func enableAccount(trial *state.State, a model.Account) {
+	a.MustChange = false
+	a.Given = model.Given{}
+	trial.Accounts[a.Name] = a
 }
 
 // RootCanEnable reports whether enough people can log in to approve that root on a node enables an account.

@@ -37,6 +37,16 @@ type Binding struct {
 // IsCompany reports whether the account logs in through the provider. It then has no password.
 func (a Account) IsCompany() bool { return a.Binding.Issuer != "" }
 
+// WithoutBinding returns a company account as a local one, whose roles cannot require groups.
+func (a Account) WithoutBinding() Account {
+	a.Binding = Binding{}
+	a.Roles = slices.Clone(a.Roles)
+	for i := range a.Roles {
+		a.Roles[i].Group = ""
+	}
+	return a
+}
+
 // Withholds reports whether a role has no effect, because the account's last login lacked its group.
 func (a Account) Withholds(r RoleGrant) bool {
 	return r.Group != "" && !slices.Contains(a.Binding.Groups, r.Group)

@@ -77,7 +77,7 @@ func Sentence(reason, values string) string {
 
 // actValues has the position, from 1, of the value that names the act of a policy. It is recorded as an ID, and shown by its plain name.
 var actValues = map[string]int{"approver-needed": 2, "client-needs-approval": 1, "no-such-policy": 1, "officer-needed": 2, "set-changed": 1,
-	"set-policy-needed": 1}
+	"set-policy-needed": 1, "local-approvers": 2, "local-approvers-signed": 2, "local-officers": 2, "local-officers-signed": 2}
 
 // forms matches {one|many} in the text of a refusal.
 var forms = regexp.MustCompile(`\{([^|}]*)\|([^}]*)\}`)

@@ -26,7 +26,7 @@ var Refusals = map[string]refusal{
 	"passkey-unconfirmed": {Denied, "this needs more than the company login: confirm the login of %q with a passkey first"},
 	"group-lacking":       {Denied, "the role of %q for this needs the group %q, which the account's last company login did not have"},
 	"group-local":         {Conflict, "a role of %q cannot require a group, because the account does not use the company login"},
-	"no-provider":         {NotFound, "no identity provider is set up"},
+	"no-provider":         {NotFound, `no identity provider is set up: set one with "keyferry people provider set", or in WebConf under People`},
 	"provider-changed":    {Conflict, "the identity provider is not %q any more"},
 	"link-void":           {Conflict, "the link for the account %q was used or replaced, or has expired: ask a security officer for a new one"},
 	"subject-bound":       {Conflict, "this company login is already bound to the account %q"},
@@ -34,6 +34,14 @@ var Refusals = map[string]refusal{
 	"company-account":     {Conflict, "the account %q uses the company login, so it has no password, authenticator codes or certificates"},
 	"last-local-officer": {Conflict,
 		"the account %q is that of the last security officer with a password of their own: one must remain, in case the identity provider fails"},
+	"local-approvers": {Conflict, "backups could then not be restored, because company accounts take no part in a restore: " +
+		"the policy on %[2]q needs %[1]s local {account|accounts} with the role %[3]s, and a temporary password does not count"},
+	"local-approvers-signed": {Conflict, "backups could then not be restored, because company accounts take no part in a restore: " +
+		"the policy on %[2]q needs %[1]s local {account|accounts} with the role %[3]s and a passkey, and a temporary password does not count"},
+	"local-officers": {Conflict, "slot %q could then not be restored, because company accounts take no part in a restore: " +
+		"its policy on %q needs %s local accounts with the role crypto officer for this slot by name"},
+	"local-officers-signed": {Conflict, "slot %q could then not be restored, because company accounts take no part in a restore: " +
+		"its policy on %q needs %s local accounts with a passkey and the role crypto officer for this slot by name"},
 
 	// Isolated slots, and the policies of slots.
 	"isolated":        {Denied, "this belongs to an isolated slot, for which %q has no role"},

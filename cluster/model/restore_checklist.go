@@ -20,6 +20,7 @@ const (
 	ItemDestinations = "destinations"
 	ItemRecipients   = "recipients"
 	ItemCRLs         = "crls"
+	ItemProvider     = "provider"
 
 	ItemAccess = "access"
 	ItemClosed = "closed"

@@ -95,28 +95,6 @@ func CompanyAccounts(s *state.State) []string {
 	})
 }
 
-// KeepsLocalOfficer refuses a change of an account after which only the provider could let a security officer in. A temporary password
-// does not count as a way in, because it opens no backup. But one may be set, or a forgotten password could not be replaced.
-func KeepsLocalOfficer(before, after *state.State, name string) error {
-	isLocal := func(a model.Account) bool { return a.IsOfficer() && !a.IsCompany() }
-	if !isLocal(before.Accounts[name]) || isLocal(after.Accounts[name]) {
-		return nil
-	}
-
-	needsProvider := false
-	for _, a := range after.Accounts {
-		if isLocal(a) && !a.MustChange {
-			return nil
-		}
-		needsProvider = needsProvider || (a.IsOfficer() && a.IsCompany())
-	}
-
-	if needsProvider {
-		return model.Refuse("last-local-officer", name)
-	}
-	return nil
-}
-
 // checkLocal refuses a company account.
 func checkLocal(s *state.State, name string) error {
 	if s.Accounts[name].IsCompany() {

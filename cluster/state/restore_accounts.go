@@ -28,7 +28,12 @@ func (s *State) IsDecidingRole(role string) bool {
 func (s *State) CanHelpRestore(name string) bool {
 	a := s.Accounts[name]
 	hasPassword := !a.MustChange && !a.IsCompany()
-	return !a.Disabled && hasPassword && slices.ContainsFunc(a.Roles, func(g model.RoleGrant) bool { return s.IsDecidingRole(g.Role) })
+	return !a.Disabled && hasPassword && s.HasDecidingRole(name)
+}
+
+// HasDecidingRole reports whether an account enables accounts or approves.
+func (s *State) HasDecidingRole(name string) bool {
+	return slices.ContainsFunc(s.Accounts[name].Roles, func(g model.RoleGrant) bool { return s.IsDecidingRole(g.Role) })
 }
 
 // A RestoreStep is an action that users take after a restore.

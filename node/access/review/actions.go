@@ -55,6 +55,9 @@ func (c *comparison) describeAction() {
 		c.describeProviderChange(model.Provider{})
 	case *commands.ResetPassword:
 		c.describeReset(cmd)
+		c.compareCompanyLogin(cmd.Name)
+	case *commands.PutAccount:
+		c.compareCompanyLogin(cmd.Name)
 	case *commands.BeginAct:
 		if cmd.Act == model.ActExport {
 			c.describeExport(cmd)

@@ -37,14 +37,39 @@ func (c *comparison) describeReset(cmd *commands.ResetPassword) {
 		return
 	}
 
-	c.add(Final, subject, "Its password, certificates and earlier binding stop working. Nobody can log in to it until the link is used.")
+	c.add(Final, subject, "Its password, passkeys, certificates and earlier binding stop working. Nobody can log in to it until the link is used.")
+}
 
-	known := fsm.RestoreObstacles(c.Before)
-	for _, obstacle := range fsm.RestoreObstacles(c.After) {
-		if !slices.Contains(known, obstacle) {
-			c.add(Keys, "A restore could not be finished", "Only local accounts take part in one, and %s.", obstacle)
+// compareCompanyLogin is for a change of an account in a cluster with company accounts.
+func (c *comparison) compareCompanyLogin(name string) {
+	for _, sentence := range LiftedGroups(c.Before.Accounts[name], c.After.Accounts[name].Roles) {
+		c.add(Access, "Account "+name, "%s", sentence)
+	}
+	if !rules.HasCompanyAccounts(c.After) {
+		return
+	}
+
+	if obstacles := fsm.RestoreObstacles(c.After); len(obstacles) > 0 && len(fsm.RestoreObstacles(c.Before.Whole())) == 0 {
+		c.add(Keys, "New backups could not be restored", "Keep an earlier one until that is solved: %s.", obstacles[0])
+	}
+}
+
+// LiftedGroups returns a sentence for each role that an account keeps, but not with the group that it has required.
+func LiftedGroups(was model.Account, roles []model.RoleGrant) (sentences []string) {
+	for _, old := range was.Roles {
+		i := slices.IndexFunc(roles, func(r model.RoleGrant) bool { return r.Role == old.Role })
+		if i < 0 || old.Group == "" || old.Group == roles[i].Group {
+			continue
+		}
+
+		lifted := "The role " + old.Role + " no longer requires the group " + old.Group
+		if roles[i].Group == "" {
+			sentences = append(sentences, lifted+", so the person keeps it outside that group.")
+		} else {
+			sentences = append(sentences, lifted+", but the group "+roles[i].Group+".")
 		}
 	}
+	return sentences
 }
 
 // listExposedClientSecret is for the removal of a node.

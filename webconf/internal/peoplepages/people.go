@@ -233,7 +233,7 @@ func showPerson(c *base.Call, p people.Person, f *base.Form) error {
 		d.Button = "Create link"
 		d.Once = true
 		d.Text = []string{"With the link, the person binds the account to their company login, and can add a passkey. It is shown to you once.",
-			"The password, certificates and earlier binding of the account stop working, and all its sessions and API tokens end now."}
+			"The password, passkeys, certificates and earlier binding of the account stop working, and all its sessions and API tokens end now."}
 	case "enable":
 		d.Title, d.Button = "Enable "+p.Name, "Enable account"
 		d.Text = []string{"The person can log in again, in the same way and with the same roles as before."}

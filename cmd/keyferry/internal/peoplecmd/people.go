@@ -158,7 +158,7 @@ func personAdd(a *base.App) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			n.Name = args[0]
-			if n.Roles, err = parseGroupedRoles(roles, groups); err != nil {
+			if n.Roles, _, err = parseGroupedRoles(roles, groups); err != nil {
 				return err
 			}
 			if company {
@@ -184,15 +184,16 @@ func personRoles(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "roles ACCOUNT --role ROLE",
 		Short: "Set the roles of a person",
-		Long:  "Replace all roles of a person. Give --role for each role that they should have, also for those that they have now.\nThe same holds for --group.",
+		Long:  "Replace all roles of a person. Give --role for each role that they should have, also for those that they have now.\n" +
+			"A role that stays keeps its group, unless --group names another one. --group ROLE= takes the group away.",
 		Args:  cobra.ExactArgs(1),
 		RunE: a.Saying("The roles of {} are set.",
 			base.Call(a, api.ChangePerson, func(_ *cobra.Command, args []string) (q api.ChangePersonRequest, err error) {
 				if none == (len(roles) > 0) {
 					return q, base.UsageError("give --role for each role that the person should have, or --none")
 				}
-				list, err := parseGroupedRoles(roles, groups)
-				return api.ChangePersonRequest{PersonRef: personRef(args), Roles: &list}, err
+				list, withoutGroup, err := parseGroupedRoles(roles, groups)
+				return api.ChangePersonRequest{PersonRef: personRef(args), Roles: &list, WithoutGroup: withoutGroup}, err
 			}, nil)),
 	}
 	c.Flags().StringArrayVar(&roles, "role", nil, "`role`, or role=slot,slot; can be repeated")

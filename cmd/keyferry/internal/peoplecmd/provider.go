@@ -88,8 +88,8 @@ func personLink(a *base.App) *cobra.Command {
 		Use:   "link ACCOUNT",
 		Short: "Print a one-time link that binds an account to the company login",
 		Long: `Print a one-time link with which the person binds the account to their company login, and adds a
-passkey. The password, certificates, earlier binding, sessions and API tokens of the account end at
-once. "keyferry people reset-password" makes it a local account again.`,
+passkey. The password, passkeys, certificates, earlier binding, sessions and API tokens of the account
+end at once. "keyferry people reset-password" makes it a local account again.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			link, err := api.LinkPerson.Call(c.Context(), a.Client(), personRef(args))
@@ -115,25 +115,28 @@ func showLink(a *base.App, l api.PersonLink, err error) error {
 
 const groupUsage = "`role=group`: the role has an effect only while the company login has this group; can be repeated"
 
-// parseGroupedRoles reads the values of --role and --group.
-func parseGroupedRoles(roleFlags, groupFlags []string) ([]model.RoleGrant, error) {
-	roles, err := parseRoles(roleFlags)
-	if err != nil {
-		return nil, err
+// parseGroupedRoles reads the values of --role and --group. withoutGroup has the roles whose group is given as empty.
+func parseGroupedRoles(roleFlags, groupFlags []string) (roles []model.RoleGrant, withoutGroup []string, err error) {
+	if roles, err = parseRoles(roleFlags); err != nil {
+		return nil, nil, err
 	}
 
 	for _, text := range groupFlags {
-		role, group, _ := strings.Cut(text, "=")
+		role, group, complete := strings.Cut(text, "=")
 		i := slices.IndexFunc(roles, func(r model.RoleGrant) bool { return r.Role == role })
-		if i < 0 || group == "" {
-			return nil, fmt.Errorf("--group %q must be ROLE=GROUP, for a role that --role gives", text)
+		if i < 0 || !complete {
+			return nil, nil, fmt.Errorf("--group %q must be ROLE=GROUP, for a role that --role gives", text)
 		}
-		if roles[i].Group != "" {
-			return nil, fmt.Errorf("the role %s can require only one group", role)
+		if roles[i].Group != "" || slices.Contains(withoutGroup, role) {
+			return nil, nil, fmt.Errorf("the role %s can require only one group", role)
 		}
+
 		roles[i].Group = group
+		if group == "" {
+			withoutGroup = append(withoutGroup, role)
+		}
 	}
-	return roles, nil
+	return roles, withoutGroup, nil
 }
 
 // groupFlags returns the values of --group that give these roles.
