@@ -49,6 +49,7 @@ var AddLinkedPerson = declare[PersonLink](Spec{
 // the account is set.
 type PersonLink struct {
 	people.Person
-	Link string `json:"link"` // It is shown only once, and works once within 7 days.
+	Link    string `json:"link"`              // It is shown only once, and works once within 7 days.
+	Warning string `json:"warning,omitempty"` // Why the person could not add a passkey on the node of the link.
 	Pending
 }

@@ -151,7 +151,7 @@ func (w *companyWorld) setProvider(t *testing.T) {
 
 	w.alice.get("/provider").wants(t, http.StatusOK, w.one.State().Nodes["node2"].WebURL+"/login/company/callback")
 	set("https://localhost:1", oidctest.ClientSecret).wants(t, http.StatusUnprocessableEntity, "allowed_addresses")
-	set(w.provider.Issuer, "wrong").wants(t, http.StatusUnprocessableEntity, "does not accept the client ID or the client secret")
+	set(w.provider.Issuer, "wrong").wants(t, http.StatusUnprocessableEntity, "the client ID or the client secret, or does not know the redirect address")
 	set(w.provider.Issuer, oidctest.ClientSecret).wants(t, http.StatusSeeOther)
 	set(w.provider.Issuer, "").wants(t, http.StatusSeeOther)
 	set(w.provider.Issuer+"/other", "").wants(t, http.StatusUnprocessableEntity, "Enter the client secret")
@@ -165,10 +165,14 @@ func (w *companyWorld) setProvider(t *testing.T) {
 func (w *companyWorld) bind(t *testing.T) {
 	created := w.alice.post("/new-person", "name", "paula", "company_login", "yes", "role", model.Auditor, "role", model.CryptoOfficer, "group-crypto-officer", "pki")
 	code := attribute(t, created, `/login/link\?code=(\w+)`)
+	w.alice.post("/new-person", "name", "lena", "role", model.Auditor, "group-auditor", "pki").wants(t, http.StatusUnprocessableEntity, "or clear the group")
 	w.one.browser(t).get("/login/link?code="+code).wants(t, http.StatusOK, "Bind the account paula")
 
 	_, unbound := w.logIn(t, paulaInGroup)
 	unbound.wants(t, http.StatusConflict, "not bound to an account")
+	eventually(t, "the audit log has the refusal", func() bool {
+		return slices.ContainsFunc(w.one.State().Audit, func(e model.Entry) bool { return strings.Contains(e.Detail, "subject-1, which is bound to no account") })
+	})
 
 	paula, r := w.logIn(t, paulaInGroup, "link", code)
 	paula.follow(r).wants(t, http.StatusOK, "Add your passkey now")
@@ -219,7 +223,9 @@ func (w *companyWorld) withoutPasskey(t *testing.T) {
 
 func (w *companyWorld) withPasskey(t *testing.T) {
 	paula, _ := w.logIn(t, paulaInGroup)
+	paula.follow(paula.post("/account/tokens")).wants(t, http.StatusOK, "a company account can do little more than view")
 	w.confirm(t, paula)
+	paula.get("/account").wants(t, http.StatusOK, "you had to confirm the session with your passkey first")
 	paula.get("/on/node2/new-slot").wants(t, http.StatusOK)
 	paula.post("/account/tokens", "name", "ci", "days", "90", "role", model.CryptoOfficer).wants(t, http.StatusOK, "Shown only once")
 
@@ -237,6 +243,10 @@ func (w *companyWorld) withoutGroup(t *testing.T) {
 	paula, r := w.logIn(t, oidctest.Person{Subject: paulaInGroup.Subject, Forge: oidctest.LeaveOutGroups})
 	paula.follow(r).wants(t, http.StatusOK, "so many groups")
 	w.confirm(t, paula)
+
+	for _, path := range []string{"/people", "/people/paula", "/account"} {
+		paula.get(path).wants(t, http.StatusOK, "Crypto Officer (withheld: the last login lacked the group pki)")
+	}
 
 	paula.get("/new-application").wants(t, http.StatusForbidden, "needs the group")
 	paula.get("/on/node2/new-slot").wants(t, http.StatusForbidden, "needs the group")
@@ -299,4 +309,36 @@ func (w *companyWorld) disabled(t *testing.T) {
 	w.alice.post("/people/paula/disable").wants(t, http.StatusSeeOther)
 	_, r := w.logIn(t, paulaInGroup)
 	r.wants(t, http.StatusConflict, "is disabled")
+}
+
+// Only node1 may use the provider, and no node can have passkeys.
+func TestCompanyLoginWarnings(t *testing.T) {
+	t.Parallel()
+	provider := oidctest.Start()
+	t.Cleanup(provider.Close)
+	allowed := outbound.Allowed{provider.Address}
+	nodes := newCluster(t, 2, func(cfg *node.Config) {
+		if cfg.Name == "node1" {
+			cfg.Allowed = allowed
+		}
+	})
+	nodes[0].administrator(t)
+	alice := nodes[0].loggedIn(t)
+
+	const noPasskey = "A link that is used on this node adds no passkey"
+	saved := alice.post("/provider", "issuer", provider.Issuer, "client_id", oidctest.ClientID, "client_secret", oidctest.ClientSecret,
+		"ca_certificates", provider.CA)
+	alice.follow(saved).wants(t, http.StatusOK, "Company logins fail on node2.", noPasskey)
+
+	created := alice.post("/new-person", "name", "paula", "company_login", "yes", "role", model.Auditor)
+	created.wants(t, http.StatusOK, noPasskey)
+	visitor := nodes[0].browser(t)
+	visitor.get(attribute(t, created, `(/login/link\?code=\w+)`)).wants(t, http.StatusOK, noPasskey)
+
+	provider.Close()
+	down := visitor.post("/login/company")
+	down.wants(t, http.StatusConflict, "cannot connect to the provider")
+	if strings.Contains(down.text(), "dial tcp") {
+		t.Errorf("a visitor sees the network error: %s", down.text())
+	}
 }

@@ -117,7 +117,7 @@ func peoplePages(v *situation.Situation, text string) []base.Page {
 		peoplepages.PeoplePageOf(listing.Request{}, people, "alice", true),
 		peoplepages.PersonFormOf(v, nil, "alice", failed("person", text)),
 		peoplepages.TemporaryPasswordPage(text, "secret", waitsFor(text)),
-		peoplepages.LinkPage(text, "https://node1.example/login/link?code=secret", nil),
+		peoplepages.LinkPage(text, "https://node1.example/login/link?code=secret", text, nil),
 		peoplepages.ProviderPageOf(peoplepages.ProviderView{}, peoplepages.ProviderForm(model.Provider{})),
 		peoplepages.ProviderPageOf(peoplepages.ProviderView{Allowed: []string{text}, ProviderStatus: outbound.ProviderStatus{
 			Provider: model.Provider{Issuer: text}, RedirectAddresses: []string{text}, SecretExposed: true}}, failed("provider", text)),

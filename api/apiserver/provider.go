@@ -5,6 +5,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/outbound"
+	"github.com/keyferry/keyferry/node/status/words"
 )
 
 func providerRoutes() []route {
@@ -18,12 +19,12 @@ func providerRoutes() []route {
 }
 
 func getProvider(c *call, _ api.None) (outbound.ProviderStatus, error) {
-	return c.m.Outbound.ProviderStatus(), nil
+	return c.m.Outbound.ProviderStatus(c.ctx), nil
 }
 
 func putProvider(c *call, q outbound.ProviderSettings) (outbound.ProviderStatus, error) {
 	err := c.m.Outbound.SetProvider(c.ctx, c.caller(), q)
-	return c.m.Outbound.ProviderStatus(), err
+	return c.m.Outbound.ProviderStatus(c.ctx), err
 }
 
 func removeProvider(c *call, _ api.None) (api.None, error) {
@@ -43,6 +44,7 @@ func linkPerson(c *call, p people.Person, _ api.PersonRef) (api.PersonLink, erro
 // personLink returns a link even if it still needs approval or this node has not seen its account yet, because it is shown only once.
 func personLink(c *call, name, link string, err error) (api.PersonLink, error) {
 	l := api.PersonLink{Person: people.Person{Name: name, Roles: []model.RoleGrant{}, Factors: []string{}}, Link: link}
+	l.Warning = words.LinkWarning(c.m.Passkeys.Offered())
 	if l.Pending, err = pending(err); err != nil || l.Approval != "" {
 		return l, err
 	}

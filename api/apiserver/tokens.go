@@ -72,6 +72,10 @@ func (l socketLogins) logIn(c *call, q api.Credentials) (model.Actor, error) {
 		return model.Actor{}, httperr.TooManyAttempts(authn.TryInterval)
 	}
 
+	if err := c.m.Accounts.CheckLocal(q.Account); err != nil {
+		return model.Actor{}, err
+	}
+
 	login, err := c.m.Accounts.Login(c.ctx, q.Account, q.Password, "the node's command line, user "+c.actor.Name)
 	if err == nil && login.NeedsCode() {
 		if q.OneTimePassword == "" {

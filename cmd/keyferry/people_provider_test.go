@@ -34,9 +34,9 @@ func TestProviderByCommand(t *testing.T) {
 		says        string
 	}{
 		{"", "people provider", false, "/login/company/callback"},
-		{"", "people create paula --company-login", true, "no identity provider"},
+		{"", "people create paula --company-login", true, "keyferry people provider set"},
 		{"secret\n", set + "/.well-known/openid-configuration --client-id keyferry", true, "before /.well-known/"},
-		{"secret\n", set + " --client-id keyferry", true, "unknown authority"},
+		{"secret\n", set + " --client-id keyferry", true, "with --issuer-file"},
 		{"secret\n", set + " --client-id keyferry --issuer-file " + ca, true, "does not accept the client ID or the client secret"},
 		{oidctest.ClientSecret + "\n", set + " --client-id keyferry --issuer-file " + ca, false, provider.Issuer},
 		{"", set + " --scopes profile,groups", false, "openid profile groups"},
@@ -48,6 +48,11 @@ func TestProviderByCommand(t *testing.T) {
 		{"", "people show paula", false, "auditor (in group cn=pki,dc=example) crypto-user"},
 		{"", "people roles paula --role auditor --group auditor= --dry-run", false, "no longer requires the group"},
 		{"", "people link paula --yes", false, "/login/link?code="},
+		{"", "people link paula --yes", false, "adds no passkey"},
+		{"", "people roles paula --role auditor --group auditor= --yes", false, "are set"},
+		{"", "people list", false, "auditor  link not used yet"},
+		{"", "custodians setup paula", true, "so it has no password"},
+		{"", "api-tokens create ci --account paula --role auditor", true, "so it has no password"},
 		{"", "people provider remove --yes", false, "is removed"},
 		{"", "people show paula", false, "bound to a former provider"},
 	} {

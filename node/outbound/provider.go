@@ -16,6 +16,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/access/provider"
 	"github.com/keyferry/keyferry/node/base/acts"
 )
@@ -37,18 +38,44 @@ type ProviderStatus struct {
 	Provider          model.Provider `json:"provider,omitzero"`  // Missing if there is none.
 	RedirectAddresses []string       `json:"redirect_addresses"` // Those of all nodes. The provider must allow each, and no other.
 	SecretExposed     bool           `json:"secret_exposed"`     // A node that has left the cluster knows the client secret.
+	SecretMissing     bool           `json:"secret_missing"`     // This node does not have the client secret, as after a restore.
+
+	NotAllowedOn []string `json:"not_allowed_on,omitempty"` // The online nodes on which root has not allowed the issuer's address.
 }
 
 // ProviderStatus returns the settings of the identity provider, without its secret.
-func (m *Manager) ProviderStatus() ProviderStatus {
+func (m *Manager) ProviderStatus(ctx context.Context) ProviderStatus {
 	s := m.h.State()
-	status := ProviderStatus{Provider: s.Provider, RedirectAddresses: []string{}, SecretExposed: SecretIsExposed(s)}
+	status := ProviderStatus{Provider: s.Provider, RedirectAddresses: []string{}}
 	for _, name := range slices.Sorted(maps.Keys(s.Nodes)) {
 		if web := s.Nodes[name].WebURL; web != "" {
 			status.RedirectAddresses = append(status.RedirectAddresses, provider.RedirectAddress(web))
 		}
 	}
+	if s.Provider.Issuer == "" {
+		return status
+	}
+
+	_, missing := m.vault.get(s.Provider.Secret)
+	status.SecretMissing = missing != nil
+	status.SecretExposed = !status.SecretMissing && SecretIsExposed(s)
+	status.NotAllowedOn = m.nodesRefusing(ctx, s, s.Provider.Issuer)
 	return status
+}
+
+// Warnings returns what keeps nodes from using the provider, or makes that unsafe.
+func (v ProviderStatus) Warnings() (list []string) {
+	if v.SecretMissing {
+		list = append(list, "This node does not have the client secret, so company logins fail. No backup has it: after a restore, enter it again.")
+	}
+	if v.SecretExposed {
+		list = append(list, "A node that has left the cluster knows the client secret. At the provider, replace the secret and remove that node's "+
+			"redirect address. Then enter the new secret here.")
+	}
+	if len(v.NotAllowedOn) > 0 {
+		list = append(list, "Company logins fail on "+text.And(v.NotAllowedOn)+`. Root must allow the provider's server there, with "keyferry configure --allow ADDRESS".`)
+	}
+	return list
 }
 
 // SecretIsExposed reports whether a node has left the cluster since the provider's client secret was entered.
@@ -86,7 +113,12 @@ func (m *Manager) SetProvider(ctx context.Context, caller callers.Caller, q Prov
 		p.SecretAfter = lastRetired(now)
 	}
 
-	if err := m.client(p, s).Test(ctx); err != nil {
+	err = m.client(p, s).Test(ctx)
+	if provider.IsUntrusted(err) {
+		return invalid("ca_certificates", `nothing was saved, because this node does not trust the provider's certificate (unknown authority): `+
+			`give the certificate of its CA, under "CA certificates" or with --issuer-file`)
+	}
+	if err != nil {
 		return acts.Refuse("nothing was saved, because the test has failed: %v", err)
 	}
 

@@ -62,6 +62,8 @@ type View struct {
 	Requires []model.Requirement      `json:"requires,omitempty"` // why it needs approval; only while it waits
 	Access   *explain.ApprovalPreview `json:"access,omitempty"`   // who would gain access; only while it waits
 
+	ByLink bool `json:"by_link,omitempty"` // the action is "account.reset", and gives a link for the company login in place of a password
+
 	Outdated bool   `json:"outdated,omitempty"` // it would now give other access than when it was made, so it cannot be approved or used
 	Stalled  string `json:"stalled,omitempty"`  // set if waiting cannot succeed: the reason, and what the requester can do
 	Futile   bool   `json:"-"`                  // the action would be refused even with its approvals, and Notes says why; not in lists
@@ -178,6 +180,7 @@ func viewApproval(s *state.State, a model.Approval, actor model.Actor, node stri
 	v := View{ID: a.ID, Hash: a.Hash, Act: a.Act, Object: a.Object, Detail: a.Detail, Exactly: commandJSON(a), Node: a.Node, Asker: a.Asker,
 		Created: a.Created, Expires: a.Expires, State: a.StateAt(now), Votes: a.Votes, Ended: a.Ended, Result: views.ResultFor(s, a, actor),
 		Repeats: a.Repeats(), Owned: s.AskedBy(a, actor, node)}
+	v.ByLink = review.ResetsByLink(commands.Requested(a))
 	v.Mine = v.Owned && a.Asker.Token == actor.Token
 	if v.Repeats { // its detail and keys describe it
 		v.Exactly = ""

@@ -94,6 +94,9 @@ func approverNotes(s *state.State, a model.Approval) []string {
 			return []string{fmt.Sprintf("%s will choose the first password of %s. "+
 				"Anyone who logs in with it first can approve as %[2]s: ask %[2]s in person whether they did.", a.Asker, c.Name)}
 		}
+		if c.Link != nil {
+			return []string{fmt.Sprintf("%s has the link for %[2]s. Anyone who uses it first gets the account: ask %[2]s in person whether they did.", a.Asker, c.Name)}
+		}
 		if c.New {
 			return []string{fmt.Sprintf("%s knows the first password of %s. "+
 				"Anyone who logs in with it first can approve as %s: ask %s in person whether they did.",
@@ -123,6 +126,12 @@ func loginNotes(a model.Account) []string {
 	var notes []string
 	if g := a.Given; g.Unseen {
 		notes = append(notes, fmt.Sprintf("%s can choose the first password of %s without another approval.", g.By, a.Name))
+	} else if g.By != "" && a.IsCompany() {
+		state := "and it has not been used yet"
+		if !g.Replaced.IsZero() {
+			state = "and someone used it " + onDay(g.Replaced)
+		}
+		notes = append(notes, fmt.Sprintf("%s created a link for %s %s, %s.", g.By, a.Name, onDay(g.Time), state))
 	} else if g.By != "" {
 		state := "and it has not been changed since"
 		if !g.Replaced.IsZero() {

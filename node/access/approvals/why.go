@@ -121,6 +121,10 @@ func privilegeNotes(a model.Approval) []string {
 		return []string{"Anyone who has the secret of this token can request periods for this client, and close it. A person must approve each period."}
 	}
 
+	if review.ResetsByLink(commands.Requested(a)) {
+		return []string{"The requester has the link, and could use it to take the account with all its rights. The account's passkeys end."}
+	}
+
 	switch act {
 	case "slot.forget":
 		return []string{"The removed tokens keep their keys, but are no longer listed. " +

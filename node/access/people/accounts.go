@@ -36,7 +36,8 @@ type Accounts struct {
 	visible  visibleWaits
 	reported sync.Map // by account: the guess.Record of the last lock that the cluster has recorded
 
-	outage atomic.Pointer[outage]
+	outage  atomic.Pointer[outage]
+	refused refusedSubjects
 
 	mu   sync.Mutex
 	used map[string]uint64 // by account: the time step of the last one-time password accepted here

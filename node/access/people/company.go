@@ -58,7 +58,8 @@ func (a *Accounts) BeginCompanyLogin(ctx context.Context, code, next string) (*C
 		l.Attempt, err = client.Begin(ctx)
 	}
 	if err != nil {
-		err = acts.Refuse("the company login is not available on this node: %v", err)
+		a.h.Log.Warn("the company login is not available", "error", err)
+		err = acts.Refuse("the company login is not available on this node: %v", provider.ForVisitors(err))
 		if ctx.Err() == nil { // otherwise the browser has given up
 			a.outage.Store(&outage{a.h.State().Provider, time.Now(), err})
 		}
@@ -74,7 +75,7 @@ func (a *Accounts) FinishCompanyLogin(ctx context.Context, begun *CompanyLogin, 
 	id, err := begun.Finish(ctx, query)
 	if err != nil { // strangers can cause this, so it stays out of the audit log
 		a.h.Log.Warn("a company login was refused", "from", from, "error", err, "cause", causeOf(err))
-		return nil, acts.Refuse("the company login has failed: %v", err)
+		return nil, acts.Refuse("the company login has failed: %v", provider.ForVisitors(err))
 	}
 
 	var key *SigningKey
@@ -122,10 +123,11 @@ func (a *Accounts) admitIdentity(ctx context.Context, id provider.Identity, from
 	account := rules.BoundAccount(a.h.State(), id.Issuer, id.Subject)
 	if account.Name == "" {
 		a.h.Log.Warn("a company login has no account", "from", from, "subject", id.Subject)
+		a.noteRefusal(ctx, id.Subject, "provider", "company login of the subject "+id.Subject+", which is bound to no account, from "+from)
 		return account, acts.Refuse("your company login is not bound to an account here: ask a security officer for a link")
 	}
 	if account.Disabled {
-		a.h.Acts.Note(ctx, a.h.Self().Actor, model.NoteLoginRefused, "account/"+account.Name, model.Refused, "company login of a disabled account, from "+from)
+		a.noteRefusal(ctx, id.Subject, "account/"+account.Name, "company login of a disabled account, from "+from)
 		return account, acts.Refuse("the account %q is disabled: a security officer can enable it", account.Name)
 	}
 

@@ -37,3 +37,8 @@ func (p Person) ChangedRoles(given *[]model.RoleGrant, withoutGroup []string) ([
 func indexOfRole(roles []model.RoleGrant, role string) int {
 	return slices.IndexFunc(roles, func(r model.RoleGrant) bool { return r.Role == role })
 }
+
+// Withholds reports whether a role has no effect, because the person has logged in without its group.
+func (p Person) Withholds(r model.RoleGrant) bool {
+	return p.Company != nil && p.Company.Subject != "" && r.Group != "" && !slices.Contains(p.Company.Groups, r.Group)
+}

@@ -229,6 +229,9 @@ func (a *Accounts) confirm(ctx context.Context, actor model.Actor, password stri
 
 // Prove checks a password without a login, for one act at a node's console. It refuses accounts with one-time passwords unchecked.
 func (a *Accounts) Prove(ctx context.Context, name, password, from string) error {
+	if err := a.CheckLocal(name); err != nil {
+		return err
+	}
 	if len(a.h.State().Accounts[name].TOTP.Sealed) > 0 {
 		return acts.Refuse("the account %q also needs an authenticator code: use WebConf", name)
 	}

@@ -68,7 +68,7 @@ func (a *Attempt) Finish(ctx context.Context, query url.Values) (Identity, error
 
 	tokens, err := a.endpoints.oauth.Exchange(ctx, query.Get("code"), oauth2.VerifierOption(a.verifier))
 	if err != nil {
-		return Identity{}, exchangeFailure(err)
+		return Identity{}, a.client.exchangeFailure(err)
 	}
 
 	raw, _ := tokens.Extra("id_token").(string)

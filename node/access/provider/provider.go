@@ -104,7 +104,7 @@ func (c *Client) Test(ctx context.Context) error {
 	if refusal, is := errors.AsType[*oauth2.RetrieveError](err); is && !refusesClient(refusal) {
 		return nil
 	}
-	return exchangeFailure(err)
+	return c.exchangeFailure(err)
 }
 
 func (c *Client) testKeys(ctx context.Context, address string) error {

@@ -3,6 +3,7 @@ package provider
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -74,18 +75,35 @@ func failure(step string, err error) error {
 	return fmt.Errorf("%s: the answer is incomplete, or is not that of an OpenID Connect provider", step)
 }
 
+// IsUntrusted reports whether a step has failed because this node does not trust the CA of the provider's server.
+func IsUntrusted(err error) bool {
+	_, is := errors.AsType[x509.UnknownAuthorityError](err)
+	return is
+}
+
+// ForVisitors leaves out the addresses and certificates in a failure to connect, which are of no use on the login page.
+func ForVisitors(err error) error {
+	_, network := errors.AsType[*net.OpError](err)
+	_, certificate := errors.AsType[*tls.CertificateVerificationError](err)
+	if network || certificate {
+		return errors.New("it cannot connect to the provider. Try again later, or ask a security officer, who finds the cause in the node's log")
+	}
+	return err
+}
+
 // refusesClient reports whether the token endpoint has refused the client, and not the code (RFC 6749, section 5.2).
 func refusesClient(e *oauth2.RetrieveError) bool {
 	return e.ErrorCode == "invalid_client" || e.ErrorCode == "unauthorized_client" || e.Response.StatusCode == http.StatusUnauthorized
 }
 
-func exchangeFailure(err error) error {
+func (c *Client) exchangeFailure(err error) error {
 	refusal, is := errors.AsType[*oauth2.RetrieveError](err)
 	if !is {
 		return failure("asking the provider for a token", err)
 	}
 	if refusesClient(refusal) {
-		return errors.New("the provider does not accept the client ID or the client secret")
+		// Some providers, such as Glewlwyd, answer in the same way for an address that is not registered.
+		return fmt.Errorf("the provider does not accept the client ID or the client secret, or does not know the redirect address %s", c.Redirect)
 	}
 	return fmt.Errorf("the provider has refused the code of this login (%s)", errorCode(refusal.ErrorCode))
 }

@@ -209,8 +209,12 @@ func (c *comparison) warnOfSharedLogins() {
 		return a.Disabled || !isOfficer || (!a.MustChange && len(a.Foreign()) == 0)
 	})
 
+	ways := "a temporary password or a certificate"
+	if slices.ContainsFunc(shared, func(name string) bool { return c.After.Accounts[name].IsCompany() }) {
+		ways = "a link, " + ways
+	}
 	if len(shared) > 0 {
-		c.warn("Another person has set a temporary password or a certificate for " + text.And(shared) + ", and could use it to act as two people. " +
+		c.warn("Another person has set " + ways + " for " + text.And(shared) + ", and could use it to act as two people. " +
 			"Have the owner replace it first.")
 	}
 }

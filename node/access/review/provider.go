@@ -10,6 +10,12 @@ import (
 	"github.com/keyferry/keyferry/internal/text"
 )
 
+// ResetsByLink reports whether a command gives an existing account a link, and not a temporary password.
+func ResetsByLink(cmd commands.Command) bool {
+	reset, is := cmd.(*commands.ResetPassword)
+	return is && reset.Link != nil
+}
+
 // describeProviderChange names the company accounts that may lose their login. next is zero if the provider is removed.
 func (c *comparison) describeProviderChange(next model.Provider) {
 	old := c.Before.Provider

@@ -41,6 +41,8 @@ type Review struct {
 	Confirm      []string      `json:"confirm,omitempty"` // fields of the request that must be true, unless it has the digest
 	Digest       string        `json:"digest,omitempty"`  // changes with the consequences; a call with it as reviewed has exactly these
 
+	ByLink bool `json:"by_link,omitempty"` // the action is "account.reset", and gives a link for the company login in place of a password
+
 	// Explicit says that a script should not go on without a confirmation either, because the action bypasses the custodians of a key.
 	Explicit bool `json:"explicit,omitempty"`
 
@@ -103,7 +105,7 @@ type comparison struct {
 }
 
 func (c *comparison) run() Review {
-	c.review = Review{Action: c.Act, Consequences: []Consequence{}}
+	c.review = Review{Action: c.Act, ByLink: ResetsByLink(c.Command), Consequences: []Consequence{}}
 	c.compareAccess()
 	c.comparePolicies("", c.Before.Policies, c.After.Policies)
 	c.warnOfGapsInSets()

@@ -45,7 +45,7 @@ type List struct {
 // An Item is one step of the checklist.
 type Item struct {
 	// Name is "protection", "modules", "slots", "keys", "crls", "accounts", "clients", "nodes", "owner", "destinations", "recipients",
-	// "access", "backup", "closed", "changes", "code", "cards" or "people".
+	// "provider", "access", "backup", "closed", "changes", "code", "cards" or "people".
 	Name       string            `json:"name"`
 	Title      string            `json:"title"`
 	State      State             `json:"state"`
@@ -98,6 +98,7 @@ const (
 	TestDestination   Need = "test-destination"
 	AddRecipient      Need = "add-recipient"
 	ChangeRecipient   Need = "change-recipient" // to give it new secrets
+	ChangeProvider    Need = "change-provider"  // to give it the client secret
 	Deactivate        Need = "deactivate-slot"
 )
 
@@ -120,6 +121,7 @@ var rules = []rule{
 	{model.ItemOwner, "Owner certificate", "The restore did not change the owner certificate.", inputs.owner},
 	{model.ItemDestinations, "Destinations", "Each destination has a new backup, or was removed.", inputs.destinations},
 	{model.ItemRecipients, "Recipients", "Each recipient is set up again, or was removed.", inputs.recipients},
+	{model.ItemProvider, "Company login", "The client secret was entered again.", inputs.provider},
 	{model.ItemAccess, "Access", "Nobody has more access to keys than in the lost cluster.", inputs.access},
 	{model.ItemBackup, "Fresh backup", "The restored keys and settings are in a stored backup.", inputs.backup},
 	{model.ItemClosed, "Closed slots", "No slot that was closed in the lost cluster is active.", inputs.closed},

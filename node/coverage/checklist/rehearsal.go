@@ -9,7 +9,8 @@ func (f inputs) isOnlyForReal(item string) bool {
 	}
 
 	switch item {
-	case model.ItemCRLs, model.ItemClients, model.ItemOwner, model.ItemDestinations, model.ItemRecipients, model.ItemBackup, model.ItemAccounts:
+	case model.ItemCRLs, model.ItemClients, model.ItemOwner, model.ItemDestinations, model.ItemRecipients, model.ItemBackup, model.ItemAccounts,
+		model.ItemProvider:
 		return true
 	case model.ItemNodes: // one machine is enough to rehearse
 		return len(f.s.Nodes) == 1

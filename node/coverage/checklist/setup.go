@@ -22,6 +22,8 @@ func (f inputs) applies(item string) bool {
 		return len(f.after.Setup.Destinations) > 0
 	case model.ItemRecipients:
 		return len(f.after.Setup.Recipients) > 0
+	case model.ItemProvider:
+		return f.s.Provider.Issuer != ""
 	case model.ItemCRLs:
 		return len(f.s.ActiveCRLs()) > 0
 	case model.ItemAccess:
@@ -133,6 +135,15 @@ func (f inputs) recipients() (tasks []Task, summary string) {
 	}
 
 	return tasks, summarize(tasks, "recipient", "not getting notifications")
+}
+
+// provider waits until the identity provider is saved again, which takes its client secret.
+func (f inputs) provider() (tasks []Task, summary string) {
+	if p := f.s.Provider; f.s.HeldByRestore(p.Saved.Time) {
+		tasks = append(tasks, Task{Name: p.Issuer, Need: ChangeProvider, Command: command("people provider set", p.Issuer),
+			Text: "Its client secret is in no backup. Enter it again, and register the redirect addresses of new nodes at the provider."})
+	}
+	return tasks, "Company accounts cannot log in."
 }
 
 // crls lists the CRLs that wait for a confirmation. It covers only keys that are restored: the item for keys covers the others.

@@ -57,6 +57,11 @@ func TestDifferences(t *testing.T) {
 	s.Notices.Recipients = []model.NoticeRecipient{{Name: "ops"}}
 	left("recipients", "")
 
+	s.Provider.Issuer = "issuer"
+	left("provider", "issuer:change-provider")
+	s.Provider.Saved.Time = now.Add(time.Hour)
+	left("provider", "")
+
 	for era, want := range map[string]string{"old": "root:confirm-crl", s.Era(): ""} {
 		s.CRLs = map[string]model.CRL{"root": {Slot: "ca", Key: "root", Settings: model.CRLSettings{On: true}, Generation: era, NoEarlier: true}}
 		left("crls", want)

@@ -34,10 +34,20 @@ func (s *survey) secondOfficer() finding {
 	switch {
 	case len(all) < 2:
 		return lacks(alone, addOfficer(fmt.Sprintf("The cluster has %d so far.", len(all))))
+	case len(own) < 2 && slices.ContainsFunc(all, func(a model.Account) bool { return a.MustChange && a.IsCompany() }):
+		return lacks(alone, Advice{Detail: "They still have to use their link or choose a password.", Action: "Show people", Path: "/people"})
 	case len(own) < 2:
 		return lacks(alone, Advice{Detail: "They still have to log in and choose a password.", Action: "Show people", Path: "/people"})
+	case s.lacksLocalOfficer():
+		return closed(fmt.Sprintf("There are %d. The two-person rule needs two with a local account.", len(own)))
 	}
 	return closed(fmt.Sprintf("There are %d.", len(own)))
+}
+
+// lacksLocalOfficer reports whether there are company officers, and too few others for a restore under the two-person rule.
+func (s *survey) lacksLocalOfficer() bool {
+	local := slices.DeleteFunc(s.officers(), func(a model.Account) bool { return a.IsCompany() || a.MustChange })
+	return len(local) < 2 && slices.ContainsFunc(s.officers(), model.Account.IsCompany)
 }
 
 func addOfficer(detail string) Advice {
@@ -53,7 +63,7 @@ func (s *survey) secondFactor() finding {
 
 	var facts []fact
 	for _, a := range all {
-		if !s.hasSecondFactor(a) {
+		if !a.IsCompany() && !s.hasSecondFactor(a) { // a company account has no password, and needs its passkey to act as an officer
 			facts = append(facts, fact{name: a.Name, id: a.Name + " (created " + instant(a.Created) + ") needs only a password"})
 		}
 	}
@@ -92,6 +102,8 @@ func (s *survey) explainRule(open []fact) Advice {
 
 	missing := fmt.Sprintf("There is no policy on %d of its %d actions.", len(open), len(model.KeyActs))
 	switch ready, _ := state.SetApprovers(s.State, ""); {
+	case s.lacksLocalOfficer():
+		return addOfficer("It needs two security officers with a local account and their own password first, because company accounts take no part in a restore.")
 	case len(ready) < 2:
 		return Advice{Detail: "It needs a second security officer first." + tip, Action: "Show policies", Path: "/policies", Command: setRule}
 	case s.canRequirePasskeys() && !s.IsOfflineMachine():
@@ -101,8 +113,9 @@ func (s *survey) explainRule(open []fact) Advice {
 	return Advice{Detail: missing + tip, Action: "Require two people", Path: adoptRule, Posts: true, Command: setRule}
 }
 
+// canRequirePasskeys counts only local accounts, because a restore needs their approvals.
 func (s *survey) canRequirePasskeys() bool {
-	equipped := slices.DeleteFunc(s.officers(), func(a model.Account) bool { return len(a.Passkeys) == 0 })
+	equipped := slices.DeleteFunc(s.officers(), func(a model.Account) bool { return len(a.Passkeys) == 0 || a.IsCompany() })
 	return len(equipped) >= 2
 }
 
@@ -116,6 +129,9 @@ func (s *survey) passkeys() finding {
 	}
 
 	return among(facts, "The two-person rule requires them.", func([]fact) Advice {
+		if !s.canRequirePasskeys() && slices.ContainsFunc(s.officers(), model.Account.IsCompany) {
+			return Advice{Detail: "Two security officers with a local account each need a passkey first.", Action: "Add passkey", Path: "/account"}
+		}
 		if !s.canRequirePasskeys() {
 			return Advice{Detail: "Two security officers each need a passkey first.", Action: "Add passkey", Path: "/account"}
 		}

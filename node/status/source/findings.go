@@ -8,9 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/fsm"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/node/access/review"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/notify"
 	"github.com/keyferry/keyferry/node/status/paths"
@@ -107,13 +109,17 @@ func requests(v *situation.Situation, console string) (list []notify.Problem) {
 		id := situation.Request(a.ID)
 		asks := a.Asker.Name + a.Asker.Via() + " asks for approval: "
 		remedy := fmt.Sprintf("Approve or reject request %s. It expires at %s.", a.ID, a.Expires.UTC().Format("2006-01-02 15:04 UTC"))
-		labeled := strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, words.PolicyWord(a.Act), words.PlainPolicy(a.Object), words.Detail(a.Act, a.Detail)))
+		labeled := strings.TrimSpace(fmt.Sprintf("%s%s (%s). %s", asks, actWord(a), words.PlainPolicy(a.Object), words.Detail(a.Act, a.Detail)))
 		list = append(list, notify.Problem{ID: id.ID, Kind: id.Kind, Subject: id.Subject, Severity: situation.Info,
 			Wording: notify.Wording{Text: asks + action(a) + ".", Remedy: remedy, URL: console + paths.Approval(a.ID)},
 			Labeled: notify.Wording{Text: situation.Clip(labeled), Remedy: remedy}})
 	}
 
 	return list
+}
+
+func actWord(a model.Approval) string {
+	return words.RequestWord(a.Act, review.ResetsByLink(commands.Requested(a)))
 }
 
 // action says what is requested, and for which node, account or slot. It never names a key.
@@ -126,9 +132,9 @@ func action(a model.Approval) string {
 		places = append(places, "slot "+a.Slot)
 	}
 	if places == nil {
-		return words.PolicyWord(a.Act)
+		return actWord(a)
 	}
-	return fmt.Sprintf("%s (%s)", words.PolicyWord(a.Act), strings.Join(places, ", "))
+	return fmt.Sprintf("%s (%s)", actWord(a), strings.Join(places, ", "))
 }
 
 // outcome says how a request ended. It is empty while the request waits for approval.

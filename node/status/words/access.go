@@ -17,6 +17,14 @@ func PolicyWord(act string) string {
 	return ActWord(act)
 }
 
+// RequestWord is PolicyWord for one request or review. A link falls under the policy on temporary passwords, but is not called one.
+func RequestWord(act string, byLink bool) string {
+	if byLink {
+		return "Create link for the company login"
+	}
+	return PolicyWord(act)
+}
+
 // policyWords holds the display names of the actions that need approval by the policies on other actions. Buttons use them, too.
 var policyWords = map[string]string{
 	"certificate.import":   "Import certificate for another purpose",
@@ -31,6 +39,8 @@ var policyWords = map[string]string{
 	"crl.watch":            "Watch the CRL of an issuer",
 	"crl.unwatch":          "Stop watching a CRL",
 	"crl.confirm":          "Confirm that no later CRL exists",
+	"provider.set":         "Set identity provider",
+	"provider.remove":      "Remove identity provider",
 	"risk.accept":          "Accept risk",
 	"policy.remove":        "Remove policy",
 	"policy.adopt-set":     "Switch on a set of policies",

@@ -103,7 +103,7 @@ var actWords = map[string]string{
 	"account.groups":       "Groups of a company login changed",
 	"provider.set":         "Identity provider set",
 	"provider.remove":      "Identity provider removed",
-	"account.reset":        "Temporary password set",
+	"account.reset":        "Temporary password or link set",
 	"account.remove":       "Account removed",
 	"app.put":              "Application added or changed",
 	"app.remove":           "Application removed",

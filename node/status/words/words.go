@@ -157,7 +157,7 @@ func RolesWords(roles []model.RoleGrant) []string {
 			words[i] += " for " + And(r.Slots)
 		}
 		if r.Group != "" {
-			words[i] += ", while in group " + r.Group
+			words[i] += " (while in group " + r.Group + ")"
 		}
 	}
 	return words

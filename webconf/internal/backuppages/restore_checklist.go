@@ -103,6 +103,8 @@ func taskLink(t checklist.Task) (path, action string) {
 		return paths.Destinations, "Show destinations"
 	case checklist.AddRecipient, checklist.ChangeRecipient:
 		return paths.Notifications, "Show recipients"
+	case checklist.ChangeProvider:
+		return "/provider", "Enter client secret"
 	}
 
 	return "", ""

@@ -37,7 +37,7 @@ func (c *Call) DroppedForm() string {
 }
 
 // TellOfDroppedForm makes the first page of a new session say that a form was dropped, if one was.
-func (c *Call) TellOfDroppedForm() error {
+func (c *Call) TellOfDroppedForm(because string) error {
 	if c.DroppedForm() == "" {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (c *Call) TellOfDroppedForm() error {
 	cookie := c.droppedCookie()
 	cookie.MaxAge = -1
 	c.SetCookie(cookie)
-	return c.warnNotDone("you had to log in first")
+	return c.warnNotDone(because)
 }
 
 // warnNotDone says on the next page that the last form was not carried out, and why.

@@ -32,6 +32,7 @@ func functions(files *Static) template.FuncMap {
 
 		"keyName":       situation.KeyName,
 		"objectName":    ObjectName,
+		"requestWord":   words.RequestWord,
 		"policyWord":    PolicyWord,
 		"approvalMark":  ApprovalMark,
 		"protectorWord": ProtectorWord,

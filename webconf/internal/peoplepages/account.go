@@ -27,7 +27,8 @@ func accountPage(c *base.Call) error {
 	if account.MustChange {
 		return showAccount(c, base.NewForm("password", nil))
 	}
-	v := AccountView{account, words.RolesWords(account.Roles), words.Span(c.Member.Settings.SessionIdle()), words.Span(authn.SessionLifetime),
+	roles := words.AccountRoles(account.Roles, account.Withholds)
+	v := AccountView{account, roles, words.Span(c.Member.Settings.SessionIdle()), words.Span(authn.SessionLifetime),
 		c.Actor.ProviderOnly, c.LacksPasskey(), meansOf(c, account, "/account"), NewCustodianView(c.Member.State(), c.Actor.Name)}
 	return c.Show(base.Page{Name: "account", Title: "Your account", Nav: "/account", Data: v})
 }

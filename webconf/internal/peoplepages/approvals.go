@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/status/paths"
 	"github.com/keyferry/keyferry/node/status/readiness"
+	"github.com/keyferry/keyferry/node/status/words"
 	"github.com/keyferry/keyferry/webconf/internal/base"
 	"github.com/keyferry/keyferry/webconf/internal/listing"
 	"github.com/keyferry/keyferry/webconf/internal/overview"
@@ -105,7 +106,8 @@ func showApproval(c *base.Call, f *base.Form) error {
 		return err
 	}
 	v := NewRequestView(c.Glance(), readiness.ForApprovers(a), c.Console.Saved.Get(id))
-	p := base.Page{Name: "approval", Title: base.PolicyWord(a.Act), Nav: paths.Approvals, Live: !a.MayDecide, Form: f} // what somebody approves does not change under their eyes
+	title := words.RequestWord(a.Act, a.ByLink)
+	p := base.Page{Name: "approval", Title: title, Nav: paths.Approvals, Live: !a.MayDecide, Form: f} // what somebody approves does not change under their eyes
 	if a.MayDecide && !a.Voted {
 		if v.Sign, err = c.Member.Approvals.Signing(c.Actor, sessionKey(c), id); err != nil {
 			v.NoSign = err.Error()

@@ -92,7 +92,8 @@ func beginPasskey(c *base.Call) error {
 	}
 	c.Console.Pending.Ceremonies.Put(c.Session.ID(), ceremony)
 	return c.Show(base.Page{Name: "passkey", Title: "Add a passkey", Nav: "/account", Script: PasskeyScript, Data: PasskeyView{
-		Act: "create", Options: ceremony.Options, Action: "/account/passkeys/finish", Name: f.Text("name"), Button: "Create passkey", Other: "/account"}})
+		Company: c.IsCompany(),
+		Act:     "create", Options: ceremony.Options, Action: "/account/passkeys/finish", Name: f.Text("name"), Button: "Create passkey", Other: "/account"}})
 }
 
 // beginRegister also returns the field that an error is about.
@@ -112,7 +113,8 @@ func finishPasskey(c *base.Call) error {
 	if errors.Is(err, people.ErrUnsigned) {
 		c.Console.Pending.Ceremonies.Put(c.Session.ID(), ceremony)
 		return c.Show(base.Page{Name: "passkey", Title: "Sign for the new passkey", Nav: "/account", Script: PasskeyScript, Data: PasskeyView{
-			Act: "get", Options: ceremony.Options, Action: "/account/passkeys/finish", Button: "Use earlier passkey", Other: "/account", OtherText: "Cancel",
+			Company: c.IsCompany(),
+			Act:     "get", Options: ceremony.Options, Action: "/account/passkeys/finish", Button: "Use earlier passkey", Other: "/account", OtherText: "Cancel",
 			Text: "To finish, use a passkey that your account already has."}})
 	}
 	if err != nil {

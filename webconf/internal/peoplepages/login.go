@@ -185,7 +185,7 @@ func startSession(c *base.Call, l *people.Login) error {
 	if err := c.Session.Replace(c.Response(), c.Request(), authn.NewLogin(l, c.RealIP(), c.Request().UserAgent())); err != nil {
 		return err
 	}
-	return c.TellOfDroppedForm()
+	return c.TellOfDroppedForm("you had to log in first")
 }
 
 // renewSession goes on under a new cookie, after a change that ended all sessions of the account.

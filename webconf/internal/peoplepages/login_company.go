@@ -26,8 +26,10 @@ func linkPage(c *base.Call) error {
 
 	d := base.Dialog{Title: "Bind the account " + account.Name, Action: companyPath, Button: "Log in with your company account", Back: "/login",
 		Hidden: []base.Given{{Name: "link", Value: code}},
-		Text: []string{"The account " + account.Name + " will belong to the person who now logs in at " + account.Binding.Issuer + ".",
-			"Have the device for your passkey ready. You can add your first passkey only directly after this login."}}
+		Text:   []string{"The account " + account.Name + " will belong to the person who now logs in at " + account.Binding.Issuer + "."}}
+	if d.Warning = words.LinkWarning(c.Member.Passkeys.Offered()); d.Warning == "" {
+		d.Text = append(d.Text, "Have the device for your passkey ready. You can add your first passkey only directly after this login.")
+	}
 	return c.Show(d.Page(base.NewForm("link", nil)))
 }
 
@@ -138,6 +140,7 @@ func showConfirm(c *base.Call, f *base.Form) error {
 	return c.Show(base.Page{Name: "passkey", Title: "Confirm with your passkey", Nav: "/account", Form: f, Script: PasskeyScript, Data: PasskeyView{
 		Act: "get", Options: ceremony.Options, Action: base.ConfirmPath, Next: next, Button: "Use passkey", Other: withoutPasskey(c, next),
 		OtherText: "Continue without passkey",
+		Company:   true,
 		Text:      "With the company login alone you can view, activate slots and restart applications. Everything else needs your passkey."}})
 }
 
@@ -173,7 +176,7 @@ func confirmLogin(c *base.Call) error {
 	if err := c.Session.Replace(c.Response(), c.Request(), c.Session.Data.Confirmed()); err != nil {
 		return err
 	}
-	if err := c.TellOfDroppedForm(); err != nil {
+	if err := c.TellOfDroppedForm("you had to confirm the session with your passkey first"); err != nil {
 		return err
 	}
 	return c.SeeOther(base.LocalPath(f.Value("next")))

@@ -69,6 +69,7 @@ type PasskeyView struct {
 	Button  string
 	Other   string // another way
 	Account string
+	Company bool // the account can do little without a passkey
 
 	Text, OtherText string // in place of those for a login
 }

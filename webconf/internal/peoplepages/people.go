@@ -26,7 +26,7 @@ type personRow struct {
 
 // NewPersonRow returns an account as the list shows it to the user me.
 func NewPersonRow(p people.Person, me string) personRow {
-	return personRow{Person: p, RoleWords: words.RolesWords(p.Roles), Me: p.Name == me}
+	return personRow{Person: p, RoleWords: words.AccountRoles(p.Roles, p.Withholds), Me: p.Name == me}
 }
 
 // Ways says how the person logs in.
@@ -61,6 +61,8 @@ func (r personRow) Mark() words.Mark {
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "No password yet"}
 	case r.MustChange:
 		return words.Mark{Tone: words.Warn, Icon: "wait", Word: "Temporary password"}
+	case slices.ContainsFunc(r.Roles, r.Withholds):
+		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "Role withheld"}
 	case len(r.Roles) == 0:
 		return words.Mark{Tone: words.Warn, Icon: "warn", Word: "No role"}
 	}
@@ -231,6 +233,7 @@ func showPerson(c *base.Call, p people.Person, f *base.Form) error {
 	case "link":
 		d.Title = "Create a link for " + p.Name
 		d.Button = "Create link"
+		d.Warning = words.LinkWarning(c.Member.Passkeys.Offered())
 		d.Once = true
 		d.Text = []string{"With the link, the person binds the account to their company login, and can add a passkey. It is shown to you once.",
 			"The password, passkeys, certificates and earlier binding of the account stop working, and all its sessions and API tokens end now."}
@@ -257,6 +260,9 @@ func TemporaryPasswordPage(name, password string, err error, next ...base.Crumb)
 func newPerson(c *base.Call) error {
 	f := c.ReadForm("person")
 	checkSlotsHaveRoles(f, nil)
+	if !f.Has("company_login", "yes") && slices.ContainsFunc(rolesOf(f), func(r model.RoleGrant) bool { return r.Group != "" }) {
+		f.Fail("roles", "A role can require a group only with the company login. Select that above, or clear the group.")
+	}
 	if !f.OK() {
 		return showNewPerson(c, f)
 	}

@@ -1,6 +1,8 @@
 package peoplepages
 
 import (
+	"strings"
+
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/access/people"
@@ -11,21 +13,15 @@ import (
 
 const (
 	providerPath  = "/provider"
-	providerGuide = "logins#the-company-login"
+	providerGuide = "company-login"
 )
 
 // A ProviderView is the data of the page that sets the identity provider.
 type ProviderView struct {
 	outbound.ProviderStatus
 	Allowed []string // see outbound.Allowed
-}
 
-// Warning returns what is wrong with the client secret, or "".
-func (v ProviderView) Warning() string {
-	if v.SecretExposed {
-		return words.SecretExposed
-	}
-	return ""
+	NoPasskeys string // see words.LinkWarning
 }
 
 // ProviderForm fills the form with the settings of a provider.
@@ -45,7 +41,9 @@ func providerPage(c *base.Call) error {
 
 func showProvider(c *base.Call, f *base.Form) error {
 	f.DropPrivateKey("ca_certificates")
-	return c.Show(ProviderPageOf(ProviderView{c.Member.Outbound.ProviderStatus(), c.Member.Outbound.Allowed()}, f))
+	v := ProviderView{ProviderStatus: c.Member.Outbound.ProviderStatus(c.Request().Context()), Allowed: c.Member.Outbound.Allowed(),
+		NoPasskeys: words.LinkWarning(c.Member.Passkeys.Offered())}
+	return c.Show(ProviderPageOf(v, f))
 }
 
 func setProvider(c *base.Call) error {
@@ -64,6 +62,10 @@ func setProvider(c *base.Call) error {
 	}
 	if err != nil {
 		return c.ShowAgain(f, model.FieldOf(err), err, showProvider)
+	}
+
+	if len(c.Member.Outbound.ProviderStatus(c.Request().Context()).Warnings()) > 0 { // its page shows them
+		return c.Done(providerPath, "The identity provider has passed the test on this node, and is saved.")
 	}
 	return c.Done("/people", "The identity provider has passed the test, and is saved. Add people for the company login, or give existing accounts a link.")
 }
@@ -88,8 +90,8 @@ func removeProvider(c *base.Call) error {
 }
 
 // LinkPage shows a one-time link, also one that waits for approval: it is kept nowhere.
-func LinkPage(name, link string, err error) base.Page {
-	return base.SecretView{Text: words.LinkAdvice,
+func LinkPage(name, link, warning string, err error) base.Page {
+	return base.SecretView{Text: strings.TrimSpace(words.LinkAdvice + " " + warning),
 		Facts: []base.SecretFact{{Name: "Account", Value: name}, {Name: "Link", Value: link, Class: "block"}},
 		Links: []base.Crumb{{Text: "Back to people", Path: "/people"}}}.Page("Link for "+name, "/people", err)
 }
@@ -99,7 +101,7 @@ func newLinkedPerson(c *base.Call, f *base.Form, n people.NewPerson) error {
 	if err != nil && httperr.Approval(err) == "" {
 		return c.ShowAgain(f, "name", err, showNewPerson)
 	}
-	return c.Show(LinkPage(n.Name, link, err))
+	return c.Show(LinkPage(n.Name, link, words.LinkWarning(c.Member.Passkeys.Offered()), err))
 }
 
 func linkPerson(c *base.Call, p people.Person) error {
@@ -108,5 +110,5 @@ func linkPerson(c *base.Call, p people.Person) error {
 	if err != nil && httperr.Approval(err) == "" {
 		return c.ShowAgain(f, "", err, func(c *base.Call, f *base.Form) error { return showPerson(c, p, f) })
 	}
-	return c.Show(LinkPage(p.Name, link, err))
+	return c.Show(LinkPage(p.Name, link, words.LinkWarning(c.Member.Passkeys.Offered()), err))
 }

@@ -110,6 +110,9 @@ request is approved.`,
 
 // createToken logs in and creates a token. If path is not empty, the secret goes there instead of into the result.
 func createToken(ctx context.Context, a *base.App, q api.CreateTokenRequest, path string) (made api.CreateTokenResponse, err error) {
+	if err := a.CheckHasPassword(ctx, q.Account); err != nil {
+		return made, err
+	}
 	if q.Password, err = secretText(a, "Password of "+q.Account); err != nil {
 		return made, err
 	}

@@ -46,7 +46,7 @@ func approvalsTable(list []approvals.View, row func(...any)) {
 	row("REQUEST", "ACTION", "OBJECT", "REQUESTER", "STATE", "APPROVALS", "VALID UNTIL", "WHO WOULD GAIN ACCESS",
 		base.IfEmpty("No requests were found."))
 	for _, v := range list {
-		row(v.ID, words.PolicyWord(v.Act), words.PlainPolicy(v.Object), v.Asker.String()+v.Asker.Via(), stateOf(v), progressOf(v),
+		row(v.ID, words.RequestWord(v.Act, v.ByLink), words.PlainPolicy(v.Object), v.Asker.String()+v.Asker.Via(), stateOf(v), progressOf(v),
 			v.Expires.UTC().Format("2006-01-02 15:04 UTC"), gainOf(v))
 	}
 }
@@ -85,7 +85,7 @@ func stateOf(v approvals.View) string {
 
 func approvalTable(v approvals.View, row func(...any)) {
 	row("Request", v.ID)
-	row("Action", words.PolicyWord(v.Act))
+	row("Action", words.RequestWord(v.Act, v.ByLink))
 	row("Object", words.PlainPolicy(v.Object))
 	about, parts := issuing.PartsIn(v.Act, words.Detail(v.Act, v.Detail))
 	row("Detail", base.OrDash(about))

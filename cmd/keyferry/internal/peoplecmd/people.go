@@ -52,7 +52,7 @@ func peopleTable(list []people.Person, row func(...any)) {
 		if !p.LastLogin.IsZero() {
 			last = base.Ago(p.LastLogin)
 		}
-		row(p.Name, base.OrDash(p.FullName), rolesText(p.Roles), personState(p), strings.Join(loginWays(p), ","), last)
+		row(p.Name, base.OrDash(p.FullName), personRolesText(p), personState(p), strings.Join(loginWays(p), ","), last)
 	}
 }
 
@@ -64,7 +64,7 @@ func personShow(a *base.App) *cobra.Command {
 		RunE: showOne(a, api.ListPeople, "account", func(p people.Person) string { return p.Name }, func(p people.Person, row func(...any)) {
 			row("Account", p.Name)
 			row("Name", base.OrDash(p.FullName))
-			row("Roles", rolesText(p.Roles))
+			row("Roles", personRolesText(p))
 			row("State", personState(p))
 			row("Login with", strings.Join(loginWays(p), ", "))
 			if p.Company != nil && p.Company.Subject != "" {
@@ -97,6 +97,18 @@ func personState(p people.Person) string {
 		return "temporary password"
 	}
 	return "enabled"
+}
+
+// personRolesText is rolesText, and marks the roles that are withheld.
+func personRolesText(p people.Person) string {
+	texts := make([]string, len(p.Roles))
+	for i, r := range p.Roles {
+		texts[i] = rolesText([]model.RoleGrant{r})
+		if p.Withholds(r) {
+			texts[i] = rolesText([]model.RoleGrant{{Role: r.Role, Slots: r.Slots}}) + " (withheld: the last login lacked the group " + r.Group + ")"
+		}
+	}
+	return base.OrDash(strings.Join(texts, " "))
 }
 
 func rolesText(roles []model.RoleGrant) string {
@@ -184,9 +196,9 @@ func personRoles(a *base.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "roles ACCOUNT --role ROLE",
 		Short: "Set the roles of a person",
-		Long:  "Replace all roles of a person. Give --role for each role that they should have, also for those that they have now.\n" +
+		Long: "Replace all roles of a person. Give --role for each role that they should have, also for those that they have now.\n" +
 			"A role that stays keeps its group, unless --group names another one. --group ROLE= takes the group away.",
-		Args:  cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: a.Saying("The roles of {} are set.",
 			base.Call(a, api.ChangePerson, func(_ *cobra.Command, args []string) (q api.ChangePersonRequest, err error) {
 				if none == (len(roles) > 0) {

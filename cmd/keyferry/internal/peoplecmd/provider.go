@@ -45,8 +45,8 @@ func providerTable(v outbound.ProviderStatus, row func(...any)) {
 	for _, address := range v.RedirectAddresses {
 		row("Redirect address", address)
 	}
-	if v.SecretExposed {
-		row("Warning", words.SecretExposed)
+	for _, warning := range v.Warnings() {
+		row("Warning", warning)
 	}
 }
 
@@ -106,6 +106,9 @@ func showLink(a *base.App, l api.PersonLink, err error) error {
 		row("Account", l.Name)
 		row("Link", l.Link)
 		row("", "It is shown only once. "+words.LinkAdvice)
+		if l.Warning != "" {
+			row("Warning", l.Warning)
+		}
 	})
 	if err == nil && l.Waits != "" { // not done yet, so no success
 		return errors.New(l.Waits)

@@ -49,6 +49,10 @@ password of the account proves who you are. Nobody can reset the passphrase: if 
 		Args:    cobra.ExactArgs(1),
 		PreRunE: a.Requires(api.SetCustodianPassphrase.Operation),
 		RunE: func(c *cobra.Command, args []string) error {
+			if err := a.CheckHasPassword(c.Context(), args[0]); err != nil {
+				return err
+			}
+
 			password, err := a.Secrets("Password of " + args[0])
 			if err != nil {
 				return err

@@ -69,6 +69,10 @@ answer a second request, which copies its shares to the spare.`,
 
 // promptCustodian asks for the password of an account, and for the passphrase that its first card replaces.
 func promptCustodian(ctx context.Context, a *base.App, account string) (who api.CustodianPassword, err error) {
+	if err := a.CheckHasPassword(ctx, account); err != nil {
+		return who, err
+	}
+
 	custodians, err := api.ListCustodians.Call(ctx, a.Client(), api.Page{})
 	if err != nil {
 		return who, err
