@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/model"
@@ -315,11 +316,11 @@ func (w *companyWorld) disabled(t *testing.T) {
 func TestCompanyLoginWarnings(t *testing.T) {
 	t.Parallel()
 	provider := oidctest.Start()
-	t.Cleanup(provider.Close)
-	allowed := outbound.Allowed{provider.Address}
+	stop := sync.OnceFunc(provider.Close)
+	t.Cleanup(stop)
 	nodes := newCluster(t, 2, func(cfg *node.Config) {
 		if cfg.Name == "node1" {
-			cfg.Allowed = allowed
+			cfg.Allowed = outbound.Allowed{provider.Address}
 		}
 	})
 	nodes[0].administrator(t)
@@ -335,7 +336,7 @@ func TestCompanyLoginWarnings(t *testing.T) {
 	visitor := nodes[0].browser(t)
 	visitor.get(attribute(t, created, `(/login/link\?code=\w+)`)).wants(t, http.StatusOK, noPasskey)
 
-	provider.Close()
+	stop()
 	down := visitor.post("/login/company")
 	down.wants(t, http.StatusConflict, "cannot connect to the provider")
 	if strings.Contains(down.text(), "dial tcp") {

@@ -23,6 +23,7 @@ var accessLines = map[string][]string{
 	"node/access/review/access.go":   {byComparison},
 	"node/access/review/actions.go":  {model.ActSlotSettings},
 	"node/access/review/policies.go": {model.ActPolicySet, model.ActPolicySet, model.ActPolicySet, model.ActPolicySet},
+	"node/access/review/provider.go": {model.ActAccountPut},
 	"node/access/review/records.go":  {model.ActSigningAdd, model.ActSigningAdd},
 	"node/backups/restore/keys.go":   {model.ActBackupRestore, model.ActKeysRestore},
 	"node/domains/requests.go":       {model.ActSlotCreate},
