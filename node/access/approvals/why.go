@@ -68,7 +68,8 @@ func consequences(s *state.State, a model.Approval) (notes []string) {
 		notes = append(notes, "These actions lose their policy: "+explain.Acts(c.Acts)+".")
 	case *commands.ResetPassword:
 		notes = append(notes, lastApproverNote(s, c.Name))
-		if was := s.Accounts[c.Name]; c.Link == nil {
+		if c.Link == nil {
+			was := s.Accounts[c.Name]
 			notes = append(notes, review.LiftedGroups(was, was.WithoutBinding().Roles)...)
 		}
 	case *commands.PutAccount:
