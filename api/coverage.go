@@ -24,6 +24,24 @@ type ListKeysRequest struct {
 	Page
 }
 
+// ListKeyProperties returns what each key is for, ordered by slot and label. As for ListKeys, this node
+// reads its active tokens first.
+var ListKeyProperties = declare[[]KeyProperties](Spec{
+	Name: "ListKeyProperties", Summary: "List keys with their purposes and usages",
+	Method: get, Path: "/coverage/properties", May: model.MayView, Reach: Network,
+}, Page{})
+
+// KeyProperties are what one chooses for a new key.
+type KeyProperties struct {
+	Slot string           `json:"slot"`
+	Key  coverage.KeyName `json:"key"`
+	Use  string           `json:"use"` // The purpose of the key: "ca", "ocsp", "other", or "escrow" for a master escrow key.
+
+	Decrypts  *bool `json:"decrypts,omitempty"`   // Whether it is a private key that may decrypt or derive. It is absent if the usages are not known.
+	WrapsOnly bool  `json:"wraps_only,omitempty"` // It is an AES key that wraps keys, and cannot decrypt them.
+	Stays     bool  `json:"stays,omitempty"`      // No copy is extractable, and it is accepted that the key stays on its device.
+}
+
 // ListKeylessCertificates returns the certificates that belong to no key, with their state on each node.
 var ListKeylessCertificates = declare[[]keysync.KeylessCertificate](Spec{
 	Name: "ListKeylessCertificates", Summary: "List certificates without a key",

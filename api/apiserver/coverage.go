@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/api/httperr"
 	"github.com/keyferry/keyferry/api/httpserve"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/cluster/state"
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/keyferry/keyferry/node/coverage"
@@ -20,6 +23,7 @@ import (
 func coverageRoutes() []route {
 	return []route{
 		handle(api.ListKeys, listKeys),
+		handle(api.ListKeyProperties, listKeyProperties),
 		handle(api.ListKeylessCertificates, listKeylessCertificates),
 		handle(api.WaitForKeys, waitForKeys),
 		handle(api.AcceptKey, acceptKey),
@@ -51,6 +55,37 @@ func listKeys(c *call, q api.ListKeysRequest) ([]coverage.KeyCoverage, error) {
 	c.lookAtSlots(q.Slot)
 	list, _, _ := c.cfg.Situation.Coverage(c.m)
 	return paginate(c, q.Page, filter.Of(list), func(k coverage.KeyCoverage) string { return k.Key.Fingerprint + k.Slot })
+}
+
+func listKeyProperties(c *call, p api.Page) ([]api.KeyProperties, error) {
+	c.lookAtSlots("")
+	keys, _, _ := c.cfg.Situation.Coverage(c.m)
+	s := c.m.State()
+
+	var list []api.KeyProperties
+	for _, k := range keys {
+		list = append(list, propertiesOf(s, k))
+	}
+	return paginate(c, p, list, func(k api.KeyProperties) string { return k.Key.Fingerprint + k.Slot })
+}
+
+// propertiesOf uses only what the nodes have reported, so it reads no HSM.
+func propertiesOf(s *state.State, k coverage.KeyCoverage) api.KeyProperties {
+	p := api.KeyProperties{Slot: k.Slot, Key: k.Key, Use: s.KeyKind(k.Slot, k.Key.Fingerprint), Stays: k.Accepted != nil}
+
+	var details coverage.KeyDetails
+	for _, node := range k.Holders {
+		held := s.Keys[k.Slot][node].List().Get(k.Key.Fingerprint)
+		details.Copies = append(details.Copies, coverage.KeyCopy{Node: node, Held: held})
+		p.Stays = p.Stays && !held.Extractable
+	}
+
+	usage, known := details.Usage()
+	p.WrapsOnly = strings.HasPrefix(k.Key.Type, hsm.AES) && usage&hsm.UseWrap != 0 && usage&hsm.OpensWrapped == 0
+	if known {
+		p.Decrypts = new(k.Key.Class == model.PrivateKey && usage&(hsm.UseDecrypt|hsm.UseDerive) != 0)
+	}
+	return p
 }
 
 // lookAtSlots reads this node's token in a slot, or in all active slots, so that the answer has the latest changes.
