@@ -112,6 +112,9 @@ func (p deployment) report(verb, text string, flags ...string) describecmd.Repor
 	}
 
 	status := map[string]int{"diff": base.ExitNo, "apply": base.ExitFailed}[verb]
+	if slices.ContainsFunc(r.Changes, func(c describecmd.Change) bool { return c.State == "refused" }) {
+		status = base.ExitFailed
+	}
 	if differs := len(leftOf(r)) > 0; differs != (err != nil) || (differs && base.ExitStatus(err) != status) {
 		p.t.Fatalf("%s: %v\n%s", verb, err, out)
 	}
@@ -183,6 +186,7 @@ func TestDescription(t *testing.T) {
 		{"random", deployment.testRandom},
 		{"killed, and two at once", deployment.testInterrupted},
 		{"keys", deployment.testKeys},
+		{"errors in a file", deployment.testErrors},
 		{"prune", deployment.testPrune},
 		{"isolated slots", deployment.testIsolation},
 		{"approvals", deployment.testApprovals},
@@ -382,6 +386,8 @@ func (p deployment) testApprovals() {
 	p.approveAll(ida)
 	ci.converges(asked + "per_minute = 6000\n")
 
+	ci.testChangedFile(p, ida)
+
 	// The policies come last, so the slot needs no approval.
 	text := "[slots.first]\nfor = 'servers'\nkeys.a = {}\n[policies.two-person]\n[policies.'key.destroy']\nneeds = 2\n"
 	ci.converges(text)
@@ -391,6 +397,7 @@ func (p deployment) testApprovals() {
 
 	text += "[slots.second]\nfor = 'servers'\nkeys.b = {}\n"
 	ci.asksOnce(text, `needs_approval: create slot "second"`, `later: create key "b" in slot "second"`)
+	p.requireSaid(ci.report("diff", text).Changes[0].Remark, "second round of approvals")
 	p.approveAll(ida)
 	ci.asksOnce(text, `needs_approval: change slot "second"`, `needs_approval: change slot "second"`, `later: create key "b" in slot "second"`)
 	p.approveAll(ida)
@@ -400,6 +407,7 @@ func (p deployment) testApprovals() {
 	ci.asksOnce(promoted, `needs_approval: change account "bert"`)
 	ida.send("/approvals/"+p.waiting()[0].ID+"/reject", url.Values{"reason": {"He has left."}})
 	ci.asksOnce(promoted, `rejected: change account "bert"`)
+	ci.leaves(ci.report("diff", "[people.bert]\nroles = ['backup-operator']\n"), `planned: change account "bert"`)
 	ci.leaves(ci.report("apply", promoted, "--ask-again"), `needs_approval: change account "bert"`)
 	p.approveAll(ida)
 	ci.converges(promoted)
@@ -409,6 +417,8 @@ func (p deployment) testApprovals() {
 	p.asksOnce(added, `needs_approval: create account "carl"`, `needs_approval: create client "app"`)
 	p.approveAll(ida, p.loggedIn("olaf"))
 	p.converges(added)
+
+	ci.testRequestsOfEachKind(p, ida)
 
 	own := ci.report("diff", "[people.ida]\n[people.olaf]\n[people.anna]\n[people.bert]\n[people.team]\n[end]\n", "--prune")
 	ci.leaves(own, `planned: remove account "carl"`, `planned: remove account "dora"`)

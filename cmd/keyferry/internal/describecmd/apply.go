@@ -33,6 +33,7 @@ type run struct {
 
 	cluster plan.Cluster
 	plan    plan.Plan
+	earlier map[string]bool // the IDs of the requests for approval that the run has begun with
 
 	attempts map[string]attempt // by the ID of the step
 	made     []Change
@@ -48,17 +49,34 @@ type attempt struct {
 }
 
 func (r *run) replan(ctx context.Context) error {
-	cluster, err := readFor(ctx, r.app, r.want, r.cluster)
+	cluster, err := readFor(ctx, r.app, r.want)
 	if err != nil {
 		return err
 	}
 
 	r.cluster = cluster
 	r.plan = plan.New(cluster, r.want, r.prune)
+	r.spareNewRequests()
 	return nil
 }
 
+// spareNewRequests keeps a run from withdrawing requests that were made since it has begun. Otherwise two runs with different files
+// would undo each other without end.
+func (r *run) spareNewRequests() {
+	if r.earlier == nil {
+		r.earlier = map[string]bool{}
+		for _, request := range r.cluster.Requests {
+			r.earlier[request.ID] = true
+		}
+	}
+	r.plan.Steps = slices.DeleteFunc(r.plan.Steps, func(s plan.Step) bool { return s.Action == plan.Withdraw && !r.earlier[s.Withdraws] })
+}
+
 func (r *run) apply(ctx context.Context) error {
+	if slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Invalid != nil }) {
+		r.print(r.preview(ctx))
+		return errors.New("nothing was changed, because the file has an error: correct the changes that are refused")
+	}
 	if err := r.confirmPlan(ctx); err != nil {
 		return err
 	}
@@ -116,7 +134,7 @@ func (r *run) due(which func(plan.Step) bool) (steps []plan.Step) {
 		if len(steps) > 0 && s.Stage != steps[0].Stage {
 			break
 		}
-		if s.Call != nil && s.After == "" && !r.wasRejected(s) && which(s) {
+		if s.Call != nil && s.Invalid == nil && s.After == "" && !r.wasRejected(s) && which(s) {
 			steps = append(steps, s)
 		}
 	}
@@ -138,7 +156,7 @@ func (r *run) wasBusy(s plan.Step) bool {
 func (r *run) mayBeRace(s plan.Step) bool {
 	a := r.attempts[s.ID()]
 	refusal, refused := errors.AsType[*api.Error](a.err)
-	if !refused || s.After != "" || r.waitingRequest(s) != "" {
+	if !refused || s.After != "" || r.waitingRequest(s) != "" || r.isBlocked(s) {
 		return false
 	}
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/description"
@@ -28,7 +29,11 @@ applications, destinations, recipients and policies. The file has no secret and 
 so it can be kept in git, and applied to another cluster.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			cluster, err := readWhole(c.Context(), a)
+			if a.Format == base.FormatJSON && files.IsStdout(file) {
+				return base.UsageError("a description is always TOML: leave out -o json, or write it to a file with --file")
+			}
+
+			cluster, err := readCluster(c.Context(), a)
 			if err != nil {
 				return err
 			}
@@ -67,7 +72,7 @@ func diffCommand(a *base.App) *cobra.Command {
 		Use:   "diff FILE",
 		Short: "Show how the cluster differs from a file",
 		Long: `Show each change that "keyferry description apply" would make, with its consequences. The command
-changes nothing, and exits with status 3 if there is a change.`,
+changes nothing, and exits with status 3 if there is a change, or with 1 if the node would refuse one.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := r.start(c, args[0]); err != nil {
@@ -76,6 +81,10 @@ changes nothing, and exits with status 3 if there is a change.`,
 
 			report := r.preview(c.Context())
 			r.print(report)
+			refused := slices.DeleteFunc(slices.Clone(report.Changes), func(c Change) bool { return c.State != stateRefused })
+			if len(refused) > 0 {
+				return fmt.Errorf("the node would refuse %s of the file", base.Count(len(refused), "change"))
+			}
 			if len(report.Changes) > 0 {
 				return a.Found(c, "the cluster differs from the file in %s", base.Count(len(report.Changes), "change"))
 			}
@@ -120,7 +129,7 @@ func (r *run) start(c *cobra.Command, path string) error {
 
 	r.want, err = description.Parse(file)
 	if err == nil && r.prune && r.want.End == nil {
-		err = errors.New("its last line is not [end], so it may be cut off: --prune needs that line")
+		err = errors.New("its last line is not [end], so it may be cut off: for --prune, add that line at the end of the file, or move it there")
 	}
 	if err != nil {
 		return errors.New(base.Printable(fmt.Sprintf("%s: %v", path, err)))

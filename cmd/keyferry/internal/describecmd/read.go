@@ -10,7 +10,6 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/description"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/plan"
-	"github.com/keyferry/keyferry/node/coverage"
 )
 
 // A reading is a series of calls that ends at its first error.
@@ -32,7 +31,7 @@ func get[Q, A any](r *reading, what string, op api.Op[Q, A], q Q) (a A) {
 	return a
 }
 
-// readCluster reads all but the details of keys.
+// readCluster reads all that an export needs.
 func readCluster(ctx context.Context, a *base.App) (plan.Cluster, error) {
 	status, err := a.MemberStatus(ctx)
 	if err != nil {
@@ -46,7 +45,7 @@ func readCluster(ctx context.Context, a *base.App) (plan.Cluster, error) {
 		Caller:       get(r, "the caller", api.GetCaller, api.None{}),
 		Nodes:        base.Each(status.Nodes, func(n api.NodeStatus) string { return n.Name }),
 		Settings:     get(r, "the settings", api.GetSettings, api.None{}),
-		Keys:         byName(get(r, "the keys", api.ListKeys, api.ListKeysRequest{})),
+		Keys:         byName(get(r, "the keys", api.ListKeyProperties, api.Page{})),
 		Slots:        get(r, "the slots", api.ListSlots, api.None{}),
 		People:       get(r, "the people", api.ListPeople, api.Page{}),
 		Clients:      get(r, "the clients", api.ListSigningClients, api.Page{}),
@@ -55,14 +54,13 @@ func readCluster(ctx context.Context, a *base.App) (plan.Cluster, error) {
 		Recipients:   get(r, "the recipients", api.ListRecipients, api.Page{}),
 		Policies:     get(r, "the policies", api.ListPolicies, api.None{}),
 		UsualNodes:   map[string][]string{},
-		Details:      map[plan.KeyName]api.GetKeyResponse{},
 		Absent:       map[plan.KeyName]string{},
 	}
 	return c, r.err
 }
 
-func byName(keys []coverage.KeyCoverage) map[plan.KeyName][]coverage.KeyCoverage {
-	named := map[plan.KeyName][]coverage.KeyCoverage{}
+func byName(keys []api.KeyProperties) map[plan.KeyName][]api.KeyProperties {
+	named := map[plan.KeyName][]api.KeyProperties{}
 	for _, k := range keys {
 		name := plan.KeyName{Slot: k.Slot, Label: k.Key.Label}
 		named[name] = append(named[name], k)
@@ -70,25 +68,8 @@ func byName(keys []coverage.KeyCoverage) map[plan.KeyName][]coverage.KeyCoverage
 	return named
 }
 
-// readWhole reads a cluster with the details of all keys.
-func readWhole(ctx context.Context, a *base.App) (plan.Cluster, error) {
-	c, err := readCluster(ctx, a)
-	r := &reading{ctx: ctx, client: a.Node, err: err}
-	for name, keys := range c.Keys {
-		if len(keys) == 1 {
-			c.Details[name] = readKey(r, keys[0])
-		}
-	}
-	return c, r.err
-}
-
-func readKey(r *reading, k coverage.KeyCoverage) api.GetKeyResponse {
-	return get(r, fmt.Sprintf("the key %q", k.Key.Label), api.GetKey, api.KeyRef{Slot: k.Slot, Key: k.Key.Fingerprint})
-}
-
-// readFor reads what the plan for a description needs. Each key takes a call, so it keeps the details of an earlier reading where they
-// have the described purpose.
-func readFor(ctx context.Context, a *base.App, want description.Description, earlier plan.Cluster) (plan.Cluster, error) {
+// readFor reads what the plan for a description needs.
+func readFor(ctx context.Context, a *base.App, want description.Description) (plan.Cluster, error) {
 	c, err := readCluster(ctx, a)
 	r := &reading{ctx: ctx, client: a.Node, err: err}
 	for _, slot := range c.Slots.Slots {
@@ -97,17 +78,9 @@ func readFor(ctx context.Context, a *base.App, want description.Description, ear
 			c.UsualNodes[slot.Label] = readUsualNodes(r, c, slot.Label)
 		}
 
-		for label, key := range described.Keys {
-			name := plan.KeyName{Slot: slot.Label, Label: label}
-			known := earlier.Details[name]
-			switch keys := c.Keys[name]; {
-			case len(keys) == 0:
+		for label := range described.Keys {
+			if name := (plan.KeyName{Slot: slot.Label, Label: label}); len(c.Keys[name]) == 0 {
 				readAbsent(r, c, name)
-			case len(keys) > 1:
-			case known.Key == keys[0].Key && (key.Purpose == nil || *key.Purpose == known.Use):
-				c.Details[name] = known
-			default:
-				c.Details[name] = readKey(r, keys[0])
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/base"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/description"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/plan"
+	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/review"
 )
 
@@ -32,6 +33,7 @@ type Change struct {
 	Command   string                   `json:"command,omitempty"`   // with which a person makes it
 	Then      string                   `json:"then,omitempty"`      // with which a person gets its secret, once it is made
 	Collector string                   `json:"collector,omitempty"` // who collects that secret in WebConf instead, after the request of an API token
+	Remark    string                   `json:"remark,omitempty"`    // what else a person should know
 	Review    *review.Review           `json:"review,omitempty"`
 }
 
@@ -47,15 +49,17 @@ const (
 )
 
 func changeOf(s plan.Step) Change {
-	return Change{Action: s.Action, Object: s.Object, Settings: s.Differences, State: statePlanned}
+	return Change{Action: s.Action, Object: s.Object, Settings: s.Differences, Remark: s.Remark, State: statePlanned}
 }
 
 // outcome says why a step is not made yet.
 func (r *run) outcome(s plan.Step) Change {
 	c := changeOf(s)
 	last, tried := r.attempts[s.ID()]
-	request := r.cluster.LatestRequest(s)
 	switch waiting := r.waitingRequest(s); {
+	case s.Invalid != nil:
+		c.State = stateRefused
+		c.Reason = s.Invalid.Error()
 	case s.After != "":
 		c.State = stateLater
 		c.Reason = "It comes after: " + s.After + "."
@@ -65,29 +69,49 @@ func (r *run) outcome(s plan.Step) Change {
 		c.Command = s.Command
 	case r.wasRejected(s):
 		c.State = stateRejected
-		c.Request = request.ID
-		c.Reason = fmt.Sprintf("The request %s was %s. Correct the file, or apply it with --ask-again.", request.ID, request.Result)
+		c.Request = s.Asked.ID
+		c.Reason = fmt.Sprintf("The request %s was %s. Correct the file, or apply it with --ask-again.", s.Asked.ID, s.Asked.Result)
 	case waiting != "":
 		c.State = stateApproval
 		c.Request = waiting
 		c.Reason = "It waits for approval, as request " + waiting + "."
 		c.Then = s.Then
 		c.Collector = s.Collector
+	case r.isBlocked(s):
+		c.State = stateLater
+		c.Reason = rivalText(s.Rival)
 	case tried && last.err == nil:
 		c.State = stateRefused
 		c.Reason = "The node has accepted this, but stores another value. Write that value into the file."
 	case tried:
 		c.State = stateRefused
-		c.Reason = refusalText(last.err)
+		c.Reason = refusalText(s, last.err)
+	case s.Rival.ID != "":
+		c.Reason = rivalText(s.Rival)
 	}
 	return c
 }
 
-func refusalText(err error) string {
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Loss != "" {
+func refusalText(s plan.Step, err error) string {
+	refusal, refused := errors.AsType[*api.Error](err)
+	switch {
+	case refused && refusal.Loss != "":
 		return refusal.Message + ". To confirm, add --accept-loss " + refusal.Loss
+	case refused && refusal.Code == api.Refused && s.IfRefused != "":
+		return refusal.Message + ". " + s.IfRefused
 	}
 	return err.Error()
+}
+
+func rivalText(v approvals.View) string {
+	return fmt.Sprintf("The request %s of %s asks for something else: %s. This change cannot be requested while that one waits.",
+		v.ID, v.Asker.Name+v.Asker.Via(), plan.Summary(v))
+}
+
+// isBlocked reports whether the cluster has refused to request a step, because another request about its object waits.
+func (r *run) isBlocked(s plan.Step) bool {
+	refusal, refused := errors.AsType[*api.Error](r.attempts[s.ID()].err)
+	return refused && refusal.Reason == model.RequestedEarlier && s.Rival.ID != ""
 }
 
 // waitingRequest returns the ID of the request for approval that a step waits for, or "".
@@ -99,7 +123,7 @@ func (r *run) waitingRequest(s plan.Step) string {
 	}
 
 	// The cluster refuses a second request for the same object as a conflict.
-	request := r.cluster.LatestRequest(s)
+	request := s.Asked
 	waits := request.State == model.ApprovalWaiting && !request.Outdated
 	if waits && ((!tried && !request.Approved) || api.CodeOf(last.err) == api.Conflict) {
 		return request.ID
@@ -107,10 +131,10 @@ func (r *run) waitingRequest(s plan.Step) string {
 	return ""
 }
 
-// wasRejected reports whether people have rejected the caller's last request for a step. That holds until the request would have expired,
-// so that a pipeline does not ask again with each run.
+// wasRejected reports whether people have rejected the caller's last request for exactly this step. That holds until the request would have
+// expired, so that a pipeline does not ask again with each run.
 func (r *run) wasRejected(s plan.Step) bool {
-	request := r.cluster.LatestRequest(s)
+	request := s.Asked
 	return !r.askAgain && request.Mine && request.State == model.ApprovalRejected && time.Now().Before(request.Expires)
 }
 
@@ -124,7 +148,7 @@ func (r *run) print(report Report) {
 }
 
 var (
-	signs = map[string]string{plan.Create: "+", plan.Change: "~", plan.Remove: "-"}
+	signs = map[string]string{plan.Create: "+", plan.Change: "~", plan.Remove: "-", plan.Withdraw: "-"}
 
 	stateWords = map[string]string{stateDone: ": done", stateLater: ": later", stateApproval: ": needs approval", stateRejected: ": rejected",
 		statePerson: ": needs a person", stateRefused: ": refused"}
@@ -160,6 +184,9 @@ func (c Change) details() (lines []string) {
 	}
 	if c.Collector != "" {
 		lines = append(lines, "Then "+c.Collector+" collects its secret in WebConf.")
+	}
+	if c.Remark != "" {
+		lines = append(lines, c.Remark)
 	}
 	return lines
 }

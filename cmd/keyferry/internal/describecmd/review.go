@@ -51,7 +51,7 @@ func (r *run) foresee(ctx context.Context, s plan.Step, change *Change) {
 		change.Reason = "There is no review for this caller: " + err.Error()
 	default:
 		change.State = stateRefused
-		change.Reason = err.Error()
+		change.Reason = refusalText(s, err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package description
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/node/keys/presets"
+	"github.com/keyferry/keyferry/node/members/settings"
 )
 
 // The values of a slot's mode and synchronization that the command line names differently than the API.
@@ -20,7 +22,8 @@ const (
 
 // check refuses the values from which no call can be made. The node checks all others.
 func (d Description) check() error {
-	return errors.Join(
+	return cmp.Or(
+		within("settings", checkSettings(d.Settings)),
 		checkEach("slots", d.Slots, checkSlot),
 		checkEach("people", d.People, checkPerson),
 		checkEach("clients", d.Clients, checkClient),
@@ -33,14 +36,27 @@ func (d Description) check() error {
 func checkEach[T any](table string, objects map[string]T, check func(name string, object T) error) error {
 	for _, name := range slices.Sorted(maps.Keys(objects)) {
 		if err := check(name, objects[name]); err != nil {
-			return fmt.Errorf("%s.%q: %w", table, name, err)
+			return within(table, within(name, err))
+		}
+	}
+	return nil
+}
+
+func checkSettings(s Settings) error {
+	fields := s.ByKey()
+	for _, key := range settings.Keys() {
+		if *fields[key] == nil {
+			continue
+		}
+		if err := settings.Put(new(model.Settings), key, string(**fields[key])); err != nil {
+			return within(key, err)
 		}
 	}
 	return nil
 }
 
 func checkSlot(_ string, s Slot) error {
-	return errors.Join(
+	return cmp.Or(
 		checkOneOf("for", s.For, presets.Names()...),
 		checkOneOf("mode", s.Mode, model.Generated, model.Manual, Stored, model.Shared),
 		checkOneOf("sync", s.SyncMode, model.Automatic, model.OnApproval, Files, model.ByDevice),
@@ -105,5 +121,5 @@ func checkOneOf(setting string, value *string, choices ...string) error {
 	if value == nil || slices.Contains(choices, *value) {
 		return nil
 	}
-	return fmt.Errorf("%s must be one of %s", setting, strings.Join(choices, ", "))
+	return within(setting, fmt.Errorf("it must be one of %s", strings.Join(choices, ", ")))
 }

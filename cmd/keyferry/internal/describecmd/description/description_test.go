@@ -79,6 +79,12 @@ func TestNoPartOfAFileHasAnEnd(t *testing.T) {
 	}
 }
 
+func TestTablesAfterTheEnd(t *testing.T) {
+	if d := mustParse(t, "[end]\n[people.anna]\n"); d.End != nil || len(d.People) != 1 {
+		t.Errorf("%+v", d)
+	}
+}
+
 func TestWrongFiles(t *testing.T) {
 	for file, want := range map[string]string{
 		"":                   "describes nothing",
@@ -87,16 +93,22 @@ func TestWrongFiles(t *testing.T) {
 		"[settings]\ncolour = 'red'\n":                            "line 2: there is no setting settings.colour",
 		"[slots.a]\nkeys.b = { size = 2048 }\n":                   "line 2: there is no setting",
 		"[slot.a]\n":                                              "line 1: there is no setting slot.a",
-		"[people.anna]\nroles = 'hunter2'\n":                      "line 2: the value has the wrong type",
-		"[people.anna]\nfull_name = hunter2\n":                    "line 2: ",
+		"[people.anna]\nroles = 'hunter2'\n":                      "line 2: people.anna.roles must be a list of texts",
+		"[slots.a]\nrotate_days = '90'\n":                         "line 2: slots.a.rotate_days must be a whole number",
+		"[slots.a]\nkeys.b = { decrypt = 'yes' }\n":               "decrypt is true or false",
+		"[slots.a]\nkeys.release-2.4 = {}\n":                      `if "release-2.4" is one name, it needs these quotes`,
+		"[slots.a]\nfor = “servers”\n":                            "need straight quotes",
+		"[[people]]\nname = 'anna'\n":                             "line 1: people must be a table for each name, such as [people.NAME]",
+		"[settings]\nsession_idle = '20 minutes'\n":               "line 2: settings.session_idle: ",
+		"[slots]\n\n'a.b' = { mode = 'manaul' }\n":                `line 3: slots."a.b".mode: `,
+		"[people.anna]\nfull_name = hunter2\n":                    "line 2, column 13: ",
 		"[people.anna]\n[people.bert]\n[people.anna]\n":           "line 3: ",
-		"[people.anna]\n<<<<<<< HEAD\n":                           "line 2: ",
+		"[people.anna]\n<<<<<<< HEAD\n":                           "line 2, column 1: ",
 		"[people.anna]\nfull_name = 'M\xfcller'\n":                "line 2: ",
-		"[end]\n[people.anna]\n":                                  "[end] must be its last line",
-		"[slots.a]\nmode = 'sometimes'\n":                         `slots."a": mode must be one of`,
+		"[slots.a]\nmode = 'sometimes'\n":                         "line 2: slots.a.mode: it must be one of",
 		"[policies.two-person]\nneeds = 2\n":                      "a set has only",
-		"[policies.'key.eat']\nneeds = 2\n":                       "no policy can be about",
-		"[policies.key.destroy]\nneeds = 2\n":                     "line 1: ",
+		"[policies.'key.eat']\nneeds = 2\n":                       `line 1: policies."key.eat": no policy can be about`,
+		"[policies.key.destroy]\nneeds = 2\n":                     `line 1: there is no setting policies.key.destroy (if "key.destroy" is one name`,
 		"[destinations.a]\naddress = 'sftp://me:hunter2@host/'\n": "must not contain a password",
 	} {
 		_, err := Parse([]byte(file))

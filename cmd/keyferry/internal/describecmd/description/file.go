@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
-	"strings"
 
 	"github.com/keyferry/keyferry/internal/files"
 	"github.com/pelletier/go-toml/v2"
@@ -39,13 +38,13 @@ func Parse(file []byte) (Description, error) {
 		return Description{}, settingError(err)
 	}
 
-	switch {
-	case reflect.DeepEqual(d, Description{End: d.End}):
+	if reflect.DeepEqual(d, Description{End: d.End}) {
 		return Description{}, errors.New("it describes nothing")
-	case d.End != nil && !endsWhole.Match(text):
-		return Description{}, errors.New("[end] must be its last line")
 	}
-	return d, d.check()
+	if !endsWhole.Match(text) {
+		d.End = nil
+	}
+	return d, withLine(text, d.check())
 }
 
 // addEmptyTables creates the maps for tables without entries, which the decoder leaves nil. It does set a pointer to a struct.
@@ -76,37 +75,6 @@ func ensureMap[T any](m *map[string]T, table *struct{}) {
 	if *m == nil && table != nil {
 		*m = map[string]T{}
 	}
-}
-
-// syntaxError adds the line to an error in a file that is not TOML.
-func syntaxError(err error) error {
-	malformed, ok := errors.AsType[*toml.DecodeError](err)
-	if !ok {
-		return err
-	}
-
-	line, _ := malformed.Position()
-	return fmt.Errorf("line %d: %w", line, err)
-}
-
-// settingError words an error in a valid TOML file, because the text of the decoder names Go types.
-func settingError(err error) error {
-	if unknown, ok := errors.AsType[*toml.StrictMissingError](err); ok {
-		var list []string
-		for _, e := range unknown.Errors {
-			line, _ := e.Position()
-			list = append(list, fmt.Sprintf("line %d: there is no setting %s", line, strings.Join(e.Key(), ".")))
-		}
-		return errors.New(strings.Join(list, "; "))
-	}
-
-	mistyped, ok := errors.AsType[*toml.DecodeError](err)
-	if !ok {
-		return err
-	}
-
-	line, _ := mistyped.Position()
-	return fmt.Errorf("line %d: the value has the wrong type", line)
 }
 
 // Marshal returns the file of a description. Equal descriptions give the same bytes.

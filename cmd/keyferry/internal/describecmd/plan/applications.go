@@ -55,9 +55,17 @@ func (p *planner) planApplications() {
 func (p *planner) planApplication(name string, want description.Application) {
 	old := find(p.cluster.Applications, func(a model.App) bool { return a.Name == name })
 	added := slices.DeleteFunc(slices.Clone(value(want.Slots)), func(label string) bool { return slices.Contains(old.Slots, label) })
+	q := applicationRequest(name, old, want)
+	target := completedApplication(q, old)
 	s := Step{Stage: stagePrograms, Action: Create, Object: named("application", name), Differences: description.Given(want),
 		topic: applicationTopics(name)[0], needs: slices.Concat(slotTopics(added...), applicationTopics(value(want.After)...)),
-		Call: calling(api.PutApplication, applicationRequest(name, old, want)), Request: requestFor(&commands.PutApp{App: model.App{Name: name}})}
+		Call: calling(api.PutApplication, q), Invalid: target.Validate()}
+	s.Request = requestFor(target).judging(func(c *commands.PutApp) fit {
+		c.App.Delivery = c.App.Delivery.Filled()
+		_, asked := p.cluster.describeApplication(c.App)
+		_, rest := p.cluster.describeApplication(target.App)
+		return fitOf(asked, want, rest).provided(slices.Equal(*sorted(c.App.Nodes), *sorted(target.App.Nodes)))
+	})
 
 	have, exists := p.have.Applications[name]
 	switch {
@@ -75,6 +83,22 @@ func (p *planner) planApplication(name string, want description.Application) {
 	default:
 		p.add(s)
 	}
+}
+
+// completedApplication returns the command for a call, in which an application keeps what the call leaves out.
+func completedApplication(q api.PutApplicationRequest, old model.App) *commands.PutApp {
+	app := q.App
+	app.Name = q.Application
+	app.After = *cmp.Or(q.After, &old.After)
+	app.Restart.Kind = cmp.Or(app.Restart.Kind, model.RestartNone)
+	app.Delivery = app.Delivery.Filled()
+	if app.Slots == nil {
+		app.Slots = old.Slots
+	}
+	if app.Nodes == nil {
+		app.Nodes = old.Nodes
+	}
+	return &commands.PutApp{App: app}
 }
 
 // applicationRequest completes the restart and the delivery from the old ones, because the API takes each as a whole.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -85,23 +86,63 @@ func (p *planner) newClient(s Step, name string, want description.Client) Step {
 	s.needs = slices.Concat(slotTopics(value(want.Slot)), keyTopics(value(want.Slot), want.Keys))
 
 	kind := cmp.Or(value(want.Kind), description.HTTPS)
+	q := signing.NewClient{
+		Name: name, Slot: value(want.Slot), Keys: value(want.Keys), AllKeys: value(want.AllKeys), Uses: value(want.Purposes),
+		Rights: value(want.Rights), NewKeys: value(want.NewKeys), PerMinute: value(want.PerMinute), Record: value(want.Record),
+		Owner: value(want.Owner), Days: value(want.Days), Closed: value(want.Closed),
+		PKCS11: kind != description.HTTPS, Replicas: kind == description.Replicas, OnNodes: kind == description.OnNodes,
+	}
+	s.Request = newClientRequest(q)
+	if !q.OnNodes {
+		s.Invalid = termsOf(q).CheckTerms()
+	}
+
 	if kind == description.HTTPS && !p.hasToken() { // for an API token, the node creates no secret until a person asks for it
 		s.Obstacle = "A person must create it, because its client secret is shown only then."
 		s.Command = createClientCommand(name, want).String()
 		return s
 	}
 
-	s.Call = calling(api.AddSigningClient, signing.NewClient{
-		Name: name, Slot: value(want.Slot), Keys: value(want.Keys), AllKeys: value(want.AllKeys), Uses: value(want.Purposes),
-		Rights: value(want.Rights), NewKeys: value(want.NewKeys), PerMinute: value(want.PerMinute), Record: value(want.Record),
-		Owner: value(want.Owner), Days: value(want.Days), Closed: value(want.Closed),
-		PKCS11: kind != description.HTTPS, Replicas: kind == description.Replicas, OnNodes: kind == description.OnNodes,
-	})
-	s.Request = requestFor(&commands.AddClient{Client: model.Client{Name: name}})
+	s.Call = calling(api.AddSigningClient, q)
 	if kind == description.OnNodes { // the nodes write its PIN to a file
 		return s
 	}
 	return p.withSecret(s, command{"clients", "new-code", name})
+}
+
+// termsOf returns the client that the node would create.
+func termsOf(q signing.NewClient) model.Client {
+	c := model.Client{Name: q.Name, Slot: q.Slot, Keys: q.Keys, OwnKeys: len(q.Keys) == 0 && !q.AllKeys, Uses: q.Uses,
+		Rights: *sorted(signing.WithImpliedRights(q.Rights)), NewKeys: q.NewKeys, Record: q.Record, Owner: q.Owner, Until: time.Now(),
+		PerMinute: cmp.Or(q.PerMinute, signing.DefaultPerMinute), PKCS11: q.PKCS11, Replicas: q.Replicas, OnNodes: q.OnNodes}
+	if q.PKCS11 {
+		c.PerMinute = cmp.Or(q.PerMinute, signing.DefaultPKCS11PerMinute)
+	}
+	if len(c.Uses) == 0 {
+		c.Uses = []string{model.UseOther}
+	}
+	return c
+}
+
+func askedClient(c model.Client) description.Client {
+	_, d := describeClient(signing.ClientStatus{Client: c})
+	return d
+}
+
+func newClientRequest(q signing.NewClient) Request {
+	return requestFor(&commands.AddClient{Client: model.Client{Name: q.Name}}).judgingAt(func(c *commands.AddClient, made time.Time) fit {
+		terms := termsOf(q)
+		if q.OnNodes && len(q.Uses) == 0 { // the node chooses these by the slot
+			terms.Uses = c.Client.Uses
+		}
+		if q.OnNodes && len(q.Rights) == 0 {
+			terms.Rights = c.Client.Rights
+		}
+
+		sameDays := q.Days == 0 || c.Client.Until.Sub(made.AddDate(0, 0, q.Days)).Abs() < time.Hour
+		f := fitOf(askedClient(c.Client), askedClient(terms), description.Client{})
+		return f.provided(sameDays && c.Closed == q.Closed && c.Client.Certificate == "")
+	})
 }
 
 func createClientCommand(name string, want description.Client) command {
@@ -140,6 +181,24 @@ func (p *planner) changedClient(s Step, name string, have, want description.Clie
 	want.Rights = ifGiven(want.Rights, signing.WithImpliedRights(value(want.Rights)))
 	s.Differences = description.Compare(have, want)
 	s.Call = calling(api.ChangeSigningClient, api.ChangeSigningClientRequest{SigningClientRef: api.SigningClientRef{Name: name}, ClientChange: change})
-	s.Request = requestFor(&commands.ChangeClient{Name: name})
+	s.Request = requestFor(&commands.ChangeClient{Name: name}).judging(func(c *commands.ChangeClient) fit {
+		asked := askedClient(c.AppliedTo(client.Client))
+		return fitOf(asked, want, restOfClient(have, want, asked)).provided(c.Until.Equal(client.Until))
+	})
 	return s
+}
+
+// restOfClient returns a client without the settings that a change replaces by others.
+func restOfClient(have, want, asked description.Client) description.Client {
+	if want.Keys != nil || value(want.AllKeys) || value(want.OwnKeys) {
+		have.Keys = nil
+		have.AllKeys = nil
+		have.OwnKeys = nil
+	}
+
+	keepsNewKeys := slices.Contains(value(asked.Rights), model.RightCreate) && slices.Contains(value(asked.Purposes), value(have.NewKeys))
+	if !keepsNewKeys {
+		have.NewKeys = nil
+	}
+	return have
 }

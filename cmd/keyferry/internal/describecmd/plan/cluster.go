@@ -9,7 +9,6 @@ import (
 	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/access/people"
 	"github.com/keyferry/keyferry/node/clients/signing"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/members/settings"
 )
 
@@ -29,9 +28,8 @@ type Cluster struct {
 
 	UsualNodes map[string][]string // by slot without keys: the nodes that a repeated request would give a token
 
-	Keys    map[KeyName][]coverage.KeyCoverage // several keys can have one name
-	Details map[KeyName]api.GetKeyResponse     // of the keys in question, if no other has their name
-	Absent  map[KeyName]string                 // what has happened to the keys in question that no node has any more
+	Keys   map[KeyName][]api.KeyProperties // several keys can have one name
+	Absent map[KeyName]string              // what has happened to the keys in question that no node has any more
 }
 
 // A KeyName is a label in a slot.
@@ -47,7 +45,7 @@ func (c Cluster) SeesAll() bool {
 	})
 }
 
-// Export returns the description of a cluster, with notes on what it lacks. Details must have all keys.
+// Export returns the description of a cluster, with notes on what it lacks.
 func (c Cluster) Export() (description.Description, []string) {
 	d := c.describe()
 	notes := c.exportKeys(d.Slots)

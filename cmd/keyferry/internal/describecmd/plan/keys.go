@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,27 +10,28 @@ import (
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/description"
-	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/internal/text"
 	"github.com/keyferry/keyferry/node/clients/signing"
-	"github.com/keyferry/keyferry/node/coverage"
 	"github.com/keyferry/keyferry/node/keys/issuing"
 )
 
-func describeKey(k api.GetKeyResponse) description.Key {
+// keyTypes are those that Keyferry creates on any HSM. A node can tell which of them its token creates only once the slot exists.
+var keyTypes = strings.Fields(`ec-p256 ec-p384 ec-p521 rsa-2048 rsa-3072 rsa-4096 ed25519 ml-dsa-44 ml-dsa-65 ml-dsa-87 ec-secp256k1
+	ec-brainpoolp256r1 ec-brainpoolp256t1 ec-brainpoolp384r1 ec-brainpoolp384t1 ec-brainpoolp512r1 ec-brainpoolp512t1
+	aes-128 aes-192 aes-256 aes-256-wrap hmac-256 hmac-384 hmac-512`)
+
+func describeKey(k api.KeyProperties) description.Key {
 	d := description.Key{Purpose: &k.Use}
 	d.Type = new(issuing.TypeName(k.Key.Type))
-
-	usage, known := k.Usage()
-	switch {
-	case strings.HasPrefix(k.Key.Type, hsm.AES) && usage&hsm.UseWrap != 0 && usage&hsm.OpensWrapped == 0:
+	if k.WrapsOnly {
 		*d.Type += "-wrap"
-	case known && k.Key.Class == model.PrivateKey && usage&(hsm.UseDecrypt|hsm.UseDerive) != 0:
+	}
+	if value(k.Decrypts) {
 		d.Decrypt = new(true)
 	}
 
 	// The slot may make a key non-extractable later, but only one that was created like that is accepted as staying on its device.
-	if k.Accepted != nil && !slices.ContainsFunc(k.Copies, func(c coverage.KeyCopy) bool { return c.Extractable }) {
+	if k.Stays {
 		d.NonExtractable = new(true)
 	}
 	return d
@@ -39,7 +41,7 @@ func describeKey(k api.GetKeyResponse) description.Key {
 func (c Cluster) exportKeys(described map[string]description.Slot) (notes []string) {
 	for name, namesakes := range c.Keys {
 		slot, visible := described[name.Slot]
-		k := c.Details[name]
+		k := namesakes[0]
 		createdIt := func(client signing.ClientStatus) bool { return client.Own[k.Key.Fingerprint] }
 		switch {
 		case !visible:
@@ -102,6 +104,7 @@ func (p *planner) newKey(name KeyName, want description.Key) Step {
 		s.Obstacle = "The slot is not active on " + p.cluster.Slots.Node + "."
 		s.Command = command{"slots", "activate", name.Slot}.String()
 	default:
+		s.Invalid = checkNewKey(name.Label, want)
 		s.Call = calling(api.CreateKey, api.CreateKeyRequest{
 			SlotRef: api.SlotRef{Slot: name.Slot},
 			NewKey: issuing.NewKey{Label: name.Label, Type: value(want.Type), Kind: value(want.Purpose), Decrypt: value(want.Decrypt),
@@ -112,10 +115,18 @@ func (p *planner) newKey(name KeyName, want description.Key) Step {
 	return s
 }
 
+func checkNewKey(label string, want description.Key) error {
+	return cmp.Or(
+		issuing.CheckLabel(label),
+		model.CheckOneOf("type", cmp.Or(value(want.Type), issuing.DefaultType), keyTypes...),
+		model.CheckOneOf("purpose", cmp.Or(value(want.Purpose), model.UseOther), model.KeyKinds()...),
+	)
+}
+
 func (p *planner) planKey(name KeyName, want description.Key) {
-	k := p.cluster.Details[name]
+	k := p.cluster.Keys[name][0]
 	have := describeKey(k)
-	if _, known := k.Usage(); !known {
+	if k.Decrypts == nil {
 		want.Decrypt = nil
 	}
 
@@ -128,6 +139,8 @@ func (p *planner) planKey(name KeyName, want description.Key) {
 
 	s.Differences = description.Compare(have, want)
 	s.Call = calling(api.SetKeyPurpose, api.SetKeyPurposeRequest{KeyRef: api.KeyRef{Slot: name.Slot, Key: k.Key.Fingerprint}, Use: value(want.Purpose)})
-	s.Request = requestFor(&commands.SetPurpose{Slot: name.Slot}).mentioning(k.Key.Fingerprint)
+	s.Request = requestFor(&commands.SetPurpose{Slot: name.Slot}).mentioning(k.Key.Fingerprint).judging(func(c *commands.SetPurpose) fit {
+		return fitOf(description.Key{Purpose: &c.Use}, description.Key{Purpose: want.Purpose}, description.Key{Purpose: have.Purpose})
+	})
 	p.addChange(s)
 }

@@ -34,8 +34,15 @@ func (p *planner) planDestinations() {
 			Call:    calling(api.PutDestination, api.PutDestinationRequest{DestinationRef: api.DestinationRef{Destination: name}, DestinationSettings: q}),
 			Request: requestFor(&commands.SetDestination{Destination: model.Destination{Name: name}})}
 
-		if have, exists := p.have.Destinations[name]; exists {
-			s.Differences = description.Compare(have, storedDestination(name, old, want))
+		have, exists := p.have.Destinations[name]
+		stored := storedDestination(name, old, want)
+		s.Request = s.Request.judging(func(c *commands.SetDestination) fit {
+			_, asked := describeDestination(c.Destination)
+			return fitOf(asked, stored, have)
+		})
+
+		if exists {
+			s.Differences = description.Compare(have, stored)
 			p.addChange(s)
 			continue
 		}
@@ -73,7 +80,8 @@ func newDestination(s Step, name string, want description.Destination) Step {
 		s.Call = nil
 		s.Obstacle = "A person must enter its access key."
 		s.Command = command{"backup", "destinations", "create", name, *want.Address}.with("region", value(want.Region)).String()
-	case outbound.SFTP: // the server must authorize the public key that this prints
+	case outbound.SFTP:
+		s.Remark = "The server takes no backup until the public key of this destination is in the authorized_keys of its user."
 		s.Then = command{"backup", "destinations", "list"}.String()
 	}
 	return s
@@ -104,8 +112,23 @@ func (p *planner) planRecipients() {
 		s := Step{Stage: stageOutbound, Object: named("recipient", name), topic: "recipient/" + name,
 			Call: calling(api.PutRecipient, q), Request: requestFor(&commands.SetRecipient{Recipient: model.Recipient{Name: name}})}
 
-		if have, exists := p.have.Recipients[name]; exists {
-			s.Differences = description.Compare(have, storedRecipient(name, have, want))
+		have, exists := p.have.Recipients[name]
+		whole, err := wholeRecipient(name, have, want)
+		if err == nil {
+			want = storedRecipient(whole, want)
+		}
+		if !exists {
+			_, have = describeRecipient(whole)
+		}
+
+		s.Invalid = err
+		s.Request = s.Request.judging(func(c *commands.SetRecipient) fit {
+			_, asked := describeRecipient(c.Recipient)
+			return fitOf(asked, want, have)
+		})
+
+		if exists {
+			s.Differences = description.Compare(have, want)
 			p.addChange(s)
 			continue
 		}
@@ -120,19 +143,20 @@ func (p *planner) planRecipients() {
 	}
 }
 
-// storedRecipient returns the settings of a file as the node would store them, or unchanged if it would refuse them.
-func storedRecipient(name string, have, want description.Recipient) description.Recipient {
+// wholeRecipient returns the recipient that the node would read from a file, with the settings that it cannot do without.
+func wholeRecipient(name string, have, want description.Recipient) (model.Recipient, error) {
 	whole := want
 	whole.Kind = cmp.Or(want.Kind, have.Kind)
-	whole.To = cmp.Or(want.To, have.To)
-	whole.From = cmp.Or(want.From, have.From)
-	whole.SMTP = cmp.Or(want.SMTP, have.SMTP)
-
-	r, err := outbound.RecipientOf(name, recipientSettings(whole))
-	if err != nil {
-		return want
+	if value(whole.Kind) == value(have.Kind) {
+		whole.To = cmp.Or(want.To, have.To)
+		whole.From = cmp.Or(want.From, have.From)
+		whole.SMTP = cmp.Or(want.SMTP, have.SMTP)
 	}
+	return outbound.RecipientOf(name, recipientSettings(whole))
+}
 
+// storedRecipient returns the settings of a file as the node would store them in a recipient.
+func storedRecipient(r model.Recipient, want description.Recipient) description.Recipient {
 	want.To = ifGiven(want.To, r.To.Items())
 	want.From = ifGiven(want.From, r.From)
 	want.SMTP = ifGiven(want.SMTP, r.Address)

@@ -96,7 +96,9 @@ func (p *planner) planPerson(name string, want description.Person) {
 		want.FullName = new(strings.TrimSpace(*want.FullName))
 	}
 
-	s := Step{Stage: stagePeople, Object: named("account", name), Request: requestFor(&commands.PutAccount{Name: name})}
+	s := Step{Stage: stagePeople, Object: named("account", name)}
+	s.Request = requestFor(&commands.PutAccount{Name: name})
+	s.Invalid = (&commands.PutAccount{Name: name, FullName: value(want.FullName), Roles: grants(value(want.Roles), value(want.Groups))}).Validate()
 	for _, r := range grants(value(want.Roles), nil) {
 		for _, slot := range r.Slots {
 			s.needs = append(s.needs, slotExists(slot))
@@ -122,6 +124,10 @@ func (p *planner) newPerson(s Step, name string, want description.Person) Step {
 		return s
 	}
 
+	s.Request = s.Request.judging(func(c *commands.PutAccount) fit {
+		first := description.Person{FullName: want.FullName, Roles: want.Roles} // a later step disables it
+		return fitOf(askedPerson(c, c.Link != nil), first, description.Person{}).provided(c.New)
+	})
 	s.Call = calling(api.AddPerson, api.AddPersonRequest{Name: name, FullName: value(want.FullName), Roles: roles})
 	return p.withSecret(s, command{"people", "reset-password", name})
 }
@@ -141,6 +147,7 @@ func (p *planner) changedPerson(s Step, name string, have, want description.Pers
 	if value(want.Disabled) && !value(have.Disabled) { // that must not wait for anything else
 		want = description.Person{Disabled: want.Disabled}
 		s.needs = nil
+		s.Invalid = nil
 	}
 
 	if s.Differences = description.Compare(have, description.Person{CompanyLogin: want.CompanyLogin}); len(s.Differences) > 0 {
@@ -159,5 +166,24 @@ func (p *planner) changedPerson(s Step, name string, have, want description.Pers
 
 	s.Differences = description.Compare(have, want)
 	s.Call = calling(api.ChangePerson, q)
+
+	rest := have
+	if q.Roles != nil { // a role takes its group with it
+		rest.Groups = askedPerson(&commands.PutAccount{Roles: *q.Roles}, true).Groups
+	}
+	s.Request = s.Request.judging(func(c *commands.PutAccount) fit {
+		return fitOf(askedPerson(c, value(have.CompanyLogin)), want, rest).provided(!c.New)
+	})
 	return s
+}
+
+// askedPerson describes the account that a command asks for.
+func askedPerson(c *commands.PutAccount, companyLogin bool) description.Person {
+	person := people.Person{FullName: c.FullName, Roles: c.Roles, Disabled: c.Disabled}
+	if companyLogin {
+		person.Company = &people.CompanyAccount{}
+	}
+
+	_, d := describePerson(person)
+	return d
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/description"
 	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/access/approvals"
 )
 
 // A Stage is a group of steps that can be made in any order.
@@ -24,7 +25,8 @@ type Stage int
 
 // The stages, in their order. Those that can take rights from the caller come after all others.
 const (
-	stageSettings Stage = iota
+	stageWithdrawals Stage = iota
+	stageSettings
 	stageSlots
 	stageSlotSettings
 	stagePeople
@@ -44,6 +46,8 @@ const (
 	Create = "create"
 	Change = "change"
 	Remove = "remove"
+
+	Withdraw = "withdraw" // a request for approval
 )
 
 // A Step is one change of one object. It has either Call or Obstacle.
@@ -57,6 +61,14 @@ type Step struct {
 	Request   Request // identifies the request for approval that Call may make
 	Then      string  // the command with which a person completes the step, if it has a secret
 	Collector string  // instead of Then: the account that collects the secret in WebConf
+
+	Remark    string // what else a person should know
+	IfRefused string // follows a refusal of the node
+	Invalid   error  // why the node would refuse the step in any state
+
+	Asked     approvals.View // the newest request for exactly this step, if there is one
+	Rival     approvals.View // a request that waits for something else about its object, and keeps the step from being requested
+	Withdraws string         // the ID of the request that the step withdraws
 
 	Obstacle string // why no call can make the step
 	Command  string // with which a person makes it, if that is possible
@@ -85,6 +97,7 @@ type planner struct {
 	have    description.Description
 	want    description.Description
 	prune   bool
+	settled []Request // about the objects that are as described
 }
 
 // New returns the plan for a description. With prune, it removes what the description lacks, apart from slots and keys.
@@ -98,6 +111,8 @@ func New(c Cluster, want description.Description, prune bool) Plan {
 	p.planDestinations()
 	p.planRecipients()
 	p.planPolicies("", c.clusterPolicies(), want.Policies)
+	p.planRequests()
+	p.noteSecrets()
 
 	slices.SortStableFunc(p.Steps, func(a, b Step) int { return cmp.Compare(a.Stage, b.Stage) })
 	p.link()
@@ -120,9 +135,29 @@ func (p *planner) withSecret(s Step, then command) Step {
 // addChange adds a step that changes an object, if it has differences.
 func (p *planner) addChange(s Step) {
 	s.Action = Change
-	if len(s.Differences) > 0 {
-		p.add(s)
+	if len(s.Differences) == 0 {
+		p.settled = append(p.settled, s.Request)
+		return
 	}
+	p.add(s)
+}
+
+// noteSecrets names the accounts and clients that an API token has requested, and that nobody can use yet.
+func (p *planner) noteSecrets() {
+	for _, person := range p.cluster.People {
+		if person.Unseen {
+			p.noteSecret(named("account", person.Name), command{"people", "reset-password", person.Name})
+		}
+	}
+	for _, client := range p.cluster.Clients {
+		if client.Unseen {
+			p.noteSecret(named("client", client.Name), command{"clients", "new-code", client.Name})
+		}
+	}
+}
+
+func (p *planner) noteSecret(object string, renew command) {
+	p.note("Nobody has the secret of %s yet. The API token's owner collects it in WebConf, or a person runs: %s", object, renew)
 }
 
 // link sets After. Policies wait for all earlier stages, because they would make each remaining step need approvals.

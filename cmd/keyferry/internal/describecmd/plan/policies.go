@@ -130,9 +130,19 @@ func (p *planner) planPolicies(slot string, have policies, want map[string]descr
 
 func (p *planner) planPolicy(slot, act string, have model.Policy, want description.Policy) {
 	s := policyStep(Create, slot, act)
-	s.Request = policyRequest(&commands.SetPolicy{Slot: slot, Act: act}, slot, act)
-
 	needs := *cmp.Or(want.Needs, &have.Needs)
+	role := cmp.Or(value(want.Role), have.Role, model.SecurityOfficer)
+	if slot != "" {
+		role = model.CryptoOfficer
+	}
+
+	example := &commands.SetPolicy{Slot: slot, Act: act, Needs: needs, Role: role}
+	s.Invalid = example.Validate()
+	s.Request = policyRequest(example, slot, act).judging(func(c *commands.SetPolicy) fit {
+		asked := description.Policy{Needs: &c.Needs, Role: &c.Role, Signed: &c.Signed}
+		return fitOf(asked, want, description.Policy{Needs: &needs, Role: &role, Signed: &have.Signed})
+	})
+
 	switch {
 	case slot == "":
 		s.Call = calling(api.SetPolicy, api.SetPolicyRequest{PolicyRef: api.PolicyRef{Act: act}, Needs: needs, Role: value(want.Role),
@@ -155,6 +165,9 @@ func (p *planner) planPolicy(slot, act string, have model.Policy, want descripti
 func (p *planner) planSet(slot string, set model.PolicySet, have policies, want description.Policy) {
 	s := policyStep(Create, slot, set.Name)
 	s.Request = policyRequest(&commands.AdoptPolicySet{PolicySetChange: model.PolicySetChange{Set: set.Name, Slot: slot}}, slot, set.Name)
+	s.Request = s.Request.judging(func(c *commands.AdoptPolicySet) fit {
+		return fitOf(description.Policy{Signed: &c.Signed}, want, description.Policy{})
+	})
 
 	q := api.AdoptPolicySetRequest{PolicySetRef: api.PolicySetRef{Set: set.Name}, Signed: value(want.Signed)}
 	s.Call = calling(api.AdoptPolicySet, q)

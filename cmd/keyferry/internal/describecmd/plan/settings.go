@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"strconv"
+
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/description"
@@ -35,10 +37,21 @@ func (p *planner) planSettings() {
 			continue
 		}
 		values[key] = string(**field)
+		*field = new(p.withUnit(key, **field))
 	}
 
 	p.addChange(Step{Stage: stageSettings, Object: "the settings", Differences: description.Compare(p.have.Settings, want),
 		Call: calling(api.ChangeSettings, api.ChangeSettingsRequest{Values: values})})
+}
+
+// withUnit returns a time that a file gives as a bare number with the unit in which the node reads it.
+func (p *planner) withUnit(key string, s description.Setting) description.Setting {
+	if _, err := strconv.Atoi(string(s)); err != nil {
+		return s
+	}
+
+	unit := find(p.cluster.Settings.Settings, func(v settings.Value) bool { return v.Key == key }).Unit
+	return s + description.Setting(unitSuffixes[unit])
 }
 
 // sameSetting reports whether the node reads two texts as the same value, such as 1h and 60.

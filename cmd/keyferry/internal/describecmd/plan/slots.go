@@ -11,6 +11,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cmd/keyferry/internal/describecmd/description"
 	"github.com/keyferry/keyferry/internal/text"
+	"github.com/keyferry/keyferry/node/access/approvals"
 	"github.com/keyferry/keyferry/node/keys/presets"
 	"github.com/keyferry/keyferry/node/slots"
 )
@@ -84,10 +85,19 @@ func withPreset(s description.Slot) description.Slot {
 	return s
 }
 
+// optionsInFile translates the advice of refusals, which is for the command line.
+const optionsInFile = "In the file, an option such as --no-backup or --domain=false is a line of the slot: no_backup = true, or domain = false."
+
 // newSlot returns the step that creates the first token. The other tokens and the settings are steps of later plans, because each can
 // need an approval of its own.
 func (p *planner) newSlot(label string, want description.Slot) Step {
 	s := Step{Stage: stageSlots, Action: Create, Object: named("slot", label), Differences: description.Given(want), topic: slotExists(label)}
+	s.Invalid = checkNewSlot(label, withPreset(want))
+	s.Request = tokenRequest(label, p.cluster.Slots.Node)
+	if p.cluster.clusterPolicies()[model.ActSlotCreate].Act != "" {
+		s.Remark = "Its settings and further tokens can be requested only once it exists, so expect a second round of approvals."
+	}
+
 	switch mode := value(withPreset(want).Mode); {
 	case mode == description.Stored:
 		s.Obstacle = "Stored mode is for an existing token."
@@ -105,7 +115,8 @@ func (p *planner) newSlot(label string, want description.Slot) Step {
 			q.WithDomain = cmp.Or(want.Domain, new(false))
 		}
 		s.Call = calling(api.CreateSlot, q)
-		s.Request = tokenRequest(label, p.cluster.Slots.Node)
+		s.IfRefused = optionsInFile
+		s.Request = s.Request.withDomain(q.WantsDomain())
 	}
 	return s
 }
@@ -126,6 +137,15 @@ func tokenRequest(label, node string) Request {
 	return Request{act: model.ActSlotCreate, object: "slot/" + label, node: node}
 }
 
+// withDomain limits the Request for a token to those with or without a key domain. The view of an act has only its detail.
+func (r Request) withDomain(wanted bool) Request {
+	r.judge = func(v approvals.View) fit {
+		generated := strings.HasPrefix(v.Detail, "mode "+model.Generated+",")
+		return same.provided(generated && strings.HasSuffix(v.Detail, ", in a key domain") == wanted)
+	}
+	return r
+}
+
 // planTokens gives a slot the tokens that it lacks.
 func (p *planner) planTokens(slot model.Slot, want description.Slot) {
 	nodes := p.cluster.UsualNodes[slot.Label]
@@ -138,9 +158,9 @@ func (p *planner) planTokens(slot model.Slot, want description.Slot) {
 
 	for _, node := range lacking(slot, nodes) {
 		s := Step{Stage: stageSlots, Action: Create, Object: named("slot", slot.Label) + " on " + node, topic: slotReady(slot.Label)}
+		s.Request = tokenRequest(slot.Label, node)
 		if slots.UsualMode(slot.Seats, false) == model.Generated {
 			s.Call = p.newToken(slot.Label, node)
-			s.Request = tokenRequest(slot.Label, node)
 		} else {
 			s.Obstacle = "A person must enter its authentication code."
 			s.Command = command{"slots", "create", slot.Label}.with("node", node).String()
