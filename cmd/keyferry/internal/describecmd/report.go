@@ -108,10 +108,9 @@ func rivalText(v approvals.View) string {
 		v.ID, v.Asker.Name+v.Asker.Via(), plan.Summary(v))
 }
 
-// isBlocked reports whether the cluster has refused to request a step, because another request about its object waits.
+// isBlocked reports whether the cluster has refused to request a step, because another request about its object waits. That is a conflict.
 func (r *run) isBlocked(s plan.Step) bool {
-	refusal, refused := errors.AsType[*api.Error](r.attempts[s.ID()].err)
-	return refused && refusal.Reason == model.RequestedEarlier && s.Rival.ID != ""
+	return api.CodeOf(r.attempts[s.ID()].err) == api.Conflict && s.Rival.ID != ""
 }
 
 // waitingRequest returns the ID of the request for approval that a step waits for, or "".
