@@ -185,7 +185,7 @@ func showInvite(c *base.Call, f *base.Form) error {
 	about := []string{"An invitation lets one node join, once. Its clock must be in sync with the other nodes."}
 	if c.Member.OwnerKeyIsOffline() {
 		about = append(about, "The owner key is kept offline, so you must take the new node’s certificate request to the offline machine, and return "+
-			"with the answer. The next page has the steps. Make the invitation valid for long enough.")
+			"with the answer. The next page has the steps. Choose enough hours for that trip.")
 	}
 
 	return c.Show(base.Dialog{Title: "Add node", Nav: "/cluster", Guide: "set-up-a-cluster#3-add-the-other-nodes", Action: "/cluster/invitations",
