@@ -202,11 +202,11 @@ func roomForApproval(s *state.State, m model.Meta) error {
 // policiesOn are the policies that a command has to satisfy, all of them. One that widens access, has the effect of another, or
 // makes one person two answers to those policies too.
 func policiesOn(s *state.State, cmd commands.Command, m model.Meta) []model.Policy {
-	if rules.CollectsSecret(s, cmd, m.Actor) {
+	acts, r := ownActs(cmd), rules.Of(cmd)
+	if r.CollectsSecret(s, m.Actor) {
 		return nil
 	}
 
-	acts, r := ownActs(cmd), rules.Of(cmd)
 	var officers []model.Policy
 	if s.Replays(earlier.AccessByList) {
 		acts = append(acts, s.LegacyAccessActs(cmd, m.Node)...)

@@ -105,7 +105,7 @@ func authorize(s *state.State, cmd commands.Command, m model.Meta) error {
 		return err
 	}
 	permitted := state.Authorize
-	if client := s.TokenClient(m.Actor); client != "" && rules.ServesJob(cmd, client) {
+	if r.ServesJob(s.TokenClient(m.Actor)) {
 		permitted = state.AuthorizeRoles
 	}
 	if err := permitted(s, m.Actor, m.Node, p, r.Slot); err != nil {

@@ -56,7 +56,8 @@ var outOfScope = map[string]string{
 	"backup.drilled Drill.Node": "the sender", "certificate.keep Record.Node": "the sender", "certificate.order Order.Node": "the sender",
 	"backup.proved File.Node":                "the node that created the backup, which may have left",
 	"destination.set Destination.Saved.Node": "the sender", "recipient.set Recipient.Saved.Node": "the sender",
-	"backup.rollback Later.Node": "the signer of a backup", "backup.rollback Later.Key": "an identity",
+	"provider.set Provider.Saved.Node": "the sender",
+	"backup.rollback Later.Node":       "the signer of a backup", "backup.rollback Later.Key": "an identity",
 	"seat.put Officer.Key": "a wrapped PIN", "seat.carry Officer.Key": "likewise", "seat.carry Domain.Node": "it may have left",
 }
 

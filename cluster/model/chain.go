@@ -29,6 +29,9 @@ func (e Entry) Chained(prev string) string {
 		slots := e.Slots.Items()
 		more = slices.Concat([]string{e.Reason, e.Values, e.Actor.Token, strconv.FormatBool(e.Scoped), e.Related, strconv.Itoa(len(slots))}, slots, e.Keys.Items())
 	}
+	if e.Actor.ProviderOnly { // no entry is recorded with it, so it must not pass in a changed file
+		more = append(more, "provider only")
+	}
 	return chainHash(append([]string{"entry", prev, strconv.FormatUint(e.Seq, 10), e.Time.UTC().Format(time.RFC3339Nano), e.Node,
 		e.Actor.Kind, e.Actor.Name, e.Act, e.Object, e.Result, e.Detail, e.ActID, e.Alert}, more...)...)
 }

@@ -22,6 +22,7 @@ func setPasswordRules() Rules { return personal(noScope, noEffects) }
 func resetPasswordRules(c *commands.ResetPassword) Rules {
 	e := takeover(model.ActFactorCertified, func(model.Actor) string { return c.Name })
 	e.Renews = c.Name
+	e.collects = collectsPassword(c.Name)
 	return personal(noScope, e)
 }
 

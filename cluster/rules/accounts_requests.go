@@ -28,35 +28,39 @@ func WithPerson(policies []model.Policy, cmd commands.Command, r Rules, actor mo
 }
 
 // CollectsSecret reports whether a command gives a person the first secret of an account or client that their API token has created.
-func CollectsSecret(s *state.State, cmd commands.Command, actor model.Actor) bool {
-	// An account that is younger than the object belongs to another person with that name.
-	isCreator := func(by string, created time.Time) bool {
-		return actor == model.By(by) && !s.Accounts[actor.Name].Created.After(created)
-	}
-
-	switch c := cmd.(type) {
-	case *commands.ResetPassword:
-		given := s.Accounts[c.Name].Given
-		return given.Unseen && given.InUse() && isCreator(given.By, given.Time)
-	case *commands.IssueClientCode:
-		client := s.Clients[c.Name]
-		return client.Unseen && !client.InDoubt() && isCreator(client.By, client.Created)
-	}
-	return false
+func (r Rules) CollectsSecret(s *state.State, actor model.Actor) bool {
+	return r.collects != nil && r.collects(s, actor)
 }
 
-// ServesJob reports whether a command is among the few that an API token for one client may send.
-func ServesJob(cmd commands.Command, client string) bool {
-	switch c := cmd.(type) {
-	case *commands.OpenClient:
-		return c.Name == client && c.Seconds > 0
-	case *commands.CloseClient:
-		return c.Name == client
-	case *commands.RequestApproval:
-		asked, err := c.Decode()
-		return err == nil && ServesJob(asked, client)
-	case *commands.Withdraw: // apply allows only its own requests
-		return true
+func collectsPassword(account string) func(*state.State, model.Actor) bool {
+	return func(s *state.State, actor model.Actor) bool {
+		given := s.Accounts[account].Given
+		return given.Unseen && given.InUse() && isCreator(s, actor, given.By, given.Time)
 	}
-	return false
+}
+
+func collectsCode(name string) func(*state.State, model.Actor) bool {
+	return func(s *state.State, actor model.Actor) bool {
+		client := s.Clients[name]
+		return client.Unseen && !client.InDoubt() && isCreator(s, actor, client.By, client.Created)
+	}
+}
+
+// isCreator reports whether the actor has created an object. An account that is younger than that is another person's with the same name.
+func isCreator(s *state.State, actor model.Actor, by string, created time.Time) bool {
+	return actor == model.By(by) && !s.Accounts[actor.Name].Created.After(created)
+}
+
+// anyClient stands in Rules.job for each client. It is no name.
+const anyClient = "*"
+
+// forJob returns the rules of a command that an API token for one client may send.
+func (r Rules) forJob(client string) Rules {
+	r.job = client
+	return r
+}
+
+// ServesJob reports whether a command is among the few that an API token for a client may send.
+func (r Rules) ServesJob(client string) bool {
+	return client != "" && (r.job == client || r.job == anyClient)
 }

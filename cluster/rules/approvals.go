@@ -39,6 +39,7 @@ func requestApprovalRules(c *commands.RequestApproval) Rules {
 	r := scriptable(noScope, effects{Access: addsNoAccess}) // apply checks the rules of the command
 	if cmd, err := c.Decode(); err == nil {                 // otherwise it needs a permission that nobody has
 		r.scope, r.may = Of(cmd).scope, Permission(cmd)
+		r.job = Of(cmd).job
 	}
 	return r
 }
@@ -68,6 +69,8 @@ func KeysOfRequest(a model.Approval) []string {
 	return slices.Concat(OfRequest(a).Keys, a.ClientKeys.Items())
 }
 
-func approveRules() Rules  { return personal(noScope, effects{Access: addsNoAccess}) }
-func rejectRules() Rules   { return personal(noScope, noEffects) }
-func withdrawRules() Rules { return scriptable(noScope, noEffects) }
+func approveRules() Rules { return personal(noScope, effects{Access: addsNoAccess}) }
+func rejectRules() Rules  { return personal(noScope, noEffects) }
+
+// Apply lets an API token withdraw only its own requests.
+func withdrawRules() Rules { return scriptable(noScope, noEffects).forJob(anyClient) }

@@ -25,6 +25,8 @@ type Rules struct {
 	Scriptable  bool             // an API token may send it
 	Requestable bool             // an API token may ask people to approve it
 	NodeRefusal error            // the refusal for a node that has the permission, where a person must decide
+
+	job string // the client whose API token may send it, although that has no permission
 }
 
 // personal declares a command that no API token may send. Use it for every command that creates or changes a credential, or gives
@@ -104,11 +106,12 @@ type effects struct {
 
 	Loss state.LossRules // how a loss of keys by the command is treated: see loss.go
 
-	Account *commands.PutAccount     // an account as it will be
-	opens   func(model.Actor) string // the account to which its actor can then log in, or ""
-	removes string                   // the account that ends
-	Passkey string                   // the account that gets a passkey
-	Secret  bool                     // it enables a secret that programs may present to any node while it waits
+	Account  *commands.PutAccount                 // an account as it will be
+	opens    func(model.Actor) string             // the account to which its actor can then log in, or ""
+	removes  string                               // the account that ends
+	Passkey  string                               // the account that gets a passkey
+	collects func(*state.State, model.Actor) bool // whether it needs no approval: see accounts_requests.go
+	Secret   bool                                 // it enables a secret that programs may present to any node while it waits
 
 	// A command with random bytes, such as the hash of a new password, differs each time. Its request replaces the requester's
 	// earlier ones of its kind that renew the same thing.

@@ -107,11 +107,10 @@ func checkLocal(s *state.State, name string) error {
 // session that has bound it. Its approvals are signed by a passkey, and do not come here.
 func checkCompanySigned(s *state.State, cmd commands.Signable, m model.Meta) error {
 	a := s.Accounts[m.Actor.Name]
-	switch cmd.(type) {
-	case *commands.AddPasskey:
-	case *commands.Approve:
+	if _, approves := cmd.(*commands.Approve); approves {
 		return model.Refuse("approval-unsigned")
-	default:
+	}
+	if _, adds := cmd.(*commands.AddPasskey); !adds {
 		return model.Refuse("company-account", a.Name)
 	}
 

@@ -97,9 +97,16 @@ func changeClientAddedAccess(c *commands.ChangeClient, s *state.State) []access.
 }
 
 func closeClientRules(c *commands.CloseClient) Rules {
-	return scriptable(ofSlot(c.Slot), noEffects)
+	return scriptable(ofSlot(c.Slot), noEffects).forJob(c.Name)
 }
-func openClientRules(c *commands.OpenClient) Rules { return requestable(ofSlot(c.Slot), noEffects) }
+
+func openClientRules(c *commands.OpenClient) Rules {
+	r := requestable(ofSlot(c.Slot), noEffects)
+	if c.Seconds == 0 { // a job gets only a period
+		return r
+	}
+	return r.forJob(c.Name)
+}
 
 func openClientAllowed(c *commands.OpenClient, s *state.State, m model.Meta) error {
 	p, ok := s.Clients[c.Name]
@@ -123,7 +130,7 @@ func reportContactsRules() Rules { return report(noScope) }
 func enrollClientRules() Rules   { return report(noScope) }
 func renewClientRules() Rules    { return report(noScope) }
 func issueClientCodeRules(c *commands.IssueClientCode) Rules {
-	return personal(ofSlot(c.Slot), effects{Secret: true})
+	return personal(ofSlot(c.Slot), effects{Secret: true, collects: collectsCode(c.Name)})
 }
 
 func issueClientCodeAllowed(c *commands.IssueClientCode, s *state.State, m model.Meta) error {

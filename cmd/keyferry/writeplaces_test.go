@@ -229,6 +229,7 @@ var writing = map[string]string{
 	"identity WriteCertificates":                   "as above",
 	"cmd/keyferry/internal/base WriteWhole":        "as above",
 	"cmd/keyferry/internal/certcmd savePublic":     "as above",
+	"cmd/keyferry/internal/describecmd save":       "as above",
 	"pkcs11/agent save":                            "as above",
 	"cmd/keyferry/internal/peoplecmd createToken":  "as above",
 	"cmd/keyferry/internal/daemoncmd writeBundle":  "as above",

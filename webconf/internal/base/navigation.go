@@ -41,7 +41,7 @@ var Menu = []Section{
 	{"Backups", "package", []tab{
 		{"Backups", paths.Backups, "backups", "backups", model.MayView},
 		{"Destinations", paths.Destinations, "destinations", DestinationGuide, model.MayView},
-		{"Restore", RestoreKeysPath, "restorekeys", "restore-keys", model.MaySynchronize},
+		{"Restore", RestoreKeysPath, "restorekeys", "restore-from-a-backup", model.MaySynchronize},
 		{"Drills", paths.Drills, "drill", "backups#5-run-a-drill", model.MayView},
 		{"Escrow", paths.Escrow, "escrow", "escrow", model.MayView},
 	}},

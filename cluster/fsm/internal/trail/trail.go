@@ -17,7 +17,7 @@ func Record(s *state.State, m model.Meta, e model.Entry) {
 		s.AuditBase = model.ChainStart(s.Cluster.ID)
 	}
 	e.Seq, e.Time, e.Node, e.Actor = state.LastAuditSeq(s)+1, m.Time, m.Node, m.Actor
-	e.Actor.ProviderOnly = false // the hash does not cover it, and the entry of the login says it
+	e.Actor.ProviderOnly = false // the entry of the login says it, and the format of exports stays
 	e.Scope = rules.RecordedScope(s, e, m)
 	e.Word()
 	prev := s.AuditBase
