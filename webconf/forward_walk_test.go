@@ -84,7 +84,7 @@ func TestEveryPageThroughANode(t *testing.T) {
 	confine := forward.Confinement{Prefix: "/on/node2", Base: &url.URL{Path: "/"}, There: func(string) bool { return true }}
 	contained := 0
 	for _, p := range everyPage("degraded", "one") {
-		if p.Name == "guide" { // each node shows its own guides
+		if p.Name == "guide" || p.Name == "guidesearch" { // each node shows its own guides
 			continue
 		}
 

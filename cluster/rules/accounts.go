@@ -12,9 +12,9 @@ import (
 
 func putAccountRules(c *commands.PutAccount) Rules {
 	if c.New {
-		return requestable(ofRoles(c.Roles), effects{Account: c, Renews: c.Name})
+		return requestable(ofRoles(c.Roles), effects{Account: c, Renews: c.Name}).aboutApprovers()
 	}
-	return scriptable(ofRoles(c.Roles), effects{Account: c})
+	return scriptable(ofRoles(c.Roles), effects{Account: c}).aboutApprovers()
 }
 
 func setPasswordRules() Rules { return personal(noScope, noEffects) }
@@ -23,7 +23,7 @@ func resetPasswordRules(c *commands.ResetPassword) Rules {
 	e := takeover(model.ActFactorCertified, func(model.Actor) string { return c.Name })
 	e.Renews = c.Name
 	e.collects = collectsPassword(c.Name)
-	return personal(noScope, e)
+	return personal(noScope, e).aboutApprovers()
 }
 
 // takeover returns the effects of giving somebody all rights of an account. other is the second act that does so.
@@ -48,7 +48,8 @@ func removeAccountRules(c *commands.RemoveAccount) Rules {
 		}
 		return nil
 	}
-	return scriptable(noScope, effects{removes: c.Name, also: []string{model.ActAccountPut}, alsoNow: closingActs, AlsoIn: forCommand(c, closesForGood)})
+	e := effects{removes: c.Name, also: []string{model.ActAccountPut}, alsoNow: closingActs, AlsoIn: forCommand(c, closesForGood)}
+	return scriptable(noScope, e).aboutApprovers()
 }
 
 // closesForGood returns the slots with a shared code that nobody can rebuild without the account.
@@ -98,7 +99,7 @@ func addCertificateAllowed(c *commands.AddCertificate, s *state.State, m model.M
 	return CheckSigned(s, c, m)
 }
 
-func removeFactorRules() Rules  { return personal(noScope, noEffects) }
+func removeFactorRules() Rules  { return personal(noScope, noEffects).aboutApprovers() }
 func reportFactorRules() Rules  { return report(noScope) }
 func reportLockRules() Rules    { return report(noScope) }
 func unlockAccountRules() Rules { return scriptable(noScope, noEffects) }

@@ -26,7 +26,8 @@ type Rules struct {
 	Requestable bool             // an API token may ask people to approve it
 	NodeRefusal error            // the refusal for a node that has the permission, where a person must decide
 
-	job string // the client whose API token may send it, although that has no permission
+	job       string // the client whose API token may send it, although that has no permission
+	approvers bool   // see aboutApprovers
 }
 
 // personal declares a command that no API token may send. Use it for every command that creates or changes a credential, or gives

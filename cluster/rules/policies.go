@@ -7,7 +7,7 @@ import (
 )
 
 func setPolicyRules(c *commands.SetPolicy) Rules {
-	return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Act))
+	return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Act)).aboutApprovers()
 }
 
 func removePolicyRules(c *commands.RemovePolicy) Rules {
@@ -24,9 +24,9 @@ func policyChange(label string, acts ...string) effects {
 
 func adoptPolicySetRules(c *commands.AdoptPolicySet) Rules {
 	if c.Signed { // it changes the policies that exist
-		return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Acts...))
+		return scriptable(ofSlot(c.Slot), policyChange(c.Slot, c.Acts...)).aboutApprovers()
 	}
-	return scriptable(ofSlot(c.Slot), effects{Is: []string{model.ActPolicySet}})
+	return scriptable(ofSlot(c.Slot), effects{Is: []string{model.ActPolicySet}}).aboutApprovers()
 }
 
 func adoptPolicySetAllowed(c *commands.AdoptPolicySet, s *state.State) error {

@@ -22,14 +22,15 @@ func HasCompanyAccounts(s *state.State) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(s.Accounts)), model.Account.IsCompany)
 }
 
+// aboutApprovers returns the rules of a command that can leave fewer approvers, or ask for more.
+func (r Rules) aboutApprovers() Rules {
+	r.approvers = true
+	return r
+}
+
 // MayNeedLocalAccounts reports whether a command has to pass KeepsLocalAccounts.
 func MayNeedLocalAccounts(s *state.State, cmd commands.Command) bool {
-	switch cmd.(type) {
-	case *commands.PutAccount, *commands.ResetPassword, *commands.RemoveAccount, *commands.RemoveFactor,
-		*commands.SetPolicy, *commands.AdoptPolicySet, *commands.SetIsolation:
-		return s.Provider.Issuer != "" || HasCompanyAccounts(s)
-	}
-	return false
+	return Of(cmd).approvers && (s.Provider.Issuer != "" || HasCompanyAccounts(s))
 }
 
 // KeepsLocalAccounts refuses a command after which a restore would be blocked only because company accounts do not count.

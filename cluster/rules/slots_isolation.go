@@ -9,7 +9,7 @@ import (
 )
 
 func setIsolationRules(c *commands.SetIsolation) Rules {
-	return scriptable(ofSlot(c.Slot), effects{Is: []string{model.ActSlotSettings}}) // it decides which accounts use the slot
+	return scriptable(ofSlot(c.Slot), effects{Is: []string{model.ActSlotSettings}}).aboutApprovers() // it decides which accounts use the slot
 }
 
 // CheckIsolation refuses a command about a slot that its actor does not see. Authorize refuses most such commands, but not those whose
