@@ -34,10 +34,16 @@ func (rn *renewal) requestCertificate(ctx context.Context, q certifyRequest) ([]
 		return rn.certifyHere(rn.m.Name(), q)
 	}
 
+	if rn.m.OwnerKeyIsOffline() {
+		return nil, errs.Mark(errs.ErrUnavailable, "no node with the owner key answers, so the new node must bring its certificate. "+
+			`Run "keyferry identity gen-csr --file request.pem" on it, and "%s" on the offline machine. `+
+			`Then run "keyferry join --identity answer.pem" on the new node`,
+			SignCommand(rn.m.Identity.ClusterName()))
+	}
+
 	holder := rn.m.Peers.ownerHolder()
 	if holder == "" {
-		remedy := ownerRemedy(rn.m.State(), rn.m.OwnerKeyNode(), `the new node must bring its certificate: run "keyferry identity gen-csr --file FILE" `+
-			`on it, have the request signed, and give the answer to "keyferry join --identity"`)
+		remedy := ownerRemedy(rn.m.State(), rn.m.OwnerKeyNode(), "the new node must bring its certificate")
 		return nil, errs.Mark(errs.ErrUnavailable, "no node with the owner key answers, so no new node can be certified: %s. "+
 			"A new owner needs a new invitation", remedy)
 	}

@@ -18,17 +18,26 @@ import (
 //   - A seal is the domain key, wrapped for a lock.
 //   - A code confirms a domain by an HMAC over the seal (Vouch). So a ceremony can detect a domain that a compromised node has made up.
 
-// DomainOfferWords says until when the members that are not in the domain of a slot can join without the recovery code, or "".
+// DomainOfferWords says until when members can join the domain of a slot without the recovery code, or "" if none can.
 func (s *State) DomainOfferWords(label string, now time.Time) string {
 	slot := s.Slots[label]
 	until := slot.Domain.OfferedUntil()
-	outside := slices.DeleteFunc(cow.SortedKeys(s.Nodes), func(node string) bool {
-		return node == slot.Domain.Node || slot.Seats[node].Domain == slot.Domain.ID
-	})
-	if len(outside) == 0 || !now.Before(until) {
+	offered := slices.ContainsFunc(cow.SortedKeys(s.Nodes), func(node string) bool { return s.joinsWithoutCode(slot, node) })
+	if !offered || !now.Before(until) {
 		return ""
 	}
 	return "After " + until.UTC().Format("15:04 UTC") + ", a token needs the recovery code to join."
+}
+
+// joinsWithoutCode reports whether a node is outside a domain, and could use the offer of its key. That is made only to the members of
+// its time, and an SO PIN that Keyferry keeps opens only with the recovery code.
+func (s *State) joinsWithoutCode(slot model.Slot, node string) bool {
+	if node == slot.Domain.Node || slot.Seats[node].Domain == slot.Domain.ID {
+		return false
+	}
+
+	_, kept := slot.OfficerOf(node, s.Backup.KeyLock())
+	return !kept && !s.Nodes[node].Joined.After(slot.Domain.Created)
 }
 
 // InCeremony reports whether a node runs an act that may handle the domain key of a slot.

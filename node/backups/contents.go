@@ -72,7 +72,7 @@ func (b *Backups) create(ctx context.Context, caller callers.Caller, detail stri
 	}
 
 	act := acts.Act{Caller: caller, Permission: model.MayMakeBackups, Name: createAct, Object: "node/" + b.h.Name(), Detail: detail + b.disclosure()}
-	act.OutcomeOf = func() string { return fmt.Sprintf("backup %s, file with SHA-256 %x", m.ID, m.sha256) }
+	act.OutcomeOf = func() string { return fmt.Sprintf("backup %s, file %s with SHA-256 %x", m.ID, m.FileName(), m.sha256) }
 	err = b.h.Acts.DoLocally(ctx, act, func() error {
 		b.making.Lock() // not held while storing, because a destination may hang
 		m, err = b.file(ctx)

@@ -167,7 +167,7 @@ func detailedView(s *state.State, a model.Approval, actor model.Actor, node stri
 			v.Detail = cmp.Or(describeAccountChange(s.Accounts[put.Name], put), v.Detail)
 		}
 		v.Requires = requirements(s, a)
-		v.Access = new(explain.Request(s, a))
+		v.Access = new(accessPreview(s, a))
 		v.From = slices.Compact(slices.Sorted(slices.Values(append(s.OriginsOf(a), v.From...))))
 		if v.Needs == 0 && len(v.Access.Sections) == 0 { // "nobody" would also be the answer for what is no longer possible
 			v.Access = nil
