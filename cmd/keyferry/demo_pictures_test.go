@@ -48,9 +48,10 @@ func TestPictures(t *testing.T) {
 		b.see(p.shows)
 		b.do("load the font", chromedp.Poll[chromedp.Void](`document.fonts.status === "loaded"`))
 
-		// A form may warn of a choice, and a chart has a color for errors. Anything else in these colors is about the cluster.
-		alarms, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](
-			`[...document.querySelectorAll(".bad, .warn")].filter(e => e.checkVisibility() && !e.closest("form, .chart")).map(e => e.outerHTML)`))
+		// A form may warn of a choice, and a chart has a color for errors. The demo is not ready for production, and says so. Anything else
+		// in these colors is about the cluster's health.
+		alarms, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll(".bad, .warn")]
+			.filter(e => e.checkVisibility() && !e.closest("form, .chart, li:has(> a[href='/readiness'])")).map(e => e.outerHTML)`))
 		if err != nil || len(alarms) > 0 {
 			t.Fatalf("%s does not look healthy: %q, %v", p.path, alarms, err)
 		}
