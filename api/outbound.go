@@ -58,6 +58,7 @@ var ListRecipients = declare[[]model.Recipient](Spec{
 var PutRecipient = declare[model.Recipient](Spec{
 	Name: "PutRecipient", Summary: "Add or change a recipient",
 	Method: put, Path: "/notifications/recipients/:name", May: model.MayManageNodes, Reach: Network,
+	Risky: []string{"notifications recipients create"},
 }, PutRecipientRequest{RecipientRef{"pki-team"},
 	outbound.RecipientSettings{Kind: "mail", To: []string{"pki@example.com"}, From: new("keyferry@example.com"), SMTP: new("mail.example.com:587")}})
 

@@ -47,7 +47,8 @@ var Refusals = map[string]refusal{
 	"isolated":        {Denied, "this belongs to an isolated slot, for which %q has no role"},
 	"isolated-escrow": {Conflict, "slot %q cannot both be isolated and have a master escrow key, which serves all slots: keep that key in another slot"},
 	"too-few-officers": {Conflict,
-		"slot %q has too few officers of its own for a policy that needs %s of them: give more people the role crypto officer for this slot by name"},
+		"slot %q has too few officers of its own for a policy that needs %s of them: give more people the role crypto officer for this slot by name. " +
+			"A person counts only after they have logged in and replaced the temporary password"},
 	"too-few-officers-signed": {Conflict, "slot %q has too few officers of its own with a passkey for a policy that needs %s of them"},
 	"officer-needed": {Conflict,
 		"the policy of slot %q on %q could not be met without %q: give the slot another officer first, or change that policy"},

@@ -37,6 +37,9 @@ func (p deployment) testErrors() {
 
 	p.requireAllKeyTypes()
 
+	const elsewhere = "[recipients.a]\nto = ['a@example.com']\nfrom = 'b@example.com'\nsmtp = '127.0.0.2:25'\n"
+	p.requireSaid(p.report("diff", elsewhere).Changes[0].Reason, "may not use this address")
+
 	out, _ := p.run("diff", p.file("[end]\n[settings]\nsession_idle = 21\n[destinations.far]\naddress = 'sftp://me@127.0.0.1/backups'\n"))
 	p.requireSaid(out, `-> "21m"`, "authorized_keys")
 	p.requireSaid(p.report("diff", "[slots.'keyferry-admin']\n").Changes[0].Reason, "no_backup = true")

@@ -72,6 +72,11 @@ func (p deployment) testChangedFile(root deployment, ida *approver) {
 		p.t.Errorf("after a person has got the secrets: %s", notes)
 	}
 
+	// The defaults of a new client count, too.
+	const onNodes = "[clients.local]\nkind = 'on-nodes'\nslot = 'web'\nkeys = ['tls']\n"
+	p.asksAnew(root, onNodes+"rights = ['sign', 'decrypt', 'rename']\n", onNodes+"days = 30\n", onNodes)
+	ida.send("/approvals/"+root.waiting()[0].ID+"/reject", url.Values{"reason": {"Not now."}})
+
 	// The file goes back to what the cluster has.
 	p.asksAnew(root, client+"all_keys = true\n", client+"keys = ['tls', 'new']\n")
 	p.leaves(p.report("diff", narrow), "planned: withdraw request "+root.waiting()[0].ID)

@@ -29,6 +29,7 @@ func TestIsolationCommands(t *testing.T) {
 
 	set := []string{"policies", "set", "key.destroy", "--slot", "payments", "--needs", "1"}
 	fails("too few officers", set...)
+	fails("replaced the temporary password", set...)
 	for name, role := range map[string]string{"ida": "crypto-officer=payments", "ivo": "crypto-officer=payments", "carl": "crypto-officer"} {
 		added := answerOf[struct {
 			Password string `json:"temporary_password"`

@@ -70,14 +70,29 @@ type Added struct {
 	PIN            string `json:"pin,omitempty"`             // of a client on the nodes; shown only once
 }
 
+// WithDefaults fills in what a request for a client of a slot leaves out. The purposes stay empty if they are to be those of its keys.
+func (n NewClient) WithDefaults(slot model.Slot) NewClient {
+	if n.OnNodes {
+		n = withNodeDefaults(n, slot)
+	}
+	if len(n.Uses) == 0 && !n.UsesOfKeys {
+		n.Uses = []string{model.UseOther}
+	}
+
+	n.PKCS11 = n.PKCS11 || n.Replicas || n.OnNodes
+	if n.PKCS11 {
+		n.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
+	}
+	n.PerMinute = cmp.Or(n.PerMinute, DefaultPerMinute)
+	n.Days = cmp.Or(n.Days, defaultDays)
+	return n
+}
+
 // Add registers a program. If that needs approval, the error says so, and the returned credential works once it is approved.
 // An API token gets no credential.
 func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (Added, error) {
-	if n.OnNodes {
-		n = withNodeDefaults(n, s.h.State().Slots[n.Slot])
-	}
-
-	until, err := s.expiryAfter(cmp.Or(n.Days, defaultDays))
+	n = n.WithDefaults(s.h.State().Slots[n.Slot])
+	until, err := s.expiryAfter(n.Days)
 	n.Keys = s.wholeFingerprints(n.Slot, n.Keys)
 	if err == nil {
 		err = s.checkKeys(n.Slot, n.Keys)
@@ -86,9 +101,8 @@ func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (
 		return Added{}, err
 	}
 
-	n.PKCS11 = n.PKCS11 || n.Replicas || n.OnNodes
 	c := model.Client{Name: n.Name, Slot: n.Slot, Keys: n.Keys, Uses: n.Uses, Until: until, PKCS11: n.PKCS11, Rights: normalizeRights(n.Rights),
-		PerMinute: cmp.Or(n.PerMinute, DefaultPerMinute), NewKeys: n.NewKeys, Replicas: n.Replicas, Record: n.Record, OnNodes: n.OnNodes, Owner: n.Owner}
+		PerMinute: n.PerMinute, NewKeys: n.NewKeys, Replicas: n.Replicas, Record: n.Record, OnNodes: n.OnNodes, Owner: n.Owner}
 	c.OwnKeys = len(n.Keys) == 0 && !n.AllKeys
 	if err := s.checkChoiceOfKeys(c, n.AllKeys); err != nil {
 		return Added{}, err
@@ -109,10 +123,8 @@ func (s *Signing) Add(ctx context.Context, caller callers.Caller, n NewClient) (
 	case n.PKCS11 && len(n.Certificate) > 0:
 		err = model.About("certificate", acts.Refuse("a PKCS#11 client creates its own certificate: leave this one out"))
 	case n.OnNodes:
-		c.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
 		added.PIN, c.Code.Hash, err = s.OnNodes.NewPIN()
 	case n.PKCS11:
-		c.PerMinute = cmp.Or(n.PerMinute, DefaultPKCS11PerMinute)
 		added.EnrollmentCode, c.Code.Hash, err = s.newCode()
 	case len(n.Certificate) > 0:
 		err = model.About("certificate", s.certify(&c, n.Certificate))

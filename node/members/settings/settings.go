@@ -146,7 +146,7 @@ func (d setting) number(typed string) (int, error) {
 	if t, err := text.ParsePeriod(typed); err == nil && t > 0 && t%d.unit == 0 {
 		return int(t / d.unit), nil
 	}
-	return 0, acts.Refuse("%q is not a value for %s: enter a whole number of %s, at least 1, or nothing for the default",
+	return 0, acts.Refuse("%q is not a value for %s: enter a whole number of %s, such as 20 or 20%.1[3]s, or nothing for the default",
 		acts.Clipped(typed), d.key, unitWords[d.unit])
 }
 

@@ -100,6 +100,7 @@ func TestWrongFiles(t *testing.T) {
 		"[slots.a]\nfor = “servers”\n":                            "need straight quotes",
 		"[[people]]\nname = 'anna'\n":                             "line 1: people must be a table for each name, such as [people.NAME]",
 		"[settings]\nsession_idle = '20 minutes'\n":               "line 2: settings.session_idle: ",
+		"[settings]\nsession_idle = 'an hour'\n":                  "such as 20 or 20m",
 		"[slots]\n\n'a.b' = { mode = 'manaul' }\n":                `line 3: slots."a.b".mode: `,
 		"[people.anna]\nfull_name = hunter2\n":                    "line 2, column 13: ",
 		"[people.anna]\n[people.bert]\n[people.anna]\n":           "line 3: ",

@@ -92,10 +92,9 @@ func (p *planner) newClient(s Step, name string, want description.Client) Step {
 		Owner: value(want.Owner), Days: value(want.Days), Closed: value(want.Closed),
 		PKCS11: kind != description.HTTPS, Replicas: kind == description.Replicas, OnNodes: kind == description.OnNodes,
 	}
-	s.Request = newClientRequest(q)
-	if !q.OnNodes {
-		s.Invalid = termsOf(q).CheckTerms()
-	}
+	whole := q.WithDefaults(p.cluster.slot(q.Slot))
+	s.Request = newClientRequest(whole)
+	s.Invalid = termsOf(whole).CheckTerms()
 
 	if kind == description.HTTPS && !p.hasToken() { // for an API token, the node creates no secret until a person asks for it
 		s.Obstacle = "A person must create it, because its client secret is shown only then."
@@ -110,18 +109,11 @@ func (p *planner) newClient(s Step, name string, want description.Client) Step {
 	return p.withSecret(s, command{"clients", "new-code", name})
 }
 
-// termsOf returns the client that the node would create.
+// termsOf returns the client that the node would create for a request with its defaults.
 func termsOf(q signing.NewClient) model.Client {
-	c := model.Client{Name: q.Name, Slot: q.Slot, Keys: q.Keys, OwnKeys: len(q.Keys) == 0 && !q.AllKeys, Uses: q.Uses,
+	return model.Client{Name: q.Name, Slot: q.Slot, Keys: q.Keys, OwnKeys: len(q.Keys) == 0 && !q.AllKeys, Uses: q.Uses,
 		Rights: *sorted(signing.WithImpliedRights(q.Rights)), NewKeys: q.NewKeys, Record: q.Record, Owner: q.Owner, Until: time.Now(),
-		PerMinute: cmp.Or(q.PerMinute, signing.DefaultPerMinute), PKCS11: q.PKCS11, Replicas: q.Replicas, OnNodes: q.OnNodes}
-	if q.PKCS11 {
-		c.PerMinute = cmp.Or(q.PerMinute, signing.DefaultPKCS11PerMinute)
-	}
-	if len(c.Uses) == 0 {
-		c.Uses = []string{model.UseOther}
-	}
-	return c
+		PerMinute: q.PerMinute, PKCS11: q.PKCS11, Replicas: q.Replicas, OnNodes: q.OnNodes}
 }
 
 func askedClient(c model.Client) description.Client {
@@ -131,16 +123,8 @@ func askedClient(c model.Client) description.Client {
 
 func newClientRequest(q signing.NewClient) Request {
 	return requestFor(&commands.AddClient{Client: model.Client{Name: q.Name}}).judgingAt(func(c *commands.AddClient, made time.Time) fit {
-		terms := termsOf(q)
-		if q.OnNodes && len(q.Uses) == 0 { // the node chooses these by the slot
-			terms.Uses = c.Client.Uses
-		}
-		if q.OnNodes && len(q.Rights) == 0 {
-			terms.Rights = c.Client.Rights
-		}
-
-		sameDays := q.Days == 0 || c.Client.Until.Sub(made.AddDate(0, 0, q.Days)).Abs() < time.Hour
-		f := fitOf(askedClient(c.Client), askedClient(terms), description.Client{})
+		sameDays := c.Client.Until.Sub(made.AddDate(0, 0, q.Days)).Abs() < time.Hour
+		f := fitOf(askedClient(c.Client), askedClient(termsOf(q)), description.Client{})
 		return f.provided(sameDays && c.Closed == q.Closed && c.Client.Certificate == "")
 	})
 }

@@ -162,6 +162,7 @@ func (p *planner) changedPerson(s Step, name string, have, want description.Pers
 	q := api.ChangePersonRequest{PersonRef: api.PersonRef{Name: name}, FullName: want.FullName, Disabled: want.Disabled}
 	if len(description.Compare(have, description.Person{Roles: want.Roles, Groups: want.Groups})) > 0 {
 		q.Roles = new(grants(value(cmp.Or(want.Roles, have.Roles)), value(cmp.Or(want.Groups, have.Groups))))
+		q.WithoutGroup = liftedGroups(grants(value(have.Roles), value(have.Groups)), *q.Roles)
 	}
 
 	s.Differences = description.Compare(have, want)
@@ -186,4 +187,15 @@ func askedPerson(c *commands.PutAccount, companyLogin bool) description.Person {
 
 	_, d := describePerson(person)
 	return d
+}
+
+// liftedGroups returns the roles that stay and lose their group. The node would otherwise keep it.
+func liftedGroups(have, want []model.RoleGrant) (roles []string) {
+	for _, r := range want {
+		hadGroup := func(old model.RoleGrant) bool { return old.Role == r.Role && old.Group != "" }
+		if r.Group == "" && slices.ContainsFunc(have, hadGroup) {
+			roles = append(roles, r.Role)
+		}
+	}
+	return roles
 }
