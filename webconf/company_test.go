@@ -63,7 +63,8 @@ func (k *softPasskey) answer(t *testing.T, page reply) string {
 		k.handle = options.User.ID
 		data := slices.Concat(domain[:], []byte{0x45, 0, 0, 0, 0}, make([]byte, 16), []byte{0, byte(len(k.name))}, []byte(k.name),
 			model.CoseEd, []byte(key.Public().(ed25519.PublicKey)))
-		object := slices.Concat([]byte("\xa3\x63fmt\x64none\x67attStmt\xa0\x68authData\x58"), []byte{byte(len(data))}, data)
+		// The keys are not in the canonical order, as with some real authenticators.
+		object := slices.Concat([]byte("\xa3\x67attStmt\xa0\x63fmt\x64none\x68authData\x58"), []byte{byte(len(data))}, data)
 		response = fmt.Sprintf(`"attestationObject":%q`, b64(object))
 	} else {
 		data := slices.Concat(domain[:], []byte{0x05, 0, 0, 0, 0})

@@ -80,6 +80,9 @@ func (p *Passkeys) Offered() error { return p.unavailable }
 // Domain returns the relying party ID.
 func (p *Passkeys) Domain() string { return p.web.Config.RPID }
 
+// anyKeyOrder accepts the answers of authenticators that do not sort the keys of CBOR maps.
+var anyKeyOrder = protocol.WithResponsePolicy(protocol.ResponsePolicy{AllowNonCanonicalKeyOrder: true})
+
 // A Ceremony is one exchange with a browser's authenticator. Its challenge is for one answer: the caller must give it to only one
 // browser, and discard it after the answer.
 type Ceremony struct {
@@ -161,7 +164,7 @@ func (p *Passkeys) verify(ctx context.Context, c *Ceremony, answer []byte, from 
 	if c == nil || c.account != "" {
 		return none, ErrTooLate
 	}
-	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
+	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer, anyKeyOrder)
 	if err != nil {
 		return none, acts.Refuse("the browser sent an invalid answer: try again")
 	}
@@ -236,8 +239,7 @@ func (p *Passkeys) checkNew(name string) error {
 }
 
 func (p *Passkeys) beginRegister(actor model.Actor, key *SigningKey, name string) (*Ceremony, error) {
-	who := p.person(actor.Name)
-	options, session, err := p.web.BeginRegistration(who, webauthn.WithExclusions(webauthn.Credentials(who.WebAuthnCredentials()).CredentialDescriptors()))
+	options, session, err := p.web.BeginRegistration(p.person(actor.Name))
 	if err != nil {
 		return nil, fmt.Errorf("passkey: %w", err)
 	}
@@ -256,7 +258,7 @@ func (p *Passkeys) FinishRegister(ctx context.Context, caller callers.Caller, c 
 	if c.unsigned != nil {
 		return p.addSigned(ctx, caller, c, answer)
 	}
-	parsed, err := protocol.ParseCredentialCreationResponseBytes(answer)
+	parsed, err := protocol.ParseCredentialCreationResponseBytes(answer, anyKeyOrder)
 	if err != nil {
 		return acts.Refuse("the browser sent an invalid answer: try again")
 	}

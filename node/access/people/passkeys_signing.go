@@ -39,7 +39,7 @@ func (p *Passkeys) SigningOptions(account string, challenge []byte) (string, err
 
 // ReadSignature parses the authenticator's answer to SigningOptions. The cluster verifies it.
 func ReadSignature(answer []byte) (*model.Signature, error) {
-	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer)
+	parsed, err := protocol.ParseCredentialRequestResponseBytes(answer, anyKeyOrder)
 	if err != nil {
 		return nil, acts.Refuse("the browser sent an invalid answer: try again")
 	}
