@@ -38,21 +38,7 @@ func identGenCSR(a *base.App, f *identFlags) *cobra.Command {
 		case len(args) == 0:
 			return errors.New("name the devices as \"keyferry identity list\" shows them, or use \"all\"")
 		}
-		devices, err := t.chooseNamed(args[0], name)
-		if err != nil {
-			return err
-		}
-		return eachDevice(a, devices, func(d *identity.Device) (outcome, error) {
-			if err := t.login(ctx, d); err != nil {
-				return outcome{}, err
-			}
-			r, err := d.Ask(ctx, name)
-			if err != nil {
-				return outcome{}, err
-			}
-			o := outcome{Done: "requested as " + r.Subject.CommonName, File: t.store.RequestPath(d.Serial), SHA256: keyPrint(r)}
-			return o, t.store.PutRequest(r)
-		})
+		return t.requestOfDevices(ctx, args[0], name)
 	})
 
 	c := &cobra.Command{
@@ -88,6 +74,27 @@ certificate with "store-identity". If you run the command again, it uses the sam
 	c.Flags().BoolVar(&newKey, "new-key", false, "for a node of a cluster: create a new identity key")
 	under.addToken(c)
 	return c
+}
+
+// requestOfDevices keeps a request of each chosen device.
+func (t *identTool) requestOfDevices(ctx context.Context, chosen, name string) error {
+	devices, err := t.chooseNamed(chosen, name)
+	if err != nil {
+		return err
+	}
+
+	return eachDevice(t.App, devices, func(d *identity.Device) (outcome, error) {
+		if err := t.login(ctx, d); err != nil {
+			return outcome{}, err
+		}
+		r, err := d.Ask(ctx, name)
+		if err != nil {
+			return outcome{}, err
+		}
+
+		o := outcome{Done: "requested as " + r.Subject.CommonName, File: t.store.RequestPath(d.Serial), SHA256: keyPrint(r)}
+		return o, t.store.PutRequest(r)
+	})
 }
 
 // requestOfNode keeps the request of this daemon's node.
