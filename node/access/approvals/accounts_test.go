@@ -15,8 +15,11 @@ func TestDescribeAccountChange(t *testing.T) {
 		want string
 	}{
 		{model.Account{Roles: auditor}, commands.PutAccount{Roles: auditor, Disabled: true}, "disable the account"},
-		{model.Account{Disabled: true}, commands.PutAccount{Roles: auditor}, "enable the account, and change its roles from no role to auditor"},
-		{model.Account{}, commands.PutAccount{FullName: "Carl"}, "change its full name"},
+		{model.Account{Disabled: true}, commands.PutAccount{Roles: auditor}, "enable the account, and add the role auditor"},
+		{model.Account{Roles: auditor}, commands.PutAccount{}, "remove the role auditor"},
+		{model.Account{Roles: []model.RoleGrant{{Role: model.Auditor, Group: "pki"}}}, commands.PutAccount{Roles: auditor},
+			"change the role “auditor while in group pki” to “auditor”"},
+		{model.Account{}, commands.PutAccount{FullName: "Carl"}, `change its full name from "" to "Carl"`},
 		{model.Account{}, commands.PutAccount{}, ""},
 	} {
 		if got := describeAccountChange(c.was, &c.put); got != c.want {

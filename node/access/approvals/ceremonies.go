@@ -1,9 +1,6 @@
 package approvals
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -15,26 +12,20 @@ func CeremonyAccess(node, slot string) explain.Line {
 	return explain.Line{Who: "Root on " + node, How: "Could take all keys of slot " + slot + " during the ceremony, so make sure that you trust that machine"}
 }
 
-// accessPreview says who would gain access by a request. A ceremony leaves no grant in the state, so a comparison of states misses it.
-// The creation of a slot is left out, because its token is such a grant.
+// accessPreview says who would gain access by a request. A ceremony and a role's group leave no grant in the state, so a comparison of
+// states misses them. The creation of a slot is left out, because its token is such a grant.
 func accessPreview(s *state.State, a model.Approval) explain.ApprovalPreview {
 	preview := explain.Request(s, a)
-	act, begins := commands.Requested(a).(*commands.BeginAct)
-	if !begins || !act.Domain || act.Act == model.ActSlotCreate {
-		return preview
+	cmd := commands.Requested(a)
+
+	if lines := liftedGroups(s, cmd); len(lines) > 0 {
+		preview.Prepend(explain.Section{Title: "Roles that have required a group", Lines: lines})
 	}
 
-	others := 0
-	for _, section := range preview.Sections {
-		others += len(section.Lines)
-	}
-
-	root := CeremonyAccess(a.Node, act.Slot)
-	root.How += "."
-	preview.Sections = slices.Insert(preview.Sections, 0, explain.Section{Title: "All keys of slot " + act.Slot, Lines: []explain.Line{root}})
-	preview.Summary = root.Who
-	if others > 0 {
-		preview.Summary += fmt.Sprintf(", and %d more", others)
+	if act, begins := cmd.(*commands.BeginAct); begins && act.Domain && act.Act != model.ActSlotCreate {
+		root := CeremonyAccess(a.Node, act.Slot)
+		root.How += "."
+		preview.Prepend(explain.Section{Title: "All keys of slot " + act.Slot, Lines: []explain.Line{root}})
 	}
 	return preview
 }

@@ -68,12 +68,6 @@ func consequences(s *state.State, a model.Approval) (notes []string) {
 		notes = append(notes, "These actions lose their policy: "+explain.Acts(c.Acts)+".")
 	case *commands.ResetPassword:
 		notes = append(notes, lastApproverNote(s, c.Name))
-		if c.Link == nil {
-			was := s.Accounts[c.Name]
-			notes = append(notes, review.LiftedGroups(was, was.WithoutBinding().Roles)...)
-		}
-	case *commands.PutAccount:
-		notes = review.LiftedGroups(s.Accounts[c.Name], c.Roles)
 	case *commands.RemoveApp:
 		notes = append(notes, explain.KeepsCodes(s.Apps[c.Name], model.App{}))
 	case *commands.BeginAct:

@@ -146,6 +146,12 @@ func sendsKeys(a model.Approval) bool {
 	return slices.Contains([]string{"sync.build", "sync.release", "keys.restore", "backup.restore", "escrow.recover"}, a.Act)
 }
 
+// Prepend adds a section before the others.
+func (o *ApprovalPreview) Prepend(first Section) {
+	o.Sections = slices.Insert(o.Sections, 0, first)
+	o.Summary = o.summary()
+}
+
 // summary names the first holder that gains access.
 func (o ApprovalPreview) summary() string {
 	lines := 0
