@@ -438,6 +438,10 @@ func checkRestorers(ctx context.Context, s *state.State, restorers []Credentials
 	open := []string{}
 	for _, p := range restorers {
 		a, known := s.Accounts[p.Name]
+		if a.IsCompany() {
+			return nil, acts.Refuse("the account %q uses the company login, which takes no part in a restore: use a local account", p.Name)
+		}
+
 		right, err := people.Knows(ctx, a, p.Password)
 		if err != nil {
 			return nil, err

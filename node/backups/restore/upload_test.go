@@ -126,6 +126,9 @@ func TestWhoCanRestoreACluster(t *testing.T) {
 	twoPeople.Accounts["ann"] = model.Account{Name: "ann", Hash: twoPeople.Accounts["sam"].Hash, Roles: twoPeople.Accounts["sam"].Roles}
 	twoPeople.Policies = map[string]model.Policy{"account.put": {Act: "account.put", Needs: 1, Role: model.SecurityOfficer}}
 
+	withCompany := lostCluster()
+	withCompany.Accounts["dora"] = model.Account{Name: "dora", Binding: model.Binding{Issuer: "https://login.example.com", Subject: "7"}}
+
 	for _, c := range []struct {
 		name  string
 		state *state.State
@@ -136,6 +139,7 @@ func TestWhoCanRestoreACluster(t *testing.T) {
 		{"nobody", lostCluster(), nil, "the password of a security officer"},
 		{"another role", lostCluster(), as("auditor"), "the password of a security officer"},
 		{"a wrong password", lostCluster(), []Credentials{{Name: "sam", Password: "wrong"}}, "or its password is wrong"},
+		{"a company account", withCompany, as("sam", "dora"), "uses the company login"},
 		{"a temporary password", lostCluster(), as("newcomer"), "had a temporary password"},
 		{"a disabled account", lostCluster(), as("sam", "retired"), "was disabled"},
 		{"one of two that a policy needs", twoPeople, as("sam"), "more people have to restore together: add ann"},

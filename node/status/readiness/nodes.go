@@ -75,8 +75,11 @@ func (s *survey) explainProtection(open []fact) Advice {
 	a := Advice{Detail: found, Action: "Protect codes", Path: "/protection"}
 	switch {
 	case !s.someNodeUses(model.ByFile): // the commands would change nothing
-	case s.NoTPM:
+	case s.NoTPM && slices.ContainsFunc(open, func(f fact) bool { return f.name == s.Node }):
 		a.Detail += " Choose a passphrase there, because " + s.Node + " cannot use a TPM."
+		a.Command = setPassphrase
+	case s.NoTPM:
+		a.Detail += " Choose a passphrase there, or a TPM if there is one."
 		a.Command = setPassphrase
 	case s.someNodeUses(model.ByPassphrase):
 		a.Detail += " Choose a passphrase there, as on other nodes."

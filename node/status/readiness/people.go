@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
@@ -34,14 +35,26 @@ func (s *survey) secondOfficer() finding {
 	switch {
 	case len(all) < 2:
 		return lacks(alone, addOfficer(fmt.Sprintf("The cluster has %d so far.", len(all))))
-	case len(own) < 2 && slices.ContainsFunc(all, func(a model.Account) bool { return a.MustChange && a.IsCompany() }):
-		return lacks(alone, Advice{Detail: "They still have to use their link or choose a password.", Action: "Show people", Path: "/people"})
 	case len(own) < 2:
-		return lacks(alone, Advice{Detail: "They still have to log in and choose a password.", Action: "Show people", Path: "/people"})
+		return lacks(alone, Advice{Detail: firstLogins(all), Action: "Show people", Path: "/people"})
 	case s.lacksLocalOfficer():
 		return closed(fmt.Sprintf("There are %d. The two-person rule needs two with a local account.", len(own)))
 	}
 	return closed(fmt.Sprintf("There are %d.", len(own)))
+}
+
+// firstLogins says what the officers who have not yet taken over their accounts have to do.
+func firstLogins(officers []model.Account) string {
+	var sentences []string
+	for _, a := range officers {
+		switch {
+		case a.MustChange && a.IsCompany():
+			sentences = append(sentences, a.Name+" still has to use their link.")
+		case a.MustChange:
+			sentences = append(sentences, a.Name+" still has to log in and choose a password.")
+		}
+	}
+	return strings.Join(sentences, " ")
 }
 
 // lacksLocalOfficer reports whether there are company officers, and too few others for a restore under the two-person rule.

@@ -134,6 +134,17 @@ func (a Acceptance) Text() string {
 	return fmt.Sprintf("Accepted%s by %s on %s: %s", where, model.By(a.By).Name, a.Time.UTC().Format(time.DateOnly), a.Reason)
 }
 
+// AcceptanceTexts returns a sentence for each acceptance of the item, and says if they no longer cover it.
+func (i Item) AcceptanceTexts() (texts []string) {
+	if i.State == Open && len(i.Acceptances) > 0 {
+		texts = append(texts, "This is not covered by what was accepted before.")
+	}
+	for _, a := range i.Acceptances {
+		texts = append(texts, a.Text())
+	}
+	return texts
+}
+
 // item combines a finding with its acceptances.
 func (s *survey) item(k kind, f finding) Item {
 	item := Item{ID: k.id, Title: k.title, Risk: k.risk, Unconfirmed: f.unconfirmed, Acceptances: s.acceptances(k.id, f.facts)}

@@ -248,7 +248,7 @@ func InvitationPage(made node.Invitation, err error) base.Page {
 
 // invitationView returns what all invitations of this moment have in common.
 func invitationView(made node.Invitation) base.SecretView {
-	v := base.SecretView{Text: "Open WebConf on the new node. Enter the setup code that “keyferry setup-code” prints there, and paste its invitation. " +
+	v := base.SecretView{Text: "Open WebConf on the new node. Enter the setup code that “keyferry setup-code” prints there, and paste the invitation. " +
 		"Anyone who has it can add a node, so treat it like a password.",
 		Commands: []base.Given{{Name: "Without a browser, run this on the new node:",
 			Value: node.Invitation{Rehearsal: made.Rehearsal}.Command()}},

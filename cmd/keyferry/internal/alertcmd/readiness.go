@@ -113,8 +113,8 @@ func itemRows(item readiness.Item, row func(...any)) {
 	const indent = "    "
 	row(item.ID + " is " + string(item.State) + ": " + item.Title)
 	base.PrintParagraph(indent, item.Risk+" "+item.Detail, row)
-	for _, a := range item.Acceptances {
-		base.PrintParagraph(indent, a.Text(), row)
+	for _, text := range item.AcceptanceTexts() {
+		base.PrintParagraph(indent, text, row)
 	}
 
 	switch {
