@@ -67,7 +67,8 @@ func siteOf(a *appliance) string { return strings.Replace(a.site.URL, "127.0.0.1
 func (f *firm) connectProvider() {
 	f.t.Helper()
 	f.do(chromedp.WaitVisible(chromedp.ID("provider-issuer")))
-	client := glewlwyd.Client{ID: "keyferry", Secret: "kq7~Vx.93_orchard-Lm2", Redirects: strings.Fields(f.textOf("main pre"))}
+	redirects := evaluate[[]string](f.chromium, `[...document.querySelectorAll("main pre code")].map(e => e.innerText)`)
+	client := glewlwyd.Client{ID: "keyferry", Secret: "kq7~Vx.93_orchard-Lm2", Redirects: redirects}
 	f.provider.AddClient(client)
 
 	f.do(chromedp.SetValue(chromedp.ID("provider-issuer"), f.provider.Issuer), chromedp.SetValue(chromedp.ID("provider-client_id"), client.ID),
