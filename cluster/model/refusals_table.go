@@ -36,14 +36,15 @@ var Refusals = map[string]refusal{
 		"the account %q is that of the last security officer with a password of their own: one must remain, in case the identity provider fails"},
 	"local-approvers": {Conflict, "backups could then not be restored, because company accounts take no part in a restore: " +
 		"its step %[2]q needs %[1]s local {account|accounts} with the role %[3]s. First add one, and let its owner choose a password. " +
-		"To shut somebody out at once, reset their password"},
+		"To shut somebody out, reset their password"},
 	"local-approvers-signed": {Conflict, "backups could then not be restored, because company accounts take no part in a restore: " +
 		"its step %[2]q needs %[1]s local {account|accounts} with the role %[3]s and a passkey. First add such an account, or a further passkey. " +
-		"To shut somebody out at once, reset their password"},
+		"To shut somebody out, reset their password"},
 	"local-officers": {Conflict, "slot %q could then not be restored, because company accounts take no part in a restore: " +
-		"its policy on %q needs %s local accounts with the role crypto officer for this slot by name"},
+		"its policy on %q needs %s local accounts with the role crypto officer for this slot by name. First give that role to another local account"},
 	"local-officers-signed": {Conflict, "slot %q could then not be restored, because company accounts take no part in a restore: " +
-		"its policy on %q needs %s local accounts with a passkey and the role crypto officer for this slot by name"},
+		"its policy on %q needs %s local accounts with a passkey and the role crypto officer for this slot by name. " +
+		"First add such an account, or a further passkey"},
 
 	// Isolated slots, and the policies of slots.
 	"isolated":        {Denied, "this belongs to an isolated slot, for which %q has no role"},
@@ -180,7 +181,7 @@ var Refusals = map[string]refusal{
 	"approved-already":         {Conflict, "this was already approved by %s"},
 	"votes-full":               {Full, "%s people have approved this, which is the maximum"},
 	"another-requester":        {Denied, "the account %s is not the one that requested this: it was created again since"},
-	"withdraw-others":          {Denied, "only %s can withdraw this request, in the way in which it was made; an approver can reject it"},
+	"withdraw-others":          {Denied, "only %s can withdraw this request, and root only on the node where it has asked; an approver can reject it"},
 	"approved-in-vain":         {Conflict, "approved as %s, but not done: %s"},
 	"signed-another":           {Denied, "the passkey %q signed something else than this request: open the request again"},
 	"signer-unverified": {Denied,
