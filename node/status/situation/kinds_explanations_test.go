@@ -296,7 +296,7 @@ var explanations = map[*Kind]string{
 		"[Connect the program](../guides/connect-a-program.md) through Keyferry's module, and its new keys reach every node. " +
 		"The alert ends when the slot gets a client that may create keys, or when [the alert about these keys](#keys_not_copyable) ends.",
 	keysUnusable: "Each node that has these keys is offline, or its slot is closed or does not work, so programs that need the keys fail. " +
-		"Bring one of these nodes back, or activate or repair its slot. Otherwise, [restore the keys](key-states.md#bringing-a-key-back) on another node. " +
+		"Bring one of these nodes back, or activate or repair its slot. Otherwise, [restore the keys](../guides/restore-from-a-backup.md#restore-one-key) on another node. " +
 		"The alert names the keys, also those that you have accepted. [Some cases](key-states.md#keys-that-no-node-can-use) raise no alert.",
 	keysAlone: "Each of these keys has only one copy, even if several nodes see the token with that copy. " +
 		"`keyferry keys list --show alone` [lists these keys](../guides/key-coverage.md#find-the-gaps). Copy the keys to a node with another HSM. " +
