@@ -88,7 +88,7 @@ func weaknesses(text string) []string {
 }
 
 func TestReference(t *testing.T) {
-	rows := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|.*\\| (.*) \\|$").FindAllStringSubmatch(readDoc(t, "reference/readiness.md"), -1)
+	rows := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|.*\\| (.*) \\|$").FindAllStringSubmatch(readDoc(t, "guides/production.md"), -1)
 	if len(rows) != len(kinds) {
 		t.Fatalf("the reference has %d items instead of %d", len(rows), len(kinds))
 	}

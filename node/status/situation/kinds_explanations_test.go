@@ -23,7 +23,8 @@ var explanations = map[*Kind]string{
 		"current backup of it, keep the node's data directory, and [replace the HSM](../guides/change-nodes.md#replace-the-hsm-of-a-node).",
 	appLacksCode: "Keyferry does not give this application the code of one of its slots, so the application may be unable to log in after a restart. " +
 		"Do not restart the application until it gets the code. If the slot is in generated mode, only the node knows the code: choose with the " +
-		"application's option `--codes` [how Keyferry delivers the code](applications-on-nodes.md#how-it-gets-the-codes), for example in a file. " +
+		"application's option `--codes` [how Keyferry delivers the code](../guides/applications.md#how-the-application-gets-the-codes), " +
+		"for example in a file. " +
 		"If the slot is in another mode, Keyferry delivers its code only if the application also has the option `--manual-codes`. " +
 		"If the application gets that code in another way, such as from its own configuration, take the slot out of this application's settings. " +
 		"Then add a second application for that slot, without `--codes`.",
@@ -58,7 +59,7 @@ var explanations = map[*Kind]string{
 		"\"Replace lost card\" on the card's page: see [Replace a lost card](../guides/smart-cards.md#replace-a-lost-card).",
 	backupFails: "The node's last attempt to store a backup in this destination has failed, or its backups there are too old, are dated in the future, " +
 		"or cannot be verified. " +
-		"Correct the cause that the alert names, and [test the destination](destinations.md#when-a-destination-fails) with `keyferry backup test`. " +
+		"Correct the cause that the alert names, and [test the destination](backup-details.md#when-a-destination-fails) with `keyferry backup test`. " +
 		"Also check that the node is running and that its clock is right.",
 	backupsLocal: "All backups are on the nodes' own machines, so a backup is lost together with its node. Add a network directory, an S3 store or an " +
 		"SFTP server as a [destination for backups](../guides/backups.md#2-add-a-destination-on-another-machine). You can do that in WebConf under " +
@@ -96,11 +97,12 @@ var explanations = map[*Kind]string{
 	issuerRevoked: "A CA in the chain of the key's certificate was revoked, or its key is compromised. " +
 		"Programs reject all certificates below that CA once they have the CRL. Have another CA certify the key, or destroy the key.",
 	watchedExpires: "Programs that check this CRL reject all certificates below its CA once it has expired. Have the CA sign a new CRL, and publish it. " +
-		"If the slot [watches the CRL](revocation.md#watch-the-crl-of-an-issuer) as a file, give the new file to `keyferry keys crl watch`.",
-	watchedUnfetched: "The node has failed twice in a row to get a valid CRL from the [watched address](revocation.md#watch-the-crl-of-an-issuer). " +
+		"If the slot [watches the CRL](../guides/revocation-lists.md#watch-the-crl-of-an-issuer) as a file, give the new file to `keyferry keys crl watch`.",
+	watchedUnfetched: "The node has failed twice in a row to get a valid CRL from the [watched " +
+		"address](../guides/revocation-lists.md#watch-the-crl-of-an-issuer). " +
 		"So it would not learn of a revocation, and programs may get no CRL either. The alert names the cause.",
 	issuerUnwatched: "The certificate of a CA key names a CRL that is signed elsewhere, as by an offline root. " +
-		"[Have the slot watch that CRL](revocation.md#watch-the-crl-of-an-issuer), so that you get an alert before it expires.",
+		"[Have the slot watch that CRL](../guides/revocation-lists.md#watch-the-crl-of-an-issuer), so that you get an alert before it expires.",
 	crlEnds: "No node has the key any more, so nobody can renew its CRL. Certificates that the key has signed are valid for longer, " +
 		"and programs that check the CRL will reject them. Replace those that are in use. Then end the alert with `keyferry keys crl disable`.",
 	certificateRevoked: "Programs reject the certificate once they have a CRL that lists it. " +
@@ -149,7 +151,7 @@ var explanations = map[*Kind]string{
 	deliveryFailed: "Keyferry has failed to hand the application the code of a slot, so the application cannot log in to that slot. " +
 		"Do not restart the application until it gets the code. The alert shows the error. " +
 		"Check the owner and group that the application's settings name for its codes. " +
-		"Also check [the directory into which *node* writes the codes](applications-on-nodes.md#code-files), usually `/run/keyferry/codes`.",
+		"Also check [the directory into which *node* writes the codes](../guides/applications.md#code-files), usually `/run/keyferry/codes`.",
 	codesNotBackedUp: "The alert names the nodes that store an authentication code which none of their backups has, for example after the code was " +
 		"changed. Each of them [creates a backup automatically](backup-details.md#when-backups-are-created) after such a change. " +
 		"If the alert stays, check that these nodes are running, and read their logs. " +
@@ -160,13 +162,15 @@ var explanations = map[*Kind]string{
 		"Append the issuer's certificate to the file. If certbot provides the certificate, give WebConf certbot's file `fullchain.pem`, which has both. " +
 		"See [Get the certificate](../guides/console-certificate.md#1-get-the-certificate).",
 	consoleUnnamed: "The certificate that you have given WebConf in a file lacks the host name from the setting `webconf.url`. " +
-		"So browsers that use this host name [get the node's own certificate instead](../guides/console-certificate.md#who-gets-which-certificate), which they may not trust. " +
+		"So browsers that use this host name [get the node's own certificate instead](../guides/console-certificate.md#who-gets-which-certificate), " +
+		"which they may not trust. " +
 		"Get a certificate that includes the host name, or change `webconf.url`.",
 	consoleRefused: "The alert says what is wrong with the certificate or its key. " +
 		"WebConf keeps the previous certificate until that expires or the daemon restarts, and then shows the node's own, which browsers may reject. " +
-		"Replace the files with [ones that the node can use](../guides/console-certificate.md#certificate-files). The node then loads them automatically, without a restart.",
+		"Replace the files with [ones that the node can use](../guides/console-certificate.md#certificate-files). " +
+		"The node then loads them automatically, without a restart.",
 	crlExpires: "Programs that check revocations reject all certificates of a CA if they have no valid CRL of that CA. " +
-		"The alert says [why a new CRL is due](revocation.md#alerts). " +
+		"The alert says [why a new CRL is due](../guides/revocation-lists.md#when-a-new-crl-is-due). " +
 		"If it says that the key had its CRL in another slot, first [switch CRLs on](../guides/revocation-lists.md#switch-crls-on) in this slot. " +
 		"Sign a new CRL with `keyferry keys crl sign`, and [publish the CRL](../guides/revocation-lists.md#publish-the-crl).",
 	crlIncomplete: "A certificate was revoked in Keyferry, but the CA key has not signed a CRL with that revocation yet. " +
@@ -177,7 +181,7 @@ var explanations = map[*Kind]string{
 		"Or another program may have signed CRLs, because the CA began elsewhere, or its CRLs were switched off for a time. " +
 		"A CRL that Keyferry signs now could therefore lack revocations that you have already published. " +
 		"So Keyferry neither signs nor serves CRLs of this key for now. " +
-		"[Import the last CRL that was published](revocation.md#after-a-restore-or-a-forced-recovery). " +
+		"[Import the last CRL that was published](../guides/revocation-lists.md#after-a-restore-or-a-forced-recovery). " +
 		"If the cluster already has that CRL, say so with `keyferry keys crl confirm`.",
 	custodiansLacking: "The slot is in shared mode, in which a minimum number of custodians must give their shares of the authentication code. " +
 		"Some custodians can no longer do that, because they have lost their account, role or smart card. " +
@@ -228,7 +232,8 @@ var explanations = map[*Kind]string{
 	escrowUnverified: "Keyferry has not yet been able to [test](../guides/escrow.md#states-of-a-copy) whether these copies in " +
 		"[escrow](../guides/escrow.md) can be recovered. The alert says what the test is waiting for. " +
 		"For example, you may have to activate the slot that has the master escrow key.",
-	foreignBackup: "[A second cluster](../guides/recover-a-cluster.md#there-are-two-clusters) is using this backup destination: either one that was restored from " +
+	foreignBackup: "[A second cluster](../guides/recover-a-cluster.md#there-are-two-clusters) is using this backup destination: " +
+		"either one that was restored from " +
 		"this cluster's backup, or an old node from before a restore. " +
 		"That second cluster has this cluster's keys, but does not learn of this cluster's revocations. " +
 		"Also, you could later restore one of its backups by mistake. Find the machine that has stored the backup, and switch it off. " +
@@ -265,7 +270,8 @@ var explanations = map[*Kind]string{
 		"To tell the keys apart, get their fingerprints with `keyferry keys list --show differs --why`. " +
 		"The alert is only a note if two keys have the same ID on one token, as some programs intend. Both keys are then copied.",
 	keysExposed: "Somebody with the slot's authentication code may be able to copy the unprotected keys from the token. " +
-		"If a program has just created such a key, [the node protects the key](domains.md#keys-of-other-programs) within seconds, and the alert ends. " +
+		"If a program has just created such a key, [the node protects the key](../guides/key-domains.md#keys-of-other-programs) within seconds, " +
+		"and the alert ends. " +
 		"If the alert stays, the node's log names the key that it could not protect. " +
 		"Replace that key with a new one that has the attribute `CKA_WRAP_WITH_TRUSTED`.",
 	keysIncomplete: "These nodes have the keys, but with an earlier label or ID, or without the current certificates. " +
@@ -286,18 +292,19 @@ var explanations = map[*Kind]string{
 		"If none is possible, back up the HSM with its own tools, and end the alert by [accepting that the keys stay in that " +
 		"HSM](../guides/key-coverage.md#accept-that-a-key-stays-in-its-hsm).",
 	keysStillExtractable: "A program has asked for a non-extractable key, or somebody has imported the file of such a key. " +
-		"The key has an [order to become non-extractable](non-extractable-keys.md#what-an-order-waits-for), " +
+		"The key has an [order to become non-extractable](../guides/key-coverage.md#what-an-order-waits-for), " +
 		"and until that has run, anyone with an authentication code of the slot can take the key. " +
 		"The alert says what the order waits for, which is often a destination for backups on another machine. " +
 		"It appears after one minute if a person has to act, and otherwise after ten minutes. " +
-		"Provide what is missing, or [withdraw the order](non-extractable-keys.md#withdraw-an-order).",
+		"Provide what is missing, or [withdraw the order](../guides/key-coverage.md#withdraw-an-order).",
 	programLocksKeys: "A non-extractable key has appeared on a token after the slot was created. " +
 		"Most programs create such keys if they load the HSM's own module, so the program's next key would stay on one node too. " +
 		"[Connect the program](../guides/connect-a-program.md) through Keyferry's module, and its new keys reach every node. " +
 		"The alert ends when the slot gets a client that may create keys, or when [the alert about these keys](#keys_not_copyable) ends.",
 	keysUnusable: "Each node that has these keys is offline, or its slot is closed or does not work, so programs that need the keys fail. " +
-		"Bring one of these nodes back, or activate or repair its slot. Otherwise, [restore the keys](../guides/restore-from-a-backup.md#restore-one-key) on another node. " +
-		"The alert names the keys, also those that you have accepted. [Some cases](key-states.md#keys-that-no-node-can-use) raise no alert.",
+		"Bring one of these nodes back, or activate or repair its slot. Otherwise, " +
+		"[restore the keys](../guides/restore-from-a-backup.md#restore-one-key) on another node. " +
+		"The alert names the keys, also those that you have accepted. [Some cases](../guides/key-coverage.md#keys-that-no-node-can-use) raise no alert.",
 	keysAlone: "Each of these keys has only one copy, even if several nodes see the token with that copy. " +
 		"`keyferry keys list --show alone` [lists these keys](../guides/key-coverage.md#find-the-gaps). Copy the keys to a node with another HSM. " +
 		"If no such node has the slot, create the slot there first. Until then, make sure that a backup has them.",
@@ -332,7 +339,8 @@ var explanations = map[*Kind]string{
 	noMajority: "On this node, you can still view everything, activate slots and import package files, and programs can still use " +
 		"their keys. Changes to the cluster, such as new packages, codes and accounts, have to wait until the majority is back. " +
 		"Start the other nodes, or repair the network between the nodes. If another alert names a cause, such as a wrong clock, correct that cause. " +
-		"[Continue with one node alone](../guides/recover-a-cluster.md#the-majority-is-lost-for-good) only if the other nodes are lost for good, because you can lose keys that way.",
+		"[Continue with one node alone](../guides/recover-a-cluster.md#the-majority-is-lost-for-good) only if the other nodes are lost for good, " +
+		"because you can lose keys that way.",
 	certificateInvalid: "Nodes check each other's TLS and identity certificates when they connect. " +
 		"First check the nodes' clocks, because a wrong clock makes a valid certificate look expired. " +
 		"If a node's TLS certificate has expired, the node renews it automatically, provided that its admin token is active. " +
@@ -371,12 +379,14 @@ var explanations = map[*Kind]string{
 	objectsUnsupported: "Keyferry cannot tell what these objects are, so it neither copies them nor backs them up. " +
 		"Find out with the HSM's own tools what the objects are. " +
 		"If some of them are keys, back those up with the HSM's tools, and keep them on a token that belongs to no slot of Keyferry.",
-	oldNodeRuns: "So there are now [two clusters](../guides/recover-a-cluster.md#there-are-two-clusters): the restored one, and the old nodes that were thought to " +
+	oldNodeRuns: "So there are now [two clusters](../guides/recover-a-cluster.md#there-are-two-clusters): the restored one, " +
+		"and the old nodes that were thought to " +
 		"be lost. Both clusters have the same keys, and neither sees the revocations and other changes of the other. " +
 		"First check whether the old nodes have keys or changes that you need. " +
 		"Then stop the daemon on each old node, and run `keyferry repair --two-clusters` there. Afterwards, let the old nodes join the restored cluster.",
 	outsideDomain: "Until the token is in the slot's [key domain](../guides/key-domains.md), it gets no private keys from other nodes, and Keyferry " +
-		"creates none on it. If the alert says that the token lacks the domain key, [let the token join the domain](domains.md#joining-a-domain): on the " +
+		"creates none on it. If the alert says that the token lacks the domain key, " +
+		"[let the token join the domain](../guides/key-domains.md#joining-a-domain): on the " +
 		"slot's page in WebConf, or with `keyferry domains join` on *node*. " +
 		"If the token has failed Keyferry's test of whether it protects the keys, correct the cause that the alert names. " +
 		"The node then tests the token again.",
@@ -385,31 +395,37 @@ var explanations = map[*Kind]string{
 		"Before that day, [replace the owner key and its certificate](../guides/identity.md#replace-the-owner).",
 	recipientFails: "Keyferry keeps the undelivered messages, and [tries again](notification-formats.md#when-a-delivery-fails) to send them to this " +
 		"recipient. The Notifications page of WebConf shows why the attempts fail.",
-	recipientUnusable: "Either *node* is not [allowed to connect](../guides/configure.md#allow-the-servers-for-backups-and-notifications) to this recipient's address, or the node " +
+	recipientUnusable: "Either *node* is not [allowed to connect](../guides/configure.md#allow-the-servers-for-backups-and-notifications) to this " +
+		"recipient's address, or the node " +
 		"[lacks a secret](../guides/configure.md#secrets-of-destinations-and-recipients) that it needs for this recipient, such as a password. " +
 		"The Notifications page of WebConf shows the cause.",
 	codeOutdated: "After you [replace the owner key](../guides/identity.md#replace-the-owner), the recovery code has to confirm the new one. " +
 		"Until a security officer has entered the recovery code with `keyferry backup code --again`, the nodes create no backup that can be restored.",
 	recoveryUnchecked: "In a forced recovery, a rollback to a snapshot or a rejoin, the cluster can lose changes, such as the removal of an " +
-		"account. Run `keyferry backup checklist`, and deal with each open item of [that checklist](../guides/recover-a-cluster.md#the-checklist-after-lost-changes).",
-	reloadFailed: "The node [keeps running with its earlier settings](../guides/configure.md#change-the-configuration-of-a-running-node). To see the error, run `keyferry reload` on the node. " +
+		"account. Run `keyferry backup checklist`, " +
+		"and deal with each open item of [that checklist](../guides/recover-a-cluster.md#the-checklist-after-lost-changes).",
+	reloadFailed: "The node [keeps running with its earlier settings](../guides/configure.md#change-the-configuration-of-a-running-node). " +
+		"To see the error, run `keyferry reload` on the node. " +
 		"Correct the error, and run that command again. Until you have corrected the error, the daemon may also fail to start after a restart.",
 	reportOverdue: "For example, the node cannot list the keys of a slot, or cannot tell the other nodes that a slot was closed. " +
 		"WebConf therefore shows old data for this node. " +
 		"The alert names the cause, which is usually the node's HSM, its disk, or its connection to the other nodes. This alert also appears when the " +
 		"node refuses clients because it [cannot record their uses of keys](audit-log.md#the-record-of-each-use), for example at the daily limit of such " +
 		"records.",
-	restartFailed: "Keyferry [restarts an application](applications-on-nodes.md#when-it-is-restarted) when its keys or authentication codes change, or " +
+	restartFailed: "Keyferry [restarts an application](../guides/applications.md#when-the-application-is-restarted) when its keys or authentication " +
+		"codes change, or " +
 		"its slots are active again, and such a restart has failed. The alert shows the error, and says whether Keyferry will try again. " +
 		"Correct the cause, and then restart the application from its page in WebConf.",
-	restartNeeded: "You have changed settings in the node's configuration file that [take effect only when the daemon starts](../guides/configure.md#change-the-configuration-of-a-running-node). " +
+	restartNeeded: "You have changed settings in the node's configuration file that [take effect only when the daemon " +
+		"starts](../guides/configure.md#change-the-configuration-of-a-running-node). " +
 		"Before you restart the daemon, test the new settings with `keyferry serve --check`. " +
 		"Also run `keyferry forecast`, which shows the slots that would stay closed after the restart.",
 	restartPostponed: "Keyferry should restart the application because its keys, certificates or authentication codes have changed. " +
 		"Until that restart, the application may not see the change. " +
-		"The alert says [what the restart is waiting for](applications-on-nodes.md#one-node-after-the-other). " +
+		"The alert says [what the restart is waiting for](../guides/applications.md#one-node-after-the-other). " +
 		"To restart the application without waiting, use its page in WebConf, or run `keyferry applications restart` on the node.",
-	restoreBlocked: "For example, a policy requires more [approvers for a restore](../guides/restore-from-a-backup.md#who-has-to-take-part) than the cluster has, or too many " +
+	restoreBlocked: "For example, a policy requires more [approvers for a restore](../guides/restore-from-a-backup.md#who-has-to-take-part) than the " +
+		"cluster has, or too many " +
 		"of the smart cards for backups are lost. If people are missing, create accounts for them, and have them replace their temporary passwords. " +
 		"Or change the policy so that it requires fewer people. " +
 		"If cards are missing, choose the smart cards for backups again, with `keyferry backup cards use`. " +
@@ -418,17 +434,20 @@ var explanations = map[*Kind]string{
 		"Run `keyferry backup checklist`, and [deal with each open item](../guides/restore-from-a-backup.md#4-finish-the-checklist). " +
 		"Until all items are done, keep all backups from before the restore.",
 	revocationWaits: "Somebody has asked to revoke a certificate and sign a new CRL in one step, and such a request " +
-		"[does not run automatically after its approval](revocation.md#approvals). So programs still accept the certificate. " +
+		"[does not run automatically after its approval](../guides/revocation-lists.md#approvals). So programs still accept the certificate. " +
 		"Before the request expires, the person who made it has to repeat their command, or run the action from the request's page in WebConf.",
 	crlMissesRevocation: "Programs still accept that certificate, because no CRL tells them of the revocation. " +
 		"One cause is that CRLs are switched off for the CA key: [switch them on](../guides/revocation-lists.md#switch-crls-on), and sign a CRL. " +
 		"The other cause is that the CA had another name when it issued the certificate. In that case, " +
 		"[put the CA's earlier certificate back](../guides/renew-a-certificate.md#put-an-earlier-certificate-back), and sign a new CRL, which then has " +
 		"the earlier name.",
-	rolledBack: "Probably all machines were [returned to a snapshot](../guides/recover-a-cluster.md#all-machines-returned-to-a-snapshot), so the cluster has forgotten the changes " +
+	rolledBack: "Probably all machines were [returned to a snapshot](../guides/recover-a-cluster.md#all-machines-returned-to-a-snapshot), " +
+		"so the cluster has forgotten the changes " +
 		"that were made after the snapshot. Clients that you had closed or revoked, and accounts that you had removed, may work again. Keyferry signs no " +
-		"CRL for a CA key until you have [imported or confirmed the last CRL that was published](revocation.md#after-a-restore-or-a-forced-recovery). " +
-		"Keep the backup that the alert names, and deal with each open item of [the checklist](../guides/recover-a-cluster.md#the-checklist-after-lost-changes), which `keyferry backup " +
+		"CRL for a CA key until you have [imported or confirmed the last CRL that was " +
+		"published](../guides/revocation-lists.md#after-a-restore-or-a-forced-recovery). " +
+		"Keep the backup that the alert names, " +
+		"and deal with each open item of [the checklist](../guides/recover-a-cluster.md#the-checklist-after-lost-changes), which `keyferry backup " +
 		"checklist` shows.",
 	securityAlerts: "A security alert is an entry in the audit log. " +
 		"It records that somebody tried to do something without permission, that a security check failed, or that an HSM has reported a danger. " +

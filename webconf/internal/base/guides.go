@@ -5,7 +5,7 @@ var GuideOfTemplate = map[string]string{
 	"absentkey":    "restore-from-a-backup",
 	"checklist":    "restore-from-a-backup#4-finish-the-checklist",
 	"closed":       "restore-from-a-backup#4-finish-the-checklist",
-	"conflict":     "key-states#states-of-a-key-on-a-node",
+	"conflict":     "key-coverage#states-of-a-key-on-a-node",
 	"crl":          "revocation-lists",
 	"crlimport":    "revocation-lists",
 	"crlrevoke":    "revocation-lists",
