@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
 )
 
@@ -23,7 +24,9 @@ func (l *Library) addJournalEntry(s pkcs11.SessionHandle, c Creation) (*JournalE
 	}
 
 	if !l.WellBehaved {
-		before, err := l.Candidates(s, e, l.unlabeledIn(l.SlotOf(s)))
+		// No object with a temporary ID gets into Before, so a search for one would be wasted.
+		names := slices.DeleteFunc(e.candidateNames(), func(a *pkcs11.Attribute) bool { return a.Type == pkcs11.CKA_ID && IsTemporaryID(a.Value) })
+		before, err := l.WithName(s, l.unlabeledIn(l.SlotOf(s)), names...)
 		if err != nil {
 			return nil, err
 		}
@@ -88,18 +91,23 @@ func (o CreatedObject) String() string {
 	return fmt.Sprintf("%d %x %x", o.Class(), o.Names[pkcs11.CKA_ID], o.Names[pkcs11.CKA_LABEL])
 }
 
-// Candidates returns the objects with an ID or label that the objects of an entry can have. That includes the empty label, if the
-// module may ignore labels.
-func (l *Library) Candidates(s pkcs11.SessionHandle, e *JournalEntry, unlabeled ObjectMap) ([]CreatedObject, error) {
+// Candidates returns the objects with an ID or label that the objects of an entry can have.
+func (l *Library) Candidates(s pkcs11.SessionHandle, e *JournalEntry) ([]CreatedObject, error) {
+	return l.WithName(s, nil, e.candidateNames()...)
+}
+
+// candidateNames returns the IDs and labels that the objects of an entry can have. That includes the empty label, if the module may
+// ignore labels.
+func (e *JournalEntry) candidateNames() Attributes {
 	names := slices.DeleteFunc(Only(e.Intent.Want, pkcs11.CKA_ID, pkcs11.CKA_LABEL), func(a *pkcs11.Attribute) bool { return len(a.Value) == 0 })
 	if e.Identity != nil {
 		names = append(names, Attr(pkcs11.CKA_LABEL, ""))
 	}
-	return l.WithName(s, unlabeled, names...)
+	return names
 }
 
 // WithName returns the token objects that have one of the IDs or labels, with private and secret keys before public keys. Objects
-// in unlabeled are not read again.
+// in unlabeled are not read again, nor are this worker's temporary objects if their label has found them.
 func (l *Library) WithName(s pkcs11.SessionHandle, unlabeled ObjectMap, names ...*pkcs11.Attribute) (list []CreatedObject, err error) {
 	seen := map[pkcs11.ObjectHandle]bool{}
 	for _, name := range names {
@@ -113,6 +121,8 @@ func (l *Library) WithName(s pkcs11.SessionHandle, unlabeled ObjectMap, names ..
 			var err error
 			if o, known := unlabeled[h]; known && len(name.Value) == 0 {
 				got = map[uint][]byte{pkcs11.CKA_CLASS: Attr(pkcs11.CKA_CLASS, o.Class).Value, pkcs11.CKA_ID: o.Values[pkcs11.CKA_ID]}
+			} else if own := l.temporaryWithLabel(s, h, name); own != nil {
+				got = own
 			} else {
 				got, err = l.NamesOf(s, h)
 			}
@@ -128,4 +138,22 @@ func (l *Library) WithName(s pkcs11.SessionHandle, unlabeled ObjectMap, names ..
 
 	slices.SortStableFunc(list, func(a, b CreatedObject) int { return cmp.Compare(b.Class(), a.Class()) })
 	return list, nil
+}
+
+// temporaryWithLabel returns the class, ID and label of h, if it is a live temporary object on the token of s and name is its label.
+// Otherwise it returns nil. The keys of all lanes of a test share that label, so each new one would read all the others.
+func (l *Library) temporaryWithLabel(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, name *pkcs11.Attribute) map[uint][]byte {
+	if name.Type != pkcs11.CKA_LABEL || string(name.Value) != hsm.Temporary {
+		return nil
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for owner, list := range l.temporary {
+		i := slices.IndexFunc(list, func(o CreatedObject) bool { return o.Handle == h })
+		if i >= 0 && l.slots[owner] == l.slots[s] && bytes.Equal(list[i].Names[pkcs11.CKA_LABEL], name.Value) {
+			return list[i].Names
+		}
+	}
+	return nil
 }

@@ -21,7 +21,7 @@ import (
 // leftoversOf returns the objects that provably come from the call of an entry, by the rules at the top of this file. The caller
 // holds Worker.Lock for writing.
 func (w *Worker) leftoversOf(s pkcs11.SessionHandle, e *p11.JournalEntry) ([]p11.CreatedObject, error) {
-	all, err := w.Lib.Candidates(s, e, nil)
+	all, err := w.Lib.Candidates(s, e)
 	if err != nil {
 		return nil, err
 	}
