@@ -121,11 +121,19 @@ type classResults struct {
 	failed  bool // a search has failed, as in some modules for a class that they do not support
 }
 
-// searchClasses searches for the token objects of each class. Only a transient error is returned.
+// searchClasses searches for the token objects of each class, on a network HSM at once. Only a transient error is returned.
 func (w *Worker) searchClasses(s pkcs11.SessionHandle, classes []uint) (classResults, error) {
+	results := make([][]pkcs11.ObjectHandle, len(classes))
+	errs := make([]error, len(classes))
+	t := w.openTokenInSlot(w.Lib.SlotOf(s))
+	w.ForEachParallel(t, s, len(classes), func(w *Worker, s pkcs11.SessionHandle, i int) bool {
+		results[i], errs[i] = w.searchStored(s, p11.Attr(pkcs11.CKA_CLASS, classes[i]))
+		return errs[i] == nil
+	})
+
 	var r classResults
-	for _, class := range classes {
-		found, err := w.searchStored(s, p11.Attr(pkcs11.CKA_CLASS, class))
+	for i, found := range results {
+		err := errs[i]
 		if p11.IsTransient(err) {
 			return r, err
 		}
