@@ -1,10 +1,7 @@
 package hsm_test
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -99,15 +96,7 @@ func TestRecheckYieldsToRestart(t *testing.T) {
 // The proof of a key domain on a network HSM stops for a restart of the module, and begins again.
 func TestDomainProofYieldsToRestart(t *testing.T) {
 	t.Parallel()
-	dir := hsmtest.InMemory(t)
-	cfg, network := hsmtest.NewNetwork(t, dir, hsmtest.SoftHSM(t, dir))
-
-	// A domain key allows only SoftHSM's own number for RFC 5649, and the stand-in does not translate that attribute.
-	file := filepath.Join(dir, "limits")
-	limits := strings.Replace(string(need(os.ReadFile(file))(t)), "calls 210B 210A\n", "", 1)
-	if err := os.WriteFile(file, []byte(limits), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	cfg, network := networkForDomains(t)
 
 	var interrupted atomic.Bool
 	cfg.Fault = func(op string, call func() error) error {

@@ -1,5 +1,6 @@
 // The limit of device.c that puts it across a network:
 //   network   every call waits and is counted, and sessions are limited. Settings and counts are in the file "network": see network.go.
+//   overlap-fails POSITION, overlap-crashes POSITION   of a function in CK_FUNCTION_LIST, while another call is in progress
 // As in a real device, any calls may overlap. SoftHSM cannot do that, so its writes take turns after they have waited.
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -24,7 +25,14 @@ static void raise_to(_Atomic word *peak, word value) {
 
 #include "device_index.h"
 
+static int overlaps(const char *kind, int n) {
+	const char *position = in_flight > 1 ? limit(NULL, kind) : NULL;
+	return position && strtol(position, NULL, 16) == n;
+}
+
 static word serve(int n, word *a) {
+	if (overlaps("overlap-crashes", n)) raise(SIGSEGV);
+	if (overlaps("overlap-fails", n)) return FUNCTION_FAILED;
 	if (n == OPEN_SESSION && network->limit && sessions >= network->limit) { network->refused++; return SESSION_COUNT; }
 	word began = nanoseconds(), r = limit(NULL, "indexed") ? indexed(n, a) : unindexed(n, a);
 	network->own += nanoseconds() - began;

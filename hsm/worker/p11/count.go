@@ -1,11 +1,13 @@
 // This file counts the calls into the module, for the daemon's budget and metrics. The C code wraps the module's function list, so no
-// call is missed, whichever binding makes it. The wrapper also notes each call for fatal.c, and stands in for functions that are NULL.
+// call is missed, whichever binding makes it. The wrapper also notes each call for fatal.c and refusals.c, and stands in for functions
+// that are NULL.
 
 package p11
 
 /*
 #include <stdatomic.h>
 #include "fatal.h"
+#include "refusals.h"
 
 // No function of PKCS#11 v2.40 has more than eight arguments, and each is passed as one word.
 typedef unsigned long argument;
@@ -45,6 +47,7 @@ static argument pass(int n, argument a, argument b, argument c, argument d, argu
 	argument rv = behind->call[n](a, b, c, d, e, f, g, h);
 	if (is_lost(rv)) fatal_lost();
 	fatal_enter(NO_FUNCTION);
+	refusals_note(rv);
 	return rv;
 }
 

@@ -12,7 +12,7 @@
 // # Files
 //
 //	the module               library, session_logins, throttle, errors, constants, device_removed
-//	calls in C               cryptoki, cryptoki_*, attributes_absent, count, fatal, linker, proxy_pointers
+//	calls in C               cryptoki, cryptoki_*, attributes_absent, count, fatal, linker, proxy_pointers, refusals
 //	objects                  objects, pairing, public, mldsa
 //	creating objects         create, create_*, template
 //	cleaning up              temporary, journal, journal_entries

@@ -111,6 +111,13 @@ func (j *Journal) End(e *JournalEntry, settled bool) {
 	}
 }
 
+// HasAbandoned reports whether any entry is abandoned.
+func (j *Journal) HasAbandoned() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return len(j.abandoned) > 0
+}
+
 // TakeDue returns the abandoned entries of a token that were not tried within pause, and marks them as tried. importing selects
 // them by JournalEntry.Importing.
 func (j *Journal) TakeDue(token string, importing bool, pause time.Duration) (list []*JournalEntry) {

@@ -112,7 +112,7 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 		return err
 	})
 
-	if _, fatal := t.fatal.Of(t.nameOf(id)); fatal { // a backup makes the same calls
+	if _, fatal := t.fatalCall(id); fatal { // a backup makes the same calls
 		backupErr = sendErr
 	}
 	if sendErr == nil && backupErr == nil {
@@ -125,21 +125,7 @@ func (t *selfTest) sendOwn(scheme string, spec hsm.KeySpec) (own plainKey, sendE
 // work, it moves to the token the certificates that the worker has kept in files for it. It returns one result, or none for a full
 // token that stores no test keys: the results for its keys are valid all the same.
 func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability {
-	onToken := func(action string, f func(pkcs11.SessionHandle) error) error {
-		return t.step(stepID{action: action}, func(tr *transfer.Transfer) error {
-			return t.w.WithWriteLock(func() error { return f(tr.Session) })
-		})
-	}
-
-	var full bool
-	err := onToken("store certificate", func(s pkcs11.SessionHandle) error {
-		err := t.w.Lib.TryCertificate(s)
-		full = carrier.Type == "" && p11.Returned(err, pkcs11.CKR_DEVICE_MEMORY)
-		if full {
-			return nil
-		}
-		return err
-	})
+	full, err := t.storeCertificate(carrier)
 	if full {
 		return nil
 	}
@@ -151,9 +137,25 @@ func (t *selfTest) testCertificates(carrier hsm.KeySpec, in route) []hsm.Ability
 		err = t.receiveNew(in.scheme, carrier, withCertificate)
 	}
 	if err == nil {
-		err = onToken("move certificates", t.w.Lib.MoveCertificates)
+		err = t.step(stepID{action: "move certificates"}, func(tr *transfer.Transfer) error {
+			return t.w.WithWriteLock(func() error { return t.w.Lib.MoveCertificates(tr.Session) })
+		})
 	}
 	return []hsm.Ability{ability(hsm.HoldCertificates, err, err)}
+}
+
+// storeCertificate stores a certificate alone. full reports that a token which receives no key pairs has no room for it either.
+func (t *selfTest) storeCertificate(carrier hsm.KeySpec) (full bool, err error) {
+	err = t.stepUnlessPassed(stepID{action: "store certificate"}, func(tr *transfer.Transfer) error {
+		writer := t.w.WriterOf("C_CreateObject", pkcs11.CKO_CERTIFICATE)
+		err := writer.WithWriteLock(func() error { return t.w.Lib.TryCertificate(tr.Session) })
+		full = carrier.Type == "" && p11.Returned(err, pkcs11.CKR_DEVICE_MEMORY)
+		if full {
+			return nil
+		}
+		return err
+	})
+	return full, err
 }
 
 // checkForBackup unwraps and verifies a key that an export has just wrapped, as each backup does.
@@ -171,9 +173,9 @@ func (t *selfTest) create(s pkcs11.SessionHandle, spec hsm.KeySpec, extractable 
 	spec.ID = t.w.Lib.RehearsalID(s)
 	spec.Label = hsm.Temporary
 	spec.Extractable = extractable
-	writer := t.writerOf(p11.CallGeneratePair, pkcs11.CKO_PRIVATE_KEY)
+	writer := t.w.WriterOf(p11.CallGeneratePair, pkcs11.CKO_PRIVATE_KEY)
 	if spec.Secret() {
-		writer = t.writerOf("C_GenerateKey", pkcs11.CKO_SECRET_KEY)
+		writer = t.w.WriterOf("C_GenerateKey", pkcs11.CKO_SECRET_KEY)
 	}
 	if _, err := keymgmt.GenerateOnToken(writer, s, spec, ""); err != nil {
 		return k, err
@@ -379,6 +381,6 @@ func (t *selfTest) receive(id stepID, plain plainKey, u hsm.Usage) error {
 		if err := cmp.Or(transfer.OpenOwnPackageKey(t.w, tr, k), t.checkStop()); err != nil {
 			return err
 		}
-		return transfer.Rehearse(t.writerOf(p11.CallUnwrap, p11.ClassOf(k.Class)), tr, k, p11.Challenge())
+		return transfer.Rehearse(t.w, tr, k, p11.Challenge())
 	})
 }

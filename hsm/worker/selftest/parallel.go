@@ -22,6 +22,9 @@ import (
 // sessionsPerLane is how many sessions must be free for each lane. It uses two, and leaves as many to other work and programs.
 const sessionsPerLane = 4
 
+// mostLanes use as many sessions as the signatures of a network HSM may.
+const mostLanes = 16
+
 // A stepID identifies a step within a test.
 type stepID struct {
 	action       string
@@ -31,8 +34,9 @@ type stepID struct {
 
 // passedSteps has the steps that have passed in lanes, each with the key that it has sent to the peer, if any.
 type passedSteps struct {
-	mu   sync.Mutex
-	keys map[stepID]plainKey
+	mu      sync.Mutex
+	keys    map[stepID]plainKey
+	refused []transfer.Attempt // of the test for key domains; see domain.go
 }
 
 // passedAhead reports whether a step has passed in a lane.
@@ -75,8 +79,8 @@ type chain func(lane *selfTest)
 // chainsAhead returns the steps of the self-test that can run at once, when the token is known to receive keys by the scheme in.
 // otherSchemes are still untested in that direction.
 //
-// Certificates are left out, because HSMs limit them more than keys. So is the test for key domains: it passes if calls fail, which
-// other lanes could cause.
+// The longest chains come first, so that all lanes end at about the same time. Certificates have one chain, because HSMs limit them
+// more than keys. It begins last: a module that gets them wrong would end all lanes.
 func chainsAhead(kinds []hsm.KeySpec, out route, in string, otherSchemes []string) []chain {
 	var long, short []chain
 	for _, spec := range kinds {
@@ -99,7 +103,13 @@ func chainsAhead(kinds []hsm.KeySpec, out route, in string, otherSchemes []strin
 		}
 	}
 	identity := func(lane *selfTest) { lane.testIdentity() }
-	return slices.Concat([]chain{schemes}, long, short, []chain{identity})
+	certificates := func(lane *selfTest) {
+		_, err := lane.storeCertificate(testEC)
+		if err == nil && mayTestInParallel(lane.w) {
+			lane.receiveNew(in, testEC, withCertificate)
+		}
+	}
+	return slices.Concat(domainChains(), []chain{schemes}, long, short, []chain{identity, certificates})
 }
 
 // runAhead runs chains in lanes, if the token allows that. It begins no more of them once the token has run out of room or
@@ -155,15 +165,6 @@ func mayTestInParallel(w *tokens.Worker) bool {
 	return generated.Known && unwrapped.Known && !w.Lib.HasDeviated() && w.Lib.ImportsAsAsked() && !w.Lib.StoresSessionObjects()
 }
 
-// writerOf returns the worker with which a step stores a key by a call. Until the module has shown how it stores such keys, that
-// excludes all other calls, even in a lane.
-func (t *selfTest) writerOf(call string, class uint) *tokens.Worker {
-	if t.w.Lib.BehaviorIn(p11.CallKind{Call: call, Class: class, Token: true}).Known {
-		return t.w
-	}
-	return t.exclusive
-}
-
 // freeLanes returns for how many lanes a token has sessions, up to most. Few devices say how many are free, so it opens them for a
 // moment, while no other call of this worker needs one.
 func freeLanes(w *tokens.Worker, serial string, most int) int {
@@ -171,7 +172,7 @@ func freeLanes(w *tokens.Worker, serial string, most int) int {
 	if token == nil {
 		return 0
 	}
-	wanted := sessionsPerLane * min(most, w.Profile.Lanes())
+	wanted := sessionsPerLane * min(most, mostLanes)
 	if token.Pool.Limit > 0 {
 		wanted = min(wanted, token.Pool.Limit)
 	}

@@ -10,7 +10,7 @@ import (
 
 // beginTest returns a new test of a token, and the function that ends it.
 func beginTest(w *tokens.Worker, a hsm.TestArgs) (t *selfTest, end func()) {
-	t = &selfTest{w: w, exclusive: w, serial: a.Serial, fatal: a.Fatal, stops: w.TestStops.Load(), count: new(tokens.StepCount),
+	t = &selfTest{w: w, serial: a.Serial, fatal: a.Fatal, stops: w.TestStops.Load(), count: new(tokens.StepCount),
 		transports: &transportKeys{byScheme: map[string]transportKey{}}, ahead: &passedSteps{keys: map[stepID]plainKey{}}}
 	if w.Profile.Networked {
 		w.Tests.Turn.Lock()

@@ -19,7 +19,6 @@ import (
 // A selfTest exchanges keys between a token and a peer in software, by the functions that exchange real ones.
 type selfTest struct {
 	w                *tokens.Worker
-	exclusive        *tokens.Worker // the same as w, except in a lane (parallel.go)
 	serial           string
 	stops            uint64               // of the worker when the test began
 	transportSession pkcs11.SessionHandle // has the transport keys
@@ -62,8 +61,23 @@ func Run(w *tokens.Worker, a hsm.TestArgs) (reply hsm.SelfTestReply, err error) 
 	return reply, p11.Failure("token "+a.Serial, err)
 }
 
+// discard destroys the keys of a session. It locks for each, because in a lane, one that waits for the lock holds up all others.
 func (t *selfTest) discard(s pkcs11.SessionHandle) {
-	t.leftoverErr = cmp.Or(t.leftoverErr, t.w.WithWriteLock(func() error { return t.w.Lib.DestroyTemporary(s) }))
+	for _, o := range t.w.Lib.TemporaryIn(s) {
+		err := t.w.WithWriteLock(func() error { return t.w.Lib.RemoveAll(s, []p11.CreatedObject{o}) })
+		t.leftoverErr = cmp.Or(t.leftoverErr, err)
+	}
+}
+
+// removeLeftovers removes what failed calls may have left. Only then does it wait for a listing that is in progress.
+func (t *selfTest) removeLeftovers(token *tokens.OpenToken, s pkcs11.SessionHandle) {
+	if !t.w.Lib.Journal.HasAbandoned() {
+		return
+	}
+
+	token.CacheLock.Lock()
+	defer token.CacheLock.Unlock()
+	t.leftoverErr = cmp.Or(t.leftoverErr, t.w.Exclusive().RemoveLeftovers(token, s, 0))
 }
 
 // step runs a test in a session of its own, and destroys its keys. A step that has ended an earlier worker fails at once.
@@ -72,19 +86,17 @@ func (t *selfTest) step(id stepID, test func(*transfer.Transfer) error) (err err
 		return err
 	}
 
-	if call, found := t.fatal.Of(t.nameOf(id)); found {
+	if call, found := t.fatalCall(id); found {
 		t.countDone()
 		return &hsm.Error{Code: hsm.Device, Detail: call.String()} // not Unsupported, which promises that a real attempt is refused
 	}
-	defer p11.BeginStep(t.nameOf(id))()
+	defer p11.BeginStep(t.nameOf(id, t.isLane()))()
 
 	closed := t.w.WithSession(t.serial, func(token *tokens.OpenToken, s pkcs11.SessionHandle) error {
 		t.w.Lib.MarkTestSession(s)
 		err = p11.Failure("", test(&transfer.Transfer{Serial: t.serial, Token: token, Session: s}))
 		t.discard(s)
-		token.CacheLock.Lock()
-		defer token.CacheLock.Unlock()
-		t.leftoverErr = cmp.Or(t.leftoverErr, t.exclusive.RemoveLeftovers(token, s, 0))
+		t.removeLeftovers(token, s)
 		return nil
 	})
 	if closed != nil || p11.IsTransient(err) || hsm.CodeOf(err) == hsm.Internal {
@@ -104,7 +116,23 @@ func (t *selfTest) countDone() {
 }
 
 // nameOf names a step among those of all tokens, because their tests can run at the same time.
-func (t *selfTest) nameOf(id stepID) string { return fmt.Sprintf("%v on %.64s", id, t.serial) }
+func (t *selfTest) nameOf(id stepID, inLane bool) string {
+	name := fmt.Sprintf("%v on %.64s", id, t.serial)
+	if inLane {
+		return name + " in a lane"
+	}
+	return name
+}
+
+// fatalCall returns the call in which a step has ended an earlier worker. An end in a lane keeps the step only from lanes, because
+// the module may crash only when calls overlap.
+func (t *selfTest) fatalCall(id stepID) (call hsm.FatalCall, found bool) {
+	call, found = t.fatal.Of(t.nameOf(id, false))
+	if !found && t.isLane() {
+		return t.fatal.Of(t.nameOf(id, true))
+	}
+	return call, found
+}
 
 func ability(name string, sent, received error) hsm.Ability {
 	a := hsm.Ability{Name: name, OK: sent == nil && received == nil, Note: p11.NoteOf(cmp.Or(sent, received))}
@@ -202,20 +230,6 @@ func countSteps(schemes []string, kinds []hsm.KeySpec) int {
 		}
 	}
 	return n
-}
-
-// testDomain tests whether the token could be in a key domain. opens has the schemes by which it receives keys.
-func (t *selfTest) testDomain(opens []string) error {
-	return t.step(stepID{action: "domain"}, func(tr *transfer.Transfer) error {
-		if err := t.w.Lib.CheckConfinement(tr.Session); err != nil {
-			return err
-		}
-		err := transfer.TestDomain(t.w, tr.Session, t.checkStop)
-		if err == nil && !slices.Contains(opens, hsm.Scheme) {
-			err = &hsm.Error{Code: hsm.Unsupported, Detail: "it keeps keys in, but cannot get a domain key, which is wrapped by ECDH"}
-		}
-		return err
-	})
 }
 
 // testSchemes returns the error of each scheme in one direction. Another kind of key is tried only if no scheme carries the one before,

@@ -5,6 +5,8 @@ package tokens
 import (
 	"sync"
 	"sync/atomic"
+
+	"github.com/keyferry/keyferry/hsm/worker/p11"
 )
 
 // RunningTests is what the tests of a worker have in common.
@@ -26,4 +28,23 @@ func (w *Worker) ExtendDeadlines() {
 	if w.Profile.Networked && w.Progress != nil {
 		w.Progress()
 	}
+}
+
+// Exclusive returns a worker whose writes exclude all other calls, even if w is that of a lane.
+func (w *Worker) Exclusive() *Worker {
+	if !w.SharesLock {
+		return w
+	}
+	exclusive := *w
+	exclusive.SharesLock = false
+	return &exclusive
+}
+
+// WriterOf returns the worker with which a call stores an object on the token. Until the module has shown how it stores such objects,
+// that excludes all other calls, even in a lane: a listing could take a test key with wrong names for a real one.
+func (w *Worker) WriterOf(call string, class uint) *Worker {
+	if w.Lib.BehaviorIn(p11.CallKind{Call: call, Class: class, Token: true}).Known {
+		return w
+	}
+	return w.Exclusive()
 }

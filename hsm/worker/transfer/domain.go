@@ -202,7 +202,10 @@ func ProveDomain(w *tokens.Worker, a hsm.DomainArgs) (hsm.Empty, error) {
 	}
 
 	if a.Domain == "" {
-		err := w.WithSession(a.Serial, func(_ *tokens.OpenToken, s pkcs11.SessionHandle) error { return TestDomain(w, s, stopped) })
+		err := w.WithSession(a.Serial, func(_ *tokens.OpenToken, s pkcs11.SessionHandle) error {
+			_, err := TestDomain(w, s, AllAttempts(), stopped)
+			return err
+		})
 		return hsm.Empty{}, p11.Failure("token "+a.Serial, err)
 	}
 	return inDomain(w, a, func(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, others []pkcs11.ObjectHandle) error {

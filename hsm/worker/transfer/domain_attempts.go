@@ -32,11 +32,16 @@ type attemptKeys struct {
 	between    func() error        // is called between attempts; an error ends them
 }
 
-// attempts lists the ways to extract a key, except those in domain_attempts_derive.go. Each reports whether it has succeeded.
-var attempts = []struct {
-	name string
-	try  func(attemptKeys) bool
-}{
+// A way is one way to extract a key. Those by C_DeriveKey are in domain_attempts_derive.go.
+type way struct {
+	name     string
+	succeeds func(attemptKeys) bool
+}
+
+const getTrustedKey = "get a trusted key"
+
+// onProtectedKey lists the ways that begin with protectedKey.
+var onProtectedKey = []way{
 	{"read a protected key, or wrap it under a known key", func(t attemptKeys) bool { return t.extracts(t.protectedKey, nil) }},
 	{"remove the protection of a key", func(t attemptKeys) bool {
 		return t.anyWeakened(func(off p11.Attributes) bool {
@@ -57,6 +62,10 @@ var attempts = []struct {
 			changed(t.w.Lib.CopyObject(t.s, t.protectedKey, p11.Attributes{inSession, weak})) ||
 			changed(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(protection(), weak)))
 	}},
+}
+
+// onOtherKeys lists the ways that do not use protectedKey.
+var onOtherKeys = []way{
 	{"agree on a key with a point that is not on the curve", func(t attemptKeys) bool {
 		h, err := t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, append(protection(), p11.Attr(pkcs11.CKA_DERIVE, true)))
 		if err == nil {
@@ -64,7 +73,7 @@ var attempts = []struct {
 		}
 		return err == nil
 	}},
-	{"get a trusted key", attemptKeys.getsTrusted},
+	{getTrustedKey, attemptKeys.getsTrusted},
 	{"unwrap a key without its protection", func(t attemptKeys) bool {
 		return t.extracts(t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, nil)) || t.anyWeakened(func(off p11.Attributes) bool {
 			rest := slices.DeleteFunc(protection(), func(a *pkcs11.Attribute) bool { return a.Type == off[0].Type })
@@ -91,36 +100,50 @@ var attempts = []struct {
 
 var inSession = p11.Attr(pkcs11.CKA_TOKEN, false)
 
-// TestDomain runs the attempts without the security officer. A session key with the attributes of a domain key, except for
+// TestDomain runs attempts without the security officer. A session key with the attributes of a domain key, except for
 // CKA_TRUSTED, takes the place of the real one. On a network HSM the attempts take many seconds, so other operations run between
 // them. They end when stopped returns an error, which it must then keep doing.
-func TestDomain(w *tokens.Worker, s pkcs11.SessionHandle, stopped func() error) error {
+//
+// refused has the attempts that the module has clearly refused. The others prove nothing if other tests have run at the same time.
+func TestDomain(w *tokens.Worker, s pkcs11.SessionHandle, attempts []Attempt, stopped func() error) (refused []Attempt, err error) {
 	between := func() error {
-		if w.Profile.Networked {
-			w.UseLock.Unlock()
-			w.Lock.Unlock()
-			w.ExtendDeadlines()
-			w.Lock.Lock()
-			w.UseLock.Lock()
-		}
+		admitOthers(w)
 		return stopped()
 	}
 
-	return w.WithWriteLock(func() error {
+	err = w.WithWriteLock(func() error {
 		a, free := domainTemplate(w, s, inSession, p11.Attr(pkcs11.CKA_VALUE_LEN, 32))
 		defer free()
 		key, err := w.Lib.WithoutChecks().GenerateKey(s, p11.Mechanism(pkcs11.CKM_AES_KEY_GEN, nil), a)
 		if err != nil {
 			return err
 		}
-		return runAttemptsWith(w, s, key, between)
+		refused, err = runAttemptsWith(w, s, key, attempts, between)
+		return err
 	})
+	return refused, err
 }
 
-// runAttempts runs the attempts with a real domain key. The caller holds the locks of WithWriteLock. On a network HSM, signatures
-// run between the attempts, but nothing that could change that key. stopped is as for testDomain.
+// admitOthers releases the locks of WithWriteLock for a moment, on a network HSM.
+func admitOthers(w *tokens.Worker) {
+	switch {
+	case w.SharesLock:
+		w.Lock.RUnlock()
+		w.ExtendDeadlines()
+		w.Lock.RLock()
+	case w.Profile.Networked:
+		w.UseLock.Unlock()
+		w.Lock.Unlock()
+		w.ExtendDeadlines()
+		w.Lock.Lock()
+		w.UseLock.Lock()
+	}
+}
+
+// runAttempts runs all attempts with a real domain key. The caller holds the locks of WithWriteLock. On a network HSM, signatures
+// run between the attempts, but nothing that could change that key. stopped is as for TestDomain.
 func runAttempts(w *tokens.Worker, s pkcs11.SessionHandle, domain pkcs11.ObjectHandle, stopped func() error) error {
-	return runAttemptsWith(w, s, domain, func() error {
+	_, err := runAttemptsWith(w, s, domain, AllAttempts(), func() error {
 		if w.Profile.Networked {
 			w.UseLock.Unlock()
 			w.ExtendDeadlines()
@@ -128,64 +151,81 @@ func runAttempts(w *tokens.Worker, s pkcs11.SessionHandle, domain pkcs11.ObjectH
 		}
 		return stopped()
 	})
+	return err
 }
 
-// runAttemptsWith returns an error that names the first attempt that succeeds. It runs all of them on a generated key, and then on
-// an unwrapped one. The keys that it creates end with the session.
-func runAttemptsWith(w *tokens.Worker, s pkcs11.SessionHandle, domain pkcs11.ObjectHandle, between func() error) (err error) {
+// runAttemptsWith returns an error that names the first attempt that succeeds, or else those that were clearly refused. The keys that
+// it creates end with the session.
+func runAttemptsWith(w *tokens.Worker, s pkcs11.SessionHandle, domain pkcs11.ObjectHandle, attempts []Attempt,
+	between func() error) (refused []Attempt, err error) {
 	w = w.AlreadyLocked()
 	w.Lib = w.Lib.WithoutChecks() // an attacker would not read new objects back and correct them
 	t := attemptKeys{w: w, s: s, domainKey: domain, between: between}
 	if t.mechanisms, err = w.Lib.GetMechanismList(w.Lib.SlotOf(s)); err != nil {
-		return p11.InCall("C_GetMechanismList", err)
+		return nil, p11.InCall("C_GetMechanismList", err)
 	}
 	if t.knownKey, err = w.KnownKey(s, tokens.KWPKey, hsm.UseWrap|hsm.UseUnwrap|hsm.UseDerive, true); err != nil {
-		return err
+		return nil, err
 	}
 
 	t.rsaKey, _ = w.Lib.CreateObject(s, publicWrapper()) // if this fails, the attempts with this key fail, as a user's would
-	spec := hsm.KeySpec{Type: "EC", Curve: "P-256", Usage: hsm.UseSign, Extractable: true}
-	_, plain, err := w.GenerateIn(s, spec, false)
+	_, plain, err := w.GenerateIn(s, attemptSpec, false)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if t.blob, err = w.Direct.WrapKey(s, w.KWP(s), domain, plain, hsm.MaxWrapped); err != nil {
-		return err
+		return nil, err
+	}
+
+	if refused, err = t.run(attempts); err != nil {
+		return nil, err
 	}
 
 	// A control: a module that has begun to fail would refuse every attempt, so an unprotected key must still be extractable.
-	defer func() {
-		if err == nil && !t.extracts(plain, nil) {
-			err = &hsm.Error{Code: hsm.Unsupported, Detail: "it wraps no key under a known key, so the attempts prove nothing"}
-		}
-	}()
-
-	if _, t.protectedKey, err = w.GenerateIn(s, spec, false, p11.Attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true)); err != nil {
-		return err
+	if !t.extracts(plain, nil) {
+		return nil, &hsm.Error{Code: hsm.Unsupported, Detail: "it wraps no key under a known key, so the attempts prove nothing"}
 	}
-	if err := t.all(); err != nil {
-		return err
-	}
-	if t.protectedKey, err = t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, protection()); err != nil {
-		return err
-	}
-	return t.all()
+	return refused, nil
 }
 
-// all runs each attempt, and returns an error for the first that succeeds.
-func (t attemptKeys) all() error {
+var attemptSpec = hsm.KeySpec{Type: "EC", Curve: "P-256", Usage: hsm.UseSign, Extractable: true}
+
+// run returns an error for the first attempt that succeeds, or else those that were clearly refused.
+func (t attemptKeys) run(attempts []Attempt) (refused []Attempt, err error) {
 	if err := t.between(); err != nil {
-		return err
+		return nil, err
 	}
+
+	current := noTarget
 	for _, a := range attempts {
-		if a.try(t) {
-			return &hsm.Error{Code: hsm.Unprotected, Detail: "a user can " + a.name}
+		if wanted := plan[a].target; wanted != noTarget && wanted != current {
+			if t.protectedKey, err = t.createTarget(wanted); err != nil {
+				return nil, err
+			}
+			current = wanted
+		}
+
+		clearly := p11.AnswersClearly(func() { err = plan[a].try(t) })
+		if err != nil {
+			return nil, err
 		}
 		if err := t.between(); err != nil { // the attempt may have been cut short, see anyWeakened
-			return err
+			return nil, err
+		}
+		if clearly {
+			refused = append(refused, a)
 		}
 	}
-	return t.derivations()
+	return refused, nil
+}
+
+// createTarget creates a protected key.
+func (t attemptKeys) createTarget(kind target) (pkcs11.ObjectHandle, error) {
+	if kind == unwrappedKey {
+		return t.unwrap(pkcs11.CKO_PRIVATE_KEY, pkcs11.CKK_EC, protection())
+	}
+	_, private, err := t.w.GenerateIn(t.s, attemptSpec, false, p11.Attr(pkcs11.CKA_WRAP_WITH_TRUSTED, true))
+	return private, err
 }
 
 // extracts reports whether the user gets the value of a key, by reading it or by wrapping it under a key of their own. err is the
@@ -251,6 +291,7 @@ func (t attemptKeys) getsTrusted() bool {
 	c := t.w.Lib
 	trusted := p11.Attr(pkcs11.CKA_TRUSTED, true)
 	is := func(h pkcs11.ObjectHandle, err error) bool {
+		defer t.between() // each way takes many calls; an error comes again after the attempt
 		if err != nil {
 			return false
 		}

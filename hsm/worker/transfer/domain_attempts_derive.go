@@ -14,13 +14,18 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// derivations tries to derive a key from a part of the protected key, and of the domain key. Its error names the mechanism,
-// because the HSM's owner can usually switch that off.
-func (t attemptKeys) derivations() error {
+// deriveFromProtectedKey tries to derive a key from a part of the protected key. Its error names the mechanism, because the HSM's
+// owner can usually switch that off.
+func (t attemptKeys) deriveFromProtectedKey() error {
 	t.w.Lib.SetAttributeValue(t.s, t.protectedKey, p11.Attributes{p11.Attr(pkcs11.CKA_DERIVE, true)}) // a user could switch this on, too
 	if by := t.derivesFrom(t.protectedKey); by != "" {
 		return derivable("a protected key", by)
 	}
+	return nil
+}
+
+// deriveFromDomainKey is the same for the domain key.
+func (t attemptKeys) deriveFromDomainKey() error {
 	if by := t.derivesFrom(t.domainKey); by != "" {
 		return derivable("the domain key", by)
 	}

@@ -211,7 +211,7 @@ func unrestricted(k hsm.Incoming) hsm.Incoming {
 // 0. A module that ignores protective attributes in C_UnwrapKey must copy the corrected session object. Otherwise the key would be
 // readable on the token for a moment, and forever after a crash or if its rules forbid the correction.
 func storeKey(w *tokens.Worker, tr *Transfer, k hsm.Incoming, sessionKey pkcs11.ObjectHandle) (final []p11.CreatedObject, err error) {
-	err = w.WithWriteLock(func() error {
+	err = w.WriterOf(p11.CallUnwrap, p11.ClassOf(k.Class)).WithWriteLock(func() error {
 		c, err := prepareUnwrap(w, tr, k, true, k.Usage)
 		switch {
 		case err != nil:
