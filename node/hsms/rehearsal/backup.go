@@ -173,7 +173,7 @@ func (v *vault) restore(ctx context.Context, s *side, keys []testKey) error {
 	if err := s.receiveDestroyed(ctx, to, rewrap.Join(nodeName, bundles)); err != nil {
 		return err
 	}
-	_, _, err = s.find(ctx, keys)
+	_, _, err = s.find(ctx, keys, everything)
 	return err
 }
 

@@ -165,7 +165,7 @@ type wrapper = func(context.Context, []hsm.Ref) ([]hsm.Wrapped, error)
 
 // wrap returns keys in the form of packages, and with hsm.SchemeWhole their package keys.
 func (s *side) wrap(ctx context.Context, wrap wrapper, keys []testKey) (packaged []syncpkg.Key, heads []byte, err error) {
-	found, o, err := s.find(ctx, keys)
+	found, o, err := s.find(ctx, keys, onlyNew)
 	if err != nil {
 		return nil, nil, err
 	}

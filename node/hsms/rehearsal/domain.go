@@ -47,7 +47,7 @@ func (r *rehearsal) domain(ctx context.Context) error {
 		return err
 	}
 
-	found, _, err := s.find(ctx, keys)
+	found, _, err := s.find(ctx, keys, onlyNew)
 	if err == nil && !found[0].Protected {
 		return s.failed(joining, errors.New("a key has lost its protection"))
 	}

@@ -69,7 +69,7 @@ func (r *rehearsal) create(ctx context.Context, s *side, specs ...hsm.KeySpec) (
 		keys = append(keys, testKey{spec, key.Public, cert.Raw})
 	}
 
-	if _, _, err := s.find(ctx, keys); err != nil {
+	if _, _, err := s.find(ctx, keys, everything); err != nil {
 		return nil, err
 	}
 	return keys, nil
@@ -111,9 +111,19 @@ func (s *side) store(ctx context.Context, key hsm.Key, cert *x509.Certificate) e
 	return err
 }
 
+// A reading says how much of a token a listing reads.
+type reading bool
+
+const (
+	// everything is for a listing that checks a change.
+	everything reading = true
+	// onlyNew is for one that prepares the next call. Each change is followed by a reading of everything, so the rest is known.
+	onlyNew reading = false
+)
+
 // find reads the token, and returns the keys if they are complete and have their names.
-func (s *side) find(ctx context.Context, keys []testKey) (found []hsm.Key, o hsm.Objects, err error) {
-	if o, err = s.listWith(ctx, keys); err != nil {
+func (s *side) find(ctx context.Context, keys []testKey, read reading) (found []hsm.Key, o hsm.Objects, err error) {
+	if o, err = s.listWith(ctx, keys, read); err != nil {
 		return nil, o, s.failed(listing, err)
 	}
 
@@ -143,7 +153,7 @@ func (s *side) find(ctx context.Context, keys []testKey) (found []hsm.Key, o hsm
 
 // sign finds the keys, and verifies a signature of each.
 func (s *side) sign(ctx context.Context, keys []testKey) error {
-	found, _, err := s.find(ctx, keys)
+	found, _, err := s.find(ctx, keys, everything)
 	for _, k := range found {
 		if _, err := s.Prove(k, challenge()); err != nil {
 			return s.failed(signing, err)
@@ -160,7 +170,7 @@ func challenge() []byte {
 
 // destroy destroys keys as "keys destroy" does, and checks that they are gone.
 func (s *side) destroy(ctx context.Context, keys []testKey) error {
-	o, err := s.listWith(ctx, keys)
+	o, err := s.listWith(ctx, keys, onlyNew)
 	if err != nil {
 		return s.failed(listing, err)
 	}
@@ -172,7 +182,7 @@ func (s *side) destroy(ctx context.Context, keys []testKey) error {
 		}
 	}
 	if err == nil {
-		o, err = s.listWith(ctx, keys)
+		o, err = s.listWith(ctx, keys, everything)
 	}
 	if err == nil && len(among(o, keys)) > 0 {
 		err = errors.New("the module reports a key as destroyed, and still has it")
@@ -181,8 +191,8 @@ func (s *side) destroy(ctx context.Context, keys []testKey) error {
 }
 
 // listWith reads the token. Like a node, it searches for the keys that it expects if the listing is incomplete.
-func (s *side) listWith(ctx context.Context, keys []testKey) (hsm.Objects, error) {
-	o, err := s.Objects(ctx, 0, true)
+func (s *side) listWith(ctx context.Context, keys []testKey, read reading) (hsm.Objects, error) {
+	o, err := s.Objects(ctx, 0, bool(read))
 	if err != nil || !o.Incomplete {
 		return o, err
 	}

@@ -144,7 +144,7 @@ func (s *side) receiveUnder(ctx context.Context, c syncpkg.Content, keys []testK
 	if err := cmp.Or(err, imp.Finish(ctx)); err != nil {
 		return s.failed(receivingUnder, err)
 	}
-	_, _, err = s.find(ctx, keys)
+	_, _, err = s.find(ctx, keys, everything)
 	return err
 }
 
