@@ -34,6 +34,7 @@ type side struct {
 	under             hsm.WrappingKey // the wrapping key that it has proved to have
 	inUse             error           // set if it has keys of applications: only the test key of its wrapping key is then tried
 
+	active      bool // prepare has worked
 	uncertified bool // a certificate has failed, so further keys get none
 }
 
@@ -145,8 +146,19 @@ func (s *side) ability(name string) hsm.Ability {
 	return hsm.Ability{Note: "it was not tested"}
 }
 
-// prepare creates the transport key that each slot gets when it is activated.
+// prepare activates the token as a slot, unless that has worked before.
 func (s *side) prepare(ctx context.Context) error {
+	if s.active {
+		return s.unfit
+	}
+
+	err := s.activate(ctx)
+	s.active = err == nil
+	return err
+}
+
+// activate creates the transport key that each slot gets when it is activated.
+func (s *side) activate(ctx context.Context) error {
 	if err := s.checkSeat(ctx); err != nil {
 		return err
 	}
