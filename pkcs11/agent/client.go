@@ -54,7 +54,8 @@ func (c *client) failoverClient() failover.Client {
 	addresses := map[string]string{}
 	maps.Copy(addresses, c.state.Addresses)
 	maps.Copy(addresses, c.addresses)
-	return failover.Client{Welcome: c.state.welcome(), Certificate: c.state.Certificate.tls(), Previous: c.state.Previous.tls(), Addresses: addresses}
+	return failover.Client{Welcome: c.state.welcome(), Certificate: c.state.Certificate.tls(), Previous: c.state.Previous.tls(),
+		Addresses: addresses, OwnNode: c.state.OwnNode}
 }
 
 // handleWelcome updates the nodes and rights from a node's reply, if that node's state can be trusted to be the latest.

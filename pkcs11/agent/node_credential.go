@@ -34,9 +34,10 @@ func (c NodeCredential) Leaf() []byte { return c.Certificate.Leaf.Raw }
 // Proof returns what the agent sends for the right PIN.
 func (c NodeCredential) Proof() p11client.Proof { return p11client.NewProof(c.Secret, []byte(c.PIN)) }
 
-// File returns the content of the agent's file, which lacks the PIN. The agent tries addresses before those that the nodes advertise.
+// File returns the content of the agent's file, which lacks the PIN. The agent runs on w.Node, and tries addresses before those that the
+// nodes advertise.
 func (c NodeCredential) File(w p11client.Welcome, addresses map[string]string) ([]byte, error) {
-	e := enrollment{OnNode: true, Secret: c.Secret, Certificate: c.Certificate, Addresses: addresses}
+	e := enrollment{OnNode: true, OwnNode: w.Node, Secret: c.Secret, Certificate: c.Certificate, Addresses: addresses}
 	e.applyWelcome(w)
 	return json.Marshal(e)
 }

@@ -39,6 +39,7 @@ type enrollment struct {
 	Addresses map[string]string `json:"addresses,omitempty"` // at which nodes were reached during the enrollment
 	Replicas  bool              `json:"replicas,omitempty"`  // it is a CredentialFile
 	OnNode    bool              `json:"on_node,omitempty"`   // it is written by the daemon of this machine: see NodeCredential
+	OwnNode   string            `json:"own_node,omitempty"`  // with OnNode: the name of that daemon's node
 
 	Secret      []byte      `json:"secret"` // also identifies the enrollment
 	Certificate *credential `json:"certificate"`

@@ -38,6 +38,7 @@ type latencyStats struct {
 	latency    time.Duration // without the time in a queue; zero if unknown
 	measuredAt time.Time
 	avoidUntil time.Time // after a failure, other nodes are preferred until this time
+	saturation
 }
 
 // statsFor returns the node's statistics for a kind of request, which it creates if necessary.
@@ -124,6 +125,10 @@ func (n *node) rank(kind requestKind, lowest time.Duration, now time.Time) rank 
 
 	// Latencies of up to twice the lowest count as equal: small differences are noise, and would leave HSMs idle.
 	r.load = time.Duration(n.pending+1) * max(r.latency, 2*lowest, 1)
+
+	if n.own && n.pending < stats.room(now) && r.latency <= 2*lowest { // it needs no network
+		r.load = 0
+	}
 	return r
 }
 
@@ -153,9 +158,9 @@ func (n *node) addPending(now time.Time) int {
 	return n.pending
 }
 
-// recordSuccess records the answer to a request that addPending has counted, and updates the latency. wasFirst says that no other
-// request was pending when it began.
-func (n *node) recordSuccess(kind requestKind, sent, now time.Time, wasFirst bool) {
+// recordSuccess records the answer to a request that addPending has counted, and updates the statistics. position is the
+// result of addPending.
+func (n *node) recordSuccess(kind requestKind, sent, now time.Time, position int) {
 	n.pending--
 	n.silentSince = now
 	n.slot.hedgeCredit = min(n.slot.hedgeCredit+1, maxHedgeCredit)
@@ -167,10 +172,12 @@ func (n *node) recordSuccess(kind requestKind, sent, now time.Time, wasFirst boo
 		stats.latency = min(took, hedgeDelay) // limited, because the node may have hung during this request
 	case took < stats.latency:
 		stats.latency = (stats.latency + took) / 2
-	case wasFirst: // otherwise the time may have been spent in a queue
+	case position == 1: // otherwise the time may have been spent in a queue
 		sample := min(took, max(4*stats.latency, minSilence))
 		stats.latency += (sample - stats.latency) / 4
 	}
+
+	stats.learn(position, took > stats.latency*3/2, now)
 	stats.measuredAt = now
 	stats.avoidUntil = time.Time{}
 }

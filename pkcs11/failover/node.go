@@ -36,6 +36,7 @@ type node struct {
 
 	// Guarded by slot.mu.
 	routes             []p11client.Node // the node with each of its addresses
+	own                bool             // the agent runs on it
 	lastAddress        string           // the address that worked last
 	idle               []*conn          // the pool; the most recently used connection is last
 	unknownCertificate *tls.Certificate // a certificate of the client that the node does not know yet

@@ -104,7 +104,7 @@ func (q query[Q, R]) send(ctx context.Context) (reply R, winner exchange, err er
 	now := time.Now()
 	s.mu.Lock()
 	n.putIdle(c, now)
-	n.recordSuccess(kind, start, now, a.queuePosition == 1)
+	n.recordSuccess(kind, start, now, a.queuePosition)
 	s.mu.Unlock()
 	<-n.inFlight
 	return reply, a.exchange, nil
@@ -190,7 +190,7 @@ func (q query[Q, R]) runAttempt(a attempt, results chan<- result[R]) {
 	now := time.Now()
 	q.slot.mu.Lock()
 	if r.err == nil {
-		n.recordSuccess(q.kind(), a.sent, now, a.queuePosition == 1)
+		n.recordSuccess(q.kind(), a.sent, now, a.queuePosition)
 	} else {
 		n.recordError(q.kind(), r.err, now)
 	}

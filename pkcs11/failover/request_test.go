@@ -74,6 +74,62 @@ func TestLoadIsSpread(t *testing.T) {
 	})
 }
 
+func TestOwnNode(t *testing.T) {
+	onNodeC := func(r *rig, capacity int) {
+		r.each(func(f *fake) {
+			f.set(func() {
+				f.latency = 50 * ms
+				f.hsm = make(chan struct{}, capacity)
+			})
+		})
+		client := *r.client.Load()
+		client.OwnNode = "c"
+		r.Update(client)
+	}
+
+	inRig(t, "it gets all that it manages without a queue", func(r *rig) {
+		onNodeC(r, 8)
+		r.rate(6, 10)
+		elsewhere := r.a.count("sign") + r.b.count("sign")
+		r.rate(6, 50)
+		if more := r.a.count("sign") + r.b.count("sign") - elsewhere; more > 0 {
+			r.Errorf("%d of 300 signatures were made elsewhere", more)
+		}
+	})
+
+	for _, c := range []struct{ capacity, callers int }{{1, 3}, {1, 40}, {4, 12}, {8, 48}} {
+		inRig(t, fmt.Sprintf("the others help it with %d callers, at %d each", c.callers, c.capacity), func(r *rig) {
+			onNodeC(r, c.capacity)
+			if got, one := r.rate(c.callers, 100), float64(20*c.capacity); got < 2.9*one {
+				r.Errorf("%.1f signatures a second, and one node makes %.0f", got, one)
+			}
+		})
+	}
+
+	inRig(t, "it is left while it is frozen", func(r *rig) {
+		onNodeC(r, 8)
+		r.rate(1, 5)
+		r.c.freeze()
+		r.sign(201 * ms)
+		r.sign(51 * ms)
+
+		r.c.thaw()
+		time.Sleep(helloTimeout + maxHelloBackoff)
+		if by := r.sign(51 * ms); by != "c" {
+			r.Errorf("%s signs", by)
+		}
+	})
+
+	inRig(t, "it is left if its HSM is much slower", func(r *rig) {
+		onNodeC(r, 1)
+		r.a.set(func() { r.a.latency = ms })
+		r.rate(6, 10)
+		if by := r.sign(2 * ms); by != "a" {
+			r.Errorf("%s signs", by)
+		}
+	})
+}
+
 func TestFailOver(t *testing.T) {
 	inRig(t, "killed", func(r *rig) {
 		r.named(r.sign(ms)).stop()

@@ -23,6 +23,7 @@ type Client struct {
 	Certificate *tls.Certificate
 	Previous    *tls.Certificate  // for nodes that do not know Certificate yet; may be nil
 	Addresses   map[string]string // by the name of a node: an address to try before the one that it advertises
+	OwnNode     string            // the node on which the agent runs, if any
 }
 
 // A Dialer connects to a node. It is p11client.Dial except in tests.
@@ -94,6 +95,7 @@ func (s *Slot) Update(client Client) {
 		} else {
 			n = s.newNode(member.Name, routes)
 		}
+		n.own = member.Name == client.OwnNode
 		nodes = append(nodes, n)
 		if member.HasSlot {
 			slotNodes = append(slotNodes, n)

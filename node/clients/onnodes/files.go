@@ -33,7 +33,7 @@ const pinSuffix = ".pin"
 func (c *Clients) serve(ctx context.Context, s *state.State, client model.Client, credential agent.NodeCredential) error {
 	// The version stands for the log index, which would change the file with each command.
 	welcome := p11client.Welcome{Client: client.Name, Cluster: s.Cluster.Name, Slot: client.Slot, Token: client.TokenLabel, Until: client.Until,
-		Nodes: c.deps.Nodes(s, client.Slot), Index: client.Version}
+		Nodes: c.deps.Nodes(s, client.Slot), Index: client.Version, Node: c.h.Name()}
 	for _, right := range client.Granted() {
 		welcome.Rights = append(welcome.Rights, p11client.Right(right))
 	}
