@@ -10,6 +10,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/retry"
 )
 
 // The audit log summarizes the use of keys: one entry for each program, key, node and hour. A use that has a record is not
@@ -18,6 +19,9 @@ import (
 const (
 	reportEvery = time.Hour
 	reportTick  = 5 * time.Second // so that the first use of a new client shows soon
+
+	// deliveryPause lets the records of a burst share a command, which costs each node a flush. They are on the disk meanwhile.
+	deliveryPause = 200 * time.Millisecond
 
 	// maxCountedKeys limits the keys of a tally, which is copied for each write. Only session keys are more.
 	maxCountedKeys = 5000
@@ -228,6 +232,7 @@ func (s *Signing) Report(ctx context.Context) {
 			s.report(ctx, false)
 		case <-s.records.added:
 			s.deliver(ctx)
+			_ = retry.Sleep(ctx, deliveryPause) // the loop looks at ctx
 		case <-ctx.Done():
 			return
 		}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -143,9 +142,11 @@ func (a allowance) exhausted(client string) string {
 
 // A recorder holds what a node knows about its records. The allowance is only on the disk.
 type recorder struct {
-	added chan struct{} // wakes the loop that delivers the outbox
+	added   chan struct{} // wakes the loop that delivers the outbox
+	writing chan struct{} // has room for one: the request that writes the queue
 
 	mu      sync.Mutex
+	queue   []*queuedUse
 	failure error // of the last write, until one succeeds
 	since   time.Time
 }
@@ -200,43 +201,6 @@ func (s *Signing) mayRecord(c model.Client) error {
 
 	now := s.h.Now()
 	return s.limitError(a.on(now), c.Name, now)
-}
-
-// record stores a use durably, or returns the error that the client gets instead of the result.
-func (s *Signing) record(u *model.KeyUse) error {
-	s.h.State().Spare(u)
-	err := s.h.Store.UpdateUses(func(b *bbolt.Bucket) error {
-		a, err := getJSON[allowance](b, allowanceKey)
-		if err != nil {
-			return err
-		}
-
-		now := s.h.Now() // in the transaction, so that a late request cannot bring back the previous day
-		a = a.on(now)
-		if err := cmp.Or(s.limitError(a, u.Client, now), checkRoom(b)); err != nil {
-			return err
-		}
-
-		a, reached := a.plus(u.Client, now)
-		if err := s.enqueue(b, append([]commands.UseItem{{Use: u}}, reached...)); err != nil {
-			return err
-		}
-		return putJSON(b, allowanceKey, a)
-	})
-	if limit, is := errors.AsType[*Error](err); is {
-		return limit
-	}
-	if err != nil {
-		s.h.Log.Error("a use of a key cannot be recorded, and is refused", "client", u.Client, "error", err)
-		s.records.setFailure(err, time.Now())
-		return s.storeError(u.Client, err)
-	}
-
-	select {
-	case s.records.added <- struct{}{}:
-	default:
-	}
-	return nil
 }
 
 func checkRoom(uses *bbolt.Bucket) error {

@@ -57,7 +57,7 @@ type Peers interface {
 
 func New(h *acts.Host, slots Slots, certs Certificates, peers Peers) *Signing {
 	return &Signing{h: h, slots: slots, certs: certs, peers: peers, periods: period.Timers{Store: h.Store},
-		usage: usageLog{began: h.Now()}, records: recorder{added: make(chan struct{}, 1)}}
+		usage: usageLog{began: h.Now()}, records: recorder{added: make(chan struct{}, 1), writing: make(chan struct{}, 1)}}
 }
 
 // requestTimeout bounds a request's wait for its turn and for other nodes: most programs give up after 30 s.
