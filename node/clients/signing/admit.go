@@ -109,9 +109,13 @@ func (s *Signing) checkStillOpen(c *model.Client) error {
 	now := s.h.Now()
 	k := s.registry.of(s.h.State(), now).byName[c.Name]
 	if k == nil || !k.Created.Equal(c.Created) {
-		return fail(401, "unknown_client", "the client %s was revoked", c.Name)
+		return errRevoked(c.Name)
 	}
 	return s.checkOpen(k, now)
+}
+
+func errRevoked(client string) error {
+	return fail(401, "unknown_client", "the client %s was revoked", client)
 }
 
 // inTurn is takeTurn for the use of a key. A request that waits for its turn or for the HSM gets no result once its client is closed.

@@ -147,7 +147,7 @@ type target struct {
 func (s *Signing) byFingerprint(c model.Client, fingerprint string) (target, error) {
 	state := s.h.State()
 	if own, has := state.Keys[c.Slot][s.h.Name()].List().Lookup(fingerprint); has { // an offline node may have outdated names
-		return target{Held: own}, MayUse(state, c, own)
+		return target{Held: own}, s.permits.check(state, c, own)
 	}
 
 	for _, h := range s.names.find(state, c.Slot, fingerprint) {

@@ -36,6 +36,7 @@ type Signing struct {
 	records   recorder
 	usage     usageLog
 	names     keyIndex
+	permits   permits
 	caches    keyCaches
 }
 

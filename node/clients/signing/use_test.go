@@ -288,6 +288,20 @@ func TestAgents(t *testing.T) {
 		if after := MayUse(&state, client, master); before != nil || p11client.CodeOf(ForAgent(after)) != p11client.UseDenied {
 			t.Errorf("a key that becomes a master escrow key: %v, then %v", before, after)
 		}
+
+		var remembered permits
+		if err := remembered.check(s.h.State(), client, master); err != nil {
+			t.Fatal(err)
+		}
+		if remembered.check(&state, client, master) == nil {
+			t.Error("the permit of an earlier state still counts")
+		}
+
+		revoked := *s.h.State()
+		revoked.Clients = nil
+		if remembered.check(&revoked, client, master) == nil {
+			t.Error("a client of an earlier state gets a permit")
+		}
 	})
 
 	t.Run("Random", func(t *testing.T) {
