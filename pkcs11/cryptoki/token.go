@@ -214,9 +214,9 @@ func (c *call) run(ctx context.Context) error {
 		limit = changeTimeout
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	c.ctx = ctx
+	limited := &timeLimit{Context: ctx, deadline: time.Now().Add(limit)}
+	defer limited.end()
+	c.ctx = limited
 	return f.run(c)
 }
 

@@ -200,9 +200,25 @@ func encodeFrame[T any](b *bytes.Buffer, h head, body *T, limit int) error {
 // lengthSize is the size of a frame's length.
 const lengthSize = 4
 
+// fill reads until b has size bytes. After an error, b has what has arrived. It grows with that, not with what was announced.
+func fill(r io.Reader, b *bytes.Buffer, size int) error {
+	for b.Len() < size {
+		b.Grow(bytes.MinRead)
+		room := b.AvailableBuffer()
+		room = room[:min(cap(room), size-b.Len())]
+
+		n, err := io.ReadFull(r, room)
+		b.Write(room[:n])
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // readLength returns the length of the next frame. b may already hold the beginning of that frame.
 func readLength(r io.Reader, b *bytes.Buffer) (int64, error) {
-	if _, err := io.CopyN(b, r, int64(max(lengthSize-b.Len(), 0))); err != nil {
+	if err := fill(r, b, lengthSize); err != nil {
 		return 0, err
 	}
 	return int64(binary.BigEndian.Uint32(b.Bytes())), nil
@@ -217,7 +233,7 @@ func resumeFrame(r io.Reader, b *bytes.Buffer, limit int) (h head, body []byte, 
 	if size > int64(limit) {
 		return h, nil, announcedError(size)
 	}
-	if _, err := io.CopyN(b, r, lengthSize+size-int64(b.Len())); err != nil {
+	if err := fill(r, b, lengthSize+int(size)); err != nil {
 		return h, nil, err
 	}
 	body, err = decoding.UnmarshalFirst(b.Bytes()[lengthSize:], &h)
