@@ -249,7 +249,7 @@ func (m *Module) restartIfIdle(ctx context.Context) error {
 	}
 
 	before.asked.Store(true)
-	before.conn.rw.Close() // not killed, also if it is not yet known to cache: see dismiss
+	before.conn.close() // not killed, also if it is not yet known to cache: see dismiss
 	l, err := m.enter(ctx)
 	if err == nil {
 		l.leave()

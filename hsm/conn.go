@@ -1,117 +1,155 @@
+// This file is the parent's end of the connection to a child: it opens links, lends them to calls, and ends them with the child.
+
 package hsm
 
 import (
-	"context"
-	"errors"
-	"io"
+	"fmt"
+	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/keyferry/keyferry/internal/rawsock"
+	"golang.org/x/sys/unix"
 )
 
-// A conn is the parent's end of the pipe to a child.
+// maxIdleLinks is enough for all calls that usually run at once. Each link keeps a thread in the child.
+const maxIdleLinks = networkSessions + networkLanes
+
+// A conn is the connection to a child.
 type conn struct {
-	rw      io.ReadWriteCloser
-	writing sync.Mutex
+	control *net.UnixConn // takes new links to the child, and brings its reports of progress; the child leaves when it is closed
+	gone    chan struct{} // closed when control has ended
 
-	mu      sync.Mutex
-	next    uint64
-	pending map[uint64]chan *frame
-	gone    chan struct{} // closed when the pipe has ended
-
-	progress time.Time // see ReportProgress
+	mu       sync.Mutex
+	ended    bool
+	idle     []*link // the last one was used last
+	busy     map[*link]bool
+	progress time.Time // see Server.ReportProgress
 
 	calls     atomic.Uint64 // the PKCS#11 calls of the child, as of its last answer
 	uncounted atomic.Uint64 // those of them that Module.Calls lacks
 }
 
-func newConn(rw io.ReadWriteCloser) *conn {
-	c := &conn{rw: rw, pending: map[uint64]chan *frame{}, gone: make(chan struct{})}
-	go c.read()
+func newConn(control *net.UnixConn) *conn {
+	c := &conn{control: control, busy: map[*link]bool{}, gone: make(chan struct{})}
+	go c.watch()
 	return c
 }
 
-func (c *conn) read() {
-	frames := &frameReader{from: c.rw}
+// socketPair returns the two ends of a new socket: one for this process, and one to pass to the child.
+func socketPair() (*net.UnixConn, *os.File, error) {
+	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, nil, fmt.Errorf("socket pair for the HSM worker: %w", err)
+	}
+
+	file := os.NewFile(uintptr(fds[0]), "hsm-worker")
+	defer file.Close() // net.FileConn has its own copy
+	theirs := os.NewFile(uintptr(fds[1]), "daemon")
+
+	ours, err := net.FileConn(file)
+	if err != nil {
+		theirs.Close()
+		return nil, nil, fmt.Errorf("socket pair for the HSM worker: %w", err)
+	}
+	return ours.(*net.UnixConn), theirs, nil
+}
+
+// close makes all calls fail. The child finishes them, and leaves.
+func (c *conn) close() { c.control.Close() }
+
+// watch notes the child's progress until the connection ends, and then ends all links.
+func (c *conn) watch() {
+	reports := make([]byte, 64)
 	for {
-		f, err := frames.next()
-		if err != nil {
+		if _, err := c.control.Read(reports); err != nil {
 			break
 		}
-		if known := c.calls.Load(); f.Calls > known { // answers overtake each other
-			c.calls.Store(f.Calls)
-			c.uncounted.Add(f.Calls - known)
-		}
 		c.mu.Lock()
-		if f.Op == opProgress {
-			c.progress = time.Now()
-		}
-		answer := c.pending[f.Call]
-		delete(c.pending, f.Call)
+		c.progress = time.Now()
 		c.mu.Unlock()
-		if answer == nil { // the caller did not wait for it
-			f.wipe()
-			continue
-		}
-		answer <- f
 	}
-	c.rw.Close()
+	c.close()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ended = true
+	for _, l := range c.idle {
+		l.socket.Close()
+	}
+	c.idle = nil
+	for l := range c.busy { // an answer that came just before the end can still be read
+		l.socket.CloseRead()
+		l.socket.CloseWrite()
+	}
 	close(c.gone)
 }
 
-var errDeadline = errors.New("deadline passed")
-
-// roundTrip sends one call and waits for its answer. It returns errDeadline when the child took
-// longer than limit; the caller then ends the child.
-func (c *conn) roundTrip(ctx context.Context, op string, args any, limit time.Duration) (*frame, error) {
-	answer := make(chan *frame, 1)
+// take returns a link for one call, which must be given back.
+func (c *conn) take(deadline time.Time) (*link, error) {
 	c.mu.Lock()
-	c.next++
-	id := c.next
-	c.pending[id] = answer
+	if last := len(c.idle) - 1; last >= 0 {
+		defer c.mu.Unlock()
+		l := c.idle[last]
+		c.idle = c.idle[:last]
+		c.busy[l] = true
+		return l, nil
+	}
 	c.mu.Unlock()
-	forget := func() {
-		c.mu.Lock()
-		delete(c.pending, id)
-		c.mu.Unlock()
-	}
-	stop := c.deadline(op, limit)
-	f, err := c.exchange(ctx, head{Call: id, Op: op}, args, answer)
-	if f == nil {
-		forget()
-	}
-	switch {
-	case !stop():
-		if f != nil {
-			f.wipe()
-		}
-		return nil, errDeadline
-	case err != nil:
+
+	l, err := c.open(deadline)
+	if err != nil {
 		return nil, err
-	case f.Err != nil:
-		return nil, f.Err
 	}
-	return f, nil
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ended {
+		l.socket.Close()
+		return nil, net.ErrClosed
+	}
+	c.busy[l] = true
+	return l, nil
 }
 
-func (c *conn) exchange(ctx context.Context, h head, args any, answer <-chan *frame) (*frame, error) {
-	if err := writeFrame(c.rw, &c.writing, h, args); err != nil {
-		if e, ok := errors.AsType[*Error](err); ok {
-			return nil, e
-		}
-		return nil, &Error{Code: Down, Object: h.Op}
+// open creates a link, and passes its other end to the child.
+func (c *conn) open(deadline time.Time) (*link, error) {
+	ours, theirs, err := socketPair()
+	if err != nil {
+		return nil, &Error{Code: Internal, Detail: err.Error()}
 	}
-	select {
-	case f := <-answer:
-		return f, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-c.gone:
+	defer theirs.Close()
+
+	c.control.SetWriteDeadline(deadline)
+	if _, _, err := c.control.WriteMsgUnix([]byte{0}, unix.UnixRights(int(theirs.Fd())), nil); err != nil {
+		ours.Close()
+		return nil, err
 	}
-	select {
-	case f := <-answer: // it came just before the end
-		return f, nil
-	default:
-		return nil, &Error{Code: Down, Object: h.Op, Detail: "its process ended during the call; what was asked for may or may not have been done"}
+	return &link{conn: c, socket: ours, stream: rawsock.Wrap(ours)}, nil
+}
+
+// giveBack ends the use of a link. reusable says that no answer is outstanding on it.
+func (c *conn) giveBack(l *link, reusable bool) {
+	l.frame.wipe()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.busy, l)
+	if !reusable || c.ended || len(c.idle) >= maxIdleLinks {
+		l.socket.Close()
+		return
+	}
+	c.idle = append(c.idle, l)
+}
+
+// count notes the child's number of PKCS#11 calls. Answers overtake each other, so it may be an old one.
+func (c *conn) count(calls uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if known := c.calls.Load(); calls > known {
+		c.calls.Store(calls)
+		c.uncounted.Add(calls - known)
 	}
 }

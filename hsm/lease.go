@@ -90,7 +90,7 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 	defer l.m.secret.track(args, l.p.output)()
 
 	err := l.m.guard(op, func() error {
-		f, err := l.p.conn.roundTrip(ctx, op, args, limit)
+		err := l.p.conn.roundTrip(ctx, op, args, &reply, limit)
 		l.m.calls.Add(l.p.conn.uncounted.Swap(0))
 		if errors.Is(err, errDeadline) {
 			l.m.cfg.Log.Error("HSM worker hangs and is ended", "operation", op, "after", limit)
@@ -116,11 +116,10 @@ func call[R any](ctx context.Context, l *lease, op string, args any, limit time.
 		if err != nil {
 			return l.m.Profile().advise(err)
 		}
-		defer f.wipe()
 
 		l.p.worked.Store(!l.free)
-		defer l.m.adviseKeys(&reply)
-		return f.body(&reply)
+		l.m.adviseKeys(&reply)
+		return nil
 	})
 
 	return reply, err

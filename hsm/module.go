@@ -377,7 +377,7 @@ func (m *Module) dismiss(p *process) {
 	p.asked.Store(true)
 	// After a kill, pcscd resets a card under the next child, and the daemon of a proxy may still have the login.
 	if m.caching() == caches || m.Profile().Family == FamilySmartCardHSM || m.Profile().proxied {
-		p.conn.rw.Close()
+		p.conn.close()
 	} else {
 		p.kill()
 	}

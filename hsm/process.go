@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -14,8 +13,6 @@ import (
 	"time"
 
 	"github.com/keyferry/keyferry/internal/proc"
-	"github.com/keyferry/keyferry/internal/rawsock"
-	"golang.org/x/sys/unix"
 )
 
 // The file descriptors a child finds open, besides the standard ones.
@@ -57,17 +54,11 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 	if err := exists(cfg.Path); err != nil {
 		return nil, err
 	}
-	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return nil, fmt.Errorf("socket pair for the HSM worker: %w", err)
-	}
-	ours, theirs := os.NewFile(uintptr(fds[0]), "hsm-worker"), os.NewFile(uintptr(fds[1]), "daemon")
-	defer ours.Close() // net.FileConn has its own copy
-	defer theirs.Close()
-	rw, err := net.FileConn(ours)
+	control, theirs, err := socketPair()
 	if err != nil {
 		return nil, err
 	}
+	defer theirs.Close()
 	cmd := exec.Command(thisProgram, "hsm-worker")
 	var program *os.File
 	if len(cfg.Command) > 0 {
@@ -83,7 +74,7 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 	if cfg.Lock != "" {
 		lock, err := os.OpenFile(cfg.Lock, os.O_CREATE|os.O_RDWR, 0o600)
 		if err != nil {
-			rw.Close()
+			control.Close()
 			return nil, fmt.Errorf("lock file of module %s: %w", cfg.Name, err)
 		}
 		defer lock.Close()
@@ -93,12 +84,12 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 	files, err := addFiles(cmd, cfg)
 	defer closeAll(files)
 	if err != nil {
-		rw.Close()
+		control.Close()
 		return nil, err
 	}
 	fatal, err := newFatalFile()
 	if err != nil {
-		rw.Close()
+		control.Close()
 		return nil, err
 	}
 	fatalFile := passFile(cmd, fatal)
@@ -110,12 +101,12 @@ func startProcess(cfg Config, epoch uint64) (*process, error) {
 	logTo := &lineLog{log: cfg.Log, hush: cfg.hush}
 	cmd.Stderr = logTo
 	cmd.WaitDelay = helperDelay
-	if err := proc.Start(cmd); err != nil {
-		rw.Close()
+	if err := proc.StartLax(cmd); err != nil {
+		control.Close()
 		fatal.Close()
 		return nil, fmt.Errorf("starting the HSM worker: %w", err)
 	}
-	c := newConn(rawsock.Wrap(rw))
+	c := newConn(control)
 	fatalCall := sync.OnceValue(func() FatalCall {
 		defer fatal.Close()
 		return readFatalCall(fatal)
@@ -132,7 +123,7 @@ const lastWord = Lingering + 2*time.Second
 
 // end makes sure that the child is gone and says how it ended.
 func (p *process) end() string {
-	p.conn.rw.Close() // a child whose pipe closes finishes its calls and exits
+	p.conn.close() // a child whose pipe closes finishes its calls and exits
 	defer time.AfterFunc(lastWord, p.kill).Stop()
 	<-p.gone
 	if p.cmd.ProcessState == nil {

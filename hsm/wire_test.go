@@ -2,8 +2,8 @@ package hsm
 
 import (
 	"bytes"
+	"io"
 	"reflect"
-	"sync"
 	"testing"
 	"testing/iotest"
 )
@@ -22,41 +22,44 @@ func (k *keeping) Write(b []byte) (int, error) {
 // TestFrames sends both kinds of bodies and an error. Nothing of them may stay in the buffers of either side.
 func TestFrames(t *testing.T) {
 	secret := []byte("a code or a plain text")
-	code := CodeArgs{Serial: "1", Code: secret}
-	plain := BytesReply{bytes.Repeat(secret, 300)}
-	failure := &Error{Code: NoKey, Object: "not UTF-8: \xff"}
-
-	var conn keeping
-	var mu sync.Mutex
-	for _, err := range []error{writeFrame(&conn, &mu, head{Call: 1, Op: OpLogin}, code), writeFrame(&conn, &mu, head{Call: 2, Op: OpDecrypt}, plain),
-		writeFrame(&conn, &mu, head{Call: 3, Op: OpSign, Err: failure}, nil)} {
-		if err != nil {
+	for _, c := range []struct {
+		head      head
+		sent, got any
+	}{
+		{head{Op: OpLogin}, &CodeArgs{Serial: "1", Code: secret}, new(CodeArgs)},
+		{head{Op: OpDecrypt, Calls: 7}, &BytesReply{bytes.Repeat(secret, 300)}, new(BytesReply)},
+		{head{Op: OpSign, Err: &Error{Code: NoKey, Object: "not UTF-8: \xff"}}, nil, nil},
+	} {
+		var conn keeping
+		var f frame
+		if err := f.write(&conn, c.head, c.sent); err != nil {
 			t.Fatal(err)
 		}
-	}
 
-	for _, frames := range []*frameReader{{from: bytes.NewReader(conn.Bytes())}, {from: iotest.OneByteReader(bytes.NewReader(conn.Bytes()))}} {
-		var gotCode CodeArgs
-		var gotPlain BytesReply
-		for i, body := range []any{&gotCode, &gotPlain, nil} {
-			f, err := frames.next()
-			if err == nil && body != nil {
-				err = f.body(body)
+		for _, r := range []io.Reader{bytes.NewReader(conn.Bytes()), iotest.OneByteReader(bytes.NewReader(conn.Bytes()))} {
+			err := f.read(r)
+			if err == nil && c.got != nil {
+				err = f.body(c.got)
 			}
-			if err != nil || f.Call != uint64(i+1) || (body == nil && !reflect.DeepEqual(f.Err, failure)) {
-				t.Fatalf("frame %d: %+v, %v", i+1, f, err)
+			if err != nil || !reflect.DeepEqual(f.head, c.head) || !reflect.DeepEqual(c.got, c.sent) {
+				t.Fatalf("%s: %+v with %+v, %v", c.head.Op, f.head, c.got, err)
 			}
+
+			buffers := append(conn.given, f.content.Bytes(), f.room[:])
 			f.wipe()
-		}
-
-		if !reflect.DeepEqual(gotCode, code) || !reflect.DeepEqual(gotPlain, plain) {
-			t.Errorf("%+v, %q", gotCode, gotPlain.Bytes)
-		}
-
-		for _, b := range append(conn.given, frames.buffer[:]) {
-			if bytes.Contains(b, secret) {
-				t.Error("a buffer was not wiped")
+			for _, b := range buffers {
+				if bytes.Contains(b, secret) {
+					t.Errorf("%s: a buffer was not wiped", c.head.Op)
+				}
 			}
+		}
+	}
+}
+
+func TestFrameOfWrongSize(t *testing.T) {
+	for _, message := range []string{"\xff\xff\xff\xff", "\x00\x00\x00\x01more", "\x00\x00\x00\x09less"} {
+		if err := new(frame).read(bytes.NewReader([]byte(message))); err == nil {
+			t.Errorf("%q was accepted", message)
 		}
 	}
 }

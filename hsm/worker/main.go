@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"os/signal"
@@ -16,7 +15,6 @@ import (
 	"github.com/keyferry/keyferry/hsm/worker/p11"
 	"github.com/keyferry/keyferry/hsm/worker/tokens"
 	"github.com/keyferry/keyferry/internal/proc"
-	"github.com/keyferry/keyferry/internal/rawsock"
 	"golang.org/x/sys/unix"
 )
 
@@ -43,60 +41,36 @@ func Main() error {
 	if err != nil {
 		return fmt.Errorf("this command is for the daemon to start: %w", err)
 	}
+	control, ok := conn.(*net.UnixConn)
+	if !ok {
+		return errors.New("this command is for the daemon to start")
+	}
 	if err := lock(); err != nil {
 		return err
 	}
 	go proc.PaceGC(context.Background())
-	return serve(rawsock.Wrap(conn), tokens.NewWorker())
+	return serve(control, tokens.NewWorker())
 }
 
 // serve ends when the pipe has ended, the calls in flight too, and the module is shut down; or when [hsm.Lingering] has
 // passed.
-func serve(conn io.ReadWriter, w *tokens.Worker) error {
-	ended := &endWatch{conn: conn, ended: make(chan struct{})}
-	w.Progress = func() { hsm.ReportProgress(conn) }
-	done := make(chan error, 1)
-	go func() {
-		err := hsm.Serve(ended, func(op string, decode func(any) error) (any, error) { return handle(w, op, decode) })
-		w.Close()
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return err
-	case <-ended.ended:
-	}
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(hsm.Lingering):
+func serve(control *net.UnixConn, w *tokens.Worker) error {
+	server := &hsm.Server{Control: control, Calls: p11.ProcessCalls}
+	server.Handle = func(op string, decode func(any) error) (any, error) { return handle(w, op, decode) }
+	w.Progress = server.ReportProgress
+	err := server.Serve()
+	control.Close() // after an error, this makes the daemon end its links
+
+	late := time.AfterFunc(hsm.Lingering, func() {
 		os.Stderr.WriteString("a call into the module does not return; leaving\n")
 		os.Exit(1) // C_Finalize under a running call would crash: this is the only way out
-	}
-	return nil
-}
+	})
+	defer late.Stop()
 
-// endWatch tells when reading has ended.
-type endWatch struct {
-	conn  io.ReadWriter
-	ended chan struct{}
+	server.Wait()
+	w.Close()
+	return err
 }
-
-func (e *endWatch) Write(b []byte) (int, error) { return e.conn.Write(b) }
-func (e *endWatch) Read(b []byte) (int, error) {
-	n, err := e.conn.Read(b)
-	if err != nil {
-		select {
-		case <-e.ended:
-		default:
-			close(e.ended)
-		}
-	}
-	return n, err
-}
-
-// Calls returns the number of calls into the module. hsm.Serve sends it with each answer.
-func (*endWatch) Calls() uint64 { return p11.ProcessCalls() }
 
 // takeSecrets puts into the environment what the module reads there and other processes must not.
 func takeSecrets() error {

@@ -1,6 +1,7 @@
 package proc_test
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"regexp"
@@ -62,5 +63,25 @@ func TestOtherwiseUnchanged(t *testing.T) {
 	}
 	if got := capabilities(t, proc.Start); got != want {
 		t.Errorf("the child has %s, want %s", got, want)
+	}
+}
+
+func TestLaxTimers(t *testing.T) {
+	slack := func(start func(*exec.Cmd) error) string {
+		var out strings.Builder
+		cmd := exec.Command("cat", "/proc/self/timerslack_ns")
+		cmd.Stdout = &out
+		if err := errors.Join(start(cmd), cmd.Wait()); err != nil {
+			t.Fatal(err)
+		}
+		return out.String()
+	}
+
+	usual := slack((*exec.Cmd).Start)
+	if lax := slack(proc.StartLax); lax != "1000000\n" {
+		t.Errorf("the timers have a slack of %q", lax)
+	}
+	if next := slack(proc.Start); next != usual {
+		t.Errorf("the next child has a slack of %q instead of %q", next, usual)
 	}
 }

@@ -7,6 +7,8 @@ package p11
 /*
 #include <stdatomic.h>
 #include "fatal.h"
+
+void use_exact_timers(void); // timers.go
 #include "refusals.h"
 
 // No function of PKCS#11 v2.40 has more than eight arguments, and each is passed as one word.
@@ -42,6 +44,7 @@ static argument pass(int n, argument a, argument b, argument c, argument d, argu
 	if (!behind->call[n]) return FUNCTION_NOT_SUPPORTED;
 	in_process++;
 	in_thread++;
+	use_exact_timers();
 
 	fatal_enter(n);
 	argument rv = behind->call[n](a, b, c, d, e, f, g, h);

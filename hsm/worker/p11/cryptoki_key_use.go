@@ -36,6 +36,7 @@ import "C"
 
 import (
 	"bytes"
+	"sync"
 
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/miekg/pkcs11"
@@ -44,14 +45,16 @@ import (
 // mostSignature is room for any signature: that of ML-DSA-87 has 4,627 bytes.
 const mostSignature = 5 << 10
 
+var signatureRooms = sync.Pool{New: func() any { return new([mostSignature]byte) }}
+
 // Sign calls C_SignInit and, once, C_Sign: to ask for the size first can take a device as long as the signature. The parameter stays
 // in memory, because tpm2-pkcs11 reads it again in C_Sign. begun reports whether the first call succeeded.
 func (c *Cryptoki) Sign(s pkcs11.SessionHandle, m *pkcs11.Mechanism, key pkcs11.ObjectHandle, data []byte) (signature []byte, begun bool, err error) {
-	out := C.calloc(1, mostSignature) // mostly unused, so it is kept from the garbage collector
-	defer C.free(out)
+	out := signatureRooms.Get().(*[mostSignature]byte)
+	defer signatureRooms.Put(out)
 	n, started := C.ulong_t(mostSignature), C.int(0)
 	err = rv(C.sign(c.list, C.ulong_t(s), C.ulong_t(m.Mechanism), ptr(m.Parameter), C.ulong_t(len(m.Parameter)), C.ulong_t(key),
-		ptr(data), C.ulong_t(len(data)), out, &n, &started))
+		ptr(data), C.ulong_t(len(data)), ptr(out[:]), &n, &started))
 	if err == nil && n > mostSignature {
 		err = pkcs11.Error(pkcs11.CKR_BUFFER_TOO_SMALL)
 	}
@@ -59,7 +62,8 @@ func (c *Cryptoki) Sign(s pkcs11.SessionHandle, m *pkcs11.Mechanism, key pkcs11.
 		c.Unfinished.Add(uint64(started))
 		return nil, started != 0, err
 	}
-	return C.GoBytes(out, C.int(n)), true, nil
+	defer clear(out[:n]) // it may be a MAC
+	return bytes.Clone(out[:n]), true, nil
 }
 
 // Decrypt calls C_DecryptInit and, once, C_Decrypt, into memory that can be wiped. begun reports whether the first succeeded.

@@ -67,7 +67,7 @@ func Load(a hsm.OpenArgs) (*Library, error) {
 		return nil, err
 	}
 
-	ctx := pkcs11.New(a.Path)
+	ctx := loadLibrary(a.Path)
 	if ctx == nil {
 		return nil, &hsm.Error{Code: hsm.ModuleNotLoaded, Object: a.Path, Detail: "not a PKCS#11 library, or one it depends on is missing"}
 	}

@@ -21,7 +21,7 @@ type Worker struct {
 
 	DeriveIsFatal bool // see hsm.OpenArgs
 
-	Progress       func() // see hsm.ReportProgress; may be nil
+	Progress       func() // see hsm.Server.ReportProgress; may be nil
 	kwpBySlot      *kwpCache
 	AttributeFiles *AttributeFiles
 
