@@ -15,9 +15,8 @@ import (
 // largeKeys are enough key pairs for the worker to consult the files of a token.
 const largeKeys = 130
 
-// The files of a large token save searches and comparisons, and hide no change. The faulty module only shows which calls are made.
-func TestFilesOfLargeToken(t *testing.T) {
-	t.Parallel()
+// largeSoftToken returns a token that another program has filled, behind a faulty module.
+func largeSoftToken(t *testing.T) (*hsm.Token, *hsmtest.Foreign, *hsmtest.Faulty) {
 	dir := t.TempDir()
 	soft := hsmtest.SoftHSM(t, dir)
 	config, faulty := hsmtest.NewFaulty(t, t.TempDir(), soft)
@@ -30,6 +29,13 @@ func TestFilesOfLargeToken(t *testing.T) {
 	token := hsmtest.NewToken(t, hsmtest.Start(t, config), "large")
 	other := hsmtest.NewForeign(t, soft, "large", hsmtest.Code)
 	other.Make([]byte("old"), "old", largeKeys)
+	return token, other, faulty
+}
+
+// The files of a large token save searches and comparisons, and hide no change. The faulty module only shows which calls are made.
+func TestFilesOfLargeToken(t *testing.T) {
+	t.Parallel()
+	token, other, faulty := largeSoftToken(t)
 
 	look := func(depth hsm.Depth) hsm.Objects {
 		t.Helper()

@@ -3,6 +3,7 @@
 package tokens
 
 import (
+	"maps"
 	"time"
 
 	"github.com/keyferry/keyferry/hsm"
@@ -30,9 +31,11 @@ func (w *Worker) ChangeKeys(a hsm.KeysArgs, f func(pkcs11.SessionHandle, p11.Obj
 		}
 		t.CacheLock.Lock()
 		defer t.CacheLock.Unlock()
-		return w.WithWriteLock(func() error {
+
+		var view, related p11.ObjectMap
+		err := w.WithWriteLock(func() (err error) {
 			t.maybeChanged.markChangedIn(&t.Cache)
-			view, err := w.readForChange(s, &t.Cache, a.Keys, large)
+			view, related, err = w.readForChange(s, &t.Cache, a.Keys, large)
 			if err != nil {
 				return err
 			}
@@ -46,6 +49,12 @@ func (w *Worker) ChangeKeys(a hsm.KeysArgs, f func(pkcs11.SessionHandle, p11.Obj
 			}
 			return nil
 		})
+		if err != nil {
+			return err
+		}
+
+		w.noteOwnChanges(s, &t.Cache, related, view)
+		return nil
 	})
 	return reply, p11.Failure("token "+a.Serial, err)
 }
@@ -82,22 +91,64 @@ func (t *OpenToken) idsOf(keys []hsm.Key) (ids [][]byte) {
 	return ids
 }
 
-// readForChange searches a token and reads its objects. Those that have nothing in common with the keys are taken from the listing, if the files
-// show that they are unchanged, or if the IDs were searched. The caller holds both locks.
-func (w *Worker) readForChange(s pkcs11.SessionHandle, c *Listing, keys []hsm.Key, searched bool) (p11.ObjectMap, error) {
+// readForChange returns a view of all objects of a token, and once more those that are related to the keys, which it has just read. The
+// others are taken from the listing, if the files show that they are unchanged, or if the IDs were searched. The caller holds both locks.
+func (w *Worker) readForChange(s pkcs11.SessionHandle, c *Listing, keys []hsm.Key, searched bool) (view, related p11.ObjectMap, err error) {
+	handles, err := w.handlesForChange(s, c)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	current := searched || (c.folder.compared && len(c.round.queue) == 0)
+	isRelated := c.relatedTo(keys)
+	view = make(p11.ObjectMap, len(handles))
+	related = p11.ObjectMap{}
+	for _, h := range handles {
+		was, known := c.Objects[h]
+		o := was
+		if !current || !known || was.MaybeChanged || was.Incomplete || !was.PartialSince.IsZero() || isRelated[h] {
+			if o = w.readAgain(s, h, was); known && o.Equal(was) {
+				o.Pairing = was.Pairing
+			}
+		}
+
+		view[h] = o
+		if isRelated[h] {
+			o.Values = maps.Clone(o.Values) // a change may update those in the view
+			related[h] = o
+		}
+	}
+	return view, related, nil
+}
+
+// handlesForChange returns the handles of all objects. It searches, unless the last search has found an object for each file, and no
+// file has changed since. The caller holds both locks.
+func (w *Worker) handlesForChange(s pkcs11.SessionHandle, c *Listing) ([]pkcs11.ObjectHandle, error) {
+	if c.folder.searched && c.matchesFileCount() {
+		c.folder.rescan(len(c.Objects))
+		if c.folder.searched {
+			return c.handles, nil
+		}
+	}
+
 	files := c.folder.count()
 	found, err := w.SearchAll(s)
 	if err != nil {
 		return nil, err
 	}
+
 	present, err := w.AlreadyLocked().crossCheck(s, c, searchResult{found: found, files: files})
 	if err != nil {
 		return nil, err
 	}
-	handles := present.handles
+
 	c.folder.rescan(len(c.Objects))
-	current := searched || (c.folder.compared && len(c.round.queue) == 0)
-	related := map[pkcs11.ObjectHandle]bool{}
+	return present.handles, nil
+}
+
+// relatedTo returns the known objects with the ID or public key of one of the keys.
+func (c *Listing) relatedTo(keys []hsm.Key) handleSet {
+	related := handleSet{}
 	for _, k := range keys {
 		names := []ObjectName{byID(k.ID), byID(c.Objects[pkcs11.ObjectHandle(k.Ref.Handle)].Values[pkcs11.CKA_ID])}
 		if len(k.Public) > 0 {
@@ -109,16 +160,38 @@ func (w *Worker) readForChange(s pkcs11.SessionHandle, c *Listing, keys []hsm.Ke
 			}
 		}
 	}
-	view := make(p11.ObjectMap, len(handles))
-	for _, h := range handles {
-		was, known := c.Objects[h]
-		o := was
-		if !current || !known || was.MaybeChanged || was.Incomplete || !was.PartialSince.IsZero() || related[h] {
-			if o = w.readAgain(s, h, was); known && o.Equal(was) {
-				o.Pairing = was.Pairing
-			}
+	return related
+}
+
+// noteOwnChanges tells the listing what a change has done to the objects in before, so that it does not suspect another program.
+// Those that view lacks were destroyed. The caller holds OpenToken.CacheLock.
+func (w *Worker) noteOwnChanges(s pkcs11.SessionHandle, c *Listing, before, view p11.ObjectMap) {
+	var seen fileChanges
+	for h, was := range before {
+		if _, there := view[h]; !there {
+			c.destroyed = append(c.destroyed, h)
+			seen.removed++
+			continue
 		}
-		view[h] = o
+
+		if c.folder.compared && w.wasRewritten(s, h, was) {
+			o := c.Objects[h]
+			o.MaybeChanged = true
+			c.put(h, o)
+			seen.rewritten++
+		}
 	}
-	return view, nil
+
+	if seen.rewritten > 0 {
+		c.folder.rescanAfter(len(c.Objects), seen)
+	}
+}
+
+// wasRewritten reports whether an object has provably changed. A call that has succeeded is no proof that the module wrote a file.
+func (w *Worker) wasRewritten(s pkcs11.SessionHandle, h pkcs11.ObjectHandle, was p11.Object) bool {
+	w.Lock.RLock()
+	defer w.Lock.RUnlock()
+
+	now := w.readAgain(s, h, was)
+	return !was.Incomplete && !now.Incomplete && !now.Equal(was)
 }

@@ -28,6 +28,7 @@ type Listing struct {
 	onlyGained     bool      // since useListing began, complete objects were added or have proven themselves, and nothing else has changed or failed
 
 	justFound []pkcs11.ObjectHandle // see searchTogether
+	destroyed []pkcs11.ObjectHandle // by this worker, since the last search
 
 	Reply     hsm.Objects
 	hasDomain bool // when the reply was made
@@ -71,6 +72,12 @@ func (c *Listing) remove(h pkcs11.ObjectHandle) {
 	c.onlyGained = false
 	delete(c.unsettled, h)
 	c.ObjectIndex.remove(h)
+}
+
+// isSettled reports whether an object is known, and nothing but a change of its file could call for another reading.
+func (c *Listing) isSettled(h pkcs11.ObjectHandle) bool {
+	o := c.Objects[h]
+	return o.IsStable() && !o.MaybeChanged
 }
 
 // settleTime is longer than a module takes to write an object, also on a machine that is busy.
@@ -228,7 +235,11 @@ func (w *Worker) refreshListingWithin(t *OpenToken, s pkcs11.SessionHandle, d Sc
 		}
 		u.readRelated() // now, because the search may fail
 	}
-	if d != ScanNew || limit > 0 || !c.folder.nothingNew(len(c.handles)) {
+	if u.first {
+		c.folder.forget()
+		c.folder.rescan(c.folder.count())
+		c.folder.noteFullRead() // all objects are new to the listing
+	} else if d != ScanNew || limit > 0 || !c.folder.nothingNew(len(c.handles)) {
 		c.folder.rescan(len(c.Objects))
 	}
 	if d == scanNames || !c.folder.searched { // the periodic look does not rely on files
@@ -253,7 +264,7 @@ func (w *Worker) refreshListingWithin(t *OpenToken, s pkcs11.SessionHandle, d Sc
 		u.readRecent()
 		u.readAll(nil)
 	case d == scanFull && c.folder.read:
-		u.readAll(slices.DeleteFunc(slices.Clone(handles), func(h pkcs11.ObjectHandle) bool { return c.Objects[h].IsStable() }))
+		u.readAll(slices.DeleteFunc(slices.Clone(handles), c.isSettled))
 	case d == scanFull:
 		c.round = comparisonRound{}
 		c.folder.noteFullRead()
@@ -336,10 +347,13 @@ func (w *Worker) searchAndCheck(s pkcs11.SessionHandle, c *Listing, r searchResu
 	return result, err
 }
 
-// searchPatiently searches for all objects, and again if a known one is missing.
+// searchPatiently searches for all objects, and again if a known one is missing that this worker has not destroyed.
 func (w *Worker) searchPatiently(s pkcs11.SessionHandle, c *Listing) ([]pkcs11.ObjectHandle, error) {
 	var all []pkcs11.ObjectHandle
 	var there map[pkcs11.ObjectHandle]bool
+	destroyed := setOf(c.destroyed)
+	c.destroyed = nil
+
 	for try := 0; ; try++ {
 		handles := c.justFound
 		c.justFound = nil
@@ -361,12 +375,12 @@ func (w *Worker) searchPatiently(s pkcs11.SessionHandle, c *Listing) ([]pkcs11.O
 		}
 		missing := false
 		for h := range c.Objects {
-			missing = missing || !there[h]
+			missing = missing || (!there[h] && !destroyed[h])
 		}
-		if !missing {
+		if !missing && len(destroyed) == 0 {
 			return all, nil
 		}
-		if try == goneTries {
+		if !missing || try == goneTries {
 			if !w.stillLoggedIn(s) {
 				return nil, pkcs11.Error(pkcs11.CKR_USER_NOT_LOGGED_IN)
 			}

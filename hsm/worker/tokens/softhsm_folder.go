@@ -5,6 +5,7 @@
 package tokens
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,6 +23,7 @@ type tokenFolder struct {
 	names   []string
 	objects map[string]stamp // by file name
 	others  map[string]stamp // such as the generation number, which tells SoftHSM to list the folder again
+	removed []string         // the files that are gone, while their objects may still be in the listing
 
 	searched bool // no file has changed since the last search for all objects
 	compared bool // the ID and label of each known object were read after its file last changed, or are queued for that
@@ -52,18 +54,50 @@ func folderOf(files, serial string) tokenFolder {
 	return tokenFolder{path: found[0]}
 }
 
+// fileChanges counts the files of objects that were rewritten or removed.
+type fileChanges struct{ rewritten, removed int }
+
 // rescan reads the stamps again, and clears the flags that no longer hold. known is the number of objects in the listing. For a
 // small token it clears all flags, because asking the module costs little.
-func (f *tokenFolder) rescan(known int) {
+func (f *tokenFolder) rescan(known int) { f.rescanAfter(known, fileChanges{}) }
+
+// rescanAfter is rescan for a caller that has seen some objects change since the last one, and will read those again. A file does not
+// say which object it holds. But if no more files have changed than those objects, all other objects are as they were.
+func (f *tokenFolder) rescanAfter(known int, seen fileChanges) {
 	was := *f
 	if f.path == "" || known <= fewObjects || f.scanSettled(was.objects) != nil {
 		f.forget()
 		return
 	}
-	unchanged := untouched(was.objects, f.objects)
-	f.compared = was.compared && unchanged
-	f.read = was.read && unchanged
-	f.searched = was.searched && unchanged && untouched(was.others, f.others) && len(f.objects)+len(f.others) == len(was.objects)+len(was.others)
+
+	changes := f.changesSince(was.objects)
+	explained := changes.rewritten == 0 || changes == seen
+	valid := explained && !f.hasReturnedFile()
+	f.compared = was.compared && valid
+	f.read = was.read && valid
+
+	sameFiles := changes.removed == 0 && len(f.objects) == len(was.objects)
+	f.searched = was.searched && valid && sameFiles && maps.EqualFunc(was.others, f.others, stamp.same)
+}
+
+// changesSince compares the files of objects with earlier stamps, and notes the names of those that are gone.
+func (f *tokenFolder) changesSince(was map[string]stamp) (changes fileChanges) {
+	for name, before := range was {
+		switch now, there := f.objects[name]; {
+		case !there:
+			changes.removed++
+			f.removed = append(f.removed, name)
+		case !before.same(now):
+			changes.rewritten++
+		}
+	}
+	return changes
+}
+
+// hasReturnedFile reports whether a removed file is back before a search has shown that its object is gone. It would pass for a new
+// file, although the listing has its object with earlier attributes.
+func (f *tokenFolder) hasReturnedFile() bool {
+	return slices.ContainsFunc(f.removed, func(name string) bool { _, back := f.objects[name]; return back })
 }
 
 // nothingNew reports whether no object was added or removed since a search that found n objects. It reads only the folder's stamp,
@@ -73,33 +107,30 @@ func (f *tokenFolder) nothingNew(n int) bool {
 	return f.searched && n == len(f.objects) && f.stamp.same(stampOf(unix.AT_FDCWD, f.path, fileClock()))
 }
 
-// untouched reports whether all files that were there are still the same.
-func untouched(was, now map[string]stamp) bool {
-	for name, s := range was {
-		if !s.same(now[name]) {
-			return false
-		}
-	}
-	return true
-}
-
-// noteSearch records that a search after rescan has found n objects. It forgets all stamps if a file was created in between: that
-// file has no stamp, so a later change to its object would look like a new file.
+// noteSearch records that a search after rescan has found n objects, before any of them is read. A file that was created in between
+// gets its stamp now, or a later change to its object would look like a new file.
 func (f *tokenFolder) noteSearch(n int) {
-	if n > len(f.objects) || !f.stamp.same(stampOf(unix.AT_FDCWD, f.path, fileClock())) {
-		f.forget()
-		return
+	f.searched = f.objects != nil && f.stamp.same(stampOf(unix.AT_FDCWD, f.path, fileClock()))
+	if f.objects != nil && !f.searched {
+		f.rescan(n)
 	}
-	f.searched = true
+
+	switch {
+	case n > len(f.objects):
+		f.forget()
+	case n == len(f.objects) && f.searched:
+		f.removed = nil
+	}
 }
 
 // noteComparison records that the IDs and labels of all objects are about to be read.
-func (f *tokenFolder) noteComparison() { f.compared = f.searched }
+func (f *tokenFolder) noteComparison() { f.compared = f.objects != nil }
 
 // noteFullRead records that all objects are about to be read in full.
 func (f *tokenFolder) noteFullRead() {
-	f.compared = f.searched
-	f.read = f.searched
+	f.compared = f.objects != nil
+	f.read = f.objects != nil
+	f.removed = nil
 }
 
 func (f *tokenFolder) forget() { *f = tokenFolder{path: f.path} }

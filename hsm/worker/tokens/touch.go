@@ -32,22 +32,31 @@ func (w *Worker) Touch(a hsm.TouchArgs) (hsm.Empty, error) {
 				return err
 			}
 			defer w.Lib.CloseSession(s)
-			if _, err := w.Lib.Ctx.CreateObject(s, touched); err != nil {
-				return err
-			}
-			if err := w.Lib.FindObjectsInit(s, touched); err != nil {
-				return err
-			}
-			all, _, err := w.Lib.FindObjects(s, 100) // also what one left that was killed
-			w.Lib.FindObjectsFinal(s)
-			for _, h := range all {
-				w.Lib.DestroyObject(s, h)
-			}
-			return err
+			return w.touchToken(s)
 		})
 		if err != nil {
 			return hsm.Empty{}, p11.Failure("token "+serial, err)
 		}
 	}
 	return hsm.Empty{}, nil
+}
+
+// touchToken first removes what a worker that was killed has left. Its own object lives for no longer than it must: a listing that
+// finds it has to make sure later that it is gone.
+func (w *Worker) touchToken(s pkcs11.SessionHandle) error {
+	if err := w.Lib.FindObjectsInit(s, touched); err != nil {
+		return err
+	}
+	left, _, searchErr := w.Lib.FindObjects(s, 100)
+	w.Lib.FindObjectsFinal(s)
+	for _, h := range left {
+		w.Lib.DestroyObject(s, h)
+	}
+
+	h, err := w.Lib.Ctx.CreateObject(s, touched)
+	if err != nil {
+		return err
+	}
+	w.Lib.DestroyObject(s, h)
+	return searchErr
 }
