@@ -61,15 +61,17 @@ func (rs *Restores) Drill(ctx context.Context, caller callers.Caller, from io.Re
 	}
 	b.spareCards = spareCards
 
-	plan, err := rs.planDrillTokens(caller, b, sync.OnceValues(func() (*state.State, error) { return backupState(b.file, code) }))
+	opened := sync.OnceValues(func() (*state.State, error) { return openState(b.file, code) })
+	plan, err := rs.planDrillTokens(caller, b, opened)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	then, err := rs.openState(b, code)
+	then, err := opened()
 	if err != nil {
 		return nil, nil, err
 	}
+	rs.learnKeys(b, then)
 
 	d, err := rs.prepareDrill(caller.Actor, b, io.NewSectionReader(from, 0, size), then, slots)
 	if err != nil {
@@ -163,17 +165,21 @@ func (rs *Restores) startDrill(d preparedDrill, open func(context.Context) (*hsm
 }
 
 // openState opens the other parts of the backup, which a restore needs as well, and returns the state in it.
-func (rs *Restores) openState(b backupKeys, code *backup.Code) (*state.State, error) {
+func openState(file *backup.File, code *backup.Code) (*state.State, error) {
 	text := code.Text()
 	defer clear(text)
-	c, err := unlock(b.file, text)
+	c, err := unlock(file, text)
 	if c != nil {
 		defer c.clear()
 	}
 	if err != nil {
 		return nil, err
 	}
+	return c.State, nil
+}
 
+// learnKeys tells the catalog which keys a backup has. then is the state in it.
+func (rs *Restores) learnKeys(b backupKeys, then *state.State) {
 	found := map[string][]string{}
 	for _, p := range b.packages {
 		for _, k := range p.Content.Keys {
@@ -182,9 +188,8 @@ func (rs *Restores) openState(b backupKeys, code *backup.Code) (*state.State, er
 	}
 
 	if rs.deps.Learn != nil {
-		rs.deps.Learn(b.file.Manifest, c.State, found)
+		rs.deps.Learn(b.file.Manifest, then, found)
 	}
-	return c.State, nil
 }
 
 // sign signs and stores the result, and records it in the cluster.

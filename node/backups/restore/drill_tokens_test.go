@@ -2,6 +2,7 @@ package restore
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"github.com/keyferry/keyferry/cluster/commands"
@@ -59,5 +60,37 @@ func TestWhichTokenADrillUses(t *testing.T) {
 				t.Error("the drill has left a key on the token")
 			}
 		})
+	}
+}
+
+// A countedFile counts how often each of its bytes is read.
+type countedFile struct {
+	*bytes.Reader
+	reads []int
+}
+
+func (f countedFile) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := f.Reader.ReadAt(p, offset)
+	for i := range n {
+		f.reads[int(offset)+i]++
+	}
+	return n, err
+}
+
+func TestDrillOpensEachPartOnce(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, autoSlot)
+	file := countedFile{bytes.NewReader(recorded().file), make([]int, len(recorded().file))}
+	job, _, err := m.Drill(t.Context(), console, file, file.Size(), []byte(recorded().Recovery), nil, autoSlot)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := m.h.Jobs.Wait(t.Context(), job); err != nil {
+		t.Fatal(err)
+	}
+
+	const toVerify = 3 // readings that find the parts, and compute digests
+	if most := slices.Max(file.reads); most > toVerify+1 {
+		t.Errorf("a part of the backup is read %d times", most)
 	}
 }
