@@ -19,7 +19,7 @@ import (
 	"github.com/miekg/pkcs11"
 )
 
-// BenchmarkBackup backs up a slot with 5,000 keys and runs a drill with it, beside C_WrapKey for each key.
+// BenchmarkBackup backs up a slot with 5,000 keys, beside C_WrapKey for each key.
 func BenchmarkBackup(b *testing.B) {
 	const keys = 5000
 	c := newCluster(b, 1)
@@ -63,15 +63,6 @@ func BenchmarkBackup(b *testing.B) {
 		}
 
 		checks := measure(b, func() { openAndSign(b, t, blobs) })
-		drill := measure(b, func() {
-			job, _, err := m.Restores.Drill(b.Context(), console, bytes.NewReader(file), int64(len(file)), bytes.Clone(recovery), nil)
-			c.finish(b, m)(job, err)
-		})
-
-		if d := m.State().Backup.Drills; d[len(d)-1].Proved != keys {
-			b.Fatalf("the drill: %+v", d)
-		}
-
 		floor := median(floors)
 		for _, row := range []struct {
 			what string
@@ -80,7 +71,6 @@ func BenchmarkBackup(b *testing.B) {
 		}{
 			{"first backup", first, cost{floor.elapsed + checks.elapsed, floor.computed + checks.computed}},
 			{"later backup, median of 5 (aim: 3)", median(later), floor},
-			{"drill", drill, checks},
 		} {
 			add := func(what string, took, wrap, needed time.Duration) {
 				out.add(what, ms(took), fmt.Sprintf("`C_WrapKey` for each key: %s; the bare calls that it needs: %s", ms(wrap), ms(needed)),

@@ -143,8 +143,8 @@ func (t *table) String() string {
 		"- Commit: %s\n- Machine: %d cores (%s), %s on %s, %s\n- Load average (1, 5, 15 minutes): %s before, %s after. "+
 		"If it was above %d before, other programs were running, and times are longer than on a quiet machine.\n"+
 		"\n| what | measured | floor or aim | ratio |\n|---|---|---|---|\n",
-		t.title, t.method, commit(), runtime.NumCPU(), processor(), run("findmnt", "-no", "FSTYPE", "-T", os.TempDir()),
-		run("findmnt", "-no", "SOURCE", "-T", os.TempDir()), runtime.Version(), t.load, loadAverage(), runtime.NumCPU())
+		t.title, t.method, commit(), runtime.NumCPU(), processor(), run("findmnt", "-fno", "FSTYPE", "-T", os.TempDir()),
+		run("findmnt", "-fno", "SOURCE", "-T", os.TempDir()), runtime.Version(), t.load, loadAverage(), runtime.NumCPU())
 	for _, r := range t.rows {
 		fmt.Fprintf(&out, "| %s |\n", strings.Join(r[:], " | "))
 	}

@@ -23,8 +23,11 @@ bench-console: deps-demo ## idle memory, and pages with 5,000 keys on five nodes
 bench-sizes: deps-demo ## detection and import with 100 to 15,000 objects on a token; in 5 minutes
 	$(BENCH) -bench 'Sizes$$' -timeout 40m
 
-bench-backup: deps-demo ## backups and a drill with 5,000 keys; in 2 minutes
+bench-backup: deps-demo ## backups of 5,000 keys; in 2 minutes
 	$(BENCH) -bench 'Backup$$' -timeout 20m
+
+bench-features: deps-demo ## each feature by command, API and page, with 100 and 1,000 keys; in 6 minutes; ROWS=rename selects some
+	$(BENCH) -bench 'Features$$/$(ROWS)' -timeout 40m
 
 bench-domain: deps-demo ## from a new key to its first signature on another node, in a key domain beside an ordinary slot; in 1 minute
 	$(BENCH) -bench 'Domain$$' -timeout 20m
@@ -50,7 +53,7 @@ bench-client: deps-demo ## a PKCS#11 client beside direct signing and p11-kit ov
 	@.ci/install p11-kit p11-kit-modules stunnel4
 	$(BENCH) -bench 'Client$$' -timeout 20m
 
-bench: bench-cluster bench-console bench-planned bench-sizes bench-backup bench-domain bench-client ## each bench-* target but bench-etcd, bench-beside, bench-network, bench-distant, bench-setup and bench-idle, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
+bench: bench-cluster bench-console bench-planned bench-sizes bench-backup bench-features bench-domain bench-client ## each bench-* target but bench-etcd, bench-beside, bench-network, bench-distant, bench-setup and bench-idle, and export, import and activation beside the bare PKCS#11 calls; how soon keys are elsewhere
 	$(GO) test -run '^$$' -bench 'Sync|Travel|Activate|Signing' -benchtime 1x -timeout 30m ./tools/bench
 
 size: ## what the replicated state of the planned size takes, and what is computed from it
