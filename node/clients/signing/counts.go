@@ -230,6 +230,8 @@ func (s *Signing) Report(ctx context.Context) {
 		select {
 		case <-tick.C:
 			s.report(ctx, false)
+		case <-s.newContact:
+			s.reportContacts(ctx, false)
 		case <-s.records.added:
 			s.deliver(ctx)
 			_ = retry.Sleep(ctx, deliveryPause) // the loop looks at ctx

@@ -91,6 +91,19 @@ func TestPKCS11Clients(t *testing.T) {
 		return p11client.OpHello.Call(c.Conn(t, &d.mux), nil, p11client.None{})
 	}
 
+	t.Run("only the first contact is reported at once", func(t *testing.T) {
+		c := client(t, "first", 0)
+		for _, want := range []int{1, 0} {
+			if _, err := hello(t, c); err != nil || len(d.newContact) != want {
+				t.Fatalf("%d reports are due instead of %d: %v", len(d.newContact), want, err)
+			}
+			for range want {
+				<-d.newContact
+				d.reportContacts(t.Context(), false)
+			}
+		}
+	})
+
 	t.Run("a code works once", func(t *testing.T) {
 		added := d.add(t, NewClient{Name: "once", Rights: []string{"create-single", "sign"}})
 		code, _ := p11client.ParseEnrollmentCode(added.EnrollmentCode)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
+	"github.com/keyferry/keyferry/internal/retry"
 	"go.etcd.io/bbolt"
 )
 
@@ -66,10 +67,7 @@ func (s *Signing) storeQueue(queue []*queuedUse) {
 		close(q.decided)
 	}
 
-	select {
-	case s.records.added <- struct{}{}:
-	default:
-	}
+	retry.Wake(s.records.added)
 }
 
 // putRecords adds the uses to the outbox, and refuses those beyond a daily limit.

@@ -38,6 +38,8 @@ type Signing struct {
 	names     keyIndex
 	permits   permits
 	caches    keyCaches
+
+	newContact chan struct{} // wakes the loop that reports contacts
 }
 
 // Slots are the slots of this node.
@@ -57,7 +59,7 @@ type Peers interface {
 }
 
 func New(h *acts.Host, slots Slots, certs Certificates, peers Peers) *Signing {
-	return &Signing{h: h, slots: slots, certs: certs, peers: peers, periods: period.Timers{Store: h.Store},
+	return &Signing{h: h, slots: slots, certs: certs, peers: peers, periods: period.Timers{Store: h.Store}, newContact: make(chan struct{}, 1),
 		usage: usageLog{began: h.Now()}, records: recorder{added: make(chan struct{}, 1), writing: make(chan struct{}, 1)}}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/internal/retry"
 	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
@@ -22,6 +23,9 @@ func (s *Signing) hello(ctx context.Context, c p11client.Caller, _ p11client.Non
 	client, err := s.Identify(c)
 	if err != nil {
 		return p11client.Welcome{}, err
+	}
+	if s.h.Now().Sub(client.Contacts[s.h.Name()].Seen) >= recentContact { // somebody who has just started the agent looks at the client next
+		retry.Wake(s.newContact)
 	}
 	return s.welcome(ctx, client), nil
 }
