@@ -14,6 +14,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/reconcile"
 	"github.com/keyferry/keyferry/hsm"
+	"github.com/keyferry/keyferry/hsm/issuers"
 	"github.com/keyferry/keyferry/identity"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/clients/signing"
@@ -241,7 +242,7 @@ func (v *clientView) checkEffects(after *objectIndex) (effects []effect, err err
 
 		e := effect{key: now, was: v.state.KeyKind(v.client.Slot, fp), before: old.record(), after: now.record()}
 		e.purpose = v.purposeOf(now, e.was)
-		if err := cmp.Or(v.checkNames(e), v.checkPurpose(e)); err != nil {
+		if err := cmp.Or(v.checkNames(e), v.checkID(old, now), v.checkPurpose(e)); err != nil {
 			return nil, err
 		}
 		effects = append(effects, e)
@@ -290,6 +291,17 @@ func (v *clientView) checkNames(e effect) error {
 		}
 	}
 	return v.checkNamesFree(e.after, e.before)
+}
+
+// checkID refuses a new ID under which programs would find the certificate of another key.
+func (v *clientView) checkID(old, now *key) error {
+	if now.Class != hsm.PrivateKey || bytes.Equal(old.ID, now.ID) {
+		return nil
+	}
+	if err := issuers.CheckID(v.objects.Certificates, now.Public, now.ID); err != nil {
+		return p11client.Errorf(p11client.Conflict, "%v", err)
+	}
+	return nil
 }
 
 // checkPurpose refuses a new purpose that the client may not use, or that is less strict than before, which only a crypto officer may set.

@@ -9,6 +9,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/hsm"
 	"github.com/keyferry/keyferry/node/keys/keyforms"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 )
 
 // namedKeys returns a token with the pairs key-0 to key-3 and the secret key "seal". key-2 is a CA key, and key-3 has no ID.
@@ -75,6 +76,19 @@ func TestRenameToSharedLabel(t *testing.T) {
 		after := newObjectIndex(withRename(o, o.Keys[0], names{label, o.Keys[0].ID}))
 		if _, err := node1.newClientView(s, program, newObjectIndex(o)).checkEffects(after); (err == nil) != allowed {
 			t.Errorf("to %s: %v", label, err)
+		}
+	}
+}
+
+func TestRenameToTheIDOfACertificate(t *testing.T) {
+	o := token(t, 2)
+	o.Certificates = o.Certificates[1:]
+	o.Certificates[0].ID = []byte("waits")
+	v := node1.newClientView(agreed(o), program, newObjectIndex(o))
+	for i, want := range []p11client.Code{p11client.Conflict, ""} { // only the second key is that of the certificate
+		after := newObjectIndex(withRename(o, o.Keys[i], names{o.Keys[i].Label, []byte("waits")}))
+		if _, err := v.checkEffects(after); p11client.CodeOf(err) != want {
+			t.Errorf("%s: %v", o.Keys[i].Label, err)
 		}
 	}
 }
