@@ -104,6 +104,39 @@ func TestRenameTakesTheChain(t *testing.T) {
 	}
 }
 
+// TestDestroyTakesTheChain stores the certificate of a CA under the ID of one of its two keys.
+func TestDestroyTakesTheChain(t *testing.T) {
+	m := hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir()))
+	elsewhere := hsmtest.NewToken(t, m, "ca")
+	ca := generate(t, elsewhere, kinds[1], 9)
+	issuer := certificate(t, elsewhere, ca)
+
+	for name, c := range map[string]struct {
+		keys int
+		want string
+	}{
+		"alone":  {1, ""},
+		"shared": {2, "certificate 01, certificate 02, private 02, public 02"},
+	} {
+		tok := hsmtest.NewToken(t, hsmtest.Start(t, hsmtest.SoftHSM(t, t.TempDir())), name)
+		var keys []hsm.Key
+		stored := []hsm.Certificate{{ID: []byte{1}, Label: "CA", DER: issuer.DER}}
+		for i := range c.keys {
+			key := generate(t, tok, kinds[0], byte(1+i))
+			keys = append(keys, key)
+			stored = append(stored, hsm.Certificate{ID: key.ID, Label: key.Label, DER: issue(t, elsewhere, key, ca)})
+		}
+		if err := tok.StoreCertificates(t.Context(), stored); err != nil {
+			t.Fatal(err)
+		}
+
+		need(tok.DestroyKeys(t.Context(), keys[:1]))(t)
+		if got := holds(t, tok); got != c.want {
+			t.Errorf("%s: the token has %q", name, got)
+		}
+	}
+}
+
 // issue returns a certificate for a key from a CA. Both have their labels as their names.
 func issue(t *testing.T, tok *hsm.Token, key, ca hsm.Key) []byte {
 	t.Helper()

@@ -120,7 +120,10 @@ func orphanedCompanions(w *tokens.Worker, s pkcs11.SessionHandle, view p11.Objec
 			return nil
 		}
 	}
-	return view.Companions(k)
+
+	// The CAs go first, because only the key's own certificates show which they are.
+	own := view.Companions(k)
+	return append(unneededIssuers(view, k, own), own...)
 }
 
 func Seal(w *tokens.Worker, a hsm.KeysArgs) (hsm.KeysReply, error) {
