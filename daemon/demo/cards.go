@@ -171,7 +171,7 @@ func (c *Cluster) createHolder(ctx context.Context, name, password string) error
 		{"/login", url.Values{"name": {name}, "password": {account.Password}}},
 		{"/account/password", url.Values{"old": {account.Password}, "new": {password}, "again": {password}}},
 	} {
-		resp, err := browser.PostForm(first.Config.WebConf.URL+step.path, step.form)
+		resp, err := postForm(ctx, browser, first.Config.WebConf.URL+step.path, step.form)
 		if err != nil {
 			return err
 		}

@@ -122,7 +122,7 @@ func randomText(n int) string { return strings.ToLower(rand.Text())[:n] }
 
 func (c *Cluster) prepareNode(i int, module string) (*Node, error) {
 	name := fmt.Sprintf("node%d", i+1)
-	n := &Node{Name: name, Dir: filepath.Join(c.opts.Dir, name)}
+	n := &Node{Name: name, Dir: filepath.Join(c.opts.Dir, name), out: c.opts.Out}
 	if err := os.MkdirAll(filepath.Join(n.Dir, "restart.d"), 0o700); err != nil {
 		return nil, err
 	}

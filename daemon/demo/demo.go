@@ -78,7 +78,7 @@ func Run(ctx context.Context, opts Options) error {
 		c.writeAuthority,
 	}
 	for _, step := range steps {
-		if err := step(ctx); err != nil {
+		if err := c.repeatWhileBusy(ctx, step); err != nil {
 			if ctx.Err() != nil {
 				return nil // interrupted by the user
 			}

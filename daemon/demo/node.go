@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +20,7 @@ type Node struct {
 	Dir    string // holds its configuration, data, tokens and log
 	Config config.File
 
+	out    io.Writer // Options.Out
 	api    client
 	daemon *exec.Cmd
 	ended  chan struct{}
@@ -70,9 +72,10 @@ func (n *Node) Start(ctx context.Context, cmd *exec.Cmd) error {
 	})
 }
 
-// Await polls f until it returns true or an error. It fails if the daemon exits, or after two minutes with an error that quotes what.
+// Await polls f until it returns true or an error. It fails if the daemon exits, or after longestWait with an error that quotes what.
 func (n *Node) Await(ctx context.Context, what string, f func() (bool, error)) error {
-	limit := time.After(2 * time.Minute)
+	limit := time.After(longestWait)
+	slow := time.After(usualWait)
 	for {
 		ok, err := f()
 		if ok || err != nil {
@@ -82,8 +85,10 @@ func (n *Node) Await(ctx context.Context, what string, f func() (bool, error)) e
 		case <-time.After(50 * time.Millisecond):
 		case <-n.ended:
 			return fmt.Errorf("%s has stopped; see its log %s/keyferry.log", n.Name, n.Dir)
+		case <-slow:
+			fmt.Fprintf(n.out, "  %s is slow. Still waiting until %s. Its log is %s/keyferry.log.\n", n.Name, what, n.Dir)
 		case <-limit:
-			return fmt.Errorf("%s: gave up after two minutes. Expected: %s. See its log %s/keyferry.log", n.Name, what, n.Dir)
+			return fmt.Errorf("%s: gave up after %.0f minutes. Expected: %s. See its log %s/keyferry.log", n.Name, longestWait.Minutes(), what, n.Dir)
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -68,7 +68,9 @@ func (c *Cluster) startClient(ctx context.Context) (err error) {
 	}
 
 	first := c.Nodes[0]
-	if err := c.addClient(ctx); err != nil { // an earlier demo may have policies
+	if err := c.addClient(ctx); isPassing(err) {
+		return err
+	} else if err != nil { // an earlier demo may have policies
 		fmt.Fprintln(c.opts.Out, "The demo has no PKCS#11 client:", err)
 		return nil
 	}

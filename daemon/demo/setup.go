@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"time"
+	"strings"
 
 	"github.com/keyferry/keyferry/api"
 	"github.com/keyferry/keyferry/cluster/model"
@@ -167,7 +167,7 @@ func (c *Cluster) createAdmin(ctx context.Context) error {
 	}
 
 	form := url.Values{"code": {code}, "name": {AdminUser}, "password": {c.saved.Password}, "again": {c.saved.Password}}
-	resp, err := browser.PostForm(first.Config.WebConf.URL+"/setup", form)
+	resp, err := postForm(ctx, browser, first.Config.WebConf.URL+"/setup", form)
 	if err != nil {
 		return fmt.Errorf("creating the administrator: %w", err)
 	}
@@ -190,8 +190,18 @@ func (c *Cluster) browser() (*http.Client, error) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 	return &http.Client{
-		Timeout:       30 * time.Second,
+		Timeout:       longestWait,
 		Transport:     &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}, nil
+}
+
+// postForm is http.Client.PostForm, which the user can interrupt.
+func postForm(ctx context.Context, browser *http.Client, address string, form url.Values) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, strings.NewReader(form.Encode()))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	return browser.Do(request)
 }
