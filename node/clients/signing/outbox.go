@@ -152,7 +152,7 @@ func (s *Signing) deliver(ctx context.Context) {
 }
 
 // deliverNext sends the first items, or drops those that the cluster took before a crash. Calls may overlap, because the cluster accepts
-// only the command that continues from its last item.
+// only the command that continues from its last item. Items that have arrived meanwhile do not count as more, so that they can gather.
 func (s *Signing) deliverNext(ctx context.Context) (more bool, err error) {
 	last := s.h.State().Delivered[s.h.Name()] // before the items are read, so that it is among them unless it was dropped
 	items, keys, err := s.oldest()
@@ -167,5 +167,5 @@ func (s *Signing) deliverNext(ctx context.Context) (more bool, err error) {
 	if err := s.h.Apply(ctx, &commands.ReportUses{After: last, Items: items}, s.h.Self()); err != nil {
 		return false, err
 	}
-	return true, s.dequeue(keys)
+	return len(items) == model.MaxUseItems, s.dequeue(keys)
 }

@@ -3,11 +3,13 @@
 package signing
 
 import (
+	"net/http"
 	"time"
 
 	"github.com/keyferry/keyferry/cluster/commands"
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/internal/retry"
+	"github.com/keyferry/keyferry/pkcs11/p11client"
 	"go.etcd.io/bbolt"
 )
 
@@ -15,11 +17,13 @@ import (
 type queuedUse struct {
 	use     *model.KeyUse
 	decided chan struct{} // closed when the record is stored, or refused
-	refusal error
+	refusal error         // nil only once the record is stored
 }
 
+var errNotRecorded = fail(http.StatusServiceUnavailable, string(p11client.Unavailable), "the use was not recorded")
+
 func (r *recorder) join(u *model.KeyUse) *queuedUse {
-	q := &queuedUse{use: u, decided: make(chan struct{})}
+	q := &queuedUse{use: u, decided: make(chan struct{}), refusal: errNotRecorded}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.queue = append(r.queue, q)
@@ -54,27 +58,39 @@ func (s *Signing) storeQueue(queue []*queuedUse) {
 		return
 	}
 
-	err := s.h.Store.UpdateUses(func(b *bbolt.Bucket) error { return s.putRecords(b, queue) })
+	var accepted []*queuedUse
+	err := s.h.Store.UpdateUses(func(b *bbolt.Bucket) (err error) {
+		accepted, err = s.putRecords(b, queue)
+		return err
+	})
+
 	if err != nil {
-		s.records.setFailure(err, time.Now())
+		s.refuseAll(queue, err)
+	} else {
+		for _, q := range accepted {
+			q.refusal = nil
+		}
+		retry.Wake(s.records.added)
 	}
 
 	for _, q := range queue {
-		if err != nil {
-			s.h.Log.Error("a use of a key cannot be recorded, and is refused", "client", q.use.Client, "error", err)
-			q.refusal = s.storeError(q.use.Client, err)
-		}
 		close(q.decided)
 	}
-
-	retry.Wake(s.records.added)
 }
 
-// putRecords adds the uses to the outbox, and refuses those beyond a daily limit.
-func (s *Signing) putRecords(b *bbolt.Bucket, queue []*queuedUse) error {
+func (s *Signing) refuseAll(queue []*queuedUse, err error) {
+	s.records.setFailure(err, time.Now())
+	for _, q := range queue {
+		s.h.Log.Error("a use of a key cannot be recorded, and is refused", "client", q.use.Client, "error", err)
+		q.refusal = s.storeError(q.use.Client, err)
+	}
+}
+
+// putRecords adds uses to the outbox, and returns them. It refuses those beyond a daily limit.
+func (s *Signing) putRecords(b *bbolt.Bucket, queue []*queuedUse) (accepted []*queuedUse, err error) {
 	a, err := getJSON[allowance](b, allowanceKey)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	now := s.h.Now() // in the transaction, so that a late request cannot bring back the previous day
@@ -82,7 +98,8 @@ func (s *Signing) putRecords(b *bbolt.Bucket, queue []*queuedUse) error {
 
 	var items []commands.UseItem
 	for _, q := range queue {
-		if q.refusal = s.limitError(a, q.use.Client, now); q.refusal != nil {
+		if limit := s.limitError(a, q.use.Client, now); limit != nil {
+			q.refusal = limit
 			continue
 		}
 
@@ -90,16 +107,17 @@ func (s *Signing) putRecords(b *bbolt.Bucket, queue []*queuedUse) error {
 		a, reached = a.plus(q.use.Client, now)
 		items = append(items, commands.UseItem{Use: q.use})
 		items = append(items, reached...)
+		accepted = append(accepted, q)
 	}
-	if len(items) == 0 {
-		return nil
+	if len(accepted) == 0 {
+		return nil, nil
 	}
 
 	if err := checkRoom(b); err != nil {
-		return err
+		return nil, err
 	}
 	if err := s.enqueue(b, items); err != nil {
-		return err
+		return nil, err
 	}
-	return putJSON(b, allowanceKey, a)
+	return accepted, putJSON(b, allowanceKey, a)
 }

@@ -67,3 +67,41 @@ func TestRecordsShareOneWrite(t *testing.T) {
 		t.Errorf("the audit log has %d uses and %d limits", len(uses), len(limits))
 	}
 }
+
+// TestPanicReleasesNoResult has the store panic, as it does on a damaged page. The server recovers from that.
+func TestPanicReleasesNoResult(t *testing.T) {
+	t.Parallel()
+	s := newFragileSite(t)
+	s.client(t, NewClient{Name: "build", Record: true})
+	use := operation{}.record(s.h.State().Clients["build"], model.Held{Fingerprint: "ab"}, s.now)
+	other := s.records.join(use)
+
+	s.fault = func(write func() error) error { panic(write()) }
+	defer func() {
+		if recover() == nil || other.refusal == nil {
+			t.Errorf("the other use of that write is refused with %v", other.refusal)
+		}
+	}()
+	s.record(use)
+}
+
+func TestRecordsGatherDuringADelivery(t *testing.T) {
+	t.Parallel()
+	s := newFragileSite(t)
+	c := s.client(t, NewClient{Name: "build", Record: true})
+	s.signTogether(t, c, model.MaxUseItems+1)
+
+	before := s.h.State().Index
+	s.fault = func(write func() error) error { // a further use after each command
+		fault := s.fault
+		s.fault = nil
+		s.sign(t, c)
+		s.fault = fault
+		return write()
+	}
+	s.deliver(t.Context())
+
+	if commands := s.h.State().Index - before; commands != 2 || s.Undelivered() != 1 {
+		t.Errorf("%d commands, and %d records wait", commands, s.Undelivered())
+	}
+}
