@@ -27,6 +27,10 @@ const (
 
 	avoidDuration = time.Second // for which other nodes are preferred, after a node has failed a kind of request
 
+	// One of so many requests does not prefer the agent's own node, or nobody would learn that another is much faster. It is a prime, so
+	// that a program which takes turns with its keys compares each of them.
+	compareEvery = 31
+
 	maxRequestKinds = 4096 // for which one node has statistics
 )
 
@@ -126,7 +130,8 @@ func (n *node) rank(kind requestKind, lowest time.Duration, now time.Time) rank 
 	// Latencies of up to twice the lowest count as equal: small differences are noise, and would leave HSMs idle.
 	r.load = time.Duration(n.pending+1) * max(r.latency, 2*lowest, 1)
 
-	if n.own && n.pending < stats.room(now) && r.latency <= 2*lowest { // it needs no network
+	comparing := n.slot.sent%compareEvery == compareEvery-1
+	if n.own && !comparing && n.pending < stats.room(now) && r.latency <= 2*lowest { // it needs no network
 		r.load = 0
 	}
 	return r
@@ -151,6 +156,7 @@ func choose(nodes []*node, kind requestKind, lowest time.Duration, now time.Time
 
 // addPending counts a new request, and returns its position among the node's pending requests, from 1.
 func (n *node) addPending(now time.Time) int {
+	n.slot.sent++
 	n.pending++
 	if n.pending == 1 {
 		n.silentSince = now

@@ -92,7 +92,7 @@ func TestOwnNode(t *testing.T) {
 		r.rate(6, 10)
 		elsewhere := r.a.count("sign") + r.b.count("sign")
 		r.rate(6, 50)
-		if more := r.a.count("sign") + r.b.count("sign") - elsewhere; more > 0 {
+		if more := r.a.count("sign") + r.b.count("sign") - elsewhere; more > 10 {
 			r.Errorf("%d of 300 signatures were made elsewhere", more)
 		}
 	})
@@ -123,7 +123,7 @@ func TestOwnNode(t *testing.T) {
 	inRig(t, "it is left if its HSM is much slower", func(r *rig) {
 		onNodeC(r, 1)
 		r.a.set(func() { r.a.latency = ms })
-		r.rate(6, 10)
+		r.rate(1, 3*compareEvery)
 		if by := r.sign(2 * ms); by != "a" {
 			r.Errorf("%s signs", by)
 		}

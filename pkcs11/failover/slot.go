@@ -57,6 +57,7 @@ type Slot struct {
 	origins     map[string]keyOrigin // by the Ref of a key
 	lastWriter  *node                // the node that made or refused the last change
 	hedgeCredit int                  // see hedgeCost
+	sent        uint64               // requests to nodes; see compareEvery
 	failures    []Failure            // see recordFailure
 	refusals    []Failure            // see Refused
 	differences []Difference         // see Differs
