@@ -123,6 +123,7 @@ func (p *pace) endSearch(now time.Time, o outcome) {
 // endRound notes a finished round, and schedules the next one.
 func (p *pace) endRound(now time.Time, cost time.Duration, others []time.Duration) {
 	if now.Before(p.changed.Add(busyPeriod)) {
+		cost = max(cost, p.round) // files may have saved this round its work, but the next one does not rely on them
 		p.due = now.Add(bounded(period(cost, busyShare)))
 		return
 	}

@@ -141,3 +141,14 @@ func TestPaceKeepsDoubts(t *testing.T) {
 		}
 	}
 }
+
+// A scan that the files have made cheap does not bring the next round forward, which costs as much as ever.
+func TestPaceAfterACheapScan(t *testing.T) {
+	p := pace{watched: true, round: 200 * time.Millisecond}
+	now := time.Unix(1e9, 0)
+	p.record(now, hsm.ScanAll, outcome{cost: 10 * time.Millisecond, changed: true}, nil)
+
+	if pause := p.due.Sub(now); pause != period(p.round, busyShare) {
+		t.Errorf("the next round is in %v", pause)
+	}
+}
