@@ -2,6 +2,9 @@ package inventory
 
 import (
 	"cmp"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"io"
 	"net/url"
 	"slices"
@@ -15,7 +18,7 @@ import (
 // WriteCycloneDX writes the inventory as a cryptographic bill of materials in CycloneDX 1.6. Tokens are devices, on which their keys depend.
 // What the standard has no field for is in properties, which have the names of the columns of the CSV.
 func (inv Inventory) WriteCycloneDX(w io.Writer) error {
-	b := bill{components: []cdx.Component{}, dependencies: []cdx.Dependency{}, added: map[string]bool{}, algorithms: map[algorithm]rating{}}
+	b := newBill(inv)
 	for _, k := range inv.Keys {
 		b.addKey(k)
 	}
@@ -29,7 +32,10 @@ func (inv Inventory) WriteCycloneDX(w io.Writer) error {
 	// The library defaults to a later version. No field that is set here is newer than 1.6, which a test checks with the schema.
 	bom := cdx.BOM{JSONSchema: "http://cyclonedx.org/schema/bom-1.6.schema.json", BOMFormat: cdx.BOMFormat, SpecVersion: cdx.SpecVersion1_6,
 		SerialNumber: "urn:uuid:" + uuid.New().String(), Version: 1, Metadata: inv.metadata(), Components: &b.components, Dependencies: &b.dependencies}
-	return cdx.NewBOMEncoder(w, cdx.BOMFileFormatJSON).SetPretty(true).SetEscapeHTML(false).Encode(&bom)
+
+	// The library's encoder would hold the whole file in memory, twice.
+	encoder := jsontext.NewEncoder(w, jsonv1.DefaultOptionsV1(), jsontext.WithIndent("  "), jsontext.EscapeForHTML(false))
+	return json.MarshalEncode(encoder, &bom)
 }
 
 // A bill collects the components of a file.
@@ -38,6 +44,17 @@ type bill struct {
 	dependencies []cdx.Dependency
 	added        map[string]bool // by bom-ref
 	algorithms   map[algorithm]rating
+}
+
+// newBill returns an empty bill with room for an inventory, in which each certificate may bring its public key.
+func newBill(inv Inventory) *bill {
+	room := len(inv.Keys) + 2*len(inv.Certificates) + len(inv.Tokens)
+	return &bill{
+		components:   make([]cdx.Component, 0, room),
+		dependencies: make([]cdx.Dependency, 0, room),
+		added:        make(map[string]bool, room),
+		algorithms:   map[algorithm]rating{},
+	}
 }
 
 // A rating is what keys and certificates take from their algorithm.

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -105,5 +106,40 @@ func TestKeyIsInAnHSMOnlyIfAllItsTokensAre(t *testing.T) {
 		if got != c.want {
 			t.Errorf("the levels %v give %q, want %q", c.levels, got, c.want)
 		}
+	}
+}
+
+// A countedBuffer counts the writes to it.
+type countedBuffer struct {
+	content []byte
+	writes  int
+}
+
+func (b *countedBuffer) Write(p []byte) (int, error) {
+	b.writes++
+	b.content = append(b.content, p...)
+	return len(p), nil
+}
+
+func TestCycloneDXIsStreamedInTheFormOfItsLibrary(t *testing.T) {
+	var got countedBuffer
+	if err := inventoryOf(sample()).WriteCycloneDX(&got); err != nil {
+		t.Fatal(err)
+	}
+	if got.writes < 2 {
+		t.Error("the file is written in one piece")
+	}
+
+	var bom cdx.BOM
+	if err := json.Unmarshal(got.content, &bom); err != nil {
+		t.Fatal(err)
+	}
+
+	var want bytes.Buffer
+	if err := cdx.NewBOMEncoder(&want, cdx.BOMFileFormatJSON).SetPretty(true).SetEscapeHTML(false).Encode(&bom); err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Equal(got.content, want.Bytes()) {
+		t.Errorf("the library writes %d bytes, which differ from these %d", want.Len(), len(got.content))
 	}
 }
