@@ -29,7 +29,7 @@ type Server struct {
 func (s *Server) Serve() error {
 	for {
 		socket, err := s.accept()
-		if errors.Is(err, io.EOF) || errors.Is(err, unix.ECONNRESET) {
+		if isHangUp(err) {
 			return nil
 		}
 		if err != nil {
@@ -45,7 +45,9 @@ func (s *Server) Serve() error {
 		s.serving.Go(func() {
 			defer s.open.Add(-1)
 			defer socket.Close()
-			s.answerAll(socket)
+			if err := s.answerAll(socket); !isHangUp(err) {
+				fmt.Fprintln(os.Stderr, "a call of the daemon:", err) // the daemon logs it, and ends this process
+			}
 		})
 	}
 }
@@ -80,15 +82,24 @@ func (s *Server) accept() (*os.File, error) {
 	return os.NewFile(uintptr(sockets[0]), "daemon"), nil
 }
 
-// answerAll answers the calls on one link until it ends.
-func (s *Server) answerAll(socket io.ReadWriter) {
+// isHangUp reports whether an error only says that the parent has closed a socket.
+func isHangUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, unix.ECONNRESET) || errors.Is(err, unix.EPIPE)
+}
+
+// answerAll answers the calls on one link, and returns why it has ended.
+func (s *Server) answerAll(socket io.ReadWriter) error {
 	f := new(frame)
 	defer f.wipe()
 	decode := f.body
-	for f.read(socket) == nil {
-		reply, err := s.Handle(f.Op, decode)
-		if s.answer(socket, f, reply, err) != nil {
-			return
+	for {
+		if err := f.read(socket); err != nil {
+			return err
+		}
+
+		reply, failure := s.Handle(f.Op, decode)
+		if err := s.answer(socket, f, reply, failure); err != nil {
+			return err
 		}
 	}
 }
