@@ -32,7 +32,10 @@ func isPassing(err error) bool {
 func (c *Cluster) repeatWhileBusy(ctx context.Context, step func(context.Context) error) error {
 	for attempt := 1; ; attempt++ {
 		err := step(ctx)
-		if !isPassing(err) || attempt == maxAttempts {
+
+		// A repeated request is refused if the earlier one has arrived after all. The next attempt sees that.
+		refusedAgain := attempt > 1 && api.CodeOf(err) != ""
+		if (!isPassing(err) && !refusedAgain) || attempt == maxAttempts {
 			return err
 		}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,24 +15,25 @@ import (
 
 func TestStepsAreRepeatedWhileBusy(t *testing.T) {
 	for _, c := range []struct {
-		code               api.Code
-		failures, attempts int
+		failures []api.Code
+		attempts int
 	}{
-		{api.NoLeader, 3, 4},
-		{api.Uncertain, 100, maxAttempts},
-		{api.Refused, 1, 1},
+		{[]api.Code{api.NoLeader, api.Uncertain, api.Refused}, 4},
+		{slices.Repeat([]api.Code{api.NoLeader}, 100), maxAttempts},
+		{[]api.Code{api.Refused}, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			attempts := 0
 			cluster := &Cluster{opts: Options{Out: io.Discard}}
 			err := cluster.repeatWhileBusy(t.Context(), func(context.Context) error {
-				if attempts++; attempts > c.failures {
+				attempts++
+				if attempts > len(c.failures) {
 					return nil
 				}
-				return fmt.Errorf("creating a slot: %w", &api.Error{Code: c.code})
+				return fmt.Errorf("creating a slot: %w", &api.Error{Code: c.failures[attempts-1]})
 			})
-			if attempts != c.attempts || (err == nil) != (attempts > c.failures) {
-				t.Errorf("%s: %d attempts, and then %v", c.code, attempts, err)
+			if attempts != c.attempts || (err == nil) != (attempts > len(c.failures)) {
+				t.Errorf("%s first: %d attempts, and then %v", c.failures[0], attempts, err)
 			}
 		})
 	}
