@@ -20,6 +20,7 @@ import (
 	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/cluster/state"
 	"github.com/keyferry/keyferry/cluster/views"
+	"github.com/keyferry/keyferry/internal/testenv"
 	"github.com/keyferry/keyferry/node/base/acts"
 	"github.com/keyferry/keyferry/node/coverage/catalog"
 	"github.com/keyferry/keyferry/node/coverage/statetest"
@@ -320,6 +321,7 @@ func processorTime(t *testing.T, keys int) time.Duration {
 
 // A step that is quadratic would take a hundred times as long. The limit leaves room for caches and the garbage collector.
 func TestTimeIsLinear(t *testing.T) {
+	testenv.Extended(t)
 	small := processorTime(t, 500)
 	large := processorTime(t, 5000)
 	t.Logf("500 keys take %v, and 5,000 take %v", small, large)
