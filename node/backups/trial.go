@@ -47,8 +47,8 @@ func (t Trial) Caveat() string {
 		return text + " other_machine has no effect on the file system of the node's data. Use a mounted share or another server."
 	}
 	return text + " Use a mounted share or another server. " +
-		"If it only looks local, define the whole destination in a [[backup]] section on each node, and set other_machine there. " +
-		"The destination " + builtIn + " then gets no further backups."
+		"If it only looks local, and is not on the file system of the node's data, define the whole destination in a [[backup]] section " +
+		"on each node, and set other_machine there. The destination " + builtIn + " then gets no further backups."
 }
 
 // A TrialStep is one step in the test of a destination. If it has neither passed nor an error, it was skipped because an

@@ -309,7 +309,7 @@ func (w *wayfinder) blocker(fp, node string, h model.Held) (WayState, string) {
 	case !w.policy.Moves(h):
 		return WayBlocked, fmt.Sprintf("the slot is not set to copy %s keys automatically: create a package", h.Type)
 	case w.policy.Mode == model.OnApproval && !released && !has:
-		return WayReleases, fmt.Sprintf("it must be released for %s", node)
+		return WayReleases, fmt.Sprintf(`it must be released for %s, as with "keyferry sync release"`, node)
 	case !released && !has && w.s.WeakensKey(w.slot.Label, node, fp):
 		return WayReleases, fmt.Sprintf("before the restore, it was only on tokens that are better protected than that of %s: release it to accept that", node)
 	case w.waiting[node] >= MaxWaiting:
