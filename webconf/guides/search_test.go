@@ -111,6 +111,9 @@ func TestSearchOfTheManual(t *testing.T) {
 		"How do I back up my cluster?": "backups",
 		"keyferry keys destroy":        "commands#keyferry-keys-destroy",
 		"disk_full":                    "alerts#disk_full",
+		"undo deleted key":             "restore-from-a-backup#restore-one-key",
+		"wipe node before disposal":    "change-nodes#wipe",
+		"replace web certificate":      "console-certificate",
 	} {
 		got := namesOf(SearchIndex().Search(query))
 		if !slices.ContainsFunc(got[:min(len(got), 5)], func(name string) bool { return strings.HasPrefix(name, want) }) {
