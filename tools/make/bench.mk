@@ -26,7 +26,7 @@ bench-sizes: deps-demo ## detection and import with 100 to 15,000 objects on a t
 bench-backup: deps-demo ## backups of 5,000 keys; in 2 minutes
 	$(BENCH) -bench 'Backup$$' -timeout 20m
 
-bench-features: deps-demo ## each feature by command, API and page, with 100 and 1,000 keys; in 6 minutes; ROWS=rename selects some
+bench-features: deps-demo ## each feature by command, API and page, with 100 and 1,000 keys; in 7 minutes; ROWS=rename selects some
 	$(BENCH) -bench 'Features$$/$(ROWS)' -timeout 40m
 
 bench-domain: deps-demo ## from a new key to its first signature on another node, in a key domain beside an ordinary slot; in 1 minute
