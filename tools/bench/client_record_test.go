@@ -6,7 +6,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/keyferry/keyferry/daemon/demo"
 	requests "github.com/keyferry/keyferry/node/clients/signing"
 	"github.com/miekg/pkcs11"
 )
@@ -16,19 +15,12 @@ const recordTurn = 160
 
 // clientRecord compares one client with and without a record of each use.
 func clientRecord(b *testing.B, t *table, build clientBuild) {
-	f := newFleet(b)
-	f.startAll(b)
-	var added requests.Added
-	check(b, f.daemons[0].ask(b.Context(), http.MethodPost, "/signing-clients",
-		requests.NewClient{Name: "bench", Slot: demo.GeneratedSlot, AllKeys: true, PKCS11: true, Rights: []string{"sign", "create"}, PerMinute: 1_000_000}, &added))
-	m := build.enroll(b, added.EnrollmentCode)
-	m.startAgent(b)
-	m.usable(b, f)
+	f, m := newClientFleet(b, build)
 	client := loadLibrary(b, m.module)
 	client.generate(b, kindP256, kindP256.name)
 
 	turn := func(threads int, record bool) float64 {
-		check(b, f.daemons[0].ask(b.Context(), http.MethodPut, "/signing-clients/bench", requests.ClientChange{Record: &record}, &added))
+		check(b, f.daemons[0].ask(b.Context(), http.MethodPut, "/signing-clients/bench", requests.ClientChange{Record: &record}, nil))
 		m.usable(b, f)
 		return client.rateOfTurn(b, threads)
 	}

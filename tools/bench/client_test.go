@@ -34,12 +34,15 @@ func BenchmarkClient(b *testing.B) {
 	t := newTable("PKCS#11 clients", "`make bench-client`: a program uses the module and its agent, on three daemons with SoftHSM2. Beside it, it uses "+
 		"SoftHSM2 directly, and `p11-kit server` behind stunnel with mutual TLS and `TCP_NODELAY`. The threads share 1, 2 or 8 connections to p11-kit, "+
 		"each with a server process, and the best of these counts. All run on one machine, and take turns of 0.6 seconds. "+
-		"Rates and ratios are medians of five turns, with the lowest and highest in parentheses. Only Keyferry checks rights and verifies each signature. "+
+		"Rates and ratios are medians of five turns, with the lowest and highest in parentheses. "+
+		"The rows with an aim are the medians of three such runs, each on a new cluster. Only Keyferry checks rights and verifies each signature. "+
 		"The program asks for the length of each signature first, except in the row with one `C_Sign`. "+
-		"The rows with a record take turns of 160 signatures, because of its daily limit; each waits until the node's disk has its record. "+
+		"The rows with a record take turns of 160 signatures, because of its daily limit; each waits until the node's disk has its record, "+
+		"and the audit log gets most records after the turn. "+
 		"For slow HSMs, a library in front of SoftHSM2 waits in `C_Sign`. The large slot is on one node.")
 	build := buildClient(b)
-	if b.Run("Use", func(b *testing.B) { clientUse(b, t, build) }) && b.Run("Record", func(b *testing.B) { clientRecord(b, t, build) }) &&
+	if clientAims(b, t, build) && b.Run("Use", func(b *testing.B) { clientUse(b, t, build) }) &&
+		b.Run("Record", func(b *testing.B) { clientRecord(b, t, build) }) &&
 		b.Run("Search", func(b *testing.B) { firstSearch(b, t, build, *searchedKeys) }) {
 		t.save(b)
 	} else {
@@ -49,57 +52,37 @@ func BenchmarkClient(b *testing.B) {
 
 var searchedKeys = flag.Int("searched", 5000, "`number` of keys in the slot that a PKCS#11 client searches")
 
-func clientUse(b *testing.B, t *table, build clientBuild) {
+// newClientFleet starts three daemons, and an agent that can use them all.
+func newClientFleet(b *testing.B, build clientBuild) (*fleet, machine) {
 	f := newFleet(b)
 	f.startAll(b)
 	var added requests.Added
 	check(b, f.daemons[0].ask(b.Context(), http.MethodPost, "/signing-clients",
 		requests.NewClient{Name: "bench", Slot: demo.GeneratedSlot, AllKeys: true, PKCS11: true, Rights: []string{"sign", "create", "aes"}, PerMinute: 1_000_000}, &added))
+
 	m := build.enroll(b, added.EnrollmentCode)
 	m.startAgent(b)
 	m.usable(b, f)
-	client := loadLibrary(b, m.module).withKeys(b)
-	direct, remoted := newPeers(b, 8)
+	return f, m
+}
 
-	p256 := signs(kindP256, false)
-	for _, row := range []struct {
-		name        string
-		threads     int
-		do          operation
-		connections []int // to p11-kit
-	}{
-		{"P-256", 1, p256, []int{1}},
-		{"P-256", 8, p256, []int{1, 2, 8}},
+func clientUse(b *testing.B, t *table, build clientBuild) {
+	f, m := newClientFleet(b, build)
+	client := loadLibrary(b, m.module).withKeys(b)
+	beside := newRivals(b, client)
+	for _, row := range []rateRow{
 		{"P-256 with one `C_Sign`", 8, signs(kindP256, true), []int{1, 2, 8}},
 		{"RSA-2048", 1, signs(kindRSA, false), []int{1}},
 		{"RSA-2048", 8, signs(kindRSA, false), []int{1, 2, 8}},
 		{"AES-GCM of 1 KiB", 8, encrypts, nil},
 	} {
-		var own, floor, best turns
-		peers := make([]turns, len(row.connections))
-		for range clientRounds {
-			own = append(own, rateOn(b, row.threads, row.do, client))
-			for i, n := range row.connections {
-				peers[i] = append(peers[i], rateOn(b, row.threads, row.do, remoted[:n]...))
-			}
-			floor = append(floor, rateOn(b, row.threads, row.do, direct))
-		}
-
-		beside := "direct: " + floor.rates()
-		ratios := own.over(floor)
-		if len(peers) > 0 {
-			best = slices.MaxFunc(peers, func(a, b turns) int { return cmp.Compare(a.median(), b.median()) })
-			n := row.connections[slices.IndexFunc(peers, func(p turns) bool { return slices.Equal(p, best) })]
-			beside = fmt.Sprintf("p11-kit over TLS, connections: %d: %s; %s", n, best.rates(), beside)
-			ratios = own.over(best) + "; " + ratios
-		}
-		t.add(fmt.Sprintf("%s, threads: %d", row.name, row.threads), own.rates(), beside, ratios)
+		beside.measure(b, row).addTo(t, row, "")
 	}
 
 	var created, bare []time.Duration
 	for i := range 9 {
 		created = append(created, timed(func() { client.generate(b, kindP256, fmt.Sprint("new ", i)) }))
-		bare = append(bare, timed(func() { direct.generate(b, kindP256, fmt.Sprint("new ", i)) }))
+		bare = append(bare, timed(func() { beside.direct.generate(b, kindP256, fmt.Sprint("new ", i)) }))
 	}
 	t.beside("`C_GenerateKeyPair` for P-256, which returns when two nodes have the key", created, "direct, on one token", medianOf(bare))
 
@@ -117,6 +100,7 @@ func clientUse(b *testing.B, t *table, build clientBuild) {
 
 	f.slowHSMs(b, m, 50)
 	const threads = 48
+	p256 := signs(kindP256, false)
 	var three, one turns
 	for range clientRounds {
 		three = append(three, rateOn(b, threads, p256, client))

@@ -49,7 +49,7 @@ bench-setup: deps-demo ## a new slot, its self-test and the probe at 25 and 100 
 bench-idle: deps-demo ## the calls of an idle node to a simulated network HSM with a full slot, for TIME (40m)
 	$(BENCH) -bench 'NetworkIdle$$' -timeout 0 -idle $(or $(TIME),40m)
 
-bench-client: deps-demo ## a PKCS#11 client beside direct signing and p11-kit over TLS, with failing nodes and with slow HSMs; in 4 minutes
+bench-client: deps-demo ## a PKCS#11 client beside direct signing and p11-kit over TLS, with failing nodes and with slow HSMs; in 6 minutes
 	@.ci/install p11-kit p11-kit-modules stunnel4
 	$(BENCH) -bench 'Client$$' -timeout 20m
 
