@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/keyferry/keyferry/cluster/model"
 	"github.com/keyferry/keyferry/daemon/config"
 	"github.com/keyferry/keyferry/daemon/demo"
 	"github.com/keyferry/keyferry/hsm"
@@ -120,7 +121,7 @@ func firstSearch(b *testing.B, t *table, build clientBuild, keys int) {
 	c.fill(b, slot, "P-256", keys)
 	c.settle(b, slot, keys)
 	serve(b, c.nodes[0])
-	added, err := c.nodes[0].Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: slot, AllKeys: true, PKCS11: true})
+	added, err := c.nodes[0].Signing.Add(b.Context(), console, requests.NewClient{Name: "bench", Slot: slot, AllKeys: true, Uses: model.KeyKinds(), PKCS11: true})
 	check(b, err)
 	m := build.enroll(b, added.EnrollmentCode)
 	stop := m.startAgent(b)
